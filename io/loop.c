@@ -9,15 +9,15 @@
 static void wake(void *arg)
 {
     struct loop *l = arg;
-    uv_async_send(&l->async);
+    wake_send(&l->wake);
 }
 
-static void async_cb(uv_async_t *a)
+static void woken(void *arg)
 {
-    struct loop *l = a->data;
+    struct loop *l = arg;
     task_queue_run(&l->queue);
     if (atomic_load_explicit(&l->stopping, memory_order_acquire))
-        uv_unref((uv_handle_t *)&l->async);
+        wake_unref(&l->wake);
 }
 
 int loop_init(struct loop *l, const char *name)
@@ -28,12 +28,11 @@ int loop_init(struct loop *l, const char *name)
     int rc = uv_loop_init(&l->uv);
     if (rc < 0)
         return err_from_errno(-rc);
-    rc = uv_async_init(&l->uv, &l->async, async_cb);
+    rc = wake_init(&l->wake, &l->uv, woken, l);
     if (rc < 0) {
         uv_loop_close(&l->uv);
-        return err_from_errno(-rc);
+        return rc;
     }
-    l->async.data = l;
     task_queue_init(&l->queue, wake, l);
     return 0;
 }
@@ -42,7 +41,7 @@ void loop_run(struct loop *l)
 {
     /* A task that was posted while the last handle closed may have made new handles: look once more. */
     do
-        uv_run(&l->uv, UV_RUN_DEFAULT);
+        wake_run(&l->wake);
     while (task_queue_run(&l->queue) || uv_loop_alive(&l->uv));
 }
 
@@ -68,7 +67,7 @@ int loop_start(struct loop *l)
 void loop_stop(struct loop *l)
 {
     atomic_store_explicit(&l->stopping, true, memory_order_release);
-    uv_async_send(&l->async);
+    wake_send(&l->wake);
 }
 
 void loop_join(struct loop *l)
@@ -80,7 +79,6 @@ void loop_join(struct loop *l)
 
 void loop_close(struct loop *l)
 {
-    uv_close((uv_handle_t *)&l->async, NULL);
-    uv_run(&l->uv, UV_RUN_DEFAULT);
+    wake_close(&l->wake);
     ENSURE(uv_loop_close(&l->uv) == 0);
 }

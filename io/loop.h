@@ -3,12 +3,13 @@
 #define IO_LOOP_H
 
 #include "base/task.h"
+#include "io/wake.h"
 
 #include <uv.h>
 
 struct loop {
     uv_loop_t uv;
-    uv_async_t async;
+    struct wake wake;
     struct task_queue queue; /* post tasks here to run them on the loop's thread */
     uv_thread_t thread;
     const char *name;

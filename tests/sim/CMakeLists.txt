@@ -30,7 +30,7 @@ foreach(symbol ${SIM_DISK_WRAP} ${SIM_CHECK_WRAP})
   list(APPEND wrap_sim "LINKER:--wrap=${symbol}")
 endforeach()
 
-set(kernel co.c random.c run.c thread.c time.c uv.c)
+set(kernel co.c random.c run.c thread.c time.c uv.c wake.c)
 set(below $<TARGET_FILE:base> PkgConfig::SSL PkgConfig::XXH)
 
 file(GLOB tests CONFIGURE_DEPENDS selftest*.c)
