@@ -45,19 +45,6 @@ void buf_put_u64(struct buf *b, uint64_t v);
 /* u32 length, then the bytes. */
 void buf_put_bytes(struct buf *b, struct slice s);
 
-/* Reads what buf_put_* wrote, with a sticky error: check `failed` once at the end. Getters return 0 or empty
- * after a failure. Slices point into the input. */
-struct reader {
-    struct slice in;
-    bool failed;
-};
-uint8_t read_u8(struct reader *r);
-uint16_t read_u16(struct reader *r);
-uint32_t read_u32(struct reader *r);
-uint64_t read_u64(struct reader *r);
-struct slice read_exact(struct reader *r, size_t n);
-struct slice read_bytes(struct reader *r, size_t max);
-
 static inline void put_le32(uint8_t *p, uint32_t v)
 {
     for (int i = 0; i < 4; i++)
@@ -94,6 +81,50 @@ static inline uint32_t get_be32(const uint8_t *p)
 static inline uint64_t get_be64(const uint8_t *p)
 {
     return (uint64_t)get_be32(p) << 32 | get_be32(p + 4);
+}
+
+/* Reads what buf_put_* wrote, with a sticky error: check `failed` once at the end. Getters return 0 or empty
+ * after a failure. Slices point into the input. */
+struct reader {
+    struct slice in;
+    bool failed;
+};
+static inline struct slice read_exact(struct reader *r, size_t n)
+{
+    if (r->failed || n > r->in.n) {
+        r->failed = true;
+        return (struct slice){NULL, 0};
+    }
+    struct slice s = slice_first(r->in, n);
+    r->in = slice_from(r->in, n);
+    return s;
+}
+static inline uint8_t read_u8(struct reader *r)
+{
+    struct slice s = read_exact(r, 1);
+    return s.n ? s.p[0] : 0;
+}
+static inline uint16_t read_u16(struct reader *r)
+{
+    struct slice s = read_exact(r, 2);
+    return (uint16_t)(s.n ? s.p[0] | s.p[1] << 8 : 0);
+}
+static inline uint32_t read_u32(struct reader *r)
+{
+    struct slice s = read_exact(r, 4);
+    return s.n ? get_le32(s.p) : 0;
+}
+static inline uint64_t read_u64(struct reader *r)
+{
+    struct slice s = read_exact(r, 8);
+    return s.n ? get_le64(s.p) : 0;
+}
+static inline struct slice read_bytes(struct reader *r, size_t max)
+{
+    uint32_t n = read_u32(r);
+    if (n > max)
+        r->failed = true;
+    return read_exact(r, n);
 }
 
 #endif

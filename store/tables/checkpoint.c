@@ -255,12 +255,30 @@ static int distrust(struct checkpoint *c, const char *what)
     return ERR_IO;
 }
 
+/* A sync alone hands the disk all pages at once, and Raft's next write waits behind them. A failure is told here and not again. */
+static int portions_write(MDB_env *env, size_t page_size)
+{
+    enum { PORTION_MIN = 512 * 1024, PORTIONS_MAX = 256 };
+    MDB_envinfo info;
+    int fd;
+    if (mdb_env_get_fd(env, &fd) || mdb_env_info(env, &info))
+        return ERR_IO;
+    off_t size = (off_t)(info.me_last_pgno * page_size);
+    off_t portion = (size / PORTIONS_MAX / PORTION_MIN + 1) * PORTION_MIN;
+    for (off_t at = 0; at + portion < size; at += portion)
+        if (sync_file_range(fd, at, portion, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER))
+            return errno == ENOSYS ? 0 : ERR_IO;
+    return 0;
+}
+
 int checkpoint_make(struct checkpoint *c, const struct store_view *v)
 {
     struct kept k = c->last;
     int rc = meta_of(v, &k);
     if (rc == ERR_STALE)
         return rc;
+    if (rc == 0)
+        rc = portions_write(v->env->env, k.page_size);
     if (rc || mdb_env_sync(v->env->env, 1))
         return distrust(c, "sync");
     rc = keep(c, &k);

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-enum { READERS_DEFAULT = 512, IDLE_MAX = 64 };
+enum { READERS_DEFAULT = 512, IDLE_MAX = 64, NEAR_FROM = 8 };
 
 int store_env_error(int rc)
 {
@@ -178,6 +178,12 @@ void store_view_close(struct store_view **vp)
         return;
     struct store_env *env = v->env;
     v->env = NULL;
+    for (unsigned t = 0; t < TREE_N; t++) {
+        if (v->near[t])
+            mdb_cursor_close(v->near[t]);
+        v->near[t] = NULL;
+        v->gets[t] = 0;
+    }
     mdb_txn_reset(v->txn);
     if (!idle_give(env, v)) {
         mdb_txn_abort(v->txn);
@@ -195,7 +201,11 @@ bool view_get(struct store_view *v, enum table t, struct slice key, struct slice
 {
     struct placed p;
     MDB_val k = val_of(place_key(&p, t, key)), value;
-    int rc = mdb_get(v->txn, v->env->dbi[place_tree(t)], &k, &value);
+    enum tree tree = place_tree(t);
+    int rc = v->near[tree] ? mdb_cursor_get(v->near[tree], &k, &value, MDB_SET)
+                           : mdb_get(v->txn, v->env->dbi[tree], &k, &value);
+    if (++v->gets[tree] == NEAR_FROM)
+        (void)mdb_cursor_open(v->txn, v->env->dbi[tree], &v->near[tree]);
     if (store_env_error(rc) == ERR_CORRUPT)
         store_env_damaged(v->env, mdb_strerror(rc));
     if (rc)

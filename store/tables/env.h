@@ -61,6 +61,9 @@ struct store_view {
     MDB_txn *txn;
     uint64_t index;
     struct store_view *next; /* in env->idle */
+    /* Who gets many records mostly gets neighbours, and a cursor looks at its own page before it begins at the root. */
+    MDB_cursor *near[TREE_N];
+    uint64_t gets[TREE_N];
     /* Of the mailbox that was read last: who reads one message of it reads more. */
     uint64_t parts_mailbox;
     unsigned part_n;
