@@ -71,15 +71,8 @@ static void *run(void *arg)
     pthread_mutex_lock(&a->lock);
     while (!a->stop) {
         housekeeping(a);
-        if (a->going && (applier_level_step(a) || applier_nowhere_step(a)))
+        if (a->going && (applier_level_step(a) || applier_nowhere_step(a) || applier_batch_step(a)))
             continue;
-        struct applier_entry *batch = a->going ? applier_batch_take(a) : NULL;
-        if (batch) {
-            pthread_mutex_unlock(&a->lock);
-            applier_batch_apply(a, batch);
-            pthread_mutex_lock(&a->lock);
-            continue;
-        }
         if ((a->going && applier_gap_apply(a)) || a->stop)
             continue;
         int64_t until = clock_steady_ms() + 1000;

@@ -70,7 +70,6 @@ void applier_import(struct applier *a, struct store_import *i, const struct stor
 struct applier_result {
     struct applier_result *next;
     uint64_t seq, index;
-    bool early; /* applied, and not yet in the store's views: it comes once more when it is */
     struct bytes *result;
 };
 struct applier_news {
@@ -86,8 +85,12 @@ struct applier_news {
 };
 void applier_take(struct applier *a, struct applier_news *n_r);
 
-/* Any thread. So many more, or fewer, wait for results that are `early`; nobody: there are none. */
-void applier_early_wanted(struct applier *a, int more);
+/* Any thread. So many more, or fewer, want views to show their commands when they get the results; said before these are in any
+ * log. While nobody does, results come as soon as they are known. */
+void applier_viewers_add(struct applier *a, int more);
+/* Somebody waits until views show this index: they do as soon as they can, not some milliseconds later. */
+void applier_show(struct applier *a, uint64_t index);
+/* What views show. */
 uint64_t applier_applied(const struct applier *a);
 uint64_t applier_pending(const struct applier *a); /* bodies under way to the blob log */
 uint64_t applier_refused(const struct applier *a); /* bodies that found no space yet */

@@ -1,9 +1,18 @@
-/* Committed entries into the store, many in one transaction, and what the store says of them. */
+/* Committed entries into the store, many in one transaction, and what the store says of them.
+ *
+ *   begin ─► apply what is there ─► does anybody wait for views, or was the last commit SHOWN_MS ago? ─yes─► commit ─► results
+ *                  ▲                                 │ no
+ *                  └──── more entries ◄──── results ◄┘
+ *
+ * An outcome is certain once it is applied: the entries are on a majority's disks, and a crash before the commit applies them
+ * again. A commit writes a dozen pages however little has changed, so deliveries that follow each other closely share one. */
 #include "replication/applier/internal.h"
 
+#include "base/clock.h"
 #include "base/log.h"
+#include "base/wait.h"
 
-enum { ENTRY_HEAD = 8 };
+enum { ENTRY_HEAD = 8, SHOWN_MS = 10 };
 
 void applier_marker(struct buf *b)
 {
@@ -98,26 +107,27 @@ void applier_events_set(struct applier *a)
 
 /* Under the lock. Whole entries in order, up to a batch's size, one kind of source at a time. */
 struct picked {
-    struct applier_entry *first, **last;
+    struct applier_entry *first, *newest;
     unsigned n;
     size_t bytes;
+    bool of_queue;
 };
 
-static bool picked_full(const struct applier *a, const struct picked *b, const struct applier_entry *newest)
+static bool picked_full(const struct applier *a, const struct picked *b)
 {
     /* A marker's digest, and a snapshot, are of exactly this index. */
-    return b->n == APPLIER_BATCH_ENTRIES || b->bytes >= APPLIER_BATCH_BYTES || is_marker(newest) ||
-           newest->index == a->snapshot_index;
+    return b->n >= APPLIER_BATCH_ENTRIES || b->bytes >= APPLIER_BATCH_BYTES || is_marker(b->newest) ||
+           b->newest->index == a->snapshot_index;
 }
 
 static bool picked_add(const struct applier *a, struct picked *b, struct applier_entry *e)
 {
     e->next = NULL;
-    *b->last = e;
-    b->last = &e->next;
+    *(b->newest ? &b->newest->next : &b->first) = e;
+    b->newest = e;
     b->n++;
     b->bytes += e->n;
-    return !picked_full(a, b, e);
+    return !picked_full(a, b);
 }
 
 /* What was held back comes before what is in the queue. */
@@ -141,20 +151,49 @@ static void queue_pick(struct applier *a, struct picked *b)
     while (e && picked_add(a, b, e));
 }
 
-struct applier_entry *applier_batch_take(struct applier *a)
+static void again_pick(struct applier *a, struct picked *b)
 {
-    struct picked b = {.last = &b.first};
-    if (a->holding || a->failed || applier_space_lacks(a))
-        return NULL;
-    if (a->again) {
-        b.first = a->again;
-        a->again = NULL;
-    } else if (held_unread(&a->held)) {
-        held_pick(a, &b);
-    } else if (!applier_held_unwritten(a)) {
-        queue_pick(a, &b);
+    while (a->again) {
+        struct applier_entry *e = a->again;
+        a->again = e->next;
+        picked_add(a, b, e);
     }
-    return b.first;
+}
+
+static bool pick(struct applier *a, struct picked *b)
+{
+    if (a->holding || a->failed || applier_space_lacks(a))
+        return false;
+    if (a->again)
+        again_pick(a, b);
+    else if (held_unread(&a->held))
+        held_pick(a, b);
+    else if ((b->of_queue = !applier_held_unwritten(a)))
+        queue_pick(a, b);
+    return b->first != NULL;
+}
+
+static bool stays_open(const struct applier *a, const struct picked *b)
+{
+    bool waited = a->batch_results || a->wanted > atomic_load(&a->applied);
+    return b->of_queue && !waited && !picked_full(a, b) && !a->behind && !a->stop &&
+           clock_steady_ms() < a->shown_ms + SHOWN_MS;
+}
+
+/* Not under the lock. Entries that join a batch which is applied so far; NULL: it is time to commit. */
+static const struct applier_entry *more_pick(struct applier *a, struct picked *b)
+{
+    const struct applier_entry *applied = b->newest;
+    pthread_mutex_lock(&a->lock);
+    while (!applied->next && stays_open(a, b)) {
+        queue_pick(a, b);
+        a->lingers = true;
+        if (!applied->next)
+            wait_until(&a->wake, &a->lock, a->shown_ms + SHOWN_MS);
+        a->lingers = false;
+    }
+    pthread_mutex_unlock(&a->lock);
+    return applied->next;
 }
 
 /* ---- applying ---- */
@@ -200,9 +239,8 @@ static void digest_note(struct applier *a)
     pthread_mutex_unlock(&a->lock);
 }
 
-static void results_publish(struct applier *a, uint64_t applied)
+static void results_hand_over(struct applier *a)
 {
-    applier_space_found(a);
     pthread_mutex_lock(&a->lock);
     *a->results_last = a->batch_results;
     if (a->batch_results)
@@ -210,38 +248,36 @@ static void results_publish(struct applier *a, uint64_t applied)
     pthread_mutex_unlock(&a->lock);
     a->batch_results = NULL;
     a->batch_results_last = &a->batch_results;
+    applier_news_post(a);
+}
+
+static void results_publish(struct applier *a, uint64_t applied)
+{
+    applier_space_found(a);
     if (applied > atomic_load(&a->applied))
         atomic_store(&a->applied, applied);
     if (a->missing_seen)
         a->c.missing(a->c.arg);
     a->missing_seen = false;
-    applier_news_post(a);
+    results_hand_over(a);
 }
 
-void applier_early_wanted(struct applier *a, int more)
+void applier_viewers_add(struct applier *a, int more)
 {
-    atomic_fetch_add(&a->early_wanted, more);
+    atomic_fetch_add(&a->viewers, more);
 }
 
-/* The outcome is certain once it is applied: the entries are on a majority's disks, and a crash before the commit
- * applies them again. So whoever need not see it in this node's views yet is answered before the commit. */
-static void results_early(struct applier *a)
+void applier_show(struct applier *a, uint64_t index)
 {
-    if (!a->batch_results || atomic_load(&a->early_wanted) == 0)
+    if (index <= atomic_load(&a->applied))
         return;
-    struct applier_result *first = NULL, **last = &first;
-    for (const struct applier_result *x = a->batch_results; x; x = x->next) {
-        struct applier_result *copy = mem_zalloc(sizeof *copy);
-        *copy =
-            (struct applier_result){.seq = x->seq, .index = x->index, .early = true, .result = bytes_ref(x->result)};
-        *last = copy;
-        last = &copy->next;
-    }
     pthread_mutex_lock(&a->lock);
-    *a->results_last = first;
-    a->results_last = last;
+    bool waits = a->lingers;
+    if (index > a->wanted)
+        a->wanted = index;
     pthread_mutex_unlock(&a->lock);
-    applier_news_post(a);
+    if (waits)
+        applier_wake(a);
 }
 
 /* It is next once more; what it would have answered is answered then. */
@@ -259,20 +295,29 @@ static void batch_return(struct applier *a, struct applier_entry *batch)
     pthread_mutex_unlock(&a->lock);
 }
 
-void applier_batch_apply(struct applier *a, struct applier_entry *batch)
+static int transact(struct applier *a, struct picked *b)
 {
-    const struct applier_entry *end = batch;
-    while (end->next)
-        end = end->next;
     int rc = store_batch_begin(a->c.store);
-    if (rc == 0 && (rc = entries_apply(a, batch)) != 0) {
-        store_batch_abort(a->c.store);
-    } else if (rc == 0) {
-        results_early(a);
-        rc = store_batch_commit(a->c.store);
+    if (rc != 0)
+        return rc;
+    for (const struct applier_entry *e = b->first; e; e = more_pick(a, b)) {
+        if ((rc = entries_apply(a, e)) != 0) {
+            store_batch_abort(a->c.store);
+            return rc;
+        }
+        if (a->batch_results && atomic_load(&a->viewers) == 0)
+            results_hand_over(a);
     }
+    a->shown_ms = clock_steady_ms();
+    return store_batch_commit(a->c.store);
+}
+
+static void batch_apply(struct applier *a, struct picked *b)
+{
+    int rc = transact(a, b);
+    const struct applier_entry *end = b->newest;
     if (rc != 0 && applier_space_gone(a, rc)) {
-        batch_return(a, batch);
+        batch_return(a, b->first);
         return;
     }
     if (rc != 0) {
@@ -285,7 +330,18 @@ void applier_batch_apply(struct applier *a, struct applier_entry *batch)
             digest_note(a);
         results_publish(a, end->index);
     }
-    applier_entries_free(batch);
+    applier_entries_free(b->first);
+}
+
+bool applier_batch_step(struct applier *a)
+{
+    struct picked b = {0};
+    if (!pick(a, &b))
+        return false;
+    pthread_mutex_unlock(&a->lock);
+    batch_apply(a, &b);
+    pthread_mutex_lock(&a->lock);
+    return true;
 }
 
 /* Barriers and configuration changes carry nothing to apply, but the index counts: a peer may ask for a copy of the

@@ -18,6 +18,8 @@ struct applier {
     struct applier_entry *first, **last;
     size_t queued_bytes;
     uint64_t committed, committed_term, persisted;
+    uint64_t wanted; /* a read waits until views show this index */
+    bool lingers;    /* with an open batch, for more entries */
     bool going, stop;
     /* level.c */
     bool restored, behind;       /* behind: not level with the log yet */
@@ -48,8 +50,8 @@ struct applier {
     bool failed, missing_seen;
     int64_t retry_ms, retry_full_ms; /* while `waits`: not before, and not before when the disk is still full */
     struct applier_result *batch_results, **batch_results_last;
-    int64_t housekeeping_ms;
-    struct list refused; /* under the lock: struct body_append, no space for them yet; oldest first */
+    int64_t housekeeping_ms, shown_ms; /* the last ones; shown: a commit */
+    struct list refused;               /* under the lock: struct body_append, no space for them yet; oldest first */
     size_t refused_bytes;
     struct held held;
     unsigned checked;      /* references, after a copy */
@@ -61,7 +63,7 @@ struct applier {
     _Atomic uint64_t blobs_issued, blobs_done; /* bodies out of commands; all but unstored_n finish in order */
     _Atomic uint64_t refused_n;                /* in `refused`: issued, and not under way */
     _Atomic uint64_t unstored_n;               /* those, and those tried again just now */
-    _Atomic int early_wanted;
+    _Atomic int viewers;
     _Atomic bool posted;
     struct task task;
 };
@@ -75,10 +77,8 @@ void applier_entries_free(struct applier_entry *first);
 
 /* batch.c */
 void applier_events_set(struct applier *a);
-/* Under the lock, which may be given away meanwhile: the entries to apply now; NULL: none. */
-struct applier_entry *applier_batch_take(struct applier *a);
-void applier_batch_apply(struct applier *a, struct applier_entry *batch);
-/* Under the lock, given away meanwhile when it returns true. */
+/* Under the lock, given away meanwhile when they return true. */
+bool applier_batch_step(struct applier *a);
 bool applier_gap_apply(struct applier *a);
 
 /* level.c. Under the lock, given away meanwhile when it returns true. */

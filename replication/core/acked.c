@@ -10,7 +10,7 @@
  * was told, with each question for the state; who has less knows that its log cannot be trusted.
  *
  * A whole disk that is put back from an old copy (a machine's snapshot) has an old log, vote and mark that agree with each other.
- * So members tell each other twice a second up to where their own disks have what is committed, and remind each other of
+ * So members tell each other, twice a second while it moves, up to where their own disks have what is committed, and remind each other of
  * it: with the first frame of each link, so before any question for a vote on it. A node that has less than it once told
  * ends, and has to join anew. */
 #include "replication/core/core.h"
@@ -66,13 +66,19 @@ void acked_check(struct replication *r, struct slice payload)
 
 /* ---- before any vote ---- */
 
-void kept_tell(struct replication *r, struct peer *p, struct link *l)
+static uint64_t kept(struct replication *r)
 {
     uint64_t commit = raft_commit_index(&r->raft), disk = r->guard.persisted;
+    return commit < disk ? commit : disk;
+}
+
+void kept_tell(struct replication *r, struct peer *p, struct link *l)
+{
     uint8_t frame[16];
-    put_le64(frame, commit < disk ? commit : disk);
+    put_le64(frame, kept(r));
     put_le64(frame + 8, p->kept);
-    link_send(l, LINK_KEPT, slice_make(frame, sizeof frame), (struct slice){NULL, 0});
+    if (link_send(l, LINK_KEPT, slice_make(frame, sizeof frame), (struct slice){NULL, 0}) == 0)
+        p->kept_told = kept(r);
 }
 
 void kept_heard(struct replication *r, struct peer *p, struct slice payload)
@@ -94,7 +100,7 @@ void kept_tick(struct replication *r, int64_t now)
     r->kept_ms = now + KEPT_MS;
     for (unsigned i = 0; i < r->n_peers; i++) {
         struct link *l = core_link(r, r->peers[i]->id);
-        if (l)
+        if (l && r->peers[i]->kept_told != kept(r))
             kept_tell(r, r->peers[i], l);
     }
 }

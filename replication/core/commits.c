@@ -41,17 +41,19 @@ static bool message_make(struct replication *r, const struct peer *p, struct raf
 /* The turn follows by itself. */
 static void time_came(uv_timer_t *t)
 {
-    (void)t;
+    container_of(t, struct replication, commits.timer)->commits.due_ms = 0;
 }
 
 /* For what nobody waits for. If not now, there is another turn when it is. */
 static bool is_time(struct replication *r, int64_t now, int64_t *last_ms)
 {
     int64_t left = *last_ms + TOGETHER_MS - now;
-    if (left > 0)
-        uv_timer_start(&r->commits.timer, time_came, (uint64_t)left, 0);
-    else
+    if (left <= 0)
         *last_ms = now;
+    else if (r->commits.due_ms == 0 || now + left < r->commits.due_ms) {
+        r->commits.due_ms = now + left;
+        uv_timer_start(&r->commits.timer, time_came, (uint64_t)left, 0);
+    }
     return left <= 0;
 }
 

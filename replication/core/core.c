@@ -81,6 +81,8 @@ void core_tick(struct replication *r)
         handover_step(r, now);
         return;
     }
+    if (!r->ticking_fast) /* libraft's are enough while they come */
+        uv_timer_start(&r->tick, tick_cb, CORE_TICK_IDLE_MS, CORE_TICK_IDLE_MS);
     core_raft_tick(r);
     lost_tick(r, now);
     proposals_tick(r, now);

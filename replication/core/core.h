@@ -117,6 +117,7 @@ struct peer {
     uint64_t acked_term, acked; /* acked.c */
     struct bytes *vote;         /* lease.c: its request for a vote, which waits; NULL: none */
     uint64_t kept;              /* acked.c: the most that it said to have on its disk */
+    uint64_t kept_told;         /* the same of this node, as that one was told last */
     unsigned keys;              /* keys.c: how many of ours it has there */
     int64_t seen_ms;            /* steady clock, last sign of life; start of knowing it at first */
     /* contact.c, steady clock; 0: never */
@@ -138,7 +139,7 @@ struct proposal {
     void *cb_arg;
     uint64_t term; /* internal: in which it was decided, and only in which it may go into the log */
     bool forwarded;
-    bool early;  /* p->early, and the applier knows that */
+    bool views;  /* it is one of the applier's viewers */
     bool unsure; /* it may be in the log already: sent once, and then no definite refusal */
     struct origin origin;
     enum proposal_state state;
@@ -293,6 +294,7 @@ struct replication {
         uv_timer_t timer;
         bool given;       /* the applier has something to do, and was not woken */
         int64_t woken_ms; /* steady clock */
+        int64_t due_ms;   /* the timer's; 0: it does not run */
     } commits;
 
     /* ---- peers.c ---- */
@@ -316,6 +318,7 @@ struct replication {
     struct reads reads;           /* readindex.c */
     struct lease lease;           /* lease.c */
     bool hushed;                  /* raft.c: the message that libraft looks at wants no answer but a refusal */
+    uint64_t agreed;              /* the follower whose answer, no refusal, libraft is working on; 0: none */
     struct membership membership; /* membership.c and membership_request.c */
     struct gone gone;             /* gone.c */
 

@@ -16,17 +16,19 @@ struct peer *core_peer(struct replication *r, uint64_t id)
     return NULL;
 }
 
+/* Both prefer the one that the lower id dialled: an answer then carries TCP's acknowledgement, which else is a packet. */
 struct link *core_link(struct replication *r, uint64_t id)
 {
     struct peer *p = core_peer(r, id);
-    if (p && p->out && link_is_up(p->out))
-        return p->out;
+    struct link *l = p && p->out && link_is_up(p->out) ? p->out : NULL;
+    if (l && r->identity.node_id < id)
+        return l;
     LIST_EACH(it, tmp, &r->inbounds) {
         struct inbound *in = container_of(it, struct inbound, item);
         if (in->peer == id && link_is_up(in->link))
-            return in->link;
+            l = in->link; /* the newest */
     }
-    return NULL;
+    return l;
 }
 
 unsigned core_voters(struct replication *r)
@@ -213,6 +215,7 @@ static void peer_down(struct peer *p)
     if (p->up)
         p->seen_ms = clock_steady_ms();
     p->up = core_link(p->r, p->id) != NULL;
+    p->kept_told = 0; /* it may have been on its way */
 }
 
 static void out_up(void *arg, struct link *l, const struct link_hello *hello)

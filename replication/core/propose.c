@@ -60,10 +60,10 @@ static void proposal_done(struct replication *r, struct proposal *x, int status,
         if (*at == x)
             *at = x->hash_next;
     }
+    if (x->views)
+        applier_viewers_add(r->applier, -1);
     if (x->p) {
         struct propose *p = x->p;
-        if (x->early)
-            applier_early_wanted(r->applier, -1);
         p->status = status;
         p->result = status == 0 ? bytes_ref(result) : NULL;
         p->index = index;
@@ -176,9 +176,9 @@ static void proposal_enter(struct replication *r, struct proposal *x)
     } else {
         if (x->deadline_ms == 0)
             x->deadline_ms = clock_steady_ms() + r->c.write_wait_ms;
-        x->early = x->p && x->p->early;
-        if (x->early)
-            applier_early_wanted(r->applier, 1);
+        x->views = !x->p || !x->p->early;
+        if (x->views)
+            applier_viewers_add(r->applier, 1);
         x->state = PROPOSAL_WAITING;
         list_append(&r->proposals.waiting, &x->item);
     }
@@ -574,7 +574,7 @@ void proposals_leader_changed(struct replication *r)
 void proposals_result(struct replication *r, const struct applier_result *result)
 {
     struct proposal *x = pending_find(r, result->seq);
-    if (x && (!result->early || x->early))
+    if (x)
         proposal_done(r, x, 0, result->result, result->index);
 }
 

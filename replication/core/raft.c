@@ -97,12 +97,28 @@ static void persisted(void *arg, uint64_t index)
 
 static bool answered(void *arg, uint64_t id, const struct raft_append_entries_result *a)
 {
-    return acked_take(arg, id, a);
+    struct replication *r = arg;
+    r->agreed = a->rejected == 0 ? id : 0;
+    return acked_take(r, id, a);
 }
 
 static void ticked(void *arg)
 {
     core_tick(arg);
+}
+
+/* With a heartbeat timeout of 1 ms (core_raft_start) libraft meets each answer that took as long with another heartbeat: between
+ * data centers that would never end. And of a follower that has everything, an answer to every other one is enough. */
+static void heartbeat_send(struct replication *r, const struct raft_message *m)
+{
+    const struct peer *p = core_peer(r, m->server_id);
+    if (m->server_id == r->agreed)
+        return;
+    bool level = p && p->acked_term == m->append_entries.term && p->acked == raft_last_index(&r->raft);
+    if (level && clock_steady_ms() - p->raft_ms < r->c.election_ms / 4)
+        core_send_hushed(r, m);
+    else
+        core_send(r, m);
 }
 
 static void send_message(void *arg, const struct raft_message *m)
@@ -120,7 +136,10 @@ static void send_message(void *arg, const struct raft_message *m)
     if (m->type == RAFT_TIMEOUT_NOW)
         lease_handing_over(r);
     raft_guard_vote_correct(&r->raft, &corrected);
-    core_send(r, &corrected);
+    if (m->type == RAFT_APPEND_ENTRIES && m->append_entries.n_entries == 0)
+        heartbeat_send(r, m);
+    else
+        core_send(r, &corrected);
 }
 
 static void snapshot_wanted(void *arg, uint64_t index)
@@ -146,6 +165,7 @@ int core_raft_receive(struct replication *r, uint64_t from, const char *address,
     r->hushed = message_head_read(payload, &h) && h.hushed;
     int rc = raft_guard_receive(&r->guard, &r->raft, from, address, payload);
     r->hushed = false;
+    r->agreed = 0;
     return rc;
 }
 

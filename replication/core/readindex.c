@@ -109,6 +109,7 @@ static void index_known(struct replication *r, struct list *of, uint64_t index)
         if (w->b || w->cb) {
             list_remove(&w->item);
             list_append(&r->reads.known, &w->item);
+            applier_show(r->applier, index);
         } else {
             read_done(r, w, 0);
         }

@@ -184,13 +184,13 @@ void link_close(struct link **l)
 /* Links that are up look at the same moments, so that an idle loop wakes once for all of them. */
 static int64_t together(const struct link *l, int64_t at)
 {
-    int64_t step = l->dead_ms / 8;
+    int64_t step = l->dead_ms / 4;
     return (at + step - 1) / step * step;
 }
 
 static int64_t due(const struct link *l)
 {
-    int64_t quiet = l->sent_ms + l->dead_ms / 4, dead = l->alive_ms + l->dead_ms, at = quiet < dead ? quiet : dead;
+    int64_t quiet = l->sent_ms + l->dead_ms / 4, dead = l->alive_ms + l->dead_ms, at;
     switch (l->state) {
     case LINK_STATE_IDLE:
         return l->state_ms + l->backoff_ms;
@@ -198,7 +198,7 @@ static int64_t due(const struct link *l)
     case LINK_STATE_HELLO:
         return l->state_ms + LINK_HANDSHAKE_MS;
     case LINK_STATE_UP:
-        at = together(l, at);
+        at = together(l, quiet) < dead ? together(l, quiet) : dead;
         return at < l->request_due_ms ? at : l->request_due_ms;
     case LINK_STATE_DOWN:
         break;

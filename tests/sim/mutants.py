@@ -158,6 +158,7 @@ MUTANTS = {
             round_start(r, now);
 """, """        round_start(r, now);
 """)],
+    "answered-before-shown": [("replication/applier/batch.c", "a->batch_results && atomic_load(&a->viewers) == 0", "a->batch_results")],
     "applied-before-persisted": [("replication/applier/batch.c", "applier_queue_take(a, a->persisted)", "applier_queue_take(a, UINT64_MAX)")],
 }
 
