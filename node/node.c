@@ -434,6 +434,7 @@ static void check(uv_timer_t *t)
         guesses_tick(n->services.guesses, clock_steady_ms(), tell, n);
         names_tick(n->services.greys, clock_steady_ms(), slice_make(&(uint8_t){TELL_GREYS}, 1), tell, n);
         debts_tick(n->services.limits, TELL_LIMITS, tell, n);
+        rides_tick(&n->services.rides, now.voters_reachable < now.voters, clock_steady_ms());
         questions_tick(n->questions);
         trace_disk_full(n->services.trace, now.disk_full);
         problems_tell(n, &now);

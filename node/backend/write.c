@@ -20,9 +20,6 @@
 #include "store/command.pb-c.h"
 
 enum {
-    /* Records ride in the command, which spares the round of fsyncs before the proposal, while all that ride from here take no
-     * more than this. Beyond it that round is shared by many, and the log is better kept small (measured: docs/measured.md). */
-    BODIES_RIDE_MAX = 24 * 1024,
     /* Parsed and hashed on the loop up to this size, all bodies of a write together. */
     END_ON_LOOP_MAX = 64 * 1024,
 };
@@ -64,14 +61,8 @@ struct delivery {
 static void rides_or_not(struct prepared *p)
 {
     const struct bytes *record = p->ending.result.record;
-    _Atomic unsigned *riding = &p->flow->worker->services->riding;
-    if (!record || record->n > BODIES_RIDE_MAX)
-        return;
-    unsigned n = (unsigned)record->n;
-    if (atomic_fetch_add(riding, n) + n <= BODIES_RIDE_MAX)
-        p->rides = n;
-    else
-        atomic_fetch_sub(riding, n);
+    if (record && rides_begin(&p->flow->worker->services->rides, record->n))
+        p->rides = (unsigned)record->n;
 }
 
 /* ---- for mailctl trace ---- */
@@ -110,7 +101,7 @@ static void flow_end(struct write_flow *f, int status)
     end_note(f, status);
     for (unsigned i = 0; i < w->message_n && f->prepared; i++) {
         body_in_free(&f->prepared[i].in);
-        atomic_fetch_sub(&f->worker->services->riding, f->prepared[i].rides);
+        rides_end(&f->worker->services->rides, f->prepared[i].rides);
     }
     mem_free(f->prepared);
     mem_free(f->command);
@@ -339,7 +330,7 @@ static void flow_propose(struct write_flow *f)
     f->propose.home = home_of(f->worker);
     f->propose.command = slice_make(f->command, n);
     f->propose.deadline_ms = backend_deadline(f->worker);
-    f->propose.early = w->kind == WRITE_DELIVER; /* its session reads no mailbox */
+    f->propose.early = w->kind == WRITE_DELIVER && !f->reservation; /* no session reads it next, nor the queue */
     pace_propose(&f->pace, &f->propose);
 }
 

@@ -6,6 +6,7 @@
 #include "node/services/compute.h"
 #include "node/services/lanes.h"
 #include "node/services/recent.h"
+#include "node/services/rides.h"
 #include "replication/replication.h"
 #include "store/bodies.h"
 #include "store/store.h"
@@ -58,9 +59,9 @@ struct services {
     struct attached *attached; /* texts of attachments; NULL: there is no converter */
     struct login_counts *login_counts;
     unsigned write_wait_ms;
-    struct budget *budget;                                /* of messages that come in */
-    _Atomic bool memory_full;                             /* new mail is refused (memory.h). Set by main */
-    _Atomic unsigned riding;                              /* octets of bodies that ride in commands under way */
+    struct budget *budget;    /* of messages that come in */
+    _Atomic bool memory_full; /* new mail is refused (memory.h). Set by main */
+    struct rides rides;
     _Atomic bool bodies_held;                             /* a backup is being taken: no body goes (janitor) */
     struct worker_backend *workers[SERVICES_WORKERS_MAX]; /* complete before mail flows; then fixed */
     unsigned worker_n;

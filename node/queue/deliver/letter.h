@@ -9,7 +9,7 @@
 #include "node/queue/deliver/ground.h"
 #include "store/command.pb-c.h"
 
-enum { LETTER_INLINE_MAX = 6 * 1024 /* a record up to this rides in the command (node/backend/write.c) */ };
+enum { LETTER_INLINE_MAX = 6 * 1024 /* a record up to this rides in the command (node/services/rides.h) */ };
 
 struct letter {
     uint64_t accounts[RECIPIENT_ACCOUNTS_MAX];
