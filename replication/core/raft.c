@@ -107,8 +107,8 @@ static void ticked(void *arg)
     core_tick(arg);
 }
 
-/* With a heartbeat timeout of 1 ms (core_raft_start) libraft meets each answer that took as long with another heartbeat: between
- * data centers that would never end. And of a follower that has everything, an answer to every other one is enough. */
+/* With a heartbeat timeout of 1 ms (core_raft_start) libraft meets an answer that took as long with heartbeats, which are answered
+ * in turn; commits.c tells what they would. And of a follower that has everything, an answer to every other one is enough. */
 static void heartbeat_send(struct replication *r, const struct raft_message *m)
 {
     const struct peer *p = core_peer(r, m->server_id);

@@ -42,13 +42,16 @@ class Forward(threading.Thread):
         client.close()
         server.close()
 
-    @staticmethod
-    def pump(source, target):
+    def passes(self):
+        """A portion is about to."""
+
+    def pump(self, source, target):
         try:
             while True:
                 data = source.recv(65536)
                 if not data:
                     break
+                self.passes()
                 target.sendall(data)
         except OSError:
             pass
