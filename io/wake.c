@@ -3,6 +3,7 @@
 #include "base/err.h"
 
 #include <errno.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -43,10 +44,13 @@ int wake_init(struct wake *w, uv_loop_t *loop, void (*woken)(void *arg), void *a
 
 void wake_send(struct wake *w)
 {
-    if (running == w)
+    if (running == w) {
         uv_idle_start(&w->idle, idled);
-    else
-        (void)eventfd_write(w->fd, 1);
+        return;
+    }
+    atomic_fetch_add(&w->senders, 1);
+    (void)eventfd_write(w->fd, 1);
+    atomic_fetch_sub(&w->senders, 1);
 }
 
 void wake_run(struct wake *w)
@@ -67,5 +71,8 @@ void wake_close(struct wake *w)
     uv_close((uv_handle_t *)&w->poll, NULL);
     uv_close((uv_handle_t *)&w->idle, NULL);
     uv_run(w->poll.loop, UV_RUN_DEFAULT);
-    close(atomic_exchange(&w->fd, -1));
+    int fd = atomic_exchange(&w->fd, -1);
+    while (atomic_load(&w->senders) > 0) /* its task may have run, and ended the loop, before it has written */
+        sched_yield();
+    close(fd);
 }

@@ -7,8 +7,9 @@
 
 struct wake {
     _Atomic int fd;
-    uv_poll_t poll; /* for other threads */
-    uv_idle_t idle; /* for its own */
+    _Atomic unsigned senders; /* that may have read it */
+    uv_poll_t poll;           /* for other threads */
+    uv_idle_t idle;           /* for its own */
     void (*woken)(void *arg);
     void *arg;
 };

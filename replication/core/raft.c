@@ -115,7 +115,8 @@ static void heartbeat_send(struct replication *r, const struct raft_message *m)
     if (m->server_id == r->agreed)
         return;
     bool level = p && p->acked_term == m->append_entries.term && p->acked == raft_last_index(&r->raft);
-    if (level && clock_steady_ms() - p->raft_ms < r->c.election_ms / 4)
+    unsigned missed_ms = r->c.election_ms < r->c.dead_after_ms / 2 ? r->c.election_ms : r->c.dead_after_ms / 2;
+    if (level && clock_steady_ms() - p->raft_ms < missed_ms / 4)
         core_send_hushed(r, m);
     else
         core_send(r, m);

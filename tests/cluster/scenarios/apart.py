@@ -28,6 +28,16 @@ def move_away(t, node, port):
     return ways
 
 
+def patient(t):
+    """Where elections may take long, an idle leader hears enough all the same."""
+    leader = t.cluster(settings=["peer.election_ms=20000"]).leader()
+    ready = []
+    for _ in range(30):
+        time.sleep(0.1)
+        ready.append(leader.ready())
+    check(sum(ready) > 20, f"an idle leader is not ready: {ready}")
+
+
 def run(t):
     cluster, base = t.cluster(), free_base(10)
     user, = cluster.add_users(1)
@@ -48,3 +58,4 @@ def run(t):
     usual = sorted(counts)[WRITES // 10]  # the others met a heartbeat
     print(f"APART messages_a_write={usual}")
     check(usual <= MESSAGES_MAX, f"a write takes more messages than it needs: {counts}")
+    patient(t)
