@@ -35,9 +35,10 @@ struct indexer {
     uint64_t reserve, missing;  /* missing: bodies, at the last look */
     int64_t next_us, making_us; /* making: processor time of a round that went into messages */
     uint64_t octets;            /* of the index, as they are counted */
-    uint64_t done_index, done_octets; /* state and index before the last whole round: while they stay, there is no work */
-    struct counter *made;       /* messages */
-    _Atomic uint64_t bytes;     /* as they were counted last */
+    uint64_t done_index,
+        done_octets;        /* state and index before the last whole round: while they stay, there is no work */
+    struct counter *made;   /* messages */
+    _Atomic uint64_t bytes; /* as they were counted last */
     struct mailbox *mailboxes;
     size_t mailbox_n, mailbox_cap;
     /* Of the mailbox that is being read: */

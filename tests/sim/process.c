@@ -9,6 +9,7 @@
 
 #include <fcntl.h>
 #include <malloc.h>
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -120,6 +121,8 @@ static void ranges_list(struct ranges *r, bool with_heap)
 
 void process_keep(void)
 {
+    EVP_CIPHER_free(EVP_CIPHER_fetch(NULL, "AES-256-GCM", NULL)); /* OpenSSL makes its tables once, not for each seed */
+    EVP_MD_free(EVP_MD_fetch(NULL, "SHA256", NULL));
     co_init();
     disk_maps_init();
     kept = shared_new(sizeof *kept);

@@ -1,8 +1,10 @@
 """One account with a million messages expunges, copies, deletes, guesses: another one's mail goes on as if it were alone."""
+import re
 import statistics
 import threading
 import time
 
+from scenarios.fair import fields, parts, subjects, texts
 from support.cluster import PASSWORD, check
 from support.ledger import make_message
 from support.mail import Imap, ImapNo, Smtp
@@ -80,13 +82,25 @@ class Heavy:
         c.do("DELETE Big")
         c.logout()
 
-    def scattered(self):
+    def scattered(self, times):
         """UNCHANGEDSINCE over many UIDs: each answer names half of them."""
         c = self.client()
-        exists = c.select("INBOX")["exists"]
-        uids = ",".join(str(i) for i in range(1, min(exists, 12000), 2))
-        for _ in range(10):
-            c.do(rf"UID STORE {uids} (UNCHANGEDSINCE 1) +FLAGS (\Seen)")
+        last = min(c.select("INBOX")["exists"], 100_000)
+        modseq = int(re.search(rb"HIGHESTMODSEQ (\d+)", c.do("STATUS INBOX (HIGHESTMODSEQ)")[-1][0])[1])
+        for first in range(1, last, 10_000):
+            c.do(rf"UID STORE {','.join(map(str, range(first, first + 10_000, 2)))} +FLAGS.SILENT (\Flagged)")
+        for _ in range(times):
+            c.do(rf"UID STORE 1:{last} (UNCHANGEDSINCE {modseq}) -FLAGS.SILENT (\Flagged)")
+        c.logout()
+
+    def dear(self, mb):
+        """Large mail comes, and is searched and fetched in the ways that cost most."""
+        c = self.client()
+        for prepare in texts, subjects, parts, fields:
+            c.do(f"CREATE {prepare.__name__}")
+            command = prepare(c, mb)
+            c.select(prepare.__name__)
+            c.do(command)
         c.logout()
 
     def guess(self, seconds, threads=40):
@@ -135,7 +149,8 @@ def run(t):
     time.sleep(4 if t.quick else 15)
     heavy = Heavy(cluster.nodes[0], heavy_user)
     phases = [("copy", heavy.copy), ("store and expunge", heavy.expunge), ("copy and delete", heavy.copy_and_delete),
-              ("scattered store", heavy.scattered), ("guessing", lambda: heavy.guess(4 if t.quick else 15)),
+              ("scattered store", lambda: heavy.scattered(5 if t.quick else 50)),
+              ("searches in large mail", lambda: heavy.dear(2 if t.quick else 39)), ("guessing", lambda: heavy.guess(4 if t.quick else 15)),
               ("user remove", heavy.remove), ("purge", lambda: purged(cluster, neighbour))]
     for name, action in phases:
         neighbour.phase, start = name, time.monotonic()
@@ -156,4 +171,4 @@ def run(t):
     ended = sum(not n.pid() for n in cluster.nodes)
     check(ended == 0, f"{ended} nodes ended")
     worst = max(p99(v) for k, v in neighbour.took.items() if k != "quiet")
-    t.say(f"NEIGHBOURS quiet_p99={p99(neighbour.took['quiet']):.0f}ms worst_p99={worst:.0f}ms refused=0 unknown=0 nodes_ended=0")
+    t.last = f"NEIGHBOURS quiet_p99={p99(neighbour.took['quiet']):.0f}ms worst_p99={worst:.0f}ms refused=0 unknown=0 nodes_ended=0"
