@@ -373,6 +373,7 @@ void backend_auth(struct backend *b, struct backend_auth *op)
         if (*c >= 'A' && *c <= 'Z')
             *c = (char)(*c | 0x20);
     l->guess.network = client_network(op->client);
+    l->guess.site = slice_find(op->client, ':') < op->client.n ? client_site(op->client) : 0;
     l->password = mem_strndup(op->password);
     l->password_n = op->password.n;
     l->barrier.task.run = login_synced;

@@ -8,8 +8,10 @@ enum { ANSWER_MS = 500 /* longer than checking the hashes of other servers takes
 enum { HOME_S = 30 * 24 * 3600, HOME_FRESH_S = 29 * 24 * 3600 };
 
 static const struct price account_price = {1, 10000, 20, 60}, network_price = {2, 2000, 100, 300},
-                          home_price = {3, 10000, 20, 60}, recipient_price = {4, 1000, 20, 60};
+                          home_price = {3, 10000, 20, 60}, recipient_price = {4, 1000, 20, 60},
+                          site_price = {5, 250, 800, 2400};
 enum { OWED_MAX_MS = 300 * 2000 }; /* by any of them */
+enum { PAYMENTS_MAX = 3 };
 
 struct guesses {
     struct names *homes;
@@ -44,18 +46,19 @@ static void home_name(const struct guess *w, uint8_t name[KNOWN_NAME_N])
 }
 
 /* What a try costs; returns how many there are. */
-static unsigned payments(const struct guess *w, struct payment all[2])
+static unsigned payments(const struct guess *w, struct payment all[PAYMENTS_MAX])
 {
     all[0] = w->at_home ? (struct payment){&home_price, w->account, w->network}
                         : (struct payment){&account_price, w->account, 0};
     all[1] = (struct payment){&network_price, w->network, 0};
-    return w->at_home ? 1 : 2;
+    all[2] = (struct payment){&site_price, w->site, 0};
+    return w->at_home ? 1 : w->site == 0 ? 2 : 3;
 }
 
 bool guesses_begin(struct guesses *g, struct guess *w, int64_t now_ms)
 {
     uint8_t home[KNOWN_NAME_N];
-    struct payment all[2];
+    struct payment all[PAYMENTS_MAX];
     home_name(w, home);
     w->at_home = names_has(g->homes, home, now_ms);
     unsigned n = payments(w, all);
@@ -64,7 +67,7 @@ bool guesses_begin(struct guesses *g, struct guess *w, int64_t now_ms)
 
 void guesses_back(struct guesses *g, const struct guess *w, int64_t now_ms)
 {
-    struct payment all[2];
+    struct payment all[PAYMENTS_MAX];
     unsigned n = payments(w, all);
     debts_back(g->debts, all, n, now_ms);
 }

@@ -7,7 +7,8 @@
  *                                        at once   then one in
  *   an account                            20        10 s
  *   a network (client_network)           100         2 s
- *   an account at a network where it      20        10 s    instead of the other two: whoever attacks from elsewhere does not
+ *   an IPv6 /48 (client_site)            800      0.25 s
+ *   an account at a network where it      20        10 s    instead of the others: whoever attacks from elsewhere does not
  *     logged in within 30 days                              keep the owner out
  *   recipients that a network asks for    20         1 s
  *
@@ -22,6 +23,7 @@ struct guesses;
 
 struct guess {
     uint64_t account, network; /* any numbers that tell them apart, evenly spread */
+    uint64_t site;             /* the same; 0: none but the network */
     bool at_home;              /* guesses.c's */
 };
 

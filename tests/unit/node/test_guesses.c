@@ -104,6 +104,23 @@ static void a_network_costs_whoever_it_asks_for(void **state)
     assert_false(try(2, 20001, 77));
 }
 
+static void a_site_costs_whichever_network_asks(void **state)
+{
+    (void)state;
+    struct guess home = {.account = 9, .network = 1, .site = 48}, w = {.account = 100, .network = 100, .site = 48};
+    assert_true(guesses_begin(nodes[0], &home, now));
+    guesses_right(nodes[0], &home, now);
+    unsigned n = 0;
+    for (; n < 2000 && guesses_begin(nodes[n % NODES], &w, now); n++, w.account++, w.network++)
+        all_tell();
+    assert_int_equal(n, 800);
+    assert_true(guesses_begin(nodes[1], &home, now));
+    assert_true(guesses_begin(nodes[1], &(struct guess){.account = 8, .network = 2, .site = 49}, now));
+    now += 250;
+    assert_true(guesses_begin(nodes[1], &w, now));
+    assert_false(guesses_begin(nodes[1], &w, now));
+}
+
 static void the_owner_is_let_in_at_home(void **state)
 {
     (void)state;
@@ -210,6 +227,7 @@ int main(void)
 #define TEST(f) cmocka_unit_test_setup_teardown(f, open_nodes, close_nodes)
     const struct CMUnitTest tests[] = {TEST(an_account_costs_on_all_nodes),
                                        TEST(a_network_costs_whoever_it_asks_for),
+                                       TEST(a_site_costs_whichever_network_asks),
                                        TEST(the_owner_is_let_in_at_home),
                                        TEST(no_debt_is_pushed_out),
                                        TEST(what_is_under_way_counts),
