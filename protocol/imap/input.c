@@ -128,6 +128,7 @@ struct slice imap_input_text(const struct imap_input *in)
 
 void imap_input_literal_inline(struct imap_input *in)
 {
+    in->inline_count++;
     literal_start(in, IMAP_IN_INLINE);
 }
 
@@ -165,7 +166,7 @@ void imap_input_reset(struct imap_input *in)
         buf_close(&in->line);
     buf_clear(&in->line);
     in->state = IMAP_IN_LINE;
-    in->text_n = in->inline_n = in->tail_n = 0;
+    in->text_n = in->inline_n = in->inline_count = in->tail_n = 0;
     in->refused = NULL;
 }
 

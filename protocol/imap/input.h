@@ -34,6 +34,7 @@ struct imap_input {
     size_t text_max;     /* limit of text without literals, set by the session */
     size_t text_n;       /* octets of text so far */
     size_t inline_n;     /* octets of literals in the text */
+    size_t inline_count; /* how many these are */
     struct buf line;     /* text and inline literals */
     const char *refused; /* why the command is refused: a response after the tag, "BAD …"; static */
     uint64_t literal_size;

@@ -2,6 +2,10 @@
 #include "protocol/imap/push.h"
 
 enum { IDLE_MS = 31 * 60 * 1000, LOGIN_MS = 3 * 60 * 1000, LITERAL_BEFORE_LOGIN_MAX = 2048 };
+enum {
+    HEAD_MAX = IMAP_TAG_MAX + 32, /* octets that hold a tag and any command's name */
+    APPEND_INLINE_MAX = 64,       /* literals beside messages: the command is parsed anew at each */
+};
 
 void imap_wake(struct imap *im)
 {
@@ -196,14 +200,15 @@ static void command_start(struct imap *im)
 
 static void on_command(struct imap *im);
 
-/* Is the announced literal (a piece of) a message? urls: what is to be read into it before. */
-static bool literal_is_message(struct imap *im, const struct incoming_url **urls_r)
+/* The command that is coming in, if it brings messages; *a_r is behind its name then. */
+static const struct imap_command *command_appending(struct imap *im, struct imap_args *a_r)
 {
-    struct imap_args a = args_of(im);
-    a.in = buf_slice(&im->in.line); /* with its last line end */
-    tag_take(im, &a);
-    const struct imap_command *c = command_take(&a);
-    return c != NULL && (c->options & COMMAND_APPEND) && incoming_expects(im, c, &a, urls_r);
+    *a_r = args_of(im);
+    a_r->in = slice_first(a_r->in, HEAD_MAX);
+    tag_take(im, a_r);
+    const struct imap_command *c = command_take(a_r);
+    a_r->in = buf_slice(&im->in.line); /* with its last line end */
+    return c != NULL && (c->options & COMMAND_APPEND) ? c : NULL;
 }
 
 static const char *message_refusal(struct imap *im)
@@ -245,13 +250,17 @@ static void literal_go_on(struct imap *im, const char *refusal)
 static bool on_literal(struct imap *im)
 {
     const struct incoming_url *urls = NULL;
-    bool message = literal_is_message(im, &urls);
+    struct imap_args a;
+    const struct imap_command *appending = command_appending(im, &a);
+    bool message = appending != NULL && incoming_expects(im, appending, &a, &urls);
     const char *refusal = NULL;
     size_t max = im->account != 0 ? im->limits->literal_max : LITERAL_BEFORE_LOGIN_MAX;
     if (message)
         refusal = message_refusal(im);
     else if (im->in.literal_size > max || im->in.inline_n > max - im->in.literal_size)
         refusal = "BAD [TOOBIG] Literal is too big";
+    else if (appending != NULL && im->in.inline_count == APPEND_INLINE_MAX)
+        refusal = "BAD [LIMIT] Too many literals, send URLs as quoted strings";
     if (refusal != NULL || urls == NULL)
         return literal_take(im, message, refusal);
     im->s.blocked = true;

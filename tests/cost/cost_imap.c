@@ -92,6 +92,7 @@ SHAPE_REPEAT(search_texts, "t SEARCH", " TEXT a", "\r\n")
 SHAPE_REPEAT(search_sets, "t SEARCH", " 1", "\r\n")
 SHAPE_REPEAT(literals, "t SEARCH", " SUBJECT {1+}\r\na", "\r\n")
 SHAPE_REPEAT(literals_empty, "t LIST \"\" ", "{0+}\r\n", "\r\n")
+SHAPE_REPEAT(literals_urls, "t APPEND INBOX CATENATE (", "URL {1+}\r\na ", "URL a)\r\n")
 SHAPE_REPEAT(commands, "", "a NOOP\r\n", "")
 SHAPE_REPEAT(commands_empty, "", "\r\n", "")
 SHAPE_REPEAT(long_line, "a ", "x", "\r\n")
@@ -103,6 +104,13 @@ SHAPE_REPEAT(utf7_names, "a SELECT \"", "&AOQ-", "\"\r\n")
 SHAPE_REPEAT(levels, "a CREATE ", "a/", "b\r\n")
 SHAPE_REPEAT(idles, "", "a IDLE\r\nDONE\r\n", "")
 SHAPE_REPEAT(ids, "a ID (", "\"a\" NIL ", "\"b\" \"c\")\r\n")
+
+static void literals_long_tag(unsigned n, struct buf *out)
+{
+    repeat(out, "t", n);
+    repeat(out, " {0+}\r\n", n);
+    buf_append_str(out, "\r\n");
+}
 
 /* Of n messages each is a reply to the one before, which comes after it in the mailbox; or all answer one that is not there. */
 static void threads(struct slice in, unsigned n, bool chain)
@@ -333,6 +341,8 @@ const struct shape shapes_imap[] = {
     {"literals", 100, KEYS, literals, with_one},
     {"literals, by single octets", 100, KEYS, literals, by_one},
     {"literals, empty", 1000, SOME, literals_empty, with_one},
+    {"literals, URLs of CATENATE", 250, 4000, literals_urls, with_one},
+    {"literals, behind a long tag", 250, 4000, literals_long_tag, with_one},
     {"commands", 1000, SOME, commands, with_one},
     {"commands, empty", 100, 900, commands_empty, with_one},
     {"long line", 1000, MANY, long_line, with_one},

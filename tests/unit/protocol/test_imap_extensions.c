@@ -374,6 +374,23 @@ static void test_catenate_limits(void **state)
     imap_client_close(&c);
 }
 
+static void test_catenate_literals(void **state)
+{
+    (void)state;
+    struct imap_client c;
+    fake_backend_message(fb, inbox, slice_str(parts_mail), 0, 0);
+    imap_client_login(&c, fb, "bob@example.org", "secret");
+    for (unsigned n = 65; n >= 64; n--) {
+        imap_client_send(&c, slice_str("a APPEND INBOX CATENATE ("));
+        for (unsigned i = 0; i < n; i++)
+            imap_client_send(&c, slice_str("URL {13+}\r\n/INBOX/;UID=1 "));
+        imap_client_talk(&c, "TEXT {1+}\r\nx)\r\n",
+                         n == 64 ? "a OK [APPENDUID 1002 2] APPEND completed\r\n"
+                                 : "a BAD [LIMIT] Too many literals, send URLs as quoted strings\r\n");
+    }
+    imap_client_close(&c);
+}
+
 /* RFC 9586 */
 static void test_uidonly(void **state)
 {
@@ -728,6 +745,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_uidonly, setup, teardown),
         cmocka_unit_test_setup_teardown(test_catenate, setup, teardown),
         cmocka_unit_test_setup_teardown(test_catenate_limits, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_catenate_literals, setup, teardown),
         cmocka_unit_test_setup_teardown(test_nul, setup, teardown),
         cmocka_unit_test_setup_teardown(test_guid, setup, teardown),
         cmocka_unit_test_setup_teardown(test_preview, setup, teardown),
