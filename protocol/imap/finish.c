@@ -140,16 +140,8 @@ static const char *limit_text(const struct imap *im)
     return "The mailbox has no room for so many messages, or keywords";
 }
 
-void imap_finish_error(struct imap *im, int status)
+const char *imap_error_text(int status)
 {
-    if (status == ERR_TOOBIG) {
-        imap_finish(im, "NO [LIMIT] %s", limit_text(im));
-        return;
-    }
-    if (status == ERR_TIMEOUT) {
-        finish_unknown(im);
-        return;
-    }
     static const struct {
         int status;
         const char *text;
@@ -165,11 +157,22 @@ void imap_finish_error(struct imap *im, int status)
         {ERR_BUSY, "NO [UNAVAILABLE] Server is busy, try again later"},
     };
     for (size_t i = 0; i < sizeof table / sizeof *table; i++)
-        if (table[i].status == status) {
-            imap_finish(im, "%s", table[i].text);
-            return;
-        }
-    imap_finish(im, "NO [UNAVAILABLE] Temporarily unavailable, try again later");
+        if (table[i].status == status)
+            return table[i].text;
+    return "NO [UNAVAILABLE] Temporarily unavailable, try again later";
+}
+
+void imap_finish_error(struct imap *im, int status)
+{
+    if (status == ERR_TOOBIG) {
+        imap_finish(im, "NO [LIMIT] %s", limit_text(im));
+        return;
+    }
+    if (status == ERR_TIMEOUT) {
+        finish_unknown(im);
+        return;
+    }
+    imap_finish(im, "%s", imap_error_text(status));
 }
 
 void imap_finish_spent(struct imap *im)

@@ -6,7 +6,7 @@ static void room(void *arg)
     im->full = false;
     if (catenate_room(im))
         return;
-    if (im->command == NULL)
+    if (im->command == NULL && im->in.state != IMAP_IN_DECIDE)
         im->s.blocked = false;
     im->s.host->wake(im->s.host);
 }
@@ -70,6 +70,27 @@ static const struct incoming_url *urls_copy(struct arena *to, const struct incom
     return first;
 }
 
+static uint32_t replaced_uid(struct imap *im, const struct imap_command *c, struct imap_span number)
+{
+    struct imap_set set = {.spans = &number, .n = 1};
+    struct uid_set uids = {0};
+    bool known = im->box != NULL && imap_set_resolve(&set, c->options & COMMAND_UID, &im->box->uids, NULL, &uids);
+    uint32_t uid = known && uids.n > 0 ? uids.ranges[0].first : 0;
+    uid_set_close(&uids);
+    return uid;
+}
+
+static void target_keep(struct imap *im, const struct imap_command *c, const struct append *p)
+{
+    struct incoming *in = incoming_of(im);
+    in->next = p->n - 1;
+    if (im->in.body_n > 0 || im->bad_name)
+        return;
+    in->mailbox = arena_copy(&im->arena, p->name);
+    in->replaces = c->run == imap_replace_run;
+    in->replaced = in->replaces ? replaced_uid(im, c, p->replaces) : 0;
+}
+
 /* The command's own parser says where the text ends. What it makes of half a command is thrown away. */
 bool incoming_expects(struct imap *im, const struct imap_command *c, struct imap_args *a,
                       const struct incoming_url **urls_r)
@@ -80,26 +101,69 @@ bool incoming_expects(struct imap *im, const struct imap_command *c, struct imap
     bool expects = !c->parse(im, a) && a->message;
     const struct append *p = im->data;
     *urls_r = expects ? urls_copy(&kept, catenate_unread(im, p->urls)) : NULL;
-    unsigned next = expects ? p->n - 1 : 0;
-    arena_close(&im->arena);
+    struct arena parsed = im->arena;
     im->arena = kept;
+    if (expects)
+        target_keep(im, c, p);
+    arena_close(&parsed);
     im->data = NULL;
     im->said = (struct slice){NULL, 0};
     im->bad_name = false;
-    if (expects)
-        incoming_of(im)->next = next;
     return expects;
 }
 
-const char *incoming_refusal(struct imap *im, uint64_t more)
+/* ---- whether it may come ---- */
+
+static uint64_t size_so_far(const struct imap *im)
 {
     uint64_t total = 0;
     for (unsigned i = 0; im->incoming != NULL && i < im->incoming->n; i++)
         total += im->incoming->at[i].size;
+    return total;
+}
+
+const char *incoming_refusal(struct imap *im, uint64_t more)
+{
+    uint64_t total = size_so_far(im);
     if (total > im->limits->message_max || more > im->limits->message_max - total)
         return "NO [TOOBIG] Message is too big";
     int status = im->s.backend->ops->admit(im->s.backend, &im->s.client, more);
     if (status == ERR_NOSPACE)
         return "NO [UNAVAILABLE] No space left on the server, try again later";
     return status != 0 ? "NO [UNAVAILABLE] Server is busy, try again later" : NULL;
+}
+
+static bool fits(uint64_t has, uint64_t more, uint64_t max)
+{
+    return max == 0 || (has <= max && more <= max - has);
+}
+
+/* What the mailbox's owner holds more afterwards counts (RFC 8508 3.3). Who may not write there learns nothing of it. */
+static int quota_check(struct imap *im, struct backend_view *v)
+{
+    const struct incoming *in = im->incoming;
+    struct mailbox_info to, from;
+    struct message_info old = {0};
+    struct quota_info q;
+    if (in->mailbox.n == 0 || v->ops->mailbox_find(v, in->mailbox, &to) != 0 || !to.selectable ||
+        !(to.rights & RIGHT_INSERT) || v->ops->quota(v, to.account, &q) != 0)
+        return 0;
+    if (in->replaces && (in->replaced == 0 || v->ops->mailbox_get(v, im->box->id, &from) != 0 ||
+                         v->ops->message_get(v, from.id, in->replaced, &old) != 0))
+        return 0;
+    bool within = in->replaces && from.account == to.account;
+    uint64_t size = size_so_far(im) + im->in.literal_size, freed = within ? old.size : 0;
+    if (size <= freed)
+        return 0;
+    if (!fits(q.bytes, size - freed, q.bytes_max))
+        return ERR_QUOTA;
+    return fits(q.messages, within ? 0 : in->next + 1, q.messages_max) ? 0 : ERR_MESSAGES;
+}
+
+int incoming_quota_check(struct imap *im)
+{
+    struct backend_view *v = imap_view(im);
+    int status = quota_check(im, v);
+    v->ops->close(v);
+    return status;
 }

@@ -36,6 +36,10 @@ struct incoming {
     unsigned n;
     unsigned next;             /* the message that the announced literal is for */
     struct catenate *catenate; /* NULL: no URLs so far */
+    /* Known from the first literal on: */
+    struct slice mailbox; /* where they go; empty: the name is malformed */
+    bool replaces;
+    uint32_t replaced; /* its UID; 0: there is no such message */
 };
 struct incoming *incoming_of(struct imap *im); /* the command's; made when there is none */
 
@@ -47,6 +51,9 @@ bool incoming_expects(struct imap *im, const struct imap_command *c, struct imap
 struct incoming_message *incoming_message(struct imap *im, unsigned i);
 /* Why so many octets more may not come: a response after the tag. NULL: they may. */
 const char *incoming_refusal(struct imap *im, uint64_t more);
+/* ERR_QUOTA or ERR_MESSAGES: as far as this node knows, the write would end so with the announced literal. Else 0, also where it
+ * would fail for another reason. */
+int incoming_quota_check(struct imap *im);
 
 /* ---- catenate.c ---- */
 

@@ -64,10 +64,10 @@ static void sync_done(struct backend_op *op)
     imap_pause(im, run);
 }
 
-static void sync_start(struct imap *im)
+static void sync_start(struct imap *im, void (*done)(struct backend_op *op))
 {
     struct backend_sync *sync = arena_alloc(&im->arena, sizeof *sync);
-    sync->op.done = sync_done;
+    sync->op.done = done;
     sync->op.owner = im;
     im->synced = true;
     session_op_begin(&im->s, &sync->op);
@@ -78,7 +78,7 @@ bool imap_rerun_synced(struct imap *im)
 {
     if (im->synced)
         return false;
-    sync_start(im);
+    sync_start(im, sync_done);
     return true;
 }
 
@@ -190,7 +190,7 @@ static void command_start(struct imap *im)
     } else if (im->bad_name && c->run != imap_select_run && c->run != imap_examine_run) { /* those close the last one */
         imap_finish(im, "NO [CANNOT] Malformed mailbox name");
     } else if ((c->options & COMMAND_SYNC) && im->account != 0) {
-        sync_start(im);
+        sync_start(im, sync_done);
     } else {
         c->run(im);
     }
@@ -238,11 +238,34 @@ static bool literal_take(struct imap *im, bool message, const char *refusal)
     return false;
 }
 
+static void quota_synced(struct backend_op *op)
+{
+    struct imap *im = op->owner;
+    if (!session_op_end(&im->s))
+        return;
+    int status = op->status != 0 ? ERR_UNAVAILABLE : incoming_quota_check(im);
+    im->s.blocked = im->full;
+    if (literal_take(im, true, status != 0 ? imap_error_text(status) : NULL))
+        on_command(im);
+    imap_wake(im);
+}
+
+/* As literal_take, but a client that waits is not asked for what the quota has no room for. It may have made room through another
+ * node, so that is said only after a sync. */
+static bool literal_weigh(struct imap *im, bool message, const char *refusal)
+{
+    if (!message || refusal != NULL || !im->in.literal_sync || incoming_quota_check(im) == 0)
+        return literal_take(im, message, refusal);
+    im->s.blocked = true;
+    sync_start(im, quota_synced);
+    return false;
+}
+
 /* The URLs before it are read. */
 static void literal_go_on(struct imap *im, const char *refusal)
 {
     im->s.blocked = false;
-    if (literal_take(im, true, refusal != NULL ? refusal : message_refusal(im)))
+    if (literal_weigh(im, true, refusal != NULL ? refusal : message_refusal(im)))
         on_command(im);
     imap_wake(im);
 }
@@ -262,7 +285,7 @@ static bool on_literal(struct imap *im)
     else if (appending != NULL && im->in.inline_count == APPEND_INLINE_MAX)
         refusal = "BAD [LIMIT] Too many literals, send URLs as quoted strings";
     if (refusal != NULL || urls == NULL)
-        return literal_take(im, message, refusal);
+        return literal_weigh(im, message, refusal);
     im->s.blocked = true;
     catenate_begin(im, urls, literal_go_on);
     return false;

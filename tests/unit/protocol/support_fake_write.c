@@ -77,7 +77,9 @@ static int write_append(struct fake_backend *fb, struct write *w)
     uint64_t more = 0;
     for (unsigned i = 0; i < w->message_n; i++)
         more += fake_body_whole(w->messages[i].in)->n;
-    int over = quota_check(fb, m->account, more, w->message_n);
+    bool within = w->replaces && from->account == m->account;
+    uint64_t freed = within ? from->messages[replaced].size : 0;
+    int over = more <= freed ? 0 : quota_check(fb, m->account, more - freed, w->message_n - within);
     if (over)
         return over;
     buf_printf(&fb->trace, "append %s %u\n", m->name, w->message_n);

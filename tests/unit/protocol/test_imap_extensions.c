@@ -90,6 +90,64 @@ static void test_quota(void **state)
     TABLE(both);
 }
 
+static const char over_quota[] = "a NO [OVERQUOTA] Quota would be exceeded\r\n", invited[] = "+ OK\r\n";
+
+static void test_quota_before_literal(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        {"a APPEND INBOX {6}\r\n", invited},
+        {"a APPEND INBOX {7}\r\n", over_quota},
+        {"a APPEND INBOX {1+}\r\nx {1}\r\n",
+         "a NO [OVERQUOTA] More messages than the quota allows, however short they are\r\n"},
+        {"a APPEND INBOX CATENATE (URL /INBOX/;UID=2 TEXT {2}\r\n", invited},
+        {"a APPEND INBOX CATENATE (URL /INBOX/;UID=2 TEXT {3}\r\n", over_quota},
+        {"a REPLACE 1 INBOX {10}\r\n", invited},
+        {"a REPLACE 1 INBOX {11}\r\n", over_quota},
+        {"a UID REPLACE 2 INBOX {10}\r\n", invited},
+        {"a UID REPLACE 2 INBOX {11}\r\n", over_quota},
+        {"a APPEND Shared/ann@example.org/Open {20}\r\n", invited},
+        {"a APPEND Shared/ann@example.org/Open {21}\r\n", over_quota},
+        {"a REPLACE 1 Shared/ann@example.org/Open {21}\r\n", over_quota},
+        {"a APPEND Shared/ann@example.org/Seen {21}\r\n", invited},
+        {"a APPEND Shared/ann@example.org/INBOX {21}\r\n", invited},
+    };
+    uint64_t ann = fake_backend_account(fb, "ann@example.org", "secret");
+    fake_backend_rights(fb, fake_backend_mailbox(fb, ann, "Open"), bob, RIGHT_LOOKUP | RIGHT_INSERT);
+    fake_backend_rights(fb, fake_backend_mailbox(fb, ann, "Seen"), bob, RIGHT_LOOKUP);
+    fake_backend_quota(fb, ann, 20, 0);
+    fake_backend_quota(fb, bob, 10, 2);
+    fake_backend_expunge(fb, inbox, fake_backend_message(fb, inbox, slice_str("gone"), 0, 0));
+    fake_backend_message(fb, inbox, slice_str("four"), 0, 0);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct imap_client c;
+        imap_client_login(&c, fb, "bob@example.org", "secret");
+        imap_client_send(&c, slice_str("s SELECT INBOX\r\n"));
+        imap_client_forget(&c);
+        imap_client_talk(&c, rows[i].say, rows[i].expect);
+        imap_client_close(&c);
+    }
+}
+
+/* Room was made through another node. Until that is known no input is taken, though the backend has room for it. */
+static void test_quota_lagging(void **state)
+{
+    (void)state;
+    struct imap_client c;
+    fake_backend_quota(fb, bob, 5, 0);
+    fake_backend_message(fb, inbox, slice_str("four"), 0, 0);
+    imap_client_login(&c, fb, "bob@example.org", "secret");
+    fb->tight = fb->held[FAKE_SYNC] = true;
+    imap_client_talk(&c, "a APPEND INBOX {1+}\r\nx {2}\r\n", "");
+    assert_true(c.s->blocked);
+    fake_backend_expunge(fb, inbox, 1);
+    fb->held[FAKE_SYNC] = false;
+    imap_client_talk(&c, "yz\r\n", "+ OK\r\na OK [APPENDUID 1002 2:3] APPEND completed\r\n");
+    imap_client_talk(&c, "a APPEND INBOX {3}\r\n", over_quota);
+    imap_client_talk(&c, "b NOOP\r\n", "b OK NOOP completed\r\n");
+    imap_client_close(&c);
+}
+
 static uint64_t ann_box(const char *name)
 {
     uint64_t ann = fake_backend_account(fb, "ann@example.org", "secret");
@@ -734,6 +792,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_quota, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_quota_before_literal, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_quota_lagging, setup, teardown),
         cmocka_unit_test_setup_teardown(test_acl, setup, teardown),
         cmocka_unit_test_setup_teardown(test_acl_changes, setup, teardown),
         cmocka_unit_test_setup_teardown(test_metadata, setup, teardown),
