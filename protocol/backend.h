@@ -466,8 +466,10 @@ struct backend_ops {
     void (*body_get)(struct backend *b, struct backend_body *op);
     void (*compute)(struct backend *b, struct backend_compute *op);
     /* Memory that a command needs with the number of messages: there is so much for all together, and who holds most gives
-     * way. take: any thread, one at a time. False: there is none left for him, or it is wanted by others: let go of all. */
-    struct backend_memory *(*memory_begin)(struct backend *b, const struct backend_client *client);
+     * way. take: any thread, one at a time. False: there is none left for him, or it is wanted by others: let go of all.
+     * `revoked` says the latter to who takes no more: on the session's thread, from its loop, once at most, never after end. */
+    struct backend_memory *(*memory_begin)(struct backend *b, const struct backend_client *client,
+                                           void (*revoked)(void *arg), void *arg);
     bool (*memory_take)(struct backend_memory *m, uint64_t octets);
     void (*memory_end)(struct backend_memory **m); /* NULL is fine; nulls the session's pointer */
     /* Octets of a body that lies on this node, from `from` on: at least one, maybe fewer than wanted, maybe more; they lie in what is

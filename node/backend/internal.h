@@ -40,7 +40,8 @@ void backend_unwatch(struct backend *b, struct backend_watch *watch);
 void backend_listen(struct backend *b, struct backend_listener *l);
 void backend_unlisten(struct backend *b, struct backend_listener *l);
 struct backend_view *backend_view_open(struct backend *b, uint64_t account);
-struct backend_memory *backend_memory_begin(struct backend *b, const struct backend_client *client);
+struct backend_memory *backend_memory_begin(struct backend *b, const struct backend_client *client,
+                                            void (*revoked)(void *arg), void *arg);
 bool backend_memory_take(struct backend_memory *m, uint64_t octets);
 void backend_memory_end(struct backend_memory **m);
 void backend_body_get(struct backend *b, struct backend_body *op);

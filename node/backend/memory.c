@@ -4,19 +4,40 @@
 struct backend_memory {
     struct budget *budget;
     struct budget_claim claim;
+    struct task_queue *home;
+    struct task task; /* posted home when the claim is revoked */
+    void (*revoked)(void *arg);
+    void *arg;
+    bool came, ended; /* the task; the command, while the task was on its way */
 };
 
-/* The next memory_take tells it. */
-static void revoked(struct budget_claim *c)
+static void revoke_came(struct task *t)
 {
-    (void)c;
+    struct backend_memory *m = container_of(t, struct backend_memory, task);
+    m->came = true;
+    if (m->ended)
+        mem_free(m);
+    else
+        m->revoked(m->arg);
 }
 
-struct backend_memory *backend_memory_begin(struct backend *b, const struct backend_client *client)
+/* Any thread. */
+static void claim_revoked(struct budget_claim *c)
+{
+    struct backend_memory *m = container_of(c, struct backend_memory, claim);
+    task_post(m->home, &m->task);
+}
+
+struct backend_memory *backend_memory_begin(struct backend *b, const struct backend_client *client,
+                                            void (*revoked)(void *arg), void *arg)
 {
     struct backend_memory *m = mem_zalloc(sizeof *m);
     m->budget = worker_of(b)->services->budget;
-    budget_join(m->budget, &m->claim, client->account, revoked);
+    m->home = home_of(worker_of(b));
+    m->task.run = revoke_came;
+    m->revoked = revoked;
+    m->arg = arg;
+    budget_join(m->budget, &m->claim, client->account, claim_revoked);
     return m;
 }
 
@@ -32,5 +53,7 @@ void backend_memory_end(struct backend_memory **mp)
     if (m == NULL)
         return;
     budget_leave(m->budget, &m->claim);
-    mem_free(m);
+    m->ended = m->claim.revoked && !m->came;
+    if (!m->ended)
+        mem_free(m);
 }

@@ -97,20 +97,50 @@ static bool work(void *arg)
 
 /* ---- on the loop ---- */
 
+void gather_give_way(struct imap *im)
+{
+    search_sorted_free(im);
+    if (im->amid || im->s.closed)
+        imap_cut(im);
+    else
+        imap_finish(im, "NO [LIMIT] Too many messages for the memory that is free now, ask for fewer at once");
+}
+
 static void answer(struct imap *im)
 {
     struct gather *g = im->data;
-    if (g->lacking)
-        imap_finish(im, "NO [LIMIT] Too many messages for the memory that is free now, ask for fewer at once");
-    else if (imap_is_spent(im))
-        imap_finish_spent(im);
-    else
-        g->ops->answer(g);
+    g->ops->answer(g);
 }
 
 static void worked(struct backend_op *op)
 {
-    imap_op_resume(op, answer);
+    struct imap *im = op->owner;
+    if (!session_op_end(&im->s))
+        return;
+    struct gather *g = im->data;
+    g->worked = true;
+    g->lacking |= g->revoked;
+    if (op->status == 0 && !g->lacking && !imap_is_spent(im)) {
+        imap_pause(im, answer);
+        return;
+    }
+    gather_end(g); /* the command's end may wait for the client */
+    if (op->status != 0)
+        imap_finish_error(im, ERR_UNAVAILABLE);
+    else if (g->lacking)
+        gather_give_way(im);
+    else
+        imap_finish_spent(im);
+}
+
+static void revoked(void *arg)
+{
+    struct gather *g = arg;
+    g->revoked = true;
+    if (!g->worked)
+        return;
+    gather_end(g);
+    gather_give_way(g->im);
 }
 
 void gather_begin(struct imap *im, struct gather *g, const struct gather_ops *ops)
@@ -121,7 +151,7 @@ void gather_begin(struct imap *im, struct gather *g, const struct gather_ops *op
     g->answer = im->data;
     g->before_cleanup = im->cleanup;
     g->backend = b;
-    g->memory = b->ops->memory_begin(b, &im->s.client);
+    g->memory = b->ops->memory_begin(b, &im->s.client, revoked, g);
     g->mailbox = im->box->id;
     g->account = im->account;
     g->uid = imap_uid_command(im);

@@ -2,7 +2,9 @@
  * something is made of all of them. On the pool, in pieces, with memory that the backend has for such commands.
  *
  *   gather_begin ──► begin ──► each, each … ──► step, step … ──► answer
- *                └─► no memory, too much processor time: NO [LIMIT] */
+ *                └─► no memory, too much processor time: NO [LIMIT]
+ *
+ * Memory that others want is let go of at once, whether the client reads or not. Amid the answer that ends the connection. */
 #ifndef PROTOCOL_IMAP_GATHER_H
 #define PROTOCOL_IMAP_GATHER_H
 
@@ -28,6 +30,7 @@ struct gather {
     struct search_answer *answer;
     void (*before_cleanup)(struct imap *im); /* of the search; its data is `answer` */
     struct backend_compute compute;
+    bool worked, revoked; /* the pool is through; the memory is wanted by others */
     /* The pool's, while it works. */
     struct backend *backend;
     struct backend_memory *memory;
@@ -47,5 +50,7 @@ void gather_read(struct gather *g, const struct uid_set *uids);
 void gather_spend(struct gather *g, struct slice summary);
 /* Lets go of g: im->data is the search's answer again. */
 void gather_end(struct gather *g);
+/* After that: ends the command, as there is no memory for it. */
+void gather_give_way(struct imap *im);
 
 #endif

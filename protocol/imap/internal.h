@@ -146,6 +146,7 @@ void imap_finish_spent(struct imap *im);
 void imap_command_clear(struct imap *im);        /* forgets the command; nothing of it may be under way */
 const char *imap_error_text(int status);         /* a response after the tag; static */
 void imap_bye(struct imap *im, const char *why); /* untagged BYE and close */
+void imap_cut(struct imap *im);                  /* close amid a response, where nothing can be said */
 void imap_wake(struct imap *im);                 /* after output from a completion */
 /* Runs the command again after a sync when it had none yet; false: it had. For "not found" on a node that may lag. */
 bool imap_rerun_synced(struct imap *im);

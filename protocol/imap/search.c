@@ -40,12 +40,12 @@ static void run_close(struct search_run *r)
     uid_set_close(&r->want);
     uid_set_close(&r->answer.found);
     uid_set_close(&r->answer.window);
-    mem_free(r->answer.sorted);
 }
 
 static void run_cleanup(struct imap *im)
 {
     struct search_run *r = im->data;
+    search_sorted_free(im);
     run_close(r);
     search_close(r->answer.s);
 }

@@ -221,11 +221,13 @@ struct search_answer {
     struct imap_cursor cursor; /* through found or window: what is written. Or, of SORT, all that is: */
     uint32_t *sorted;          /* numbers as the command has them */
     size_t sorted_n, sorted_at;
+    struct backend_memory *memory; /* for sorted, while it is written */
     uint32_t min_number, max_number;
     uint32_t first, last; /* of a run of numbers that is not written yet; 0: none */
     bool any;             /* a run was written */
     bool lacking;         /* messages that the client knows are expunged */
 };
 void search_answer(struct imap *im);
+void search_sorted_free(struct imap *im); /* of the command's answer, if it has any */
 
 #endif

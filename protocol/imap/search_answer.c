@@ -51,6 +51,14 @@ static bool numbers_write(struct imap *im, bool plain)
     return true;
 }
 
+void search_sorted_free(struct imap *im)
+{
+    struct search_answer *r = im->data;
+    mem_free(r->sorted);
+    r->sorted = NULL;
+    im->s.backend->ops->memory_end(&r->memory);
+}
+
 /* SEARCH may not tell of expunges (RFC 9051 7.5.1), but that there are some (RFC 5530 3). UID SEARCH tells them. */
 static void finish(struct imap *im)
 {
@@ -59,6 +67,7 @@ static void finish(struct imap *im)
         search_among_next(im);
         return;
     }
+    search_sorted_free(im);
     bool hint = r->lacking && !imap_uid_command(im);
     imap_finish(im, "OK %s%s completed", hint ? "[EXPUNGEISSUED] " : "", im->command->name);
 }

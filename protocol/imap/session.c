@@ -23,6 +23,14 @@ void imap_bye(struct imap *im, const char *why)
     imap_wake(im);
 }
 
+void imap_cut(struct imap *im)
+{
+    im->resume = NULL;
+    im->state = IMAP_LOGOUT;
+    im->s.closing = true;
+    imap_wake(im);
+}
+
 void imap_pause(struct imap *im, void (*resume)(struct imap *im))
 {
     im->resume = resume;

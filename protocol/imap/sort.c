@@ -293,11 +293,23 @@ static uint64_t held(const struct gather *g)
            order_held(&s->order);
 }
 
+static void revoked(void *im)
+{
+    gather_give_way(im);
+}
+
+/* The numbers alone stay, and count, until the client has taken them. */
 static void answer(struct gather *g)
 {
     struct imap *im = g->im;
+    struct backend *b = g->backend;
+    struct search_answer *a = g->answer;
     gather_end(g);
-    search_answer(im);
+    a->memory = b->ops->memory_begin(b, &im->s.client, revoked, im);
+    if (b->ops->memory_take(a->memory, a->sorted_n * sizeof *a->sorted))
+        search_answer(im);
+    else
+        gather_give_way(im);
 }
 
 void sort_found(struct imap *im)

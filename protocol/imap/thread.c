@@ -104,6 +104,7 @@ static void write_go_on(struct imap *im)
     }
     buf_append_str(&im->s.out, "\r\n");
     im->amid = false;
+    gather_end(&t->gather);
     imap_finish(im, "OK %s completed", im->command->name);
 }
 

@@ -406,11 +406,36 @@ static void checked_goes_to_disk(void **state)
     buf_close(&all);
 }
 
+static void on_revoked(void *arg)
+{
+    assert_non_null(*(struct backend_memory **)arg);
+    backend_memory_end(arg);
+}
+
+/* A command that holds all is told so from its loop, unless it has ended by then. */
+static void command_gives_way(void **state)
+{
+    struct bench *b = *state;
+    struct backend_client other = {.account = 8};
+    for (int ends = 0; ends < 2; ends++) {
+        struct backend_memory *m = backend_memory_begin(b->backend, &other, on_revoked, &m);
+        assert_true(backend_memory_take(m, BUDGET));
+        struct body_in *in = begin(b, 0);
+        backend_body_feed(in, SLICE_LITERAL("x"));
+        assert_non_null(m);
+        if (ends)
+            backend_memory_end(&m);
+        assert_true(task_queue_run(&b->loop.queue));
+        assert_null(m);
+        backend_body_abandon(&in);
+    }
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, bench_open, bench_close)
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(any_portions), TEST(abandoned),           TEST(over_budget),
-                                       TEST(client_gone),  TEST(goes_to_disk),        TEST(disk_is_full),
-                                       TEST(checked),      TEST(checked_goes_to_disk)};
+    const struct CMUnitTest tests[] = {
+        TEST(any_portions), TEST(abandoned), TEST(over_budget),          TEST(client_gone),      TEST(goes_to_disk),
+        TEST(disk_is_full), TEST(checked),   TEST(checked_goes_to_disk), TEST(command_gives_way)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

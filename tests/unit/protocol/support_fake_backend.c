@@ -481,14 +481,24 @@ static void op_fetched(struct backend *b, const struct backend_client *client, u
 struct backend_memory {
     struct fake_backend *fb;
     uint64_t octets;
+    void (*revoked)(void *arg);
+    void *arg;
 };
 
-static struct backend_memory *op_memory_begin(struct backend *b, const struct backend_client *client)
+static struct backend_memory *op_memory_begin(struct backend *b, const struct backend_client *client,
+                                              void (*revoked)(void *arg), void *arg)
 {
     (void)client;
     struct backend_memory *m = mem_zalloc(sizeof *m);
     m->fb = container_of(b, struct fake_backend, backend);
-    return m;
+    m->revoked = revoked;
+    m->arg = arg;
+    return m->fb->memory = m;
+}
+
+void fake_backend_revoke(struct fake_backend *fb)
+{
+    fb->memory->revoked(fb->memory->arg);
 }
 
 static bool op_memory_take(struct backend_memory *m, uint64_t octets)
@@ -499,6 +509,8 @@ static bool op_memory_take(struct backend_memory *m, uint64_t octets)
 
 static void op_memory_end(struct backend_memory **m)
 {
+    if (*m != NULL && (*m)->fb->memory == *m)
+        (*m)->fb->memory = NULL;
     mem_free(*m);
     *m = NULL;
 }

@@ -64,6 +64,7 @@ struct fake_backend {
     struct bytes *queued; /* the last body with recipients elsewhere, */
     struct bytes *report; /* and the last one for the journal */
     size_t queued_skip;
+    struct backend_memory *memory; /* the one that was begun last, until its end */
 
     /* Inside. */
     struct fake_call *first, *last;
@@ -121,6 +122,9 @@ void fake_backend_prune(struct fake_backend *fb, uint64_t mailbox);
 uint32_t fake_backend_count(struct fake_backend *fb, uint64_t mailbox);
 /* The message's bytes; empty when there is none. Valid until the backend is freed. */
 struct slice fake_backend_body(struct fake_backend *fb, uint64_t mailbox, uint32_t uid);
+
+/* fb->memory is wanted by others, just after the last memory_take. */
+void fake_backend_revoke(struct fake_backend *fb);
 
 /* Runs one operation or notification that is not held; false when there was none. */
 bool fake_backend_run_one(struct fake_backend *fb);

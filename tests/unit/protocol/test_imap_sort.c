@@ -451,6 +451,52 @@ static void test_memory(void **state)
     TABLE(rows);
 }
 
+static void turns_unread(struct session *s)
+{
+    while (s->more || fake_backend_run_one(fb)) {
+        s->more = false;
+        s->ops->go_on(s);
+    }
+}
+
+enum moment { WORKING, BEFORE_ANSWER, AMID_ANSWER, MOMENTS };
+
+static void revoke_at(const char *command, enum moment moment)
+{
+    struct imap_client c;
+    imap_client_login(&c, fb, "bob@example.org", "secret");
+    imap_client_send(&c, slice_str("s SELECT INBOX\r\n"));
+    fb->held[FAKE_COMPUTE] = true;
+    imap_client_send(&c, slice_str(command));
+    fb->held[FAKE_COMPUTE] = false;
+    while (buf_len(&c.s->out) < SESSION_OUT_HIGH - (moment == AMID_ANSWER ? 100u : 0))
+        buf_append_byte(&c.s->out, ' ');
+    if (moment != WORKING)
+        turns_unread(c.s);
+    assert_non_null(fb->memory);
+    fake_backend_revoke(fb);
+    turns_unread(c.s);
+    assert_null(fb->memory);
+    assert_int_equal(c.s->closing, moment == AMID_ANSWER);
+    imap_client_pump(&c);
+    assert_int_equal(imap_client_saw(&c, "a NO [LIMIT]"), moment != AMID_ANSWER);
+    assert_false(imap_client_saw(&c, "a OK"));
+    imap_client_forget(&c);
+    imap_client_close(&c);
+}
+
+/* A client that does not read keeps no memory that others want. */
+static void test_memory_revoked(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 600; i++)
+        fake_backend_message(fb, inbox, slice_str("Subject: s\r\n\r\n"), 0, 0);
+    for (enum moment m = WORKING; m < MOMENTS; m++) {
+        revoke_at("a SORT (DATE) UTF-8 ALL\r\n", m);
+        revoke_at("a THREAD REFERENCES UTF-8 ALL\r\n", m);
+    }
+}
+
 /* ---- against what is simple ---- */
 
 static int number_cmp(const void *arg, uint32_t a, uint32_t b)
@@ -538,6 +584,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_thread, setup, teardown),
         cmocka_unit_test(test_ids),
         cmocka_unit_test_setup_teardown(test_memory, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_memory_revoked, setup, teardown),
         cmocka_unit_test(test_merge),
         cmocka_unit_test(test_random_threads),
     };
