@@ -297,7 +297,7 @@ static void message_end(struct mime_summary *s)
 void mime_summary_end(struct mime_summary *s, struct buf *out)
 {
     message_end(s);
-    mime_encode(&s->b, out);
+    mime_encode(&s->b, mime_summary_bound(s->at), out);
 }
 
 void mime_summary_free(struct mime_summary **sp)

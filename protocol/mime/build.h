@@ -67,6 +67,7 @@ void mime_content_close(struct mime_content *c); /* given up */
 
 /* Makes the node an opaque part of this type. */
 void mime_content_reset(struct mime_node *node, const char *type, const char *subtype);
-void mime_encode(const struct mime_builder *b, struct buf *out);
+/* Takes out of the tree what does not fit into `most` octets; never the envelope. */
+void mime_encode(struct mime_builder *b, uint64_t most, struct buf *out);
 
 #endif

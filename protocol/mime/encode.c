@@ -44,10 +44,47 @@ static void node_encode(const struct mime_builder *b, const struct mime_node *n,
         node_encode(b, &b->nodes[i], n->body_at, out);
 }
 
-void mime_encode(const struct mime_builder *b, struct buf *out)
+static void tree_encode(const struct mime_builder *b, struct buf *out)
 {
     buf_append_byte(out, MIME_VERSION);
     mime_put_string(out, b->nodes[0].envelope);
     mime_put_string(out, b->threads);
     node_encode(b, &b->nodes[0], 0, out);
+}
+
+/* Nodes are in the order of the message: the first n stay. One that loses all its parts becomes opaque. */
+static void nodes_keep(struct mime_builder *b, uint32_t n)
+{
+    b->n = n;
+    for (struct mime_node *node = b->nodes; node < b->nodes + n; node++) {
+        uint32_t *link = &node->first_child;
+        for (node->child_n = 0; *link != 0 && *link < n; link = &b->nodes[*link].next)
+            node->child_n++;
+        *link = 0;
+        if (node->kind != MIME_LEAF && node->child_n == 0)
+            mime_content_reset(node, "application", "octet-stream");
+    }
+}
+
+/* False: there is nothing more to leave out. */
+static bool tree_shrink(struct mime_builder *b)
+{
+    struct mime_node *root = &b->nodes[0];
+    if (b->n > 1) {
+        nodes_keep(b, b->n * 3 / 4);
+        return true;
+    }
+    bool any = root->param_n > 0 || root->disposition_param_n > 0; /* percent-encoding may have tripled them */
+    root->param_n = root->disposition_param_n = 0;
+    root->params = root->disposition_params = slice_make(NULL, 0);
+    return any;
+}
+
+void mime_encode(struct mime_builder *b, uint64_t most, struct buf *out)
+{
+    size_t before = buf_len(out);
+    do {
+        buf_truncate(out, before);
+        tree_encode(b, out);
+    } while (buf_len(out) - before > most && tree_shrink(b));
 }

@@ -18,6 +18,13 @@ enum {
     MIME_FIELD_MAX = 1 << 20,   /* of a header field; what is behind it is not read */
 };
 
+/* No quota counts a summary, so it has no more octets than this, of a message of that size. Real mail stays far below; beyond it
+ * the last parts are left out, as beyond MIME_PARTS_MAX. */
+static inline uint64_t mime_summary_bound(uint64_t message_n)
+{
+    return 2 * message_n + 512;
+}
+
 /* Reads a message as it comes, in any portions. Keeps a few limits' worth of memory at most (MIME_SUMMARY_MAX,
  * MIME_FIELD_MAX), whatever the message's size. Pure; one thread at a time; cost linear in the input. */
 struct mime_summary;

@@ -79,7 +79,8 @@ static void with_mail(struct slice in, unsigned n)
 
 SHAPE_REPEAT(headers, "", "X-A: b\r\n", "\r\nbody\r\n")
 SHAPE_REPEAT(headers_named, "", "Subject: b\r\n", "\r\nbody\r\n")
-SHAPE_REPEAT(parts, "Content-Type: multipart/mixed; boundary=b\r\n\r\n", "--b\r\n\r\nx\r\n", "--b--\r\n")
+SHAPE_REPEAT(parts, "Content-Type: multipart/mixed; boundary=b\r\n\r\n", "--b\r\n\r\nlong enough to be kept\r\n",
+             "--b--\r\n")
 SHAPE_REPEAT(addresses, "To: ", "a@b.test, ", "\r\n\r\n")
 SHAPE_REPEAT(references, "References: ", "<a@b> ", "\r\n\r\n")
 SHAPE_REPEAT(blobs, "Subject: ", "[a] ", "x\r\n\r\n")

@@ -124,7 +124,7 @@ static void params_different(unsigned n, struct buf *out)
 /* ---- shapes: parts ---- */
 
 #define MULTIPART "Content-Type: multipart/mixed; boundary=b\r\n\r\n"
-SHAPE_REPEAT(parts, MULTIPART, "--b\r\n\r\nx\r\n", "--b--\r\n")
+SHAPE_REPEAT(parts, MULTIPART, "--b\r\n\r\nlong enough to be kept\r\n", "--b--\r\n")
 SHAPE_REPEAT(
     parts_headers, MULTIPART,
     "--b\r\nContent-Type: text/html; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n=41\r\n",

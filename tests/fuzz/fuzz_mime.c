@@ -68,7 +68,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct buf summary = {0}, out = {0};
     mime_summary_build(message, &summary);
     struct slice s = buf_slice(&summary);
-    ENSURE(s.n <= MIME_SUMMARY_MAX && mime_summary_check(s) == 0);
+    ENSURE(s.n <= MIME_SUMMARY_MAX && s.n <= mime_summary_bound(n) && mime_summary_check(s) == 0);
     ensure_portions(message, s);
     for (unsigned i = 0; i < 2; i++) {
         mime_envelope_write(s, i, &out);

@@ -79,6 +79,7 @@ static void build_and_use(struct slice message, struct buf *summary)
     for (size_t n = 1; n <= 7; n += 2)
         expect_in_portions(message, 0, n, buf_slice(summary));
     assert_true(buf_len(summary) <= MIME_SUMMARY_MAX);
+    assert_true(buf_len(summary) <= mime_summary_bound(message.n));
     assert_int_equal(mime_summary_check(buf_slice(summary)), 0);
     use_all(message, buf_slice(summary));
 }
@@ -467,6 +468,54 @@ static void test_limit_bytes(void **state)
     buf_close(&out);
 }
 
+/* What is short to write and long to describe: build_and_use looks at the size. */
+static void test_limit_ratio(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *head, *repeated;
+        unsigned leaves; /* at least */
+    } rows[] = {
+        {"Content-Type: multipart/mixed; boundary=b\n\n", "--b\n", 100},
+        {"Content-Type: multipart/digest; boundary=b\n\n", "--b\n", 50},
+        {"Content-Type: multipart/mixed; boundary=b\n\n", "--b\nContent-Type: text/plain\n\n", 900},
+        {"Content-Type: multipart/mixed; boundary=frontier\n\n", "--frontier\n\na short line\n", 900},
+        {"Content-Type: a/b; n*0*=''a; n*1=\"", "%%%", 1},
+        {"Content-Disposition: a; n*0*=''a; n*1=\"", "%%%", 1},
+        {"To: ", "a,", 1},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct buf message = {0}, summary = {0};
+        buf_append_str(&message, rows[i].head);
+        for (unsigned j = 0; j < 900; j++)
+            buf_append_str(&message, rows[i].repeated);
+        build_and_use(buf_slice(&message), &summary);
+        assert_in_range(leaves_of(buf_slice(&summary)), rows[i].leaves, 900);
+        buf_close(&message);
+        buf_close(&summary);
+    }
+}
+
+/* The envelope is never cut for the bound, so no list of addresses may reach it. */
+static void test_ratio_of_addresses(void **state)
+{
+    (void)state;
+    static const char octets[] = "a@<>,:;()\"[ ";
+    const unsigned n = sizeof octets - 1;
+    for (unsigned i = 0; i < n * n * n; i++) {
+        struct buf message = {0}, summary = {0};
+        const char three[] = {octets[i % n], octets[i / n % n], octets[i / n / n]};
+        buf_append_str(&message, "To: ");
+        for (unsigned j = 0; j < 600; j++)
+            buf_append(&message, three, sizeof three);
+        mime_summary_build(buf_slice(&message), &summary);
+        if (buf_len(&summary) > mime_summary_bound(buf_len(&message)))
+            fail_msg("%.3s: %zu octets", three, buf_len(&summary));
+        buf_close(&message);
+        buf_close(&summary);
+    }
+}
+
 /* Many fields of every kind: what is kept does not grow with them. */
 static void test_many_headers(void **state)
 {
@@ -495,6 +544,8 @@ int main(void)
         cmocka_unit_test(test_limit_parts),
         cmocka_unit_test(test_limit_params),
         cmocka_unit_test(test_limit_bytes),
+        cmocka_unit_test(test_limit_ratio),
+        cmocka_unit_test(test_ratio_of_addresses),
         cmocka_unit_test(test_limit_addresses),
         cmocka_unit_test(test_many_headers),
         cmocka_unit_test(test_unchecked),
