@@ -35,10 +35,8 @@ struct indexer {
     uint64_t reserve, missing;  /* missing: bodies, at the last look */
     int64_t next_us, making_us; /* making: processor time of a round that went into messages */
     uint64_t octets;            /* of the index, as they are counted */
-    uint64_t done_index,
-        done_octets;        /* state and index before the last whole round: while they stay, there is no work */
-    struct counter *made;   /* messages */
-    _Atomic uint64_t bytes; /* as they were counted last */
+    struct counter *made;       /* messages */
+    _Atomic uint64_t bytes;     /* as they were counted last */
     struct mailbox *mailboxes;
     size_t mailbox_n, mailbox_cap;
     /* Of the mailbox that is being read: */
@@ -282,13 +280,9 @@ void indexer_round(struct indexer *i)
     i->octets = 0;
     texts_each(i->services->texts, each_file, i);
     atomic_store(&i->bytes, i->octets);
-    struct store_position p;
-    store_position(i->services->store, &p);
-    bool more = p.index != i->done_index || i->octets != i->done_octets;
-    while (!is_stopped(i) && has_room(i) && more && has_bodies(i))
+    bool more = true;
+    while (more && !is_stopped(i) && has_room(i) && has_bodies(i))
         more = accounts_index(i);
-    i->done_index = more || i->missing ? 0 : p.index;
-    i->done_octets = i->octets;
     made = atomic_load(&i->made->value) - made;
     if (made >= TOLD_FROM)
         log_event(LOG_INFO, "texts indexed", LOG_U("messages", made), LOG_I("ms", clock_steady_ms() - begun_ms));
