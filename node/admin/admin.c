@@ -374,14 +374,30 @@ bool admin_needs_member(struct admin_call *c)
     return false;
 }
 
-void admin_synced(struct admin_call *c, admin_handler *then)
+static void barrier_begin(struct admin_call *c, admin_handler *then, void (*run)(struct task *t), int64_t wait_ms)
 {
     if (!admin_needs_member(c))
         return;
     c->then = then;
-    c->barrier = (struct read_barrier){.task.run = call_synced, .home = &c->host->loop->queue};
-    c->barrier.deadline_ms = clock_steady_ms() + 10000;
+    c->barrier = (struct read_barrier){.task.run = run, .home = &c->host->loop->queue};
+    c->barrier.deadline_ms = clock_steady_ms() + wait_ms;
     replication_read(c->host->services->replication, &c->barrier);
+}
+
+void admin_synced(struct admin_call *c, admin_handler *then)
+{
+    barrier_begin(c, then, call_synced, 10000);
+}
+
+static void call_goes_on(struct task *t)
+{
+    struct admin_call *c = container_of(t, struct admin_call, barrier.task);
+    c->then(c);
+}
+
+void admin_synced_if_possible(struct admin_call *c, admin_handler *then)
+{
+    barrier_begin(c, then, call_goes_on, 250);
 }
 
 struct pause {

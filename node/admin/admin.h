@@ -117,6 +117,8 @@ const char *admin_mailbox(const char *name); /* INBOX, however it is written; ot
 bool admin_needs_member(struct admin_call *c);
 /* Read barrier, then `then` (or the call fails with ERR_UNAVAILABLE). */
 void admin_synced(struct admin_call *c, admin_handler *then);
+/* For what is asked most when something is wrong: without a majority `then` comes all the same, a quarter of a second later. */
+void admin_synced_if_possible(struct admin_call *c, admin_handler *then);
 /* What all nodes tell, as far as they answer in time, in c->status; fails where this node is no member. cluster.c */
 void admin_status(struct admin_call *c, bool digests, int64_t timeout_ms, void (*run)(struct task *t));
 /* `then` in so many milliseconds. */

@@ -203,9 +203,14 @@ void admin_status(struct admin_call *c, bool digests, int64_t timeout_ms, void (
     replication_status(c->host->services->replication, &c->status);
 }
 
-static void status(struct admin_call *c)
+static void status_synced(struct admin_call *c)
 {
     admin_status(c, false, 1000, status_got);
+}
+
+static void status(struct admin_call *c)
+{
+    admin_synced_if_possible(c, status_synced);
 }
 
 static void verify_got(struct task *t)

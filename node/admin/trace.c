@@ -98,15 +98,12 @@ static void answered(struct task *t)
     compute_submit(f->call->host->services->compute, &f->job);
 }
 
-/* Needs no majority: what nodes noted is asked for most when something is wrong. */
-static void trace(struct admin_call *c)
+static void trace_synced(struct admin_call *c)
 {
     const char *words[WORDS_MAX + 1];
     size_t n = admin_arg_list(&c->request, "what", words, WORDS_MAX + 1);
     struct trail_config tc = {.since_ms = 0, .until_ms = INT64_MAX, .inbox = inbox_find};
     struct store_view *v;
-    if (!admin_needs_member(c))
-        return;
     if (n > WORDS_MAX) {
         admin_fail(c, ERR_INVALID, NULL, "at most %d words", WORDS_MAX);
         return;
@@ -135,6 +132,12 @@ static void trace(struct admin_call *c)
         .task.run = answered, .home = &c->host->loop->queue, .kind = QUESTION_TRACE, .wait_ms = WAIT_MS};
     next_write(f);
     questions_ask(c->host->questions, &f->question);
+}
+
+/* A note is of the node that did it, and so ahead of the others' states: by those, what was moved a moment ago would be gone. */
+static void trace(struct admin_call *c)
+{
+    admin_synced_if_possible(c, trace_synced);
 }
 
 const struct admin_handler_entry admin_trace_handlers[] = {

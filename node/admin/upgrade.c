@@ -34,9 +34,14 @@ static void shown(struct task *t)
                           (json_int_t)upgrade_look(s).newest, "members", members, "notes", notes_of(text)));
 }
 
-static void show(struct admin_call *c)
+static void show_synced(struct admin_call *c)
 {
     admin_status(c, false, LOOK_MS, shown);
+}
+
+static void show(struct admin_call *c)
+{
+    admin_synced_if_possible(c, show_synced);
 }
 
 /* ---- upgrade finalize ---- */
