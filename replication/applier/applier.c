@@ -192,10 +192,11 @@ void applier_wake(struct applier *a)
     pthread_cond_signal(&a->wake);
 }
 
-void applier_snapshot(struct applier *a, uint64_t index)
+void applier_snapshot(struct applier *a, uint64_t index, uint64_t term)
 {
     pthread_mutex_lock(&a->lock);
     a->snapshot_index = index;
+    a->snapshot_term = term;
     a->snapshot_reached = false;
     pthread_cond_signal(&a->wake);
     pthread_mutex_unlock(&a->lock);

@@ -59,8 +59,8 @@ void applier_free(struct applier **a); /* after home ran for the last time */
 bool applier_give(struct applier *a, struct applier_entry *first, uint64_t committed, uint64_t term,
                   uint64_t persisted);
 void applier_wake(struct applier *a);
-/* Makes the store durable once it is at index; news says when. */
-void applier_snapshot(struct applier *a, uint64_t index);
+/* Makes the store durable once it is at index, whose entry is of that term; news says when. */
+void applier_snapshot(struct applier *a, uint64_t index, uint64_t term);
 /* The log begins behind a snapshot at index. True: the state is behind; news say when it is no more. *copy_r: a
  * peer's copy is wanted, of at least that index; 0: all that it lacks is here. */
 bool applier_restore(struct applier *a, uint64_t index, uint64_t *copy_r);

@@ -29,7 +29,7 @@ struct applier {
     uint64_t held_from, held_to; /* what is in `held`; 0: nothing */
     uint64_t held_put;           /* its end once it is written */
     struct applier_entry *again; /* a batch that found no space */
-    uint64_t snapshot_index;
+    uint64_t snapshot_index, snapshot_term;
     struct store_import *import;
     struct store_position import_position;
     struct applier_news news;

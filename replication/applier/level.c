@@ -76,7 +76,7 @@ static void held_put_nothing(struct applier *a, uint64_t *to)
     bool all = (!a->first || a->first->index > index) && a->committed >= index && a->persisted >= index;
     if (*to >= index || !all)
         return;
-    struct applier_entry nothing = {.index = index, .term = a->committed_term};
+    struct applier_entry nothing = {.index = index, .term = a->snapshot_term};
     held_put(&a->held, &nothing);
     *to = index;
 }

@@ -146,7 +146,7 @@ static void send_message(void *arg, const struct raft_message *m)
 static void snapshot_wanted(void *arg, uint64_t index)
 {
     struct replication *r = arg;
-    applier_snapshot(r->applier, index);
+    applier_snapshot(r->applier, index, core_term_of(r, index));
 }
 
 static void guard_fatal(void *arg, int status, const char *why)

@@ -105,7 +105,7 @@ void lone_give(struct lone *n, uint64_t index)
         last = &(*last)->next;
     }
     n->snapshot = 0;
-    applier_snapshot(n->applier, n->last);
+    applier_snapshot(n->applier, n->last, 1);
     if (applier_give(n->applier, first, n->last, 1, n->last))
         applier_wake(n->applier);
     while (n->snapshot < n->last)

@@ -326,6 +326,29 @@ static void log_waits_on_disk_for_the_copy(void **state)
     buf_close(&copy);
 }
 
+/* The log is cut behind an entry without commands, and another leader has begun by then: that entry is no sign of another log. */
+static void leader_changes_while_the_copy_comes(void **state)
+{
+    struct lone *a = *state, *b = lone_new();
+    struct buf copy = {0};
+    uint64_t min, cut = a->last + 1;
+    lone_start(b);
+    assert_true(applier_restore(b->applier, a->last, &min));
+    applier_go(b->applier);
+    mails_deliver(a, "in the copy", 2);
+    state_export(a, &copy);
+    applier_snapshot(b->applier, cut, 1);
+    if (applier_give(b->applier, NULL, a->last + 1, 2, a->last + 1))
+        applier_wake(b->applier);
+    while (b->snapshot < cut)
+        lone_turn(b);
+    state_import(b, buf_slice(&copy));
+    while (b->behind)
+        lone_turn(b);
+    lone_free(b);
+    buf_close(&copy);
+}
+
 /* A disk without space, for that file alone. */
 static _Atomic ino_t full;
 ssize_t pwrite(int fd, const void *p, size_t n, off_t at)
@@ -471,6 +494,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_queues_up_is_one_transaction, lone_setup, lone_teardown),
         cmocka_unit_test_setup_teardown(bodies_come_back_out_of_the_log, lone_setup, lone_teardown),
         cmocka_unit_test_setup_teardown(log_waits_on_disk_for_the_copy, lone_setup, lone_teardown),
+        cmocka_unit_test_setup_teardown(leader_changes_while_the_copy_comes, lone_setup, lone_teardown),
         cmocka_unit_test_setup_teardown(copy_comes_while_the_disk_is_full, lone_setup, lone_teardown),
         cmocka_unit_test_setup_teardown(body_in_use_again_stays, lone_setup, lone_teardown),
         cmocka_unit_test_setup_teardown(body_waits_as_long_as_its_command, lone_setup, lone_teardown),
