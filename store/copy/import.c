@@ -1,5 +1,6 @@
 #include "store/apply/state.h"
 #include "store/copy/stream.h"
+#include "store/tables/checkpoint.h"
 
 #include <fcntl.h>
 
@@ -292,7 +293,10 @@ int store_import_finish(struct store_import *i, struct store_position *p_r, stru
     if (rc)
         return fail(i, e, rc, "writing it");
     store_env_unref(&i->env);
-    if ((rc = store_format_note(i->dir, i->position.format, true, e)) || (rc = store_files_mark(i->dir, e)))
+    char *path = store_files_path(i->dir, "state.incoming");
+    rc = checkpoint_reserve(path, e);
+    mem_free(path);
+    if (rc || (rc = store_format_note(i->dir, i->position.format, true, e)) || (rc = store_files_mark(i->dir, e)))
         return rc;
     i->stage = STAGE_FINISHED;
     return 0;

@@ -181,6 +181,15 @@ static int places_make(int fd)
     return size == sizeof blank || (size >= 0 && pwrite(fd, blank, sizeof blank, 0) == sizeof blank) ? 0 : -1;
 }
 
+int checkpoint_reserve(const char *path, struct err_detail *e)
+{
+    int fd = file_open(path, "checkpoint", O_RDWR | O_CREAT);
+    int rc = fd < 0 || places_make(fd) || fdatasync(fd) ? err_from_errno(errno) : 0;
+    if (fd >= 0)
+        close(fd);
+    return rc ? err_set(e, rc, "make room for checkpoints in %s: %s", path, err_text(rc)) : 0;
+}
+
 static int first_make(struct checkpoint *c, const char *path, int fd)
 {
     struct kept k = {0};

@@ -17,6 +17,8 @@ struct checkpoint; /* the open file; one thread at a time */
 /* Nobody has the environment in the folder `path` open. Puts the last checkpoint back if the machine was started since it
  * was made, or that cannot be told; always: in any case. *back_r: it was; false too when there is none. */
 int checkpoint_restore(const char *path, bool always, bool *back_r, struct err_detail *e);
+/* The space that checkpoint_open will need there, for who cannot go back by then. */
+int checkpoint_reserve(const char *path, struct err_detail *e);
 /* Before LMDB opens it for writing without syncs: all that is there becomes durable, and the first checkpoint. */
 int checkpoint_open(const char *path, struct checkpoint **c_r, struct err_detail *e);
 /* The commit that v shows. Then v stays open until the next one is made, and the view of the last one may end. Slow: it

@@ -3,8 +3,10 @@
 #include "store/apply/state.h"
 #include "store/copy/stream.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 /* Export, import, the swap and crashes in it; scrub. */
@@ -454,13 +456,59 @@ static void test_damaged_apply(void **state)
     fx_discard(&f);
 }
 
+/* A file that is made, or grows, while this is set finds no space. */
+static bool disk_is_full;
+ssize_t pwrite(int fd, const void *p, size_t n, off_t at)
+{
+    struct stat st;
+    if (disk_is_full && fstat(fd, &st) == 0 && at + (off_t)n > st.st_size) {
+        errno = ENOSPC;
+        return -1;
+    }
+    return syscall(SYS_pwrite64, fd, p, n, at);
+}
+
+/* The copy may have taken the last of it; and there is no way back from a swap that fails. */
+static void test_swap_needs_no_space(void **state)
+{
+    struct fx f, g;
+    struct buf stream = {0};
+    struct store_position p, q;
+    struct store_import *i;
+    struct err_detail e;
+    (void)state;
+    fill(&f);
+    fx_export(&f, 1 << 20, &stream, &p);
+    fx_open(&g);
+    store_close(&g.s);
+    assert_int_equal(store_open(g.dir, NULL, &g.s, &e), 0); /* with checkpoints */
+    assert_int_equal(store_import_begin(g.dir, &i, &e), 0);
+    assert_int_equal(store_import_feed(i, buf_slice(&stream), &e), 0);
+    assert_int_equal(store_import_finish(i, &q, &e), 0);
+    disk_is_full = true;
+    int rc = store_import_swap(g.s, &i, &e);
+    disk_is_full = false;
+    assert_int_equal(rc, 0);
+    assert_int_equal(store_durable(g.s), p.index);
+    buf_close(&stream);
+    fx_discard(&f);
+    fx_discard(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_transfer),     cmocka_unit_test(test_empty), cmocka_unit_test(test_damage),
-        cmocka_unit_test(test_lies),         cmocka_unit_test(test_crash), cmocka_unit_test(test_crash_old),
-        cmocka_unit_test(test_crash_making), cmocka_unit_test(test_scrub), cmocka_unit_test(test_damaged_apply),
+        cmocka_unit_test(test_transfer),
+        cmocka_unit_test(test_empty),
+        cmocka_unit_test(test_damage),
+        cmocka_unit_test(test_lies),
+        cmocka_unit_test(test_crash),
+        cmocka_unit_test(test_crash_old),
+        cmocka_unit_test(test_crash_making),
+        cmocka_unit_test(test_scrub),
+        cmocka_unit_test(test_damaged_apply),
         cmocka_unit_test(test_renewed),
+        cmocka_unit_test(test_swap_needs_no_space),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
