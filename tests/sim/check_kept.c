@@ -109,13 +109,15 @@ void model_undelete(const struct run *run)
 {
     const Merlion__Undelete *u = run->c->undelete;
     struct model_account *a = model_account(u->account);
-    uint64_t most = 0, came = 0;
+    uint64_t least = 0, most = 0, came = 0;
     unsigned made = 0;
     for (size_t i = 0; i < u->n_kept; i++) {
         const struct kept *k = find(u->account, u->kept[i]->modseq, u->kept[i]->uid);
+        least += k && !k->left && !may_lack(k) ? k->msg.size : 0;
         most += k ? k->msg.size : 0;
     }
-    if (run->r->status && run->r->status == model_quota(a, most, u->n_kept))
+    int status = run->r->status; /* what is gone has no octets, and then the other quota may speak first */
+    if (status && (status == model_quota(a, least, u->n_kept) || status == model_quota(a, most, u->n_kept)))
         return;
     model_expect(run, u->n_kept > plan.step ? ERR_TOOBIG : 0, "undelete");
     if (run->r->status)

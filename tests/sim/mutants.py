@@ -137,6 +137,7 @@ MUTANTS = {
     "held-back-entry-lost": [("replication/applier/level.c", """        if (e->index > to) {
 """, """        if (e->index > to && e->index % 32 != 0) {
 """)],
+    "held-back-term-too-new": [("replication/applier/level.c", ".term = a->snapshot_term}", ".term = a->snapshot_term + 1}")],
     # Checkpoints of the state.
     "unsynced-state-trusted": [("store/tables/checkpoint.c", """rc || mdb_env_sync(v->env->env, 1))""", """rc)""")],
     "checkpoint-written-over": [("store/apply/checkpoints.c", """        c->view = v;
