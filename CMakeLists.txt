@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(merlion VERSION 0.2.0 LANGUAGES C)
+project(merlion VERSION 0.3.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -95,12 +95,6 @@ add_executable(mailctl ctl/main.c)
 target_link_libraries(mailctl PRIVATE ctl)
 
 enable_testing()
-# A program of another build, which knows one more format than this one: for tests of upgrades. The archive's own object is not
-# linked then.
-function(next_format target)
-  target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/store/tables/format.c)
-  target_compile_definitions(${target} PRIVATE STORE_FORMAT=2)
-endfunction()
 # tests/unit/FLOOR/test_*.c: one program each, linked with its floor and with what its tests share: support_*.c beside them
 # and, of all floors, in tests/unit.
 foreach(name base protocol store io replication node ctl)
@@ -119,8 +113,6 @@ foreach(name base protocol store io replication node ctl)
     endforeach()
   endif()
 endforeach()
-next_format(test_store_format)
-next_format(test_core_contact)
 target_link_libraries(replication_support PUBLIC store_support)
 target_link_libraries(node_support PUBLIC store_support io_support)
 add_dependencies(test_maild maild mailctl) # runs them

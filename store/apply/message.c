@@ -234,11 +234,19 @@ void batch_expunged(struct store *s, struct mailbox *m, const struct uid_set *ui
 
 /* ---- reading many ---- */
 
+void step_take(const struct store *s, unsigned *left, uint64_t keywords, size_t more)
+{
+    enum { AS_A_MESSAGE = 3 };
+    size_t n = s->st.format >= STORE_FORMAT_WEIGHED ? (size_t)__builtin_popcountll(keywords) + more : 0;
+    size_t share = 1 + n / AS_A_MESSAGE;
+    *left = share < *left ? *left - (unsigned)share : 0;
+}
+
 /* False: the list has all that one step may touch, and `uid` is where the next one begins. */
 static bool list_add(struct store *s, struct message_list *list, const struct mailbox_part *p, uint32_t number,
                      struct slice value)
 {
-    if (list->n == s->step) {
+    if (list->left == 0) {
         list->next = number + p->shift;
         return false;
     }
@@ -255,6 +263,7 @@ static bool list_add(struct store *s, struct message_list *list, const struct ma
     if (msg->modseq < p->modseq)
         msg->modseq = p->modseq;
     list->n++;
+    step_take(s, &list->left, msg->keywords, list->gets);
     return true;
 }
 
@@ -291,6 +300,7 @@ static bool piece_deleted(struct store *s, const struct part_piece *p, struct me
 void batch_messages(struct store *s, struct mailbox *m, const struct uid_set *uids, bool deleted_only,
                     struct message_list *list)
 {
+    list->left = s->step;
     for (size_t i = 0; i < uids->n && !s->failed; i++) {
         struct part_piece p = {0};
         while (parts_next(m->r.part, m->r.part_n, uids->ranges[i].first, uids->ranges[i].last, &p))

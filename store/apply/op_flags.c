@@ -110,7 +110,7 @@ static int change_keywords(struct store *s, const Merlion__StoreFlags *f, struct
 static void flags_store(struct store *s, const Merlion__StoreFlags *f, struct mailbox *m, const struct slice *names,
                         const struct uid_set *uids, Merlion__Result *r)
 {
-    struct message_list list = {0};
+    struct message_list list = {.gets = f->mode == MERLION__STORE_FLAGS__MODE__REMOVE ? 0 : f->n_keywords};
     struct uid_set modified = {0};
     struct change ch = {.mode = f->mode, .flags = f->flags};
     access_read(s, s->actor, m, &ch.access);

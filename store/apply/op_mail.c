@@ -121,6 +121,7 @@ uint64_t deliver_run(struct store *s, Merlion__Deliver *d, int32_t *status, Merl
         status = arena_alloc(&s->command_arena, (d->n_accounts + 1) * sizeof *status);
     const uint64_t *have = retry_reduce(s, d, &have_n);
     uint64_t references = accounts_deliver(s, d, have, have_n, status, told);
+    retry_remember(s, d, status);
     uint64_t item = d->enqueue ? enqueue_run(s, d, r) : 0;
     references += item != 0;
     if (references)
@@ -160,7 +161,7 @@ void op_deliver(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         rc = ERR_NOSPACE;
         why = "nobody can take its copy for the journal";
     }
-    if (rc == 0 && retry_unsure(s, d)) {
+    if (rc == 0 && retry_unsure(s, d, &r->id)) {
         rc = ERR_CONFLICT;
         why = "the same message was delivered a moment ago: is its sender still waiting for the answer?";
     }

@@ -10,9 +10,9 @@
  *                      └── the answer was lost, or its node died ──► (an hour)    the same again: answered, not stored
  *
  * Whether an answer arrived is known a moment after it: so the first to meet a fingerprint is told ERR_CONFLICT, waits, and
- * comes with `again`. */
+ * comes with `again`. If an equal mail was delivered while it waited, that one's answer is as open: it waits once more. */
 
-enum { FINGERPRINT = 16, LOOKS = 2, RECENT_MAX = 200 * 1000, TARGETS_MAX = 16 * 1024 };
+enum { FINGERPRINT = 16, LOOKS = 2, TARGETS_MAX = 16 * 1024 };
 static const int64_t RECENT_MS = 3600 * 1000;
 
 static bool fingerprint_given(const Merlion__Deliver *d)
@@ -91,13 +91,11 @@ static void legs_reduce(Merlion__Deliver *d, const struct recent_record *r)
 }
 
 /* Accounts and, as those that are known were taken out, recipients elsewhere. Each comes in once, however often somebody sends
- * the same and leaves before the answer: the record has as many targets as the mail has. */
-static void targets_new(const Merlion__Deliver *d, const uint64_t *have, size_t have_n, struct buf *b)
+ * the same and leaves before the answer: the record has as many targets as the mail has. status: of each account, or NULL. */
+static void targets_new(const Merlion__Deliver *d, const struct recent_record *r, const int32_t *status, struct buf *b)
 {
-    for (size_t i = 0, known = 0; i < d->n_accounts; i++)
-        if (known < have_n && have[known] == d->accounts[i])
-            known++;
-        else
+    for (size_t i = 0; i < d->n_accounts; i++)
+        if (!has_target(r, d->accounts[i]) && !(status && status[i]))
             buf_put_u64(b, d->accounts[i]);
     for (size_t l = 0; d->enqueue && l < d->enqueue->n_legs; l++)
         for (size_t i = 0; i < d->enqueue->legs[l]->n_recipients; i++)
@@ -125,7 +123,13 @@ static void recent_drop(struct store *s, struct slice fingerprint)
     s->st.recent--;
 }
 
-/* What lies beside a new one goes if it is old: so the table never has much more than an hour's lost answers. */
+static bool is_crowded(const struct store *s)
+{
+    return s->st.format >= STORE_FORMAT_EQUAL_MAILS && s->st.recent >= s->recent_max;
+}
+
+/* What lies beside a new one goes if it is old: so the table never has much more than an hour's lost answers. It goes, too, when
+ * the table is full: who fills it by leaving before each answer shortens that hour for others, and no more. */
 static void neighbours_drop(struct store *s, struct slice fingerprint)
 {
     uint8_t at[FINGERPRINT];
@@ -133,7 +137,7 @@ static void neighbours_drop(struct store *s, struct slice fingerprint)
     struct recent_record r;
     bool has = batch_seek(s, TABLE_RECENT, fingerprint, &key, &v);
     for (unsigned i = 0; i < LOOKS && has; i++) {
-        bool old = record_recent_read(v, &r) && s->st.time_ms - r.time_ms >= RECENT_MS;
+        bool old = is_crowded(s) || (record_recent_read(v, &r) && s->st.time_ms - r.time_ms >= RECENT_MS);
         memcpy(at, key.p, FINGERPRINT);
         if (old)
             recent_drop(s, slice_make(at, FINGERPRINT));
@@ -146,7 +150,7 @@ static void recent_put(struct store *s, const Merlion__Deliver *d, struct slice 
 {
     struct slice v, fingerprint = fingerprint_of(d->fingerprint);
     bool known = batch_get(s, TABLE_RECENT, fingerprint, &v);
-    if (!known && s->st.recent >= RECENT_MAX)
+    if (!known && s->st.recent >= s->recent_max)
         return;
     struct recent_record r = {.time_ms = s->st.time_ms, .targets = targets};
     struct buf *b = batch_value(s);
@@ -155,33 +159,46 @@ static void recent_put(struct store *s, const Merlion__Deliver *d, struct slice 
     s->st.recent += !known;
 }
 
-bool retry_unsure(struct store *s, const Merlion__Deliver *d)
+bool retry_unsure(struct store *s, const Merlion__Deliver *d, uint64_t *of_r)
 {
     struct recent_record r;
-    return !d->again && recent_get(s, d, &r) && any_known(d, &r);
+    if (!recent_get(s, d, &r) || !any_known(d, &r))
+        return false;
+    uint64_t of = s->st.format >= STORE_FORMAT_EQUAL_MAILS ? (uint64_t)r.time_ms : 0;
+    if (d->again && (d->again_of == 0 || d->again_of == of))
+        return false;
+    *of_r = of;
+    return true;
 }
 
 const uint64_t *retry_reduce(struct store *s, Merlion__Deliver *d, size_t *n_r)
 {
     struct recent_record r;
-    struct buf new = {0}, targets = {0};
     *n_r = 0;
-    if (!fingerprint_given(d))
+    if (!recent_get(s, d, &r))
         return NULL;
-    bool known = recent_get(s, d, &r);
-    if (known)
-        legs_reduce(d, &r);
+    legs_reduce(d, &r);
     uint64_t *have = arena_alloc(&s->command_arena, (d->n_accounts + 1) * sizeof *have);
-    for (size_t i = 0; known && i < d->n_accounts; i++)
+    for (size_t i = 0; i < d->n_accounts; i++)
         if (has_target(&r, d->accounts[i]))
             have[(*n_r)++] = d->accounts[i];
-    targets_new(d, have, *n_r, &new);
-    targets_merge(known ? r.targets : slice_make(NULL, 0), buf_slice(&new), &targets);
+    return have;
+}
+
+void retry_remember(struct store *s, const Merlion__Deliver *d, const int32_t *status)
+{
+    struct recent_record r;
+    struct buf new = {0}, targets = {0};
+    if (!fingerprint_given(d))
+        return;
+    if (!recent_get(s, d, &r))
+        r = (struct recent_record){0};
+    targets_new(d, &r, s->st.format >= STORE_FORMAT_EQUAL_MAILS ? status : NULL, &new);
+    targets_merge(r.targets, buf_slice(&new), &targets);
     neighbours_drop(s, fingerprint_of(d->fingerprint));
     recent_put(s, d, buf_slice(&targets));
     buf_close(&new);
     buf_close(&targets);
-    return have;
 }
 
 void op_told(struct store *s, const Merlion__Command *c, Merlion__Result *r)

@@ -27,11 +27,12 @@ enum {
     ALIAS_TARGETS_MAX = 1000,
     SETTING_NAME_MAX = 255,
     SETTING_VALUE_MAX = 1 << 20,
-    REQUEST_BOOTS = 4,   /* boots kept per node */
-    REQUEST_DROPS = 16,  /* results forgotten with a command: more than it adds */
-    RANGES_MAX = 1024,   /* of UIDs in a command; the proposer sends more in steps */
-    RENAMES_MAX = 1000,  /* names that change with one RENAME */
-    RETRY_TOLD_MAX = 64, /* answers that one command tells of */
+    REQUEST_BOOTS = 4,       /* boots kept per node */
+    REQUEST_DROPS = 16,      /* results forgotten with a command: more than it adds */
+    RANGES_MAX = 1024,       /* of UIDs in a command; the proposer sends more in steps */
+    RENAMES_MAX = 1000,      /* names that change with one RENAME */
+    RECENT_MAX = 200 * 1000, /* deliveries whose answer may not have arrived */
+    RETRY_TOLD_MAX = 64,     /* answers that one command tells of */
 };
 static const uint64_t BODY_SIZE_MAX = (uint64_t)1 << 40;
 
@@ -97,6 +98,7 @@ struct store {
     struct buf sum_scratch, value, result;
 
     uint32_t expunge_records_max; /* EXPUNGE_RECORDS_MAX; tests make it small */
+    uint32_t recent_max;          /* RECENT_MAX; the same */
     uint32_t messages_least;      /* MESSAGES_LEAST; the same */
     struct account *weighed;      /* those that have more or less by the command under way */
     unsigned step;                /* messages that a command touches at most */
@@ -161,12 +163,16 @@ void part_message_del(struct store *s, uint64_t part, uint32_t number, const str
 void batch_expunged(struct store *s, struct mailbox *m, const struct uid_set *uids);
 /* The record alone. */
 void batch_expunge_note(struct store *s, struct mailbox *m, uint32_t first, uint32_t last);
+/* A message with these keywords, and so many more, takes its share of what is left of a step: each keyword is a record of its own. */
+void step_take(const struct store *s, unsigned *left, uint64_t keywords, size_t more);
 /* Messages in uids, ascending, from the map or (deleted_only) by the index of \Deleted ones: as many as one step may
  * touch. next: the UID of the first one that is left out, 0: none is. */
 struct message_list {
     struct store_message *at;
     size_t n, cap;
     uint32_t next;
+    size_t gets;   /* the caller's: so many keywords each may get */
+    unsigned left; /* of the step */
 };
 void batch_messages(struct store *s, struct mailbox *m, const struct uid_set *uids, bool deleted_only,
                     struct message_list *list);
@@ -333,10 +339,12 @@ uint64_t list_bytes(const struct message_list *list);
 void account_move(struct store *s, const struct mailbox *m, uint64_t bytes, uint64_t n, bool add);
 /* op_expunge.c. moved: their references went elsewhere; else they are kept for a time. */
 void batch_messages_expunge(struct store *s, struct mailbox *m, const struct message_list *list, bool moved);
-/* retry.c. May it be a retry, and nobody has waited to see yet? */
-bool retry_unsure(struct store *s, const Merlion__Deliver *d);
-/* Remembers the delivery. Takes those elsewhere out of it who have it already, and returns the accounts that do. */
+/* retry.c. May it be a retry, and nobody has waited to see yet? Then *of_r is for Deliver.again_of. */
+bool retry_unsure(struct store *s, const Merlion__Deliver *d, uint64_t *of_r);
+/* Takes those elsewhere out of the delivery who have it already, and returns the accounts that do. */
 const uint64_t *retry_reduce(struct store *s, Merlion__Deliver *d, size_t *n_r);
+/* After that. An account whose status says that it was refused does not have it. */
+void retry_remember(struct store *s, const Merlion__Deliver *d, const int32_t *status);
 void retry_told(struct store *s, const ProtobufCBinaryData *told, size_t n);
 /* kept.c: expunged mail that can be had back */
 struct leaving { /* what messages leave, and when */

@@ -98,6 +98,7 @@ int store_open(const char *dir, const struct store_options *o, struct store **s_
     if (o)
         s->options = *o;
     s->expunge_records_max = EXPUNGE_RECORDS_MAX;
+    s->recent_max = RECENT_MAX;
     s->messages_least = MESSAGES_LEAST;
     s->step = s->options.step ? s->options.step : STORE_STEP;
     pthread_mutex_init(&s->lock, NULL);

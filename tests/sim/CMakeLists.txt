@@ -58,7 +58,6 @@ file(GLOB all CONFIGURE_DEPENDS *.c *.h)
 list(FILTER all EXCLUDE REGEX "/selftest")
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
   add_executable(sim ${all})
-  next_format(sim)
   add_dependencies(sim replication io store base command)
   target_link_libraries(sim PRIVATE options $<TARGET_FILE:replication> $<TARGET_FILE:io> $<TARGET_FILE:store>
                         ${below} command PkgConfig::RAFT ${LMDB_LIBRARY} PkgConfig::LZ4 PkgConfig::UTF8)

@@ -91,16 +91,20 @@ static void expect_uids(const struct run *run, Merlion__UidRange **ranges, size_
                  (unsigned long long)(run->modseq / ENTRY_COMMANDS_MAX), uid, in ? " not" : "");
 }
 
-/* A step is about the first messages that match, as many as one may touch; the answer names the next one. */
+/* A step is about the first messages that match, as many as one may touch; the answer names the next one. From format 2 on three
+ * keywords that one has or gets count as another. */
 typedef bool match_fn(const struct run *run, const struct model_message *msg);
 
-static void expect_step(const struct run *run, const struct model_mailbox *m, match_fn *matches)
+static void expect_step(const struct run *run, const struct model_mailbox *m, match_fn *matches, unsigned gets)
 {
     unsigned n = 0;
     uint32_t next = 0;
-    for (unsigned i = 0; i < m->n && !next; i++)
-        if (matches(run, &m->at[i]) && n++ == plan.step)
-            next = m->at[i].uid;
+    for (unsigned i = 0; i < m->n && !next; i++) {
+        if (!matches(run, &m->at[i]))
+            continue;
+        next = n >= plan.step ? m->at[i].uid : 0;
+        n += check_format() == 1 ? 1 : 1 + ((unsigned)__builtin_popcount(m->at[i].keywords) + gets) / 3;
+    }
     if (run->r->next != next)
         sim_fail(&sim_counts.other, "a step at %llu goes on from UID %u, by the log from %u",
                  (unsigned long long)(run->modseq / ENTRY_COMMANDS_MAX), run->r->next, next);
@@ -150,7 +154,8 @@ static bool has_it(const struct recent *r, uint64_t account)
 static bool is_unsure(const Merlion__Deliver *d)
 {
     const struct recent *r = *recent_find(d->fingerprint);
-    for (size_t i = 0; !d->again && i < d->n_accounts; i++)
+    bool waited = d->again && (d->again_of == 0 || (r && d->again_of == (uint64_t)r->time_ms));
+    for (size_t i = 0; !waited && i < d->n_accounts; i++)
         if (has_it(r, d->accounts[i]))
             return true;
     return false;
@@ -169,7 +174,7 @@ static void recent_note(const Merlion__Deliver *d)
     }
     r->time_ms = model.time_ms;
     for (size_t i = 0; i < d->n_accounts; i++)
-        if (!has_it(r, d->accounts[i]))
+        if (!has_it(r, d->accounts[i]) && (check_format() == 1 || model_account(d->accounts[i])))
             r->accounts[r->n++] = d->accounts[i];
 }
 
@@ -205,6 +210,8 @@ static void deliver(const struct run *run)
 {
     const Merlion__Deliver *d = run->c->deliver;
     model_expect(run, is_unsure(d) ? ERR_CONFLICT : 0, "deliver");
+    if (run->r->status == ERR_CONFLICT && (run->r->id != 0) != (check_format() > 1))
+        sim_fail(&sim_counts.other, "deliver: a possible retry is not answered as format %u has it", check_format());
     if (run->r->status)
         return;
     for (size_t i = 0; i < d->n_accounts; i++) {
@@ -301,7 +308,7 @@ static void store_flags(const struct run *run)
     model_expect(run, status, "store");
     if (status)
         return;
-    expect_step(run, m, flagged);
+    expect_step(run, m, flagged, f->mode == MERLION__STORE_FLAGS__MODE__REMOVE ? 0 : (unsigned)f->n_keywords);
     for (unsigned i = 0; i < m->n; i++)
         if (flagged(run, &m->at[i]) && in_step(run, &m->at[i]))
             flag_one(run, m, &m->at[i]);
@@ -424,7 +431,7 @@ static void copy(const struct run *run)
     model_expect(run, status, "copy");
     if (status)
         return;
-    expect_step(run, from, copied);
+    expect_step(run, from, copied, 0);
     if ((run->r->staged != 0) != (!cp->move && (run->r->next || cp->more)))
         sim_fail(&sim_counts.other, "a copy at %llu is shown before its last step, or not by it",
                  (unsigned long long)(run->modseq / ENTRY_COMMANDS_MAX));
@@ -466,7 +473,7 @@ static void expunge(const struct run *run)
     model_expect(run, status, "expunge");
     if (status)
         return;
-    expect_step(run, m, expunged);
+    expect_step(run, m, expunged, 0);
     for (unsigned i = 0; i < m->n; i++)
         if (expunged(run, &m->at[i]) && in_step(run, &m->at[i]))
             model_kept_add(run, m, &m->at[i], false);

@@ -206,16 +206,28 @@ void client_body_free(struct client_body **b)
     *b = NULL;
 }
 
+/* What it has waited for stays in the command: after a success that is an earlier delivery than the last one. */
+static int deliver_once(struct client *c, Merlion__Command *command)
+{
+    Merlion__Result *r = NULL;
+    int status = client_propose(c, command, &r);
+    if (r && r->status == ERR_CONFLICT)
+        command->deliver->again_of = r->id;
+    if (r)
+        merlion__result__free_unpacked(r, NULL);
+    return status;
+}
+
 static void deliver_body(struct client *c, Merlion__Command *command, struct client_body *b)
 {
     Merlion__Deliver *op = command->deliver;
     if (b->ahead)
         fault_body_sent();
-    int status = client_propose(c, command, NULL);
+    int status = deliver_once(c, command);
     /* Its sender tries again, as the answer was lost, or because it likes to. */
     while (op->fingerprint.len && (status == ERR_CONFLICT || status == ERR_TIMEOUT || sim_chance(100000))) {
         op->again = status == ERR_CONFLICT || sim_chance(500000);
-        status = client_propose(c, command, NULL);
+        status = deliver_once(c, command);
         b->ahead = false; /* who had it may have expunged it meanwhile, and nothing was stored */
     }
     if (op->fingerprint.len && status == 0 && sim_chance(800000)) {

@@ -21,6 +21,16 @@ void fx_body(struct fx_body *b, unsigned n)
     b->body.until_ms = fx_kept_until_ms;
 }
 
+void fx_format(struct fx *f, uint32_t format)
+{
+    Merlion__MemberSet m = MERLION__MEMBER_SET__INIT;
+    m.id = 1;
+    m.name = text("n1");
+    m.format_max = format;
+    COMMAND(c, member_set, MEMBER_SET, m);
+    assert_int_equal(fx_run(f, &c), 0);
+}
+
 int fx_domain(struct fx *f, const char *name, const char *catch_all)
 {
     Merlion__DomainAdd m = MERLION__DOMAIN_ADD__INIT;
@@ -155,6 +165,24 @@ int fx_flags(struct fx *f, uint64_t mailbox, const char *uids, int mode, uint32_
     m.n_keywords = keyword != NULL;
     m.has_unchanged_since = since != UINT64_MAX;
     m.unchanged_since = m.has_unchanged_since ? since : 0;
+    COMMAND(c, store_flags, STORE_FLAGS, m);
+    return fx_run(f, &c);
+}
+
+int fx_keywords(struct fx *f, uint64_t mailbox, const char *uids, unsigned n)
+{
+    Merlion__StoreFlags m = MERLION__STORE_FLAGS__INIT;
+    struct ranges r;
+    char names[STORE_KEYWORDS_MAX][12], *keywords[STORE_KEYWORDS_MAX];
+    for (unsigned i = 0; i < n; i++)
+        snprintf(keywords[i] = names[i], sizeof names[i], "k%u", i);
+    ranges_parse(&r, uids);
+    m.mailbox = mailbox;
+    m.uids = r.list;
+    m.n_uids = r.n;
+    m.mode = MERLION__STORE_FLAGS__MODE__ADD;
+    m.keywords = keywords;
+    m.n_keywords = n;
     COMMAND(c, store_flags, STORE_FLAGS, m);
     return fx_run(f, &c);
 }

@@ -66,6 +66,8 @@ struct fx_body {
 };
 void fx_body(struct fx_body *b, unsigned n);
 
+/* The first member of a new cluster, which knows this format. Without one the state has the first. */
+void fx_format(struct fx *f, uint32_t format);
 int fx_domain(struct fx *f, const char *name, const char *catch_all);
 uint64_t fx_user(struct fx *f, const char *address, uint64_t quota); /* 0 when refused */
 /* password "", locked and quota -1: as they are. */
@@ -76,6 +78,7 @@ int fx_append(struct fx *f, uint64_t mailbox, unsigned body, unsigned count, uin
 /* uids as "1:3,5"; keyword NULL: none; since UINT64_MAX: no UNCHANGEDSINCE. */
 int fx_flags(struct fx *f, uint64_t mailbox, const char *uids, int mode, uint32_t flags, const char *keyword,
              uint64_t since);
+int fx_keywords(struct fx *f, uint64_t mailbox, const char *uids, unsigned n); /* adds so many: k0, k1, … */
 int fx_copy(struct fx *f, uint64_t from, const char *uids, uint64_t to, bool move);
 /* uids NULL: all deleted. */
 int fx_expunge(struct fx *f, uint64_t mailbox, const char *uids, bool even_undeleted);

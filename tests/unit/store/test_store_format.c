@@ -1,5 +1,4 @@
-/* Formats, with a build that knows one more (CMakeLists.txt, next_format): which folders it reads, and when the newer one
- * begins. */
+/* Formats: which folders this build reads, and when the newer one begins. */
 #include "tests/unit/store/support_state.h"
 
 #include <unistd.h>

@@ -3,12 +3,13 @@
  * down to the words of a refusal: nodes of both versions apply it side by side, and their states must stay equal. What a new
  * format brings comes into a file of its own; this one never changes again.
  *
- * `test_store_release --write` made it, and is for the file of a format that is not released yet. */
+ * `test_store_release --write` makes the file of the newest format, while that is not released yet. */
 #include "tests/unit/store/support_queue.h"
 
 #include <stdlib.h>
 
-static const char *const files[] = {"format-1.txt"};
+static const char *const files[] = {"format-1.txt", "format-2.txt"};
+enum { FILES = sizeof files / sizeof *files };
 
 /* ---- a log in which every command takes effect, and most are refused ---- */
 
@@ -21,8 +22,8 @@ static void members(struct fx *f)
     m.id = 1;
     m.name = text("n1");
     m.address = text("n1.x.org:7450");
-    m.version = text("0.2.0");
-    m.format_max = raise.format = STORE_FORMAT_FIRST;
+    m.version = text(MERLION_VERSION);
+    m.format_max = raise.format = store_format_newest;
     m.instance = 7;
     m.pins = (ProtobufCBinaryData){sizeof pin, pin};
     COMMAND(set, member_set, MEMBER_SET, m);
@@ -190,6 +191,11 @@ static void retries(struct fx *f)
     fx_run(f, &send);
     f->seq--;
     fx_run(f, &send);
+    deliver.again = true;
+    deliver.again_of = f->result->id;
+    f->time_ms += 2000;
+    assert_int_equal(fx_run(f, &send), 0);
+    assert_int_equal(fx_run(f, &send), ERR_CONFLICT);
     tell.told = &print;
     tell.n_told = 1;
     f->answered = f->seq;
@@ -316,6 +322,19 @@ static void sharing(struct fx *f)
     assert_int_not_equal(fx_run(f, &set), 0);
 }
 
+/* More than a step of messages with many keywords get them, are copied, and go with their mailboxes. */
+static void keywords(struct fx *f)
+{
+    assert_int_equal(fx_create(f, 1, "Marked"), 0);
+    assert_int_equal(fx_create(f, 1, "Marked, too"), 0);
+    uint64_t box = fx_mailbox(f, 1, "Marked");
+    assert_int_equal(fx_append(f, box, 80, 20, 0, NULL), 0);
+    assert_int_equal(fx_keywords(f, box, "1:20", STORE_KEYWORDS_MAX), 0);
+    assert_int_equal(fx_copy(f, box, "1:20", fx_mailbox(f, 1, "Marked, too"), true), 0);
+    assert_int_equal(fx_delete(f, 1, "Marked, too"), 0);
+    fx_upkeep(f);
+}
+
 static void log_make(struct buf *log)
 {
     struct qx q;
@@ -328,6 +347,7 @@ static void log_make(struct buf *log)
     queue(&q);
     retries(&q.f);
     sharing(&q.f);
+    keywords(&q.f);
     refusals(&q);
     qx_close(&q);
 }
@@ -400,7 +420,7 @@ static FILE *file_open(const char *name, const char *mode)
 
 static void file_make(void **state)
 {
-    FILE *out = file_open(files[0], "w");
+    FILE *out = file_open(files[FILES - 1], "w");
     struct schema s;
     struct buf log = {0};
     struct fx f;
@@ -433,19 +453,17 @@ static bool has_line(struct slice text, struct slice line)
 }
 
 /* Calls each for every line that begins so, without the newline. */
-static void lines_each(const char *begins, void (*each)(void *arg, struct slice line), void *arg)
+static void lines_each(const char *file, const char *begins, void (*each)(void *arg, struct slice line), void *arg)
 {
-    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
-        FILE *f = file_open(files[i], "r");
-        char *line = NULL;
-        size_t room = 0;
-        ssize_t n;
-        while ((n = getline(&line, &room, f)) > 0)
-            if (strncmp(line, begins, strlen(begins)) == 0)
-                each(arg, slice_make(line, (size_t)n - 1));
-        free(line);
-        fclose(f);
-    }
+    FILE *f = file_open(file, "r");
+    char *line = NULL;
+    size_t room = 0;
+    ssize_t n;
+    while ((n = getline(&line, &room, f)) > 0)
+        if (strncmp(line, begins, strlen(begins)) == 0)
+            each(arg, slice_make(line, (size_t)n - 1));
+    free(line);
+    fclose(f);
 }
 
 static void field_check(void *arg, struct slice line)
@@ -462,8 +480,11 @@ static void fields_stay(void **state)
     size_t lines = 0;
     (void)state;
     schema_make(&s);
-    s.n = 0;
-    lines_each("field ", field_check, &s);
+    assert_int_equal(FILES, store_format_newest);
+    for (size_t i = 0; i < FILES; i++) {
+        s.n = 0;
+        lines_each(files[i], "field ", field_check, &s);
+    }
     for (struct slice text = buf_slice(&s.text); text.n; text = slice_from(text, slice_find(text, '\n') + 1))
         lines++;
     if (s.n != lines)
@@ -503,12 +524,14 @@ static void log_means_the_same(void **state)
     struct replay r = {.ops = 0};
     const ProtobufCMessageDescriptor *m = &merlion__command__descriptor;
     (void)state;
-    fx_open(&r.f);
-    lines_each("apply ", apply_check, &r);
+    for (size_t i = 0; i < FILES; i++) {
+        fx_open(&r.f);
+        lines_each(files[i], "apply ", apply_check, &r);
+        fx_close(&r.f);
+    }
     for (unsigned i = 0; i < m->n_fields; i++)
         if ((m->fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF) && !(r.ops >> m->fields[i].id & 1))
             fail_msg("no log here has the command %s", m->fields[i].name);
-    fx_close(&r.f);
 }
 
 int main(int argc, char **argv)

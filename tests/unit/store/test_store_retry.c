@@ -12,6 +12,7 @@ struct mail {
 static void start(struct mail *m)
 {
     fx_open(&m->f);
+    fx_format(&m->f, store_format_newest);
     assert_int_equal(fx_domain(&m->f, "x.org", NULL), 0);
     m->a = fx_user(&m->f, "a@x.org", 0);
     m->b = fx_user(&m->f, "b@x.org", 0);
@@ -23,6 +24,7 @@ struct delivery {
     size_t n;
     const char *elsewhere[2]; /* addresses at y.org */
     bool again;
+    uint64_t again_of;
     unsigned told; /* 0: nothing */
     uint64_t journal;
     bool required;
@@ -51,6 +53,7 @@ static int deliver(struct mail *m, const struct delivery *in)
     d.accounts = (uint64_t *)(uintptr_t)in->accounts;
     d.n_accounts = in->n;
     d.again = in->again;
+    d.again_of = in->again_of;
     if (in->fingerprint) {
         fingerprint_fill(fingerprint, in->fingerprint);
         d.fingerprint = (ProtobufCBinaryData){sizeof fingerprint, fingerprint};
@@ -174,6 +177,59 @@ static void test_answered(void **state)
     fx_close(&m.f);
 }
 
+/* Three come at once. The two that have waited for the first one's answer are no retries of each other. */
+static void test_three_equal(void **state)
+{
+    struct mail m;
+    (void)state;
+    start(&m);
+    struct delivery d = {.body = 1, .fingerprint = 7, .accounts = &m.a, .n = 1};
+    assert_int_equal(deliver(&m, &d), 0);
+    for (unsigned stored = 1; stored < 3; stored++) {
+        assert_int_equal(deliver(&m, &d), ERR_CONFLICT);
+        d.again = true;
+        d.again_of = m.f.result->id;
+        m.f.time_ms += 2000;
+        d.told = 7;
+        assert_int_equal(deliver(&m, &d), 0);
+        d.told = 0;
+        assert_int_equal(inbox(&m, m.a), stored + 1);
+    }
+    fx_close(&m.f);
+}
+
+/* The answer that was lost said no: the retry must not hear that it is there. */
+static void test_refused(void **state)
+{
+    struct mail m;
+    (void)state;
+    start(&m);
+    fx_uidnext(&m.f, fx_mailbox(&m.f, m.a, "INBOX"), UINT32_MAX - 1);
+    struct delivery d = {.body = 1, .fingerprint = 7, .accounts = &m.a, .n = 1};
+    for (int i = 0; i < 2; i++, d.again = true) {
+        assert_int_equal(deliver(&m, &d), 0);
+        assert_int_equal(m.f.result->account_status[0], ERR_QUOTA);
+    }
+    fx_close(&m.f);
+}
+
+/* Somebody has filled the table by leaving before each answer: a retry is known all the same. */
+static void test_crowded(void **state)
+{
+    struct mail m;
+    (void)state;
+    start(&m);
+    m.f.s->recent_max = 20;
+    struct delivery d = {.accounts = &m.b, .n = 1};
+    for (d.fingerprint = 200; d.fingerprint > 100; d.fingerprint--)
+        assert_int_equal(deliver(&m, &d), 0);
+    d = (struct delivery){.fingerprint = 7, .accounts = &m.a, .n = 1};
+    assert_int_equal(deliver(&m, &d), 0);
+    assert_int_equal(deliver(&m, &d), ERR_CONFLICT);
+    assert_int_equal(fx_records(&m.f, TABLE_RECENT), 20);
+    fx_close(&m.f);
+}
+
 /* A retry may have other recipients: each gets it once. */
 static void test_recipients(void **state)
 {
@@ -255,9 +311,10 @@ static void test_over_and_over(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_required),      cmocka_unit_test(test_journal),    cmocka_unit_test(test_retry),
-        cmocka_unit_test(test_answered),      cmocka_unit_test(test_recipients), cmocka_unit_test(test_forgotten),
-        cmocka_unit_test(test_over_and_over),
+        cmocka_unit_test(test_required),      cmocka_unit_test(test_journal),     cmocka_unit_test(test_retry),
+        cmocka_unit_test(test_answered),      cmocka_unit_test(test_recipients),  cmocka_unit_test(test_forgotten),
+        cmocka_unit_test(test_over_and_over), cmocka_unit_test(test_three_equal), cmocka_unit_test(test_crowded),
+        cmocka_unit_test(test_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

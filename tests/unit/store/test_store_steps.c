@@ -335,6 +335,32 @@ static void test_rename_inbox(void **state)
     fx_close(&b.f);
 }
 
+/* Each keyword is a record of its own: a message with six counts as three, when it gets them and ever after. */
+static void test_keywords(void **state)
+{
+    struct box b;
+    (void)state;
+    start(&b, 8);
+    fx_format(&b.f, STORE_FORMAT_WEIGHED);
+    assert_int_equal(fx_keywords(&b.f, b.inbox, "1:8", 6), 0);
+    assert_int_equal(b.f.result->next, 3);
+    while (b.f.result->next)
+        assert_int_equal(fx_keywords(&b.f, b.inbox, rest(&b.f), 6), 0);
+    assert_int_equal(fx_copy(&b.f, b.inbox, "1:8", b.other, true), 0);
+    assert_int_equal(b.f.result->next, 3);
+    while (b.f.result->next)
+        assert_int_equal(fx_copy(&b.f, b.inbox, rest(&b.f), b.other, true), 0);
+    for (unsigned days = 0; days < 2; days++) {
+        fx_keep_days(&b.f, days);
+        assert_int_equal(fx_create(&b.f, b.a, "Copies"), 0);
+        copy_all(&b.f, b.other, fx_mailbox(&b.f, b.a, "Copies"));
+        fx_upkeep(&b.f);
+        assert_int_equal(fx_delete(&b.f, b.a, "Copies"), 0);
+        assert_true(fx_upkeep(&b.f) >= 8 / 2);
+    }
+    fx_close(&b.f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -343,6 +369,7 @@ int main(void)
         cmocka_unit_test(test_copy),       cmocka_unit_test(test_shown),
         cmocka_unit_test(test_copy_ends),  cmocka_unit_test(test_delete),
         cmocka_unit_test(test_parts_join), cmocka_unit_test(test_rename_inbox),
+        cmocka_unit_test(test_keywords),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
