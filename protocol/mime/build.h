@@ -15,10 +15,11 @@ enum {
     MIME_NODE_FIXED = 448, /* octets of a record without what is charged to the budget, at most */
     MIME_TOKEN_MAX = 127,  /* type, subtype; longer ones are unknown types (RFC 6838 4.2) */
     MIME_ENCODING_MAX = 64,
-    MIME_STRING_MAX = 65536, /* any other string is cut there */
-    MIME_BOUNDARY_MAX = 998, /* a longer one fits no line (RFC 5322 2.1.1; RFC 2046 5.1.1 has 70) and counts as none */
-    MIME_BUDGET = MIME_SUMMARY_MAX - MIME_PARTS_MAX * MIME_NODE_FIXED - 2 * MIME_NODE_FIXED,
+    MIME_STRING_MAX = 65536,  /* any other string is cut there */
+    MIME_BOUNDARY_MAX = 998,  /* a longer one fits no line (RFC 5322 2.1.1; RFC 2046 5.1.1 has 70) and counts as none */
+    MIME_BUDGET = 160 * 1024, /* for all that a sender may make long: a summary goes through the log in one entry */
 };
+_Static_assert(MIME_BUDGET + (MIME_PARTS_MAX + 2) * MIME_NODE_FIXED <= MIME_SUMMARY_MAX, "it can be read");
 
 struct mime_node {
     uint32_t first_child, last_child, next; /* positions in builder.nodes; 0: none (the root is nobody's child) */

@@ -13,8 +13,8 @@ enum {
     MIME_DEPTH_MAX = 50, /* nesting of multipart and message/rfc822 */
     MIME_PARTS_MAX = 1000,
     MIME_PARAMS_MAX = 64,       /* a part */
-    MIME_ADDRESSES_MAX = 10000, /* a message, over all its address fields */
-    MIME_SUMMARY_MAX = 1 << 20, /* bytes; over it the deepest detail is left out */
+    MIME_ADDRESSES_MAX = 5000,  /* a message, over all its address fields */
+    MIME_SUMMARY_MAX = 1 << 20, /* bytes that are read; new ones have less, as long details are left out (build.h) */
     MIME_FIELD_MAX = 1 << 20,   /* of a header field; what is behind it is not read */
 };
 

@@ -438,7 +438,7 @@ static void fill(struct buf *b, const char *before, size_t n)
     buf_commit(b, n);
 }
 
-/* Detail past MIME_SUMMARY_MAX is left out, and what is there is whole: build_and_use looks at the size. */
+/* Detail past the budget is left out, and what is there is whole: build_and_use looks at the size. */
 static void test_limit_bytes(void **state)
 {
     (void)state;
@@ -459,7 +459,7 @@ static void test_limit_bytes(void **state)
         buf_append_str(&message, "\r\n\r\n");
     }
     build_and_use(buf_slice(&message), &summary);
-    assert_in_range(buf_len(&summary), MIME_SUMMARY_MAX * 3 / 4, MIME_SUMMARY_MAX);
+    assert_in_range(buf_len(&summary), MIME_SUMMARY_MAX / 4, MIME_SUMMARY_MAX / 2);
     assert_int_equal(leaves_of(buf_slice(&summary)), MIME_PARTS_MAX - 1);
     mime_envelope_write(buf_slice(&summary), false, &out);
     assert_int_equal(count_of(buf_slice(&out), "{65536}\r\nxxx"), 1);
