@@ -376,7 +376,7 @@ struct write_message {
 
 /* Status, besides 0: ERR_NOTFOUND (mailbox gone), ERR_EXISTS, ERR_QUOTA, ERR_TOOBIG, ERR_DENIED, ERR_INVALID (name),
  * ERR_CONFLICT, ERR_UNAVAILABLE (no quorum in time), ERR_NOSPACE (refused before anything happened), ERR_BUSY (DELIVER
- * elsewhere: the account sends more than it may in an hour). All slices are the session's until completion. */
+ * elsewhere, APPEND: the account sends, or saves, more than it may in an hour). All slices are the session's until completion. */
 struct write {
     struct backend_op op;
     enum write_kind kind;
@@ -415,7 +415,8 @@ struct write {
     bool even_undeleted;        /* EXPUNGE: \Deleted or not (POP3) */
     /* Set by the session, or NULL: a write of many messages takes long, and so many are done. Every few seconds. */
     void (*progress)(struct write *w, uint64_t done);
-    const bool *gone; /* or NULL: when it is true nobody waits any more, and a write in steps may end where it is */
+    const bool *gone;    /* or NULL: when it is true nobody waits any more, and a write in steps may end where it is */
+    struct buf *modseqs; /* or NULL: a write in steps adds `modseq` of each to it, as u64; they ascend */
     enum store_mode mode;
     uint32_t flags; /* STORE; RIGHTS: enum mailbox_right. Both by mode */
     struct slice *keywords;

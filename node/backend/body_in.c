@@ -39,7 +39,7 @@ struct body_in {
     bool reads_again;
     struct buf front; /* that, and later what was cut off a job's last block */
     bool has_front;
-    struct sum_hasher came; /* saw the header that the client sent, then the stage's */
+    struct body_hasher came; /* saw the header that the client sent, then the stage's */
     struct body_reading *reading;
     int status; /* it failed: holds nothing, takes no more */
     bool running, full;
@@ -101,7 +101,7 @@ static void destroy(struct body_in *in)
     if (in->signed_body)
         dkim_bodies_end(in->signed_body);
     mem_free(in->signed_body);
-    sum_hasher_drop(&in->came);
+    body_hasher_drop(&in->came);
     budget_leave(budget_of(in), &in->claim);
     in->dead = in->claim.revoked && !in->revoke_came;
     if (!in->dead)
@@ -547,7 +547,7 @@ void backend_body_front(struct body_in *in, struct slice octets, struct slice ca
     in->has_front = true;
     in->size += octets.n;
     in->c.ours = (unsigned)octets.n;
-    sum_hasher_feed(&in->came, came);
+    body_hasher_feed(&in->came, came);
     (void)budget_take(budget_of(in), &in->claim, octets.n); /* a header more is no reason to refuse it now */
 }
 

@@ -69,6 +69,7 @@ static void pack_deliver(struct arena *a, Merlion__Command *c, const struct writ
     op->sender = text(a, w->sender);
     op->fingerprint = (ProtobufCBinaryData){sizeof w->receipt, (uint8_t *)w->receipt};
     op->again = p->again;
+    op->again_of = p->again_of;
     op->submitter = w->submitter;
     if (p->places)
         pack_places(a, op, w, p->places);

@@ -105,6 +105,8 @@ void notes_delivered(struct trace *t, const struct notes_delivery *d, const stru
         note_number(&n, NOTE_ITEM, o->id);
     for (unsigned i = 0; i < part->account_n; i++) {
         int status = part->account_status ? part->account_status[i] : 0;
+        if (status == 0 && part->places && part->places[i] == USE_SENT && i < o->place_n && o->places[i].uid == 0)
+            continue; /* a copy for which the quota had no room, which is no retry */
         room_make(t, &n, d, ROOM);
         note_number(&n, NOTE_ACCOUNT, part->accounts[i]);
         if (status)

@@ -5,8 +5,10 @@
 #include "store/command.pb-c.h"
 
 enum {
-    FEW = 8,      /* messages */
-    HANDLINGS = 4 /* of a message by upkeep: joined, kept, trimmed; and one to catch up */
+    FEW = 8,                /* messages */
+    FEW_KEYWORDS = 32,      /* that they get, all together */
+    FEW_OCTETS = 48 * 1024, /* of a command: a body that rides, and its summary */
+    HANDLINGS = 4           /* of a message by upkeep: joined, kept, trimmed; and one to catch up */
 };
 
 /* Of a command, at most. One about mailboxes may touch as much as a whole step does. */
@@ -19,23 +21,22 @@ static uint64_t messages_of(const struct write *w)
     return steps_write(w) && w->uids ? uid_set_count(w->uids) : STORE_STEP;
 }
 
+static uint64_t keywords_of(const struct write *w)
+{
+    uint64_t n = w->kind == WRITE_STORE ? w->keyword_n * messages_of(w) : 0;
+    for (unsigned i = 0; i < w->message_n; i++)
+        n += w->messages[i].keyword_n;
+    return n;
+}
+
 void pace_init(struct pace *p, struct services *s, const struct write *w)
 {
     uint64_t n = messages_of(w);
     bool copies = w->kind == WRITE_COPY && !w->move;
     *p = (struct pace){.services = s, .account = w->account, .gathers = copies && n > STORE_STEP, .large = n > FEW};
+    p->large |= keywords_of(w) > FEW_KEYWORDS;
     if (copies || w->kind == WRITE_APPEND || w->kind == WRITE_MAILBOX_DELETE)
         p->leaves = HANDLINGS * (n < STORE_STEP ? (unsigned)n : STORE_STEP);
-}
-
-static bool has_chores(struct services *s)
-{
-    struct store_view *v;
-    if (store_view_open(s->store, &v))
-        return false;
-    bool any = store_has_chores(v, false);
-    store_view_close(&v);
-    return any;
 }
 
 static void go_on(struct pace *p);
@@ -66,7 +67,7 @@ static void go_on(struct pace *p)
     if (clock_steady_ms() > p->command->deadline_ms) {
         p->command->status = ERR_UNAVAILABLE;
         task_post(p->command->home, &p->command->task);
-    } else if (p->owed > 0 && has_chores(p->services)) {
+    } else if (p->owed > 0 && services_have_chores(p->services)) {
         upkeep_propose(p);
     } else {
         replication_propose(p->services->replication, p->command);
@@ -99,6 +100,7 @@ static void step_wait(struct task *t)
 void pace_propose(struct pace *p, struct propose *command)
 {
     p->command = command;
+    p->large |= command->command.n > FEW_OCTETS;
     if (!p->gathers || p->has_copy || enter(p, p->services->copies, &p->copy, step_wait))
         step_wait(&p->copy.task);
 }

@@ -5,7 +5,8 @@
  *          └► steps of upkeep, if there are any to do: nobody makes and deletes messages faster than they are cleared away
  *               └► the command
  *
- * Each node by itself. Deliveries, and most writes of a few messages, pass at once. On the write's loop. */
+ * Each node by itself. Most deliveries, and writes of a few messages, pass at once; deliveries with very long summaries are of one
+ * account together. On the write's loop. */
 #ifndef NODE_BACKEND_PACE_H
 #define NODE_BACKEND_PACE_H
 

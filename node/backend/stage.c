@@ -7,7 +7,7 @@ struct stage {
     uint64_t ours; /* still to come */
     bool delivery;
     struct body_hasher name;
-    struct sum_hasher came;
+    struct body_hasher came;
     struct mime_summary *summary;
     struct blob_encoder record;
     bool parted; /* blocks of it were taken out */
@@ -29,13 +29,13 @@ static void came_feed(struct stage *s, struct slice octets)
     size_t skip = s->ours < octets.n ? (size_t)s->ours : octets.n;
     s->ours -= skip;
     if (s->delivery)
-        sum_hasher_feed(&s->came, slice_from(octets, skip));
+        body_hasher_feed(&s->came, slice_from(octets, skip));
 }
 
 static void came_end(struct stage *s, struct stage_result *r)
 {
     if (s->delivery)
-        r->came = sum_hasher_end(&s->came);
+        r->came = body_hasher_end(&s->came);
 }
 
 static void summary_feed(struct stage *s, struct slice octets)
@@ -71,13 +71,13 @@ static const struct reader_ops {
 };
 enum { READERS = sizeof readers / sizeof readers[0] };
 
-struct stage *stage_new(bool delivery, uint64_t ours, struct sum_hasher *came)
+struct stage *stage_new(bool delivery, uint64_t ours, struct body_hasher *came)
 {
     struct stage *s = mem_zalloc(sizeof *s);
     s->ours = ours;
     s->delivery = delivery;
     s->came = *came;
-    *came = (struct sum_hasher){0};
+    *came = (struct body_hasher){0};
     s->summary = mime_summary_new();
     return s;
 }
@@ -96,7 +96,7 @@ void stage_free(struct stage **sp)
     if (!s)
         return;
     body_hasher_drop(&s->name);
-    sum_hasher_drop(&s->came);
+    body_hasher_drop(&s->came);
     mime_summary_free(&s->summary);
     blob_encode_drop(&s->record);
     mem_free(s);

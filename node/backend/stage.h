@@ -1,5 +1,5 @@
 /* What is done with a message on its way in: a few readers see each octet once, in order. The hash of all octets, which is
- * the body's name; a sum of what came, without what we put before it, by which a retry is known; the summary; the
+ * the body's name; another of what came, without what we put before it, by which a retry is known; the summary; the
  * blocks, packed. Pure; one thread at a time. */
 #ifndef NODE_BACKEND_STAGE_H
 #define NODE_BACKEND_STAGE_H
@@ -12,7 +12,7 @@ struct stage;
 
 /* delivery: what came is wanted, too. ours: octets at the front that did not come from the client as they are. came: saw what
  * came instead of them; taken over. */
-struct stage *stage_new(bool delivery, uint64_t ours, struct sum_hasher *came);
+struct stage *stage_new(bool delivery, uint64_t ours, struct body_hasher *came);
 /* Only packs, for octets that are to be read once more. */
 struct stage *stage_new_packer(void);
 void stage_free(struct stage **s);
@@ -27,7 +27,7 @@ void stage_blocks_take(struct stage *s, struct blob_encoder *e_r);
 
 struct stage_result {
     struct body_hash name;
-    struct sum128 came;
+    struct body_hash came;
     struct buf summary;
     struct bytes *record; /* NULL: its blocks were taken */
 };

@@ -10,6 +10,7 @@
 #include "node/backend/body_in.h"
 #include "node/backend/command.h"
 #include "node/backend/command_queue.h"
+#include "node/backend/intake.h"
 #include "node/backend/internal.h"
 #include "node/backend/journal.h"
 #include "node/backend/notes.h"
@@ -22,6 +23,10 @@
 enum {
     /* Parsed and hashed on the loop up to this size, all bodies of a write together. */
     END_ON_LOOP_MAX = 64 * 1024,
+    /* One APPEND is one step, however many messages it has. */
+    APPEND_SUMMARIES_MAX = 256 * 1024,
+    APPEND_KEYWORDS_MAX = 512,
+    EQUAL_WAITS_MAX = 10, /* for equal mails that came before it; then its sender is to come again */
 };
 
 struct prepared {
@@ -49,7 +54,8 @@ struct write_flow {
 struct delivery {
     uv_timer_t wait;
     struct write_flow *flow;
-    bool again;
+    unsigned waits;       /* so far */
+    uint64_t again_of;    /* what it has waited for last */
     struct places places; /* when not all is for INBOX */
     struct write part;    /* what the command is about */
     unsigned next;        /* account, of the part after it */
@@ -182,6 +188,8 @@ static void flow_step(struct write_flow *f, int status, const struct command_out
     s->done = uid_set_count(&f->w->uids_r);
     if (status == 0)
         s->staged = o->staged;
+    if (status == 0 && f->w->modseqs)
+        buf_put_u64(f->w->modseqs, f->w->modseq);
     if (status == 0 && f->w->gone && *f->w->gone)
         status = ERR_CANCELED;
     if (status == 0) {
@@ -200,7 +208,6 @@ static void flow_step(struct write_flow *f, int status, const struct command_out
 static void wait_closed(uv_handle_t *h)
 {
     struct delivery *d = h->data;
-    d->again = true;
     flow_propose(d->flow);
 }
 
@@ -210,9 +217,14 @@ static void wait_over(uv_timer_t *t)
 }
 
 /* Somebody delivered the same a moment ago. If that answer arrived, all will know by then, and this is another message. */
-static void delivery_wait(struct write_flow *f)
+static void delivery_wait(struct write_flow *f, uint64_t of)
 {
     struct delivery *d = f->delivery;
+    if (d->waits++ == EQUAL_WAITS_MAX) {
+        flow_end(f, ERR_UNAVAILABLE);
+        return;
+    }
+    d->again_of = of;
     uv_timer_init(&f->worker->loop->uv, &d->wait);
     d->wait.data = d;
     d->flow = f;
@@ -224,6 +236,7 @@ static void delivery_go_on(struct write_flow *f)
 {
     struct delivery *d = f->delivery;
     d->next = part_of(f->w, d->next, &d->part);
+    d->again_of = 0; /* one wait is enough for all parts of a retry */
     flow_propose(f);
 }
 
@@ -256,8 +269,8 @@ static void flow_proposed(struct task *t)
     f->status = status == ERR_CANCELED ? ERR_UNAVAILABLE : status;
     if (f->steps)
         flow_step(f, f->status, &o);
-    else if (status == ERR_CONFLICT && f->delivery && !f->delivery->again)
-        delivery_wait(f);
+    else if (status == ERR_CONFLICT && f->delivery)
+        delivery_wait(f, o.id);
     else if (status == 0 && f->delivery && f->delivery->next < f->w->account_n)
         delivery_go_on(f);
     else if (status == 0)
@@ -320,7 +333,8 @@ static void flow_propose(struct write_flow *f)
         d->told_n = answers_take(f->worker->services->answers, clock_steady_ms(), d->told, ANSWERS_TOLD_MAX);
         parts.told = d->told;
         parts.told_n = d->told_n;
-        parts.again = d->again;
+        parts.again = d->waits > 0;
+        parts.again_of = d->again_of;
         parts.places = d->places.names ? d->places.names + (d->part.accounts - w->accounts) : NULL;
     }
     size_t n = command_pack(subject(f), &parts, &f->command);
@@ -351,6 +365,18 @@ static void places_search(struct write_flow *f)
     places_find(p, f->worker->services->compute);
 }
 
+static bool is_more_than_a_step(const struct write_flow *f)
+{
+    size_t summaries = 0, keywords = 0;
+    if (f->w->kind != WRITE_APPEND || f->w->message_n == 1)
+        return false;
+    for (unsigned i = 0; i < f->w->message_n; i++) {
+        summaries += buf_len(&f->prepared[i].ending.result.summary);
+        keywords += f->w->messages[i].keyword_n;
+    }
+    return summaries > APPEND_SUMMARIES_MAX || keywords > APPEND_KEYWORDS_MAX;
+}
+
 /* One of the bodies went as far as it goes; after the last one the command follows. */
 static void flow_body_done(struct write_flow *f, int status)
 {
@@ -360,6 +386,8 @@ static void flow_body_done(struct write_flow *f, int status)
         return;
     if (f->status)
         flow_end(f, f->status);
+    else if (is_more_than_a_step(f))
+        flow_end(f, ERR_TOOBIG);
     else if (f->delivery && f->w->places)
         places_search(f);
     else if (f->delivery)
@@ -375,13 +403,16 @@ static void body_put_done(struct task *t)
     flow_body_done(p->flow, status == 0 || status == ERR_NOSPACE ? status : ERR_UNAVAILABLE);
 }
 
-/* The message as it came, and its sender. A sum that detects no malice is enough for the message: to have another sender's
- * mail taken for a retry one must have sent the same octets before it, and that needs no weak sum. */
-static void receipt_make(struct write *w, const struct sum128 *came)
+/* The message as it came, who sent it, and whether it is junk: a forger who sends the same octets ahead stands in for nobody. */
+static void receipt_make(struct write *w, const struct body_hash *came)
 {
     struct buf b = {0};
-    buf_put_u64(&b, came->lo);
-    buf_put_u64(&b, came->hi);
+    bool junk = false;
+    for (unsigned i = 0; w->places && i < w->account_n; i++)
+        junk |= w->places[i] == USE_JUNK;
+    buf_append(&b, came->b, sizeof came->b);
+    buf_put_u64(&b, w->submitter);
+    buf_put_u8(&b, junk);
     buf_append_slice(&b, w->sender);
     struct body_hash both = body_hash_of(buf_slice(&b));
     memcpy(w->receipt, both.b, WRITE_RECEIPT);
@@ -410,6 +441,22 @@ static void body_ended(struct body_ending *e)
     replication_body_put(f->worker->services->replication, &p->put);
 }
 
+static void flow_refused(struct task *t)
+{
+    struct write_flow *f = container_of(t, struct write_flow, propose.task);
+    flow_end(f, f->status);
+}
+
+/* Before any body has ended. Completion must not come before the call returns. */
+static void flow_refuse(struct write_flow *f, int status)
+{
+    for (unsigned i = 0; i < f->w->message_n; i++)
+        backend_body_abandon(&f->prepared[i].in);
+    f->status = status;
+    f->propose.task.run = flow_refused;
+    task_post(home_of(f->worker), &f->propose.task);
+}
+
 static void flow_prepare(struct write_flow *f)
 {
     struct write *w = f->w;
@@ -420,6 +467,10 @@ static void flow_prepare(struct write_flow *f)
         f->prepared[i] = (struct prepared){.ending.done = body_ended, .flow = f, .in = w->messages[i].in};
         w->messages[i].in = NULL;
         size += body_in_size(f->prepared[i].in);
+    }
+    if (w->kind == WRITE_APPEND && !intake_take(f->worker->services, w->account, w->mailbox, size)) {
+        flow_refuse(f, ERR_BUSY);
+        return;
     }
     for (unsigned i = 0, n = w->message_n; i < n; i++)
         body_in_end(f->prepared[i].in, &f->prepared[i].ending, size <= END_ON_LOOP_MAX, i == 0 && w->foreign_n > 0);

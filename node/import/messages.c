@@ -46,7 +46,7 @@ static int memory_take(struct importing *i, uint64_t octets)
 
 static int message_read(struct importing *i, struct incoming *m)
 {
-    struct stage *stage = stage_new(false, 0, &(struct sum_hasher){0});
+    struct stage *stage = stage_new(false, 0, &(struct body_hasher){0});
     struct slice octets;
     int rc = 0;
     for (uint64_t left = m->size; left && rc == 0; left -= octets.n) {

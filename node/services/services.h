@@ -29,7 +29,12 @@ struct worker_backend;
 struct mail_access;
 struct names;
 
-enum { LIMIT_NETWORK = 16, LIMIT_SENDING = 32, LIMITS_MS = 24 * 3600 * 1000 /* the longest time that one is for */ };
+enum {
+    LIMIT_NETWORK = 16,
+    LIMIT_SENDING = 32,
+    LIMIT_INTAKE = 48,
+    LIMITS_MS = 24 * 3600 * 1000 /* the longest time that one is for */
+};
 
 /* What a node is made of. Made by main before the workers, freed after them. */
 struct services {
@@ -66,5 +71,8 @@ struct services {
     struct worker_backend *workers[SERVICES_WORKERS_MAX]; /* complete before mail flows; then fixed */
     unsigned worker_n;
 };
+
+/* Any thread. Is there anything that upkeep has to clear away? */
+bool services_have_chores(const struct services *s);
 
 #endif

@@ -130,6 +130,14 @@ static void append_done(struct imap *im, struct imap_write *w)
         imap_finish(im, no_replaced);
         return;
     }
+    if (w->w.op.status == ERR_BUSY) {
+        imap_finish(im, "NO [LIMIT] More than twice the quota was saved within an hour, try again later");
+        return;
+    }
+    if (w->w.op.status == ERR_TOOBIG && p->n > 1) {
+        imap_finish(im, "NO [LIMIT] Too much for the mailbox, or for one command: send these messages one by one");
+        return;
+    }
     if (w->w.op.status != 0) {
         imap_finish_error(im, w->w.op.status);
         return;

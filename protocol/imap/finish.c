@@ -15,7 +15,7 @@ void imap_command_clear(struct imap *im)
     im->data = NULL;
     im->line = NULL;
     im->resume = NULL;
-    im->own_modseq = 0;
+    im->own_modseqs = slice_make(NULL, 0);
     im->own_uids = NULL;
     im->bad_name = false;
     im->said = (struct slice){NULL, 0};

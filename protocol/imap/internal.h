@@ -124,7 +124,7 @@ struct imap {
     void (*line)(struct imap *im, struct slice line); /* takes lines: IDLE, AUTHENTICATE */
     void (*resume)(struct imap *im);                  /* waits for room in out, or for the next turn */
     void (*cleanup)(struct imap *im);                 /* frees what the command has outside the arena */
-    uint64_t own_modseq;                              /* our STORE's: its flags are not news (with own_uids) */
+    struct slice own_modseqs; /* u64 each, of our STORE's steps: its flags are not news (with own_uids) */
     const struct uid_set *own_uids;
 };
 

@@ -8,6 +8,7 @@ struct store {
     enum store_mode mode;
     struct imap_flags flags;
     struct uid_set uids, answered;
+    struct buf modseqs;
     struct imap_write *write;
 };
 
@@ -37,6 +38,7 @@ static void store_cleanup(struct imap *im)
     struct store *s = im->data;
     uid_set_close(&s->uids);
     uid_set_close(&s->answered);
+    buf_close(&s->modseqs);
     if (s->write != NULL)
         imap_write_close(s->write);
 }
@@ -68,7 +70,7 @@ static void store_done(struct imap *im, struct imap_write *w)
     }
     uid_set_copy(&s->answered, &s->uids);
     uid_set_subtract(&s->answered, &w->w.modified_r);
-    im->own_modseq = w->w.modseq;
+    im->own_modseqs = buf_slice(&s->modseqs);
     im->own_uids = &s->answered;
     const char *text = w->w.modified_r.n > 0 ? modified_text(im, &w->w.modified_r) : "OK STORE completed";
     imap_fetch_flags_start(im, &s->answered, s->silent, text);
@@ -89,6 +91,7 @@ static void store_begin(struct imap *im)
     struct imap_write *w = s->write = imap_write_new(im, WRITE_STORE);
     w->w.mailbox = im->box->id;
     w->w.uids = &s->uids;
+    w->w.modseqs = &s->modseqs;
     w->w.mode = s->mode;
     w->w.flags = s->flags.flags;
     w->w.keywords = s->flags.keywords;

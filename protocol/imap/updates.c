@@ -5,6 +5,8 @@
 
 #include "base/hash.h"
 
+#include <stdlib.h>
+
 enum { PORTION = 1000 }; /* messages; new ones above that are not looked up one by one */
 
 static const struct {
@@ -176,13 +178,26 @@ static void tell_expunged(struct imap *im)
     }
 }
 
+static int modseq_order(const void *wanted, const void *step)
+{
+    uint64_t a = *(const uint64_t *)wanted, b = get_le64(step);
+    return a < b ? -1 : a > b;
+}
+
+static bool is_own(const struct imap *im, const struct imap_change *m)
+{
+    struct slice steps = im->own_modseqs;
+    return steps.n > 0 && bsearch(&m->modseq, steps.p, steps.n / 8, 8, modseq_order) &&
+           uid_set_has(im->own_uids, m->uid);
+}
+
 static bool is_news(const struct imap *im, const struct imap_change *m)
 {
     if (!uid_set_has(&im->box->uids, m->uid))
         return false;
     if (m->modseq <= im->box->known_upto && !uid_set_has(&im->box->known, m->uid))
         return false;
-    return m->modseq != im->own_modseq || !uid_set_has(im->own_uids, m->uid);
+    return !is_own(im, m);
 }
 
 static void tell_flags(struct imap *im, const struct imap_changes *all, const struct mailbox_info *info)

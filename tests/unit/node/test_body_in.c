@@ -130,10 +130,10 @@ static void expect_both(struct bench *b, struct slice text, struct slice octets_
 {
     struct stage_result *r = &b->ending.result;
     struct body_hash name = body_hash_of(text);
-    struct sum128 came = checksum128(octets_came);
+    struct body_hash came = body_hash_of(octets_came);
     struct buf summary = {0};
     assert_int_equal(b->ending.status, 0);
-    assert_true(body_hash_eq(&r->name, &name) && r->came.lo == came.lo && r->came.hi == came.hi);
+    assert_true(body_hash_eq(&r->name, &name) && body_hash_eq(&r->came, &came));
     mime_summary_build(text, &summary);
     assert_true(slice_eq(buf_slice(&r->summary), buf_slice(&summary)));
     struct bytes *body = body_of(b);

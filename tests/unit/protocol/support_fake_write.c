@@ -355,6 +355,8 @@ int fake_write_apply(struct fake_backend *fb, struct write *w)
         [WRITE_NOTES] = write_notes,
     };
     w->modseq = ++fb->modseq;
+    if (w->modseqs)
+        buf_put_u64(w->modseqs, w->modseq);
     w->number = fb->writing = ++fb->writes;
     for (struct fake_mailbox *m = fb->mailboxes; m != NULL; m = m->next)
         m->was_dirty = m->dirty;
