@@ -185,18 +185,22 @@ static void origin_rows(struct rows *r, const struct trail_step *s)
     }
 }
 
+/* end: UID, 0 for a retry; or STATUS. */
 static void delivered_row(struct rows *r, const struct trail_step *s, uint64_t account, uint64_t mailbox,
-                          uint64_t status)
+                          const struct note_field *end)
 {
+    bool refused = end->tag == NOTE_STATUS, repeated = !refused && end->number == 0;
     struct buf who = {0}, what = {0};
     if (!trail_tells(r->trail, s, account))
         return;
     account_say(r, account, &who);
-    if (status)
-        status_say(status, &what);
+    if (refused)
+        status_say(end->number, &what);
+    else if (repeated)
+        buf_append_str(&what, "it is there already: its sender had no answer, and tried again");
     else
         mailbox_say(r, mailbox, &what);
-    row_add(r, s, NULL, status ? "not delivered" : "delivered", &who, &what);
+    row_add(r, s, NULL, refused ? "not delivered" : repeated ? "repeated" : "delivered", &who, &what);
 }
 
 /* ACCOUNT, MAILBOX unless it is INBOX, then UID or STATUS. */
@@ -214,7 +218,7 @@ static void mail_rows(struct rows *r, const struct trail_step *s)
         } else if (f.tag == NOTE_MAILBOX) {
             mailbox = f.number;
         } else if (f.tag == NOTE_UID || (f.tag == NOTE_STATUS && account)) {
-            delivered_row(r, s, account, mailbox, f.tag == NOTE_STATUS ? f.number : 0);
+            delivered_row(r, s, account, mailbox, &f);
         } else if (f.tag == NOTE_STATUS) {
             struct buf who = {0}, what = {0};
             who_say(&s->note, NOTE_FROM, &who);

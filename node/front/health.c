@@ -102,6 +102,11 @@ static double read_in_flight(void *arg)
     return (double)budget_used(((struct services *)arg)->budget);
 }
 
+static double read_upkeep(void *arg)
+{
+    return services_have_chores(arg);
+}
+
 static double read_memory_full(void *arg)
 {
     return atomic_load(&((struct services *)arg)->memory_full);
@@ -162,6 +167,7 @@ void health_init(struct health *h, struct metrics *m, struct services *s)
                   &h->now.disk_full);
     metrics_gauge(m, "merlion_state_full", "1 while new mail is refused as the state is at its limit", NULL,
                   read_bool_field, &h->now.state_full);
+    metrics_gauge(m, "merlion_upkeep_pending", "1 while what was deleted is being cleared away", NULL, read_upkeep, s);
     metrics_gauge(m, "merlion_memory_full", "1 while new mail is refused for want of memory", NULL, read_memory_full,
                   s);
     metrics_gauge(m, "merlion_in_flight_bytes", "Memory that messages on their way in take, finished or not", NULL,

@@ -180,7 +180,9 @@ static const struct remedy {
      "df -h /var/lib/merlion", true},
     {"no node takes new mail", NULL, NULL, "mailctl status", true},
     {"state-full", "has as much metadata as it may",
-     "It takes no new mail. Raise `state_max_mb` in its maild.conf, and restart it.", "systemctl restart maild", true},
+     "It takes no new mail until an eighth of that is free again. Have mail deleted, or raise `state_max_mb` in its "
+     "maild.conf, and restart it.",
+     "systemctl restart maild", true},
     {"memory-full", "has no memory left for new mail",
      "See what else runs there, or raise `memory_mb` in its maild.conf, and restart it.", "free -h", true},
     {"mail is lost", "misses mail that no node has",

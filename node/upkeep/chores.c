@@ -1,10 +1,11 @@
 #include "node/upkeep/chores.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "node/backend/answers.h"
 #include "store/command.pb-c.h"
 
-enum { LOOK_MS = 500, EARLY_MS = 1000 };
+enum { LOOK_MS = 500, EARLY_MS = 1000, EARLY_FULL_MS = 50, SAID_MS = 60 * 1000 };
 
 struct chores {
     struct services *services;
@@ -15,7 +16,7 @@ struct chores {
     unsigned told_n;
     uint8_t told[ANSWERS_TOLD_MAX][WRITE_RECEIPT];
     int64_t begun_ms;
-    int64_t early_ms; /* when deleted mail went before its time */
+    int64_t early_ms, early_pause_ms; /* when deleted mail went before its time; until more may, 0: none need */
     bool busy, stopped, timer_closed;
 };
 
@@ -44,11 +45,17 @@ static bool more_left(const struct propose *p)
     return more;
 }
 
+static int64_t look_ms(const struct chores *c)
+{
+    return c->early_pause_ms && c->early_pause_ms < LOOK_MS ? c->early_pause_ms : LOOK_MS;
+}
+
 static void step_done(struct task *t)
 {
     struct chores *c = container_of(t, struct chores, propose.task);
     int64_t took = clock_steady_ms() - c->begun_ms;
-    int64_t rest = c->propose.status == 0 && more_left(&c->propose) ? took : LOOK_MS;
+    bool more = c->propose.status == 0 && (more_left(&c->propose) || c->told_n == ANSWERS_TOLD_MAX);
+    int64_t rest = more ? took : look_ms(c);
     if (c->propose.status)
         answers_put_back(c->services->answers, c->told, c->told_n, clock_steady_ms());
     bytes_unref(&c->propose.result);
@@ -75,22 +82,25 @@ static void propose(struct chores *c, Merlion__Command *command)
 }
 
 /* early_r: space is short. A step a second, as it takes the janitors some time to free what that gives back, and no more
- * should go than must. */
+ * should go than must. A state that is full has its room back at once, and mail waits for it. */
 static bool any_left(struct chores *c, bool *early_r)
 {
     struct services *s = c->services;
     struct replication_now now;
     struct store_view *v;
     *early_r = false;
+    c->early_pause_ms = 0;
     if (!s->replication)
         return false;
     replication_now(s->replication, &now);
     if (!now.is_leader || store_view_open(s->store, &v))
         return false;
-    *early_r = now.space_near && clock_steady_ms() - c->early_ms >= EARLY_MS;
-    bool any = store_has_chores(v, *early_r);
+    if (now.space_near)
+        c->early_pause_ms = now.state_full ? EARLY_FULL_MS : EARLY_MS;
+    bool any = store_has_chores(v, false), may = now.space_near && clock_steady_ms() - c->early_ms >= c->early_pause_ms;
+    *early_r = may && store_has_chores(v, true);
     store_view_close(&v);
-    return any;
+    return any || *early_r;
 }
 
 static void look(uv_timer_t *t)
@@ -101,6 +111,8 @@ static void look(uv_timer_t *t)
     Merlion__Told told = MERLION__TOLD__INIT;
     bool early, any = any_left(c, &early);
     upkeep.early = early;
+    if (early && (c->early_ms == 0 || clock_steady_ms() - c->early_ms > SAID_MS))
+        log_event(LOG_WARN, "space is short: deleted mail goes before its time");
     c->early_ms = early ? clock_steady_ms() : c->early_ms;
     c->told_n =
         c->services->replication ? answers_take(c->services->answers, clock_steady_ms(), c->told, ANSWERS_TOLD_MAX) : 0;
@@ -112,7 +124,7 @@ static void look(uv_timer_t *t)
     if (any || c->told_n)
         propose(c, &command);
     else
-        uv_timer_start(&c->timer, look, LOOK_MS, 0);
+        uv_timer_start(&c->timer, look, (uint64_t)look_ms(c), 0);
 }
 
 struct chores *chores_start(struct services *s, struct loop *loop)

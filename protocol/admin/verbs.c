@@ -368,7 +368,8 @@ const struct admin_verb admin_verbs[] = {
                  {"held", "ON HOLD", ADMIN_TEXT}}},
     {.name = "user remove",
      .summary = "Remove a user with all mail",
-     .about = "The user's mailboxes are gone for good, and sessions end.",
+     .about = "The user's mailboxes are gone for good, and sessions end. Their space comes back by and by,\n"
+              "a million messages within a minute or so; merlion_upkeep_pending is 1 meanwhile.",
      .examples = "mailctl user remove ann@example.org\nmailctl user remove ann@example.org --yes\n",
      .args = {ADDRESS_ARG},
      .confirm = "Remove %s with all mail?",
