@@ -9,7 +9,7 @@ import threading
 import time
 
 from support.cluster import PASSWORD, check, wait_for
-from support.mail import Imap, Smtp, Wire
+from support.mail import Imap, ImapNo, Smtp, Wire
 
 
 def gone(wire, seconds=5):
@@ -237,6 +237,44 @@ def outrun_upkeep(a):
     check(left <= 15 * 512, "what is deleted piles up")
 
 
+def refusal(c, text, *literals):
+    try:
+        c.do(text, *literals)
+        return ""
+    except ImapNo as e:
+        return str(e)
+
+
+def fill_disks(a):
+    """Has messages made of his own that his quota has no room for: their bodies are written before they are refused."""
+    node, user = a.cluster.nodes[0], "small@example.sg"
+    node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    node.ctl("user", "quota", user, "12M")
+    c = Imap(node, user)
+    _, uid = c.append("INBOX", b"Subject: x\r\n\r\n" + os.urandom(10 << 20).replace(b"\0", b"x"))
+    before, urls = node.metric("merlion_blob_bytes"), f' URL "/INBOX/;UID={uid}"' * 4
+    said = [refusal(c, f"APPEND INBOX CATENATE (TEXT {{}}{urls})", b"X: %d\r\n" % i) for i in range(10)]
+    grown = (node.metric("merlion_blob_bytes") - before) / (1 << 20)
+    a.say(f"ten times 40 MB left {grown:.0f} MB behind: {said[-1]}")
+    check(said[0].startswith("NO [OVERQUOTA]") and said[-1].startswith("NO [LIMIT]") and grown < 330, "what is refused piles up")
+    c.logout()
+    c = Imap(node, a.users[1])
+    c.append("INBOX", b"Subject: x\r\n\r\nothers go on\r\n")
+    c.logout()
+
+
+def heavy_step(a):
+    """Makes one entry of the log long: many messages with long summaries, or with all keywords."""
+    c = Imap(a.cluster.nodes[0], a.users[0])
+    c.do("CREATE heavy")
+    long = b"Content-Type: multipart/mixed; boundary=b\r\n\r\n" + (b"--b\r\nContent-Description: " + b"a" * 60000 + b"\r\n\r\nx\r\n") * 13
+    keywords = f" ({' '.join(f'k{i}' for i in range(64))}) {{}}"
+    check(refusal(c, "APPEND heavy {} {}", long, long).startswith("NO [LIMIT]"), "long summaries go in one step")
+    check(refusal(c, "APPEND heavy" + keywords * 9, *[b"a: b\r\n"] * 9).startswith("NO [LIMIT]"), "576 keywords go in one step")
+    check(not refusal(c, "APPEND heavy" + keywords, long), "one such message is refused")
+    c.logout()
+
+
 def weak_password(a):
     """Hopes for a password that everybody has."""
     for word in ("secret", "password1234", a.users[0]):
@@ -254,4 +292,4 @@ def mail_in_circles(a):
 
 
 TRIES = [old_password, send_while_locked, stay_hidden, guess_password, probe_recipients, take_all_places, take_all_files,
-         outrun_upkeep, weak_password, mail_in_circles]
+         outrun_upkeep, fill_disks, heavy_step, weak_password, mail_in_circles]

@@ -1,11 +1,12 @@
 """One account with a million messages expunges, copies, deletes, guesses: another one's mail goes on as if it were alone."""
+import concurrent.futures
 import re
 import statistics
 import threading
 import time
 
 from scenarios.fair import fields, parts, subjects, texts
-from support.cluster import PASSWORD, check
+from support.cluster import PASSWORD, check, wait_for
 from support.ledger import make_message
 from support.mail import Imap, ImapNo, Smtp
 
@@ -62,7 +63,8 @@ class Heavy:
     def expunge(self):
         c = self.client()
         c.select("Archive")
-        c.do(r"STORE 1:* +FLAGS.SILENT (\Deleted)")
+        told = sum(b" FETCH " in r[0] for r in c.do(r"STORE 1:* +FLAGS.SILENT (\Deleted)"))
+        check(told == 0, f"a STORE that is to be silent tells of {told} messages")
         c.do("EXPUNGE")
         check(c.status("Archive")["MESSAGES"] == 0, "not all are expunged")
         c.logout()
@@ -92,6 +94,31 @@ class Heavy:
         for _ in range(times):
             c.do(rf"UID STORE 1:{last} (UNCHANGEDSINCE {modseq}) -FLAGS.SILENT (\Flagged)")
         c.logout()
+
+    def together(self, clients, seconds, action):
+        """action(client, its number, round), by all at once, over and over."""
+        def one(i):
+            end, rounds = time.monotonic() + seconds, 0
+            while time.monotonic() < end:
+                action(clients[i], i, rounds)
+                rounds += 1
+            clients[i].close()
+        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+            list(pool.map(one, range(len(clients))))
+
+    def keywords(self, nodes, seconds):
+        """As many as there may be, through every node."""
+        clients, names = [Imap(n, self.user) for n in nodes], " ".join(f"k{i}" for i in range(64))
+        for c in clients:
+            c.select("INBOX")
+        self.together(clients, seconds, lambda c, i, r: c.do(f"STORE {i * 600 + 1}:{i * 600 + 600} {'+-'[r % 2]}FLAGS.SILENT ({names})"))
+
+    def summaries(self, nodes, seconds):
+        """Strangers send what is nothing but structure."""
+        part = b"--b\r\nContent-Description: " + (b"a" * 900 + b"\r\n ") * 66 + b"a\r\n\r\nx\r\n"
+        text = b"Content-Type: multipart/mixed; boundary=b\r\n\r\n" + part * 13 + b"--b--\r\n"
+        self.together([Smtp(n) for n in nodes * 4], seconds,
+                      lambda s, i, r: s.send("a@elsewhere.example", [self.user], b"X: %d %d\r\n" % (i, r) + text))
 
     def dear(self, mb):
         """Large mail comes, and is searched and fetched in the ways that cost most."""
@@ -135,6 +162,7 @@ def purged(cluster, neighbour):
     while any(n.metric("merlion_messages") > neighbour.sent for n in cluster.nodes):
         check(not neighbour.failed, f"while others' mail is purged: {neighbour.failed!r}")
         time.sleep(0.5)
+    wait_for(lambda: not any(n.metric("merlion_upkeep_pending") for n in cluster.nodes), 600, "upkeep has no end")
 
 
 def run(t):
@@ -150,6 +178,8 @@ def run(t):
     heavy = Heavy(cluster.nodes[0], heavy_user)
     phases = [("copy", heavy.copy), ("store and expunge", heavy.expunge), ("copy and delete", heavy.copy_and_delete),
               ("scattered store", lambda: heavy.scattered(5 if t.quick else 50)),
+              ("keywords", lambda: heavy.keywords(cluster.nodes, 2 if t.quick else 10)),
+              ("long summaries", lambda: heavy.summaries(cluster.nodes, 2 if t.quick else 10)),
               ("searches in large mail", lambda: heavy.dear(2 if t.quick else 39)), ("guessing", lambda: heavy.guess(4 if t.quick else 15)),
               ("user remove", heavy.remove), ("purge", lambda: purged(cluster, neighbour))]
     for name, action in phases:

@@ -74,7 +74,7 @@ class Packed:
 
 def dot_stuff(message):
     check(message.endswith(b"\r\n"), "messages of tests end in CRLF")
-    return re.sub(rb"(?m)^\.", b"..", message) + b".\r\n"
+    return (b"\n" + message).replace(b"\n.", b"\n..")[1:] + b".\r\n"  # a pattern would keep other threads waiting
 
 
 class Smtp:

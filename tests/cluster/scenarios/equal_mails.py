@@ -1,0 +1,80 @@
+"""A mail that comes again as its answer was lost is stored once; equal mails that were all answered are all there."""
+import concurrent.futures
+
+from scenarios.trace import trace
+from support.cluster import Failure, check
+from support.mail import Imap, Smtp, dot_stuff
+
+SENDER = "alarm@elsewhere.example"
+
+
+def text(subject):
+    return f"From: {SENDER}\r\nMessage-ID: <{subject}@equal>\r\nSubject: {subject}\r\n\r\nThe disk is full.\r\n".encode()
+
+
+def count(node, user, subject):
+    c = Imap(node, user)
+    c.select("INBOX")
+    found = c.do(f'SEARCH SUBJECT "{subject}"')[-1][0].split()[2:]
+    c.logout()
+    return len(found)
+
+
+def send(node, user, subject):
+    s = Smtp(node)
+    s.send(SENDER, [user], text(subject))
+    s.quit()
+
+
+def at_once(t, nodes, user):
+    n = 4 if t.quick else 10
+    with concurrent.futures.ThreadPoolExecutor(n) as pool:
+        list(pool.map(lambda i: send(nodes[i % 3], user, "together"), range(n)))
+    there = count(nodes[0], user, "together")
+    check(there == n, f"{n} equal mails were answered, and {there} are there")
+    t.say(f"{n} equal mails at once are {n}")
+
+
+def after_a_burst(t, node, user):
+    """A node has thousands of answers to tell of, and no more deliveries to tell them with."""
+    def some(session):
+        s = Smtp(node, "lmtp")
+        for i in range(100):
+            s.send(SENDER, [user], text(f"burst-{session}-{i}"))
+        s.quit()
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        list(pool.map(some, range(16)))
+    for _ in range(2):
+        send(node, user, "behind")
+    check(count(node, user, "behind") == 2, "an equal mail behind a burst is taken for a retry")
+    t.say("behind a burst two are two")
+
+
+def answer_lost(t, nodes, user):
+    """Its sender hangs up behind the final dot."""
+    for attempt in range(20):
+        subject = f"lost-{attempt:02}"
+        s = Smtp(nodes[0])
+        s.command(f"MAIL FROM:<{SENDER}>\r\nRCPT TO:<{user}>\r\nDATA".encode())
+        for code in 250, 250, 354:
+            s.expect(code)
+        nodes[0].pause()  # it finds the end of the connection right behind the dot
+        s.wire.send(dot_stuff(text(subject)))
+        s.close()
+        nodes[0].resume()
+        send(nodes[1], user, subject)
+        steps = [r["step"] for r in trace(nodes[2], f"{subject}@equal")[1] if r["step"] in ("delivered", "repeated")]
+        check(steps.count("delivered") == count(nodes[2], user, subject), f"mailctl trace says {steps}")
+        if "repeated" in steps:
+            t.say("a retry is stored once, and mailctl trace says so")
+            return
+    raise Failure("no retry is known for one")
+
+
+def run(t):
+    cluster = t.cluster()
+    user = cluster.add_users(1)[0]
+    at_once(t, cluster.nodes, user)
+    after_a_burst(t, cluster.nodes[0], user)
+    answer_lost(t, cluster.nodes, user)
+    cluster.verify()
