@@ -5,8 +5,8 @@
 
 enum { HOUR_MS = 3600 * 1000 };
 
-/* 0: there is none. */
-static uint64_t quota_of(struct services *s, uint64_t mailbox, uint64_t *owner_r)
+/* The owner's, else that of who saves there. 0: there is none. */
+static uint64_t quota_of(struct services *s, uint64_t account, uint64_t mailbox, uint64_t *owner_r)
 {
     struct store_view *v;
     struct store_mailbox m;
@@ -14,6 +14,8 @@ static uint64_t quota_of(struct services *s, uint64_t mailbox, uint64_t *owner_r
     if (store_view_open(s->store, &v))
         return 0;
     bool found = store_mailbox_get(v, mailbox, &m) == 0 && store_account_get(v, m.account, &a) == 0;
+    if (!found || a.quota_bytes == 0)
+        found = store_account_get(v, account, &a) == 0;
     store_view_close(&v);
     *owner_r = found ? a.id : 0;
     return found ? a.quota_bytes : 0;
@@ -24,13 +26,13 @@ bool intake_take(struct services *s, uint64_t account, uint64_t mailbox, uint64_
 {
     static const struct price price = {.kind = LIMIT_INTAKE, .ms = 1, .free = HOUR_MS, .most = LIMITS_MS};
     struct payment p = {.price = &price, .a = account};
-    uint64_t quota = quota_of(s, mailbox, &p.b);
+    uint64_t quota = quota_of(s, account, mailbox, &p.b);
     int64_t now = clock_steady_ms(), wait_ms;
     if (quota == 0)
         return true;
     if (debts_left(s->limits, &p, now, &wait_ms) == 0)
         return false;
     uint64_t a_ms = quota / (HOUR_MS / 2) + INTAKE_BESIDE / HOUR_MS;
-    debts_owe(s->limits, &p, (unsigned)(octets / a_ms), now);
+    debts_owe(s->limits, &p, (unsigned)(octets / a_ms + 1), now);
     return true;
 }

@@ -6,7 +6,7 @@
 
 enum {
     FEW = 8,                /* messages */
-    FEW_KEYWORDS = 32,      /* that they get, all together */
+    AS_A_MESSAGE = 3,       /* keywords, as a step counts them */
     FEW_OCTETS = 48 * 1024, /* of a command: a body that rides, and its summary */
     HANDLINGS = 4           /* of a message by upkeep: joined, kept, trimmed; and one to catch up */
 };
@@ -21,20 +21,27 @@ static uint64_t messages_of(const struct write *w)
     return steps_write(w) && w->uids ? uid_set_count(w->uids) : STORE_STEP;
 }
 
-static uint64_t keywords_of(const struct write *w)
+/* That its messages have or get, all together, at most. Of a single one that is there they are not looked up. */
+static uint64_t keywords_of(struct services *s, const struct write *w, uint64_t messages)
 {
-    uint64_t n = w->kind == WRITE_STORE ? w->keyword_n * messages_of(w) : 0;
+    struct store_view *v;
+    struct store_mailbox m;
+    uint64_t n = w->keyword_n * messages;
     for (unsigned i = 0; i < w->message_n; i++)
         n += w->messages[i].keyword_n;
+    if (!steps_write(w) || messages < 2 || store_view_open(s->store, &v))
+        return n;
+    n += store_mailbox_get(v, w->mailbox, &m) == 0 ? m.keyword_n * messages : 0;
+    store_view_close(&v);
     return n;
 }
 
 void pace_init(struct pace *p, struct services *s, const struct write *w)
 {
     uint64_t n = messages_of(w);
+    n += keywords_of(s, w, n) / AS_A_MESSAGE;
     bool copies = w->kind == WRITE_COPY && !w->move;
     *p = (struct pace){.services = s, .account = w->account, .gathers = copies && n > STORE_STEP, .large = n > FEW};
-    p->large |= keywords_of(w) > FEW_KEYWORDS;
     if (copies || w->kind == WRITE_APPEND || w->kind == WRITE_MAILBOX_DELETE)
         p->leaves = HANDLINGS * (n < STORE_STEP ? (unsigned)n : STORE_STEP);
 }

@@ -188,7 +188,8 @@ static void flow_step(struct write_flow *f, int status, const struct command_out
     s->done = uid_set_count(&f->w->uids_r);
     if (status == 0)
         s->staged = o->staged;
-    if (status == 0 && f->w->modseqs)
+    if (status == 0 && f->w->modseqs &&
+        f->w->modseq / ENTRY_COMMANDS_MAX == f->propose.index) /* else it is another's */
         buf_put_u64(f->w->modseqs, f->w->modseq);
     if (status == 0 && f->w->gone && *f->w->gone)
         status = ERR_CANCELED;
@@ -236,13 +237,23 @@ static void delivery_go_on(struct write_flow *f)
 {
     struct delivery *d = f->delivery;
     d->next = part_of(f->w, d->next, &d->part);
-    d->again_of = 0; /* one wait is enough for all parts of a retry */
     flow_propose(f);
 }
 
 static struct write *subject(struct write_flow *f)
 {
     return f->delivery ? &f->delivery->part : f->w;
+}
+
+/* One wait is enough for all parts of a retry. What was stored was none, so its next part begins anew. */
+static void part_end(struct write_flow *f, const struct command_outcome *o)
+{
+    struct delivery *d = f->delivery;
+    d->again_of = 0;
+    for (size_t i = 0; i < o->place_n; i++)
+        if (o->places[i].uid)
+            d->waits = 0;
+    part_note(f, o);
 }
 
 static void flow_proposed(struct task *t)
@@ -262,7 +273,7 @@ static void flow_proposed(struct task *t)
     else if (f->reservation)
         queue_unreserve(f->worker->services->queue, &f->reservation);
     if (f->delivery && status == 0)
-        part_note(f, &o);
+        part_end(f, &o);
     mem_free(o.places);
     if (status == ERR_STALE) /* sent again so late that nobody can tell whether the first time took effect */
         status = ERR_TIMEOUT;
