@@ -107,7 +107,9 @@ def many(t):
     first.ctl("settings", "set", "queue.rate", "0")
 
     def zone_copy():
-        resolver.publish(first.ctl("domain", "dns", DOMAIN).stdout.splitlines() + ["mx.sink.example. IN A 127.0.0.1"], [DOMAIN])
+        # Below a name without records unbound cannot prove, of a zone of its own, that there is no such key, and fails instead.
+        more = ["mx.sink.example. IN A 127.0.0.1", f'_domainkey.{DOMAIN}. IN TXT "keys"']
+        resolver.publish(first.ctl("domain", "dns", DOMAIN).stdout.splitlines() + more, [DOMAIN])
 
     def new_keys_show():
         zone_copy()
