@@ -77,6 +77,9 @@ static void lost_body_holds_up_nobody(void **state)
     assert_true(strncmp(node_ask(&c, 2, "put text"), "ok", 2) == 0);
     assert_true(field_is(0, "missing", 0) && field_is(2, "missing", 0));
     assert_true(field_is(0, "lost", 0) && field_is(2, "lost", 0));
+    for (int i = 0; i < 600 && field(node_ask(&c, 0, "status"), "n") != 2; i++)
+        nap(50); /* libraft leaks a change that begins while it is closed */
+    assert_int_equal(field(node_ask(&c, 0, "status"), "n"), 2);
     for (int i = 0; i < 3; i++)
         cluster_stop(&c, i);
 }
