@@ -64,7 +64,28 @@ def little_memory(cluster, ledger, user):
     check(said is None, f"another node refuses mail: {said}")
 
 
+def users_delete(t):
+    """What they delete is kept for a time, but not while others' mail waits for the room."""
+    cluster = t.cluster(nodes=1)
+    node, user = cluster.nodes[0], cluster.add_users(1)[0]
+    cluster.fill({user: 20000})
+    node.stop()
+    with open(node.conf, "a") as f:
+        f.write(f"[store]\nstate_max_mb = {LIMIT_MB}\n")
+    node.start()
+    wait_for(lambda: node.ready() and node.metric("merlion_state_full") == 1, 30, "the state is not full")
+    c, start = Imap(node, user), time.monotonic()
+    c.select("INBOX")
+    c.do("STORE 1:* +FLAGS.SILENT (\\Deleted)")
+    c.do("CLOSE")
+    c.logout()
+    wait_for(lambda: node.metric("merlion_state_full") == 0, 120, "deleting makes no room")
+    check("deleted mail goes before its time" in node.log_text(), "nobody is told that deleted mail went early")
+    t.say(f"20,000 messages deleted: mail is taken again after {time.monotonic() - start:.1f} s")
+
+
 def run(t):
+    users_delete(t)
     cluster = t.cluster(settings=[f"store.state_max_mb={LIMIT_MB}"])
     heavy, user = cluster.add_users(2)
     ledger = Ledger()
