@@ -416,8 +416,8 @@ struct write {
     /* Set by the session, or NULL: a write of many messages takes long, and so many are done. Every few seconds. */
     void (*progress)(struct write *w, uint64_t done);
     const bool *gone; /* or NULL: when it is true nobody waits any more, and a write in steps may end where it is */
-    struct buf *
-        modseqs; /* or NULL: a write in steps adds `modseq` of each that changed something to it, as u64; they ascend */
+    /* Or NULL: a write in steps adds `modseq` of each that changed something to it, as u64; they ascend. */
+    struct buf *modseqs;
     enum store_mode mode;
     uint32_t flags; /* STORE; RIGHTS: enum mailbox_right. Both by mode */
     struct slice *keywords;

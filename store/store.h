@@ -38,6 +38,7 @@ extern const uint32_t store_format_newest;
 int store_format_check(const char *dir, struct err_detail *e);
 
 enum { STORE_STEP = 256 };
+enum { STORE_STEP_KEYWORDS = 3 }; /* from STORE_FORMAT_WEIGHED on so many count as another message of a step */
 
 struct store_options {
     size_t map_size;      /* address space, LMDB's limit; 0: more than the disk has (tests want less) */

@@ -6,7 +6,6 @@
 
 enum {
     FEW = 8,                /* messages */
-    AS_A_MESSAGE = 3,       /* keywords, as a step counts them */
     FEW_OCTETS = 48 * 1024, /* of a command: a body that rides, and its summary */
     HANDLINGS = 4           /* of a message by upkeep: joined, kept, trimmed; and one to catch up */
 };
@@ -39,7 +38,7 @@ static uint64_t keywords_of(struct services *s, const struct write *w, uint64_t 
 void pace_init(struct pace *p, struct services *s, const struct write *w)
 {
     uint64_t n = messages_of(w);
-    n += keywords_of(s, w, n) / AS_A_MESSAGE;
+    n += keywords_of(s, w, n) / STORE_STEP_KEYWORDS;
     bool copies = w->kind == WRITE_COPY && !w->move;
     *p = (struct pace){.services = s, .account = w->account, .gathers = copies && n > STORE_STEP, .large = n > FEW};
     if (copies || w->kind == WRITE_APPEND || w->kind == WRITE_MAILBOX_DELETE)

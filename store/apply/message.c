@@ -236,9 +236,8 @@ void batch_expunged(struct store *s, struct mailbox *m, const struct uid_set *ui
 
 void step_take(const struct store *s, unsigned *left, uint64_t keywords, size_t more)
 {
-    enum { AS_A_MESSAGE = 3 };
     size_t n = s->st.format >= STORE_FORMAT_WEIGHED ? (size_t)__builtin_popcountll(keywords) + more : 0;
-    size_t share = 1 + n / AS_A_MESSAGE;
+    size_t share = 1 + n / STORE_STEP_KEYWORDS;
     *left = share < *left ? *left - (unsigned)share : 0;
 }
 

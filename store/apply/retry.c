@@ -129,7 +129,7 @@ static bool is_crowded(const struct store *s)
 }
 
 /* What lies beside a new one goes if it is old: so the table never has much more than an hour's lost answers. It goes, too, when
- * the table is full: who fills it by leaving before each answer shortens that hour for others, and no more. */
+ * the table is full. Who fills it with fingerprints that he chose to be low leaves others none to push out. */
 static void neighbours_drop(struct store *s, struct slice fingerprint)
 {
     uint8_t at[FINGERPRINT];

@@ -140,7 +140,7 @@ MUTANTS = {
     "held-back-term-too-new": [("replication/applier/level.c", ".term = a->snapshot_term}", ".term = a->snapshot_term + 1}")],
     # What format 2 brought, and that it waits for its format.
     "equal-mail-taken-for-retry": [("store/apply/retry.c", "(d->again_of == 0 || d->again_of == of))", "true)")],
-    "keywords-weigh-nothing": [("store/apply/message.c", "1 + n / AS_A_MESSAGE", "1 + n / 1000")],
+    "keywords-weigh-nothing": [("store/apply/message.c", "1 + n / STORE_STEP_KEYWORDS", "1 + n / 1000")],
     "keywords-weigh-too-early": [("store/apply/message.c", "s->st.format >= STORE_FORMAT_WEIGHED", "s->st.format >= STORE_FORMAT_FIRST")],
     # Checkpoints of the state.
     "unsynced-state-trusted": [("store/tables/checkpoint.c", """rc || mdb_env_sync(v->env->env, 1))""", """rc)""")],
