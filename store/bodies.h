@@ -146,6 +146,9 @@ struct blob_range {
 /* The blocks that hold [from, from + count), as far as the body goes; only these are read. Else as blob_read. */
 int blob_range_read(struct blob_log *b, const struct body_hash *hash, uint64_t from, uint64_t count,
                     struct blob_range *r);
+/* The same for a loop: of a small body that the kernel has in memory, and for a block at most. False: not so. */
+bool blob_range_at_hand(struct blob_log *b, const struct body_hash *hash, uint64_t from, uint64_t count,
+                        struct blob_range *r);
 /* Its until_ms is 0, so the record of a body is the same on all nodes. */
 int blob_record_read(struct blob_log *b, const struct body_hash *hash, struct bytes **record_r);
 bool blob_has(struct blob_log *b, const struct body_hash *hash);

@@ -1,5 +1,5 @@
-/* Octets of bodies: what was read just now, else from the own blob log (on the compute pool, as the page may not be in
- * memory), else from a peer. */
+/* Octets of bodies: what was read just now, else from the own blob log (on the compute pool, unless it is small and
+ * in memory), else from a peer. */
 #include "node/backend/internal.h"
 #include "node/texts/attached.h"
 #include "node/texts/texts.h"
@@ -77,6 +77,8 @@ static bool wants_front(const struct backend_body *op)
 
 static void front_keep(struct body_fetch *f)
 {
+    if (!wants_front(f->op) || f->op->count >= f->range.size)
+        return;
     struct bytes *front = bytes_copy(slice_first(bytes_slice(f->range.octets), (size_t)f->op->count));
     recent_put(f->worker->services->fronts, &f->op->hash, RECENT_FRONT, 0, front);
     bytes_unref(&front);
@@ -91,7 +93,7 @@ static void fetch_work(struct compute_job *job)
     f->status = blob_range_read(f->worker->services->blobs, &op->hash, op->from, count, &f->range);
     if (f->status == 0 && ahead)
         recent_put(f->worker->services->recent, &op->hash, RECENT_OCTETS, f->range.at, f->range.octets);
-    if (f->status == 0 && wants_front(op) && op->count < f->range.size)
+    if (f->status == 0)
         front_keep(f);
 }
 
@@ -134,6 +136,8 @@ void backend_body_get(struct backend *b, struct backend_body *op)
         bytes_unref(&f->range.octets);
     if (!f->range.octets)
         f->range.octets = recent_get(f->worker->services->recent, &op->hash, RECENT_OCTETS, op->from, &f->range.at);
+    if (!f->range.octets && blob_range_at_hand(f->worker->services->blobs, &op->hash, op->from, op->count, &f->range))
+        front_keep(f);
     if (f->range.octets)
         task_post(f->job.home, &f->job.task); /* completion must not come before the call returns */
     else

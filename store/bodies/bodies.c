@@ -202,6 +202,8 @@ struct wanted {
 
 /* Records up to this size are read in one go. */
 enum { RANGE_WHOLE_MAX = 2 * RECORD_BLOCK };
+/* And up to this one sooner than another thread wakes. */
+enum { AT_HAND_MAX = 16 * 1024 };
 
 /* As they lie there. */
 static int piece_read(const struct segment *s, const struct blob_place *place, const struct record_header *h,
@@ -349,6 +351,25 @@ int blob_range_read(struct blob_log *b, const struct body_hash *hash, uint64_t f
     if (!err)
         *r = (struct blob_range){.octets = w.bytes, .at = from / RECORD_BLOCK * RECORD_BLOCK, .size = w.size};
     return err;
+}
+
+/* Whatever is wrong with it is found by who reads it the other way. */
+bool blob_range_at_hand(struct blob_log *b, const struct body_hash *hash, uint64_t from, uint64_t count,
+                        struct blob_range *r)
+{
+    uint8_t record[AT_HAND_MAX];
+    struct blob_row row;
+    struct segment *s;
+    struct record_header h;
+    if (count == 0 || count > RECORD_BLOCK || index_get(&b->index, hash, &row) || !row.place.segment ||
+        row.place.length < RECORD_HEADER_SIZE || row.place.length > sizeof record ||
+        segment_hold(&b->segments, row.place.segment, &s))
+        return false;
+    bool read = file_read_cached(s->fd, record, row.place.length, row.place.offset);
+    segment_release(&b->segments, &s);
+    r->at = from / RECORD_BLOCK * RECORD_BLOCK;
+    return read && record_header_parse(record, &h) == 0 && body_hash_eq(&h.hash, hash) &&
+           record_range(slice_make(record, row.place.length), from, count, &r->octets, &r->size) == 0;
 }
 
 int blob_read(struct blob_log *b, const struct body_hash *hash, struct bytes **body_r)

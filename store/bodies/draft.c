@@ -99,12 +99,11 @@ static int blocks_write(struct blob_draft *d, struct slice blocks)
 {
     int fd;
     uint64_t before = d->header.payload, after = before + blocks.n;
-    struct iovec iov = {(void *)(uintptr_t)blocks.p, blocks.n};
     int err = file_open(d, d->made ? 0 : O_CREAT | O_EXCL, &fd);
     if (err)
         return err;
     d->made = true;
-    err = file_put(fd, &iov, 1, BLOCKS_AT + before);
+    err = file_put(fd, blocks, BLOCKS_AT + before);
     bool stays = after >= d->log->o.lone_bytes;
     if (!err && stays && before / WRITEBACK_STEP != after / WRITEBACK_STEP && !d->log->o.no_sync)
         sync_file_range(fd, 0, BLOCKS_AT + (off_t)after, SYNC_FILE_RANGE_WRITE);
@@ -299,27 +298,23 @@ struct record_header blob_draft_header(struct blob_draft *d)
     return h;
 }
 
-int blob_draft_copy(struct blob_draft *d, int fd, uint64_t at)
+int blob_draft_copy(struct blob_draft *d, struct spout *to)
 {
     struct slice index = buf_slice(&d->index);
     uint64_t left = d->header.payload - index.n;
     uint8_t *chunk = mem_alloc(COPY_STEP);
     struct record_run run = {.at = RECORD_HEADER_SIZE};
-    struct iovec iov;
     int err = 0;
     for (; left > 0 && !err; left -= run.stored) {
         run.stored = left < COPY_STEP ? (uint32_t)left : COPY_STEP;
-        iov = (struct iovec){chunk, run.stored};
         err = blocks_read(d, chunk, &run);
         if (!err)
-            err = file_put(fd, &iov, 1, at);
-        at += run.stored;
+            spout_add(to, slice_make(chunk, run.stored));
         run.at += run.stored;
     }
     mem_free(chunk);
-    iov = (struct iovec){(void *)(uintptr_t)index.p, index.n};
-    if (!err && index.n)
-        err = file_put(fd, &iov, 1, at);
+    if (!err)
+        spout_add(to, index);
     return err == ERR_CORRUPT || err == ERR_NOTFOUND ? ERR_IO : err; /* it was there a moment ago */
 }
 
@@ -329,22 +324,20 @@ static int finish(struct blob_draft *d, uint32_t number)
     struct slice index = buf_slice(&d->index);
     segment_header_make(number, head);
     record_header_write(&d->header, head + RECORD_AT);
-    struct iovec first = {head, sizeof head}, last = {(void *)(uintptr_t)index.p, index.n};
     int fd, err = blob_space_check(d->log, index.n, false);
     if (!err)
         err = file_open(d, d->made ? 0 : O_CREAT | O_EXCL, &fd);
     if (err)
         return err;
     d->made = true;
-    if (index.n)
-        err = file_put(fd, &last, 1, RECORD_AT + record_index_at(&d->header));
+    err = file_put(fd, index, RECORD_AT + record_index_at(&d->header));
     if (!err)
-        err = file_put(fd, &first, 1, 0);
+        err = file_put(fd, slice_make(head, sizeof head), 0);
     if (!err && !d->log->o.no_sync) {
         atomic_fetch_add(&d->log->syncs, 1);
         err = fdatasync(fd) == 0 ? 0 : ERR_IO;
     }
-    posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* as writer.c does with large records */
+    posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* the cache is for the many small bodies */
     close(fd);
     return err;
 }

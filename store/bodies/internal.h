@@ -5,6 +5,7 @@
 #include "base/worker.h"
 #include "store/bodies/index.h"
 #include "store/bodies/segment.h"
+#include "store/bodies/spout.h"
 
 /* A record on its way from a sparse segment to the end of the log. It goes through the writer like an append; `home` is
  * NULL. */
@@ -58,8 +59,8 @@ int blob_space_check(struct blob_log *b, uint64_t bytes, bool reserve_too);
  * On the keeper. */
 int blob_draft_keep(struct blob_draft *d);
 struct record_header blob_draft_header(struct blob_draft *d); /* it has ended */
-/* What follows the header, to a place in another file. */
-int blob_draft_copy(struct blob_draft *d, int fd, uint64_t at);
+/* What follows the header, for another file. */
+int blob_draft_copy(struct blob_draft *d, struct spout *to);
 /* A copy of a record that is under way, or NULL. What is not found here, and was not in the index before, may be there
  * now. */
 struct bytes *blob_writer_record(struct blob_log *b, const struct body_hash *hash);

@@ -3,6 +3,7 @@
 #include "base/buf.h"
 
 #include <errno.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 enum { SEARCH_STEP = 64 * 1024 };
@@ -21,6 +22,11 @@ int file_read(int fd, void *out, size_t n, uint64_t offset)
         offset += (uint64_t)got;
     }
     return 0;
+}
+
+bool file_read_cached(int fd, void *out, size_t n, uint64_t offset)
+{
+    return preadv2(fd, &(struct iovec){out, n}, 1, (off_t)offset, RWF_NOWAIT) == (ssize_t)n;
 }
 
 /* Is there a whole header at the offset, of a record that ends within the segment? */

@@ -339,30 +339,28 @@ uint64_t segment_remove(struct segment_set *set, uint32_t number)
     return freed;
 }
 
-static int write_failed(int value)
+int segment_open_direct(struct segment_set *set, const struct segment *s)
+{
+    char name[NAME_SIZE];
+    name_of(s->number, name);
+    return openat(set->dir_fd, name, O_WRONLY | O_DIRECT | O_CLOEXEC);
+}
+
+int file_write_error(int value)
 {
     return value == ENOSPC || value == EDQUOT || value == EFBIG ? ERR_NOSPACE : ERR_IO;
 }
 
-int file_put(int fd, struct iovec *iov, int n, uint64_t offset)
+int file_put(int fd, struct slice bytes, uint64_t offset)
 {
-    while (n) {
-        ssize_t done = pwritev(fd, iov, n, (off_t)offset);
+    while (bytes.n > 0) {
+        ssize_t done = pwrite(fd, bytes.p, bytes.n, (off_t)offset);
         if (done < 0 && errno == EINTR)
             continue;
         if (done <= 0)
-            return done < 0 ? write_failed(errno) : ERR_NOSPACE;
+            return done < 0 ? file_write_error(errno) : ERR_NOSPACE;
         offset += (uint64_t)done;
-        size_t left = (size_t)done;
-        while (n && left >= iov->iov_len) {
-            left -= iov->iov_len;
-            iov++;
-            n--;
-        }
-        if (left) {
-            iov->iov_base = (uint8_t *)iov->iov_base + left;
-            iov->iov_len -= left;
-        }
+        bytes = slice_from(bytes, (size_t)done);
     }
     return 0;
 }

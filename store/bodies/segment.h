@@ -16,7 +16,6 @@
 #include "store/bodies/record.h"
 
 #include <pthread.h>
-#include <sys/uio.h>
 
 enum { SEGMENT_HEADER_SIZE = 32, SEGMENT_MAGIC = 0x53424c4d, SEGMENT_VERSION = 2 };
 #define SEGMENT_LONE ((uint32_t)1 << 31)
@@ -66,11 +65,16 @@ int segment_adopt(struct segment_set *set, const char *name, uint32_t number, ui
 uint64_t segment_remove(struct segment_set *set, uint32_t number);
 /* 0, ERR_CORRUPT, or ERR_VERSION when a build with another format made it. */
 int segment_header_check(int fd, uint32_t number);
+/* Its file once more, for writes around the page cache; the caller closes it. -1: that cannot be had here, or not now. */
+int segment_open_direct(struct segment_set *set, const struct segment *s);
 
 /* All n bytes at the offset, or ERR_CORRUPT (shorter, or the disk cannot read it). */
 int file_read(int fd, void *out, size_t n, uint64_t offset);
-/* All of it, or ERR_NOSPACE, ERR_IO. Changes iov. */
-int file_put(int fd, struct iovec *iov, int n, uint64_t offset);
+/* The same without waiting for the disk. False: not all of them are in memory, or the file system cannot tell. */
+bool file_read_cached(int fd, void *out, size_t n, uint64_t offset);
+/* All of it, or ERR_NOSPACE, ERR_IO. */
+int file_put(int fd, struct slice bytes, uint64_t offset);
+int file_write_error(int value); /* of errno: one of these */
 
 /* Walks over what is in a segment. */
 enum scan_kind {

@@ -6,18 +6,15 @@
 #include "base/log.h"
 #include "base/wait.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
 #include <sys/statvfs.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 enum {
     GROUP_MAX = 1024,
     UNHURRIED_MS = 30,
     GROUP_BYTES = 32 << 20,
-    BACKLOG_MAX = 1 << 18, /* rows in memory while LMDB cannot be written; then appends are refused */
+    DIRECT_FROM = 32 << 10, /* bytes of a group's average record: it goes around the page cache */
+    BACKLOG_MAX = 1 << 18,  /* rows in memory while LMDB cannot be written; then appends are refused */
 };
 
 enum verdict { WRITE, THERE, TWICE, REFUSED };
@@ -27,7 +24,6 @@ struct item {
     struct record_header header;
     enum verdict verdict;
     uint64_t offset;
-    uint8_t raw[RECORD_HEADER_SIZE];
 };
 
 struct group {
@@ -36,6 +32,7 @@ struct group {
     uint64_t bytes; /* to be written */
     bool moves;     /* and all of them moves: the reserve is there for those */
     struct blob_table names;
+    struct spout spout;
 };
 
 static struct blob_move *move_of(struct blob_append *a)
@@ -154,65 +151,33 @@ static struct task *group_take(struct blob_log *b, struct group *g, struct task 
 
 /* ---- writing ---- */
 
-/* Writes what has gathered. */
-struct gathered {
-    int fd, n;
-    uint64_t offset, bytes;
-    struct iovec iov[IOV_MAX];
-};
-
-static int flush(struct gathered *w)
-{
-    int err = file_put(w->fd, w->iov, w->n, w->offset);
-    w->offset += w->bytes;
-    w->bytes = 0;
-    w->n = 0;
-    return err;
-}
-
-static int gather(struct gathered *w, const void *p, size_t n)
-{
-    if (n == 0) /* alone it would be taken for a full disk */
-        return 0;
-    w->iov[w->n++] = (struct iovec){(void *)(uintptr_t)p, n};
-    w->bytes += n;
-    return w->n == IOV_MAX ? flush(w) : 0;
-}
-
-static int item_write(struct gathered *w, struct item *it)
+static int item_write(struct spout *s, const struct item *it)
 {
     static const uint8_t zeros[RECORD_ALIGN];
-    const struct bytes *r = it->append->record;
+    uint8_t header[RECORD_HEADER_SIZE];
     uint64_t length = record_length(&it->header);
-    record_header_write(&it->header, it->raw);
-    int err = gather(w, it->raw, RECORD_HEADER_SIZE);
-    if (!err && r)
-        err = gather(w, r->p + RECORD_HEADER_SIZE, r->n - RECORD_HEADER_SIZE);
-    if (!err && !r && (err = flush(w)) == 0) {
-        err = blob_draft_copy(it->append->draft, w->fd, w->offset);
-        w->offset += length - RECORD_HEADER_SIZE;
-    }
-    return err ? err : gather(w, zeros, (size_t)(record_padded(length) - length));
+    int err = 0;
+    record_header_write(&it->header, header);
+    spout_add(s, slice_make(header, sizeof header));
+    if (it->append->record)
+        spout_add(s, slice_from(bytes_slice(it->append->record), RECORD_HEADER_SIZE));
+    else
+        err = blob_draft_copy(it->append->draft, s);
+    spout_add(s, slice_make(zeros, (size_t)(record_padded(length) - length)));
+    return err;
 }
 
 static int group_write(struct blob_log *b, struct group *g)
 {
-    struct gathered w = {.fd = b->active->fd, .offset = atomic_load(&b->active->end)};
-    int err = 0;
+    int direct = g->bytes / g->n >= DIRECT_FROM ? segment_open_direct(&b->segments, b->active) : -1, err = 0;
+    spout_begin(&g->spout, b->active->fd, direct, atomic_load(&b->active->end));
     for (size_t i = 0; i < g->n && !err; i++)
         if (g->item[i].verdict == WRITE)
-            err = item_write(&w, &g->item[i]);
-    return err ? err : flush(&w);
-}
-
-/* Records of this size on average leave the page cache once they are on disk: the cache is for the many small bodies, and taking
- * fresh pages for every large one doubled the kernel's time for a 1 MB delivery (docs/measured.md). */
-enum { CACHE_DROP_RECORD = 256 * 1024 };
-
-static void cache_drop(const struct blob_log *b, const struct group *g, uint64_t at)
-{
-    if (g->n > 0 && g->bytes / g->n >= CACHE_DROP_RECORD)
-        posix_fadvise(b->active->fd, (off_t)at, (off_t)g->bytes, POSIX_FADV_DONTNEED);
+            err = item_write(&g->spout, &g->item[i]);
+    int written = spout_end(&g->spout);
+    if (direct >= 0)
+        close(direct);
+    return written ? written : err;
 }
 
 static int group_sync(struct blob_log *b, struct group *g)
@@ -227,10 +192,8 @@ static int group_sync(struct blob_log *b, struct group *g)
     /* What of it reached the file must not lie behind records of later groups, or be replayed. */
     if (err == ERR_NOSPACE && ftruncate(b->active->fd, (off_t)end) != 0)
         err = ERR_IO;
-    if (!err) {
+    if (!err)
         atomic_store(&b->active->end, end + g->bytes);
-        cache_drop(b, g, end);
-    }
     return err;
 }
 
@@ -337,6 +300,7 @@ static void *run(void *arg)
     struct blob_log *b = arg;
     pthread_setname_np(pthread_self(), "blob-writer");
     struct group *g = mem_zalloc(sizeof *g);
+    spout_init(&g->spout);
     pthread_mutex_lock(&b->lock);
     for (;;) {
         while (!b->head && !b->stop)
@@ -357,6 +321,7 @@ static void *run(void *arg)
         pthread_mutex_lock(&b->lock);
     }
     pthread_mutex_unlock(&b->lock);
+    spout_close(&g->spout);
     mem_free(g);
     return NULL;
 }

@@ -233,7 +233,7 @@ static int open_path(const char *path, int flags, mode_t mode)
     if (makes && disk_faults(disk_host_of(path))->full)
         return fail(ENOSPC);
     ENSURE(!(flags & O_APPEND));
-    int fd = __real_open(path, flags & ~O_TRUNC, mode);
+    int fd = __real_open(path, flags & ~(O_TRUNC | O_DIRECT), mode);
     if (fd < 0)
         return fd;
     disk_fd_set(fd, disk_node(path));

@@ -55,6 +55,8 @@ MUTANTS = {
 """)],
     "unhurried-never-written": [("store/bodies/writer.c", "    if (row.place.segment && row.place.until_ms >= it",
                                  "    if (a->unhurried || row.place.segment && row.place.until_ms >= it")],
+    "last-page-of-large-body-never-written": [("store/bodies/spout.c", "        direct_write(s, last);\n",
+                                               "        direct_write(s, last);\n        return;\n")],
     "read-before-follower-applied": [("replication/core/readindex.c", "if (w->index <= applied && !r->syncing)",
                                       "if (w->index <= (core_is_leader(r) ? applied : r->given_committed) && !r->syncing)")],
     "body-quorum-of-one": [("replication/bodies/put.c", """votes >= voters / 2 + 1)""", """votes >= 1)""")],
