@@ -24,9 +24,9 @@ static int lengthen(int dir, const char *name)
     return rc;
 }
 
-int posix_fallocate(int fd, off_t at, off_t n)
+static int zeros_write(int fd, off_t at, off_t n)
 {
-    static const char zeros[1 << 18];
+    static _Alignas(4096) char zeros[1 << 20]; /* never written: one page of memory */
     while (n > 0) {
         ssize_t done = pwrite(fd, zeros, n < (off_t)sizeof zeros ? (size_t)n : sizeof zeros, at);
         if (done <= 0 && errno != EINTR)
@@ -35,6 +35,18 @@ int posix_fallocate(int fd, off_t at, off_t n)
         n -= done > 0 ? done : 0;
     }
     return 0;
+}
+
+/* Around the page cache where that can be: libraft writes so, too, and would have to drop each of its pages again. */
+int posix_fallocate(int fd, off_t at, off_t n)
+{
+    int flags = fcntl(fd, F_GETFL), rc = EINVAL;
+    if (flags >= 0 && fcntl(fd, F_SETFL, flags | O_DIRECT) == 0) {
+        rc = zeros_write(fd, at, n);
+        if (fcntl(fd, F_SETFL, flags) != 0)
+            return errno;
+    }
+    return rc == EINVAL ? zeros_write(fd, at, n) : rc;
 }
 
 int raft_segments_lengthen(const char *dir, struct err_detail *e)
