@@ -10,6 +10,8 @@ enum {
     DRAFT_FROM = 2 << 20,
     DRAFT_FROM_SCARCE = BLOB_BLOCK, /* when memory is */
     PACKED_MAX = 128 << 10,         /* waiting for the disk; then the client waits, too */
+    SCARCE_DRAFTS = 32,             /* it is, with more than such a part of the budget in use, */
+    SCARCE_ALL = 10,
     SECOND_READINGS_MAX = 4, /* at a time for each worker: no client sets their pace, and more would only take memory */
 };
 
@@ -62,6 +64,12 @@ static uint64_t held(const struct body_in *in)
 static struct budget *budget_of(struct body_in *in)
 {
     return in->worker->services->budget;
+}
+
+/* What is on its way to the disk anyway gives way first: the rest would be written twice for it. */
+static bool is_scarce(const struct body_in *in)
+{
+    return budget_used_over(in->worker->services->budget, in->draft || in->spool ? SCARCE_DRAFTS : SCARCE_ALL);
 }
 
 /* Packed blocks are smaller than those that came. Not while the job runs. */
@@ -168,13 +176,13 @@ static bool only_read(const struct body_in *in)
 /* It goes to the disk while it comes in, as it has so many octets. */
 static bool is_large(const struct body_in *in, uint64_t octets)
 {
-    return octets >= DRAFT_FROM || (octets >= DRAFT_FROM_SCARCE && budget_is_scarce(in->worker->services->budget));
+    return octets >= DRAFT_FROM || (octets >= DRAFT_FROM_SCARCE && is_scarce(in));
 }
 
 /* For one write. */
 static bool is_packed_enough(const struct body_in *in)
 {
-    return stage_held(in->stage) >= PACKED_MAX || budget_is_scarce(in->worker->services->budget);
+    return stage_held(in->stage) >= PACKED_MAX || is_scarce(in);
 }
 
 /* Is it time for what is packed? Not while the job runs. */
@@ -287,7 +295,7 @@ static void submit(struct body_in *in)
         in->stage = stage_new(in->c.delivery, in->c.ours, &in->came);
     else if (!in->stage && is_large(in, (uint64_t)in->read.n * BLOB_BLOCK))
         in->stage = stage_new_packer();
-    unsigned most = budget_is_scarce(budget_of(in)) ? 1 : JOB_BLOCKS;
+    unsigned most = is_scarce(in) ? 1 : JOB_BLOCKS;
     while (in->queue.n > 0 && in->taken.n < most) /* of checked mail all is there: it goes to the disk by and by, too */
         blocks_add(&in->taken, blocks_take(&in->queue));
     in->running = true;
@@ -348,7 +356,7 @@ static bool is_behind(const struct body_in *in)
 /* The client waits. */
 static bool is_full(const struct body_in *in)
 {
-    if (budget_is_scarce(in->worker->services->budget))
+    if (is_scarce(in))
         return in->queue.n > 0 || in->running || in->writing;
     return in->queue.n >= FULL_BLOCKS;
 }
@@ -423,7 +431,7 @@ struct body_in *backend_body_begin(struct backend *b, const struct body_in_confi
     return in;
 }
 
-/* A full block waits for more octets: what is no longer than one stays on the loop. */
+/* A full block waits for more octets: the last one is never empty. */
 static struct block *block_with_room(struct body_in *in)
 {
     if (in->block && in->block->n == BLOB_BLOCK) {
@@ -449,9 +457,10 @@ bool backend_body_feed(struct body_in *in, struct slice octets)
         b->n += part.n;
         octets = slice_from(octets, part.n);
     }
-    if (in->queue.n > 0 && !in->running && !is_behind(in))
+    bool stays = in->size <= BODY_IN_SMALL && !in->signed_body && !is_full(in); /* on the loop, if no more comes */
+    if (in->queue.n > 0 && !stays && !in->running && !is_behind(in))
         submit(in);
-    in->full = is_full(in);
+    in->full = !stays && is_full(in);
     return !in->full;
 }
 

@@ -22,6 +22,10 @@
 #include "protocol/backend.h"
 #include "protocol/dkim/dkim.h"
 
+enum {
+    BODY_IN_SMALL = 128 * 1024
+}; /* octets that are parsed and hashed on the loop; of a write, all bodies together */
+
 struct body_in *backend_body_begin(struct backend *b, const struct body_in_config *c);
 bool backend_body_feed(struct body_in *in, struct slice octets);
 void backend_body_abandon(struct body_in **in);

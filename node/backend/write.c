@@ -21,8 +21,6 @@
 #include "store/command.pb-c.h"
 
 enum {
-    /* Parsed and hashed on the loop up to this size, all bodies of a write together. */
-    END_ON_LOOP_MAX = 64 * 1024,
     /* One APPEND is one step, however many messages it has. */
     APPEND_SUMMARIES_MAX = 256 * 1024,
     APPEND_KEYWORDS_MAX = 512,
@@ -484,7 +482,7 @@ static void flow_prepare(struct write_flow *f)
         return;
     }
     for (unsigned i = 0, n = w->message_n; i < n; i++)
-        body_in_end(f->prepared[i].in, &f->prepared[i].ending, size <= END_ON_LOOP_MAX, i == 0 && w->foreign_n > 0);
+        body_in_end(f->prepared[i].in, &f->prepared[i].ending, size <= BODY_IN_SMALL, i == 0 && w->foreign_n > 0);
 }
 
 void backend_write(struct backend *b, struct write *w)

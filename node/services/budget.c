@@ -178,7 +178,7 @@ uint64_t budget_used(struct budget *b)
     return used;
 }
 
-bool budget_is_scarce(struct budget *b)
+bool budget_used_over(struct budget *b, unsigned part)
 {
-    return budget_used(b) > b->octets / 32;
+    return budget_used(b) > b->octets / part;
 }

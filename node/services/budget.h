@@ -12,9 +12,8 @@
 struct budget;
 struct budget *budget_new(uint64_t octets);
 void budget_free(struct budget **b);
-uint64_t budget_used(struct budget *b); /* any thread */
-/* A thirty-second of it is used: let go of what need not be in memory. Any thread. */
-bool budget_is_scarce(struct budget *b);
+uint64_t budget_used(struct budget *b);                 /* any thread */
+bool budget_used_over(struct budget *b, unsigned part); /* more than 1 / part of it; any thread */
 
 /* What one message holds. The owner's thread, all but revoke. */
 struct holder;

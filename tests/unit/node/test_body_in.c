@@ -159,7 +159,8 @@ static void end(struct bench *b, struct body_in *in, bool here)
 
 static void any_portions(void **state)
 {
-    static const size_t sizes[] = {20, 5000, BLOB_BLOCK, BLOB_BLOCK + 1, 3 * BLOB_BLOCK, LARGE};
+    static const size_t sizes[] = {
+        20, 5000, BLOB_BLOCK, BLOB_BLOCK + 1, BODY_IN_SMALL, BODY_IN_SMALL + 1, 3 * BLOB_BLOCK, LARGE};
     static const size_t portions[] = {997, 65536, LARGE};
     struct bench *b = *state;
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
@@ -431,11 +432,40 @@ static void command_gives_way(void **state)
     }
 }
 
+/* With so much of the budget in other hands: is a message written to a draft, and so twice? None waits for room in vain. */
+static void memory_is_scarce(void **state)
+{
+    static const struct {
+        size_t others, size;
+        bool draft;
+    } table[] = {{BUDGET / 30, 6 * BLOB_BLOCK, false},
+                 {BUDGET / 4, 6 * BLOB_BLOCK, true},
+                 {BUDGET / 4, BLOB_BLOCK, false},
+                 {BUDGET / 4, BODY_IN_SMALL, true}};
+    struct bench *b = *state;
+    struct backend_client other = {.account = 8};
+    for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
+        struct backend_memory *m = backend_memory_begin(b->backend, &other, on_revoked, &m);
+        struct buf text = message(table[i].size);
+        struct body_in *in = begin(b, 0);
+        random_bytes(text.base + 1000, table[i].size - 1000);
+        assert_true(backend_memory_take(m, table[i].others));
+        feed(b, in, buf_slice(&text), 10000);
+        end(b, in, true);
+        assert_int_equal(b->ending.draft != NULL, table[i].draft);
+        expect_made(b, buf_slice(&text), 0);
+        body_in_free(&in);
+        backend_memory_end(&m);
+        buf_close(&text);
+    }
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, bench_open, bench_close)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(any_portions), TEST(abandoned), TEST(over_budget),          TEST(client_gone),      TEST(goes_to_disk),
-        TEST(disk_is_full), TEST(checked),   TEST(checked_goes_to_disk), TEST(command_gives_way)};
+        TEST(any_portions),      TEST(abandoned),       TEST(over_budget), TEST(client_gone),
+        TEST(goes_to_disk),      TEST(disk_is_full),    TEST(checked),     TEST(checked_goes_to_disk),
+        TEST(command_gives_way), TEST(memory_is_scarce)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
