@@ -6,6 +6,9 @@
 #include <pthread.h>
 #include <sys/random.h>
 #include <xxhash.h>
+#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
+#include <xxh_x86dispatch.h> /* the same sums, by the widest registers that the processor has */
+#endif
 
 static EVP_MD *fetched;
 
