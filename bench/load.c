@@ -27,7 +27,7 @@ static const struct verb {
     {"idle", idle_run, "open --sessions IMAP connections that IDLE, hold them until stdin ends"},
     {"reconnect", reconnect_run,
      "open --sessions IMAP connections to the first target, and when it dies to the others"},
-    {"disk", disk_run, "4 KiB appends with fdatasync in --folder for --seconds"},
+    {"disk", disk_run, "--sessions writers append --size and sync it, in --folder for --seconds"},
     {"relay", relay_run, "SMTP for --seconds to a server that sends on to a next hop here on port --hop"},
     {"attachment", attachment_run, "IMAP: the attachment of the first user's newest message, in pieces and whole"},
     {"retr", retr_run, "POP3: the first user's newest message"},

@@ -64,10 +64,11 @@ class Fixed(Server):
 class Merlion(Server):
     name = "merlion"
 
-    def __init__(self, directory, base_port, settings):
+    def __init__(self, directory, base_port, settings, nodes=3):
         super().__init__()
         self.dir = os.path.join(directory, "merlion")
-        command = [os.path.join(TOP, "dev", "cluster"), "up", "--dir", self.dir, "--base-port", str(base_port), "--release"]
+        command = [os.path.join(TOP, "dev", "cluster"), "up", "--dir", self.dir, "--base-port", str(base_port), "--release",
+                   "--nodes", str(nodes)]
         for s in settings:
             command += ["--set", s]
         run(command)
