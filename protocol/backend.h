@@ -212,7 +212,7 @@ struct backend_compute {
 };
 
 /* Tells when a mailbox changed (new mail, flags, expunge, deletion), through whichever node. Not an operation: may be called
- * any number of times until unwatched; changes may be folded. From the loop, never from inside another call. */
+ * any number of times until unwatched; changes may be folded; those before the call of `watch` are not told. From the loop, never from inside another call. */
 struct backend_watch {
     uint64_t mailbox;
     void (*changed)(struct backend_watch *w);

@@ -122,6 +122,7 @@ static void box_open(struct imap *im, struct backend_view *v, const struct mailb
     box->top = box->fetched = imap_last(&box->uids);
     box->watch = (struct backend_watch){.mailbox = info->id, .changed = on_watch, .owner = im};
     im->s.backend->ops->watch(im->s.backend, &box->watch);
+    box->dirty = true; /* the watch knows nothing of what came between the view and now */
     im->state = IMAP_SELECTED;
 }
 

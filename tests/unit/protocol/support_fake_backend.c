@@ -343,6 +343,12 @@ static void op_check(struct backend *b, struct backend_check *op)
 static void op_watch(struct backend *b, struct backend_watch *w)
 {
     struct fake_backend *fb = container_of(b, struct fake_backend, backend);
+    if (fb->before_watch) {
+        fake_backend_message(fb, w->mailbox, slice_str("Subject: x\r\n\r\n"), 0, 0);
+        while (notify_one(fb))
+            continue;
+    }
+    fb->before_watch = false;
     w->prev = NULL;
     w->next = fb->watch;
     if (fb->watch != NULL)

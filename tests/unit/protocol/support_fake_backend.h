@@ -58,6 +58,7 @@ struct fake_backend {
     struct buf came;      /* by what the last one that was checked is known when it comes again */
     size_t portion_most;  /* octets of one body_feed(), at most */
     unsigned watches;     /* watched now */
+    bool before_watch;    /* a message comes right before the next watch begins */
     unsigned listeners;   /* the same, of accounts */
     struct buf trace;     /* a line a write: "append INBOX 1\n"; of DELIVER also what the queue gets */
     struct buf told;      /* a line each: "ID SENDER RECIPIENT…: REPLY" of a refusal, "fetched N" of POP3 */

@@ -760,6 +760,18 @@ static void test_compress(void **state)
     imap_client_close(&c);
 }
 
+/* Between the view that SELECT tells of and its watch. */
+static void test_mail_amid_select(void **state)
+{
+    (void)state;
+    struct imap_client c;
+    imap_client_login(&c, fb, "bob@example.org", "secret");
+    fb->before_watch = true;
+    imap_client_send(&c, slice_str("a SELECT INBOX\r\nb IDLE\r\n"));
+    assert_true(imap_client_saw(&c, "* 0 EXISTS\r\n") && imap_client_saw(&c, "* 1 EXISTS\r\n"));
+    imap_client_close(&c);
+}
+
 /* RFC 8437 3, 4.1: nothing of the first user is left for the second. */
 static void test_unauthenticate(void **state)
 {
@@ -810,6 +822,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_guid, setup, teardown),
         cmocka_unit_test_setup_teardown(test_preview, setup, teardown),
         cmocka_unit_test_setup_teardown(test_unauthenticate, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_mail_amid_select, setup, teardown),
         cmocka_unit_test_setup_teardown(test_compress, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
