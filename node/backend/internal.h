@@ -8,17 +8,17 @@
 #include "node/backend/hashing.h"
 #include "node/backend/known.h"
 
-enum { WATCH_BUCKETS = 256 };
+enum { WATCH_BUCKETS = 8192 };
 
 struct worker_backend {
     struct backend backend;
     struct services *services;
     struct loop *loop;
-    struct backend_watch *watches[WATCH_BUCKETS];      /* by mailbox; doubly linked */
-    struct backend_listener *listeners[WATCH_BUCKETS]; /* by account; the same */
-    _Atomic unsigned watch_n, listener_n;              /* read by the applier to spare a wake-up */
-    struct list second_readings;                       /* struct body_in that wait for theirs (body_in.c) */
-    unsigned second_readings_n;                        /* under way */
+    struct backend_watch *watches[WATCH_BUCKETS];        /* by mailbox; doubly linked */
+    struct backend_listener *listeners[WATCH_BUCKETS];   /* by account; the same */
+    _Atomic unsigned watch_n[WATCH_BUCKETS], listener_n; /* read by the applier to spare a wake-up */
+    struct list second_readings;                         /* struct body_in that wait for theirs (body_in.c) */
+    unsigned second_readings_n;                          /* under way */
 };
 
 static inline struct worker_backend *worker_of(struct backend *b)

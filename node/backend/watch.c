@@ -18,7 +18,7 @@ void backend_watch(struct backend *b, struct backend_watch *watch)
     if (*first)
         (*first)->prev = watch;
     *first = watch;
-    atomic_fetch_add(&w->watch_n, 1);
+    atomic_fetch_add(&w->watch_n[watch->mailbox % WATCH_BUCKETS], 1);
 }
 
 void backend_unwatch(struct backend *b, struct backend_watch *watch)
@@ -31,7 +31,7 @@ void backend_unwatch(struct backend *b, struct backend_watch *watch)
     if (watch->next)
         watch->next->prev = watch->prev;
     watch->prev = watch->next = NULL;
-    atomic_fetch_sub(&w->watch_n, 1);
+    atomic_fetch_sub(&w->watch_n[watch->mailbox % WATCH_BUCKETS], 1);
 }
 
 /* ---- all mailboxes of an account ---- */
@@ -157,7 +157,7 @@ void services_changed(struct services *s, const struct store_change *c)
 {
     for (unsigned i = 0; i < s->worker_n; i++) {
         struct worker_backend *w = s->workers[i];
-        bool watched = c->kind == STORE_CHANGE_MESSAGES && atomic_load(&w->watch_n) > 0;
+        bool watched = c->kind == STORE_CHANGE_MESSAGES && atomic_load(&w->watch_n[c->mailbox % WATCH_BUCKETS]) > 0;
         if (watched || atomic_load(&w->listener_n) > 0)
             task_post(home_of(w), &told_new(w, c)->task);
     }
