@@ -720,6 +720,9 @@ static int services_open(struct node *n, struct err_detail *e)
     n->limits.command_us = c->command_cpu_s * (uint64_t)1000000;
     n->limits.notify_max = c->notify_kb * (size_t)1024;
     n->limits.updates_max = c->search_updates;
+    n->limits.search_keys_max = c->search_keys;
+    n->limits.ranges_max = c->set_ranges;
+    n->limits.imap_idle_s = c->imap_idle_s;
     n->limits.line_max = c->command_line;
     n->limits.literal_max = c->literal;
     n->limits.auth_tries_max = c->login_tries;

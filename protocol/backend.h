@@ -40,6 +40,22 @@ enum message_flag {
     FLAG_DRAFT = 16,
 };
 enum { KEYWORDS_MAX = 64, KEYWORD_NAME_MAX = 100 };
+/* The backend judges these, the same on all nodes: sessions know them to tell a client why it is refused. */
+enum {
+    ACCOUNT_MAILBOXES_MAX = 10000,     /* subscribed names that do not exist too */
+    ACCOUNT_SHARES_MAX = 500,          /* members of an account, and accounts that one is a member of */
+    ACCOUNT_NOTE_OCTETS_MAX = 1 << 20, /* annotations, and rights in single mailboxes */
+    MESSAGES_IN_MAILBOX_MAX = 1 << 24,
+    MAILBOX_NOTES_MAX = 100,             /* private ones, and as many shared ones; */
+    MAILBOX_NOTE_OCTETS_MAX = 16 * 1024, /* the same, with their names */
+    NOTE_NAME_MAX = 255,
+    NAME_OCTETS_MAX = 255, /* of a mailbox, in UTF-8 */
+    NAME_LEVELS_MAX = 20,
+    RENAME_MAILBOXES_MAX = 1000,       /* the one that is named, and those below it */
+    APPEND_SUMMARIES_MAX = 256 * 1024, /* octets. One APPEND is one step, however many messages it has */
+    APPEND_KEYWORDS_MAX = 512,
+    INTAKE_BESIDE = 256 << 20, /* octets that APPEND may bring in an hour, beside twice the quota */
+};
 
 struct message_info {
     uint32_t uid;

@@ -48,4 +48,7 @@ const struct session_limits session_limits_default = {
     .command_us = 600 * 1000000ULL,
     .notify_max = 64 * 1024,
     .updates_max = 10,
+    .search_keys_max = 2000,
+    .ranges_max = 20000,
+    .imap_idle_s = 31 * 60,
 };

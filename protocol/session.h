@@ -74,7 +74,7 @@ struct session_ops {
     void (*free)(struct session *s); /* closed and pending == 0 */
 };
 
-/* What became of mail that a client brought, for the host to count. */
+/* What became of mail that a client brought, or of a command, for the host to count. */
 enum session_event {
     SESSION_TAKEN,          /* a message */
     SESSION_NO_RECIPIENT,   /* refused: no such user, or locked */
@@ -85,6 +85,7 @@ enum session_event {
     SESSION_AGAINST_POLICY, /* relaying, a sender who may not, SPF, DKIM and DMARC, too many in an hour */
     SESSION_NO_LOGIN,       /* not logged in, or wrongly */
     SESSION_MALFORMED,      /* commands, addresses, content */
+    SESSION_OVER_LIMIT,     /* a command of IMAP */
     SESSION_EVENTS
 };
 
@@ -156,6 +157,9 @@ struct session_limits {
     uint64_t command_us;  /* processor time of a command (IMAP) */
     size_t notify_max;    /* octets of what a session wants to hear of by NOTIFY, and of what it has not heard yet */
     unsigned updates_max; /* searches whose results a session is kept told of (RFC 5267) */
+    unsigned search_keys_max; /* of a search, as they are written */
+    unsigned ranges_max;      /* of a sequence set */
+    unsigned imap_idle_s;     /* of silence, once logged in */
 };
 extern const struct session_limits session_limits_default;
 

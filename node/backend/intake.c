@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "node/services/debts.h"
+#include "protocol/backend.h"
 
 enum { HOUR_MS = 3600 * 1000 };
 

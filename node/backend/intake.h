@@ -6,8 +6,6 @@
 
 #include "node/services/services.h"
 
-enum { INTAKE_BESIDE = 256 << 20 };
-
 /* Counts so many octets that `account` saves in that mailbox. False: no more for now. */
 bool intake_take(struct services *s, uint64_t account, uint64_t mailbox, uint64_t octets);
 

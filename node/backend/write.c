@@ -21,9 +21,6 @@
 #include "store/command.pb-c.h"
 
 enum {
-    /* One APPEND is one step, however many messages it has. */
-    APPEND_SUMMARIES_MAX = 256 * 1024,
-    APPEND_KEYWORDS_MAX = 512,
     EQUAL_WAITS_MAX = 10, /* for equal mails that came before it; then its sender is to come again */
 };
 

@@ -67,6 +67,9 @@ static const struct key keys[] = {
     KEY("limits", "command_cpu_s", NUMBER, command_cpu_s, 1, 86400),
     KEY("limits", "notify_kb", NUMBER, notify_kb, 1, 1024),
     KEY("limits", "search_updates", NUMBER, search_updates, 1, 1000),
+    KEY("limits", "search_keys", NUMBER, search_keys, 100, 10000),
+    KEY("limits", "set_ranges", NUMBER, set_ranges, 1000, 100000),
+    KEY("limits", "imap_idle_s", NUMBER, imap_idle_s, 1800, 86400), /* RFC 9051 5.4: 30 minutes at least */
     KEY("limits", "password_cost", NUMBER, password_cost, 1, 100),
     KEY("limits", "login_s", NUMBER, login_s, 1, 3600),
     KEY("limits", "login_tries", NUMBER, login_tries, 1, 1000),
@@ -504,6 +507,9 @@ static void defaults(struct config *c)
     c->command_cpu_s = 600;
     c->notify_kb = 64;
     c->search_updates = 10;
+    c->search_keys = 2000;
+    c->set_ranges = 20000;
+    c->imap_idle_s = 31 * 60;
     c->password_cost = 2;
     c->login_s = 120;
     c->login_tries = 5;

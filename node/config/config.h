@@ -40,7 +40,7 @@ struct config {
     unsigned check_interval_s;                      /* between readings for damage; 0: none */
     uint64_t message_size_max, memory;              /* memory 0: what the machine has decides */
     unsigned write_wait_ms, connections, connections_per_address, workers, recipients_max, command_cpu_s, notify_kb,
-        search_updates, password_cost, login_s, login_tries, bad_commands;
+        search_updates, search_keys, set_ranges, imap_idle_s, password_cost, login_s, login_tries, bad_commands;
     uint64_t command_line, literal;        /* octets */
     char *queue_resolvers, *queue_ca_file; /* NULL: the system's */
     bool queue_dnssec;                     /* the resolvers validate */

@@ -143,7 +143,8 @@ static void events_count(struct conn *c)
 {
     struct session *s = c->session;
     for (unsigned i = 0; s->eventful && i < SESSION_EVENTS; i++) {
-        counter_add(c->all->events[c->listener->config.protocol][i], s->events[i]);
+        if (s->events[i] > 0) /* a protocol has counters for its own kinds alone */
+            counter_add(c->all->events[c->listener->config.protocol][i], s->events[i]);
         s->events[i] = 0;
     }
     s->eventful = false;

@@ -89,26 +89,30 @@ static double ends_soon_read(void *arg)
     return tls_ends_soon(arg, clock_wall_ms() / 1000);
 }
 
-/* Of the protocols by which mail comes; sessions of the others have no such events. */
-static void events_register(struct listeners *l, struct metrics *m, enum listener_protocol p)
+static void refusal_register(struct listeners *l, struct metrics *m, enum listener_protocol p, enum session_event e)
 {
     static const char *const reasons[SESSION_EVENTS] = {
         [SESSION_NO_RECIPIENT] = "recipient", [SESSION_MAILBOX_FULL] = "quota",
         [SESSION_NO_STORAGE] = "storage",     [SESSION_BUSY] = "busy",
         [SESSION_TOO_BIG] = "size",           [SESSION_NO_LOGIN] = "login",
-        [SESSION_AGAINST_POLICY] = "policy",  [SESSION_MALFORMED] = "malformed"};
+        [SESSION_AGAINST_POLICY] = "policy",  [SESSION_MALFORMED] = "malformed",
+        [SESSION_OVER_LIMIT] = "limit"};
+    char label[96];
+    snprintf(label, sizeof label, "protocol=\"%s\",reason=\"%s\"", protocol_names[p], reasons[e]);
+    l->events[p][e] = metrics_counter(
+        m, "merlion_refusals_total",
+        "Replies that refused a message, a sender, a recipient or a command, for good or for now.", label);
+}
+
+/* Of the protocols by which mail comes. */
+static void events_register(struct listeners *l, struct metrics *m, enum listener_protocol p)
+{
     char label[96];
     snprintf(label, sizeof label, "protocol=\"%s\"", protocol_names[p]);
     l->events[p][SESSION_TAKEN] =
         metrics_counter(m, "merlion_messages_taken_total", "Messages that clients handed over.", label);
-    for (unsigned i = SESSION_TAKEN + 1; i < SESSION_EVENTS; i++) {
-        snprintf(label, sizeof label, "protocol=\"%s\",reason=\"%s\"", protocol_names[p], reasons[i]);
-        l->events[p][i] =
-            metrics_counter(m, "merlion_refusals_total",
-                            "Replies that refused a message, a sender, a recipient or a command, for good "
-                            "or for now.",
-                            label);
-    }
+    for (unsigned i = SESSION_TAKEN + 1; i <= SESSION_MALFORMED; i++)
+        refusal_register(l, m, p, (enum session_event)i);
 }
 
 static void metrics_register(struct listeners *l, struct metrics *m)
@@ -123,6 +127,7 @@ static void metrics_register(struct listeners *l, struct metrics *m)
     }
     for (unsigned i = LISTENER_RELAY; i <= LISTENER_LMTP; i++)
         events_register(l, m, (enum listener_protocol)i);
+    refusal_register(l, m, LISTENER_IMAP, SESSION_OVER_LIMIT);
     static const char refused[] = "merlion_connections_refused_total", help[] = "Client connections refused.";
     l->refused_total = metrics_counter(m, refused, help, "reason=\"total\"");
     l->refused_address = metrics_counter(m, refused, help, "reason=\"address\"");

@@ -73,7 +73,7 @@ bool imap_append_parse(struct imap *im, struct imap_args *a)
         return false;
     do {
         if (p->n == IMAP_BODIES_MAX)
-            return imap_args_fail(a, "Too many messages");
+            return imap_args_over(a, IMAP_BODIES_MAX, "messages in a command");
         if (!take_message(im, a, p))
             return false;
     } while (imap_args_peek(a) == ' ');
@@ -131,11 +131,15 @@ static void append_done(struct imap *im, struct imap_write *w)
         return;
     }
     if (w->w.op.status == ERR_BUSY) {
-        imap_finish(im, "NO [LIMIT] More than twice the quota was saved within an hour, try again later");
+        imap_finish(im, "NO [LIMIT] More than twice the quota and %d MB saved within an hour, try again later",
+                    INTAKE_BESIDE >> 20);
         return;
     }
     if (w->w.op.status == ERR_TOOBIG && p->n > 1) {
-        imap_finish(im, "NO [LIMIT] Too much for the mailbox, or for one command: send these messages one by one");
+        imap_finish(im,
+                    "NO [LIMIT] More than %d keywords or %d octets of summaries in a command, or too much for the "
+                    "mailbox: send these messages one by one",
+                    APPEND_KEYWORDS_MAX, APPEND_SUMMARIES_MAX);
         return;
     }
     if (w->w.op.status != 0) {

@@ -4,11 +4,20 @@
 #include "base/err.h"
 #include "protocol/backend.h"
 
+#include <stdio.h>
+
 bool imap_args_fail(struct imap_args *a, const char *why)
 {
     if (a->error == NULL)
         a->error = why;
     return false;
+}
+
+bool imap_args_over(struct imap_args *a, size_t max, const char *what)
+{
+    if (a->error == NULL)
+        snprintf(a->over, sizeof a->over, "[LIMIT] " IMAP_OVER, max, what);
+    return imap_args_fail(a, a->over);
 }
 
 int imap_args_peek(const struct imap_args *a)
@@ -236,8 +245,8 @@ bool imap_args_set(struct imap_args *a, struct imap_set *set_r)
     size_t max = 1;
     for (size_t i = a->at; i < a->in.n && memchr("0123456789:*,", a->in.p[i], 13) != NULL; i++)
         max += a->in.p[i] == ',';
-    if (max > IMAP_SET_MAX)
-        return imap_args_fail(a, "Too many ranges in a set");
+    if (max > a->ranges_max)
+        return imap_args_over(a, a->ranges_max, "ranges in a set (limits.set_ranges)");
     set_r->spans = arena_alloc(a->arena, max * sizeof *set_r->spans);
     do {
         struct imap_span *s = &set_r->spans[set_r->n];
@@ -278,12 +287,12 @@ static bool take_flag(struct imap_args *a, struct imap_flags *f)
         return flag != 0 || imap_args_fail(a, "Unknown system flag");
     }
     if (name.n > KEYWORD_NAME_MAX)
-        return imap_args_fail(a, "Keyword is too long");
+        return imap_args_over(a, KEYWORD_NAME_MAX, "octets in a keyword");
     for (unsigned i = 0; i < f->keyword_n; i++)
         if (slice_ieq(f->keywords[i], name))
             return true;
     if (f->keyword_n == KEYWORDS_MAX)
-        return imap_args_fail(a, "Too many keywords");
+        return imap_args_over(a, KEYWORDS_MAX, "keywords");
     f->keywords[f->keyword_n++] = name;
     return true;
 }

@@ -1,20 +1,20 @@
 /* A cursor over one whole command (input.h): takes the pieces of RFC 9051 section 9's grammar. Every taker returns
- * false, or an empty slice, and sets `error` (static text) once something is wrong; from then on all fail. Strings are
+ * false, or an empty slice, and sets `error` (valid as long as the cursor) once something is wrong; from then on all fail. Strings are
  * slices of the command or of the arena, valid as long as both. */
 #ifndef PROTOCOL_IMAP_ARGS_H
 #define PROTOCOL_IMAP_ARGS_H
 
 #include "protocol/imap/input.h"
 
-enum { IMAP_NESTING_MAX = 50, IMAP_LIST_MAX = 1000 /* header fields of an item */, IMAP_SET_MAX = 20000 };
-
 struct imap_args {
     struct slice in;
     size_t at;
     const struct imap_input *input; /* for messages kept apart; may be NULL */
     struct arena *arena;
+    size_t ranges_max; /* of a set; 0: none is taken */
     const char *error;
-    bool message; /* the text ends where a message is to come */
+    bool message;  /* the text ends where a message is to come */
+    char over[96]; /* the text of imap_args_over */
 };
 
 /* Sequence set as written (RFC 9051 sequence-set); 0 stands for "*". */
@@ -28,10 +28,12 @@ struct imap_set {
 };
 
 bool imap_args_fail(struct imap_args *a, const char *why); /* returns false */
-int imap_args_peek(const struct imap_args *a);             /* next octet, or -1 */
-bool imap_args_end(struct imap_args *a);                   /* nothing may follow */
-bool imap_args_char(struct imap_args *a, char c);          /* must be there */
-bool imap_args_try(struct imap_args *a, char c);           /* taken when it is there; never an error */
+/* The same for a limit: "[LIMIT] " and IMAP_OVER. */
+bool imap_args_over(struct imap_args *a, size_t max, const char *what);
+int imap_args_peek(const struct imap_args *a);    /* next octet, or -1 */
+bool imap_args_end(struct imap_args *a);          /* nothing may follow */
+bool imap_args_char(struct imap_args *a, char c); /* must be there */
+bool imap_args_try(struct imap_args *a, char c);  /* taken when it is there; never an error */
 bool imap_args_space(struct imap_args *a);
 /* Takes the word, in any case, when it comes next and no atom character follows. Never an error. */
 bool imap_args_word(struct imap_args *a, const char *word);

@@ -41,7 +41,7 @@ static void auth_failed(struct imap *im, const char *why)
 {
     imap_finish(im, "NO %s", why);
     if (++im->auth_failed_n >= im->limits->auth_tries_max)
-        imap_bye(im, "Too many failed logins");
+        imap_bye_at(im, "Too many failed logins", im->limits->auth_tries_max, "(limits.login_tries)");
 }
 
 static void auth_refused(struct imap *im)

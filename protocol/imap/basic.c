@@ -1,8 +1,6 @@
 /* Commands that are about the session: CAPABILITY, NOOP, CHECK, ID, ENABLE, NAMESPACE, IDLE, LOGOUT. */
 #include "protocol/imap/push.h"
 
-enum { ID_PAIRS_MAX = 30 }; /* RFC 2971 3.3 */
-
 bool imap_no_args(struct imap *im, struct imap_args *a)
 {
     (void)im;
@@ -62,7 +60,7 @@ bool imap_id_parse(struct imap *im, struct imap_args *a)
         if (!imap_args_nil(a))
             imap_args_string(a);
         if (++n > ID_PAIRS_MAX)
-            return imap_args_fail(a, "Too many fields");
+            return imap_args_over(a, ID_PAIRS_MAX, "ID fields");
     } while (imap_args_try(a, ' '));
     return imap_args_char(a, ')');
 }

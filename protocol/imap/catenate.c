@@ -194,7 +194,7 @@ static bool step(struct imap *im, struct catenate *c)
     if (c->url == NULL)
         return end(im, c, NULL);
     if (imap_is_spent(im))
-        return end(im, c, "NO [LIMIT] More processor time than a command may have, ask for less at once");
+        return end(im, c, imap_spent_text(im));
     if (!c->opened)
         return url_open(im, c);
     if (c->section.work != SECTION_READY)

@@ -2,8 +2,6 @@
 #include "protocol/imap/search.h"
 #include "protocol/imap/source.h"
 
-enum { SOURCES_MAX = 100 };
-
 struct place {
     uint64_t id;
     uint32_t uidvalidity;
@@ -44,7 +42,7 @@ static bool take_sources(struct imap *im, struct imap_args *a, struct search_amo
         s = s->next;
     s->next = e->sources;
     e->sources = first;
-    return e->n <= SOURCES_MAX || imap_args_fail(a, "Too many mailboxes are named");
+    return e->n <= ESEARCH_SOURCES_MAX || imap_args_over(a, ESEARCH_SOURCES_MAX, "mailboxes named in a search");
 }
 
 /* esearch = "ESEARCH" [SP "IN" SP "(" source-mbox ")"] [SP search-return-opts] SP search-program */

@@ -9,8 +9,6 @@
 #include "protocol/mime/preview.h"
 #include "protocol/mime/transfer.h"
 
-enum { FETCH_PATH_MAX = 60, FETCH_ITEMS_MAX = 100 };
-
 enum fetch_kind {
     FETCH_FLAGS,
     FETCH_UID,

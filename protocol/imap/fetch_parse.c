@@ -37,7 +37,7 @@ static bool take_path(struct imap_args *a, struct fetch_item *item)
     while (imap_args_peek(a) >= '0' && imap_args_peek(a) <= '9') {
         uint64_t n = 0;
         if (item->path_n == FETCH_PATH_MAX)
-            return imap_args_fail(a, "Section is nested too deep");
+            return imap_args_over(a, FETCH_PATH_MAX, "levels in a section");
         if (!imap_args_number(a, UINT32_MAX, &n) || n == 0)
             return imap_args_fail(a, "Malformed section");
         item->path[item->path_n++] = (uint32_t)n;
@@ -56,8 +56,8 @@ static bool take_fields(struct imap_args *a, struct fetch_item *item)
     imap_args_space(a);
     imap_args_char(a, '(');
     do {
-        if (item->field_n == IMAP_LIST_MAX)
-            return imap_args_fail(a, "Too many header fields");
+        if (item->field_n == FETCH_FIELDS_MAX)
+            return imap_args_over(a, FETCH_FIELDS_MAX, "header fields in a FETCH item");
         if (item->field_n == cap) {
             struct slice *more = arena_alloc(a->arena, 2 * cap * sizeof *more);
             memcpy(more, item->fields, cap * sizeof *more);
@@ -221,7 +221,7 @@ static bool take_word(struct imap *im, struct imap_args *a, struct fetch *f)
 static bool take_item(struct imap *im, struct imap_args *a, struct fetch *f)
 {
     if (f->n == FETCH_ITEMS_MAX)
-        return imap_args_fail(a, "Too many FETCH items");
+        return imap_args_over(a, FETCH_ITEMS_MAX, "FETCH items");
     int bracket = take_bracket(a, f);
     return bracket > 0 || (bracket == 0 && take_word(im, a, f));
 }

@@ -25,8 +25,25 @@ void imap_command_clear(struct imap *im)
     arena_reset(&im->arena);
 }
 
+static bool is_over_limit(const char *text)
+{
+    static const char *const starts[] = {"NO [LIMIT]",
+                                         "BAD [LIMIT]",
+                                         "NO [TOOBIG]",
+                                         "BAD [TOOBIG]",
+                                         "NO [METADATA MAXSIZE",
+                                         "NO [METADATA TOOMANY]",
+                                         "NO [NOTIFICATIONOVERFLOW]"};
+    for (size_t i = 0; text[0] != 'O' && i < sizeof starts / sizeof *starts; i++)
+        if (strncmp(text, starts[i], strlen(starts[i])) == 0)
+            return true;
+    return false;
+}
+
 static void tagged(struct imap *im, const char *text)
 {
+    if (is_over_limit(text))
+        session_count(&im->s, SESSION_OVER_LIMIT);
     buf_append_str(&im->s.out, im->tag);
     buf_append_byte(&im->s.out, ' ');
     if (im->expunged && im->qresync && im->box != NULL && strncmp(text, "OK ", 3) == 0) {
@@ -122,24 +139,6 @@ static void finish_unknown(struct imap *im)
     imap_finish(im, "NO"); /* not sent after BYE */
 }
 
-/* What there is too much of, by what was asked for. */
-static const char *limit_text(const struct imap *im)
-{
-    static const struct {
-        const char *command, *text;
-    } table[] = {
-        {"CREATE", "An account may not have so many mailboxes"},
-        {"RENAME", "An account may not have so many mailboxes"},
-        {"SUBSCRIBE", "An account may not have so many mailboxes and subscriptions"},
-        {"STORE", "A mailbox may not have so many keywords"},
-        {"SETACL", "A mailbox may not be shared with so many"},
-    };
-    for (size_t i = 0; i < sizeof table / sizeof *table; i++)
-        if (im->command != NULL && strcmp(im->command->name, table[i].command) == 0)
-            return table[i].text;
-    return "The mailbox has no room for so many messages, or keywords";
-}
-
 const char *imap_error_text(int status)
 {
     static const struct {
@@ -151,7 +150,6 @@ const char *imap_error_text(int status)
         {ERR_QUOTA, "NO [OVERQUOTA] Quota would be exceeded"},
         {ERR_MESSAGES, "NO [OVERQUOTA] More messages than the quota allows, however short they are"},
         {ERR_DENIED, "NO [NOPERM] Not permitted"},
-        {ERR_INVALID, "NO [CANNOT] Name is not allowed, or too long"},
         {ERR_CONFLICT, "NO [INUSE] Changed meanwhile, try again"},
         {ERR_NOSPACE, "NO [UNAVAILABLE] No space left on the server, try again later"},
         {ERR_BUSY, "NO [UNAVAILABLE] Server is busy, try again later"},
@@ -164,20 +162,16 @@ const char *imap_error_text(int status)
 
 void imap_finish_error(struct imap *im, int status)
 {
-    if (status == ERR_TOOBIG) {
-        imap_finish(im, "NO [LIMIT] %s", limit_text(im));
-        return;
-    }
-    if (status == ERR_TIMEOUT) {
+    const char *limit = imap_stored_limit(im, status);
+    if (status == ERR_TIMEOUT)
         finish_unknown(im);
-        return;
-    }
-    imap_finish(im, "%s", imap_error_text(status));
+    else
+        imap_finish(im, "%s", limit != NULL ? limit : imap_error_text(status));
 }
 
 void imap_finish_spent(struct imap *im)
 {
-    imap_finish(im, "NO [LIMIT] More processor time than a command may have, ask for less at once");
+    imap_end(im, imap_spent_text(im));
 }
 
 void imap_finish_bad(struct imap *im, const char *why)
@@ -185,5 +179,5 @@ void imap_finish_bad(struct imap *im, const char *why)
     im->bad_n++;
     imap_finish(im, "BAD %s", why);
     if (im->bad_n >= im->limits->bad_commands_max)
-        imap_bye(im, "Too many bad commands");
+        imap_bye_at(im, "Too many bad commands", im->limits->bad_commands_max, "(limits.bad_commands)");
 }

@@ -49,7 +49,7 @@ bool incoming_expects(struct imap *im, const struct imap_command *c, struct imap
                       const struct incoming_url **urls_r);
 /* The command's message number i. It is begun when it is the next one. */
 struct incoming_message *incoming_message(struct imap *im, unsigned i);
-/* Why so many octets more may not come: a response after the tag. NULL: they may. */
+/* Why so many octets more may not come: a response after the tag, valid until the command ends. NULL: they may. */
 const char *incoming_refusal(struct imap *im, uint64_t more);
 /* ERR_QUOTA or ERR_MESSAGES: as far as this node knows, the write would end so with the announced literal. Else 0, also where it
  * would fail for another reason. */

@@ -2,6 +2,8 @@
 
 #include "base/err.h"
 
+const char imap_input_too_long[] = "BAD Command line is too long";
+
 static void tail_add(struct imap_input *in, struct slice s)
 {
     if (s.n >= IMAP_TAIL_MAX) {
@@ -22,7 +24,7 @@ static void text_add(struct imap_input *in, struct slice s)
     if (in->refused == NULL && memchr(s.p, 0, s.n) != NULL)
         in->refused = "BAD NUL is not allowed";
     if (s.n > room && in->refused == NULL)
-        in->refused = "BAD Command line is too long";
+        in->refused = imap_input_too_long;
     buf_append_slice(&in->line, slice_first(s, room)); /* of a refused one the tag is wanted */
     in->text_n += s.n;
 }

@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "protocol/imap/limits.h"
 
 enum imap_event {
     IMAP_NEED_MORE,
@@ -19,7 +20,9 @@ enum imap_event {
 
 enum imap_input_state { IMAP_IN_LINE, IMAP_IN_DECIDE, IMAP_IN_INLINE, IMAP_IN_BODY, IMAP_IN_DISCARD, IMAP_IN_READY };
 
-enum { IMAP_BODIES_MAX = 64, IMAP_TAIL_MAX = 32 };
+enum { IMAP_TAIL_MAX = 32 };
+
+extern const char imap_input_too_long[]; /* is `refused` when the text is over text_max */
 
 /* A literal that is no part of the text: a message of APPEND. Its octets go to `body_octets` as they come. */
 struct imap_body {
@@ -36,7 +39,7 @@ struct imap_input {
     size_t inline_n;     /* octets of literals in the text */
     size_t inline_count; /* how many these are */
     struct buf line;     /* text and inline literals */
-    const char *refused; /* why the command is refused: a response after the tag, "BAD …"; static */
+    const char *refused; /* why the command is refused: a response after the tag, "BAD …"; valid until reset */
     uint64_t literal_size;
     bool literal_sync;           /* the client waits for "+" */
     bool literal_binary;         /* literal8: NUL is allowed (RFC 9051 4.3) */

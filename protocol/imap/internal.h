@@ -24,7 +24,6 @@ enum imap_state {
     IMAP_SELECTED = 4,
     IMAP_LOGOUT = 8,
 };
-enum { IMAP_TAG_MAX = 64 };
 
 /* EXPUNGE responses that are being told: where in gone and uids, from their ends. */
 struct imap_descent {
@@ -143,6 +142,15 @@ static inline bool imap_is_spent(const struct imap *im)
     return im->s.client.used_us > im->limits->command_us;
 }
 void imap_finish_spent(struct imap *im);
+const char *imap_spent_text(struct imap *im); /* what that says; in the arena */
+/* A short text in the arena. */
+const char *imap_limit_text(struct imap *im, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* head and IMAP_OVER, in the arena. */
+const char *imap_over(struct imap *im, const char *head, size_t max, const char *what);
+/* The response to a write that ended so, if a limit of what is stored is the reason; else NULL. In the arena. */
+const char *imap_stored_limit(struct imap *im, int status);
+/* imap_bye with "why: figure what", when a limit is reached. */
+void imap_bye_at(struct imap *im, const char *why, size_t figure, const char *what);
 void imap_command_clear(struct imap *im);        /* forgets the command; nothing of it may be under way */
 const char *imap_error_text(int status);         /* a response after the tag; static */
 void imap_bye(struct imap *im, const char *why); /* untagged BYE and close */

@@ -5,8 +5,6 @@
 #include "protocol/imap/names.h"
 #include "protocol/imap/status.h"
 
-enum { LIST_PATTERNS_MAX = 64 };
-
 /* A mailbox as the view had it, without what LIST does not tell. */
 struct list_box {
     uint64_t id, highest_modseq, bytes, deleted_bytes;

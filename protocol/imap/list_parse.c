@@ -57,12 +57,12 @@ static bool take_pattern(struct imap *im, struct imap_args *a, struct list *l)
     if (a->error != NULL)
         return false;
     if (l->n == LIST_PATTERNS_MAX)
-        return imap_args_fail(a, "Too many patterns");
+        return imap_args_over(a, LIST_PATTERNS_MAX, "patterns");
     struct buf whole = {0};
     buf_append_slice(&whole, l->reference);
     buf_append_slice(&whole, pattern_read(im, in));
     if (buf_len(&whole) > 2 * IMAP_NAME_MAX)
-        imap_args_fail(a, "Pattern is too long");
+        imap_args_over(a, 2 * IMAP_NAME_MAX, "octets in a pattern");
     else
         l->patterns[l->n++] = arena_copy(&im->arena, buf_slice(&whole));
     buf_close(&whole);

@@ -1,11 +1,11 @@
 /* METADATA (RFC 5464): annotations of mailboxes and of the server. */
 #include "protocol/imap/internal.h"
 
-enum { ENTRIES_MAX = 100, SCOPE_ALL = UINT8_MAX };
+enum { SCOPE_ALL = UINT8_MAX };
 
 struct metadata {
     struct slice mailbox; /* empty: the server */
-    struct write_note entries[ENTRIES_MAX];
+    struct write_note entries[METADATA_ENTRIES_MAX];
     unsigned n;
     uint64_t size_max, longest; /* GETMETADATA: longer ones are not told, but for the length of the longest */
     unsigned depth;
@@ -21,8 +21,8 @@ static bool take_entry(struct imap *im, struct imap_args *a, struct metadata *m)
     struct slice in = imap_args_astring(a);
     if (a->error != NULL)
         return false;
-    if (m->n == ENTRIES_MAX)
-        return imap_args_fail(a, "Too many entries at once");
+    if (m->n == METADATA_ENTRIES_MAX)
+        return imap_args_over(a, METADATA_ENTRIES_MAX, "entries in a command");
     bool good = in.n > 1 && in.p[0] == '/' && in.p[in.n - 1] != '/';
     uint8_t *lower = arena_alloc(&im->arena, in.n + 1);
     for (size_t i = 0; i < in.n; i++) {
@@ -205,10 +205,16 @@ static void set_done(struct imap *im, struct imap_write *w)
         imap_finish(im, "OK SETMETADATA completed");
         break;
     case ERR_TOOBIG:
-        imap_finish(im, "NO [METADATA MAXSIZE %d] A value is too long", NOTE_VALUE_MAX);
+        imap_finish(im, "NO [METADATA MAXSIZE %d] " IMAP_OVER, NOTE_VALUE_MAX, (size_t)NOTE_VALUE_MAX,
+                    "octets in a value");
         break;
     case ERR_QUOTA:
-        imap_finish(im, "NO [METADATA TOOMANY] No more annotations find room here");
+        imap_finish(
+            im, "NO [METADATA TOOMANY] More than %d annotations or %d octets of them here, or %d octets in the account",
+            MAILBOX_NOTES_MAX, MAILBOX_NOTE_OCTETS_MAX, ACCOUNT_NOTE_OCTETS_MAX);
+        break;
+    case ERR_INVALID:
+        imap_finish(im, "NO [CANNOT] An entry's name is not allowed, or has more than %d octets", NOTE_NAME_MAX);
         break;
     case ERR_CONFLICT:
         imap_finish(im, "NO [METADATA NOPRIVATE] Private annotations are for one's own mailboxes");

@@ -356,7 +356,8 @@ void imap_notify_run(struct imap *im)
         return;
     }
     if (octets_of(c) > im->limits->notify_max) {
-        imap_finish(im, "NO [NOTIFICATIONOVERFLOW] Too many mailboxes are named");
+        imap_finish(im, "NO [NOTIFICATIONOVERFLOW] " IMAP_OVER, im->limits->notify_max,
+                    "octets of what to notify of (limits.notify_kb)");
         return;
     }
     notify_begin(im, c);

@@ -8,8 +8,6 @@
 #include "protocol/imap/partial.h"
 #include "protocol/mime/grams.h"
 
-enum { SEARCH_KEYS_MAX = 2000, SEARCH_TEXTS_MAX = 128 * 1024 /* octets */ };
-
 enum search_kind {
     SEARCH_AND,
     SEARCH_OR, /* of its children */

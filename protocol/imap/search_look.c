@@ -298,7 +298,7 @@ static enum search_verdict match_list(const struct search_key *k, struct search_
     return all;
 }
 
-/* Recursion is as deep as the parser's IMAP_NESTING_MAX. */
+/* Recursion is as deep as the parser's SEARCH_NESTING_MAX. */
 static enum search_verdict match(const struct search_key *k, struct search_look *l)
 {
     enum search_verdict v;

@@ -21,15 +21,15 @@ struct parse {
     struct imap_args *a;
     struct search *s;
     unsigned depth;
-    size_t folded; /* octets of all texts, as they are compared: a character may become eighteen */
+    unsigned written, written_max; /* keys as the client counts them: one may become two in the tree */
+    size_t folded;                 /* octets of all texts, as they are compared: a character may become eighteen */
 };
 
 static struct search_key *key_new(struct parse *p, enum search_kind kind)
 {
     struct search_key *k = arena_alloc(p->a->arena, sizeof *k);
     k->kind = kind;
-    if (++p->s->keys > SEARCH_KEYS_MAX)
-        imap_args_fail(p->a, "Too many search keys");
+    p->s->keys++;
     return k;
 }
 
@@ -44,7 +44,7 @@ static void take_text(struct parse *p, struct search_key *k)
     p->folded += buf_len(&folded);
     buf_close(&folded);
     if (p->folded > SEARCH_TEXTS_MAX)
-        imap_args_fail(p->a, "Search texts are too long");
+        imap_args_over(p->a, SEARCH_TEXTS_MAX, "octets of search texts");
     if (p->a->error != NULL)
         return;
     k->text = text;
@@ -292,13 +292,18 @@ static struct search_key *take_other(struct parse *p)
     return k;
 }
 
+static bool key_fits(struct parse *p)
+{
+    if (p->depth == SEARCH_NESTING_MAX)
+        return imap_args_over(p->a, SEARCH_NESTING_MAX, "levels of search keys");
+    return ++p->written <= p->written_max || imap_args_over(p->a, p->written_max, "search keys (limits.search_keys)");
+}
+
 /* Never NULL; a wrong key leaves the error in p->a. */
 static struct search_key *take_key(struct parse *p)
 {
-    if (p->depth == IMAP_NESTING_MAX) {
-        imap_args_fail(p->a, "Search is nested too deep");
+    if (!key_fits(p))
         return key_new(p, SEARCH_NONE);
-    }
     p->depth++;
     struct search_key *k = take_operator(p);
     if (k == NULL)
@@ -391,7 +396,7 @@ struct search *search_new(struct imap *im)
 
 static bool take_keys(struct imap *im, struct search *s, struct imap_args *a)
 {
-    struct parse p = {.a = a, .s = s};
+    struct parse p = {.a = a, .s = s, .written_max = im->limits->search_keys_max};
     s->root = take_list(&p);
     for (const struct search_key *k = s->sets; k != NULL && im->uidonly; k = k->set_next)
         if (!k->uid && !k->set.saved)
@@ -428,7 +433,7 @@ bool search_program_take(struct imap *im, struct search *s, struct imap_args *a)
 struct search *search_again(struct imap *im, struct slice text)
 {
     struct search *s = search_new(im);
-    struct imap_args a = {.in = text, .arena = &im->arena};
+    struct imap_args a = {.in = text, .arena = &im->arena, .ranges_max = im->limits->ranges_max};
     bool ok =
         imap_args_word(&a, "CHARSET") ? imap_args_space(&a) && search_criteria_take(im, s, &a) : take_keys(im, s, &a);
     return ok && !s->bad_charset ? s : NULL;

@@ -1,10 +1,9 @@
 #include "protocol/imap/incoming.h"
 #include "protocol/imap/push.h"
 
-enum { IDLE_MS = 31 * 60 * 1000, LOGIN_MS = 3 * 60 * 1000, LITERAL_BEFORE_LOGIN_MAX = 2048 };
 enum {
+    LOGIN_S = 3 * 60,             /* of silence before the login */
     HEAD_MAX = IMAP_TAG_MAX + 32, /* octets that hold a tag and any command's name */
-    APPEND_INLINE_MAX = 64,       /* literals beside messages: the command is parsed anew at each */
 };
 
 void imap_wake(struct imap *im)
@@ -143,10 +142,10 @@ void imap_write_start(struct imap_write *w, void (*done)(struct imap *im, struct
 static void tag_take(struct imap *im, struct imap_args *a)
 {
     struct slice tag = imap_args_tag(a);
-    if (a->error != NULL || tag.n > IMAP_TAG_MAX) {
-        imap_args_fail(a, "Missing or overlong tag");
+    if (tag.n > IMAP_TAG_MAX)
+        imap_args_over(a, IMAP_TAG_MAX, "octets in a tag");
+    if (a->error != NULL)
         tag = SLICE_LITERAL("*");
-    }
     memcpy(im->tag, tag.p, tag.n);
     im->tag[tag.n] = 0;
 }
@@ -167,7 +166,16 @@ static const struct imap_command *command_take(struct imap_args *a)
 
 static struct imap_args args_of(struct imap *im)
 {
-    return (struct imap_args){.in = imap_input_text(&im->in), .input = &im->in, .arena = &im->arena};
+    return (struct imap_args){
+        .in = imap_input_text(&im->in), .input = &im->in, .arena = &im->arena, .ranges_max = im->limits->ranges_max};
+}
+
+/* Why what came in is refused, or NULL. */
+static const char *input_refusal(struct imap *im)
+{
+    if (im->in.refused != imap_input_too_long)
+        return im->in.refused;
+    return imap_over(im, "BAD [LIMIT] ", im->in.text_max, "octets in a command line (limits.command_line_kb)");
 }
 
 static void command_start(struct imap *im)
@@ -176,11 +184,12 @@ static void command_start(struct imap *im)
     tag_take(im, &a);
     im->s.blocked = true;
     im->s.client.used_us = 0;
-    if (im->in.refused != NULL) {
-        if (strncmp(im->in.refused, "BAD ", 4) == 0)
-            imap_finish_bad(im, im->in.refused + 4);
+    const char *refused = input_refusal(im);
+    if (refused != NULL) {
+        if (strncmp(refused, "BAD ", 4) == 0)
+            imap_finish_bad(im, refused + 4);
         else
-            imap_finish(im, "%s", im->in.refused);
+            imap_finish(im, "%s", refused);
         return;
     }
     const struct imap_command *c = command_take(&a);
@@ -196,7 +205,7 @@ static void command_start(struct imap *im)
     } else if (!c->parse(im, &a) || !imap_args_end(&a)) {
         imap_finish_bad(im, a.error ? a.error : "Syntax error");
     } else if (im->bad_name && c->run != imap_select_run && c->run != imap_examine_run) { /* those close the last one */
-        imap_finish(im, "NO [CANNOT] Malformed mailbox name");
+        imap_finish(im, "NO [CANNOT] Mailbox name is malformed, or has more than %d octets", NAME_OCTETS_MAX);
     } else if ((c->options & COMMAND_SYNC) && im->account != 0) {
         sync_start(im, sync_done);
     } else {
@@ -224,15 +233,32 @@ static const char *message_refusal(struct imap *im)
     if (!(im->state & (IMAP_AUTHENTICATED | IMAP_SELECTED)))
         return "BAD Log in first";
     if (im->in.body_n == IMAP_BODIES_MAX)
-        return "NO [LIMIT] Too many messages at once";
+        return imap_over(im, "NO [LIMIT] ", IMAP_BODIES_MAX, "literals of messages in a command");
     return incoming_refusal(im, im->in.literal_size);
+}
+
+/* append: how far an APPEND was read; NULL: it is another command. */
+static const char *inline_refusal(struct imap *im, const struct imap_args *append)
+{
+    bool known = im->account != 0;
+    size_t max = known ? im->limits->literal_max : IMAP_LITERAL_BEFORE_LOGIN_MAX;
+    if (append != NULL && append->error == append->over) /* this may be a message, and its size is not to blame */
+        return imap_limit_text(im, "BAD %s", append->error);
+    if (im->in.literal_size > max || im->in.inline_n > max - im->in.literal_size)
+        return imap_over(im, "BAD [TOOBIG] ", max,
+                         known ? "octets of literals in a command (limits.literal_kb)"
+                               : "octets of literals before the login");
+    if (append != NULL && im->in.inline_count == APPEND_INLINE_MAX)
+        return imap_over(im, "BAD [LIMIT] ", APPEND_INLINE_MAX,
+                         "literals beside messages, send URLs as quoted strings");
+    return NULL;
 }
 
 /* Returns true when the command is over already: refused, and the client waits. */
 static bool literal_take(struct imap *im, bool message, const char *refusal)
 {
     if (refusal != NULL && !im->in.literal_sync && im->account == 0) {
-        imap_bye(im, "Literal is too big"); /* nobody in particular sends it: do not read it all */
+        imap_bye(im, strchr(refusal, ' ') + 1); /* nobody in particular sends it: do not read it all */
         return false;
     }
     if (refusal != NULL)
@@ -284,14 +310,7 @@ static bool on_literal(struct imap *im)
     struct imap_args a;
     const struct imap_command *appending = command_appending(im, &a);
     bool message = appending != NULL && incoming_expects(im, appending, &a, &urls);
-    const char *refusal = NULL;
-    size_t max = im->account != 0 ? im->limits->literal_max : LITERAL_BEFORE_LOGIN_MAX;
-    if (message)
-        refusal = message_refusal(im);
-    else if (im->in.literal_size > max || im->in.inline_n > max - im->in.literal_size)
-        refusal = "BAD [TOOBIG] Literal is too big";
-    else if (appending != NULL && im->in.inline_count == APPEND_INLINE_MAX)
-        refusal = "BAD [LIMIT] Too many literals, send URLs as quoted strings";
+    const char *refusal = message ? message_refusal(im) : inline_refusal(im, appending != NULL ? &a : NULL);
     if (refusal != NULL || urls == NULL)
         return literal_weigh(im, message, refusal);
     im->s.blocked = true;
@@ -307,7 +326,7 @@ static void on_command(struct imap *im)
     }
     /* The line goes away before the next one arrives; its taker may end the command. */
     struct slice line = imap_input_text(&im->in);
-    const char *refused = im->in.refused;
+    const char *refused = input_refusal(im);
     void (*take)(struct imap *, struct slice) = im->line;
     if (refused != NULL) {
         imap_finish_bad(im, refused + 4);
@@ -379,7 +398,14 @@ static void op_tls_started(struct session *s)
 
 static void op_timed_out(struct session *s)
 {
-    imap_bye(imap_of(s), "Autologout, idle for too long");
+    static const char why[] = "Autologout, idle for too long";
+    struct imap *im = imap_of(s);
+    if (im->draining) /* the host has less patience then */
+        imap_bye(im, "Server is shutting down");
+    else if (im->account != 0)
+        imap_bye_at(im, why, im->limits->imap_idle_s, "seconds (limits.imap_idle_s)");
+    else
+        imap_bye_at(im, why, LOGIN_S, "seconds before the login");
 }
 
 static void op_shutdown(struct session *s)
@@ -394,7 +420,8 @@ static void op_shutdown(struct session *s)
 /* RFC 9051 5.4: at least 30 minutes once logged in. */
 static int64_t op_idle_timeout_ms(struct session *s)
 {
-    return imap_of(s)->account != 0 ? IDLE_MS : LOGIN_MS;
+    const struct imap *im = imap_of(s);
+    return (im->account != 0 ? im->limits->imap_idle_s : LOGIN_S) * (int64_t)1000;
 }
 
 static void op_still_here(struct session *s)

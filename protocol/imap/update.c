@@ -42,22 +42,32 @@ void imap_updates_close(struct imap_box *box)
 /* ---- the beginning ---- */
 
 /* A mailbox's messages are ranges; what is found here and there among a million of them is half a million ranges. */
-static bool is_large(const struct imap *im, size_t ranges)
+static size_t ranges_max(const struct imap *im)
 {
-    return ranges * sizeof(struct uid_range) > FOUND * im->limits->notify_max;
+    return FOUND * im->limits->notify_max / sizeof(struct uid_range);
 }
 
-static const char *refusal(const struct imap *im, const struct search *s, const struct uid_set *found)
+static bool is_large(const struct imap *im, size_t ranges)
+{
+    return ranges > ranges_max(im);
+}
+
+static const char *scattered(struct imap *im)
+{
+    return imap_over(im, "", ranges_max(im), "ranges of messages to keep up to date (limits.notify_kb)");
+}
+
+static const char *refusal(struct imap *im, const struct search *s, const struct uid_set *found)
 {
     unsigned n = 0;
     for (const struct search_update *u = im->box->updates; u != NULL; u = u->next)
         n++;
     if (n >= im->limits->updates_max)
-        return "Too many searches are kept up to date";
+        return imap_over(im, "", im->limits->updates_max, "searches to keep up to date (limits.search_updates)");
     if (s->text.n + s->atts.n > im->limits->notify_max)
-        return "The search is too long to be kept";
+        return imap_over(im, "", im->limits->notify_max, "octets in a search to keep up to date (limits.notify_kb)");
     if (is_large(im, found->n))
-        return "What it finds is too scattered to be kept";
+        return scattered(im);
     return s->ages ? "What it finds changes with time alone" : NULL;
 }
 
@@ -101,7 +111,7 @@ void update_keep(struct imap *im, const struct search_answer *r)
     u->next = im->box->updates;
     im->box->updates = u;
     if (!freeze(im, u, s)) {
-        refusal_tell(im, im->tag, "The messages that it names are too scattered to be kept");
+        refusal_tell(im, im->tag, scattered(im));
         update_drop(im->box, u);
     }
 }
@@ -177,8 +187,7 @@ static bool still_works(struct imap *im, struct search_update *u)
 {
     if (!is_over(im, u))
         return true;
-    refusal_tell(im, u->tag,
-                 u->searching ? "Some messages cannot be searched now" : "What it finds is too scattered to be kept");
+    refusal_tell(im, u->tag, u->searching ? "Some messages cannot be searched now" : scattered(im));
     update_drop(im->box, u);
     return false;
 }
@@ -306,7 +315,7 @@ bool imap_updates_go_on(struct imap *im)
 /* ---- CANCELUPDATE (4.3.5) ---- */
 
 struct cancel {
-    struct slice tags[100];
+    struct slice tags[CANCELUPDATE_TAGS_MAX];
     unsigned n;
 };
 
@@ -314,8 +323,8 @@ bool imap_cancelupdate_parse(struct imap *im, struct imap_args *a)
 {
     struct cancel *c = im->data = arena_alloc(&im->arena, sizeof *c);
     do {
-        if (c->n == sizeof c->tags / sizeof *c->tags)
-            return imap_args_fail(a, "Too many tags at once");
+        if (c->n == CANCELUPDATE_TAGS_MAX)
+            return imap_args_over(a, CANCELUPDATE_TAGS_MAX, "tags in a command");
         imap_args_space(a);
         c->tags[c->n++] = imap_args_string(a);
     } while (a->error == NULL && imap_args_peek(a) == ' ');

@@ -4,9 +4,11 @@ What is pushed (IDLE, NOTIFY, CONTEXT=SEARCH) has its tables in the scenario not
 import glob
 import os
 
+from scenarios.page import metric
 from support.clock import Clock
-from support.cluster import PASSWORD, TOP, check
+from support.cluster import PASSWORD, TOP, check, wait_for
 from support.dialogue import Dialogue, read
+from support.limits import SETTINGS, USERS, limits_try
 from support.mail import Imap, Pop3
 
 MAIL = [
@@ -58,11 +60,11 @@ def pop3(nodes, user):
 
 def run(t):
     clock = Clock(t.folder("clock"), t.preset)
-    cluster = t.cluster(settings=["limits.password_cost=1", "listener imap.tls=none"], env=clock.env)
+    cluster = t.cluster(settings=["limits.password_cost=1", "listener imap.tls=none", *SETTINGS], env=clock.env)
     paths = sorted(glob.glob(os.path.join(TOP, "tests", "cluster", "dialogues", "*.txt")))
     tables = {os.path.basename(path)[:-4]: read(path) for path in paths}
     people = {name: ["ann", "bob"] if any("bob" in row.who + row.say for row in rows) else ["ann"] for name, rows in tables.items()}
-    count = 1 + 2 * sum(map(len, people.values()))
+    count = 1 + USERS + 2 * sum(map(len, people.values()))
     cluster.add_many_users(count, PASSWORD)
     users = (f"u{i + 1}@example.sg" for i in range(count))
     for name, rows in tables.items():
@@ -74,5 +76,8 @@ def run(t):
         t.say(f"{name}: {len(rows)} rows, on one node and on three")
     pop3(cluster.nodes, next(users))
     t.say("POP3's UTF8, on each node")
+    limits_try(cluster.nodes[0], list(users))
+    wait_for(lambda: metric(cluster.nodes[0], "merlion_refusals_total", 'protocol="imap",reason="limit"') == 11, 10, "refusals at limits are not counted")
+    t.say("limits: exactly so much, and one more")
     cluster.verify()
     print(f"EXTENSIONS tables={len(paths)} rows={sum(map(len, tables.values()))}")

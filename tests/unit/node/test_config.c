@@ -75,6 +75,9 @@ static void test_good(void **state)
     assert_true(c->queue_dnssec);
     assert_null(c->queue_ca_file);
     assert_int_equal(c->queue_deliveries, 7);
+    assert_int_equal(c->search_keys, 2000);
+    assert_int_equal(c->set_ranges, 20000);
+    assert_int_equal(c->imap_idle_s, 1860);
     assert_string_equal(c->filter_rspamd, "[::1]:11333");
     assert_string_equal(c->filter_controller, "[::1]:11334"); /* as rspamd comes */
     assert_string_equal(c->filter_milter, "unix:/x inet:h:1");
@@ -96,6 +99,10 @@ static void test_bad(void **state)
         {"[node]\nname = n1\n", "[node] data is missing"},
         {"[node]\nnames = n1\n", ":2: names is not known in [node]: write one of name, data"},
         {MINIMAL "[limits]\nrecipients = 1001\n", ":7: recipients = 1001: write a whole number from 1 to 1000"},
+        {MINIMAL "[limits]\nsearch_keys = 10001\n", ":7: search_keys = 10001: write a whole number from 100 to 10000"},
+        {MINIMAL "[limits]\nset_ranges = 999\n", ":7: set_ranges = 999: write a whole number from 1000 to 100000"},
+        {MINIMAL "[limits]\nimap_idle_s = 1799\n", ":7: imap_idle_s = 1799: write a whole number from 1800 to 86400"},
+        {MINIMAL "[limits]\nsearch_key = 100\n", "command_line_kb, literal_kb"}, /* the list is whole */
         {MINIMAL "[queue]\ndeliveries = 0\n", ":7: deliveries = 0: write a whole number from 1 to 10000"},
         {"[nod]\nname = n1\n", ":2: section [nod] is not known"},
         {"[node]\n\n# a comment\nlog_level = loud\n", ":4: log_level = loud: write debug"},

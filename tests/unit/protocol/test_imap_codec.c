@@ -146,7 +146,7 @@ static void test_sets(void **state)
     uid_set_add(&saved, 4, 8);
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct arena arena = {0};
-        struct imap_args a = {.in = slice_str(rows[i].set), .arena = &arena};
+        struct imap_args a = {.in = slice_str(rows[i].set), .arena = &arena, .ranges_max = 100};
         struct imap_set set;
         struct uid_set out = {0};
         struct buf text = {0};
@@ -161,7 +161,7 @@ static void test_sets(void **state)
     static const char *const bad[] = {"", "0", "1,", ":1", "a", "1:", "4294967296", "1:2:3"};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         struct arena arena = {0};
-        struct imap_args a = {.in = slice_str(bad[i]), .arena = &arena};
+        struct imap_args a = {.in = slice_str(bad[i]), .arena = &arena, .ranges_max = 100};
         struct imap_set set;
         assert_false(imap_args_set(&a, &set) && imap_args_end(&a));
         arena_close(&arena);

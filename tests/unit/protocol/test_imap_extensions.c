@@ -422,9 +422,9 @@ static void test_catenate_limits(void **state)
     imap_client_send(&c, slice_str("b LOGIN bob@example.org secret\r\n"));
     imap_client_forget(&c);
     imap_client_talk(&c, "c APPEND INBOX CATENATE (URL /INBOX/;UID=1 URL /INBOX/;UID=1)\r\n",
-                     "c NO [TOOBIG] Message is too big\r\n");
+                     "c NO [TOOBIG] More than 132 octets of messages in a command (limits.message_size_mb)\r\n");
     imap_client_talk(&c, "d APPEND INBOX CATENATE (URL /INBOX/;UID=1 TEXT {20}\r\n",
-                     "d NO [TOOBIG] Message is too big\r\n");
+                     "d NO [TOOBIG] More than 132 octets of messages in a command (limits.message_size_mb)\r\n");
     fb->held[FAKE_BODY] = true;
     imap_client_send(&c, slice_str("e APPEND INBOX CATENATE (URL /INBOX/;UID=1 TEXT {2}\r\n"));
     imap_client_expect(&c, "");
@@ -443,8 +443,9 @@ static void test_catenate_literals(void **state)
         for (unsigned i = 0; i < n; i++)
             imap_client_send(&c, slice_str("URL {13+}\r\n/INBOX/;UID=1 "));
         imap_client_talk(&c, "TEXT {1+}\r\nx)\r\n",
-                         n == 64 ? "a OK [APPENDUID 1002 2] APPEND completed\r\n"
-                                 : "a BAD [LIMIT] Too many literals, send URLs as quoted strings\r\n");
+                         n == 64
+                             ? "a OK [APPENDUID 1002 2] APPEND completed\r\n"
+                             : "a BAD [LIMIT] More than 64 literals beside messages, send URLs as quoted strings\r\n");
     }
     imap_client_close(&c);
 }

@@ -313,7 +313,7 @@ static void test_overflow(void **state)
         " aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
         "a)"
         " (MailboxName))\r\n",
-        "a NO [NOTIFICATIONOVERFLOW] Too many mailboxes are named\r\n");
+        "a NO [NOTIFICATIONOVERFLOW] More than 500 octets of what to notify of (limits.notify_kb)\r\n");
     imap_client_talk(&c, "b NOTIFY SET (personal (MailboxName MessageNew MessageExpunge))\r\n",
                      "b OK NOTIFY completed\r\n");
     /* One mailbox that changes all the time is one thing to tell. */

@@ -138,7 +138,7 @@ static void test_login_limit(void **state)
         assert_false(c.s->closing);
         imap_client_send(&c, SLICE_LITERAL("a LOGIN {15+}\r\nbob@example.org {3}\r\nbad\r\n"));
     }
-    assert_true(imap_client_saw(&c, "* BYE Too many failed logins\r\n"));
+    assert_true(imap_client_saw(&c, "* BYE Too many failed logins: 5 (limits.login_tries)\r\n"));
     assert_true(c.s->closing);
     imap_client_close(&c);
     /* Nor does it ask without end a server that has no time for it. */
@@ -367,18 +367,23 @@ static void test_limits(void **state)
     imap_client_open_limits(&c, fb, true, &limits);
     imap_client_send(&c, SLICE_LITERAL("l LOGIN bob@example.org secret\r\n"));
     imap_client_forget(&c);
-    imap_client_talk(&c, "a APPEND INBOX {11}\r\n", "a NO [TOOBIG] Message is too big\r\n");
-    imap_client_talk(&c, "b APPEND INBOX {11+}\r\n0123456789a\r\n", "b NO [TOOBIG] Message is too big\r\n");
-    imap_client_talk(&c, "c APPEND INBOX {6+}\r\n012345 {5+}\r\n01234\r\n", "c NO [TOOBIG] Message is too big\r\n");
-    imap_client_talk(&c, "d SELECT {21}\r\n", "d BAD [TOOBIG] Literal is too big\r\n");
+    imap_client_talk(&c, "a APPEND INBOX {11}\r\n",
+                     "a NO [TOOBIG] More than 10 octets of messages in a command (limits.message_size_mb)\r\n");
+    imap_client_talk(&c, "b APPEND INBOX {11+}\r\n0123456789a\r\n",
+                     "b NO [TOOBIG] More than 10 octets of messages in a command (limits.message_size_mb)\r\n");
+    imap_client_talk(&c, "c APPEND INBOX {6+}\r\n012345 {5+}\r\n01234\r\n",
+                     "c NO [TOOBIG] More than 10 octets of messages in a command (limits.message_size_mb)\r\n");
+    imap_client_talk(&c, "d SELECT {21}\r\n",
+                     "d BAD [TOOBIG] More than 20 octets of literals in a command (limits.literal_kb)\r\n");
     imap_client_talk(&c, "e SELECT {99999999999999999999+}\r\n", "");
     assert_false(c.s->closing);
     imap_client_close(&c);
 
     imap_client_open(&c, fb, true);
-    imap_client_talk(&c, "a LOGIN {9999}\r\n", "a BAD [TOOBIG] Literal is too big\r\n");
+    imap_client_talk(&c, "a LOGIN {9999}\r\n", "a BAD [TOOBIG] More than 2048 octets of literals before the login\r\n");
     imap_client_talk(&c, "b APPEND INBOX {9}\r\n", "b BAD Log in first\r\n");
-    imap_client_talk(&c, "c LOGIN {9999+}\r\n", "* BYE Literal is too big\r\n");
+    imap_client_talk(&c, "c LOGIN {9999+}\r\n",
+                     "* BYE [TOOBIG] More than 2048 octets of literals before the login\r\n");
     assert_true(c.s->closing);
     imap_client_close(&c);
 
@@ -390,11 +395,14 @@ static void test_limits(void **state)
     buf_append_str(&line, " {3+}\r\nabc\r\nu NOOP\r\n");
     imap_client_send(&c, buf_slice(&line));
     buf_close(&line);
-    imap_client_expect(&c, "tag BAD Command line is too long\r\nu OK NOOP completed\r\n");
+    imap_client_expect(
+        &c,
+        "tag BAD [LIMIT] More than 100 octets in a command line (limits.command_line_kb)\r\nu OK NOOP completed\r\n");
     imap_client_send(&c, SLICE_LITERAL("v NO\0OP\r\n"));
     imap_client_expect(&c, "v BAD NUL is not allowed\r\n");
-    imap_client_talk(&c, "w X\r\nx X\r\ny X\r\n",
-                     "w BAD Unknown command\r\nx BAD Unknown command\r\n* BYE Too many bad commands\r\n");
+    imap_client_talk(
+        &c, "w X\r\nx X\r\ny X\r\n",
+        "w BAD Unknown command\r\nx BAD Unknown command\r\n* BYE Too many bad commands: 4 (limits.bad_commands)\r\n");
     assert_true(c.s->closing);
     imap_client_close(&c);
 }
@@ -445,7 +453,7 @@ static void test_search(void **state)
     for (int i = 0; i < 60; i++)
         buf_append_str(&deep, "NOT (");
     imap_client_send(&c, buf_slice(&deep));
-    imap_client_talk(&c, "\r\n", "z BAD Search is nested too deep\r\n");
+    imap_client_talk(&c, "\r\n", "z BAD [LIMIT] More than 50 levels of search keys\r\n");
     buf_clear(&deep);
     buf_append_str(&deep, "z SEARCH ");
     for (int i = 0; i < 300; i++)
@@ -496,8 +504,8 @@ static void test_list(void **state)
         {"p RENAME a &AOQ-/\r\n", "p OK RENAME completed\r\n"},
         {"q LIST \"\" &AOQ-*\r\n", "* LIST (\\HasChildren) \"/\" \"&AOQ-\"\r\n* LIST (\\HasNoChildren \\Archive) \"/\" "
                                    "\"&AOQ-/b\"\r\nq OK LIST completed\r\n"},
-        {"r CREATE &x\r\n", "r NO [CANNOT] Malformed mailbox name\r\n"},
-        {"r1 STATUS &x (MESSAGES)\r\n", "r1 NO [CANNOT] Malformed mailbox name\r\n"},
+        {"r CREATE &x\r\n", "r NO [CANNOT] Mailbox name is malformed, or has more than 255 octets\r\n"},
+        {"r1 STATUS &x (MESSAGES)\r\n", "r1 NO [CANNOT] Mailbox name is malformed, or has more than 255 octets\r\n"},
         {"r2 LIST \"\" &x\r\n", "r2 OK LIST completed\r\n"},
         {"r3 LIST &x *\r\n", "r3 OK LIST completed\r\n"},
         {"r4 CREATE x (USE (\\All))\r\n",
@@ -552,13 +560,14 @@ static void test_limits_named(void **state)
     static const struct {
         const char *say, *expect;
     } rows[] = {
-        {"a CREATE One\r\n", "a NO [LIMIT] An account may not have so many mailboxes\r\n"},
-        {"a RENAME Sent Other\r\n", "a NO [LIMIT] An account may not have so many mailboxes\r\n"},
-        {"a SUBSCRIBE One\r\n", "a NO [LIMIT] An account may not have so many mailboxes and subscriptions\r\n"},
-        {"a STORE 1 +FLAGS (one)\r\n", "a NO [LIMIT] A mailbox may not have so many keywords\r\n"},
-        {"a SETACL Sent ann@example.org lr\r\n", "a NO [LIMIT] A mailbox may not be shared with so many\r\n"},
-        {"a APPEND Sent {1+}\r\nx\r\n", "a NO [LIMIT] The mailbox has no room for so many messages, or keywords\r\n"},
-        {"a COPY 1 Sent\r\n", "a NO [LIMIT] The mailbox has no room for so many messages, or keywords\r\n"},
+        {"a CREATE One\r\n", "a NO [LIMIT] More than 9999 mailboxes and subscriptions in an account\r\n"},
+        {"a RENAME Sent Other\r\n", "a NO [LIMIT] More than 1000 mailboxes to rename, or 10000 in an account\r\n"},
+        {"a SUBSCRIBE One\r\n", "a NO [LIMIT] More than 10000 mailboxes and subscriptions in an account\r\n"},
+        {"a STORE 1 +FLAGS (one)\r\n", "a NO [LIMIT] More than 64 keywords in a mailbox\r\n"},
+        {"a SETACL Sent ann@example.org lr\r\n",
+         "a NO [LIMIT] More than 500 users to share with, or accounts shared with that user\r\n"},
+        {"a APPEND Sent {1+}\r\nx\r\n", "a NO [LIMIT] More than 64 keywords or 16777216 messages in a mailbox\r\n"},
+        {"a COPY 1 Sent\r\n", "a NO [LIMIT] More than 64 keywords or 16777216 messages in a mailbox\r\n"},
     };
     struct imap_client c;
     (void)state;
@@ -568,6 +577,10 @@ static void test_limits_named(void **state)
         fb->fail_n[FAKE_WRITE] = 1;
         imap_client_talk(&c, rows[i].say, rows[i].expect);
     }
+    fb->fail_status[FAKE_WRITE] = ERR_QUOTA;
+    fb->fail_n[FAKE_WRITE] = 1;
+    imap_client_talk(&c, "a SETACL Sent ann@example.org lr\r\n",
+                     "a NO [OVERQUOTA] More than 1048576 octets of annotations and rights in an account\r\n");
     imap_client_close(&c);
 }
 

@@ -344,7 +344,7 @@ static void test_timeouts(void **state)
     open_box(&a, "INBOX");
     assert_true(a.s->ops->idle_timeout_ms(a.s) >= 30 * 60 * 1000);
     a.s->ops->timed_out(a.s);
-    imap_client_expect(&a, "* BYE Autologout, idle for too long\r\n");
+    imap_client_expect(&a, "* BYE Autologout, idle for too long: 1860 seconds (limits.imap_idle_s)\r\n");
     assert_true(a.s->closing);
     imap_client_close(&a);
     /* A command under way ends first. */

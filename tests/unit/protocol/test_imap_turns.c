@@ -433,7 +433,7 @@ static void texts_count_as_they_are_compared(void **state)
     imap_client_forget(&c);
     for (unsigned i = 0; i < 5000; i++)
         imap_client_send(&c, SLICE_LITERAL("\357\267\272")); /* U+FDFA */
-    imap_client_talk(&c, "\r\n", "b BAD Search texts are too long\r\n");
+    imap_client_talk(&c, "\r\n", "b BAD [LIMIT] More than 131072 octets of search texts\r\n");
     imap_client_close(&c);
     fake_backend_free(&f.fb);
 }

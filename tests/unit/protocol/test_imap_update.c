@@ -203,13 +203,15 @@ static void test_limits(void **state)
         {CLIENT, "c SEARCH RETURN (UPDATE COUNT) ALL\r\n",
          "* ESEARCH (TAG \"c\") COUNT 4\r\nc OK SEARCH completed\r\n"},
         {CLIENT, "d SEARCH RETURN (UPDATE COUNT) ALL\r\n",
-         "* NO [NOUPDATE \"d\"] Too many searches are kept up to date\r\n* ESEARCH (TAG \"d\") COUNT 4\r\nd OK SEARCH "
+         "* NO [NOUPDATE \"d\"] More than 2 searches to keep up to date (limits.search_updates)\r\n* ESEARCH (TAG "
+         "\"d\") COUNT 4\r\nd OK SEARCH "
          "completed\r\n"},
         {CLIENT, "e CANCELUPDATE \"b\"\r\n", "e OK No further updates\r\n"},
         {CLIENT,
          "f SEARCH RETURN (UPDATE COUNT) OR ALL SUBJECT "
          "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\r\n",
-         "* NO [NOUPDATE \"f\"] The search is too long to be kept\r\n* ESEARCH (TAG \"f\") COUNT 4\r\nf OK SEARCH "
+         "* NO [NOUPDATE \"f\"] More than 60 octets in a search to keep up to date (limits.notify_kb)\r\n* ESEARCH "
+         "(TAG \"f\") COUNT 4\r\nf OK SEARCH "
          "completed\r\n"},
         {CLIENT, "d SEARCH RETURN (UPDATE COUNT) ALL\r\n",
          "* ESEARCH (TAG \"d\") COUNT 4\r\nd OK SEARCH completed\r\n"},
@@ -230,14 +232,15 @@ static void test_limits(void **state)
         bring(i % 2 ? "odd" : "even", 0);
     fake_backend_run(fb);
     imap_client_send(&c, slice_str("i NOOP\r\n"));
-    assert_true(imap_client_saw(&c, "* NO [NOUPDATE \"h\"] What it finds is too scattered to be kept\r\n"));
+    assert_true(imap_client_saw(
+        &c, "* NO [NOUPDATE \"h\"] More than 30 ranges of messages to keep up to date (limits.notify_kb)\r\n"));
     imap_client_forget(&c);
     imap_client_talk(&c, "j SEARCH RETURN (UPDATE COUNT) SUBJECT odd\r\n",
-                     "* NO [NOUPDATE \"j\"] What it finds is too scattered to be kept\r\n"
+                     "* NO [NOUPDATE \"j\"] More than 30 ranges of messages to keep up to date (limits.notify_kb)\r\n"
                      "* ESEARCH (TAG \"j\") COUNT 52\r\nj OK SEARCH completed\r\n");
     imap_client_talk(&c, "k SEARCH RETURN (SAVE) 1:20 SUBJECT odd\r\nl SEARCH RETURN (UPDATE COUNT) $ $ $ $\r\n",
                      "k OK SEARCH completed\r\n"
-                     "* NO [NOUPDATE \"l\"] The messages that it names are too scattered to be kept\r\n"
+                     "* NO [NOUPDATE \"l\"] More than 30 ranges of messages to keep up to date (limits.notify_kb)\r\n"
                      "* ESEARCH (TAG \"l\") COUNT 10\r\nl OK SEARCH completed\r\n");
     imap_client_close(&c);
 }

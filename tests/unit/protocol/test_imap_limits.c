@@ -1,0 +1,222 @@
+/* Limits of IMAP sessions (docs/operations.md): exactly so much is taken, and one more is refused in words that say which. */
+#include "tests/unit/protocol/support_imap_client.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+/* The command is head, piece so many times, and tail. A '#' in piece is its number. */
+struct row {
+    const char *head, *piece, *tail;
+    unsigned most; /* pieces */
+    const char *refusal;
+};
+
+static struct fake_backend *fb;
+
+static int setup(void **state)
+{
+    (void)state;
+    fb = fake_backend_new();
+    uint64_t account = fake_backend_account(fb, "bob@example.org", "secret");
+    fake_backend_message(fb, fake_backend_find(fb, account, "INBOX"), SLICE_LITERAL("A: b\r\n\r\nc\r\n"), 0, 0);
+    fake_backend_run(fb);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    fake_backend_free(&fb);
+    return 0;
+}
+
+static void open_inbox(struct imap_client *c, const struct session_limits *limits)
+{
+    imap_client_open_limits(c, fb, true, limits);
+    imap_client_send(c, SLICE_LITERAL("l LOGIN bob@example.org secret\r\ns SELECT INBOX\r\n"));
+    assert_true(imap_client_saw(c, "s OK "));
+    imap_client_forget(c);
+}
+
+/* The last line of the answer, without its tag; until the client forgets. */
+static const char *ask(struct imap_client *c, const struct row *r, unsigned n)
+{
+    struct buf say = {0};
+    buf_append_str(&say, r->head);
+    for (unsigned i = 0; i < n; i++)
+        for (const char *p = r->piece; *p; p++)
+            *p == '#' ? buf_printf(&say, "%u", i) : buf_append_byte(&say, (uint8_t)*p);
+    buf_printf(&say, "%s\r\n", r->tail);
+    imap_client_forget(c);
+    imap_client_send(c, buf_slice(&say));
+    buf_close(&say);
+    assert_true(buf_len(&c->seen) > 2);
+    char *all = (char *)buf_slice(&c->seen).p;
+    all[buf_len(&c->seen) - 2] = 0;
+    const char *line = strrchr(all, '\n');
+    return strchr(line != NULL ? line : all, ' ') + 1;
+}
+
+static void rows_try(const struct session_limits *limits, const struct row *rows, size_t n)
+{
+    for (const struct row *r = rows; r < rows + n; r++) {
+        struct imap_client c;
+        open_inbox(&c, limits);
+        const char *told = ask(&c, r, r->most);
+        if (strncmp(told, "OK ", 3) != 0)
+            fail_msg("at the limit of \"%s\": %s", r->refusal, told);
+        assert_int_equal(c.s->events[SESSION_OVER_LIMIT], 0);
+        assert_string_equal(ask(&c, r, r->most + 1), r->refusal);
+        assert_int_equal(c.s->events[SESSION_OVER_LIMIT], 1);
+        imap_client_send(&c, SLICE_LITERAL("n NOOP\r\n"));
+        assert_true(imap_client_saw(&c, "n OK "));
+        imap_client_close(&c);
+    }
+}
+
+#define OVER "BAD [LIMIT] More than "
+
+static void test_defaults(void **state)
+{
+    static const struct row rows[] = {
+        {"a SEARCH", " UNSEEN", "", 2000, OVER "2000 search keys (limits.search_keys)"},
+        {"a SORT (SIZE) UTF-8", " ALL", "", 2000, OVER "2000 search keys (limits.search_keys)"},
+        {"a SEARCH", " OR TO x#", " ALL", 1998, OVER "2000 search keys (limits.search_keys)"},
+        {"a FETCH 1", ",1", " FLAGS", 19999, OVER "20000 ranges in a set (limits.set_ranges)"},
+        {"a SEARCH TEXT ", "x", "", 65536 - 16, OVER "65536 octets in a command line (limits.command_line_kb)"},
+        {"", "a", " NOOP", 64, OVER "64 octets in a tag"},
+        {"a SEARCH", " NOT", " ALL", 49, OVER "50 levels of search keys"},
+        {"a FETCH 1 (FLAGS", " BODY.PEEK[]<#.1>", ")", 99, OVER "100 FETCH items"},
+        {"a FETCH 1 BODY.PEEK[HEADER.FIELDS (a", " f#", ")]", 999, OVER "1000 header fields in a FETCH item"},
+        {"a FETCH 1 BODY.PEEK[1", ".1", "]", 59, OVER "60 levels in a section"},
+        {"a LIST \"\" (a", " p#", ")", 63, OVER "64 patterns"},
+        {"a LIST \"\" ", "p", "", 2000, OVER "2000 octets in a pattern"},
+        {"a ESEARCH IN (mailboxes (INBOX", " m#", ")) ALL", 99, OVER "100 mailboxes named in a search"},
+        {"a GETMETADATA INBOX (/shared/a", " /shared/e#", ")", 99, OVER "100 entries in a command"},
+        {"a ID (\"a\" NIL", " \"f#\" NIL", ")", 29, OVER "30 ID fields"},
+        {"a STORE 1 -FLAGS ", "k", "", 100, OVER "100 octets in a keyword"},
+        {"a STORE 1 -FLAGS", " k#", "", 64, OVER "64 keywords"},
+        {"a APPEND INBOX", " {1+}\r\nx", "", 64, OVER "64 messages in a command"},
+        {"a APPEND INBOX CATENATE (TEXT {1+}\r\nx", " TEXT {1+}\r\nx", ")", 63,
+         "NO [LIMIT] More than 64 literals of messages in a command"},
+        {"a APPEND INBOX CATENATE (TEXT {1+}\r\nx", " URL {13+}\r\n/INBOX/;UID=1", ")", 64,
+         OVER "64 literals beside messages, send URLs as quoted strings"},
+    };
+    (void)state;
+    rows_try(&session_limits_default, rows, sizeof rows / sizeof *rows);
+}
+
+static void test_lower(void **state)
+{
+    static const struct row rows[] = {
+        {"a SEARCH", " ALL", "", 100, OVER "100 search keys (limits.search_keys)"},
+        {"a SEARCH UID 1", ",1", "", 999, OVER "1000 ranges in a set (limits.set_ranges)"},
+        {"a SEARCH TEXT ", "x", "", 16384 - 16, OVER "16384 octets in a command line (limits.command_line_kb)"},
+        {"a SEARCH", " TO {1+}\r\nx", "", 30,
+         "BAD [TOOBIG] More than 30 octets of literals in a command (limits.literal_kb)"},
+        {"a APPEND INBOX", " {1+}\r\nx", "", 10,
+         "NO [TOOBIG] More than 10 octets of messages in a command (limits.message_size_mb)"},
+    };
+    struct session_limits limits = session_limits_default;
+    (void)state;
+    limits.search_keys_max = 100;
+    limits.ranges_max = 1000;
+    limits.line_max = 16384;
+    limits.literal_max = 30;
+    limits.message_max = 10;
+    rows_try(&limits, rows, sizeof rows / sizeof *rows);
+}
+
+/* The most that maild.conf allows. */
+static void test_higher(void **state)
+{
+    static const struct row rows[] = {
+        {"a SEARCH", " HEADER f# x", "", 10000, OVER "10000 search keys (limits.search_keys)"},
+        {"a UID FETCH 1", ",1#0", " FLAGS", 99999, OVER "100000 ranges in a set (limits.set_ranges)"},
+        {"a SEARCH TEXT ", "x", "", 128 * 1024, OVER "131072 octets of search texts"},
+    };
+    struct session_limits limits = session_limits_default;
+    (void)state;
+    limits.search_keys_max = 10000;
+    limits.ranges_max = 100000;
+    limits.line_max = 1 << 20;
+    rows_try(&limits, rows, sizeof rows / sizeof *rows);
+}
+
+static void test_cancelupdate(void **state)
+{
+    static const struct row keep = {"", "u# SEARCH RETURN (UPDATE) 1\r\n", "n NOOP", 100, NULL};
+    static const struct row cancel = {"a CANCELUPDATE", " \"u#\"", "", 100, OVER "100 tags in a command"};
+    struct imap_client c;
+    struct session_limits limits = session_limits_default;
+    (void)state;
+    limits.updates_max = keep.most;
+    open_inbox(&c, &limits);
+    assert_string_equal(ask(&c, &keep, keep.most), "OK NOOP completed");
+    assert_string_equal(ask(&c, &cancel, cancel.most + 1), cancel.refusal);
+    assert_string_equal(ask(&c, &cancel, cancel.most), "OK No further updates");
+    imap_client_close(&c);
+}
+
+/* A message behind what is over a limit is not taken for a literal that is too long. */
+static void test_true_reason(void **state)
+{
+    static const struct row r = {"a APPEND INBOX", " {1+}\r\nx", " {100000}", 64, OVER "64 messages in a command"};
+    struct imap_client c;
+    (void)state;
+    open_inbox(&c, &session_limits_default);
+    assert_string_equal(ask(&c, &r, r.most), r.refusal);
+    imap_client_close(&c);
+}
+
+static void test_before_login(void **state)
+{
+    struct imap_client c;
+    (void)state;
+    imap_client_open(&c, fb, true);
+    imap_client_talk(&c, "a LOGIN {2049}\r\n", "a BAD [TOOBIG] More than 2048 octets of literals before the login\r\n");
+    imap_client_talk(&c, "b LOGIN {2048}\r\n", "+ OK\r\n");
+    assert_int_equal(c.s->ops->idle_timeout_ms(c.s), 180 * 1000);
+    c.s->ops->timed_out(c.s);
+    imap_client_expect(&c, "* BYE Autologout, idle for too long: 180 seconds before the login\r\n");
+    imap_client_close(&c);
+}
+
+static void test_idle(void **state)
+{
+    struct session_limits limits = session_limits_default;
+    struct imap_client c;
+    (void)state;
+    assert_int_equal(limits.imap_idle_s, 31 * 60);
+    limits.imap_idle_s = 7200;
+    open_inbox(&c, &limits);
+    assert_int_equal(c.s->ops->idle_timeout_ms(c.s), 7200 * 1000);
+    c.s->ops->timed_out(c.s);
+    imap_client_expect(&c, "* BYE Autologout, idle for too long: 7200 seconds (limits.imap_idle_s)\r\n");
+    imap_client_close(&c);
+
+    /* A node that drains ends the silent sooner: no limit is the reason. */
+    open_inbox(&c, &limits);
+    imap_client_send(&c, SLICE_LITERAL("a NO"));
+    c.s->ops->shutdown(c.s);
+    c.s->ops->timed_out(c.s);
+    imap_client_expect(&c, "* BYE Server is shutting down\r\n");
+    imap_client_close(&c);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_defaults, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_lower, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_higher, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_cancelupdate, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_true_reason, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_before_login, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_idle, setup, teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
