@@ -18,7 +18,7 @@ static const char *const prefixes[] = {
 static const char *const aliases[][2] = {
     {"gb2312", "GB18030"},       {"gb_2312-80", "GB18030"},  {"x-gbk", "GB18030"},     {"shift_jis", "CP932"},
     {"shift-jis", "CP932"},      {"sjis", "CP932"},          {"x-sjis", "CP932"},      {"windows-31j", "CP932"},
-    {"ks_c_5601-1987", "CP949"}, {"ks_c_5601", "CP949"},     {"euc-kr", "CP949"},      {"HZ"},
+    {"ks_c_5601-1987", "CP949"}, {"ks_c_5601", "CP949"},     {"euc-kr", "CP949"},      {"iso-2022-jp", "CP932"},
     {"windows-874", "CP874"},    {"windows-936", "GB18030"}, {"windows-949", "CP949"}, {"windows-932", "CP932"},
     {"windows-950", "BIG5"}};
 
@@ -69,6 +69,7 @@ int charset_open(struct charset *c, struct slice name)
     const char *known = name_is_plain(name) ? iconv_name(name, tmp) : NULL;
     if (!known)
         return ERR_NOTFOUND;
+    c->is_jis = slice_ieq(name, SLICE_LITERAL("iso-2022-jp"));
     c->iconv = iconv_open("UTF-8", known);
     return c->iconv == (iconv_t)-1 ? ERR_NOTFOUND : 0; /* NOLINT(performance-no-int-to-ptr) iconv's own error value */
 }
@@ -124,18 +125,22 @@ void charset_feed(struct charset *c, struct slice in, struct buf *out)
 {
     if (in.n == 0)
         return;
-    if (buf_len(&c->in) == 0) {
+    if (buf_len(&c->in) == 0 && !c->is_jis) {
         buf_append_slice(&c->in, slice_from(in, clean(c, in, out)));
         return;
     }
-    buf_append_slice(&c->in, in);
+    if (c->is_jis)
+        jis_feed(&c->jis, in, &c->in);
+    else
+        buf_append_slice(&c->in, in);
     buf_consume(&c->in, clean(c, buf_slice(&c->in), out));
 }
 
 void charset_end(struct charset *c, struct buf *out)
 {
-    if (buf_len(&c->in) > 0)
+    if (buf_len(&c->in) > 0 || c->jis.first)
         utf8_append_replacement(out);
+    c->jis = (struct jis){0};
     buf_clear(&c->in);
     if (c->is_utf8)
         return;

@@ -3,14 +3,15 @@
 #ifndef MIME_CHARSET_H
 #define MIME_CHARSET_H
 
-#include "base/buf.h"
+#include "protocol/mime/jis.h"
 
 #include <iconv.h>
 
 enum { CHARSET_NAME_MAX = 40 };
 
 struct charset {
-    bool is_utf8;
+    bool is_utf8, is_jis;
+    struct jis jis;
     iconv_t iconv; /* unless is_utf8 */
     struct buf in; /* not converted yet: the beginning of a character */
 };

@@ -2,17 +2,10 @@
 
 #include "base/mem.h"
 #include "base/utf8.h"
-#include "protocol/mime/charset.h"
-#include "protocol/mime/html.h"
-#include "protocol/mime/record.h"
-#include "protocol/mime/transfer.h"
+#include "protocol/mime/readable.h"
 
 struct preview {
-    struct transfer transfer;
-    struct charset charset;
-    bool is_html;
-    struct html_text html;
-    struct buf octets, text, plain;
+    struct readable readable;
     struct buf line;
     unsigned characters;
     bool blank; /* comes before the next character */
@@ -52,10 +45,7 @@ struct preview *preview_new(struct slice summary, uint64_t *at_r, uint64_t *n_r)
     *at_r = record.body_at;
     *n_r = record.body_n < PREVIEW_READ_MAX ? record.body_n : PREVIEW_READ_MAX;
     struct preview *p = mem_zalloc(sizeof *p);
-    transfer_open(&p->transfer, record.encoding);
-    if (charset_open(&p->charset, record.charset))
-        charset_open(&p->charset, SLICE_LITERAL("utf-8"));
-    p->is_html = slice_eq(record.subtype, SLICE_LITERAL("html"));
+    readable_init(&p->readable, &record);
     return p;
 }
 
@@ -89,31 +79,15 @@ static void line_add(struct preview *p, struct slice text)
     }
 }
 
-static void text_read(struct preview *p)
-{
-    if (p->is_html)
-        html_text_feed(&p->html, buf_slice(&p->text), &p->plain);
-    line_add(p, buf_slice(p->is_html ? &p->plain : &p->text));
-    buf_clear(&p->octets);
-    buf_clear(&p->text);
-    buf_clear(&p->plain);
-}
-
 bool preview_feed(struct preview *p, struct slice octets)
 {
-    transfer_feed(&p->transfer, octets, &p->octets);
-    charset_feed(&p->charset, buf_slice(&p->octets), &p->text);
-    text_read(p);
+    line_add(p, readable_feed(&p->readable, octets, READABLE_MORE));
     return p->characters < PREVIEW_CHARACTERS;
 }
 
 struct slice preview_end(struct preview *p)
 {
-    transfer_end(&p->transfer, &p->octets);
-    charset_feed(&p->charset, buf_slice(&p->octets), &p->text);
-    if (buf_len(&p->charset.in) == 0)       /* else it was cut amid a character */
-        charset_end(&p->charset, &p->text); /* windows-1258 keeps a letter back, as a mark may follow */
-    text_read(p);
+    line_add(p, readable_feed(&p->readable, slice_make(NULL, 0), READABLE_CUT));
     return buf_slice(&p->line);
 }
 
@@ -123,11 +97,7 @@ void preview_free(struct preview **pp)
     *pp = NULL;
     if (p == NULL)
         return;
-    transfer_close(&p->transfer);
-    charset_close(&p->charset);
-    buf_close(&p->octets);
-    buf_close(&p->text);
-    buf_close(&p->plain);
+    readable_close(&p->readable);
     buf_close(&p->line);
     mem_free(p);
 }

@@ -3,11 +3,8 @@
  *   PART ──► GATHER: its header ──► HEADER: a field ──► VALUE: portions of it ──► HEADER … ──► BODY: portions, if it is text ──► PART … ──► END */
 #include "base/hash.h"
 #include "base/mem.h"
-#include "protocol/mime/charset.h"
-#include "protocol/mime/html.h"
 #include "protocol/mime/match.h"
-#include "protocol/mime/record.h"
-#include "protocol/mime/transfer.h"
+#include "protocol/mime/readable.h"
 
 enum { PORTION = 16 * 1024 };
 
@@ -42,12 +39,9 @@ struct text_scan {
     struct slice value;                /* what is left of a field's */
     struct text_match *field, *within; /* who looks at it, besides those who look in everything */
     struct scan_range body;            /* what is left of it */
-    bool is_text;                      /* transfer and charset are open */
-    bool is_html;
-    struct html_text html;
-    struct transfer transfer;
-    struct charset charset;
-    struct buf octets, text, plain;
+    bool is_text;
+    struct readable readable;
+    struct buf octets, text;
 };
 
 struct text_scan *text_scan_new(uint64_t size, struct slice summary, const struct text_wanted *wanted)
@@ -62,10 +56,7 @@ struct text_scan *text_scan_new(uint64_t size, struct slice summary, const struc
 
 static void text_end(struct text_scan *s)
 {
-    if (s->is_text) {
-        transfer_close(&s->transfer);
-        charset_close(&s->charset);
-    }
+    readable_close(&s->readable);
     s->is_text = false;
 }
 
@@ -79,7 +70,6 @@ void text_scan_free(struct text_scan **p)
     buf_close(&s->gathered);
     buf_close(&s->octets);
     buf_close(&s->text);
-    buf_close(&s->plain);
     mem_free(s);
 }
 
@@ -138,16 +128,6 @@ void text_scan_give(struct text_scan *s, uint64_t at, struct slice octets)
 {
     s->at = at;
     s->here = octets;
-}
-
-/* Unknown charsets are searched as UTF-8: at least their ASCII is found. */
-static void text_begin(struct text_scan *s, const struct mime_record *p)
-{
-    if (charset_open(&s->charset, p->charset))
-        charset_open(&s->charset, SLICE_LITERAL("utf-8"));
-    transfer_open(&s->transfer, p->encoding);
-    s->is_html = slice_eq(p->subtype, SLICE_LITERAL("html"));
-    s->html = (struct html_text){0};
 }
 
 /* Does anybody look in the header of a message: the outermost one, or, as part of its body, one below? */
@@ -222,7 +202,7 @@ static size_t part_next(struct text_scan *s)
     s->is_text = p.kind == MIME_LEAF && slice_eq(p.type, SLICE_LITERAL("text"));
     s->body = range(s, p.body_at, s->wanted.all || s->wanted.body ? p.body_n : 0);
     if (s->is_text)
-        text_begin(s, &p);
+        readable_init(&s->readable, &p);
     if (p.child_n > 0 && s->depth == MIME_DEPTH_MAX)
         return 0;
     if (p.child_n > 0)
@@ -311,19 +291,7 @@ static size_t body_next(struct text_scan *s)
     s->body.at += in.n;
     s->body.n -= in.n;
     bool last = s->body.n == 0;
-    buf_clear(&s->octets);
-    buf_clear(&s->text);
-    transfer_feed(&s->transfer, in, &s->octets);
-    if (last)
-        transfer_end(&s->transfer, &s->octets);
-    charset_feed(&s->charset, buf_slice(&s->octets), &s->text);
-    if (last)
-        charset_end(&s->charset, &s->text);
-    if (s->is_html) {
-        buf_clear(&s->plain);
-        html_text_feed(&s->html, buf_slice(&s->text), &s->plain);
-    }
-    struct slice text = buf_slice(s->is_html ? &s->plain : &s->text);
+    struct slice text = readable_feed(&s->readable, in, last ? READABLE_LAST : READABLE_MORE);
     feed(s->wanted.all, text);
     feed(s->wanted.body, text);
     if (!last)

@@ -102,6 +102,18 @@ static bool word_decode(struct decoder *d, const struct word *w)
     return true;
 }
 
+/* What is not encoded. ISO-2022-JP says by itself what it is, and old programs send it so. */
+static void plain_write(struct decoder *d, struct slice text)
+{
+    size_t at = slice_find(text, 0x1b);
+    struct charset *c = at + 1 < text.n && text.p[at + 1] == '$' ? charset_of(d, SLICE_LITERAL("iso-2022-jp")) : NULL;
+    buf_append_slice(d->out, c ? slice_first(text, at) : text);
+    if (!c)
+        return;
+    charset_feed(c, slice_from(text, at), d->out);
+    charset_end(c, d->out);
+}
+
 static bool is_gap(struct slice s)
 {
     for (size_t i = 0; i < s.n; i++)
@@ -135,7 +147,7 @@ void text_decode_words(struct slice in, struct buf *out)
         }
         if (!d.open || !is_gap(before)) { /* blanks between two words are dropped (RFC 2047 6.2) */
             run_end(&d);
-            buf_append_slice(out, before);
+            plain_write(&d, before);
             done = at;
         }
         if (word_decode(&d, &w))
@@ -143,7 +155,7 @@ void text_decode_words(struct slice in, struct buf *out)
         at = word_find(in, at + w.n);
     }
     run_end(&d);
-    buf_append_slice(out, slice_from(in, done));
+    plain_write(&d, slice_from(in, done));
     for (size_t i = 0; i < d.n; i++)
         if (d.known[i])
             charset_close(&d.charsets[i]);

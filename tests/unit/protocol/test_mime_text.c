@@ -77,6 +77,7 @@ static const struct {
     {"=?utf-8?Q?J=C3?= =?iso-8859-1?Q?=F6?=", "J\xef\xbf\xbd\xc3\xb6"},
     {"=?utf-8?Q?J=C3?= x", "J\xef\xbf\xbd x"},
     {"=?iso-2022-jp?B?GyRCJDMbKEI=?=", "\xe3\x81\x93"},
+    {"Re: \x1b$B8+@Q\x1b(B =?utf-8?Q?a?= \x1b[", "Re: 見積 a \x1b["},
     {"=?gb2312?B?ztI=?=", "\xe6\x88\x91"},
     {"=?utf-7?Q?+AOk-?=", "\xc3\xa9"},
     /* loose: in the middle of a word, blanks inside, lower-case hex, broken escapes */
