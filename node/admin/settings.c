@@ -311,7 +311,9 @@ static const struct setting *setting_named(struct admin_call *c)
 {
     const struct setting *known = setting_find(arg(c, "name"));
     if (!known)
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl settings list", "no such setting: %s", arg(c, "name"));
+        admin_fail(c, ERR_NOTFOUND,
+                   "see: mailctl settings list; what is a node's own, as limits.*, stands in its maild.conf",
+                   "no such setting: %s", arg(c, "name"));
     return known;
 }
 

@@ -22,7 +22,7 @@ struct slice refusal_text(enum listener_protocol p)
 {
     switch (p) {
     case LISTENER_IMAP:
-        return SLICE_LITERAL("* BYE [UNAVAILABLE] Too many connections, try again later\r\n");
+        return SLICE_LITERAL("* BYE [UNAVAILABLE] Too many connections, try again later (limits.connections)\r\n");
     case LISTENER_POP3:
         return SLICE_LITERAL("-ERR [SYS/TEMP] Too many connections, try again later\r\n");
     case LISTENER_WEB:
@@ -109,13 +109,18 @@ static struct slice barred_text(enum listener_protocol p)
 }
 
 /* Not amid an answer, whose octets would be mixed up. */
-void conn_bar(struct conn *c, const char *why)
+static void end_with(struct conn *c, struct slice text, const char *why)
 {
     if (c->state == CONN_CLOSED)
         return;
     if (c->state == CONN_SESSION && !c->session->blocked && !c->session->more && buf_len(&c->session->out) == 0)
-        host_write(c, barred_text(c->listener->config.protocol));
+        host_write(c, text);
     conn_close(c, CUT_LINGER_MS, why);
+}
+
+void conn_bar(struct conn *c, const char *why)
+{
+    end_with(c, barred_text(c->listener->config.protocol), why);
 }
 
 void conn_shutdown(struct conn *c)
@@ -230,7 +235,10 @@ static void session_tick(struct conn *c)
         c->user_ms = now(c);
     if (login_is_late(c)) {
         counter_add(c->all->timeouts, 1);
-        conn_bar(c, c->listener->config.protocol == LISTENER_WEB ? "here for too long" : "not logged in in time");
+        enum listener_protocol p = c->listener->config.protocol;
+        end_with(
+            c, p == LISTENER_IMAP ? SLICE_LITERAL("* BYE Not logged in in time (limits.login_s)\r\n") : barred_text(p),
+            p == LISTENER_WEB ? "here for too long" : "not logged in in time");
         return;
     }
     lives_tell(c);
@@ -249,19 +257,22 @@ void conn_tick(struct conn *c)
         conn_cut(c, "shutting down");
 }
 
-static void refuse(struct conn *c, struct counter *counter, const char *why)
+static void address_refuse(struct conn *c)
 {
-    counter_add(counter, 1);
+    static const char imap[] =
+        "* BYE [UNAVAILABLE] Too many connections from this address (limits.connections_per_address)\r\n";
+    enum listener_protocol p = c->listener->config.protocol;
+    counter_add(c->all->refused_address, 1);
     if (c->listener->config.tls != LISTENER_TLS_IMPLICIT)
-        stream_write(c->stream, refusal_text(c->listener->config.protocol));
-    conn_close(c, CUT_LINGER_MS, why);
+        stream_write(c->stream, p == LISTENER_IMAP ? slice_str(imap) : refusal_text(p));
+    conn_close(c, CUT_LINGER_MS, "too many connections from this address");
 }
 
 /* The client's address is known: limits, then TLS or the session. */
 static void conn_begin(struct conn *c)
 {
     if (!address_counts_add(c->all->addresses, c->address, c->all->options.connections_per_address_max)) {
-        refuse(c, c->all->refused_address, "too many connections from this address");
+        address_refuse(c);
         return;
     }
     c->counted = true;

@@ -49,7 +49,7 @@ static const char *too_much(struct imap *im)
         return imap_limit_text(im, "%sMore than %d mailboxes to rename, or %d in an account", head,
                                RENAME_MAILBOXES_MAX, ACCOUNT_MAILBOXES_MAX);
     if (is(im, "STORE"))
-        return imap_over(im, head, KEYWORDS_MAX, "keywords in a mailbox");
+        return imap_over(im, head, KEYWORDS_MAX, "keywords in a mailbox, take one off all its messages first");
     if (is(im, "SETACL"))
         return imap_over(im, head, ACCOUNT_SHARES_MAX, "users to share with, or accounts shared with that user");
     return imap_limit_text(im, "%sMore than %d keywords or %d messages in a mailbox", head, KEYWORDS_MAX,

@@ -11,7 +11,7 @@ enum {
     FETCH_ITEMS_MAX = 100,
     FETCH_FIELDS_MAX = 1000,       /* header fields of an item */
     FETCH_PATH_MAX = 60,           /* levels of a section */
-    SEARCH_NESTING_MAX = 50,       /* bounds the recursion of who parses and who evaluates */
+    SEARCH_NESTING_MAX = 500,      /* bounds the recursion of who parses and who evaluates */
     SEARCH_TEXTS_MAX = 128 * 1024, /* octets, as they are compared */
     ESEARCH_SOURCES_MAX = 100,
     CANCELUPDATE_TAGS_MAX = 100,

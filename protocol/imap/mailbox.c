@@ -160,8 +160,19 @@ bool imap_rename_parse(struct imap *im, struct imap_args *a)
     return ok;
 }
 
+/* Of a name, what says whose it is; empty: the user's own. */
+static struct slice owner_of(struct slice name)
+{
+    struct slice rest = slice_from(name, sizeof "Shared/" - 1);
+    return slice_first(rest, is_anothers(name) ? slice_find(rest, '/') : 0);
+}
+
 static void rename_done(struct imap *im, struct imap_write *w)
 {
+    if (w->w.op.status == ERR_DENIED && !slice_ieq(owner_of(w->w.name), owner_of(w->w.name_to))) {
+        imap_finish(im, "NO [CANNOT] A mailbox stays in its account: make one there, and move the messages");
+        return;
+    }
     if (w->w.op.status == 0)
         renamed_tell(im, w->w.name_to);
     simple_done(im, w);

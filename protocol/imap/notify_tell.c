@@ -126,6 +126,8 @@ static void name_tell(struct imap *im, struct backend_view *v, const struct noti
 {
     struct mailbox_info m;
     bool there = is_there(v, w, &m);
+    if (w->parent && !w->own && m.id == 0 && !m.has_children)
+        return; /* a level above what is shared may have other children, and would be taken for deleted */
     struct mailbox_info was = m;
     was.subscribed |= !there && !w->own; /* what is shared is, unless he said otherwise */
     unsigned events = notify_events_of(im->notify, &was, w->own);

@@ -32,7 +32,7 @@ NOTIFY = [
     ("ann", "SETACL Team BOB l", []),
     ("ann", "APPEND Team {}", []),
     ("ann", 'SETACL Team BOB ""',
-     ['LIST (\\NonExistent \\NoAccess) "/" "Shared/ANN/Team"', 'LIST (\\NonExistent) "/" "Shared/ANN"']),
+     ['LIST (\\NonExistent \\NoAccess) "/" "Shared/ANN/Team"']),
     ("ann", "RENAME Team Secret", []),
     ("own", "APPEND Box {}", ['STATUS "Box" (MESSAGES 1 UIDNEXT 3 UNSEEN 1)']),
 ]

@@ -28,7 +28,7 @@ def rows(others):
         (["SEARCH 1" + ",1" * 1499], "SEARCH 1" + ",1" * 1500, "BAD [LIMIT] More than 1500 ranges in a set (limits.set_ranges)"),
         (["CREATE " + "n" * 255], "CREATE " + "n" * 256, NAME),
         (["CREATE d" + "/d" * 19], "CREATE d" + "/d" * 20, NAME),
-        ([f"STORE 1 +FLAGS ({keywords})"], "STORE 1 +FLAGS (more)", "NO [LIMIT] More than 64 keywords in a mailbox"),
+        ([f"STORE 1 +FLAGS ({keywords})"], "STORE 1 +FLAGS (more)", "NO [LIMIT] More than 64 keywords in a mailbox, take one off all its messages first"),
         ([], "APPEND INBOX (more) {}", "NO [LIMIT] More than 64 keywords or 16777216 messages in a mailbox"),
         ([note("d", "a", 8192)], note("d", "a", 8193), "NO [METADATA MAXSIZE 8192] More than 8192 octets in a value"),
         ([note("d", "b", 8192 - 18)], note("d", "b", 8192 - 17), NOTES),

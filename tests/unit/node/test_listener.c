@@ -175,7 +175,7 @@ static void connection_limits(void **state)
     hear(&a, "hello");
     hear(&b, "hello");
     struct client c = dial(s.plain); /* third of this address */
-    hear(&c, "* BYE [UNAVAILABLE] Too many connections, try again later");
+    hear(&c, "* BYE [UNAVAILABLE] Too many connections from this address (limits.connections_per_address)");
     hear_end(&c);
     hang_up(&c);
     wait_for(listeners_connections(s.listeners) == 2);
@@ -183,7 +183,7 @@ static void connection_limits(void **state)
     say(&c, "PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n");
     hear(&c, "hello");
     struct client d = dial(s.plain); /* fourth of all */
-    hear(&d, "* BYE [UNAVAILABLE] Too many connections, try again later");
+    hear(&d, "* BYE [UNAVAILABLE] Too many connections, try again later (limits.connections)");
     hear_end(&d);
     hang_up(&d);
     assert_int_equal(metric(&s, "merlion_connections_refused_total{reason=\"address\"} "), 1);

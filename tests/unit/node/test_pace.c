@@ -44,7 +44,8 @@ static void keywords_that_messages_have_count(void **state)
 {
     static const enum write_kind kinds[] = {WRITE_STORE, WRITE_COPY, WRITE_EXPUNGE};
     struct bench *b = *state;
-    uint64_t a = fx_user(&b->f, "a@x.org", 0), plain = fx_mailbox(&b->f, a, "INBOX"), marked = fx_mailbox(&b->f, a, "Sent");
+    uint64_t a = fx_user(&b->f, "a@x.org", 0), plain = fx_mailbox(&b->f, a, "INBOX"),
+             marked = fx_mailbox(&b->f, a, "Sent");
     assert_int_equal(fx_append(&b->f, marked, 1, 8, 0, NULL), 0);
     assert_int_equal(fx_keywords(&b->f, marked, "1:8", KEYWORDS_MAX), 0);
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {

@@ -88,7 +88,7 @@ static void test_defaults(void **state)
         {"a FETCH 1", ",1", " FLAGS", 19999, OVER "20000 ranges in a set (limits.set_ranges)"},
         {"a SEARCH TEXT ", "x", "", 65536 - 16, OVER "65536 octets in a command line (limits.command_line_kb)"},
         {"", "a", " NOOP", 64, OVER "64 octets in a tag"},
-        {"a SEARCH", " NOT", " ALL", 49, OVER "50 levels of search keys"},
+        {"a SEARCH", " NOT", " ALL", 499, OVER "500 levels of search keys"},
         {"a FETCH 1 (FLAGS", " BODY.PEEK[]<#.1>", ")", 99, OVER "100 FETCH items"},
         {"a FETCH 1 BODY.PEEK[HEADER.FIELDS (a", " f#", ")]", 999, OVER "1000 header fields in a FETCH item"},
         {"a FETCH 1 BODY.PEEK[1", ".1", "]", 59, OVER "60 levels in a section"},

@@ -450,10 +450,10 @@ static void test_search(void **state)
     assert_int_equal(fb->calls[FAKE_BODY], bodies + 1); /* of the message that is left after the cheap key */
     struct buf deep = {0};
     buf_append_str(&deep, "z SEARCH ");
-    for (int i = 0; i < 60; i++)
+    for (int i = 0; i < 300; i++)
         buf_append_str(&deep, "NOT (");
     imap_client_send(&c, buf_slice(&deep));
-    imap_client_talk(&c, "\r\n", "z BAD [LIMIT] More than 50 levels of search keys\r\n");
+    imap_client_talk(&c, "\r\n", "z BAD [LIMIT] More than 500 levels of search keys\r\n");
     buf_clear(&deep);
     buf_append_str(&deep, "z SEARCH ");
     for (int i = 0; i < 300; i++)
@@ -563,7 +563,8 @@ static void test_limits_named(void **state)
         {"a CREATE One\r\n", "a NO [LIMIT] More than 9999 mailboxes and subscriptions in an account\r\n"},
         {"a RENAME Sent Other\r\n", "a NO [LIMIT] More than 1000 mailboxes to rename, or 10000 in an account\r\n"},
         {"a SUBSCRIBE One\r\n", "a NO [LIMIT] More than 10000 mailboxes and subscriptions in an account\r\n"},
-        {"a STORE 1 +FLAGS (one)\r\n", "a NO [LIMIT] More than 64 keywords in a mailbox\r\n"},
+        {"a STORE 1 +FLAGS (one)\r\n",
+         "a NO [LIMIT] More than 64 keywords in a mailbox, take one off all its messages first\r\n"},
         {"a SETACL Sent ann@example.org lr\r\n",
          "a NO [LIMIT] More than 500 users to share with, or accounts shared with that user\r\n"},
         {"a APPEND Sent {1+}\r\nx\r\n", "a NO [LIMIT] More than 64 keywords or 16777216 messages in a mailbox\r\n"},
