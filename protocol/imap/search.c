@@ -242,6 +242,7 @@ static void pump(struct imap *im)
 static void sets_read(struct imap *im, const struct search *s, const struct imap_box *box)
 {
     size_t i = 0;
+    uint32_t count = s->sets != NULL ? (uint32_t)uid_set_count(&box->uids) : 0;
     for (struct search_key *k = s->sets; k != NULL; k = k->set_next, i++) {
         if (s->update != NULL && k->numbered) { /* as it was */
             uid_set_copy(&k->numbers, &s->update->frozen[i]);
@@ -254,7 +255,7 @@ static void sets_read(struct imap *im, const struct search *s, const struct imap
         k->uid |= k->set.saved;
         uid_set_close(&k->numbers);
         if (!k->set.saved)
-            (void)imap_set_numbers(&k->set, k->uid, &box->uids, &k->numbers);
+            imap_set_gather(&k->set, k->uid ? imap_last(&box->uids) : count, &k->numbers);
     }
 }
 

@@ -70,8 +70,8 @@ static int span_cmp(const void *a, const void *b)
     return x->first < y->first ? -1 : x->first > y->first;
 }
 
-/* What the spans name, as one set of numbers: sorted first, as adding to the middle of a set moves all behind it. */
-static void spans_gather(const struct imap_set *set, uint32_t top, struct uid_set *out)
+/* Sorted first, as adding to the middle of a set moves all behind it. */
+void imap_set_gather(const struct imap_set *set, uint32_t top, struct uid_set *out)
 {
     struct imap_span *spans = mem_alloc(set->n * sizeof *spans);
     for (size_t i = 0; i < set->n; i++) {
@@ -107,9 +107,9 @@ static void numbers_resolve(const struct uid_set *numbers, const struct uid_set 
 
 bool imap_set_numbers(const struct imap_set *set, bool uid, const struct uid_set *map, struct uid_set *out)
 {
-    uint64_t count = uid_set_count(map);
+    uint64_t count = uid ? 0 : uid_set_count(map);
     uint32_t top = uid ? (map->n ? map->ranges[map->n - 1].last : 0) : (uint32_t)count;
-    spans_gather(set, top, out);
+    imap_set_gather(set, top, out);
     return uid || (out->n > 0 && out->ranges[out->n - 1].last <= count);
 }
 

@@ -11,6 +11,8 @@ bool imap_set_resolve(const struct imap_set *set, bool uid, const struct uid_set
                       struct uid_set *out);
 /* The numbers that set (not "$") names, UIDs or sequence numbers, whether UIDs exist or not. false: as above. */
 bool imap_set_numbers(const struct imap_set *set, bool uid, const struct uid_set *map, struct uid_set *out);
+/* The same for who has many sets, and counts the mailbox once. top: what "*" stands for. */
+void imap_set_gather(const struct imap_set *set, uint32_t top, struct uid_set *out);
 /* Adds to out the first n UIDs of s that are above `after`. */
 void imap_uids_after(const struct uid_set *s, uint32_t after, uint32_t n, struct uid_set *out);
 void imap_set_intersect(const struct uid_set *a, const struct uid_set *b, struct uid_set *out);

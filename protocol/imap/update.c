@@ -57,6 +57,16 @@ static const char *scattered(struct imap *im)
     return imap_over(im, "", ranges_max(im), "ranges of messages to keep up to date (limits.notify_kb)");
 }
 
+/* Each set of sequence numbers is a walk over the mailbox's ranges, and all of them are one step. */
+static bool numbers_cost_much(const struct imap *im, const struct search *s)
+{
+    enum { SETS_FREE = 2, RANGES_WALKED_MAX = 100 * 1000 };
+    uint64_t n = 0;
+    for (const struct search_key *k = s->sets; k != NULL; k = k->set_next)
+        n += k->numbered;
+    return n > SETS_FREE && n * im->box->uids.n > RANGES_WALKED_MAX;
+}
+
 static const char *refusal(struct imap *im, const struct search *s, const struct uid_set *found)
 {
     unsigned n = 0;
@@ -68,6 +78,8 @@ static const char *refusal(struct imap *im, const struct search *s, const struct
         return imap_over(im, "", im->limits->notify_max, "octets in a search to keep up to date (limits.notify_kb)");
     if (is_large(im, found->n))
         return scattered(im);
+    if (numbers_cost_much(im, s))
+        return "Too many sets of sequence numbers for this mailbox, use UIDs";
     return s->ages ? "What it finds changes with time alone" : NULL;
 }
 

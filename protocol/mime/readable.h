@@ -27,7 +27,11 @@ struct readable {
     struct buf octets, text, plain;
 };
 
-enum readable_end { READABLE_MORE, READABLE_LAST, READABLE_CUT /* the last one that is read, maybe amid a character */ };
+enum readable_end {
+    READABLE_MORE,
+    READABLE_LAST,
+    READABLE_CUT /* the last one that is read, maybe amid a character */
+};
 
 void readable_init(struct readable *r, const struct mime_record *part);
 /* Valid until the next call. */

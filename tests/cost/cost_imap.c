@@ -247,6 +247,29 @@ static void set_numbers(unsigned n, struct buf *out)
     buf_append_str(out, " (UID FLAGS)\r\n");
 }
 
+/* As many sets as the mailbox has ranges, and a search that is kept up to date. */
+static void search_gaps(unsigned n, struct buf *out)
+{
+    buf_append_str(out, "a SEARCH RETURN (UPDATE COUNT)");
+    for (unsigned i = 0; i < n; i++)
+        buf_append_str(out, " *");
+    buf_append_str(out, "\r\n");
+}
+
+static void with_gaps(struct slice in, unsigned n)
+{
+    struct client c;
+    struct session_limits l = limits();
+    session_open(&c, &l, 2 * n, mail);
+    uint64_t inbox = fake_backend_find(c.fb, c.session->client.account, "INBOX");
+    for (unsigned i = n; i > 0; i--)
+        fake_backend_expunge(c.fb, inbox, 2 * i);
+    client_say(&c, "s SELECT INBOX\r\n");
+    cost_begin();
+    client_send(&c, in.p, in.n);
+    client_close(&c);
+}
+
 static void fetch_all(unsigned n, struct buf *out)
 {
     (void)n;
@@ -363,6 +386,7 @@ const struct shape shapes_imap[] = {
     {"numbers, falling", 250, MAILS, set_numbers, with_all},
     {"FETCH of n messages", 250, MAILS, fetch_all, with_all},
     {"SEARCH of n messages", 250, MAILS, search_all, with_all},
+    {"SEARCH of n sets in n ranges", 400, KEYS, search_gaps, with_gaps},
     {"SORT of n messages", 250, MAILS, sort_all, thread_chain},
     {"THREAD of a chain of n", 250, MAILS, thread_all, thread_chain},
     {"THREAD of n replies to one", 250, MAILS, thread_all, thread_wide},
