@@ -85,7 +85,8 @@ struct blob_append {
     struct task_queue *home;
     struct bytes *record;     /* a reference that the caller keeps until completion, */
     struct blob_draft *draft; /* or one of a large body that has ended, whose until_ms is set */
-    /* Nobody waits: it may stay some milliseconds for others to share its sync. It can be read meanwhile. */
+    /* Nobody waits: it may stay some milliseconds for others to share its sync. It can be read meanwhile; and after
+     * ERR_NOSPACE, until it is appended again or given to blob_append_drop. All zero at first. */
     bool unhurried;
     struct list under_way; /* the log's own; and the next */
     struct task keep;
@@ -96,6 +97,7 @@ struct blob_append {
  * that a peer sent, as only that proves that the bytes are what the name says. A body that is there already is written
  * again if it is to be kept for longer, so that this is durable, too. */
 void blob_append(struct blob_log *b, struct blob_append *a);
+void blob_append_drop(struct blob_log *b, struct blob_append *a); /* an unhurried one that has come home */
 
 /* ---- a large body, which is never in memory as a whole ---- */
 

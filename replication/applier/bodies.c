@@ -18,6 +18,8 @@ struct body_append {
 
 static void body_free(struct body_append *b)
 {
+    if (b->refused)
+        blob_append_drop(b->a->c.blobs, &b->append);
     bytes_unref(&b->append.record);
     mem_free(b);
 }
@@ -36,7 +38,7 @@ static void body_settle(struct body_append *b)
     pthread_mutex_unlock(&a->lock);
 }
 
-/* Noted as missing too: a peer that has it may be faster than space here. */
+/* It is read from here meanwhile. Noted as missing too: it is not on this disk, which counts when members change. */
 static void body_refused(struct body_append *b)
 {
     struct applier *a = b->a;

@@ -23,8 +23,8 @@ struct blob_log {
 
     pthread_mutex_t lock; /* all up to stop; held over no I/O */
     pthread_cond_t work, moved;
-    struct task *head, **tail;          /* appends that wait, oldest first */
-    struct list under_way;              /* those and what is being written: blob_append.under_way */
+    struct task *head, **tail; /* appends that wait, oldest first */
+    struct list under_way; /* those, what is being written, and unhurried ones without room: blob_append.under_way */
     int64_t queue_since, writing_since; /* steady ms; 0: none */
     size_t moves;                       /* under way */
     bool hurry;                         /* somebody waits for one of those that wait */

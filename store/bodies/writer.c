@@ -240,8 +240,11 @@ static int group_publish(struct blob_log *b, struct group *g)
 static void landed(struct blob_log *b, struct group *g)
 {
     pthread_mutex_lock(&b->lock);
-    for (size_t i = 0; i < g->n; i++)
-        list_remove(&g->item[i].append->under_way);
+    for (size_t i = 0; i < g->n; i++) {
+        struct blob_append *a = g->item[i].append;
+        if (!a->unhurried || a->status != ERR_NOSPACE)
+            list_remove(&a->under_way);
+    }
     pthread_mutex_unlock(&b->lock);
 }
 
@@ -278,17 +281,18 @@ static struct task *group_run(struct blob_log *b, struct group *g, struct task *
         err = group_publish(b, g);
     if (err && err != ERR_NOSPACE && !atomic_exchange(&b->failed, true))
         log_event(LOG_ERROR, "bodies cannot be written any more", LOG_E("why", err));
-    landed(b, g);
-    if (!rest)
-        writing_ended(b); /* before anybody is answered, and may ask */
     for (size_t i = 0; i < g->n; i++) {
         struct item *it = &g->item[i];
         if (it->verdict == WRITE || it->verdict == TWICE)
             it->append->status = err;
         else if (err == ERR_IO)
             it->append->status = ERR_IO;
-        answer(b, it->append);
     }
+    landed(b, g);
+    if (!rest)
+        writing_ended(b); /* before anybody is answered, and may ask */
+    for (size_t i = 0; i < g->n; i++)
+        answer(b, g->item[i].append);
     blob_table_clear(&g->names);
     return rest;
 }
@@ -331,6 +335,8 @@ void blob_writer_queue(struct blob_log *b, struct blob_append *a)
     a->status = 0;
     a->task.next = NULL;
     pthread_mutex_lock(&b->lock);
+    if (a->unhurried && a->under_way.next)
+        list_remove(&a->under_way);
     bool wake = !b->head || (!b->hurry && !a->unhurried);
     if (!b->head)
         b->queue_since = clock_steady_ms();
@@ -342,6 +348,13 @@ void blob_writer_queue(struct blob_log *b, struct blob_append *a)
     pthread_mutex_unlock(&b->lock);
     if (wake)
         pthread_cond_signal(&b->work);
+}
+
+void blob_append_drop(struct blob_log *b, struct blob_append *a)
+{
+    pthread_mutex_lock(&b->lock);
+    list_remove(&a->under_way);
+    pthread_mutex_unlock(&b->lock);
 }
 
 struct bytes *blob_writer_record(struct blob_log *b, const struct body_hash *hash)

@@ -93,6 +93,22 @@ def two_full(cluster, rest):
                      lambda: f"with full={full} on {other.name} {n.name} says: {says()}")
 
 
+def waits_for_room(t):
+    """With so small a reserve a node takes mail for whose text the log of bodies has no room: it is in Raft's log, and is read."""
+    cluster = t.cluster(nodes=1, prepare=small_disk(t, 1), settings=["store.disk_reserve_mb=8"])
+    node, user, ledger = cluster.nodes[0], cluster.add_users(1)[0], Ledger()
+    fill(node.data, 48 << 20)
+    check(attempt(ledger, node, user, "waits") is None, "the first small mail is refused")
+    wait_for(lambda: node.metric("merlion_bodies_missing") == 1, 20, "its text found room")
+    for _ in range(6):  # over several tries to write it, and to get it from others
+        ledger.check_all([node], lambda _: None)
+        check("is lost" not in node.ctl("status", ok=False).stdout, "it is called lost")
+        time.sleep(0.5)
+    os.unlink(os.path.join(node.data, "filler"))
+    wait_for(lambda: node.metric("merlion_bodies_missing") == 0, 20, "its text is not written when there is room")
+    cluster.wait_well()
+
+
 def run(t):
     cluster = t.cluster(prepare=small_disk(t, VICTIM), settings=[f"store.disk_reserve_mb={RESERVE_MB}", "limits.write_wait_ms=3000"])
     users = cluster.add_users(3)
@@ -135,3 +151,4 @@ def run(t):
     cluster.wait_well()
     ledger.check_all(cluster.nodes, t.say)
     cluster.verify()
+    waits_for_room(t)

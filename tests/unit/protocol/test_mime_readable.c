@@ -14,8 +14,12 @@ static const struct {
 } table[] = {
     {JIS, "\x1b$B-j;3ED>&;v$N8+@Q=q\x1b(B!", "㈱山田商事の見積書!"},
     {JIS, "\x1b$@-!|b66\x1b(J 1", "①髙橋 1"},
-    {JIS, "\x1b(I12\x1b(Ba\x0e" "12\x0f" "a\xb1", "ｱｲaｱｲaｱ"},
-    {JIS, "\x1b$B!_!`t&_!\x1b(B", "×÷熙漾"},      /* where the octets jump */
+    {JIS,
+     "\x1b(I12\x1b(Ba\x0e"
+     "12\x0f"
+     "a\xb1",
+     "ｱｲaｱｲaｱ"},
+    {JIS, "\x1b$B!_!`t&_!\x1b(B", "×÷熙漾"},          /* where the octets jump */
     {JIS, "\x1b$(D0!\x1b$B;3;\r\n;3;", "�山\r\n山�"}, /* what is not known, or half there, takes nothing along */
     {FLOWED, "one \r\ntwo\r\nthree \r\n", "one two\r\nthree "},
     {FLOWED, "> one \r\n>> two \r\n >three\r\n> four", "> one two >three\r\n> four"},
@@ -75,6 +79,7 @@ static void a_charset_counts_near_the_beginning(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(any_cut), cmocka_unit_test(a_charset_counts_near_the_beginning)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(any_cut),
+                                       cmocka_unit_test(a_charset_counts_near_the_beginning)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -123,6 +123,10 @@ int blob_bench_append(struct blob_bench *t, unsigned from, unsigned to)
     for (unsigned i = from; i < to; i++) {
         if (all[i - from].append.status)
             worst = all[i - from].append.status;
+        if (t->unhurried) {
+            assert_int_equal(blob_bench_check(t, i), 0);
+            blob_append_drop(t->log, &all[i - from].append);
+        }
         bytes_unref(&all[i - from].append.record);
     }
     mem_free(all);

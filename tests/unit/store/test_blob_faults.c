@@ -129,6 +129,17 @@ static void no_room_for_a_segment(void **state)
     assert_int_equal(blob_bench_check(t, 2), 0);
 }
 
+/* Its message was acknowledged. blob_bench_append reads each one when it has come home. */
+static void unhurried_without_room_is_read_until_it_is_dropped(void **state)
+{
+    struct blob_bench *t = *state;
+    t->o.reserve_bytes = (uint64_t)1 << 60;
+    t->unhurried = true;
+    blob_bench_open(t);
+    assert_int_equal(blob_bench_append(t, 0, 3), ERR_NOSPACE);
+    assert_int_equal(blob_bench_check(t, 2), ERR_NOTFOUND);
+}
+
 static void below_the_reserve(void **state)
 {
     struct blob_bench *t = *state;
@@ -242,9 +253,11 @@ int main(void)
     signal(SIGXFSZ, SIG_IGN);
     log_set_level(LOG_ERROR + 1);
     const struct CMUnitTest tests[] = {
-        ON_BENCH(one_sync_an_append),          ON_BENCH(full_and_free_again),     ON_BENCH(no_room_for_a_segment),
-        ON_BENCH(what_a_crash_left_is_synced), ON_BENCH(below_the_reserve),       ON_BENCH(failed_sync_ends_it),
-        ON_BENCH(failed_meta_page_ends_it),    ON_BENCH(read_while_it_is_synced), ON_BENCH(index_that_is_none),
+        ON_BENCH(one_sync_an_append),      ON_BENCH(full_and_free_again),
+        ON_BENCH(no_room_for_a_segment),   ON_BENCH(what_a_crash_left_is_synced),
+        ON_BENCH(below_the_reserve),       ON_BENCH(unhurried_without_room_is_read_until_it_is_dropped),
+        ON_BENCH(failed_sync_ends_it),     ON_BENCH(failed_meta_page_ends_it),
+        ON_BENCH(read_while_it_is_synced), ON_BENCH(index_that_is_none),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
