@@ -80,6 +80,10 @@ static size_t utf8_clean(struct slice in, struct buf *out)
     size_t run = 0, at = 0;
     while (at < in.n) {
         int32_t code;
+        if (in.n - at >= 8 && !(get_le64(in.p + at) & 0x8080808080808080U)) {
+            at += 8;
+            continue;
+        }
         int step = utf8_step(in.p + at, in.n - at, &code);
         if (step > 0) {
             at += (size_t)step;

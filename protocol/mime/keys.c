@@ -127,6 +127,8 @@ void text_keys_ready(struct text_keys *k)
     families[0] = (struct family){0, k->n, 0};
     for (uint32_t at = 0; at < k->state_n; at++)
         state_prolong(k, s, families, at);
+    for (unsigned c = 0; c < 0x80; c++)
+        k->uneventful[c] = k->from_start[c >= 'A' && c <= 'Z' ? c | 0x20 : c] == 0;
     mem_free(families);
     mem_free(s);
     buf_close(&k->text);

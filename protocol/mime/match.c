@@ -146,11 +146,21 @@ static size_t part_complete(struct text_match *m, struct slice in)
     return used;
 }
 
+/* Most octets of a text begin no key. Returns the place of the next one that may, or of the last one. */
+static size_t uneventful_skip(const struct text_keys *k, struct slice in, size_t at)
+{
+    while (at + 1 < in.n && k->uneventful[in.p[at]])
+        at++;
+    return at;
+}
+
 bool text_match_feed(struct text_match *m, struct slice in)
 {
     if (m->missing == 0)
         return true;
     for (size_t at = part_complete(m, in); at < in.n && m->missing > 0;) {
+        if (m->at == 0 && !m->grams)
+            at = uneventful_skip(m->keys, in, at);
         uint8_t c = in.p[at];
         if (c < 0x80) {
             match_octet(m, c >= 'A' && c <= 'Z' ? c | 0x20 : c);
