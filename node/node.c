@@ -444,7 +444,8 @@ static void check(uv_timer_t *t)
         healed(n);
     load_check(n);
     alive_tell(n, &now);
-    if (n->serving == SERVING_CLOSED && synced && now.has_leader && now.applied > 0 && now.role != 2 && !n->draining)
+    bool in_touch = now.has_leader && now.clock_known && now.applied > 0;
+    if (n->serving == SERVING_CLOSED && synced && in_touch && now.role != 2 && !n->draining)
         serving_open(n);
     else if (n->serving == SERVING_OPEN && (!synced || n->draining))
         serving_close(n);

@@ -281,6 +281,7 @@ struct replication_now {
     int64_t ms; /* when it was so (clock_steady_ms); some tenths of a second ago, unless replication stands still */
     bool is_leader, has_leader, syncing, draining;
     bool writable;              /* in touch with a majority as leader, with the leader else: a write would get there */
+    bool clock_known;           /* replication_clock_ms is the cluster's. Before, no mail may be timed by it */
     bool disk_full, state_full; /* new mail is refused */
     bool others_full;           /* a majority lacks disk space: it is refused everywhere */
     bool space_near;            /* as leader: it will be soon, unless something goes */
@@ -301,8 +302,8 @@ struct replication_now {
 };
 void replication_now(struct replication *r, struct replication_now *n_r);
 /* The cluster's clock: what the middle one of the members' shows, as the leader knows it and tells the others. Until it
- * was heard of, or without replication (NULL): this node's own. For what must not go wrong with one node's clock, as
- * how long a message has waited. Any thread. */
+ * was heard of (replication_now.clock_known), or without replication (NULL): this node's own. For what must not go wrong
+ * with one node's clock, as how long a message has waited. Any thread. */
 int64_t replication_clock_ms(struct replication *r);
 /* What a command that is proposed now says: the cluster's clock, or the state's time where that is ahead of it; it goes
  * on at half speed then. For what the state machine compares with its own time, as when a lease ends. Any thread. */

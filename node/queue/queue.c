@@ -42,7 +42,7 @@ struct queue {
 static void identity_refresh(struct queue *q, const struct replication_now *now)
 {
     struct ground *g = &q->ground;
-    bool ready = now->id && now->boot && !now->syncing;
+    bool ready = now->id && now->boot && !now->syncing && now->clock_known;
     atomic_store(&g->node, now->id);
     atomic_store(&g->boot, now->boot);
     if (atomic_exchange(&g->ready, ready) != ready && ready)

@@ -208,7 +208,7 @@ void rotation_tick(struct rotation *r, const struct replication_now *now)
     if (days != r->days)
         r->next_ms = 0;
     r->days = days;
-    if (r->busy || g->draining || !now->is_leader || days == 0 || clock_steady_ms() < r->next_ms ||
+    if (r->busy || g->draining || !now->is_leader || !now->clock_known || days == 0 || clock_steady_ms() < r->next_ms ||
         store_view_open(g->services->store, &look.v))
         return;
     store_domain_each(look.v, slice_str(r->domain), look_at, &look);

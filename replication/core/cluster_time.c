@@ -198,14 +198,8 @@ int64_t replication_clock_ms(struct replication *r)
     return clock_steady_ms() + atomic_load(&r->clock_offset_ms);
 }
 
-void cluster_time_tick(struct replication *r, int64_t now)
+static void members_complain(struct replication *r, int64_t now, int64_t cluster)
 {
-    int64_t cluster;
-    if (!cluster_time_now(r, &cluster))
-        return;
-    offset_set(r, cluster);
-    if (now < r->clock_complain_ms)
-        return;
     r->clock_complain_ms = now + COMPLAIN_MS;
     complain(r->identity.node_id, clock_wall_ms() - cluster);
     for (unsigned i = 0; i < r->n_peers; i++) {
@@ -213,4 +207,15 @@ void cluster_time_tick(struct replication *r, int64_t now)
         if (clock_fresh(p, now))
             complain(p->id, p->status.clock_ms + now - cluster);
     }
+}
+
+bool cluster_time_tick(struct replication *r, int64_t now)
+{
+    int64_t cluster;
+    if (!cluster_time_now(r, &cluster))
+        return false;
+    offset_set(r, cluster);
+    if (now >= r->clock_complain_ms)
+        members_complain(r, now, cluster);
+    return true;
 }

@@ -508,9 +508,10 @@ bool lease_read(struct replication *r);
 /* ---- membership.c ---- */
 void membership_init(struct replication *r);
 void membership_tick(struct replication *r, int64_t now);
-void membership_leads(struct replication *r);   /* leader, of a new term */
-void membership_decided(struct replication *r); /* a decision of ours is in the log: the next one waits to see it */
-void membership_lost(struct replication *r);    /* no longer leader */
+void membership_leads(struct replication *r);     /* leader, of a new term */
+void membership_poll_soon(struct replication *r); /* somebody may wait to be told the cluster's clock */
+void membership_decided(struct replication *r);   /* a decision of ours is in the log: the next one waits to see it */
+void membership_lost(struct replication *r);      /* no longer leader */
 bool membership_changes(const struct replication *r); /* Raft's configuration is being changed */
 void membership_cancel(struct replication *r);
 bool membership_known(struct replication *r); /* leads, and its state has every earlier change of members */

@@ -419,8 +419,13 @@ void membership_leads(struct replication *r)
     struct membership *m = &r->membership;
     m->from_term = raft_current_term(&r->raft);
     m->from_index = raft_last_index(&r->raft);
-    m->next_ms = 0;
     m->led_ms = clock_steady_ms();
+    membership_poll_soon(r);
+}
+
+void membership_poll_soon(struct replication *r)
+{
+    r->membership.next_ms = r->membership.status_ms = 0;
 }
 
 void membership_decided(struct replication *r)
@@ -479,8 +484,8 @@ void membership_tick(struct replication *r, int64_t now)
     if (!core_is_leader(r))
         return;
     if (now >= m->status_ms) {
-        m->status_ms = now + POLL_MS;
-        cluster_time_tick(r, now); /* with what the last poll brought */
+        if (cluster_time_tick(r, now)) /* with what the last poll brought */
+            m->status_ms = now + POLL_MS;
         status_poll(r);
     }
     if (core_unfit(r) && now >= m->unfit_ms) {

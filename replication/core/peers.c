@@ -208,6 +208,7 @@ static void peer_up(struct peer *p, struct link *l, const struct link_hello *hel
     contact_heard(p->r, p);
     kept_tell(p->r, p, l);
     core_roster_greet(p->r, l);
+    membership_poll_soon(p->r);
 }
 
 static void peer_down(struct peer *p)

@@ -608,6 +608,7 @@ void replication_now(struct replication *r, struct replication_now *n_r)
     *n_r = r->now;
     pthread_mutex_unlock(&r->now_lock);
     n_r->draining = atomic_load(&r->draining);
+    n_r->clock_known = atomic_load(&r->clock_known);
     n_r->disk_full = atomic_load(&r->disk_full_now);
     n_r->others_full = atomic_load(&r->others_full);
     n_r->space_near = atomic_load(&r->space_near);

@@ -24,7 +24,7 @@ struct ground {
 
     _Atomic uint64_t node, boot; /* the two of a lease. Any thread; 0: not known yet */
     _Atomic int64_t late_ms;     /* steady: when mail was last seen to be late by a cap alone (caps.h). Any thread */
-    _Atomic bool ready;          /* the node is in the cluster, its state is whole. Any thread */
+    _Atomic bool ready;          /* the node is in the cluster, has its clock, and a whole state. Any thread */
 };
 
 int ground_open(struct ground *g, struct services *s, const char *hostname, unsigned deliveries, struct err_detail *e);

@@ -1,5 +1,5 @@
-"""One node's clock is days off, ahead or behind: no mail is bounced, told to be late, or kept waiting by it. Nor when all
-clocks were ahead together and are right again."""
+"""One node's clock is days off, ahead or behind: no mail is bounced, told to be late, or kept waiting by it; not right
+after a start either. Nor when all clocks were ahead together and are right again."""
 import json
 import time
 
@@ -7,7 +7,7 @@ from support.clock import Clock
 from support.cluster import check, wait_for
 from support.mail import Imap
 from support.sink import Behaviour, Sink
-from support.submit import Submit, message
+from support.submit import Refused, Submit, Uncertain, message
 
 DAY = 24 * 3600
 AHEAD = 2 * 3600
@@ -30,13 +30,22 @@ def clocks_give(t, cluster):
     clocks = {}
     for n in cluster.nodes:
         clocks[n.name] = Clock(t.folder(n.name), t.preset)
-        ours = cluster.env
-        cluster.env = dict(ours, **clocks[n.name].env)
         n.stop()
-        n.start()
-        cluster.env = ours
+        start(cluster, n, clocks)
         cluster.wait_well()
     return clocks
+
+
+def start(cluster, node, clocks):
+    ours = cluster.env
+    cluster.env = dict(ours, **clocks[node.name].env)
+    node.start()
+    cluster.env = ours
+
+
+def nobody_told(cluster, user, what):
+    told = inbox(cluster.follower(), user)
+    check(not told, f"{what}, and the sender is told:\n{b''.join(told).decode()[:3000]}")
 
 
 def send_nine(cluster, user, prefix, at, what):
@@ -57,6 +66,38 @@ def arrive_once(later, names, at):
     wait_for(lambda: not queue(at), 30, lambda: f"left: {queue(at)}", every=0.2)
     check(sorted(later.by_name) == sorted(names), f"arrived: {sorted(later.by_name)}")
     check(max(later.names().values()) == 1, "some arrived twice")
+
+
+def first_client(node, user):
+    def connected():
+        try:
+            return Submit(node, user)
+        except (OSError, Refused, Uncertain):
+            return None
+    return wait_for(connected, 30, f"{node.name} takes no mail", every=0.005)
+
+
+def wrong_from_the_start(t, cluster, clocks, user, later):
+    """After a power cut of all, one comes back with a clock that nothing has set yet, and is sent mail as soon as it listens."""
+    names = []
+    for wrong, days in zip(cluster.nodes, (6, -6, 6)):
+        for n in cluster.nodes:
+            n.kill()
+        clocks[wrong.name].advance(days * DAY)
+        for n in cluster.nodes:
+            start(cluster, n, clocks)
+        names.append(f"start-{wrong.name}")
+        s = first_client(wrong, user)
+        s.send(user, [f"{names[-1]}@later.example"], message(names[-1], user, "them"))
+        s.close()
+        cluster.wait_well()
+        wait_for(lambda: all(row["attempts"] >= 2 for row in queue(wrong)), 60, lambda: f"not tried again: {queue(wrong)}")
+        nobody_told(cluster, user, f"{wrong.name} started {days} days off")
+        clocks[wrong.name].advance(-days * DAY)
+    arrive_once(later, names, cluster.nodes[0])
+    later.by_name.clear()
+    later.behaviour.rcpt = "451 4.7.1 later"
+    t.say("each node started 6 days off: no notices")
 
 
 def all_were_ahead(t, cluster, clocks, user, later):
@@ -83,6 +124,7 @@ def run(t):
     for name, value in (("hosts", f"later.example 127.0.0.1:{later.port}"), ("schedule", "1s")):
         cluster.nodes[0].ctl("settings", "set", "queue." + name, value)
     clocks = clocks_give(t, cluster)
+    wrong_from_the_start(t, cluster, clocks, user, later)
     for role in ("follower", "leader"):
         for days in (6, -6):
             wrong = cluster.leader() if role == "leader" else cluster.follower()
@@ -91,8 +133,7 @@ def run(t):
             names = send_nine(cluster, user, f"{role}{days}", wrong, f"{wrong.name} is {days} days off")
             tried = {a["node"] for row in queue(wrong)
                      for a in json.loads(wrong.ctl("queue", "show", str(row["id"]), "--json").stdout)["attempts"]}
-            told = inbox(cluster.follower(), user)
-            check(not told, f"{wrong.name} is {days} days off, and the sender is told:\n{b''.join(told).decode()[:3000]}")
+            nobody_told(cluster, user, f"{wrong.name} is {days} days off")
             age = json.loads(wrong.ctl("queue", "stats", "--json").stdout)["oldest_ms"]
             check(age < 600000, f"{wrong.name} is {days} days off and says that the oldest message waits for {age} ms")
             arrive_once(later, names, wrong)
