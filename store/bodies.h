@@ -154,6 +154,7 @@ bool blob_range_at_hand(struct blob_log *b, const struct body_hash *hash, uint64
 /* Its until_ms is 0, so the record of a body is the same on all nodes. */
 int blob_record_read(struct blob_log *b, const struct body_hash *hash, struct bytes **record_r);
 bool blob_has(struct blob_log *b, const struct body_hash *hash);
+bool blob_waits(struct blob_log *b, const struct body_hash *hash); /* its record is in memory, to be appended */
 /* The state refers to it from this time of its on. ERR_NOTFOUND: it is not here. Durable a little later, when the state
  * itself keeps the body. */
 int blob_keep(struct blob_log *b, const struct body_hash *hash, int64_t until_ms);

@@ -400,7 +400,7 @@ void get_background(struct bulk *b, const struct body_hash *hash)
         missing_done(b, hash, 0); /* counted already */
         return;
     }
-    if (take_comes(b, hash)) {
+    if (take_comes(b, hash) || blob_waits(b->c.blobs, hash)) {
         missing_done(b, hash, ERR_BUSY);
         return;
     }

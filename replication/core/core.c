@@ -265,7 +265,7 @@ static void body_nowhere(void *arg, const struct body_hash *hash)
 static void bodies_lost(void *arg, uint64_t n)
 {
     struct replication *r = arg;
-    atomic_store(&r->lost, applier_refused(r->applier) > 0 ? 0 : n); /* those that wait for room are among them */
+    atomic_store(&r->lost, n);
 }
 
 static int bulk_begin(struct replication *r, struct err_detail *e)

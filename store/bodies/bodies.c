@@ -80,7 +80,8 @@ int blob_open(const char *dir, const struct blob_options *o, struct blob_log **b
         b->o = *o;
     options_fill(&b->o);
     b->tail = &b->head;
-    list_init(&b->under_way);
+    for (size_t i = 0; i < UNDER_WAY_LISTS; i++)
+        list_init(&b->under_way[i]);
     pthread_mutex_init(&b->lock, NULL);
     wait_init(&b->work);
     pthread_cond_init(&b->moved, NULL);

@@ -15,6 +15,8 @@ struct blob_move {
     struct blob_place from; /* if the body is elsewhere by now, nothing is written */
 };
 
+enum { UNDER_WAY_LISTS = 1024 };
+
 struct blob_log {
     struct blob_options o;
     char *dir;
@@ -24,7 +26,8 @@ struct blob_log {
     pthread_mutex_t lock; /* all up to stop; held over no I/O */
     pthread_cond_t work, moved;
     struct task *head, **tail; /* appends that wait, oldest first */
-    struct list under_way; /* those, what is being written, and unhurried ones without room: blob_append.under_way */
+    /* The records of those, of what is being written, and of unhurried ones without room, by their hashes. */
+    struct list under_way[UNDER_WAY_LISTS];
     int64_t queue_since, writing_since; /* steady ms; 0: none */
     size_t moves;                       /* under way */
     bool hurry;                         /* somebody waits for one of those that wait */

@@ -330,8 +330,15 @@ static void *run(void *arg)
     return NULL;
 }
 
+static struct list *under_way(struct blob_log *b, const struct body_hash *hash)
+{
+    return &b->under_way[get_le32(hash->b) % UNDER_WAY_LISTS];
+}
+
 void blob_writer_queue(struct blob_log *b, struct blob_append *a)
 {
+    struct record_header h;
+    bool named = a->record && a->record->n >= RECORD_HEADER_SIZE && record_header_parse(a->record->p, &h) == 0;
     a->status = 0;
     a->task.next = NULL;
     pthread_mutex_lock(&b->lock);
@@ -343,7 +350,10 @@ void blob_writer_queue(struct blob_log *b, struct blob_append *a)
     b->hurry |= !a->unhurried;
     *b->tail = &a->task;
     b->tail = &a->task.next;
-    list_append(&b->under_way, &a->under_way);
+    if (named)
+        list_append(under_way(b, &h.hash), &a->under_way);
+    else
+        list_init(&a->under_way);
     b->moves += !a->home;
     pthread_mutex_unlock(&b->lock);
     if (wake)
@@ -357,18 +367,31 @@ void blob_append_drop(struct blob_log *b, struct blob_append *a)
     pthread_mutex_unlock(&b->lock);
 }
 
+/* Under the lock. */
+static const struct bytes *record_find(struct blob_log *b, const struct body_hash *hash)
+{
+    struct record_header h;
+    LIST_EACH(it, tmp, under_way(b, hash)) {
+        const struct bytes *r = container_of(it, struct blob_append, under_way)->record;
+        if (record_header_parse(r->p, &h) == 0 && body_hash_eq(&h.hash, hash))
+            return r;
+    }
+    return NULL;
+}
+
 struct bytes *blob_writer_record(struct blob_log *b, const struct body_hash *hash)
 {
-    struct bytes *found = NULL;
-    struct record_header h;
     pthread_mutex_lock(&b->lock);
-    LIST_EACH(it, tmp, &b->under_way) {
-        const struct bytes *r = container_of(it, struct blob_append, under_way)->record;
-        if (!r || r->n < RECORD_HEADER_SIZE || record_header_parse(r->p, &h) || !body_hash_eq(&h.hash, hash))
-            continue;
-        found = bytes_copy(slice_make(r->p, r->n));
-        break;
-    }
+    const struct bytes *r = record_find(b, hash);
+    struct bytes *copy = r ? bytes_copy(slice_make(r->p, r->n)) : NULL;
+    pthread_mutex_unlock(&b->lock);
+    return copy;
+}
+
+bool blob_waits(struct blob_log *b, const struct body_hash *hash)
+{
+    pthread_mutex_lock(&b->lock);
+    bool found = record_find(b, hash) != NULL;
     pthread_mutex_unlock(&b->lock);
     return found;
 }

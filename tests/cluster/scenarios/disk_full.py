@@ -1,4 +1,6 @@
 """A node whose disk is full refuses mail for now, gives leadership away, loses nothing, never ends, and recovers by itself."""
+import contextlib
+import glob
 import json
 import os
 import subprocess
@@ -107,6 +109,31 @@ def waits_for_room(t):
     os.unlink(os.path.join(node.data, "filler"))
     wait_for(lambda: node.metric("merlion_bodies_missing") == 0, 20, "its text is not written when there is room")
     cluster.wait_well()
+    lost_among_waiting(node, user)
+
+
+def lost_among_waiting(node, user):
+    """One that waits for room does not hide one that is gone."""
+    check(attempt(Ledger(), node, user, "gone", size=300000) is None, "a large mail is refused")
+    node.stop()
+    for path in glob.glob(os.path.join(node.data, "bodies", "*.seg")):
+        os.unlink(path)
+    node.start()
+    wait_for(node.ready, 30, "it does not serve without its bodies")
+    reader = Imap(node, user)
+    reader.select("INBOX")
+    with contextlib.suppress(ImapNo, OSError):
+        reader.do("FETCH 2 BODY.PEEK[]")
+
+    def lost():
+        return json.loads(node.ctl("status", "--json", ok=False).stdout)["members"][0]["lost"]
+    wait_for(lambda: lost() == 1 == node.metric("merlion_bodies_missing"), 30, "the large mail is not called lost")
+    fill(node.data, 48 << 20)
+    check(attempt(Ledger(), node, user, "waits-too") is None, "the second small mail is refused")
+    wait_for(lambda: node.metric("merlion_bodies_missing") == 2, 20, "its text found room")
+    for _ in range(6):
+        check(lost() == 1, f"one is lost and one waits, and {lost()} are called lost")
+        time.sleep(0.5)
 
 
 def run(t):
