@@ -1,5 +1,7 @@
 #include "io/loop.h"
 
+#include "base/clock.h"
+
 #include "base/err.h"
 
 #include <pthread.h>
@@ -81,4 +83,10 @@ void loop_close(struct loop *l)
 {
     wake_close(&l->wake);
     ENSURE(uv_loop_close(&l->uv) == 0);
+}
+
+void loop_timer_beat(uv_timer_t *t, uv_timer_cb cb, unsigned every_ms)
+{
+    int64_t now = (int64_t)uv_now(t->loop);
+    uv_timer_start(t, cb, (uint64_t)(clock_beat_ms(now, every_ms) - now), 0);
 }

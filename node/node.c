@@ -56,6 +56,7 @@ enum serving { SERVING_CLOSED, SERVING_OPEN, SERVING_CLOSING };
 
 enum {
     CHECK_MS = 200,
+    CHECK_CLOSED_MS = 50,
     LOAD_MS = 1000,
     DRAIN_MS = 10000,
     DRAIN_QUIET_MS = 3000,
@@ -402,7 +403,7 @@ static void load_check(struct node *n)
     int64_t now = clock_steady_ms();
     if (now < n->load_next_ms)
         return;
-    n->load_next_ms = now + LOAD_MS;
+    n->load_next_ms = clock_beat_ms(now, LOAD_MS);
     if (n->services.replication)
         load_tell(n);
     bool full = memory_is_full(n->memory_max, atomic_load(&n->services.memory_full));
@@ -436,6 +437,8 @@ static void check(uv_timer_t *t)
         debts_tick(n->services.limits, TELL_LIMITS, tell, n);
         rides_tick(&n->services.rides, now.voters_reachable < now.voters, clock_steady_ms());
         questions_tick(n->questions);
+        if (now.dead_n > 0 && n->services.queue) /* their leases are void */
+            queue_wake(n->services.queue);
         trace_disk_full(n->services.trace, now.disk_full);
         problems_tell(n, &now);
     }
@@ -454,6 +457,13 @@ static void check(uv_timer_t *t)
         n->told_ready = true;
         sd_notify(0, "READY=1");
     }
+}
+
+static void checked(uv_timer_t *t)
+{
+    const struct node *n = t->data;
+    loop_timer_beat(t, checked, n->serving == SERVING_OPEN ? CHECK_MS : CHECK_CLOSED_MS);
+    check(t);
 }
 
 static void node_drain(struct node *n)
@@ -677,7 +687,7 @@ static void timers_start(struct node *n)
     static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
     uv_timer_init(&n->loop.uv, &n->check);
     n->check.data = n;
-    uv_timer_start(&n->check, check, 0, CHECK_MS);
+    uv_timer_start(&n->check, checked, 0, 0);
     uint64_t watchdog_us;
     if (sd_watchdog_enabled(0, &watchdog_us) > 0)
         n->alive_every_ms = (int64_t)(watchdog_us / 1000 / 4);

@@ -73,6 +73,7 @@ void worker_later(struct worker *w, struct list *item)
 static void tick(uv_timer_t *t)
 {
     struct worker *w = t->data;
+    loop_timer_beat(t, tick, TICK_MS);
     LIST_EACH(it, tmp, &w->connections)
         conn_tick(container_of(it, struct conn, link));
 }
@@ -90,7 +91,7 @@ static void worker_open(struct workers *all, unsigned i)
     w->turn.data = w;
     uv_timer_init(&w->loop.uv, &w->tick);
     w->tick.data = w;
-    uv_timer_start(&w->tick, tick, TICK_MS, TICK_MS);
+    loop_timer_beat(&w->tick, tick, TICK_MS);
     if (all->config.backend_new)
         w->backend = all->config.backend_new(all->config.arg, &w->loop);
 }

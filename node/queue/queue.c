@@ -11,7 +11,7 @@
 
 enum {
     TICK_MS = 100,
-    TICK_IDLE_MS = 250, /* nothing is being delivered */
+    TICK_IDLE_MS = 1000, /* nothing is being delivered */
     SLOW_MS = 1000,
     SPREAD_MS = 50,
     DRAIN_MS = 10000,        /* for what is under way when the node stops */
@@ -112,7 +112,7 @@ static void tick(uv_timer_t *t)
     if (atomic_load(&q->ground.ready) && !stops)
         voids_tick(&q->voids, &now);
     if (clock_steady_ms() >= q->slow_ms) {
-        q->slow_ms = clock_steady_ms() + SLOW_MS;
+        q->slow_ms = clock_beat_ms(clock_steady_ms(), SLOW_MS);
         dispatch_tick_slow(&q->dispatch);
         if (!stops)
             reports_tick(&q->reports, &now);
@@ -121,7 +121,7 @@ static void tick(uv_timer_t *t)
         warnings_tick(&q->warnings, &now);
     }
     bool busy = q->ground.draining || !dispatch_is_over(&q->dispatch);
-    uv_timer_set_repeat(t, busy ? TICK_MS : TICK_IDLE_MS);
+    loop_timer_beat(t, tick, busy || !atomic_load(&q->ground.ready) ? TICK_MS : TICK_IDLE_MS);
     if (q->ground.draining)
         drain_step(q);
 }
@@ -134,6 +134,8 @@ static void woken(struct task *t)
     atomic_store(&q->wake_posted, false);
     if (q->ground.stopped)
         return;
+    if (uv_timer_get_due_in(&q->tick) > TICK_MS)
+        loop_timer_beat(&q->tick, tick, TICK_MS);
     marks_flush(q); /* before what is retried finds them */
     leases_look_soon(&q->leases, SPREAD_MS);
 }
@@ -146,13 +148,15 @@ void queue_wake(struct queue *q)
 
 void queue_drain(struct queue *q)
 {
-    atomic_store(&q->drain_wanted, true); /* seen at the next tick */
+    atomic_store(&q->drain_wanted, true);
+    queue_wake(q);
 }
 
 void queue_undrain(struct queue *q)
 {
     if (!atomic_load(&q->stop_wanted))
         atomic_store(&q->drain_wanted, false);
+    queue_wake(q);
 }
 
 const char *queue_problem(const struct queue *q)
@@ -225,7 +229,7 @@ int queue_new(const struct queue_config *c, struct queue **q_r, struct err_detai
     }
     r = parts_open(q, c, e);
     if (r == 0) {
-        uv_timer_start(&q->tick, tick, 0, TICK_MS);
+        uv_timer_start(&q->tick, tick, 0, 0);
         r = loop_start(&q->ground.loop);
     }
     if (r) {

@@ -50,7 +50,7 @@ struct queue_config {
 
 /* Starts the thread. Strings are copied. When replication runs. 0, or an error with detail and *q_r NULL. */
 int queue_new(const struct queue_config *c, struct queue **q_r, struct err_detail *e);
-/* Something became due (replication_config.queue_changed). Any thread; cheap. */
+/* Something became due (replication_config.queue_changed), or a member is dead. Any thread; cheap. */
 void queue_wake(struct queue *q);
 /* Takes no new leases, gives back what was not begun; what is under way goes on (at most 10 s). Any thread, at once. */
 void queue_drain(struct queue *q);

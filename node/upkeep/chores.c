@@ -5,7 +5,7 @@
 #include "node/backend/answers.h"
 #include "store/command.pb-c.h"
 
-enum { LOOK_MS = 500, EARLY_MS = 1000, EARLY_FULL_MS = 50, SAID_MS = 60 * 1000 };
+enum { LOOK_MS = 400, EARLY_MS = 1000, EARLY_FULL_MS = 50, SAID_MS = 60 * 1000 };
 
 struct chores {
     struct services *services;
@@ -124,7 +124,7 @@ static void look(uv_timer_t *t)
     if (any || c->told_n)
         propose(c, &command);
     else
-        uv_timer_start(&c->timer, look, (uint64_t)look_ms(c), 0);
+        loop_timer_beat(&c->timer, look, (unsigned)look_ms(c));
 }
 
 struct chores *chores_start(struct services *s, struct loop *loop)

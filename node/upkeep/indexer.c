@@ -9,6 +9,7 @@
 
 enum {
     REST_S = 5,
+    LEVEL_MS = 60 * 1000,  /* between rounds while the state stands still: a file may have been found damaged */
     SHARE = 50,            /* of a processor, for looking whether there is anything to do */
     PIECE = 256 * 1024,    /* octets of a body that are read at once */
     MESSAGES = 1024,       /* that are listed at once */
@@ -34,9 +35,11 @@ struct indexer {
     bool has_thread;
     uint64_t reserve, missing;  /* missing: bodies, at the last look */
     int64_t next_us, making_us; /* making: processor time of a round that went into messages */
-    uint64_t octets;            /* of the index, as they are counted */
-    struct counter *made;       /* messages */
-    _Atomic uint64_t bytes;     /* as they were counted last */
+    uint64_t level_index;       /* the state's, when the last round began */
+    int64_t level_until_ms;
+    uint64_t octets;        /* of the index, as they are counted */
+    struct counter *made;   /* messages */
+    _Atomic uint64_t bytes; /* as they were counted last */
     struct mailbox *mailboxes;
     size_t mailbox_n, mailbox_cap;
     /* Of the mailbox that is being read: */
@@ -288,10 +291,25 @@ void indexer_round(struct indexer *i)
         log_event(LOG_INFO, "texts indexed", LOG_U("messages", made), LOG_I("ms", clock_steady_ms() - begun_ms));
 }
 
+/* Nothing has changed since a round that nothing held up. */
+static bool is_level(struct indexer *i)
+{
+    struct store_position p;
+    struct blob_stats st;
+    store_position(i->services->store, &p);
+    blob_stats(i->services->blobs, &st);
+    bool free = st.free_bytes >= 2 * i->reserve && blob_missing_count(i->services->blobs) == 0;
+    if (free && p.index == i->level_index && clock_steady_ms() < i->level_until_ms)
+        return true;
+    i->level_index = p.index;
+    i->level_until_ms = free ? clock_steady_ms() + LEVEL_MS : 0;
+    return false;
+}
+
 static void round_run(void *arg)
 {
     struct indexer *i = arg;
-    if (clock_steady_us() < i->next_us)
+    if (clock_steady_us() < i->next_us || is_level(i))
         return;
     behind_others();
     int64_t begun_us = clock_thread_us();

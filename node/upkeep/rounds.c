@@ -15,7 +15,7 @@ bool rounds_stopped(struct rounds *r)
 /* False when it is to stop. */
 static bool rest(struct rounds *r)
 {
-    int64_t until = clock_steady_ms() + (int64_t)r->rest_s * 1000;
+    int64_t until = clock_beat_ms(clock_steady_ms() + (int64_t)r->rest_s * 1000 - 500, 1000);
     pthread_mutex_lock(&r->lock);
     while (!r->stop && wait_until(&r->wake, &r->lock, until))
         ;

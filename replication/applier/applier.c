@@ -53,9 +53,9 @@ void applier_entries_free(struct applier_entry *e)
 static void housekeeping(struct applier *a)
 {
     int64_t now = clock_steady_ms();
-    if (now - a->housekeeping_ms < HOUSEKEEPING_MS)
+    if (now < a->housekeeping_ms)
         return;
-    a->housekeeping_ms = now;
+    a->housekeeping_ms = clock_beat_ms(now, HOUSEKEEPING_MS);
     pthread_mutex_unlock(&a->lock);
     applier_space_look(a);
     applier_bodies_retry(a);
@@ -75,8 +75,7 @@ static void *run(void *arg)
             continue;
         if ((a->going && applier_gap_apply(a)) || a->stop)
             continue;
-        int64_t until = clock_steady_ms() + 1000;
-        wait_until(&a->wake, &a->lock, until);
+        wait_until(&a->wake, &a->lock, a->housekeeping_ms);
     }
     pthread_mutex_unlock(&a->lock);
     return NULL;

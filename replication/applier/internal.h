@@ -50,7 +50,7 @@ struct applier {
     bool failed, missing_seen;
     int64_t retry_ms, retry_full_ms; /* while `waits`: not before, and not before when the disk is still full */
     struct applier_result *batch_results, **batch_results_last;
-    int64_t housekeeping_ms, shown_ms; /* the last ones; shown: a commit */
+    int64_t housekeeping_ms, shown_ms; /* the next; the last commit */
     struct list refused;               /* under the lock: struct body_append, no space for them yet; oldest first */
     size_t refused_bytes;
     struct held held;

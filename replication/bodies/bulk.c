@@ -270,14 +270,11 @@ static void ticked(uv_timer_t *t)
     missing_tick(b, now);
     recheck_tick(b, now);
     unreached_look(b, now);
-    if (b->stopping) {
+    if (b->stopping)
         stopped(b);
-        return;
-    }
-    bool busy = !list_empty(&b->puts) || !list_empty(&b->gets) || b->fetch || b->exports || b->missing.in_round ||
-                b->missing.next_ms;
-    if (busy != b->ticking_fast)
-        tick_set(b, busy);
+    bool busy = b->stopping || !list_empty(&b->puts) || !list_empty(&b->gets) || b->fetch || b->exports ||
+                b->missing.in_round || b->missing.next_ms;
+    tick_set(b, busy);
 }
 
 static void tick_set(struct bulk *b, bool fast)
@@ -285,7 +282,7 @@ static void tick_set(struct bulk *b, bool fast)
     unsigned ms = fast ? BULK_TICK_MS : BULK_TICK_IDLE_MS;
     b->ticking_fast = fast;
     if (!uv_is_closing((uv_handle_t *)&b->tick))
-        uv_timer_start(&b->tick, ticked, ms, ms);
+        loop_timer_beat(&b->tick, ticked, ms);
 }
 
 /* ---- life ---- */

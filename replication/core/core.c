@@ -40,13 +40,17 @@ static bool busy(struct replication *r)
 
 static void tick_cb(uv_timer_t *h);
 
+/* The timer repeats for when there are no turns any more. */
 static void pace(struct replication *r)
 {
-    bool fast = busy(r);
-    unsigned ms = fast ? CORE_TICK_MS : CORE_TICK_IDLE_MS;
-    if (fast != r->ticking_fast)
-        uv_timer_start(&r->tick, tick_cb, ms, ms);
-    r->ticking_fast = fast;
+    int64_t now = clock_steady_ms(), due = ticks_raft_due(r, now);
+    if (busy(r) && due > r->ticked_ms + CORE_TICK_MS)
+        due = r->ticked_ms + CORE_TICK_MS;
+    if (due == r->tick_due_ms)
+        return;
+    r->tick_due_ms = due;
+    uv_update_time(&r->loop.uv);
+    uv_timer_start(&r->tick, tick_cb, due > now ? (uint64_t)(due - now) : 0, CORE_TICK_MS);
 }
 
 static void turn(struct replication *r)
@@ -67,22 +71,15 @@ static void prepare_cb(uv_prepare_t *h)
     turn(h->data);
 }
 
-static void check_cb(uv_check_t *h)
-{
-    turn(h->data);
-}
-
 static void handover_step(struct replication *r, int64_t now);
 
-void core_tick(struct replication *r)
+static void tick(struct replication *r, int64_t now)
 {
-    int64_t now = clock_steady_ms();
+    r->ticked_ms = now;
     if (r->life == CORE_CLOSING || atomic_load(&r->failed)) {
         handover_step(r, now);
         return;
     }
-    if (!r->ticking_fast) /* libraft's are enough while they come */
-        uv_timer_start(&r->tick, tick_cb, CORE_TICK_IDLE_MS, CORE_TICK_IDLE_MS);
     core_raft_tick(r);
     lost_tick(r, now);
     proposals_tick(r, now);
@@ -103,7 +100,24 @@ void core_tick(struct replication *r)
 
 static void tick_cb(uv_timer_t *h)
 {
-    core_tick(h->data);
+    struct replication *r = h->data;
+    int64_t now = clock_steady_ms();
+    r->tick_due_ms = 0;
+    if (now >= ticks_raft_due(r, now)) {
+        r->raft_ticked_ms = now;
+        raft_guard_tick(&r->guard);
+    }
+    tick(r, now);
+}
+
+/* A follower's timer hardly ever fires: it ticks when it is awake anyway. */
+static void check_cb(uv_check_t *h)
+{
+    struct replication *r = h->data;
+    int64_t now = clock_steady_ms();
+    turn(r);
+    if (now - r->ticked_ms >= r->c.heartbeat_ms)
+        tick(r, now);
 }
 
 static void applier_has_news(void *arg)
@@ -334,7 +348,6 @@ static void handles_start(struct replication *r)
     r->prepare.data = r->check.data = r->tick.data = r;
     uv_prepare_start(&r->prepare, prepare_cb);
     uv_check_start(&r->check, check_cb);
-    r->ticking_fast = true;
     uv_timer_start(&r->tick, tick_cb, CORE_TICK_MS, CORE_TICK_MS);
 }
 

@@ -12,7 +12,8 @@
  *                                                    └─ how far the state is ──► readindex.c, sync.c, status.c
  *
  *   core.c                start, stop; calls the others in each turn of the loop and at each tick: every 20 ms while anything
- *                         is under way, else with libraft's own (a heartbeat)
+ *                         is under way, else with each heartbeat
+ *   ticks.c               when libraft looks at its timers
  *   raft.c                libraft's life and callbacks; notices a new leader, term or configuration, and tells who cares
  *   kept.c                how much of the log stays
  *   peers.c               who is a member, links to them, frames: out for all, in to the file that answers them
@@ -50,7 +51,6 @@
 
 enum {
     CORE_TICK_MS = 20,
-    CORE_TICK_IDLE_MS = 500,                /* besides those with libraft's */
     CORE_WATCHDOG_MS = 5000,                /* the oldest log write may take this long */
     CORE_APPLIES_MAX = 4,                   /* entries under way, so that batches grow under load */
     CORE_APPLY_BYTES_MAX = 6 * 1024 * 1024, /* of them together: below a raft_uv segment of 8 MB */
@@ -264,8 +264,8 @@ struct replication {
     uv_prepare_t prepare;
     uv_check_t check;
     uv_timer_t tick;
-    bool ticking_fast;
-    _Atomic int life; /* enum core_life */
+    int64_t ticked_ms, raft_ticked_ms, tick_due_ms; /* steady clock; due: what the timer is set for, 0: nothing */
+    _Atomic int life;                               /* enum core_life */
     _Atomic bool failed;
     int64_t handover_until_ms;
     struct stop_step *stop; /* whom to tell when it is done */
@@ -368,7 +368,9 @@ struct replication {
 
 /* ---- core.c ---- */
 void core_fatal(struct replication *r, int status, const char *why);
-void core_tick(struct replication *r);
+
+/* ---- ticks.c ---- */
+int64_t ticks_raft_due(struct replication *r, int64_t now); /* steady clock */
 
 /* ---- raft.c ---- */
 int core_mark_open(struct replication *r, struct err_detail *e); /* before the applier, which syncs it */

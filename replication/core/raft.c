@@ -102,26 +102,6 @@ static bool answered(void *arg, uint64_t id, const struct raft_append_entries_re
     return acked_take(r, id, a);
 }
 
-static void ticked(void *arg)
-{
-    core_tick(arg);
-}
-
-/* With a heartbeat timeout of 1 ms (core_raft_start) libraft meets an answer that took as long with heartbeats, which are answered
- * in turn; commits.c tells what they would. And of a follower that has everything, an answer to every other one is enough. */
-static void heartbeat_send(struct replication *r, const struct raft_message *m)
-{
-    const struct peer *p = core_peer(r, m->server_id);
-    if (m->server_id == r->agreed)
-        return;
-    bool level = p && p->acked_term == m->append_entries.term && p->acked == raft_last_index(&r->raft);
-    unsigned missed_ms = r->c.election_ms < r->c.dead_after_ms / 2 ? r->c.election_ms : r->c.dead_after_ms / 2;
-    if (level && clock_steady_ms() - p->raft_ms < missed_ms / 4)
-        core_send_hushed(r, m);
-    else
-        core_send(r, m);
-}
-
 static void send_message(void *arg, const struct raft_message *m)
 {
     struct replication *r = arg;
@@ -137,9 +117,9 @@ static void send_message(void *arg, const struct raft_message *m)
     if (m->type == RAFT_TIMEOUT_NOW)
         lease_handing_over(r);
     raft_guard_vote_correct(&r->raft, &corrected);
-    if (m->type == RAFT_APPEND_ENTRIES && m->append_entries.n_entries == 0)
-        heartbeat_send(r, m);
-    else
+    /* With a heartbeat timeout of 1 ms (core_raft_start) libraft meets an answer that took as long with heartbeats, which
+     * are answered in turn; commits.c tells what they would. */
+    if (m->type != RAFT_APPEND_ENTRIES || m->append_entries.n_entries > 0 || m->server_id != r->agreed)
         core_send(r, &corrected);
 }
 
@@ -267,7 +247,6 @@ int core_raft_open(struct replication *r, struct err_detail *e)
                                    .send = send_message,
                                    .persisted = persisted,
                                    .answered = answered,
-                                   .ticked = ticked,
                                    .snapshot_wanted = snapshot_wanted,
                                    .fatal = guard_fatal};
     raft_guard_init(&r->guard, &r->mark, &ev);
@@ -318,11 +297,11 @@ int core_raft_start(struct replication *r, struct err_detail *e)
     atomic_store(&r->alone, identity_alone(r->data_dir) && r->raft.configuration.n == 1);
     applier_go(r->applier);
     /* An idle connection falls back to probing, one message a heartbeat: a write after a pause would wait for the next
-     * one. The tick stays as started, so that heartbeats stay apart; a dead peer costs nothing, its link takes no
+     * one. Ticks keep heartbeats apart (ticks.c); a dead peer costs nothing, its link takes no
      * messages. */
     raft_set_heartbeat_timeout(&r->raft, 1);
     r->started = true;
-    r->leader_since_ms = clock_steady_ms();
+    r->leader_since_ms = r->raft_ticked_ms = clock_steady_ms();
     return 0;
 }
 

@@ -181,10 +181,10 @@ void link_close(struct link **l)
 
 /* ---- time ---- */
 
-/* Links that are up look at the same moments, so that an idle loop wakes once for all of them. */
+/* Links that are up look at the same moments, so that an idle loop wakes once for all of them, and for a heartbeat. */
 static int64_t together(const struct link *l, int64_t at)
 {
-    int64_t step = l->dead_ms / 4;
+    int64_t step = l->dead_ms / 5;
     return (at + step - 1) / step * step;
 }
 

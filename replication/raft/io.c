@@ -385,20 +385,24 @@ void raft_guard_flush(struct raft_guard *g)
     sends_finish(g, 0);
 }
 
-static void guard_tick(struct raft_io *io)
+void raft_guard_tick(struct raft_guard *g)
 {
-    struct raft_guard *g = guard_of(io);
-    g->tick(io);
-    if (g->ev.ticked)
-        g->ev.ticked(g->ev.arg);
+    g->tick(&g->io);
 }
 
+int64_t raft_guard_silent_ms(struct raft_guard *g, const struct raft *r)
+{
+    return (int64_t)(g->inner.time(&g->io) - r->election_timer_start);
+}
+
+/* The owner ticks. */
 static int guard_start(struct raft_io *io, unsigned msecs, raft_io_tick_cb tick, raft_io_recv_cb recv)
 {
     struct raft_guard *g = guard_of(io);
     g->recv = recv;
     g->tick = tick;
-    return g->inner.start(io, msecs, guard_tick, recv);
+    (void)msecs;
+    return g->inner.start(io, INT32_MAX, tick, recv);
 }
 
 /* A follower with a leader grants no vote, so that a node that alone lost the leader cannot disturb the others (Raft
@@ -407,10 +411,7 @@ static int guard_start(struct raft_io *io, unsigned msecs, raft_io_tick_cb tick,
  * the earlier. Nothing of what makes a vote safe depends on this flag: terms and logs are compared all the same. */
 static void vote_unstick(struct raft_guard *g, const struct raft *r, struct raft_request_vote *v)
 {
-    if (r->state != RAFT_FOLLOWER)
-        return;
-    raft_time now = g->inner.time(&g->io);
-    if (g->leader_lost || (now >= r->election_timer_start && now - r->election_timer_start >= r->election_timeout))
+    if (r->state == RAFT_FOLLOWER && (g->leader_lost || raft_guard_silent_ms(g, r) >= r->election_timeout))
         v->disrupt_leader = true;
 }
 

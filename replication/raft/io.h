@@ -33,7 +33,6 @@ struct raft_guard_events {
     void (*persisted)(void *arg, uint64_t index);          /* the log is on disk up to here */
     /* A follower says how far its log is on its disk, or refuses entries. False: libraft must not see it. */
     bool (*answered)(void *arg, uint64_t id, const struct raft_append_entries_result *a);
-    void (*ticked)(void *arg); /* libraft looked at its timers, as it does at each heartbeat; may be NULL */
     void (*snapshot_wanted)(void *arg, uint64_t index); /* answer with raft_guard_snapshot_put */
     void (*fatal)(void *arg, int status, const char *why);
 };
@@ -68,6 +67,10 @@ void raft_guard_init(struct raft_guard *g, struct mark *mark, const struct raft_
 void raft_guard_watch(struct raft_guard *g);
 /* Steady-clock ms that the oldest log write has been under way; 0: none. */
 uint64_t raft_guard_oldest_ms(const struct raft_guard *g);
+/* libraft looks at its timers: it sends heartbeats, or stands for election. It does so at no other time. */
+void raft_guard_tick(struct raft_guard *g);
+/* Of a follower: how much of its election timeout is over. */
+int64_t raft_guard_silent_ms(struct raft_guard *g, const struct raft *r);
 /* Fires the callbacks of finished sends. Call once a loop turn. */
 void raft_guard_flush(struct raft_guard *g);
 /* The store is durable at the index asked for by snapshot_wanted. */

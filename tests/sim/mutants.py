@@ -23,6 +23,7 @@ MUTANTS = {
             proposal_done(r, x, 0, none, raft_last_index(&r->raft));
             bytes_unref(&none);
 """)],
+    "follower-sleeps-on": [("replication/core/ticks.c", "now - raft_guard_silent_ms(&r->guard, &r->raft) + r->c", "now + r->c")],
     "uid-counter-per-node": [("store/apply/message.c", """    msg->uid = m->r.uidnext++;
 """, """    s->options.readers_max++; /* not replicated */
     msg->uid = m->r.uidnext > s->options.readers_max ? m->r.uidnext : s->options.readers_max;
