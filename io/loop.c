@@ -1,7 +1,6 @@
 #include "io/loop.h"
 
 #include "base/clock.h"
-
 #include "base/err.h"
 
 #include <pthread.h>

@@ -25,9 +25,10 @@ void loop_run(struct loop *l);
 int loop_start(struct loop *l);
 /* Any thread: ends loop_run once no handle but our own is active. Tasks are run until then. */
 void loop_stop(struct loop *l);
-/* cb once, at the next multiple of every_ms (clock_beat_ms). */
-void loop_timer_beat(uv_timer_t *t, uv_timer_cb cb, unsigned every_ms);
 void loop_join(struct loop *l);
 void loop_close(struct loop *l); /* after loop_run returned / loop_join */
+
+/* cb once, at the next multiple of every_ms (clock_beat_ms). */
+void loop_timer_beat(uv_timer_t *t, uv_timer_cb cb, unsigned every_ms);
 
 #endif

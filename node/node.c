@@ -56,7 +56,6 @@ enum serving { SERVING_CLOSED, SERVING_OPEN, SERVING_CLOSING };
 
 enum {
     CHECK_MS = 200,
-    CHECK_CLOSED_MS = 50,
     LOAD_MS = 1000,
     DRAIN_MS = 10000,
     DRAIN_QUIET_MS = 3000,
@@ -461,8 +460,7 @@ static void check(uv_timer_t *t)
 
 static void checked(uv_timer_t *t)
 {
-    const struct node *n = t->data;
-    loop_timer_beat(t, checked, n->serving == SERVING_OPEN ? CHECK_MS : CHECK_CLOSED_MS);
+    loop_timer_beat(t, checked, CHECK_MS);
     check(t);
 }
 

@@ -12,7 +12,7 @@ bool rounds_stopped(struct rounds *r)
     return stop;
 }
 
-/* False when it is to stop. */
+/* Up to the nearest full second. False when it is to stop. */
 static bool rest(struct rounds *r)
 {
     int64_t until = clock_beat_ms(clock_steady_ms() + (int64_t)r->rest_s * 1000 - 500, 1000);

@@ -297,8 +297,7 @@ int core_raft_start(struct replication *r, struct err_detail *e)
     atomic_store(&r->alone, identity_alone(r->data_dir) && r->raft.configuration.n == 1);
     applier_go(r->applier);
     /* An idle connection falls back to probing, one message a heartbeat: a write after a pause would wait for the next
-     * one. Ticks keep heartbeats apart (ticks.c); a dead peer costs nothing, its link takes no
-     * messages. */
+     * one. Ticks keep heartbeats apart (ticks.c); a dead peer costs nothing, its link takes no messages. */
     raft_set_heartbeat_timeout(&r->raft, 1);
     r->started = true;
     r->leader_since_ms = r->raft_ticked_ms = clock_steady_ms();
