@@ -442,6 +442,8 @@ void lost_told(struct replication *r, struct peer *by);
 void lost_tick(struct replication *r, int64_t now);
 
 /* ---- join.c ---- */
+/* The same whoever finds it out: the member that is asked, or the leader, where that one's state is a moment behind. */
+#define JOIN_TOKEN_UNKNOWN "the cluster does not know this token: it was mistyped or used, or it expired"
 bool core_invited(void *replication, struct slice name, struct invitation *i_r); /* any thread */
 void core_join_asked(struct replication *r, struct origin o, uint64_t token, struct slice payload);
 

@@ -97,7 +97,7 @@ static void failed(void *arg, struct link *l, int status, const char *why)
     char text[256];
     (void)l;
     if (status == ERR_PROTOCOL || status == ERR_DENIED)
-        fail(j, ERR_DENIED, "the cluster does not know this token: it was mistyped or used, or it expired");
+        fail(j, ERR_DENIED, JOIN_TOKEN_UNKNOWN);
     else {
         snprintf(text, sizeof text, "no member answers: %s", why);
         fail(j, status, text);

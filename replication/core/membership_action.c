@@ -174,7 +174,7 @@ static void join(struct member_wait *w, struct store_view *v)
     struct store_member m;
     char text[TEXT_MAX + 1];
     if (store_member_get(v, w->id, &m) != 0 || m.invitation.n == 0) {
-        member_request_finish(w, ERR_DENIED, "the token was used or withdrawn meanwhile", NULL);
+        member_request_finish(w, ERR_DENIED, JOIN_TOKEN_UNKNOWN, NULL);
     } else if (!slice_eq(m.name, slice_str(w->name))) {
         snprintf(text, sizeof text,
                  "the join token is for %.*s, this node is called %s: change the name in the configuration, or make a "
