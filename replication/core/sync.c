@@ -8,12 +8,17 @@
  * libraft may ask between applying a configuration and noting that it is committed, when it applies two in one go, as
  * after a start. Its snapshot would have the older one: the node's next life takes the newer one for uncommitted and,
  * as leader, refuses every change; once the log is cut off behind the entry it goes back to the old membership. An
- * error makes libraft ask again at its next step. */
+ * error makes libraft ask again at its next step.
+ *
+ * After a start libraft knows the last configuration but one to be committed before its commit index has got there. A
+ * snapshot of then would name members from behind its end, and no member that needs it would take it. */
 int core_fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
     struct replication *r = fsm->data;
     uint64_t noted = r->raft.configuration_uncommitted_index;
     if (noted != 0 && noted <= raft_commit_index(&r->raft))
+        return RAFT_BUSY;
+    if (r->raft.configuration_committed_index > raft_commit_index(&r->raft))
         return RAFT_BUSY;
     core_log_snapshot(r, raft_commit_index(&r->raft));
     *bufs = raft_malloc(sizeof **bufs);
