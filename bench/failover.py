@@ -67,12 +67,19 @@ class Writer(threading.Thread):
                 time.sleep(0.005)
 
 
+def listens(node):
+    """It votes a moment before it does."""
+    with socket.socket() as s:
+        return s.connect_ex((node["host"], node["imaps"])) == 0
+
+
 def wait_well(merlion, seconds=60):
-    """Until all members are voters in good state; returns the leader's number, from 1."""
+    """Until all members are voters in good state, and listen; returns the leader's number, from 1."""
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         s = merlion.status(0)
-        if s["leader"] and all(m["state"] == "ok" and m["role"] == "voter" and m["missing"] == 0 for m in s["members"]):
+        well = all(m["state"] == "ok" and m["role"] == "voter" and m["missing"] == 0 for m in s["members"])
+        if s["leader"] and well and all(listens(n) for n in merlion.nodes):
             return int(s["leader"].removeprefix("node"))
         time.sleep(0.1)
     raise SystemExit(f"bench: the cluster is not well {seconds} s after a kill: {s}")
