@@ -13,7 +13,8 @@ static void members_are_those_of_its_index(void **state)
         uint64_t commit, committed, uncommitted; /* the index; those of two configurations, as libraft has noted them */
         int result;
     } rows[] = {
-        {67, 60, 0, 0},          {67, 67, 80, 0},
+        {67, 60, 0, 0},
+        {67, 67, 80, 0},
         {80, 71, 80, RAFT_BUSY}, /* the last one is committed, and not noted yet */
         {67, 71, 80, RAFT_BUSY}, /* after a start: known to be committed, and not reached yet */
     };
