@@ -5,9 +5,9 @@ import time
 
 from support.clock import Clock
 from support.cluster import check, wait_for
-from support.mail import Imap
+from support.mail import Imap, until
 from support.sink import Behaviour, Sink
-from support.submit import Refused, Submit, Uncertain, message
+from support.submit import Submit, message
 
 DAY = 24 * 3600
 AHEAD = 2 * 3600
@@ -68,15 +68,6 @@ def arrive_once(later, names, at):
     check(max(later.names().values()) == 1, "some arrived twice")
 
 
-def first_client(node, user):
-    def connected():
-        try:
-            return Submit(node, user)
-        except (OSError, Refused, Uncertain):
-            return None
-    return wait_for(connected, 30, f"{node.name} takes no mail", every=0.005)
-
-
 def wrong_from_the_start(t, cluster, clocks, user, later):
     """After a power cut of all, one comes back with a clock that nothing has set yet, and is sent mail as soon as it listens."""
     names = []
@@ -87,7 +78,7 @@ def wrong_from_the_start(t, cluster, clocks, user, later):
         for n in cluster.nodes:
             start(cluster, n, clocks)
         names.append(f"start-{wrong.name}")
-        s = first_client(wrong, user)
+        s = until(lambda: Submit(wrong, user), 30, every=0.005)
         s.send(user, [f"{names[-1]}@later.example"], message(names[-1], user, "them"))
         s.close()
         cluster.wait_well()

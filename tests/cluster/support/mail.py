@@ -295,7 +295,7 @@ class Pop3:
         self.wire.close()
 
 
-def until(action, seconds, errors=(OSError, ConnectionError, Refused, Uncertain, ImapNo, socket.timeout)):
+def until(action, seconds, errors=(OSError, ConnectionError, Refused, Uncertain, ImapNo, socket.timeout), every=0.1):
     """Repeats action() while it fails like a server that is away; its value. For reads, never for sending mail."""
     deadline = time.monotonic() + seconds
     while True:
@@ -304,4 +304,4 @@ def until(action, seconds, errors=(OSError, ConnectionError, Refused, Uncertain,
         except errors as e:
             if time.monotonic() > deadline:
                 raise Failure(f"still failing after {seconds} s: {e!r}") from e
-            time.sleep(0.1)
+            time.sleep(every)
