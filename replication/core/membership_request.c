@@ -116,7 +116,14 @@ static void lead(struct member_wait *w)
         w->waits = true;
 }
 
-/* A new leader looks at the records first: a cluster's first one has to make its own before it can invite. */
+/* A new leader looks at the records first: a cluster's first one has to make its own before it can invite, and one that
+ * was made the cluster removes all others (alone.c), also who was invited meanwhile. */
+static bool turn_is_free(struct replication *r)
+{
+    const struct membership *m = &r->membership;
+    return m->turn == 0 && !m->proposing && m->looked_term == raft_current_term(&r->raft) && !atomic_load(&r->alone);
+}
+
 void member_requests_turn(struct replication *r)
 {
     struct membership *m = &r->membership;
@@ -126,7 +133,7 @@ void member_requests_turn(struct replication *r)
             continue;
         if (!core_is_leader(r)) {
             member_request_finish(w, ERR_NOTLEADER, member_leader_changed, NULL);
-        } else if (m->turn == 0 && !m->proposing && m->looked_term == raft_current_term(&r->raft)) {
+        } else if (turn_is_free(r)) {
             w->waits = false;
             m->turn = w->serial;
             read_begin(w);
