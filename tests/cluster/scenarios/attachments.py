@@ -5,12 +5,13 @@ import random
 import threading
 import time
 
-from scenarios.unfinished import BLOCKS_MB, LINKS_MB, Stranger, all_at_once
+from scenarios.unfinished import BLOCKS_MB, Stranger, all_at_once
 from support.cluster import check
 from support.mail import Imap
 from support.submit import Submit
 
 MB, PIECE = 1 << 20, 64 * 1024
+LINKS_MB = 26  # on their way to the other nodes
 KEPT_MB = 100  # blocks that were read, for who asks for the next piece (RECENT_MAX in node/node.c)
 
 

@@ -15,7 +15,8 @@ from support.ledger import make_message
 from support.mail import Imap, Smtp, Wire
 
 BLOCKS_MB = 0.4    # of each that sends: a few blocks, and what the allocator keeps of as many
-LINKS_MB = 26      # on their way to the other nodes
+AMPLE_MB = 26      # a tenth of the budget: up to here a message stays in memory until it has 2 MB; the allocator keeps that
+ENDING_MB = 12     # is read back and goes to the others: 8 pieces of 256 KB to each of two, plain and encrypted, and what is being packed
 PACE = 0.01        # seconds between two rounds of the neighbour
 
 
@@ -140,7 +141,7 @@ def run(t):
     check(not others, f"{len(others)} of {len(answers)} were not stored: {others[:3]}")
     print(f"UNFINISHED connections={count} mb={mb} idle={idle}MB peak={peak}MB quiet={quiet}ms sending={sending}ms held={held}ms "
           f"ending={ending}ms", flush=True)
-    check(peak <= idle + LINKS_MB + BLOCKS_MB * count, "messages that come in are in memory")
+    check(peak <= idle + AMPLE_MB + ENDING_MB + BLOCKS_MB * count, "messages that come in are in memory")
 
     wait_for(lambda: node.metric("merlion_in_flight_bytes") == 0, 30, "memory of ended connections is still held")
     wait_for(lambda: not drafts(cluster), 60, "what was not finished is still on a disk")
