@@ -196,11 +196,14 @@ def watchdog(operator):
     say("a node that stood still was started anew by the watchdog")
 
 
-def well(operator):
-    """Nothing is wrong, says the first node, but that nobody gave the others a certificate; and both mails are on all."""
+def well(operator, warnings=()):
+    """Nothing is wrong, says the first node, but these, and that nobody gave the others a certificate; and both mails are on all."""
     m, deadline = operator.machines["mail1"], time.monotonic() + 60
-    while m.output("mailctl status >status; [ $? -le 1 ] && ! grep '^!' status | grep -qv 'no mail program trusts' && echo well") != ["well"]:
-        check(time.monotonic() < deadline, "\n".join(m.output("mailctl status")))
+    while True:
+        *said, code = m.output("mailctl status; echo $?")
+        if code in ("0", "1") and [line for line in said if line.startswith("!") and "no mail program trusts" not in line] == list(warnings):
+            break
+        check(time.monotonic() < deadline, "\n".join(said))
         time.sleep(0.2)
     for other in operator.machines.values():
         seen = subjects(other.address)
@@ -244,7 +247,7 @@ def majority_lost(operator):
         if name == "mail2" and not operator.machines["mail2"].is_running():
             operator.machines["mail2"].boot()
         operator.do(operator.machines[name], command)
-    well(operator)
+    well(operator, ["! cluster: if one of its two voters is lost, mail stands still: add a third node"])
 
 
 def main(below, folder, much, *debs):
