@@ -101,18 +101,13 @@ static void the_removed_stop_nobody(void **state)
 static void who_is_invited_at_once_is_not_taken_for_lost(void **state)
 {
     enum { NEW = 3 };
-    struct err_detail e = {""};
-    char token[8192];
     (void)state;
     cluster_grow(&c, 3);
     for (int i = 0; i < 3; i++)
         cluster_kill(&c, i);
     recover(0);
     assert_true(cluster_start(&c, 0));
-    cluster_invite(&c, NEW, 0, token, sizeof token);
-    if (replication_join(node_dir(&c, NEW), "n3", token, &e) != 0)
-        fail_msg("join: %s", e.text);
-    assert_true(cluster_start(&c, NEW));
+    cluster_join(&c, NEW, 0);
     assert_string_equal(node_ask(&c, NEW, "set goes on"), "ok");
     cluster_stop(&c, NEW);
     cluster_stop(&c, 0);
