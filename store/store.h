@@ -30,6 +30,7 @@ enum {
     STORE_FORMAT_FIRST = 1,
     STORE_FORMAT_WEIGHED = 2,     /* keywords count in a step */
     STORE_FORMAT_EQUAL_MAILS = 2, /* retries are told from equal mails and from refused ones (store/apply/retry.c) */
+    STORE_FORMAT_DURABLE = 3,     /* the durability rules that docs/formats.md lists for format 3 */
 };
 extern const uint32_t store_format_newest;
 /* DIR/format has the highest one that anything in the folder may be of, so that an earlier build touches nothing which it
