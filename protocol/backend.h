@@ -414,6 +414,7 @@ struct write {
     const struct foreign_recipient *foreign; /* DELIVER: to be queued; account_n may be 0 then */
     unsigned foreign_n;
     uint64_t submitter;       /* DELIVER: the account that sends, 0: none. ERR_DENIED when it may not log in any more */
+    bool identified;          /* DELIVER: it arrived with a Message-ID. Only then can it be suppressed as a retry */
     unsigned skip;            /* DELIVER: octets at the front of the body that do not go out (our Return-Path) */
     bool utf8, eight, binary; /* DELIVER with foreign: the transaction said SMTPUTF8; octets above 127; BINARYMIME */
     bool ret_full, ret_headers;

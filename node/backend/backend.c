@@ -215,6 +215,8 @@ static void backend_answered(struct backend *b, const struct write *w)
 {
     struct write part;
     unsigned at = 0;
+    if (!w->identified)
+        return;
     do {
         at = part_of(w, at, &part);
         answers_add(worker_of(b)->services->answers, part.receipt, clock_steady_ms());

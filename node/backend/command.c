@@ -67,7 +67,8 @@ static void pack_deliver(struct arena *a, Merlion__Command *c, const struct writ
     op->accounts = (uint64_t *)w->accounts;
     op->internal_ms = w->messages[0].internal_ms;
     op->sender = text(a, w->sender);
-    op->fingerprint = (ProtobufCBinaryData){sizeof w->receipt, (uint8_t *)w->receipt};
+    if (w->identified)
+        op->fingerprint = (ProtobufCBinaryData){sizeof w->receipt, (uint8_t *)w->receipt};
     op->again = p->again;
     op->again_of = p->again_of;
     op->submitter = w->submitter;

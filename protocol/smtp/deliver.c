@@ -315,7 +315,8 @@ static void deliver_done(struct backend_op *op)
         smtp_close_with(m, "4.4.0", "Not known whether the message is stored, closing");
     else
         outcomes_reply(m, op->status);
-    if (op->status == 0 && !m->session.hung_up && m->session.backend->ops->answered)
+    /* Also after the end of input: a client that half-closed can still read the reply. */
+    if (op->status == 0 && m->session.backend->ops->answered)
         m->session.backend->ops->answered(m->session.backend, &m->write);
     if (op->status == 0)
         smtp_receipt_send(m);
@@ -378,6 +379,7 @@ static void deliver_start(struct smtp *m, enum special_use use)
                               .foreign = t->foreign,
                               .foreign_n = (unsigned)t->foreign_n,
                               .submitter = smtp_submits(m) ? m->account : 0,
+                              .identified = m->facts.identified,
                               .skip = m->skip,
                               .utf8 = t->params.utf8,
                               .eight = m->content.eight || m->eight,

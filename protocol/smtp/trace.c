@@ -105,6 +105,14 @@ bool smtp_header_has_bare(struct slice header)
     return false;
 }
 
+static bool has_identifier(struct slice value)
+{
+    for (size_t i = 0; i < value.n; i++)
+        if (!strchr("<> \t\r\n", value.p[i]))
+            return true;
+    return false;
+}
+
 void smtp_header_look(struct slice message, struct smtp_header_facts *f_r)
 {
     struct slice header = slice_first(message, header_length(message));
@@ -117,7 +125,9 @@ void smtp_header_look(struct slice message, struct smtp_header_facts *f_r)
             f_r->received++;
         else if (slice_ieq(field.name, SLICE_LITERAL("Date")))
             f_r->date = true;
-        else if (slice_ieq(field.name, SLICE_LITERAL("Message-ID")))
+        else if (slice_ieq(field.name, SLICE_LITERAL("Message-ID"))) {
             f_r->message_id = true;
+            f_r->identified |= has_identifier(field.value);
+        }
     }
 }

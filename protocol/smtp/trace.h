@@ -38,6 +38,7 @@ bool smtp_header_has_bare(struct slice header);
 struct smtp_header_facts {
     unsigned received; /* Received: fields */
     bool date, message_id;
+    bool identified;  /* its Message-ID field is not blank or "<>" */
     uint64_t reports; /* it is one of ours for the journal, of one, of one …: how often (journal.c) */
 };
 void smtp_header_look(struct slice message, struct smtp_header_facts *f_r);

@@ -146,13 +146,13 @@ static void neighbours_drop(struct store *s, struct slice fingerprint)
     }
 }
 
-static void recent_put(struct store *s, const Merlion__Deliver *d, struct slice targets)
+static void recent_put(struct store *s, const Merlion__Deliver *d, int64_t time_ms, struct slice targets)
 {
     struct slice v, fingerprint = fingerprint_of(d->fingerprint);
     bool known = batch_get(s, TABLE_RECENT, fingerprint, &v);
     if (!known && s->st.recent >= s->recent_max)
         return;
-    struct recent_record r = {.time_ms = s->st.time_ms, .targets = targets};
+    struct recent_record r = {.time_ms = time_ms, .targets = targets};
     struct buf *b = batch_value(s);
     record_recent_write(b, &r);
     batch_put(s, TABLE_RECENT, fingerprint, buf_slice(b));
@@ -191,12 +191,15 @@ void retry_remember(struct store *s, const Merlion__Deliver *d, const int32_t *s
     struct buf new = {0}, targets = {0};
     if (!fingerprint_given(d))
         return;
-    if (!recent_get(s, d, &r))
+    bool live = recent_get(s, d, &r);
+    if (!live)
         r = (struct recent_record){0};
+    /* A later copy never extends the window. The time is also the record's version (Deliver.again_of), so it steps back. */
+    int64_t time_ms = live && s->st.format >= STORE_FORMAT_DURABLE ? r.time_ms - 1 : s->st.time_ms;
     targets_new(d, &r, s->st.format >= STORE_FORMAT_EQUAL_MAILS ? status : NULL, &new);
     targets_merge(r.targets, buf_slice(&new), &targets);
     neighbours_drop(s, fingerprint_of(d->fingerprint));
-    recent_put(s, d, buf_slice(&targets));
+    recent_put(s, d, time_ms, buf_slice(&targets));
     buf_close(&new);
     buf_close(&targets);
 }

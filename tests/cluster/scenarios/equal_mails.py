@@ -1,5 +1,8 @@
 """A mail that comes again as its answer was lost is stored once; equal mails that were all answered are all there."""
 import concurrent.futures
+import socket
+import struct
+import time
 
 from scenarios.trace import trace
 from support.cluster import Failure, check
@@ -50,18 +53,60 @@ def after_a_burst(t, node, user):
     t.say("behind a burst two are two")
 
 
-def answer_lost(t, nodes, user):
-    """Its sender hangs up behind the final dot."""
+def until_data(node, user):
+    s = Smtp(node)
+    s.command(f"MAIL FROM:<{SENDER}>\r\nRCPT TO:<{user}>\r\nDATA".encode())
+    for code in 250, 250, 354:
+        s.expect(code)
+    return s
+
+
+def half_closed(t, node, user):
+    """As nc -N does: the end of input follows QUIT, and all replies are read."""
+    for _ in range(2):
+        s = until_data(node, user)
+        s.wire.send(dot_stuff(text("half-closed")) + b"QUIT\r\n")
+        s.wire.sock.shutdown(socket.SHUT_WR)
+        s.expect(250)
+        s.close()
+    check(count(node, user, "half-closed") == 2, "a client that half-closed counts as unanswered")
+    t.say("a client that half-closes has been answered")
+
+
+def node_ends(t, cluster, user):
+    """Right after the 250. A crash leaves doubt, which counts only for a message that has its own Message-ID."""
+    for subject, header, end in (("stopped", "Message-ID: <stopped@equal>\r\n", "stop"), ("killed", "", "kill"),
+                                 ("blank", "Message-ID: <>\r\n", "kill")):
+        message = f"From: {SENDER}\r\n{header}Subject: {subject}\r\n\r\nThe disk is full.\r\n".encode()
+        first, second = cluster.follower(), cluster.leader()
+        s = Smtp(first)
+        s.send(SENDER, [user], message)
+        s.quit()
+        getattr(first, end)()
+        s = Smtp(second)
+        s.send(SENDER, [user], message)
+        s.quit()
+        check(count(second, user, subject) == 2, f"{subject}: two messages were acknowledged, and one is stored")
+        first.start()
+        cluster.wait_well()
+    t.say("a node that stops or dies after its 250 loses no identical message")
+
+
+def answer_lost(t, cluster, user):
+    """The sender's connection is reset while the message waits for a majority."""
+    nodes = cluster.nodes
     for attempt in range(20):
         subject = f"lost-{attempt:02}"
-        s = Smtp(nodes[0])
-        s.command(f"MAIL FROM:<{SENDER}>\r\nRCPT TO:<{user}>\r\nDATA".encode())
-        for code in 250, 250, 354:
-            s.expect(code)
-        nodes[0].pause()  # it finds the end of the connection right behind the dot
+        s = until_data(nodes[0], user)
+        for n in nodes[1:]:
+            n.pause()
         s.wire.send(dot_stuff(text(subject)))
+        time.sleep(0.1)
+        s.wire.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         s.close()
-        nodes[0].resume()
+        time.sleep(0.1)
+        for n in nodes[1:]:
+            n.resume()
         send(nodes[1], user, subject)
         steps = [r["step"] for r in trace(nodes[2], f"{subject}@equal")[1] if r["step"] in ("delivered", "repeated")]
         check(steps.count("delivered") == count(nodes[2], user, subject), f"mailctl trace says {steps}")
@@ -76,5 +121,7 @@ def run(t):
     user = cluster.add_users(1)[0]
     at_once(t, cluster.nodes, user)
     after_a_burst(t, cluster.nodes[0], user)
-    answer_lost(t, cluster.nodes, user)
+    half_closed(t, cluster.nodes[0], user)
+    answer_lost(t, cluster, user)
+    node_ends(t, cluster, user)
     cluster.verify()

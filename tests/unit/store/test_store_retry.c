@@ -274,6 +274,36 @@ static void test_forgotten(void **state)
     fx_close(&m.f);
 }
 
+/* A message repeated every 25 minutes is stored again once the first one's hour is over. */
+static void test_window_not_extended(void **state)
+{
+    struct mail m;
+    (void)state;
+    start(&m);
+    struct delivery d = {.body = 1, .fingerprint = 7, .accounts = &m.a, .n = 1, .again = true};
+    for (unsigned i = 0; i < 4; i++, m.f.time_ms += (int64_t)25 * 60 * 1000) {
+        assert_int_equal(deliver(&m, &d), 0);
+        assert_int_equal(inbox(&m, m.a), i < 3 ? 1 : 2);
+    }
+    fx_close(&m.f);
+}
+
+/* One lost answer accounts for one retry: a second waiter has to wait for that retry's answer. */
+static void test_two_waiters(void **state)
+{
+    struct mail m;
+    (void)state;
+    start(&m);
+    struct delivery d = {.body = 1, .fingerprint = 7, .accounts = &m.a, .n = 1};
+    assert_int_equal(deliver(&m, &d), 0);
+    assert_int_equal(deliver(&m, &d), ERR_CONFLICT);
+    d.again = true;
+    d.again_of = m.f.result->id;
+    assert_int_equal(deliver(&m, &d), 0);
+    assert_int_equal(deliver(&m, &d), ERR_CONFLICT);
+    fx_close(&m.f);
+}
+
 static size_t targets_n(struct mail *m)
 {
     uint8_t fingerprint[16];
@@ -311,10 +341,18 @@ static void test_over_and_over(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_required),      cmocka_unit_test(test_journal),     cmocka_unit_test(test_retry),
-        cmocka_unit_test(test_answered),      cmocka_unit_test(test_recipients),  cmocka_unit_test(test_forgotten),
-        cmocka_unit_test(test_over_and_over), cmocka_unit_test(test_three_equal), cmocka_unit_test(test_crowded),
+        cmocka_unit_test(test_required),
+        cmocka_unit_test(test_journal),
+        cmocka_unit_test(test_retry),
+        cmocka_unit_test(test_answered),
+        cmocka_unit_test(test_recipients),
+        cmocka_unit_test(test_forgotten),
+        cmocka_unit_test(test_over_and_over),
+        cmocka_unit_test(test_three_equal),
+        cmocka_unit_test(test_crowded),
         cmocka_unit_test(test_refused),
+        cmocka_unit_test(test_window_not_extended),
+        cmocka_unit_test(test_two_waiters),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
