@@ -1,7 +1,6 @@
 /* Is the state whole? The digest says so: the position record has a checksum, and in it the digest that was kept while
  * commands were applied; a file whose pages are in order (store/check/pages.h) and whose records add up to that digest holds
  * what was applied, and nothing else. What the records mean is store_scrub's. */
-#include "base/log.h"
 #include "store/check/pages.h"
 #include "store/tables/checkpoint.h"
 
@@ -61,29 +60,15 @@ static int folder_check(const char *path, bool live, const struct store_watch *w
     return digest_check(&w, pages_check_folder(path, live, &c, e), e);
 }
 
-/* What came after the last checkpoint may be damaged where the checkpoint is not: a disk that went away under a running
- * machine, a copy of it by other means than ours. */
-static int closed_check(const char *path, const struct store_watch *watch, struct err_detail *e)
-{
-    bool back;
-    struct err_detail found = {""};
-    int rc = checkpoint_restore(path, false, &back, e);
-    if (rc || (rc = folder_check(path, false, watch, &found)) == 0)
-        return rc;
-    if (rc == ERR_CORRUPT && !back && checkpoint_restore(path, true, &back, NULL) == 0 && back) {
-        log_event(LOG_WARN, "the state was damaged after its last checkpoint", LOG_S("why", found.text));
-        rc = folder_check(path, false, watch, &found);
-    }
-    return rc ? err_set(e, rc, "%s", found.text) : 0;
-}
-
 int store_check_files(const char *dir, bool live, const struct store_watch *watch, struct err_detail *e)
 {
     int rc = live ? 0 : store_files_recover(dir, e);
     if (rc || !store_files_has(dir, "state"))
         return rc;
     char *path = store_files_path(dir, "state");
-    rc = live ? folder_check(path, true, watch, e) : closed_check(path, watch, e);
+    rc = live ? 0 : checkpoint_restore(path, e);
+    if (rc == 0)
+        rc = folder_check(path, live, watch, e);
     mem_free(path);
     return rc;
 }

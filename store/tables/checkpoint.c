@@ -6,18 +6,16 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-/* Record, little-endian: u32 magic, u32 version, u64 number, u32 page size, u32 0, start of the machine, meta page, u64
- * checksum. The one with the higher number counts; it lies in place number % 2. */
+/* Record, little-endian: u32 magic, u32 version, u64 number, u32 page size, 44 zero bytes, meta page, u64
+ * checksum (earlier releases put the kernel's boot id into the last 40 zeros). The one with the higher number counts; it lies in place number % 2. */
 enum {
     MAGIC = 0x504b4c4d /* "MLKP" */,
     VERSION = 1,
-    BOOT_SIZE = 40,
     META_SIZE = 152, /* what LMDB uses of the page (store/check/pages.c has the layout) */
     META_PAGE_SIZE = 40,
     META_TREES = META_PAGE_SIZE, /* and all behind them */
     META_TXN = 144,
-    AT_BOOT = 24,
-    AT_META = AT_BOOT + BOOT_SIZE,
+    AT_META = 64,
     AT_CHECKSUM = AT_META + META_SIZE,
     RECORD_SIZE = AT_CHECKSUM + 8,
     PLACE_SIZE = 4096
@@ -26,7 +24,6 @@ enum {
 struct kept {
     uint64_t number; /* 0: nothing */
     uint32_t page_size;
-    char boot[BOOT_SIZE]; /* zeros: unknown */
     uint8_t meta[META_SIZE];
 };
 
@@ -34,17 +31,6 @@ struct checkpoint {
     int fd;
     struct kept last;
 };
-
-/* A text that differs after each start of the machine; zeros when there is none. */
-static void boot_read(char out[BOOT_SIZE])
-{
-    memset(out, 0, BOOT_SIZE);
-    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || read(fd, out, BOOT_SIZE - 1) <= 0)
-        memset(out, 0, BOOT_SIZE);
-    if (fd >= 0)
-        close(fd);
-}
 
 static uint64_t meta_txn(const uint8_t *meta)
 {
@@ -61,8 +47,7 @@ static void record_write(uint8_t out[RECORD_SIZE], const struct kept *k)
     put_le32(out + 4, VERSION);
     put_le64(out + 8, k->number);
     put_le32(out + 16, k->page_size);
-    put_le32(out + 20, 0);
-    memcpy(out + AT_BOOT, k->boot, BOOT_SIZE);
+    memset(out + 20, 0, AT_META - 20);
     memcpy(out + AT_META, k->meta, META_SIZE);
     put_le64(out + AT_CHECKSUM, checksum64(slice_make(out, AT_CHECKSUM)));
 }
@@ -74,7 +59,6 @@ static bool record_read(const uint8_t in[RECORD_SIZE], struct kept *k_r)
         return false;
     k_r->number = get_le64(in + 8);
     k_r->page_size = get_le32(in + 16);
-    memcpy(k_r->boot, in + AT_BOOT, BOOT_SIZE);
     memcpy(k_r->meta, in + AT_META, META_SIZE);
     return true;
 }
@@ -152,20 +136,18 @@ static bool is_newest(int fd, const struct kept *k)
            memcmp(now.meta + META_TREES, k->meta + META_TREES, META_SIZE - META_TREES) == 0;
 }
 
-int checkpoint_restore(const char *path, bool always, bool *back_r, struct err_detail *e)
+int checkpoint_restore(const char *path, struct err_detail *e)
 {
     struct kept k = {0};
-    char boot[BOOT_SIZE];
     int kept = file_open(path, "checkpoint", O_RDONLY), fd = file_open(path, "data.mdb", O_RDWR), rc = 0;
     if (kept >= 0)
         last_read(kept, &k);
-    boot_read(boot);
-    bool lived = boot[0] && memcmp(boot, k.boot, BOOT_SIZE) == 0;
-    *back_r = k.number && fd >= 0 && (always || (!lived && !is_newest(fd, &k)));
-    if (*back_r && metas_write(fd, &k))
-        rc = err_set(e, ERR_IO, "put the checkpoint of %s back: %s", path, strerror(errno));
-    if (*back_r && rc == 0)
-        log_event(LOG_INFO, "the state is put back to its last checkpoint", LOG_U("commit", meta_txn(k.meta)));
+    if (k.number && fd >= 0) {
+        if (!is_newest(fd, &k))
+            log_event(LOG_INFO, "the state is put back to its last checkpoint", LOG_U("commit", meta_txn(k.meta)));
+        if (metas_write(fd, &k))
+            rc = err_set(e, ERR_IO, "put the checkpoint of %s back: %s", path, strerror(errno));
+    }
     if (kept >= 0)
         close(kept);
     if (fd >= 0)
@@ -197,14 +179,12 @@ static int first_make(struct checkpoint *c, const char *path, int fd)
     if (fd < 0 || c->fd < 0 || places_make(c->fd) || fdatasync(fd) || meta_newest(fd, &k))
         return err_from_errno(errno);
     last_read(c->fd, &c->last);
-    boot_read(k.boot);
     return keep(c, &k);
 }
 
 int checkpoint_open(const char *path, struct checkpoint **c_r, struct err_detail *e)
 {
-    bool back;
-    int rc = checkpoint_restore(path, false, &back, e);
+    int rc = checkpoint_restore(path, e);
     if (rc)
         return rc;
     struct checkpoint *c = mem_zalloc(sizeof *c);
@@ -254,13 +234,9 @@ static int meta_of(const struct store_view *v, struct kept *k)
     return info.me_last_txnid == txn && meta_txn(k->meta) == txn ? 0 : ERR_STALE;
 }
 
-/* After a sync that failed the kernel may show pages that are not on disk, as if they were: no start may trust them. */
-static int distrust(struct checkpoint *c, const char *what)
+static int failed(const char *what)
 {
-    struct kept k = c->last;
     log_event(LOG_ERROR, "no checkpoint", LOG_S("failed", what), LOG_S("why", strerror(errno)));
-    memset(k.boot, 0, BOOT_SIZE);
-    (void)keep(c, &k);
     return ERR_IO;
 }
 
@@ -289,7 +265,7 @@ int checkpoint_make(struct checkpoint *c, const struct store_view *v)
     if (rc == 0)
         rc = portions_write(v->env->env, k.page_size);
     if (rc || mdb_env_sync(v->env->env, 1))
-        return distrust(c, "sync");
+        return failed("sync");
     rc = keep(c, &k);
-    return rc == ERR_IO ? distrust(c, "write") : rc;
+    return rc == ERR_IO ? failed("write") : rc;
 }

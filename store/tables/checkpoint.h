@@ -4,9 +4,8 @@
  *
  * LMDB writes over no page that a reader sees. So as long as a view stays on the commit of the last checkpoint, all of it
  * is on disk, whatever was written since; all that can be lost is its meta page, which says where its trees begin. That is
- * kept beside, in two places in turn, and put back when the machine was started since: commits that came later may lack
- * pages. When the process alone died they lack none, as the kernel has them. Where the number of the machine's start
- * tells too little, the reading for damage at each start knows: its digest proves a state whole (store/check/whole.c). */
+ * kept beside, in two places in turn, and put back at every start. Later commits are never trusted: after a power cut they may
+ * lack pages, and after a failed sync the kernel may show pages that are not on disk. The Raft log replays them. */
 #ifndef STORE_TABLES_CHECKPOINT_H
 #define STORE_TABLES_CHECKPOINT_H
 
@@ -14,9 +13,8 @@
 
 struct checkpoint; /* the open file; one thread at a time */
 
-/* Nobody has the environment in the folder `path` open. Puts the last checkpoint back if the machine was started since it
- * was made, or that cannot be told; always: in any case. *back_r: it was; false too when there is none. */
-int checkpoint_restore(const char *path, bool always, bool *back_r, struct err_detail *e);
+/* Puts the last checkpoint back, if there is one. Nobody has the environment in the directory `path` open. */
+int checkpoint_restore(const char *path, struct err_detail *e);
 /* The space that checkpoint_open will need there, for who cannot go back by then. */
 int checkpoint_reserve(const char *path, struct err_detail *e);
 /* Before LMDB opens it for writing without syncs: all that is there becomes durable, and the first checkpoint. */

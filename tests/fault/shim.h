@@ -86,9 +86,6 @@ void power_name_end(struct change *c, bool done);
 /* Around a sync: what was recorded before the mark was taken is durable after. */
 uint64_t power_sync_begin(void);
 void power_sync_end(int fd, uint64_t mark);
-/* The file from which a process learns that the machine was started again: another one after each power cut. Negative:
- * there was none yet. */
-int power_boot_open(void);
 /* Undoes what is not durable, and dies. */
 _Noreturn void power_die(uint64_t seed);
 

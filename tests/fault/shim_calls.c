@@ -272,9 +272,6 @@ EXPORT int posix_fallocate64(int fd, off64_t at, off64_t n)
 
 static int do_open(int dir, const char *name, int flags, mode_t mode)
 {
-    int boot = shim_active() && strcmp(name, "/proc/sys/kernel/random/boot_id") == 0 ? power_boot_open() : -1;
-    if (boot >= 0)
-        return boot;
     char path[PATH_SIZE];
     if (!name_ours(dir, name, path))
         return (int)raw(SYS_openat, dir, address(name), flags, mode, 0, 0);

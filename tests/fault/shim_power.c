@@ -377,28 +377,6 @@ static bool all_stopped(pid_t pid)
     return stopped;
 }
 
-/* ---- the next start of the machine ---- */
-
-static const char boot_name[] = "boot_id";
-
-static void boot_next(void)
-{
-    struct timespec now = {0, 0};
-    uint8_t text[40];
-    raw(SYS_clock_gettime, CLOCK_REALTIME, (long)(intptr_t)&now, 0, 0, 0);
-    int n = snprintf((char *)text, sizeof text, "%016llx%016llx", (unsigned long long)now.tv_sec,
-                     (unsigned long long)now.tv_nsec);
-    int fd = (int)raw(SYS_openat, attic, (long)(intptr_t)boot_name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600, 0);
-    raw_write(fd, text, (size_t)n, 0);
-    raw(SYS_close, fd, 0, 0, 0, 0);
-}
-
-int power_boot_open(void)
-{
-    attic_open();
-    return raw_open(attic, boot_name, O_RDONLY);
-}
-
 /* In a child: stops the process, undoes, and ends it. Its sockets and locks are not held any longer than by itself. */
 static _Noreturn void end_from_outside(pid_t pid, uint64_t seed)
 {
@@ -406,7 +384,6 @@ static _Noreturn void end_from_outside(pid_t pid, uint64_t seed)
     for (unsigned i = 0; i < 50000 && !all_stopped(pid); i++)
         raw(SYS_nanosleep, (long)(intptr_t) & (struct timespec){0, 100000}, 0, 0, 0, 0);
     unsigned gone = undo(seed);
-    boot_next();
     size_t n = strlen(control->last);
     snprintf(control->last + n, sizeof control->last - n, ", %u changes gone", gone);
     raw(SYS_close_range, 0, UINT32_MAX, 0, 0, 0);

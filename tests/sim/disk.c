@@ -20,7 +20,6 @@ enum {
     SLOW_TIMES = 16,
     STALL_MIN_MS = 1000,
     STALL_MAX_MS = 4000,
-    BOOT_TOLD = 8,
     KEPT_EVERY = 8
 };
 
@@ -187,24 +186,9 @@ void sim_disk_wipe(struct sim_host *h)
 
 /* ---- crash ---- */
 
-const char disk_boot_path[] = "/proc/sys/kernel/random/boot_id";
-static unsigned boots[SIM_HOSTS_MAX];
-
-int disk_boot_open(void)
-{
-    char path[440], text[40];
-    unsigned host = sim_host_index(sim_host_now());
-    snprintf(path, sizeof path, "%s/boot%u", root, host);
-    int fd = __real_open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    int n = snprintf(text, sizeof text, "%08u-%08u", host, boots[host]);
-    ENSURE(fd >= 0 && __real_pwrite(fd, text, (size_t)n, 0) == n);
-    return fd;
-}
-
 void sim_disk_crash(struct sim_host *h, bool power)
 {
     unsigned host = sim_host_index(h);
-    boots[host] += power && sim_below(BOOT_TOLD); /* else: the disk alone went away, or it is some container */
     watches[host].left = 0;
     disk_lmdb_crash(host, power);
     disk_files_crash(host, power);

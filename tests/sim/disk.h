@@ -16,9 +16,6 @@ void disk_tree_remove(const char *path);
 void disk_path_move(char **path, const char *from, const char *to);
 bool disk_path_under(const char *path, const char *folder);
 uint64_t disk_step(void); /* numbers writes and changes of names, in order */
-extern const char disk_boot_path[];
-int disk_boot_open(
-    void); /* the kernel's file that differs after each start of the machine, of the host whose code runs */
 
 /* ---- disk_file.c: what was written to files and not synced ---- */
 

@@ -254,8 +254,6 @@ int __wrap_open(const char *path, int flags, ...)
     va_start(ap, flags);
     mode_t mode = flags & O_CREAT ? va_arg(ap, mode_t) : 0;
     va_end(ap);
-    if (strcmp(path, disk_boot_path) == 0)
-        return disk_boot_open();
     return disk_host_of(path) ? open_path(path, flags, mode) : __real_open(path, flags, mode);
 }
 

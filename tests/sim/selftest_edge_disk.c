@@ -354,34 +354,6 @@ static void unsynced_pages_are_lost(void **state)
     assert_in_range(edge_histories(lmdb_loose), 10, 39);
 }
 
-/* ---- the machine's start ---- */
-
-static void boot_run(void *arg)
-{
-    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-    CHECK(fd >= 0 && read(fd, arg, 8 + 1 + 8) == 17);
-    close(fd);
-}
-
-static void boots(void *arg)
-{
-    char id[3][32] = {""};
-    (void)arg;
-    edge_on(1, boot_run, id[0]);
-    sim_host_crash(sim_host(1), false);
-    edge_on(1, boot_run, id[1]);
-    sim_host_crash(sim_host(1), true);
-    edge_on(1, boot_run, id[2]);
-    CHECK(strcmp(id[0], id[1]) == 0);
-    edge_told += strcmp(id[1], id[2]) != 0;
-}
-
-static void power_cuts_start_the_machine(void **state)
-{
-    (void)state;
-    assert_in_range(edge_histories(boots), 25, 39); /* now and then it cannot be told */
-}
-
 int edge_disk(void)
 {
     const struct CMUnitTest tests[] = {
@@ -389,7 +361,6 @@ int edge_disk(void)
         cmocka_unit_test(changes_of_names_are_taken_back), cmocka_unit_test(synced_names_stay),
         cmocka_unit_test(disk_full_and_errors_are_told),   cmocka_unit_test(crashes_come_in_the_midst_of_writes),
         cmocka_unit_test(the_last_commit_is_kept),         cmocka_unit_test(unsynced_pages_are_lost),
-        cmocka_unit_test(power_cuts_start_the_machine),
     };
     return cmocka_run_group_tests_name("edge: disk", tests, NULL, NULL);
 }

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { PAGE = 4096, PLACE = 4096, BOOT_AT = 24, SUM_AT = 216, ROUNDS = 12 };
+enum { PAGE = 4096, PLACE = 4096, ROUNDS = 12 };
 
 /* In the place of LMDB's. */
 static bool sync_fails;
@@ -101,22 +101,6 @@ static void pages_lose(struct run *r)
     close(fd);
 }
 
-/* As if the checkpoints had been made before the machine was started. */
-static void machine_starts(const struct run *r)
-{
-    uint8_t raw[SUM_AT + 8];
-    int fd = open(r->kept, O_RDWR);
-    for (unsigned place = 0; place < 2; place++) {
-        assert_int_equal(pread(fd, raw, sizeof raw, place * PLACE), sizeof raw);
-        bool is = get_le64(raw + SUM_AT) == checksum64(slice_make(raw, SUM_AT));
-        raw[BOOT_AT] ^= 1;
-        put_le64(raw + SUM_AT, checksum64(slice_make(raw, SUM_AT)));
-        if (is)
-            assert_int_equal(pwrite(fd, raw, sizeof raw, place * PLACE), sizeof raw);
-    }
-    close(fd);
-}
-
 static void place_damage(const struct run *r, unsigned place)
 {
     int fd = open(r->kept, O_RDWR);
@@ -161,7 +145,6 @@ static void test_power_cut(void **state)
         changes(&r, (unsigned)dice(&r.seed, 60));
         die(&r);
         pages_lose(&r);
-        machine_starts(&r);
         assert_int_equal(check(&r), 0);
         struct store_position p = opened(&r);
         assert_true(p.index == r.at.index && sum128_eq(p.digest, r.at.digest));
@@ -172,7 +155,7 @@ static void test_power_cut(void **state)
     }
 }
 
-/* The machine went on: nothing is taken back. */
+/* The kernel still has every page, and the state goes back all the same: one restart path for every kind of crash. */
 static void test_process_died(void **state)
 {
     struct run r;
@@ -184,22 +167,7 @@ static void test_process_died(void **state)
     die(&r);
     assert_int_equal(check(&r), 0);
     struct store_position p = opened(&r);
-    assert_true(p.index == before.index && before.index > r.at.index);
-    run_end(&r);
-}
-
-/* Pages are gone though the machine went on, or seems to have: the reading for damage finds it, and the way back. */
-static void test_disk_went_away(void **state)
-{
-    struct run r;
-    (void)state;
-    run_begin(&r, 6);
-    changes(&r, 40);
-    die(&r);
-    pages_lose(&r);
-    assert_int_equal(check(&r), 0);
-    struct store_position p = opened(&r);
-    assert_int_equal(p.index, r.at.index);
+    assert_true(p.index == r.at.index && before.index > r.at.index);
     run_end(&r);
 }
 
@@ -250,7 +218,6 @@ static void test_file_damaged(void **state)
         for (unsigned i = 0; i < 2; i++)
             if (places >> i & 1)
                 place_damage(&r, i);
-        machine_starts(&r);
         int rc = check(&r);
         assert_true(rc == 0 || (rc == ERR_CORRUPT && places != 3));
         if (rc)
@@ -258,7 +225,6 @@ static void test_file_damaged(void **state)
         uint64_t index = opened(&r).index;
         assert_true(rc ? index == 0 : places == 3 ? index > r.at.index : index <= r.at.index);
         store_close(&r.f.s);
-        machine_starts(&r);
         assert_int_equal(check(&r), 0);
         assert_int_equal(opened(&r).index, index);
         run_end(&r);
@@ -268,8 +234,8 @@ static void test_file_damaged(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_power_cut),   cmocka_unit_test(test_process_died), cmocka_unit_test(test_disk_went_away),
-        cmocka_unit_test(test_sync_failed), cmocka_unit_test(test_view_too_old), cmocka_unit_test(test_file_damaged),
+        cmocka_unit_test(test_power_cut),    cmocka_unit_test(test_process_died), cmocka_unit_test(test_sync_failed),
+        cmocka_unit_test(test_view_too_old), cmocka_unit_test(test_file_damaged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
