@@ -7,6 +7,7 @@
 #include "node/upkeep/folder.h"
 #include "node/upkeep/recover.h"
 #include "node/upkeep/restore.h"
+#include "node/upkeep/skip.h"
 #include "replication/replication.h"
 
 #include <malloc.h>
@@ -28,6 +29,8 @@ static const char help[] =
     "                           damaged, 4 index damaged. A node that starts heals both by itself.\n"
     "  maild recover [--lead]   when a majority of the nodes is lost for ever: says what this stopped node has,\n"
     "                           and with --lead makes it the whole cluster\n"
+    "  maild skip [INDEX.PLACE] when every node exits with \"apply failed\" at each start: shows the command of the\n"
+    "                           log that fails on this stopped node, and with its number skips it\n"
     "  maild reset [--yes]      makes a stopped node ready to join anew\n"
     "  maild restore FOLDER     makes a new cluster out of a backup (mailctl backup), with this node as its first:\n"
     "        [--point TIME]     of its newest point unless told\n"
@@ -44,8 +47,8 @@ static const char help[] =
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2 };
 
 struct arguments {
-    const char *config, *folder, *point;
-    bool check_config, check, join, recover, lead, reset, yes, restore;
+    const char *config, *folder, *point, *skipped;
+    bool check_config, check, join, recover, lead, reset, yes, restore, skip;
 };
 
 static int usage(const char *what, const char *which)
@@ -74,6 +77,10 @@ static int arguments_parse(int argc, char **argv, struct arguments *a)
             a->recover = true;
         else if (strcmp(argv[i], "--lead") == 0 && a->recover)
             a->lead = true;
+        else if (strcmp(argv[i], "skip") == 0 && i == 1)
+            a->skip = true;
+        else if (a->skip && argv[i][0] >= '0' && argv[i][0] <= '9' && !a->skipped)
+            a->skipped = argv[i];
         else if (strcmp(argv[i], "reset") == 0 && i == 1)
             a->reset = true;
         else if (strcmp(argv[i], "--yes") == 0 && a->reset)
@@ -194,12 +201,14 @@ int main(int argc, char **argv)
         code = EXIT_USAGE;
     } else if (a.check_config) {
         code = run_check(c);
-    } else if ((a.check || a.recover || a.reset || a.restore || a.join) && folder_owner_become(c->data)) {
+    } else if ((a.check || a.recover || a.reset || a.restore || a.join || a.skip) && folder_owner_become(c->data)) {
         code = EXIT_START;
     } else if (a.check) {
         code = check_command(c);
     } else if (a.recover) {
         code = recover_command(c, a.lead);
+    } else if (a.skip) {
+        code = skip_command(c, a.skipped);
     } else if (a.reset) {
         code = reset_command(c, a.yes);
     } else if (a.restore) {

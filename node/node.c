@@ -32,9 +32,11 @@
 #include "node/upkeep/converter.h"
 #include "node/upkeep/indexer.h"
 #include "node/upkeep/janitor.h"
+#include "node/upkeep/recover.h"
 #include "node/upkeep/refresh.h"
 #include "node/upkeep/replicas.h"
 #include "node/upkeep/restore.h"
+#include "replication/offline.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -579,6 +581,8 @@ static int data_open(struct node *n, struct err_detail *e)
         return err_set(e, ERR_BUSY, "another maild runs in %s", c->data);
     if (restore_is_unfinished(c->data))
         return err_set(e, ERR_CONFLICT, "a restore into %s was cut short: run maild restore again", c->data);
+    if (recover_is_unfinished(c->data))
+        return err_set(e, ERR_CONFLICT, RECOVER_UNFINISHED);
     const struct store_options so = {.damaged = state_damaged, .arg = n};
     int r = store_format_check(c->data, e); /* before anything is taken for damaged */
     if (r == 0)
@@ -708,6 +712,7 @@ static int services_open(struct node *n, struct err_detail *e)
     unsigned cores = (unsigned)uv_available_parallelism();
     n->memory_max = c->memory ? c->memory : memory_mark_default();
     n->services.write_wait_ms = c->write_wait_ms;
+    n->services.maintenance_off = !c->maintenance;
     n->services.budget = budget_new(BUDGET);
     n->services.compute = compute_new(cores > COMPUTE_THREADS_MIN ? cores : COMPUTE_THREADS_MIN);
     n->services.behind = compute_new_behind(cores < BEHIND_THREADS_MAX ? cores : BEHIND_THREADS_MAX);
@@ -756,6 +761,16 @@ static int services_open(struct node *n, struct err_detail *e)
     return r ? r : checks_start(&n->services, &checks, n->metrics, &n->services.checks, e);
 }
 
+/* A node that was fenced after a recovery only serves backups. Its state is at the last checkpoint, and the mail that nobody
+ * else has is at the end of its log. */
+static void fenced_start(struct node *n)
+{
+    struct err_detail e = {""};
+    log_event(LOG_ERROR, REPLICATION_GIVEN_UP, LOG_S("hint", ADMIN_GIVEN_UP_HINT));
+    if (replication_log_apply(n->config->data, n->services.store, n->services.blobs, &e))
+        log_event(LOG_ERROR, "a backup of this node will lack its newest mail", LOG_S("why", e.text));
+}
+
 int node_start(struct config *c, struct node **n_r, struct err_detail *e)
 {
     struct node *n = *n_r = mem_zalloc(sizeof *n);
@@ -774,7 +789,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
         return r;
     n->services.given_up = replication_given_up(c->data);
     if (n->services.given_up)
-        log_event(LOG_ERROR, REPLICATION_GIVEN_UP, LOG_S("hint", ADMIN_GIVEN_UP_HINT));
+        fenced_start(n);
     else if (replication_is_member(c->data) && (r = become_member(n, e)))
         return r;
     n->janitor = janitor_start(&n->services);

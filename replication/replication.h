@@ -99,9 +99,10 @@ uint64_t replication_given_up(const char *data_dir);
     "this node was given up as lost, and the cluster was made anew without it (maild recover): it serves nobody"
 /* What there is, and who else answers: some seconds. Nothing is changed. ERR_NOTFOUND: no member of a cluster. */
 int replication_recovery_look(const char *data_dir, struct store *s, struct recovery *r_r, struct err_detail *e);
-/* From its next start on this node alone is the cluster, with all that its log has. The others are removed for ever, as
- * their logs may say something else: they join anew. The caller made sure that none of them runs. */
-int replication_recover(const char *data_dir, const char *advertise, struct err_detail *e);
+/* From its next start on this node alone is the cluster, with what `s` has: call replication_log_apply first, as the log
+ * is replaced. Identifiers are renewed (store_renew). The others are removed for ever, as their logs may say something else:
+ * they join anew. The caller made sure that none of them runs. After a failure or a crash, call it again. */
+int replication_recover(const char *data_dir, const char *advertise, struct store *s, struct err_detail *e);
 
 /* ---- a cluster out of a backup ---- */
 
@@ -284,7 +285,7 @@ struct replication_now {
     bool clock_known;           /* replication_clock_ms is the cluster's. Before, no mail may be timed by it */
     bool disk_full, state_full; /* new mail is refused */
     bool others_full;           /* a majority lacks disk space: it is refused everywhere */
-    bool space_near;            /* as leader: it will be soon, unless something goes */
+    bool space_near;            /* as leader: the disks of a majority are physically almost full */
     bool stuck;   /* the disk has no room even for what is committed: this node's state falls behind until it has */
     bool level;   /* the state shows all that the own log had at the start */
     bool healing; /* not level, as a damaged state was set aside at the start */

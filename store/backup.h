@@ -85,9 +85,9 @@ const struct backup_point *backup_point(const struct backup *b);
 int backup_keys(struct backup *b, struct buf *out, struct err_detail *e);
 /* Is the state whole? For who is about to do much before it is needed. */
 int backup_state_check(struct backup *b, const struct backup_watch *w, struct err_detail *e);
-/* The state into a fresh DIR/state.incoming of data_dir. again: it begins another life (store_import_renew). */
-int backup_state(struct backup *b, const char *data_dir, bool again, const struct backup_watch *w,
-                 struct store_import **i_r, struct store_position *p_r, struct err_detail *e);
+/* The state into a fresh DIR/state.incoming of data_dir. */
+int backup_state(struct backup *b, const char *data_dir, const struct backup_watch *w, struct store_import **i_r,
+                 struct store_position *p_r, struct err_detail *e);
 /* A body's record, whole and that of its name. ERR_NOTFOUND: it was lost already; ERR_CORRUPT. */
 int backup_body(struct backup *b, uint64_t email_id, const struct body_hash *hash, struct bytes **record_r);
 /* Every body that can be read, in the order of arrival. */

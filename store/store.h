@@ -5,8 +5,8 @@
  *   any thread:     store_view_open → reads → store_view_close (short; one a command)
  *
  * Durability: what is applied is in the Raft log already, so a commit syncs nothing. A checkpoint each second does, on its
- * own thread (store/tables/checkpoint.h): a power cut takes the state back to the last one, and the log is applied from
- * there. Replication cuts the log only up to store_durable. The end of the process alone takes nothing back.
+ * own thread (store/tables/checkpoint.h): every start takes the state back to the last one, and the log is applied from
+ * there. Replication cuts the log only up to store_durable.
  *
  * Tables, keys (big-endian) and record versions are drawn in store/tables/schema.h. */
 #ifndef STORE_STORE_H
@@ -152,7 +152,30 @@ void store_batch_abort(struct store *s);
 /* The index that the state has after a power cut, at least: a second behind the last commit. Applier thread. */
 uint64_t store_durable(const struct store *s);
 
+/* ---- commands that fail in apply (maild skip) ---- */
+
+enum { STORE_SKIPS_MAX = 100 };
+struct store_command_id {
+    uint64_t index, term;
+    uint32_t place; /* in the entry, from 0 */
+};
+struct store_trial {
+    struct store_command_id command; /* under way, or the last one */
+    char operation[32];
+    bool running;
+};
+/* As store_apply, in a batch that the caller aborts. *t follows each command. */
+int store_try(struct store *s, uint64_t index, uint64_t term, struct slice entry, struct store_trial *t);
+/* Durably lists a command that this replica leaves out from now on: it has no effect and gets no result. Replicas stay equal
+ * only if the command fails on all of them. Not while entries are applied. ERR_TOOBIG: STORE_SKIPS_MAX are listed. */
+int store_skip_add(struct store *s, const struct store_command_id *c, struct err_detail *e);
+
 /* ---- state as a whole ---- */
+
+/* For a state that continues from an earlier point, after a recovery or a restore: gives every mailbox a new UIDVALIDITY and
+ * moves ids, MODSEQs and the log index beyond all that clients may have seen (store/apply/renew.c). now_s: the wall clock,
+ * later at each call. One transaction, on the only replica, outside a batch. */
+int store_renew(struct store *s, int64_t now_s, uint32_t random);
 
 struct store_position {
     uint64_t index, term;
@@ -170,8 +193,8 @@ int store_scrub(struct store *s, struct sum128 *digest_r);
  * digest. ERR_CORRUPT, with where in e: the node has to copy the state from a peer. ERR_CANCELED; else it cannot be
  * told. Reads all, a hundred megabytes and more a second; any thread. watch may be NULL. */
 int store_check(struct store *s, const struct store_watch *watch, struct err_detail *e);
-/* Before store_open. live: another process may have it open; else damage that came after the last checkpoint is mended by
- * going back to that. 0 too when there is no state yet. */
+/* Before store_open. live: another process may have it open; else the state goes back to its last checkpoint
+ * first. 0 too when there is no state yet. */
 int store_check_files(const char *dir, bool live, const struct store_watch *watch, struct err_detail *e);
 /* Moves a damaged state to DIR/state.damaged (what lies there is removed), so that store_open makes an empty one: the
  * replicated log and a peer's copy fill it. */
@@ -194,9 +217,6 @@ struct store_view *store_export_view(struct store_export *x);
 struct store_import;
 int store_import_begin(const char *dir, struct store_import **i_r, struct err_detail *e);
 int store_import_feed(struct store_import *i, struct slice in, struct err_detail *e);
-/* Before the first feed, for a state that goes on from an earlier time, as one out of a backup. Clients have seen what was
- * given out since: UIDs, MODSEQs, ids. New ones begin far beyond, and so does the index. */
-void store_import_renew(struct store_import *i);
 /* One that keeps nothing: is the stream whole? After store_import_finish abort it. */
 struct store_import *store_import_check(void);
 /* Checks completeness, digest; syncs. */

@@ -73,7 +73,7 @@ static void go_on(struct pace *p)
     if (clock_steady_ms() > p->command->deadline_ms) {
         p->command->status = ERR_UNAVAILABLE;
         task_post(p->command->home, &p->command->task);
-    } else if (p->owed > 0 && services_have_chores(p->services)) {
+    } else if (p->owed > 0 && !p->services->maintenance_off && services_have_chores(p->services)) {
         upkeep_propose(p);
     } else {
         replication_propose(p->services->replication, p->command);

@@ -419,7 +419,7 @@ static int state_open(struct restoring *r)
         return err_set(r->e, ERR_IO, "make %s: it cannot be made", path);
     int rc = store_open(path, &(struct store_options){0}, &r->store, r->e);
     if (rc == 0)
-        rc = backup_state(r->backup, path, false, r->w, &i, &p, r->e);
+        rc = backup_state(r->backup, path, r->w, &i, &p, r->e);
     if (rc == 0)
         rc = store_import_swap(r->store, &i, r->e);
     if (rc == 0 && (rc = store_view_open(r->store, &r->view)) != 0)

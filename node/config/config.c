@@ -45,6 +45,7 @@ static const struct key keys[] = {
     KEY("store", "state_max_mb", BYTES_MB, state_max, 1, 1 << 30),
     KEY("store", "disk_reserve_mb", BYTES_MB, disk_reserve, 1, 1 << 24),
     KEY("store", "trace_mb", BYTES_MB, trace, 16, 1 << 20),
+    KEY("store", "maintenance", YES_NO, maintenance, 0, 0),
     KEY("store", "search_index", YES_NO, search_index, 0, 0),
     KEY("store", "attachment_text", TEXT, attachment_text, 0, 4000),
     KEY("store", "snapshot_threshold", NUMBER, snapshot_threshold, 16, 1 << 20),
@@ -498,6 +499,7 @@ static void defaults(struct config *c)
     c->disk_reserve = (uint64_t)256 << 20;
     c->trace = (uint64_t)1024 << 20;
     c->search_index = true;
+    c->maintenance = true;
     c->check_interval_s = 24 * 3600;
     c->message_size_max = (uint64_t)50 << 20;
     c->write_wait_ms = 30000;

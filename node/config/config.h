@@ -34,7 +34,7 @@ struct config {
     unsigned tls_more_n;
     uint64_t state_max, disk_reserve; /* state_max 0: none */
     uint64_t trace;                   /* octets of notes of what became of mail */
-    bool search_index;
+    bool search_index, maintenance;
     char *attachment_text;                          /* a program; NULL: attachments are not searched */
     unsigned snapshot_threshold, snapshot_trailing; /* 0: default */
     unsigned check_interval_s;                      /* between readings for damage; 0: none */

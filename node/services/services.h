@@ -64,6 +64,7 @@ struct services {
     struct attached *attached; /* texts of attachments; NULL: there is no converter */
     struct login_counts *login_counts;
     unsigned write_wait_ms;
+    bool maintenance_off;     /* this node proposes no background Upkeep */
     struct budget *budget;    /* of messages that come in */
     _Atomic bool memory_full; /* new mail is refused (memory.h). Set by main */
     struct rides rides;

@@ -3,20 +3,27 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/backend/answers.h"
+#include "node/backup/waiter.h"
 #include "store/command.pb-c.h"
 
-enum { LOOK_MS = 400, EARLY_MS = 1000, EARLY_FULL_MS = 50, SAID_MS = 60 * 1000 };
+enum {
+    LOOK_MS = 400,
+    EARLY_MS = 1000,
+    SAID_MS = 60 * 1000,
+    FLUSH_MS = 2000,
+    COMMAND_BYTES = 16 + ANSWERS_TOLD_MAX * (WRITE_RECEIPT + 2)
+};
 
 struct chores {
     struct services *services;
     struct loop *loop;
     uv_timer_t timer;
     struct propose propose;
-    uint8_t command[16 + ANSWERS_TOLD_MAX * (WRITE_RECEIPT + 2)];
+    uint8_t command[COMMAND_BYTES];
     unsigned told_n;
     uint8_t told[ANSWERS_TOLD_MAX][WRITE_RECEIPT];
     int64_t begun_ms;
-    int64_t early_ms, early_pause_ms; /* when deleted mail went before its time; until more may, 0: none need */
+    int64_t early_ms; /* when deleted mail went before its time */
     bool busy, stopped, timer_closed;
 };
 
@@ -45,17 +52,12 @@ static bool more_left(const struct propose *p)
     return more;
 }
 
-static int64_t look_ms(const struct chores *c)
-{
-    return c->early_pause_ms && c->early_pause_ms < LOOK_MS ? c->early_pause_ms : LOOK_MS;
-}
-
 static void step_done(struct task *t)
 {
     struct chores *c = container_of(t, struct chores, propose.task);
     int64_t took = clock_steady_ms() - c->begun_ms;
     bool more = c->propose.status == 0 && (more_left(&c->propose) || c->told_n == ANSWERS_TOLD_MAX);
-    int64_t rest = more ? took : look_ms(c);
+    int64_t rest = more ? took : LOOK_MS;
     if (c->propose.status)
         answers_put_back(c->services->answers, c->told, c->told_n, clock_steady_ms());
     bytes_unref(&c->propose.result);
@@ -66,38 +68,40 @@ static void step_done(struct task *t)
         uv_timer_start(&c->timer, look, (uint64_t)rest, 0);
 }
 
-static void propose(struct chores *c, Merlion__Command *command)
+static struct slice pack(Merlion__Command command, uint8_t receipts[][WRITE_RECEIPT], unsigned n,
+                         uint8_t out[COMMAND_BYTES])
 {
     ProtobufCBinaryData told[ANSWERS_TOLD_MAX];
-    for (unsigned i = 0; i < c->told_n; i++)
-        told[i] = (ProtobufCBinaryData){WRITE_RECEIPT, c->told[i]};
-    command->told = told;
-    command->n_told = c->told_n;
-    c->propose = (struct propose){.task.run = step_done,
-                                  .home = &c->loop->queue,
-                                  .command = slice_make(c->command, merlion__command__pack(command, c->command))};
+    for (unsigned i = 0; i < n; i++)
+        told[i] = (ProtobufCBinaryData){WRITE_RECEIPT, receipts[i]};
+    command.told = told;
+    command.n_told = n;
+    return slice_make(out, merlion__command__pack(&command, out));
+}
+
+static void propose(struct chores *c, const Merlion__Command *command)
+{
+    c->propose = (struct propose){
+        .task.run = step_done, .home = &c->loop->queue, .command = pack(*command, c->told, c->told_n, c->command)};
     c->busy = true;
     c->begun_ms = clock_steady_ms();
     replication_propose(c->services->replication, &c->propose);
 }
 
 /* early_r: space is short. A step a second, as it takes the janitors some time to free what that gives back, and no more
- * should go than must. A state that is full has its room back at once, and mail waits for it. */
+ * should go than must. */
 static bool any_left(struct chores *c, bool *early_r)
 {
     struct services *s = c->services;
     struct replication_now now;
     struct store_view *v;
     *early_r = false;
-    c->early_pause_ms = 0;
-    if (!s->replication)
+    if (!s->replication || s->maintenance_off)
         return false;
     replication_now(s->replication, &now);
     if (!now.is_leader || store_view_open(s->store, &v))
         return false;
-    if (now.space_near)
-        c->early_pause_ms = now.state_full ? EARLY_FULL_MS : EARLY_MS;
-    bool any = store_has_chores(v, false), may = now.space_near && clock_steady_ms() - c->early_ms >= c->early_pause_ms;
+    bool any = store_has_chores(v, false), may = now.space_near && clock_steady_ms() - c->early_ms >= EARLY_MS;
     *early_r = may && store_has_chores(v, true);
     store_view_close(&v);
     return any || *early_r;
@@ -124,7 +128,7 @@ static void look(uv_timer_t *t)
     if (any || c->told_n)
         propose(c, &command);
     else
-        loop_timer_beat(&c->timer, look, (unsigned)look_ms(c));
+        loop_timer_beat(&c->timer, look, LOOK_MS);
 }
 
 struct chores *chores_start(struct services *s, struct loop *loop)
@@ -138,6 +142,42 @@ struct chores *chores_start(struct services *s, struct loop *loop)
     return c;
 }
 
+struct flush {
+    struct propose propose;
+    struct waiter waiter;
+};
+
+static void flush_done(struct task *t)
+{
+    container_of(t, struct flush, propose.task)->waiter.away--;
+}
+
+/* At shutdown, reports the remaining acknowledged deliveries, so that no identical message is taken for their retry. Blocks
+ * for FLUSH_MS at most. */
+static void answers_flush(struct services *s)
+{
+    uint8_t receipts[ANSWERS_TOLD_MAX][WRITE_RECEIPT], packed[COMMAND_BYTES];
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__Told told = MERLION__TOLD__INIT;
+    struct flush f = {0};
+    int64_t deadline_ms = clock_steady_ms() + FLUSH_MS;
+    unsigned n;
+    command.op_case = MERLION__COMMAND__OP_TOLD_ONLY;
+    command.told_only = &told;
+    waiter_init(&f.waiter);
+    while (f.propose.status == 0 && (n = answers_take(s->answers, INT64_MAX, receipts, ANSWERS_TOLD_MAX)) > 0) {
+        f.propose = (struct propose){.task.run = flush_done,
+                                     .home = &f.waiter.home,
+                                     .command = pack(command, receipts, n, packed),
+                                     .deadline_ms = deadline_ms};
+        f.waiter.away++;
+        replication_propose(s->replication, &f.propose);
+        waiter_wait(&f.waiter);
+        bytes_unref(&f.propose.result);
+    }
+    waiter_close(&f.waiter);
+}
+
 void chores_stop(struct chores **cp)
 {
     struct chores *c = *cp;
@@ -145,5 +185,9 @@ void chores_stop(struct chores **cp)
     if (!c)
         return;
     c->stopped = true;
+    if (c->busy) /* the step under way may be canceled */
+        answers_put_back(c->services->answers, c->told, c->told_n, clock_steady_ms());
+    if (c->services->replication)
+        answers_flush(c->services);
     uv_close((uv_handle_t *)&c->timer, timer_closed);
 }

@@ -1,12 +1,17 @@
 #include "node/upkeep/recover.h"
 
 #include "node/upkeep/folder.h"
+#include "replication/offline.h"
 #include "replication/replication.h"
 #include "store/bodies.h"
 #include "store/store.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 static int refuse(const char *why)
 {
@@ -89,6 +94,63 @@ static int look(const struct config *c, struct recovery *r, struct count *n, str
 
 /* ---- recover ---- */
 
+static void marker_path(const char *data, char *out, size_t n)
+{
+    snprintf(out, n, "%s/recovering", data);
+}
+
+bool recover_is_unfinished(const char *data)
+{
+    char path[4200];
+    marker_path(data, path, sizeof path);
+    return access(path, F_OK) == 0;
+}
+
+/* While the marker exists the state holds all of the old log, and the log on disk may be anything. */
+static int marker_set(const char *data, bool on, struct err_detail *e)
+{
+    char path[4200];
+    marker_path(data, path, sizeof path);
+    int dir = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = on ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+    bool done = dir >= 0 && (on ? fd >= 0 : fsync(dir) == 0 && unlink(path) == 0) && fsync(dir) == 0;
+    int rc = done ? 0 : err_set(e, ERR_IO, "%s: %s", path, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    if (dir >= 0)
+        close(dir);
+    return rc;
+}
+
+static int log_apply(const char *data, struct store *s, struct err_detail *e)
+{
+    struct blob_log *blobs;
+    int rc = blob_open(data, &(struct blob_options){0}, &blobs, e);
+    if (rc)
+        return rc;
+    rc = replication_log_apply(data, s, blobs, e);
+    blob_close(&blobs);
+    return rc;
+}
+
+static int take_over(const struct config *c)
+{
+    struct store *s = NULL;
+    struct err_detail e = {""};
+    int rc = store_open(c->data, &(struct store_options){0}, &s, &e);
+    if (rc == 0 && !recover_is_unfinished(c->data) && (rc = log_apply(c->data, s, &e)) == 0)
+        rc = marker_set(c->data, true, &e);
+    if (rc == 0)
+        rc = replication_recover(c->data, c->peer_advertise, s, &e);
+    store_close(&s);
+    if (rc || marker_set(c->data, false, &e))
+        return refuse(e.text);
+    printf("\n%s is the whole cluster now. Start maild, then add others: mailctl member add NAME ADDRESS.\n"
+           "Nodes that were members are made ready with: maild reset\n" RECOVER_RENEWED,
+           c->name);
+    return RECOVER_DONE;
+}
+
 int recover_command(const struct config *c, bool lead)
 {
     struct recovery r;
@@ -96,14 +158,14 @@ int recover_command(const struct config *c, bool lead)
     struct err_detail e = {""};
     if (folder_take(c->data))
         return RECOVER_REFUSED;
+    if (recover_is_unfinished(c->data))
+        return lead ? take_over(c) : refuse(RECOVER_UNFINISHED);
     if (look(c, &r, &n, &e))
         return refuse(e.text);
     if (tell(c, &r, &n) > 0)
         return refuse(
             "another member answers. While a majority can come back nothing needs recovering; else stop maild "
             "there, for good, and try again");
-    if (r.applied > r.last)
-        return refuse("the state is ahead of the log: the log lost its end, and this node cannot go on from it");
     if (!lead) {
         printf("\nNothing was changed. If another node's disk is left, run this there too: the one with the highest "
                "term,\n"
@@ -113,10 +175,5 @@ int recover_command(const struct config *c, bool lead)
                c->path);
         return RECOVER_DONE;
     }
-    if (replication_recover(c->data, c->peer_advertise, &e))
-        return refuse(e.text);
-    printf("\n%s is the whole cluster now. Start maild, then add others: mailctl member add NAME ADDRESS.\n"
-           "Nodes that were members are made ready with: maild reset\n",
-           c->name);
-    return RECOVER_DONE;
+    return take_over(c);
 }

@@ -13,7 +13,8 @@
 
 /* In this order: a reset that ended between two of them leaves a node that does not start, and can be reset again. The
  * mark last: beside it no other log is taken for this node's own. */
-static const char *const parts[] = {"raft", "held", "state", "state.incoming", "state.damaged", "node", "raft.mark"};
+static const char *const parts[] = {"raft", "held", "state",      "state.incoming", "state.damaged",
+                                    "node", "skip", "recovering", "raft.mark"};
 
 static int failed(const char *what, const char *path)
 {

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "node/backup/waiter.h"
 #include "node/upkeep/folder.h"
+#include "node/upkeep/recover.h"
 #include "replication/replication.h"
 #include "store/backup.h"
 
@@ -217,7 +218,7 @@ static int state_restore(struct restoring *r, const struct backup_watch *w)
     struct store_position p;
     struct store_view *v;
     int rc = store_open(r->c->data, &(struct store_options){0}, &r->store, &r->e);
-    if (rc || (rc = backup_state(r->backup, r->c->data, true, w, &i, &p, &r->e)) != 0 ||
+    if (rc || (rc = backup_state(r->backup, r->c->data, w, &i, &p, &r->e)) != 0 ||
         (rc = store_import_swap(r->store, &i, &r->e)) != 0)
         return rc;
     if ((rc = store_view_open(r->store, &v)) != 0)
@@ -273,7 +274,7 @@ static void tell(const struct restoring *r)
                (unsigned long long)r->lacking);
     printf(
         "Start maild, then add others: mailctl member add NAME ADDRESS. No node of the old cluster may run any more.\n"
-        "Mail that waited in the queue then is sent, perhaps for the second time.\n");
+        "Mail that waited in the queue then is sent, perhaps for the second time.\n" RECOVER_RENEWED);
 }
 
 int restore_command(const struct config *c, const char *folder, const char *point)

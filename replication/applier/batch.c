@@ -321,7 +321,8 @@ static void batch_apply(struct applier *a, struct picked *b)
         return;
     }
     if (rc != 0) {
-        log_event(LOG_ERROR, "apply failed", LOG_E("error", rc), LOG_U("index", a->current_index));
+        log_event(LOG_ERROR, "apply failed", LOG_E("error", rc), LOG_U("index", a->current_index),
+                  LOG_S("hint", "if every node exits here at each start, see maild skip"));
         applier_fail(a, rc, "apply committed entries");
     } else {
         if (end->index > a->store_index)

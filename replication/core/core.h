@@ -330,7 +330,7 @@ struct replication {
 
     /* ---- space.c ---- */
     bool disk_full, state_full;
-    bool disk_near, state_near;                              /* or will be soon */
+    bool disk_near;                                          /* or will be soon */
     int64_t spaceless_ms;                                    /* the disk was last seen without any; 0: never */
     char problems[512];                                      /* now_lock: replication_problems */
     struct member_load load;                                 /* now_lock */

@@ -1,9 +1,10 @@
 /* The last way back: one survivor becomes the cluster.
  *
- *   offline   node/lost and node/alone are written, then a configuration of this node alone behind its log
- *   started   it elects itself, commits all that its log has, and removes the others' records (alone.c). It lets nobody in
+ *   offline   its log is applied (replay.c), node/lost and node/alone are written, and a new log begins (new_log.c)
+ *   started   it elects itself and removes the others' records (alone.c). It lets nobody in
  *             before: their logs may have what this one has not, and replicas would differ */
 #include "replication/core/core.h"
+#include "replication/core/new_log.h"
 #include "replication/raft/offline.h"
 
 #include "base/clock.h"
@@ -95,19 +96,6 @@ static int mark_read(const char *data_dir, struct mark *m, struct err_detail *e)
     return mark_open(m, path, e);
 }
 
-/* What its disk lost is lost: the log that there is counts from now on. */
-static int mark_follow(const char *data_dir, uint64_t last, uint64_t term, struct err_detail *e)
-{
-    struct mark m;
-    int rc = mark_read(data_dir, &m, e);
-    if (rc)
-        return rc;
-    if (m.index > last && (rc = mark_lower(&m, last, term)) != 0)
-        err_set(e, rc, "write %s/raft.mark: %s", data_dir, err_text(rc));
-    mark_close(&m);
-    return rc;
-}
-
 static void raft_path(char *path, size_t n, const char *data_dir)
 {
     snprintf(path, n, "%s/raft", data_dir);
@@ -161,19 +149,14 @@ static int others_give_up(const char *data_dir, const struct link_identity *id, 
     return identity_lost_keep(data_dir, id->trust, &lost, e);
 }
 
-int replication_recover(const char *data_dir, const char *advertise, struct err_detail *e)
+int replication_recover(const char *data_dir, const char *advertise, struct store *s, struct err_detail *e)
 {
-    char path[4200];
     struct link_identity id;
     int rc = identity_load(data_dir, &id, e);
     if (rc)
         return rc;
-    uint64_t last, term;
-    raft_path(path, sizeof path, data_dir);
-    if ((rc = others_give_up(data_dir, &id, e)) == 0 && (rc = identity_alone_set(data_dir, e)) == 0 &&
-        (rc = raft_offline_alone(path, id.node_id, advertise, e)) == 0 &&
-        (rc = raft_offline_end(path, id.node_id, &last, &term, e)) == 0)
-        rc = mark_follow(data_dir, last, term, e);
+    if ((rc = others_give_up(data_dir, &id, e)) == 0 && (rc = identity_alone_set(data_dir, e)) == 0)
+        rc = new_log_begin(data_dir, id.node_id, advertise, s, e);
     if (rc == 0)
         identity_given_up_clear(data_dir);
     identity_close(&id);

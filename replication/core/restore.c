@@ -1,11 +1,9 @@
 /* A cluster out of a backup: as after a recovery one node is all, and what the others were is removed at its first start
  * (alone.c). Its log begins behind the state. */
 #include "replication/core/core.h"
-#include "replication/raft/offline.h"
+#include "replication/core/new_log.h"
 
-#include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
 
 static bool highest(void *arg, const struct store_member *m)
 {
@@ -30,27 +28,6 @@ static int id_next(struct store *s, uint64_t *id_r, struct err_detail *e)
     store_view_close(&v);
     *id_r = (noted > last ? noted : last) + 1;
     return 0;
-}
-
-static int log_begin(const struct replication_restored *n, uint64_t id, struct store *s, struct err_detail *e)
-{
-    char path[4200];
-    struct mark m;
-    struct store_position p;
-    store_position(s, &p);
-    snprintf(path, sizeof path, "%s/raft", n->data_dir);
-    if (mkdir(path, 0700) != 0 && errno != EEXIST)
-        return err_set(e, err_from_errno(errno), "make %s: %s", path, strerror(errno));
-    int rc = raft_offline_begin(path, id, n->advertise, &p, e);
-    if (rc)
-        return rc;
-    snprintf(path, sizeof path, "%s/raft.mark", n->data_dir);
-    if ((rc = mark_open(&m, path, e)) != 0)
-        return rc;
-    if ((rc = mark_raise(&m, p.index, p.term)) != 0 || (rc = mark_sync(&m)) != 0)
-        err_set(e, rc, "write %s: %s", path, err_text(rc));
-    mark_close(&m);
-    return rc;
 }
 
 static int identity_make(const struct replication_restored *n, uint64_t id, struct err_detail *e)
@@ -79,7 +56,7 @@ int replication_restore(const struct replication_restored *n, struct store *s, s
     uint64_t id = 0;
     int rc = id_next(s, &id, e);
     if (rc == 0)
-        rc = log_begin(n, id, s, e);
+        rc = new_log_begin(n->data_dir, id, n->advertise, s, e);
     if (rc == 0)
         rc = identity_alone_set(n->data_dir, e);
     return rc ? rc : identity_make(n, id, e);

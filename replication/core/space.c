@@ -3,12 +3,16 @@
  *   a node whose disk is at its reserve, or whose state is at its limit    takes no mail of its own clients
  *   a leader without disk space                                            gives leadership away (core_unfit)
  *   a majority of voters without disk space                                the leader takes no mail from anybody
- *   any of that is near                                                    deleted mail goes before its time
+ *   the disks of a majority are physically almost full                     deleted mail goes before its time
  *
  * All else is taken on: deletions, flags, outcomes of the queue, what operators do. It is small, and the reserve is for it
  * and for what was in the log when the mark was reached. A node whose disk is full to the last byte all the same, as the
  * others had space and went on, waits with applying (replication/applier). */
 #include "replication/core/core.h"
+
+/* Deleted mail is purged early only below this much free space. A local setting can lower the threshold, never raise it: no
+ * node's configuration may delete replicated data. */
+enum { PURGE_FREE_MAX = 512 << 20 };
 
 /* A little less than the mark before mail is taken again, so that one message does not flip it. */
 static uint64_t eighth(uint64_t n, bool was)
@@ -26,7 +30,7 @@ static void disk_look(struct replication *r)
         log_event(full ? LOG_ERROR : LOG_INFO, full ? "disk full: mail is refused" : "disk has space again",
                   LOG_U("free", free_bytes), LOG_U("reserve", reserve));
     r->disk_full = full;
-    r->disk_near = full || free_bytes / 2 < reserve;
+    r->disk_near = free_bytes < PURGE_FREE_MAX && (full || free_bytes / 2 < reserve);
     atomic_store(&r->disk_full_now, full);
 }
 
@@ -41,7 +45,6 @@ static void state_look(struct replication *r)
                   full ? "the state has reached its limit: mail is refused" : "the state is below its limit again",
                   LOG_U("used", used), LOG_U("limit", most));
     r->state_full = full;
-    r->state_near = used > most - most / 8;
     atomic_store(&r->state_full_now, full);
 }
 
@@ -66,7 +69,7 @@ void core_space_tick(struct replication *r)
 {
     disk_look(r);
     state_look(r);
-    atomic_store(&r->space_near, core_is_leader(r) && (r->state_near || majority_lacks(r, true)));
+    atomic_store(&r->space_near, core_is_leader(r) && majority_lacks(r, true));
     if (core_is_leader(r))
         atomic_store(&r->others_full, majority_lacks(r, false));
 }

@@ -76,7 +76,15 @@ static void loaded_free(struct raft_snapshot *s, struct raft_entry *entries, siz
     raft_free(s);
 }
 
-int raft_offline_end(const char *dir, uint64_t id, uint64_t *last_r, uint64_t *term_r, struct err_detail *e)
+static void commands_each(const struct raft_offline_log *log, raft_index start, const struct raft_entry *entries,
+                          size_t n)
+{
+    for (size_t i = 0; log->command && i < n; i++)
+        if (start + i > log->snapshot && entries[i].type == RAFT_COMMAND)
+            log->command(log->arg, start + i, entries[i].term, slice_make(entries[i].buf.base, entries[i].buf.len));
+}
+
+int raft_offline_read(const char *dir, uint64_t id, struct raft_offline_log *log, struct err_detail *e)
 {
     struct offline o;
     raft_term term;
@@ -91,30 +99,23 @@ int raft_offline_end(const char *dir, uint64_t id, uint64_t *last_r, uint64_t *t
     if ((rc = o.io.load(&o.io, &term, &voted_for, &snapshot, &start, &entries, &n)) != 0) {
         rc = failed(&o, "read the Raft log", rc, e);
     } else {
-        *last_r = start + n - 1;
-        *term_r = n ? entries[n - 1].term : snapshot ? snapshot->term : 0;
+        log->snapshot = snapshot ? snapshot->index : 0;
+        log->last = start + n - 1;
+        log->term = n ? entries[n - 1].term : snapshot ? snapshot->term : 0;
+        commands_each(log, start, entries, n);
         loaded_free(snapshot, entries, n);
-        rc = *term_r ? 0 : err_set(e, ERR_CORRUPT, "the Raft log in %s is empty", dir);
+        rc = log->term ? 0 : err_set(e, ERR_CORRUPT, "the Raft log in %s is empty", dir);
     }
     offline_close(&o);
     return rc;
 }
 
-int raft_offline_alone(const char *dir, uint64_t id, const char *address, struct err_detail *e)
+int raft_offline_end(const char *dir, uint64_t id, uint64_t *last_r, uint64_t *term_r, struct err_detail *e)
 {
-    struct offline o;
-    struct raft_configuration c;
-    int rc = offline_open(&o, dir, id, address, e);
-    if (rc)
-        return rc;
-    raft_configuration_init(&c);
-    rc = raft_configuration_add(&c, id, address, RAFT_VOTER);
-    if (rc == 0)
-        rc = raft_recover(&o.raft, &c);
-    raft_configuration_close(&c);
-    if (rc)
-        rc = failed(&o, "write the new configuration", rc, e);
-    offline_close(&o);
+    struct raft_offline_log log = {0};
+    int rc = raft_offline_read(dir, id, &log, e);
+    *last_r = log.last;
+    *term_r = log.term;
     return rc;
 }
 

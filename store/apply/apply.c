@@ -1,7 +1,8 @@
 #include "base/log.h"
-#include "store/apply/state.h"
+#include "store/apply/queue_state.h"
 #include "store/queue.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define OP_SINCE(name, function, format) [MERLION__COMMAND__OP_##name] = {function, #function, format}
@@ -182,6 +183,18 @@ static void execute(struct store *s, const Merlion__Command *c)
     answer(s, &id, packed);
 }
 
+/* Cached records are written after each command, so that a failure in writing them is this command's too. */
+static void execute_trial(struct store *s, uint32_t at, const Merlion__Command *c)
+{
+    size_t op = (size_t)c->op_case;
+    s->trial->command.place = at;
+    snprintf(s->trial->operation, sizeof s->trial->operation, "%s",
+             known(s, op) ? ops[op].name + strlen("op_") : "unknown");
+    execute(s, c);
+    batch_caches_flush(s);
+    queue_caches_flush(s);
+}
+
 /* One packed command, at place `at` of the entry. */
 static void apply_command(struct store *s, uint32_t at, struct slice packed)
 {
@@ -193,6 +206,8 @@ static void apply_command(struct store *s, uint32_t at, struct slice packed)
      * be read. */
     if (!c || !c->id || c->id->seq == 0)
         log_event(LOG_ERROR, "command skipped: malformed", LOG_U("index", s->index), LOG_U("place", at));
+    else if (s->trial)
+        execute_trial(s, at, c);
     else
         execute(s, c);
 }
@@ -205,7 +220,9 @@ struct walk {
 static int walk_command(void *arg, struct slice command)
 {
     struct walk *w = arg;
-    apply_command(w->s, w->at++, command);
+    if (!skip_listed(w->s, w->at))
+        apply_command(w->s, w->at, command);
+    w->at++;
     return w->s->failed;
 }
 
@@ -230,8 +247,20 @@ int store_apply(struct store *s, uint64_t index, uint64_t term, struct slice ent
     int rc = advance(s, index, term);
     if (rc == 0)
         rc = entry_each(entry, walk_command, &w);
+    if (rc == ERR_PROTOCOL && w.at == 0 && skip_listed(s, 0)) /* the entry itself is malformed */
+        rc = 0;
     if (rc && !s->failed)
         s->failed = rc; /* nothing of this batch may be committed */
+    return rc;
+}
+
+int store_try(struct store *s, uint64_t index, uint64_t term, struct slice entry, struct store_trial *t)
+{
+    *t = (struct store_trial){.command = {index, term, 0}, .operation = "malformed entry", .running = true};
+    s->trial = t;
+    int rc = store_apply(s, index, term, entry);
+    s->trial = NULL;
+    t->running = false;
     return rc;
 }
 

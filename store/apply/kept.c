@@ -67,10 +67,15 @@ void kept_quota_set(struct store *s, struct account *a, uint64_t quota)
     a->r.quota = quota;
 }
 
+uint64_t kept_weight(const struct account *a)
+{
+    return a->usage.kept_bytes + a->usage.kept_messages * KEPT_WEIGHT;
+}
+
 static bool is_over(struct store *s, const struct account *a, unsigned times)
 {
-    uint64_t weight = a->usage.kept_bytes + a->usage.kept_messages * KEPT_WEIGHT, max = kept_max(s, a);
-    return max && !a->r.held && weight / times > max;
+    uint64_t max = kept_max(s, a);
+    return max && !a->r.held && kept_weight(a) / times > max;
 }
 
 void kept_trim(struct store *s, const struct account *a)

@@ -149,11 +149,21 @@ static bool is_last(const struct copy *c)
     return c->list.next == 0 && !c->command->more;
 }
 
+/* A move into another account is a copy and an expunge: the source keeps the message as deleted mail, under its own
+ * retention and legal hold. */
+static bool takes_references(const struct store *s, const struct copy *c)
+{
+    return c->command->move && (c->from->r.account == c->to->r.account || s->st.format < STORE_FORMAT_DURABLE);
+}
+
 static int copy_check(struct store *s, struct copy *c, const char **why_r)
 {
     uint64_t bytes = list_bytes(&c->list) + c->staged.r.bytes, n = c->list.n + (uint64_t)c->staged.r.exists;
     bool within = c->command->move && c->from->r.account == c->to->r.account;
-    int rc = within ? 0 : quota_check(s, batch_account(s, c->to->r.account), bytes, n, why_r);
+    const struct account *a = batch_account(s, c->to->r.account);
+    int rc = within ? 0 : quota_check(s, a, bytes, n, why_r);
+    if (rc == 0 && !within)
+        rc = quota_hold_check(s, a, why_r);
     if (rc)
         return rc;
     *why_r = "the mailbox is full";
@@ -182,7 +192,7 @@ static void list_copy(struct store *s, struct copy *c, struct mailbox *into, str
         msg.flags = flags_copied(s, c, &msg);
         msg.save_ms = s->st.time_ms;
         batch_message_add(s, into, &msg);
-        if (!c->command->move)
+        if (!takes_references(s, c))
             batch_content_ref(s, msg.email_id);
         uid_set_add(source, c->list.at[i].uid, c->list.at[i].uid);
     }
@@ -215,7 +225,7 @@ static void copy_at_once(struct store *s, struct copy *c, struct uid_set *source
     uid_set_add(given, first, c->to->r.uidnext - 1);
     account_move(s, c->to, list_bytes(&c->list), c->list.n, true);
     if (c->command->move)
-        batch_messages_expunge(s, c->from, &c->list, true);
+        batch_messages_expunge(s, c->from, &c->list, takes_references(s, c));
 }
 
 static void copy_step(struct store *s, struct copy *c, Merlion__Result *r)

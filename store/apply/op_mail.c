@@ -279,7 +279,9 @@ static int append_check(struct store *s, struct append *p, const char **why_r)
     if (mailbox_full(p->to, ap->n_messages))
         return ERR_TOOBIG;
     rc = replaced_find(s, p, why_r);
-    return rc ? rc : append_quota_check(s, p, why_r);
+    if (rc == 0)
+        rc = append_quota_check(s, p, why_r);
+    return rc ? rc : quota_hold_check(s, p->account, why_r);
 }
 
 /* Of all messages, before the first one is stored: all or none. */

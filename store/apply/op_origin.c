@@ -173,7 +173,9 @@ static void origin_begin(struct store *s, struct mailbox *m, uint32_t uidvalidit
     if (m->r.uidnext > 1)
         origin_leave(s, m);
     *o = (struct store_origin){.uidvalidity = uidvalidity, .next = 1, .uidls = uidls};
-    o->keeps = m->r.uidnext == 1 && uidvalidity <= ORIGIN_UID_MAX;
+    /* A lost history may have imported the same mailbox, and continued its UIDs. */
+    bool renewed = s->st.format >= STORE_FORMAT_DURABLE && account_renewed(s, a);
+    o->keeps = m->r.uidnext == 1 && uidvalidity <= ORIGIN_UID_MAX && !renewed;
     if (o->keeps && a->r.uidvalidity < uidvalidity) {
         a->r.uidvalidity = uidvalidity; /* mailboxes that are made later have others */
         a->dirty = true;

@@ -11,7 +11,7 @@
 enum { MARKS = 2, SWING = 10 /* percent */ };
 static const uint8_t marks[1 + MARKS] = {0, 80, 95};
 
-static bool setting_read(struct store *s, const char *name, struct slice *value_r)
+bool batch_setting(struct store *s, const char *name, struct slice *value_r)
 {
     struct slice v;
     *value_r = slice_make(NULL, 0);
@@ -26,7 +26,7 @@ static uint64_t account_messages_max(struct store *s, const struct account *a)
 {
     struct slice setting = {0};
     if (a->r.quota_messages == MESSAGES_AS_ALL)
-        setting_read(s, MESSAGES_SETTING, &setting);
+        batch_setting(s, MESSAGES_SETTING, &setting);
     return messages_max(&a->r, setting, s->messages_least);
 }
 
@@ -42,6 +42,16 @@ int quota_check(struct store *s, const struct account *a, uint64_t bytes, uint64
         return ERR_QUOTA;
     *why_r = "more messages than the account may have";
     return fits(a->usage.messages, n, account_messages_max(s, a)) ? 0 : ERR_MESSAGES;
+}
+
+int quota_hold_check(struct store *s, const struct account *a, const char **why_r)
+{
+    if (!a->r.held || s->actor == 0 || s->st.format < STORE_FORMAT_DURABLE)
+        return 0;
+    *why_r = "the account's retained deleted mail exceeds twice its quota";
+    bool room =
+        fits(kept_weight(a) / 2, 0, a->r.quota) && fits(a->usage.kept_messages / 2, 0, account_messages_max(s, a));
+    return room ? 0 : ERR_QUOTA;
 }
 
 /* ---- warnings ---- */
@@ -77,7 +87,7 @@ static void mark_set(struct store *s, struct account *a)
     a->usage_dirty = true;
     if (is == 0)
         quota_tell(s, a->id); /* if nobody has: it is true no more */
-    else if (is > was && (!setting_read(s, WARNINGS_SETTING, &value) || !slice_eq(value, SLICE_LITERAL("no"))))
+    else if (is > was && (!batch_setting(s, WARNINGS_SETTING, &value) || !slice_eq(value, SLICE_LITERAL("no"))))
         chore_add(s, CHORE_WARN, a->id);
 }
 

@@ -74,6 +74,10 @@ struct store {
     struct store_position committed; /* lock */
     struct checkpoints *checkpoints; /* applier thread; NULL: no_sync */
 
+    struct store_command_id skips[STORE_SKIPS_MAX];
+    unsigned skip_n;
+    struct store_trial *trial; /* during store_try */
+
     /* one batch */
     MDB_txn *txn; /* NULL: none */
     int failed;
@@ -325,9 +329,18 @@ void extra_put(struct store *s, uint64_t account, enum table t, struct slice key
 void notes_drop(struct store *s, const struct mailbox *m);
 uint64_t notes_octets(struct store *s, const struct mailbox *m); /* of what notes_copy copies */
 void notes_copy(struct store *s, const struct mailbox *from, const struct mailbox *to);
+/* renew.c: did the account exist at a recovery or restore? */
+bool account_renewed(struct store *s, const struct account *a);
+/* skip.c */
+int skips_load(struct store *s, struct err_detail *e);
+bool skip_listed(const struct store *s, uint32_t place); /* of the entry under way; logs it if so */
 /* quota.c */
+bool batch_setting(struct store *s, const char *name, struct slice *value_r); /* false and empty: not set */
 /* May it have so much more? 0, ERR_QUOTA or ERR_MESSAGES. */
 int quota_check(struct store *s, const struct account *a, uint64_t bytes, uint64_t n, const char **why_r);
+/* May a client save or copy mail into the account? A legal hold retains all that is deleted, so the account's own writes
+ * stop once that exceeds twice its quota. Deliveries and operators are not affected. 0 or ERR_QUOTA. */
+int quota_hold_check(struct store *s, const struct account *a, const char **why_r);
 /* It has more or less than before, or may. */
 void quota_weigh(struct store *s, struct account *a);
 void quota_look(struct store *s); /* when the command is through */
@@ -354,6 +367,8 @@ struct leaving { /* what messages leave, and when */
 };
 /* Is what the account (NULL: gone) expunges kept at all? */
 bool kept_wanted(struct store *s, const struct account *a);
+/* Bytes of retained deleted mail, with a fixed overhead per message. */
+uint64_t kept_weight(const struct account *a);
 /* Takes over the message's reference to its content. */
 void kept_add(struct store *s, struct account *a, const struct leaving *from, const struct store_message *msg);
 /* The row alone. */

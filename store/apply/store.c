@@ -106,7 +106,8 @@ int store_open(const char *dir, const struct store_options *o, struct store **s_
     list_init(&s->accounts);
     list_init(&s->destinations);
     struct opened opened = {0};
-    rc = state_open(s, &opened, e);
+    if ((rc = skips_load(s, e)) == 0)
+        rc = state_open(s, &opened, e);
     state_take(s, &opened);
     if (rc)
         store_close(&s);

@@ -45,14 +45,12 @@ static int state_feed(struct backup *b, struct store_import *i, const struct bac
     return rc;
 }
 
-int backup_state(struct backup *b, const char *data_dir, bool again, const struct backup_watch *w,
-                 struct store_import **i_r, struct store_position *p_r, struct err_detail *e)
+int backup_state(struct backup *b, const char *data_dir, const struct backup_watch *w, struct store_import **i_r,
+                 struct store_position *p_r, struct err_detail *e)
 {
     int rc = store_import_begin(data_dir, i_r, e);
     if (rc)
         return rc;
-    if (again)
-        store_import_renew(*i_r);
     if ((rc = state_feed(b, *i_r, w, e)) == 0)
         rc = store_import_finish(*i_r, p_r, e);
     if (rc)

@@ -8,22 +8,15 @@ enum { COMMIT_BYTES = 16 << 20 }; /* of payload in one transaction: bounds its d
 
 enum stage { STAGE_HEADER, STAGE_BLOCKS, STAGE_COMPLETE, STAGE_FINISHED, STAGE_FAILED };
 
-/* How far a renewed state is ahead of what its clients may have seen of the one before. */
-#define RENEW_INDEX ((uint64_t)1 << 36)
-#define RENEW_IDS ((uint64_t)1 << 32)
-enum { RENEW_UIDS = 1 << 20, RENEW_UIDS_TO = 0x70000000 };
-
 struct store_import {
     enum stage stage;
     char *dir;
     struct store_env *env; /* NULL: it is only checked */
-    bool renew;
-    struct buf renewed;
     MDB_txn *txn;
     size_t uncommitted;
     struct buf in, sum_scratch;
     struct store_position position;
-    struct sum128 digest, kept; /* of what came; of what was written */
+    struct sum128 digest; /* of what came */
     uint64_t records;
     bool has_state;
 };
@@ -47,11 +40,6 @@ int store_import_begin(const char *dir, struct store_import **i_r, struct err_de
     else
         *i_r = i;
     return rc;
-}
-
-void store_import_renew(struct store_import *i)
-{
-    i->renew = true;
 }
 
 struct store_import *store_import_check(void)
@@ -106,49 +94,6 @@ static bool state_promised(const struct store_import *i, struct slice value)
     return record_state_read(value, &st) && st.format == i->position.format && st.time_ms == i->position.time_ms;
 }
 
-static struct slice state_renewed(struct store_import *i, struct slice value)
-{
-    struct state_record st;
-    record_state_read(value, &st);
-    st.next_account += RENEW_IDS;
-    st.next_mailbox += RENEW_IDS;
-    st.next_email += RENEW_IDS;
-    buf_clear(&i->renewed);
-    record_state_write(&i->renewed, &st);
-    return buf_slice(&i->renewed);
-}
-
-static uint64_t modseq_renewed(const struct store_import *i)
-{
-    return (i->position.index + RENEW_INDEX) * ENTRY_COMMANDS_MAX;
-}
-
-static struct slice usage_renewed(struct store_import *i, struct slice value)
-{
-    struct usage_record u;
-    record_usage_read(value, &u);
-    u.expunge_floor = modseq_renewed(i);
-    buf_clear(&i->renewed);
-    record_usage_write(&i->renewed, &u);
-    return buf_slice(&i->renewed);
-}
-
-/* All its messages count as changed, and what was expunged as forgotten: who saw later flags, or an expunge that has not
- * been, looks at everything again. */
-static struct slice mailbox_renewed(struct store_import *i, struct slice value)
-{
-    struct mailbox_record m;
-    record_mailbox_read(value, &m);
-    m.highest_modseq = m.expunged = modseq_renewed(i);
-    for (unsigned p = 0; p < m.part_n; p++)
-        m.part[p].modseq = m.highest_modseq;
-    if (m.uidnext < RENEW_UIDS_TO)
-        m.uidnext += RENEW_UIDS;
-    buf_clear(&i->renewed);
-    record_mailbox_write(&i->renewed, &m);
-    return buf_slice(&i->renewed);
-}
-
 /* Each once. They come in LMDB's own order; only in its main tree names of others lie behind them. */
 static int record_write(struct store_import *i, enum table t, struct slice key, struct slice value)
 {
@@ -170,17 +115,9 @@ static int record_take(struct store_import *i, struct reader *r, struct err_deta
     if (table == TABLE_STATE && !state_promised(i, value))
         return fail(i, e, ERR_PROTOCOL, "its state is not that of the header");
     sum128_add(&i->digest, record_sum(&i->sum_scratch, table, key, value));
-    if (i->renew && table == TABLE_STATE)
-        value = state_renewed(i, value);
-    if (i->renew && table == TABLE_MAILBOX)
-        value = mailbox_renewed(i, value);
-    if (i->renew && table == TABLE_USAGE)
-        value = usage_renewed(i, value);
     int rc = i->env ? record_write(i, table, key, value) : 0;
     if (rc)
         return fail(i, e, rc == MDB_KEYEXIST ? ERR_PROTOCOL : store_env_error(rc), mdb_strerror(rc));
-    if (i->renew)
-        sum128_add(&i->kept, record_sum(&i->sum_scratch, table, key, value));
     i->records++;
     i->has_state |= table == TABLE_STATE;
     return 0;
@@ -278,10 +215,6 @@ int store_import_finish(struct store_import *i, struct store_position *p_r, stru
         return err_set(e, ERR_PROTOCOL, "copy of the state: it is not complete");
     if (!i->has_state && i->records)
         return fail(i, e, ERR_PROTOCOL, "it has no state record");
-    if (i->renew) {
-        i->position.index += RENEW_INDEX;
-        i->position.digest = i->kept;
-    }
     *p_r = i->position;
     if (!i->env)
         return 0;
@@ -311,7 +244,6 @@ static void import_free(struct store_import **ip)
     store_env_unref(&i->env);
     buf_close(&i->in);
     buf_close(&i->sum_scratch);
-    buf_close(&i->renewed);
     mem_free(i->dir);
     mem_free(i);
 }

@@ -134,6 +134,8 @@ int store_files_mark(const char *dir, struct err_detail *e);
 int store_files_swap(const char *dir, struct err_detail *e);
 /* Makes new files in path known to survive a power cut. */
 int store_files_sync(const char *path, struct err_detail *e);
+/* Atomically replaces the small file DIR/name. */
+int store_files_replace(const char *dir, const char *name, struct slice text, bool sync, struct err_detail *e);
 char *store_files_path(const char *dir, const char *name); /* mem_free */
 /* Before anything of that format is written into the folder; DIR/format never goes back. */
 int store_format_note(const char *dir, uint32_t format, bool sync, struct err_detail *e);

@@ -39,6 +39,24 @@ int store_files_sync(const char *path, struct err_detail *e)
     return rc;
 }
 
+int store_files_replace(const char *dir, const char *name, struct slice text, bool sync, struct err_detail *e)
+{
+    char new_name[64];
+    snprintf(new_name, sizeof new_name, "%s.new", name);
+    char *path = store_files_path(dir, name), *new = store_files_path(dir, new_name);
+    int fd = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    errno = fd < 0 ? errno : ENOSPC; /* what a write that is cut short means, and does not say */
+    bool written = fd >= 0 && write(fd, text.p, text.n) == (ssize_t)text.n && (!sync || fsync(fd) == 0);
+    int rc = written && rename(new, path) == 0 ? 0 : err_set(e, err_from_errno(errno), "%s: %s", path, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    if (rc == 0 && sync)
+        rc = store_files_sync(dir, e);
+    mem_free(path);
+    mem_free(new);
+    return rc;
+}
+
 void store_files_remove(const char *path)
 {
     DIR *d = opendir(path);

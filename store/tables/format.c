@@ -56,19 +56,8 @@ int store_format_check(const char *dir, struct err_detail *e)
 static int line_write(const char *dir, uint32_t format, bool sync, struct err_detail *e)
 {
     char text[64];
-    char *path = store_files_path(dir, "format"), *new = store_files_path(dir, "format.new");
     int n = snprintf(text, sizeof text, "%u %s\n", format, MERLION_VERSION);
-    int fd = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    errno = fd < 0 ? errno : ENOSPC; /* what a write that is cut short means, and does not say */
-    bool written = fd >= 0 && write(fd, text, (size_t)n) == n && (!sync || fsync(fd) == 0);
-    int rc = written && rename(new, path) == 0 ? 0 : err_set(e, err_from_errno(errno), "%s: %s", path, strerror(errno));
-    if (fd >= 0)
-        close(fd);
-    if (rc == 0 && sync)
-        rc = store_files_sync(dir, e);
-    mem_free(path);
-    mem_free(new);
-    return rc;
+    return store_files_replace(dir, "format", slice_make(text, (size_t)n), sync, e);
 }
 
 int store_format_note(const char *dir, uint32_t format, bool sync, struct err_detail *e)

@@ -66,6 +66,7 @@ struct model_account {
     char address[MODEL_NAME_MAX];
     uint64_t quota, quota_messages, used, messages;
     uint32_t uidvalidity; /* the highest one seen */
+    bool held;            /* legal hold; never released here */
     bool known;           /* its first mailboxes were read from a store */
 };
 struct model {
@@ -112,6 +113,11 @@ bool model_queue_empty(void);
 const char *model_queue_left(void); /* the first one, for a person */
 /* A foreign host said 250 to this recipient. Once more is right only while that has not been committed. */
 void check_sent(uint64_t item, uint32_t leg, struct slice recipient);
+
+/* ---- a restore in the end (check_renew.c) ---- */
+void check_backup(struct store *s); /* the first one counts */
+void check_restore(void);           /* destroys the cluster, if there is a backup */
+extern bool check_ended;            /* then stores are not replicas any more */
 
 /* ---- bodies ---- */
 struct body_hash check_body_make(uint64_t serial, size_t n, struct bytes **body_r);

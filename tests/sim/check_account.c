@@ -134,6 +134,7 @@ void model_user_set(const struct run *run)
         if (strcmp(model.accounts[i].address, u->address) != 0)
             continue;
         model_expect(run, 0, "user set");
+        model.accounts[i].held |= u->has_held && u->held;
         if (u->has_quota)
             model.accounts[i].quota = u->quota_bytes;
         if (u->has_quota_messages)

@@ -164,7 +164,7 @@ static void position_check(struct store *s, bool whole)
 int __wrap_store_batch_commit(struct store *s)
 {
     int rc = __real_store_batch_commit(s);
-    if (rc == 0)
+    if (rc == 0 && !check_ended)
         position_check(s, false);
     return rc;
 }
@@ -172,7 +172,7 @@ int __wrap_store_batch_commit(struct store *s)
 int __wrap_store_import_swap(struct store *s, struct store_import **i, struct err_detail *e)
 {
     int rc = __real_store_import_swap(s, i, e);
-    if (rc == 0) {
+    if (rc == 0 && !check_ended) {
         sim_counts.transfers++;
         position_check(s, true);
     }

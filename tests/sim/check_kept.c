@@ -13,6 +13,7 @@ struct kept {
     int64_t time_ms;
     bool left;   /* its mailbox was deleted: it is there when upkeep has been through */
     bool may_go; /* its account has a quota, or space was short */
+    bool held;   /* deleted under legal hold: it never goes */
     bool there;  /* the store had it at the last look */
     bool gone;
 };
@@ -42,14 +43,15 @@ static struct kept *find(uint64_t account, uint64_t modseq, uint32_t uid)
 
 static bool may_lack(const struct kept *k)
 {
-    return k->may_go || model.time_ms - k->time_ms >= days_ms(KEEP_DAYS);
+    return !k->held && (k->may_go || model.time_ms - k->time_ms >= days_ms(KEEP_DAYS));
 }
 
 /* ---- commands ---- */
 
 void model_kept_add(const struct run *run, const struct model_mailbox *m, const struct model_message *msg, bool left)
 {
-    if (!plan.keep)
+    bool held = model_account(m->account)->held;
+    if (!plan.keep && !held)
         return;
     if (n == cap) {
         cap = cap ? 2 * cap : 256;
@@ -62,6 +64,7 @@ void model_kept_add(const struct run *run, const struct model_mailbox *m, const 
                        .msg = *msg,
                        .time_ms = model.time_ms,
                        .left = left,
+                       .held = held,
                        .may_go = model_account(m->account)->quota != 0};
     snprintf(k->name, sizeof k->name, "%s", m->name);
 }
@@ -70,6 +73,28 @@ void model_kept_may_go(uint64_t account)
 {
     for (size_t i = 0; i < n; i++)
         all[i].may_go |= account == 0 || all[i].account == account;
+}
+
+/* surely: counts only what the store must have by now. */
+static bool hold_exceeded(const struct model_account *a, bool surely)
+{
+    enum { OVERHEAD = 1024 };
+    uint64_t weight = 0, count = 0;
+    for (size_t i = 0; i < n; i++) {
+        const struct kept *k = &all[i];
+        if (k->account == a->id && !k->gone && !(surely && (k->left || may_lack(k)))) {
+            weight += k->msg.size + OVERHEAD;
+            count++;
+        }
+    }
+    return (a->quota && weight / 2 > a->quota) || (a->quota_messages && count / 2 > a->quota_messages);
+}
+
+int model_hold(const struct run *run, const struct model_account *a)
+{
+    if (!a->held || run->c->actor == 0 || check_format() < STORE_FORMAT_DURABLE)
+        return 0;
+    return hold_exceeded(a, run->r->status != ERR_QUOTA) ? ERR_QUOTA : 0;
 }
 
 /* made: mailboxes that the command made so far. */

@@ -102,6 +102,11 @@ static int command(void *arg, struct slice packed)
     Merlion__Command *c = merlion__command__unpack(NULL, packed.n, packed.p);
     if (!c || !c->id)
         sim_fail(&sim_counts.other, "malformed command at %llu", (unsigned long long)w->index);
+    if (command_is_poison(c)) { /* skipped: no effect, no answer */
+        w->place++;
+        merlion__command__free_unpacked(c, NULL);
+        return 0;
+    }
     if (w->at == w->n)
         sim_fail(&sim_counts.other, "a command at %llu was not answered", (unsigned long long)w->index);
     const struct model_result *res = &w->results[w->at++];

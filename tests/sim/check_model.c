@@ -172,7 +172,8 @@ static void recent_note(const Merlion__Deliver *d)
         r->next = recent;
         recent = r;
     }
-    r->time_ms = model.time_ms;
+    /* From format 3 on a later copy never extends the window. */
+    r->time_ms = r->time_ms && check_format() >= STORE_FORMAT_DURABLE ? r->time_ms - 1 : model.time_ms;
     for (size_t i = 0; i < d->n_accounts; i++)
         if (!has_it(r, d->accounts[i]) && (check_format() == 1 || model_account(d->accounts[i])))
             r->accounts[r->n++] = d->accounts[i];
@@ -246,6 +247,8 @@ static void append(const struct run *run)
         bytes += ap->messages[i]->body->size;
     uint64_t n = ap->n_messages - (m && old && from->account == m->account);
     int over = !m || bytes <= freed ? 0 : model_quota(model_account(m->account), bytes - freed, n);
+    if (m && !over)
+        over = model_hold(run, model_account(m->account));
     int status = !m                     ? ERR_NOTFOUND
                  : ap->replaces && !old ? ERR_CONFLICT
                  : over                 ? over
@@ -397,7 +400,8 @@ static int copy_status(const struct run *run, const struct model_mailbox *from, 
             n++;
         }
     bool within = cp->move && from->account == to->account;
-    return within ? 0 : model_quota(model_account(to->account), bytes, all + n);
+    int over = within ? 0 : model_quota(model_account(to->account), bytes, all + n);
+    return within || over ? over : model_hold(run, model_account(to->account));
 }
 
 /* What a step copies, in order. */
@@ -445,6 +449,10 @@ static void copy(const struct run *run)
         copy_show(run, to, s ? s : &now);
     if (s && !run->r->staged)
         model_staged_drop(s->id);
+    if (cp->move && from->account != to->account && check_format() >= STORE_FORMAT_DURABLE)
+        for (unsigned i = 0; i < from->n; i++) /* an expunge in the source */
+            if (copied(run, &from->at[i]) && in_step(run, &from->at[i]))
+                model_kept_add(run, from, &from->at[i], false);
     if (cp->move)
         remove_if(run, from, copied);
     mem_free(now.at);

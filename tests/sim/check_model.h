@@ -51,6 +51,8 @@ void model_format_raise(const struct run *run);
 /* left: with its mailbox. */
 void model_kept_add(const struct run *run, const struct model_mailbox *m, const struct model_message *msg, bool left);
 void model_kept_may_go(uint64_t account); /* what is there so far; 0: of all */
+/* May a client add mail to an account under legal hold? 0 or ERR_QUOTA. */
+int model_hold(const struct run *run, const struct model_account *a);
 void model_undelete(const struct run *run);
 /* Tells of each body that it refers to. */
 void check_kept_same(struct store_view *v, void (*body)(void *arg, const struct body_hash *hash, uint64_t size),

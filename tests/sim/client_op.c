@@ -278,6 +278,13 @@ static size_t keywords_any(char **out)
     return n;
 }
 
+/* For Command.actor: the owner may do everything, but is subject to limits that an operator is not. */
+static uint64_t owner_of(uint64_t mailbox)
+{
+    const struct model_mailbox *m = model_mailbox(mailbox);
+    return m && sim_chance(700000) ? m->account : 0;
+}
+
 /* from: NULL, or where an import takes them from; a part of those commands comes once more. */
 static void append_to(struct client *c, uint64_t mailbox, const struct store_origin *from)
 {
@@ -297,6 +304,8 @@ static void append_to(struct client *c, uint64_t mailbox, const struct store_ori
         uids_any(c, op.replaces_in, &old);
         op.replaces = old.at[0].first;
     }
+    if (!from && !op.replaces)
+        command.actor = owner_of(mailbox);
     for (; made < n && status == 0; made++) {
         status = body_any(c, &bodies[made]);
         merlion__append_message__init(&at[made]);
@@ -408,7 +417,9 @@ static void copy(struct client *c)
     uint64_t account = account_any().id;
     struct uid_pick uids;
     op.source = box_any(c, account).id;
-    op.target = box_any(c, sim_chance(900000) ? account : account_any().id).id;
+    uint64_t to = sim_chance(900000) ? account : account_any().id;
+    op.target = box_any(c, to).id;
+    command.actor = to == account ? owner_of(op.target) : 0;
     op.move = sim_chance(600000) && op.source != op.target;
     uids_any(c, op.source, &uids);
     op.uids = uids.list;
@@ -541,6 +552,7 @@ static void user_set(struct client *c)
     op.quota_messages = sim_chance(500000) ? 0 : sim_between(5, 60);
     op.has_locked = !op.has_quota;
     op.locked = sim_chance(500000);
+    op.has_held = op.held = !plan.tidy && sim_chance(300000);
     client_propose(c, &command, NULL);
 }
 
@@ -627,6 +639,8 @@ static void body_read(struct client *c)
 
 static void read_barrier(struct client *c)
 {
+    if (plan.restore && sim_chance(100000))
+        check_backup(c->node->store);
     client_read(c);
 }
 

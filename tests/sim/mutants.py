@@ -145,7 +145,19 @@ MUTANTS = {
     "equal-mail-taken-for-retry": [("store/apply/retry.c", "(d->again_of == 0 || d->again_of == of))", "true)")],
     "keywords-weigh-nothing": [("store/apply/message.c", "1 + n / STORE_STEP_KEYWORDS", "1 + n / 1000")],
     "keywords-weigh-too-early": [("store/apply/message.c", "s->st.format >= STORE_FORMAT_WEIGHED", "s->st.format >= STORE_FORMAT_FIRST")],
+    # Format 3: duplicate suppression and legal hold.
+    "suppressed-copy-extends-window": [("store/apply/retry.c", "? r.time_ms - 1 :", "? s->st.time_ms :")],
+    "move-defeats-hold": [("store/apply/op_copy.c", "s->st.format < STORE_FORMAT_DURABLE)", "true)")],
+    "move-retains-too-early": [("store/apply/op_copy.c", "s->st.format < STORE_FORMAT_DURABLE)", "false)")],
+    "hold-is-unbounded": [("store/apply/quota.c", "return room ? 0 : ERR_QUOTA;", "return 0;")],
+    # Recovery and restore.
+    "uidvalidity-not-renewed": [("store/apply/renew.c", "    m->r.uidvalidity = uidvalidity;\n", "")],
+    "emailid-not-renewed": [("store/apply/renew.c", "    s->st.next_email = id_renewed(&r, s->st.next_email);\n", "")],
+    # Commands that fail in apply.
+    "skip-list-forgotten": [("store/apply/skip.c", 'if (!store_files_has(s->dir, "skip"))', "if (s)")],
+    "skip-takes-whole-entry": [("store/apply/skip.c", " && c->place == place)", ")")],
     # Checkpoints of the state.
+    "commits-after-checkpoint-trusted": [("store/tables/checkpoint.c", "if (k.number && fd >= 0) {", "if (false) {")],
     "unsynced-state-trusted": [("store/tables/checkpoint.c", """rc || mdb_env_sync(v->env->env, 1))""", """rc)""")],
     "checkpoint-written-over": [("store/apply/checkpoints.c", """        c->view = v;
 """, """        c->view = v;

@@ -79,6 +79,7 @@ void script_main(void *arg)
     settle();
     one_more();
     last_look();
+    check_restore();
     script_finished = true;
     sim_end();
 }

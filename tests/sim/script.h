@@ -64,6 +64,7 @@ enum fault {
     FAULT_HOURS,
     FAULT_POWER_NOTICE,
     FAULT_DEPOSE,
+    FAULT_POISON,
     FAULTS
 };
 
@@ -79,6 +80,8 @@ struct plan {
     bool tidy;        /* most mail is expunged soon, so that hashes of bodies are swept */
     unsigned copy_ms; /* each part of a copied state takes so long: mail comes in meanwhile */
     bool upgrade;     /* nodes start with an earlier build or this one, in turn, until the newer format is in force */
+    uint32_t old_format; /* the newest that the earlier build knows */
+    bool restore;        /* a backup is made on the way, and restored in the end */
     bool large_bodies, early, collect;
     unsigned
         janitor_stalls_ppm;  /* chance that the janitor stands still between its look at the state and what follows */
@@ -146,6 +149,12 @@ const struct body_hash *janitor_looks_at(void);
 
 /* ---- script_depose.c ---- */
 void fault_depose(void);
+
+/* ---- script_poison.c ---- */
+void fault_poison(void);
+bool command_is_poison(const Merlion__Command *c);
+/* Before a node starts: skips the command at which it exited, if any. */
+int poison_skip(const char *dir, const struct store_options *o, struct err_detail *e);
 
 /* ---- script.c ---- */
 void script_main(void *arg);

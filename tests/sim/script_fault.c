@@ -389,6 +389,7 @@ static const struct {
     [FAULT_HOURS] = {fault_hours, 600000, 10},
     [FAULT_POWER_NOTICE] = {fault_power_notice, 250000, 4},
     [FAULT_DEPOSE] = {fault_depose, 400000, 8},
+    [FAULT_POISON] = {fault_poison, 80000, 4},
 };
 
 void plan_draw(void)
@@ -411,10 +412,12 @@ void plan_draw(void)
         plan.collect_ms = sim_chance(500000) ? 150 : 1500;
         plan.janitor_stalls_ppm = (unsigned)sim_below(500000);
     }
+    plan.restore = sim_chance(100000);
     plan.upgrade = sim_chance(150000);
+    plan.old_format = (uint32_t)sim_between(STORE_FORMAT_FIRST, store_format_newest - 1);
     if (plan.upgrade)
         for (unsigned i = 0; i < NODES; i++)
-            nodes[i].format_max = sim_chance(400000) ? STORE_FORMAT_FIRST : 0;
+            nodes[i].format_max = sim_chance(400000) ? plan.old_format : 0;
     if (sim_chance(600000)) {
         plan.snapshot_threshold = (unsigned)sim_between(THRESHOLD_MIN, LIMIT_MAX);
         plan.snapshot_trailing = (unsigned)sim_between(TRAILING_MIN, LIMIT_MAX);

@@ -168,6 +168,8 @@ static int parts_open(struct sim_node *n, struct store **s_r, struct blob_log **
                                     .fatal = ended_by_itself};
     int status = state_check(n, dir, e);
     if (status == 0)
+        status = poison_skip(dir, &so, e);
+    if (status == 0)
         status = store_open(dir, &so, s_r, e);
     if (status == 0)
         status = bodies_open(n, dir, b_r, e);
@@ -235,7 +237,7 @@ void node_start(struct sim_node *n)
 {
     n->state = NODE_STARTING;
     if (plan.upgrade && sim_chance(300000))
-        n->format_max = n->format_max || check_format() > STORE_FORMAT_FIRST ? 0 : STORE_FORMAT_FIRST;
+        n->format_max = n->format_max || check_format() > plan.old_format ? 0 : plan.old_format;
     sim_counts.restarts++;
     sim_spawn(n->host, "main", start_run, n);
 }

@@ -123,11 +123,12 @@ def settings(node):
             (("user", "list"), ("alias", "list"), ("domain", "list"), ("domain", "dns", DOMAIN), ("settings", "get", "queue.routes"))]
 
 
-def same(before, after, where):
+def same(before, after, where, renewed=False):
     for user, boxes in before.items():
         check(boxes.keys() == after[user].keys(), f"{where}: {user} has {list(after[user])} and had {list(boxes)}")
         for name, box in boxes.items():
-            check(box[0] == after[user][name][0], f"{where}: {user} {name} has another UIDVALIDITY")
+            validity = after[user][name][0]
+            check(validity > box[0] if renewed else validity == box[0], f"{where}: {user} {name} has UIDVALIDITY {validity} and had {box[0]}")
             differ = [pair for pair in zip(box[1], after[user][name][1]) if pair[0] != pair[1]]
             check(not differ and len(box[1]) == len(after[user][name][1]),
                   f"{where}: {user} {name} has {len(after[user][name][1])} messages and had {len(box[1])}; {differ[:1]}")
@@ -322,7 +323,7 @@ def run(t):
 
     took = destroyed_and_restored(t, cluster, folder)
     for n in cluster.nodes[:1] if t.quick else cluster.nodes:
-        same(before, everything(n, cluster.users), n.name)
+        same(before, everything(n, cluster.users), n.name, renewed=True)
     check(settings(cluster.nodes[0]) == shown, f"settings differ: {settings(cluster.nodes[0])} {shown}")
     new_mail(cluster, before)
     deleted_and_restored(t, cluster, folder, before)

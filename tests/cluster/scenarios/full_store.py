@@ -1,4 +1,5 @@
 """Mail until the state is at its limit: then new mail waits, all else works, nothing ends, and deletion makes room."""
+import json
 import time
 
 from support.cluster import Failure, check, wait_for
@@ -65,7 +66,7 @@ def little_memory(cluster, ledger, user):
 
 
 def users_delete(t):
-    """What they delete is kept for a time, but not while others' mail waits for the room."""
+    """A node's own limit never purges deleted mail; the cluster's retention setting does."""
     cluster = t.cluster(nodes=1)
     node, user = cluster.nodes[0], cluster.add_users(1)[0]
     cluster.fill({user: 20000})
@@ -79,8 +80,12 @@ def users_delete(t):
     c.do("STORE 1:* +FLAGS.SILENT (\\Deleted)")
     c.do("CLOSE")
     c.logout()
-    wait_for(lambda: node.metric("merlion_state_full") == 0, 120, "deleting makes no room")
-    check("deleted mail goes before its time" in node.log_text(), "nobody is told that deleted mail went early")
+    wait_for(lambda: node.metric("merlion_upkeep_pending") == 0, 60, "upkeep does not end")
+    time.sleep(2)  # several rounds of upkeep
+    kept = json.loads(node.ctl("user", "show", user, "--json").stdout)["deleted_messages"]
+    check(kept == 20000, f"{kept} of 20000 deleted messages are retained")
+    node.ctl("settings", "set", "deleted.days", "0")
+    wait_for(lambda: node.metric("merlion_state_full") == 0, 120, "purging deleted mail makes no room")
     t.say(f"20,000 messages deleted: mail is taken again after {time.monotonic() - start:.1f} s")
 
 

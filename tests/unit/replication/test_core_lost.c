@@ -1,5 +1,6 @@
 /* Whole clusters of processes on loopback: one survivor was made the cluster, and those that it gave up come back with their old
  * disks. */
+#include "replication/offline.h"
 #include "replication/raft/offline.h"
 #include "replication/replication.h"
 #include "tests/unit/replication/support_nodes.h"
@@ -20,8 +21,14 @@ static void recover(int i)
     struct err_detail e = {""};
     char address[32];
     snprintf(address, sizeof address, "127.0.0.1:%d", c.port + 2 * i);
-    if (replication_recover(node_dir(&c, i), address, &e) != 0)
+    const char *dir = node_dir(&c, i);
+    struct store *s = NULL;
+    struct blob_log *b = NULL;
+    if (store_open(dir, &(struct store_options){0}, &s, &e) || blob_open(dir, &(struct blob_options){0}, &b, &e) ||
+        replication_log_apply(dir, s, b, &e) || replication_recover(dir, address, s, &e))
         fail_msg("recover: %s", e.text);
+    blob_close(&b);
+    store_close(&s);
 }
 
 /* Node i's log: it only grows when somebody leads. */

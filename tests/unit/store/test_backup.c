@@ -210,7 +210,7 @@ static void state_same(struct bench *t, const char *dir, const char *name, struc
     struct store_view *v;
     fx_open(&g);
     assert_int_equal(backup_open(dir, name, &b, &t->e), 0);
-    assert_int_equal(backup_state(b, g.dir, false, &t->s.watch, &i, &p, &t->e), 0);
+    assert_int_equal(backup_state(b, g.dir, &t->s.watch, &i, &p, &t->e), 0);
     assert_true(p.digest.lo == digest.lo && p.digest.hi == digest.hi);
     assert_int_equal(store_import_swap(g.s, &i, &t->e), 0);
     assert_int_equal(store_view_open(g.s, &v), 0);

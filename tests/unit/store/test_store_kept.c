@@ -403,6 +403,53 @@ static void test_hold(void **state)
     fx_close(&b.f);
 }
 
+/* A move into another account is an expunge in the source; a move within the account is none. */
+static void test_hold_move(void **state)
+{
+    struct box b;
+    (void)state;
+    start(&b, 0);
+    fx_format(&b.f, STORE_FORMAT_DURABLE);
+    uint64_t other = fx_user(&b.f, "b@x.org", 0), theirs = fx_mailbox(&b.f, other, "INBOX");
+    assert_int_equal(user_set(&b, 1, -1, -1), 0);
+    fx_keep_days(&b.f, 0);
+    fx_append(&b.f, b.inbox, 1, 3, 0, NULL);
+    assert_int_equal(fx_copy(&b.f, b.inbox, "1", b.trash, true), 0);
+    assert_int_equal(fx_copy(&b.f, b.inbox, "2:3", theirs, true), 0);
+    assert_int_equal(fx_expunge(&b.f, theirs, "1:2", true), 0);
+    days_pass(&b, 1000);
+    assert_string_equal(fx_kept(&b.f, b.a), "INBOX 2, INBOX 3");
+    assert_int_equal(b.f.freed, 0);
+    fx_close(&b.f);
+}
+
+/* Copying and deleting in a loop ends at twice the quota. Deliveries, deletions, moves and operators go on. */
+static void test_hold_bounded(void **state)
+{
+    enum { QUOTA = 5000 };
+    struct box b;
+    unsigned rounds = 0;
+    (void)state;
+    start(&b, QUOTA);
+    fx_format(&b.f, STORE_FORMAT_DURABLE);
+    assert_int_equal(user_set(&b, 1, -1, -1), 0);
+    b.f.actor = b.a;
+    fx_append(&b.f, b.inbox, 1, 2, 0, NULL);
+    for (; rounds < 100 && fx_copy(&b.f, b.inbox, "1", b.trash, false) == 0; rounds++)
+        assert_int_equal(fx_expunge(&b.f, b.trash, "1:1000", true), 0);
+    assert_int_equal(rounds, 2 * QUOTA / (1024 + 101) + 1);
+    assert_int_equal(fx_append(&b.f, b.inbox, 9, 1, 0, NULL), ERR_QUOTA);
+    assert_int_equal(fx_copy(&b.f, b.inbox, "2", b.trash, true), 0);
+    assert_int_equal(fx_expunge(&b.f, b.trash, "1:1000", true), 0);
+    b.f.actor = 0;
+    assert_int_equal(fx_deliver(&b.f, 10, &b.a, 1), 0);
+    assert_int_equal(fx_append(&b.f, b.inbox, 11, 1, 0, NULL), 0);
+    assert_int_equal(user_set(&b, -1, -1, (int64_t)2 * QUOTA), 0);
+    b.f.actor = b.a;
+    assert_int_equal(fx_append(&b.f, b.inbox, 9, 1, 0, NULL), 0);
+    fx_close(&b.f);
+}
+
 static void test_own_days(void **state)
 {
     struct box b;
@@ -470,12 +517,12 @@ static void test_quota(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_comes_back),    cmocka_unit_test(test_twice),    cmocka_unit_test(test_where),
-        cmocka_unit_test(test_moved),         cmocka_unit_test(test_mailbox),  cmocka_unit_test(test_goes),
-        cmocka_unit_test(test_is_told),       cmocka_unit_test(test_limit),    cmocka_unit_test(test_early),
-        cmocka_unit_test(test_hold),          cmocka_unit_test(test_own_days), cmocka_unit_test(test_removed),
-        cmocka_unit_test(test_quota),         cmocka_unit_test(test_keywords), cmocka_unit_test(test_turns),
-        cmocka_unit_test(test_smaller_quota),
+        cmocka_unit_test(test_comes_back), cmocka_unit_test(test_twice),     cmocka_unit_test(test_where),
+        cmocka_unit_test(test_moved),      cmocka_unit_test(test_mailbox),   cmocka_unit_test(test_goes),
+        cmocka_unit_test(test_is_told),    cmocka_unit_test(test_limit),     cmocka_unit_test(test_early),
+        cmocka_unit_test(test_hold),       cmocka_unit_test(test_hold_move), cmocka_unit_test(test_hold_bounded),
+        cmocka_unit_test(test_own_days),   cmocka_unit_test(test_removed),   cmocka_unit_test(test_quota),
+        cmocka_unit_test(test_keywords),   cmocka_unit_test(test_turns),     cmocka_unit_test(test_smaller_quota),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -116,14 +116,15 @@ static void test_renewed(void **state)
     struct store_mailbox seen = fx_info(&f, inbox);
     fx_open(&g);
     assert_int_equal(store_import_begin(g.dir, &i, &e), 0);
-    store_import_renew(i);
     assert_int_equal(store_import_feed(i, buf_slice(&stream), &e), 0);
     assert_int_equal(store_import_finish(i, &q, &e), 0);
     assert_int_equal(store_import_swap(g.s, &i, &e), 0);
+    assert_int_equal(store_renew(g.s, f.time_ms / 1000 + 1, 0), 0);
+    store_position(g.s, &q);
     fx_scrub(&g);
     struct store_mailbox m = fx_info(&g, inbox);
     assert_true(q.index > f.index && m.uidnext > seen.uidnext && m.highest_modseq > seen.highest_modseq);
-    assert_int_equal(m.uidvalidity, seen.uidvalidity);
+    assert_true(m.uidvalidity > seen.uidvalidity);
     assert_int_equal(store_view_open(g.s, &v), 0);
     assert_int_equal(store_changes(v, inbox, seen.highest_modseq, change_count, &changes, &gone), ERR_STALE);
     assert_int_equal(changes, m.exists);

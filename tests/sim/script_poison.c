@@ -1,0 +1,65 @@
+/* A command that fails in apply on every node, and the operator's way out: each node that exits there gets the command on its
+ * skip list before it starts again, as maild skip does it. */
+#include "store/apply/state.h"
+#include "tests/sim/script.h"
+
+static const char poison[] = "sim.poison";
+
+/* By host; index 0: none. */
+static struct store_command_id failed_at[SIM_HOSTS_MAX];
+
+bool command_is_poison(const Merlion__Command *c)
+{
+    return c->op_case == MERLION__COMMAND__OP_SETTINGS && strcmp(c->settings->set[0]->name, poison) == 0;
+}
+
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's names */
+op_function __real_op_settings, __wrap_op_settings;
+void __wrap_op_settings(struct store *s, const Merlion__Command *c, Merlion__Result *r)
+{
+    __real_op_settings(s, c, r);
+    if (!command_is_poison(c) || s->failed)
+        return;
+    unsigned host = sim_host_index(sim_host_now());
+    struct sim_node *n = &nodes[host - 1];
+    failed_at[host] = (struct store_command_id){s->index, s->term, (uint32_t)(s->modseq % ENTRY_COMMANDS_MAX)};
+    if (n->troubled_us < sim_now_us() + 8 * SIM_S)
+        n->troubled_us = sim_now_us() + 8 * SIM_S;
+    batch_fail(s, ERR_CORRUPT, poison, 0);
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
+
+int poison_skip(const char *dir, const struct store_options *o, struct err_detail *e)
+{
+    struct store_command_id *c = &failed_at[sim_host_index(sim_host_now())];
+    struct store *s = NULL;
+    if (c->index == 0)
+        return 0;
+    int status = store_open(dir, o, &s, e);
+    if (status == 0 && (status = store_skip_add(s, c, e)) == 0)
+        c->index = 0;
+    store_close(&s);
+    return status;
+}
+
+static int poison_run(struct sim_node *n, void *arg)
+{
+    struct client *c = client_new(n);
+    (void)arg;
+    n->busy++;
+    n->between++;
+    n->clients++;
+    int status = client_setting(c, poison, "1");
+    n->between--;
+    n->busy--;
+    n->clients--;
+    return status;
+}
+
+void fault_poison(void)
+{
+    static unsigned times;
+    struct sim_node *n = node_any(NODE_UP);
+    if (n && times++ < 2)
+        node_call(n, poison_run, NULL, SIM_S);
+}
