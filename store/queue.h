@@ -19,6 +19,10 @@
  * is void; CANCEL takes waiting ones at once. The message's body is referenced by the item (content record), and freed
  * with it. An attempt counts when it is leased; one given back untried does not.
  *
+ * From format 3 on, a failed recipient leaves its leg only if every notice of the outcome was stored in a mailbox or
+ * enqueued, or if no report is required (queue_failure_needs_report). Otherwise it stays, the leg is marked `unreported`
+ * and is retried like a deferred one.
+ *
  * Tables, keys and records: store/tables/queue_schema.h. Of a leg's attempts the first and the last QUEUE_ATTEMPTS_KEPT - 1
  * are kept while it lives; that of the outcome that ends it is not. */
 #ifndef STORE_QUEUE_H
@@ -64,7 +68,19 @@ struct store_queue_item {
 struct store_queue_recipient {
     struct slice address, orcpt;
     uint32_t notify;
+    struct slice alias; /* the local address whose postmaster receives the message if it fails; empty: none */
 };
+/* Does this NOTIFY ask for a failure notice (RFC 3461 4.1)? */
+static inline bool queue_notice_failed(uint32_t notify)
+{
+    return notify == 0 || ((notify & QUEUE_NOTIFY_FAILURE) && !(notify & QUEUE_NOTIFY_NEVER));
+}
+/* Must the sender or a postmaster be told when this recipient fails? Only TLS reports and a submitter's own NOTIFY waive
+ * that. Without a submitter, QUEUE_NOTIFY_NEVER means "do not bounce", and the postmaster is told. */
+static inline bool queue_failure_needs_report(const struct store_queue_item *i, uint32_t notify)
+{
+    return !(i->flags & QUEUE_REPORT) && (i->account == 0 || queue_notice_failed(notify));
+}
 struct store_queue_leg {
     uint64_t item;
     uint32_t leg;
@@ -76,6 +92,7 @@ struct store_queue_leg {
     int64_t until_ms;
     bool warned;          /* somebody was told that it is late */
     unsigned recipient_n; /* those still in it */
+    bool unreported;      /* its last attempt failed, and the failure notice could not be stored */
 };
 struct store_queue_reply {
     uint32_t kind;                 /* Merlion__QueueReply__Kind */
@@ -97,6 +114,8 @@ struct store_queue_totals {
     uint64_t items, recipients, bytes, waiting, leased, held;
     uint64_t late;     /* legs of copies for the journal that do not get through */
     int64_t oldest_ms; /* received; 0: empty */
+
+    uint64_t unreported; /* legs with that mark */
 };
 
 /* All of a view; slices live until it closes. 0 or ERR_NOTFOUND; each() returns false to stop. */
@@ -134,5 +153,7 @@ void store_queue_lease_each(struct store_view *v, uint64_t node,
                                          uint32_t leg),
                             void *arg);
 void store_queue_totals(struct store_view *v, struct store_queue_totals *t_r);
+/* Can the account's INBOX store a notice? Quotas do not apply to notices; the limits of the mailbox itself do. */
+bool store_queue_notice_fits(struct store_view *v, const struct store_account *a);
 
 #endif

@@ -68,6 +68,7 @@ static int outcome_check(struct store *s, const Merlion__QueueOutcome *q, struct
 struct recipients {
     struct store_queue_recipient at[RECIPIENTS_MAX];
     const Merlion__QueueReply *reply[RECIPIENTS_MAX]; /* of each */
+    bool stays[RECIPIENTS_MAX];
     unsigned n;
 };
 
@@ -165,13 +166,12 @@ static void attempt_record(struct store *s, const Merlion__QueueLegOutcome *o, c
     buf_close(&replies);
 }
 
-/* Only those deferred go on. */
 static void recipients_keep(struct store *s, const struct recipients *r, struct queue_leg_record *l)
 {
     struct buf left = {0};
     unsigned n = 0;
     for (unsigned i = 0; i < r->n; i++) {
-        if (r->reply[i]->kind != MERLION__QUEUE_REPLY__KIND__DEFERRED)
+        if (!r->stays[i])
             continue;
         queue_recipient_put(&left, &r->at[i]);
         n++;
@@ -182,11 +182,19 @@ static void recipients_keep(struct store *s, const struct recipients *r, struct 
     buf_close(&left);
 }
 
-static unsigned deferred_count(const struct recipients *r)
+/* Deferred recipients stay, and unless may_fail, so do failed ones that need a report. Returns how many stay. */
+static unsigned recipients_decide(struct recipients *r, const struct store_queue_item *item, bool may_fail,
+                                  bool *unreported_r)
 {
     unsigned n = 0;
-    for (unsigned i = 0; i < r->n; i++)
-        n += r->reply[i]->kind == MERLION__QUEUE_REPLY__KIND__DEFERRED;
+    *unreported_r = false;
+    for (unsigned i = 0; i < r->n; i++) {
+        bool unreported = r->reply[i]->kind == MERLION__QUEUE_REPLY__KIND__FAILED && !may_fail &&
+                          queue_failure_needs_report(item, r->at[i].notify);
+        r->stays[i] = unreported || r->reply[i]->kind == MERLION__QUEUE_REPLY__KIND__DEFERRED;
+        *unreported_r |= unreported;
+        n += r->stays[i];
+    }
     return n;
 }
 
@@ -202,15 +210,17 @@ static int64_t due_next(const struct store *s, const Merlion__QueueLegOutcome *o
 }
 
 /* A leg that ends leaves no history: its attempt is not written first, and a leg that ends at once costs little. */
-static void leg_tried(struct store *s, const Merlion__QueueLegOutcome *o, const struct recipients *r,
+static void leg_tried(struct store *s, const Merlion__QueueLegOutcome *o, struct recipients *r, bool may_fail,
                       struct store_queue_item *i, struct queue_leg_record *l)
 {
-    if (deferred_count(r) == 0 || i->canceled) {
+    bool unreported;
+    if (recipients_decide(r, i, may_fail, &unreported) == 0 || i->canceled) {
         queue_leg_remove(s, i, l);
         return;
     }
     attempt_record(s, o, r, l);
     recipients_keep(s, r, l);
+    queue_leg_unreported(s, l, unreported);
     if (o->warned)
         queue_leg_warned(s, i, l);
     queue_leg_return(s, i, l, due_next(s, o));
@@ -221,6 +231,31 @@ static void leg_untried(struct store *s, const Merlion__QueueLegOutcome *o, stru
 {
     l->l.attempts--;
     queue_leg_return(s, i, l, due_next(s, o));
+}
+
+/* Returns true if the notice was stored in at least one mailbox, or enqueued. Its grants are added to r. */
+static bool notice_deliver(struct store *s, Merlion__Deliver *d, Merlion__Result *r)
+{
+    struct arena *a = &s->command_arena;
+    Merlion__Result own = *r; /* the UIDs of a notice are not part of the outcome's result */
+    own.account_uid = arena_alloc(a, (d->n_accounts + 1) * sizeof *own.account_uid);
+    own.account_mailbox = arena_alloc(a, (d->n_accounts + 1) * sizeof *own.account_mailbox);
+    int32_t *status = arena_alloc(a, (d->n_accounts + 1) * sizeof *status);
+    bool stored = deliver_run(s, d, status, &own) != 0;
+    for (size_t i = 0; i < d->n_accounts; i++)
+        stored |= own.account_uid[i] != 0;
+    r->grants = own.grants;
+    r->n_grants = own.n_grants;
+    return stored;
+}
+
+/* Returns true if there are notices and all of them were stored. */
+static bool notices_deliver(struct store *s, const Merlion__QueueLegOutcome *o, Merlion__Result *r)
+{
+    bool stored = o->n_notices > 0;
+    for (size_t n = 0; n < o->n_notices; n++)
+        stored &= notice_deliver(s, o->notices[n], r);
+    return stored;
 }
 
 static int leg_outcome(struct store *s, const Merlion__QueueLegOutcome *o, const struct queue_holder *h,
@@ -235,20 +270,24 @@ static int leg_outcome(struct store *s, const Merlion__QueueLegOutcome *o, const
         batch_fail(s, ERR_CORRUPT, "queue", 0);
         return ERR_CORRUPT;
     }
-    uint32_t legs = i.legs;
-    if (o->untried) {
-        leg_untried(s, o, &i, &l);
-    } else {
-        struct recipients *rs = arena_alloc(&s->command_arena, sizeof *rs);
+    struct recipients *rs = o->untried ? NULL : arena_alloc(&s->command_arena, sizeof *rs);
+    if (rs) {
         recipients_read(&l, rs);
         if (!replies_assign(rs, o))
             return ERR_INVALID;
-        leg_tried(s, o, rs, &i, &l);
     }
+    /* From format 3 on notices go first: the leg depends on their result, and one may refer to the item's own body. */
+    bool durable = s->st.format >= STORE_FORMAT_DURABLE;
+    bool may_fail = !durable || notices_deliver(s, o, r);
+    uint32_t legs = i.legs;
+    if (rs)
+        leg_tried(s, o, rs, may_fail, &i, &l);
+    else
+        leg_untried(s, o, &i, &l);
     if (i.legs != legs)
         queue_item_settle(s, &i);
-    for (size_t n = 0; n < o->n_notices; n++)
-        deliver_run(s, o->notices[n], NULL, r);
+    if (!durable)
+        notices_deliver(s, o, r);
     return 0;
 }
 

@@ -19,7 +19,13 @@ static bool text_valid(const char *text, size_t min, size_t max)
     return true;
 }
 
-static int leg_check(const Merlion__QueueLeg *l, size_t *recipients, const char **why_r)
+/* Earlier formats ignore the field, as earlier builds do. */
+static const char *alias_of(const struct store *s, const Merlion__QueueRecipient *r)
+{
+    return s->st.format >= STORE_FORMAT_DURABLE ? r->alias : "";
+}
+
+static int leg_check(const struct store *s, const Merlion__QueueLeg *l, size_t *recipients, const char **why_r)
 {
     *why_r = "not a destination";
     if (!text_valid(l->destination, 1, QUEUE_DESTINATION_MAX))
@@ -36,7 +42,8 @@ static int leg_check(const Merlion__QueueLeg *l, size_t *recipients, const char 
         const Merlion__QueueRecipient *r = l->recipients[i];
         bool never = r->notify & QUEUE_NOTIFY_NEVER;
         if (!text_valid(r->address, 1, QUEUE_ADDRESS_MAX) || !text_valid(r->orcpt, 0, QUEUE_ADDRESS_MAX) ||
-            (r->notify & ~(uint32_t)NOTIFY_KNOWN) || (never && r->notify != QUEUE_NOTIFY_NEVER))
+            !text_valid(alias_of(s, r), 0, QUEUE_ADDRESS_MAX) || (r->notify & ~(uint32_t)NOTIFY_KNOWN) ||
+            (never && r->notify != QUEUE_NOTIFY_NEVER))
             return ERR_INVALID;
     }
     return 0;
@@ -66,7 +73,7 @@ static int legs_check(struct store *s, const Merlion__Enqueue *q, size_t *recipi
     if (q->n_legs == 0 || q->n_legs > RECIPIENTS_MAX)
         return q->n_legs ? ERR_TOOBIG : ERR_INVALID;
     for (size_t i = 0; i < q->n_legs; i++) {
-        int rc = leg_check(q->legs[i], recipients_r, why_r);
+        int rc = leg_check(s, q->legs[i], recipients_r, why_r);
         if (rc)
             return rc;
     }
@@ -153,11 +160,12 @@ bool queue_holder_read(const Merlion__QueueHolder *in, struct queue_holder *h)
     return true;
 }
 
-static void recipients_pack(const Merlion__QueueLeg *l, struct buf *b)
+static void recipients_pack(const struct store *s, const Merlion__QueueLeg *l, struct buf *b)
 {
     for (size_t i = 0; i < l->n_recipients; i++) {
         const Merlion__QueueRecipient *in = l->recipients[i];
-        struct store_queue_recipient r = {slice_str(in->address), slice_str(in->orcpt), in->notify};
+        struct store_queue_recipient r = {slice_str(in->address), slice_str(in->orcpt), in->notify,
+                                          slice_str(alias_of(s, in))};
         queue_recipient_put(b, &r);
     }
 }
@@ -207,7 +215,7 @@ uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result
             l.l.until_ms = h.until_ms;
         }
         buf_clear(&packed);
-        recipients_pack(in, &packed);
+        recipients_pack(s, in, &packed);
         l.recipients = buf_slice(&packed);
         queue_leg_add(s, &l);
         if (leased)

@@ -146,10 +146,18 @@ void queue_leg_warned(struct store *s, const struct store_queue_item *i, struct 
     l->l.warned = true;
 }
 
+void queue_leg_unreported(struct store *s, struct queue_leg_record *l, bool unreported)
+{
+    batch_queue(s)->unreported -= l->l.unreported;
+    batch_queue(s)->unreported += unreported;
+    l->l.unreported = unreported;
+}
+
 void queue_leg_remove(struct store *s, struct store_queue_item *i, struct queue_leg_record *l)
 {
     struct key k;
     batch_queue(s)->late -= l->l.warned && (i->flags & QUEUE_JOURNAL);
+    batch_queue(s)->unreported -= l->l.unreported;
     history_drop(s, l);
     leave(s, &l->l);
     batch_del(s, TABLE_QUEUE_LEG, key_queue_leg(&k, l->l.item, l->l.leg));

@@ -42,6 +42,8 @@ void queue_leg_hold(struct store *s, struct queue_leg_record *l, int64_t due_ms)
 void queue_leg_lease(struct store *s, struct queue_leg_record *l, const struct queue_holder *h);
 /* Somebody is told that it is late; what is moved next writes it. */
 void queue_leg_warned(struct store *s, const struct store_queue_item *i, struct queue_leg_record *l);
+/* Sets or clears the mark; the leg's next move writes it. */
+void queue_leg_unreported(struct store *s, struct queue_leg_record *l, bool unreported);
 /* With its history. The item loses one leg; queue_item_settle afterwards. */
 void queue_leg_remove(struct store *s, struct store_queue_item *i, struct queue_leg_record *l);
 /* From leased, when what remains of the leg goes on: held, waiting, or gone if the item is canceled. */

@@ -43,6 +43,7 @@ static bool leg_check(struct walk *w, const struct queue_leg_record *r)
     w->t->q.leased += l->state == QUEUE_LEASED;
     w->t->q.held += l->state == QUEUE_HELD;
     w->t->q.late += l->warned && (w->item->flags & QUEUE_JOURNAL);
+    w->t->q.unreported += l->unreported;
     w->t->sums[l->state] += name_sum(l->destination);
     w->t->history += r->history;
     w->t->legs++;
@@ -116,7 +117,8 @@ static void totals_check(struct scrub *c, const struct tally *t)
         record_queue_state_read(value, &q);
     scrub_expect(c,
                  q.items == t->q.items && q.recipients == t->q.recipients && q.bytes == t->q.bytes &&
-                     q.waiting == t->q.waiting && q.leased == t->q.leased && q.held == t->q.held && q.late == t->q.late,
+                     q.waiting == t->q.waiting && q.leased == t->q.leased && q.held == t->q.held &&
+                     q.late == t->q.late && q.unreported == t->q.unreported,
                  "totals of the queue", 0);
     scrub_expect(c, t->sums[0] == 0 && t->sums[1] == 0 && t->sums[2] == 0, "counts of destinations", 0);
     scrub_expect(c, c->count[TABLE_QUEUE_LEG] == t->legs, "leg without item", 0);

@@ -105,20 +105,28 @@ void record_queue_leg_write(struct buf *b, const struct queue_leg_record *r)
 {
     fields_write(b, leg_fields, r);
     buf_append_slice(b, r->recipients);
+    if (r->l.unreported)
+        buf_put_u8(b, 1);
 }
+
+enum { RECIPIENT_HAS_ALIAS = 0x80 }; /* in the notify byte */
 
 void queue_recipient_put(struct buf *b, const struct store_queue_recipient *r)
 {
     buf_put_bytes(b, r->address);
     buf_put_bytes(b, r->orcpt);
-    buf_put_u8(b, (uint8_t)r->notify);
+    buf_put_u8(b, (uint8_t)(r->notify | (r->alias.n ? RECIPIENT_HAS_ALIAS : 0)));
+    if (r->alias.n)
+        buf_put_bytes(b, r->alias);
 }
 
 bool queue_recipient_take(struct reader *in, struct store_queue_recipient *r)
 {
     r->address = read_bytes(in, QUEUE_ADDRESS_MAX);
     r->orcpt = read_bytes(in, QUEUE_ADDRESS_MAX);
-    r->notify = read_u8(in);
+    uint8_t notify = read_u8(in);
+    r->notify = notify & ~(uint32_t)RECIPIENT_HAS_ALIAS;
+    r->alias = notify & RECIPIENT_HAS_ALIAS ? read_bytes(in, QUEUE_ADDRESS_MAX) : SLICE_LITERAL("");
     return !in->failed;
 }
 
@@ -136,7 +144,9 @@ bool record_queue_leg_read(struct slice v, struct queue_leg_record *r)
     for (unsigned i = 0; i < r->l.recipient_n; i++)
         if (!queue_recipient_take(&in, &recipient))
             return false;
-    return in.in.n == 0;
+    r->recipients.n -= in.in.n;
+    r->l.unreported = in.in.n == 1 && in.in.p[0] == 1;
+    return in.in.n == 0 || r->l.unreported;
 }
 
 #define T struct queue_attempt_record
@@ -207,11 +217,17 @@ static const struct field state_fields[] = {U64(S, next_item), U64(S, items),   
 void record_queue_state_write(struct buf *b, const struct queue_state_record *r)
 {
     fields_write(b, state_fields, r);
+    if (r->unreported)
+        buf_put_u64(b, r->unreported);
 }
 
 bool record_queue_state_read(struct slice v, struct queue_state_record *r)
 {
-    return fields_read_all(v, state_fields, r);
+    struct reader in = {.in = v};
+    fields_read(&in, state_fields, r);
+    bool extended = in.in.n > 0;
+    r->unreported = extended ? read_u64(&in) : 0;
+    return !in.failed && in.in.n == 0 && extended == (r->unreported > 0);
 }
 
 #define R struct queue_rate_record

@@ -12,7 +12,11 @@
  *   queue_state    "q"                               totals
  *   queue_rate     account                           recipients of this hour
  *
- * A leg's history is the number of its records in queue_attempt. Times in keys are never negative. */
+ * A leg's history is the number of its records in queue_attempt. Times in keys are never negative.
+ *
+ * Format 3 adds three fields that are written only when set, so other records keep their bytes: a recipient's alias
+ * (announced by the top bit of its notify byte), a leg's `unreported` (a last byte of 1) and the total of those (a last
+ * u64). */
 #ifndef STORE_TABLES_QUEUE_SCHEMA_H
 #define STORE_TABLES_QUEUE_SCHEMA_H
 
@@ -79,7 +83,7 @@ void record_destination_write(struct buf *b, const struct store_queue_destinatio
 bool record_destination_read(struct slice v, struct store_queue_destination *r);
 
 struct queue_state_record {
-    uint64_t next_item, items, recipients, bytes, waiting, leased, held, late;
+    uint64_t next_item, items, recipients, bytes, waiting, leased, held, late, unreported;
 };
 void record_queue_state_write(struct buf *b, const struct queue_state_record *r);
 bool record_queue_state_read(struct slice v, struct queue_state_record *r);

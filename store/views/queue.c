@@ -277,6 +277,18 @@ void store_queue_totals(struct store_view *v, struct store_queue_totals *t_r)
                                        .waiting = q.waiting,
                                        .leased = q.leased,
                                        .held = q.held,
-                                       .late = q.late};
+                                       .late = q.late,
+                                       .unreported = q.unreported};
     store_queue_item_each(v, 0, oldest_take, &t_r->oldest_ms);
+}
+
+/* ---- notices ---- */
+
+bool store_queue_notice_fits(struct store_view *v, const struct store_account *a)
+{
+    struct key k;
+    struct slice value;
+    struct mailbox_record inbox;
+    return view_get(v, TABLE_MAILBOX, key_u64(&k, a->inbox), &value) &&
+           view_whole(v, TABLE_MAILBOX, record_mailbox_read(value, &inbox)) && !record_mailbox_full(&inbox, 1);
 }

@@ -83,11 +83,6 @@ void queue_lifetime_text(int64_t received_ms, int64_t expires_ms, char *out, siz
         snprintf(out, n, "%lld s", (long long)s);
 }
 
-bool queue_notice_failed(uint32_t notify)
-{
-    return notify == 0 || ((notify & QUEUE_NOTIFY_FAILURE) && !(notify & QUEUE_NOTIFY_NEVER));
-}
-
 bool queue_notice_relayed(uint32_t notify)
 {
     return (notify & QUEUE_NOTIFY_SUCCESS) && !(notify & QUEUE_NOTIFY_NEVER);

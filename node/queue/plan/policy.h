@@ -31,7 +31,6 @@ bool queue_is_expired(int64_t now_ms, int64_t expires_ms);
 void queue_lifetime_text(int64_t received_ms, int64_t expires_ms, char *out, size_t n);
 
 /* RFC 3461 4.1 for one recipient; notify as QUEUE_NOTIFY_*, 0: not given. */
-bool queue_notice_failed(uint32_t notify);
 bool queue_notice_relayed(uint32_t notify);
 /* Of an item received at received_ms; warned: there was one. */
 bool queue_notice_delayed(const struct queue_schedule *s, uint32_t notify, bool warned, int64_t received_ms,

@@ -32,7 +32,7 @@ static char *part(struct arena *a, const char **rest, char c)
     return arena_str(a, slice_first(s, n));
 }
 
-static Merlion__QueueLeg *leg_make(struct arena *a, const char *in, uint32_t notify)
+static Merlion__QueueLeg *leg_make(struct arena *a, const char *in, const struct qx_enqueue *e)
 {
     Merlion__QueueLeg *l = arena_alloc(a, sizeof *l);
     merlion__queue_leg__init(l);
@@ -42,7 +42,8 @@ static Merlion__QueueLeg *leg_make(struct arena *a, const char *in, uint32_t not
         Merlion__QueueRecipient *r = arena_alloc(a, sizeof *r);
         merlion__queue_recipient__init(r);
         r->address = part(a, &in, ',');
-        r->notify = notify;
+        r->notify = e->notify;
+        r->alias = text(e->alias);
         l->recipients[l->n_recipients++] = r;
     }
     return l;
@@ -66,7 +67,7 @@ void qx_deliver_make(struct qx *q, struct arena *a, const struct qx_enqueue *e, 
     }
     m->legs = arena_alloc(a, (strlen(legs) + 1) * sizeof *m->legs);
     while (*legs)
-        m->legs[m->n_legs++] = leg_make(a, part(a, &legs, ' '), e->notify);
+        m->legs[m->n_legs++] = leg_make(a, part(a, &legs, ' '), e);
     if (e->destination)
         m->legs[0]->destination = text(e->destination);
     m->account = e->account;

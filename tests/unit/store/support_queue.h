@@ -23,7 +23,8 @@ struct qx_enqueue {
     uint64_t node, boot;     /* begins leased when node is not 0 */
     int64_t lease_ms;        /* its length */
     uint32_t notify, flags, skip;
-    const char *sender, *destination; /* destination: for the first leg, as it is, when set */
+    const char *sender, *alias;
+    const char *destination; /* destination: for the first leg, as it is, when set */
 };
 int qx_enqueue(struct qx *q, const struct qx_enqueue *e);
 /* Fills d in arena a. */

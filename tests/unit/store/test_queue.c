@@ -364,6 +364,79 @@ static void test_notices(void **state)
     qx_close(&q);
 }
 
+/* A failed recipient leaves the queue only with a stored notice, or when none is required. */
+static void test_failure_needs_notice(void **state)
+{
+    static const struct qx_enqueue stored = {.local = 1, .body = 8}, nowhere = {.local = 99, .body = 9};
+    static const struct {
+        uint32_t format, flags, notify;
+        uint64_t account;
+        const struct qx_enqueue *notice[2];
+        bool stays;
+    } cases[] = {
+        {3, .stays = true},
+        {3, .notice = {&stored}},
+        {3, .notice = {&nowhere}, .stays = true},
+        {3, .notice = {&stored, &nowhere}, .stays = true},
+        {3, .notify = QUEUE_NOTIFY_NEVER, .stays = true}, /* a forward */
+        {3, .notify = QUEUE_NOTIFY_NEVER, .flags = QUEUE_NOTICE, .stays = true},
+        {3, .notify = QUEUE_NOTIFY_NEVER, .flags = QUEUE_REPORT},
+        {3, .account = 1, .stays = true},
+        {3, .account = 1, .notify = QUEUE_NOTIFY_NEVER},
+        {3, .account = 1, .notify = QUEUE_NOTIFY_DELAY},
+        {2, .stays = false},
+        {2, .notice = {&nowhere}},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct qx q;
+        qx_open(&q);
+        fx_format(&q.f, cases[i].format);
+        struct qx_enqueue e = {
+            .legs = "a.org:p,q", .account = cases[i].account, .flags = cases[i].flags, .notify = cases[i].notify};
+        assert_int_equal(qx_enqueue(&q, &e), 0);
+        qx_lease(&q, 1, 5, "a.org:1", 0);
+        struct qx_outcome o = {
+            .item = 1, .leg = 1, .attempt = 1, .how = "df", .notice = {cases[i].notice[0], cases[i].notice[1]}};
+        assert_int_equal(qx_outcomes(&q, 1, 5, &o, 1), 0);
+        assert_int_equal(qx_totals(&q).recipients, cases[i].stays);
+        assert_int_equal(qx_totals(&q).unreported, cases[i].stays);
+        if (cases[i].stays) {
+            assert_non_null(strstr(qx_text(&q), "(q)"));
+            assert_int_equal(qx_control(&q, CANCEL, &o.item, 1), 1);
+            assert_int_equal(qx_totals(&q).unreported, 0);
+        }
+        qx_close(&q);
+    }
+}
+
+static bool alias_length(void *arg, unsigned place, const struct store_queue_recipient *r)
+{
+    (void)place;
+    *(size_t *)arg = r->alias.n;
+    return false;
+}
+
+static void test_alias_needs_format_3(void **state)
+{
+    (void)state;
+    for (uint32_t format = 2; format <= 3; format++) {
+        struct qx q;
+        struct store_view *v;
+        size_t length = 99;
+        qx_open(&q);
+        fx_format(&q.f, format);
+        assert_int_equal(qx_enqueue(&q, &(struct qx_enqueue){.legs = "a.org:p", .alias = "s@x.org"}), 0);
+        assert_int_equal(store_view_open(q.f.s, &v), 0);
+        store_queue_recipient_each(v, 1, 1, alias_length, &length);
+        store_view_close(&v);
+        assert_int_equal(length, format == 3 ? 7 : 0);
+        assert_int_equal(qx_enqueue(&q, &(struct qx_enqueue){.legs = "a.org:p", .alias = "s\n@x.org"}),
+                         format == 3 ? ERR_INVALID : 0);
+        qx_close(&q);
+    }
+}
+
 /* Copies for the journal that do not get through are counted until they do, or an operator drops them. */
 static void test_late(void **state)
 {
@@ -574,15 +647,25 @@ static void test_cancel_leased(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_enqueue),       cmocka_unit_test(test_enqueue_leased),
-        cmocka_unit_test(test_stopped),       cmocka_unit_test(test_enqueue_refused),
-        cmocka_unit_test(test_rate),          cmocka_unit_test(test_lease),
-        cmocka_unit_test(test_outcome_mixed), cmocka_unit_test(test_outcome_clock),
-        cmocka_unit_test(test_outcome_stale), cmocka_unit_test(test_outcome_repeat),
-        cmocka_unit_test(test_notices),       cmocka_unit_test(test_history),
-        cmocka_unit_test(test_void),          cmocka_unit_test(test_walk),
-        cmocka_unit_test(test_control),       cmocka_unit_test(test_cancel_leased),
+        cmocka_unit_test(test_enqueue),
+        cmocka_unit_test(test_enqueue_leased),
+        cmocka_unit_test(test_stopped),
+        cmocka_unit_test(test_enqueue_refused),
+        cmocka_unit_test(test_rate),
+        cmocka_unit_test(test_lease),
+        cmocka_unit_test(test_outcome_mixed),
+        cmocka_unit_test(test_outcome_clock),
+        cmocka_unit_test(test_outcome_stale),
+        cmocka_unit_test(test_outcome_repeat),
+        cmocka_unit_test(test_notices),
+        cmocka_unit_test(test_history),
+        cmocka_unit_test(test_void),
+        cmocka_unit_test(test_walk),
+        cmocka_unit_test(test_control),
+        cmocka_unit_test(test_cancel_leased),
         cmocka_unit_test(test_late),
+        cmocka_unit_test(test_failure_needs_notice),
+        cmocka_unit_test(test_alias_needs_format_3),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -42,8 +42,8 @@ static struct store_queue_item item_sample(void)
 
 static void leg_sample(struct queue_leg_record *l, struct buf *recipients)
 {
-    struct store_queue_recipient one = {SLICE_LITERAL("p@a"), SLICE_LITERAL("rfc822;p"), QUEUE_NOTIFY_DELAY},
-                                 two = {SLICE_LITERAL("q@a"), SLICE_LITERAL(""), 0};
+    struct store_queue_recipient one = {SLICE_LITERAL("p@a"), SLICE_LITERAL("rfc822;p"), .notify = QUEUE_NOTIFY_DELAY},
+                                 two = {.address = SLICE_LITERAL("q@a")};
     queue_recipient_put(recipients, &one);
     queue_recipient_put(recipients, &two);
     *l = (struct queue_leg_record){.l = {.destination = SLICE_LITERAL("a.b"),
@@ -99,13 +99,39 @@ static void test_records(void **state)
     struct store_queue_destination d = {.waiting = 1, .held = 2, .leased = 3, .first_due_ms = INT64_MAX};
     record_destination_write(&b, &d);
     expect_hex(&b, "010100000000000000020000000000000003000000ffffffffffffff7f");
-    struct queue_state_record q = {1, 2, 3, 4, 5, 6, 7, 8};
+    struct queue_state_record q = {1, 2, 3, 4, 5, 6, 7, 8, 0};
     record_queue_state_write(&b, &q);
     expect_hex(&b, "010100000000000000020000000000000003000000000000000400000000000000050000000000000006000000000000"
                    "0007000000000000000800000000000000");
     struct queue_rate_record rate = {1, 2};
     record_queue_rate_write(&b, &rate);
     expect_hex(&b, "01010000000000000002000000");
+    buf_close(&parts);
+    buf_close(&b);
+}
+
+/* The optional fields of format 3. */
+static void test_format_3(void **state)
+{
+    struct buf b = {0}, parts = {0};
+    struct store_queue_recipient r = {.address = SLICE_LITERAL("p@a"), .notify = 1, .alias = SLICE_LITERAL("s@x")};
+    struct queue_leg_record l = {.l = {.destination = SLICE_LITERAL("a"), .recipient_n = 1, .unreported = true}}, back;
+    (void)state;
+    queue_recipient_put(&parts, &r);
+    l.recipients = buf_slice(&parts);
+    record_queue_leg_write(&b, &l);
+    assert_true(record_queue_leg_read(buf_slice(&b), &back));
+    assert_true(back.l.unreported && slice_eq(back.recipients, l.recipients));
+    expect_hex(&b, "01000000000000000000000000000000000000000000000000000000000000000000000000000000000000"
+                   "010000006101000000"
+                   "0300000070406100000000810300000073407801");
+    struct queue_state_record q = {.unreported = 9}, read;
+    record_queue_state_write(&b, &q);
+    assert_true(record_queue_state_read(buf_slice(&b), &read) && read.unreported == 9);
+    expect_hex(&b, "01"
+                   "0000000000000000000000000000000000000000000000000000000000000000"
+                   "0000000000000000000000000000000000000000000000000000000000000000"
+                   "0900000000000000");
     buf_close(&parts);
     buf_close(&b);
 }
@@ -167,6 +193,6 @@ static void test_valid(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_keys), cmocka_unit_test(test_records),
-                                       cmocka_unit_test(test_valid)};
+                                       cmocka_unit_test(test_format_3), cmocka_unit_test(test_valid)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
