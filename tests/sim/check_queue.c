@@ -24,6 +24,8 @@ struct leg {
     int64_t until_ms, due_ms;
     struct body_hash hash; /* of the item */
     uint64_t size;
+    bool is_report;  /* a TLS report: it may fail silently */
+    bool unreported; /* it has failed recipients that must stay, as no notice was stored */
 };
 static struct leg *legs; /* all there ever were */
 static unsigned leg_n, leg_cap;
@@ -103,22 +105,28 @@ static struct leg *leg_add(uint64_t item, uint32_t place, const Merlion__QueueLe
     return l;
 }
 
-void model_enqueue(const Merlion__Deliver *d, const Merlion__Result *r)
+static void item_add(uint64_t item, const Merlion__Deliver *d, const Merlion__Result *r)
 {
     const Merlion__Enqueue *q = d->enqueue;
-    if (r->id <= item_last)
-        wrong("an item's id is given again", r->id, 0);
-    item_last = r->id;
+    if (item <= item_last)
+        wrong("an item's id is given again", item, 0);
+    item_last = item;
     for (size_t i = 0; i < q->n_legs; i++) {
-        struct leg *l = leg_add(r->id, (uint32_t)i + 1, q->legs[i]);
+        struct leg *l = leg_add(item, (uint32_t)i + 1, q->legs[i]);
         memcpy(l->hash.b, d->body->hash.data, BODY_HASH_SIZE);
         l->size = d->body->size;
+        l->is_report = q->flags & QUEUE_REPORT;
         if (!q->lease || q->lease->until_ms <= model.time_ms)
             continue;
         holder_set(l, q->lease);
         if (!grant_of(r, l))
             wrong("leased at its entering, and the answer does not say so", l->item, l->leg);
     }
+}
+
+void model_enqueue(const Merlion__Deliver *d, const Merlion__Result *r)
+{
+    item_add(r->id, d, r);
 }
 
 static unsigned due_count(const char *destination)
@@ -159,11 +167,23 @@ static void leg_wait(struct leg *l, int64_t due_ms)
     l->due_ms = due_ms;
 }
 
+/* Every accepted message ends in a mailbox, at a remote host or in a bounce: a failure counts only with notices, each of
+ * which has a mailbox or a place in the queue. */
+static bool notices_arrive(const Merlion__QueueLegOutcome *o)
+{
+    for (size_t i = 0; i < o->n_notices; i++)
+        if (!o->notices[i]->enqueue && !model_account(o->notices[i]->accounts[0]))
+            return false;
+    return o->n_notices > 0;
+}
+
 /* Places are among the recipients that are left, in order; our sessions answer for all of them with one reply each. */
 static void replies_take(struct leg *l, const Merlion__QueueLegOutcome *o)
 {
     struct recipient *left[PLACES_MAX];
     unsigned n = 0;
+    bool may_fail = check_format() < STORE_FORMAT_DURABLE || l->is_report || notices_arrive(o);
+    l->unreported = false;
     for (unsigned i = 0; i < l->n; i++)
         if (!l->at[i].gone)
             left[n++] = &l->at[i];
@@ -172,6 +192,10 @@ static void replies_take(struct leg *l, const Merlion__QueueLegOutcome *o)
             struct recipient *to = left[o->replies[i]->recipients[k]];
             if (o->replies[i]->kind == MERLION__QUEUE_REPLY__KIND__DEFERRED)
                 continue;
+            if (o->replies[i]->kind == MERLION__QUEUE_REPLY__KIND__FAILED && !may_fail) {
+                l->unreported = true;
+                continue;
+            }
             if (o->replies[i]->kind == MERLION__QUEUE_REPLY__KIND__DELIVERED && to->sent == 0)
                 wrong("delivered, and no host ever took it", l->item, l->leg);
             to->gone = true;
@@ -187,8 +211,9 @@ static int64_t due_next(const Merlion__QueueLegOutcome *o)
     return wait >= 0 && o->next_ms > now + wait ? now + wait : o->next_ms;
 }
 
-static void leg_outcome(const Merlion__QueueOutcome *q, const Merlion__QueueLegOutcome *o, int status, uint64_t modseq)
+static void leg_outcome(const struct run *run, const Merlion__QueueLegOutcome *o, int status)
 {
+    const Merlion__QueueOutcome *q = run->c->queue_outcome;
     struct leg *l = leg_of(o->item, o->leg);
     bool held = l && l->left > 0 && l->state == QUEUE_LEASED && l->holder == q->holder->node &&
                 l->boot == q->holder->boot && l->attempts == o->attempt;
@@ -203,8 +228,11 @@ static void leg_outcome(const Merlion__QueueOutcome *q, const Merlion__QueueLegO
         replies_take(l, o);
     if (l->left > 0)
         leg_wait(l, due_next(o));
-    for (size_t i = 0; i < o->n_notices; i++)
-        model_deliver_accounts(o->notices[i], modseq);
+    for (size_t i = 0; i < o->n_notices; i++) {
+        model_deliver_accounts(o->notices[i], run->modseq);
+        if (o->notices[i]->enqueue)
+            item_add(item_last + 1, o->notices[i], run->r);
+    }
 }
 
 void model_queue_outcome(const struct run *run)
@@ -213,7 +241,7 @@ void model_queue_outcome(const struct run *run)
     if (run->r->status != 0 || run->r->n_account_status != q->n_legs)
         wrong("an outcome was refused", 0, 0);
     for (size_t i = 0; i < q->n_legs; i++)
-        leg_outcome(q, q->legs[i], run->r->account_status[i], run->modseq);
+        leg_outcome(run, q->legs[i], run->r->account_status[i]);
 }
 
 void model_queue_void(const struct run *run)
@@ -268,7 +296,8 @@ static bool leg_same(void *arg, const struct store_queue_leg *have)
     unsigned *n = arg;
     struct leg *l = leg_of(have->item, have->leg);
     if (!l || l->left == 0 || l->left != have->recipient_n || l->state != have->state ||
-        l->attempts != have->attempts || !slice_eq(slice_str(l->destination), have->destination) ||
+        l->attempts != have->attempts || l->unreported != have->unreported ||
+        !slice_eq(slice_str(l->destination), have->destination) ||
         (l->state == QUEUE_LEASED &&
          (l->holder != have->holder || l->boot != have->boot || l->until_ms != have->until_ms)))
         wrong("a replica has another leg than the log says", have->item, have->leg);
@@ -288,6 +317,14 @@ static bool item_same(void *arg, const struct store_queue_item *i)
     return true;
 }
 
+static void unreported_check(struct store_view *v, const struct leg *l)
+{
+    struct store_queue_leg have;
+    if (l->unreported && (store_queue_leg(v, l->item, l->leg, &have) || have.recipient_n < l->left))
+        sim_fail(&sim_counts.lost, "item %llu, leg %u failed and left the queue without a notice",
+                 (unsigned long long)l->item, l->leg);
+}
+
 void check_queue_same(struct store_view *v)
 {
     struct items x = {.v = v};
@@ -296,6 +333,7 @@ void check_queue_same(struct store_view *v)
     for (unsigned i = 0; i < leg_n; i++) {
         if (legs[i].left == 0)
             continue;
+        unreported_check(v, &legs[i]);
         waiting += legs[i].state == QUEUE_WAITING;
         leased += legs[i].state == QUEUE_LEASED;
         recipients += legs[i].left;

@@ -51,6 +51,7 @@ struct queue_entry *client_enqueue(struct client *c, Merlion__Deliver *d)
     e->enqueue.legs = e->leg_list;
     e->enqueue.envid = e->enqueue.id = "";
     e->enqueue.expires_ms = INT64_MAX;
+    e->enqueue.flags = sim_chance(100000) ? QUEUE_REPORT : 0;
     for (size_t i = 0; i < e->enqueue.n_legs; i++) {
         Merlion__QueueLeg *l = e->leg_list[i] = &e->legs[i];
         merlion__queue_leg__init(l);
@@ -64,6 +65,7 @@ struct queue_entry *client_enqueue(struct client *c, Merlion__Deliver *d)
             snprintf(e->addresses[i][k], sizeof e->addresses[i][k], "r%llu@far.test",
                      (unsigned long long)++recipient_serial);
             r->address = e->addresses[i][k];
+            r->notify = sim_chance(500000) ? QUEUE_NOTIFY_NEVER : 0;
         }
     }
     if (sim_chance(400000)) {
@@ -166,24 +168,59 @@ struct outcome {
     Merlion__QueueAttempt how;
     Merlion__QueueReply replies[PLACES_MAX], *reply_list[PLACES_MAX];
     uint32_t places[PLACES_MAX];
-    Merlion__Deliver notices[PLACES_MAX], *notice_list[PLACES_MAX];
-    struct client_body *bodies[PLACES_MAX];
+    Merlion__Deliver notices[2], *notice_list[2];
+    struct client_body *body;
+    struct queue_entry *bounce;
+    Merlion__Body original;
+    struct body_hash original_hash;
+    bool failed;
     uint64_t account;
     bool wrong;
 };
 
-/* A failed recipient's notice goes to somebody here, in the same command. */
-static void notice_add(struct outcome *o)
+static Merlion__Deliver *notice_add(struct outcome *o, Merlion__Body *body)
 {
-    size_t n = o->leg.n_notices;
+    size_t n = o->leg.n_notices++;
     Merlion__Deliver *d = o->notice_list[n] = &o->notices[n];
     merlion__deliver__init(d);
-    d->body = client_body_inline(&o->bodies[n]);
+    d->body = body;
     d->accounts = &o->account;
     d->n_accounts = 1;
     d->internal_ms = clock_wall_ms();
     d->sender = "";
-    o->leg.n_notices++;
+    return d;
+}
+
+/* The message itself goes to the postmaster, by reference to the item's body. */
+static void original_add(struct outcome *o, const struct store_queue_item *i)
+{
+    merlion__body__init(&o->original);
+    o->original_hash = i->hash;
+    o->original.hash = (ProtobufCBinaryData){BODY_HASH_SIZE, o->original_hash.b};
+    o->original.size = i->size;
+    o->original.until_ms = INT64_MAX;
+    notice_add(o, &o->original);
+}
+
+/* Each way in which node/queue reports a failure, or fails to. */
+static void failure_report(struct client *c, struct outcome *o, const struct store_queue_item *i)
+{
+    enum { NO_NOTICE, ACCOUNT_REMOVED, REMOTE_BOUNCE, WITH_ORIGINAL, WAYS = 6 };
+    uint64_t way = sim_below(WAYS);
+    struct store_position position;
+    if (way == NO_NOTICE)
+        return;
+    Merlion__Deliver *d = notice_add(o, client_body_inline(&o->body));
+    store_position(c->node->store, &position);
+    if (way == ACCOUNT_REMOVED) {
+        o->account = UINT32_MAX;
+    } else if (way == REMOTE_BOUNCE) {
+        d->n_accounts = 0;
+        o->bounce = client_enqueue(c, d);
+        o->bounce->enqueue.n_legs = o->bounce->legs[0].n_recipients = 1;
+    } else if (way == WITH_ORIGINAL && position.format >= STORE_FORMAT_DURABLE) {
+        original_add(o, i);
+    }
 }
 
 static void recipient_try(void *arg, const struct store_queue_leg *l, unsigned place, struct slice address)
@@ -201,12 +238,12 @@ static void recipient_try(void *arg, const struct store_queue_leg *l, unsigned p
                          : MERLION__QUEUE_REPLY__KIND__FAILED;
     if (r->kind == MERLION__QUEUE_REPLY__KIND__DELIVERED)
         check_sent(l->item, l->leg, address);
-    if (r->kind == MERLION__QUEUE_REPLY__KIND__FAILED)
-        notice_add(o);
+    o->failed |= r->kind == MERLION__QUEUE_REPLY__KIND__FAILED;
     o->leg.n_replies++;
 }
 
 struct tries {
+    struct store_queue_item item;
     struct store_queue_leg leg;
     char addresses[PLACES_MAX][40];
     unsigned n;
@@ -226,7 +263,7 @@ static bool leg_read(struct client *c, const struct held *h, unsigned i, struct 
     if (store_view_open(c->node->store, &v) != 0)
         return false;
     bool mine = store_queue_leg(v, h->at[i].item, h->at[i].leg, &t->leg) == 0 && t->leg.state == QUEUE_LEASED &&
-                t->leg.holder == h->node && t->leg.boot == h->boot;
+                t->leg.holder == h->node && t->leg.boot == h->boot && store_queue_item(v, h->at[i].item, &t->item) == 0;
     if (mine)
         store_queue_recipient_each(v, h->at[i].item, h->at[i].leg, recipient_seen, t);
     store_view_close(&v);
@@ -267,8 +304,9 @@ static struct tried *tried_add(struct runner *r, const struct store_queue_leg *l
 
 static void outcome_free(struct outcome *o)
 {
-    for (size_t k = 0; k < o->leg.n_notices; k++)
-        client_body_free(&o->bodies[k]);
+    if (o->body)
+        client_body_free(&o->body);
+    mem_free(o->bounce);
     mem_free(o);
 }
 
@@ -345,6 +383,8 @@ static void leg_deliver(struct client *c, struct runner *r, const struct held *h
         o->leg.untried = true;
     for (unsigned k = 0; !o->leg.untried && k < t.n; k++)
         recipient_try(o, &t.leg, k, slice_str(t.addresses[k]));
+    if (o->failed)
+        failure_report(c, o, &t.item);
     sim_sleep((int64_t)sim_below(30) * SIM_MS); /* between the host's 250 and our commit */
     r->tried[at].untold = o;
     outcome_tell(c, &r->tried[at]);
