@@ -39,6 +39,7 @@ static Merlion__QueueRecipient *recipient_pack(struct arena *a, const struct for
     r->address = arena_str(a, in->address);
     r->orcpt = arena_str(a, in->orcpt);
     r->notify = in->notify;
+    r->alias = arena_str(a, in->alias);
     return r;
 }
 
@@ -68,6 +69,13 @@ static void legs_pack(struct arena *a, const struct foreign_recipient *recipient
             end++;
         e->legs[e->n_legs++] = leg_pack(a, &routed[first], end - first);
     }
+}
+
+void command_aliases_drop(Merlion__Enqueue *e)
+{
+    for (size_t i = 0; i < e->n_legs; i++)
+        for (size_t k = 0; k < e->legs[i]->n_recipients; k++)
+            e->legs[i]->recipients[k]->alias[0] = 0;
 }
 
 void command_lease_set(struct arena *a, Merlion__Enqueue *e, uint64_t node, uint64_t boot, int64_t until_ms)

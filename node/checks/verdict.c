@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/services/address.h"
 
 #include <stdio.h>
 
@@ -14,6 +15,19 @@ static bool anybody_proven(const struct run *r)
     for (unsigned i = 0; i <= r->signature_n; i++)
         if (run_identity(r, i).p)
             return true;
+    return false;
+}
+
+/* A pass for an unrelated domain does not count: anybody can sign a message that has a forged MAIL FROM. */
+static bool sender_is_authenticated(const struct run *r)
+{
+    char text[ADDRESS_TEXT_MAX];
+    const char *at = strrchr(address_ascii(slice_str(r->check->sender), text), '@');
+    for (unsigned i = 0; at && i <= r->signature_n; i++) {
+        struct slice domain = run_identity(r, i);
+        if (domain.p && dmarc_is_below(slice_str(at + 1), domain))
+            return true;
+    }
     return false;
 }
 
@@ -65,6 +79,7 @@ void step_decide(struct run *r)
         k->verdict = r->milters;
     if (listed && listed->verdict > k->verdict)
         k->verdict = listed->verdict;
+    k->sender_authenticated = sender_is_authenticated(r);
     report_results(r, &k->results);
     companion_report(r);
     if (author == CHECK_REFUSE)

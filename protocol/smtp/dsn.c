@@ -117,7 +117,7 @@ static bool has_action(const struct dsn *d, enum dsn_action action)
 static const char *subject_of(const struct dsn *d)
 {
     if (has_action(d, DSN_FAILED))
-        return "Undelivered mail: returned to sender";
+        return d->postmaster_reason ? "Undelivered mail: for the postmaster" : "Undelivered mail: returned to sender";
     if (has_action(d, DSN_DELAYED))
         return "Delayed mail: still being tried";
     return "Delivery report";
@@ -197,6 +197,10 @@ static void person_recipient_put(const struct writer *w, const struct dsn_recipi
 
     buf_append_str(w->out, "\r\n  ");
     address_put(w, r->address);
+    if (r->alias.n > 0) {
+        buf_append_str(w->out, ", forwarded from ");
+        address_put(w, r->alias);
+    }
     buf_append_str(w->out, "\r\n");
     if (r->host.n > 0) {
         text_put(w, r->host, &text);
@@ -226,6 +230,9 @@ static void person_part_put(const struct writer *w)
     buf_append_str(w->out, "This is the mail system at ");
     text_put(w, d->reporting, w->out);
     buf_append_str(w->out, ".\r\n");
+    if (d->postmaster_reason)
+        buf_printf(w->out, "\r\nYou receive this report as postmaster, in place of the sender.\r\n%s\r\n",
+                   d->postmaster_reason);
     for (size_t action = 0; action < ACTION_N; action++) {
         if (!has_action(d, (enum dsn_action)action))
             continue;
@@ -234,6 +241,8 @@ static void person_part_put(const struct writer *w)
             if (d->recipients[i].action == action)
                 person_recipient_put(w, &d->recipients[i]);
     }
+    if (d->separate)
+        buf_append_str(w->out, "\r\nThe message is delivered to you separately.");
     buf_printf(w->out, "\r\n%s attached.\r\n\r\n", w->full ? "The message is" : "The header of the message is");
 }
 
@@ -251,13 +260,13 @@ static void typed_address_put(const struct writer *w, const char *name, struct s
     buf_close(&text);
 }
 
-static void final_recipient_put(const struct writer *w, struct slice address)
+static void recipient_field_put(const struct writer *w, const char *name, struct slice address)
 {
     struct buf typed = {0};
 
     buf_append_str(&typed, is_ascii(address) ? "rfc822;" : "utf-8;");
     buf_append_slice(&typed, address);
-    typed_address_put(w, "Final-Recipient", buf_slice(&typed));
+    typed_address_put(w, name, buf_slice(&typed));
     buf_close(&typed);
 }
 
@@ -278,7 +287,9 @@ static void status_recipient_put(const struct writer *w, const struct dsn_recipi
     buf_append_str(w->out, "\r\n");
     if (r->orcpt.n > 0)
         typed_address_put(w, "Original-Recipient", r->orcpt);
-    final_recipient_put(w, r->address);
+    else if (r->alias.n > 0)
+        recipient_field_put(w, "Original-Recipient", r->alias);
+    recipient_field_put(w, "Final-Recipient", r->address);
     buf_printf(w->out, "Action: %s\r\n", actions[r->action].action);
     struct slice status = slice_make(r->enhanced, strnlen(r->enhanced, sizeof(r->enhanced)));
     field_put(w, "Status", status.n > 0 ? status : slice_str(actions[r->action].status));
@@ -368,12 +379,17 @@ static void boundary_make(struct writer *w)
     }
 }
 
+bool dsn_is_full(const struct dsn *d)
+{
+    /* RFC 3461 4.3: RET is about failures only. */
+    return d->full && d->original.n <= d->full_max && has_action(d, DSN_FAILED) && !is_binary(d->original);
+}
+
 void dsn_write(const struct dsn *d, struct buf *out)
 {
     struct writer w = {.dsn = d, .out = out};
 
-    /* RFC 3461 4.3: RET is about failures only. */
-    w.full = d->full && d->original.n <= d->full_max && has_action(d, DSN_FAILED) && !is_binary(d->original);
+    w.full = dsn_is_full(d);
     w.eight_original = !is_ascii(w.full ? d->original : original_header(d));
     boundary_make(&w);
     header_put(&w);

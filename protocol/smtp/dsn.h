@@ -15,6 +15,7 @@ struct dsn_recipient {
     int code;                                     /* SMTP reply code; 0: the text is ours (no Diagnostic-Code: smtp) */
     struct slice host;                            /* Remote-MTA, empty: none */
     int64_t last_attempt_ms, will_retry_until_ms; /* 0: left out */
+    struct slice alias;                           /* the local address that forwards to it; empty: none */
 };
 struct dsn {
     struct slice to;        /* the sender of the message */
@@ -29,7 +30,13 @@ struct dsn {
     bool full;             /* as far as full_max octets; headers alone above */
     size_t full_max;
     bool utf8; /* message/global-delivery-status, message/global(-headers) */
+
+    /* A report for the postmaster: a sentence that says why the sender does not get it. NULL: it is for the sender. */
+    const char *postmaster_reason;
+    bool separate; /* the message is delivered next to the report, as it is not attached */
 };
+/* Will the report contain the whole original? */
+bool dsn_is_full(const struct dsn *d);
 /* Appends the whole message with CRLF line ends (no Return-Path, no Received). */
 void dsn_write(const struct dsn *d, struct buf *out);
 

@@ -32,6 +32,7 @@ static bool recipient_take(void *arg, unsigned place, const struct store_queue_r
     if (a->mail.n == t->n)
         return false;
     a->places[a->mail.n] = place;
+    a->aliases[a->mail.n] = arena_copy(&a->arena, r->alias);
     a->mail.recipients[a->mail.n++] = (struct smtp_client_recipient){
         .address = arena_copy(&a->arena, r->address), .orcpt = arena_copy(&a->arena, r->orcpt), .notify = r->notify};
     return true;
@@ -59,6 +60,7 @@ static void leg_copy(struct attempt *a, struct store_view *v, const struct store
     a->warned = l->warned;
     a->mail.recipients = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->mail.recipients[0]);
     a->places = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->places[0]);
+    a->aliases = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->aliases[0]);
     store_queue_recipient_each(v, a->item, a->leg, recipient_take, &(struct recipients_take){a, l->recipient_n});
 }
 

@@ -17,6 +17,7 @@ struct attempt {
     bool warned;                  /* there was a notice of delay */
     struct smtp_client_mail mail; /* each recipient has its outcome */
     uint32_t *places;             /* of its recipients in the leg */
+    struct slice *aliases;        /* of its recipients: store_queue_recipient.alias */
 
     const char *host, *address; /* the last one tried; "" before */
     char tls[128];              /* its connection's, as queue_conn_tls */

@@ -36,7 +36,7 @@ struct delivery {
     struct list confirming; /* in all->confirming */
     int64_t confirm_until_ms;
     bool withheld;
-    Merlion__QueueLegOutcome *outcome;
+    struct verdict verdict;
     struct notice *notice;
     struct caps caps;
     bool sent; /* to somebody */
@@ -58,15 +58,23 @@ static void give_back(struct delivery *d)
 static void notice_done(void *arg)
 {
     struct delivery *d = arg;
-    notice_pack(d->notice, d->outcome);
-    d->all->events->over(d->owner, d->outcome);
+    notice_pack(d->notice, d->verdict.packed);
+    d->all->events->over(d->owner, d->verdict.packed);
+}
+
+static void notice_begin(struct delivery *d)
+{
+    d->notice = notice_new(&d->attempt, d->verdict.notices, d->body.bytes, d->verdict.now_ms);
+    if (d->notice)
+        notice_write(d->notice, notice_done, d);
+    else
+        d->all->events->over(d->owner, d->verdict.packed);
 }
 
 static void notice_body_got(struct queue_body *b, int status)
 {
-    struct delivery *d = container_of(b, struct delivery, body);
     (void)status;
-    notice_write(d->notice, b->bytes, notice_done, d);
+    notice_begin(container_of(b, struct delivery, body));
 }
 
 /* Outcomes are in the recipients. */
@@ -74,19 +82,17 @@ static void settle(struct delivery *d)
 {
     for (size_t i = 0; i < d->attempt.mail.n; i++)
         d->sent = d->sent || d->attempt.mail.recipients[i].outcome.kind == SMTP_DELIVERED;
-    struct verdict v = verdict_reach(&d->attempt, d->all->metrics);
+    d->verdict = verdict_reach(&d->attempt, d->all->metrics);
     d->state = DELIVERY_OVER;
-    d->outcome = v.packed;
-    d->notice = v.notices ? notice_new(&d->attempt, v.notices, v.now_ms) : NULL;
-    if (!d->notice) {
-        d->all->events->over(d->owner, d->outcome);
+    if (!d->verdict.notices) {
+        d->all->events->over(d->owner, d->verdict.packed);
         return;
     }
+    d->all->events->yields(d->owner);
     if (d->body.bytes)
-        notice_write(d->notice, d->body.bytes, notice_done, d);
+        notice_begin(d);
     else
         queue_body_read(&d->body, &d->attempt.i.hash, d->attempt.i.size, BODY_FOR_NOTICE, notice_body_got);
-    d->all->events->yields(d->owner);
 }
 
 /* The same for every recipient. */

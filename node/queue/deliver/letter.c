@@ -86,6 +86,7 @@ static Merlion__Enqueue *enqueue_pack(struct letter *l, struct arena *a)
         merlion__queue_recipient__init(r);
         r->address = arena_str(a, slice_str(address));
         r->notify = QUEUE_NOTIFY_NEVER; /* nobody to be told */
+        r->alias = arena_str(a, l->alias);
     }
     q->flags = l->flags;
     q->skip = sizeof return_path - 1;
@@ -94,16 +95,38 @@ static Merlion__Enqueue *enqueue_pack(struct letter *l, struct arena *a)
     return q;
 }
 
-Merlion__Deliver *letter_pack(struct letter *l, bool all_inline, struct arena *a)
+static Merlion__Deliver *deliver_pack(struct letter *l, Merlion__Body *body, struct arena *a)
 {
     Merlion__Deliver *m = arena_alloc(a, sizeof *m);
     merlion__deliver__init(m);
-    m->body = body_pack(l, all_inline, a);
+    m->body = body;
     m->accounts = l->accounts;
     m->n_accounts = l->account_n;
     m->internal_ms = l->now_ms;
     m->sender = (char *)(uintptr_t) "";
     if (l->foreign.count)
         m->enqueue = enqueue_pack(l, a);
+    return m;
+}
+
+Merlion__Deliver *letter_pack(struct letter *l, bool all_inline, struct arena *a)
+{
+    return deliver_pack(l, body_pack(l, all_inline, a), a);
+}
+
+Merlion__Deliver *letter_pack_original(struct letter *l, const struct store_queue_item *i, struct arena *a)
+{
+    Merlion__Body *b = arena_alloc(a, sizeof *b);
+    merlion__body__init(b);
+    b->hash = (ProtobufCBinaryData){BODY_HASH_SIZE, arena_alloc(a, BODY_HASH_SIZE)};
+    memcpy(b->hash.data, i->hash.b, BODY_HASH_SIZE);
+    b->size = i->size;
+    b->until_ms = INT64_MAX; /* the item keeps the body and its summary */
+    Merlion__Deliver *m = deliver_pack(l, b, a);
+    if (m->enqueue) {
+        /* Not QUEUE_NOTICE: the message is not ours, and must not be signed. */
+        m->enqueue->flags = i->flags & (QUEUE_UTF8 | QUEUE_8BIT | QUEUE_BINARY);
+        m->enqueue->skip = i->skip;
+    }
     return m;
 }

@@ -17,7 +17,7 @@ struct queue_metrics {
     struct histogram *delay;
     struct busy busy[DESTINATIONS_MAX], candidates[DESTINATIONS_MAX];
     unsigned busy_n, next;
-    _Atomic uint64_t items, recipients, bytes, waiting, leased, held;
+    _Atomic uint64_t items, recipients, bytes, waiting, leased, held, unreported;
     _Atomic int64_t oldest_s;
 };
 
@@ -53,6 +53,8 @@ struct queue_metrics *queue_metrics_new(struct metrics *m, const struct queue_bo
         {"merlion_queue_waiting", "Legs that wait for their time or their turn", &x->waiting},
         {"merlion_queue_leased", "Legs leased to nodes", &x->leased},
         {"merlion_queue_held", "Legs held by an operator", &x->held},
+        {"merlion_queue_unreported", "Failed legs that stay queued because no notice could be delivered",
+         &x->unreported},
     };
     x->m = m;
     for (size_t i = 0; i < sizeof gauges / sizeof gauges[0]; i++)
@@ -151,5 +153,6 @@ void queue_metrics_refresh(struct queue_metrics *x, struct store_view *v, int64_
     atomic_store(&x->waiting, t.waiting);
     atomic_store(&x->leased, t.leased);
     atomic_store(&x->held, t.held);
+    atomic_store(&x->unreported, t.unreported);
     atomic_store(&x->oldest_s, t.oldest_ms ? (now_ms - t.oldest_ms) / 1000 : 0);
 }

@@ -4,13 +4,13 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "node/queue/deliver/letter.h"
+#include "node/queue/deliver/notice_route.h"
 #include "node/trace/trace.h"
 #include "protocol/smtp/dsn.h"
 
 #include <stdio.h>
 
 enum { FULL_MAX = 50 * 1024 /* of a message sent back whole (RET=FULL) */ };
-static const char double_id[] = "double-"; /* transaction ids of notices to postmaster begin so: the last resort */
 
 struct notice {
     struct ground *ground;
@@ -21,7 +21,6 @@ struct notice {
     void *arg;
     struct dsn dsn;
     char from[320], id[64];
-    bool to_postmaster;
 
     struct letter letter;
     bool ready; /* to go along */
@@ -84,31 +83,26 @@ void notice_pack(struct notice *n, Merlion__QueueLegOutcome *o)
     l->now_ms = n->dsn.now_ms;
     l->lifetime_ms = n->ground->plan.settings.schedule.lifetime_ms;
     l->until_ms = n->put.until_ms;
-    o->notices = arena_alloc(a, sizeof o->notices[0]);
+    o->notices = arena_alloc(a, 2 * sizeof o->notices[0]);
     o->notices[0] = letter_pack(l, false, a);
     o->n_notices = 1;
+    if (n->dsn.separate)
+        o->notices[o->n_notices++] = letter_pack_original(l, &n->attempt->i, a);
 }
 
 /* ---- to whom ---- */
 
 /* False: nobody can be told. */
-static bool recipients_find(struct notice *n)
+static bool recipients_find(struct notice *n, const int *kinds)
 {
-    const struct store_queue_item *i = &n->attempt->i;
     struct store_view *v;
-    bool last = slice_istarts(i->session, slice_str(double_id));
-    if (last || store_view_open(n->ground->services->store, &v))
+    struct notice_route route;
+    if (store_view_open(n->ground->services->store, &v))
         return false;
-    bool found = false;
-    if (i->sender.n > 0 && !(i->flags & QUEUE_NOTICE))
-        found = letter_to(&n->letter, v, i->sender);
-    n->dsn.to = i->sender;
-    if (!found) {
-        n->to_postmaster = true;
-        n->dsn.to = SLICE_LITERAL("postmaster");
-        found = letter_to(&n->letter, v, n->dsn.to);
-    }
+    bool found = notice_route(v, n->attempt, kinds, n->dsn.original, &n->letter, &route);
     store_view_close(&v);
+    n->dsn.to = route.to;
+    n->dsn.postmaster_reason = route.postmaster_reason;
     return found;
 }
 
@@ -120,7 +114,7 @@ static void random_id(struct notice *n)
     char hex[2 * sizeof r + 1];
     random_bytes(r, sizeof r);
     hex_encode(slice_make(r, sizeof r), hex);
-    snprintf(n->id, sizeof n->id, "%s%s", n->to_postmaster ? double_id : "dsn-", hex);
+    snprintf(n->id, sizeof n->id, "%s%s", n->dsn.postmaster_reason ? NOTICE_POSTMASTER_ID : "dsn-", hex);
     snprintf(n->dsn.message_id, sizeof n->dsn.message_id, "%s@%.60s", n->id, n->ground->hostname);
 }
 
@@ -149,12 +143,14 @@ static bool recipients_fill(struct notice *n, const int *kinds)
         if (kinds[i] < 0)
             continue;
         failed |= kinds[i] == DSN_FAILED;
+        if (!notice_is_own(&a->i))
+            to[n->dsn.n].alias = a->aliases[i];
         recipient_fill(a, &to[n->dsn.n++], &a->mail.recipients[i], kinds[i]);
     }
     return failed;
 }
 
-static void dsn_fill(struct notice *n, const int *kinds, int64_t now_ms)
+static void dsn_fill(struct notice *n, const int *kinds, int64_t now_ms, bool durable)
 {
     const struct store_queue_item *i = &n->attempt->i;
     bool failed = recipients_fill(n, kinds);
@@ -164,8 +160,12 @@ static void dsn_fill(struct notice *n, const int *kinds, int64_t now_ms)
     n->dsn.envid = i->envid;
     n->dsn.now_ms = now_ms;
     n->dsn.arrival_ms = i->received_ms;
-    n->dsn.full = failed && (i->flags & QUEUE_RET_FULL); /* RFC 3461 4.3: of delays and relays headers only */
+    /* RFC 3461 4.3: of delays and relays headers only. A forward is returned in full, so that the postmaster has it if the
+     * bounce fails too. */
+    n->dsn.full = failed && n->dsn.original.n == i->size - i->skip &&
+                  ((i->flags & QUEUE_RET_FULL) || i->account == 0 || n->dsn.postmaster_reason);
     n->dsn.full_max = FULL_MAX;
+    n->dsn.separate = durable && failed && n->dsn.postmaster_reason && !dsn_is_full(&n->dsn);
     n->dsn.utf8 = i->flags & QUEUE_UTF8;
     random_id(n);
 }
@@ -184,18 +184,27 @@ static void trace_note(const struct notice *n)
     trace_add(t, &note);
 }
 
-struct notice *notice_new(struct attempt *a, const int *kinds, int64_t now_ms)
+struct notice *notice_new(struct attempt *a, const int *kinds, const struct bytes *original, int64_t now_ms)
 {
+    struct store_position position;
+    store_position(a->ground->services->store, &position);
+    bool durable = position.format >= STORE_FORMAT_DURABLE;
     struct notice *n = mem_zalloc(sizeof *n);
     n->ground = a->ground;
     n->attempt = a;
-    if (!recipients_find(n)) {
-        log_event(LOG_ERROR, "mail lost: nobody can be told that it failed", LOG_U("item", a->item),
-                  LOG_B("id", a->i.session), LOG_B("from", a->i.sender), LOG_B("to", a->mail.recipients[0].address));
+    n->dsn.original = slice_from(bytes_slice(original), a->i.skip);
+    if (!recipients_find(n, kinds)) {
+        log_event(LOG_ERROR,
+                  durable ? "notice has no recipient, message stays queued"
+                          : "mail lost: nobody can be told that it failed",
+                  LOG_U("item", a->item), LOG_B("id", a->i.session), LOG_B("from", a->i.sender),
+                  LOG_B("to", a->mail.recipients[0].address));
         notice_free(&n);
         return NULL;
     }
-    dsn_fill(n, kinds, now_ms);
+    if (!durable)
+        n->letter.alias.n = 0;
+    dsn_fill(n, kinds, now_ms, durable);
     log_event(LOG_INFO, "notice", LOG_U("item", a->item), LOG_B("id", a->i.session), LOG_B("to", n->dsn.to),
               LOG_S("notice", n->id), LOG_U("recipients", n->dsn.n));
     trace_note(n);
@@ -245,11 +254,10 @@ static void work(struct compute_job *job)
     letter_end(&n->letter);
 }
 
-void notice_write(struct notice *n, const struct bytes *original, void (*done)(void *arg), void *arg)
+void notice_write(struct notice *n, void (*done)(void *arg), void *arg)
 {
     n->done = done;
     n->arg = arg;
-    n->dsn.original = slice_from(bytes_slice(original), n->attempt->i.skip);
     n->job = (struct compute_job){.task.run = was_written, .home = ground_home(n->ground), .work = work};
     ground_job_begin(n->ground);
     compute_submit(n->ground->services->compute, &n->job);

@@ -3,7 +3,7 @@
  *
  *   notice_new ─► notice_write (dsn_write, body put; small ones ride along) ─► done ─► notice_pack ─► (committed) keep
  *
- * To the sender; a notice that cannot be delivered, and a message from nobody, to postmaster, once. The queue's thread. */
+ * To the sender or to a postmaster (notice_route.h). The queue's thread. */
 #ifndef NODE_QUEUE_DELIVER_NOTICE_H
 #define NODE_QUEUE_DELIVER_NOTICE_H
 
@@ -12,11 +12,11 @@
 
 struct notice;
 
-/* Of what the attempt came to; kinds: verdict.notices. The attempt outlives it. NULL, logged: nobody can be told. */
-struct notice *notice_new(struct attempt *a, const int *kinds, int64_t now_ms);
+/* Of what the attempt came to; kinds: verdict.notices. The attempt outlives it. NULL, logged: nobody can be told.
+ * original: the message that it is about, until notice_write is done; NULL: a notice without it is better than none. */
+struct notice *notice_new(struct attempt *a, const int *kinds, const struct bytes *original, int64_t now_ms);
 void notice_free(struct notice **n); /* not between notice_write and done; NULL is fine */
-/* original: the message that it is about, until done; NULL: a notice without it is better than none. */
-void notice_write(struct notice *n, const struct bytes *original, void (*done)(void *arg), void *arg);
+void notice_write(struct notice *n, void (*done)(void *arg), void *arg);
 /* Adds it to the outcome, which then refers to it; or does nothing when its body has no majority. */
 void notice_pack(struct notice *n, Merlion__QueueLegOutcome *o);
 /* The outcome came later than the notice's body was kept for it: put once more, then `done` again. False: that is not so.

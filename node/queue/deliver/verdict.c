@@ -152,12 +152,11 @@ static Merlion__QueueLegOutcome *leg_pack(struct attempt *a, int64_t next_ms, bo
 /* The DSN action for one recipient, or -1. */
 static int notice_choose(const struct attempt *a, const struct smtp_client_recipient *r, int64_t now_ms)
 {
-    bool notice = a->i.flags & QUEUE_NOTICE; /* its failure goes to postmaster */
     if (a->i.flags & QUEUE_JOURNAL)
         return -1;
-    if (r->outcome.kind == SMTP_FAILED && (notice || queue_notice_failed(r->notify)))
+    if (r->outcome.kind == SMTP_FAILED && queue_failure_needs_report(&a->i, r->notify))
         return DSN_FAILED;
-    if (notice || a->i.sender.n == 0)
+    if ((a->i.flags & QUEUE_NOTICE) || a->i.sender.n == 0)
         return -1; /* nobody is told of delays, or of success */
     if (r->outcome.kind == SMTP_DELIVERED && r->relayed && queue_notice_relayed(r->notify))
         return DSN_RELAYED;

@@ -279,7 +279,7 @@ def notices(p):
     p.set("postmaster", p.users[2])
     p.send("double", "z@never.example", sender="", text=message("double", p.users[0], "them"))
     p.notice("double", p.users[2])
-    # A stranger's mail that an alias sends on causes none, whatever he asks for: its sender is forged as a rule.
+    # A failed forward does not bounce to an unauthenticated sender, whatever NOTIFY says: the postmaster gets it.
     p.a.ctl("alias", "add", "gone@example.sg", "w@never.example")
     s = Smtp(p.c)
     for sender in (p.users[0], ""):
@@ -293,7 +293,8 @@ def notices(p):
         s.expect(250)
     s.quit()
     wait_for(lambda: not p.listed("--recipient", "w@never.example"), 30, "forged: it stays in the queue")
-    check(not [m for user in p.users for m in p.inbox(user) if b"forged@submit" in m], "backscatter: a notice about forged mail")
+    check(not [m for user in p.users[:2] for m in p.inbox(user) if b"forged@submit" in m], "backscatter: a notice about forged mail")
+    check(len([m for m in p.inbox(p.users[2]) if b"forged@submit" in m]) == 2, "the postmaster does not get failed forwards")
     # Mail for a mailbox here, and its sender wants to know; Bcc is nobody's to read; a script leaves out From.
     p.send("receipt", p.users[1], rcpt=" NOTIFY=SUCCESS", text=b"Bcc: secret@good.example\r\n" + message("receipt", p.users[0], "them"))
     check(b"Action: delivered" in p.notice("receipt"), "NOTIFY=SUCCESS of a mailbox here")

@@ -210,6 +210,28 @@ static void what_goes_along(void **state)
     }
 }
 
+static void for_postmaster(void **state)
+{
+    struct fixture f;
+
+    (void)state;
+    prepare(&f, DSN_FAILED);
+    f.r[0].alias = SLICE_LITERAL("sales@b.test");
+    f.dsn.recipients = f.r;
+    f.dsn.postmaster_reason = "The reason.";
+    assert_true(dsn_is_full(&f.dsn));
+    f.dsn.full_max = 20;
+    assert_false(dsn_is_full(&f.dsn));
+    f.dsn.separate = true;
+    write_checked(&f);
+    assert_true(header_has(&f, "Subject: Undelivered mail: for the postmaster\r\n"));
+    assert_true(part_has(&f, 1, "in place of the sender.\r\nThe reason.\r\n"));
+    assert_true(part_has(&f, 1, "<ann@a.test>, forwarded from <sales@b.test>"));
+    assert_true(part_has(&f, 1, "delivered to you separately"));
+    assert_true(part_has(&f, 2, "Original-Recipient: rfc822;sales@b.test\r\n"));
+    finish(&f);
+}
+
 static void each_action(void **state)
 {
     static const struct {
@@ -388,9 +410,9 @@ static void odd_originals(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(golden),         cmocka_unit_test(what_goes_along), cmocka_unit_test(each_action),
-        cmocka_unit_test(utf8_addresses), cmocka_unit_test(hostile_texts),   cmocka_unit_test(long_texts),
-        cmocka_unit_test(boundary_clash), cmocka_unit_test(odd_originals),
+        cmocka_unit_test(golden),      cmocka_unit_test(what_goes_along), cmocka_unit_test(for_postmaster),
+        cmocka_unit_test(each_action), cmocka_unit_test(utf8_addresses),  cmocka_unit_test(hostile_texts),
+        cmocka_unit_test(long_texts),  cmocka_unit_test(boundary_clash),  cmocka_unit_test(odd_originals),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
