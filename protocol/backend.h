@@ -291,6 +291,7 @@ struct foreign_recipient {
     struct slice address; /* as it goes into RCPT */
     struct slice orcpt;   /* RFC 3461 4.2, empty: none given */
     uint32_t notify;      /* RFC 3461 4.1: NEVER 1, SUCCESS 2, FAILURE 4, DELAY 8; 0: not given */
+    struct slice alias;   /* of mail without a submitter: the RCPT address that forwards to it */
 };
 
 /* The recipients of a list that is too long to be looked through at once. */
@@ -347,6 +348,7 @@ struct backend_check {
     unsigned removed_n;
     char refusal[CHECK_TEXT_MAX];    /* result, of CHECK_DEFER and CHECK_REFUSE: for the sender's administrator */
     char summary[CHECK_SUMMARY_MAX]; /* result: "spf=pass dkim=none dmarc=fail" */
+    bool sender_authenticated;       /* result: SPF or DKIM passed for the domain of `sender` */
 };
 
 /* Mail that is not taken, or a recipient; the client has its answer. */

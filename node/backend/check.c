@@ -20,6 +20,7 @@ static void flow_end(struct check_flow *f, int status)
 {
     struct backend_check *op = f->op;
     op->verdict = f->check.verdict;
+    op->sender_authenticated = f->check.sender_authenticated;
     op->results = f->check.results;
     op->changed = f->check.changed;
     memcpy(op->refusal, f->check.refusal, sizeof op->refusal);

@@ -292,6 +292,10 @@ static struct Merlion__Enqueue *flow_enqueue(struct write_flow *f, struct arena 
     if (f->w->kind != WRITE_DELIVER || subject(f)->foreign_n == 0)
         return NULL;
     Merlion__Enqueue *e = command_enqueue_pack(a, f->w);
+    struct store_position position;
+    store_position(s->store, &position);
+    if (position.format < STORE_FORMAT_DURABLE)
+        command_aliases_drop(e);
     struct slice *destinations = arena_alloc(a, e->n_legs * sizeof *destinations);
     for (size_t i = 0; i < e->n_legs; i++)
         destinations[i] = slice_str(e->legs[i]->destination);

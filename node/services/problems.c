@@ -131,8 +131,8 @@ static void space(struct services *services, problem_each *each, void *arg)
                  "go on"));
 }
 
-/* Which is mended at the archive, or by another journal.to. */
-static void journal_late(struct services *services, problem_each *each, void *arg)
+/* Journal copies that the archive refuses, and failed mail that has no postmaster to go to. */
+static void queue_stuck(struct services *services, problem_each *each, void *arg)
 {
     struct store_view *v;
     struct store_queue_totals t;
@@ -147,6 +147,13 @@ static void journal_late(struct services *services, problem_each *each, void *ar
                      (unsigned long long)t.late);
     if (t.late)
         each(arg, "journal.to", slice_make(text, (size_t)n));
+    n = snprintf(
+        text, sizeof text,
+        "failed mail cannot be bounced, %llu deliveries stay queued: set a local mailbox with mailctl settings "
+        "set postmaster ADDRESS, then run mailctl queue flush",
+        (unsigned long long)t.unreported);
+    if (t.unreported)
+        each(arg, "postmaster", slice_make(text, (size_t)n));
 }
 
 void problems_find(const struct replication_status *s, struct services *services, problem_each *each, void *arg)
@@ -158,7 +165,7 @@ void problems_find(const struct replication_status *s, struct services *services
     unrenewed(s, services, each, arg);
     places_judge(s, each, arg);
     journal(services, each, arg);
-    journal_late(services, each, arg);
+    queue_stuck(services, each, arg);
 }
 
 /* ---- what to do ---- */
@@ -192,6 +199,7 @@ static const struct remedy {
     {"copies of mail do not reach", NULL,
      "None is lost: each is tried again until the archive takes it. See what it answers, and mend that.",
      "mailctl queue list --sender '<>'", true},
+    {"failed mail cannot be bounced", NULL, NULL, "mailctl queue list", false},
     {"REPLICAS DIFFER", "finds mailboxes that differ between nodes",
      "This must not be. Keep all nodes and their disks as they are, and report what this says.", "mailctl verify",
      true},

@@ -62,6 +62,8 @@ static void check_done(struct backend_op *op)
     if (!session_op_end(&m->session))
         return;
     m->passage.in = c->in;
+    if (c->sender_authenticated)
+        smtp_forwards_allow_bounce(&m->tx);
     smtp_checked(m, op->status);
     buf_close(&c->results);
     buf_close(&c->changed);

@@ -213,6 +213,26 @@ static bool recipient_fits(const struct smtp_transaction *t, const struct recipi
 
 static void recipient_refuse(struct smtp *m, const char *address, enum recipient_kind kind);
 
+/* The envelope sender of forwarded mail may be forged, so it gets no bounce unless the checks authenticate it
+ * (smtp_forwards_allow_bounce). The postmaster of the alias's domain is told instead. */
+static void forwards_mark(struct smtp_transaction *t, const struct smtp_recipient *r)
+{
+    for (size_t i = r->foreign_first; i < r->foreign_first + r->foreign_n; i++) {
+        t->foreign[i].notify = SMTP_NOTIFY_NEVER;
+        t->foreign[i].alias = slice_str(r->address);
+    }
+}
+
+void smtp_forwards_allow_bounce(struct smtp_transaction *t)
+{
+    for (size_t n = 0; n < t->recipient_n; n++) {
+        const struct smtp_recipient *r = &t->recipients[n];
+        bool wanted = r->notify == 0 || (r->notify & SMTP_NOTIFY_FAILURE);
+        for (size_t i = 0; wanted && i < r->foreign_n; i++)
+            t->foreign[r->foreign_first + i].notify = SMTP_NOTIFY_FAILURE;
+    }
+}
+
 static void recipient_accept(struct smtp *m, const struct candidate *c, const struct recipient *r)
 {
     if (!smtp_traffic(m, TRAFFIC_RECIPIENT)) {
@@ -222,6 +242,8 @@ static void recipient_accept(struct smtp *m, const struct candidate *c, const st
         smtp_refusal_tell(m, said, &refused, 1);
     } else if (recipient_fits(&m->tx, r)) {
         recipient_add(&m->tx, c, r);
+        if (!smtp_submits(m))
+            forwards_mark(&m->tx, &m->tx.recipients[m->tx.recipient_n - 1]);
         smtp_reply(m, 250, "2.1.5", "Ok");
     } else if (m->tx.recipient_n == 0) { /* nor does it fit alone */
         recipient_refuse(m, c->path.address, RECIPIENT_MANY);
@@ -391,10 +413,6 @@ void smtp_rcpt_run(struct smtp *m, struct slice arg)
     }
     if (!path_take(m, &arg, SMTP_PATH_FORWARD, &c.path) || !smtp_rcpt_params_take(m, arg, &c.params))
         return;
-    /* What an alias sends on for a stranger causes no notice: the sender is forged as a rule, and would be told of mail that he
-     * never sent. */
-    if (!smtp_submits(m))
-        c.params.notify = SMTP_NOTIFY_NEVER;
     if (c.path.utf8 && !m->tx.params.utf8)
         smtp_reply(m, 553, "5.6.7", "Address needs SMTPUTF8");
     else if (m->tx.recipient_n >= m->limits->recipients_max)

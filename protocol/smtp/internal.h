@@ -188,6 +188,8 @@ void smtp_command_run(struct smtp *m, struct slice line);
 /* ---- the commands, each in the file of its matter; arg: what follows the verb and its space ---- */
 void smtp_mail_run(struct smtp *m, struct slice arg);
 void smtp_rcpt_run(struct smtp *m, struct slice arg);
+/* The envelope sender is authenticated: a failed forward bounces, unless the client's NOTIFY excludes that. */
+void smtp_forwards_allow_bounce(struct smtp_transaction *t);
 void smtp_data_run(struct smtp *m, struct slice arg);
 void smtp_bdat_run(struct smtp *m, struct slice arg);
 void smtp_auth_run(struct smtp *m, struct slice arg);

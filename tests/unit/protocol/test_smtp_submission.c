@@ -196,8 +196,8 @@ static void only_after_login(void **state)
     smtp_end(&f);
 }
 
-/* Aliases lead elsewhere for whoever may write to them. Strangers' senders are forged as a rule: no notice goes to them,
- * whatever they ask for. */
+/* Aliases lead elsewhere for whoever may write to them. An unauthenticated sender gets no notice, whatever NOTIFY
+ * says. */
 static void forwarding(void **state)
 {
     static const struct {
