@@ -120,11 +120,27 @@ static const char *login_name(void)
     return user ? user->pw_name : NULL;
 }
 
+/* The identity of the verb's ADMIN_PATH argument, in `out`; NULL if it has none. */
+static const char *path_arg_identity(const char *verb, const json_t *args, char out[PATH_IDENTITY_MAX])
+{
+    const struct admin_verb *v = admin_verb_find(verb);
+
+    for (unsigned i = 0; v && i < ADMIN_ARGS_MAX && v->args[i].name; i++) {
+        const char *path = json_string_value(json_object_get(args, v->args[i].name));
+        if (path && v->args[i].type == ADMIN_PATH) {
+            path_identity(path, out);
+            return out;
+        }
+    }
+    return NULL;
+}
+
 int connection_ask(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
                    struct err_detail *detail)
 {
     struct buf line = {0};
-    int rv = admin_request_write(verb, args, login_name(), &line);
+    char path_id[PATH_IDENTITY_MAX];
+    int rv = admin_request_write(verb, args, login_name(), path_arg_identity(verb, args, path_id), &line);
 
     if (rv != 0)
         err_set(detail, rv, "the arguments are too long");

@@ -155,8 +155,10 @@ static int request_take(json_t *root, struct admin_request *r_r, struct err_deta
         return rv;
     }
     const char *by = json_string_value(json_object_get(root, "by"));
+    const char *path_id = json_string_value(json_object_get(root, "path_identity"));
     *r_r = (struct admin_request){.verb = verb, .args = args};
     snprintf(r_r->by, sizeof(r_r->by), "%s", by ? by : "");
+    snprintf(r_r->path_identity, sizeof(r_r->path_identity), "%s", path_id ? path_id : "");
     return 0;
 }
 
@@ -239,7 +241,7 @@ static int line_write(json_t *root, struct buf *out)
     return rv;
 }
 
-int admin_request_write(const char *verb, json_t *args, const char *by, struct buf *out)
+int admin_request_write(const char *verb, json_t *args, const char *by, const char *path_id, struct buf *out)
 {
     json_t *root = json_object();
 
@@ -247,6 +249,8 @@ int admin_request_write(const char *verb, json_t *args, const char *by, struct b
     json_object_set_new(root, "args", args ? json_incref(args) : json_object());
     if (by)
         json_object_set_new(root, "by", json_string(by));
+    if (path_id)
+        json_object_set_new(root, "path_identity", json_string(path_id));
     return line_write(root, out);
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/path_identity.h"
 #include "protocol/admin/verbs.h"
 
 #include <jansson.h>
@@ -33,6 +34,9 @@ struct admin_request {
     const struct admin_verb *verb;
     json_t *args; /* object; checked against verb->args */
     char by[64];  /* who asks, as mailctl says: whoever may use the socket may say anything. "": nobody says */
+    /* How mailctl sees the ADMIN_PATH argument; "": not sent. It is not among the args, because a maild of an earlier release
+     * rejects unknown arguments but ignores unknown members of the request. */
+    char path_identity[PATH_IDENTITY_MAX];
 };
 
 /* line: with or without its LF. 0; ERR_PROTOCOL (no JSON, no request), ERR_NOTFOUND (verb), ERR_INVALID (arguments:
@@ -41,8 +45,8 @@ int admin_request_parse(struct slice line, struct admin_request *r_r, struct err
 void admin_request_close(struct admin_request *r); /* wipes passwords */
 /* Checks args against the verb's table. 0 or ERR_INVALID. */
 int admin_args_check(const struct admin_verb *verb, json_t *args, struct err_detail *detail);
-/* Appends the line. args: borrowed object, may be NULL; by, too. ERR_TOOBIG over ADMIN_LINE_MAX (nothing is appended). */
-int admin_request_write(const char *verb, json_t *args, const char *by, struct buf *out);
+/* Appends the line. args: borrowed object, may be NULL; by and path_id, too. ERR_TOOBIG over ADMIN_LINE_MAX (nothing is appended). */
+int admin_request_write(const char *verb, json_t *args, const char *by, const char *path_id, struct buf *out);
 
 /* The argument, NULL or 0 or false when it is not there; of the type the table says. Valid until admin_request_close.
  */

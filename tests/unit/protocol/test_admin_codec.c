@@ -72,12 +72,13 @@ static void request_there_and_back(void **state)
                              (json_int_t)1 << 40);
 
     (void)state;
-    assert_int_equal(admin_request_write("user add", args, "eve", &line), 0);
+    assert_int_equal(admin_request_write("user add", args, "eve", "fe01:2a:9", &line), 0);
     json_decref(args);
     assert_int_equal(admin_line_find(buf_slice(&line)), (int64_t)buf_len(&line));
     assert_int_equal(admin_line_find(slice_first(buf_slice(&line), buf_len(&line) - 1)), 0);
     assert_int_equal(admin_request_parse(buf_slice(&line), &r, &d), 0);
     assert_string_equal(r.verb->name, "user add");
+    assert_string_equal(r.path_identity, "fe01:2a:9");
     assert_string_equal(admin_arg_string(&r, "address"), "ann@example.org");
     assert_string_equal(admin_arg_string(&r, "password"), "geh\xc3\xa4im");
     assert_true(admin_arg_size(&r, "quota") == (uint64_t)1 << 40);
