@@ -1,10 +1,14 @@
 /* Backups, and mail back out of them: each is a job (node/backup/job.h) that ends with its mailctl. */
 #include "node/admin/admin.h"
+#include "node/backup/age.h"
 #include "node/backup/in.h"
 #include "node/backup/out.h"
 
+enum { SKIPPED_LISTED_MAX = 200 }; /* keeps the answer below ADMIN_LINE_MAX */
+
 struct flow {
     struct job job;
+    void (*work)(struct job *j);
     struct admin_call *call;
     struct services *services;
     const char *folder, *data; /* the node's data folder */
@@ -12,6 +16,7 @@ struct flow {
     int64_t since_ms, until_ms;
     int status;
     struct err_detail e;
+    const char *hint; /* NULL: hint_of(status) */
     json_t *answer;
 };
 
@@ -38,6 +43,10 @@ static void backup_work(struct job *j)
     f->answer = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "point", r.name, "messages", (json_int_t)r.bodies,
                           "added", (json_int_t)r.added, "added_bytes", (json_int_t)r.added_bytes, "state_bytes",
                           (json_int_t)r.state_bytes, "lost", (json_int_t)r.lost, "removed", (json_int_t)r.removed);
+    if (f->services->replication && backup_age_reset(f->services, &f->e) != 0)
+        json_object_set_new(
+            f->answer, "notes",
+            json_pack("[s+]", "The backup is complete, but mailctl status may not show it: ", f->e.text));
 }
 
 static void point_add(void *arg, const struct backup_point *p)
@@ -76,9 +85,26 @@ static void verify_work(struct job *j)
     backup_close(&b);
 }
 
+struct skipped {
+    json_t *notes;
+    json_int_t n;
+};
+
+static void skipped_add(void *arg, struct slice address)
+{
+    struct skipped *s = arg;
+    if (s->n++ < SKIPPED_LISTED_MAX)
+        json_array_append_new(s->notes, json_pack("s+%+", "Skipped ", (const char *)address.p, address.n,
+                                                  ": the address now belongs to a different account or to an alias."));
+}
+
+static const char reused_hint[] = "If the user was removed and added again, and is the same person, restore with "
+                                  "--user ADDRESS --into-new-account. An alias must be removed first.";
+
 static void restore_work(struct job *j)
 {
     struct flow *f = container_of(j, struct flow, job);
+    struct skipped skipped = {.notes = json_array()};
     const struct restore_order o = {.dir = f->folder,
                                     .point = arg(f, "point"),
                                     .account = f->address[0] ? f->address : NULL,
@@ -87,14 +113,38 @@ static void restore_work(struct job *j)
                                     .to = arg(f, "to"),
                                     .since_ms = f->since_ms,
                                     .until_ms = f->until_ms,
-                                    .data = f->data};
+                                    .data = f->data,
+                                    .into_new_account = admin_arg_bool(&f->call->request, "into_new_account"),
+                                    .skipped = skipped_add,
+                                    .arg = &skipped};
     struct restore_result r;
     f->status = restore_in(f->services, &o, &j->watch, &r, &f->e);
     log_event(LOG_INFO, "restored from a backup", LOG_S("user", f->address), LOG_U("messages", r.restored),
               LOG_E("status", f->status));
-    if (f->status == 0)
-        f->answer = json_pack("{s:I, s:I, s:I, s:b}", "restored", (json_int_t)r.restored, "present",
-                              (json_int_t)r.present, "lost", (json_int_t)r.lost, "account_made", r.account_made);
+    if (f->status == ERR_CONFLICT)
+        f->hint = reused_hint;
+    if (skipped.n)
+        json_array_append_new(skipped.notes, json_string(reused_hint));
+    f->answer = json_pack("{s:I, s:I, s:I, s:b, s:I, s:o}", "restored", (json_int_t)r.restored, "present",
+                          (json_int_t)r.present, "lost", (json_int_t)r.lost, "account_made", r.account_made,
+                          "skipped_users", skipped.n, "notes", skipped.notes);
+}
+
+/* A backup in a directory that only maild sees would verify, and then vanish with maild's mount namespace. */
+static void work_if_visible(struct job *j)
+{
+    struct flow *f = container_of(j, struct flow, job);
+    const char *theirs = f->call->request.path_identity;
+    char ours[PATH_IDENTITY_MAX];
+    path_identity(f->folder, ours);
+    if (!theirs[0] || strcmp(ours, theirs) == 0) {
+        f->work(j);
+        return;
+    }
+    f->status = err_set(&f->e, ERR_DENIED, "%s: maild and mailctl do not see the same directory there", f->folder);
+    f->hint = "use /var/lib/merlion-backup, or a directory that maild's user owns and its systemd unit lists in "
+              "ReadWritePaths=. The unit gives maild a private /tmp and /var/tmp, and hides /home and /root. If maild "
+              "runs in a container, run mailctl in it";
 }
 
 /* ---- main loop ---- */
@@ -129,7 +179,8 @@ static void done(struct job *j)
         admin_ok(f->call, f->answer);
     } else {
         json_decref(f->answer);
-        admin_fail(f->call, f->status, hint_of(f->status), "%s", f->e.text[0] ? f->e.text : err_text(f->status));
+        admin_fail(f->call, f->status, f->hint ? f->hint : hint_of(f->status), "%s",
+                   f->e.text[0] ? f->e.text : err_text(f->status));
     }
     mem_free(f);
 }
@@ -144,7 +195,8 @@ static void flow_begin(struct admin_call *c, void (*work)(struct job *j))
         return;
     }
     struct flow *f = mem_zalloc(sizeof *f);
-    *f = (struct flow){.job = {.work = work, .tick = tick, .done = done},
+    *f = (struct flow){.job = {.work = work_if_visible, .tick = tick, .done = done},
+                       .work = work,
                        .call = c,
                        .services = c->host->services,
                        .folder = admin_arg_string(&c->request, "folder"),

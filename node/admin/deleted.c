@@ -9,6 +9,7 @@
  * What came back is not there any more, so who runs it again goes on where it ended. */
 #include "base/clock.h"
 #include "node/admin/admin.h"
+#include "node/backup/message_index.h"
 #include "node/trace/trace.h"
 #include "protocol/mime/summary.h"
 #include "store/command.pb-c.h"
@@ -36,16 +37,42 @@ struct deleted {
     int64_t since_ms, until_ms;
     uint64_t limit;
 
-    struct store_kept after; /* looked at last */
+    struct message_index target; /* what the mailbox `to` held at the start, tagged with INTERNALDATE */
+    struct store_kept after;     /* looked at last */
     bool at_end;
     int status;
     uint64_t left; /* store_kept_left */
     unsigned looks, n;
     struct found found[STORE_STEP];
     json_t *rows, *by_name;
-    uint64_t matched, came, came_bytes, full;
+    uint64_t matched, came, came_bytes, full, present;
     int64_t told_ms;
 };
+
+/* ---- the target of --to: a thread of the low-priority pool ---- */
+
+static bool target_add(void *arg, const struct store_message *m)
+{
+    message_index_add(arg, (struct message_entry){.email_id = m->email_id, .tag = (uint64_t)m->internal_ms});
+    return true;
+}
+
+/* A restore consumes the retained copies of mail that it puts back where it was (node/backup/retained.h), but not of mail that it
+ * puts elsewhere with --to. So the target may hold that mail already. */
+static void target_index(struct compute_job *job)
+{
+    struct deleted *d = container_of(job, struct deleted, job);
+    struct store_view *v;
+    struct store_account a;
+    struct store_mailbox m;
+    d->status = store_view_open(d->call->host->services->store, &v);
+    if (d->status)
+        return;
+    if (store_account_find(v, slice_str(d->address), &a) == 0 && store_mailbox_find(v, a.id, slice_str(d->to), &m) == 0)
+        store_message_each(v, m.id, 1, UINT32_MAX, target_add, &d->target);
+    store_view_close(&v);
+    message_index_sort(&d->target);
+}
 
 /* ---- the look: a thread of the pool ---- */
 
@@ -117,6 +144,9 @@ static bool look_at(void *arg, const struct store_kept *k)
     }
     if (d->is_list) {
         row_list(d, l->v, k);
+    } else if (!slice_eq(k->mailbox, slice_str(d->to ? d->to : "")) &&
+               message_index_take(&d->target, k->email_id, (uint64_t)k->internal_ms)) {
+        d->present++;
     } else if (d->dry_run) {
         row_count(row_of(d, k->mailbox), k->size);
     } else {
@@ -168,10 +198,17 @@ static void finish(struct deleted *d)
         json_object_set_new(data, "shown", json_integer((json_int_t)json_array_size(d->rows)));
         json_object_set_new(data, "matched", json_integer((json_int_t)d->matched));
     }
-    if (json_array_size(d->rows) == 0)
-        json_object_set_new(data, "notes", json_pack("[s]", "No such mail is kept."));
+    json_t *notes = json_array();
+    if (d->present)
+        json_array_append_new(notes, json_sprintf("Messages skipped because %s has them already: %llu", d->to,
+                                                  (unsigned long long)d->present));
+    if (json_array_size(d->rows) == 0 && !d->present)
+        json_array_append_new(notes, json_string("No such mail is kept."));
     else if (d->full)
-        json_object_set_new(data, "notes", json_pack("[s]", "Some stayed where they are: their mailbox is full."));
+        json_array_append_new(notes, json_string("Some stayed where they are: their mailbox is full."));
+    if (json_array_size(notes))
+        json_object_set(data, "notes", notes);
+    json_decref(notes);
     if (d->came)
         log_event(LOG_INFO, "deleted mail brought back", LOG_S("user", d->address), LOG_U("messages", d->came));
     admin_ok(d->call, data);
@@ -197,6 +234,7 @@ static void end(struct deleted *d, int status, const char *why)
         admin_fail(d->call, status, hint_of(d, status), "%s", why);
     json_decref(d->rows);
     json_decref(d->by_name);
+    message_index_close(&d->target);
     mem_free(d->command);
     mem_free(d);
 }
@@ -345,6 +383,16 @@ static void look_on(struct deleted *d)
     compute_submit(d->call->host->services->compute, &d->job);
 }
 
+static void look_begin(struct task *t)
+{
+    struct deleted *d = container_of(t, struct deleted, job.task);
+    d->job = (struct compute_job){.task.run = looked, .home = &d->call->host->loop->queue, .work = look};
+    if (d->status)
+        end(d, d->status, err_text(d->status));
+    else
+        look_on(d);
+}
+
 /* ---- what is wanted ---- */
 
 /* False: the call has failed. What is deleted from now on is not looked at, or a client that deletes it again would keep us here. */
@@ -374,14 +422,17 @@ static void begin(struct admin_call *c, bool is_list)
     d->dry_run = admin_arg_bool(&c->request, "dry_run");
     d->mailbox = admin_mailbox(admin_arg_string(&c->request, "mailbox"));
     d->message = admin_arg_string(&c->request, "message");
-    d->to = admin_arg_string(&c->request, "to");
+    d->to = admin_mailbox(admin_arg_string(&c->request, "to"));
     d->limit = limit;
     d->rows = json_array();
     d->by_name = json_object();
     d->told_ms = clock_steady_ms();
     admin_lower(admin_arg_string(&c->request, "user"), d->address);
-    d->job = (struct compute_job){.task.run = looked, .home = &c->host->loop->queue, .work = look};
-    look_on(d);
+    d->job = (struct compute_job){.task.run = look_begin, .home = &c->host->loop->queue, .work = target_index};
+    if (d->to)
+        compute_submit(c->host->services->behind, &d->job);
+    else
+        look_begin(&d->job.task);
 }
 
 static void list_now(struct admin_call *c)

@@ -1,5 +1,7 @@
 #include "node/backup/in.h"
 
+#include "node/backup/account_identity.h"
+#include "node/backup/retained.h"
 #include "node/backup/shares.h"
 #include "protocol/backend.h"
 #include "protocol/imap/text.h"
@@ -7,7 +9,6 @@
 
 #include <ftw.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 
 enum { BATCH_MAX = 32, BATCH_BYTES = 8 << 20 };
@@ -31,14 +32,16 @@ struct restoring {
     struct backup_progress progress;
     uint64_t account; /* the living one */
     bool made;        /* just now */
+    struct retained retained;
     int rc;
     /* Of the mailbox under way. */
     const struct store_mailbox *from;
     char name[IMAP_NAME_MAX + 1]; /* of the living one */
     uint64_t to;                  /* that; 0: it is made when something comes into it */
-    uint64_t *present;            /* email ids that it has, ascending */
-    size_t present_n, present_cap;
+    struct message_index present; /* its messages */
     struct copied batch[BATCH_MAX];
+    const struct message_entry
+        *undelete[BATCH_MAX]; /* for each of the batch: its retained copy, or NULL to append it */
     unsigned n;
     uint64_t bytes;
 };
@@ -96,6 +99,7 @@ static int account_make(struct restoring *r, const struct store_account *a)
     r->result->account_made |= r->made;
     struct shares_in shares = {r->s, &r->waiter, r->view, r->e};
     rc = rc ? rc : account_set(r, a);
+    rc = rc ? rc : account_identity_inherit(r->s, &r->waiter, r->view, a, r->account, r->e);
     return rc ? rc : shares_user(&shares, a->id);
 }
 
@@ -162,13 +166,13 @@ static int batch_append(struct restoring *r, uint64_t *voters_r)
     Merlion__Command c = MERLION__COMMAND__INIT;
     uint64_t id;
     for (unsigned i = 0; i < r->n; i++)
-        message_pack(r, &r->batch[i], &a, &all[i]);
+        if (!r->undelete[i])
+            message_pack(r, &r->batch[i], &a, &all[ap.n_messages++]);
     ap.mailbox = r->to;
-    ap.n_messages = r->n;
     ap.messages = all;
     c.op_case = MERLION__COMMAND__OP_APPEND;
     c.append = &ap;
-    int rc = send(r, &c, &id, voters_r);
+    int rc = ap.n_messages ? send(r, &c, &id, voters_r) : 0;
     arena_close(&a);
     return rc;
 }
@@ -183,10 +187,12 @@ static void batch_drop(struct restoring *r)
 
 static int batch_flush(struct restoring *r)
 {
-    uint64_t voters;
+    uint64_t voters = 0;
     int rc = r->n && r->to == 0 ? mailbox_make(r) : 0;
     if (rc == 0 && r->n)
         rc = bodies_put(r, 0);
+    if (rc == 0)
+        rc = retained_undelete(&r->retained, r->name, r->undelete, r->n, &voters);
     if (rc == 0 && r->n && (rc = batch_append(r, &voters)) == 0) {
         r->result->restored += r->n;
         rc = bodies_put(r, voters); /* a voter that has them may have been replaced meanwhile */
@@ -195,33 +201,29 @@ static int batch_flush(struct restoring *r)
     return rc;
 }
 
-static int by_id(const void *a, const void *b)
-{
-    const uint64_t *x = a, *y = b;
-    return *x < *y ? -1 : *x > *y;
-}
-
-static bool is_present(struct restoring *r, const struct body_hash *hash)
+/* The id of this content in the running cluster; 0 if it has none. */
+static uint64_t live_email_id(struct restoring *r, const struct body_hash *hash)
 {
     struct store_view *v;
     struct store_content c;
-    if (r->present_n == 0 || store_view_open(r->s->store, &v) != 0)
-        return false;
+    if (store_view_open(r->s->store, &v) != 0)
+        return 0;
     bool known = store_content_get(v, hash, &c) == 0;
     store_view_close(&v);
-    return known && bsearch(&c.email_id, r->present, r->present_n, sizeof c.email_id, by_id);
+    return known ? c.email_id : 0;
 }
 
 static int message_take(struct restoring *r, const struct store_message *m)
 {
     struct copied *c = &r->batch[r->n];
     *c = (struct copied){.message = *m};
-    if (m->internal_ms < r->o->since_ms || m->internal_ms >= r->o->until_ms)
+    if (m->save_ms < r->o->since_ms || m->save_ms >= r->o->until_ms)
         return 0;
     if (store_summary(r->view, m->email_id, &c->summary) != 0 ||
         (r->o->message && !mime_message_id_is(c->summary, slice_str(r->o->message))))
         return 0;
-    if (is_present(r, &m->hash)) {
+    uint64_t email_id = live_email_id(r, &m->hash);
+    if (message_index_take(&r->present, email_id, 0)) {
         r->result->present++;
         return 0;
     }
@@ -230,6 +232,7 @@ static int message_take(struct restoring *r, const struct store_message *m)
         r->result->lost++;
         return 0;
     }
+    r->undelete[r->n] = retained_take(&r->retained, r->name, email_id);
     r->bytes += c->body.record->n;
     r->progress.bodies++;
     r->progress.bytes += c->body.record->n;
@@ -247,14 +250,12 @@ static bool message_next(void *arg, const struct store_message *m)
 
 /* ---- mailboxes ---- */
 
+/* An identical message that was saved before --since is another copy, not the one to restore. */
 static bool present_note(void *arg, const struct store_message *m)
 {
     struct restoring *r = arg;
-    if (r->present_n == r->present_cap) {
-        r->present_cap = r->present_cap ? 2 * r->present_cap : 1024;
-        r->present = mem_realloc(r->present, r->present_cap * sizeof *r->present);
-    }
-    r->present[r->present_n++] = m->email_id;
+    if (m->save_ms >= r->o->since_ms)
+        message_index_add(&r->present, (struct message_entry){.email_id = m->email_id});
     return true;
 }
 
@@ -263,7 +264,7 @@ static int mailbox_look(struct restoring *r)
 {
     struct store_view *v;
     struct store_mailbox m;
-    r->present_n = 0;
+    message_index_close(&r->present);
     r->to = 0;
     int rc = store_view_open(r->s->store, &v);
     if (rc)
@@ -273,8 +274,7 @@ static int mailbox_look(struct restoring *r)
         store_message_each(v, m.id, 1, UINT32_MAX, present_note, r);
     }
     store_view_close(&v);
-    if (r->present_n)
-        qsort(r->present, r->present_n, sizeof *r->present, by_id);
+    message_index_sort(&r->present);
     return 0;
 }
 
@@ -330,25 +330,28 @@ static bool mailbox_next(void *arg, const struct store_mailbox *m)
 
 /* ---- the account ---- */
 
+/* Sets r->account, to 0 if the address has no account. */
 static int account_look(struct restoring *r, const struct store_account *was)
 {
-    struct store_view *v;
-    struct store_account a;
-    int rc = store_view_open(r->s->store, &v);
-    if (rc)
-        return err_set(r->e, rc, "read the state: %s", err_text(rc));
-    rc = store_account_find(v, was->address, &a);
-    r->account = rc ? 0 : a.id;
+    int rc = account_identity_find(r->s->store, r->view, was, &r->account);
     r->made = false;
-    store_view_close(&v);
-    return rc == ERR_NOTFOUND ? 0 : rc;
+    if (rc == 0 || rc == ERR_NOTFOUND || (rc == ERR_CONFLICT && r->account && r->o->into_new_account))
+        return 0;
+    if (rc == ERR_CONFLICT)
+        return err_set(r->e, rc, "%.*s now belongs to %s", (int)was->address.n, (const char *)was->address.p,
+                       r->account ? "a different account than in the backup" : "an alias");
+    return err_set(r->e, rc, "read the state: %s", err_text(rc));
 }
 
 static int account_restore(struct restoring *r, const struct store_account *was)
 {
     if (r->account == 0 && (r->rc = account_make(r, was)) != 0)
         return r->rc;
-    store_mailbox_each(r->view, was->id, mailbox_next, r);
+    r->retained = (struct retained){
+        .services = r->s, .waiter = &r->waiter, .e = r->e, .account = r->account, .since_ms = r->o->since_ms};
+    if ((r->rc = retained_load(&r->retained)) == 0)
+        store_mailbox_each(r->view, was->id, mailbox_next, r);
+    message_index_close(&r->retained.index);
     return r->rc;
 }
 
@@ -374,8 +377,12 @@ static bool account_next(void *arg, const struct store_account *was)
 {
     struct restoring *r = arg;
     r->rc = account_look(r, was);
-    if (r->rc == 0 && (r->account || was->created_ms >= r->o->since_ms))
+    if (r->rc == ERR_CONFLICT) {
+        r->o->skipped(r->o->arg, was->address);
+        r->rc = 0;
+    } else if (r->rc == 0 && (r->account || was->created_ms >= r->o->since_ms)) {
         account_restore(r, was);
+    }
     return r->rc == 0;
 }
 
@@ -442,7 +449,7 @@ int restore_in(struct services *s, const struct restore_order *o, const struct b
     restore_clean(o->data);
     backup_close(&r->backup);
     waiter_close(&r->waiter);
-    mem_free(r->present);
+    message_index_close(&r->present);
     mem_free(r);
     return rc;
 }

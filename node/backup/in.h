@@ -11,15 +11,19 @@ struct restore_order {
     const char *account;        /* is made as it was if it is gone; NULL: all */
     const char *mailbox;        /* NULL: all */
     const char *message;        /* its Message-ID; NULL: all */
-    int64_t since_ms, until_ms; /* when it came */
-    const char *to;   /* the mailbox that it goes into, or for a whole account one above all; NULL: as they were */
-    const char *data; /* the node's data folder: the backup's state lies in it meanwhile */
+    int64_t since_ms, until_ms; /* when it was saved to its mailbox (RFC 8514), not its INTERNALDATE */
+    const char *to;        /* the mailbox that it goes into, or for a whole account one above all; NULL: as they were */
+    const char *data;      /* the node's data folder: the backup's state lies in it meanwhile */
+    bool into_new_account; /* also restore into a different account that now has the same address */
+    /* Called, when all accounts are restored, for each address that now belongs to a different account or to an alias. */
+    void (*skipped)(void *arg, struct slice address);
+    void *arg;
 };
 struct restore_result {
     uint64_t restored, present, lost; /* messages; present: they were in the mailbox already */
     bool account_made;
 };
-/* Blocks. */
+/* Blocks. ERR_CONFLICT: the address o->account now belongs to a different account or to an alias. */
 int restore_in(struct services *s, const struct restore_order *o, const struct backup_watch *w,
                struct restore_result *r, struct err_detail *e);
 /* What a restore left in the data folder when the node died. */

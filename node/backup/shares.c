@@ -1,5 +1,7 @@
 #include "node/backup/shares.h"
 
+#include "node/backup/account_identity.h"
+
 struct walk {
     const struct shares_in *x;
     uint64_t member;  /* in the backup; 0: any */
@@ -19,6 +21,16 @@ static int send(const struct shares_in *x, const Merlion__Command *c)
     return rc == ERR_NOTFOUND || rc == ERR_CONFLICT || rc == ERR_INVALID || rc == ERR_TOOBIG ? 0 : rc;
 }
 
+/* The id that an account of the backup has in the running cluster; 0 if it no longer exists. */
+static uint64_t live_account(const struct shares_in *x, uint64_t account)
+{
+    struct store_account was;
+    uint64_t id;
+    if (store_account_get(x->was, account, &was) != 0)
+        return 0;
+    return account_identity_find(x->services->store, x->was, &was, &id) == 0 ? id : 0;
+}
+
 /* ---- in one mailbox ---- */
 
 static bool rights_give(void *arg, const struct store_sharing *s)
@@ -26,7 +38,7 @@ static bool rights_give(void *arg, const struct store_sharing *s)
     struct walk *w = arg;
     Merlion__SetRights op = MERLION__SET_RIGHTS__INIT;
     Merlion__Command c = MERLION__COMMAND__INIT;
-    if (!s->apart || (w->member && s->member_id != w->member))
+    if (!s->apart || (w->member && s->member_id != w->member) || !live_account(w->x, s->member_id))
         return true;
     op.mailbox = w->mailbox;
     op.member = mem_strndup(s->member);
@@ -62,24 +74,14 @@ static bool mailbox_give(void *arg, const struct store_mailbox *m)
     return w->rc == 0;
 }
 
-/* Somebody else's mailboxes in which he had other rights than in the rest. */
-static void others_give(struct walk *w, struct slice address, const struct store_sharing *s)
-{
-    struct store_view *v;
-    struct store_account a;
-    if (store_view_open(w->x->services->store, &v))
-        return;
-    w->living = store_account_find(v, address, &a) == 0 ? a.id : 0;
-    store_view_close(&v);
-    if (w->living)
-        store_mailbox_each(w->x->was, s->account, mailbox_give, w);
-}
-
 static bool share_give(void *arg, struct slice address, const struct store_sharing *s)
 {
     struct walk *w = arg;
     Merlion__Share op = MERLION__SHARE__INIT;
     Merlion__Command c = MERLION__COMMAND__INIT;
+    w->living = live_account(w->x, s->account);
+    if (!w->living || !live_account(w->x, s->member_id))
+        return true;
     char *member = mem_strndup(s->member);
     op.address = mem_strndup(address);
     op.members = &member;
@@ -92,8 +94,8 @@ static bool share_give(void *arg, struct slice address, const struct store_shari
     w->rc = s->rights ? send(w->x, &c) : 0;
     mem_free(op.address);
     mem_free(member);
-    if (w->rc == 0 && s->member_id == w->member)
-        others_give(w, address, s);
+    if (w->rc == 0 && s->member_id == w->member) /* per-mailbox rights in the other account */
+        store_mailbox_each(w->x->was, s->account, mailbox_give, w);
     return w->rc == 0;
 }
 

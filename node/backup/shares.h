@@ -1,4 +1,5 @@
-/* Who may do what in whose mailboxes, out of a backup into the running cluster. Rights of or for users who are gone stay away. */
+/* Who may do what in whose mailboxes, out of a backup into the running cluster. Rights of or for users who are gone stay away,
+ * also if another account has their address now. */
 #ifndef NODE_BACKUP_SHARES_H
 #define NODE_BACKUP_SHARES_H
 

@@ -1,6 +1,7 @@
 #include "node/backup/writes.h"
 
 #include "base/clock.h"
+#include "node/services/setting.h"
 
 static void came_back(struct task *t)
 {
@@ -32,6 +33,18 @@ int write_command(struct services *s, struct waiter *w, const Merlion__Command *
         merlion__result__free_unpacked(r, NULL);
     *r_r = rc ? NULL : r;
     *voters_r = p.voters;
+    return rc;
+}
+
+int write_setting(struct services *s, struct waiter *w, const char *name, struct slice value, struct err_detail *e)
+{
+    struct setting_command set;
+    Merlion__Result *result;
+    uint64_t voters;
+    setting_command(&set, name, value);
+    int rc = write_command(s, w, &set.command, &result, &voters, e);
+    if (rc == 0)
+        merlion__result__free_unpacked(result, NULL);
     return rc;
 }
 

@@ -10,6 +10,8 @@
  * then (replication.h). */
 int write_command(struct services *s, struct waiter *w, const Merlion__Command *c, Merlion__Result **r_r,
                   uint64_t *voters_r, struct err_detail *e);
+/* Sets one replicated setting. Blocks. */
+int write_setting(struct services *s, struct waiter *w, const char *name, struct slice value, struct err_detail *e);
 
 struct write_body {
     struct bytes *record; /* the caller's, until it is back */

@@ -790,6 +790,7 @@ const struct admin_verb admin_verbs[] = {
               "The node writes it itself, into a folder of its machine that its user may write to. A follower is best, "
               "as the "
               "leader has more to do.\n"
+              "A directory that maild and mailctl do not both see is refused, such as maild's private /var/tmp.\n"
               "The next run writes only what is new. One that was interrupted goes on when it is run again. Files in "
               "the folder "
               "never change,\n"
@@ -846,6 +847,8 @@ const struct admin_verb admin_verbs[] = {
          "is made again. The node needs space for the backup's accounts and mailboxes meanwhile (STATE in mailctl "
          "backup "
          "list).\n"
+         "Mail belongs to an account, not to its address. If the address now belongs to a different account, a restore "
+         "of all users\nskips it and says so, and --user is refused. --into-new-account overrides that.\n"
          "To restore a whole cluster see maild restore in maild(8).",
      .examples = "mailctl restore /var/lib/merlion-backup --user ann@example.org\n"
                  "mailctl restore /var/lib/merlion-backup --user ann@example.org --mailbox INBOX --to Restored\n"
@@ -855,12 +858,15 @@ const struct admin_verb admin_verbs[] = {
               {"user", ADMIN_STRING, .help = "mail address of the user; all users unless told"},
               {"mailbox", ADMIN_STRING, .help = "only this mailbox"},
               {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
-              SINCE_UNTIL("that came"),
+              SINCE_UNTIL("that were saved to their mailbox"),
               {"to", ADMIN_STRING, .help = "the mailbox it goes into; for a whole user, one above all that come"},
-              {"point", ADMIN_STRING, .help = "one from mailctl backup list; the newest unless told"}},
+              {"point", ADMIN_STRING, .help = "one from mailctl backup list; the newest unless told"},
+              {"into_new_account", ADMIN_BOOL,
+               .help = "restore even if the address now belongs to a different account"}},
      .columns = {{"restored", "RESTORED", ADMIN_NUMBER},
                  {"present", "THERE ALREADY", ADMIN_NUMBER},
-                 {"lost", "NOT IN THE BACKUP", ADMIN_NUMBER}}},
+                 {"lost", "NOT IN THE BACKUP", ADMIN_NUMBER},
+                 {"skipped_users", "USERS SKIPPED", ADMIN_NUMBER}}},
     {.name = "import",
      .summary = "Move mail in from another server, so that clients notice nothing",
      .about =

@@ -14,7 +14,8 @@
  *                                                                    "version","uptime_ms","address","zone"}],
  *                                                                    "problems":["n2: what is wrong"],"advice":["or
  *                                                                    nothing, of each"],"format",
- *                                                                    "upgrade":"what waits for one, or nothing"}
+ *                                                                    "upgrade":"what waits for one, or nothing",
+ *                                                                    "backup_age_ms": null if none is recorded}
  *   member list       -                                             as status
  *   upgrade           -                                             {"format","newest","members":[{"name","state",
  *                                                                    "version","knows"}],"notes":[string]}
@@ -95,8 +96,8 @@
  *   backup list       folder*                                       {"points":[{"point","messages","lost","state_bytes"}]}
  *                                                                    (null where its manifest is damaged)
  *   backup verify     folder*, point                                {"point","messages","damaged","lost","pack"}
- *   restore           folder*, account*, mailbox, message, to,      {"restored","present","lost","account_made":bool}
- *                     point
+ *   restore           folder*, account*, mailbox, message, to,      {"restored","present","lost","account_made":bool,
+ *                     point, since, until, into_new_account:bool     "skipped_users","notes":[string]}
  *   import            from, user, users, login, uidl,        {"users":[{"user","mailboxes","messages","bytes",
  *                     jobs:count, last:bool, dry_run:bool,          "changed","removed","refused","waiting","error"}]}
  *                     insecure:bool                                 mailctl's own work: a node gets the account alone,

@@ -1,0 +1,182 @@
+"""mailctl restore into a running cluster: --since, undelete, reused addresses, hidden directories, and the age of the last backup."""
+import json
+import math
+import os
+import subprocess
+import time
+
+from support.cluster import PASSWORD, check, wait_for
+from support.mail import Imap
+
+REFUSED = 5  # mailctl's exit code
+
+
+def message(subject):
+    return f"Subject: {subject}\r\n\r\ntext\r\n".encode()
+
+
+def counts(node, user):
+    boxes = json.loads(node.ctl("mailbox", "list", user, "--json").stdout)["mailboxes"]
+    return {b["name"]: b["messages"] for b in boxes if b["messages"]}
+
+
+def expect(node, user, wanted, when):
+    check(counts(node, user) == wanted, f"{when}: {user} has {counts(node, user)}, expected {wanted}")
+
+
+def restore(node, folder, *words):
+    return json.loads(node.ctl("restore", folder, "--json", *words).stdout)
+
+
+def expunge(imap, mailbox, which="1:*"):
+    imap.select(mailbox)
+    imap.do(rf"STORE {which} +FLAGS.SILENT (\Deleted)")
+    imap.do("EXPUNGE")
+
+
+def add_again(node, user):
+    node.ctl("user", "remove", user, "--yes")
+    node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+
+
+def backup_age(cluster, folder):
+    first, other = cluster.nodes[:2]
+    check("Last backup: none recorded" in first.ctl("status").stdout, "status does not say that there is no backup")
+    check(first.metric("merlion_backup_age_seconds") == math.inf, "there is a backup age without a backup")
+    check(other.ctl("backup", cluster.dir, ok=False).returncode == REFUSED, "a backup is written among other files")
+    check(cluster.status(other)["backup_age_ms"] is None, "a failed backup is recorded")
+    other.ctl("backup", folder)
+    wait_for(lambda: cluster.status(first)["backup_age_ms"] is not None, 30, "another node does not report the backup")
+    check(" ago" in first.ctl("status").stdout, "status does not show the age")
+    check(first.metric("merlion_backup_age_seconds") < math.inf, "the metric does not show the age")
+
+
+def hidden_directory(t, node):
+    """mailctl runs in a mount namespace in which a directory is not the one that maild sees."""
+    top, isolated = t.folder("private"), ["unshare", "--map-root-user", "--mount"]
+    if subprocess.run([*isolated, "true"], capture_output=True).returncode:
+        t.say("SKIPPED: hidden directories, because mount namespaces are not available")
+        return
+    mailctl = [os.path.join(t.build, "mailctl"), "--socket", node.admin]
+    for words in ["backup", top], ["backup", top + "/new"], ["backup", "verify", top], ["backup", "list", top], ["restore", top]:
+        r = subprocess.run([*isolated, "sh", "-c", 'mount -t tmpfs tmpfs "$0" && exec "$@"', top, *mailctl, *words],
+                           capture_output=True, text=True)
+        check(r.returncode == REFUSED and "same directory" in r.stderr and "ReadWritePaths" in r.stderr, f"{words}: {r}")
+    check(not os.listdir(top), "a refused backup left files behind")
+
+
+def since(node, folder, user):
+    """The time of saving counts, for APPEND, COPY, MOVE and import; INTERNALDATE does not."""
+    old, future = '"01-Mar-2024 10:00:00 +0000"', '"01-Mar-2099 10:00:00 +0000"'
+    node.ctl("user", "retention", user, "0")
+    c = Imap(node, user)
+    for subject, date in ("copied", old), ("moved", old), ("early", future):
+        c.do(f"APPEND INBOX {date} {{}}", message(subject))
+    boundary = math.floor(time.time()) + 1
+    time.sleep(boundary + 0.1 - time.time())
+    c.do(f"APPEND Drafts {old} {{}}", message("appended"))
+    c.select("INBOX")
+    c.do("COPY 1 INBOX")
+    c.do("MOVE 2 Archive")
+    mbox = os.path.join(os.path.dirname(folder), "Imported.mbox")
+    with open(mbox, "w") as f:
+        f.write("From a@example.net Fri Mar  1 10:00:00 2024\nSubject: imported\n\ntext\n\n")
+    node.ctl("import", mbox, "--user", user)
+    node.ctl("backup", folder)
+    for mailbox, which in ("INBOX", "2:*"), ("Drafts", "1"), ("Archive", "1"), ("Imported", "1"):
+        expunge(c, mailbox, which)
+    when = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(boundary))
+    for run in "first", "second":
+        restore(node, folder, "--since", when)
+        expect(node, user, {"INBOX": 2, "Drafts": 1, "Archive": 1, "Imported": 1}, f"{run} restore --since")
+    restore(node, folder, "--user", user, "--until", when, "--to", "Before")
+    check({k: n for k, n in counts(node, user).items() if k.startswith("Before")} == {"Before/INBOX": 2}, "restore --until")
+    c.logout()
+
+
+def with_undelete(node, folder, user):
+    """Each order gives every message once. The mailboxes hold identical copies, and more messages than one command handles."""
+    c = Imap(node, user)
+    c.do("CREATE Work")
+    for i in range(5):
+        c.append("INBOX", message(i))
+    c.select("INBOX")
+    c.do("COPY 1:* Work")
+    c.do("COPY 1 INBOX")
+    for _ in range(7):
+        c.select("Work")
+        c.do("COPY 1:* Work")
+    whole = counts(node, user)
+    node.ctl("backup", folder)
+    restoring, undeleting = ["restore", folder, "--user", user], ["undelete", user]
+    for order in (restoring, undeleting), (undeleting, restoring):
+        expunge(c, "INBOX", "2:*")
+        c.do("DELETE Work")
+        for words in order:
+            node.ctl(*words)
+            expect(node, user, whole, f"{words[0]}, with {order[0][0]} first")
+
+    expunge(c, "INBOX")
+    node.ctl(*restoring, "--mailbox", "INBOX", "--to", "Found")
+    check("has them already: 6" in node.ctl(*undeleting, "--to", "Found").stdout, "undelete does not say what it skipped")
+    expect(node, user, {"Work": whole["Work"], "Found": 6}, "restore and undelete into another mailbox")
+    node.ctl(*undeleting)
+    expect(node, user, {**whole, "Found": 6}, "undelete after a restore into another mailbox")
+    c.logout()
+
+
+def reused_address(node, folder, reused, aliased, removed):
+    for user in reused, aliased, removed:
+        c = Imap(node, user)
+        c.append("INBOX", message(user))
+        c.logout()
+    node.ctl("share", "add", removed, reused)
+    node.ctl("share", "add", reused, removed)
+    c = Imap(node, removed)
+    c.do(f"SETACL Archive {reused} lr")
+    c.logout()
+    node.ctl("backup", folder)
+    add_again(node, reused)
+    node.ctl("user", "remove", aliased, "--yes")
+    node.ctl("alias", "add", aliased, reused)
+    node.ctl("user", "remove", removed, "--yes")
+
+    for run in "first", "second":  # the second run recognizes the account that the first one re-created
+        said = restore(node, folder)
+        notes = " ".join(said["notes"])
+        check(said["skipped_users"] == 2 and reused in notes and aliased in notes, f"{run} restore of all users: {said}")
+    expect(node, reused, {}, "restore of all users")
+    expect(node, removed, {"INBOX": 1}, "restore of all users")
+    shares = json.loads(node.ctl("share", "list", "--json").stdout)["shares"]
+    check(not shares, f"the new account inherits shares: {shares}")
+    for words in [reused], [aliased, "--into-new-account"]:
+        r = node.ctl("restore", folder, "--user", *words, ok=False)
+        check(r.returncode == REFUSED and "now belongs to" in r.stderr, f"restore --user {words}: {r}")
+    restore(node, folder, "--user", reused, "--into-new-account")
+    expect(node, reused, {"INBOX": 1}, "--into-new-account")
+
+    # A backup of the re-created account fits the account that an older backup re-creates.
+    node.ctl("backup", folder + "-later")
+    node.ctl("user", "remove", removed, "--yes")
+    restore(node, folder, "--user", removed)
+    check(restore(node, folder + "-later", "--user", removed)["present"] == 1, "a later backup does not fit")
+
+
+def other_cluster(t, folder, user):
+    """The first account of each cluster has the same id."""
+    cluster = t.cluster(nodes=1)
+    check(cluster.add_users(1) == [user], "the test needs the same first user")
+    r = cluster.nodes[0].ctl("restore", folder, "--user", user, ok=False)
+    check(r.returncode == REFUSED, f"an account of another cluster is taken for the same: {r}")
+
+
+def run(t):
+    cluster = t.cluster()
+    users, node, folder = cluster.add_users(5), cluster.nodes[0], os.path.join(t.dir, "backup")
+    backup_age(cluster, folder)
+    hidden_directory(t, node)
+    since(node, folder, users[0])
+    with_undelete(node, folder, users[1])
+    reused_address(node, folder, *users[2:])
+    cluster.verify()
+    other_cluster(t, folder, users[0])
