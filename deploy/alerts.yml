@@ -80,6 +80,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} read damaged mail from its disk, and took it from another node"
           description: "Look at the disk (smartctl -a), and replace it: operations.md, Move a node."
+      - alert: MerlionBackupStale
+        expr: min by (job) (merlion_backup_age_seconds) > 36 * 3600 < +Inf
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The last successful backup is {{ $value | humanizeDuration }} old"
+          description: "On the node that makes the backups: systemctl status merlion-backup.timer; journalctl -u merlion-backup."
+      - alert: MerlionBackupMissing
+        expr: min by (job) (merlion_backup_age_seconds) == +Inf
+        for: 36h
+        labels: { severity: ticket }
+        annotations:
+          summary: No backup of this cluster is recorded
+          description: "On one node: systemctl enable --now merlion-backup.timer. See backup.md, Every night."
 
       # ---- room ----
       - alert: MerlionRefusesMail

@@ -119,6 +119,23 @@ tests:
           - { labels: '{alertname="MerlionCertificateEnds"}', value: 1 }
           - { labels: '{alertname="MerlionCertificateLacks"}', value: 1 }
 
+  - name: backups stop after the second night, and a node that has just joined knows of none
+    interval: 5m
+    input_series:
+      - { series: 'merlion_backup_age_seconds{job="merlion",instance="n1"}', values: 0+300x287 0+300x500 }
+      - { series: 'merlion_backup_age_seconds{job="merlion",instance="n2"}', values: Inf+0x790 }
+    promql_expr_test:
+      - { eval_time: 59h, expr: *firing, exp_samples: [] }
+      - { eval_time: 61h, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionBackupStale"}', value: 1 }] }
+
+  - name: no backup was ever made
+    interval: 5m
+    input_series:
+      - { series: 'merlion_backup_age_seconds{job="merlion",instance="n1"}', values: Inf+0x450 }
+    promql_expr_test:
+      - { eval_time: 35h, expr: *firing, exp_samples: [] }
+      - { eval_time: 37h, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionBackupMissing"}', value: 1 }] }
+
   - name: mail
     interval: 1m
     input_series:

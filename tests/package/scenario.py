@@ -9,11 +9,12 @@ import socket
 import ssl
 import subprocess
 import sys
+import textwrap
 import time
 import urllib.request
 
 from machine import Failure, Machine, check
-from manual import TOP, Operator, recipe
+from manual import TOP, Operator, chapter, recipe
 
 NETWORK, OWN, PASSWORD = "192.0.2.0/24", "192.0.2.10", "correct-horse-battery"
 NAMES = {"mail1": "192.0.2.11", "mail2": "192.0.2.12", "mail3": "192.0.2.13",  # as deploy/haproxy.cfg has them
@@ -250,6 +251,43 @@ def majority_lost(operator):
     well(operator, ["! cluster: if one of its two voters is lost, mail stands still: add a third node"])
 
 
+def nightly_backup(operator):
+    """The timer and the restic drop-in of docs/backup.md. The repository is a local directory, because the machines have no SSH server."""
+    m, title = operator.machines["mail1"], "Off-site copies with restic"
+    *said, code = m.output("mailctl backup /var/tmp/x; echo $?")
+    check(code == "5" and "same directory" in said[0], f"a backup into maild's private /var/tmp: {said}")
+    operator.follow(recipe("Every night", "backup.md"))
+    m.feed("systemctl is-enabled merlion-backup.timer && systemctl is-active merlion-backup.timer", "")
+    path, text = re.search(r"(?m)^    # (/etc/systemd/\S+)\n((?:    .+\n)+)", chapter(title, "backup.md")).groups()
+    m.feed(f"install -D -m 644 /dev/stdin {path}", textwrap.dedent(text))
+    steps = recipe(title, "backup.md", parts=False)
+    operator.follow((name, command.replace("sftp:elsewhere:merlion", "/srv/restic")) for name, command in steps)
+    status = operator.machines["mail2"].output("mailctl status")
+    check(any(re.fullmatch("Last backup: .* ago", line) for line in status), f"mail2 does not report the backup: {status}")
+
+
+def cluster_lost(operator):
+    """Only the restic repository and its password survive."""
+    old = operator.machines["mail1"]
+    for m in operator.machines.values():
+        m.end()
+    operator.machines.clear()
+    operator.buy("mail1")
+    m = operator.machines["mail1"]
+    for path in ("/etc/restic", "/srv/restic"):
+        shutil.copytree(old.root + path, m.root + path)
+    operator.do(m, "apt install restic ./*.deb")
+    operator.follow(recipe("Fetching the backup", "backup.md"))
+    m.feed("chown -R 4711 /var/lib/merlion-backup", "")  # the user merlion may have had another id
+    operator.follow(recipe("Everything is lost", "backup.md"))
+    m.feed("systemctl is-enabled maild && systemctl stop maild", "")
+    *said, code = m.output("merlion-setup --restore; echo $?")
+    check(code == "1" and "has a node's data" in " ".join(said), f"a restore over a node's data: {said}")
+    m.feed("merlion-setup", "")
+    seen = subjects(m.address)
+    check(len(seen) == 2, f"the restored node shows {seen}")
+
+
 def main(below, folder, much, *debs):
     folder = os.path.join(folder, "machines")
     os.mkdir(folder)
@@ -271,6 +309,8 @@ def main(below, folder, much, *debs):
         move(operator)
         node_lost(operator)
     majority_lost(operator)
+    nightly_backup(operator)
+    cluster_lost(operator)
     for m in operator.machines.values():
         m.end()
 
