@@ -152,12 +152,25 @@ static void status_head(const json_t *data, struct buf *out)
         buf_append_str(out, "no leader: writes wait until a majority of voters is reachable\n\n");
 }
 
+/* `age` is NULL if maild is of a release that does not report it. */
+static void backup_foot(const json_t *age, struct buf *out)
+{
+    if (json_is_null(age)) {
+        buf_append_str(out, "\nLast backup: none recorded\n");
+    } else if (age) {
+        buf_append_str(out, "\nLast backup: ");
+        show_duration(json_integer_value(age), out);
+        buf_append_str(out, " ago\n");
+    }
+}
+
 static void status_foot(const json_t *data, struct buf *out)
 {
     const json_t *problems = json_object_get(data, "problems");
     size_t i;
     json_t *problem;
 
+    backup_foot(json_object_get(data, "backup_age_ms"), out);
     if (json_array_size(problems) > 0)
         buf_append_str(out, "\n");
     json_array_foreach(problems, i, problem)

@@ -10,6 +10,7 @@
 #include "node/backend/guesses.h"
 #include "node/backend/hashing.h"
 #include "node/backend/known.h"
+#include "node/backup/age.h"
 #include "node/backup/in.h"
 #include "node/backup/job.h"
 #include "node/checks/checks.h"
@@ -674,6 +675,7 @@ static int http_start(struct node *n, struct err_detail *e)
     if (!n->config->http_listen)
         return 0;
     health_init(&n->health, n->metrics, &n->services);
+    backup_age_metrics(n->metrics, &n->services);
     n->page = page_new(&n->services, &n->health, n->config->name, &n->loop, &n->http);
     memcpy(n->routes, n->health.routes, sizeof n->health.routes);
     page_routes(n->page, n->routes + HEALTH_ROUTES);

@@ -2,6 +2,7 @@
 #include "base/clock.h"
 #include "node/services/setting.h"
 #include "node/admin/admin.h"
+#include "node/backup/age.h"
 #include "node/services/problems.h"
 #include "node/services/upgrade.h"
 #include "store/command.pb-c.h"
@@ -187,10 +188,13 @@ static void status_got(struct task *t)
     problems_find(s, c->host->services, problem_add, wrong);
     char upgrade[512];
     upgrade_tell(s, upgrade, sizeof upgrade);
-    admin_ok(c, json_pack("{s:s, s:I, s:I, s:I, s:s?, s:o, s:O, s:O, s:s}", "cluster", id, "term", (json_int_t)s->term,
-                          "commit", (json_int_t)s->commit, "format", (json_int_t)s->format, "leader", leader, "members",
-                          members, "problems", json_object_get(wrong, "problems"), "advice",
-                          json_object_get(wrong, "advice"), "upgrade", upgrade));
+    json_t *data = json_pack("{s:s, s:I, s:I, s:I, s:s?, s:o, s:O, s:O, s:s}", "cluster", id, "term",
+                             (json_int_t)s->term, "commit", (json_int_t)s->commit, "format", (json_int_t)s->format,
+                             "leader", leader, "members", members, "problems", json_object_get(wrong, "problems"),
+                             "advice", json_object_get(wrong, "advice"), "upgrade", upgrade);
+    int64_t backup_age = backup_age_ms(c->host->services);
+    json_object_set_new(data, "backup_age_ms", backup_age < 0 ? json_null() : json_integer(backup_age));
+    admin_ok(c, data);
     json_decref(wrong);
 }
 

@@ -31,7 +31,7 @@ static void request(struct slice line)
         return;
     ensure_arguments(&r);
     struct buf out = {0};
-    rv = admin_request_write(r.verb->name, r.args, r.by, &out);
+    rv = admin_request_write(r.verb->name, r.args, r.by, r.path_identity, &out);
     ENSURE(rv == 0 || rv == ERR_TOOBIG); /* some octets are longer when they are escaped */
     if (rv == 0) {
         ENSURE(admin_line_find(buf_slice(&out)) == (int64_t)buf_len(&out));

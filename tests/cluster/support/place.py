@@ -75,8 +75,10 @@ class Place(Machine):
             self.node.reload()
         return ""
 
-    def setup(self, _, token):
+    def setup(self, words, token):
         """deploy/merlion-setup, where maild.conf is there."""
+        if "--restore" in words:
+            super().feed(f"maild restore {words[-1]}", "")
         member = os.path.exists(os.path.join(self.node.data, "node"))
         self.node.start()
         if not member:
