@@ -1,0 +1,371 @@
+/* The first pass of binary MIME conversion (binary.h): finds the parts of a message and the bytes that each one holds.
+ *
+ * Line ends are read as in build.c: CRLF, a bare LF in headers too, and everywhere if the first line ends with one. Delimiters are
+ * stricter than there, because binary data may contain anything: the whole line must match (RFC 2046 5.1.1),
+ *
+ *   "--" boundary ["--"] *LWSP-char CRLF */
+#include "protocol/mime/binary.h"
+
+#include "protocol/mime/build.h"
+#include "protocol/mime/text.h"
+
+enum { DELIMITER_MAX = 2 + MIME_BOUNDARY_MAX + 2 + MIME_BINARY_PADDING_MAX + 2 };
+
+enum encoding { ENCODING_IDENTITY, ENCODING_BINARY, ENCODING_BASE64, ENCODING_QUOTED_PRINTABLE, ENCODING_UNKNOWN };
+
+struct part {
+    uint64_t header_at, header_n;
+    enum mime_kind kind;
+    enum encoding encoding;
+    bool is_message;      /* its header is a message's */
+    bool is_message_type; /* message/...: base64 is a last resort (RFC 2046 5.2) */
+    bool is_digest;
+    bool is_signed; /* multipart/signed, or inside one */
+    bool has_children;
+    struct buf boundary;      /* empty: it has none, or its close delimiter was seen */
+    unsigned bytes;           /* MIME_BYTES_* of its body, without its children */
+    size_t edits, leaf_edits; /* the scanner's counts when it began */
+};
+
+struct mime_binary_scanner {
+    struct mime_binary_plan plan;
+    size_t edits_cap, leaf_edits;
+    unsigned triggers;
+    struct part open[MIME_DEPTH_MAX]; /* from the message to the innermost part */
+    unsigned depth;
+    bool in_header;    /* of the innermost part */
+    struct buf header; /* up to MIME_BINARY_HEADER_MAX */
+    bool lf_only;
+
+    uint64_t line_at, line_n;
+    unsigned line_bytes; /* MIME_BYTES_* */
+    struct buf dashes;   /* the line if it starts with "-", up to DELIMITER_MAX */
+    unsigned eol_before; /* length of the previous line's end */
+    uint8_t last;        /* byte */
+};
+
+static struct part *innermost(struct mime_binary_scanner *s)
+{
+    return &s->open[s->depth - 1];
+}
+
+/* ---- the plan ---- */
+
+static void bytes_remain(struct mime_binary_scanner *s, unsigned bytes)
+{
+    s->plan.remaining |= bytes;
+    s->plan.undeclared |= bytes;
+}
+
+static bool edit_add(struct mime_binary_scanner *s, const struct part *p, struct mime_binary_edit edit)
+{
+    if (s->plan.n == MIME_BINARY_EDITS_MAX)
+        return false;
+    if (s->plan.n == s->edits_cap) {
+        s->edits_cap = s->edits_cap ? 2 * s->edits_cap : 4;
+        s->plan.edits = mem_realloc(s->plan.edits, s->edits_cap * sizeof *s->plan.edits);
+    }
+    edit.header_at = p->header_at;
+    edit.header_n = p->header_n;
+    edit.is_message = p->is_message;
+    s->plan.edits[s->plan.n++] = edit;
+    s->leaf_edits += edit.action != MIME_BINARY_RELABEL;
+    return true;
+}
+
+static bool leaf_needs_conversion(const struct mime_binary_scanner *s, const struct part *p)
+{
+    switch (p->encoding) {
+    case ENCODING_BINARY:
+        return (p->bytes & MIME_BYTES_BINARY) || !(p->is_signed || p->is_message_type);
+    case ENCODING_IDENTITY:
+        return p->bytes & s->triggers & (s->lf_only ? MIME_BYTES_NUL : MIME_BYTES_BINARY);
+    case ENCODING_BASE64: /* decoders skip all bytes outside the alphabet */
+        return false;
+    default:
+        return p->bytes & MIME_BYTES_NUL;
+    }
+}
+
+static void leaf_end(struct mime_binary_scanner *s, const struct part *p, uint64_t end, bool is_last)
+{
+    uint64_t body_at = p->header_at + p->header_n;
+    bool recode = p->encoding == ENCODING_QUOTED_PRINTABLE;
+    struct mime_binary_edit edit = {.body_n = end > body_at ? end - body_at : 0,
+                                    .action = recode ? MIME_BINARY_RECODE_QUOTED_PRINTABLE : MIME_BINARY_BASE64,
+                                    .is_last = is_last};
+
+    if (!leaf_needs_conversion(s, p)) {
+        bytes_remain(s, p->bytes);
+        if (p->encoding == ENCODING_BINARY && !p->is_signed)
+            edit_add(s, p, (struct mime_binary_edit){.action = MIME_BINARY_RELABEL});
+    } else if (!edit_add(s, p, edit)) {
+        bytes_remain(s, p->bytes);
+        s->plan.incomplete |= (p->bytes & MIME_BYTES_NUL) != 0;
+    } else if (p->encoding != ENCODING_BINARY) {
+        s->plan.undeclared |= p->bytes;
+    }
+}
+
+static void container_end(struct mime_binary_scanner *s, const struct part *p)
+{
+    bytes_remain(s, p->bytes);
+    s->plan.incomplete |= !p->has_children && (p->bytes & MIME_BYTES_NUL);
+    if (p->is_signed && s->leaf_edits == p->leaf_edits) /* a label alone is no reason to break a signature */
+        s->plan.n = p->edits;
+}
+
+/* ---- parts ---- */
+
+static void part_begin(struct mime_binary_scanner *s, bool is_message)
+{
+    struct part *parent = s->depth > 0 ? innermost(s) : NULL;
+
+    if (parent)
+        parent->has_children = true;
+    s->open[s->depth++] = (struct part){.header_at = s->line_at,
+                                        .kind = MIME_LEAF,
+                                        .is_message = is_message,
+                                        .is_signed = parent && parent->is_signed,
+                                        .edits = s->plan.n,
+                                        .leaf_edits = s->leaf_edits};
+    s->in_header = true;
+    buf_clear(&s->header);
+}
+
+/* Ends the open parts until `depth` are left. */
+static void parts_end(struct mime_binary_scanner *s, unsigned depth, uint64_t end)
+{
+    for (; s->depth > depth; s->depth--) {
+        struct part *p = innermost(s);
+        if (p->kind == MIME_LEAF)
+            leaf_end(s, p, end, depth == 0);
+        else
+            container_end(s, p);
+        buf_close(&p->boundary);
+    }
+    s->in_header = false;
+}
+
+/* False: the value names no type. */
+static bool type_read(struct part *p, struct slice value)
+{
+    struct arena arena = {0};
+    struct mime_value v;
+
+    mime_value_parse(value, &arena, &v);
+    size_t slash = slice_find(v.token, '/');
+    bool valid = slash > 0 && slash + 1 < v.token.n;
+    if (valid && slice_istarts(v.token, SLICE_LITERAL("multipart/"))) {
+        struct slice boundary = mime_value_param(&v, "boundary");
+        while (boundary.n > 0 && boundary.p[boundary.n - 1] == ' ')
+            boundary.n--;
+        if (boundary.n > 0 && boundary.n <= MIME_BOUNDARY_MAX)
+            buf_append_slice(&p->boundary, boundary);
+        p->kind = MIME_MULTIPART;
+        p->is_digest = slice_eq(v.token, SLICE_LITERAL("multipart/digest"));
+        p->is_signed |= slice_eq(v.token, SLICE_LITERAL("multipart/signed"));
+    } else if (valid && slice_istarts(v.token, SLICE_LITERAL("message/"))) {
+        p->is_message_type = true;
+        if (slice_eq(v.token, SLICE_LITERAL("message/rfc822")) || slice_eq(v.token, SLICE_LITERAL("message/global")))
+            p->kind = MIME_MESSAGE;
+    }
+    arena_close(&arena);
+    return valid;
+}
+
+/* False: the value names no encoding. */
+static bool encoding_read(struct part *p, struct slice value)
+{
+    static const struct {
+        const char *name;
+        enum encoding encoding;
+    } names[] = {{"7bit", ENCODING_IDENTITY},
+                 {"8bit", ENCODING_IDENTITY},
+                 {"binary", ENCODING_BINARY},
+                 {"base64", ENCODING_BASE64},
+                 {"quoted-printable", ENCODING_QUOTED_PRINTABLE}};
+    struct slice token;
+
+    if (mime_tokens_parse(value, &token, 1) == 0)
+        return false;
+    token = slice_first(token, slice_find(token, ';'));
+    p->encoding = ENCODING_UNKNOWN;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (slice_ieq(token, slice_str(names[i].name)))
+            p->encoding = names[i].encoding;
+    return true;
+}
+
+/* Of repeated fields the first usable one counts, as in the summary. */
+static void header_read(struct part *p, struct slice header, bool in_digest)
+{
+    struct header_field field;
+    struct buf value = {0};
+    bool has_type = false, has_encoding = false;
+
+    for (size_t at = 0; header_next(header, &at, &field);) {
+        bool is_type = !has_type && slice_ieq(field.name, SLICE_LITERAL("Content-Type"));
+        if (!is_type && (has_encoding || !slice_ieq(field.name, SLICE_LITERAL("Content-Transfer-Encoding"))))
+            continue;
+        buf_clear(&value);
+        header_unfold(field.value, &value);
+        if (buf_len(&value) > 0 && is_type)
+            has_type = type_read(p, buf_slice(&value));
+        else if (buf_len(&value) > 0)
+            has_encoding = encoding_read(p, buf_slice(&value));
+    }
+    buf_close(&value);
+    if (!has_type && in_digest)
+        p->kind = MIME_MESSAGE;
+    if (p->kind == MIME_MESSAGE && (p->encoding == ENCODING_BASE64 || p->encoding == ENCODING_QUOTED_PRINTABLE))
+        p->kind = MIME_LEAF;
+}
+
+/* After the empty line. */
+static void header_end(struct mime_binary_scanner *s)
+{
+    struct part *p = innermost(s);
+
+    s->in_header = false;
+    p->header_n = s->line_at - p->header_at;
+    if (s->depth == 1)
+        s->plan.header_n = p->header_n;
+    if (p->header_n > MIME_BINARY_HEADER_MAX) {
+        p->kind = MIME_MULTIPART; /* one without parts is never converted */
+        return;
+    }
+    header_read(p, buf_slice(&s->header), s->depth > 1 && p[-1].is_digest);
+    if (s->depth == MIME_DEPTH_MAX) {
+        buf_close(&p->boundary);
+        return;
+    }
+    if (p->kind != MIME_LEAF && p->encoding == ENCODING_BINARY)
+        edit_add(s, p, (struct mime_binary_edit){.action = MIME_BINARY_RELABEL});
+    if (p->kind == MIME_MESSAGE)
+        part_begin(s, true);
+}
+
+/* ---- lines ---- */
+
+/* The depth of the innermost multipart that the current line delimits, or 0. eol: length of the line's end. */
+static unsigned delimiter_find(const struct mime_binary_scanner *s, unsigned eol, bool *is_close_r)
+{
+    struct slice line = buf_slice(&s->dashes);
+
+    if (!line.p || line.n != s->line_n || !slice_istarts(line, SLICE_LITERAL("--")))
+        return 0;
+    line = slice_from(slice_first(line, line.n - eol), 2);
+    size_t padding = 0;
+    for (; line.n > 0 && (line.p[line.n - 1] == ' ' || line.p[line.n - 1] == '\t'); line.n--)
+        padding++;
+    for (unsigned depth = s->depth; depth > 0 && padding <= MIME_BINARY_PADDING_MAX; depth--) {
+        struct slice boundary = buf_slice(&s->open[depth - 1].boundary), rest = slice_from(line, boundary.n);
+        *is_close_r = slice_eq(rest, SLICE_LITERAL("--"));
+        if (boundary.p && (rest.n == 0 || *is_close_r) && slice_eq(slice_first(line, boundary.n), boundary))
+            return depth;
+    }
+    return 0;
+}
+
+static void line_end(struct mime_binary_scanner *s, unsigned eol)
+{
+    bool is_close = false, is_empty = s->line_n == eol;
+    unsigned depth = delimiter_find(s, eol, &is_close);
+
+    if (depth > 0) /* it owns the line end before it; where lines end with LF, a CR there is data */
+        parts_end(s, depth, s->line_at - (s->lf_only && eol < 2 ? 1 : s->eol_before));
+    if (depth > 0 || s->in_header)
+        bytes_remain(s, s->line_bytes);
+    else
+        innermost(s)->bytes |= s->line_bytes;
+    s->line_at += s->line_n;
+    s->line_n = 0;
+    s->line_bytes = 0;
+    s->eol_before = eol;
+    buf_clear(&s->dashes);
+    if (depth > 0 && is_close)
+        buf_close(&innermost(s)->boundary);
+    else if (depth > 0)
+        part_begin(s, false);
+    else if (s->in_header && is_empty)
+        header_end(s);
+}
+
+/* piece: not empty, with no LF before its last byte. eol: 2 if that LF follows a CR, 1 if not, 0 without LF. */
+static unsigned bytes_find(struct slice piece, uint8_t before, unsigned eol)
+{
+    size_t inner_n = piece.n > 1 && eol == 2 ? piece.n - 2 : piece.n - 1; /* a CR in these has no LF after it */
+    bool bare = eol == 1 || (before == '\r' && piece.p[0] != '\n') || memchr(piece.p, '\r', inner_n);
+    uint8_t bits = 0;
+
+    for (size_t i = 0; i < piece.n; i++)
+        bits |= piece.p[i];
+    return (memchr(piece.p, 0, piece.n) ? MIME_BYTES_NUL : 0u) | (bare ? MIME_BYTES_BARE : 0u) |
+           (bits & 0x80 ? MIME_BYTES_8BIT : 0u);
+}
+
+static void piece_read(struct mime_binary_scanner *s, struct slice piece)
+{
+    uint8_t last = piece.p[piece.n - 1], before_last = piece.n > 1 ? piece.p[piece.n - 2] : s->last;
+    unsigned eol = last != '\n' ? 0 : before_last == '\r' ? 2 : 1;
+
+    s->line_bytes |= bytes_find(piece, s->last, eol);
+    if (s->in_header)
+        buf_append_slice(&s->header, slice_first(piece, MIME_BINARY_HEADER_MAX - buf_len(&s->header)));
+    if (s->line_n == 0 ? piece.p[0] == '-' : buf_len(&s->dashes) > 0)
+        buf_append_slice(&s->dashes, slice_first(piece, DELIMITER_MAX - buf_len(&s->dashes)));
+    s->line_n += piece.n;
+    s->last = last;
+    s->lf_only |= eol == 1 && s->line_at == 0;
+    if (eol == 2 || (eol == 1 && (s->in_header || s->lf_only)))
+        line_end(s, eol);
+}
+
+/* ---- a message ---- */
+
+struct mime_binary_scanner *mime_binary_scanner_new(unsigned triggers)
+{
+    struct mime_binary_scanner *s = mem_zalloc(sizeof *s);
+
+    s->triggers = triggers;
+    part_begin(s, true);
+    return s;
+}
+
+void mime_binary_scanner_feed(struct mime_binary_scanner *s, struct slice in)
+{
+    while (in.n > 0) {
+        struct slice piece = slice_first(in, slice_find(in, '\n') + 1);
+        piece_read(s, piece);
+        in = slice_from(in, piece.n);
+    }
+}
+
+const struct mime_binary_plan *mime_binary_scanner_end(struct mime_binary_scanner *s)
+{
+    if (s->last == '\r')
+        s->line_bytes |= MIME_BYTES_BARE;
+    if (s->line_n > 0)
+        line_end(s, s->last == '\n' ? 1 : 0);
+    parts_end(s, 0, s->line_at);
+    if (s->leaf_edits == 0) /* labels alone are no reason to change a message */
+        s->plan.n = 0;
+    buf_close(&s->header);
+    return &s->plan;
+}
+
+void mime_binary_scanner_free(struct mime_binary_scanner **sp)
+{
+    struct mime_binary_scanner *s = *sp;
+
+    *sp = NULL;
+    if (!s)
+        return;
+    for (unsigned i = 0; i < s->depth; i++)
+        buf_close(&s->open[i].boundary);
+    buf_close(&s->header);
+    buf_close(&s->dashes);
+    mem_free(s->plan.edits);
+    mem_free(s);
+}
