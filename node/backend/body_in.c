@@ -2,6 +2,7 @@
 
 #include "node/backend/blocks.h"
 #include "node/backend/internal.h"
+#include "protocol/mime/binary.h"
 
 enum {
     FULL_BLOCKS = 2,
@@ -41,7 +42,8 @@ struct body_in {
     bool reads_again;
     struct buf front; /* that, and later what was cut off a job's last block */
     bool has_front;
-    struct body_hasher came; /* saw the header that the client sent, then the stage's */
+    struct mime_binary_encoder *encoder; /* NULL: it is stored as it was fed */
+    struct body_hasher came;             /* saw the header that the client sent, then the stage's */
     struct body_reading *reading;
     int status; /* it failed: holds nothing, takes no more */
     bool running, full;
@@ -93,6 +95,7 @@ static void drop(struct body_in *in)
     blocks_free(&in->read);
     buf_close(&in->front);
     stage_free(&in->stage);
+    mime_binary_encoder_free(&in->encoder);
     blob_draft_unref(&in->spool);
     charge_settle(in);
 }
@@ -173,6 +176,23 @@ static bool only_read(const struct body_in *in)
     return in->signed_body && !in->has_front;
 }
 
+/* The stage has seen the message unconverted: its output is only good as the spool for a second reading. */
+static bool awaits_conversion(const struct body_in *in)
+{
+    return in->encoder && !in->has_front;
+}
+
+/* What was kept or written so far becomes the input of a new stage. Not while the job runs or a write is under way. */
+static void rewind_input(struct body_in *in)
+{
+    blocks_join(&in->queue, &in->read);
+    stage_free(&in->stage);
+    replication_body_drop(&in->sending);
+    in->spool = in->draft;
+    in->draft = NULL;
+    in->has_front = true;
+}
+
 /* It goes to the disk while it comes in, as it has so many octets. */
 static bool is_large(const struct body_in *in, uint64_t octets)
 {
@@ -191,7 +211,8 @@ static bool write_due(const struct body_in *in)
     uint64_t packed = in->stage ? stage_held(in->stage) : 0;
     if (in->writing || packed == 0)
         return false;
-    return in->draft || in->spool || only_read(in) || packed >= DRAFT_FROM || (!in->last && is_large(in, packed));
+    return in->draft || in->spool || only_read(in) || awaits_conversion(in) || packed >= DRAFT_FROM ||
+           (!in->last && is_large(in, packed));
 }
 
 static void write_begin(struct body_in *in)
@@ -199,7 +220,8 @@ static void write_begin(struct body_in *in)
     struct services *s = in->worker->services;
     if (!in->draft) {
         in->draft = blob_draft_new(s->blobs);
-        in->sending = s->replication && !only_read(in) ? replication_body_ahead(s->replication, in->draft) : NULL;
+        bool is_spool = only_read(in) || awaits_conversion(in);
+        in->sending = s->replication && !is_spool ? replication_body_ahead(s->replication, in->draft) : NULL;
     }
     in->writing = stage_held(in->stage);
     stage_blocks_take(in->stage, &in->blocks);
@@ -208,6 +230,26 @@ static void write_begin(struct body_in *in)
 }
 
 /* ---- the job ---- */
+
+/* Appends the converted bytes to `front`. */
+static void convert(struct body_in *in, struct slice bytes)
+{
+    size_t before = buf_len(&in->front);
+    mime_binary_encoder_feed(in->encoder, bytes, &in->front);
+    in->size = in->size - bytes.n + (buf_len(&in->front) - before);
+}
+
+/* Converts until `front` holds a block, or all that the job has. */
+static void convert_blocks(struct body_in *in)
+{
+    while (buf_len(&in->front) < BLOB_BLOCK && in->taken.n > 0) {
+        struct block *b = blocks_take(&in->taken);
+        convert(in, block_slice(b));
+        mem_free(b);
+    }
+    if (in->size > BLOB_BODY_MAX)
+        in->spool_status = ERR_TOOBIG;
+}
 
 /* The next block, cut anew behind what was put before the message. */
 static struct block *block_cut(struct body_in *in)
@@ -277,6 +319,8 @@ static void work(struct compute_job *job)
     }
     if (in->spool && in->taken.n == 0)
         spool_read(in);
+    if (in->has_front && in->encoder)
+        convert_blocks(in);
     job->more = false;
     if (in->spool_status)
         return;
@@ -299,7 +343,7 @@ static void submit(struct body_in *in)
     while (in->queue.n > 0 && in->taken.n < most) /* of checked mail all is there: it goes to the disk by and by, too */
         blocks_add(&in->taken, blocks_take(&in->queue));
     in->running = true;
-    in->last = in->ending != NULL && in->queue.n == 0 && !in->spool;
+    in->last = in->ending != NULL && in->queue.n == 0 && !in->spool && !awaits_conversion(in);
     in->job.gone = in->last ? &in->c.client->gone : &in->gone;
     in->job.used_us = 0;
     compute_submit(in->worker->services->compute, &in->job);
@@ -369,6 +413,10 @@ static void go_on(struct body_in *in)
     if (in->queue.n > 0 || in->spool || has_left(in)) {
         if (!is_behind(in))
             submit(in);
+    } else if (in->ending && !in->writing && in->status == 0 && awaits_conversion(in)) {
+        rewind_input(in);
+        second_reading_begin(in);
+        return;
     } else if (in->ending && !in->writing) {
         ended(in);
         return;
@@ -549,15 +597,24 @@ void body_in_look(struct body_in *in, struct body_look *l)
 void backend_body_front(struct body_in *in, struct slice octets, struct slice came)
 {
     buf_append_slice(&in->front, octets);
-    blocks_join(&in->queue, &in->read);
-    stage_free(&in->stage);
-    in->spool = in->draft;
-    in->draft = NULL;
-    in->has_front = true;
+    rewind_input(in);
     in->size += octets.n;
     in->c.ours = (unsigned)octets.n;
     body_hasher_feed(&in->came, came);
     (void)budget_take(budget_of(in), &in->claim, octets.n); /* a header more is no reason to refuse it now */
+}
+
+void backend_body_convert(struct body_in *in, struct mime_binary_encoder *encoder)
+{
+    in->encoder = encoder;
+    if (!in->has_front)
+        return;
+    /* The header is converted now, so that the stage knows where it ends. */
+    struct buf header = in->front;
+    in->front = (struct buf){0};
+    convert(in, buf_slice(&header));
+    in->c.ours = (unsigned)buf_len(&in->front);
+    buf_close(&header);
 }
 
 /* A small message, for whoever sends it on at once. */
@@ -579,7 +636,9 @@ void body_in_end(struct body_in *in, struct body_ending *e, bool here, bool whol
     if (in->claim.revoked && in->status == 0)
         fail(in, ERR_NOSPACE);
     whole_now(in);
-    if (in->queue.n <= 1 && !in->stage && !in->spool && whole)
+    if (in->status == 0 && awaits_conversion(in) && !in->stage) /* all of it is still in the queue */
+        rewind_input(in);
+    if (in->queue.n <= 1 && !in->stage && !in->spool && !in->encoder && whole)
         e->whole = whole_copy(in);
     if (in->running || in->writing)
         return;

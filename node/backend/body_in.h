@@ -13,6 +13,9 @@
  *   blocks ──► signatures ──► kept ─────────────────front──► stage ──► …
  *                              └large──► draft (spool) ──┘
  *
+ * A message with binary parts is read a second time in the same way, through its encoder (body_convert). Whether it has any is known
+ * only at its end, so unchecked mail takes the ordinary path first, and its draft then serves as the spool.
+ *
  * All it holds counts in the budget of services; over that it fails, and holds nothing more. The worker's thread. */
 #ifndef NODE_BACKEND_BODY_IN_H
 #define NODE_BACKEND_BODY_IN_H
@@ -30,6 +33,7 @@ struct body_in *backend_body_begin(struct backend *b, const struct body_in_confi
 bool backend_body_feed(struct body_in *in, struct slice octets);
 void backend_body_abandon(struct body_in **in);
 void backend_body_front(struct body_in *in, struct slice octets, struct slice came);
+void backend_body_convert(struct body_in *in, struct mime_binary_encoder *encoder);
 
 /* The check's: */
 struct body_reading {

@@ -3,7 +3,9 @@
 #include "node/backend/body_in.h"
 
 #include "node/backend/internal.h"
+#include "protocol/mime/binary.h"
 #include "protocol/mime/summary.h"
+#include "protocol/mime/text.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>
@@ -460,12 +462,91 @@ static void memory_is_scarce(void **state)
     }
 }
 
+#define OURS "Received: ours\r\n"
+#define BINARY_HEADER "Content-Transfer-Encoding: binary (a label that is longer than its replacement)\r\n\r\n"
+
+static struct buf binary_message(size_t body_n)
+{
+    struct buf text = {0};
+    buf_append_str(&text, OURS BINARY_HEADER);
+    random_bytes(buf_reserve(&text, body_n), body_n);
+    buf_commit(&text, body_n);
+    return text;
+}
+
+static struct mime_binary_encoder *encoder_of(struct slice text)
+{
+    struct mime_binary_scanner *s = mime_binary_scanner_new(MIME_BYTES_BINARY);
+    mime_binary_scanner_feed(s, text);
+    const struct mime_binary_plan *plan = mime_binary_scanner_end(s);
+    struct mime_binary_encoder *e = mime_binary_encoder_new(plan, 0, plan->header_n);
+    mime_binary_scanner_free(&s);
+    return e;
+}
+
+static void converted_case(struct bench *b, size_t body_n, bool is_checked, bool here)
+{
+    struct buf text = binary_message(body_n), stored = {0}, came = {0};
+    struct slice all = buf_slice(&text), header = slice_first(all, all.n - body_n);
+    struct mime_binary_encoder *e = encoder_of(all);
+    struct body_in_config c = {
+        .client = &b->client, .ours = sizeof OURS - 1, .delivery = true, .room = on_room, .arg = b};
+
+    mime_binary_encoder_feed(e, all, &stored);
+    mime_binary_encoder_free(&e);
+    if (is_checked)
+        c.checked_header = SLICE_LITERAL(BINARY_HEADER);
+    struct body_in *in = backend_body_begin(b->backend, &c);
+    feed(b, in, slice_from(all, is_checked ? header.n : 0), 50000);
+    if (is_checked) {
+        assert_int_equal(read_all(b, in), 0);
+        look_all(in, slice_from(all, header.n)); /* filters see it as it came */
+        backend_body_front(in, header, c.checked_header);
+        buf_append_slice(&came, c.checked_header);
+    }
+    backend_body_convert(in, encoder_of(all));
+    end(b, in, here);
+    buf_append_slice(&came, slice_from(buf_slice(&stored), is_checked ? header_length(buf_slice(&stored)) : c.ours));
+    expect_both(b, buf_slice(&stored), buf_slice(&came));
+    assert_int_equal(body_in_size(in), buf_len(&stored));
+    assert_null(b->ending.whole);
+    body_in_free(&in);
+    assert_int_equal(budget_used(b->services.budget), 0);
+    buf_close(&text);
+    buf_close(&stored);
+    buf_close(&came);
+}
+
+/* The name, summary and size are those of the converted message, also when it is larger than the budget. */
+static void converted(void **state)
+{
+    static const size_t sizes[] = {0, 300, 50000, BLOB_BLOCK, BODY_IN_SMALL, LARGE, BUDGET + LARGE};
+    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
+        for (unsigned way = 0; way < 4; way++)
+            converted_case(*state, sizes[i], way & 1, (way & 2) && sizes[i] <= BODY_IN_SMALL);
+}
+
+/* bench_close checks that nothing is left. */
+static void converted_and_abandoned(void **state)
+{
+    struct bench *b = *state;
+    for (size_t n = 300; n <= 3 * LARGE; n *= 100) {
+        struct buf text = binary_message(n);
+        struct body_in *in = begin(b, 0);
+        feed(b, in, buf_slice(&text), 50000);
+        backend_body_convert(in, encoder_of(buf_slice(&text)));
+        backend_body_abandon(&in);
+        assert_null(in);
+        buf_close(&text);
+    }
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, bench_open, bench_close)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(any_portions),      TEST(abandoned),       TEST(over_budget), TEST(client_gone),
-        TEST(goes_to_disk),      TEST(disk_is_full),    TEST(checked),     TEST(checked_goes_to_disk),
-        TEST(command_gives_way), TEST(memory_is_scarce)};
+        TEST(any_portions),      TEST(abandoned),        TEST(over_budget), TEST(client_gone),
+        TEST(goes_to_disk),      TEST(disk_is_full),     TEST(checked),     TEST(checked_goes_to_disk),
+        TEST(command_gives_way), TEST(memory_is_scarce), TEST(converted),   TEST(converted_and_abandoned)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 #include "tests/unit/protocol/support_fake_backend.h"
 
 #include "base/task.h"
+#include "protocol/mime/binary.h"
 #include "protocol/session.h"
 #include "tests/unit/protocol/support_fake_state.h"
 
@@ -80,6 +81,16 @@ static void op_body_front(struct body_in *in, struct slice octets, struct slice 
     buf_append_slice(&all, buf_slice(&in->octets));
     buf_close(&in->octets);
     in->octets = all;
+}
+
+static void op_body_convert(struct body_in *in, struct mime_binary_encoder *encoder)
+{
+    struct buf converted = {0};
+    mime_binary_encoder_feed(encoder, buf_slice(&in->octets), &converted);
+    mime_binary_encoder_free(&encoder);
+    buf_close(&in->octets);
+    in->octets = converted;
+    bytes_unref(&in->whole);
 }
 
 static void write_bodies_free(struct write *w)
@@ -561,6 +572,7 @@ static const struct backend_ops ops = {
     .body_feed = op_body_feed,
     .body_abandon = op_body_abandon,
     .body_front = op_body_front,
+    .body_convert = op_body_convert,
     .checks = op_checks,
     .check = op_check,
     .write = op_write,
