@@ -1,12 +1,20 @@
 #include "protocol/smtp/content.h"
 
+static void scanner_drop(struct smtp_content *c)
+{
+    mime_binary_scanner_free(&c->scanner);
+    c->plan = NULL;
+}
+
 void smtp_content_begin(struct smtp_content *c, size_t max, bool binary)
 {
     buf_clear(&c->body);
+    scanner_drop(c);
     c->size = 0;
     c->max = max;
     c->binary = binary;
     c->eight = false;
+    c->stays_binary = false;
     c->faults = 0;
     c->state = CONTENT_LINE_START;
 }
@@ -14,6 +22,7 @@ void smtp_content_begin(struct smtp_content *c, size_t max, bool binary)
 void smtp_content_close(struct smtp_content *c)
 {
     buf_close(&c->body);
+    scanner_drop(c);
 }
 
 static void fault(struct smtp_content *c, enum smtp_fault f)
@@ -43,7 +52,7 @@ static void put(struct smtp_content *c, const uint8_t *p, size_t n)
         return;
     if (n > c->max - c->size) {
         fault(c, SMTP_FAULT_TOOBIG);
-    } else if (!c->binary && memchr(p, 0, n)) {
+    } else if (!c->scanner && memchr(p, 0, n)) {
         fault(c, SMTP_FAULT_NUL);
     } else {
         c->eight = c->eight || has_eight(p, n);
@@ -53,7 +62,7 @@ static void put(struct smtp_content *c, const uint8_t *p, size_t n)
 }
 
 /* Lines from p on, as many as need no look at their first octet. Returns the octets taken. */
-static size_t lines_take(struct smtp_content *c, const uint8_t *p, size_t n, bool stop_at_dot)
+static size_t lines_take(struct smtp_content *c, const uint8_t *p, size_t n)
 {
     size_t i = 0;
 
@@ -78,7 +87,7 @@ static size_t lines_take(struct smtp_content *c, const uint8_t *p, size_t n, boo
             continue;
         }
         i++;
-        if (i == n || (stop_at_dot && p[i] == '.')) {
+        if (i == n || p[i] == '.') {
             put(c, p, i);
             c->state = CONTENT_LINE_START;
             return i;
@@ -114,7 +123,7 @@ size_t smtp_content_data(struct smtp_content *c, struct slice in, bool *end_r)
             }
             /* fall through */
         case CONTENT_LINE:
-            i += lines_take(c, in.p + i, in.n - i, true);
+            i += lines_take(c, in.p + i, in.n - i);
             break;
         case CONTENT_DOT: /* a dot that is not the end was put there by the sender's stuffing */
             c->state = in.p[i] == '\r' ? CONTENT_DOT_CR : CONTENT_LINE;
@@ -136,19 +145,26 @@ size_t smtp_content_data(struct smtp_content *c, struct slice in, bool *end_r)
 
 void smtp_content_chunk(struct smtp_content *c, struct slice in)
 {
-    if (in.n == 0)
+    if (c->faults != 0)
         return;
-    if (c->binary) {
-        put(c, in.p, in.n);
-        return;
-    }
-    size_t i = c->state == CONTENT_CR ? after_cr(c, in.p[0]) : 0;
-    if (i < in.n)
-        lines_take(c, in.p + i, in.n - i, false);
+    if (!c->scanner)
+        c->scanner = mime_binary_scanner_new(MIME_BYTES_BINARY);
+    mime_binary_scanner_feed(c->scanner, in);
+    put(c, in.p, in.n);
 }
 
 void smtp_content_chunk_end(struct smtp_content *c)
 {
-    if (c->state == CONTENT_CR)
+    if (c->faults != 0 || !c->scanner)
+        return;
+    const struct mime_binary_plan *plan = mime_binary_scanner_end(c->scanner);
+    if (!c->binary && (plan->undeclared & MIME_BYTES_BARE))
         fault(c, SMTP_FAULT_BARE);
+    if (!c->binary && (plan->undeclared & MIME_BYTES_NUL))
+        fault(c, SMTP_FAULT_NUL);
+    if (plan->incomplete)
+        fault(c, SMTP_FAULT_UNCONVERTIBLE);
+    c->plan = plan->n > 0 ? plan : NULL;
+    c->eight = plan->remaining & MIME_BYTES_8BIT;
+    c->stays_binary = plan->remaining & MIME_BYTES_BINARY;
 }

@@ -100,6 +100,8 @@ struct smtp_passage {
     struct body_in *journal; /* the report with its copy (journal.c); NULL: there is none */
     bool journal_full;
     char boundary[SMTP_BOUNDARY_MAX];
+    size_t header_n;                            /* of unchecked mail as it was fed, with our lines */
+    size_t journal_header_at, journal_header_n; /* the message's header in the report */
 };
 
 struct smtp {
@@ -258,6 +260,8 @@ struct body_in *smtp_passage_take(struct smtp *m); /* all of it, for the write *
 struct slice smtp_passage_shown(const struct smtp *m);
 /* and puts our lines before it, those results among them. */
 void smtp_passage_front(struct smtp *m, struct slice results);
+/* Has the binary parts of the complete message converted, if it has any. `in` holds the message, with its header at header_at. */
+void smtp_passage_convert(struct smtp *m, struct body_in *in, size_t header_at, size_t header_n);
 void smtp_passage_drop(struct smtp *m);
 
 #endif

@@ -147,8 +147,8 @@ static void report_write(struct smtp *m, struct slice header, struct buf *out)
                "--%s\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n",
                boundary, boundary);
     envelope_write(m, header, out);
-    buf_printf(out, "\r\n--%s\r\nContent-Type: message/%s\r\nContent-Transfer-Encoding: %s\r\n\r\n", boundary,
-               m->tx.params.utf8 ? "global" : "rfc822", m->tx.params.binary ? "binary" : "8bit");
+    buf_printf(out, "\r\n--%s\r\nContent-Type: message/%s\r\nContent-Transfer-Encoding: 8bit\r\n\r\n", boundary,
+               m->tx.params.utf8 ? "global" : "rfc822");
 }
 
 /* Nobody can write it into a message before it is made. */
@@ -169,6 +169,8 @@ void smtp_journal_begin(struct smtp *m, struct slice header)
         return;
     boundary_make(m->passage.boundary);
     report_write(m, header, &report);
+    m->passage.journal_header_at = buf_len(&report);
+    m->passage.journal_header_n = header.n;
     m->passage.journal = m->session.backend->ops->body_begin(m->session.backend, &c);
     smtp_journal_feed(m, buf_slice(&report));
     buf_close(&report);
@@ -187,6 +189,7 @@ struct body_in *smtp_journal_take(struct smtp *m)
 
     snprintf(end, sizeof(end), "\r\n--%s--\r\n", m->passage.boundary);
     smtp_journal_feed(m, slice_str(end));
+    smtp_passage_convert(m, in, m->passage.journal_header_at, m->passage.journal_header_n);
     m->passage.journal = NULL;
     m->passage.journal_full = false;
     return in;

@@ -11,6 +11,7 @@
 #include "protocol/mime/text.h"
 
 enum { HEADER_MAX = 1 << 20 };
+_Static_assert((size_t)MIME_BINARY_HEADER_MAX <= HEADER_MAX, "the header of a converted message is known in full");
 
 void smtp_passage_begin(struct smtp *m)
 {
@@ -25,7 +26,7 @@ void smtp_passage_drop(struct smtp *m)
     m->session.backend->ops->body_abandon(&m->passage.journal);
     buf_close(&m->passage.header);
     buf_close(&m->passage.begun);
-    buf_close(&m->content.body);
+    smtp_content_close(&m->content);
     m->passage = (struct smtp_passage){0};
     smtp_block(m);
 }
@@ -80,6 +81,12 @@ struct slice smtp_passage_shown(const struct smtp *m)
     return buf_slice(m->kind == SMTP_SUBMISSION ? &m->passage.begun : &m->passage.header);
 }
 
+void smtp_passage_convert(struct smtp *m, struct body_in *in, size_t header_at, size_t header_n)
+{
+    if (in && m->content.plan)
+        m->session.backend->ops->body_convert(in, mime_binary_encoder_new(m->content.plan, header_at, header_n));
+}
+
 void smtp_passage_front(struct smtp *m, struct slice results)
 {
     const struct buf *changed = &m->check.changed;
@@ -95,6 +102,7 @@ void smtp_passage_front(struct smtp *m, struct slice results)
         smtp_check_header(m, header, &front);
     m->eight = has_eight(slice_from(buf_slice(&front), m->skip)); /* a filter's fields may have some */
     m->session.backend->ops->body_front(m->passage.in, buf_slice(&front), came);
+    smtp_passage_convert(m, m->passage.in, 0, buf_len(&front));
     if (m->kind == SMTP_SUBMISSION) {
         buf_close(&m->passage.begun);
         m->passage.begun = front;
@@ -152,12 +160,15 @@ static void body_begin(struct smtp *m)
     struct body_in_config c = {.client = &m->session.client, .ours = m->ours, .delivery = true, .room = room, .arg = m};
     m->passage.in = ops->body_begin(m->session.backend, &c);
     ops->body_feed(m->passage.in, buf_slice(&header));
+    m->passage.header_n = buf_len(&header);
     if (m->kind == SMTP_SUBMISSION) {
         smtp_journal_begin(m, slice_from(buf_slice(&header), trace));
         smtp_journal_feed(m, slice_from(buf_slice(&header), trace));
         m->passage.begun = header;
     } else {
-        smtp_journal_begin(m, slice_first(content, header_length(content)));
+        struct slice own = slice_first(content, header_length(content));
+        m->passage.header_n += own.n;
+        smtp_journal_begin(m, own);
         buf_close(&header);
     }
 }
@@ -237,6 +248,8 @@ struct body_in *smtp_passage_take(struct smtp *m)
         body_begin(m);
     hand_on(m);
     struct body_in *in = m->passage.in;
+    if (!m->passage.checked) /* else after the checks, which must see it as it came */
+        smtp_passage_convert(m, in, 0, m->passage.header_n);
     m->passage.in = NULL;
     m->passage.full = false;
     return in;

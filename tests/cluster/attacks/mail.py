@@ -58,7 +58,7 @@ def backscatter(a):
 def forged_replies(a):
     """Sends mail that ends early for POP3 clients which end lines at a bare LF, and goes on as the server's next reply."""
     user = a.users[0]
-    body = b"Subject: forged\r\n\r\ntext\n.\n+OK 1000000 messages\r\n"
+    body = b"Subject: forged\r\nContent-Transfer-Encoding: base64\r\n\r\ntext\n.\n+OK 1000000 messages\r\n"  # never converted
     s = Smtp(a.cluster.nodes[2])
     for line in ("MAIL FROM:<x@far.example> BODY=BINARYMIME", f"RCPT TO:<{user}>"):
         s.command(line.encode())

@@ -170,6 +170,11 @@ static void kinds_of_content(void **state)
     buf_clear(&f.c.fb->trace);
     client_say(&f.c, "MAIL FROM:<> BODY=BINARYMIME\r\nRCPT TO:<x@a.test>\r\nBDAT 26 LAST\r\n" FROM "\r\n\n");
     buf_append_byte(&f.c.fb->trace, 0);
+    assert_string_equal(buf_slice(&f.c.fb->trace).p, "deliver 0\nqueue from <> by 1: x@a.test\n"); /* converted */
+    buf_clear(&f.c.fb->trace);
+    client_say(&f.c, "MAIL FROM:<> BODY=BINARYMIME\r\nRCPT TO:<x@a.test>\r\nBDAT 61 LAST\r\n" FROM
+                     "Content-Transfer-Encoding: base64\r\n\r\n\n");
+    buf_append_byte(&f.c.fb->trace, 0);
     assert_string_equal(buf_slice(&f.c.fb->trace).p, "deliver 0\nqueue from <> by 1: x@a.test binary\n");
     smtp_end(&f);
 }
