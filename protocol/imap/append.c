@@ -41,6 +41,7 @@ static bool take_parts(struct imap_args *a, struct append *p)
 static bool take_message(struct imap *im, struct imap_args *a, struct append *p)
 {
     struct write_message *m = &p->messages[p->n++];
+    p->catenated = false;
     m->internal_ms = im->s.host->now_ms(im->s.host);
     if (!imap_args_space(a))
         return false;
@@ -56,7 +57,8 @@ static bool take_message(struct imap *im, struct imap_args *a, struct append *p)
         return false;
     if (imap_args_word(a, "UTF8"))
         return take_utf8(a);
-    return imap_args_word(a, "CATENATE") ? take_parts(a, p) : imap_args_body(a) != NULL;
+    p->catenated = imap_args_word(a, "CATENATE");
+    return p->catenated ? take_parts(a, p) : imap_args_body(a) != NULL;
 }
 
 static bool take_target(struct imap *im, struct imap_args *a, struct append *p)
@@ -171,6 +173,11 @@ static void append_write(struct imap *im, uint64_t mailbox)
             imap_finish(im, "NO Message is empty");
             return;
         }
+    incoming_message_end(im);
+    if (im->incoming->unconvertible) {
+        imap_finish(im, "NO [UNKNOWN-CTE] Binary content is malformed or too complex to convert, send it as base64");
+        return;
+    }
     im->cleanup = append_cleanup;
     struct imap_write *w = p->write = imap_write_new(im, WRITE_APPEND);
     w->w.mailbox = mailbox;

@@ -169,7 +169,7 @@ static bool url_measure(struct imap *im, struct catenate *c)
     const char *refusal = incoming_refusal(im, c->section.owed);
     if (refusal != NULL)
         return end(im, c, refusal);
-    incoming_message(im, c->url->message)->size += c->section.owed;
+    incoming_message(im, c->url->message, true)->size += c->section.owed;
     c->ready = true;
     return true;
 }
@@ -180,7 +180,7 @@ static bool portion(struct imap *im, struct catenate *c)
     if (!section_give(&c->section, &c->body, PORTION, &octets))
         return lacks(im, c);
     if (octets.n > 0)
-        im->full = !im->s.backend->ops->body_feed(incoming_message(im, c->url->message)->in, octets);
+        incoming_feed(im, octets);
     return true;
 }
 

@@ -11,10 +11,30 @@ static void room(void *arg)
     im->s.host->wake(im->s.host);
 }
 
+void incoming_feed(struct imap *im, struct slice bytes)
+{
+    struct incoming *all = im->incoming;
+    if (all->scanner != NULL)
+        mime_binary_scanner_feed(all->scanner, bytes);
+    im->full = !im->s.backend->ops->body_feed(all->at[all->n - 1].in, bytes);
+}
+
+void incoming_message_end(struct imap *im)
+{
+    struct incoming *all = im->incoming;
+    if (all->scanner == NULL)
+        return;
+    const struct mime_binary_plan *plan = mime_binary_scanner_end(all->scanner);
+    all->unconvertible |= plan->incomplete;
+    if (plan->n > 0)
+        im->s.backend->ops->body_convert(all->at[all->n - 1].in, mime_binary_encoder_new(plan, 0, plan->header_n));
+    mime_binary_scanner_free(&all->scanner);
+}
+
 static void octets(struct imap_input *in, struct slice s)
 {
     struct imap *im = container_of(in, struct imap, in);
-    im->full = !im->s.backend->ops->body_feed(in->bodies[in->body_n - 1].owner, s);
+    incoming_feed(im, s);
     im->s.blocked |= im->full;
 }
 
@@ -25,29 +45,37 @@ struct incoming *incoming_of(struct imap *im)
     return im->incoming;
 }
 
-struct incoming_message *incoming_message(struct imap *im, unsigned i)
+struct incoming_message *incoming_message(struct imap *im, unsigned i, bool binary)
 {
     struct backend *b = im->s.backend;
     struct body_in_config c = {.client = &im->s.client, .room = room, .arg = im};
     struct incoming *all = incoming_of(im);
     ENSURE(i <= all->n && i < IMAP_BODIES_MAX);
-    if (i == all->n)
+    if (i == all->n) {
+        incoming_message_end(im);
         all->at[all->n++].in = b->ops->body_begin(b, &c);
+        /* An ordinary literal may have a bare CR or LF too, so those alone are no reason to convert. */
+        all->scanner = binary ? mime_binary_scanner_new(MIME_BYTES_NUL) : NULL;
+    }
     return &all->at[i];
 }
 
 void imap_message_begin(struct imap *im)
 {
-    struct incoming_message *m = incoming_message(im, im->incoming->next);
+    /* Any later piece of a CATENATE may be a literal8, or a binary part that a URL names. */
+    bool binary = im->in.literal_binary || im->incoming->next_catenated;
+    struct incoming_message *m = incoming_message(im, im->incoming->next, binary);
     m->size += im->in.literal_size;
     im->in.body_octets = octets;
-    imap_input_literal_body(&im->in, m->in);
+    imap_input_literal_body(&im->in);
 }
 
 void imap_messages_drop(struct imap *im)
 {
     for (unsigned i = 0; im->incoming != NULL && i < im->incoming->n; i++)
         im->s.backend->ops->body_abandon(&im->incoming->at[i].in);
+    if (im->incoming != NULL)
+        mime_binary_scanner_free(&im->incoming->scanner);
     im->full = false;
 }
 
@@ -84,6 +112,7 @@ static void target_keep(struct imap *im, const struct imap_command *c, const str
 {
     struct incoming *in = incoming_of(im);
     in->next = p->n - 1;
+    in->next_catenated = p->catenated;
     if (im->in.body_n > 0 || im->bad_name)
         return;
     in->mailbox = arena_copy(&im->arena, p->name);

@@ -6,6 +6,7 @@
 #define PROTOCOL_IMAP_INCOMING_H
 
 #include "protocol/imap/sent.h"
+#include "protocol/mime/binary.h"
 
 struct incoming_url {
     struct incoming_url *next;
@@ -18,6 +19,7 @@ struct append {
     struct slice name;
     struct write_message *messages;
     unsigned n;
+    bool catenated; /* the last of them is made by CATENATE */
     struct incoming_url *urls, **urls_end;
     struct imap_write *write;
     struct imap_span replaces; /* REPLACE: one number */
@@ -34,8 +36,11 @@ struct catenate;
 struct incoming {
     struct incoming_message at[IMAP_BODIES_MAX];
     unsigned n;
-    unsigned next;             /* the message that the announced literal is for */
-    struct catenate *catenate; /* NULL: no URLs so far */
+    unsigned next;                       /* the message that the announced literal is for */
+    struct catenate *catenate;           /* NULL: no URLs so far */
+    bool next_catenated;                 /* message `next` is made by CATENATE */
+    struct mime_binary_scanner *scanner; /* of the last message; NULL: it cannot have binary parts */
+    bool unconvertible;                  /* mime_binary_plan.incomplete, of any message */
     /* Known from the first literal on: */
     struct slice mailbox; /* where they go; empty: the name is malformed */
     bool replaces;
@@ -47,8 +52,12 @@ struct incoming *incoming_of(struct imap *im); /* the command's; made when there
  * to be read. */
 bool incoming_expects(struct imap *im, const struct imap_command *c, struct imap_args *a,
                       const struct incoming_url **urls_r);
-/* The command's message number i. It is begun when it is the next one. */
-struct incoming_message *incoming_message(struct imap *im, unsigned i);
+/* The command's message number i. It is begun when it is the next one; binary: it may have binary parts. */
+struct incoming_message *incoming_message(struct imap *im, unsigned i, bool binary);
+/* More bytes of the last message. Sets im->full. */
+void incoming_feed(struct imap *im, struct slice bytes);
+/* The last message is complete: has its binary parts converted (RFC 3516 4.4). */
+void incoming_message_end(struct imap *im);
 /* Why so many octets more may not come: a response after the tag, valid until the command ends. NULL: they may. */
 const char *incoming_refusal(struct imap *im, uint64_t more);
 /* ERR_QUOTA or ERR_MESSAGES: as far as this node knows, the write would end so with the announced literal. Else 0, also where it

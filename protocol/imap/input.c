@@ -134,12 +134,12 @@ void imap_input_literal_inline(struct imap_input *in)
     literal_start(in, IMAP_IN_INLINE);
 }
 
-void imap_input_literal_body(struct imap_input *in, void *owner)
+void imap_input_literal_body(struct imap_input *in)
 {
     ENSURE(in->body_n < IMAP_BODIES_MAX);
     if (in->bodies == NULL)
         in->bodies = mem_zalloc(IMAP_BODIES_MAX * sizeof *in->bodies);
-    in->bodies[in->body_n++] = (struct imap_body){buf_len(&in->line), in->literal_size, owner};
+    in->bodies[in->body_n++] = (struct imap_body){buf_len(&in->line), in->literal_size};
     literal_start(in, IMAP_IN_BODY);
 }
 

@@ -26,9 +26,8 @@ extern const char imap_input_too_long[]; /* is `refused` when the text is over t
 
 /* A literal that is no part of the text: a message of APPEND. Its octets go to `body_octets` as they come. */
 struct imap_body {
-    size_t at;   /* offset in the text just behind the literal's {n} CRLF */
-    uint64_t n;  /* octets */
-    void *owner; /* the session's */
+    size_t at;  /* offset in the text just behind the literal's {n} CRLF */
+    uint64_t n; /* octets */
 };
 
 struct imap_input {
@@ -58,7 +57,7 @@ struct slice imap_input_text(const struct imap_input *in);
 
 /* After IMAP_LITERAL, one of: */
 void imap_input_literal_inline(struct imap_input *in);
-void imap_input_literal_body(struct imap_input *in, void *owner);
+void imap_input_literal_body(struct imap_input *in);
 /* A client that waits for "+" gets the answer at once (returns true: the command is ready, as after IMAP_COMMAND);
  * otherwise the rest is thrown away first. */
 bool imap_input_literal_refuse(struct imap_input *in, const char *why);

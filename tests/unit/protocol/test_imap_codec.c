@@ -273,7 +273,7 @@ static struct buf apart;
 
 static void apart_add(struct imap_input *in, struct slice octets)
 {
-    assert_ptr_equal(in->bodies[in->body_n - 1].owner, &apart);
+    assert_true(in->body_n > 0);
     buf_append_slice(&apart, octets);
 }
 
@@ -292,7 +292,7 @@ static void collect(struct imap_input *in, struct slice bytes, size_t split)
             if (event == IMAP_LITERAL && in->literal_size == 3)
                 imap_input_literal_inline(in);
             else if (event == IMAP_LITERAL && in->literal_size == 4)
-                imap_input_literal_body(in, &apart);
+                imap_input_literal_body(in);
             else if (event == IMAP_LITERAL)
                 imap_input_literal_refuse(in, "NO refused");
             else

@@ -723,6 +723,25 @@ static void test_nul(void **state)
     imap_client_close(&c);
 }
 
+/* Earlier releases stored binary parts unconverted. */
+static void test_stored_binary_part(void **state)
+{
+    (void)state;
+#define FILE_BYTES "\0\xff\n--b\n\r.\r\n\r"
+    fake_backend_message(fb, inbox,
+                         SLICE_LITERAL("Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n"
+                                       "Content-Transfer-Encoding: binary\r\n\r\n" FILE_BYTES "\r\n--b--\r\n"),
+                         0, 0);
+    struct imap_client c;
+    imap_client_login(&c, fb, "bob@example.org", "secret");
+    imap_client_send(&c, slice_str("s EXAMINE INBOX\r\n"));
+    imap_client_forget(&c);
+    imap_client_send(&c, slice_str("a FETCH 1 BINARY.PEEK[1]\r\n"));
+    struct slice want = SLICE_LITERAL("* 1 FETCH (BINARY[1] ~{12}\r\n" FILE_BYTES ")\r\na OK FETCH completed\r\n");
+    assert_true(slice_eq(buf_slice(&c.seen), want));
+    imap_client_close(&c);
+}
+
 static void test_guid(void **state)
 {
     (void)state;
@@ -820,6 +839,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_catenate_limits, setup, teardown),
         cmocka_unit_test_setup_teardown(test_catenate_literals, setup, teardown),
         cmocka_unit_test_setup_teardown(test_nul, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_stored_binary_part, setup, teardown),
         cmocka_unit_test_setup_teardown(test_guid, setup, teardown),
         cmocka_unit_test_setup_teardown(test_preview, setup, teardown),
         cmocka_unit_test_setup_teardown(test_unauthenticate, setup, teardown),
