@@ -306,6 +306,7 @@ struct backend_list {
  * body_begin to body_abandon or to the write that it is for. What goes wrong with it meanwhile (no memory or disk is left
  * for it) is the write's status; its octets are dropped from then on. */
 struct body_in;
+struct mime_binary_encoder;
 struct body_in_config {
     struct backend_client *client; /* for whom; outlives it */
     /* DELIVER: octets at the front that are ours; behind them is the message as it came. By that and the sender it is
@@ -413,9 +414,10 @@ struct write {
     struct slice sender; /* DELIVER: the reverse path, "" for <> */
     const struct foreign_recipient *foreign; /* DELIVER: to be queued; account_n may be 0 then */
     unsigned foreign_n;
-    uint64_t submitter;       /* DELIVER: the account that sends, 0: none. ERR_DENIED when it may not log in any more */
-    unsigned skip;            /* DELIVER: octets at the front of the body that do not go out (our Return-Path) */
-    bool utf8, eight, binary; /* DELIVER with foreign: the transaction said SMTPUTF8; octets above 127; BINARYMIME */
+    uint64_t submitter; /* DELIVER: the account that sends, 0: none. ERR_DENIED when it may not log in any more */
+    unsigned skip;      /* DELIVER: octets at the front of the body that do not go out (our Return-Path) */
+    bool utf8, eight,
+        binary; /* DELIVER with foreign: the transaction said SMTPUTF8; octets above 127; binary as stored */
     bool ret_full, ret_headers;
     struct slice envid, session;    /* RFC 3461 4.4; the transaction's id, for logs */
     const struct slice *recipients; /* DELIVER: as they were named, for whoever asks later (mailctl trace) */
@@ -520,6 +522,9 @@ struct backend_ops {
     /* Of checked mail, once it is: what comes before its body. came: the header as the client sent it, whatever filters have
      * made of it in octets; by that and the body it is known when it comes again. */
     void (*body_front)(struct body_in *in, struct slice octets, struct slice came);
+    /* The message is stored as the encoder (protocol/mime/binary.h) converts it; takes the encoder over. At most once, after the
+     * last body_feed and after body_front. */
+    void (*body_convert)(struct body_in *in, struct mime_binary_encoder *encoder);
     void (*write)(struct backend *b, struct write *op);
     void (*watch)(struct backend *b, struct backend_watch *w);
     void (*unwatch)(struct backend *b, struct backend_watch *w);

@@ -270,6 +270,7 @@ static const struct backend_ops worker_ops = {
     .checks = backend_checks,
     .check = backend_check,
     .body_front = backend_body_front,
+    .body_convert = backend_body_convert,
     .write = backend_write,
     .watch = backend_watch,
     .unwatch = backend_unwatch,

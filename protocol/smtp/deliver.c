@@ -73,6 +73,8 @@ static bool content_accepted(struct smtp *m)
         message_refuse(m, 550, "5.6.0", "Message has a NUL octet");
     else if (faults & SMTP_FAULT_TOOBIG)
         message_refuse(m, 552, "5.3.4", "Message is too big");
+    else if (faults & SMTP_FAULT_UNCONVERTIBLE)
+        message_refuse(m, 554, "5.6.3", "Binary content is malformed or too complex to convert, send it as base64");
     return faults == 0;
 }
 
@@ -381,7 +383,7 @@ static void deliver_start(struct smtp *m, enum special_use use)
                               .skip = m->skip,
                               .utf8 = t->params.utf8,
                               .eight = m->content.eight || m->eight,
-                              .binary = t->params.binary,
+                              .binary = m->content.stays_binary,
                               .ret_full = t->params.ret_full,
                               .ret_headers = t->params.ret_headers,
                               .envid = t->params.envid,

@@ -13,6 +13,7 @@ function(fuzz name layer)
 endfunction()
 
 fuzz(mime protocol)
+fuzz(binary protocol)
 fuzz(summary protocol)
 fuzz(header protocol)
 fuzz(text protocol)
