@@ -44,6 +44,9 @@ struct replication_config {
     unsigned format_max; /* as if this build knew no newer format; 0: all that it does. For tests of upgrades */
     uint64_t disk_reserve_bytes; /* free space below which new mail is refused and leadership given away */
     uint64_t state_max_bytes;    /* of the state, above which new mail is refused; 0: the disk alone limits it */
+    uint64_t message_max_bytes;  /* this and the next one are only reported: member_status.limits */
+    unsigned recipients_max;
+    unsigned quorum_timeout_ms; /* see replication_contact_epoch; 0: contact is never considered lost */
     /* Called (core thread) on events; must not block. */
     void *arg;
     /* Applier thread (store_events). by.seq: the command's number (propose.seq) if it came by replication_propose here, else 0. */
@@ -244,6 +247,11 @@ struct member_load {
     uint64_t taken, sent; /* since its start: messages from clients, recipients elsewhere that it delivered to */
     uint64_t disk_free, disk_size;
 };
+/* The limits in a node's configuration file that decide whether it accepts a message, and should be equal on all nodes. */
+struct member_limits {
+    bool known; /* false: the node did not answer, or its release does not report them */
+    uint64_t state_max_bytes, message_max_bytes, recipients_max;
+};
 struct member_status {
     uint64_t id;
     char name[64], address[128], version[32], hostname[254]; /* hostname: "" of one that does not answer */
@@ -256,9 +264,10 @@ struct member_status {
     struct sum128 digest;   /* at digest_index */
     uint64_t digest_index;
     int64_t uptime_ms, seen_ms_ago; /* -1: never */
-    /* "ok", "syncing", "healing", "unreachable", "catching-up", "draining", "disk-full", "state-full", "memory-full", … */
+    /* "ok", "starting", "syncing", "healing", "unreachable", "catching-up", "draining", "disk-full", "state-full", "memory-full", … */
     char state[24];
     struct member_load load;
+    struct member_limits limits;
     char problems[1024]; /* what is wrong with it beyond that, in words; "": nothing */
 };
 struct replication_status {
@@ -281,6 +290,9 @@ struct replication_now {
     int64_t ms; /* when it was so (clock_steady_ms); some tenths of a second ago, unless replication stands still */
     bool is_leader, has_leader, syncing, draining;
     bool writable;              /* in touch with a majority as leader, with the leader else: a write would get there */
+    int64_t contact_ms;         /* when it was last writable and not stuck (clock_steady_ms) */
+    uint64_t contact_lapses;    /* how often that was interrupted for longer than quorum_timeout_ms */
+    bool listening;             /* replication_listening */
     bool clock_known;           /* replication_clock_ms is the cluster's. Before, no mail may be timed by it */
     bool disk_full, state_full; /* new mail is refused */
     bool others_full;           /* a majority lacks disk space: it is refused everywhere */
@@ -301,6 +313,11 @@ struct replication_now {
     uint64_t dead[REPLICATION_MEMBERS_MAX];
 };
 void replication_now(struct replication *r, struct replication_now *n_r);
+/* Identifies the present period of contact with the quorum. 0: the node has been out of contact, or unable to apply the log, for
+ * longer than quorum_timeout_ms. After such a lapse, which includes a pause of the process, the number is a new one. Any thread. */
+uint64_t replication_contact_epoch(struct replication *r);
+/* Whether the client listeners are open: until they are, the node's state is "starting" instead of "ok". Any thread. */
+void replication_listening(struct replication *r, bool open);
 /* The cluster's clock: what the middle one of the members' shows, as the leader knows it and tells the others. Until it
  * was heard of (replication_now.clock_known), or without replication (NULL): this node's own. For what must not go wrong
  * with one node's clock, as how long a message has waited. Any thread. */

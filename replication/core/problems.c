@@ -65,9 +65,28 @@ static void refusal_say(struct replication *r, struct buf *out)
                  "with a new token");
 }
 
+static bool has_other_replica(const struct replication *r)
+{
+    for (unsigned i = 0; i < r->n_peers; i++) {
+        const struct peer *p = r->peers[i];
+        if (p->in_config && p->role != RAFT_SPARE && !p->status.syncing)
+            return true;
+    }
+    return false;
+}
+
+/* A cluster that was set up as a single node is not warned, nor one that is configured to have one voter. */
+static void single_copy_say(struct replication *r, struct buf *out)
+{
+    if (r->c.voters_target > 1 && !has_other_replica(r) && identity_recovered(r->data_dir))
+        say(out, "there is only one copy of the mail after the recovery or restore: add nodes with mailctl member add, "
+                 "or set voters = 1 in [peer] of maild.conf to stay with a single node");
+}
+
 void problems_write(struct replication *r, struct buf *out)
 {
     refusal_say(r, out);
+    single_copy_say(r, out);
     clock_say(r, out);
     links_say(r, out);
     bodies_say(r, out);

@@ -3,7 +3,8 @@
  *   LINK_STATUS  u64 term, u64 acknowledged (may lack; acked.c), i64 the cluster's clock, ms (0: not known), u8 space (space.c)
  *     answer     u8 version (4), u8 flags, u64 id, applied, last, missing, lost, uptime ms, u32 + build version, u32 + state,
  *                i64 wall clock ms, u32 + problems in words (problems.c), u32 + host name,
- *                load: u64 connections, taken, sent, free and all octets of its disk, u32 + zone
+ *                load: u64 connections, taken, sent, free and all octets of its disk, u32 + zone,
+ *                limits (since release 0.4.0): u64 bytes of the state, bytes of a message, recipients
  *   LINK_DIGEST  u64 index (0: the leader puts a marker into the log first)
  *     answer     u32 status, u64 index, u64 digest lo, hi
  *
@@ -48,6 +49,14 @@ static bool serving(struct replication *r)
     return !r->syncing && core_leader(r) != 0 && !atomic_load(&r->draining) && r->life == CORE_RUNNING;
 }
 
+static bool listening(struct replication *r)
+{
+    pthread_mutex_lock(&r->now_lock);
+    bool open = r->now.listening;
+    pthread_mutex_unlock(&r->now_lock);
+    return open;
+}
+
 static const char *state_text(struct replication *r)
 {
     if (r->syncing && r->fetching && __atomic_load_n(&r->fetch.no_space, __ATOMIC_RELAXED))
@@ -64,7 +73,9 @@ static const char *state_text(struct replication *r)
         return "memory-full";
     if (core_leader(r) == 0)
         return r->refused ? "refused" : "no-leader";
-    return applier_applied(r->applier) + 1024 < raft_commit_index(&r->raft) ? "catching-up" : "ok";
+    if (applier_applied(r->applier) + 1024 < raft_commit_index(&r->raft))
+        return "catching-up";
+    return listening(r) ? "ok" : "starting";
 }
 
 /* Some may have been found, or not be referred to any more, since they were counted. */
@@ -110,6 +121,9 @@ static void own_encode(struct replication *r, struct buf *b)
     buf_put_u64(b, l.disk_free);
     buf_put_u64(b, l.disk_size);
     buf_put_bytes(b, slice_str(r->zone));
+    buf_put_u64(b, r->c.state_max_bytes);
+    buf_put_u64(b, r->c.message_max_bytes);
+    buf_put_u64(b, r->c.recipients_max);
 }
 
 static void text_copy(char *out, size_t n, struct slice s)
@@ -142,6 +156,12 @@ static int answer_decode(struct slice in, struct member_status *m, unsigned *fla
     m->load.disk_free = read_u64(&rd);
     m->load.disk_size = read_u64(&rd);
     text_copy(m->zone, sizeof m->zone, read_bytes(&rd, 256));
+    m->limits.known = rd.in.n > 0;
+    if (m->limits.known) {
+        m->limits.state_max_bytes = read_u64(&rd);
+        m->limits.message_max_bytes = read_u64(&rd);
+        m->limits.recipients_max = read_u64(&rd);
+    }
     m->leader = *flags_r & FLAG_LEADER;
     m->serving = *flags_r & FLAG_SERVING;
     return rd.failed || version != STATUS_VERSION ? ERR_PROTOCOL : 0;
@@ -286,6 +306,7 @@ static void peer_answered(void *arg, int status, struct slice payload)
             m->lost = got.lost;
             m->uptime_ms = got.uptime_ms;
             m->load = got.load;
+            m->limits = got.limits;
             m->leader = got.leader;
             m->serving = got.serving;
             m->reachable = true;
@@ -438,6 +459,7 @@ static void self_fill(struct replication *r, struct member_status *m)
                                 .lost = status_lost(r),
                                 .uptime_ms = clock_steady_ms() - r->started_ms,
                                 .load = own_load(r)};
+    m->limits = (struct member_limits){true, r->c.state_max_bytes, r->c.message_max_bytes, r->c.recipients_max};
     text_copy(m->name, sizeof m->name, slice_str(r->identity.name));
     text_copy(m->address, sizeof m->address, slice_str(r->advertise));
     text_copy(m->hostname, sizeof m->hostname, slice_str(r->hostname));
@@ -570,13 +592,24 @@ static unsigned voters_reachable(struct replication *r)
     return n;
 }
 
+/* Under now_lock. Nothing can be committed without the only voter, so that one misses nothing however long it is paused. */
+static bool contact_lapsed(const struct replication *r, int64_t now)
+{
+    bool only_voter = r->now.is_leader && r->now.voters == 1;
+    return r->c.quorum_timeout_ms != 0 && !only_voter && now - r->now.contact_ms > r->c.quorum_timeout_ms;
+}
+
 void status_now_update(struct replication *r)
 {
     int64_t now = clock_steady_ms();
     unsigned voters = core_voters(r), reachable = voters_reachable(r);
-    bool writable = problems_writable(r, now);
+    bool writable = problems_writable(r, now), stuck = applier_waits(r->applier);
     pthread_mutex_lock(&r->now_lock);
     struct replication_now *n = &r->now;
+    if (writable && !stuck) {
+        n->contact_lapses += contact_lapsed(r, now);
+        n->contact_ms = now;
+    }
     n->ms = now;
     n->writable = writable;
     n->is_leader = core_is_leader(r);
@@ -624,6 +657,22 @@ void replication_now(struct replication *r, struct replication_now *n_r)
     n_r->stuck = applier_waits(r->applier);
     n_r->missing = blob_missing_count(r->blobs);
     n_r->lost = status_lost(r);
+}
+
+uint64_t replication_contact_epoch(struct replication *r)
+{
+    int64_t now = clock_steady_ms();
+    pthread_mutex_lock(&r->now_lock);
+    uint64_t epoch = contact_lapsed(r, now) ? 0 : r->now.contact_lapses + 1;
+    pthread_mutex_unlock(&r->now_lock);
+    return epoch;
+}
+
+void replication_listening(struct replication *r, bool open)
+{
+    pthread_mutex_lock(&r->now_lock);
+    r->now.listening = open;
+    pthread_mutex_unlock(&r->now_lock);
 }
 
 void replication_load(struct replication *r, const struct member_load *l)
