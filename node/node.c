@@ -51,7 +51,7 @@
  *
  *   CLOSED ──(member, synced, a leader is known)──► OPEN ──(syncing | drain | stop)──► CLOSING ──► CLOSED
  *
- * Once open they stay open over elections: sessions wait, they are not dropped. */
+ * Once open they stay open over elections: sessions wait. Those of users are closed after [peer] quorum_timeout_s. */
 enum serving { SERVING_CLOSED, SERVING_OPEN, SERVING_CLOSING };
 
 enum {
@@ -242,6 +242,9 @@ static int become_member(void *node, struct err_detail *e)
         .no_read_lease = !c->read_lease,
         .disk_reserve_bytes = c->disk_reserve,
         .state_max_bytes = c->state_max,
+        .message_max_bytes = c->message_size_max,
+        .recipients_max = c->recipients_max,
+        .quorum_timeout_ms = c->quorum_timeout_s * 1000,
         .arg = n,
         .changed = changed,
         .account_barred = account_barred,
@@ -452,6 +455,8 @@ static void check(uv_timer_t *t)
     else if (n->serving == SERVING_OPEN && (!synced || n->draining))
         serving_close(n);
     health_set(&n->health, n->services.replication != NULL, &now, n->serving == SERVING_OPEN, n->draining);
+    if (n->services.replication)
+        replication_listening(n->services.replication, n->serving == SERVING_OPEN);
     if (!n->told_ready && ((n->serving == SERVING_OPEN && now.writable) || !n->services.replication)) {
         n->told_ready = true;
         sd_notify(0, "READY=1");
@@ -644,6 +649,12 @@ static struct mail_access own_access(const struct config *c)
     return a;
 }
 
+static uint64_t contact_epoch(void *arg)
+{
+    const struct services *s = arg;
+    return replication_contact_epoch(s->replication);
+}
+
 static int workers_open(struct node *n)
 {
     const struct workers_config wc = {.n = n->config->workers,
@@ -658,6 +669,8 @@ static int workers_open(struct node *n)
                                          .tls = n->tls,
                                          .metrics = n->metrics,
                                          .connections_max = connections_max(n->config),
+                                         .contact_epoch = contact_epoch,
+                                         .arg = &n->services,
                                          .login_ms = n->config->login_s * 1000,
                                          .connections_per_address_max = n->config->connections_per_address};
     n->listeners = listeners_new(&n->loop, n->workers, &lo);

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <ini.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,6 +37,7 @@ static const struct key keys[] = {
     KEY("peer", "advertise", TEXT, peer_advertise, 0, 127),
     KEY("peer", "heartbeat_ms", NUMBER, heartbeat_ms, 10, 10000),
     KEY("peer", "election_ms", NUMBER, election_ms, 50, 60000),
+    KEY("peer", "quorum_timeout_s", NUMBER, quorum_timeout_s, 0, 86400),
     KEY("peer", "voters", NUMBER, voters, 1, 9),
     KEY("peer", "read_lease", YES_NO, read_lease, 0, 0),
     KEY("admin", "socket", TEXT, admin_socket, 0, 107),
@@ -437,6 +439,20 @@ static int filter_complete(struct parse *p)
     return 0;
 }
 
+/* A failover takes up to two election timeouts, and as much again after a split vote. It must close no connection. */
+static int quorum_timeout_complete(struct parse *p)
+{
+    struct config *c = p->config;
+    unsigned least_s = (4 * c->election_ms + 999) / 1000, usual_s = (10 * c->election_ms + 999) / 1000;
+    if (c->quorum_timeout_s == UINT_MAX)
+        c->quorum_timeout_s = usual_s > 5 ? usual_s : 5;
+    if (c->quorum_timeout_s != 0 && c->quorum_timeout_s < least_s)
+        return err_set(p->e, ERR_INVALID,
+                       "%s: [peer] quorum_timeout_s must be 0, or at least four times election_ms (%u s)", p->path,
+                       least_s);
+    return 0;
+}
+
 static int complete(struct parse *p)
 {
     struct config *c = p->config;
@@ -469,6 +485,8 @@ static int complete(struct parse *p)
     if (c->election_ms < 3 * c->heartbeat_ms)
         return err_set(p->e, ERR_INVALID, "%s: [peer] election_ms must be at least three times heartbeat_ms (%u)",
                        p->path, c->heartbeat_ms);
+    if (quorum_timeout_complete(p))
+        return ERR_INVALID;
     for (unsigned i = 0; i < c->listener_n; i++) {
         const struct config_listener *l = &c->listeners[i];
         p->line = l->line;
@@ -493,6 +511,7 @@ static void defaults(struct config *c)
     c->log_level = LOG_INFO;
     c->heartbeat_ms = 100;
     c->election_ms = 500;
+    c->quorum_timeout_s = UINT_MAX; /* derived from election_ms */
     c->voters = 3;
     c->read_lease = true;
     c->disk_reserve = (uint64_t)256 << 20;

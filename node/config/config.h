@@ -25,6 +25,7 @@ struct config {
     bool log_json;
     char *peer_listen, *peer_advertise;
     unsigned heartbeat_ms, election_ms, voters;
+    unsigned quorum_timeout_s; /* without a leader, until client connections are closed; 0: never */
     bool read_lease;
     char *admin_socket;
     char *http_listen; /* NULL: none */

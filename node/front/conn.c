@@ -108,12 +108,17 @@ static struct slice barred_text(enum listener_protocol p)
     }
 }
 
+static bool between_responses(struct session *s)
+{
+    return s->ops->between_responses ? s->ops->between_responses(s) : !s->blocked && !s->more;
+}
+
 /* Not amid an answer, whose octets would be mixed up. */
 static void end_with(struct conn *c, struct slice text, const char *why)
 {
     if (c->state == CONN_CLOSED)
         return;
-    if (c->state == CONN_SESSION && !c->session->blocked && !c->session->more && buf_len(&c->session->out) == 0)
+    if (c->state == CONN_SESSION && between_responses(c->session) && buf_len(&c->session->out) == 0)
         host_write(c, text);
     conn_close(c, CUT_LINGER_MS, why);
 }
@@ -121,6 +126,32 @@ static void end_with(struct conn *c, struct slice text, const char *why)
 void conn_bar(struct conn *c, const char *why)
 {
     end_with(c, barred_text(c->listener->config.protocol), why);
+}
+
+/* None of these says that a write under way has failed, as it may still be committed. POP3 has no such reply, so a POP3 client
+ * that waits for one gets nothing (end_with). NULL: the protocol has no logins, and its sessions wait for the quorum. */
+static const char *const no_quorum_texts[LISTENER_PROTOCOLS] = {
+    [LISTENER_IMAP] = "* BYE [UNAVAILABLE] Server lost contact with its cluster, please reconnect\r\n",
+    [LISTENER_POP3] = "-ERR [SYS/TEMP] Server lost contact with its cluster, please reconnect\r\n",
+    [LISTENER_SUBMISSION] = "421 4.4.0 Server lost contact with its cluster, please reconnect\r\n",
+};
+
+bool conn_quorum_check(struct conn *c)
+{
+    const struct listeners_options *o = &c->all->options;
+    const char *text = no_quorum_texts[c->listener->config.protocol];
+    if (c->state != CONN_SESSION || !text || !o->contact_epoch)
+        return false;
+    uint64_t epoch = o->contact_epoch(o->arg);
+    if (c->contact_epoch == 0) { /* a new session */
+        c->contact_epoch = epoch;
+        if (epoch == 0)
+            buf_clear(&c->session->out); /* the text replaces its greeting */
+    }
+    if (epoch != 0 && epoch == c->contact_epoch)
+        return false;
+    end_with(c, slice_str(text), "no contact with the quorum");
+    return true;
 }
 
 void conn_shutdown(struct conn *c)
@@ -247,7 +278,7 @@ static void session_tick(struct conn *c)
 
 void conn_tick(struct conn *c)
 {
-    if (c->state == CONN_CLOSED)
+    if (c->state == CONN_CLOSED || conn_quorum_check(c))
         return;
     if (c->limit_ms && now(c) >= c->limit_ms)
         conn_close(c, 0, "timed out");
@@ -317,7 +348,7 @@ static size_t on_read(void *arg, struct slice in)
     struct conn *c = arg;
     if (c->state == CONN_PROXY)
         return proxy_read(c, in);
-    return host_read(c, in);
+    return conn_quorum_check(c) ? in.n : host_read(c, in); /* after a pause, input may come before the next tick */
 }
 
 static void on_drained(void *arg)

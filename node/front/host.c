@@ -85,6 +85,8 @@ void host_session_start(struct conn *c)
     c->active_ms = (int64_t)uv_now(&c->worker->loop.uv);
     c->session = (l->options.session_new ? l->options.session_new : session_make)(
         config->protocol, &c->host, c->worker->backend, &peer, l->options.limits);
+    if (conn_quorum_check(c))
+        return;
     /* A line that is just within its limit must fit whole. */
     if (l->options.limits->line_max + READ_SLACK > STREAM_READ_MAX)
         stream_read_max_set(c->stream, l->options.limits->line_max + READ_SLACK);

@@ -69,6 +69,7 @@ struct conn {
     int64_t held_ms;                        /* its output waits, and its input, until then; 0: they do not */
     int64_t ending_ms;                      /* since when it is to end, as the node drains; 0: it is not */
     uint64_t seen_in, seen_out;             /* traffic accounted for */
+    uint64_t contact_epoch;                 /* listeners_options.contact_epoch when the session began */
     char address[64];
     uint16_t port;
     bool counted;   /* in the address counts */
@@ -86,6 +87,8 @@ void conn_tick(struct conn *c);
 void conn_shutdown(struct conn *c); /* drain: ask the session to end */
 void conn_cut(struct conn *c, const char *why);
 void conn_bar(struct conn *c, const char *why); /* ended by an operator's word: its client hears it where it can */
+/* Closes the session if the node has lost contact with the quorum since it began. True when it was closed. */
+bool conn_quorum_check(struct conn *c);
 void conn_close(struct conn *c, unsigned linger_ms, const char *why);
 void conn_limit(struct conn *c, int64_t ms); /* cut in so many ms */
 /* What a client over the limits is told in plaintext. */

@@ -53,6 +53,10 @@ struct listeners_options {
     unsigned login_ms;                    /* from connecting to being logged in; 0: 2 minutes */
     unsigned stall_ms;                    /* a client that takes no output for so long is cut; 0: 5 minutes */
     unsigned lives_ms;                    /* how often the backend hears of a session that lives; 0: 20 minutes */
+    /* As replication_contact_epoch, called on the workers. An IMAP, POP3 or submission connection is closed when the result is 0,
+     * or differs from the one at its start: the node may have missed that the account was locked. NULL: none is closed. */
+    uint64_t (*contact_epoch)(void *arg);
+    void *arg;
     /* NULL: the real sessions. For tests. */
     struct session *(*session_new)(enum listener_protocol p, struct session_host *h, struct backend *b,
                                    const struct session_peer *peer, const struct session_limits *limits);

@@ -6,7 +6,7 @@ const $ = (selector, within = document) => within.querySelector(selector);
 const samples = []; // {at, taken, sent, clients, queue}: counted since this page was opened
 
 const STATES = {
-  "ok": "Serves mail", "syncing": "Copies the mail from another node", "healing": "Makes its damaged state anew",
+  "ok": "Serves mail", "starting": "Starting", "syncing": "Copies the mail from another node", "healing": "Makes its damaged state anew",
   "catching-up": "Catches up", "draining": "Lets its clients go", "unreachable": "Does not answer", "no-answer": "Does not answer",
   "invited": "Invited, has not joined yet", "refused": "Not let in", "no-leader": "Waits for a majority", "disk-full": "Disk full",
   "state-full": "Metadata full", "memory-full": "Memory full",

@@ -187,8 +187,8 @@ static void still_here(struct session *s)
     s->host->wake(s->host);
 }
 
-static const struct session_ops ops = {"echo", input,           go_on,      tls_started,    timed_out,
-                                       shut,   idle_timeout_ms, still_here, session_closed, session_free};
+static const struct session_ops ops = {"echo",          input,      go_on, tls_started,    timed_out,   shut,
+                                       idle_timeout_ms, still_here, NULL,  session_closed, session_free};
 
 struct session *echo_session_new(enum listener_protocol p, struct session_host *h, struct backend *b,
                                  const struct session_peer *peer, const struct session_limits *limits)

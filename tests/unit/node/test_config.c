@@ -70,6 +70,7 @@ static void test_good(void **state)
     assert_string_equal(c->hostname, "n1");
     assert_string_equal(c->peer_advertise, "127.0.0.1:1");
     assert_int_equal(c->heartbeat_ms, 50);
+    assert_int_equal(c->quorum_timeout_s, 5);
     assert_int_equal(c->disk_reserve, 3 << 20);
     assert_string_equal(c->queue_resolvers, "127.0.0.1:53, [::1]:53");
     assert_true(c->queue_dnssec);
@@ -88,6 +89,27 @@ static void test_good(void **state)
     assert_true(c->listeners[1].listener.proxy);
     assert_int_equal(c->listeners[1].listener.tls, LISTENER_TLS_STARTTLS); /* nothing is in the clear unasked */
     config_free(&c);
+}
+
+static void test_quorum_timeout(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        unsigned seconds;
+    } rows[] = {
+        {MINIMAL, 5},
+        {MINIMAL "election_ms = 3000\n", 30},
+        {MINIMAL "quorum_timeout_s = 2\n", 2},
+        {MINIMAL "quorum_timeout_s = 0\n", 0},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct config *c;
+        struct err_detail e;
+        assert_int_equal(load(rows[i].text, &c, &e), 0);
+        assert_int_equal(c->quorum_timeout_s, rows[i].seconds);
+        config_free(&c);
+    }
 }
 
 static void test_bad(void **state)
@@ -109,6 +131,7 @@ static void test_bad(void **state)
         {"[node]\nthis is no pair\n", ":2: neither a [section] nor NAME = VALUE"},
         {MINIMAL "heartbeat_ms = x\n", ":6: heartbeat_ms = x: write a whole number from 10 to 10000"},
         {MINIMAL "heartbeat_ms = 200\nelection_ms = 300\n", "three times heartbeat_ms"},
+        {MINIMAL "quorum_timeout_s = 1\n", "quorum_timeout_s must be 0, or at least four times election_ms (2 s)"},
         {MINIMAL "[tls]\nkey = /k\n", "certificate and key go together"},
         {MINIMAL "[tls shop]\nkey = /k\ncertificate = /c\n", "[tls shop] is for further names: write [tls]"},
         {MINIMAL "[tls]\nkey = /k\ncertificate = /c\n[tls shop]\nkey = /k\n", "[tls shop] needs certificate and key"},
@@ -144,6 +167,6 @@ static void test_bad(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_nul), cmocka_unit_test(test_good),
-                                       cmocka_unit_test(test_bad)};
+                                       cmocka_unit_test(test_quorum_timeout), cmocka_unit_test(test_bad)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
