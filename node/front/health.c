@@ -10,17 +10,23 @@ static void healthz(void *arg, struct http_reply *reply)
     buf_append_str(&reply->body, "alive\n");
 }
 
-/* 404 tells balancers, as they have it, to let sessions end and to begin none; 503, that nothing works. Where all lack space
- * people must get in: to read, and to delete. */
+/* 404 tells balancers, as they have it, to let sessions end and to begin none; 503, to use another node. */
+static void readiness_reply(const struct health *h, const char *why_not, struct http_reply *reply)
+{
+    reply->status = h->draining ? 404 : why_not ? 503 : 200;
+    buf_printf(&reply->body, "%s\n", why_not ? why_not : "ready");
+}
+
 static void readyz(void *arg, struct http_reply *reply)
 {
-    struct health *h = arg;
-    reply->status = h->draining ? 404 : h->not_ready ? 503 : 200;
-    buf_printf(&reply->body, "%s\n",
-               h->not_ready ? h->not_ready
-               : h->now.others_full
-                   ? "ready to read and delete; no node takes new mail, as too few have room on their disks"
-                   : "ready");
+    const struct health *h = arg;
+    readiness_reply(h, h->not_ready, reply);
+}
+
+static void readyz_read(void *arg, struct http_reply *reply)
+{
+    const struct health *h = arg;
+    readiness_reply(h, h->not_read_ready, reply);
 }
 
 /* It costs some milliseconds, which new mail connections wait for, too: who asks on and on gets what is a moment old. */
@@ -46,24 +52,35 @@ void health_close(struct health *h)
     buf_close(&h->text);
 }
 
+/* Why a node that serves reads refuses mail; NULL: it does not. merlion-setup recognizes these by the words "new mail". */
+static const char *full_reason(const struct health *h)
+{
+    if (h->now.others_full)
+        return "no node takes new mail, as too few have free disk space";
+    if (h->now.disk_full)
+        return "disk full: other nodes take new mail";
+    if (h->now.state_full)
+        return "metadata size limit reached (state_max_mb): new mail is refused";
+    return atomic_load(&h->services->memory_full) ? "memory limit reached (memory_mb): new mail is refused" : NULL;
+}
+
 void health_set(struct health *h, bool member, const struct replication_now *now, bool serving, bool draining)
 {
     if (!h->services) /* without [http] nobody asks */
         return;
     h->now = *now;
     h->draining = member && draining;
-    h->not_ready = !member            ? h->services->given_up ? REPLICATION_GIVEN_UP : "belongs to no cluster"
-                   : draining         ? "draining"
-                   : now->healing     ? "healing: the state was damaged, and is made anew"
-                   : now->syncing     ? "syncing state from a peer"
-                   : now->refused     ? "the cluster does not let this node in: its log says why"
-                   : now->stuck       ? "no space is left on the disk: what others write does not get here"
-                   : !now->has_leader ? "no leader is known: no quorum"
-                   : !now->writable   ? "no contact with the leader, or as leader with a majority: writes would fail"
-                   : now->disk_full && !now->others_full
-                       ? "disk full: other nodes take new mail" /* where none does, all go on with the rest */
-                   : !serving ? "not serving yet"
-                              : NULL;
+    h->not_read_ready = !member            ? h->services->given_up ? REPLICATION_GIVEN_UP : "belongs to no cluster"
+                        : draining         ? "draining"
+                        : now->healing     ? "healing: the state was damaged, and is made anew"
+                        : now->syncing     ? "syncing state from a peer"
+                        : now->refused     ? "the cluster does not let this node in: its log says why"
+                        : now->stuck       ? "no space is left on the disk: what others write does not get here"
+                        : !now->has_leader ? "no leader is known: no quorum"
+                        : !now->writable ? "no contact with the leader, or as leader with a majority: writes would fail"
+                        : !serving       ? "not serving yet"
+                                         : NULL;
+    h->not_ready = h->not_read_ready ? h->not_read_ready : full_reason(h);
 }
 
 static double read_seconds(void *arg)
@@ -78,7 +95,7 @@ static double read_unsigned(void *arg)
 
 static double read_ready(void *arg)
 {
-    return !((const struct health *)arg)->not_ready;
+    return *(const char **)arg == NULL;
 }
 
 /* Behind the middle one of the members' clocks: less than 0. */
@@ -114,10 +131,11 @@ static double read_memory_full(void *arg)
 
 void health_init(struct health *h, struct metrics *m, struct services *s)
 {
-    *h = (struct health){.metrics = m, .services = s, .not_ready = "starting"};
+    *h = (struct health){.metrics = m, .services = s, .not_ready = "starting", .not_read_ready = "starting"};
     h->routes[0] = (struct http_route){"/healthz", healthz, h, NULL};
     h->routes[1] = (struct http_route){"/readyz", readyz, h, NULL};
     h->routes[2] = (struct http_route){"/metrics", metrics_route, h, NULL};
+    h->routes[3] = (struct http_route){"/readyz/read", readyz_read, h, NULL};
     const struct {
         const char *name, *help;
         uint64_t *field;
@@ -158,7 +176,9 @@ void health_init(struct health *h, struct metrics *m, struct services *s)
     metrics_gauge(m, "merlion_clock_offset_seconds", "This node's clock less the middle one of the members'", NULL,
                   read_clock, s);
     metrics_gauge(m, "merlion_ready", "1 when /readyz says so: clients are served, and writes succeed", NULL,
-                  read_ready, h);
+                  read_ready, &h->not_ready);
+    metrics_gauge(m, "merlion_read_ready", "1 when /readyz/read says so: logins, reads and deletions succeed", NULL,
+                  read_ready, &h->not_read_ready);
     metrics_gauge(m, "merlion_leader", "1 on the Raft leader", NULL, read_bool_field, &h->now.is_leader);
     metrics_gauge(m, "merlion_has_leader", "1 when a leader is known", NULL, read_bool_field, &h->now.has_leader);
     metrics_gauge(m, "merlion_syncing", "1 while state is taken over from a peer", NULL, read_bool_field,

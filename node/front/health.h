@@ -1,4 +1,4 @@
-/* /healthz, /readyz and /metrics. Main loop. */
+/* /healthz, /readyz, /readyz/read and /metrics. Main loop. */
 #ifndef NODE_FRONT_HEALTH_H
 #define NODE_FRONT_HEALTH_H
 
@@ -6,13 +6,14 @@
 #include "node/services/metrics.h"
 #include "node/services/services.h"
 
-enum { HEALTH_ROUTES = 3 };
+enum { HEALTH_ROUTES = 4 };
 
 struct health {
     struct http_route routes[HEALTH_ROUTES];
     struct metrics *metrics;
     struct services *services;
-    const char *not_ready; /* NULL: ready */
+    const char *not_ready;      /* why writes fail; NULL: they succeed */
+    const char *not_read_ready; /* the same of logins, reads and deletions */
     bool draining;
     struct replication_now now;
     struct blob_stats blobs;

@@ -1,5 +1,5 @@
 """Behind HAProxy, as deploy/haproxy.cfg has it: every node is restarted, and whoever comes is served, whoever is amid
-something ends it."""
+something ends it. With all disks full, readers are still served."""
 import os
 import re
 import shutil
@@ -9,7 +9,7 @@ import threading
 import time
 
 from support.cluster import TOP, check, free_base, wait_for
-from support.mail import Imap, Refused, Smtp
+from support.mail import Imap, Refused, Smtp, until
 
 AMID = 6       # clients in the middle of DATA: some on every node
 SLOW_S = 4     # longer than the balancer takes to see that a node is not ready
@@ -144,6 +144,20 @@ def restart(t, cluster, balancer, node, user):
     return AMID
 
 
+def readers_outlast_full_disks(t, cluster, balancer, user):
+    for node in cluster.nodes:
+        node.stop()
+        node.configure("store", disk_reserve_mb=1 << 24)
+        node.start()
+        wait_for(lambda: node.read_ready() and not node.ready(), 30, f"{node.name} is not ready for reads only")
+    reader = until(lambda: Imap(balancer, user), 20)
+    wait_for(lambda: not balancer.serves(), 20, "HAProxy sends mail to nodes that refuse it")
+    time.sleep(SLOW_S)  # a failed check would have cut the reader
+    for c in reader, Imap(balancer, user):
+        check(c.fetch_all("INBOX")[1], "no mail can be read")
+    t.say("all disks are full: HAProxy passes IMAP and no SMTP")
+
+
 def run(t):
     settings = [f"listener {name}.{line}" for name in NAMES
                 for line in ("proxy_protocol=yes", "proxy_trusted=127.0.0.0/8")]
@@ -172,3 +186,4 @@ def run(t):
         check(user != users[3] or len(rows) == amid, f"{len(rows)} of {amid} messages of clients amid DATA")
     t.say(f"{mail} messages through HAProxy, all there; {sum(c.goodbyes for c in clients)} goodbyes, nothing else")
     cluster.verify()
+    readers_outlast_full_disks(t, cluster, balancer, users[3])

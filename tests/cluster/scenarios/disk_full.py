@@ -68,7 +68,8 @@ def refuses(ledger, node, user, name):
     text = attempt(ledger, node, user, name) or ""
     check(text.startswith("4"), f"{node.name} with a full disk answered {text or '250'}")
     check(text.startswith("452 4.3.1"), f"{node.name} with a full disk answered {text}, not 452 4.3.1")
-    if not node.ready():
+    check(not node.ready(), f"{node.name} refuses mail and is ready")
+    if not node.read_ready():
         return text
     c = Imap(node, user)  # reading still works
     c.select("INBOX")
@@ -90,8 +91,8 @@ def two_full(cluster, rest):
         other.start()
         for n in rest:
             def says(n=n):
-                return n.readyz() + json.dumps(cluster.status(n)["problems"])
-            wait_for(lambda: n.ready() and says().count("no node takes new mail") == 2 * full, 30,
+                return n.ready(), n.read_ready(), "no node takes new mail" in json.dumps(cluster.status(n)["problems"])
+            wait_for(lambda: says() == (not full, True, full), 30,
                      lambda: f"with full={full} on {other.name} {n.name} says: {says()}")
 
 

@@ -56,7 +56,8 @@ def little_memory(cluster, ledger, user):
     with open(n.conf, "a") as f:
         f.write("[limits]\nmemory_mb = 1\n")
     n.start()
-    wait_for(lambda: cluster.members()[n.name]["state"] == "memory-full" and n.ready(), 60, lambda: f"{cluster.members()}")
+    wait_for(lambda: cluster.members()[n.name]["state"] == "memory-full" and n.read_ready(), 60, lambda: f"{cluster.members()}")
+    check(not n.ready(), f"{n.name} lacks memory and is ready for mail")
     said = deliver(ledger, n, user, "memory") or "250"
     check("452 4.3.1" in said, f"{n.name} lacks memory and says {said}")
     check(n.metric("merlion_memory_full") == 1, "merlion_memory_full is not 1")
@@ -73,7 +74,7 @@ def users_delete(t):
     with open(node.conf, "a") as f:
         f.write(f"[store]\nstate_max_mb = {LIMIT_MB}\n")
     node.start()
-    wait_for(lambda: node.ready() and node.metric("merlion_state_full") == 1, 30, "the state is not full")
+    wait_for(lambda: node.read_ready() and node.metric("merlion_state_full") == 1, 30, "the state is not full")
     c, start = Imap(node, user), time.monotonic()
     c.select("INBOX")
     c.do("STORE 1:* +FLAGS.SILENT (\\Deleted)")
@@ -110,6 +111,8 @@ def run(t):
         said = deliver(ledger, n, user, f"over-{n.name}") or "250"
         check("452 4.3.1" in said, f"{n.name} is full and says {said}")
         wait_for(lambda: n.metric("merlion_state_full") == 1, 10, f"{n.name}: merlion_state_full is not 1")
+        check(not n.ready() and n.read_ready(), f"{n.name} must be ready for reads only")
+        check((n.metric("merlion_ready"), n.metric("merlion_read_ready")) == (0, 1), f"{n.name}: wrong readiness metrics")
         check("reached its limit: mail is refused" in n.log_text(), f"{n.name} logs nothing of it")
         all_else_works(n, user)
     cluster.nodes[0].ctl("user", "add", "late@example.sg", "--password-stdin", text="a long enough password\n")
