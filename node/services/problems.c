@@ -81,6 +81,51 @@ static void places_judge(const struct replication_status *s, problem_each *each,
     }
 }
 
+static const struct limit {
+    const char *key;
+    size_t offset; /* in struct member_limits */
+    uint64_t unit;
+} limits[] = {
+    {"state_max_mb", offsetof(struct member_limits, state_max_bytes), 1 << 20},
+    {"message_size_mb", offsetof(struct member_limits, message_max_bytes), 1 << 20},
+    {"recipients", offsetof(struct member_limits, recipients_max), 1},
+};
+
+/* Appends "n1 50, n2 50, n3 10"; returns whether the values differ. */
+static bool limit_values(const struct replication_status *s, const struct limit *l, struct buf *out)
+{
+    const uint64_t *first = NULL;
+    bool differ = false;
+    for (unsigned i = 0; i < s->n; i++) {
+        const struct member_status *m = &s->members[i];
+        const uint64_t *value = (const void *)((const char *)&m->limits + l->offset);
+        if (!m->limits.known || !m->name[0])
+            continue;
+        buf_printf(out, "%s%s ", first ? ", " : "", m->name);
+        if (*value)
+            buf_printf(out, "%llu", (unsigned long long)(*value / l->unit));
+        else
+            buf_append_str(out, "none");
+        first = first ? first : value;
+        differ = differ || *value != *first;
+    }
+    return differ;
+}
+
+void problems_find_limits(const struct replication_status *s, problem_each *each, void *arg)
+{
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
+        struct buf text = {0};
+        buf_printf(&text, "the limit %s differs between nodes (", limits[i].key);
+        bool differ = limit_values(s, &limits[i], &text);
+        buf_append_str(&text, "): some refuse mail that others accept. Set the same value in each maild.conf, and "
+                              "restart the nodes that change");
+        if (differ)
+            each(arg, "cluster", buf_slice(&text));
+        buf_close(&text);
+    }
+}
+
 /* Whoever has an old certificate is let in with it until the node has a new one. */
 static void unrenewed(const struct replication_status *s, struct services *services, problem_each *each, void *arg)
 {
@@ -157,6 +202,7 @@ void problems_find(const struct replication_status *s, struct services *services
     space(services, each, arg);
     unrenewed(s, services, each, arg);
     places_judge(s, each, arg);
+    problems_find_limits(s, each, arg);
     journal(services, each, arg);
     journal_late(services, each, arg);
 }
@@ -188,6 +234,7 @@ static const struct remedy {
     {"mail is lost", "misses mail that no node has",
      "Bring back the nodes that are away. If that is not possible, bring the messages back from a backup.",
      "mailctl restore --help", true},
+    {"there is only one copy", NULL, NULL, "mailctl member add --help", true},
     {"nobody can take copies of mail", NULL, NULL, "mailctl settings get journal.to", true},
     {"copies of mail do not reach", NULL,
      "None is lost: each is tried again until the archive takes it. See what it answers, and mend that.",

@@ -9,6 +9,9 @@
 typedef void problem_each(void *arg, const char *node, struct slice what);
 void problems_find(const struct replication_status *s, struct services *services, problem_each *each, void *arg);
 
+/* The part of problems_find that compares the nodes' limits: one problem for each limit that differs. */
+void problems_find_limits(const struct replication_status *s, problem_each *each, void *arg);
+
 struct problem_advice {
     char title[400];  /* "node3 does not answer" */
     char advice[600]; /* sentences, commands in them between backquotes; "": none */

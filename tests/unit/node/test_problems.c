@@ -61,8 +61,33 @@ static void explained(void **state)
     }
 }
 
+static void collect(void *arg, const char *node, struct slice what)
+{
+    buf_printf(arg, "%s: %.*s\n", node, (int)slice_find(what, ':'), (const char *)what.p);
+}
+
+static void limits_that_differ(void **state)
+{
+    (void)state;
+    struct replication_status s = {.n = 3,
+                                   .members = {{.name = "old"}, /* an earlier release, or no answer */
+                                               {.name = "n1", .limits = {true, 0, 50 << 20, 1000}},
+                                               {.name = "n2", .limits = {true, 0, 50 << 20, 1000}}}};
+    struct buf found = {0};
+    problems_find_limits(&s, collect, &found);
+    assert_int_equal(buf_len(&found), 0);
+    s.members[2].limits = (struct member_limits){true, 1 << 20, 10 << 20, 100};
+    problems_find_limits(&s, collect, &found);
+    buf_append_byte(&found, 0);
+    assert_string_equal((const char *)buf_slice(&found).p,
+                        "cluster: the limit state_max_mb differs between nodes (n1 none, n2 1)\n"
+                        "cluster: the limit message_size_mb differs between nodes (n1 50, n2 10)\n"
+                        "cluster: the limit recipients differs between nodes (n1 1000, n2 100)\n");
+    buf_close(&found);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(explained)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(explained), cmocka_unit_test(limits_that_differ)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
