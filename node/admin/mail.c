@@ -4,6 +4,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/apply.h"
 #include "node/admin/policy.h"
+#include "node/admin/referrers.h"
 #include "node/admin/settings.h"
 #include "node/backend/foreign.h"
 #include "node/backend/password.h"
@@ -205,6 +206,14 @@ static bool messages_arg(struct admin_call *c, uint64_t *n_r)
     return right;
 }
 
+static void inherited_find(struct admin_call *c, json_t *data)
+{
+    json_t *found = referrers_find(c->host->services->store, arg(c, "address"));
+    json_object_set_new(data, "notes",
+                        referrers_notes(found, "already leads to this address: the new user gets its mail"));
+    json_object_set_new(data, "inherits", found);
+}
+
 static void user_add_now(struct admin_call *c)
 {
     uint64_t messages = STORE_AS_ALL;
@@ -216,6 +225,7 @@ static void user_add_now(struct admin_call *c)
     op.quota_bytes = admin_arg_size(&c->request, "quota");
     op.has_quota_messages = messages != STORE_AS_ALL;
     op.quota_messages = messages;
+    c->after = inherited_find;
     admin_propose(c, &command, "address", "see: mailctl domain list, mailctl user list");
 }
 
@@ -229,6 +239,7 @@ static void user_passwd_now(struct admin_call *c)
     COMMAND(UserSet, user_set, USER_SET);
     op.address = arg(c, "address");
     op.password = c->password;
+    c->finish = admin_confirm_on_all;
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
 
@@ -245,6 +256,7 @@ static void user_lock_set(struct admin_call *c, bool locked)
     op.locked = locked;
     op.keep_mail = locked && !admin_arg_bool(&c->request, "refuse_mail");
     op.keep_login = locked && admin_arg_bool(&c->request, "only_sending");
+    c->finish = locked ? admin_confirm_on_all : NULL;
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
 
@@ -295,62 +307,18 @@ static void user_quota(struct admin_call *c)
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
 
-/* Who led to an address that is gone. */
-struct orphans {
-    json_t *notes;
-    struct slice address;
-};
-
-static void orphan_note(struct orphans *o, const char *what, struct slice name)
-{
-    char text[900];
-    if (json_array_size(o->notes) >= 20)
-        return;
-    snprintf(text, sizeof text, "%s%.*s still leads there.", what, (int)name.n, (const char *)name.p);
-    json_array_append_new(o->notes, json_string(text));
-}
-
-static bool orphan_alias(void *arg_, struct slice address, struct slice targets)
-{
-    struct orphans *o = arg_;
-    while (targets.n) {
-        size_t n = slice_find(targets, 0);
-        if (slice_ieq(slice_first(targets, n), o->address))
-            orphan_note(o, "The alias ", address);
-        targets = slice_from(targets, n + 1);
-    }
-    return json_array_size(o->notes) < 20;
-}
-
-static bool orphan_domain(void *arg_, const struct store_domain *d)
-{
-    struct orphans *o = arg_;
-    if (slice_ieq(d->catch_all, o->address))
-        orphan_note(o, "The catch-all of ", d->name);
-    return true;
-}
-
 /* Whoever gets the address next would get all that, too. */
 static void orphans_find(struct admin_call *c, json_t *data)
 {
-    struct orphans o = {json_array(), slice_str(arg(c, "address"))};
-    struct store_view *v;
-    struct slice value;
-    if (store_view_open(c->host->services->store, &v) == 0) {
-        store_alias_each(v, slice_make(NULL, 0), orphan_alias, &o);
-        store_domain_each(v, slice_make(NULL, 0), orphan_domain, &o);
-        static const char *const leading[] = {"postmaster", "journal.to"};
-        for (size_t i = 0; i < sizeof leading / sizeof leading[0]; i++)
-            if (store_setting_get(v, slice_str(leading[i]), &value) == 0 && slice_ieq(value, o.address))
-                orphan_note(&o, "The setting ", slice_str(leading[i]));
-        store_view_close(&v);
-    }
-    json_object_set_new(data, "notes", o.notes);
+    json_t *found = referrers_find(c->host->services->store, arg(c, "address"));
+    json_object_set_new(data, "notes", referrers_notes(found, "still leads there"));
+    json_decref(found);
 }
 
 static void user_remove(struct admin_call *c)
 {
     c->after = orphans_find;
+    c->finish = admin_confirm_on_all;
     COMMAND(UserRemove, user_remove, USER_REMOVE);
     op.address = arg(c, "address");
     admin_propose(c, &command, "address", "see: mailctl user list; what a hold keeps, mailctl user release lets go");

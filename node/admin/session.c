@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-enum { WAIT_MS = 2000 };
+enum { WAIT_MS = 2000, CONFIRM_POLL_MS = 10 };
 
 struct sessions_flow {
     struct question question;
@@ -115,6 +115,63 @@ static void sessions_ask(struct admin_call *c)
 static void sessions(struct admin_call *c)
 {
     admin_synced(c, sessions_ask);
+}
+
+/* ---- commands that end a user's sessions: each node does so when it applies them ---- */
+
+static void confirm_ask(struct admin_call *c);
+
+static bool is_unconfirmed(const struct admin_call *c, const struct member_status *m)
+{
+    bool has_replica = m->role == 0 || m->role == 1;
+    return has_replica && !m->self && m->name[0] && m->applied < c->index;
+}
+
+static void confirm_end(struct admin_call *c)
+{
+    json_t *unreached = json_array();
+    for (unsigned i = 0; i < c->status.n; i++) {
+        const struct member_status *m = &c->status.members[i];
+        if (!is_unconfirmed(c, m))
+            continue;
+        json_array_append_new(unreached, json_string(m->name));
+        if (!json_object_get(c->answer, "notes"))
+            json_object_set_new(c->answer, "notes", json_array());
+        json_array_append_new(json_object_get(c->answer, "notes"),
+                              json_sprintf("Could not reach %s: sessions there end when it applies the change, or has "
+                                           "had no leader for quorum_timeout_s.",
+                                           m->name));
+    }
+    json_object_set_new(c->answer, "unreached", unreached);
+    admin_ok(c, c->answer);
+}
+
+/* Followers learn of a commit a moment after the leader. A node without a link is not waited for. */
+static void confirm_got(struct task *t)
+{
+    struct admin_call *c = container_of(t, struct admin_call, status.task);
+    bool lags = false;
+    for (unsigned i = 0; i < c->status.n; i++)
+        lags = lags || (is_unconfirmed(c, &c->status.members[i]) && c->status.members[i].reachable);
+    if (lags && admin_is_member(c->host) && clock_steady_ms() < c->deadline_ms)
+        admin_later(c, CONFIRM_POLL_MS, confirm_ask);
+    else
+        confirm_end(c);
+}
+
+static void confirm_ask(struct admin_call *c)
+{
+    if (admin_is_member(c->host))
+        admin_status(c, false, WAIT_MS, confirm_got);
+    else /* the node is stopping; the command has taken effect */
+        confirm_end(c);
+}
+
+void admin_confirm_on_all(struct admin_call *c)
+{
+    c->deadline_ms = clock_steady_ms() + WAIT_MS;
+    c->status.n = 0;
+    confirm_ask(c);
 }
 
 const struct admin_handler_entry admin_session_handlers[] = {

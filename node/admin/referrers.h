@@ -1,0 +1,17 @@
+/* Reverse lookup of an address: the aliases, catch-alls and settings that send mail to it. Any thread. */
+#ifndef NODE_ADMIN_REFERRERS_H
+#define NODE_ADMIN_REFERRERS_H
+
+#include "store/store.h"
+
+#include <jansson.h>
+
+enum { REFERRERS_MAX = 1000 };
+
+/* A new array of {"kind": "alias" | "catch-all" | "setting", "name": alias, domain or setting}, REFERRERS_MAX at most. It includes
+ * those that lead to the address through other aliases, or with a +detail. Reads all aliases, once for each level of nesting. */
+json_t *referrers_find(struct store *s, const char *address);
+/* A new array of sentences for mailctl, "The alias sales@example.org PREDICATE.", about the first 20. */
+json_t *referrers_notes(const json_t *referrers, const char *predicate);
+
+#endif

@@ -1,0 +1,76 @@
+"""mailctl warns of what a new user inherits, of limits that differ between nodes, and of a single copy after a recovery."""
+import json
+import os
+import subprocess
+
+from support.cluster import PASSWORD, check, wait_for
+
+
+def warns(cluster, text):
+    return any(text in p for p in cluster.status().get("problems", []))
+
+
+def restart(node, section, **values):
+    node.stop()
+    node.configure(section, **values)
+    node.start()
+
+
+def invite(member, new):
+    return json.loads(member.ctl("member", "add", new.name, f"{new.host}:{new.port['peer']}", "--json").stdout)["token"] + "\n"
+
+
+def inherited(node, user):
+    def add(*words):
+        return node.ctl("user", "add", *words, "--password-stdin", text=PASSWORD + "\n").stdout
+    node.ctl("alias", "add", "sales@example.sg", user)
+    node.ctl("alias", "add", "all@example.sg", "sales@example.sg")
+    node.ctl("alias", "add", "tagged@example.sg", user.replace("@", "+tag@"))
+    node.ctl("alias", "add", "unrelated@example.sg", "user2@example.sg")
+    node.ctl("domain", "add", "other.example", "--catch-all", user)
+    node.ctl("settings", "set", "postmaster", "all@example.sg")
+    check("The alias sales@example.sg still leads there." in node.ctl("user", "remove", user, "--yes").stdout, "user remove names no alias")
+    found = sorted((r["kind"], r["name"]) for r in json.loads(add(user.upper(), "--json"))["inherits"])
+    check(found == [("alias", "all@example.sg"), ("alias", "sales@example.sg"), ("alias", "tagged@example.sg"),
+                    ("catch-all", "other.example"), ("setting", "postmaster")], f"inherits: {found}")
+    node.ctl("user", "remove", user, "--yes")
+    check("The alias sales@example.sg already leads" in add(user), "user add names no alias")
+    check(json.loads(add("new@example.sg", "--json"))["inherits"] == [], "an unused address inherits something")
+
+
+def single_copy(cluster, node, lost):
+    def one_copy():
+        wait_for(node.ready, 30, f"{node.name} does not serve")
+        return warns(cluster, "only one copy")
+
+    def maild(n, *words):
+        subprocess.run([os.path.join(cluster.build, "maild"), *words, "--config", n.conf], check=True, stdout=subprocess.DEVNULL)
+    for n in cluster.nodes:
+        n.stop()
+    maild(node, "recover", "--lead")
+    node.start()
+    check(one_copy(), "no warning after maild recover")
+    restart(node, "peer", voters=1)
+    check(not one_copy(), "a warning despite voters = 1")
+    restart(node, "peer", voters=None)
+    token = invite(node, lost)
+    check(one_copy(), "no warning after a restart and an invitation")
+    maild(lost, "reset", "--yes")
+    lost.start()
+    lost.ctl("cluster", "join", text=token)
+    wait_for(lambda: not one_copy(), 30, "a warning despite a second copy")
+
+
+def run(t):
+    cluster = t.cluster(nodes=1, settings=["store.disk_reserve_mb=256"])
+    first = cluster.nodes[0]
+    first.ctl("status")  # a cluster that was set up as a single node is well
+    inherited(first, cluster.add_users(2)[0])
+    cluster.machines_add(1)
+    second = cluster.nodes[1]
+    second.configure("store", state_max_mb=900)
+    second.start()
+    second.ctl("cluster", "join", "--wait", text=invite(first, second))
+    wait_for(lambda: warns(cluster, "state_max_mb differs between nodes (node1 none, node2 900)"), 30, lambda: str(cluster.status()))
+    check(not warns(cluster, "message_size_mb"), "a warning of equal limits")
+    single_copy(cluster, first, second)
