@@ -31,8 +31,8 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} runs and takes no clients"
-          description: "curl http://{{ $labels.instance }}/readyz says why."
+          summary: "{{ $labels.instance }} runs and accepts no mail"
+          description: "curl http://{{ $labels.instance }}/readyz says why, and /readyz/read whether it still serves readers."
       - alert: MerlionFallsBehind
         expr: max by (job) (merlion_raft_commit_index) - on (job) group_right merlion_raft_applied_index > 10000
         for: 10m

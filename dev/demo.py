@@ -8,7 +8,6 @@ import ssl
 import subprocess
 import sys
 import time
-import urllib.request
 
 DIR = sys.argv[1]
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -72,16 +71,6 @@ def cluster(*words):
     subprocess.run([os.path.join(HERE, "cluster"), *words], check=True)
 
 
-def is_ready(number):
-    """A node is ok in status a moment before it listens."""
-    n = node(number)
-    try:
-        with urllib.request.urlopen(f"http://{n['host']}:{n['http']}/readyz", timeout=2):
-            return True
-    except OSError:
-        return False
-
-
 def leader():
     name = json.loads(mailctl(1, "status", "--json"))["leader"]
     return int(name[4:])
@@ -108,7 +97,7 @@ def main():
     deadline = time.monotonic() + 60
     while True:
         members = json.loads(mailctl(alive[0], "status", "--json"))["members"]
-        if all(m["state"] == "ok" and m["missing"] == 0 for m in members) and is_ready(dead):
+        if all(m["state"] == "ok" and m["missing"] == 0 for m in members):
             break
         assert time.monotonic() < deadline, members
         time.sleep(0.2)

@@ -69,6 +69,8 @@ struct session_ops {
     /* The client sends no more, and waits for an answer or is gone: says something without a meaning, so that TCP finds
      * out. NULL: the protocol has nothing of the kind. */
     void (*still_here)(struct session *s);
+    /* May the host add a line of its own after `out`, although a command is under way? NULL: never. */
+    bool (*between_responses)(struct session *s);
     /* The connection is gone. Nothing is called after it but completions of pending operations. */
     void (*close)(struct session *s);
     void (*free)(struct session *s); /* closed and pending == 0 */

@@ -464,7 +464,12 @@ static void call_proposed(struct task *t)
         if (c->after)
             c->after(c, data);
         log_event(LOG_INFO, "admin", LOG_S("verb", c->request.verb->name), LOG_S("object", name));
-        admin_ok(c, data);
+        c->answer = data;
+        c->index = p->propose.index;
+        if (c->finish)
+            c->finish(c);
+        else
+            admin_ok(c, data);
     }
     if (r)
         merlion__result__free_unpacked(r, NULL);

@@ -75,6 +75,11 @@ struct admin_call {
     admin_handler *then; /* what goes on after the carrier is back */
     /* A command that was proposed is done: may add to the answer; "notes" are lines that mailctl shows behind it. */
     void (*after)(struct admin_call *c, json_t *data);
+    /* If set, it runs instead of admin_ok after that, and ends the call with `answer`. index: where the command was applied. */
+    admin_handler *finish;
+    json_t *answer;
+    uint64_t index;
+    int64_t deadline_ms; /* for `finish` to use */
     uint8_t *command;
     unsigned tries; /* how often it looked again */
     int password_status;
@@ -121,6 +126,8 @@ void admin_synced(struct admin_call *c, admin_handler *then);
 void admin_synced_if_possible(struct admin_call *c, admin_handler *then);
 /* What all nodes tell, as far as they answer in time, in c->status; fails where this node is no member. cluster.c */
 void admin_status(struct admin_call *c, bool digests, int64_t timeout_ms, void (*run)(struct task *t));
+/* A `finish` for commands that end sessions: waits until all nodes have applied the command, and names those that have not. session.c */
+void admin_confirm_on_all(struct admin_call *c);
 /* `then` in so many milliseconds. */
 void admin_later(struct admin_call *c, unsigned ms, admin_handler *then);
 typedef struct Merlion__Command admin_command;

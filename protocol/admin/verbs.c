@@ -335,7 +335,8 @@ const struct admin_verb admin_verbs[] = {
      .done = "Added user %s.\n"},
     {.name = "user passwd",
      .summary = "Change a user's password",
-     .about = "Takes effect on all nodes at once: sessions that are logged in end.",
+     .about =
+         "Takes effect on all nodes at once: sessions that are logged in end. Nodes that cannot be reached are named.",
      .examples = "mailctl user passwd ann@example.org\n",
      .args = {ADDRESS_ARG,
               {"password", ADMIN_PASSWORD, .required = true, .help = "asked for, or read with --password-stdin"},

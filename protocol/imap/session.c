@@ -424,6 +424,11 @@ static int64_t op_idle_timeout_ms(struct session *s)
     return (im->account != 0 ? im->limits->imap_idle_s : LOGIN_S) * (int64_t)1000;
 }
 
+static bool op_between_responses(struct session *s)
+{
+    return !imap_of(s)->amid;
+}
+
 static void op_still_here(struct session *s)
 {
     struct imap *im = imap_of(s);
@@ -465,6 +470,7 @@ static const struct session_ops ops = {
     .shutdown = op_shutdown,
     .idle_timeout_ms = op_idle_timeout_ms,
     .still_here = op_still_here,
+    .between_responses = op_between_responses,
     .close = op_close,
     .free = op_free,
 };

@@ -230,6 +230,13 @@ static void smtp_shutdown(struct session *s)
         smtp_resume(m);
 }
 
+/* Replies are written whole, and 421 may answer any command (RFC 5321 3.8). */
+static bool smtp_between_responses(struct session *s)
+{
+    (void)s;
+    return true;
+}
+
 static int64_t smtp_idle_timeout_ms(struct session *s)
 {
     (void)s;
@@ -260,7 +267,7 @@ static void smtp_free(struct session *s)
     {                                                                                                                  \
         .protocol = name, .input = smtp_input, .go_on = smtp_go_on, .tls_started = smtp_tls_started,                   \
         .timed_out = smtp_timed_out, .shutdown = smtp_shutdown, .idle_timeout_ms = smtp_idle_timeout_ms,               \
-        .close = smtp_close, .free = smtp_free                                                                         \
+        .between_responses = smtp_between_responses, .close = smtp_close, .free = smtp_free                            \
     }
 static const struct session_ops ops[] = {
     [SMTP_RELAY] = SMTP_OPS("smtp"),

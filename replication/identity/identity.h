@@ -82,6 +82,7 @@ void identity_pin(const struct link_identity *id, struct pin *pin_r); /* of the 
 int identity_alone_set(const char *data_dir, struct err_detail *e);
 bool identity_alone(const char *data_dir);
 void identity_alone_clear(const char *data_dir);
+bool identity_recovered(const char *data_dir); /* identity_alone_set was called at some time */
 /* Who was lost, for good: trust_lost_set of this and each later start. */
 int identity_lost_keep(const char *data_dir, struct trust *t, const struct roster *lost, struct err_detail *e);
 

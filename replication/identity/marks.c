@@ -1,5 +1,6 @@
 /* Files of DIR/node that say something by being there:
- *   alone      the others are lost, and to be removed        given-up      this node is one of the lost */
+ *   alone      the others are lost, and to be removed        given-up      this node is one of the lost
+ *   recovered  the cluster was recovered or restored on this node */
 #include "replication/identity/internal.h"
 
 #include "base/log.h"
@@ -41,7 +42,13 @@ static void mark_clear(const char *data_dir, const char *mark)
 
 int identity_alone_set(const char *data_dir, struct err_detail *e)
 {
-    return mark_set(data_dir, "alone", SLICE_LITERAL("the other members are lost\n"), e);
+    int rc = mark_set(data_dir, "recovered", SLICE_LITERAL("the cluster was recovered or restored here\n"), e);
+    return rc ? rc : mark_set(data_dir, "alone", SLICE_LITERAL("the other members are lost\n"), e);
+}
+
+bool identity_recovered(const char *data_dir)
+{
+    return identity_is_marked(data_dir, "recovered");
 }
 
 bool identity_alone(const char *data_dir)

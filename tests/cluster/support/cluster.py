@@ -154,16 +154,19 @@ class Node:
         with open(f"/proc/{self.pid()}/status") as f:
             return int(re.search(kind + r":\s*(\d+)", f.read()).group(1))
 
-    def readyz(self):
+    def readyz(self, path="/readyz"):
         """What it says when it is ready, else ""."""
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.port['http']}/readyz", timeout=2) as r:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.port['http']}{path}", timeout=2) as r:
                 return r.read().decode()
         except (urllib.error.URLError, OSError):
             return ""
 
     def ready(self):
         return self.readyz() != ""
+
+    def read_ready(self):
+        return self.readyz("/readyz/read") != ""
 
     def metric(self, name):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.port['http']}/metrics", timeout=5) as r:
