@@ -377,10 +377,9 @@ const struct admin_verb admin_verbs[] = {
      .done = "Removed user %s.\n"},
     {.name = "user hold",
      .summary = "Keep all that a user deletes",
-     .about = "Nothing of it goes, whatever its age and size, and the user cannot be removed. It counts in no quota: "
-              "look at "
-              "it now\n"
-              "and then with mailctl user show. The user notices nothing.",
+     .about = "Legal hold: all that is deleted from the account or moved out of it is retained, and the user cannot\n"
+              "be removed. The user notices nothing until the retained mail exceeds twice the quota: then saving and\n"
+              "copying fail as over quota, while incoming mail is still accepted. mailctl user show has the amount.",
      .examples = "mailctl user hold ann@example.org\n",
      .args = {ADDRESS_ARG},
      .done = "What %s deletes stays.\n"},
