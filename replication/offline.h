@@ -3,8 +3,11 @@
 #ifndef REPLICATION_OFFLINE_H
 #define REPLICATION_OFFLINE_H
 
-#include "store/bodies.h"
-#include "store/store.h"
+#include "base/err.h"
+
+struct blob_log;
+struct store;
+struct store_trial;
 
 /* Applies the whole log to the state, committed or not, and returns when state and inline bodies are durable. Only for a node
  * that never follows this log's cluster again. ERR_STALE: the node was still copying the state from a peer. */

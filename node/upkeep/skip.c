@@ -5,6 +5,7 @@
 
 #include "node/upkeep/folder.h"
 #include "replication/offline.h"
+#include "store/store.h"
 
 #include <errno.h>
 #include <signal.h>

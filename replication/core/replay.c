@@ -1,8 +1,7 @@
 /* Offline replay of the Raft log (replication/offline.h). Runs on the calling thread, with an applier of its own. */
 #include "replication/offline.h"
 
-#include "replication/applier/applier.h"
-#include "replication/identity/identity.h"
+#include "replication/core/core.h"
 #include "replication/raft/offline.h"
 
 #include <stdio.h>
