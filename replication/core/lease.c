@@ -21,7 +21,7 @@
  * answer then takes, it says what was true meanwhile.
  *
  * What a steady clock must not do is stand still while others go on. A virtual machine that is halted, and does not notice,
- * has such a clock: [peer] read_lease = no is for those. */
+ * has such a clock. So there are no leases unless the operator rules that out: [peer] read_lease = yes. */
 #include "replication/core/core.h"
 
 #include "base/clock.h"

@@ -157,7 +157,7 @@ static void term_answered(void *arg, int status, struct slice payload)
 static void round_start(struct replication *r, int64_t now)
 {
     struct reads *s = &r->reads;
-    uint8_t term[8];
+    uint8_t ask[9];
     s->round = true;
     s->round_serial++;
     s->round_term = raft_current_term(&r->raft);
@@ -167,7 +167,8 @@ static void round_start(struct replication *r, int64_t now)
     s->votes_needed = core_voters(r) / 2 + 1;
     move_all(&s->waiting, &s->asked);
     lease_round_begins(r);
-    put_le64(term, s->round_term);
+    put_le64(ask, s->round_term);
+    ask[8] = !r->lease.round; /* without a lease a promise would only delay the next election */
     for (unsigned i = 0; i < r->n_peers; i++) {
         struct peer *p = r->peers[i];
         struct link *l = p->role == RAFT_VOTER ? core_link(r, p->id) : NULL;
@@ -175,7 +176,7 @@ static void round_start(struct replication *r, int64_t now)
             continue;
         struct term_ask *a = mem_zalloc(sizeof *a);
         *a = (struct term_ask){r, s->round_serial};
-        if (link_request(l, LINK_TERM, slice_make(term, sizeof term), (struct slice){NULL, 0}, CORE_ROUND_MS,
+        if (link_request(l, LINK_TERM, slice_make(ask, sizeof ask), (struct slice){NULL, 0}, CORE_ROUND_MS,
                          term_answered, a) != 0)
             mem_free(a);
     }
@@ -186,9 +187,10 @@ void reads_term_asked(struct replication *r, struct origin o, struct slice paylo
 {
     struct reader in = {.in = payload};
     uint64_t term = read_u64(&in);
+    bool no_lease = in.in.n > 0 && read_u8(&in);
     uint8_t a[9];
     put_le64(a, raft_current_term(&r->raft));
-    a[8] = !in.failed && lease_promise(r, term);
+    a[8] = !in.failed && !no_lease && lease_promise(r, term);
     core_answer(r, o, slice_make(a, sizeof a), (struct slice){NULL, 0});
 }
 

@@ -1,8 +1,10 @@
 """What one node acknowledged, the next command through any other node sees, 1,000 times; IDLE is pushed across nodes."""
+import os
 import re
+import select
 import time
 
-from support.cluster import check
+from support.cluster import check, wait_for
 from support.ledger import make_message
 from support.mail import Imap, Pop3, Smtp
 
@@ -135,6 +137,35 @@ def one_entry_each(t, cluster, user):
     t.say(f"{', '.join(c.split(' {')[0] for c in commands)}: one entry of the log each")
 
 
+def is_paused(node):
+    tasks = f"/proc/{node.pid()}/task"
+    for task in os.listdir(tasks):
+        with open(f"{tasks}/{task}/stat") as f:
+            if f.read().rpartition(")")[2].split()[0] != "T":
+                return False
+    return True
+
+
+def no_lease_by_default(t, cluster, user):
+    """The leader confirms every read with a majority, however recent the last one was, so no read depends on its clock."""
+    leader = cluster.leader()
+    followers = [n for n in cluster.nodes if n is not leader]
+    imap = Imap(leader, user)
+    imap.status("INBOX")
+    try:
+        for n in followers:
+            n.pause()
+        wait_for(lambda: all(map(is_paused, followers)), 30, "the followers do not pause", every=0.001)
+        tag = imap.begin("STATUS INBOX (MESSAGES)")
+        check(not select.select([imap.wire.sock], [], [], 0.2)[0], "the leader answers a read without a majority")
+    finally:
+        for n in followers:
+            n.resume()
+    imap.finish(tag)
+    imap.close()
+    t.say("a read through the leader waits for a majority")
+
+
 def run(t):
     cluster = t.cluster()
     user = cluster.add_users(1)[0]
@@ -143,4 +174,5 @@ def run(t):
     drafts_across(t, cluster, user, 15 if t.quick else 150)
     idle_across(t, cluster, user, 6 if t.quick else 30)
     one_entry_each(t, cluster, user)
+    no_lease_by_default(t, cluster, user)
     cluster.verify()
