@@ -58,9 +58,12 @@ static void turn(struct replication *r)
     if (r->life == CORE_CLOSING || atomic_load(&r->failed))
         return;
     core_raft_turn(r);
-    member_requests_turn(r);
-    proposals_turn(r);
-    reads_turn(r);
+    duplicate_turn(r);
+    if (!atomic_load(&r->admission_pending)) {
+        member_requests_turn(r);
+        proposals_turn(r);
+        reads_turn(r);
+    }
     commits_turn(r);
     raft_guard_flush(&r->guard);
     pace(r);
@@ -385,6 +388,8 @@ int replication_start(const struct replication_config *c, struct store *s, struc
         r->identity.format_max = c->format_max;
     if (rc == 0)
         rc = identity_boot_next(r->data_dir, (uint64_t)clock_wall_ms(), &r->boot, e);
+    if (rc == 0)
+        rc = duplicate_start(r, e);
     if (rc == 0) {
         trust_invited_set(r->identity.trust, core_invited, r);
         rc = member_start(r, e);

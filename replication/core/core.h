@@ -19,6 +19,7 @@
  *   peers.c               who is a member, links to them, frames: out for all, in to the file that answers them
  *   roster.c              who gets in, and by which certificate
  *   lost.c                members that were given up as lost, and come back
+ *   duplicate.c           two processes with one identity; address_probe.c looks for the other one at the start
  *   join.c, joiner.c      a node that joins, from either side
  *   keys.c                the key that seals secrets, and the next one
  *   propose.c             proposals: queue, batches, forwarding to the leader, completion
@@ -96,6 +97,11 @@ struct peer_status {
     int64_t clock_ms; /* its wall clock before our steady one, which does not jump */
 };
 
+/* duplicate.c: two incarnations of one member. */
+struct rivalry {
+    uint64_t incumbent, rival;
+};
+
 struct peer {
     struct replication *r;
     uint64_t id;
@@ -104,12 +110,14 @@ struct peer {
     uint64_t serial; /* of `out`, for answers over it */
     bool up;         /* some link is */
     bool in_config, is_member;
-    bool trusted;       /* gets in, and is dialled */
-    bool there;         /* tell.c: at the last tick it could be told something */
-    int role;           /* raft's; -1: not in the configuration */
-    int64_t one_way_ms; /* steady; since when it connects to us, and we not to it; 0: never mind */
-    bool asked;         /* our first connection to it came about, or did not */
-    bool gave_up;       /* lost.c: it said that this node was */
+    bool trusted;             /* gets in, and is dialled */
+    bool there;               /* tell.c: at the last tick it could be told something */
+    int role;                 /* raft's; -1: not in the configuration */
+    int64_t one_way_ms;       /* steady; since when it connects to us, and we not to it; 0: never mind */
+    bool asked;               /* our first connection to it came about, or did not */
+    bool gave_up;             /* lost.c: it said that this node was */
+    bool checks_us;           /* duplicate.c: it has a link to another incarnation of this node, which may be dead */
+    struct rivalry confirmed; /* duplicate.c: incarnations of it that ran at the same time */
     struct link_hello hello;
     struct peer_status status;
     uint64_t told_commit;       /* by us as leader, of this term */
@@ -314,6 +322,8 @@ struct replication {
 
     int64_t ask_until_ms; /* lost.c, steady clock; 0: members were asked */
 
+    _Atomic bool admission_pending; /* duplicate.c: this process may be a copy, and neither votes nor acknowledges */
+
     struct proposals proposals;   /* propose.c */
     struct reads reads;           /* readindex.c */
     struct lease lease;           /* lease.c */
@@ -440,6 +450,20 @@ void lost_ask(struct replication *r); /* before this node takes part in Raft */
 bool lost_asks(const struct replication *r);
 void lost_told(struct replication *r, struct peer *by);
 void lost_tick(struct replication *r, int64_t now);
+
+/* ---- duplicate.c ---- */
+/* Before anything listens; may block (address_probe). ERR_EXISTS: this data directory is a duplicate. */
+int duplicate_start(struct replication *r, struct err_detail *e);
+void duplicate_turn(struct replication *r);
+/* The hello of a control link. ERR_EXISTS: another incarnation of that member is alive; ERR_BUSY: it is being asked. */
+int duplicate_hello_ok(struct replication *r, const struct link_hello *hello);
+void duplicate_dialled(struct replication *r, struct peer *p, int status); /* how p answered this node's hello */
+void duplicate_rival_told(struct replication *r, struct origin o, struct slice payload);
+
+/* ---- address_probe.c ---- */
+/* Does a process with this identity listen at the address? Blocks: up to a second if the address is silent, three seconds if
+ * this node is moving away from it, a minute if connections are accepted and not answered. */
+bool address_probe(const struct link_identity *id, const char *address, bool moving);
 
 /* ---- join.c ---- */
 /* The same whoever finds it out: the member that is asked, or the leader, where that one's state is a moment behind. */

@@ -76,7 +76,7 @@ static void told_note(struct replication *r, uint64_t id, const struct raft_appe
 static void message_send(struct replication *r, const struct raft_message *m, bool hushed)
 {
     struct link *l = core_link(r, m->server_id);
-    if (!l || lost_asks(r))
+    if (!l || lost_asks(r) || atomic_load(&r->admission_pending))
         return;
     if (m->type == RAFT_APPEND_ENTRIES)
         lease_committed(r, m->append_entries.leader_commit);
@@ -167,7 +167,8 @@ void core_frame(struct replication *r, struct link *l, uint64_t serial, uint8_t 
         reads_asked(r, o);
         break;
     case LINK_TERM:
-        reads_term_asked(r, o, payload);
+        if (!atomic_load(&r->admission_pending))
+            reads_term_asked(r, o, payload);
         break;
     case LINK_STATUS:
         status_asked(r, o, payload);
@@ -190,6 +191,9 @@ void core_frame(struct replication *r, struct link *l, uint64_t serial, uint8_t 
         break;
     case LINK_TELL:
         tell_heard(r, link_peer(l), payload);
+        break;
+    case LINK_RIVAL:
+        duplicate_rival_told(r, o, payload);
         break;
     default:
         break; /* of a newer build */
@@ -225,6 +229,7 @@ static void out_up(void *arg, struct link *l, const struct link_hello *hello)
     p->serial = ++p->r->inbound_serial;
     p->asked = true;
     p->gave_up = false;
+    duplicate_dialled(p->r, p, 0);
     peer_up(p, l, hello);
 }
 
@@ -257,6 +262,7 @@ static void out_failed(void *arg, struct link *l, int status, const char *why)
     (void)l, (void)why;
     p->asked = true;
     refusal_note(r, status);
+    duplicate_dialled(r, p, status);
     if (status == ERR_STALE)
         lost_told(r, p);
     /* ERR_IO: the network's answer, as "connection refused"; not silence, nor a peer's own words. */
@@ -327,12 +333,27 @@ int core_hello_ok(void *arg, const struct link_hello *hello)
         return hello->class == LINK_CONTROL ? 0 : ERR_DENIED;
     if (!trust_has(r->identity.trust, hello->node_id))
         return ERR_DENIED;
+    if (hello->class == LINK_BULK && atomic_load(&r->admission_pending))
+        return ERR_UNAVAILABLE;
     if (store_view_open(r->store, &v) != 0)
         return ERR_UNAVAILABLE;
     bool known = store_member_get(v, hello->node_id, &m) == 0 && m.instance != 0;
     int rc = known && m.instance != hello->instance ? ERR_CONFLICT : 0;
     store_view_close(&v);
     return rc;
+}
+
+static int accepted_hello_ok(void *arg, const struct link_hello *hello)
+{
+    int rc = core_hello_ok(arg, hello);
+    return rc ? rc : duplicate_hello_ok(arg, hello);
+}
+
+/* out_failed must not take this node's own refusal of a rival for the peer's verdict on this node. */
+static int dialled_hello_ok(void *arg, const struct link_hello *hello)
+{
+    int rc = accepted_hello_ok(arg, hello);
+    return rc == ERR_BUSY || rc == ERR_EXISTS ? ERR_UNAVAILABLE : rc;
 }
 
 /* ---- who there is ---- */
@@ -449,13 +470,14 @@ void core_peers_refresh(struct replication *r)
         if (!p->out && p->trusted) {
             p->out =
                 link_dial(&r->loop.uv, &r->identity, LINK_CONTROL, p->id, p->address, CONTROL_DEAD_MS, &out_events, p);
-            link_set_ok(p->out, core_hello_ok, r);
+            link_set_ok(p->out, dialled_hello_ok, r);
             link_set_failed(p->out, out_failed, p);
         }
         i++;
     }
     links_recheck(r);
-    bulk_told(r);
+    if (!atomic_load(&r->admission_pending))
+        bulk_told(r);
 }
 
 void core_peers_init(struct replication *r)
@@ -465,7 +487,7 @@ void core_peers_init(struct replication *r)
 
 int core_peers_start(struct replication *r, struct err_detail *e)
 {
-    static const struct link_listener_events events = {core_hello_ok, accepted};
+    static const struct link_listener_events events = {accepted_hello_ok, accepted};
     int rc = link_listen(&r->loop.uv, &r->identity, r->listen, LINK_CONTROL, &events, r, &r->listener, e);
     if (rc == 0)
         core_peers_refresh(r);

@@ -137,7 +137,7 @@ static void guard_fatal(void *arg, int status, const char *why)
 int core_raft_receive(struct replication *r, uint64_t from, const char *address, struct slice payload)
 {
     uint64_t leader = core_leader(r);
-    if (lost_asks(r))
+    if (lost_asks(r) || atomic_load(&r->admission_pending))
         return 0;
     if (lease_vote_waits(r, core_peer(r, from), payload))
         return 0;

@@ -174,8 +174,10 @@ int replication_recover(const char *data_dir, const char *advertise, struct err_
         (rc = raft_offline_alone(path, id.node_id, advertise, e)) == 0 &&
         (rc = raft_offline_end(path, id.node_id, &last, &term, e)) == 0)
         rc = mark_follow(data_dir, last, term, e);
-    if (rc == 0)
+    if (rc == 0) {
         identity_given_up_clear(data_dir);
+        identity_duplicate_clear(data_dir);
+    }
     identity_close(&id);
     return rc;
 }

@@ -11,6 +11,7 @@
 
 struct link_identity {
     uint64_t cluster_id, node_id, instance; /* a joining node has no cluster and no id yet */
+    uint64_t incarnation;                   /* of this process; not on disk (core/duplicate.c) */
     char name[64];
     uint32_t format_max;
     struct trust *trust;
@@ -88,5 +89,10 @@ int identity_lost_keep(const char *data_dir, struct trust *t, const struct roste
 /* This node is one of those that were lost (replication_given_up). `by`: the address of who said so, for people. */
 int identity_given_up_set(const char *data_dir, const char *by, struct err_detail *e);
 void identity_given_up_clear(const char *data_dir);
+
+/* This member was found running from another data directory (core/duplicate.c). Lasts until it is cleared. */
+int identity_duplicate_set(const char *data_dir, struct err_detail *e);
+bool identity_duplicate(const char *data_dir);
+void identity_duplicate_clear(const char *data_dir);
 
 #endif

@@ -1,5 +1,6 @@
 /* Files of DIR/node that say something by being there:
- *   alone      the others are lost, and to be removed        given-up      this node is one of the lost */
+ *   alone      the others are lost, and to be removed        given-up      this node is one of the lost
+ *   duplicate  this member was found running from another data directory */
 #include "replication/identity/internal.h"
 
 #include "base/log.h"
@@ -66,4 +67,19 @@ int identity_given_up_set(const char *data_dir, const char *by, struct err_detai
 void identity_given_up_clear(const char *data_dir)
 {
     mark_clear(data_dir, "given-up");
+}
+
+int identity_duplicate_set(const char *data_dir, struct err_detail *e)
+{
+    return mark_set(data_dir, "duplicate", SLICE_LITERAL("this member was found running elsewhere\n"), e);
+}
+
+bool identity_duplicate(const char *data_dir)
+{
+    return identity_is_marked(data_dir, "duplicate");
+}
+
+void identity_duplicate_clear(const char *data_dir)
+{
+    mark_clear(data_dir, "duplicate");
 }

@@ -59,6 +59,7 @@ void link_greeting_encode(const struct link_greeting *g, struct buf *out)
     buf_put_u32(out, g->dead_ms);
     buf_put_bytes(out, slice_str(g->hello.version));
     buf_put_bytes(out, slice_str(g->why));
+    buf_put_u64(out, g->hello.incarnation);
 }
 
 /* Printable text only: it ends up in logs. */
@@ -89,6 +90,8 @@ int link_greeting_decode(struct slice in, struct link_greeting *g_r)
     g_r->dead_ms = read_u32(&r);
     text_take(&r, g_r->hello.version, sizeof(g_r->hello.version));
     text_take(&r, g_r->why, sizeof(g_r->why));
+    if (r.in.n > 0)
+        g_r->hello.incarnation = read_u64(&r);
     if (r.failed || (class != LINK_CONTROL && class != LINK_BULK) || g_r->status > 0)
         return ERR_PROTOCOL;
     return 0;
@@ -108,6 +111,11 @@ const char *link_refusal_text(int status)
         return "it was given up as lost, and the cluster was made anew without it (maild recover)";
     case ERR_VERSION:
         return "its version is too old for the cluster's format: install the cluster's version";
+    case ERR_EXISTS:
+        return "this member is already connected from another process: one of the two runs on a copy of the data "
+               "directory";
+    case ERR_BUSY:
+        return "checking whether an earlier process of this member is still running";
     default:
         return "refused";
     }

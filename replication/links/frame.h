@@ -22,8 +22,8 @@ struct link_frame link_frame_of(const uint8_t header[LINK_FRAME_HEADER], struct 
 void link_frame_header(uint8_t out[LINK_FRAME_HEADER], uint8_t type, uint64_t request, size_t payload_n);
 
 /* Hello: "MRLN", u16 version min, u16 max, u8 class, u8 0, u16 0, i32 status (0: welcome; else refused, and why),
- * u64 cluster, u64 node, u64 instance, u32 format max, u32 dead_ms, u32 length + build version, u32 length + why.
- * What a later version adds comes after it and is skipped. */
+ * u64 cluster, u64 node, u64 instance, u32 format max, u32 dead_ms, u32 length + build version, u32 length + why,
+ * u64 incarnation (absent before release 0.4.0). What a later version adds comes after it and is skipped. */
 struct link_greeting {
     uint16_t version_min, version_max;
     int32_t status;

@@ -31,8 +31,9 @@ struct link {
     enum link_class class;
     enum link_state state;
     bool outgoing, closed;
-    uint64_t peer;            /* 0: accepted, not known yet */
-    struct identity_peer who; /* since TLS is ready */
+    uint64_t peer;             /* 0: accepted, not known yet */
+    uint64_t peer_incarnation; /* while it is up */
+    struct identity_peer who;  /* since TLS is ready */
     char address[160];
     unsigned dead_ms, backoff_ms;
     const struct link_events *ev;

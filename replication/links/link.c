@@ -19,7 +19,7 @@ static const char *class_name(enum link_class class)
 static void change_log(struct link *l, int status, const char *why)
 {
     bool for_operator = status == ERR_DENIED || status == ERR_CONFLICT || status == ERR_STALE ||
-                        status == ERR_VERSION || status == ERR_PROTOCOL;
+                        status == ERR_VERSION || status == ERR_PROTOCOL || status == ERR_EXISTS;
     if (status == l->logged || (status != 0 && l->logged < 0 && !for_operator))
         return;
     l->logged = status;
@@ -135,9 +135,9 @@ static void link_down(struct link *l, int status, const char *why)
     if (l->outgoing || was_up)
         change_log(l, status, text);
     else
-        log_event(status == ERR_CONFLICT || status == ERR_STALE ? LOG_ERROR
-                  : l->state == LINK_STATE_HELLO                ? LOG_INFO
-                                                                : LOG_DEBUG,
+        log_event(status == ERR_CONFLICT || status == ERR_STALE || status == ERR_EXISTS ? LOG_ERROR
+                  : l->state == LINK_STATE_HELLO                                        ? LOG_INFO
+                                                                                        : LOG_DEBUG,
                   "peer refused", LOG_U("peer", l->peer), LOG_S("link", class_name(l->class)), LOG_E("error", status),
                   LOG_S("why", text));
     if (!l->outgoing && !was_up) { /* nobody knows of it yet */
@@ -277,6 +277,7 @@ static void greet(struct link *l, int status, const char *why)
         g.cluster_id = l->id->cluster_id;
         g.hello.node_id = l->id->node_id;
         g.hello.instance = l->id->instance;
+        g.hello.incarnation = l->id->incarnation;
         g.hello.format_max = l->id->format_max;
     }
     snprintf(g.hello.version, sizeof(g.hello.version), "%s", MERLION_VERSION);
@@ -302,6 +303,7 @@ static void refuse(struct link *l, int status, const char *why)
 static void up(struct link *l, const struct link_greeting *g)
 {
     l->alive_ms = l->sent_ms = clock_steady_ms();
+    l->peer_incarnation = g->hello.incarnation;
     state_set(l, LINK_STATE_UP);
     change_log(l, 0, g->hello.version);
     if (l->outgoing) {
@@ -589,6 +591,11 @@ bool link_is_up(const struct link *l)
 uint64_t link_peer(const struct link *l)
 {
     return l->peer;
+}
+
+uint64_t link_peer_incarnation(const struct link *l)
+{
+    return l->peer_incarnation;
 }
 
 int64_t link_seen_ms(const struct link *l)

@@ -8,7 +8,7 @@
  *
  * Before the certificate was found to be a member's nothing of what the peer sends is parsed. The hello (first frame each
  * way, the dialler's first; frame.h): magic "MRLN", link version min, max, class, cluster id, node id, instance,
- * format max, build version text. The node id must be that of the certificate's member, the cluster id ours; the
+ * format max, build version text, incarnation. The node id must be that of the certificate's member, the cluster id ours; the
  * listener's ok() decides on the rest (another instance under the same id, a build that is too old). A joining node has
  * neither id yet: it proved its token, and all it may do is LINK_JOIN. A member that was given up as lost is told ERR_STALE,
  * and its hello is not read. Frame: u32 length of what follows, u8 type, u8 flags (0), u16 zero, u64 request number (0: one-way), payload. */
@@ -32,8 +32,9 @@ enum link_frame_type {
     LINK_RAFT = 2,       /* control: an encoded raft_message (replication/raft/message.h) */
     LINK_FORWARD = 3,    /* control: u64 boot, u64 seq, packed command -> LINK_ANSWER {i32 status, u64 index} */
     LINK_READ_INDEX = 4, /* control: -> LINK_ANSWER {i32 status, u64 index} */
-    LINK_TERM =
-        5, /* control: read index round: {u64 term} -> LINK_ANSWER {u64 current term, u8 promised (core/lease.c)} */
+    /* control: read index round: {u64 term, u8 no lease (absent before release 0.4.0)} -> LINK_ANSWER {u64 current term,
+     * u8 promised (core/lease.c)} */
+    LINK_TERM = 5,
     LINK_STATUS = 6,  /* control: -> LINK_ANSWER with a member_status */
     LINK_DIGEST = 7,  /* control: {u64 index} wait until applied there -> LINK_ANSWER {i32 status, u64 index, digest} */
     LINK_MEMBER = 8,  /* control: a forwarded member_request */
@@ -45,6 +46,7 @@ enum link_frame_type {
     LINK_KEPT = 14,   /* control: {u64 what I keep, u64 the most that you told me} (core/acked.c) */
     LINK_KEYS =
         15, /* control: the keys of secrets, as text -> LINK_ANSWER {u8 they are on disk, its own} (core/keys.c) */
+    LINK_RIVAL = 16,    /* control: {u64 incarnation} -> LINK_ANSWER {u8 the receiver insists} (core/duplicate.c) */
     LINK_BODY_PUT = 20, /* bulk: a blob record -> LINK_ANSWER {i32 status} after it is durable */
     /* bulk: {hash, u64 from} -> LINK_ANSWER {i32 status, u8 0, record}; {i32 0, u8 1, a piece} of a large one */
     LINK_BODY_GET = 21,
@@ -60,6 +62,7 @@ enum link_frame_type {
 struct link_hello {
     enum link_class class;
     uint64_t node_id, instance;
+    uint64_t incarnation; /* of the process; 0: an earlier release, or a joining node */
     uint32_t format_max;
     char version[32];
     bool joins; /* not on the wire: it has no certificate, and node_id is its token's name */
@@ -85,8 +88,8 @@ struct link *link_dial(uv_loop_t *loop, const struct link_identity *id, enum lin
  * Who answers at a member's address may be another instance under its id: a data folder that was set up anew, and
  * forgot what it voted for. */
 void link_set_ok(struct link *l, int (*ok)(void *arg, const struct link_hello *peer), void *arg);
-/* Outgoing: told of each attempt that ended before `up`: ERR_DENIED, ERR_CONFLICT, ERR_STALE, ERR_VERSION are the
- * peer's own words, ERR_TIMEOUT is silence, the rest is the network's. The link may be closed in it. */
+/* Outgoing: told of each attempt that ended before `up`: ERR_DENIED, ERR_CONFLICT, ERR_STALE, ERR_VERSION,
+ * ERR_EXISTS, ERR_BUSY are the peer's own words, ERR_TIMEOUT is silence, the rest is the network's. The link may be closed in it. */
 void link_set_failed(struct link *l, void (*failed)(void *arg, struct link *l, int status, const char *why), void *arg);
 /* Accepted connections of one listener. ok(): may this peer connect? 0 or err.h (it is told why and closed).
  * accepted(): a link that is up; the receiver owns it and calls link_set_events, and link_close after its down. */
@@ -107,7 +110,8 @@ bool link_is_up(const struct link *l);
 /* Another certificate may be the peer's by now, or none: goes down if so (outgoing: and dials again). */
 void link_recheck(struct link *l);
 uint64_t link_peer(const struct link *l);
-int64_t link_seen_ms(const struct link *l); /* steady clock of the last received byte, 0: never */
+uint64_t link_peer_incarnation(const struct link *l); /* of a link that is up */
+int64_t link_seen_ms(const struct link *l);           /* steady clock of the last received byte, 0: never */
 size_t link_queued(const struct link *l);
 /* One-way frame. ERR_CLOSED when down, ERR_BUSY over LINK_QUEUE_HIGH (nothing is queued then). parts are copied. */
 int link_send(struct link *l, uint8_t type, struct slice a, struct slice b);

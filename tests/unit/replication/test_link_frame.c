@@ -46,7 +46,8 @@ static void greetings(void **state)
         .status = ERR_DENIED,
         .cluster_id = 9,
         .dead_ms = 700,
-        .hello = {.class = LINK_BULK, .node_id = 4, .instance = 5, .format_max = 6, .version = "0.1\x01z"},
+        .hello =
+            {.class = LINK_BULK, .node_id = 4, .instance = 5, .incarnation = 8, .format_max = 6, .version = "0.1\x01z"},
         .why = "gone"};
     struct link_greeting out;
     struct buf b = {0};
@@ -55,14 +56,20 @@ static void greetings(void **state)
         "MRLN\1\0\3\0\2\0\0\0\xf9\xff\xff\xff\x09\0\0\0\0\0\0\0\4\0\0\0\0\0\0\0\5\0\0\0\0\0\0\0"
         "\6\0\0\0\xbc\2\0\0\5\0\0\0"
         "0.1\1z"
-        "\4\0\0\0gone";
+        "\4\0\0\0gone"
+        "\x08\0\0\0\0\0\0\0";
     assert_true(slice_eq(buf_slice(&b), slice_make(golden, sizeof golden - 1)));
-    for (size_t n = 0; n < buf_len(&b); n++)
-        assert_int_equal(link_greeting_decode(slice_first(buf_slice(&b), n), &out), ERR_PROTOCOL);
+    size_t earlier_release = buf_len(&b) - sizeof g.hello.incarnation;
+    for (size_t n = 0; n < buf_len(&b); n++) {
+        int rc = link_greeting_decode(slice_first(buf_slice(&b), n), &out);
+        assert_int_equal(rc, n == earlier_release ? 0 : ERR_PROTOCOL);
+        assert_int_equal(out.hello.incarnation, 0);
+    }
     buf_append_str(&b, "a later version's"); /* skipped */
     assert_int_equal(link_greeting_decode(buf_slice(&b), &out), 0);
     assert_string_equal(out.hello.version, "0.1?z");
     assert_string_equal(out.why, "gone");
+    assert_int_equal(out.hello.incarnation, 8);
     assert_true(out.status == ERR_DENIED && out.cluster_id == 9 && out.hello.node_id == 4 && out.hello.instance == 5);
     assert_true(out.version_max == 3 && out.dead_ms == 700 && out.hello.class == LINK_BULK &&
                 out.hello.format_max == 6);
