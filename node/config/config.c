@@ -494,7 +494,6 @@ static void defaults(struct config *c)
     c->heartbeat_ms = 100;
     c->election_ms = 500;
     c->voters = 3;
-    c->read_lease = true;
     c->disk_reserve = (uint64_t)256 << 20;
     c->trace = (uint64_t)1024 << 20;
     c->search_index = true;

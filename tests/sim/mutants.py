@@ -84,6 +84,13 @@ MUTANTS = {
     "promise-not-kept": [("replication/core/lease.c", """    return now <= r->lease.promised_ms;
 """, """    return now <= r->lease.promised_ms && r->life != CORE_RUNNING;
 """)],
+    "duplicate-accepted": [("replication/core/duplicate.c", "if (!l || link_peer_incarnation(l) == hello->incarnation)",
+                            "if (!l || link_peer_incarnation(l) != 0)")],
+    "duplicate-not-marked": [("replication/core/duplicate.c", "if (identity_duplicate(r->data_dir))", "if (!r->data_dir)")],
+    "duplicate-not-probed": [("replication/core/address_probe.c", "    return p.found;", "    return false;")],
+    "duplicate-admitted-early": [("replication/core/duplicate.c", "atomic_store(&r->admission_pending, true)",
+                                  "atomic_store(&r->admission_pending, false)")],
+    "restart-taken-for-duplicate": [("replication/core/duplicate.c", "    return ERR_BUSY;", "    return ERR_EXISTS;")],
     "uidvalidity-from-clock": [("store/apply/mailbox.c", """    int64_t now = s->st.time_ms / 1000;
 """, "    " + CLOCK + """
     int64_t now = clock_wall_ms() / 1000;

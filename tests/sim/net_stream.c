@@ -86,6 +86,15 @@ int stream_tls_accept(struct stream *s, SSL_CTX *ctx)
     return 0;
 }
 
+/* From `connected`: the handshake goes on with the certificate that has come already. */
+int stream_tls_connect(struct stream *s, SSL_CTX *ctx, const char *server_name)
+{
+    (void)server_name;
+    s->context = (struct sim_context *)ctx;
+    s->connected = NULL;
+    return 0;
+}
+
 SSL *stream_ssl(struct stream *s)
 {
     return (SSL *)s;
@@ -168,6 +177,8 @@ static void certificate_take(struct stream *s, const struct sim_cert *cert)
 {
     if (s->tls)
         return;
+    if (!s->context)
+        s->connected(s->arg); /* starts TLS */
     struct sim_cert own;
     s->peer = *cert;
     if (!sim_cert_take(s->context, &s->peer)) {

@@ -74,6 +74,8 @@ void script_main(void *arg)
     plan_draw();
     cluster_form();
     clients_begin();
+    if (sim_chance(100000))
+        fault_clone();
     faults_run();
     faults_heal();
     settle();

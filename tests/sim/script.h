@@ -80,6 +80,7 @@ struct plan {
     unsigned copy_ms; /* each part of a copied state takes so long: mail comes in meanwhile */
     bool upgrade;     /* nodes start with an earlier build or this one, in turn, until the newer format is in force */
     bool large_bodies, early, collect;
+    bool read_lease; /* else every read takes a read-index round */
     unsigned
         janitor_stalls_ppm;  /* chance that the janitor stands still between its look at the state and what follows */
     unsigned weight[FAULTS]; /* 0: none of these */
@@ -146,6 +147,9 @@ const struct body_hash *janitor_looks_at(void);
 
 /* ---- script_depose.c ---- */
 void fault_depose(void);
+
+/* ---- script_clone.c ---- */
+void fault_clone(void); /* while no other fault is under way */
 
 /* ---- script.c ---- */
 void script_main(void *arg);

@@ -423,6 +423,8 @@ void plan_draw(void)
     for (unsigned i = 0; i < FAULTS; i++)
         if (sim_chance(faults[i].chance_ppm))
             plan.weight[i] = (unsigned)sim_between(1, faults[i].weight);
+    /* That fault is aimed at leases. */
+    plan.read_lease = sim_chance(plan.weight[FAULT_DEPOSE] ? 800000 : 300000);
     if (!plan.collect) /* nobody minds */
         plan.weight[FAULT_HOURS] = 0;
     if (sim_chance(400000)) {

@@ -160,6 +160,7 @@ static int parts_open(struct sim_node *n, struct store **s_r, struct blob_log **
                                     .replace_after_ms = plan.replace_after_ms,
                                     .prefer_after_ms = plan.prefer_after_ms,
                                     .zone = zone_of(n),
+                                    .no_read_lease = !plan.read_lease,
                                     .format_max = n->format_max,
                                     .disk_reserve_bytes = RESERVE_BYTES,
                                     .arg = n,

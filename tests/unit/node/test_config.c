@@ -70,6 +70,7 @@ static void test_good(void **state)
     assert_string_equal(c->hostname, "n1");
     assert_string_equal(c->peer_advertise, "127.0.0.1:1");
     assert_int_equal(c->heartbeat_ms, 50);
+    assert_false(c->read_lease); /* reads must not depend on clocks by default */
     assert_int_equal(c->disk_reserve, 3 << 20);
     assert_string_equal(c->queue_resolvers, "127.0.0.1:53, [::1]:53");
     assert_true(c->queue_dnssec);
