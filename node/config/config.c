@@ -514,7 +514,6 @@ static void defaults(struct config *c)
     c->election_ms = 500;
     c->quorum_timeout_s = UINT_MAX; /* derived from election_ms */
     c->voters = 3;
-    c->read_lease = true;
     c->disk_reserve = (uint64_t)256 << 20;
     c->trace = (uint64_t)1024 << 20;
     c->search_index = true;

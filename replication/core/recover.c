@@ -157,8 +157,10 @@ int replication_recover(const char *data_dir, const char *advertise, struct stor
         return rc;
     if ((rc = others_give_up(data_dir, &id, e)) == 0 && (rc = identity_alone_set(data_dir, e)) == 0)
         rc = new_log_begin(data_dir, id.node_id, advertise, s, e);
-    if (rc == 0)
+    if (rc == 0) {
         identity_given_up_clear(data_dir);
+        identity_duplicate_clear(data_dir);
+    }
     identity_close(&id);
     return rc;
 }

@@ -83,6 +83,7 @@ struct plan {
     uint32_t old_format; /* the newest that the earlier build knows */
     bool restore;        /* a backup is made on the way, and restored in the end */
     bool large_bodies, early, collect;
+    bool read_lease; /* else every read takes a read-index round */
     unsigned
         janitor_stalls_ppm;  /* chance that the janitor stands still between its look at the state and what follows */
     unsigned weight[FAULTS]; /* 0: none of these */
@@ -155,6 +156,9 @@ void fault_poison(void);
 bool command_is_poison(const Merlion__Command *c);
 /* Before a node starts: skips the command at which it exited, if any. */
 int poison_skip(const char *dir, const struct store_options *o, struct err_detail *e);
+
+/* ---- script_clone.c ---- */
+void fault_clone(void); /* while no other fault is under way */
 
 /* ---- script.c ---- */
 void script_main(void *arg);
