@@ -11,7 +11,7 @@
  *
  * At open the segments are read from that position on; a torn tail (no sync was answered for it) is cut off. A damaged
  * record with a whole one after it is no torn tail: it is skipped, logged, and noted as missing when its header is
- * whole.
+ * whole. Before that the index is compared with the files: bodies in a missing or truncated one are marked as missing.
  *
  * After a crash: bodies are as durable as was answered. Notes of missing bodies may be a second old: blob_recheck_needed
  * says that references have to be compared with bodies again.
@@ -155,6 +155,10 @@ bool blob_range_at_hand(struct blob_log *b, const struct body_hash *hash, uint64
 int blob_record_read(struct blob_log *b, const struct body_hash *hash, struct bytes **record_r);
 bool blob_has(struct blob_log *b, const struct body_hash *hash);
 bool blob_waits(struct blob_log *b, const struct body_hash *hash); /* its record is in memory, to be appended */
+/* Reads a body from the disk, bypassing the page cache, and compares it with its checksums and SHA-256. Blocks; any thread.
+ * 0: intact, still queued for writing, or rewritten from a copy in memory. ERR_NOTFOUND: not in the index. ERR_CORRUPT: it is
+ * marked as missing now. Any other error: it could not be checked, or not be rewritten. */
+int blob_verify(struct blob_log *b, const struct body_hash *hash);
 /* The state refers to it from this time of its on. ERR_NOTFOUND: it is not here. Durable a little later, when the state
  * itself keeps the body. */
 int blob_keep(struct blob_log *b, const struct body_hash *hash, int64_t until_ms);
@@ -190,6 +194,16 @@ void blob_state_replaced(struct blob_log *b);
 int blob_check(struct blob_log *b, const struct store_watch *watch, struct err_detail *e);
 /* Without opening it. live: another process may have it open. */
 int blob_check_files(const char *dir, bool live, const struct store_watch *watch, struct err_detail *e);
+
+struct blob_audit {
+    uint64_t bodies;     /* that the metadata store refers to */
+    uint64_t missing;    /* of those, not in the index */
+    uint64_t unreadable; /* in the index, but corrupt or in a missing or truncated file */
+    uint32_t segment;    /* of the first unreadable one */
+};
+/* Verifies all referenced bodies in a data directory whose metadata and index have passed their checks. Changes nothing;
+ * keeps all hashes in memory. live: as above. ERR_CORRUPT: DIR/bodies is gone; other errors: it could not finish. */
+int blob_audit(const char *dir, bool live, struct blob_audit *result_r, struct err_detail *e);
 
 struct blob_stats {
     uint64_t bodies, bytes, segments, appends, syncs, corrupt;

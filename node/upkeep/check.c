@@ -119,6 +119,21 @@ static int say(int rc, int damaged_code, const char *what, const struct err_deta
     return rc == 0 ? CHECK_WHOLE : rc == ERR_CORRUPT ? damaged_code : CHECK_FAILED;
 }
 
+static int bodies_check(const char *data, bool live)
+{
+    struct blob_audit a;
+    struct err_detail e = {""};
+    char where[64] = "";
+    int rc = blob_audit(data, live, &a, &e);
+    if (rc == 0 && a.unreadable)
+        snprintf(where, sizeof where, " (the first in bodies/%08u.seg)", a.segment);
+    if (rc == 0 && (a.missing || a.unreadable))
+        rc = err_set(&e, ERR_CORRUPT, "of %llu, %llu are missing and %llu are unreadable%s",
+                     (unsigned long long)a.bodies, (unsigned long long)a.missing, (unsigned long long)a.unreadable,
+                     where);
+    return say(rc, CHECK_BODIES_DAMAGED, "message bodies", &e);
+}
+
 int check_command(const struct config *c)
 {
     bool live;
@@ -127,5 +142,7 @@ int check_command(const struct config *c)
         return CHECK_FAILED;
     int state = say(store_check_files(c->data, live, NULL, &e), CHECK_STATE_DAMAGED, "state", &e);
     int index = say(blob_check_files(c->data, live, NULL, &e), CHECK_INDEX_DAMAGED, "index of bodies", &e);
+    if (state == CHECK_WHOLE && index == CHECK_WHOLE)
+        return bodies_check(c->data, live);
     return state == CHECK_STATE_DAMAGED || index == CHECK_WHOLE ? state : index;
 }

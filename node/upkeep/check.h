@@ -24,7 +24,7 @@ struct checker *checker_start(struct store *s, struct blob_log *b, unsigned inte
 void checker_stop(struct checker **c);
 
 /* `maild check`: says on standard output what it found. Returns the exit code: */
-enum { CHECK_WHOLE = 0, CHECK_FAILED = 1, CHECK_STATE_DAMAGED = 3, CHECK_INDEX_DAMAGED = 4 };
+enum { CHECK_WHOLE = 0, CHECK_FAILED = 1, CHECK_STATE_DAMAGED = 3, CHECK_INDEX_DAMAGED = 4, CHECK_BODIES_DAMAGED = 5 };
 int check_command(const struct config *c);
 
 #endif

@@ -91,6 +91,8 @@ int blob_open(const char *dir, const struct blob_options *o, struct blob_log **b
     if (!err)
         err = index_err;
     if (!err)
+        err = blob_reconcile(b, e);
+    if (!err)
         err = blob_recover(b, e);
     if (!err)
         err = active_hold(b, e);

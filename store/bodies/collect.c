@@ -126,14 +126,19 @@ struct moves {
     int err;
 };
 
-static void moves_run(struct blob_log *b, struct moves *m)
+void blob_moves_run(struct blob_log *b, struct blob_move *moves, size_t n)
 {
-    for (size_t i = 0; i < m->n; i++)
-        blob_writer_queue(b, &m->move[i].append);
+    for (size_t i = 0; i < n; i++)
+        blob_writer_queue(b, &moves[i].append);
     pthread_mutex_lock(&b->lock);
     while (b->moves)
         pthread_cond_wait(&b->moved, &b->lock);
     pthread_mutex_unlock(&b->lock);
+}
+
+static void moves_run(struct blob_log *b, struct moves *m)
+{
+    blob_moves_run(b, m->move, m->n);
     for (size_t i = 0; i < m->n; i++) {
         if (m->move[i].append.status)
             m->err = m->move[i].append.status;

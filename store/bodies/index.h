@@ -48,6 +48,8 @@ struct blob_index {
 
 /* Opens; the thread starts with index_start, when the segments have been replayed. */
 int index_open(struct blob_index *x, const char *dir, bool no_sync, struct err_detail *e);
+/* For index_get alone, while another process may be writing. Call index_close even when it fails. */
+int index_open_read_only(struct blob_index *x, const char *dir, struct err_detail *e);
 void index_start(struct blob_index *x);
 /* Last step, marks it as closed. */
 void index_close(struct blob_index *x);

@@ -77,7 +77,7 @@ abort:
     return rc;
 }
 
-static int env_open(struct blob_index *x, const char *dir, bool no_sync)
+static int env_open(struct blob_index *x, const char *dir, unsigned flags)
 {
     int rc = mdb_env_create(&x->env);
     if (rc == 0)
@@ -87,7 +87,7 @@ static int env_open(struct blob_index *x, const char *dir, bool no_sync)
     if (rc == 0)
         rc = mdb_env_set_maxreaders(x->env, READERS_MAX);
     if (rc == 0)
-        rc = mdb_env_open(x->env, dir, MDB_NOTLS | (no_sync ? MDB_NOSYNC : 0), 0600);
+        rc = mdb_env_open(x->env, dir, MDB_NOTLS | flags, 0600);
     return rc;
 }
 
@@ -114,16 +114,38 @@ static int damage_clear(const char *dir, struct err_detail *e)
     return rc ? err_set(e, rc, "%s: %s", dir, found.text) : 0;
 }
 
-int index_open(struct blob_index *x, const char *dir, bool no_sync, struct err_detail *e)
+static void locks_init(struct blob_index *x)
 {
     pthread_rwlock_init(&x->lock, NULL);
     pthread_mutex_init(&x->step_lock, NULL);
     pthread_mutex_init(&x->wait_lock, NULL);
     wait_init(&x->wait);
+}
+
+int index_open_read_only(struct blob_index *x, const char *dir, struct err_detail *e)
+{
+    MDB_txn *txn;
+    locks_init(x);
+    atomic_store(&x->missing_n, 1); /* unknown, so every look-up consults that table */
+    int rc = env_open(x, dir, MDB_RDONLY);
+    if (rc == 0 && (rc = mdb_txn_begin(x->env, NULL, MDB_RDONLY, &txn)) == 0) {
+        if ((rc = mdb_dbi_open(txn, "bodies", 0, &x->bodies)) == 0 &&
+            (rc = mdb_dbi_open(txn, "missing", 0, &x->missing)) == 0 &&
+            (rc = mdb_dbi_open(txn, "local", 0, &x->local)) == 0 && (rc = state_get(x, txn)) == 0)
+            rc = mdb_txn_commit(txn);
+        else
+            mdb_txn_abort(txn);
+    }
+    return rc ? err_set(e, ERR_IO, "cannot open the index in %s: %s", dir, mdb_strerror(rc)) : 0;
+}
+
+int index_open(struct blob_index *x, const char *dir, bool no_sync, struct err_detail *e)
+{
+    locks_init(x);
     int rc = damage_clear(dir, e);
     if (rc)
         return rc;
-    rc = env_open(x, dir, no_sync);
+    rc = env_open(x, dir, no_sync ? MDB_NOSYNC : 0);
     if (rc == 0)
         rc = databases_open(x);
     if (rc)

@@ -52,6 +52,12 @@ struct blob_log {
 
 /* recover.c: replays the segments behind the index's position, cuts a torn tail off. */
 int blob_recover(struct blob_log *b, struct err_detail *e);
+/* reconcile.c: marks bodies in missing or truncated files as missing. Before blob_recover. */
+int blob_reconcile(struct blob_log *b, struct err_detail *e);
+/* verify.c: as blob_verify, but it changes nothing. dir_fd: of the segments. *row_r: the row that the result is about. */
+int blob_row_verify(struct blob_index *x, int dir_fd, const struct body_hash *hash, struct blob_row *row_r);
+/* collect.c: queues the moves and waits for them. */
+void blob_moves_run(struct blob_log *b, struct blob_move *moves, size_t n);
 /* writer.c */
 void blob_writer_start(struct blob_log *b);
 void blob_writer_stop(struct blob_log *b);

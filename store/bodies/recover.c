@@ -151,10 +151,11 @@ static int recover_one(struct blob_log *b, struct segment *s, uint64_t from, boo
     int err = head_check(b, s, last, &gone, e);
     if (err || gone)
         return err;
-    if (from > atomic_load(&s->end)) { /* lost bytes that were synced: reading will find which bodies they were */
+    if (from > atomic_load(&s->end)) { /* lost bytes that were synced: blob_reconcile has marked their bodies */
         log_event(LOG_ERROR, "segment is shorter than it was", LOG_U("segment", s->number));
         atomic_store(&b->index.recheck, true);
-        from = record_padded(atomic_load(&s->end));
+        from = SEGMENT_HEADER_SIZE; /* to cut off a partial record, whose length would span the next ones appended */
+        again = true;
     }
     err = replay(b, s, from, last, again, &end);
     if (err)

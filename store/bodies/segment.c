@@ -316,7 +316,7 @@ uint64_t segment_remove(struct segment_set *set, uint32_t number)
     uint64_t freed = 0;
     char name[NAME_SIZE];
     name_of(number, name);
-    if (unlinkat(set->dir_fd, name, 0) != 0) {
+    if (unlinkat(set->dir_fd, name, 0) != 0 && errno != ENOENT) {
         log_event(LOG_WARN, "segment not removed", LOG_S("file", name), LOG_S("why", strerror(errno)));
         return 0;
     }
@@ -344,6 +344,14 @@ int segment_open_direct(struct segment_set *set, const struct segment *s)
     char name[NAME_SIZE];
     name_of(s->number, name);
     return openat(set->dir_fd, name, O_WRONLY | O_DIRECT | O_CLOEXEC);
+}
+
+int segment_open_uncached(int dir_fd, uint32_t number)
+{
+    char name[NAME_SIZE];
+    name_of(number, name);
+    int fd = openat(dir_fd, name, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    return fd < 0 && errno == EINVAL ? openat(dir_fd, name, O_RDONLY | O_CLOEXEC) : fd;
 }
 
 int file_write_error(int value)

@@ -27,6 +27,7 @@ struct segment {
     bool removed;
     struct list opened;   /* set.opened, while its file is open */
     _Atomic uint64_t end; /* bytes in it that are whole and synced */
+    _Atomic bool sealed;  /* its file is corrupt or deleted: the writer starts a new one */
 };
 
 struct segment_set {
@@ -67,6 +68,8 @@ uint64_t segment_remove(struct segment_set *set, uint32_t number);
 int segment_header_check(int fd, uint32_t number);
 /* Its file once more, for writes around the page cache; the caller closes it. -1: that cannot be had here, or not now. */
 int segment_open_direct(struct segment_set *set, const struct segment *s);
+/* Opens a segment file for reading, with O_DIRECT where the file system supports it. -1 and errno on failure. */
+int segment_open_uncached(int dir_fd, uint32_t number);
 
 /* All n bytes at the offset, or ERR_CORRUPT (shorter, or the disk cannot read it). */
 int file_read(int fd, void *out, size_t n, uint64_t offset);

@@ -79,7 +79,8 @@ static enum verdict judge(struct blob_log *b, struct group *g, struct item *it)
 static bool fits(const struct blob_log *b, const struct group *g, uint64_t length)
 {
     uint64_t end = b->active ? atomic_load(&b->active->end) + g->bytes : 0;
-    return b->active && (end + length <= b->o.segment_bytes || end == SEGMENT_HEADER_SIZE);
+    return b->active && !atomic_load(&b->active->sealed) &&
+           (end + length <= b->o.segment_bytes || end == SEGMENT_HEADER_SIZE);
 }
 
 static int roll(struct blob_log *b)
