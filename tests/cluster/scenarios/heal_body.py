@@ -54,7 +54,7 @@ def read_all(node, user, messages):
 
 
 def run(t):
-    cluster = t.cluster()
+    cluster = t.cluster(settings=["store.scrub_interval_s=0"])  # a client's read must find the damage
     user = cluster.add_users(1)[0]
     messages = [make_message(f"heal-{where}-{i}", size) for where in ("start", "middle", "end") for i, size in enumerate(SIZES)]
     c = Imap(cluster.nodes[0], user)

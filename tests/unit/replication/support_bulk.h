@@ -54,6 +54,8 @@ int put_wait(struct cluster *c, unsigned at, unsigned seed, size_t n, int64_t ms
 int get_wait(struct cluster *c, unsigned at, const struct body_hash *hash, int64_t ms, struct bytes **body_r);
 /* On that node alone. */
 void own_append(struct cluster *c, unsigned at, unsigned seed, size_t n, struct body_hash *hash_r);
+/* An account with these n messages. */
+void deliver_all(struct fx *f, struct body_hash *hash, unsigned n, size_t size);
 
 #define WAIT_UNTIL(cond, ms)                                                                                           \
     do {                                                                                                               \

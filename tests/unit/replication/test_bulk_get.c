@@ -150,31 +150,6 @@ static void damage_heals(void **state)
     bytes_unref(&body);
 }
 
-/* An account with these n messages. */
-static void deliver_all(struct fx *f, struct body_hash *hash, unsigned n, size_t size)
-{
-    assert_int_equal(fx_domain(f, "example.org", NULL), 0);
-    uint64_t account = fx_user(f, "a@example.org", 0);
-    for (unsigned i = 0; i < n; i++) {
-        Merlion__Body body = MERLION__BODY__INIT;
-        Merlion__Deliver deliver = MERLION__DELIVER__INIT;
-        Merlion__Command command = MERLION__COMMAND__INIT;
-        body.hash = (ProtobufCBinaryData){.data = hash[i].b, .len = BODY_HASH_SIZE};
-        body.size = size;
-        body.until_ms = INT64_MAX;
-        deliver.body = &body;
-        deliver.accounts = &account;
-        deliver.n_accounts = 1;
-        deliver.internal_ms = f->time_ms;
-        command.op_case = MERLION__COMMAND__OP_DELIVER;
-        command.deliver = &deliver;
-        assert_int_equal(fx_run(f, &command), 0);
-    }
-    struct store_stats st;
-    store_stats(f->s, &st);
-    assert_int_equal(st.bodies, n);
-}
-
 /* The notes of missing bodies were lost in a crash, or never written. */
 static void references_are_rechecked(void **state)
 {
