@@ -1,0 +1,33 @@
+/* Repair of message bodies from a backup, in a running cluster. Bodies are named by their hash, so storing one again
+ * changes no mailbox. Belongs to the thread of the restore; all calls block. */
+#ifndef NODE_BACKUP_REPAIR_H
+#define NODE_BACKUP_REPAIR_H
+
+#include "node/backup/writes.h"
+#include "store/backup.h"
+
+enum { REPAIR_BATCH = 32 };
+
+/* The caller sets the first five members and zeroes the rest. */
+struct repair {
+    struct services *services;
+    struct backup *backup;
+    struct store_view *view; /* of the backup's metadata */
+    const struct backup_watch *watch;
+    struct err_detail *e;
+    uint64_t repaired; /* bodies that are on a majority of the voters again */
+
+    struct body_hash hash[REPAIR_BATCH];
+    struct write_body body[REPAIR_BATCH];
+    unsigned n;
+    uint64_t bytes;
+};
+
+/* Verifies this node's copy of a body, and replaces it from the backup if it is absent or corrupt. ERR_NOTFOUND: the
+ * backup has no intact copy either. Other errors have their text in e. */
+int repair_body(struct repair *r, const struct body_hash *hash);
+/* Always call it, with the status of the restore so far, which it returns unless that is 0. Stores what is pending and,
+ * if the cluster has lost bodies, repairs those too: their messages may be in another mailbox, deleted or queued. */
+int repair_finish(struct repair *r, int status);
+
+#endif
