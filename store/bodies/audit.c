@@ -42,9 +42,9 @@ static int bodies_audit(struct audit *a, const char *dir, struct slice hashes, s
     if (a->dir_fd < 0)
         return err_set(e, errno == ENOENT ? ERR_CORRUPT : ERR_IO, "cannot open %s: %s", path, strerror(errno));
     int err = 0;
-    for (; hashes.n && !err; hashes = slice_from(hashes, BODY_HASH_SIZE)) {
+    for (size_t at = 0; at < hashes.n && !err; at += BODY_HASH_SIZE) {
         struct body_hash hash;
-        memcpy(hash.b, hashes.p, BODY_HASH_SIZE);
+        memcpy(hash.b, hashes.p + at, BODY_HASH_SIZE);
         err = body_audit(a, &hash);
     }
     close(a->dir_fd);
@@ -59,11 +59,12 @@ int blob_audit(const char *dir, bool live, struct blob_audit *result_r, struct e
     *result_r = (struct blob_audit){0};
     snprintf(path, sizeof path, "%s/local", dir);
     int err = references_read(dir, live, &hashes, e);
-    if (!err && buf_len(&hashes)) {
+    struct slice all = buf_slice(&hashes);
+    if (!err && all.p && all.n) {
         err = index_open_read_only(&a.index, path, e);
         a.index_complete = !live && !atomic_load(&a.index.recheck);
         if (!err)
-            err = bodies_audit(&a, dir, buf_slice(&hashes), e);
+            err = bodies_audit(&a, dir, all, e);
         index_close(&a.index);
     }
     buf_close(&hashes);
