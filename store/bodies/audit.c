@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* On a running node a missing body is usually in transit: it gets this long to arrive. */
+/* On a running node a missing body is usually in transit, and the index on disk shows a repair a second late. */
 enum { TRANSIT_TRIES = 25, TRANSIT_US = 200 * 1000 };
 
 struct audit {
@@ -22,10 +22,10 @@ struct audit {
 static int body_audit(struct audit *a, const struct body_hash *hash)
 {
     struct blob_row row;
-    int err;
-    while ((err = blob_row_verify(&a->index, a->dir_fd, hash, &row)) == ERR_NOTFOUND && row.missing && a->tries_left) {
-        a->tries_left--;
+    int err = blob_row_verify(&a->index, a->dir_fd, hash, &row);
+    for (; a->tries_left && (err == ERR_CORRUPT || (err == ERR_NOTFOUND && row.missing)); a->tries_left--) {
         usleep(TRANSIT_US);
+        err = blob_row_verify(&a->index, a->dir_fd, hash, &row);
     }
     a->result->bodies++;
     a->result->missing += err == ERR_NOTFOUND && (row.missing || a->index_complete);
