@@ -239,12 +239,16 @@ static void data_print(const struct options *o, const json_t *data)
 /* What was shown may be bad news, which a script is to see from the exit code. */
 static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
 {
+    bool lost = json_integer_value(json_object_get(data, "lost")) > 0;
+
     if (strcmp(o->verb->name, "status") == 0)
         return !json_string_value(json_object_get(data, "leader"))      ? CTL_UNAVAILABLE
                : json_array_size(json_object_get(data, "problems")) > 0 ? CTL_FAILED
                                                                         : CTL_OK;
     if (strcmp(o->verb->name, "backup verify") == 0)
-        return json_integer_value(json_object_get(data, "damaged")) ? CTL_FAILED : CTL_OK;
+        return json_integer_value(json_object_get(data, "damaged")) || lost ? CTL_FAILED : CTL_OK;
+    if (strcmp(o->verb->name, "verify") == 0 && lost)
+        return CTL_FAILED;
     if (strcmp(o->verb->name, "domain check") == 0)
         return json_integer_value(json_object_get(data, "missing")) ||
                        json_integer_value(json_object_get(data, "wrong"))

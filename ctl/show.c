@@ -152,12 +152,38 @@ static void status_head(const json_t *data, struct buf *out)
         buf_append_str(out, "no leader: writes wait until a majority of voters is reachable\n\n");
 }
 
+/* "Last body scrub: n1 2d ago, n2 9d ago (current pass 42%), n3 none yet" */
+static void scrub_foot(const json_t *data, struct buf *out)
+{
+    size_t i, shown = 0;
+    json_t *member;
+
+    json_array_foreach(json_object_get(data, "members"), i, member)
+    {
+        const json_t *scrub = json_object_get(member, "scrub"), *age = json_object_get(scrub, "age_ms");
+        const char *name = json_string_value(json_object_get(member, "name"));
+        double total = json_number_value(json_object_get(scrub, "total"));
+        if (!name || !json_is_object(scrub))
+            continue;
+        buf_printf(out, "%s%s ", shown++ ? ", " : "\nLast body scrub: ", name);
+        if (json_is_integer(age))
+            show_duration(json_integer_value(age), out);
+        buf_append_str(out, json_is_integer(age) ? " ago" : "none yet");
+        if (total > 0)
+            buf_printf(out, " (current pass %.0f%%)",
+                       100 * json_number_value(json_object_get(scrub, "checked")) / total);
+    }
+    if (shown)
+        buf_append_byte(out, '\n');
+}
+
 static void status_foot(const json_t *data, struct buf *out)
 {
     const json_t *problems = json_object_get(data, "problems");
     size_t i;
     json_t *problem;
 
+    scrub_foot(data, out);
     if (json_array_size(problems) > 0)
         buf_append_str(out, "\n");
     json_array_foreach(problems, i, problem)
@@ -181,6 +207,11 @@ static void verify_foot(const json_t *data, struct buf *out)
         text =
             "\nNot all replicas could be compared; those that were are the same. See mailctl status, then try again.\n";
     buf_append_str(out, text);
+    json_int_t lost = json_integer_value(json_object_get(data, "lost"));
+    if (lost)
+        buf_printf(out,
+                   "MESSAGE BODIES ARE LOST: no reachable node has %lld of them. Repair them with mailctl restore.\n",
+                   (long long)lost);
 }
 
 /* One row, a line for each column. */

@@ -74,6 +74,12 @@ groups:
         annotations:
           summary: "{{ $value }} messages have no text on any node that answers"
           description: "Bring the missing nodes back. If that is not possible, bring the messages back from a backup: mailctl restore."
+      - alert: MerlionScrubOverdue
+        expr: merlion_scrub_age_seconds > 21 * 86400
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has not completed a scrub of its message bodies for {{ $value | humanizeDuration }}"
+          description: "mailctl status shows the progress. Raise scrub_rate_mb or lower scrub_interval_s in maild.conf, and search the log for scrub."
       - alert: MerlionDiskFails
         expr: increase(merlion_blob_corrupt_total[1h]) > 0
         labels: { severity: ticket }

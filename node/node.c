@@ -242,6 +242,8 @@ static int become_member(void *node, struct err_detail *e)
         .no_read_lease = !c->read_lease,
         .disk_reserve_bytes = c->disk_reserve,
         .state_max_bytes = c->state_max,
+        .scrub_bytes_per_s = c->scrub_rate,
+        .scrub_interval_s = c->scrub_interval_s,
         .arg = n,
         .changed = changed,
         .account_barred = account_barred,

@@ -44,6 +44,8 @@ struct replication_config {
     unsigned format_max; /* as if this build knew no newer format; 0: all that it does. For tests of upgrades */
     uint64_t disk_reserve_bytes; /* free space below which new mail is refused and leadership given away */
     uint64_t state_max_bytes;    /* of the state, above which new mail is refused; 0: the disk alone limits it */
+    uint64_t scrub_bytes_per_s;  /* read rate of the background scrub of message bodies */
+    unsigned scrub_interval_s;   /* between its passes; 0: no scrub */
     /* Called (core thread) on events; must not block. */
     void *arg;
     /* Applier thread (store_events). by.seq: the command's number (propose.seq) if it came by replication_propose here, else 0. */
@@ -244,6 +246,13 @@ struct member_load {
     uint64_t taken, sent; /* since its start: messages from clients, recipients elsewhere that it delivered to */
     uint64_t disk_free, disk_size;
 };
+/* The background scrub of a node's message bodies. Times are by that node's wall clock. */
+struct scrub_status {
+    bool enabled;
+    uint64_t checked, total; /* bodies of the current pass; total 0: between passes */
+    int64_t completed_ms;    /* end of the last complete pass; 0: none yet */
+    int64_t first_ms;        /* since when the node has been waiting for its first one; not sent to peers */
+};
 struct member_status {
     uint64_t id;
     char name[64], address[128], version[32], hostname[254]; /* hostname: "" of one that does not answer */
@@ -259,6 +268,8 @@ struct member_status {
     /* "ok", "syncing", "healing", "unreachable", "catching-up", "draining", "disk-full", "state-full", "memory-full", … */
     char state[24];
     struct member_load load;
+    struct scrub_status scrub;
+    int64_t clock_ms;    /* its wall clock; 0: it did not answer */
     char problems[1024]; /* what is wrong with it beyond that, in words; "": nothing */
 };
 struct replication_status {
@@ -290,6 +301,7 @@ struct replication_now {
     bool healing; /* not level, as a damaged state was set aside at the start */
     uint64_t id, cluster_id, leader, term, commit, applied;
     uint64_t missing, lost; /* as member_status has them */
+    struct scrub_status scrub;
     uint64_t proposals, entries, forwards, elections, read_barriers, transfers, oldest_write_ms;
     int role;
     unsigned voters, voters_reachable; /* who vote; those that this node has a link to, itself included */

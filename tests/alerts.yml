@@ -20,6 +20,7 @@ tests:
       - { series: 'merlion_replicas_differ{job="merlion",instance="n1"}', values: 0x600 }
       - { series: 'merlion_bodies_lost{job="merlion",instance="n1"}', values: 0x600 }
       - { series: 'merlion_blob_corrupt_total{job="merlion",instance="n1"}', values: 2x600 }
+      - { series: 'merlion_scrub_age_seconds{job="merlion",instance="n1"}', values: 700000x600 }
       - { series: 'merlion_disk_full{job="merlion",instance="n1"}', values: 0x600 }
       - { series: 'merlion_disk_free_bytes{job="merlion",instance="n1"}', values: 500000000000-1000000x600 }
       - { series: 'merlion_commit_seconds_bucket{job="merlion",instance="n1",le="0.01"}', values: 0+1000x600 }
@@ -99,6 +100,7 @@ tests:
       - { series: 'merlion_replicas_differ{job="merlion",instance="n1"}', values: 1x200 }
       - { series: 'merlion_bodies_lost{job="merlion",instance="n1"}', values: 3x200 }
       - { series: 'merlion_blob_corrupt_total{job="merlion",instance="n1"}', values: 0+1x200 }
+      - { series: 'merlion_scrub_age_seconds{job="merlion",instance="n1"}', values: 2000000x200 }
       - { series: 'merlion_state_full{job="merlion",instance="n1"}', values: 1x200 }
       - { series: 'merlion_disk_free_bytes{job="merlion",instance="n1"}', values: 100000000000-200000000x200 }
       - { series: 'process_open_fds{job="merlion",instance="n1"}', values: 900x200 }
@@ -113,6 +115,7 @@ tests:
           - { labels: '{alertname="MerlionReplicasDiffer"}', value: 1 }
           - { labels: '{alertname="MerlionMailLost"}', value: 1 }
           - { labels: '{alertname="MerlionDiskFails"}', value: 1 }
+          - { labels: '{alertname="MerlionScrubOverdue"}', value: 1 }
           - { labels: '{alertname="MerlionRefusesMail"}', value: 1 }
           - { labels: '{alertname="MerlionDiskFillsUp"}', value: 1 }
           - { labels: '{alertname="MerlionFilesScarce"}', value: 1 }

@@ -38,6 +38,12 @@ static void backup_work(struct job *j)
     f->answer = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "point", r.name, "messages", (json_int_t)r.bodies,
                           "added", (json_int_t)r.added, "added_bytes", (json_int_t)r.added_bytes, "state_bytes",
                           (json_int_t)r.state_bytes, "lost", (json_int_t)r.lost, "removed", (json_int_t)r.removed);
+    if (r.lost)
+        json_object_set_new(
+            f->answer, "notes",
+            json_pack("[o]", json_sprintf("WARNING: this backup is incomplete. No reachable node has the "
+                                          "bodies of %llu messages; see mailctl status.",
+                                          (unsigned long long)r.lost)));
 }
 
 static void point_add(void *arg, const struct backup_point *p)
@@ -93,8 +99,9 @@ static void restore_work(struct job *j)
     log_event(LOG_INFO, "restored from a backup", LOG_S("user", f->address), LOG_U("messages", r.restored),
               LOG_E("status", f->status));
     if (f->status == 0)
-        f->answer = json_pack("{s:I, s:I, s:I, s:b}", "restored", (json_int_t)r.restored, "present",
-                              (json_int_t)r.present, "lost", (json_int_t)r.lost, "account_made", r.account_made);
+        f->answer =
+            json_pack("{s:I, s:I, s:I, s:I, s:b}", "restored", (json_int_t)r.restored, "present", (json_int_t)r.present,
+                      "repaired", (json_int_t)r.repaired, "lost", (json_int_t)r.lost, "account_made", r.account_made);
 }
 
 /* ---- main loop ---- */

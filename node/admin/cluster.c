@@ -138,6 +138,19 @@ static const char *role_name(int role)
     return role == 0 ? "standby" : role == 1 ? "voter" : role == 2 ? "spare" : "invited";
 }
 
+/* Null for a node that does not scrub, or did not answer. */
+static json_t *scrub_json(const struct member_status *m)
+{
+    const struct scrub_status *s = &m->scrub;
+    if (!s->enabled)
+        return json_null();
+    json_t *age = s->completed_ms <= 0
+                      ? json_null()
+                      : json_integer(m->clock_ms > s->completed_ms ? m->clock_ms - s->completed_ms : 0);
+    return json_pack("{s:I, s:I, s:o}", "checked", (json_int_t)s->checked, "total", (json_int_t)s->total, "age_ms",
+                     age);
+}
+
 static json_t *member_json(const struct replication_status *s, const struct member_status *m)
 {
     char id[21];
@@ -152,6 +165,7 @@ static json_t *member_json(const struct replication_status *s, const struct memb
     json_object_set_new(row, "missing", known ? json_integer((json_int_t)m->missing) : json_null());
     json_object_set_new(row, "lost", known ? json_integer((json_int_t)m->lost) : json_null());
     json_object_set_new(row, "uptime_ms", known ? json_integer(m->uptime_ms) : json_null());
+    json_object_set_new(row, "scrub", scrub_json(m));
     return row;
 }
 
@@ -223,6 +237,7 @@ static void verify_got(struct task *t)
     }
     json_t *members = json_array();
     bool same = true, complete = true;
+    uint64_t lost = 0;
     const struct member_status *first = NULL;
     for (unsigned i = 0; i < s->n; i++) {
         const struct member_status *m = &s->members[i];
@@ -240,11 +255,13 @@ static void verify_got(struct task *t)
             complete = complete && comparable;
         }
         complete = complete && here;
+        lost = m->lost > lost ? m->lost : lost;
         json_array_append_new(members, json_pack("{s:s, s:s, s:I, s:s}", "name", m->name, "digest", digest, "index",
                                                  (json_int_t)m->digest_index, "state", here ? m->state : "no answer"));
     }
-    admin_ok(c, json_pack("{s:b, s:b, s:b, s:I, s:o}", "same", same && complete, "differ", !same, "complete", complete,
-                          "index", (json_int_t)(first ? first->digest_index : 0), "members", members));
+    admin_ok(c, json_pack("{s:b, s:b, s:b, s:I, s:I, s:o}", "same", same && complete, "differ", !same, "complete",
+                          complete, "index", (json_int_t)(first ? first->digest_index : 0), "lost", (json_int_t)lost,
+                          "members", members));
 }
 
 static void verify(struct admin_call *c)

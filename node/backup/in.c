@@ -1,5 +1,6 @@
 #include "node/backup/in.h"
 
+#include "node/backup/repair.h"
 #include "node/backup/shares.h"
 #include "protocol/backend.h"
 #include "protocol/imap/text.h"
@@ -28,6 +29,7 @@ struct restoring {
     struct store *store; /* the backup's */
     struct store_view *view;
     struct waiter waiter;
+    struct repair repair;
     struct backup_progress progress;
     uint64_t account; /* the living one */
     bool made;        /* just now */
@@ -222,8 +224,9 @@ static int message_take(struct restoring *r, const struct store_message *m)
         (r->o->message && !mime_message_id_is(c->summary, slice_str(r->o->message))))
         return 0;
     if (is_present(r, &m->hash)) {
-        r->result->present++;
-        return 0;
+        int rc = repair_body(&r->repair, &m->hash);
+        ++*(rc == ERR_NOTFOUND ? &r->result->lost : &r->result->present);
+        return rc == ERR_NOTFOUND ? 0 : rc;
     }
     if (blob_record_read(r->s->blobs, &m->hash, &c->body.record) != 0 &&
         backup_body(r->backup, m->email_id, &m->hash, &c->body.record) != 0) {
@@ -435,8 +438,11 @@ int restore_in(struct services *s, const struct restore_order *o, const struct b
     *result = (struct restore_result){0};
     waiter_init(&r->waiter);
     int rc = backup_open(o->dir, o->point, &r->backup, e);
-    if (rc == 0 && (rc = state_open(r)) == 0)
-        rc = accounts_restore(r);
+    if (rc == 0 && (rc = state_open(r)) == 0) {
+        r->repair = (struct repair){.services = s, .backup = r->backup, .view = r->view, .watch = w, .e = e};
+        rc = repair_finish(&r->repair, accounts_restore(r));
+        result->repaired = r->repair.repaired;
+    }
     store_view_close(&r->view);
     store_close(&r->store);
     restore_clean(o->data);

@@ -17,6 +17,7 @@ struct restore_order {
 };
 struct restore_result {
     uint64_t restored, present, lost; /* messages; present: they were in the mailbox already */
+    uint64_t repaired;                /* bodies that were missing or corrupt in the cluster */
     bool account_made;
 };
 /* Blocks. */

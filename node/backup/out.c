@@ -5,7 +5,7 @@
 
 #include <unistd.h>
 
-enum { FETCH_MS = 10000, KEYS_REST_US = 200 * 1000 };
+enum { FETCH_MS = 10000, LARGE_FETCH_MS = 120 * 1000, POLL_US = 50 * 1000, KEYS_REST_US = 200 * 1000 };
 
 static void hold(void *arg, bool on)
 {
@@ -37,6 +37,12 @@ static int fetch(void *arg, const struct body_hash *hash, struct bytes **record_
     waiter_wait(&f.waiter);
     waiter_close(&f.waiter);
     bytes_unref(&f.get.body);
+    if (f.get.status == 0 && f.get.part) { /* only the start of a large body came: wait for the background fetch */
+        blob_missing_add(s->blobs, hash);
+        for (int64_t until = clock_steady_ms() + LARGE_FETCH_MS;
+             !blob_has(s->blobs, hash) && clock_steady_ms() < until;)
+            usleep(POLL_US);
+    }
     return f.get.status ? f.get.status : blob_record_read(s->blobs, hash, record_r);
 }
 

@@ -50,6 +50,8 @@ static const struct key keys[] = {
     KEY("store", "snapshot_threshold", NUMBER, snapshot_threshold, 16, 1 << 20),
     KEY("store", "snapshot_trailing", NUMBER, snapshot_trailing, 16, 1 << 20),
     KEY("store", "check_interval_s", NUMBER, check_interval_s, 0, 31536000),
+    KEY("store", "scrub_interval_s", NUMBER, scrub_interval_s, 0, 31536000),
+    KEY("store", "scrub_rate_mb", BYTES_MB, scrub_rate, 1, 1 << 16),
     KEY("filter", "rspamd", TEXT, filter_rspamd, 0, 127),
     KEY("filter", "milter", TEXT, filter_milter, 0, 1000),
     KEY("filter", "controller", TEXT, filter_controller, 0, 127),
@@ -499,6 +501,8 @@ static void defaults(struct config *c)
     c->trace = (uint64_t)1024 << 20;
     c->search_index = true;
     c->check_interval_s = 24 * 3600;
+    c->scrub_interval_s = 7 * 24 * 3600;
+    c->scrub_rate = (uint64_t)16 << 20;
     c->message_size_max = (uint64_t)50 << 20;
     c->write_wait_ms = 30000;
     c->connections = 20000;

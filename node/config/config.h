@@ -38,6 +38,8 @@ struct config {
     char *attachment_text;                          /* a program; NULL: attachments are not searched */
     unsigned snapshot_threshold, snapshot_trailing; /* 0: default */
     unsigned check_interval_s;                      /* between readings for damage; 0: none */
+    unsigned scrub_interval_s;                      /* between scrub passes; 0: no scrub */
+    uint64_t scrub_rate;                            /* bytes per second */
     uint64_t message_size_max, memory;              /* memory 0: what the machine has decides */
     unsigned write_wait_ms, connections, connections_per_address, workers, recipients_max, command_cpu_s, notify_kb,
         search_updates, search_keys, set_ranges, imap_idle_s, password_cost, login_s, login_tries, bad_commands;

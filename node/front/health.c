@@ -87,6 +87,13 @@ static double read_clock(void *arg)
     return (double)(clock_wall_ms() - replication_clock_ms(((struct services *)arg)->replication)) / 1000;
 }
 
+static double read_scrub_age(void *arg)
+{
+    const struct scrub_status *s = arg;
+    int64_t since = s->completed_ms ? s->completed_ms : s->first_ms, now = clock_wall_ms();
+    return since && since < now ? (double)(now - since) / 1000 : 0;
+}
+
 static double read_u64_field(void *arg)
 {
     return (double)*(const uint64_t *)arg;
@@ -128,6 +135,8 @@ void health_init(struct health *h, struct metrics *m, struct services *s)
         {"merlion_raft_applied_index", "Highest log index applied here", &h->now.applied, false},
         {"merlion_bodies_missing", "Bodies referred to and not here yet", &h->now.missing, false},
         {"merlion_bodies_lost", "Of those, bodies that no member has that answers", &h->now.lost, false},
+        {"merlion_scrub_checked_bodies", "Bodies checked in the current scrub pass", &h->now.scrub.checked, false},
+        {"merlion_scrub_pass_bodies", "Bodies in the current scrub pass; 0 between passes", &h->now.scrub.total, false},
         {"merlion_proposals_total", "Commands proposed through this node", &h->now.proposals, true},
         {"merlion_raft_entries_total", "Log entries made as leader", &h->now.entries, true},
         {"merlion_forwards_total", "Commands forwarded to the leader", &h->now.forwards, true},
@@ -152,6 +161,8 @@ void health_init(struct health *h, struct metrics *m, struct services *s)
                                                                     read_u64_field, numbers[i].field);
     metrics_gauge(m, "merlion_raft_oldest_write_seconds", "Age of the oldest write to the log's disk under way", NULL,
                   read_seconds, &h->now.oldest_write_ms);
+    metrics_gauge(m, "merlion_scrub_age_seconds", "Time since the last complete scrub pass, or since the first began",
+                  NULL, read_scrub_age, &h->now.scrub);
     metrics_gauge(m, "merlion_voters", "Members that vote", NULL, read_unsigned, &h->now.voters);
     metrics_gauge(m, "merlion_voters_reachable", "Of those, the ones that this node is connected to, itself included",
                   NULL, read_unsigned, &h->now.voters_reachable);

@@ -173,7 +173,7 @@ static int batch_wait(struct restoring *r)
 static bool body_wanted(void *arg, const struct body_hash *hash)
 {
     struct restoring *r = arg;
-    return !blob_has(r->blobs, hash);
+    return blob_verify(r->blobs, hash) != 0;
 }
 
 static int body_take(void *arg, struct bytes *record)

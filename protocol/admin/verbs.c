@@ -115,7 +115,7 @@ const struct admin_verb admin_verbs[] = {
          "LAG       log entries the node has still to apply\n"
          "MISSING   bodies of mail that the node has still to fetch\n"
          "LOST      of those, the ones that no node has that answers: their mail cannot be read. A node that is down\n"
-         "          may have them: bring it back. Else it is for good, and goes with the mail\n\n"
+         "          may have them: bring it back. Otherwise mailctl restore repairs them from a backup\n\n"
          "What is wrong stands below, a line each: clocks, ports that are blocked, certificates that end, replicas "
          "that differ.\nExit code 1 then, and 4 when there is no leader.",
      .examples = "mailctl status\nmailctl status --watch\nmailctl status --json\n",
@@ -548,7 +548,7 @@ const struct admin_verb admin_verbs[] = {
      .looks = true,
      .summary = "Check that all replicas are the same",
      .about = "Every node computes its digest at one and the same log index; they must be equal. Exit code 1 if they "
-              "are\nnot, 4 if some could not be compared.",
+              "are\nnot or if message bodies are lost, 4 if some could not be compared.",
      .examples = "mailctl verify\n",
      .rows = "members",
      .columns = {{"name", "NODE", ADMIN_TEXT},
@@ -828,8 +828,8 @@ const struct admin_verb admin_verbs[] = {
      .looks = true,
      .summary = "Read a backup and check that it is whole",
      .about =
-         "Exit code 1 if messages are damaged. Remove the file that is named then: the next backup writes what was in "
-         "it anew.",
+         "Exit code 1 if messages are damaged, or were already lost when the backup was made. Remove a file that is "
+         "named:\nthe next backup writes its contents again.",
      .examples = "mailctl backup verify /var/lib/merlion-backup\n",
      .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup's folder"},
               {"point", ADMIN_STRING, .help = "one from mailctl backup list; the newest unless told"}},
@@ -860,6 +860,7 @@ const struct admin_verb admin_verbs[] = {
               {"point", ADMIN_STRING, .help = "one from mailctl backup list; the newest unless told"}},
      .columns = {{"restored", "RESTORED", ADMIN_NUMBER},
                  {"present", "THERE ALREADY", ADMIN_NUMBER},
+                 {"repaired", "BODIES REPAIRED", ADMIN_NUMBER},
                  {"lost", "NOT IN THE BACKUP", ADMIN_NUMBER}}},
     {.name = "import",
      .summary = "Move mail in from another server, so that clients notice nothing",

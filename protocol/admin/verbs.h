@@ -11,7 +11,8 @@
  *   status            -                                             {"cluster","term","commit","leader":"n1",
  *                                                                    "members":[{"name","id","role","state","leader":bool,
  *                                                                    "self":bool,"term","applied","lag","missing","lost",
- *                                                                    "version","uptime_ms","address","zone"}],
+ *                                                                    "version","uptime_ms","address","zone",
+ *                                                                    "scrub":{"checked","total","age_ms"} or null}],
  *                                                                    "problems":["n2: what is wrong"],"advice":["or
  *                                                                    nothing, of each"],"format",
  *                                                                    "upgrade":"what waits for one, or nothing"}
@@ -66,7 +67,7 @@
  *   mailbox list      user*                                         {"mailboxes":[{"name","messages","unseen","bytes",
  *                                                                    "uidvalidity","uidnext","modseq"}]}
  *   mailbox status    user*, mailbox*                               one such row
- *   verify            -                                             {"same":bool,"differ":bool,"complete":bool,"index",
+ *   verify            -                                             {"same":bool,"differ":bool,"complete":bool,"index","lost",
  *                                                                    "members":[{"name","digest",
  *                                                                    "index","state"}]}
  *   settings list     -                                             {"settings":[{"name","value","default"}]}  (value ""
@@ -95,7 +96,7 @@
  *   backup list       folder*                                       {"points":[{"point","messages","lost","state_bytes"}]}
  *                                                                    (null where its manifest is damaged)
  *   backup verify     folder*, point                                {"point","messages","damaged","lost","pack"}
- *   restore           folder*, account*, mailbox, message, to,      {"restored","present","lost","account_made":bool}
+ *   restore           folder*, account*, mailbox, message, to,      {"restored","present","repaired","lost","account_made":bool}
  *                     point
  *   import            from, user, users, login, uidl,        {"users":[{"user","mailboxes","messages","bytes",
  *                     jobs:count, last:bool, dry_run:bool,          "changed","removed","refused","waiting","error"}]}

@@ -282,6 +282,23 @@ static void bodies_lost(void *arg, uint64_t n)
     atomic_store(&r->lost, n);
 }
 
+static bool scrub_ready(void *arg)
+{
+    struct replication *r = arg;
+    pthread_mutex_lock(&r->now_lock);
+    bool level = r->now.level;
+    pthread_mutex_unlock(&r->now_lock);
+    return level;
+}
+
+static void scrub_report(void *arg, const struct scrub_status *s)
+{
+    struct replication *r = arg;
+    pthread_mutex_lock(&r->now_lock);
+    r->now.scrub = *s;
+    pthread_mutex_unlock(&r->now_lock);
+}
+
 static int bulk_begin(struct replication *r, struct err_detail *e)
 {
     char address[256];
@@ -367,6 +384,14 @@ static int member_start(struct replication *r, struct err_detail *e)
     }
     handles_start(r);
     status_now_update(r);
+    r->scrub = scrub_start(&(struct scrub_config){.data_dir = r->data_dir,
+                                                  .store = r->store,
+                                                  .blobs = r->blobs,
+                                                  .bytes_per_s = r->c.scrub_bytes_per_s,
+                                                  .interval_s = r->c.scrub_interval_s,
+                                                  .arg = r,
+                                                  .ready = scrub_ready,
+                                                  .report = scrub_report});
     if ((rc = loop_start(&r->loop)) != 0)
         err_panic(__FILE__, __LINE__, "a thread for the core loop");
     bulk_missing_kick(r->bulk);
@@ -472,6 +497,7 @@ void replication_stop(struct replication **rp)
     *rp = NULL;
     if (r->member) {
         step_run(r, handover_begin);
+        scrub_stop(&r->scrub);
         applier_stop(r->applier);
         bulk_stop(&r->bulk);
         step_run(r, close_begin);

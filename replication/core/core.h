@@ -46,6 +46,7 @@
 #include "io/loop.h"
 #include "replication/applier/applier.h"
 #include "replication/bodies/bodies.h"
+#include "replication/bodies/scrub.h"
 #include "replication/raft/descriptor.h"
 #include "replication/raft/io.h"
 
@@ -257,6 +258,7 @@ struct replication {
     unsigned prefer_after_ms;  /* 60,000: zones.c */
     unsigned replace_after_ms; /* 60,000: a voter silent for longer may be replaced */
     struct bulk *bulk;
+    struct scrub *scrub;
     struct applier *applier;
     struct loop loop;
 

@@ -3,7 +3,8 @@
  *   LINK_STATUS  u64 term, u64 acknowledged (may lack; acked.c), i64 the cluster's clock, ms (0: not known), u8 space (space.c)
  *     answer     u8 version (4), u8 flags, u64 id, applied, last, missing, lost, uptime ms, u32 + build version, u32 + state,
  *                i64 wall clock ms, u32 + problems in words (problems.c), u32 + host name,
- *                load: u64 connections, taken, sent, free and all octets of its disk, u32 + zone
+ *                load: u64 connections, taken, sent, free and all octets of its disk, u32 + zone,
+ *                scrub (absent before 0.4.0): u8 enabled, u64 checked, total, i64 last complete pass, ms
  *   LINK_DIGEST  u64 index (0: the leader puts a marker into the log first)
  *     answer     u32 status, u64 index, u64 digest lo, hi
  *
@@ -82,6 +83,14 @@ static struct member_load own_load(struct replication *r)
     return l;
 }
 
+static struct scrub_status own_scrub(struct replication *r)
+{
+    pthread_mutex_lock(&r->now_lock);
+    struct scrub_status s = r->now.scrub;
+    pthread_mutex_unlock(&r->now_lock);
+    return s;
+}
+
 static void own_encode(struct replication *r, struct buf *b)
 {
     unsigned flags = (core_is_leader(r) ? FLAG_LEADER : 0u) | (serving(r) ? FLAG_SERVING : 0u) |
@@ -110,6 +119,11 @@ static void own_encode(struct replication *r, struct buf *b)
     buf_put_u64(b, l.disk_free);
     buf_put_u64(b, l.disk_size);
     buf_put_bytes(b, slice_str(r->zone));
+    const struct scrub_status scrub = own_scrub(r);
+    buf_put_u8(b, scrub.enabled);
+    buf_put_u64(b, scrub.checked);
+    buf_put_u64(b, scrub.total);
+    buf_put_u64(b, (uint64_t)scrub.completed_ms);
 }
 
 static void text_copy(char *out, size_t n, struct slice s)
@@ -142,6 +156,12 @@ static int answer_decode(struct slice in, struct member_status *m, unsigned *fla
     m->load.disk_free = read_u64(&rd);
     m->load.disk_size = read_u64(&rd);
     text_copy(m->zone, sizeof m->zone, read_bytes(&rd, 256));
+    if (rd.in.n > 0) {
+        m->scrub.enabled = read_u8(&rd);
+        m->scrub.checked = read_u64(&rd);
+        m->scrub.total = read_u64(&rd);
+        m->scrub.completed_ms = (int64_t)read_u64(&rd);
+    }
     m->leader = *flags_r & FLAG_LEADER;
     m->serving = *flags_r & FLAG_SERVING;
     return rd.failed || version != STATUS_VERSION ? ERR_PROTOCOL : 0;
@@ -286,6 +306,8 @@ static void peer_answered(void *arg, int status, struct slice payload)
             m->lost = got.lost;
             m->uptime_ms = got.uptime_ms;
             m->load = got.load;
+            m->scrub = got.scrub;
+            m->clock_ms = clock_known ? clock_ms : 0;
             m->leader = got.leader;
             m->serving = got.serving;
             m->reachable = true;
@@ -437,6 +459,8 @@ static void self_fill(struct replication *r, struct member_status *m)
                                 .missing = blob_missing_count(r->blobs),
                                 .lost = status_lost(r),
                                 .uptime_ms = clock_steady_ms() - r->started_ms,
+                                .scrub = own_scrub(r),
+                                .clock_ms = clock_wall_ms(),
                                 .load = own_load(r)};
     text_copy(m->name, sizeof m->name, slice_str(r->identity.name));
     text_copy(m->address, sizeof m->address, slice_str(r->advertise));

@@ -151,6 +151,10 @@ MUTANTS = {
 """, """        c->view = v;
         mdb_txn_reset(v->txn);
 """)],
+    "scrub-trusts-the-index": [("replication/bodies/scrub.c", "int err = blob_verify(s->c.blobs, &c->hash);",
+                                "int err = blob_has(s->c.blobs, &c->hash) ? 0 : ERR_NOTFOUND;")],
+    "start-trusts-the-index": [("store/bodies/reconcile.c", "if (place_account(files, &place[i]))",
+                                "if (place_account(files, &place[i]) || true)")],
     # The guards around libraft.
     "stale-members-in-snapshot": [("replication/core/sync.c", """if (noted != 0 && noted <= raft_commit_index(&r->raft))
         return RAFT_BUSY;

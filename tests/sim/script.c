@@ -77,6 +77,7 @@ void script_main(void *arg)
     faults_run();
     faults_heal();
     settle();
+    scrub_check();
     one_more();
     last_look();
     script_finished = true;

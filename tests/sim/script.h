@@ -64,6 +64,7 @@ enum fault {
     FAULT_HOURS,
     FAULT_POWER_NOTICE,
     FAULT_DEPOSE,
+    FAULT_BODIES_LOST,
     FAULTS
 };
 
@@ -74,6 +75,7 @@ struct plan {
     unsigned zones, prefer_after_ms; /* 0: nobody says where it is */
     int64_t trouble_us;
     unsigned segment_bytes, collect_ms;
+    unsigned scrub_s; /* between scrub passes; 0 in most seeds, so that the scrub hides no other fault */
     unsigned step;    /* messages that a command touches */
     bool keep;        /* deleted mail, for a time */
     bool tidy;        /* most mail is expunged soon, so that hashes of bodies are swept */
@@ -143,6 +145,10 @@ void fault_body_sent(void);   /* a command that refers to one is proposed now */
 void fault_notice_sent(void); /* and one with a notice */
 /* A body that a janitor is about to free: it may come once more just now. NULL: none. */
 const struct body_hash *janitor_looks_at(void);
+
+/* ---- script_scrub.c ---- */
+void fault_bodies_lost(void);
+void scrub_check(void); /* when all is settled, before any check reads the bodies */
 
 /* ---- script_depose.c ---- */
 void fault_depose(void);

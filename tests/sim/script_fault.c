@@ -389,6 +389,7 @@ static const struct {
     [FAULT_HOURS] = {fault_hours, 600000, 10},
     [FAULT_POWER_NOTICE] = {fault_power_notice, 250000, 4},
     [FAULT_DEPOSE] = {fault_depose, 400000, 8},
+    [FAULT_BODIES_LOST] = {fault_bodies_lost, 250000, 6},
 };
 
 void plan_draw(void)
@@ -429,6 +430,7 @@ void plan_draw(void)
         plan.zones = (unsigned)sim_between(2, 3);
         plan.prefer_after_ms = (unsigned)sim_between(500, 10000);
     }
+    plan.scrub_s = sim_chance(300000) ? (unsigned)sim_between(1, 4) : 0;
     sim_schedule.yield_ppm = sim_chance(300000) ? (unsigned)sim_below(200000) : 0;
     sim_schedule.hiccup_ppm = sim_chance(300000) ? (unsigned)sim_below(50000) : 0;
     sim_schedule.spurious_ppm = sim_chance(300000) ? (unsigned)sim_below(50000) : 0;

@@ -7,6 +7,7 @@ enum {
     COLLECT_MS = 1500,
     RESERVE_BYTES = 1 << 20,
     LONE_BYTES = 64 << 10,
+    SCRUB_BYTES_PER_S = 4 << 20,
     WRITE_WAIT_MS = 8000
 };
 
@@ -162,6 +163,8 @@ static int parts_open(struct sim_node *n, struct store **s_r, struct blob_log **
                                     .zone = zone_of(n),
                                     .format_max = n->format_max,
                                     .disk_reserve_bytes = RESERVE_BYTES,
+                                    .scrub_bytes_per_s = SCRUB_BYTES_PER_S,
+                                    .scrub_interval_s = plan.scrub_s,
                                     .arg = n,
                                     .told = told,
                                     .member_up = member_up,
