@@ -248,6 +248,8 @@ static int become_member(void *node, struct err_detail *e)
         .message_max_bytes = c->message_size_max,
         .recipients_max = c->recipients_max,
         .quorum_timeout_ms = c->quorum_timeout_s * 1000,
+        .scrub_bytes_per_s = c->scrub_rate,
+        .scrub_interval_s = c->scrub_interval_s,
         .arg = n,
         .changed = changed,
         .account_barred = account_barred,

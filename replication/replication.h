@@ -47,6 +47,8 @@ struct replication_config {
     uint64_t message_max_bytes;  /* this and the next one are only reported: member_status.limits */
     unsigned recipients_max;
     unsigned quorum_timeout_ms; /* see replication_contact_epoch; 0: contact is never considered lost */
+    uint64_t scrub_bytes_per_s; /* read rate of the background scrub of message bodies */
+    unsigned scrub_interval_s;  /* between its passes; 0: no scrub */
     /* Called (core thread) on events; must not block. */
     void *arg;
     /* Applier thread (store_events). by.seq: the command's number (propose.seq) if it came by replication_propose here, else 0. */
@@ -253,6 +255,13 @@ struct member_limits {
     bool known; /* false: the node did not answer, or its release does not report them */
     uint64_t state_max_bytes, message_max_bytes, recipients_max;
 };
+/* The background scrub of a node's message bodies. Times are by that node's wall clock. */
+struct scrub_status {
+    bool enabled;
+    uint64_t checked, total; /* bodies of the current pass; total 0: between passes */
+    int64_t completed_ms;    /* end of the last complete pass; 0: none yet */
+    int64_t first_ms;        /* since when the node has been waiting for its first one; not sent to peers */
+};
 struct member_status {
     uint64_t id;
     char name[64], address[128], version[32], hostname[254]; /* hostname: "" of one that does not answer */
@@ -269,6 +278,8 @@ struct member_status {
     char state[24];
     struct member_load load;
     struct member_limits limits;
+    struct scrub_status scrub;
+    int64_t clock_ms;    /* its wall clock; 0: it did not answer */
     char problems[1024]; /* what is wrong with it beyond that, in words; "": nothing */
 };
 struct replication_status {
@@ -303,6 +314,7 @@ struct replication_now {
     bool healing; /* not level, as a damaged state was set aside at the start */
     uint64_t id, cluster_id, leader, term, commit, applied;
     uint64_t missing, lost; /* as member_status has them */
+    struct scrub_status scrub;
     uint64_t proposals, entries, forwards, elections, read_barriers, transfers, oldest_write_ms;
     int role;
     unsigned voters, voters_reachable; /* who vote; those that this node has a link to, itself included */

@@ -43,7 +43,13 @@ static void backup_work(struct job *j)
     f->answer = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "point", r.name, "messages", (json_int_t)r.bodies,
                           "added", (json_int_t)r.added, "added_bytes", (json_int_t)r.added_bytes, "state_bytes",
                           (json_int_t)r.state_bytes, "lost", (json_int_t)r.lost, "removed", (json_int_t)r.removed);
-    if (f->services->replication && backup_age_reset(f->services, &f->e) != 0)
+    if (r.lost)
+        json_object_set_new(
+            f->answer, "notes",
+            json_pack("[o]", json_sprintf("WARNING: this backup is incomplete. No reachable node has the "
+                                          "bodies of %llu messages; see mailctl status.",
+                                          (unsigned long long)r.lost)));
+    else if (f->services->replication && backup_age_reset(f->services, &f->e) != 0)
         json_object_set_new(
             f->answer, "notes",
             json_pack("[s+]", "The backup is complete, but mailctl status may not show it: ", f->e.text));
@@ -125,9 +131,9 @@ static void restore_work(struct job *j)
         f->hint = reused_hint;
     if (skipped.n)
         json_array_append_new(skipped.notes, json_string(reused_hint));
-    f->answer = json_pack("{s:I, s:I, s:I, s:b, s:I, s:o}", "restored", (json_int_t)r.restored, "present",
-                          (json_int_t)r.present, "lost", (json_int_t)r.lost, "account_made", r.account_made,
-                          "skipped_users", skipped.n, "notes", skipped.notes);
+    f->answer = json_pack("{s:I, s:I, s:I, s:I, s:b, s:I, s:o}", "restored", (json_int_t)r.restored, "present",
+                          (json_int_t)r.present, "repaired", (json_int_t)r.repaired, "lost", (json_int_t)r.lost,
+                          "account_made", r.account_made, "skipped_users", skipped.n, "notes", skipped.notes);
 }
 
 /* A backup in a directory that only maild sees would verify, and then vanish with maild's mount namespace. */

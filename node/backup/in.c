@@ -1,6 +1,7 @@
 #include "node/backup/in.h"
 
 #include "node/backup/account_identity.h"
+#include "node/backup/repair.h"
 #include "node/backup/retained.h"
 #include "node/backup/shares.h"
 #include "protocol/backend.h"
@@ -29,6 +30,7 @@ struct restoring {
     struct store *store; /* the backup's */
     struct store_view *view;
     struct waiter waiter;
+    struct repair repair;
     struct backup_progress progress;
     uint64_t account; /* the living one */
     bool made;        /* just now */
@@ -224,8 +226,9 @@ static int message_take(struct restoring *r, const struct store_message *m)
         return 0;
     uint64_t email_id = live_email_id(r, &m->hash);
     if (message_index_take(&r->present, email_id, 0)) {
-        r->result->present++;
-        return 0;
+        int rc = repair_body(&r->repair, &m->hash);
+        ++*(rc == ERR_NOTFOUND ? &r->result->lost : &r->result->present);
+        return rc == ERR_NOTFOUND ? 0 : rc;
     }
     if (blob_record_read(r->s->blobs, &m->hash, &c->body.record) != 0 &&
         backup_body(r->backup, m->email_id, &m->hash, &c->body.record) != 0) {
@@ -442,8 +445,11 @@ int restore_in(struct services *s, const struct restore_order *o, const struct b
     *result = (struct restore_result){0};
     waiter_init(&r->waiter);
     int rc = backup_open(o->dir, o->point, &r->backup, e);
-    if (rc == 0 && (rc = state_open(r)) == 0)
-        rc = accounts_restore(r);
+    if (rc == 0 && (rc = state_open(r)) == 0) {
+        r->repair = (struct repair){.services = s, .backup = r->backup, .view = r->view, .watch = w, .e = e};
+        rc = repair_finish(&r->repair, accounts_restore(r));
+        result->repaired = r->repair.repaired;
+    }
     store_view_close(&r->view);
     store_close(&r->store);
     restore_clean(o->data);

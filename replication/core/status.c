@@ -4,7 +4,8 @@
  *     answer     u8 version (4), u8 flags, u64 id, applied, last, missing, lost, uptime ms, u32 + build version, u32 + state,
  *                i64 wall clock ms, u32 + problems in words (problems.c), u32 + host name,
  *                load: u64 connections, taken, sent, free and all octets of its disk, u32 + zone,
- *                limits (since release 0.4.0): u64 bytes of the state, bytes of a message, recipients
+ *                limits (since release 0.4.0): u64 bytes of the state, bytes of a message, recipients,
+ *                scrub (since release 0.4.0): u8 enabled, u64 checked, total, i64 last complete pass, ms
  *   LINK_DIGEST  u64 index (0: the leader puts a marker into the log first)
  *     answer     u32 status, u64 index, u64 digest lo, hi
  *
@@ -93,6 +94,14 @@ static struct member_load own_load(struct replication *r)
     return l;
 }
 
+static struct scrub_status own_scrub(struct replication *r)
+{
+    pthread_mutex_lock(&r->now_lock);
+    struct scrub_status s = r->now.scrub;
+    pthread_mutex_unlock(&r->now_lock);
+    return s;
+}
+
 static void own_encode(struct replication *r, struct buf *b)
 {
     unsigned flags = (core_is_leader(r) ? FLAG_LEADER : 0u) | (serving(r) ? FLAG_SERVING : 0u) |
@@ -124,6 +133,11 @@ static void own_encode(struct replication *r, struct buf *b)
     buf_put_u64(b, r->c.state_max_bytes);
     buf_put_u64(b, r->c.message_max_bytes);
     buf_put_u64(b, r->c.recipients_max);
+    const struct scrub_status scrub = own_scrub(r);
+    buf_put_u8(b, scrub.enabled);
+    buf_put_u64(b, scrub.checked);
+    buf_put_u64(b, scrub.total);
+    buf_put_u64(b, (uint64_t)scrub.completed_ms);
 }
 
 static void text_copy(char *out, size_t n, struct slice s)
@@ -161,6 +175,12 @@ static int answer_decode(struct slice in, struct member_status *m, unsigned *fla
         m->limits.state_max_bytes = read_u64(&rd);
         m->limits.message_max_bytes = read_u64(&rd);
         m->limits.recipients_max = read_u64(&rd);
+    }
+    if (rd.in.n > 0) {
+        m->scrub.enabled = read_u8(&rd);
+        m->scrub.checked = read_u64(&rd);
+        m->scrub.total = read_u64(&rd);
+        m->scrub.completed_ms = (int64_t)read_u64(&rd);
     }
     m->leader = *flags_r & FLAG_LEADER;
     m->serving = *flags_r & FLAG_SERVING;
@@ -307,6 +327,8 @@ static void peer_answered(void *arg, int status, struct slice payload)
             m->uptime_ms = got.uptime_ms;
             m->load = got.load;
             m->limits = got.limits;
+            m->scrub = got.scrub;
+            m->clock_ms = clock_known ? clock_ms : 0;
             m->leader = got.leader;
             m->serving = got.serving;
             m->reachable = true;
@@ -458,6 +480,8 @@ static void self_fill(struct replication *r, struct member_status *m)
                                 .missing = blob_missing_count(r->blobs),
                                 .lost = status_lost(r),
                                 .uptime_ms = clock_steady_ms() - r->started_ms,
+                                .scrub = own_scrub(r),
+                                .clock_ms = clock_wall_ms(),
                                 .load = own_load(r)};
     m->limits = (struct member_limits){true, r->c.state_max_bytes, r->c.message_max_bytes, r->c.recipients_max};
     text_copy(m->name, sizeof m->name, slice_str(r->identity.name));

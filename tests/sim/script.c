@@ -79,6 +79,7 @@ void script_main(void *arg)
     faults_run();
     faults_heal();
     settle();
+    scrub_check();
     one_more();
     last_look();
     check_restore();
