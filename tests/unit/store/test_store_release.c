@@ -335,6 +335,32 @@ static void keywords(struct fx *f)
     fx_upkeep(f);
 }
 
+/* Format 3: a forward that fails without a notice stays queued; a legal hold retains what is moved out, and is bounded. */
+static void durability(struct qx *q)
+{
+    struct fx *f = &q->f;
+    const struct qx_enqueue forward = {.legs = "c.org:t",
+                                       .body = 90,
+                                       .sender = "v@y.org",
+                                       .alias = "sales@x.org",
+                                       .node = 1,
+                                       .boot = 7,
+                                       .lease_ms = 9000};
+    assert_int_equal(qx_enqueue(q, &forward), 0);
+    qx_outcome(q, 1, 7, f->result->id, 1, 1, "f", 5000);
+    Merlion__UserSet hold = MERLION__USER_SET__INIT;
+    COMMAND(set, user_set, USER_SET, hold);
+    hold.address = text("held@x.org");
+    hold.has_held = hold.held = true;
+    uint64_t held = fx_user(f, hold.address, 1000), inbox = fx_mailbox(f, held, "INBOX");
+    assert_int_equal(fx_run(f, &set), 0);
+    assert_int_equal(fx_append(f, inbox, 91, 3, 0, NULL), 0);
+    assert_int_equal(fx_copy(f, inbox, "1:2", fx_mailbox(f, 1, "INBOX"), true), 0);
+    f->actor = held;
+    assert_int_equal(fx_copy(f, inbox, "3", inbox, false), ERR_QUOTA);
+    f->actor = 0;
+}
+
 static void log_make(struct buf *log)
 {
     struct qx q;
@@ -348,6 +374,7 @@ static void log_make(struct buf *log)
     retries(&q.f);
     sharing(&q.f);
     keywords(&q.f);
+    durability(&q);
     refusals(&q);
     qx_close(&q);
 }
