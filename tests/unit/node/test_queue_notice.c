@@ -75,17 +75,19 @@ static int teardown(void **state)
 }
 
 /* Mail of u@far.example that failed, and is to come back whole: too large to ride in a command. */
-static void notice_make(struct rig *r)
+static void notice_make(struct rig *r, const struct bytes *original)
 {
     struct attempt *a = &r->attempt;
     int kind = DSN_FAILED;
     a->i.sender = SLICE_LITERAL("u@far.example");
     a->i.flags = QUEUE_RET_FULL;
+    a->i.size = original->n;
     a->mail.n = 1;
+    a->aliases = arena_alloc(&a->arena, sizeof a->aliases[0]);
     a->mail.recipients = arena_alloc(&a->arena, sizeof a->mail.recipients[0]);
     a->mail.recipients[0] = (struct smtp_client_recipient){.address = SLICE_LITERAL("x@gone.example")};
     a->mail.recipients[0].outcome.kind = SMTP_FAILED;
-    r->notice = notice_new(a, &kind, now_ms);
+    r->notice = notice_new(a, &kind, original, now_ms);
     assert_non_null(r->notice);
 }
 
@@ -124,8 +126,8 @@ static void put_again_when_too_late(void **state)
 {
     struct rig *r = *state;
     struct bytes *original = original_make();
-    notice_make(r);
-    notice_write(r->notice, original, written, r);
+    notice_make(r, original);
+    notice_write(r->notice, written, r);
     const Merlion__Body *body = packed(r);
     assert_int_equal(body->record.len, 0);
     assert_int_equal(body->until_ms, now_ms + KEPT_MS);

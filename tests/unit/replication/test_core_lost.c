@@ -2,6 +2,7 @@
  * disks. */
 #include "replication/offline.h"
 #include "replication/raft/offline.h"
+#include "store/bodies.h"
 #include "replication/replication.h"
 #include "tests/unit/replication/support_nodes.h"
 
