@@ -49,8 +49,10 @@ int quota_hold_check(struct store *s, const struct account *a, const char **why_
     if (!a->r.held || s->actor == 0 || s->st.format < STORE_FORMAT_DURABLE)
         return 0;
     *why_r = "the account's retained deleted mail exceeds twice its quota";
-    bool room =
-        fits(kept_weight(a) / 2, 0, a->r.quota) && fits(a->usage.kept_messages / 2, 0, account_messages_max(s, a));
+    uint64_t most = account_messages_max(s, a);
+    if (most == 0) /* no quota at all */
+        most = a->usage.messages > s->messages_least ? a->usage.messages : s->messages_least;
+    bool room = fits(kept_weight(a) / 2, 0, a->r.quota) && a->usage.kept_messages / 2 <= most;
     return room ? 0 : ERR_QUOTA;
 }
 

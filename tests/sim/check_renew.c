@@ -100,6 +100,6 @@ void check_restore(void)
     for (unsigned i = 0; i < NODES; i++)
         if (nodes[i].state != NODE_NONE)
             node_wipe(&nodes[i]);
-    if (node_call(n, restore_run, &lost, 60 * SIM_S) != 0)
+    if (node_call(n, restore_run, &lost, (int64_t)60 * SIM_S) != 0)
         sim_fail(&sim_counts.other, "the restore does not end");
 }

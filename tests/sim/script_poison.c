@@ -3,6 +3,7 @@
 #include "store/apply/state.h"
 #include "tests/sim/script.h"
 
+enum { EXCUSED_US = 8 * SIM_S };
 static const char poison[] = "sim.poison";
 
 /* By host; index 0: none. */
@@ -13,7 +14,6 @@ bool command_is_poison(const Merlion__Command *c)
     return c->op_case == MERLION__COMMAND__OP_SETTINGS && strcmp(c->settings->set[0]->name, poison) == 0;
 }
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's names */
 op_function __real_op_settings, __wrap_op_settings;
 void __wrap_op_settings(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
@@ -23,11 +23,10 @@ void __wrap_op_settings(struct store *s, const Merlion__Command *c, Merlion__Res
     unsigned host = sim_host_index(sim_host_now());
     struct sim_node *n = &nodes[host - 1];
     failed_at[host] = (struct store_command_id){s->index, s->term, (uint32_t)(s->modseq % ENTRY_COMMANDS_MAX)};
-    if (n->troubled_us < sim_now_us() + 8 * SIM_S)
-        n->troubled_us = sim_now_us() + 8 * SIM_S;
+    if (n->troubled_us < sim_now_us() + EXCUSED_US)
+        n->troubled_us = sim_now_us() + EXCUSED_US;
     batch_fail(s, ERR_CORRUPT, poison, 0);
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
 
 int poison_skip(const char *dir, const struct store_options *o, struct err_detail *e)
 {

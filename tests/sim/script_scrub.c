@@ -65,7 +65,7 @@ static void look_again(int64_t until_us, const struct sim_node *n)
 {
     if (sim_now_us() > until_us)
         sim_fail(&sim_counts.lost, "host %u does not finish scrubbing and repairing", sim_host_index(n->host));
-    sim_sleep(LOOK_MS * SIM_MS);
+    sim_sleep((int64_t)LOOK_MS * SIM_MS);
 }
 
 static void repair_wait(const struct sim_node *n)

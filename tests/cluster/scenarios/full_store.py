@@ -85,7 +85,7 @@ def users_delete(t):
     time.sleep(2)  # several rounds of upkeep
     kept = json.loads(node.ctl("user", "show", user, "--json").stdout)["deleted_messages"]
     check(kept == 20000, f"{kept} of 20000 deleted messages are retained")
-    node.ctl("settings", "set", "deleted.days", "0")
+    node.ctl("settings", "set", "deleted.days", "0", "--yes")
     wait_for(lambda: node.metric("merlion_state_full") == 0, 120, "purging deleted mail makes no room")
     t.say(f"20,000 messages deleted: mail is taken again after {time.monotonic() - start:.1f} s")
 

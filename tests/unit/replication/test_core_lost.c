@@ -116,6 +116,7 @@ static void who_is_invited_at_once_is_not_taken_for_lost(void **state)
     recover(0);
     assert_true(cluster_start(&c, 0));
     cluster_join(&c, NEW, 0);
+    assert_string_equal(node_ask(&c, NEW, "read"), "ok"); /* it copies the state first */
     assert_string_equal(node_ask(&c, NEW, "set goes on"), "ok");
     cluster_stop(&c, NEW);
     cluster_stop(&c, 0);

@@ -183,7 +183,7 @@ static void what_was_lost_is_noticed(void **state)
     cluster_stop(&c, other);
     node_ask(&c, leader, "load 50 4");
     cluster_kill(&c, back);
-    cluster_kill(&c, leader);
+    cluster_stop(&c, leader); /* so that its last checkpoint has it */
     shell_in(c.dir, "rm -rf n%d && mv old n%d", back, back);
     assert_true(cluster_start(&c, back) && cluster_start(&c, other));
     assert_true(cluster_leader(&c) >= 0);

@@ -122,11 +122,11 @@ static void lost_files_are_found_at_open_and_can_be_put_back(void **state)
     struct blob_place places[BODIES];
     filled(t, places);
     shell_in(t->dir, "cp -r bodies copy");
-    const struct blob_place *cases[] = {&places[5], &places[BODIES - 1]};
+    const struct blob_place cases[] = {places[5], places[BODIES - 1]};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        const int64_t at = (int64_t)cases[i]->offset, sizes[] = {-1, 0, at, at + cases[i]->length - 1};
+        const int64_t at = (int64_t)cases[i].offset, sizes[] = {-1, 0, at, at + cases[i].length - 1};
         for (size_t k = 0; k < sizeof sizes / sizeof *sizes; k++) {
-            lose(t, places, cases[i]->segment, sizes[k]);
+            lose(t, places, cases[i].segment, sizes[k]);
             blob_close(&t->log);
             shell_in(t->dir, "cp copy/* bodies");
             blob_bench_open(t);

@@ -81,10 +81,10 @@ static void unknown_ends(void **state)
     (void)state;
     fx_open(&f);
     assert_int_equal(member(&f, 1, 1), 0);
-    assert_int_equal(member(&f, 1, 3), 0);
+    assert_int_equal(member(&f, 1, store_format_newest + 1), 0);
     struct sum128 before = fx_digest(&f);
     Merlion__FormatRaise m = MERLION__FORMAT_RAISE__INIT;
-    m.format = 3;
+    m.format = store_format_newest + 1;
     COMMAND(c, format_raise, FORMAT_RAISE, m);
     fx_entry(&f, &c, &entry);
     assert_int_equal(store_batch_begin(f.s), 0);
@@ -121,7 +121,7 @@ static void later_folder_is_refused(void **state)
     } cases[] = {
         {"1 0.2.0\n", 0, ""},
         {"2 0.9.1\n", 0, ""},
-        {"3 1.4.2\n", ERR_VERSION, "format 3, which Merlion 1.4.2 and later ones read"},
+        {"99 1.4.2\n", ERR_VERSION, "format 99, which Merlion 1.4.2 and later ones read"},
         {"", ERR_INVALID, "copy that file of another node"},
         {"3", ERR_INVALID, "is damaged"},
         {"x 0.2.0\n", ERR_INVALID, "is damaged"},

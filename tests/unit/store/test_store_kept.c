@@ -450,6 +450,23 @@ static void test_hold_bounded(void **state)
     fx_close(&b.f);
 }
 
+static void test_hold_bounded_without_quota(void **state)
+{
+    struct box b;
+    unsigned rounds = 0;
+    (void)state;
+    start(&b, 0);
+    fx_format(&b.f, STORE_FORMAT_DURABLE);
+    assert_int_equal(user_set(&b, 1, -1, -1), 0);
+    b.f.s->messages_least = 10;
+    b.f.actor = b.a;
+    fx_append(&b.f, b.inbox, 1, 1, 0, NULL);
+    for (; rounds < 100 && fx_copy(&b.f, b.inbox, "1", b.trash, false) == 0; rounds++)
+        assert_int_equal(fx_expunge(&b.f, b.trash, "1:1000", true), 0);
+    assert_int_equal(rounds, 2 * (10 + 1));
+    fx_close(&b.f);
+}
+
 static void test_own_days(void **state)
 {
     struct box b;
@@ -517,12 +534,25 @@ static void test_quota(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_comes_back), cmocka_unit_test(test_twice),     cmocka_unit_test(test_where),
-        cmocka_unit_test(test_moved),      cmocka_unit_test(test_mailbox),   cmocka_unit_test(test_goes),
-        cmocka_unit_test(test_is_told),    cmocka_unit_test(test_limit),     cmocka_unit_test(test_early),
-        cmocka_unit_test(test_hold),       cmocka_unit_test(test_hold_move), cmocka_unit_test(test_hold_bounded),
-        cmocka_unit_test(test_own_days),   cmocka_unit_test(test_removed),   cmocka_unit_test(test_quota),
-        cmocka_unit_test(test_keywords),   cmocka_unit_test(test_turns),     cmocka_unit_test(test_smaller_quota),
+        cmocka_unit_test(test_comes_back),
+        cmocka_unit_test(test_twice),
+        cmocka_unit_test(test_where),
+        cmocka_unit_test(test_moved),
+        cmocka_unit_test(test_mailbox),
+        cmocka_unit_test(test_goes),
+        cmocka_unit_test(test_is_told),
+        cmocka_unit_test(test_limit),
+        cmocka_unit_test(test_early),
+        cmocka_unit_test(test_hold),
+        cmocka_unit_test(test_hold_move),
+        cmocka_unit_test(test_hold_bounded),
+        cmocka_unit_test(test_hold_bounded_without_quota),
+        cmocka_unit_test(test_own_days),
+        cmocka_unit_test(test_removed),
+        cmocka_unit_test(test_quota),
+        cmocka_unit_test(test_keywords),
+        cmocka_unit_test(test_turns),
+        cmocka_unit_test(test_smaller_quota),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
