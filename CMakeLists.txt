@@ -71,7 +71,7 @@ add_library(command STATIC ${generated}/command.pb-c.c ${generated}/command.pb-c
 target_include_directories(command PUBLIC ${CMAKE_BINARY_DIR}/generated)
 target_link_libraries(command PUBLIC PkgConfig::PBC)
 
-# One library a floor, of all its rooms; a floor links only what it may include (docs/ARCHITECTURE.md, tests/layers).
+# One library a floor, of all its rooms; a floor links only what it may include (docs/internals/architecture.md, tests/layers).
 function(floor name)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${name}/*.c ${CMAKE_SOURCE_DIR}/${name}/*.h)
   list(FILTER sources EXCLUDE REGEX "/main\\.c$")

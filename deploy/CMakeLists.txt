@@ -12,5 +12,5 @@ foreach(page mailctl.1 maild.conf.5 maild.8 merlion-setup.8)
   string(REGEX REPLACE ".*\\." "" section ${page})
   install(FILES ${CMAKE_SOURCE_DIR}/docs/man/${page} DESTINATION /usr/share/man/man${section})
 endforeach()
-install(FILES debian/copyright ${CMAKE_SOURCE_DIR}/CHANGELOG.md ${CMAKE_SOURCE_DIR}/docs/operations.md ${CMAKE_SOURCE_DIR}/docs/queue.md
-              ${CMAKE_SOURCE_DIR}/docs/backup.md ${CMAKE_SOURCE_DIR}/docs/security.md DESTINATION /usr/share/doc/merlion)
+install(FILES debian/copyright ${CMAKE_SOURCE_DIR}/CHANGELOG.md DESTINATION /usr/share/doc/merlion)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/ DESTINATION /usr/share/doc/merlion PATTERN man EXCLUDE)

@@ -11,7 +11,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: No mail is served, as no majority of the nodes is there
-          description: "Start the nodes that are down: systemctl start maild. If they are lost for ever: operations.md, The majority is lost."
+          description: "Start the nodes that are down: systemctl start maild. If they are lost for ever: runbooks/quorum-loss.md."
       - alert: MerlionNodeDown
         expr: up{job=~"merlion.*"} == 0
         for: 2m
@@ -85,7 +85,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} read damaged mail from its disk, and took it from another node"
-          description: "Look at the disk (smartctl -a), and replace it: operations.md, Move a node."
+          description: "Look at the disk (smartctl -a), and replace it: runbooks/replace-a-node.md."
       - alert: MerlionBackupStale
         expr: min by (job) (merlion_backup_age_seconds) > 36 * 3600 < +Inf
         for: 15m
@@ -99,7 +99,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: No backup of this cluster is recorded
-          description: "On one node: systemctl enable --now merlion-backup.timer. See backup.md, Every night."
+          description: "On one node: systemctl enable --now merlion-backup.timer. See runbooks/backup-and-restore.md."
 
       # ---- room ----
       - alert: MerlionRefusesMail
@@ -108,7 +108,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} takes no new mail, as it has no room"
-          description: "mailctl status says of what. operations.md, A disk is full."
+          description: "mailctl status says of what. runbooks/disk-full.md."
       - alert: MerlionDiskFillsUp
         expr: predict_linear(merlion_disk_free_bytes[6h], 3 * 86400) < 0
         for: 1h
@@ -186,7 +186,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The certificate that clients see on {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          description: "Put the new one where [tls] says and run systemctl reload maild, or let the cluster get them: operations.md, Certificates."
+          description: "Put the new one where [tls] says and run systemctl reload maild, or let the cluster get them: guide/tls-certificates.md."
       - alert: MerlionCertificateLacks
         expr: max by (job) (merlion_certificates_lacking) > 0
         for: 30m

@@ -23,14 +23,14 @@
 struct store;
 struct store_view;
 
-/* One number stands for the form of everything that lasts or travels (docs/formats.md). The state has the one that is in
+/* One number stands for the form of everything that lasts or travels (docs/internals/formats.md). The state has the one that is in
  * force: all nodes write that, and none a newer one, until an operator says so (mailctl upgrade finalize). A build reads
  * all of them, from that of release 0.2.0 on. */
 enum {
     STORE_FORMAT_FIRST = 1,
     STORE_FORMAT_WEIGHED = 2,     /* keywords count in a step */
     STORE_FORMAT_EQUAL_MAILS = 2, /* retries are told from equal mails and from refused ones (store/apply/retry.c) */
-    STORE_FORMAT_DURABLE = 3,     /* the durability rules that docs/formats.md lists for format 3 */
+    STORE_FORMAT_DURABLE = 3,     /* the durability rules that docs/internals/formats.md lists for format 3 */
 };
 extern const uint32_t store_format_newest;
 /* DIR/format has the highest one that anything in the folder may be of, so that an earlier build touches nothing which it

@@ -1,4 +1,4 @@
-/* Upgrades: who has which version, and when the newer format begins (docs/formats.md). */
+/* Upgrades: who has which version, and when the newer format begins (docs/internals/formats.md). */
 #include "node/admin/admin.h"
 #include "node/services/upgrade.h"
 #include "store/command.pb-c.h"

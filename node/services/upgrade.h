@@ -1,4 +1,4 @@
-/* How far an upgrade is (docs/formats.md). Pure. */
+/* How far an upgrade is (docs/internals/formats.md). Pure. */
 #ifndef NODE_SERVICES_UPGRADE_H
 #define NODE_SERVICES_UPGRADE_H
 

@@ -609,7 +609,7 @@ const struct admin_verb admin_verbs[] = {
          "queue.schedule          waits after the 1st, 2nd ... attempt; the last one repeats\n"
          "queue.lifetime          how long mail is tried before it goes back to its sender\n"
          "queue.notice_after      after which a sender is told, once, that mail is late; 0: never\n"
-         "queue.destination_max   deliveries at once to one destination, all nodes together; 0: no limit\n"
+         "queue.destination_max   deliveries at once to one destination, all nodes; 0: half of each node's slots\n"
          "queue.rate              recipients elsewhere a user may send to in an hour; 0: no limit\n"
          "queue.sender            own: users send as their own addresses only; any\n"
          "queue.rotate            days after which new keys are made to sign mail with, and postmaster hears what to "

@@ -1,5 +1,5 @@
 /* What one IMAP command may have, where no setting says it (those are struct session_limits), and how a refusal reads.
- * Each is a promise to clients: "Limits" in docs/operations.md lists them, test_imap_limits.c tries them. */
+ * Each is a promise to clients: docs/reference/limits.md lists them, test_imap_limits.c tries them. */
 #ifndef PROTOCOL_IMAP_LIMITS_H
 #define PROTOCOL_IMAP_LIMITS_H
 

@@ -1,6 +1,6 @@
 /* What lies in the replicated state's LMDB environment: one named database a table. Everything here lasts on disk and
  * travels in exports: from release 0.2.0 on it never changes meaning; a changed record gets a new version, and old
- * versions stay readable (docs/formats.md). Keys are big-endian, so that they sort by number; values are a version byte, 1, and the fields
+ * versions stay readable (docs/internals/formats.md). Keys are big-endian, so that they sort by number; values are a version byte, 1, and the fields
  * that record.c lists, little-endian ("bytes" is u32 length + bytes).
  *
  *   table     key                               value

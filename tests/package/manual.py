@@ -1,4 +1,5 @@
-"""An operator who types what docs/operations.md says."""
+"""An operator who types what the manual says."""
+import glob
 import os
 import re
 import time
@@ -6,17 +7,21 @@ import time
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 
-def chapter(title, page="operations.md"):
-    """Its text: of a chapter with all its parts, or of a part."""
-    with open(os.path.join(TOP, "docs", page)) as f:
-        level, text = re.search(rf"(?ms)^(##+) {re.escape(title)}\n(.*)", f.read()).groups()
+def chapter(title):
+    """Its text: of a chapter with all its parts, or of a part. The title must be unique among the guides and runbooks."""
+    found = []
+    for page in glob.glob(os.path.join(TOP, "docs", "guide", "*.md")) + glob.glob(os.path.join(TOP, "docs", "runbooks", "*.md")):
+        with open(page) as f:
+            found += re.findall(rf"(?ms)^(##+) {re.escape(title)}\n(.*)", f.read())
+    assert len(found) == 1, f"the manual has {len(found)} chapters named {title}"
+    level, text = found[0]
     return re.split(rf"(?m)^#{{2,{len(level)}}} ", text)[0]
 
 
-def recipe(title, page="operations.md", parts=True, anywhere=False):
+def recipe(title, parts=True, anywhere=False):
     """[(machine, command)] of a chapter, with its parts or up to the first one. anywhere: and what the page has people type without saying
     where; mail1 does it."""
-    text = chapter(title, page) if parts else chapter(title, page).split("\n### ")[0]
+    text = chapter(title) if parts else chapter(title).split("\n### ")[0]
     found = re.findall(r"(?m)^    (?:(mail\d)# (.+)|((?:mailctl|certbot) .+))$", text)
     return [(machine or "mail1", there or here) for machine, there, here in found if machine or anywhere]
 

@@ -127,7 +127,8 @@ def http(address, path):
 # ---- what is looked at ----
 
 def first_cluster(operator, folder):
-    operator.follow(recipe("First cluster"))
+    for title in "First cluster", "Current disk usage", "Bulk provisioning", "Create a shared mailbox":
+        operator.follow(recipe(title))
     balancer_start(folder)
     send(587, "by submission")
     send(25, "from a server")
@@ -172,7 +173,7 @@ def upgrade(operator, folder):
         os.remove(os.path.join(m.root + m.files, os.path.basename(old)))
         shutil.copy(new + ".deb", m.root + m.files)
         pids[name] = m.output("pidof maild")
-    for name, command in recipe("Upgrade"):
+    for name, command in recipe("Rolling upgrade"):
         m = operator.machines[name]
         operator.do(m, command)
         check((m.output("pidof maild") == pids[name]) == command.startswith("apt"), f"{name}# {command}: the process is another one, or the same")
@@ -217,13 +218,13 @@ def undelete(operator):
         c.select("INBOX")
         c.store("1:*", "+FLAGS", r"(\Deleted)")
         c.expunge()
-    operator.follow(recipe("Somebody deleted something"))
+    operator.follow(recipe("Undelete mail"))
     well(operator)
 
 
 def move(operator):
     operator.buy("mail4")
-    operator.follow(recipe("Move a node"))
+    operator.follow(recipe("Move a node to a new machine"))
     left = operator.machines.pop("mail3").output("pidof maild; ls /etc/merlion /usr/sbin/maild 2>/dev/null; ls /var/lib/merlion")
     check("bodies" in left and "maild.conf" not in left and "/usr/sbin/maild" not in left, f"after the purge there are {left}")
     well(operator)
@@ -232,7 +233,7 @@ def move(operator):
 def node_lost(operator):
     operator.machines["mail2"].end()
     operator.buy("mail2")
-    operator.follow(recipe("A node is lost"))
+    operator.follow(recipe("Replace a failed node"))
     well(operator)
 
 
@@ -243,7 +244,7 @@ def majority_lost(operator):
     for name in last:
         del operator.machines[name]
     # Saving mail of one that comes back wants a way to copy files between machines: tests/cluster/run runbook has one.
-    steps = [(name, command) for name, command in recipe("The majority is lost") if name != "mail4" and "/mail4" not in command]
+    steps = [(name, command) for name, command in recipe("Recover from quorum loss") if name != "mail4" and "/mail4" not in command]
     for name, command in steps:
         if name == "mail2" and not operator.machines["mail2"].is_running():
             operator.machines["mail2"].boot()
@@ -252,15 +253,15 @@ def majority_lost(operator):
 
 
 def nightly_backup(operator):
-    """The timer and the restic drop-in of docs/backup.md. The repository is a local directory, because the machines have no SSH server."""
+    """The timer and the restic drop-in of docs/runbooks/backup-and-restore.md. The repository is a local directory, because the machines have no SSH server."""
     m, title = operator.machines["mail1"], "Off-site copies with restic"
     *said, code = m.output("mailctl backup /var/tmp/x; echo $?")
     check(code == "5" and "same directory" in said[0], f"a backup into maild's private /var/tmp: {said}")
-    operator.follow(recipe("Every night", "backup.md"))
+    operator.follow(recipe("Schedule nightly backups"))
     m.feed("systemctl is-enabled merlion-backup.timer && systemctl is-active merlion-backup.timer", "")
-    path, text = re.search(r"(?m)^    # (/etc/systemd/\S+)\n((?:    .+\n)+)", chapter(title, "backup.md")).groups()
+    path, text = re.search(r"(?m)^    # (/etc/systemd/\S+)\n((?:    .+\n)+)", chapter(title)).groups()
     m.feed(f"install -D -m 644 /dev/stdin {path}", textwrap.dedent(text))
-    steps = recipe(title, "backup.md", parts=False)
+    steps = recipe(title, parts=False)
     operator.follow((name, command.replace("sftp:elsewhere:merlion", "/srv/restic")) for name, command in steps)
     status = operator.machines["mail2"].output("mailctl status")
     check(any(re.fullmatch("Last backup: .* ago", line) for line in status), f"mail2 does not report the backup: {status}")
@@ -277,9 +278,9 @@ def cluster_lost(operator):
     for path in ("/etc/restic", "/srv/restic"):
         shutil.copytree(old.root + path, m.root + path)
     operator.do(m, "apt install restic ./*.deb")
-    operator.follow(recipe("Fetching the backup", "backup.md"))
+    operator.follow(recipe("Fetch the off-site copy"))
     m.feed("chown -R 4711 /var/lib/merlion-backup", "")  # the user merlion may have had another id
-    operator.follow(recipe("Everything is lost", "backup.md"))
+    operator.follow(recipe("Restore the whole cluster"))
     m.feed("systemctl is-enabled maild && systemctl stop maild", "")
     *said, code = m.output("merlion-setup --restore; echo $?")
     check(code == "1" and "has a node's data" in " ".join(said), f"a restore over a node's data: {said}")
@@ -301,7 +302,7 @@ def main(below, folder, much, *debs):
     twice(operator.machines)
     certificate(operator.machines["mail1"])
     undelete(operator)
-    operator.follow(recipe("A disk is in the wrong hands"))
+    operator.follow(recipe("Rotate the cluster's keys"))
     well(operator)
     if much == "all":
         watchdog(operator)

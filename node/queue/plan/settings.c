@@ -55,7 +55,7 @@ static int destination_take(struct slice v, struct queue_settings *s, struct err
 {
     uint64_t n = QUEUE_DESTINATION_MAX_DEFAULT;
     if (v.n && slice_u64(v, 1000000, &n))
-        return err_set(e, ERR_INVALID, "queue.destination_max: write a number, or 0 for no limit");
+        return err_set(e, ERR_INVALID, "queue.destination_max: write a number, or 0 for half of each node's slots");
     if (s)
         s->destination_max = (unsigned)n;
     return 0;

@@ -1,4 +1,4 @@
-"""The recipes of docs/operations.md as they are written, while mail comes in: for how long none is taken, and that none is lost."""
+"""The recipes of the manual as they are written, while mail comes in: for how long none is taken, and that none is lost."""
 import os
 import re
 import shutil
@@ -79,7 +79,7 @@ class Runbook(Operator):
 
 def first_cluster(r):
     """On one machine that has a node, and two that have none."""
-    r.follow(recipe("First cluster", parts=False) + recipe("How big"))
+    r.follow(recipe("First cluster", parts=False) + recipe("Current disk usage"))
     r.cluster.users.append(USER)
     r.cluster.wait_well()
 
@@ -87,7 +87,7 @@ def first_cluster(r):
 def certificates(r, authority):
     for machine in r.machines.values():
         machine.directory = f"{authority.url}/directory"
-    r.follow(recipe("Certificates", anywhere=True))
+    r.follow(recipe("Set up certificates", anywhere=True))
     wait_for(lambda: "waiting" not in (said := r.node("mail1").ctl("certificate", "list").stdout) and "failing" not in said, 30,
              lambda: r.node("mail1").ctl("certificate", "list").stdout)
 
@@ -105,7 +105,7 @@ def upgrade(r):
     section, key, zone = re.search(r"(?m)^    \[(\w+)\]\n    (\w+) = (\w+)$", chapter(title)).groups()
     for machine in r.machines.values():
         machine.node.configure(section, **{key: zone[:-1] + str(min(machine.number, 3))})  # two of them are in the third
-    one_by_one(r, recipe("Upgrade", anywhere=True))
+    one_by_one(r, recipe("Rolling upgrade", anywhere=True))
     r.follow(recipe(title, anywhere=True))
     wait_for(lambda: not r.cluster.status()["problems"], 30, lambda: f"with three zones: {r.cluster.status()['problems']}")
 
@@ -118,7 +118,7 @@ def disk_full(r):
     r.machines["mail3"].stand_ins["lvextend"] = lambda *_: sudo("mount", "-o", f"remount,size={2 * SIZE_MB}m", node.data) or ""
     fill(node.data, (RESERVE_MB << 20) // 2)
     wait_for(lambda: node.metric("merlion_disk_full") == 1, 20, f"{node.name} does not see that its disk is full")
-    r.follow(recipe("A disk is full"))
+    r.follow(recipe("Free disk space"))
     wait_for(lambda: node.metric("merlion_disk_full") == 0, 20, f"{node.name} does not see that its disk has room")
     os.remove(os.path.join(node.data, "filler"))
 
@@ -129,14 +129,14 @@ def zone_lost(r):
         n.kill()
     lost = time.monotonic()
     wait_for(lambda: r.acknowledged_after(lost), 30, "the other two take no mail")
-    r.follow(recipe("A data center is lost"))
+    r.follow(recipe("Data center outage"))
     for n in map(r.node, ("mail3", "mail4")):
         n.start()
 
 
 def moved(r):
     """While a machine moves its data center has two nodes: that is when it burns."""
-    steps = recipe("Move a node")
+    steps = recipe("Move a node to a new machine")
     joined = next(i for i, (_, command) in enumerate(steps) if "--join" in command) + 1
     r.show("Move a node: the new one comes", lambda: r.follow(steps[:joined]))
     r.show("A data center is lost", lambda: zone_lost(r))
@@ -150,13 +150,13 @@ def node_lost(r):
     r.bury("mail2")
     wait_for(lambda: r.cluster.leader().pid(), 30, "nobody leads")  # who types is not that fast
     r.missed("mail2")
-    r.follow(recipe("A node is lost")[:1])  # and again, as the token was not noted down
-    r.follow(recipe("A node is lost"))
+    r.follow(recipe("Replace a failed node")[:1])  # and again, as the token was not noted down
+    r.follow(recipe("Replace a failed node"))
 
 
 def put_back(r):
     """A snapshot of the disk while the machine runs."""
-    title, node, kept = "A machine was put back", r.node("mail2"), r.t.folder("snapshot")
+    title, node, kept = "Rejoin a node that was reverted to a snapshot", r.node("mail2"), r.t.folder("snapshot")
     node.pause()
     shutil.copytree(node.data, kept, dirs_exist_ok=True)
     node.resume()
@@ -216,7 +216,7 @@ def two_come_back(r, recovered):
 
 def majority_lost(r):
     """Until then mail came through mail1 alone, so it has all that was acknowledged."""
-    steps = recipe("The majority is lost")
+    steps = recipe("Recover from quorum loss")
     back = next(i for i, (name, _) in enumerate(steps) if name != "mail1")
     r.node("mail4").kill()
     r.node("mail1").stop()
@@ -236,10 +236,10 @@ def majority_lost(r):
 
 def everything_lost(r):
     """What comes after a backup would be lost with the rest: so nothing does."""
-    r.follow(recipe("Every night", "backup.md"))
+    r.follow(recipe("Schedule nightly backups"))
     since = time.monotonic()
     r.bury("mail1", "mail2")
-    r.follow(recipe("Everything is lost", "backup.md"))
+    r.follow(recipe("Restore the whole cluster"))
     r.show("Everything is lost", lambda: None, since=since)
 
 

@@ -1,4 +1,4 @@
-"""Limits of what is stored (docs/operations.md), by IMAP: exactly so much is taken, and one more is refused with the figure.
+"""Limits of what is stored (docs/reference/limits.md), by IMAP: exactly so much is taken, and one more is refused with the figure.
 
 Sessions have the figures from protocol/backend.h and the state has its own: here they must agree."""
 from support.cluster import check

@@ -1,4 +1,4 @@
-"""A node of a scenario's cluster as a machine of docs/operations.md: commands are typed as they stand there.
+"""A node of a scenario's cluster as a machine of the manual: commands are typed as they stand there.
 
 `mailctl` and `maild` are the real ones, with this cluster's names and paths in place of the page's. What the test has no machine for
 (packages, systemd, certbot) is done by the methods named after it; a scenario may add to `stand_ins`."""

@@ -109,7 +109,7 @@ class Rspamd(Filter):
         for name, text in {"rspamd.conf": CONFIG.format(port=port, controller=port + 1),
                            "local.d/options.inc": OPTIONS.format(dns=dns, cache=CACHE),
                            "local.d/redis.conf": f'servers = "127.0.0.1:{port + 2}";\n',
-                           "local.d/greylist.conf": "enabled = false;\n"}.items():  # as docs/checks.md has it
+                           "local.d/greylist.conf": "enabled = false;\n"}.items():  # as docs/guide/spam-filtering.md has it
             with open(os.path.join(folder, name), "w") as f:
                 f.write(text)
         self.redis = subprocess.Popen(["redis-server", "--port", str(port + 2), "--bind", "127.0.0.1", "--save", ""],

@@ -1,4 +1,4 @@
-/* Limits of IMAP sessions (docs/operations.md): exactly so much is taken, and one more is refused in words that say which. */
+/* Limits of IMAP sessions (docs/reference/limits.md): exactly so much is taken, and one more is refused in words that say which. */
 #include "tests/unit/protocol/support_imap_client.h"
 
 #include <setjmp.h>

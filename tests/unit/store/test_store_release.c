@@ -515,7 +515,7 @@ static void fields_stay(void **state)
     for (struct slice text = buf_slice(&s.text); text.n; text = slice_from(text, slice_find(text, '\n') + 1))
         lines++;
     if (s.n != lines)
-        fail_msg("%zu fields are new: they want a format, and a file for it (docs/formats.md)", lines - s.n);
+        fail_msg("%zu fields are new: they want a format, and a file for it (docs/internals/formats.md)", lines - s.n);
     buf_close(&s.text);
 }
 
@@ -538,7 +538,7 @@ static void apply_check(void *arg, struct slice line)
     if (!slice_eq(want, slice_str(digest)))
         fail_msg(
             "command %llu, of kind %d, makes another state than it did in the release that wrote it: replicas of both "
-            "would differ. What changes needs a format (docs/formats.md)",
+            "would differ. What changes needs a format (docs/internals/formats.md)",
             (unsigned long long)r->f.index, (int)c->op_case);
     if (r->f.result->status == 0)
         r->ops |= 1ull << c->op_case;
