@@ -229,12 +229,12 @@ static const struct remedy {
      "journalctl -u maild -n 50", false},
     {"disk-full", "has no room left on its disk",
      "It takes no new mail; reading and deleting go on. Make the file system larger, or remove what does not belong "
-     "there.",
+     "there, until more than `disk_reserve_mb` is free.",
      "df -h /var/lib/merlion", true},
     {"no node takes new mail", NULL, NULL, "mailctl status", true},
     {"state-full", "has as much metadata as it may",
-     "It takes no new mail until an eighth of that is free again. Have mail deleted, or raise `state_max_mb` in its "
-     "maild.conf, and restart it.",
+     "It takes no new mail until an eighth of that is free again. Raise `state_max_mb` in its maild.conf and restart "
+     "it, or lower the setting `deleted.days` to purge deleted mail.",
      "systemctl restart maild", true},
     {"memory-full", "has no memory left for new mail",
      "See what else runs there, or raise `memory_mb` in its maild.conf, and restart it.", "free -h", true},

@@ -42,6 +42,12 @@ static unsigned bytes_of(struct slice s)
     return found;
 }
 
+static bool same(const struct buf *a, const struct buf *b)
+{
+    struct slice x = buf_slice(a), y = buf_slice(b);
+    return x.p && y.p ? slice_eq(x, y) : x.n == y.n;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     struct slice in = slice_make(data, n), seed = in;
@@ -49,10 +55,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct buf whole = {0}, split = {0}, again = {0};
 
     unsigned remaining = convert(in, NULL, &whole);
-    ENSURE(convert(in, &dice, &split) == remaining && slice_eq(buf_slice(&whole), buf_slice(&split)));
+    ENSURE(convert(in, &dice, &split) == remaining && same(&whole, &split));
     ENSURE((bytes_of(buf_slice(&whole)) & ~remaining) == 0);
     convert(buf_slice(&whole), NULL, &again);
-    ENSURE((remaining & MIME_BYTES_BARE) || slice_eq(buf_slice(&whole), buf_slice(&again)));
+    ENSURE((remaining & MIME_BYTES_BARE) || same(&whole, &again));
     buf_close(&whole);
     buf_close(&split);
     buf_close(&again);

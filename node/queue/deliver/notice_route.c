@@ -66,6 +66,18 @@ static struct slice setting(struct store_view *v, const char *name)
     return store_setting_get(v, slice_str(name), &value) == 0 ? value : SLICE_LITERAL("");
 }
 
+/* Whether the operator chose the account, as opposed to the default: the first user of the domain, else of any domain. */
+static bool is_named_postmaster(const struct search *s, uint64_t id, struct slice postmaster)
+{
+    return store_address_belongs(s->v, id, postmaster) || store_address_belongs(s->v, id, setting(s->v, "postmaster"));
+}
+
+static bool is_in_other_domain(const struct store_account *account, struct slice address)
+{
+    struct slice domain = slice_from(address, slice_find(address, '@'));
+    return domain.n > 0 && !slice_ieq(domain, slice_from(account->address, slice_find(account->address, '@')));
+}
+
 /* An account that is newer than the message may be the new owner of the sender's address. It may also be the domain's
  * first user and so its default postmaster, which does not entitle it to a previous user's mail. postmaster: the address
  * by which the account was found; empty: it was found as the sender. */
@@ -74,12 +86,13 @@ static bool may_receive(const struct search *s, uint64_t id, struct slice postma
     struct store_account account;
     if (store_account_get(s->v, id, &account) || !store_queue_notice_fits(s->v, &account))
         return false;
+    if (is_in_other_domain(&account, postmaster) && !is_named_postmaster(s, id, postmaster))
+        return false;
     if (account.created_ms <= s->a->i.received_ms)
         return true;
     if (postmaster.n == 0 || store_address_belongs(s->v, id, s->sender))
         return false;
-    return s->a->i.account == 0 || store_address_belongs(s->v, id, postmaster) ||
-           store_address_belongs(s->v, id, setting(s->v, "postmaster"));
+    return s->a->i.account == 0 || is_named_postmaster(s, id, postmaster);
 }
 
 static void address_add(struct search *s, struct slice address, bool as_sender)

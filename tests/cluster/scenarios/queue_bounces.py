@@ -147,6 +147,20 @@ def remote_postmaster(w):
     w.set("postmaster", "")
 
 
+def domain_without_users(w):
+    """Its default postmaster is a user of another domain, who must not get its mail."""
+    w.ctl("domain", "add", "empty.example")
+    w.ctl("alias", "add", "sales@empty.example", "gone@far.example")
+    text = w.send("no-users", "ann@plain.example", "sales@empty.example")
+    w.unreported(1)
+    w.settle(left=1)
+    w.ctl("alias", "add", "postmaster@empty.example", "boss@b.example")
+    w.ctl("queue", "flush")
+    w.settle()
+    w.unreported(0)
+    w.report("boss@b.example", "no-users", text)
+
+
 def submitters(w):
     boss, full = "boss@a.example", w.user("full@a.example")
     w.ctl("user", "quota", full, "1K")
@@ -183,7 +197,7 @@ def submitters(w):
 
 def run(t):
     w = World(t)
-    for part in (forwards, srs_return, remote_postmaster, submitters):
+    for part in (forwards, srs_return, remote_postmaster, domain_without_users, submitters):
         part(w)
         t.say(f"{part.__name__}: ok")
     w.cluster.wait_well()
