@@ -89,6 +89,7 @@ struct recovery_member {
     bool answers; /* something accepts connections at its peer address */
 };
 struct recovery {
+    uint64_t id;           /* this node */
     uint64_t last, term;   /* where this node's log ends: of several survivors the one with the highest term, and the
                             highest index in it, has most */
     uint64_t acknowledged; /* more than last: its disk lost the end of the log */
@@ -104,6 +105,8 @@ uint64_t replication_given_up(const char *data_dir);
     "this node was given up as lost, and the cluster was made anew without it (maild recover): it serves nobody"
 /* What there is, and who else answers: some seconds. Nothing is changed. ERR_NOTFOUND: no member of a cluster. */
 int replication_recovery_look(const char *data_dir, struct store *s, struct recovery *r_r, struct err_detail *e);
+/* Fills in only the members and whether they answer. It needs no log, so it works after an interrupted recovery. */
+int replication_recovery_probe(const char *data_dir, struct store *s, struct recovery *r_r, struct err_detail *e);
 /* From its next start on this node alone is the cluster, with what `s` has: call replication_log_apply first, as the log
  * is replaced. Identifiers are renewed (store_renew). The others are removed for ever, as their logs may say something else:
  * they join anew. The caller made sure that none of them runs. After a failure or a crash, call it again. */

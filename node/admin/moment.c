@@ -18,8 +18,9 @@ static int moment_parse(const char *text, int64_t now_ms, int64_t *ms_r)
         struct tm tm = {0};
         const char *end = strptime(text, formats[i], &tm);
         if (end && (*end == 0 || strcmp(end, "Z") == 0 || strcmp(end, " UTC") == 0)) {
+            int month = tm.tm_mon;
             *ms_r = (int64_t)timegm(&tm) * 1000;
-            return 0;
+            return tm.tm_mon == month ? 0 : ERR_INVALID; /* timegm turns 31 February into March */
         }
     }
     return ERR_INVALID;

@@ -1,5 +1,6 @@
 #include "node/upkeep/recover.h"
 
+#include "node/front/socket.h"
 #include "node/upkeep/folder.h"
 #include "replication/offline.h"
 #include "replication/replication.h"
@@ -57,10 +58,20 @@ static void time_text(int64_t ms, char *out, size_t n)
 }
 
 /* Returns how many others answer. */
-static unsigned tell(const struct config *c, const struct recovery *r, const struct count *n)
+static unsigned members_tell(const struct recovery *r)
+{
+    unsigned answer = 0;
+    for (unsigned i = 0; i < r->n; i++) {
+        printf("  %-16s %-32s %s\n", r->others[i].name, r->others[i].address,
+               r->others[i].answers ? "ANSWERS" : "does not answer");
+        answer += r->others[i].answers;
+    }
+    return answer;
+}
+
+static void tell(const struct config *c, const struct recovery *r, const struct count *n)
 {
     char when[32];
-    unsigned answer = 0;
     time_text(r->time_ms, when, sizeof when);
     printf("This node, %s, has the cluster's log up to entry %llu of term %llu.\n"
            "Its last change is of %s. What was acknowledged by then is here, later changes may not be.\n",
@@ -70,12 +81,9 @@ static unsigned tell(const struct config *c, const struct recovery *r, const str
                (unsigned long long)r->acknowledged);
     printf("Of %llu messages' texts %llu are not here%s.\n", (unsigned long long)n->all, (unsigned long long)n->lacking,
            n->lacking ? ", and lost if no other node has its disk" : "");
-    for (unsigned i = 0; i < r->n; i++) {
-        printf("  %-16s %-32s %s\n", r->others[i].name, r->others[i].address,
-               r->others[i].answers ? "ANSWERS" : "does not answer");
-        answer += r->others[i].answers;
-    }
-    return answer;
+    if (replication_given_up(c->data))
+        printf("WARNING: another node has been recovered and continues without this one. Recover this node only if "
+               "that cluster is lost too.\n");
 }
 
 static int look(const struct config *c, struct recovery *r, struct count *n, struct err_detail *e)
@@ -151,6 +159,36 @@ static int take_over(const struct config *c)
     return RECOVER_DONE;
 }
 
+/* The other members may have come back and accepted mail since the interruption. */
+static int resume(const struct config *c)
+{
+    struct store *s = NULL;
+    struct recovery r;
+    struct err_detail e = {""};
+    int rc = store_open(c->data, &(struct store_options){0}, &s, &e);
+    if (rc == 0)
+        rc = replication_recovery_probe(c->data, s, &r, &e);
+    store_close(&s);
+    if (rc)
+        return refuse(e.text);
+    if (members_tell(&r) > 0)
+        return refuse("another member answers. If the cluster works again, do not finish this recovery: run "
+                      "maild reset --yes and rejoin this node. Otherwise stop maild there and try again");
+    return take_over(c);
+}
+
+/* Listens on the peer port until the process exits, so that a concurrent recovery of another member finds this one
+ * answering. Best effort: the disk may be in a machine that does not have the address. */
+static void peer_port_occupy(const struct config *c)
+{
+    char address[64];
+    uint16_t port;
+    int fd;
+    struct err_detail ignored;
+    if (socket_address_parse(slice_str(c->peer_listen), address, sizeof address, &port) == 0)
+        (void)socket_listen(address, port, &fd, NULL, &ignored);
+}
+
 int recover_command(const struct config *c, bool lead)
 {
     struct recovery r;
@@ -158,14 +196,17 @@ int recover_command(const struct config *c, bool lead)
     struct err_detail e = {""};
     if (folder_take(c->data))
         return RECOVER_REFUSED;
+    if (lead)
+        peer_port_occupy(c);
     if (recover_is_unfinished(c->data))
-        return lead ? take_over(c) : refuse(RECOVER_UNFINISHED);
+        return lead ? resume(c) : refuse(RECOVER_UNFINISHED);
     if (look(c, &r, &n, &e))
         return refuse(e.text);
-    if (tell(c, &r, &n) > 0)
+    tell(c, &r, &n);
+    if (members_tell(&r) > 0)
         return refuse(
             "another member answers. While a majority can come back nothing needs recovering; else stop maild "
-            "there, for good, and try again");
+            "there, for good, and try again. Recover only one node");
     if (!lead) {
         printf("\nNothing was changed. If another node's disk is left, run this there too: the one with the highest "
                "term,\n"

@@ -11,7 +11,9 @@ int recover_command(const struct config *c, bool lead);
 int reset_command(const struct config *c, bool yes);
 
 #define RECOVER_RENEWED "Every mailbox has a new UIDVALIDITY: mail clients will download their mail again.\n"
-#define RECOVER_UNFINISHED "a recovery of this node was interrupted: run maild recover --lead again"
+#define RECOVER_UNFINISHED                                                                                             \
+    "a recovery of this node was interrupted: run maild recover --lead again, or, if the cluster works without "       \
+    "this node, maild reset --yes"
 /* Then the node must not start. */
 bool recover_is_unfinished(const char *data);
 

@@ -73,17 +73,12 @@ static void others_dial(struct recovery *r)
 
 /* ---- offline ---- */
 
-struct listing {
-    struct recovery *r;
-    uint64_t self;
-};
-
 static bool member_list(void *arg, const struct store_member *m)
 {
-    struct listing *l = arg;
-    if (m->id == l->self || l->r->n == REPLICATION_MEMBERS_MAX)
+    struct recovery *r = arg;
+    if (m->id == r->id || r->n == REPLICATION_MEMBERS_MAX)
         return true;
-    struct recovery_member *o = &l->r->others[l->r->n++];
+    struct recovery_member *o = &r->others[r->n++];
     snprintf(o->name, sizeof o->name, "%.*s", (int)m->name.n, (const char *)m->name.p);
     snprintf(o->address, sizeof o->address, "%.*s", (int)m->address.n, (const char *)m->address.p);
     return true;
@@ -101,34 +96,42 @@ static void raft_path(char *path, size_t n, const char *data_dir)
     snprintf(path, n, "%s/raft", data_dir);
 }
 
-int replication_recovery_look(const char *data_dir, struct store *s, struct recovery *r, struct err_detail *e)
+int replication_recovery_probe(const char *data_dir, struct store *s, struct recovery *r, struct err_detail *e)
 {
-    char path[4200];
     struct link_identity id;
-    struct store_position p;
     struct store_view *v;
     *r = (struct recovery){0};
     int rc = identity_load(data_dir, &id, e);
     if (rc)
         return rc;
-    struct listing l = {r, id.node_id};
+    r->id = id.node_id;
     identity_close(&id);
+    if ((rc = store_view_open(s, &v)) != 0)
+        return err_set(e, rc, "read the state: %s", err_text(rc));
+    store_member_each(v, member_list, r);
+    store_view_close(&v);
+    others_dial(r);
+    return 0;
+}
+
+int replication_recovery_look(const char *data_dir, struct store *s, struct recovery *r, struct err_detail *e)
+{
+    char path[4200];
+    struct store_position p;
+    int rc = replication_recovery_probe(data_dir, s, r, e);
+    if (rc)
+        return rc;
     raft_path(path, sizeof path, data_dir);
-    if ((rc = raft_offline_end(path, l.self, &r->last, &r->term, e)) != 0)
+    if ((rc = raft_offline_end(path, r->id, &r->last, &r->term, e)) != 0)
         return rc;
     struct mark m;
     if ((rc = mark_read(data_dir, &m, e)) != 0)
         return rc;
     r->acknowledged = m.index;
     mark_close(&m);
-    if ((rc = store_view_open(s, &v)) != 0)
-        return err_set(e, rc, "read the state: %s", err_text(rc));
-    store_member_each(v, member_list, &l);
-    store_view_close(&v);
     store_position(s, &p);
     r->applied = p.index;
     r->time_ms = p.time_ms;
-    others_dial(r);
     return 0;
 }
 
