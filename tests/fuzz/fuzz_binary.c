@@ -42,10 +42,9 @@ static unsigned bytes_of(struct slice s)
     return found;
 }
 
-static bool same(const struct buf *a, const struct buf *b)
+static struct slice text_of(const struct buf *b)
 {
-    struct slice x = buf_slice(a), y = buf_slice(b);
-    return x.p && y.p ? slice_eq(x, y) : x.n == y.n;
+    return b->base ? buf_slice(b) : SLICE_LITERAL("");
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
@@ -55,10 +54,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct buf whole = {0}, split = {0}, again = {0};
 
     unsigned remaining = convert(in, NULL, &whole);
-    ENSURE(convert(in, &dice, &split) == remaining && same(&whole, &split));
-    ENSURE((bytes_of(buf_slice(&whole)) & ~remaining) == 0);
-    convert(buf_slice(&whole), NULL, &again);
-    ENSURE((remaining & MIME_BYTES_BARE) || same(&whole, &again));
+    ENSURE(convert(in, &dice, &split) == remaining && slice_eq(text_of(&whole), text_of(&split)));
+    ENSURE((bytes_of(text_of(&whole)) & ~remaining) == 0);
+    convert(text_of(&whole), NULL, &again);
+    ENSURE((remaining & MIME_BYTES_BARE) || slice_eq(text_of(&whole), text_of(&again)));
     buf_close(&whole);
     buf_close(&split);
     buf_close(&again);

@@ -5,6 +5,7 @@
 
 enum { NAMES = 4, UIDS_MAX = 256, INLINE_MAX = 6 * 1024, FINGERPRINT = 16, TIDY_PPM = 200000 };
 
+enum { HOLD_LOOP_PPM = 400000, HOLD_QUOTA = 6 };
 enum { BODIES_KNOWN = 1024, BODIES_AGAIN = 32 };
 static uint64_t body_serial;
 static struct {
@@ -644,6 +645,38 @@ static void read_barrier(struct client *c)
     client_read(c);
 }
 
+static void hold_with_small_quota(struct client *c, const struct model_account *a)
+{
+    COMMAND(UserSet, user_set, USER_SET);
+    char address[64];
+    snprintf(address, sizeof address, "%s", a->address);
+    op.address = address;
+    op.password = "";
+    op.has_quota = op.has_quota_messages = op.has_held = op.held = true;
+    op.quota_messages = HOLD_QUOTA;
+    client_propose(c, &command, NULL);
+}
+
+/* A user on legal hold appends and deletes in a loop. Random commands almost never reach the bound on that. */
+static void hold_loop(struct client *c)
+{
+    COMMAND(Expunge, expunge, EXPUNGE);
+    Merlion__UidRange all = MERLION__UID_RANGE__INIT, *list[] = {&all};
+    const struct model_account *a = &model.accounts[0];
+    if (!a->held || a->quota_messages != HOLD_QUOTA) {
+        hold_with_small_quota(c, a);
+        return;
+    }
+    op.mailbox = a->inbox;
+    append_to(c, op.mailbox, NULL);
+    all.first = 1;
+    all.last = UINT32_MAX;
+    op.uids = list;
+    op.n_uids = 1;
+    op.even_undeleted = true;
+    client_propose(c, &command, NULL);
+}
+
 static const struct {
     void (*act)(struct client *c);
     unsigned weight;
@@ -659,6 +692,10 @@ void client_act(struct client *c)
     if (plan.tidy && sim_chance(TIDY_PPM)) {
         expunge(c);
         upkeep(c);
+        return;
+    }
+    if (plan.hold_loop && model.account_n > 0 && sim_chance(HOLD_LOOP_PPM)) {
+        hold_loop(c);
         return;
     }
     unsigned total = 0;
