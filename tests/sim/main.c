@@ -12,6 +12,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -105,14 +106,10 @@ static void seed_run(uint64_t seed, const char *dir, struct outcome *out)
         fprintf(stderr, "seed %llu: not done after %d s of its own time\n", (unsigned long long)seed, SEED_S);
 }
 
-/* For the next seed. */
+/* For the next seed. A relative timer, because RLIMIT_CPU counts ticks, which drift from getrusage on a busy machine. */
 static void cpu_limit(void)
 {
-    struct rusage use;
-    getrusage(RUSAGE_SELF, &use);
-    rlim_t used = (rlim_t)(use.ru_utime.tv_sec + use.ru_stime.tv_sec) + 1;
-    struct rlimit cpu = {used + CPU_MAX_S, RLIM_INFINITY};
-    setrlimit(RLIMIT_CPU, &cpu);
+    setitimer(ITIMER_PROF, &(struct itimerval){.it_value.tv_sec = CPU_MAX_S}, NULL);
 }
 
 static double seconds_now(void)
@@ -216,7 +213,7 @@ static void seed_ended(const struct job *j, unsigned i, int status)
     const struct outcome *out = &outcomes[j - jobs][i];
     uint64_t seed = j->seeds[i];
     char why[96] = "";
-    if (!out->ended && WIFSIGNALED(status) && WTERMSIG(status) == SIGXCPU)
+    if (!out->ended && WIFSIGNALED(status) && WTERMSIG(status) == SIGPROF)
         snprintf(why, sizeof why, "more than %d s of CPU", CPU_MAX_S);
     else if (!out->ended && WIFSIGNALED(status))
         snprintf(why, sizeof why, "ended by signal %d (%s)", WTERMSIG(status), strsignal(WTERMSIG(status)));
