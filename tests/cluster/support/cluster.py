@@ -124,7 +124,14 @@ class Node:
         self.cluster.run("start", str(self.number))
 
     def pause(self):
+        """Returns once all threads have stopped: on a busy machine they run on for a while after the signal is sent."""
+        def stopped(thread):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"{tasks}/{thread}/stat") as f:
+                return f.read().rpartition(") ")[2][0] in "TtZX"
+            return True
+        tasks = f"/proc/{self.pid()}/task"
         self.signal(signal.SIGSTOP)
+        wait_for(lambda: all(map(stopped, os.listdir(tasks))), 30, f"{self.name} does not stop", every=0.002)
 
     def resume(self):
         self.signal(signal.SIGCONT)
