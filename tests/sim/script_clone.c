@@ -3,6 +3,7 @@
  * is unharmed follows from the other checks: no node ends by itself, or refuses to start.
  *
  * The copy has the identity, the Raft log and its mark; state and bodies would be rebuilt from those. */
+#include "replication/identity/identity.h"
 #include "tests/sim/log.h"
 #include "tests/sim/script.h"
 
@@ -118,12 +119,17 @@ static void clone_start(void)
 
 /* ---- the invariant ---- */
 
+static void exit_wait(void)
+{
+    for (int64_t until = sim_now_us() + (int64_t)EXIT_S * SIM_S; twin.status == 0 && sim_now_us() < until;)
+        sim_sleep((int64_t)LOOK_MS * SIM_MS);
+}
+
 /* outdated_ok: a member that accepted the copy may find first that its log is too short (replication/core/acked.c). */
 static void rejection_check(bool outdated_ok)
 {
     const struct log_disk *log = log_disk(CLONE_HOST);
-    for (int64_t until = sim_now_us() + (int64_t)EXIT_S * SIM_S; twin.status == 0 && sim_now_us() < until;)
-        sim_sleep((int64_t)LOOK_MS * SIM_MS);
+    exit_wait();
     if (log->term != twin.log.term || log->vote != twin.log.vote || log->first + log->n != twin.log.first + twin.log.n)
         sim_fail(&sim_counts.other, "a copy of a live member took part in Raft");
     if (twin.status != ERR_EXISTS && !(outdated_ok && twin.status == ERR_CORRUPT))
@@ -153,11 +159,27 @@ static void leader_move(void)
         node_member(at, LEADER_TRANSFER, NULL, NULL, 0, false, NULL);
 }
 
-/* The copy reaches the original alone. */
+static bool knows_own_address(void)
+{
+    struct link_identity id;
+    struct roster roster;
+    struct err_detail e;
+    ENSURE(identity_load(sim_disk_dir(sim_host(CLONE_HOST)), &id, &e) == 0);
+    trust_get(id.trust, &roster);
+    bool known = roster_find(&roster, id.node_id) != NULL;
+    identity_close(&id);
+    return known;
+}
+
+/* The copy reaches the original alone. One that was made while the original was joining has no address to probe: the
+ * other members must reject it when it reaches them. */
 static void start_next_to_original(void)
 {
     others_cut(true);
     clone_start();
+    exit_wait();
+    if (twin.status == 0 && !knows_own_address())
+        others_cut(false);
     rejection_check(false);
     others_cut(false);
 }
