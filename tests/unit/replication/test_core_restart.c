@@ -1,6 +1,7 @@
 /* Whole clusters of processes on loopback: nodes that come back, with all of their data, too little, or damaged. */
 #include "tests/unit/replication/support_nodes.h"
 
+#include <glob.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -256,6 +257,16 @@ static void lost_state_is_made_anew(void **state)
     }
 }
 
+static bool has_snapshot(int i)
+{
+    char pattern[4200];
+    glob_t found;
+    snprintf(pattern, sizeof pattern, "%s/raft/snapshot-*[0-9]", node_dir(&c, i));
+    bool has = glob(pattern, 0, NULL, &found) == 0;
+    globfree(&found);
+    return has;
+}
+
 /* Nobody has a copy. The log may have all; else the node must not begin from nothing. */
 static void lost_state_of_a_node_alone(void **state)
 {
@@ -272,10 +283,9 @@ static void lost_state_of_a_node_alone(void **state)
     c.threshold = 64;
     c.trailing = 32;
     assert_true(cluster_start(&c, 0));
-    for (long long first = -1, at = 0; at < first + 300 || first < 0; load(0, 100)) { /* the log is cut */
-        at = field(node_ask(&c, 0, "now"), "applied");
-        first = first < 0 ? at : first;
-    }
+    for (int i = 0; i < 600 && !has_snapshot(0); i++) /* it waits for the next checkpoint */
+        load(0, 100);
+    assert_true(has_snapshot(0));
     cluster_kill(&c, 0);
     state_lose(0);
     for (int i = 0; i < 2; i++) { /* again and again */
