@@ -151,6 +151,13 @@ void applier_free(struct applier **ap)
 
 /* ---- from the core ---- */
 
+void applier_log_loaded(struct applier *a, uint64_t index)
+{
+    pthread_mutex_lock(&a->lock);
+    a->loaded_index = index;
+    pthread_mutex_unlock(&a->lock);
+}
+
 /* Without a snapshot the log reaches back to the beginning: nothing that was held back is needed. */
 void applier_go(struct applier *a)
 {

@@ -48,6 +48,9 @@ struct applier_config {
 
 struct applier;
 int applier_start(const struct applier_config *c, struct applier **a_r);
+/* Before applier_go: the log ends at index. A restart applies the entries since the last checkpoint again; `judged` is not
+ * called for them. */
+void applier_log_loaded(struct applier *a, uint64_t index);
 /* The log is open, and applier_restore was called if it begins behind a snapshot: apply what comes. */
 void applier_go(struct applier *a);
 /* Finishes the batch under way; joins. Blob appends that are under way still post to home. */

@@ -58,7 +58,7 @@ static void event_barred(void *arg, uint64_t account)
 static void event_judged(void *arg, uint64_t account, const struct body_hash *hash, bool junk)
 {
     struct applier *a = arg;
-    if (a->c.judged)
+    if (a->c.judged && a->current_index > a->loaded_index)
         a->c.judged(a->c.arg, account, hash, junk);
 }
 

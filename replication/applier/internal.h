@@ -44,6 +44,7 @@ struct applier {
 
     /* Applier thread. */
     uint64_t replay_until; /* entries up to here were applied before the start: only their bodies are looked at */
+    uint64_t loaded_index; /* the end of the log at the start; Junk feedback up to here is not reported again */
     uint64_t replay_term;  /* of the state there; 0: unknown */
     uint64_t store_index;
     uint64_t current_index;

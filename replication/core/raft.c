@@ -295,6 +295,7 @@ int core_raft_start(struct replication *r, struct err_detail *e)
         return rc;
     /* The log says whether the recovery went through to its end. */
     atomic_store(&r->alone, identity_alone(r->data_dir) && r->raft.configuration.n == 1);
+    applier_log_loaded(r->applier, raft_last_index(&r->raft));
     applier_go(r->applier);
     /* An idle connection falls back to probing, one message a heartbeat: a write after a pause would wait for the next
      * one. Ticks keep heartbeats apart (ticks.c); a dead peer costs nothing, its link takes no messages. */
