@@ -57,11 +57,14 @@ static void time_text(int64_t ms, char *out, size_t n)
         snprintf(out, n, "?");
 }
 
-/* Returns how many others answer. */
-static unsigned members_tell(const struct recovery *r)
+/* Returns how many others answer. occupied: the address on which this process listens, or "". A restored node has the
+ * record of its predecessor at that address until it has removed the old members. */
+static unsigned members_tell(const struct recovery *r, const char *occupied)
 {
     unsigned answer = 0;
     for (unsigned i = 0; i < r->n; i++) {
+        if (strcmp(r->others[i].address, occupied) == 0)
+            continue;
         printf("  %-16s %-32s %s\n", r->others[i].name, r->others[i].address,
                r->others[i].answers ? "ANSWERS" : "does not answer");
         answer += r->others[i].answers;
@@ -160,7 +163,7 @@ static int take_over(const struct config *c)
 }
 
 /* The other members may have come back and accepted mail since the interruption. */
-static int resume(const struct config *c)
+static int resume(const struct config *c, const char *occupied)
 {
     struct store *s = NULL;
     struct recovery r;
@@ -171,7 +174,7 @@ static int resume(const struct config *c)
     store_close(&s);
     if (rc)
         return refuse(e.text);
-    if (members_tell(&r) > 0)
+    if (members_tell(&r, occupied) > 0)
         return refuse("another member answers. If the cluster works again, do not finish this recovery: run "
                       "maild reset --yes and rejoin this node. Otherwise stop maild there and try again");
     return take_over(c);
@@ -179,14 +182,14 @@ static int resume(const struct config *c)
 
 /* Listens on the peer port until the process exits, so that a concurrent recovery of another member finds this one
  * answering. Best effort: the disk may be in a machine that does not have the address. */
-static void peer_port_occupy(const struct config *c)
+static bool peer_port_occupy(const struct config *c)
 {
     char address[64];
     uint16_t port;
     int fd;
     struct err_detail ignored;
-    if (socket_address_parse(slice_str(c->peer_listen), address, sizeof address, &port) == 0)
-        (void)socket_listen(address, port, &fd, NULL, &ignored);
+    return socket_address_parse(slice_str(c->peer_listen), address, sizeof address, &port) == 0 &&
+           socket_listen(address, port, &fd, NULL, &ignored) == 0;
 }
 
 int recover_command(const struct config *c, bool lead)
@@ -196,14 +199,13 @@ int recover_command(const struct config *c, bool lead)
     struct err_detail e = {""};
     if (folder_take(c->data))
         return RECOVER_REFUSED;
-    if (lead)
-        peer_port_occupy(c);
+    const char *occupied = lead && peer_port_occupy(c) ? c->peer_advertise : "";
     if (recover_is_unfinished(c->data))
-        return lead ? resume(c) : refuse(RECOVER_UNFINISHED);
+        return lead ? resume(c, occupied) : refuse(RECOVER_UNFINISHED);
     if (look(c, &r, &n, &e))
         return refuse(e.text);
     tell(c, &r, &n);
-    if (members_tell(&r) > 0)
+    if (members_tell(&r, occupied) > 0)
         return refuse(
             "another member answers. While a majority can come back nothing needs recovering; else stop maild "
             "there, for good, and try again. Recover only one node");

@@ -1,6 +1,7 @@
 """maild recover --lead refuses while another member runs or is being recovered, also when it resumes."""
 import fcntl
 import os
+import shutil
 import socket
 import subprocess
 
@@ -59,7 +60,20 @@ def concurrent(cluster):
     wait_for(first.ready, 60, "the recovered node does not serve")
 
 
+def restored(t, cluster):
+    """The old members' records are still there, and one of them has this node's address."""
+    node, backup = cluster.nodes[0], os.path.join(t.folder("backups"), "backup")
+    node.ctl("backup", backup)
+    node.stop()
+    shutil.rmtree(node.data)
+    for words in ("restore", backup), ("recover", "--lead"):
+        p = maild(cluster, node, *words)
+        said = p.communicate(timeout=60)[0]
+        check(p.returncode == 0, f"maild {words[0]} takes itself for another member: {said}")
+
+
 def run(t):
     cluster = t.cluster()
     resumed(cluster, cluster.add_users(1)[0])
     concurrent(cluster)
+    restored(t, cluster)
