@@ -2,7 +2,7 @@
  *
  *   bench_trace [MESSAGES] */
 #include "base/clock.h"
-#include "node/backend/notes.h"
+#include "node/delivery/notes.h"
 #include "node/trace/search.h"
 #include "protocol/mime/summary.h"
 

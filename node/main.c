@@ -1,13 +1,13 @@
 /* maild: one node of a Merlion cluster. */
 #include "base/mem.h"
-#include "node/front/tls.h"
+#include "node/tls/tls.h"
 #include "node/node.h"
-#include "node/texts/sandbox.h"
-#include "node/upkeep/check.h"
-#include "node/upkeep/folder.h"
-#include "node/upkeep/recover.h"
-#include "node/upkeep/restore.h"
-#include "node/upkeep/skip.h"
+#include "node/search/texts/sandbox.h"
+#include "node/maintenance/check.h"
+#include "node/offline/folder.h"
+#include "node/offline/recover.h"
+#include "node/offline/restore.h"
+#include "node/offline/skip.h"
 #include "replication/replication.h"
 
 #include <malloc.h>

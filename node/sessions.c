@@ -1,6 +1,6 @@
 #include "node/sessions.h"
 
-#include "node/front/visit.h"
+#include "node/listener/visit.h"
 
 static const char ended[] = "ended by an operator";
 

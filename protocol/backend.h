@@ -1,4 +1,4 @@
-/* What a session may ask of the mail store. Implemented by node/backend for real, and by tests/unit/fake_backend in
+/* What a session may ask of the mail store. Implemented by node/backend.c for real, and by tests/unit/fake_backend in
  * memory. A session sees nothing else of the server.
  *
  * Threads: everything is called on the session's worker; completions come on the same thread.

@@ -173,7 +173,7 @@ struct session *pop3_session_new(struct session_host *h, struct backend *b, cons
 enum smtp_kind { SMTP_RELAY, SMTP_SUBMISSION, SMTP_LMTP };
 struct session *smtp_session_new(struct session_host *h, struct backend *b, const struct session_peer *peer,
                                  const struct session_limits *limits, enum smtp_kind kind);
-/* HTTP, for mail programs that set themselves up (protocol/web/setup.h). */
+/* HTTP, for mail programs that set themselves up (protocol/autoconfig/setup.h). */
 struct session *web_session_new(struct session_host *h, struct backend *b, const struct session_peer *peer);
 
 #endif

@@ -358,7 +358,7 @@ enum store_right {
 #define STORE_RIGHT_LETTERS "lrswipkxtea"
 enum { STORE_SHARES_MAX = 500 }; /* members of an account, and accounts that one is a member of */
 
-/* Mailboxes and messages: the meaning of the fields is protocol/backend.h's (node/backend copies them over). */
+/* Mailboxes and messages: the meaning of the fields is protocol/backend.h's (node/mailstore copies them over). */
 enum { STORE_KEYWORDS_MAX = 64 };
 struct store_mailbox {
     uint64_t id, account;

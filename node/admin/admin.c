@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/list.h"
-#include "node/services/address.h"
+#include "node/runtime/address.h"
 #include "store/command.pb-c.h"
 
 #include <ctype.h>

@@ -4,12 +4,12 @@
 
 #include "io/loop.h"
 #include "node/backup/job.h"
-#include "node/backend/hashing.h"
+#include "node/auth/hashing.h"
 #include "node/config/config.h"
 #include "node/import/import.h"
-#include "node/services/questions.h"
-#include "node/services/services.h"
-#include "node/services/sessions.h"
+#include "node/cluster/questions.h"
+#include "node/runtime/services.h"
+#include "node/cluster/sessions.h"
 #include "protocol/admin/codec.h"
 
 /* What the admin socket needs of the node, and may ask it to do. Main thread. */
@@ -104,7 +104,7 @@ void admin_audit_part(const struct admin_call *c, const char *command, const cha
 void admin_keep(struct admin_call *c, void *kept, void (*free)(void *kept));
 void *admin_kept_take(struct admin_call *c); /* NULL: nothing */
 
-/* An address or a domain in the form that the store knows (node/services/address.h); what is neither stays. A new reference. */
+/* An address or a domain in the form that the store knows (node/runtime/address.h); what is neither stays. A new reference. */
 json_t *admin_ascii(json_t *value);
 json_t *admin_text(struct slice s);
 json_t *admin_texts(struct slice list); /* each but the last one ends with NUL */

@@ -1,8 +1,8 @@
 /* What a declaration changes: each item against the state, and against the others, as what it leads to may be new as well. */
 #include "node/admin/apply.h"
-#include "node/admin/policy.h"
+#include "node/auth/policy.h"
 #include "node/admin/settings.h"
-#include "node/backend/password.h"
+#include "node/auth/password.h"
 #include "protocol/admin/size.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* Lines of a declaration into items: JSON, names in the state's form, values that make sense by themselves. */
 #include "node/admin/apply.h"
-#include "node/services/address.h"
+#include "node/runtime/address.h"
 #include "protocol/admin/size.h"
 
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "node/admin/apply.h"
 #include "node/admin/settings.h"
-#include "node/backend/password.h"
+#include "node/auth/password.h"
 
 #include <stdio.h>
 

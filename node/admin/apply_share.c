@@ -1,7 +1,7 @@
 /* Shared mailboxes in a declaration: a line an account, with all its members and what each may. */
 #include "node/admin/apply.h"
 #include "node/admin/share.h"
-#include "node/services/address.h"
+#include "node/runtime/address.h"
 
 #include <stdio.h>
 

@@ -1,10 +1,10 @@
 /* The cluster: init, join, members, leadership, status, verify. */
 #include "base/clock.h"
-#include "node/services/setting.h"
+#include "node/cluster/setting.h"
 #include "node/admin/admin.h"
 #include "node/backup/age.h"
-#include "node/services/problems.h"
-#include "node/services/upgrade.h"
+#include "node/cluster/problems.h"
+#include "node/cluster/upgrade.h"
 #include "store/command.pb-c.h"
 
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* Keys that sign a domain's mail. */
 #include "base/clock.h"
-#include "node/services/setting.h"
+#include "node/cluster/setting.h"
 #include "node/admin/admin.h"
 #include "node/domain/check.h"
-#include "node/services/dkim_keys.h"
+#include "node/outbound/dkim_keys.h"
 #include "store/command.pb-c.h"
 
 static const char *domain_of(struct admin_call *c)

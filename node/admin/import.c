@@ -1,6 +1,6 @@
 /* mailctl import: the connection becomes an import's (node/import). */
 #include "node/admin/admin.h"
-#include "node/backend/foreign.h"
+#include "node/auth/foreign.h"
 
 static void import_found(struct admin_call *c)
 {

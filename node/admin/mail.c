@@ -2,12 +2,13 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "node/admin/admin.h"
+#include "node/directory/directory.h"
 #include "node/admin/apply.h"
-#include "node/admin/policy.h"
+#include "node/auth/policy.h"
 #include "node/admin/referrers.h"
 #include "node/admin/settings.h"
-#include "node/backend/foreign.h"
-#include "node/backend/password.h"
+#include "node/auth/foreign.h"
+#include "node/auth/password.h"
 #include "store/command.pb-c.h"
 
 #include <stdio.h>
@@ -40,7 +41,7 @@ static void domain_add_now(struct admin_call *c)
     const char *to = arg(c, "catch_all");
     if (to[0] && strcmp(to, "none") != 0 && store_view_open(c->host->services->store, &v) == 0) {
         struct resolve_foreign elsewhere;
-        enum resolve found = store_resolve(v, slice_str(to), &account, 1, &n, &elsewhere);
+        enum resolve found = directory_resolve(v, slice_str(to), &account, 1, &n, &elsewhere);
         store_view_close(&v);
         if (found == RESOLVE_UNKNOWN) {
             admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
@@ -411,7 +412,7 @@ static int target_check(struct admin_call *c, struct store_view *v, const char *
         admin_fail(c, ERR_INVALID, "write targets with blanks between them", "%s is not a mail address", target);
         return ERR_INVALID;
     }
-    if (store_resolve(v, address, &account, 1, &n, &elsewhere) == RESOLVE_UNKNOWN) {
+    if (directory_resolve(v, address, &account, 1, &n, &elsewhere) == RESOLVE_UNKNOWN) {
         admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
                    "nobody gets mail for %s", target);
         return ERR_NOTFOUND;

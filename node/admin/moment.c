@@ -1,6 +1,6 @@
 /* --since and --until, alike wherever they are. */
 #include "node/admin/admin.h"
-#include "node/queue/plan/policy.h"
+#include "node/outbound/queue/plan/policy.h"
 
 #include <time.h>
 

@@ -1,7 +1,7 @@
 /* What a domain publishes in DNS, and whether it does. */
 #include "node/admin/admin.h"
 #include "node/domain/check.h"
-#include "node/front/tls.h"
+#include "node/tls/tls.h"
 
 enum { WAIT_MS = 2000 };
 

@@ -1,7 +1,7 @@
 /* All of the queue that the arguments of a call name. On the compute pool: a queue may be long. */
 #include "base/clock.h"
 #include "node/admin/queue.h"
-#include "node/queue/plan/policy.h"
+#include "node/outbound/queue/plan/policy.h"
 #include "store/command.pb-c.h"
 
 enum { SHOWN_TEXT_MAX = 300 };

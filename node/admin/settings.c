@@ -1,15 +1,16 @@
-#include "node/services/setting.h"
+#include "node/cluster/setting.h"
 #include "node/admin/settings.h"
 
 #include "node/admin/admin.h"
-#include "node/admin/policy.h"
-#include "node/backend/access.h"
-#include "node/checks/checks.h"
-#include "node/queue/plan/settings.h"
-#include "node/services/certificates.h"
-#include "node/services/forward.h"
-#include "node/services/journal.h"
-#include "node/services/sealed.h"
+#include "node/auth/policy.h"
+#include "node/domain/access.h"
+#include "node/inbound/checks/checks.h"
+#include "node/outbound/queue/plan/settings.h"
+#include "node/tls/certificates.h"
+#include "node/outbound/forward.h"
+#include "node/directory/directory.h"
+#include "node/directory/journal.h"
+#include "node/cluster/sealed.h"
 #include "node/trace/files.h"
 #include "protocol/backend.h"
 #include "protocol/smtp/warning.h"
@@ -29,7 +30,7 @@ static int postmaster_check(struct store_view *v, const char *name, struct slice
     uint64_t accounts[RECIPIENT_ACCOUNTS_MAX];
     unsigned n;
     (void)name;
-    enum resolve found = store_resolve(v, value, accounts, RECIPIENT_ACCOUNTS_MAX, &n, NULL);
+    enum resolve found = directory_resolve(v, value, accounts, RECIPIENT_ACCOUNTS_MAX, &n, NULL);
     if (found == RESOLVE_LOCAL || found == RESOLVE_OVERQUOTA || found == RESOLVE_MANY)
         return 0;
     return err_set(e, ERR_INVALID, "postmaster is an address of a user or alias here: see mailctl user list");

@@ -1,6 +1,6 @@
 /* Upgrades: who has which version, and when the newer format begins (docs/internals/formats.md). */
 #include "node/admin/admin.h"
-#include "node/services/upgrade.h"
+#include "node/cluster/upgrade.h"
 #include "store/command.pb-c.h"
 
 #include <stdio.h>

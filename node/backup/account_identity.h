@@ -4,7 +4,7 @@
 #ifndef NODE_BACKUP_ACCOUNT_IDENTITY_H
 #define NODE_BACKUP_ACCOUNT_IDENTITY_H
 
-#include "node/backup/writes.h"
+#include "node/cluster/writes.h"
 
 /* Looks up the address of the backup's account `was` in the running cluster. 0: it is the same account. ERR_NOTFOUND: the address
  * is unused. ERR_CONFLICT: it belongs to another account or to an alias. *id_r: the account that has the address, or 0. */

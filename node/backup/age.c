@@ -1,6 +1,6 @@
 #include "node/backup/age.h"
 
-#include "node/backup/writes.h"
+#include "node/cluster/writes.h"
 
 #include <inttypes.h>
 #include <math.h>

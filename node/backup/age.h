@@ -3,8 +3,8 @@
 #ifndef NODE_BACKUP_AGE_H
 #define NODE_BACKUP_AGE_H
 
-#include "node/services/metrics.h"
-#include "node/services/services.h"
+#include "node/runtime/metrics.h"
+#include "node/runtime/services.h"
 
 /* Records that a backup has just been completed. Blocks; needs a quorum. */
 int backup_age_reset(struct services *s, struct err_detail *e);

@@ -3,7 +3,7 @@
 #ifndef NODE_BACKUP_IN_H
 #define NODE_BACKUP_IN_H
 
-#include "node/services/services.h"
+#include "node/runtime/services.h"
 #include "store/backup.h"
 
 struct restore_order {

@@ -1,7 +1,7 @@
 #include "node/backup/job.h"
 
 #include "base/clock.h"
-#include "node/services/behind.h"
+#include "node/runtime/behind.h"
 
 #include <unistd.h>
 

@@ -1,7 +1,7 @@
 #include "node/backup/out.h"
 
 #include "base/clock.h"
-#include "node/backup/waiter.h"
+#include "node/runtime/waiter.h"
 
 #include <unistd.h>
 

@@ -2,7 +2,7 @@
 #ifndef NODE_BACKUP_OUT_H
 #define NODE_BACKUP_OUT_H
 
-#include "node/services/services.h"
+#include "node/runtime/services.h"
 #include "store/backup.h"
 
 struct backup_order {

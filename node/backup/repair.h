@@ -3,7 +3,7 @@
 #ifndef NODE_BACKUP_REPAIR_H
 #define NODE_BACKUP_REPAIR_H
 
-#include "node/backup/writes.h"
+#include "node/cluster/writes.h"
 #include "store/backup.h"
 
 enum { REPAIR_BATCH = 32 };

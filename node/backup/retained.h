@@ -5,7 +5,7 @@
 #define NODE_BACKUP_RETAINED_H
 
 #include "node/backup/message_index.h"
-#include "node/backup/writes.h"
+#include "node/cluster/writes.h"
 
 struct retained {
     struct services *services;

@@ -3,7 +3,7 @@
 #ifndef NODE_BACKUP_SHARES_H
 #define NODE_BACKUP_SHARES_H
 
-#include "node/backup/writes.h"
+#include "node/cluster/writes.h"
 
 struct shares_in {
     struct services *services;

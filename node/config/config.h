@@ -5,7 +5,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/front/listener.h"
+#include "node/listener/listener.h"
 
 #include <stdint.h>
 

@@ -4,7 +4,7 @@
 
 #include "io/dns.h"
 #include "node/domain/check.h"
-#include "node/services/fetch.h"
+#include "node/runtime/fetch.h"
 #include "protocol/dmarc/dmarc.h"
 #include "protocol/spf/spf.h"
 

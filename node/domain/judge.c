@@ -2,7 +2,7 @@
 #include "node/domain/internal.h"
 
 #include "node/domain/tlsa.h"
-#include "node/services/dkim_keys.h"
+#include "node/outbound/dkim_keys.h"
 #include "protocol/dkim/dkim.h"
 #include "protocol/dkim/tags.h"
 #include "protocol/smtp/sts.h"

@@ -1,8 +1,8 @@
 #include "node/domain/records.h"
 
-#include "node/backend/access.h"
+#include "node/domain/access.h"
 #include "node/domain/tlsa.h"
-#include "node/services/dkim_keys.h"
+#include "node/outbound/dkim_keys.h"
 #include "protocol/smtp/sts.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #define NODE_DOMAIN_RECORDS_H
 
 #include "base/mem.h"
-#include "node/services/services.h"
+#include "node/runtime/services.h"
 
 enum record_kind {
     RECORD_NOTE, /* no record: what an operator should know, in text */

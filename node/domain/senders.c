@@ -1,7 +1,7 @@
 /* What others think of our addresses: may they send for the domain (SPF), and do their names lead back to them? */
 #include "node/domain/internal.h"
 
-#include "node/checks/spf_dns.h"
+#include "node/inbound/checks/spf_dns.h"
 
 #include <stdio.h>
 

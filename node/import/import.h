@@ -4,7 +4,7 @@
 #define NODE_IMPORT_IMPORT_H
 
 #include "io/loop.h"
-#include "node/services/services.h"
+#include "node/runtime/services.h"
 
 enum { IMPORTS_MAX = 8 }; /* at once, on one node */
 

@@ -2,7 +2,7 @@
 #ifndef NODE_IMPORT_INTERNAL_H
 #define NODE_IMPORT_INTERNAL_H
 
-#include "node/backup/writes.h"
+#include "node/cluster/writes.h"
 #include "node/import/import.h"
 #include "protocol/admin/codec.h"
 #include "protocol/admin/import.h"

@@ -1,8 +1,8 @@
 /* Messages come in: read, packed, stored on a majority, and then in the mailbox, many with one command. */
 #include "node/import/internal.h"
 
-#include "node/backend/notes.h"
-#include "node/backend/stage.h"
+#include "node/delivery/notes.h"
+#include "node/delivery/stage.h"
 #include "store/bodies.h"
 
 #include <stdlib.h>

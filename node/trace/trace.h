@@ -11,9 +11,9 @@
 #ifndef NODE_TRACE_TRACE_H
 #define NODE_TRACE_TRACE_H
 
-#include "node/services/metrics.h"
-#include "node/services/questions.h"
-#include "node/services/services.h"
+#include "node/runtime/metrics.h"
+#include "node/cluster/questions.h"
+#include "node/runtime/services.h"
 #include "node/trace/note.h"
 
 enum { TRACE_DAYS = 30, TRACE_AUDIT_DAYS = 365 }; /* settings trace.days and audit.days, unless set */

@@ -1,6 +1,6 @@
 /* Any bytes as the head of an HTTP request: whatever was read so far, nothing is decided before the head is whole, and
  * then always the same. What is taken is in bounds and harmless to compare and to log. */
-#include "protocol/http_head.h"
+#include "protocol/http/http_head.h"
 #include "tests/fuzz/fuzz.h"
 
 static void ensure_path(struct slice path, struct slice in)

@@ -1,6 +1,6 @@
 /* Any octets as a web server's answer, and what comes out as an MTA-STS policy; as a record that asks for reports about TLS, and as what
  * nodes counted for one. */
-#include "protocol/http_answer.h"
+#include "protocol/http/http_answer.h"
 #include "protocol/smtp/sts.h"
 #include "protocol/smtp/tls_report.h"
 #include "tests/fuzz/fuzz.h"

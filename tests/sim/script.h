@@ -143,7 +143,7 @@ void fault_later(int64_t after_us, void (*fn)(unsigned a, unsigned b), unsigned 
 void fault_cut(unsigned from, unsigned to, int64_t us); /* hosts' indexes */
 
 /* ---- script_bodies.c: what only bodies mind ---- */
-void janitor_run(void *arg); /* frees their space, as node/upkeep/janitor.c does; arg is the node */
+void janitor_run(void *arg); /* frees their space, as node/maintenance/janitor.c does; arg is the node */
 void fault_hours(void);
 void fault_power_notice(void);
 void fault_body_sent(void);   /* a command that refers to one is proposed now */

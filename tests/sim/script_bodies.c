@@ -11,7 +11,7 @@ enum {
     BODIES_SLOW_MS = 400                /* a sync of theirs, on a bad day */
 };
 
-/* ---- the janitor, as node/upkeep/janitor.c ---- */
+/* ---- the janitor, as node/maintenance/janitor.c ---- */
 
 static struct body_hash looked_at;
 static unsigned stalled;

@@ -1,5 +1,5 @@
 /* Domains become A-labels; everything else stays. */
-#include "node/services/address.h"
+#include "node/runtime/address.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

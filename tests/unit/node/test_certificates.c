@@ -1,7 +1,7 @@
 /* Certificates that the cluster gets by itself: what the operator may wish, what is kept, and when the next one is due. */
-#include "node/acme/acme.h"
-#include "node/acme/client.h"
-#include "node/services/certificates.h"
+#include "node/tls/acme/acme.h"
+#include "node/tls/acme/client.h"
+#include "node/tls/certificates.h"
 #include "tests/unit/store/support_state.h"
 
 static void wishes(void **state)

@@ -1,5 +1,5 @@
 /* One text by HTTPS: what comes, and what is no answer. */
-#include "node/services/fetch.h"
+#include "node/runtime/fetch.h"
 #include "tests/unit/io/support_io.h"
 
 struct asked {

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "node/backend/foreign.h"
+#include "node/auth/foreign.h"
 
 enum { COST = 1 };
 

@@ -1,8 +1,8 @@
 /* What guessing costs: by account, by network, over nodes, and not for who is at home. */
 #include "base/hash.h"
-#include "node/backend/guesses.h"
-#include "node/services/client.h"
-#include "node/services/tell.h"
+#include "node/auth/guesses.h"
+#include "node/runtime/client.h"
+#include "node/cluster/tell.h"
 #include "replication/replication.h"
 
 #include <setjmp.h>

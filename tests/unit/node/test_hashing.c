@@ -1,8 +1,8 @@
 /* The queue for password hashing: who guesses waits behind himself, and not before others. */
-#include "node/backend/hashing.h"
+#include "node/auth/hashing.h"
 
 #include "base/err.h"
-#include "node/services/metrics.h"
+#include "node/runtime/metrics.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

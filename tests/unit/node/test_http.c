@@ -1,4 +1,4 @@
-#include "node/front/http.h"
+#include "node/http/http.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "node/services/lanes.h"
+#include "node/runtime/lanes.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

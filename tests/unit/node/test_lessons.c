@@ -1,5 +1,5 @@
-/* node/filter/lessons: what waits to be learnt is bounded, in all and by user, and the last word counts. */
-#include "node/filter/lessons.h"
+/* node/inbound/filter/lessons: what waits to be learnt is bounded, in all and by user, and the last word counts. */
+#include "node/inbound/filter/lessons.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "node/front/listener.h"
+#include "node/listener/listener.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "node/services/metrics.h"
+#include "node/runtime/metrics.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

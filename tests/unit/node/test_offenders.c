@@ -1,5 +1,5 @@
-/* node/checks: how many different messages of a user were refused. */
-#include "node/checks/offenders.h"
+/* node/inbound/checks: how many different messages of a user were refused. */
+#include "node/inbound/checks/offenders.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /* Which writes wait for their account's turn, and how much a user may save. */
 #include "tests/unit/store/support_state.h"
 
-#include "node/backend/intake.h"
-#include "node/backend/pace.h"
-#include "node/services/debts.h"
+#include "node/mailstore/intake.h"
+#include "node/mailstore/pace.h"
+#include "node/cluster/debts.h"
 
 enum { MB = 1 << 20 };
 

@@ -1,4 +1,4 @@
-#include "node/admin/policy.h"
+#include "node/auth/policy.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

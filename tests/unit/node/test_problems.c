@@ -1,5 +1,5 @@
 /* What the status page says of each problem, and which command it shows. */
-#include "node/services/problems.h"
+#include "node/cluster/problems.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "node/front/proxy.h"
+#include "node/listener/proxy.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Which addresses are of our own network, in whatever form they are written. */
-#include "node/services/inside.h"
+#include "node/runtime/inside.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* Notices whose bodies go ahead: kept for one command, and put again when it came too late. Replication is this test's:
  * every body finds its majority. */
-#include "node/queue/deliver/notice.h"
+#include "node/outbound/queue/deliver/notice.h"
 #include "protocol/smtp/dsn.h"
 
 #include <setjmp.h>

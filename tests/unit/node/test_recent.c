@@ -1,4 +1,4 @@
-#include "node/services/recent.h"
+#include "node/runtime/recent.h"
 
 #include "base/buf.h"
 

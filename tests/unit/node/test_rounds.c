@@ -1,4 +1,4 @@
-#include "node/upkeep/rounds.h"
+#include "node/runtime/rounds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
-#include "node/front/tls.h"
+#include "node/tls/tls.h"
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "node/front/tls_identity.h"
-#include "node/services/secrets.h"
+#include "node/tls/tls_identity.h"
+#include "node/cluster/secrets.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>

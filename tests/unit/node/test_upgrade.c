@@ -1,5 +1,5 @@
 /* Who holds an upgrade up, as operators are told. */
-#include "node/services/upgrade.h"
+#include "node/cluster/upgrade.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* MTA-STS: records, policies, names of mail hosts; and the answers of web servers that policies come in. */
 #include "base/mem.h"
-#include "protocol/http_answer.h"
+#include "protocol/http/http_answer.h"
 #include "protocol/smtp/sts.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Mail programs that set themselves up: what each asks, and what must not work. */
 #include "tests/unit/protocol/support_client.h"
 
-#include "protocol/web/setup.h"
+#include "protocol/autoconfig/setup.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,0 +1,314 @@
+#include "node/backend.h"
+
+#include "node/domain/access.h"
+#include "node/delivery/body_in.h"
+#include "node/runtime/worker_backend.h"
+#include "node/auth/auth.h"
+#include "node/auth/guesses.h"
+#include "node/auth/known.h"
+#include "node/delivery/answers.h"
+#include "node/delivery/delivery.h"
+#include "node/mailstore/mailstore.h"
+#include "node/delivery/notes.h"
+#include "node/delivery/parts.h"
+
+#include "base/clock.h"
+#include "node/inbound/checks/checks.h"
+#include "node/runtime/address.h"
+#include "node/tls/certificates.h"
+#include "node/runtime/client.h"
+
+/* ---- sync, compute: a small carrier that goes away and comes home ---- */
+
+struct sync_carrier {
+    struct read_barrier barrier;
+    struct backend_sync *op;
+};
+
+static void sync_done(struct task *t)
+{
+    struct sync_carrier *c = container_of(t, struct sync_carrier, barrier.task);
+    struct backend_sync *op = c->op;
+    op->op.status = c->barrier.status ? ERR_UNAVAILABLE : 0;
+    mem_free(c);
+    op->op.done(&op->op);
+}
+
+static void backend_sync(struct backend *b, struct backend_sync *op)
+{
+    struct worker_backend *w = worker_of(b);
+    struct sync_carrier *c = mem_zalloc(sizeof *c);
+    c->op = op;
+    c->barrier.task.run = sync_done;
+    c->barrier.home = home_of(w);
+    c->barrier.deadline_ms = backend_deadline(w);
+    replication_read(w->services->replication, &c->barrier);
+}
+
+struct compute_carrier {
+    struct compute_job job;
+    struct backend_compute *op;
+};
+
+static void compute_work(struct compute_job *job)
+{
+    struct compute_carrier *c = container_of(job, struct compute_carrier, job);
+    job->more = c->op->work(c->op->arg);
+}
+
+static void compute_done(struct task *t)
+{
+    struct compute_carrier *c = container_of(t, struct compute_carrier, job.task);
+    struct backend_compute *op = c->op;
+    op->op.status = c->job.dropped ? ERR_CANCELED : 0;
+    op->op.client->used_us += c->job.used_us;
+    mem_free(c);
+    op->op.done(&op->op);
+}
+
+static void backend_compute(struct backend *b, struct backend_compute *op)
+{
+    struct worker_backend *w = worker_of(b);
+    struct compute_carrier *c = mem_zalloc(sizeof *c);
+    c->op = op;
+    backend_job_init(&c->job, w, &op->op);
+    c->job.task.run = compute_done;
+    c->job.work = compute_work;
+    compute_submit(w->services->compute, &c->job);
+}
+
+static struct bytes *backend_recall(struct backend *b, const struct body_hash *hash, uint64_t at)
+{
+    uint64_t from;
+    return recent_get(worker_of(b)->services->recent, hash, RECENT_PART, at, &from);
+}
+
+static void backend_remember(struct backend *b, const struct body_hash *hash, uint64_t at, struct bytes *part)
+{
+    recent_put(worker_of(b)->services->recent, hash, RECENT_PART, at, part);
+}
+
+static struct bytes *backend_order_recall(struct backend *b, struct slice name)
+{
+    struct body_hash hash = body_hash_of(name);
+    uint64_t from;
+    return recent_get(worker_of(b)->services->orders, &hash, RECENT_ORDER, 0, &from);
+}
+
+static void backend_order_remember(struct backend *b, struct slice name, struct bytes *order)
+{
+    struct body_hash hash = body_hash_of(name);
+    recent_put(worker_of(b)->services->orders, &hash, RECENT_ORDER, 0, order);
+}
+
+/* ---- immediate ---- */
+
+static bool backend_sender_allowed(struct backend *b, uint64_t account, struct slice address)
+{
+    struct store_view *v;
+    struct slice policy;
+    char text[ADDRESS_TEXT_MAX];
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return false;
+    bool any =
+        store_setting_get(v, SLICE_LITERAL("queue.sender"), &policy) == 0 && slice_ieq(policy, SLICE_LITERAL("any"));
+    bool allowed = any || store_address_belongs(v, account, slice_str(address_ascii(address, text)));
+    store_view_close(&v);
+    return allowed;
+}
+
+static bool backend_journaled(struct backend *b, uint64_t account, struct slice sender)
+{
+    struct store_view *v;
+    char text[ADDRESS_TEXT_MAX];
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return false;
+    bool yes = store_journal_has(v, account, slice_str(address_ascii(sender, text)));
+    store_view_close(&v);
+    return yes;
+}
+
+static void backend_addresses(struct backend *b, const uint64_t *accounts, size_t n, struct buf *out)
+{
+    struct store_view *v;
+    struct store_account a;
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return;
+    for (size_t i = 0; i < n; i++)
+        if (store_account_get(v, accounts[i], &a) == 0) {
+            buf_append_slice(out, a.address);
+            buf_append_byte(out, 0);
+        }
+    store_view_close(&v);
+}
+
+static uint64_t backend_cluster(struct backend *b)
+{
+    struct replication_now now;
+    replication_now(worker_of(b)->services->replication, &now);
+    return now.cluster_id;
+}
+
+static bool backend_may_send(struct backend *b, uint64_t account)
+{
+    struct store_view *v;
+    struct store_account a;
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return true; /* the state itself decides in the end */
+    bool may = store_account_get(v, account, &a) || a.state == ACCOUNT_ACTIVE;
+    store_view_close(&v);
+    return may;
+}
+
+static uint64_t backend_sender_lent(struct backend *b, uint64_t account, struct slice address)
+{
+    struct store_view *v;
+    char text[ADDRESS_TEXT_MAX];
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return 0;
+    uint64_t owner = store_address_lent(v, account, slice_str(address_ascii(address, text)));
+    store_view_close(&v);
+    return owner;
+}
+
+static bool backend_setting_yes(struct backend *b, struct slice name)
+{
+    struct store_view *v;
+    struct slice value;
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return false;
+    bool yes = store_setting_get(v, name, &value) == 0 && slice_eq(value, SLICE_LITERAL("yes"));
+    store_view_close(&v);
+    return yes;
+}
+
+static int backend_admit(struct backend *b, const struct backend_client *client, uint64_t size)
+{
+    struct services *s = worker_of(b)->services;
+    struct replication_now now;
+    replication_now(s->replication, &now);
+    if (now.disk_full || now.state_full || atomic_load(&s->memory_full))
+        return ERR_NOSPACE;
+    return budget_has(s->budget, client->account, size) ? 0 : ERR_BUSY;
+}
+
+static int64_t backend_probes_delay_ms(struct backend *b, struct slice client_address, unsigned n)
+{
+    return guesses_recipients(worker_of(b)->services->guesses, client_network(client_address), n, clock_steady_ms());
+}
+
+static bool backend_traffic(struct backend *b, const char *client_address, enum traffic what)
+{
+    return checks_traffic(worker_of(b)->services, client_address, what);
+}
+
+static void backend_login_lives(struct backend *b, const struct login_proof *p)
+{
+    known_add(worker_of(b)->services->known, p, clock_steady_ms());
+}
+
+static void backend_answered(struct backend *b, const struct write *w)
+{
+    struct write part;
+    unsigned at = 0;
+    if (!w->identified)
+        return;
+    do {
+        at = part_of(w, at, &part);
+        answers_add(worker_of(b)->services->answers, part.receipt, clock_steady_ms());
+    } while (at < w->account_n);
+}
+
+static void backend_refused(struct backend *b, const struct backend_refusal *r)
+{
+    notes_refusal(worker_of(b)->services->trace, r);
+}
+
+static void backend_fetched(struct backend *b, const struct backend_client *client, uint64_t mailbox,
+                            const struct uid_set *uids)
+{
+    notes_fetched(worker_of(b)->services->trace, client, mailbox, uids);
+}
+
+static int backend_access(struct backend *b, struct slice domain, struct mail_access *a_r)
+{
+    return access_of_domain(worker_of(b)->services, domain, a_r);
+}
+
+static int backend_sts_policy(struct backend *b, struct slice domain, struct buf *out)
+{
+    return access_sts_policy(worker_of(b)->services, domain, out);
+}
+
+static int backend_certificate_proof(struct backend *b, struct slice token, struct buf *out)
+{
+    return certificates_proof(worker_of(b)->services->store, token, out);
+}
+
+static const struct backend_ops worker_ops = {
+    .answered = backend_answered,
+    .view_open = backend_view_open,
+    .sync = backend_sync,
+    .auth = backend_auth,
+    .body_get = backend_body_get,
+    .compute = backend_compute,
+    .memory_begin = backend_memory_begin,
+    .memory_take = backend_memory_take,
+    .memory_end = backend_memory_end,
+    .body_here = backend_body_here,
+    .texts = backend_texts,
+    .attached = backend_attached,
+    .recall = backend_recall,
+    .remember = backend_remember,
+    .order_recall = backend_order_recall,
+    .order_remember = backend_order_remember,
+    .body_begin = backend_body_begin,
+    .body_feed = backend_body_feed,
+    .body_abandon = backend_body_abandon,
+    .checks = backend_checks,
+    .check = backend_check,
+    .body_front = backend_body_front,
+    .body_convert = backend_body_convert,
+    .write = backend_write,
+    .watch = backend_watch,
+    .unwatch = backend_unwatch,
+    .listen = backend_listen,
+    .unlisten = backend_unlisten,
+    .recipient = backend_recipient,
+    .refused = backend_refused,
+    .fetched = backend_fetched,
+    .list = backend_list,
+    .sender_allowed = backend_sender_allowed,
+    .journaled = backend_journaled,
+    .cluster = backend_cluster,
+    .addresses = backend_addresses,
+    .may_send = backend_may_send,
+    .sender_lent = backend_sender_lent,
+    .setting_yes = backend_setting_yes,
+    .admit = backend_admit,
+    .traffic = backend_traffic,
+    .probes_delay_ms = backend_probes_delay_ms,
+    .login_lives = backend_login_lives,
+    .access = backend_access,
+    .sts_policy = backend_sts_policy,
+    .certificate_proof = backend_certificate_proof,
+};
+
+struct backend *backend_new(struct services *s, struct loop *loop)
+{
+    ENSURE(s->worker_n < SERVICES_WORKERS_MAX);
+    struct worker_backend *w = mem_zalloc(sizeof *w);
+    list_init(&w->second_readings);
+    w->backend.ops = &worker_ops;
+    w->backend.attached = s->attached != NULL;
+    w->services = s;
+    w->loop = loop;
+    s->workers[s->worker_n++] = w;
+    return &w->backend;
+}
+
+void backend_free(struct backend **b)
+{
+    mem_free(worker_of(*b));
+    *b = NULL;
+}

@@ -1,0 +1,83 @@
+#include "node/cluster/sealed.h"
+
+#include "base/base64.h"
+
+static const char prefix[] = "sealed:";
+enum { SECRET_MAX = 64 * 1024 };
+
+static bool is_sealed(struct slice s)
+{
+    return slice_eq(slice_first(s, sizeof prefix - 1), slice_str(prefix));
+}
+
+void secret_seal(struct replication *r, const char *setting, struct slice secret, struct buf *out)
+{
+    struct buf sealed = {0};
+    if (is_sealed(secret)) {
+        buf_append_slice(out, secret);
+        return;
+    }
+    replication_seal(r, slice_str(setting), secret, &sealed);
+    buf_append_str(out, prefix);
+    base64url_encode(buf_slice(&sealed), out);
+    buf_close(&sealed);
+}
+
+int secret_open(struct replication *r, const char *setting, struct slice sealed, struct buf *out)
+{
+    struct buf raw = {0};
+    int rc =
+        is_sealed(sealed) ? base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw) : ERR_CORRUPT;
+    if (rc == 0)
+        rc = replication_open(r, slice_str(setting), buf_slice(&raw), out);
+    buf_close(&raw);
+    return rc == ERR_UNAVAILABLE ? rc : rc ? ERR_CORRUPT : 0;
+}
+
+/* Each word "KEY=value" with another value, all else as it is. */
+static int words_change(struct replication *r, const char *setting, const char *key, struct slice text,
+                        int (*change)(struct replication *r, const char *setting, struct slice value, struct buf *out),
+                        struct buf *out)
+{
+    size_t n = strlen(key);
+    int rc = 0;
+    while (text.n && rc == 0) {
+        size_t end = 0;
+        while (end < text.n && text.p[end] > ' ')
+            end++;
+        struct slice word = slice_first(text, end);
+        if (slice_eq(slice_first(word, n), slice_str(key))) {
+            buf_append_str(out, key);
+            rc = change(r, setting, slice_from(word, n), out);
+        } else {
+            buf_append_slice(out, word);
+        }
+        buf_append_slice(out, slice_first(slice_from(text, end), 1)); /* what ended the word */
+        text = slice_from(text, end + 1);
+    }
+    return rc;
+}
+
+static int seal(struct replication *r, const char *setting, struct slice value, struct buf *out)
+{
+    secret_seal(r, setting, value, out);
+    return 0;
+}
+
+void secret_seal_words(struct replication *r, const char *setting, const char *key, struct slice text, struct buf *out)
+{
+    words_change(r, setting, key, text, seal, out);
+}
+
+static int open_if_sealed(struct replication *r, const char *setting, struct slice value, struct buf *out)
+{
+    if (is_sealed(value))
+        return secret_open(r, setting, value, out);
+    buf_append_slice(out, value);
+    return 0;
+}
+
+int secret_open_words(struct replication *r, const char *setting, const char *key, struct slice text, struct buf *out)
+{
+    return words_change(r, setting, key, text, open_if_sealed, out);
+}

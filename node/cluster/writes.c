@@ -1,0 +1,67 @@
+#include "node/cluster/writes.h"
+
+#include "base/clock.h"
+#include "node/cluster/setting.h"
+
+static void came_back(struct task *t)
+{
+    struct propose *p = container_of(t, struct propose, task);
+    container_of(p->home, struct waiter, home)->away--;
+}
+
+int write_command(struct services *s, struct waiter *w, const Merlion__Command *c, Merlion__Result **r_r,
+                  uint64_t *voters_r, struct err_detail *e)
+{
+    size_t n = merlion__command__get_packed_size(c);
+    uint8_t *packed = mem_alloc(n);
+    merlion__command__pack(c, packed);
+    struct propose p = {.task.run = came_back,
+                        .home = &w->home,
+                        .command = slice_make(packed, n),
+                        .deadline_ms = w->wait_ms ? clock_steady_ms() + w->wait_ms : 0};
+    w->away = 1;
+    replication_propose(s->replication, &p);
+    waiter_wait(w);
+    mem_free(packed);
+    struct slice answer = bytes_slice(p.result);
+    Merlion__Result *r = p.status ? NULL : merlion__result__unpack(NULL, answer.n, answer.p);
+    bytes_unref(&p.result);
+    int rc = p.status ? p.status : r ? r->status : ERR_PROTOCOL;
+    if (rc)
+        err_set(e, rc, "%s", r && r->text && r->text[0] ? r->text : err_text(rc));
+    if (rc && r)
+        merlion__result__free_unpacked(r, NULL);
+    *r_r = rc ? NULL : r;
+    *voters_r = p.voters;
+    return rc;
+}
+
+int write_setting(struct services *s, struct waiter *w, const char *name, struct slice value, struct err_detail *e)
+{
+    struct setting_command set;
+    Merlion__Result *result;
+    uint64_t voters;
+    setting_command(&set, name, value);
+    int rc = write_command(s, w, &set.command, &result, &voters, e);
+    if (rc == 0)
+        merlion__result__free_unpacked(result, NULL);
+    return rc;
+}
+
+static void put_back(struct task *t)
+{
+    container_of(t, struct write_body, put.task)->waiter->away--;
+}
+
+void write_body(struct services *s, struct waiter *w, struct write_body *b, uint64_t voters)
+{
+    if (voters && b->put.voters == voters)
+        return;
+    b->waiter = w;
+    b->put.task.run = put_back;
+    b->put.home = &w->home;
+    b->put.record = b->record;
+    b->put.deadline_ms = clock_steady_ms() + s->write_wait_ms;
+    w->away++;
+    replication_body_put(s->replication, &b->put);
+}

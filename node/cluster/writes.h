@@ -1,0 +1,24 @@
+/* Writes of a thread that may wait (waiter.h): commands, and bodies ahead of them. */
+#ifndef NODE_CLUSTER_WRITES_H
+#define NODE_CLUSTER_WRITES_H
+
+#include "node/runtime/waiter.h"
+#include "node/runtime/services.h"
+#include "store/command.pb-c.h"
+
+/* Blocks. 0 with the result, which the caller frees; or why it was refused, with its text in e. *voters_r: who votes by
+ * then (replication.h). */
+int write_command(struct services *s, struct waiter *w, const Merlion__Command *c, Merlion__Result **r_r,
+                  uint64_t *voters_r, struct err_detail *e);
+/* Sets one replicated setting. Blocks. */
+int write_setting(struct services *s, struct waiter *w, const char *name, struct slice value, struct err_detail *e);
+
+struct write_body {
+    struct bytes *record; /* the caller's, until it is back */
+    struct body_put put;
+    struct waiter *waiter;
+};
+/* To a majority of the voters, unless these have it already (0: nobody has). It is back after waiter_wait. */
+void write_body(struct services *s, struct waiter *w, struct write_body *b, uint64_t voters);
+
+#endif

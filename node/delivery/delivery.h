@@ -1,0 +1,12 @@
+/* The recipient and mail check operations of protocol/backend.h, which documents them. On the worker's loop. */
+#ifndef NODE_DELIVERY_DELIVERY_H
+#define NODE_DELIVERY_DELIVERY_H
+
+#include "node/runtime/worker_backend.h"
+
+void backend_recipient(struct backend *b, struct slice address, struct recipient *r);
+void backend_list(struct backend *b, struct backend_list *op);
+void backend_check(struct backend *b, struct backend_check *op);
+bool backend_checks(struct backend *b, const char *client_address);
+
+#endif

@@ -1,0 +1,57 @@
+#include "node/delivery/journal.h"
+
+#include "base/log.h"
+#include "node/mailstore/command/command_queue.h"
+#include "node/directory/journal.h"
+#include "store/queue.h"
+
+static Merlion__Enqueue *enqueue(struct arena *a, const struct write *w, const struct journal *j)
+{
+    struct foreign_recipient *to = arena_alloc(a, j->elsewhere.count * sizeof *to);
+    const char *address = j->elsewhere.text;
+    for (unsigned i = 0; i < j->elsewhere.count; i++, address += strlen(address) + 1)
+        to[i] = (struct foreign_recipient){.address = slice_str(address), .notify = QUEUE_NOTIFY_NEVER};
+    struct write report = {.foreign = to,
+                           .foreign_n = j->elsewhere.count,
+                           .session = w->session,
+                           .utf8 = w->utf8,
+                           .eight = w->eight,
+                           .binary = w->binary};
+    Merlion__Enqueue *e = command_enqueue_pack(a, &report);
+    e->flags |= QUEUE_NOTICE | QUEUE_JOURNAL;
+    e->expires_ms = INT64_MAX;
+    return e;
+}
+
+static Merlion__Deliver *deliver(struct arena *a, const struct write *w, const struct journal *j)
+{
+    Merlion__Deliver *d = arena_alloc(a, sizeof *d);
+    merlion__deliver__init(d);
+    d->n_accounts = j->n;
+    d->accounts = arena_alloc(a, (j->n + 1) * sizeof *d->accounts);
+    memcpy(d->accounts, j->accounts, j->n * sizeof *d->accounts);
+    d->internal_ms = w->messages[1].internal_ms;
+    d->enqueue = j->elsewhere.count ? enqueue(a, w, j) : NULL;
+    return d;
+}
+
+Merlion__Deliver *journal_pack(struct services *s, struct arena *a, const struct write *w,
+                               const struct command_body *body, int *status_r)
+{
+    Merlion__Deliver *d = NULL;
+    struct store_view *v;
+    if ((*status_r = store_view_open(s->store, &v)) != 0)
+        return NULL;
+    struct journal *j = mem_alloc(sizeof *j);
+    if (journal_find(v, j)) {
+        d = deliver(a, w, j);
+        d->required = journal_is_required(v);
+        d->body = command_body_pack(a, body);
+    } else {
+        log_event(LOG_ERROR, "no copy for the journal: nobody can take it", LOG_B("id", w->session));
+        *status_r = journal_is_required(v) ? ERR_NOSPACE : 0;
+    }
+    store_view_close(&v);
+    mem_free(j);
+    return d;
+}

@@ -1,0 +1,111 @@
+/* Who is on a list that is too long to be looked through on the loop. */
+#include "node/delivery/delivery.h"
+#include "node/directory/directory.h"
+#include "node/runtime/address.h"
+#include "node/outbound/forward.h"
+#include "store/store.h"
+
+struct list_job {
+    struct compute_job job;
+    struct backend_list *op;
+    struct store *store;
+    struct store_list *list;
+    struct resolve_foreign elsewhere;
+    char address[ADDRESS_TEXT_MAX];
+    int status;
+};
+
+static const enum recipient_kind recipient_kinds[] = {
+    [RESOLVE_LOCAL] = RECIPIENT_LOCAL,         [RESOLVE_UNKNOWN] = RECIPIENT_UNKNOWN,
+    [RESOLVE_FOREIGN] = RECIPIENT_FOREIGN,     [RESOLVE_LOCKED] = RECIPIENT_LOCKED,
+    [RESOLVE_OVERQUOTA] = RECIPIENT_OVERQUOTA, [RESOLVE_MANY] = RECIPIENT_MANY,
+};
+
+static void found(struct store_list **l, const struct resolve_foreign *elsewhere, struct recipient *r)
+{
+    _Static_assert(sizeof elsewhere->text <= RECIPIENT_FOREIGN_BYTES, "what the store finds fits");
+    r->journaled = store_list_journaled(*l);
+    r->kind = recipient_kinds[store_list_end(l, &r->accounts, &r->n)];
+    memcpy(r->foreign, elsewhere->text, elsewhere->n);
+    r->foreign_bytes = elsewhere->n;
+    r->foreign_n = elsewhere->count;
+}
+
+/* What comes back for a sender whose mail was sent on: he is elsewhere, and gets it. */
+static void sender_found(const char *sender, struct recipient *r)
+{
+    r->kind = RECIPIENT_LOCAL;
+    r->foreign_n = 1;
+    r->foreign_bytes = strlen(sender) + 1;
+    memcpy(r->foreign, sender, r->foreign_bytes);
+}
+
+void backend_recipient(struct backend *b, struct slice address, struct recipient *r)
+{
+    struct store_view *v;
+    char sender[SRS_ADDRESS_MAX];
+    struct resolve_foreign elsewhere;
+    r->kind = RECIPIENT_UNSURE; /* no view is no reason to send mail back */
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return;
+    enum srs back = forward_back(worker_of(b)->services->replication, v, address, sender);
+    if (back == SRS_WRONG) {
+        r->kind = RECIPIENT_UNKNOWN;
+        store_view_close(&v);
+        return;
+    }
+    if (back == SRS_GOOD)
+        address = slice_str(sender);
+    struct store_list *l = directory_list_begin(v, address, RECIPIENT_ACCOUNTS_MAX, &elsewhere);
+    bool more = store_list_go_on(l, v);
+    found(&l, &elsewhere, r);
+    store_view_close(&v);
+    if (more) {
+        mem_free(r->accounts);
+        r->accounts = NULL;
+        r->n = 0;
+        r->kind = RECIPIENT_MANY;
+    } else if (back == SRS_GOOD && r->kind == RECIPIENT_FOREIGN) {
+        sender_found(sender, r);
+    }
+}
+
+static void list_work(struct compute_job *job)
+{
+    struct list_job *j = container_of(job, struct list_job, job);
+    struct store_view *v;
+    j->status = store_view_open(j->store, &v);
+    job->more = false;
+    if (j->status)
+        return;
+    if (!j->list)
+        j->list = directory_list_begin(v, slice_str(j->address), MESSAGE_ACCOUNTS_MAX, &j->elsewhere);
+    job->more = store_list_go_on(j->list, v);
+    store_view_close(&v);
+}
+
+static void list_done(struct task *t)
+{
+    struct list_job *j = container_of(t, struct list_job, job.task);
+    struct backend_list *op = j->op;
+    if (j->list)
+        found(&j->list, &j->elsewhere, &op->found);
+    op->op.status = j->job.dropped ? ERR_CANCELED : j->status ? ERR_UNAVAILABLE : 0;
+    op->op.client->used_us += j->job.used_us;
+    mem_free(j);
+    op->op.done(&op->op);
+}
+
+void backend_list(struct backend *b, struct backend_list *op)
+{
+    struct worker_backend *w = worker_of(b);
+    struct list_job *j = mem_zalloc(sizeof *j);
+    char text[ADDRESS_TEXT_MAX];
+    j->op = op;
+    j->store = w->services->store;
+    snprintf(j->address, sizeof j->address, "%s", address_ascii(op->address, text));
+    backend_job_init(&j->job, w, &op->op);
+    j->job.task.run = list_done;
+    j->job.work = list_work;
+    compute_submit(w->services->compute, &j->job);
+}

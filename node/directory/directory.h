@@ -1,0 +1,20 @@
+/* The directory: which account a login name means, and which accounts and remote addresses a recipient means. Accounts,
+ * aliases and groups are always read from the replicated metadata store. Any thread; results are valid while the view is. */
+#ifndef NODE_DIRECTORY_DIRECTORY_H
+#define NODE_DIRECTORY_DIRECTORY_H
+
+#include "store/store.h"
+
+/* name: in lower case, with an A-label domain, in a buffer of `size` bytes. A name without a domain is completed in place
+ * with the setting logins.domain, whether or not the account exists. Returns 0 or ERR_NOTFOUND. */
+int directory_login_find(struct store_view *v, char *name, size_t size, struct store_account *account_r);
+
+/* Expands a recipient, whose domain may be a U-label, to at most `max` accounts and to the remote addresses in remote_r,
+ * which may be NULL. */
+enum resolve directory_resolve(struct store_view *v, struct slice address, uint64_t *accounts_r, unsigned max,
+                               unsigned *n_r, struct resolve_foreign *remote_r);
+/* The same in bounded steps, for large groups. Continue with store_list_go_on and finish with store_list_end. */
+struct store_list *directory_list_begin(struct store_view *v, struct slice address, unsigned max,
+                                        struct resolve_foreign *remote_r);
+
+#endif

@@ -1,0 +1,206 @@
+#include "node/http/health.h"
+
+#include "base/clock.h"
+
+enum { METRICS_MS = 25, METRICS_AT_ONCE = 4 }; /* made so often, and so many in a row */
+
+static void healthz(void *arg, struct http_reply *reply)
+{
+    (void)arg;
+    buf_append_str(&reply->body, "alive\n");
+}
+
+/* 404 tells balancers, as they have it, to let sessions end and to begin none; 503, to use another node. */
+static void readiness_reply(const struct health *h, const char *why_not, struct http_reply *reply)
+{
+    reply->status = h->draining ? 404 : why_not ? 503 : 200;
+    buf_printf(&reply->body, "%s\n", why_not ? why_not : "ready");
+}
+
+static void readyz(void *arg, struct http_reply *reply)
+{
+    const struct health *h = arg;
+    readiness_reply(h, h->not_ready, reply);
+}
+
+static void readyz_read(void *arg, struct http_reply *reply)
+{
+    const struct health *h = arg;
+    readiness_reply(h, h->not_read_ready, reply);
+}
+
+/* It costs some milliseconds, which new mail connections wait for, too: who asks on and on gets what is a moment old. */
+static void metrics_route(void *arg, struct http_reply *reply)
+{
+    struct health *h = arg;
+    int64_t now = clock_steady_ms();
+    reply->content_type = "text/plain; version=0.0.4; charset=utf-8";
+    if (h->paid_ms < now - METRICS_AT_ONCE * METRICS_MS)
+        h->paid_ms = now - METRICS_AT_ONCE * METRICS_MS;
+    if (h->paid_ms + METRICS_MS <= now) {
+        h->paid_ms += METRICS_MS;
+        blob_stats(h->services->blobs, &h->blobs);
+        store_stats(h->services->store, &h->store);
+        buf_clear(&h->text);
+        metrics_write(h->metrics, &h->text);
+    }
+    buf_append_slice(&reply->body, buf_slice(&h->text));
+}
+
+void health_close(struct health *h)
+{
+    buf_close(&h->text);
+}
+
+/* Why a node that serves reads refuses mail; NULL: it does not. merlion-setup recognizes these by the words "new mail". */
+static const char *full_reason(const struct health *h)
+{
+    if (h->now.others_full)
+        return "no node takes new mail, as too few have free disk space";
+    if (h->now.disk_full)
+        return "disk full: other nodes take new mail";
+    if (h->now.state_full)
+        return "metadata size limit reached (state_max_mb): new mail is refused";
+    return atomic_load(&h->services->memory_full) ? "memory limit reached (memory_mb): new mail is refused" : NULL;
+}
+
+void health_set(struct health *h, bool member, const struct replication_now *now, bool serving, bool draining)
+{
+    if (!h->services) /* without [http] nobody asks */
+        return;
+    h->now = *now;
+    h->draining = member && draining;
+    h->not_read_ready = !member            ? h->services->given_up ? REPLICATION_GIVEN_UP : "belongs to no cluster"
+                        : draining         ? "draining"
+                        : now->healing     ? "healing: the state was damaged, and is made anew"
+                        : now->syncing     ? "syncing state from a peer"
+                        : now->refused     ? "the cluster does not let this node in: its log says why"
+                        : now->stuck       ? "no space is left on the disk: what others write does not get here"
+                        : !now->has_leader ? "no leader is known: no quorum"
+                        : !now->writable ? "no contact with the leader, or as leader with a majority: writes would fail"
+                        : !serving       ? "not serving yet"
+                                         : NULL;
+    h->not_ready = h->not_read_ready ? h->not_read_ready : full_reason(h);
+}
+
+static double read_seconds(void *arg)
+{
+    return (double)*(const uint64_t *)arg / 1000;
+}
+
+static double read_unsigned(void *arg)
+{
+    return *(const unsigned *)arg;
+}
+
+static double read_ready(void *arg)
+{
+    return *(const char **)arg == NULL;
+}
+
+/* Behind the middle one of the members' clocks: less than 0. */
+static double read_clock(void *arg)
+{
+    return (double)(clock_wall_ms() - replication_clock_ms(((struct services *)arg)->replication)) / 1000;
+}
+
+static double read_scrub_age(void *arg)
+{
+    const struct scrub_status *s = arg;
+    int64_t since = s->completed_ms ? s->completed_ms : s->first_ms, now = clock_wall_ms();
+    return since && since < now ? (double)(now - since) / 1000 : 0;
+}
+
+static double read_u64_field(void *arg)
+{
+    return (double)*(const uint64_t *)arg;
+}
+
+static double read_bool_field(void *arg)
+{
+    return *(const bool *)arg;
+}
+
+static double read_in_flight(void *arg)
+{
+    return (double)budget_used(((struct services *)arg)->budget);
+}
+
+static double read_upkeep(void *arg)
+{
+    return services_have_chores(arg);
+}
+
+static double read_memory_full(void *arg)
+{
+    return atomic_load(&((struct services *)arg)->memory_full);
+}
+
+void health_init(struct health *h, struct metrics *m, struct services *s)
+{
+    *h = (struct health){.metrics = m, .services = s, .not_ready = "starting", .not_read_ready = "starting"};
+    h->routes[0] = (struct http_route){"/healthz", healthz, h, NULL};
+    h->routes[1] = (struct http_route){"/readyz", readyz, h, NULL};
+    h->routes[2] = (struct http_route){"/metrics", metrics_route, h, NULL};
+    h->routes[3] = (struct http_route){"/readyz/read", readyz_read, h, NULL};
+    const struct {
+        const char *name, *help;
+        uint64_t *field;
+        bool counter;
+    } numbers[] = {
+        {"merlion_raft_term", "Raft term", &h->now.term, false},
+        {"merlion_raft_commit_index", "Highest committed log index known here", &h->now.commit, false},
+        {"merlion_raft_applied_index", "Highest log index applied here", &h->now.applied, false},
+        {"merlion_bodies_missing", "Bodies referred to and not here yet", &h->now.missing, false},
+        {"merlion_bodies_lost", "Of those, bodies that no member has that answers", &h->now.lost, false},
+        {"merlion_scrub_checked_bodies", "Bodies checked in the current scrub pass", &h->now.scrub.checked, false},
+        {"merlion_scrub_pass_bodies", "Bodies in the current scrub pass; 0 between passes", &h->now.scrub.total, false},
+        {"merlion_proposals_total", "Commands proposed through this node", &h->now.proposals, true},
+        {"merlion_raft_entries_total", "Log entries made as leader", &h->now.entries, true},
+        {"merlion_forwards_total", "Commands forwarded to the leader", &h->now.forwards, true},
+        {"merlion_elections_total", "Changes of leader seen", &h->now.elections, true},
+        {"merlion_read_barriers_total", "Linearizable reads confirmed", &h->now.read_barriers, true},
+        {"merlion_state_transfers_total", "State transfers taken in", &h->now.transfers, true},
+        {"merlion_blob_bodies", "Bodies in the blob log", &h->blobs.bodies, false},
+        {"merlion_blob_bytes", "Bytes in the blob log", &h->blobs.bytes, false},
+        {"merlion_blob_segments", "Segment files", &h->blobs.segments, false},
+        {"merlion_blob_appends_total", "Bodies appended", &h->blobs.appends, true},
+        {"merlion_blob_syncs_total", "Syncs of the blob log", &h->blobs.syncs, true},
+        {"merlion_blob_corrupt_total", "Damaged bodies met", &h->blobs.corrupt, true},
+        {"merlion_disk_free_bytes", "Free space of the data folder's file system", &h->blobs.free_bytes, false},
+        {"merlion_accounts", "Accounts", &h->store.accounts, false},
+        {"merlion_users_stopped", "Users who may log in, and send nothing", &h->store.stopped_users, false},
+        {"merlion_mailboxes", "Mailboxes", &h->store.mailboxes, false},
+        {"merlion_messages", "Messages", &h->store.messages, false},
+        {"merlion_state_bytes", "Bytes of the replicated state: all but the bodies", &h->store.used, false},
+    };
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+        (numbers[i].counter ? metrics_counter_read : metrics_gauge)(m, numbers[i].name, numbers[i].help, NULL,
+                                                                    read_u64_field, numbers[i].field);
+    metrics_gauge(m, "merlion_raft_oldest_write_seconds", "Age of the oldest write to the log's disk under way", NULL,
+                  read_seconds, &h->now.oldest_write_ms);
+    metrics_gauge(m, "merlion_scrub_age_seconds", "Time since the last complete scrub pass, or since the first began",
+                  NULL, read_scrub_age, &h->now.scrub);
+    metrics_gauge(m, "merlion_voters", "Members that vote", NULL, read_unsigned, &h->now.voters);
+    metrics_gauge(m, "merlion_voters_reachable", "Of those, the ones that this node is connected to, itself included",
+                  NULL, read_unsigned, &h->now.voters_reachable);
+    metrics_gauge(m, "merlion_clock_offset_seconds", "This node's clock less the middle one of the members'", NULL,
+                  read_clock, s);
+    metrics_gauge(m, "merlion_ready", "1 when /readyz says so: clients are served, and writes succeed", NULL,
+                  read_ready, &h->not_ready);
+    metrics_gauge(m, "merlion_read_ready", "1 when /readyz/read says so: logins, reads and deletions succeed", NULL,
+                  read_ready, &h->not_read_ready);
+    metrics_gauge(m, "merlion_leader", "1 on the Raft leader", NULL, read_bool_field, &h->now.is_leader);
+    metrics_gauge(m, "merlion_has_leader", "1 when a leader is known", NULL, read_bool_field, &h->now.has_leader);
+    metrics_gauge(m, "merlion_syncing", "1 while state is taken over from a peer", NULL, read_bool_field,
+                  &h->now.syncing);
+    metrics_gauge(m, "merlion_disk_full", "1 while new mail is refused for want of disk space", NULL, read_bool_field,
+                  &h->now.disk_full);
+    metrics_gauge(m, "merlion_state_full", "1 while new mail is refused as the state is at its limit", NULL,
+                  read_bool_field, &h->now.state_full);
+    metrics_gauge(m, "merlion_upkeep_pending", "1 while what was deleted is being cleared away", NULL, read_upkeep, s);
+    metrics_gauge(m, "merlion_memory_full", "1 while new mail is refused for want of memory", NULL, read_memory_full,
+                  s);
+    metrics_gauge(m, "merlion_in_flight_bytes", "Memory that messages on their way in take, finished or not", NULL,
+                  read_in_flight, s);
+}

@@ -1,0 +1,99 @@
+/* Is mail from other servers what it says? What DNS and signatures tell of each message, and what follows for it.
+ *
+ *   checks_submit ──► SPF, keys, policy, filter: all asked at once ──► signatures ──► who answers for it ──► verdict ──► home
+ *                          └── CHECKS_MS at most ────────────────────────────────────┘
+ *
+ * What DNS does not tell in time stays unknown, and refuses no mail. When it says nothing at all, nobody waits that long.
+ *
+ * A thread of its own, with a loop and a resolver; signatures are checked on the compute pool. */
+#ifndef NODE_INBOUND_CHECKS_CHECKS_H
+#define NODE_INBOUND_CHECKS_CHECKS_H
+
+#include "node/runtime/metrics.h"
+#include "node/runtime/services.h"
+#include "protocol/backend.h"
+#include "protocol/dkim/dkim.h"
+
+enum { CHECKS_MS = 10000, CHECKS_SILENT_MS = 2000 /* after SILENT_RUNS without any answer */ };
+
+enum { CHECK_GREYS_S = 30 * 24 * 3600 }; /* services.greys keeps who sent unproven mail (grey.c) */
+
+struct checks;
+struct filter_call;
+struct milter_call;
+
+/* Whom a node asks; NULL: nobody, or the system's resolvers. */
+struct checks_config {
+    const char *resolvers;  /* as in io/dns.h */
+    const char *filter;     /* rspamd */
+    const char *controller; /* its worker that learns */
+    const char *milters;    /* as in maild.conf */
+};
+
+/* A message, from checks_submit to `done` the thread's. All texts are the caller's, and stay. */
+struct check {
+    struct task task; /* set task.run: on home, when all is known */
+    struct task_queue *home;
+    uint64_t account;                 /* for whom dear work is done: its turns (compute.h) */
+    const char *client, *helo;        /* its address, and what it called itself */
+    const char *sender, *host, *id;   /* MAIL FROM; this server's name; the transaction, for the log */
+    const char *user;                 /* of ours, whose mail it is: the filter alone is asked. NULL: another server's */
+    struct slice header;              /* as it came, */
+    unsigned completed;               /* behind so many octets of ours */
+    const struct dkim_bodies *bodies; /* ended */
+    const struct slice *recipients;
+    unsigned recipient_n;
+    uint64_t body_n;                    /* octets behind the header. For a filter they are wanted piece by piece: */
+    void (*body_next)(struct check *k); /* on the thread of checks: checks_piece follows, never inside of this call */
+    bool body_again;                    /* then: from the front on. body_next sets it back */
+    /* results */
+    enum check_verdict verdict;
+    bool sender_authenticated;    /* SPF or DKIM passed for the domain of MAIL FROM: it may be sent a bounce */
+    unsigned refused_n;           /* not 0: so many of the user's within an hour that he is to send nothing more */
+    struct buf results;           /* a header field, with its CRLF; the caller's to close */
+    char refusal[CHECK_TEXT_MAX]; /* for the sender's administrator */
+    char summary[CHECK_SUMMARY_MAX];
+    struct buf changed; /* the header as filters want it; the caller's to close. Empty: they left it as it came */
+    size_t removed[CHECK_REMOVED_MAX]; /* where in that header fields begin that are to go */
+    unsigned removed_n;
+    /* ours */
+    struct task submitted;
+    struct checks *checks;
+    struct filter_call *filter;
+    struct milter_call *milter; /* who wants the pieces; NULL: the other one */
+    struct task piece;
+    struct bytes *octets;
+};
+
+int checks_start(struct services *s, const struct checks_config *config, struct metrics *m, struct checks **c_r,
+                 struct err_detail *e);
+/* Any thread. */
+void checks_submit(struct checks *c, struct check *k);
+/* The next octets of its body; takes over the reference. NULL: they cannot be read. Any thread. */
+void checks_piece(struct check *k, struct bytes *octets);
+/* A user says what a message is (store_events): the filter learns it, if there is one. Any thread, at once. */
+void checks_judged(struct checks *c, uint64_t account, const struct body_hash *hash, bool junk);
+/* "inet:127.0.0.1:7357 unix:/run/x.sock": 0, or ERR_INVALID. Pure. */
+int checks_milters_check(const char *milters);
+/* What is wrong, in words for mailctl status; "": nothing. Any thread. */
+const char *checks_problem(const struct checks *c);
+/* What is under way ends as if DNS were silent, and so does what comes after. When it returns the compute pool is not
+ * needed any more. */
+void checks_drain(struct checks *c);
+void checks_free(struct checks **c); /* when nobody submits any more; NULL is fine */
+
+/* ---- settings (cluster-wide, `mailctl settings set check.…`) ---- */
+
+/* Is mail from that address checked? Any thread. */
+bool checks_wanted(struct services *s, const char *client);
+/* The same of users' own mail. */
+bool checks_wanted_of_users(struct services *s);
+/* How much a client's network may do in an hour (traffic.c): true, and it counts. Any thread. */
+bool checks_traffic(struct services *s, const char *client, enum traffic what);
+/* So many different messages of a user that filters refuse, within an hour, stop his sending; 0: never. */
+enum { CHECK_STOP_AFTER = 10, CHECK_STOP_MAX = 1000 };
+unsigned checks_stop_after(struct services *s);
+/* May this be the value of that setting? 0, or ERR_INVALID with what to write instead. Pure. */
+int check_setting_check(struct slice name, struct slice value, struct err_detail *e);
+
+#endif

@@ -1,0 +1,75 @@
+/* Users' own mail: the filter alone is asked. What it surely takes for spam does not go out; a message that it doubts is the
+ * user's to answer for. When it says nothing mail goes on, as no thief knows when that is. */
+#include "node/inbound/checks/internal.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+
+#include <stdio.h>
+
+void step_ask_filter(struct run *r)
+{
+    r->client_name = "";
+    if (!r->all->filter)
+        return;
+    run_part_begin(r);
+    companion_ask(r);
+}
+
+static void refusal_write(const struct run *r, char out[CHECK_TEXT_MAX])
+{
+    const struct filter_answer *a = &r->filter.answer;
+    snprintf(out, CHECK_TEXT_MAX,
+             "The spam filter refuses this message (score %s%s%.100s). If it is no spam, change its text or links, or "
+             "ask your "
+             "administrator, and tell him this: %.80s",
+             a->score, a->words[0] ? ": " : "", a->words, r->check->id);
+}
+
+/* So many of his are enough, or 0. */
+static unsigned offence_note(struct run *r)
+{
+    struct checks *c = r->all;
+    struct check *k = r->check;
+    sum_hasher_feed(&r->seen, slice_from(k->header, k->completed));
+    struct offence o = {k->account, sum_hasher_end(&r->seen).lo, clock_steady_ms()};
+    return offenders_note(c->offenders, &o, checks_stop_after(c->services));
+}
+
+/* What a milter puts into quarantine would go to others' servers. */
+static void verdict_find(struct run *r)
+{
+    struct check *k = r->check;
+    if (companion_is_dodged(r)) {
+        k->verdict = CHECK_REFUSE;
+        snprintf(k->refusal, CHECK_TEXT_MAX,
+                 "This message has too many parts or links for the spam filter: send them in an archive");
+        return;
+    }
+    enum filter_advice advice = r->filter.status ? FILTER_TAKE : r->filter.answer.advice;
+    k->verdict = advice == FILTER_REFUSE ? CHECK_REFUSE : advice == FILTER_DEFER ? CHECK_DEFER : CHECK_TAKE;
+    if (k->verdict == CHECK_REFUSE)
+        refusal_write(r, k->refusal);
+    else if (k->verdict == CHECK_DEFER)
+        companion_refusal(r, k->refusal);
+    if (k->verdict >= CHECK_DEFER || r->milters == CHECK_TAKE)
+        return;
+    r->milters = r->milters == CHECK_JUNK ? CHECK_REFUSE : r->milters;
+    k->verdict = r->milters;
+    milters_refusal(r, k->refusal);
+}
+
+void step_decide_outgoing(struct run *r)
+{
+    struct check *k = r->check;
+    const struct filter_answer *a = &r->filter.answer;
+    verdict_find(r);
+    if (k->verdict == CHECK_REFUSE)
+        k->refused_n = offence_note(r);
+    snprintf(k->summary, sizeof k->summary, "filter=\"%s\"%s%s%s%s", companion_action(r), a->score[0] ? " score=" : "",
+             a->score, r->milters_asked ? " milters=" : "", milters_word(r));
+    log_event(LOG_INFO, "mail checked", LOG_S("id", k->id), LOG_S("client", k->client), LOG_S("from", k->sender),
+              LOG_S("user", k->user), LOG_S("filter", companion_action(r)), LOG_S("score", a->score),
+              LOG_S("milters", milters_word(r)), LOG_S("verdict", check_verdict_names[k->verdict]),
+              LOG_I("ms", clock_steady_ms() - r->begun_ms));
+}

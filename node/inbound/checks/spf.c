@@ -1,0 +1,33 @@
+/* SPF's questions, asked. */
+#include "node/inbound/checks/internal.h"
+
+#include "node/runtime/address.h"
+
+static void go_on(struct run *r);
+
+static void answered(struct ask *q, const struct dns_answer *a)
+{
+    spf_take(q->run->spf, a);
+    go_on(q->run);
+}
+
+static void go_on(struct run *r)
+{
+    const struct spf_question *q = spf_question(r->spf);
+    if (q) {
+        run_ask(r, &r->asks[0], spf_asker(q), q->name, answered);
+        return;
+    }
+    r->spf_result = spf_result(r->spf);
+    run_part_end(r);
+}
+
+void spf_begin(struct run *r)
+{
+    char sender[ADDRESS_TEXT_MAX];
+    const struct spf_identity who = {r->check->client, r->check->helo,
+                                     address_ascii(slice_str(r->check->sender), sender)};
+    r->spf = spf_new(&who);
+    run_part_begin(r);
+    go_on(r);
+}

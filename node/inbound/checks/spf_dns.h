@@ -1,0 +1,13 @@
+/* SPF's questions (protocol/spf/spf.h) as DNS wants them, and its answers as SPF does. Whoever checks has both. */
+#ifndef NODE_INBOUND_CHECKS_SPF_DNS_H
+#define NODE_INBOUND_CHECKS_SPF_DNS_H
+
+#include "io/dns.h"
+#include "protocol/spf/spf.h"
+
+typedef void asker(struct dns *d, const char *name, struct dns_lookup *l);
+asker *spf_asker(const struct spf_question *q);
+/* To the question that is open. */
+void spf_take(struct spf *s, const struct dns_answer *a);
+
+#endif

@@ -1,0 +1,212 @@
+#include "node/inbound/filter/answer.h"
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdio.h>
+
+enum { HEAD_MAX = 8192 };
+
+/* ---- HTTP ---- */
+
+/* Octets of the head with the empty line, or 0. */
+static size_t head_length(struct slice in)
+{
+    const uint8_t *end = in.n ? memmem(in.p, in.n < HEAD_MAX ? in.n : HEAD_MAX, "\r\n\r\n", 4) : NULL;
+    return end ? (size_t)(end - in.p) + 4 : 0;
+}
+
+static struct slice line_take(struct slice *in)
+{
+    struct slice line = slice_first(*in, slice_find(*in, '\n'));
+    *in = slice_from(*in, line.n + 1);
+    return line.n > 0 && line.p[line.n - 1] == '\r' ? slice_first(line, line.n - 1) : line;
+}
+
+/* Content-Length; without one it ends with the connection (we ask by HTTP/1.0, so nothing is chunked). */
+static int length_read(struct slice fields, uint64_t *length_r)
+{
+    *length_r = UINT64_MAX;
+    while (fields.n > 0) {
+        struct slice line = line_take(&fields);
+        size_t colon = slice_find(line, ':');
+        struct slice value = slice_trim(slice_from(line, colon + 1));
+        if (slice_ieq(slice_first(line, colon), SLICE_LITERAL("Transfer-Encoding")))
+            return ERR_PROTOCOL;
+        if (slice_ieq(slice_first(line, colon), SLICE_LITERAL("Content-Length")) &&
+            slice_u64(value, UINT64_MAX - 1, length_r))
+            return ERR_PROTOCOL;
+    }
+    return 0;
+}
+
+/* "HTTP/1.1 200 OK" */
+static bool status_read(struct slice line, uint64_t *code_r)
+{
+    return line.n >= 12 && memcmp(line.p, "HTTP/1.", 7) == 0 && line.p[8] == ' ' &&
+           slice_u64(slice_make(line.p + 9, 3), 999, code_r) == 0;
+}
+
+/* 208: it knew that already, which was 404 in earlier ones. 204: it has no use for it, or no Redis. */
+int filter_learnt_read(struct slice in, bool ended)
+{
+    uint64_t code;
+    size_t line = slice_find(in, '\n');
+    if (line == in.n)
+        return ended || in.n >= HEAD_MAX ? ERR_PROTOCOL : 0;
+    if (!status_read(slice_first(in, line), &code))
+        return ERR_PROTOCOL;
+    return code == 200 || code == 208 || code == 404 ? 1 : code < 500 ? ERR_DENIED : ERR_UNAVAILABLE;
+}
+
+int filter_http_read(struct slice in, bool ended, struct slice *body_r)
+{
+    uint64_t length, code;
+    size_t head = head_length(in);
+    if (head == 0)
+        return ended || in.n >= HEAD_MAX ? ERR_PROTOCOL : 0;
+    struct slice fields = slice_first(in, head), body = slice_from(in, head), status = line_take(&fields);
+    if (!status_read(status, &code))
+        return ERR_PROTOCOL;
+    if (code != 200)
+        return ERR_UNAVAILABLE;
+    int r = length_read(fields, &length);
+    if (r)
+        return r;
+    if (body.n > FILTER_ANSWER_MAX || (length != UINT64_MAX && length > FILTER_ANSWER_MAX))
+        return ERR_TOOBIG;
+    *body_r = slice_first(body, (size_t)(length < body.n ? length : body.n));
+    if (length == UINT64_MAX)
+        return ended;
+    return body.n >= length ? 1 : ended ? ERR_PROTOCOL : 0;
+}
+
+/* ---- header fields ---- */
+
+/* RFC 5322 3.6.8 */
+static bool name_good(const char *name)
+{
+    size_t n = strlen(name);
+    for (size_t i = 0; i < n; i++)
+        if (name[i] <= ' ' || name[i] > '~' || name[i] == ':')
+            return false;
+    return n > 0 && n < FILTER_NAME_MAX;
+}
+
+/* A line's end is kept where a folded line with something in it follows. */
+static void value_write(const char *value, struct buf *out)
+{
+    for (const char *p = value; *p; p++) {
+        bool ends = *p == '\r' || *p == '\n';
+        if (*p == '\r' && p[1] == '\n')
+            p++;
+        uint8_t next = (uint8_t)p[1 + strspn(p + 1, " \t")];
+        if (ends && (p[1] == ' ' || p[1] == '\t') && next > ' ')
+            buf_append_str(out, "\r\n");
+        else
+            buf_append_byte(out, ends || ((uint8_t)*p < ' ' && *p != '\t') ? ' ' : (uint8_t)*p);
+    }
+}
+
+bool filter_field_write(const char *name, const char *value, struct buf *out)
+{
+    if (!name_good(name) || strlen(value) > FILTER_ADDED_MAX)
+        return false;
+    buf_printf(out, "%s: ", name);
+    value_write(value, out);
+    buf_append_str(out, "\r\n");
+    return true;
+}
+
+static void field_add(struct filter_answer *a, const char *name, const char *value)
+{
+    size_t before = buf_len(&a->added);
+    if (value && filter_field_write(name, value, &a->added) && buf_len(&a->added) > FILTER_ADDED_MAX)
+        buf_truncate(&a->added, before);
+}
+
+/* "value", {"value": "value", …}, or a list of them */
+static void added_read(struct filter_answer *a, const char *name, const json_t *value)
+{
+    size_t i;
+    const json_t *one;
+    if (json_is_string(value))
+        field_add(a, name, json_string_value(value));
+    else if (json_is_object(value))
+        field_add(a, name, json_string_value(json_object_get(value, "value")));
+    json_array_foreach(value, i, one) if (!json_is_array(one)) added_read(a, name, one);
+}
+
+static void removed_add(struct filter_answer *a, const char *name, const json_t *which)
+{
+    json_int_t n = json_integer_value(which);
+    if (!name_good(name) || a->removed_n == FILTER_REMOVED_MAX)
+        return;
+    struct filter_removal *r = &a->removed[a->removed_n++];
+    snprintf(r->name, sizeof r->name, "%s", name);
+    r->which = n > -1000000 && n < 1000000 ? (int)n : 0;
+}
+
+static void removed_read(struct filter_answer *a, const char *name, const json_t *which)
+{
+    size_t i;
+    const json_t *one;
+    if (!json_is_array(which))
+        removed_add(a, name, which);
+    json_array_foreach(which, i, one) removed_add(a, name, one);
+}
+
+/* ---- what it says ---- */
+
+/* "greylist" is a score in that range: it means nothing by itself. Who is to come again gets "soft reject". */
+static enum filter_advice advice_of(const char *action)
+{
+    static const struct {
+        const char *action;
+        enum filter_advice advice;
+    } table[] = {{"reject", FILTER_REFUSE},        {"soft reject", FILTER_DEFER}, {"add header", FILTER_JUNK},
+                 {"rewrite subject", FILTER_JUNK}, {"quarantine", FILTER_JUNK},   {"discard", FILTER_JUNK}};
+    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
+        if (strcmp(table[i].action, action) == 0)
+            return table[i].advice;
+    return FILTER_TAKE;
+}
+
+static void words_copy(const char *from, char *to, size_t n)
+{
+    snprintf(to, n, "%s", from ? from : "");
+    for (char *p = to; *p; p++)
+        if (*p < ' ' || *p > '~')
+            *p = '?';
+}
+
+static int body_read(const json_t *o, struct filter_answer *a)
+{
+    const char *name, *action = json_string_value(json_object_get(o, "action"));
+    const json_t *value, *milter = json_object_get(o, "milter"), *score = json_object_get(o, "score");
+    if (!action || !json_is_number(score))
+        return ERR_PROTOCOL;
+    a->advice = advice_of(action);
+    words_copy(action, a->action, sizeof a->action);
+    snprintf(a->score, sizeof a->score, "%.2f", json_number_value(score));
+    words_copy(json_string_value(json_object_get(json_object_get(o, "messages"), "smtp_message")), a->words,
+               sizeof a->words);
+    json_object_foreach((json_t *)(uintptr_t)json_object_get(milter, "add_headers"), name, value)
+        added_read(a, name, value);
+    json_object_foreach((json_t *)(uintptr_t)json_object_get(milter, "remove_headers"), name, value)
+        removed_read(a, name, value);
+    return 0;
+}
+
+int filter_answer_read(struct slice body, struct filter_answer *a)
+{
+    json_t *o = json_loadb((const char *)body.p, body.n, 0, NULL);
+    int r = o ? body_read(o, a) : ERR_PROTOCOL;
+    json_decref(o);
+    return r;
+}
+
+void filter_answer_close(struct filter_answer *a)
+{
+    buf_close(&a->added);
+}

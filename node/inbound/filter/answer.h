@@ -1,0 +1,44 @@
+/* What rspamd answers: an HTTP message (RFC 9112) with JSON in it. Pure. */
+#ifndef NODE_INBOUND_FILTER_ANSWER_H
+#define NODE_INBOUND_FILTER_ANSWER_H
+
+#include "base/buf.h"
+
+enum {
+    FILTER_ANSWER_MAX = 1 << 20, /* octets: it lists what it found, domain by domain */
+    FILTER_ADDED_MAX = 16384, /* octets of header fields that it puts before a message; what does not fit is left out */
+    FILTER_REMOVED_MAX = 16,
+    FILTER_NAME_MAX = 64,
+    FILTER_WORDS_MAX = 200,
+};
+
+enum filter_advice { FILTER_TAKE, FILTER_JUNK, FILTER_DEFER, FILTER_REFUSE };
+struct filter_removal {
+    char name[FILTER_NAME_MAX];
+    int which; /* 0: all; 1: the first; -1: the last */
+};
+
+/* All zero is an empty one. */
+struct filter_answer {
+    enum filter_advice advice;
+    char action[32];              /* as it calls it: "add header" */
+    char score[24];               /* "7.50" */
+    char words[FILTER_WORDS_MAX]; /* for the sender; "" when it says none */
+    struct buf added;             /* header fields with their CRLFs */
+    struct filter_removal removed[FILTER_REMOVED_MAX];
+    unsigned removed_n;
+};
+void filter_answer_close(struct filter_answer *a);
+/* Appends a header field with its CRLF; what would end it early does not. False: it may be none. */
+bool filter_field_write(const char *name, const char *value, struct buf *out);
+
+/* The octets of an answer as far as they came. ended: no more will come. 1: whole, *body_r lies in `in`; 0: more is wanted;
+ * ERR_PROTOCOL; ERR_TOOBIG, which is the doing of the message, as its links are listed; ERR_UNAVAILABLE: it is no 200. */
+int filter_http_read(struct slice in, bool ended, struct slice *body_r);
+/* An answer to /learnspam and /learnham is its first line. 1: that is there, and what it was asked is done, or known already;
+ * 0: more is wanted; ERR_DENIED: it does not learn this; else as above. */
+int filter_learnt_read(struct slice in, bool ended);
+/* The body of an answer to /checkv2. 0, or ERR_PROTOCOL. Close it either way. */
+int filter_answer_read(struct slice body, struct filter_answer *a);
+
+#endif

@@ -1,0 +1,209 @@
+#include "node/inbound/stop.h"
+
+#include "base/log.h"
+#include "protocol/session.h"
+#include "protocol/smtp/trace.h"
+#include "store/command.pb-c.h"
+
+#include <stdio.h>
+
+enum { TOLD = 2 /* the user, and postmaster */ };
+
+struct stop {
+    struct propose propose;
+    struct worker_backend *worker;
+    struct backend_check *last;
+    const char *user;
+    uint8_t *command;
+    unsigned refused_n, told;
+    /* the notice under way */
+    struct backend_client sender;
+    struct write write;
+    struct write_message message;
+    struct recipient to;
+    struct foreign_recipient *foreign;
+    int *status;
+};
+
+static void stop_end(struct stop *s)
+{
+    struct backend_op *op = &s->last->op;
+    mem_free(s->command);
+    mem_free(s);
+    op->done(op);
+}
+
+/* ---- who is told what ---- */
+
+static void user_text(const struct stop *s, struct buf *out)
+{
+    buf_printf(out,
+               "To: <%s>\r\nSubject: You cannot send mail for now\r\n\r\n"
+               "The spam filter refused %u messages within an hour that were sent under your name.\r\n"
+               "The server takes no more mail from you for now. What others send you still comes.\r\n\r\n"
+               "If you did not send them, somebody else knows your password: change it at once, and\r\n"
+               "wherever else you use it.\r\n\r\n"
+               "Then, or if they were no spam, ask your administrator to let you send again. As you\r\n"
+               "cannot write from here: call, or write from another address to postmaster@%s.\r\n",
+               s->user, s->refused_n, strrchr(s->user, '@') + 1);
+}
+
+static void postmaster_text(const struct stop *s, struct buf *out)
+{
+    buf_printf(
+        out,
+        "To: <postmaster@%s>\r\nSubject: A user was stopped from sending mail\r\n\r\n"
+        "The spam filter refused %u messages of %s within an hour,\r\nthe last one from %s (%s).\r\n"
+        "Somebody else may have the password. The account sends nothing more, and what waits in the\r\n"
+        "queue is held. The user can log in and gets mail, and was told.\r\n\r\n"
+        "What was sent:\r\n    mailctl trace %s\r\n\r\n"
+        "If it was not the user:\r\n    mailctl user passwd %s\r\n    mailctl queue cancel --sender %s\r\n\r\n"
+        "Then, or if it was no spam:\r\n    mailctl user unlock %s\r\n    mailctl queue release --sender %s\r\n\r\n"
+        "How many refused messages it takes: mailctl settings get filter.stop_after\r\n",
+        strrchr(s->user, '@') + 1, s->refused_n, s->user, s->last->peer->address, s->last->id, s->user, s->user,
+        s->user, s->user, s->user);
+}
+
+static void notice_write(const struct stop *s, struct buf *out)
+{
+    int64_t now = replication_clock_ms(s->worker->services->replication);
+    smtp_return_path_write("", out);
+    smtp_date_field_write(now, out);
+    smtp_message_id_write(now, s->last->peer->local_name, out);
+    buf_printf(out,
+               "From: Mail server <mailer-daemon@%s>\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
+               "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n",
+               s->last->peer->local_name);
+    (s->told == 0 ? user_text : postmaster_text)(s, out);
+}
+
+/* ---- telling ---- */
+
+static void tell_next(struct stop *s);
+
+static void told(struct backend_op *op)
+{
+    struct stop *s = op->owner;
+    if (op->status)
+        log_event(LOG_WARN, "notice lost", LOG_S("user", s->user), LOG_E("error", op->status));
+    mem_free(s->to.accounts);
+    mem_free(s->foreign);
+    mem_free(s->status);
+    s->told++;
+    tell_next(s);
+}
+
+static void no_room(void *arg)
+{
+    (void)arg; /* it is whole already */
+}
+
+static void foreign_take(struct stop *s)
+{
+    struct slice rest = slice_make(s->to.foreign, s->to.foreign_bytes);
+    s->foreign = mem_zalloc((s->to.foreign_n + 1) * sizeof *s->foreign);
+    for (unsigned i = 0; i < s->to.foreign_n; i++) {
+        s->foreign[i] = (struct foreign_recipient){.address = slice_first(rest, slice_find(rest, 0)), .notify = 1};
+        rest = slice_from(rest, s->foreign[i].address.n + 1);
+    }
+}
+
+static void notice_send(struct stop *s)
+{
+    struct backend *b = &s->worker->backend;
+    struct body_in_config c = {.client = &s->sender, .delivery = true, .room = no_room, .arg = s};
+    struct buf text = {0};
+    notice_write(s, &text);
+    foreign_take(s);
+    s->status = mem_zalloc((s->to.n + 1) * sizeof *s->status);
+    s->message = (struct write_message){.in = b->ops->body_begin(b, &c),
+                                        .internal_ms = replication_clock_ms(s->worker->services->replication)};
+    b->ops->body_feed(s->message.in, buf_slice(&text));
+    buf_close(&text);
+    s->write = (struct write){.op = {.done = told, .owner = s, .client = &s->sender},
+                              .kind = WRITE_DELIVER,
+                              .messages = &s->message,
+                              .message_n = 1,
+                              .accounts = s->to.accounts,
+                              .account_n = s->to.n,
+                              .account_status = s->status,
+                              .foreign = s->foreign,
+                              .foreign_n = s->to.foreign_n,
+                              .skip = sizeof "Return-Path: <>\r\n" - 1,
+                              .session = slice_str(s->last->id)};
+    b->ops->write(b, &s->write);
+}
+
+static void tell_next(struct stop *s)
+{
+    char postmaster[400];
+    if (s->told == TOLD) {
+        stop_end(s);
+        return;
+    }
+    snprintf(postmaster, sizeof postmaster, "postmaster%.380s", strrchr(s->user, '@'));
+    s->to = (struct recipient){0};
+    s->worker->backend.ops->recipient(&s->worker->backend, slice_str(s->told == 0 ? s->user : postmaster), &s->to);
+    if (s->to.kind == RECIPIENT_LOCAL) {
+        notice_send(s);
+        return;
+    }
+    mem_free(s->to.accounts);
+    s->told++;
+    tell_next(s);
+}
+
+/* ---- stopping ---- */
+
+static int outcome(const struct stop *s)
+{
+    struct slice packed = bytes_slice(s->propose.result);
+    Merlion__Result *r = s->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
+    int status = s->propose.status ? s->propose.status : r ? r->status : ERR_PROTOCOL;
+    if (r)
+        merlion__result__free_unpacked(r, NULL);
+    return status;
+}
+
+/* ERR_CONFLICT: it is done already, by another node or an operator. */
+static void stopped(struct task *t)
+{
+    struct stop *s = container_of(t, struct stop, propose.task);
+    int status = outcome(s);
+    bytes_unref(&s->propose.result);
+    log_event(LOG_ERROR, "a user sends spam: the account sends nothing any more", LOG_S("user", s->user),
+              LOG_U("refused", s->refused_n), LOG_S("client", s->last->peer->address), LOG_S("id", s->last->id),
+              LOG_E("status", status));
+    if (status)
+        stop_end(s);
+    else
+        tell_next(s);
+}
+
+static void stop_propose(struct stop *s)
+{
+    Merlion__Command c = MERLION__COMMAND__INIT;
+    Merlion__UserSet u = MERLION__USER_SET__INIT;
+    u.address = (char *)(uintptr_t)s->user;
+    u.has_locked = u.locked = u.keep_login = u.if_active = true;
+    c.op_case = MERLION__COMMAND__OP_USER_SET;
+    c.user_set = &u;
+    size_t n = merlion__command__get_packed_size(&c);
+    s->command = mem_alloc(n);
+    merlion__command__pack(&c, s->command);
+    s->propose.command = slice_make(s->command, n);
+    s->propose.task.run = stopped;
+    s->propose.home = home_of(s->worker);
+    s->propose.deadline_ms = backend_deadline(s->worker);
+    replication_propose(s->worker->services->replication, &s->propose);
+}
+
+void stop_sending(struct worker_backend *w, struct backend_check *last, unsigned refused_n)
+{
+    struct stop *s = mem_zalloc(sizeof *s);
+    s->worker = w;
+    s->last = last;
+    s->user = last->user;
+    s->refused_n = refused_n;
+    stop_propose(s);
+}

@@ -1,0 +1,145 @@
+/* Octets of bodies: what was read just now, else from the own blob log (on the compute pool, unless it is small and
+ * in memory), else from a peer. */
+#include "node/mailstore/mailstore.h"
+#include "node/search/texts/attached.h"
+#include "node/search/texts/texts.h"
+
+enum {
+    PIECE = 256 * 1024,     /* octets that are read at once, at most */
+    AHEAD_FROM = 16 * 1024, /* who asks for so much from amid a body mostly goes on, so that much is read and kept */
+    FRONT_MAX = 16 * 1024,  /* of a header that is kept: lists ask for the same ones again and again */
+};
+
+struct body_fetch {
+    struct compute_job job;
+    struct body_get get;
+    struct worker_backend *worker;
+    struct backend_body *op;
+    struct blob_range range;
+    int status;
+};
+
+static void fetch_end(struct body_fetch *f, int status)
+{
+    struct backend_body *op = f->op;
+    op->body = status ? NULL : f->range.octets;
+    op->octets = status ? slice_make(NULL, 0) : slice_from(bytes_slice(op->body), (size_t)(op->from - f->range.at));
+    op->op.status = status;
+    mem_free(f);
+    op->op.done(&op->op);
+}
+
+static bool is_referenced(struct body_fetch *f)
+{
+    struct store_view *v;
+    struct store_content content;
+    if (store_view_open(f->worker->services->store, &v))
+        return true;
+    bool referenced = store_content_get(v, &f->op->hash, &content) == 0;
+    store_view_close(&v);
+    return referenced;
+}
+
+/* A body that the state refers to is somewhere, though no peer that has it answers now. */
+static void fetch_got(struct task *t)
+{
+    struct body_fetch *f = container_of(t, struct body_fetch, get.task);
+    int status = f->get.status;
+    if (status)
+        status = status == ERR_NOTFOUND && !is_referenced(f) ? ERR_NOTFOUND : ERR_UNAVAILABLE;
+    else
+        f->range = (struct blob_range){.octets = f->get.body, .at = f->get.at};
+    fetch_end(f, status);
+}
+
+/* Missing, lost and damaged are one case: a body was on the disks of a majority before anybody heard of it, so a peer has
+ * it. */
+static void fetch_read(struct task *t)
+{
+    struct body_fetch *f = container_of(t, struct body_fetch, job.task);
+    f->op->op.client->used_us += f->job.used_us;
+    if (f->job.dropped || f->status == 0) {
+        fetch_end(f, f->job.dropped ? ERR_CANCELED : 0);
+        return;
+    }
+    f->get.task.run = fetch_got;
+    f->get.home = home_of(f->worker);
+    f->get.hash = f->op->hash;
+    f->get.from = f->op->from;
+    f->get.deadline_ms = backend_deadline(f->worker);
+    replication_body_get(f->worker->services->replication, &f->get);
+}
+
+static bool wants_front(const struct backend_body *op)
+{
+    return op->from == 0 && op->count <= FRONT_MAX;
+}
+
+static void front_keep(struct body_fetch *f)
+{
+    if (!wants_front(f->op) || f->op->count >= f->range.size)
+        return;
+    struct bytes *front = bytes_copy(slice_first(bytes_slice(f->range.octets), (size_t)f->op->count));
+    recent_put(f->worker->services->fronts, &f->op->hash, RECENT_FRONT, 0, front);
+    bytes_unref(&front);
+}
+
+static void fetch_work(struct compute_job *job)
+{
+    struct body_fetch *f = container_of(job, struct body_fetch, job);
+    const struct backend_body *op = f->op;
+    bool ahead = op->from > 0 && op->count >= AHEAD_FROM && op->count < PIECE;
+    uint64_t count = ahead || op->count > PIECE ? PIECE : op->count;
+    f->status = blob_range_read(f->worker->services->blobs, &op->hash, op->from, count, &f->range);
+    if (f->status == 0 && ahead)
+        recent_put(f->worker->services->recent, &op->hash, RECENT_OCTETS, f->range.at, f->range.octets);
+    if (f->status == 0)
+        front_keep(f);
+}
+
+struct bytes *backend_body_here(struct backend *b, const struct body_hash *hash, uint64_t from, uint64_t count,
+                                struct slice *octets_r)
+{
+    struct blob_range r;
+    if (blob_range_read(worker_of(b)->services->blobs, hash, from, count < PIECE ? count : PIECE, &r))
+        return NULL;
+    *octets_r = slice_from(bytes_slice(r.octets), (size_t)(from - r.at));
+    if (octets_r->n == 0)
+        bytes_unref(&r.octets);
+    return r.octets;
+}
+
+struct bytes *backend_texts(struct backend *b, uint64_t mailbox, uint32_t uid, struct slice *entries_r)
+{
+    struct texts *t = worker_of(b)->services->texts;
+    *entries_r = slice_make(NULL, 0);
+    return t ? texts_read(t, mailbox, uid, entries_r) : NULL;
+}
+
+struct bytes *backend_attached(struct backend *b, const struct body_hash *hash, struct slice *bits_r,
+                               struct slice *text_r)
+{
+    return attached_read(worker_of(b)->services->attached, hash, bits_r, text_r);
+}
+
+void backend_body_get(struct backend *b, struct backend_body *op)
+{
+    struct body_fetch *f = mem_zalloc(sizeof *f);
+    f->worker = worker_of(b);
+    f->op = op;
+    backend_job_init(&f->job, f->worker, &op->op);
+    f->job.task.run = fetch_read;
+    f->job.work = fetch_work;
+    if (wants_front(op))
+        f->range.octets = recent_get(f->worker->services->fronts, &op->hash, RECENT_FRONT, 0, &f->range.at);
+    if (bytes_slice(f->range.octets).n < op->count)
+        bytes_unref(&f->range.octets);
+    if (!f->range.octets)
+        f->range.octets = recent_get(f->worker->services->recent, &op->hash, RECENT_OCTETS, op->from, &f->range.at);
+    if (!f->range.octets && blob_range_at_hand(f->worker->services->blobs, &op->hash, op->from, op->count, &f->range))
+        front_keep(f);
+    if (f->range.octets)
+        task_post(f->job.home, &f->job.task); /* completion must not come before the call returns */
+    else
+        compute_submit(f->worker->services->compute, &f->job);
+}

@@ -1,0 +1,124 @@
+#include "node/mailstore/pace.h"
+
+#include "base/clock.h"
+#include "node/mailstore/command/steps.h"
+#include "store/command.pb-c.h"
+
+enum {
+    FEW = 8,                /* messages */
+    FEW_OCTETS = 48 * 1024, /* of a command: a body that rides, and its summary */
+    HANDLINGS = 4           /* of a message by upkeep: joined, kept, trimmed; and one to catch up */
+};
+
+/* Of a command, at most. One about mailboxes may touch as much as a whole step does. */
+static uint64_t messages_of(const struct write *w)
+{
+    if (w->kind == WRITE_DELIVER || w->kind == WRITE_SUBSCRIBE)
+        return 0;
+    if (w->kind == WRITE_APPEND)
+        return w->message_n;
+    return steps_write(w) && w->uids ? uid_set_count(w->uids) : STORE_STEP;
+}
+
+/* That its messages have or get, all together, at most. Of a single one that is there they are not looked up. */
+static uint64_t keywords_of(struct services *s, const struct write *w, uint64_t messages)
+{
+    struct store_view *v;
+    struct store_mailbox m;
+    uint64_t n = w->keyword_n * messages;
+    for (unsigned i = 0; i < w->message_n; i++)
+        n += w->messages[i].keyword_n;
+    if (!steps_write(w) || messages < 2 || store_view_open(s->store, &v))
+        return n;
+    n += store_mailbox_get(v, w->mailbox, &m) == 0 ? m.keyword_n * messages : 0;
+    store_view_close(&v);
+    return n;
+}
+
+void pace_init(struct pace *p, struct services *s, const struct write *w)
+{
+    uint64_t n = messages_of(w);
+    n += keywords_of(s, w, n) / STORE_STEP_KEYWORDS;
+    bool copies = w->kind == WRITE_COPY && !w->move;
+    *p = (struct pace){.services = s, .account = w->account, .gathers = copies && n > STORE_STEP, .large = n > FEW};
+    if (copies || w->kind == WRITE_APPEND || w->kind == WRITE_MAILBOX_DELETE)
+        p->leaves = HANDLINGS * (n < STORE_STEP ? (unsigned)n : STORE_STEP);
+}
+
+static void go_on(struct pace *p);
+
+static void upkeep_done(struct task *t)
+{
+    struct pace *p = container_of(t, struct pace, upkeep.task);
+    bytes_unref(&p->upkeep.result);
+    p->owed = p->upkeep.status ? 0 : p->owed - 1;
+    go_on(p);
+}
+
+static void upkeep_propose(struct pace *p)
+{
+    Merlion__Command c = MERLION__COMMAND__INIT;
+    Merlion__Upkeep u = MERLION__UPKEEP__INIT;
+    c.op_case = MERLION__COMMAND__OP_UPKEEP;
+    c.upkeep = &u;
+    p->upkeep = (struct propose){.task.run = upkeep_done,
+                                 .home = p->command->home,
+                                 .command = slice_make(p->packed, merlion__command__pack(&c, p->packed)),
+                                 .deadline_ms = p->command->deadline_ms};
+    replication_propose(p->services->replication, &p->upkeep);
+}
+
+static void go_on(struct pace *p)
+{
+    if (clock_steady_ms() > p->command->deadline_ms) {
+        p->command->status = ERR_UNAVAILABLE;
+        task_post(p->command->home, &p->command->task);
+    } else if (p->owed > 0 && !p->services->maintenance_off && services_have_chores(p->services)) {
+        upkeep_propose(p);
+    } else {
+        replication_propose(p->services->replication, p->command);
+    }
+}
+
+/* Small writes add up: whose turn fills a step does it. */
+static void step_begin(struct task *t)
+{
+    struct pace *p = container_of(t, struct pace, step.task);
+    unsigned before = p->leaves ? atomic_fetch_add(&p->services->left_for_upkeep, p->leaves) % STORE_STEP : 0;
+    p->owed = (before + p->leaves) / STORE_STEP;
+    go_on(p);
+}
+
+static bool enter(struct pace *p, struct lanes *l, struct ticket *t, void (*then)(struct task *t))
+{
+    *t = (struct ticket){.task.run = then, .home = p->command->home, .account = p->account};
+    return lanes_enter(l, t);
+}
+
+static void step_wait(struct task *t)
+{
+    struct pace *p = container_of(t, struct pace, copy.task);
+    p->has_copy = p->gathers;
+    if (!p->large || enter(p, p->services->steps, &p->step, step_begin))
+        step_begin(&p->step.task);
+}
+
+void pace_propose(struct pace *p, struct propose *command)
+{
+    p->command = command;
+    p->large |= command->command.n > FEW_OCTETS;
+    if (!p->gathers || p->has_copy || enter(p, p->services->copies, &p->copy, step_wait))
+        step_wait(&p->copy.task);
+}
+
+void pace_step_end(struct pace *p)
+{
+    if (p->large)
+        lanes_leave(p->services->steps, &p->step);
+}
+
+void pace_close(struct pace *p)
+{
+    if (p->has_copy)
+        lanes_leave(p->services->copies, &p->copy);
+}

@@ -1,0 +1,506 @@
+/* A write of a session, on its way to the log:
+ *
+ *   end each body (body_in.h): hash, summary, record
+ *     └► put each body on a majority of voters (small ones ride in the command)
+ *          └► pack the command, propose, wait for the own applier
+ *               └► unpack the result into the session's struct write
+ *
+ * All steps of one write run on its worker's loop. */
+#include "base/clock.h"
+#include "node/delivery/answers.h"
+#include "node/delivery/body_in.h"
+#include "node/mailstore/command/command.h"
+#include "node/mailstore/command/command_queue.h"
+#include "node/mailstore/intake.h"
+#include "node/mailstore/mailstore.h"
+#include "node/delivery/journal.h"
+#include "node/delivery/notes.h"
+#include "node/mailstore/pace.h"
+#include "node/delivery/parts.h"
+#include "node/delivery/places.h"
+#include "node/outbound/queue/queue.h"
+#include "store/command.pb-c.h"
+
+enum {
+    EQUAL_WAITS_MAX = 10, /* for equal mails that came before it; then its sender is to come again */
+};
+
+struct prepared {
+    struct body_ending ending;
+    struct body_put put;
+    struct write_flow *flow;
+    struct body_in *in;
+    unsigned rides; /* octets of its record in the command; 0: it is kept by itself */
+};
+
+struct write_flow {
+    struct propose propose;
+    struct pace pace;
+    struct worker_backend *worker;
+    struct write *w;
+    struct prepared *prepared;
+    unsigned waiting; /* bodies on their way; one more while they are begun */
+    int status;
+    struct write_steps *steps; /* of a write that goes in steps */
+    struct delivery *delivery; /* of a delivery */
+    uint8_t *command;
+    struct queue_reservation *reservation; /* this node delivers it at once */
+};
+
+struct delivery {
+    uv_timer_t wait;
+    struct write_flow *flow;
+    unsigned waits;       /* so far */
+    uint64_t again_of;    /* what it has waited for last */
+    struct places places; /* when not all is for INBOX */
+    struct write part;    /* what the command is about */
+    unsigned next;        /* account, of the part after it */
+    bool noted;           /* mailctl trace knows of the message */
+    unsigned told_n;      /* answers to earlier ones that the command tells of */
+    uint8_t told[ANSWERS_TOLD_MAX][WRITE_RECEIPT];
+};
+
+static void rides_or_not(struct prepared *p)
+{
+    const struct bytes *record = p->ending.result.record;
+    if (record && rides_begin(&p->flow->worker->services->rides, record->n))
+        p->rides = (unsigned)record->n;
+}
+
+/* ---- for mailctl trace ---- */
+
+static struct notes_delivery delivery_notes(const struct write_flow *f)
+{
+    const struct prepared *p = &f->prepared[0];
+    return (struct notes_delivery){f->w, buf_slice(&p->ending.result.summary), body_in_size(p->in)};
+}
+
+static void part_note(struct write_flow *f, const struct command_outcome *o)
+{
+    struct delivery *d = f->delivery;
+    const struct notes_delivery all = delivery_notes(f);
+    notes_delivered(f->worker->services->trace, &all, &d->part, !d->noted, o);
+    d->noted = true;
+}
+
+static void end_note(struct write_flow *f, int status)
+{
+    struct trace *t = f->worker->services->trace;
+    const struct write *w = f->w;
+    if (f->delivery && status) {
+        const struct notes_delivery all = delivery_notes(f);
+        notes_undelivered(t, &all, status);
+    }
+    for (unsigned i = 0; w->kind == WRITE_APPEND && status == 0 && i < w->message_n; i++)
+        notes_saved(t, w, i, buf_slice(&f->prepared[i].ending.result.summary));
+    notes_changed(t, w, status);
+}
+
+static void flow_end(struct write_flow *f, int status)
+{
+    struct write *w = f->w;
+    pace_close(&f->pace);
+    end_note(f, status);
+    for (unsigned i = 0; i < w->message_n && f->prepared; i++) {
+        body_in_free(&f->prepared[i].in);
+        rides_end(&f->worker->services->rides, f->prepared[i].rides);
+    }
+    mem_free(f->prepared);
+    mem_free(f->command);
+    mem_free(f->steps);
+    if (f->delivery)
+        places_close(&f->delivery->places);
+    mem_free(f->delivery);
+    mem_free(f);
+    w->op.status = status;
+    w->op.done(&w->op);
+}
+
+static void flow_body_kept(struct write_flow *f, int status)
+{
+    if (status)
+        f->status = ERR_TIMEOUT; /* the write is there; nobody may be told that it is safe */
+    if (--f->waiting == 0)
+        flow_end(f, f->status);
+}
+
+static void body_put_again_done(struct task *t)
+{
+    struct prepared *p = container_of(t, struct prepared, put.task);
+    flow_body_kept(p->flow, p->put.status);
+}
+
+/* A voter that has a body may have been replaced before the command that refers to it was in the log: nobody looked
+ * after that body then. */
+static void flow_keep(struct write_flow *f)
+{
+    f->waiting = 1;
+    for (unsigned i = 0; i < f->w->message_n; i++) {
+        struct prepared *p = &f->prepared[i];
+        if (p->rides || p->put.voters == f->propose.voters)
+            continue;
+        f->waiting++;
+        p->put.task.run = body_put_again_done;
+        p->put.deadline_ms = backend_deadline(f->worker);
+        replication_body_put(f->worker->services->replication, &p->put);
+    }
+    flow_body_kept(f, 0);
+}
+
+/* A copy that nobody goes on with is purged at once instead of after an hour. */
+struct giving_up {
+    struct propose propose;
+    uint8_t command[16];
+};
+
+static void given_up(struct task *t)
+{
+    struct giving_up *g = container_of(t, struct giving_up, propose.task);
+    bytes_unref(&g->propose.result);
+    mem_free(g);
+}
+
+static void staged_give_up(struct write_flow *f)
+{
+    struct giving_up *g = mem_zalloc(sizeof *g);
+    Merlion__Command c = MERLION__COMMAND__INIT;
+    Merlion__Upkeep u = MERLION__UPKEEP__INIT;
+    c.op_case = MERLION__COMMAND__OP_UPKEEP;
+    c.upkeep = &u;
+    u.staged = f->steps->staged;
+    g->propose.command = slice_make(g->command, merlion__command__pack(&c, g->command));
+    g->propose.task.run = given_up;
+    g->propose.home = home_of(f->worker);
+    g->propose.deadline_ms = backend_deadline(f->worker);
+    replication_propose(f->worker->services->replication, &g->propose);
+}
+
+static void flow_propose(struct write_flow *f);
+
+/* After a step: the next one, or the end. */
+static void flow_step(struct write_flow *f, int status, const struct command_outcome *o)
+{
+    struct write_steps *s = f->steps;
+    s->done = uid_set_count(&f->w->uids_r);
+    if (status == 0)
+        s->staged = o->staged;
+    if (status == 0 && f->w->modseqs &&
+        f->w->modseq / ENTRY_COMMANDS_MAX == f->propose.index) /* else it is another's */
+        buf_put_u64(f->w->modseqs, f->w->modseq);
+    if (status == 0 && f->w->gone && *f->w->gone)
+        status = ERR_CANCELED;
+    if (status == 0) {
+        if (steps_go_on(s, f->w, o->next)) {
+            flow_propose(f);
+            return;
+        }
+    } else if (s->staged) {
+        staged_give_up(f);
+    }
+    flow_end(f, status);
+}
+
+/* ---- a message that may have come before ---- */
+
+static void wait_closed(uv_handle_t *h)
+{
+    struct delivery *d = h->data;
+    flow_propose(d->flow);
+}
+
+static void wait_over(uv_timer_t *t)
+{
+    uv_close((uv_handle_t *)t, wait_closed);
+}
+
+/* Somebody delivered the same a moment ago. If that answer arrived, all will know by then, and this is another message. */
+static void delivery_wait(struct write_flow *f, uint64_t of)
+{
+    struct delivery *d = f->delivery;
+    if (d->waits++ == EQUAL_WAITS_MAX) {
+        flow_end(f, ERR_UNAVAILABLE);
+        return;
+    }
+    d->again_of = of;
+    uv_timer_init(&f->worker->loop->uv, &d->wait);
+    d->wait.data = d;
+    d->flow = f;
+    uv_timer_start(&d->wait, wait_over, ANSWER_WAIT_MS, 0);
+}
+
+/* The next part, or the first one. */
+static void delivery_go_on(struct write_flow *f)
+{
+    struct delivery *d = f->delivery;
+    d->next = part_of(f->w, d->next, &d->part);
+    flow_propose(f);
+}
+
+static struct write *subject(struct write_flow *f)
+{
+    return f->delivery ? &f->delivery->part : f->w;
+}
+
+/* One wait is enough for all parts of a retry. What was stored was none, so its next part begins anew. */
+static void part_end(struct write_flow *f, const struct command_outcome *o)
+{
+    struct delivery *d = f->delivery;
+    d->again_of = 0;
+    for (size_t i = 0; i < o->place_n; i++)
+        if (o->places[i].uid)
+            d->waits = 0;
+    part_note(f, o);
+}
+
+static void flow_proposed(struct task *t)
+{
+    struct write_flow *f = container_of(t, struct write_flow, propose.task);
+    int status = f->propose.status;
+    struct command_outcome o = {0};
+    pace_step_end(&f->pace);
+    f->w->number = f->propose.seq;
+    if (status == 0)
+        status = command_result(bytes_slice(f->propose.result), subject(f), &o);
+    bytes_unref(&f->propose.result);
+    if (f->delivery && status)
+        answers_put_back(f->worker->services->answers, f->delivery->told, f->delivery->told_n, clock_steady_ms());
+    if (f->reservation && status == 0 && o.id)
+        queue_leased(f->worker->services->queue, &f->reservation, o.id, f->propose.index, f->prepared[0].ending.whole);
+    else if (f->reservation)
+        queue_unreserve(f->worker->services->queue, &f->reservation);
+    if (f->delivery && status == 0)
+        part_end(f, &o);
+    mem_free(o.places);
+    if (status == ERR_STALE) /* sent again so late that nobody can tell whether the first time took effect */
+        status = ERR_TIMEOUT;
+    f->status = status == ERR_CANCELED ? ERR_UNAVAILABLE : status;
+    if (f->steps)
+        flow_step(f, f->status, &o);
+    else if (status == ERR_CONFLICT && f->delivery)
+        delivery_wait(f, o.id);
+    else if (status == 0 && f->delivery && f->delivery->next < f->w->account_n)
+        delivery_go_on(f);
+    else if (status == 0)
+        flow_keep(f);
+    else
+        flow_end(f, f->status);
+}
+
+/* The part of the command that is for the queue; NULL: none. This node delivers at once if it has room. */
+static struct Merlion__Enqueue *flow_enqueue(struct write_flow *f, struct arena *a)
+{
+    struct services *s = f->worker->services;
+    if (f->w->kind != WRITE_DELIVER || subject(f)->foreign_n == 0)
+        return NULL;
+    Merlion__Enqueue *e = command_enqueue_pack(a, f->w);
+    struct store_position position;
+    store_position(s->store, &position);
+    if (position.format < STORE_FORMAT_DURABLE)
+        command_aliases_drop(e);
+    struct slice *destinations = arena_alloc(a, e->n_legs * sizeof *destinations);
+    for (size_t i = 0; i < e->n_legs; i++)
+        destinations[i] = slice_str(e->legs[i]->destination);
+    e->expires_ms = replication_time_ms(s->replication) + queue_lifetime_ms(s->queue);
+    f->reservation = queue_reserve(s->queue, e->account, destinations, (unsigned)e->n_legs);
+    if (f->reservation)
+        command_lease_set(a, e, f->reservation->node, f->reservation->boot, f->reservation->until_ms);
+    return e;
+}
+
+/* A list's delivery has one report, which goes with its first part. */
+static bool is_journaled(const struct write_flow *f)
+{
+    return f->delivery && f->w->message_n > 1 && f->delivery->part.accounts == f->w->accounts;
+}
+
+static void flow_propose(struct write_flow *f)
+{
+    struct write *w = f->w;
+    struct arena a = {0};
+    int status = 0;
+    mem_free(f->command); /* the one before, which is answered */
+    f->command = NULL;
+    struct command_body *bodies = mem_zalloc((w->message_n + 1) * sizeof *bodies);
+    for (unsigned i = 0; i < w->message_n; i++) {
+        const struct prepared *p = &f->prepared[i];
+        const struct stage_result *r = &p->ending.result;
+        bodies[i] =
+            (struct command_body){&r->name, body_in_size(p->in), buf_slice(&r->summary), {NULL, 0}, p->put.until_ms};
+        if (p->rides)
+            bodies[i].record = bytes_slice(r->record);
+    }
+    struct command_parts parts = {.bodies = bodies, .step = f->steps};
+    if (is_journaled(f))
+        parts.journal = journal_pack(f->worker->services, &a, w, &bodies[1], &status);
+    if (status) {
+        arena_close(&a);
+        mem_free(bodies);
+        flow_end(f, status);
+        return;
+    }
+    parts.enqueue = flow_enqueue(f, &a);
+    if (f->delivery) {
+        struct delivery *d = f->delivery;
+        d->told_n = answers_take(f->worker->services->answers, clock_steady_ms(), d->told, ANSWERS_TOLD_MAX);
+        parts.told = d->told;
+        parts.told_n = d->told_n;
+        parts.again = d->waits > 0;
+        parts.again_of = d->again_of;
+        parts.places = d->places.names ? d->places.names + (d->part.accounts - w->accounts) : NULL;
+    }
+    size_t n = command_pack(subject(f), &parts, &f->command);
+    arena_close(&a);
+    mem_free(bodies);
+    f->propose.task.run = flow_proposed;
+    f->propose.home = home_of(f->worker);
+    f->propose.command = slice_make(f->command, n);
+    f->propose.deadline_ms = backend_deadline(f->worker);
+    f->propose.early = w->kind == WRITE_DELIVER && !f->reservation; /* no session reads it next, nor the queue */
+    pace_propose(&f->pace, &f->propose);
+}
+
+static void places_found(struct task *t)
+{
+    delivery_go_on(container_of(t, struct delivery, places.job.task)->flow);
+}
+
+static void places_search(struct write_flow *f)
+{
+    struct places *p = &f->delivery->places;
+    f->delivery->flow = f;
+    p->write = f->w;
+    p->store = f->worker->services->store;
+    p->job.task.run = places_found;
+    p->job.home = home_of(f->worker);
+    p->job.account = f->w->op.client->account;
+    places_find(p, f->worker->services->compute);
+}
+
+static bool is_more_than_a_step(const struct write_flow *f)
+{
+    size_t summaries = 0, keywords = 0;
+    if (f->w->kind != WRITE_APPEND || f->w->message_n == 1)
+        return false;
+    for (unsigned i = 0; i < f->w->message_n; i++) {
+        summaries += buf_len(&f->prepared[i].ending.result.summary);
+        keywords += f->w->messages[i].keyword_n;
+    }
+    return summaries > APPEND_SUMMARIES_MAX || keywords > APPEND_KEYWORDS_MAX;
+}
+
+/* One of the bodies went as far as it goes; after the last one the command follows. */
+static void flow_body_done(struct write_flow *f, int status)
+{
+    if (status)
+        f->status = status;
+    if (--f->waiting > 0)
+        return;
+    if (f->status)
+        flow_end(f, f->status);
+    else if (is_more_than_a_step(f))
+        flow_end(f, ERR_TOOBIG);
+    else if (f->delivery && f->w->places)
+        places_search(f);
+    else if (f->delivery)
+        delivery_go_on(f);
+    else
+        flow_propose(f);
+}
+
+static void body_put_done(struct task *t)
+{
+    struct prepared *p = container_of(t, struct prepared, put.task);
+    int status = p->put.status;
+    flow_body_done(p->flow, status == 0 || status == ERR_NOSPACE ? status : ERR_UNAVAILABLE);
+}
+
+/* The message as it came, who sent it, and whether it is junk: a forger who sends the same octets ahead stands in for nobody. */
+static void receipt_make(struct write *w, const struct body_hash *came)
+{
+    struct buf b = {0};
+    bool junk = false;
+    for (unsigned i = 0; w->places && i < w->account_n; i++)
+        junk |= w->places[i] == USE_JUNK;
+    buf_append(&b, came->b, sizeof came->b);
+    buf_put_u64(&b, w->submitter);
+    buf_put_u8(&b, junk);
+    buf_append_slice(&b, w->sender);
+    struct body_hash both = body_hash_of(buf_slice(&b));
+    memcpy(w->receipt, both.b, WRITE_RECEIPT);
+    buf_close(&b);
+}
+
+static void body_ended(struct body_ending *e)
+{
+    struct prepared *p = container_of(e, struct prepared, ending);
+    struct write_flow *f = p->flow;
+    if (e->status == 0 && f->delivery && p == f->prepared)
+        receipt_make(f->w, &e->result.came);
+    if (e->status == 0)
+        rides_or_not(p);
+    if (e->status || p->rides) {
+        flow_body_done(f, e->status);
+        return;
+    }
+    p->put.task.run = body_put_done;
+    p->put.home = home_of(f->worker);
+    p->put.record = e->result.record;
+    p->put.draft = e->draft;
+    p->put.ahead = e->sending;
+    e->sending = NULL;
+    p->put.deadline_ms = backend_deadline(f->worker);
+    replication_body_put(f->worker->services->replication, &p->put);
+}
+
+static void flow_refused(struct task *t)
+{
+    struct write_flow *f = container_of(t, struct write_flow, propose.task);
+    flow_end(f, f->status);
+}
+
+/* Before any body has ended. Completion must not come before the call returns. */
+static void flow_refuse(struct write_flow *f, int status)
+{
+    for (unsigned i = 0; i < f->w->message_n; i++)
+        backend_body_abandon(&f->prepared[i].in);
+    f->status = status;
+    f->propose.task.run = flow_refused;
+    task_post(home_of(f->worker), &f->propose.task);
+}
+
+static void flow_prepare(struct write_flow *f)
+{
+    struct write *w = f->w;
+    uint64_t size = 0;
+    f->prepared = mem_zalloc(w->message_n * sizeof *f->prepared);
+    f->waiting = w->message_n;
+    for (unsigned i = 0; i < w->message_n; i++) {
+        f->prepared[i] = (struct prepared){.ending.done = body_ended, .flow = f, .in = w->messages[i].in};
+        w->messages[i].in = NULL;
+        size += body_in_size(f->prepared[i].in);
+    }
+    if (w->kind == WRITE_APPEND && !intake_take(f->worker->services, w->account, w->mailbox, size)) {
+        flow_refuse(f, ERR_BUSY);
+        return;
+    }
+    for (unsigned i = 0, n = w->message_n; i < n; i++)
+        body_in_end(f->prepared[i].in, &f->prepared[i].ending, size <= BODY_IN_SMALL, i == 0 && w->foreign_n > 0);
+}
+
+void backend_write(struct backend *b, struct write *w)
+{
+    struct write_flow *f = mem_zalloc(sizeof *f);
+    f->worker = worker_of(b);
+    f->w = w;
+    pace_init(&f->pace, f->worker->services, w);
+    if (steps_write(w)) {
+        f->steps = mem_zalloc(sizeof *f->steps);
+        steps_begin(f->steps, w);
+    }
+    if (w->kind == WRITE_DELIVER)
+        f->delivery = mem_zalloc(sizeof *f->delivery);
+    if (w->message_n)
+        flow_prepare(f);
+    else
+        flow_propose(f);
+}

@@ -1,0 +1,148 @@
+#include "node/maintenance/check.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "node/offline/folder.h"
+#include "node/runtime/behind.h"
+#include "node/runtime/rounds.h"
+
+#include <stdio.h>
+
+enum { TELL_MS = 3000 };
+
+/* ---- at the start ---- */
+
+struct progress {
+    const char *what;
+    int64_t told_ms;
+};
+
+static bool progress_step(void *arg, uint64_t pages, uint64_t total)
+{
+    struct progress *p = arg;
+    int64_t now = clock_steady_ms();
+    if (now - p->told_ms < TELL_MS)
+        return true;
+    p->told_ms = now;
+    log_event(LOG_INFO, "reading for damage", LOG_S("what", p->what), LOG_U("pages", pages), LOG_U("of", total));
+    return true;
+}
+
+int check_at_start(const char *data, struct err_detail *e)
+{
+    struct err_detail found = {""};
+    struct progress p = {"state", clock_steady_ms()};
+    const struct store_watch w = {&p, progress_step};
+    int rc = store_check_files(data, false, &w, &found);
+    if (rc == 0)
+        return 0;
+    if (rc != ERR_CORRUPT)
+        return err_set(e, rc, "the state in %s cannot be checked: %s", data, found.text);
+    log_event(LOG_ERROR, "the state is damaged: it is set aside and made anew", LOG_S("why", found.text),
+              LOG_S("kept", "state.damaged"));
+    return store_set_aside(data, e);
+}
+
+/* ---- while the node runs ---- */
+
+struct checker {
+    struct store *store;
+    struct blob_log *blobs;
+    void (*damaged)(void *arg, int status, const char *why);
+    void *arg;
+    struct rounds rounds;
+};
+
+static bool go_on(void *arg, uint64_t pages, uint64_t total)
+{
+    (void)pages, (void)total;
+    return !rounds_stopped(&((struct checker *)arg)->rounds);
+}
+
+/* Damage ends the process in here. */
+static void judge(struct checker *c, int rc, const char *what, const struct err_detail *e)
+{
+    char why[640];
+    snprintf(why, sizeof why, "%s: %s", what, e->text);
+    if (rc == ERR_CORRUPT)
+        c->damaged(c->arg, rc, why);
+    else if (rc && rc != ERR_CANCELED)
+        log_event(LOG_WARN, "not checked for damage", LOG_S("why", why));
+}
+
+static void check_all(void *arg)
+{
+    struct checker *c = arg;
+    struct err_detail e = {""};
+    const struct store_watch w = {c, go_on};
+    int64_t began = clock_steady_ms();
+    behind_others();
+    int state = store_check(c->store, &w, &e);
+    judge(c, state, "the state is damaged", &e);
+    int index = state == ERR_CANCELED ? state : blob_check(c->blobs, &w, &e);
+    judge(c, index, "the index of bodies is damaged", &e);
+    if (state == 0 && index == 0)
+        log_event(LOG_INFO, "read for damage: none", LOG_I("ms", clock_steady_ms() - began));
+}
+
+struct checker *checker_start(struct store *s, struct blob_log *b, unsigned interval_s,
+                              void (*damaged)(void *arg, int status, const char *why), void *arg)
+{
+    if (interval_s == 0)
+        return NULL;
+    struct checker *c = mem_zalloc(sizeof *c);
+    *c = (struct checker){s, b, damaged, arg, {.name = "checker", .rest_s = interval_s, .work = check_all, .arg = c}};
+    rounds_start(&c->rounds);
+    return c;
+}
+
+void checker_stop(struct checker **cp)
+{
+    if (*cp)
+        rounds_stop(&(*cp)->rounds);
+    mem_free(*cp);
+    *cp = NULL;
+}
+
+/* ---- maild check ---- */
+
+static int say(int rc, int damaged_code, const char *what, const struct err_detail *e)
+{
+    if (rc == 0)
+        printf("%s: whole\n", what);
+    else if (rc == ERR_CORRUPT)
+        printf("%s: damaged: %s\n", what, e->text);
+    else
+        printf("%s: not checked: %s\n", what, e->text);
+    fflush(stdout);
+    return rc == 0 ? CHECK_WHOLE : rc == ERR_CORRUPT ? damaged_code : CHECK_FAILED;
+}
+
+static int bodies_check(const char *data, bool live)
+{
+    struct blob_audit a;
+    struct err_detail e = {""};
+    char where[64] = "";
+    int rc = blob_audit(data, live, &a, &e);
+    if (rc == 0 && a.unreadable)
+        snprintf(where, sizeof where, " (the first in bodies/%08u.seg)", a.segment);
+    if (rc == 0 && (a.missing || a.unreadable))
+        rc = err_set(&e, ERR_CORRUPT, "of %llu, %llu are missing and %llu are unreadable%s",
+                     (unsigned long long)a.bodies, (unsigned long long)a.missing, (unsigned long long)a.unreadable,
+                     where);
+    return say(rc, CHECK_BODIES_DAMAGED, "message bodies", &e);
+}
+
+int check_command(const struct config *c)
+{
+    bool live;
+    struct err_detail e = {""};
+    if (folder_lock(c->data, &live))
+        return CHECK_FAILED;
+    int state = say(store_check_files(c->data, live, NULL, &e), CHECK_STATE_DAMAGED, "state", &e);
+    int index = say(blob_check_files(c->data, live, NULL, &e), CHECK_INDEX_DAMAGED, "index of bodies", &e);
+    if (state == CHECK_WHOLE && index == CHECK_WHOLE)
+        return bodies_check(c->data, live);
+    return state == CHECK_STATE_DAMAGED || index == CHECK_WHOLE ? state : index;
+}

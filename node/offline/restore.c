@@ -1,0 +1,297 @@
+/* In this order, so that one that was cut short can be run again and copies no body twice:
+ *
+ *   DIR/restoring ─► bodies ─► state ─► Raft's log ─► identity ─► DIR/restoring goes
+ */
+#include "node/offline/restore.h"
+
+#include "base/clock.h"
+#include "node/runtime/waiter.h"
+#include "node/offline/folder.h"
+#include "node/offline/recover.h"
+#include "replication/replication.h"
+#include "store/backup.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { BATCH_MAX = 256, BATCH_BYTES = 16 << 20, PROGRESS_MS = 1000, DEPTH = 16 };
+
+struct appended {
+    struct blob_append append;
+    struct restoring *r;
+};
+
+struct restoring {
+    const struct config *c;
+    struct backup *backup;
+    struct blob_log *blobs;
+    struct store *store;
+    struct waiter waiter;
+    struct appended batch[BATCH_MAX];
+    unsigned n;
+    uint64_t bytes;
+    uint64_t lacking;
+    int64_t told_ms;
+    struct err_detail e;
+};
+
+static int failed(struct restoring *r, int rc, const char *what)
+{
+    return err_set(&r->e, rc, "%s: %s", what, err_text(rc));
+}
+
+static bool progress(void *arg, const struct backup_progress *p)
+{
+    struct restoring *r = arg;
+    int64_t now = clock_steady_ms();
+    if (now - r->told_ms < PROGRESS_MS)
+        return true;
+    r->told_ms = now;
+    fprintf(stderr, "%s: %llu of %llu, %llu MB\n", p->what, (unsigned long long)p->bodies, (unsigned long long)p->total,
+            (unsigned long long)(p->bytes >> 20));
+    return true;
+}
+
+/* ---- the folder ---- */
+
+static void path_of(const struct config *c, const char *name, char *out, size_t n)
+{
+    snprintf(out, n, "%s/%s", c->data, name);
+}
+
+static bool has(const char *data, const char *name)
+{
+    char path[4200];
+    snprintf(path, sizeof path, "%s/%s", data, name);
+    return access(path, F_OK) == 0;
+}
+
+bool restore_is_unfinished(const char *data)
+{
+    return has(data, "restoring");
+}
+
+static int entry_remove(const char *path, const struct stat *st, int type, struct FTW *where)
+{
+    (void)st, (void)type, (void)where;
+    return remove(path);
+}
+
+static int file_touch(struct restoring *r, const char *name)
+{
+    char path[4200];
+    path_of(r->c, name, path, sizeof path);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    int rc = fd >= 0 && fsync(fd) == 0 ? 0 : err_set(&r->e, ERR_IO, "make %s: %s", path, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+/* Of this process alone until it ends. */
+static int folder_begin(struct restoring *r)
+{
+    if (mkdir(r->c->data, 0700) != 0 && errno != EEXIST)
+        return err_set(&r->e, ERR_IO, "make %s: %s", r->c->data, strerror(errno));
+    int rc = file_touch(r, "lock");
+    if (rc == 0 && (rc = folder_take(r->c->data)) != 0)
+        err_set(&r->e, rc, "nothing was restored");
+    return rc;
+}
+
+/* Bodies that are there already are not copied again. */
+static int folder_prepare(struct restoring *r)
+{
+    static const char *const parts[] = {"state", "raft", "raft.mark", "held", "node"};
+    const char *data = r->c->data;
+    char path[4200];
+    bool again = restore_is_unfinished(data);
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        if (!has(data, parts[i]))
+            continue;
+        if (!again)
+            return err_set(&r->e, ERR_EXISTS,
+                           "%s has a node's data: a backup is restored where there is none. Set it aside first, with "
+                           "maild reset --config %s",
+                           data, r->c->path);
+        path_of(r->c, parts[i], path, sizeof path);
+        nftw(path, entry_remove, DEPTH, FTW_DEPTH | FTW_PHYS);
+    }
+    return file_touch(r, "restoring");
+}
+
+static uid_t owner;
+static gid_t group;
+
+static int entry_give(const char *path, const struct stat *st, int type, struct FTW *where)
+{
+    (void)st, (void)type, (void)where;
+    return lchown(path, owner, group);
+}
+
+/* Run by root, it leaves nothing that the node's user cannot open. */
+static int folder_finish(struct restoring *r)
+{
+    char path[4200];
+    struct stat st;
+    sync();
+    path_of(r->c, "restoring", path, sizeof path);
+    if (unlink(path) != 0 || stat(r->c->data, &st) != 0)
+        return err_set(&r->e, ERR_IO, "%s: %s", path, strerror(errno));
+    owner = st.st_uid;
+    group = st.st_gid;
+    if (geteuid() == 0 && owner != 0 && nftw(r->c->data, entry_give, DEPTH, FTW_PHYS) != 0)
+        return err_set(&r->e, ERR_IO, "give %s to its owner: %s", r->c->data, strerror(errno));
+    return 0;
+}
+
+/* ---- bodies ---- */
+
+static void append_back(struct task *t)
+{
+    container_of(t, struct appended, append.task)->r->waiter.away--;
+}
+
+static int batch_wait(struct restoring *r)
+{
+    int rc = 0;
+    waiter_wait(&r->waiter);
+    for (unsigned i = 0; i < r->n; i++) {
+        if (r->batch[i].append.status)
+            rc = r->batch[i].append.status;
+        bytes_unref(&r->batch[i].append.record);
+    }
+    r->n = 0;
+    r->bytes = 0;
+    return rc ? failed(r, rc, "write messages") : 0;
+}
+
+static bool body_wanted(void *arg, const struct body_hash *hash)
+{
+    struct restoring *r = arg;
+    return blob_verify(r->blobs, hash) != 0;
+}
+
+static int body_take(void *arg, struct bytes *record)
+{
+    struct restoring *r = arg;
+    struct appended *a = &r->batch[r->n++];
+    *a = (struct appended){.append = {.task.run = append_back, .home = &r->waiter.home, .record = bytes_ref(record)},
+                           .r = r};
+    r->waiter.away++;
+    r->bytes += record->n;
+    blob_append(r->blobs, &a->append);
+    return r->n == BATCH_MAX || r->bytes >= BATCH_BYTES ? batch_wait(r) : 0;
+}
+
+static int bodies_restore(struct restoring *r, const struct backup_watch *w)
+{
+    const struct backup_visitor v = {.arg = r, .wanted = body_wanted, .body = body_take};
+    int rc = blob_open(r->c->data, &(struct blob_options){0}, &r->blobs, &r->e);
+    if (rc)
+        return rc;
+    rc = backup_bodies(r->backup, &v, w, &r->e);
+    int last = batch_wait(r);
+    return rc ? rc : last;
+}
+
+/* ---- the state ---- */
+
+static bool body_check(void *arg, const struct store_content *c)
+{
+    struct restoring *r = arg;
+    if (!blob_has(r->blobs, &c->hash)) {
+        blob_missing_add(r->blobs, &c->hash);
+        r->lacking++;
+    }
+    return true;
+}
+
+static int state_restore(struct restoring *r, const struct backup_watch *w)
+{
+    struct store_import *i;
+    struct store_position p;
+    struct store_view *v;
+    int rc = store_open(r->c->data, &(struct store_options){0}, &r->store, &r->e);
+    if (rc || (rc = backup_state(r->backup, r->c->data, w, &i, &p, &r->e)) != 0 ||
+        (rc = store_import_swap(r->store, &i, &r->e)) != 0)
+        return rc;
+    if ((rc = store_view_open(r->store, &v)) != 0)
+        return failed(r, rc, "read the state");
+    store_content_each(v, 0, body_check, r);
+    store_view_close(&v);
+    return (rc = blob_index_flush(r->blobs)) ? failed(r, rc, "write the index of messages") : 0;
+}
+
+static int cluster_restore(struct restoring *r)
+{
+    struct buf keys = {0};
+    int rc = backup_keys(r->backup, &keys, &r->e);
+    if (rc == ERR_NOTFOUND || rc == ERR_CORRUPT) {
+        buf_wipe(&keys);
+        printf("The backup has no keys, or damaged ones: set passwords of smarthosts anew (mailctl settings set\n"
+               "queue.routes), and keys that sign mail (mailctl domain sign --rotate).\n");
+        rc = 0;
+    }
+    const struct replication_restored n = {.data_dir = r->c->data,
+                                           .name = r->c->name,
+                                           .advertise = r->c->peer_advertise,
+                                           .cluster_id = backup_point(r->backup)->cluster_id,
+                                           .keys = buf_slice(&keys)};
+    if (rc == 0)
+        rc = replication_restore(&n, r->store, &r->e);
+    buf_wipe(&keys);
+    return rc;
+}
+
+/* ---- all of it ---- */
+
+static int restore(struct restoring *r, const char *folder, const char *point)
+{
+    const struct backup_watch w = {r, progress};
+    int rc = backup_open(folder, point, &r->backup, &r->e);
+    if (rc == 0)
+        rc = backup_state_check(r->backup, &w, &r->e);
+    if (rc == 0 && (rc = folder_begin(r)) == 0)
+        rc = folder_prepare(r);
+    if (rc == 0 && (rc = bodies_restore(r, &w)) == 0 && (rc = state_restore(r, &w)) == 0)
+        rc = cluster_restore(r);
+    return rc;
+}
+
+static void tell(const struct restoring *r)
+{
+    const struct backup_point *p = backup_point(r->backup);
+    printf("%s is the whole cluster, as it was at %s: %llu messages.\n", r->c->name, p->name,
+           (unsigned long long)p->bodies);
+    if (r->lacking)
+        printf("%llu messages' texts are not in the backup, or damaged there: they are lost (mailctl status).\n",
+               (unsigned long long)r->lacking);
+    printf(
+        "Start maild, then add others: mailctl member add NAME ADDRESS. No node of the old cluster may run any more.\n"
+        "Mail that waited in the queue then is sent, perhaps for the second time.\n" RECOVER_RENEWED);
+}
+
+int restore_command(const struct config *c, const char *folder, const char *point)
+{
+    struct restoring *r = mem_zalloc(sizeof *r);
+    r->c = c;
+    waiter_init(&r->waiter);
+    int rc = restore(r, folder, point);
+    store_close(&r->store);
+    if (r->blobs)
+        blob_close(&r->blobs);
+    if (rc == 0 && (rc = folder_finish(r)) == 0)
+        tell(r);
+    if (rc)
+        fprintf(stderr, "maild: %s\n", r->e.text);
+    backup_close(&r->backup);
+    waiter_close(&r->waiter);
+    mem_free(r);
+    return rc ? RESTORE_FAILED : RESTORE_DONE;
+}

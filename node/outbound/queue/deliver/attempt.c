@@ -1,0 +1,129 @@
+#include "node/outbound/queue/deliver/attempt.h"
+
+#include "base/clock.h"
+#include "node/outbound/forward.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { LEASE_SLACK_MS = 60000 };
+
+void attempt_init(struct attempt *a, struct ground *g, uint64_t item, uint32_t leg, uint32_t number)
+{
+    *a = (struct attempt){.ground = g, .item = item, .leg = leg, .number = number, .host = "", .address = ""};
+}
+
+void attempt_close(struct attempt *a)
+{
+    arena_close(&a->arena);
+}
+
+/* ---- what it is ---- */
+
+struct recipients_take {
+    struct attempt *a;
+    unsigned n;
+};
+
+static bool recipient_take(void *arg, unsigned place, const struct store_queue_recipient *r)
+{
+    struct recipients_take *t = arg;
+    struct attempt *a = t->a;
+    if (a->mail.n == t->n)
+        return false;
+    a->places[a->mail.n] = place;
+    a->aliases[a->mail.n] = arena_copy(&a->arena, r->alias);
+    a->mail.recipients[a->mail.n++] = (struct smtp_client_recipient){
+        .address = arena_copy(&a->arena, r->address), .orcpt = arena_copy(&a->arena, r->orcpt), .notify = r->notify};
+    return true;
+}
+
+static void item_copy(struct attempt *a, const struct store_queue_item *i)
+{
+    a->i = *i;
+    a->i.sender = arena_copy(&a->arena, i->sender);
+    a->i.envid = arena_copy(&a->arena, i->envid);
+    a->i.session = arena_copy(&a->arena, i->session);
+    a->mail = (struct smtp_client_mail){.sender = a->i.sender,
+                                        .utf8 = i->flags & QUEUE_UTF8,
+                                        .eight = i->flags & QUEUE_8BIT,
+                                        .binary = i->flags & QUEUE_BINARY,
+                                        .ret_full = i->flags & QUEUE_RET_FULL,
+                                        .ret_headers = i->flags & QUEUE_RET_HEADERS,
+                                        .envid = a->i.envid,
+                                        .skip = i->skip};
+}
+
+static void leg_copy(struct attempt *a, struct store_view *v, const struct store_queue_leg *l)
+{
+    a->destination = arena_copy(&a->arena, l->destination);
+    a->warned = l->warned;
+    a->mail.recipients = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->mail.recipients[0]);
+    a->places = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->places[0]);
+    a->aliases = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->aliases[0]);
+    store_queue_recipient_each(v, a->item, a->leg, recipient_take, &(struct recipients_take){a, l->recipient_n});
+}
+
+/* What an alias sends on for a stranger: SPF would hold his address against us. */
+static void sender_rewrite(struct attempt *a, struct store_view *v)
+{
+    char sender[SRS_ADDRESS_MAX];
+    if (a->i.account == 0 && forward_sender(a->ground->services->replication, v, a->i.sender, sender))
+        a->mail.sender = arena_copy(&a->arena, slice_str(sender));
+}
+
+/* ---- its lease ---- */
+
+static bool leg_find(const struct attempt *a, struct store_view *v, struct store_queue_leg *l)
+{
+    return store_queue_leg(v, a->item, a->leg, l) == 0 && ground_holds(a->ground, l) && l->attempts == a->number;
+}
+
+enum attempt_lease attempt_load(struct attempt *a)
+{
+    struct store_view *v;
+    struct store_queue_leg l;
+    struct store_queue_item i;
+    a->begun_ms = ground_clock_ms(a->ground);
+    a->begun_steady_ms = clock_steady_ms();
+    if (store_view_open(a->ground->services->store, &v))
+        return ATTEMPT_LOST;
+    if (leg_find(a, v, &l) && store_queue_item(v, a->item, &i) == 0) {
+        queue_plan_refresh(&a->ground->plan, v);
+        item_copy(a, &i);
+        sender_rewrite(a, v);
+        leg_copy(a, v, &l);
+    }
+    store_view_close(&v);
+    if (a->mail.n == 0)
+        return ATTEMPT_LOST;
+    return l.until_ms - ground_time_ms(a->ground) < QUEUE_ATTEMPT_MS + LEASE_SLACK_MS ? ATTEMPT_SHORT : ATTEMPT_OURS;
+}
+
+bool attempt_is_ours(const struct attempt *a)
+{
+    struct store_view *v;
+    struct store_queue_leg l;
+    if (store_view_open(a->ground->services->store, &v))
+        return false;
+    bool ours = leg_find(a, v, &l) && l.until_ms > ground_time_ms(a->ground);
+    store_view_close(&v);
+    return ours;
+}
+
+bool attempt_is_overdue(const struct attempt *a)
+{
+    return clock_steady_ms() - a->begun_steady_ms > QUEUE_ATTEMPT_MS;
+}
+
+/* ---- outcomes ---- */
+
+void outcome_set(struct smtp_outcome *o, enum smtp_outcome_kind kind, const char *enhanced, const char *format, ...)
+{
+    *o = (struct smtp_outcome){.kind = kind};
+    snprintf(o->enhanced, sizeof o->enhanced, "%s", enhanced);
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(o->text, sizeof o->text, format, ap);
+    va_end(ap);
+}

@@ -1,0 +1,43 @@
+/* One attempt to deliver one leg: what goes to whom, as the state has it, and what came of it so far. The facts that
+ * targets, verdicts and notices work with; delivery.c moves it on. The queue's thread. */
+#ifndef NODE_OUTBOUND_QUEUE_DELIVER_ATTEMPT_H
+#define NODE_OUTBOUND_QUEUE_DELIVER_ATTEMPT_H
+
+#include "node/outbound/queue/deliver/ground.h"
+
+struct attempt {
+    struct ground *ground;
+    uint64_t item;
+    uint32_t leg, number; /* number: the lease's */
+    int64_t begun_ms, begun_steady_ms;
+
+    struct arena arena; /* all below, and what others add while it lives */
+    struct store_queue_item i;
+    struct slice destination;
+    bool warned;                  /* there was a notice of delay */
+    struct smtp_client_mail mail; /* each recipient has its outcome */
+    uint32_t *places;             /* of its recipients in the leg */
+    struct slice *aliases;        /* of its recipients: store_queue_recipient.alias */
+
+    const char *host, *address; /* the last one tried; "" before */
+    char tls[128];              /* its connection's, as queue_conn_tls */
+};
+
+void attempt_init(struct attempt *a, struct ground *g, uint64_t item, uint32_t leg, uint32_t number);
+void attempt_close(struct attempt *a);
+
+enum attempt_lease {
+    ATTEMPT_LOST,  /* the lease is not ours any more */
+    ATTEMPT_SHORT, /* it may end before the attempt does */
+    ATTEMPT_OURS,
+};
+/* Begins it: reads all from a view, and has the plan refreshed. */
+enum attempt_lease attempt_load(struct attempt *a);
+bool attempt_is_ours(const struct attempt *a); /* as a view shows it now */
+bool attempt_is_overdue(const struct attempt *a);
+
+/* What an attempt came to without a host's word: code 0, and a line for a person. */
+void outcome_set(struct smtp_outcome *o, enum smtp_outcome_kind kind, const char *enhanced, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+
+#endif

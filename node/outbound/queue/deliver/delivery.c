@@ -1,0 +1,529 @@
+#include "node/outbound/queue/deliver/delivery.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/outbound/queue/deliver/caps.h"
+#include "node/outbound/queue/deliver/notice.h"
+#include "node/outbound/queue/deliver/sign.h"
+#include "node/outbound/queue/deliver/target.h"
+#include "node/outbound/queue/deliver/verdict.h"
+
+enum {
+    TOUCH_WAIT_MS = 3000, /* a delivery waits that long for touch */
+    CAPPED_MS = 60000,    /* and so long at least when no more may go out */
+};
+
+enum state {
+    DELIVERY_TARGET,
+    DELIVERY_CONNECTING, /* or parked */
+    DELIVERY_BODY,
+    DELIVERY_SENDING,
+    DELIVERY_CONFIRM,
+    DELIVERY_OVER, /* but for its notice */
+};
+
+struct delivery {
+    struct deliveries *all;
+    void *owner;
+    enum state state;
+    struct attempt attempt;
+    struct target target;
+    struct pool_user user;
+    bool reused, fresh_tried;
+    struct queue_body body;
+    struct signing signing;
+    bool is_signed;         /* or nobody signs for it */
+    struct list confirming; /* in all->confirming */
+    int64_t confirm_until_ms;
+    bool withheld;
+    struct verdict verdict;
+    struct notice *notice;
+    struct caps caps;
+    bool sent; /* to somebody */
+};
+
+/* ---- the end ---- */
+
+static void give_back_for(struct delivery *d, int64_t wait_ms)
+{
+    d->state = DELIVERY_OVER;
+    d->all->events->untried(d->owner, wait_ms);
+}
+
+static void give_back(struct delivery *d)
+{
+    give_back_for(d, 0);
+}
+
+static void notice_done(void *arg)
+{
+    struct delivery *d = arg;
+    notice_pack(d->notice, d->verdict.packed);
+    d->all->events->over(d->owner, d->verdict.packed);
+}
+
+static void notice_begin(struct delivery *d)
+{
+    d->notice = notice_new(&d->attempt, d->verdict.notices, d->body.bytes, d->verdict.now_ms);
+    if (d->notice)
+        notice_write(d->notice, notice_done, d);
+    else
+        d->all->events->over(d->owner, d->verdict.packed);
+}
+
+static void notice_body_got(struct queue_body *b, int status)
+{
+    (void)status;
+    notice_begin(container_of(b, struct delivery, body));
+}
+
+/* Outcomes are in the recipients. */
+static void settle(struct delivery *d)
+{
+    for (size_t i = 0; i < d->attempt.mail.n; i++)
+        d->sent = d->sent || d->attempt.mail.recipients[i].outcome.kind == SMTP_DELIVERED;
+    d->verdict = verdict_reach(&d->attempt, d->all->metrics);
+    d->state = DELIVERY_OVER;
+    if (!d->verdict.notices) {
+        d->all->events->over(d->owner, d->verdict.packed);
+        return;
+    }
+    d->all->events->yields(d->owner);
+    if (d->body.bytes)
+        notice_begin(d);
+    else
+        queue_body_read(&d->body, &d->attempt.i.hash, d->attempt.i.size, BODY_FOR_NOTICE, notice_body_got);
+}
+
+/* The same for every recipient. */
+static void settle_all(struct delivery *d, const struct smtp_outcome *o)
+{
+    for (size_t i = 0; i < d->attempt.mail.n; i++)
+        d->attempt.mail.recipients[i].outcome = *o;
+    settle(d);
+}
+
+/* ---- where to ---- */
+
+static void connect_host(struct delivery *d, bool fresh)
+{
+    const struct route *r = &d->target.route;
+    struct pool_key key = {.address = d->attempt.address,
+                           .source = d->target.source,
+                           .name = d->target.known_as,
+                           .user = r->user,
+                           .password = r->password,
+                           .tls = d->target.tls,
+                           .tlsa = d->target.tlsa,
+                           .domain = d->target.domain};
+    d->state = DELIVERY_CONNECTING;
+    pool_use(&d->all->pool, &d->user, &key, fresh);
+}
+
+static void next_try(struct delivery *d, const struct smtp_outcome *trouble)
+{
+    d->state = DELIVERY_TARGET;
+    target_trouble(&d->target, trouble);
+    target_next(&d->target);
+}
+
+static void target_use(struct target *t)
+{
+    struct delivery *d = container_of(t, struct delivery, target);
+    d->attempt.tls[0] = 0;
+    d->fresh_tried = false;
+    connect_host(d, false);
+}
+
+static void target_end(struct target *t, const struct smtp_outcome *o)
+{
+    struct delivery *d = container_of(t, struct delivery, target);
+    if (o)
+        settle_all(d, o);
+    else
+        give_back(d);
+}
+
+static const struct target_events target_events = {target_use, target_end};
+
+/* ---- its connection, and the message ---- */
+
+static void send_now(struct delivery *d)
+{
+    d->state = DELIVERY_SENDING;
+    d->attempt.mail.body = d->body.bytes;
+    d->attempt.mail.rest = d->body.rest.n ? &d->body.rest : NULL;
+    d->attempt.mail.front = buf_slice(&d->signing.fields);
+    queue_conn_send(pool_conn(&d->user), &d->attempt.mail);
+}
+
+static void body_more(struct queue_body *b, int status)
+{
+    struct delivery *d = container_of(b, struct delivery, body);
+    if (d->state != DELIVERY_SENDING)
+        return; /* that host has gone */
+    if (status)
+        queue_conn_cut(pool_conn(&d->user), status, "the message cannot be read at present");
+    else
+        queue_conn_more(pool_conn(&d->user));
+}
+
+/* What an alias sends on for a stranger says in From what it likes. */
+static bool may_sign(const struct delivery *d)
+{
+    return d->attempt.i.account != 0 || (d->attempt.i.flags & (QUEUE_NOTICE | QUEUE_REPORT));
+}
+
+/* True: it takes a while, and message_ready follows. */
+static bool sign_first(struct delivery *d)
+{
+    if (d->is_signed || !may_sign(d))
+        return false;
+    d->is_signed = true;
+    return signing_begin(&d->signing, slice_from(bytes_slice(d->body.bytes), d->attempt.mail.skip),
+                         d->body.rest.n ? d->body.dkim_hash : NULL, d->attempt.i.sender);
+}
+
+static void message_ready(struct delivery *d, int status)
+{
+    struct smtp_outcome o;
+    bool connected = pool_conn(&d->user) != NULL;
+    if (connected && (status || d->all->ground->draining))
+        pool_release(&d->user);
+    if (status) {
+        outcome_set(&o, SMTP_DEFERRED, "4.3.0", "the message cannot be read at present: %s", err_text(status));
+        settle_all(d, &o);
+    } else if (d->all->ground->draining) {
+        give_back(d);
+    } else if (!connected) { /* the host did not wait for it */
+        connect_host(d, true);
+    } else {
+        send_now(d);
+    }
+}
+
+static void body_got(struct queue_body *b, int status)
+{
+    struct delivery *d = container_of(b, struct delivery, body);
+    if (status || !sign_first(d))
+        message_ready(d, status);
+}
+
+static void message_signed(struct signing *s, int status)
+{
+    message_ready(container_of(s, struct delivery, signing), status);
+}
+
+static void connected(struct pool_user *u, bool reused)
+{
+    struct delivery *d = container_of(u, struct delivery, user);
+    const char *fault, *why;
+    d->reused = reused;
+    d->state = DELIVERY_BODY;
+    snprintf(d->attempt.tls, sizeof d->attempt.tls, "%.100s%s", queue_conn_tls(pool_conn(u)),
+             d->target.by_policy ? " (MTA-STS)" : "");
+    fault = queue_conn_fault(pool_conn(u), &why);
+    target_tell(&d->target, fault, why);
+    if (d->body.bytes && !sign_first(d))
+        send_now(d);
+    else if (!d->body.bytes)
+        queue_body_read(&d->body, &d->attempt.i.hash, d->attempt.i.size, may_sign(d) ? BODY_TO_SIGN : BODY_TO_SEND,
+                        body_got);
+}
+
+static void parked(struct pool_user *u)
+{
+    struct delivery *d = container_of(u, struct delivery, user);
+    d->all->events->yields(d->owner);
+}
+
+static void failed(struct pool_user *u, enum queue_conn_trouble t, const struct smtp_outcome *o)
+{
+    struct delivery *d = container_of(u, struct delivery, user);
+    if (d->state == DELIVERY_CONNECTING)
+        target_tell(&d->target, u->fault, u->fault_why);
+    if (d->state == DELIVERY_BODY)
+        return; /* it is on its way, and is waited for */
+    if (d->all->ground->draining)
+        give_back(d);
+    else if (t == QUEUE_CONN_TLS && d->target.tls == SMTP_TLS_MAY)
+        connect_host(d, true); /* in plaintext now: better than not at all where nothing was promised */
+    else
+        next_try(d, o);
+}
+
+/* ---- the last moment ---- */
+
+static void withhold(struct delivery *d, const char *why)
+{
+    d->withheld = true;
+    log_event(LOG_WARN, "delivery withheld", LOG_U("item", d->attempt.item), LOG_B("id", d->attempt.i.session),
+              LOG_S("why", why));
+    queue_conn_withhold(pool_conn(&d->user), why);
+}
+
+/* Once the host has said 250 the mail is out: a node that others take for dead must not go that far, or it would be
+ * delivered twice. */
+static bool confirm_try(struct delivery *d)
+{
+    if (!touch_is_recent(&d->all->touch)) {
+        if (clock_steady_ms() < d->confirm_until_ms)
+            return false;
+        withhold(d, "no touch with the cluster");
+    } else if (!attempt_is_ours(&d->attempt)) {
+        withhold(d, "the lease is another's");
+    } else {
+        d->state = DELIVERY_SENDING;
+        queue_conn_commit(pool_conn(&d->user));
+    }
+    return true;
+}
+
+static void confirm(struct pool_user *u)
+{
+    struct delivery *d = container_of(u, struct delivery, user);
+    d->state = DELIVERY_CONFIRM;
+    d->confirm_until_ms = clock_steady_ms() + TOUCH_WAIT_MS;
+    if (!confirm_try(d))
+        list_append(&d->all->confirming, &d->confirming);
+}
+
+void deliveries_tick(struct deliveries *all)
+{
+    while (!list_empty(&all->confirming)) {
+        struct delivery *d = container_of(all->confirming.next, struct delivery, confirming);
+        list_remove(&d->confirming);
+        if (!confirm_try(d)) {
+            list_append(all->confirming.next, &d->confirming); /* first again */
+            return;                                            /* it waits for longest: the others wait on, too */
+        }
+    }
+}
+
+static void touched(struct touch *t)
+{
+    deliveries_tick(container_of(t, struct deliveries, touch));
+}
+
+/* ---- the host's last word ---- */
+
+/* Nobody was taken or refused for good, and the host went away: the next one may do better. */
+static bool host_went_away(const struct delivery *d, bool *silent_r)
+{
+    *silent_r = true;
+    for (size_t i = 0; i < d->attempt.mail.n; i++) {
+        const struct smtp_outcome *o = &d->attempt.mail.recipients[i].outcome;
+        if (o->kind != SMTP_DEFERRED || o->unsure || (o->code != 0 && o->code != 421))
+            return false;
+        *silent_r &= o->code == 0;
+    }
+    return true;
+}
+
+static void withheld(struct delivery *d)
+{
+    if (attempt_is_ours(&d->attempt))
+        give_back(d);
+    else
+        d->all->events->lost(d->owner);
+}
+
+static void done(struct pool_user *u, bool again)
+{
+    struct delivery *d = container_of(u, struct delivery, user);
+    bool silent;
+    list_remove(&d->confirming);
+    if (again)
+        pool_release(u);
+    if (d->withheld) {
+        withheld(d);
+    } else if (again || !host_went_away(d, &silent)) {
+        settle(d);
+    } else if (d->all->ground->draining) {
+        give_back(d);
+    } else if (silent && d->reused && !d->fresh_tried) {
+        d->fresh_tried = true; /* it had closed the connection that we kept */
+        connect_host(d, true);
+    } else {
+        next_try(d, &d->attempt.mail.recipients[0].outcome);
+    }
+}
+
+static const struct pool_events pool_events = {parked, connected, confirm, done, failed};
+
+/* ---- stopping, and what takes too long ---- */
+
+bool delivery_is_parked(const struct delivery *d)
+{
+    return pool_is_parked(&d->user);
+}
+
+void delivery_cut(struct delivery *d)
+{
+    struct queue_conn *c = pool_conn(&d->user);
+    if (d->state == DELIVERY_OVER)
+        return;
+    if (c) {
+        queue_conn_cut(c, ERR_CANCELED, "the node stops");
+    } else if (d->state != DELIVERY_BODY) {
+        target_cancel(&d->target);
+        pool_unpark(&d->user);
+        give_back(d);
+    }
+}
+
+bool delivery_cut_overdue(struct delivery *d)
+{
+    struct queue_conn *c = pool_conn(&d->user);
+    if (!c || d->state == DELIVERY_OVER || !attempt_is_overdue(&d->attempt))
+        return false;
+    queue_conn_cut(c, ERR_TIMEOUT, "took too long");
+    return true;
+}
+
+/* ---- life ---- */
+
+struct delivery *delivery_new(struct deliveries *all, uint64_t item, uint32_t leg, uint32_t attempt, struct bytes *kept,
+                              void *owner)
+{
+    struct delivery *d = mem_zalloc(sizeof *d);
+    d->all = all;
+    d->owner = owner;
+    attempt_init(&d->attempt, all->ground, item, leg, attempt);
+    target_init(&d->target, &d->attempt, all->dns, &all->policies, &all->tally, &target_events);
+    pool_user_init(&d->user);
+    queue_body_init(&d->body, &all->bodies, kept, body_more);
+    signing_init(&d->signing, all->ground, all->dns, all->keys, message_signed);
+    list_init(&d->confirming);
+    return d;
+}
+
+/* One too many just now: it waits in the queue, and mail that comes in for there goes there at once. */
+static void cap_reached(struct delivery *d)
+{
+    struct queue_room *room = &d->all->ground->plan.room;
+    int64_t wait;
+    caps_left(&d->caps, d->all->ground, &wait);
+    caps_hold(d->all->ground, d->attempt.destination, d->attempt.i.received_ms);
+    atomic_store(&room->held[queue_room_place(d->attempt.destination)], true);
+    d->all->capped = true;
+    give_back_for(d, wait > CAPPED_MS ? wait : CAPPED_MS);
+}
+
+static bool cap_take(struct delivery *d, const struct route *r)
+{
+    struct ground *g = d->all->ground;
+    const char *source = route_source(g->plan.settings.routes, d->attempt.i.sender);
+    caps_find(&d->caps, g, r, source ? source : r->source ? r->source : g->hostname);
+    return caps_take(&d->caps, g);
+}
+
+void delivery_begin(struct delivery *d)
+{
+    struct queue_plan *p = &d->all->ground->plan;
+    enum attempt_lease lease = attempt_load(&d->attempt);
+    if (lease == ATTEMPT_LOST) {
+        d->all->events->lost(d->owner);
+        return;
+    }
+    struct slice to = d->attempt.destination;
+    const struct route *route = route_find(p->settings.routes, to);
+    bool held = route->hold;
+    if (held)
+        atomic_store(&p->room.held[queue_room_place(to)], true);
+    if (lease == ATTEMPT_SHORT || held) {
+        give_back(d); /* waited here for too long; or stays where it is, as held routes are not leased */
+        return;
+    }
+    if (!cap_take(d, route)) {
+        cap_reached(d);
+        return;
+    }
+    touch_is_recent(&d->all->touch); /* asked for early, it is there when it is wanted */
+    target_start(&d->target);
+}
+
+bool delivery_renew(struct delivery *d)
+{
+    return d->notice && notice_renew(d->notice);
+}
+
+void delivery_committed(struct delivery *d, uint64_t voters)
+{
+    notice_keep(&d->notice, voters);
+}
+
+void delivery_free(struct delivery **dp)
+{
+    struct delivery *d = *dp;
+    *dp = NULL;
+    if (!d)
+        return;
+    if (!d->sent)
+        caps_back(&d->caps, d->all->ground);
+    target_cancel(&d->target);
+    pool_unpark(&d->user);
+    list_remove(&d->confirming);
+    notice_free(&d->notice);
+    signing_close(&d->signing);
+    queue_body_close(&d->body);
+    attempt_close(&d->attempt);
+    mem_free(d);
+}
+
+int deliveries_open(struct deliveries *all, struct ground *g, const struct deliveries_config *c, struct err_detail *e)
+{
+    *all = (struct deliveries){.ground = g, .events = c->events, .touch = {.ground = g, .came = touched}};
+    list_init(&all->confirming);
+    queue_bodies_init(&all->bodies, g);
+    all->keys = keyring_new();
+    policies_open(&all->policies, g);
+    tally_open(&all->tally);
+    int r = pool_open(&all->pool, g, &pool_events, c->ca_file, e);
+    if (r == 0)
+        r = dns_new(&g->loop.uv, &(struct dns_config){.servers = c->resolvers, .validates = c->dnssec}, &all->dns, e);
+    all->policies.dns = all->tally.dns = all->dns;
+    all->policies.tls = all->pool.tls_verify;
+    if (r == 0)
+        all->metrics = queue_metrics_new(c->metrics, &all->bodies);
+    return r;
+}
+
+void deliveries_close(struct deliveries *all)
+{
+    pool_close(&all->pool);
+    policies_close(&all->policies);
+    tally_close(&all->tally);
+    dns_free(&all->dns);
+}
+
+void deliveries_free(struct deliveries *all)
+{
+    pool_free(&all->pool);
+    queue_metrics_free(&all->metrics);
+    keyring_free(&all->keys);
+}
+
+void deliveries_tick_slow(struct deliveries *all)
+{
+    struct store_view *v;
+    pool_tick(&all->pool);
+    if (all->capped &&
+        clock_steady_ms() - all->opened_ms > CAPPED_MS) { /* those that are held still are found out again */
+        queue_room_open(&all->ground->plan.room);
+        all->opened_ms = clock_steady_ms();
+        all->capped = false;
+    }
+    if (store_view_open(all->ground->services->store, &v))
+        return;
+    queue_plan_refresh(&all->ground->plan, v);
+    queue_metrics_refresh(all->metrics, v, ground_clock_ms(all->ground));
+    store_view_close(&v);
+}
+
+void deliveries_flush(struct deliveries *all)
+{
+    pool_flush(&all->pool);
+    policies_flush(&all->policies);
+    dns_flush(all->dns);
+}

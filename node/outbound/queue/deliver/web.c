@@ -1,0 +1,56 @@
+#include "node/outbound/queue/deliver/web.h"
+
+#include "node/runtime/inside.h"
+
+#include <stdio.h>
+
+static void address_next(struct web *w, const char *why);
+
+static void fetched(struct fetch *f, const struct http_answer *a, const char *why)
+{
+    struct web *w = container_of(f, struct web, fetch);
+    if (a)
+        why = w->got(w, a);
+    if (why)
+        address_next(w, why);
+    else
+        w->done(w, NULL);
+}
+
+static void address_next(struct web *w, const char *why)
+{
+    char address[DNS_ADDRESS_TEXT_MAX + 16];
+    if (w->address == w->address_n) {
+        w->done(w, why);
+        return;
+    }
+    const char *a = w->addresses[w->address++];
+    snprintf(address, sizeof address, strchr(a, ':') ? "[%s]:%u" : "%s:%u", a, w->fetch.port ? w->fetch.port : 443);
+    w->fetch.done = fetched;
+    fetch_begin(&w->fetch, &w->ground->loop.uv, w->tls, address, w->most);
+}
+
+static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)
+{
+    struct web *w = container_of(l, struct web, lookup);
+    bool all_allowed = w->ground->plan.settings.private_hosts;
+    w->address_n = w->address = 0;
+    for (unsigned i = 0; a->result == DNS_FOUND && i < a->n && w->address_n < WEB_ADDRESSES_MAX; i++)
+        if (all_allowed || (!inside_private(a->addresses[i]) && !inside_machine(a->addresses[i])))
+            memcpy(w->addresses[w->address_n++], a->addresses[i], DNS_ADDRESS_TEXT_MAX);
+    address_next(w, a->result == DNS_TEMPORARY ? a->why : "its web server has no address that may be used");
+}
+
+void web_ask(struct web *w, struct ground *g, struct dns *dns, SSL_CTX *tls)
+{
+    w->ground = g;
+    w->tls = tls;
+    w->lookup.done = addresses_got;
+    dns_addresses(dns, w->fetch.host, &w->lookup);
+}
+
+void web_cancel(struct web *w)
+{
+    dns_cancel(&w->lookup);
+    fetch_cancel(&w->fetch);
+}

@@ -1,0 +1,74 @@
+#include "node/runtime/process.h"
+
+#include "base/clock.h"
+#include "node/runtime/metrics.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <sys/resource.h>
+#include <time.h>
+#include <unistd.h>
+
+static double cpu_s(void *arg)
+{
+    struct timespec t = {0};
+    (void)arg;
+    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &t);
+    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+}
+
+static double resident(void *arg)
+{
+    unsigned long long pages = 0;
+    FILE *f = fopen("/proc/self/statm", "re");
+    (void)arg;
+    if (f && fscanf(f, "%*s %llu", &pages) != 1)
+        pages = 0;
+    if (f)
+        fclose(f);
+    return (double)pages * (double)sysconf(_SC_PAGESIZE);
+}
+
+static double files(void *arg)
+{
+    unsigned n = 0;
+    DIR *d = opendir("/proc/self/fd");
+    (void)arg;
+    while (d && readdir(d))
+        n++;
+    if (d)
+        closedir(d);
+    return n > 3 ? n - 3 : 0; /* ".", "..", and the folder itself */
+}
+
+static double files_max(void *arg)
+{
+    struct rlimit r = {0};
+    (void)arg;
+    getrlimit(RLIMIT_NOFILE, &r);
+    return (double)r.rlim_cur;
+}
+
+static double started_s(void *arg)
+{
+    return *(const double *)arg;
+}
+
+static double one(void *arg)
+{
+    (void)arg;
+    return 1;
+}
+
+void process_metrics(struct metrics *m)
+{
+    static double started;
+    started = (double)clock_wall_ms() / 1000;
+    metrics_counter_read(m, "process_cpu_seconds_total", "Processor time used", NULL, cpu_s, NULL);
+    metrics_gauge(m, "process_resident_memory_bytes", "Memory in use, pages of files included", NULL, resident, NULL);
+    metrics_gauge(m, "process_open_fds", "Open files and connections", NULL, files, NULL);
+    metrics_gauge(m, "process_max_fds", "Files and connections that may be open", NULL, files_max, NULL);
+    metrics_gauge(m, "process_start_time_seconds", "Start of the process (Unix time)", NULL, started_s, &started);
+    metrics_gauge(m, "merlion_build_info", "1; its label says which build this is", "version=\"" MERLION_VERSION "\"",
+                  one, NULL);
+}

@@ -1,0 +1,79 @@
+/* What the rooms of a node share. */
+#ifndef NODE_RUNTIME_SERVICES_H
+#define NODE_RUNTIME_SERVICES_H
+
+#include "node/runtime/budget.h"
+#include "node/runtime/compute.h"
+#include "node/runtime/lanes.h"
+#include "node/runtime/recent.h"
+#include "node/runtime/rides.h"
+#include "replication/replication.h"
+#include "store/bodies.h"
+#include "store/store.h"
+
+enum { SERVICES_WORKERS_MAX = 64 };
+struct answers;
+struct attached;
+struct checks;
+struct debts;
+struct guesses;
+struct hashing;
+struct known;
+struct known_table;
+struct login_counts;
+struct queue;
+struct secrets;
+struct texts;
+struct trace;
+struct worker_backend;
+struct mail_access;
+struct names;
+
+enum {
+    LIMIT_NETWORK = 16,
+    LIMIT_SENDING = 32,
+    LIMIT_INTAKE = 48,
+    LIMITS_MS = 24 * 3600 * 1000 /* the longest time that one is for */
+};
+
+/* What a node is made of. Made by main before the workers, freed after them. */
+struct services {
+    struct store *store;
+    struct blob_log *blobs;
+    struct replication *replication; /* NULL: no member */
+    uint64_t given_up;               /* the cluster that goes on without this node (replication_given_up); 0: none */
+    struct queue *queue;             /* NULL until the node is a member */
+    struct checks *checks;           /* of mail from other servers */
+    struct compute *compute;
+    struct compute *behind; /* an operator's bulk work: what the processors have left */
+    struct recent *recent, *fronts, *orders;
+    struct lanes *steps, *copies; /* these three: node/mailstore/pace.h */
+    _Atomic unsigned left_for_upkeep;
+    struct answers *answers;
+    struct hashing *hashing; /* of passwords; all else is compute's */
+    unsigned password_cost;
+    struct secrets *secrets;
+    struct mail_access *access; /* how mail programs reach this node (node/domain/access.h) */
+    struct known *known;
+    struct known_table *wrong; /* passwords that were not right, for an hour */
+    struct guesses *guesses;
+    struct debts *limits;      /* what was done of what may be done so often: by kinds that begin with LIMIT_… */
+    struct names *greys;       /* who sent mail that nobody answers for (node/inbound/checks/grey.c) */
+    struct trace *trace;       /* what became of each message */
+    struct texts *texts;       /* the index that searches use; NULL: there is none */
+    struct attached *attached; /* texts of attachments; NULL: there is no converter */
+    struct login_counts *login_counts;
+    unsigned write_wait_ms;
+    bool maintenance_off;     /* this node proposes no background Upkeep */
+    struct budget *budget;    /* of messages that come in */
+    _Atomic bool memory_full; /* new mail is refused (memory.h). Set by main */
+    struct rides rides;
+    _Atomic bool bodies_held;                             /* a backup is being taken: no body goes (janitor) */
+    struct worker_backend *workers[SERVICES_WORKERS_MAX]; /* complete before mail flows; then fixed */
+    unsigned worker_n;
+};
+
+/* Any thread. Is there anything that upkeep has to clear away? */
+bool services_have_chores(const struct services *s);
+
+#endif

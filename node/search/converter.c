@@ -1,0 +1,295 @@
+#include "node/search/converter.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/runtime/behind.h"
+#include "node/search/texts/attached.h"
+#include "node/search/texts/convert.h"
+#include "node/runtime/rounds.h"
+#include "protocol/mime/attachments.h"
+#include "protocol/mime/transfer.h"
+
+#include <unistd.h>
+
+enum {
+    REST_S = 2,
+    LISTED = 64,                       /* messages with attachments that are listed at once */
+    LOOKED = 4096,                     /* and messages that are looked at for that */
+    ATTACHMENTS_MAX = 20,              /* of a message; what is behind them is not read */
+    ATTACHMENT_MAX = 64 * 1024 * 1024, /* octets; a larger one has no text */
+    PIECE = 256 * 1024,
+    PARTS = 256, /* of attached_sweep */
+    TRIES = 5,   /* rounds, of what may be this machine's fault */
+};
+
+struct listed {
+    uint64_t email_id;
+    struct body_hash hash;
+    struct bytes *summary;
+};
+
+struct converter {
+    struct services *services;
+    struct attached *attached; /* services' own, or what is to be removed */
+    struct rounds rounds;
+    char *program; /* NULL: there is none */
+    uint64_t reserve;
+    bool has_thread, is_off; /* off: this machine has no sandbox, or all is removed */
+    unsigned part, wait_ms;  /* part: that is swept next; wait: for a message */
+    struct counter *made, *failed;
+    /* A step's messages. */
+    struct store_view *view;
+    struct listed listed[LISTED];
+    unsigned n, looked;
+    uint64_t at; /* email id that was looked at last */
+    uint64_t stuck,
+        missing; /* stuck: which message could not be read at the last try; missing: bodies, at the last round */
+    unsigned tries;
+};
+
+static bool is_stopped(void *arg)
+{
+    struct converter *c = arg;
+    return c->has_thread && rounds_stopped(&c->rounds);
+}
+
+/* ---- an attachment ---- */
+
+/* Decoded. ERR_INVALID: it is too large; else the body is not here now. */
+static int octets_write(struct converter *c, const struct body_hash *hash, const struct attachment *a, int to)
+{
+    struct transfer t = {0};
+    struct buf out = {0};
+    uint64_t at = a->at, end = a->at + a->n;
+    int r = a->n > ATTACHMENT_MAX ? ERR_INVALID : 0;
+    transfer_open(&t, a->encoding);
+    while (r == 0 && at < end) {
+        struct blob_range piece = {0};
+        r = is_stopped(c) ? ERR_CANCELED
+                          : blob_range_read(c->services->blobs, hash, at, end - at < PIECE ? end - at : PIECE, &piece);
+        struct slice in = r ? slice_make(NULL, 0) : slice_from(bytes_slice(piece.octets), (size_t)(at - piece.at));
+        in = slice_first(in, (size_t)(end - at));
+        r = r || in.n ? r : ERR_NOTFOUND;
+        transfer_feed(&t, in, &out);
+        at += in.n;
+        if (at == end)
+            transfer_end(&t, &out);
+        if (r == 0 && write(to, buf_slice(&out).p, buf_len(&out)) != (ssize_t)buf_len(&out))
+            r = ERR_NOSPACE;
+        buf_clear(&out);
+        bytes_unref(&piece.octets);
+    }
+    transfer_close(&t);
+    buf_close(&out);
+    return r;
+}
+
+/* ERR_INVALID: it has no text. */
+static int attachment_convert(struct converter *c, const struct body_hash *hash, const struct attachment *a,
+                              int64_t end_ms, struct buf *text)
+{
+    struct convert how = {
+        .program = c->program, .in = convert_open(), .end_ms = end_ms, .stopped = is_stopped, .arg = c};
+    if (how.in < 0)
+        return ERR_UNAVAILABLE;
+    int r = octets_write(c, hash, a, how.in);
+    if (r == 0)
+        r = convert_run(&how, a->type, a->ending, text);
+    close(how.in);
+    counter_add(r ? c->failed : c->made, r == 0 || r == ERR_INVALID);
+    return r;
+}
+
+/* 0: it is known now, whatever it has. */
+static int message_convert(struct converter *c, const struct listed *m)
+{
+    struct attachments all;
+    struct attachment a;
+    struct buf text = {0};
+    int r = 0;
+    if (attached_has(c->attached, &m->hash))
+        return 0;
+    int64_t end_ms = clock_steady_ms() + c->wait_ms; /* of all of them: a message costs no more */
+    attachments_open(&all, bytes_slice(m->summary));
+    for (unsigned i = 0; i < ATTACHMENTS_MAX && r == 0 && clock_steady_ms() < end_ms && attachments_next(&all, &a);
+         i++) {
+        r = attachment_convert(c, &m->hash, &a, end_ms, &text);
+        r = r == ERR_INVALID ? 0 : r;
+        buf_append_byte(&text, 0); /* nothing goes on over it */
+        if (buf_len(&text) > CONVERT_TEXT_MAX)
+            break;
+    }
+    bool any = false;
+    for (size_t i = 0; i < buf_len(&text) && !any; i++)
+        any = buf_slice(&text).p[i] > ' ';
+    if (r == 0)
+        r = attached_add(c->attached, &m->hash, any ? buf_slice(&text) : slice_make(NULL, 0));
+    buf_close(&text);
+    return r;
+}
+
+/* ---- all mail ---- */
+
+static bool content_look(void *arg, const struct store_content *m)
+{
+    struct converter *c = arg;
+    struct slice summary;
+    if (store_summary(c->view, m->email_id, &summary) == 0 && attachments_any(summary))
+        c->listed[c->n++] = (struct listed){m->email_id, m->hash, bytes_copy(summary)};
+    c->at = m->email_id;
+    return c->n < LISTED && ++c->looked < LOOKED;
+}
+
+/* The next ones with attachments. False: that was all mail. */
+static bool messages_list(struct converter *c)
+{
+    c->n = c->looked = 0;
+    if (store_view_open(c->services->store, &c->view))
+        return false;
+    store_content_each(c->view, c->at, content_look, c);
+    store_view_close(&c->view);
+    return c->n == LISTED || c->looked == LOOKED;
+}
+
+static void no_sandbox(struct converter *c)
+{
+    log_event(LOG_ERROR,
+              "attachments are not searched: this machine has no sandbox for their converter (Landlock, seccomp)",
+              LOG_S("program", c->program));
+    c->is_off = true;
+}
+
+/* Is it worth another try? What is gone, or was lost, is not waited for; and no message holds up the others for ever. */
+static bool tries_again(struct converter *c, uint64_t email_id, int status)
+{
+    if (status == ERR_CANCELED || status == ERR_VERSION)
+        return true;
+    if (status == ERR_NOTFOUND && blob_missing_count(c->services->blobs) == c->missing)
+        return false;
+    c->tries = c->stuck == email_id ? c->tries + 1 : 1;
+    c->stuck = email_id;
+    return c->tries < TRIES;
+}
+
+/* Up to where all went well; the rest comes with the next round. */
+static bool messages_convert(struct converter *c)
+{
+    int r = 0;
+    for (unsigned i = 0; i < c->n; i++) {
+        if (r == 0)
+            r = is_stopped(c) ? ERR_CANCELED : message_convert(c, &c->listed[i]);
+        if (r && c->at >= c->listed[i].email_id && !tries_again(c, c->listed[i].email_id, r))
+            r = 0;
+        if (r && c->at >= c->listed[i].email_id)
+            c->at = c->listed[i].email_id - 1;
+        bytes_unref(&c->listed[i].summary);
+    }
+    if (r == ERR_VERSION)
+        no_sandbox(c);
+    return r == 0;
+}
+
+static bool is_wanted(void *arg, const struct body_hash *hash)
+{
+    struct store_content found;
+    return store_content_get(((struct converter *)arg)->view, hash, &found) != ERR_NOTFOUND;
+}
+
+static void sweep(struct converter *c)
+{
+    if (store_view_open(c->services->store, &c->view))
+        return;
+    attached_sweep(c->attached, c->part++ % PARTS, is_wanted, c);
+    store_view_close(&c->view);
+}
+
+static void remove_all(struct converter *c)
+{
+    for (unsigned i = 0; i < PARTS && !is_stopped(c); i++)
+        attached_sweep(c->attached, i, NULL, NULL);
+    attached_end(c->attached);
+}
+
+/* Mail comes first, as with the index (indexer.c). */
+static bool has_room(struct converter *c)
+{
+    struct blob_stats st;
+    blob_stats(c->services->blobs, &st);
+    if (st.free_bytes < c->reserve + c->reserve / 4 && attached_any(c->attached))
+        remove_all(c);
+    return st.free_bytes >= 2 * c->reserve;
+}
+
+void converter_round(struct converter *c, unsigned wait_ms)
+{
+    c->wait_ms = wait_ms;
+    if (!c->program && !c->is_off) {
+        remove_all(c);
+        c->is_off = true;
+    }
+    if (c->is_off || !has_room(c))
+        return;
+    uint64_t done = c->at = attached_done(c->attached);
+    for (bool more = true; more && !is_stopped(c) && has_room(c);) {
+        more = messages_list(c);
+        more = messages_convert(c) && more;
+        if (c->at != done)
+            attached_done_set(c->attached, c->at);
+        done = c->at;
+    }
+    c->missing = blob_missing_count(c->services->blobs);
+    sweep(c);
+}
+
+static void round_run(void *arg)
+{
+    behind_others();
+    converter_round(arg, CONVERT_MS);
+}
+
+struct converter *converter_new(struct services *s, const char *program, uint64_t reserve, struct metrics *m)
+{
+    struct converter *c = mem_zalloc(sizeof *c);
+    c->services = s;
+    c->attached = s->attached;
+    c->program = program ? mem_strdup(program) : NULL;
+    c->reserve = reserve;
+    c->made = metrics_counter(m, "merlion_attachments_read_total", "Attachments whose text can be searched", NULL);
+    c->failed = metrics_counter(m, "merlion_attachments_unread_total",
+                                "Attachments that the converter has no text of, or took too long for", NULL);
+    return c;
+}
+
+void converter_free(struct converter **cp)
+{
+    struct converter *c = *cp;
+    *cp = NULL;
+    mem_free(c->program);
+    mem_free(c);
+}
+
+struct converter *converter_start(struct services *s, const char *data, const char *program, uint64_t reserve,
+                                  struct metrics *m)
+{
+    struct attached *old = program ? NULL : attached_open(data, NULL);
+    if (old && !attached_any(old)) {
+        attached_close(&old);
+        return NULL;
+    }
+    struct converter *c = converter_new(s, program, reserve, m);
+    c->attached = old ? old : s->attached;
+    c->rounds = (struct rounds){.name = "converter", .rest_s = REST_S, .work = round_run, .arg = c};
+    c->has_thread = true;
+    rounds_start(&c->rounds);
+    return c;
+}
+
+void converter_stop(struct converter **c)
+{
+    if (!*c)
+        return;
+    rounds_stop(&(*c)->rounds);
+    if (!(*c)->program)
+        attached_close(&(*c)->attached);
+    converter_free(c);
+}

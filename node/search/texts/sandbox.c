@@ -1,0 +1,206 @@
+#include "node/search/texts/sandbox.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/audit.h>
+#include <linux/filter.h>
+#include <linux/landlock.h>
+#include <linux/seccomp.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#if defined(__x86_64__)
+#define ARCHITECTURE AUDIT_ARCH_X86_64
+#elif defined(__aarch64__)
+#define ARCHITECTURE AUDIT_ARCH_AARCH64
+#else
+#define ARCHITECTURE 0 /* there is no sandbox */
+#endif
+
+/* ---- how much ---- */
+
+static int limit(int what, rlim_t max)
+{
+    const struct rlimit l = {max, max};
+    return setrlimit((__rlimit_resource_t)what, &l);
+}
+
+/* The limit counts all threads of the user, maild's too. */
+static rlim_t tasks_of_user(void)
+{
+    DIR *d = opendir("/proc");
+    char path[300];
+    struct stat st;
+    rlim_t n = 0;
+    for (struct dirent *f; d && (f = readdir(d)) != NULL;) {
+        snprintf(path, sizeof path, "/proc/%s/task", f->d_name);
+        if (f->d_name[0] >= '1' && f->d_name[0] <= '9' && stat(path, &st) == 0 && st.st_uid == getuid())
+            n += st.st_nlink > 2 ? st.st_nlink - 2 : 1;
+    }
+    if (d)
+        closedir(d);
+    return n;
+}
+
+/* When memory is short, it goes first. */
+static void memory_last(void)
+{
+    int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+    if (fd >= 0 && write(fd, "1000", 4) < 0)
+        errno = 0; /* then it is as any other */
+    if (fd >= 0)
+        close(fd);
+}
+
+static int limits_set(void)
+{
+    memory_last();
+    return limit(RLIMIT_NPROC, tasks_of_user() + SANDBOX_PROCESSES) || limit(RLIMIT_CPU, SANDBOX_CPU_S) ||
+           limit(RLIMIT_FSIZE, 0) || limit(RLIMIT_CORE, 0) || limit(RLIMIT_NOFILE, 64) ||
+           limit(RLIMIT_AS, SANDBOX_MEMORY);
+}
+
+/* ---- which files (Landlock) ---- */
+
+enum { READ = LANDLOCK_ACCESS_FS_READ_FILE, RUN = LANDLOCK_ACCESS_FS_EXECUTE, LIST = LANDLOCK_ACCESS_FS_READ_DIR };
+
+/* One that is not there needs no rule. */
+static int allow(int rules, const char *path, unsigned may)
+{
+    struct stat st;
+    int fd = open(path, O_PATH | O_CLOEXEC);
+    if (fd < 0)
+        return 0;
+    bool folder = fstat(fd, &st) == 0 && S_ISDIR(st.st_mode);
+    struct landlock_path_beneath_attr a = {.allowed_access = folder ? may : may & ~(unsigned)LIST, .parent_fd = fd};
+    int r = (int)syscall(SYS_landlock_add_rule, rules, LANDLOCK_RULE_PATH_BENEATH, &a, 0);
+    close(fd);
+    return r;
+}
+
+/* All rights that the kernel knows are taken, those that are younger than its headers too. */
+static __u64 rights_known(void)
+{
+    long version = syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION);
+    unsigned bits = version <= 0 ? 0 : version == 1 ? 13 : version == 2 ? 14 : version < 5 ? 15 : 16;
+    return ((__u64)1 << bits) - 1;
+}
+
+static int files_limit(const char *program)
+{
+    static const char *const folders[] = {
+        "/usr", "/bin", "/lib", "/lib64", "/etc/alternatives", "/etc/fonts", "/etc/ld.so.cache"};
+    struct landlock_ruleset_attr all = {.handled_access_fs = rights_known()};
+    int rules = all.handled_access_fs ? (int)syscall(SYS_landlock_create_ruleset, &all, sizeof all, 0) : -1;
+    if (rules < 0)
+        return -1;
+    int r = allow(rules, program, READ | RUN) || allow(rules, "/dev/null", READ | LANDLOCK_ACCESS_FS_WRITE_FILE) ||
+            allow(rules, "/dev/urandom", READ);
+    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
+        r = r || allow(rules, folders[i], READ | RUN | LIST);
+    r = r || syscall(SYS_landlock_restrict_self, rules, 0);
+    close(rules);
+    return r;
+}
+
+/* ---- which calls (seccomp) ---- */
+
+#define REFUSE BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM)
+#define ALLOW BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)
+#define LOAD(member) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, member))
+#define UNLESS(value) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (value), 0, 1)
+#define NO(call) UNLESS(SYS_##call), REFUSE
+
+/* No sockets; nothing that reaches other processes of the same user, or leaves the group that is ended as a whole. */
+static int calls_limit(void)
+{
+    struct sock_filter program[] = {
+        LOAD(arch),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARCHITECTURE, 1, 0),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS),
+        LOAD(nr),
+#ifdef __x86_64__
+        BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, 0x40000000 /* x32 */, 0, 1),
+        REFUSE,
+#endif
+        NO(socket),
+        NO(io_uring_setup),
+        NO(setsid),
+        NO(setpgid),
+        NO(kill),
+        NO(tkill),
+        NO(tgkill),
+        NO(rt_sigqueueinfo),
+        NO(rt_tgsigqueueinfo),
+        NO(pidfd_open),
+        NO(pidfd_send_signal),
+        NO(pidfd_getfd),
+        NO(ptrace),
+        NO(process_vm_readv),
+        NO(process_vm_writev),
+        NO(process_madvise),
+        NO(kcmp),
+        NO(setpriority),
+        NO(ioprio_set),
+        NO(sched_setaffinity),
+        NO(sched_setattr),
+        NO(sched_setparam),
+        NO(sched_setscheduler),
+        NO(migrate_pages),
+        NO(move_pages),
+        NO(shmget),
+        NO(shmat),
+        NO(shmctl),
+        NO(semget),
+        NO(semctl),
+        NO(semop),
+        NO(semtimedop),
+        NO(msgget),
+        NO(msgctl),
+        NO(msgsnd),
+        NO(msgrcv),
+        NO(mq_open),
+        NO(mq_unlink),
+        NO(add_key),
+        NO(request_key),
+        NO(keyctl),
+        NO(bpf),
+        NO(perf_event_open),
+        NO(userfaultfd),
+        NO(unshare),
+        NO(setns),
+        NO(mount),
+        NO(umount2),
+        NO(pivot_root),
+        NO(chroot),
+        /* Limits, but its own. */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_prlimit64, 1, 0),
+        ALLOW,
+        LOAD(args[0]),
+        UNLESS(0),
+        ALLOW,
+        REFUSE,
+    };
+    const struct sock_fprog filter = {sizeof program / sizeof program[0], program};
+    return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter, 0, 0);
+}
+
+int sandbox_run(char **argv)
+{
+    char path[] = "PATH=/usr/local/bin:/usr/bin:/bin", language[] = "LANG=C.UTF-8", *env[] = {path, language, NULL};
+    syscall(SYS_close_range, 3, ~0U, 0);
+    prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
+    if (ARCHITECTURE == 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || limits_set() || files_limit(argv[0]) ||
+        calls_limit())
+        return SANDBOX_NONE;
+    execve(argv[0], argv, env);
+    return 127;
+}

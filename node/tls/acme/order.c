@@ -1,0 +1,133 @@
+#include "node/tls/acme/order.h"
+
+#include "base/clock.h"
+
+enum { ORDER_MS = 5 * 60 * 1000 /* the authority's time for each of both steps */ };
+
+/* What usually is behind it, and what to do. Types: RFC 8555 6.7. */
+static const struct {
+    const char *type, *advice;
+} advice[] = {
+    {"connection", "port 80 of that name is not reachable from outside: open it in the firewall, and lead it to the "
+                   "nodes' http listener"},
+    {"unauthorized", "port 80 of that name leads to something else than the nodes: lead it to their http listener"},
+    {"incorrectResponse",
+     "port 80 of that name leads to something else than the nodes: lead it to their http listener"},
+    {"dns", "the authority does not find that name in DNS: publish its address"},
+    {"caa", "a CAA record in DNS lets other authorities alone make certificates for that name"},
+    {"rejectedIdentifier", "the authority makes no certificates for that name"},
+};
+
+static int refused(struct acme_client *c, const struct acme_refusal *r, struct err_detail *e)
+{
+    const char *what = "the authority does not believe that the name is ours";
+    for (size_t i = 0; i < sizeof advice / sizeof advice[0]; i++)
+        if (strcmp(r->type, advice[i].type) == 0)
+            what = advice[i].advice;
+    return err_set(e, ERR_DENIED, "%s (%s says: %s)", what, c->host, r->detail[0] ? r->detail : "nothing");
+}
+
+static int payload_post(struct acme_client *c, const char *url, struct buf *payload, struct err_detail *e)
+{
+    int r = client_post(c, url, buf_slice(payload), e);
+    buf_close(payload);
+    return r;
+}
+
+int order_account(struct acme_client *c, const char *contact, struct err_detail *e)
+{
+    struct buf payload = {0};
+    acme_account_write(contact, &payload);
+    int r = payload_post(c, c->at.account, &payload, e);
+    return r || c->location[0] ? r : err_set(e, ERR_PROTOCOL, "%s does not say who we are there", c->host);
+}
+
+static int nonsense(struct acme_client *c, struct err_detail *e)
+{
+    return err_set(e, ERR_PROTOCOL, "what %s answers makes no sense", c->host);
+}
+
+static int authorization_get(struct acme_client *c, const char *url, struct acme_authorization *a, struct err_detail *e)
+{
+    int r = client_post(c, url, (struct slice){0}, e);
+    return r == 0 && acme_authorization_read(c->directory, buf_slice(&c->body), a) ? nonsense(c, e) : r;
+}
+
+/* Makes the authority ask for http://NAME/.well-known/acme-challenge/…, which any node answers (certificates_proof). */
+static int authorize(struct acme_client *c, const char *url, struct err_detail *e)
+{
+    struct acme_authorization a;
+    int64_t until = clock_steady_ms() + ORDER_MS;
+    int r = authorization_get(c, url, &a, e);
+    if (r == 0 && a.state == ACME_PENDING && !a.challenge[0])
+        return err_set(e, ERR_PROTOCOL, "%s offers no proof by HTTP for that name", c->host);
+    if (r == 0 && a.state == ACME_PENDING)
+        r = client_post(c, a.challenge, SLICE_LITERAL("{}"), e);
+    while (r == 0 && (r = authorization_get(c, url, &a, e)) == 0 && a.state != ACME_VALID && a.state != ACME_INVALID) {
+        if (clock_steady_ms() > until)
+            return err_set(e, ERR_TIMEOUT, "%s has not looked at that name in five minutes", c->host);
+        r = client_rest(c);
+    }
+    return r == 0 && a.state == ACME_INVALID ? refused(c, &a.refusal, e) : r;
+}
+
+static int order_take(struct acme_client *c, struct acme_order *o, struct err_detail *e)
+{
+    if (acme_order_read(c->directory, buf_slice(&c->body), o))
+        return nonsense(c, e);
+    return o->state == ACME_INVALID ? refused(c, &o->refusal, e) : 0;
+}
+
+/* Until it is in one of the two states. url: of the order. */
+static int order_await(struct acme_client *c, const char *url, struct acme_order *o, enum acme_state state,
+                       struct err_detail *e)
+{
+    int64_t until = clock_steady_ms() + ORDER_MS;
+    int r = 0;
+    while (r == 0 && o->state != state && o->state != ACME_VALID) {
+        if (clock_steady_ms() > until)
+            return err_set(e, ERR_TIMEOUT, "%s has not made the certificate in five minutes", c->host);
+        r = client_rest(c);
+        if (r == 0)
+            r = client_post(c, url, (struct slice){0}, e);
+        if (r == 0)
+            r = order_take(c, o, e);
+    }
+    return r;
+}
+
+static int finalize(struct acme_client *c, const char *url, const char *name, const struct acme_key *key,
+                    struct acme_order *o, struct err_detail *e)
+{
+    struct buf payload = {0};
+    int r = c->making(c->arg, e);
+    if (r)
+        return r;
+    acme_finalize_write(key, name, &payload);
+    r = payload_post(c, o->finalize, &payload, e);
+    if (r == 0)
+        r = order_take(c, o, e);
+    return r ? r : order_await(c, url, o, ACME_VALID, e);
+}
+
+int order_certificate(struct acme_client *c, const char *name, const struct acme_key *key,
+                      struct acme_certificate *made, struct buf *out, struct err_detail *e)
+{
+    struct buf payload = {0};
+    struct acme_order o;
+    char url[ACME_URL_MAX];
+    acme_order_write(name, &payload);
+    int r = payload_post(c, c->at.order, &payload, e);
+    if (r == 0)
+        r = c->location[0] ? order_take(c, &o, e) : nonsense(c, e);
+    if (r)
+        return r;
+    memcpy(url, c->location, sizeof url);
+    if (o.state == ACME_PENDING && (r = authorize(c, o.authorization, e)))
+        return r;
+    if ((r = client_post(c, url, (struct slice){0}, e)) || (r = order_take(c, &o, e)) ||
+        (r = order_await(c, url, &o, ACME_READY, e)) || (r = finalize(c, url, name, key, &o, e)) ||
+        (r = client_post(c, o.certificate, (struct slice){0}, e)))
+        return r;
+    return acme_chain_read(key, name, buf_slice(&c->body), made, out, e);
+}

@@ -1,0 +1,15 @@
+/* Which certificate is for which name: found at each handshake, without a walk through all. Built once, then immutable. */
+#ifndef NODE_TLS_TLS_NAMES_H
+#define NODE_TLS_TLS_NAMES_H
+
+#include "base/err.h"
+
+#include <openssl/ssl.h>
+
+/* Of several that have a name the first one is for it. all: the caller keeps its references. `front` gets the first one's
+ * certificate, and chooses among all by the name that a client asks for. ERR_INVALID: that one cannot be used. */
+int tls_names_set(SSL_CTX *front, SSL_CTX *const *all, unsigned n);
+/* The one that a client gets who asks `front` for that name; it lives as long. */
+SSL_CTX *tls_names_find(SSL_CTX *front, const char *text);
+
+#endif

@@ -1,0 +1,122 @@
+/* The address that a request is about: found strictly, in little text, without an XML parser. */
+#include "protocol/autoconfig/setup.h"
+
+#include "base/hash.h"
+#include "base/utf8.h"
+
+/* local@domain, of characters that an address has without quotes. */
+static bool is_address(struct slice s)
+{
+    size_t at = slice_find(s, '@');
+    struct slice domain = slice_from(s, at + 1);
+    if (at == 0 || at > 64 || domain.n == 0 || domain.n > 253 || !utf8_valid(s))
+        return false;
+    for (size_t i = 0; i < s.n; i++)
+        if (s.p[i] <= ' ' || s.p[i] == 127 || strchr("<>()[]\\,;:\"&", s.p[i]) || (s.p[i] == '@' && i != at))
+            return false;
+    for (size_t i = 0; i < domain.n; i++)
+        if (domain.p[i] < 128 &&
+            !strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.", domain.p[i]))
+            return false;
+    return true;
+}
+
+static bool take(struct slice s, char out[SETUP_ADDRESS_MAX])
+{
+    out[0] = 0;
+    if (s.n >= SETUP_ADDRESS_MAX || !is_address(s))
+        return false;
+    memcpy(out, s.p, s.n);
+    out[s.n] = 0;
+    return true;
+}
+
+/* Of a form or a link. A '+' stays one: no address has spaces. */
+static bool decode(struct slice in, char out[SETUP_ADDRESS_MAX], size_t *n_r)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < in.n; i++) {
+        int c = in.p[i];
+        if (n == SETUP_ADDRESS_MAX - 1)
+            return false;
+        if (c == '%') {
+            int high = i + 2 < in.n ? hex_value(in.p[i + 1]) : -1, low = i + 2 < in.n ? hex_value(in.p[i + 2]) : -1;
+            if (high < 0 || low < 0)
+                return false;
+            c = high << 4 | low;
+            i += 2;
+        }
+        out[n++] = (char)c;
+    }
+    *n_r = n;
+    return true;
+}
+
+bool setup_address_query(struct slice query, char out[SETUP_ADDRESS_MAX])
+{
+    static const struct slice name = {(const uint8_t *)"emailaddress=", 13};
+    char text[SETUP_ADDRESS_MAX];
+    size_t n;
+    out[0] = 0;
+    while (query.n > 0) {
+        struct slice pair = slice_first(query, slice_find(query, '&'));
+        query = slice_from(query, pair.n + 1);
+        if (!slice_istarts(pair, name) || pair.n == name.n)
+            continue;
+        return decode(slice_from(pair, name.n), text, &n) && take(slice_trim(slice_make(text, n)), out);
+    }
+    return true;
+}
+
+static size_t find(struct slice in, struct slice what)
+{
+    const void *at = in.n ? memmem(in.p, in.n, what.p, what.n) : NULL;
+    return at ? (size_t)((const uint8_t *)at - in.p) : in.n;
+}
+
+static bool is_space(uint8_t c)
+{
+    return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
+bool setup_address_xml(struct slice body, char out[SETUP_ADDRESS_MAX])
+{
+    static const struct slice open = {(const uint8_t *)"<EMailAddress>", 14};
+    size_t from = find(body, open);
+    struct slice rest = slice_from(body, from + open.n), text = slice_first(rest, slice_find(rest, '<'));
+    out[0] = 0;
+    if (from == body.n || !slice_istarts(slice_from(rest, text.n), SLICE_LITERAL("</EMailAddress>")) ||
+        find(rest, open) < rest.n)
+        return false;
+    while (text.n > 0 && is_space(text.p[0]))
+        text = slice_from(text, 1);
+    while (text.n > 0 && is_space(text.p[text.n - 1]))
+        text.n--;
+    return take(text, out);
+}
+
+bool setup_wants_other(struct slice body)
+{
+    static const struct slice open = {(const uint8_t *)"<AcceptableResponseSchema>", 26};
+    static const struct slice mail = {(const uint8_t *)"/autodiscover/outlook/responseschema/", 37};
+    size_t from = find(body, open);
+    struct slice rest = slice_from(body, from + open.n), schema = slice_first(rest, slice_find(rest, '<'));
+    return schema.n > 0 && find(schema, mail) == schema.n;
+}
+
+struct slice setup_domain_host(struct slice host)
+{
+    static const struct slice names[] = {
+        {(const uint8_t *)"autoconfig.", 11}, {(const uint8_t *)"autodiscover.", 13}, {(const uint8_t *)"mta-sts.", 8}};
+    host = slice_first(host, slice_find(host, ':'));
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (slice_istarts(host, names[i]))
+            return slice_from(host, names[i].n);
+    return host;
+}
+
+struct slice setup_domain_address(const char *address)
+{
+    struct slice s = slice_str(address);
+    return slice_from(s, slice_find(s, '@') + 1);
+}
