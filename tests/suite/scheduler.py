@@ -1,0 +1,139 @@
+"""Runs test steps side by side, in the order of their dependencies.
+
+There are two kinds of step. A live step runs real daemons against real timeouts and mostly waits; it occupies one or more
+of a fixed number of slots. A batch step only computes, and its result does not depend on time; it runs at the lowest
+priority, on whatever CPU time the live steps leave."""
+import contextlib
+import dataclasses
+import os
+import signal
+import subprocess
+import time
+from collections.abc import Iterable
+
+STEP_TIMEOUT_S = 3600
+FAILURE_LINES = 40
+PRIVATE_NETWORK = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+
+
+@dataclasses.dataclass
+class Step:
+    name: str
+    command: str  # for sh
+    needs: tuple[str, ...] = ()
+    slots: int = 0  # 0: a batch step
+    urgent: bool = False  # a batch step that live steps wait for: it runs at normal priority
+    network: bool = False  # a live step that needs the machine's network
+    outcome: str = ""  # ok, skipped or FAILED, once it has ended
+    process: subprocess.Popen[bytes] | None = None
+    started: float = 0
+
+
+def lowest_priority() -> None:
+    """The kernel shares the CPU between sessions first (autogroup), and daemons have their own."""
+    os.nice(19)
+    for _ in range(20):  # without privileges the kernel allows one change in 100 ms
+        try:
+            with open("/proc/self/autogroup", "w") as f:
+                f.write("19")
+            return
+        except BlockingIOError:
+            time.sleep(0.1)
+        except OSError:
+            return
+
+
+class Scheduler:
+    def __init__(self, steps: Iterable[Step], logs: str, slots: int, batch_jobs: int) -> None:
+        self.steps = {step.name: step for step in steps}
+        self.logs, self.slots, self.batch_jobs = logs, slots, batch_jobs
+        self.running: list[Step] = []
+        self.reports: list[str] = []
+        works = subprocess.run([*PRIVATE_NETWORK, "true"], stderr=subprocess.DEVNULL).returncode == 0
+        self.isolation = PRIVATE_NETWORK if works else []
+
+    def log_of(self, step: Step) -> str:
+        return os.path.join(self.logs, step.name + ".log")
+
+    def start(self, step: Step) -> None:
+        prefix = self.isolation if step.slots and not step.network else []
+        with open(self.log_of(step), "w") as log:
+            step.process = subprocess.Popen([*prefix, "sh", "-c", step.command], stdin=subprocess.DEVNULL, stdout=log,
+                                            stderr=log, start_new_session=True,
+                                            preexec_fn=None if step.slots or step.urgent else lowest_priority)
+        step.started = time.monotonic()
+        self.running.append(step)
+
+    def start_ready(self) -> None:
+        """Live steps start in their order, so that one that needs many slots is not overtaken for ever."""
+        queue_blocked = False
+        for step in self.steps.values():
+            if step.outcome or step.process:
+                continue
+            needed = [self.steps[name] for name in step.needs]
+            broken = [other.name for other in needed if other.outcome == "FAILED"]
+            if broken:
+                step.outcome = "FAILED"
+                print(f"FAILED  {step.name:28}         not run: {broken[0]} failed", flush=True)
+            elif not all(other.outcome for other in needed):
+                continue
+            elif not step.slots:
+                if sum(not other.slots for other in self.running) < self.batch_jobs:
+                    self.start(step)
+            elif not queue_blocked and self.slots_used() + min(step.slots, self.slots) <= self.slots:
+                self.start(step)
+            else:
+                queue_blocked = True
+
+    def slots_used(self) -> int:
+        return sum(step.slots for step in self.running)
+
+    def end(self, step: Step, passed: bool) -> None:
+        with open(self.log_of(step), errors="replace") as log:
+            lines = log.read().splitlines() or [""]
+        step.outcome = "FAILED" if not passed else "skipped" if "SKIPPED" in lines[-1] else "ok"
+        detail = lines[-1][:160] if passed else f"(log: {self.log_of(step)})"
+        line = f"{step.outcome:7} {step.name:28} {time.monotonic() - step.started:4.0f} s  {detail}"
+        print(line, flush=True)
+        if not passed:
+            self.reports.append("\n    ".join([line, *(text[:400] for text in lines[-FAILURE_LINES:])]))
+        self.running.remove(step)
+
+    def stop(self, step: Step) -> None:
+        """SIGTERM first: a scenario then stops its daemons."""
+        assert step.process
+        for number in signal.SIGTERM, signal.SIGKILL:
+            deadline = time.monotonic() + 20
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(step.process.pid, number)
+                while time.monotonic() < deadline:
+                    step.process.poll()
+                    os.killpg(step.process.pid, 0)
+                    time.sleep(0.1)
+
+    def collect(self) -> None:
+        for step in list(self.running):
+            assert step.process
+            if step.process.poll() is not None:
+                self.end(step, step.process.returncode == 0)
+            elif time.monotonic() - step.started > STEP_TIMEOUT_S:
+                self.stop(step)
+                with open(self.log_of(step), "a") as log:
+                    print(f"stopped after {STEP_TIMEOUT_S} s", file=log)
+                self.end(step, False)
+
+    def run(self) -> bool:
+        """Prints a line for each step, then the end of each failed step's log, then the totals."""
+        started = time.monotonic()
+        try:
+            while not all(step.outcome for step in self.steps.values()):
+                self.start_ready()
+                time.sleep(0.1)
+                self.collect()
+        finally:
+            for step in self.running:
+                self.stop(step)
+        outcomes = [step.outcome for step in self.steps.values()]
+        print(*self.reports, f"Total time: {time.monotonic() - started:.0f} s", sep="\n")
+        print(f"{outcomes.count('ok')} passed, {outcomes.count('FAILED')} failed, {outcomes.count('skipped')} skipped")
+        return "FAILED" not in outcomes
