@@ -106,13 +106,12 @@ static int head_take(struct table *t, struct slice line, struct err_detail *e)
 {
     for (bool more = true; more; t->columns++) {
         if (t->columns == COLUMNS_MAX || !value_take(&line, &more, &t->value))
-            return err_set(e, ERR_INVALID, "its first line makes no sense");
+            return err_set(e, ERR_INVALID, "the header line is malformed or has too many columns");
         t->column[t->columns] = place_of(&t->row, buf_slice(&t->value));
         if (!t->column[t->columns])
-            return err_set(e, ERR_INVALID,
-                           "its first line names a column \"%.*s\": user, from, login, password and hash are known",
-                           (int)(buf_len(&t->value) < 60 ? buf_len(&t->value) : 60),
-                           (const char *)buf_slice(&t->value).p);
+            return err_set(
+                e, ERR_INVALID, "unknown column \"%.*s\" in the header line: use user, from, login, password or hash",
+                (int)(buf_len(&t->value) < 60 ? buf_len(&t->value) : 60), (const char *)buf_slice(&t->value).p);
     }
     return 0;
 }
@@ -148,7 +147,7 @@ int accounts_parse(struct accounts *a, struct slice text, const struct moving *o
             continue;
         }
         if (row_take(&t, line, otherwise) != 0)
-            rc = err_set(e, ERR_INVALID, "line %u makes no sense, or does not say whose mail, and from where", number);
+            rc = err_set(e, ERR_INVALID, "line %u is malformed, or lacks the user or the source (from)", number);
         else
             accounts_add(a, &t.row);
         arena_reset(&t.arena);
@@ -156,6 +155,6 @@ int accounts_parse(struct accounts *a, struct slice text, const struct moving *o
     buf_wipe(&t.value);
     arena_close(&t.arena);
     if (rc == 0 && a->n == 0)
-        rc = err_set(e, ERR_INVALID, "it names nobody");
+        rc = err_set(e, ERR_INVALID, "the file lists no users");
     return rc;
 }

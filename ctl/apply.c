@@ -68,7 +68,8 @@ static bool file_read(struct talk *t, struct buf *text)
         buf_commit(text, n);
     if (!f || ferror(f)) {
         snprintf(error, sizeof(error), "%s: %s", path, strerror(errno));
-        t->code = ctl_fail(t->o, f ? ERR_IO : ERR_NOTFOUND, error, "Write one with mailctl export >FILE.");
+        t->code =
+            ctl_fail(t->o, f ? ERR_IO : ERR_NOTFOUND, error, "Create an accounts file with mailctl export >FILE.");
     }
     bool read = f && !ferror(f);
     if (f && f != stdin)
@@ -82,7 +83,7 @@ static bool piece_send(struct talk *t, struct slice piece, unsigned line)
     json_t *text = json_stringn((const char *)piece.p, piece.n);
 
     if (!text) {
-        snprintf(error, sizeof(error), "from line %u on there is what is not UTF-8", line);
+        snprintf(error, sizeof(error), "invalid UTF-8 at or after line %u", line);
         t->code = ctl_fail(t->o, ERR_INVALID, error, NULL);
         return false;
     }
@@ -155,7 +156,7 @@ static FILE *passwords_open(struct talk *t)
     FILE *f = fd >= 0 ? fdopen(fd, "a") : NULL;
     if (!f) {
         snprintf(error, sizeof(error), "%s: %s", path, strerror(errno));
-        t->code = ctl_fail(t->o, ERR_IO, error, "Nothing is changed.");
+        t->code = ctl_fail(t->o, ERR_IO, error, "Nothing was changed.");
     }
     return f;
 }
@@ -168,7 +169,7 @@ static bool passwords_take(struct talk *t)
     if (!to)
         return false;
     if (to == stdout)
-        puts("\nNew passwords, shown this once:");
+        puts("\nNew passwords, shown only once:");
     bool good = ask(t, step(t, "passwords")) && lines_take(t, to);
     if (to == stdout)
         puts("");
@@ -176,7 +177,7 @@ static bool passwords_take(struct talk *t)
     if (to != stdout)
         fclose(to);
     if (good && !written)
-        t->code = ctl_fail(t->o, ERR_IO, "the new passwords cannot be written", "Nothing is changed.");
+        t->code = ctl_fail(t->o, ERR_IO, "cannot write the new passwords", "Nothing was changed.");
     return good && written;
 }
 
@@ -191,7 +192,7 @@ static enum ctl_exit answer_show(struct talk *t, const char *what, json_int_t n)
         free(text);
         json_decref(all);
     } else if (n == 0) {
-        puts("Nothing to change: all is as the file says.");
+        puts("Nothing to change: the cluster already matches the file.");
     } else {
         printf("%lld change%s %s.\n", (long long)n, n == 1 ? "" : "s", strcmp(what, "made") == 0 ? "made" : "to make");
     }
@@ -219,9 +220,8 @@ static enum ctl_exit run(struct talk *t)
         fputs("\r\033[K", stderr);
     if (!good)
         return t->code;
-    return number(t, "wrong")
-               ? wrong(t, ERR_CONFLICT, "refused, as somebody else made changes at the same time: run it again")
-               : answer_show(t, "made", number(t, "made"));
+    return number(t, "wrong") ? wrong(t, ERR_CONFLICT, "rejected because of concurrent changes: run the command again")
+                              : answer_show(t, "made", number(t, "made"));
 }
 
 static bool agreed(struct talk *t, const char *question)
@@ -241,14 +241,14 @@ static enum ctl_exit planned(struct talk *t)
     bool passwords = json_is_true(json_object_get(t->answer.data, "passwords"));
 
     if (number(t, "wrong") > 0)
-        return wrong(t, ERR_INVALID, "wrong: nothing is changed");
+        return wrong(t, ERR_INVALID, "invalid: nothing was changed");
     char *question = asked ? mem_strdup(asked) : NULL;
     bool good = lines_take(t, t->o->json ? NULL : stdout);
     fflush(stdout);
     if (good && (flag(t->o, "dry_run") || changes == 0))
         t->code = answer_show(t, "to_make", changes);
     else if (good && passwords && t->o->json && !json_object_get(t->o->args, "passwords"))
-        t->code = ctl_fail(t->o, ERR_INVALID, "with --json new passwords need a file: --passwords FILE", NULL);
+        t->code = ctl_fail(t->o, ERR_INVALID, "with --json, generated passwords require --passwords FILE", NULL);
     else if (good && agreed(t, question) && (!passwords || passwords_take(t)))
         t->code = run(t);
     mem_free(question);
@@ -302,6 +302,6 @@ enum ctl_exit apply_export(const struct options *o)
 
     if (talk_begin(&t, o) && ask(&t, json_pack("{s:b}", "hashes", flag(o, "hashes"))) && lines_take(&t, stdout) &&
         (fflush(stdout) != 0 || ferror(stdout)))
-        t.code = ctl_fail(o, ERR_IO, "the file cannot be written", NULL);
+        t.code = ctl_fail(o, ERR_IO, "cannot write the output", NULL);
     return talk_end(&t);
 }

@@ -17,7 +17,7 @@ static int connect_failed(const char *path, int error, struct err_detail *detail
     if (error == EACCES || error == EPERM)
         return err_set(detail, ERR_DENIED, "%s: %s: run mailctl as root or as maild's user", path, strerror(error));
     if (error == ENOENT || error == ECONNREFUSED)
-        advice = ": is maild running? Start it, or name its socket with --socket";
+        advice = ": is maild running? Start it, or specify its socket with --socket";
     return err_set(detail, ERR_UNAVAILABLE, "%s: %s%s", path, strerror(error), advice);
 }
 
@@ -27,7 +27,7 @@ int connection_open(struct connection *c, const char *path, unsigned timeout_s, 
 
     *c = (struct connection){.fd = -1, .timeout_s = timeout_s};
     if (strlen(path) >= sizeof(address.sun_path))
-        return err_set(detail, ERR_INVALID, "%s: too long for a socket's name", path);
+        return err_set(detail, ERR_INVALID, "%s: socket path is too long", path);
     memcpy(address.sun_path, path, strlen(path) + 1);
     c->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (c->fd < 0)
@@ -67,14 +67,14 @@ static int receive(struct connection *c, struct err_detail *detail)
     int ready = poll(&p, 1, (int)(c->timeout_s * 1000));
 
     if (ready == 0)
-        return err_set(detail, ERR_UNAVAILABLE, "no answer in %u s: it may still be done; look with mailctl status",
-                       c->timeout_s);
+        return err_set(detail, ERR_UNAVAILABLE,
+                       "no answer in %u s: the command may still take effect; check mailctl status", c->timeout_s);
     ssize_t n = ready < 0 ? -1 : recv(c->fd, buf_reserve(&c->in, 65536), 65536, 0);
     if (n > 0)
         buf_commit(&c->in, (size_t)n);
     else if (n == 0 || errno != EINTR)
         return err_set(detail, ERR_UNAVAILABLE,
-                       "maild closed the connection: it may still be done; look with mailctl status");
+                       "maild closed the connection: the command may still take effect; check mailctl status");
     return 0;
 }
 
@@ -89,7 +89,7 @@ static int line_take(struct connection *c, struct admin_answer *a, struct err_de
     }
     int rv = n < 0 ? ERR_PROTOCOL : admin_answer_parse(slice_first(buf_slice(&c->in), (size_t)n), a);
     if (rv != 0)
-        return err_set(detail, ERR_PROTOCOL, "the answer makes no sense: is it maild's admin socket?");
+        return err_set(detail, ERR_PROTOCOL, "malformed response: is this maild's admin socket?");
     buf_consume(&c->in, (size_t)n);
     return 0;
 }

@@ -37,7 +37,7 @@ static void note(struct handing *x, uint32_t uid, const char *why)
         buf_printf(&b, ", UID %u", uid);
     buf_printf(&b, ": %s", why);
     json_t *text = json_stringn((const char *)buf_slice(&b).p, buf_len(&b));
-    json_array_append_new(x->h->notes, text ? text : json_string("a message was refused"));
+    json_array_append_new(x->h->notes, text ? text : json_string("a message was rejected"));
     buf_close(&b);
 }
 
@@ -59,7 +59,7 @@ static int ask(struct handing *x, json_t *line, struct slice octets, struct admi
     buf_close(&b);
     rc = connection_answer(&x->c, a, &x->h->e);
     if (rc == ERR_UNAVAILABLE)
-        err_set(&x->h->e, rc, "the node hung up, or is silent: run it again, here or on another node, and it goes on");
+        err_set(&x->h->e, rc, "maild closed the connection or timed out: run the import again, on any node, to resume");
     if (rc == 0 && a->kind == ADMIN_ERROR) {
         rc = err_set(&x->h->e, a->code, "%s: %s", x->box ? x->box->name : x->h->who->account, a->text);
         admin_answer_close(a);
@@ -105,7 +105,7 @@ static int batch_send(struct handing *x)
     json_array_clear(x->told);
     buf_clear(&x->octets);
     if (rc == 0 && atomic_load(x->h->stop))
-        rc = err_set(&x->h->e, ERR_CANCELED, "stopped: run it again, and it goes on");
+        rc = err_set(&x->h->e, ERR_CANCELED, "interrupted: run the import again to resume");
     return rc;
 }
 
@@ -131,7 +131,7 @@ static int message_take(void *arg, const struct source_message *m, const struct 
 {
     struct handing *x = arg;
     if (text->error || text->octets.n == 0) {
-        note(x, m->uid, text->error ? text->error : "it is empty");
+        note(x, m->uid, text->error ? text->error : "the message is empty");
         return 0;
     }
     size_t n = json_array_size(x->told);
@@ -282,7 +282,7 @@ static int mailbox_hand_in(struct handing *x, const struct source_mailbox *m)
     json_t *line = json_pack("{s:s, s:i, s:b, s:I, s:b}", "mailbox", m->name, "use", (int)m->use, "subscribed",
                              m->subscribed, "uidvalidity", (json_int_t)x->source->uidvalidity, "look", x->dry);
     if (!line) {
-        note(x, 0, "its name is no UTF-8");
+        note(x, 0, "the mailbox name is not valid UTF-8");
         return 0;
     }
     rc = ask(x, line, slice_make(NULL, 0), &a);
@@ -308,7 +308,7 @@ static int user_make(struct handing *x)
     json_t *args =
         json_pack("{s:s, s:s, s:b}", "address", x->h->who->account, "password", x->h->who->hash, "password_hash", true);
     if (!args)
-        return err_set(&x->h->e, ERR_INVALID, "that is not UTF-8");
+        return err_set(&x->h->e, ERR_INVALID, "the address or password hash is not valid UTF-8");
     int rc = connection_ask(&x->c, "user add", args, &a, &x->h->e);
     json_decref(args);
     if (rc)
@@ -327,7 +327,7 @@ static int begin(struct handing *x)
         return rc;
     json_t *args = json_pack("{s:s, s:s*}", "user", x->h->who->account, "hash", x->dry ? x->h->who->hash : NULL);
     rc = args ? connection_ask(&x->c, "import", args, &a, &x->h->e)
-              : err_set(&x->h->e, ERR_INVALID, "that is not UTF-8");
+              : err_set(&x->h->e, ERR_INVALID, "the address or password hash is not valid UTF-8");
     json_decref(args);
     if (rc)
         return rc;

@@ -1,41 +1,107 @@
 #include "ctl/help.h"
 
+#include "ctl/connection.h"
 #include "ctl/options.h"
 
 #include <stdio.h>
 
+enum { HELP_WIDTH = 80 };
+
+/* The column where the text of a list item ("  TERM  text") starts; 0 for any other line. */
+static size_t item_indent(struct slice line)
+{
+    size_t at = 2;
+
+    if (line.n == 0 || line.p[0] != ' ')
+        return 0;
+    while (at + 1 < line.n && !(line.p[at] == ' ' && line.p[at + 1] == ' '))
+        at++;
+    while (at < line.n && line.p[at] == ' ')
+        at++;
+    return at < line.n ? at : 0;
+}
+
+/* Breaks the line at spaces. A list item continues below its text; a word that is too long overflows. */
+static void line_wrap(struct slice line, struct buf *out)
+{
+    size_t indent = item_indent(line), column = indent;
+
+    buf_append_slice(out, slice_first(line, indent));
+    for (struct slice rest = slice_from(line, indent); rest.n > 0;) {
+        struct slice word = slice_first(rest, slice_find(rest, ' '));
+        if (column > indent && column + 1 + word.n > HELP_WIDTH) {
+            buf_printf(out, "\n%*s", (int)indent, "");
+            column = indent;
+        } else if (column > indent) {
+            buf_append_byte(out, ' ');
+            column++;
+        }
+        buf_append_slice(out, word);
+        column += word.n;
+        rest = slice_from(rest, word.n + 1);
+    }
+}
+
+void help_wrap(struct slice text, struct buf *out)
+{
+    while (text.n > 0) {
+        struct slice line = slice_first(text, slice_find(text, '\n'));
+        if (slice_eq(slice_first(line, 4), SLICE_LITERAL("    ")))
+            buf_append_slice(out, line);
+        else
+            line_wrap(line, out);
+        buf_append_byte(out, '\n');
+        text = slice_from(text, line.n + 1);
+    }
+}
+
+/* A list item whose text is `text` followed by `more`. */
+static void item_write(const char *term, const char *text, const char *more, struct buf *out)
+{
+    struct buf line = {0};
+
+    buf_printf(&line, "  %-18s  %s%s", term, text, more);
+    help_wrap(buf_slice(&line), out);
+    buf_close(&line);
+}
+
 static void verb_line(const struct admin_verb *verb, struct buf *out)
 {
-    buf_printf(out, "  %-16s  %s\n", verb->name, verb->summary);
+    item_write(verb->name, verb->summary, "", out);
 }
 
 static void options_write(struct buf *out)
 {
-    buf_append_str(out,
-                   "Options for every command:\n"
-                   "  --socket PATH     maild's admin socket (else $MERLION_SOCKET, else /run/merlion/admin.sock)\n"
-                   "  --json            data as JSON instead of a table; errors as JSON on standard error\n"
-                   "  --timeout SECONDS how long to wait for an answer, and with --wait altogether (300)\n"
-                   "  --yes, -y         do not ask before removing\n"
-                   "  --help, -h        help for the command\n"
-                   "  --version         mailctl's version\n");
+    help_wrap(SLICE_LITERAL(
+                  "Options for every command:\n"
+                  "  --socket PATH       maild's admin socket (default: $MERLION_SOCKET, or " CTL_SOCKET_DEFAULT ")\n"
+                  "  --json              print JSON instead of a table, and errors as JSON on standard error\n"
+                  "  --timeout SECONDS   how long to wait for a response; with --wait, for the whole operation "
+                  "(default 300)\n"
+                  "  --yes, -y           do not ask for confirmation\n"
+                  "  --help, -h          show help for the command, with examples\n"
+                  "  --version           print mailctl's version\n"),
+              out);
 }
 
 static void exits_write(struct buf *out)
 {
-    buf_append_str(out, "Exit codes:\n"
-                        "  0 done   1 failed   2 wrong usage   3 not found\n"
-                        "  4 unavailable: no maild, no leader or no majority; try again\n"
-                        "  5 refused: a rule forbids it, it exists already, or you answered no\n");
+    buf_append_str(out, "Exit status:\n"
+                        "  0  success\n"
+                        "  1  failure\n"
+                        "  2  usage error\n"
+                        "  3  not found\n"
+                        "  4  unavailable: maild is not running, or no leader or quorum; try again\n"
+                        "  5  refused: not permitted, already exists, or you answered no\n");
 }
 
 void help_all(struct buf *out)
 {
-    buf_append_str(out, "mailctl: runs a Merlion mail cluster, through the maild of this machine.\n\n"
+    buf_append_str(out, "mailctl: administer a Merlion mail cluster through the local maild.\n\n"
                         "Usage: mailctl COMMAND [ARGUMENTS] [OPTIONS]\n\nCommands:\n");
     for (size_t i = 0; i < admin_verb_n; i++)
         verb_line(&admin_verbs[i], out);
-    buf_append_str(out, "\nmailctl COMMAND --help explains one, with examples.\n\n"
+    buf_append_str(out, "\nRun mailctl COMMAND --help for details and examples.\n\n"
                         "First steps on a new cluster:\n"
                         "  mailctl cluster init\n"
                         "  mailctl domain add example.org\n"
@@ -56,12 +122,12 @@ bool help_group(const char *group, struct buf *out)
         if (n == 0 || strncmp(v->name, group, n) != 0 || v->name[n] != ' ')
             continue;
         if (!any)
-            buf_printf(out, "Commands of %s:\n", group);
+            buf_printf(out, "Subcommands of %s:\n", group);
         any = true;
         verb_line(v, out);
     }
     if (any)
-        buf_printf(out, "\nmailctl %s COMMAND --help explains one, with examples.\n", group);
+        buf_printf(out, "\nRun mailctl %s COMMAND --help for details and examples.\n", group);
     return any;
 }
 
@@ -96,24 +162,30 @@ void help_usage(const struct admin_verb *verb, struct buf *out)
 
 static void arguments_write(const struct admin_verb *verb, struct buf *out)
 {
-    char name[64];
+    struct buf list = {0};
+    char name[64], choices[128];
 
-    if (verb->args[0].name)
-        buf_append_str(out, "\nArguments:\n");
     for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
         if (a->inner)
             continue;
-        if (a->type == ADMIN_PASSWORD)
+        if (admin_is_secret(a->type))
             snprintf(name, sizeof(name), "%s", a->name);
         else if (a->positional)
             placeholder_name(a->name, name, sizeof(name));
         else
             option_name(a->name, name, sizeof(name));
-        buf_printf(out, "  %-16s  %s", name, a->help);
-        if (a->choices)
-            buf_printf(out, ": one of: %s", a->choices);
-        buf_append_byte(out, '\n');
+        snprintf(choices, sizeof(choices), "; one of: %s", a->choices ? a->choices : "");
+        item_write(name, a->help, a->choices ? choices : "", &list);
     }
+    if (verb->wait)
+        item_write("--wait", "wait ", verb->wait, &list);
+    if (strcmp(verb->name, "status") == 0)
+        item_write("--watch", "refresh every second until interrupted", "", &list);
+    if (buf_len(&list) > 0) {
+        buf_append_str(out, "\nArguments:\n");
+        buf_append_slice(out, buf_slice(&list));
+    }
+    buf_close(&list);
 }
 
 static void indented(const char *lines, struct buf *out)
@@ -131,17 +203,17 @@ void help_verb(const struct admin_verb *verb, struct buf *out)
 {
     buf_printf(out, "%s.\n\nUsage: ", verb->summary);
     help_usage(verb, out);
-    if (verb->about[0])
-        buf_printf(out, "\n%s\n", verb->about);
+    if (verb->about[0]) {
+        buf_append_byte(out, '\n');
+        help_wrap(slice_str(verb->about), out);
+    }
     arguments_write(verb, out);
-    if (verb->wait)
-        buf_printf(out, "  %-16s  wait %s\n", "--wait", verb->wait);
-    if (strcmp(verb->name, "status") == 0)
-        buf_printf(out, "\n  %-16s  show it anew each second until interrupted\n", "--watch");
-    if (verb->args[0].name && verb->args[0].positional)
-        buf_append_str(out, "\nArguments may be named instead, as --NAME VALUE.\n");
     buf_append_str(out, "\nExamples:\n");
     indented(verb->examples, out);
+    if (verb->manual)
+        buf_printf(out, "\nSee also: /usr/share/doc/merlion/%s\n", verb->manual);
     buf_append_byte(out, '\n');
     options_write(out);
+    if (verb->args[0].name && verb->args[0].positional)
+        buf_append_str(out, "\nPositional arguments can also be given as options: --NAME VALUE.\n");
 }

@@ -53,7 +53,7 @@ static int accounts_read(struct accounts *a, const char *path, const struct movi
     int rc = file_read(AT_FDCWD, path, FILE_MAX, &text, NULL);
     struct err_detail why = {{0}};
     if (rc)
-        err_set(&why, rc, "it cannot be read");
+        err_set(&why, rc, "cannot read the file");
     else
         rc = accounts_parse(a, buf_slice(&text), otherwise, &why);
     buf_wipe(&text);
@@ -65,18 +65,18 @@ static int password_take(const struct options *o, struct buf *password, struct e
 {
     const char *from = arg(o, "from");
     bool asked = from && strncmp(from, "imap", 4) == 0 && strstr(from, "://") && (!arg(o, "users") || arg(o, "login"));
-    return asked ? secret_read(o->password_stdin, "Password at the old server: ", password, e) : 0;
+    return asked ? secret_read(o->password_stdin, "Password on the old server: ", password, e) : 0;
 }
 
 static int who_take(const struct options *o, struct accounts *a, struct err_detail *e)
 {
     struct buf password = {0};
     if (json_integer_value(json_object_get(o->args, "jobs")) > JOBS_MAX)
-        return err_set(e, ERR_INVALID, "--jobs: %d users at once at most", JOBS_MAX);
+        return err_set(e, ERR_INVALID, "--jobs: at most %d users can be imported in parallel", JOBS_MAX);
     if (!arg(o, "user") == !arg(o, "users"))
-        return err_set(e, ERR_INVALID, "say whose mail it is: --user ADDRESS, or --users FILE for many");
+        return err_set(e, ERR_INVALID, "specify either --user ADDRESS or --users FILE");
     if (!arg(o, "from") && arg(o, "user"))
-        return err_set(e, ERR_INVALID, "FROM is missing: where the mail is");
+        return err_set(e, ERR_INVALID, "FROM is missing: a Maildir, an mbox file or an IMAP URL");
     int rc = password_take(o, &password, e);
     const struct moving m = {.account = arg(o, "user"),
                              .from = arg(o, "from"),
@@ -152,7 +152,7 @@ static json_t *data_json(struct work *w)
     for (size_t i = 0; i < w->accounts.n; i++) {
         struct hand_in *h = &w->of[i];
         if (!h->notes) { /* it has not begun */
-            h->status = err_set(&h->e, ERR_CANCELED, "stopped before it began");
+            h->status = err_set(&h->e, ERR_CANCELED, "interrupted before this user's import started");
             h->notes = json_array();
         }
         json_t *row = row_json(h);
@@ -166,14 +166,13 @@ static json_t *data_json(struct work *w)
         plain |= is_plain(h->who->hash);
     }
     if (plain)
-        json_array_append_new(notes,
-                              json_string("The table has passwords that anybody can read. Here only their hashes "
-                                          "are stored: remove the table when all users are here."));
+        json_array_append_new(notes, json_string("The --users file contains plaintext passwords. Only their hashes "
+                                                 "are stored: delete the file when all users are migrated."));
     if (waiting)
-        json_array_append_new(
-            notes,
-            json_string("Some mail waits: the old server has not numbered it yet, or it was not in the copy that "
-                        "was read first. When that server has stopped, copy once more and run this with --last."));
+        json_array_append_new(notes, json_string("Some mail was not imported yet: the old server has not assigned it a "
+                                                 "UID, or it was missing from the copy that "
+                                                 "was read first. After stopping the old server, copy the mail again "
+                                                 "and rerun the import with --last."));
     return json_pack("{s:o, s:o, s:b}", "users", rows, "notes", notes, "whole", whole);
 }
 
@@ -193,7 +192,7 @@ static int uidl_check(const char *format, struct err_detail *e)
     struct buf b = {0};
     bool known = !format || uidl_expand(slice_str(format), 1, 1, SLICE_LITERAL("file"), &b);
     buf_close(&b);
-    return known ? 0 : err_set(e, ERR_INVALID, "--uidl: %%u, %%v and %%f are known, as in %%08Xu%%08Xv");
+    return known ? 0 : err_set(e, ERR_INVALID, "--uidl: only %%u, %%v and %%f are supported, as in %%08Xu%%08Xv");
 }
 
 int import_run(const struct options *o, json_t **data_r, struct err_detail *detail)

@@ -75,7 +75,7 @@ static int value_take(struct words *w, const char *name, const char *after, cons
     else if (w->at + 1 < w->argc)
         *value_r = w->argv[++w->at];
     else
-        return err_set(detail, ERR_INVALID, "%s wants a value", name);
+        return err_set(detail, ERR_INVALID, "%s requires a value", name);
     return 0;
 }
 
@@ -113,19 +113,20 @@ static int arg_set(struct options *o, const struct admin_arg *a, const char *tex
     placeholder_name(a->name, name, sizeof(name));
     if (a->type == ADMIN_COUNT) {
         if (slice_u64(slice_str(text), UINT32_MAX, &size) != 0)
-            return err_set(detail, ERR_INVALID, "%s: %s is no number", name, text);
+            return err_set(detail, ERR_INVALID, "%s: %s is not a number", name, text);
         value = json_integer((json_int_t)size);
     } else if (a->type == ADMIN_PATH) {
         value = path_absolute(text);
     } else if (a->type == ADMIN_SIZE) {
         if (size_parse(text, &size) != 0)
-            return err_set(detail, ERR_INVALID, "%s: %s is no size; give octets, or 500M, 10G", name, text);
+            return err_set(detail, ERR_INVALID, "%s: %s is not a size; use bytes, or a unit as in 500M or 10G", name,
+                           text);
         value = json_integer((json_int_t)size);
     } else {
         value = json_string(text);
     }
     if (!value)
-        return err_set(detail, ERR_INVALID, "%s: not UTF-8", name);
+        return err_set(detail, ERR_INVALID, "%s: not valid UTF-8", name);
     if (a->type != ADMIN_LIST) {
         json_object_set_new(o->args, a->name, value);
         return 0;
@@ -192,7 +193,7 @@ static int option_take(struct options *o, struct words *w, struct err_detail *de
         if (value_take(w, name, after, &value, detail) != 0)
             return ERR_INVALID;
         if (slice_u64(slice_str(value), 86400, &seconds) != 0 || seconds == 0)
-            return err_set(detail, ERR_INVALID, "--timeout wants seconds, at most 86400");
+            return err_set(detail, ERR_INVALID, "--timeout requires a number of seconds from 1 to 86400");
         o->timeout_s = (unsigned)seconds;
         return 0;
     }
@@ -218,7 +219,7 @@ static int positionals_take(struct options *o, const struct words *w, unsigned a
                 return rv;
         } while (a->type == ADMIN_LIST);
     }
-    return at < w->n ? err_set(detail, ERR_INVALID, "one argument too many: %s", w->word[at]) : 0;
+    return at < w->n ? err_set(detail, ERR_INVALID, "unexpected argument: %s", w->word[at]) : 0;
 }
 
 /* What is wrong with the words before it is told in JSON, too. */
@@ -272,9 +273,9 @@ int options_check(const struct options *o, struct err_detail *detail)
     char name[64];
 
     if (o->watch && strcmp(v->name, "status") != 0)
-        return err_set(detail, ERR_INVALID, "--watch goes with status only");
+        return err_set(detail, ERR_INVALID, "--watch is only valid with status");
     if (o->wait && !v->wait)
-        return err_set(detail, ERR_INVALID, "%s has nothing to --wait for", v->name);
+        return err_set(detail, ERR_INVALID, "%s does not support --wait", v->name);
     for (const struct admin_arg *a = v->args; a < v->args + ADMIN_ARGS_MAX && a->name; a++) {
         const json_t *value = json_object_get(o->args, a->name);
         placeholder_name(a->name, name, sizeof(name));

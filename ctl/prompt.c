@@ -59,12 +59,12 @@ static int tty_password(char *line, char *again, struct err_detail *detail)
     int tty = open("/dev/tty", O_RDWR | O_CLOEXEC);
 
     if (tty < 0)
-        return err_set(detail, ERR_INVALID, "no terminal to ask for the password: use --password-stdin");
+        return err_set(detail, ERR_INVALID, "no terminal to prompt for the password: use --password-stdin");
     int n = hidden_read(tty, "Password: ", line, ANSWER_MAX);
-    int m = n > 0 ? hidden_read(tty, "Once more: ", again, ANSWER_MAX) : -1;
+    int m = n > 0 ? hidden_read(tty, "Retype password: ", again, ANSWER_MAX) : -1;
     close(tty);
     if (n > 0 && (n != m || memcmp(line, again, (size_t)n) != 0))
-        return err_set(detail, ERR_INVALID, "the two passwords differ: nothing is changed");
+        return err_set(detail, ERR_INVALID, "the passwords do not match: nothing was changed");
     return n;
 }
 
@@ -78,7 +78,7 @@ int password_read(bool from_stdin, struct buf *out, struct err_detail *detail)
         buf_append(out, line, (size_t)n);
         buf_append_byte(out, '\0');
     } else if (n == 0 || n == -1) {
-        n = err_set(detail, ERR_INVALID, "the password is empty, or longer than %d octets", ANSWER_MAX - 1);
+        n = err_set(detail, ERR_INVALID, "the password is empty, or longer than %d bytes", ANSWER_MAX - 1);
     }
     mem_wipe(line, sizeof(line));
     mem_wipe(again, sizeof(again));
@@ -91,7 +91,7 @@ int secret_read(bool from_stdin, const char *prompt, struct buf *out, struct err
     int tty = from_stdin ? -1 : open("/dev/tty", O_RDWR | O_CLOEXEC);
 
     if (!from_stdin && tty < 0)
-        return err_set(detail, ERR_INVALID, "no terminal to ask for the password: use --password-stdin");
+        return err_set(detail, ERR_INVALID, "no terminal to prompt for the password: use --password-stdin");
     int n = from_stdin ? line_read(STDIN_FILENO, line, sizeof(line)) : hidden_read(tty, prompt, line, sizeof(line));
     if (tty >= 0)
         close(tty);
@@ -99,7 +99,7 @@ int secret_read(bool from_stdin, const char *prompt, struct buf *out, struct err
     buf_append(out, line, n > 0 ? (size_t)n : 0);
     buf_append_byte(out, '\0');
     mem_wipe(line, sizeof(line));
-    return n > 0 ? 0 : err_set(detail, ERR_INVALID, "there was no password to read");
+    return n > 0 ? 0 : err_set(detail, ERR_INVALID, "no password was entered");
 }
 
 int token_read(struct buf *out, struct err_detail *detail)
@@ -113,7 +113,7 @@ int token_read(struct buf *out, struct err_detail *detail)
     buf_append(out, line, n > 0 ? (size_t)n : 0);
     buf_append_byte(out, '\0');
     mem_wipe(line, sizeof(line));
-    return n > 0 ? 0 : err_set(detail, ERR_INVALID, "there was no join token to read: mailctl member add prints one");
+    return n > 0 ? 0 : err_set(detail, ERR_INVALID, "no join token was entered: mailctl member add prints one");
 }
 
 int confirm(const char *question, struct err_detail *detail)
@@ -122,12 +122,12 @@ int confirm(const char *question, struct err_detail *detail)
     int tty = open("/dev/tty", O_RDWR | O_CLOEXEC);
 
     if (tty < 0)
-        return err_set(detail, ERR_INVALID, "%s No terminal to ask on: say --yes", question);
+        return err_set(detail, ERR_INVALID, "%s No terminal for confirmation: use --yes", question);
     say(tty, question);
     say(tty, " [y/N] ");
     int n = line_read(tty, line, sizeof(line));
     close(tty);
     bool yes =
         n > 0 && (slice_ieq(slice_str(line), SLICE_LITERAL("y")) || slice_ieq(slice_str(line), SLICE_LITERAL("yes")));
-    return yes ? 0 : err_set(detail, ERR_DENIED, "nothing is changed");
+    return yes ? 0 : err_set(detail, ERR_DENIED, "canceled: nothing was changed");
 }

@@ -46,9 +46,9 @@ static enum ctl_exit fail(const struct options *o, int code, const char *error, 
 static const char *hint_of(int code)
 {
     if (exit_of_error(code) == CTL_UNAVAILABLE)
-        return "See mailctl status: a majority of voters must be reachable.";
+        return "See mailctl status: a quorum (a majority of the voters) must be reachable.";
     if (code == ERR_NOTFOUND)
-        return "See what there is with mailctl domain list, user list, alias list, member list.";
+        return "Check the name with mailctl domain list, user list, alias list or member list.";
     return NULL;
 }
 
@@ -119,8 +119,7 @@ static enum ctl_exit no_verb(const struct options *o)
     snprintf(group, sizeof(group), "%.*s", (int)strcspn(o->verb_text, " "), o->verb_text);
     bool is_group = help_group(group, &out);
     snprintf(error, sizeof(error),
-             is_group && !strchr(o->verb_text, ' ') ? "%s is followed by what to do" : "no such command: %s",
-             o->verb_text);
+             is_group && !strchr(o->verb_text, ' ') ? "%s requires a subcommand" : "no such command: %s", o->verb_text);
     if (!is_group || o->json)
         return usage(o, error);
     fail(o, ERR_INVALID, error, NULL);
@@ -159,7 +158,7 @@ static const char *question_of(const struct options *o, const char **value_r)
     if (strcmp(o->verb->name, "settings set") != 0 || strcmp(*value_r, "deleted.days") != 0 || !value || !*value)
         return o->verb->confirm;
     *value_r = value;
-    return "Mail that was deleted more than %s days ago goes now, for good. Do it?";
+    return "Mail that was deleted more than %s days ago will be permanently purged now. Continue?";
 }
 
 static int confirmed(const struct options *o, struct err_detail *detail)
@@ -194,7 +193,7 @@ static int value_take(struct options *o, struct err_detail *detail)
     if (given)
         json_object_set_new(o->args, "value", given);
     buf_wipe(&text);
-    return given ? 0 : err_set(detail, ERR_INVALID, "that is not UTF-8");
+    return given ? 0 : err_set(detail, ERR_INVALID, "the input is not valid UTF-8");
 }
 
 static int secret_take(struct options *o, struct err_detail *detail)
@@ -208,7 +207,7 @@ static int secret_take(struct options *o, struct err_detail *detail)
         rv = a->type == ADMIN_TOKEN ? token_read(&secret, detail) : password_read(o->password_stdin, &secret, detail);
         json_t *value = rv == 0 ? json_string((const char *)buf_slice(&secret).p) : NULL;
         if (rv == 0 && !value)
-            rv = err_set(detail, ERR_INVALID, "that is not UTF-8");
+            rv = err_set(detail, ERR_INVALID, "the input is not valid UTF-8");
         if (value)
             json_object_set_new(o->args, a->name, value);
         if (secret.base)

@@ -149,7 +149,7 @@ static void status_head(const json_t *data, struct buf *out)
     if (leader && leader[0])
         buf_printf(out, "leader %s\n\n", leader);
     else
-        buf_append_str(out, "no leader: writes wait until a majority of voters is reachable\n\n");
+        buf_append_str(out, "no leader: writes wait until a quorum (a majority of the voters) is reachable\n\n");
 }
 
 /* `age` is NULL if maild is of a release that does not report it. */
@@ -212,13 +212,13 @@ static void status_foot(const json_t *data, struct buf *out)
 
 static void verify_foot(const json_t *data, struct buf *out)
 {
-    const char *text = "\nREPLICAS DIFFER: keep the nodes as they are and report this.\n";
+    const char *text = "\nREPLICAS DIFFER: leave the nodes unchanged and report this as a bug.\n";
 
     if (json_is_true(json_object_get(data, "same")))
         text = "\nAll replicas are the same.\n";
     else if (json_is_false(json_object_get(data, "differ")))
-        text =
-            "\nNot all replicas could be compared; those that were are the same. See mailctl status, then try again.\n";
+        text = "\nNot all replicas could be compared; those that were compared are the same. See mailctl status, then "
+               "try again.\n";
     buf_append_str(out, text);
     json_int_t lost = json_integer_value(json_object_get(data, "lost"));
     if (lost)

@@ -75,8 +75,8 @@ int wait_for(const struct options *o, const char *before, struct err_detail *det
 
     while (!reached_now(o, before)) {
         if (clock_steady_ms() >= end)
-            return err_set(detail, ERR_TIMEOUT, "not there after %u s; it goes on: look with mailctl status",
-                           o->timeout_s);
+            return err_set(detail, ERR_TIMEOUT,
+                           "not finished after %u s; the operation continues: check mailctl status", o->timeout_s);
         usleep(WAIT_STEP_MS * 1000);
     }
     return 0;

@@ -61,7 +61,7 @@ static int replies_read(struct imap *im, const char *tag, untagged *each, struct
             if (reply_word(&r, "OK"))
                 return 0;
             struct slice why = slice_first(slice_trim(r.in), 200);
-            return err_set(e, ERR_DENIED, "the old server says: %.*s", (int)why.n, (const char *)why.p);
+            return err_set(e, ERR_DENIED, "the old server replied: %.*s", (int)why.n, (const char *)why.p);
         }
     }
 }
@@ -132,7 +132,7 @@ static int secure(struct imap *im, struct err_detail *e)
         (rc = wire_tls(&im->wire, im->host, im->s.config.insecure, e)) == 0)
         return capabilities(im, e);
     if (rc == 0 && !im->wire.loopback && !im->s.config.insecure)
-        rc = err_set(e, ERR_DENIED, "%s offers no TLS: with --insecure the password goes out in the clear", im->host);
+        rc = err_set(e, ERR_DENIED, "%s does not offer TLS: --insecure would send the password in cleartext", im->host);
     return rc;
 }
 
@@ -142,7 +142,7 @@ static int plain_auth(struct imap *im, struct err_detail *e)
     char tag[16];
     int rc = say(im, "AUTHENTICATE PLAIN", NULL, e);
     if (rc <= 0)
-        return rc ? rc : err_set(e, ERR_PROTOCOL, "the old server takes no password");
+        return rc ? rc : err_set(e, ERR_PROTOCOL, "the old server did not prompt for a password in AUTHENTICATE PLAIN");
     buf_append_byte(&secret, 0);
     buf_append_str(&secret, im->s.config.login);
     buf_append_byte(&secret, 0);
@@ -361,7 +361,7 @@ static int imap_select(struct source *s, const struct source_mailbox *m, struct 
     quoted_write(&b, m->where);
     int rc = command(im, &b, examined, e);
     if (rc == 0 && s->uidvalidity == 0)
-        rc = err_set(e, ERR_PROTOCOL, "%s: the old server tells no UIDVALIDITY", m->name);
+        rc = err_set(e, ERR_PROTOCOL, "%s: the old server reported no UIDVALIDITY", m->name);
     return rc || im->exists == 0 ? rc : say(im, "UID FETCH 1:* (UID FLAGS)", message_take, e);
 }
 
@@ -414,7 +414,7 @@ static int text_take(struct imap *im, struct reply *r, bool cut)
         return 0;
     im->got[m - all] = true;
     if (cut)
-        text.error = "it is larger than this node takes: see [limits] message_size_mb";
+        text.error = "the message exceeds this node's size limit: see [limits] message_size_mb";
     return im->each(im->arg, m, &text);
 }
 
@@ -493,7 +493,7 @@ static int address_parse(struct imap *im, const char *from, struct err_detail *e
     if (port < end && port[0] == ':')
         snprintf(im->port, sizeof im->port, "%.*s", (int)(end - port - 1), port + 1);
     if (n == 0 || n >= HOST_MAX || end[0] != '\0')
-        return err_set(e, ERR_INVALID, "%s: write imaps://HOST or imaps://HOST:PORT", from);
+        return err_set(e, ERR_INVALID, "%s: invalid URL; use imaps://HOST or imaps://HOST:PORT", from);
     return 0;
 }
 
@@ -503,8 +503,8 @@ static int greeted(struct imap *im, struct err_detail *e)
     int rc = wire_reply(&im->wire, 0, &im->reply, &cut, e);
     struct reply r = {buf_slice(&im->reply), &im->arena};
     if (rc == 0 && !(reply_char(&r, '*') && reply_word(&r, "OK")))
-        rc = err_set(e, ERR_UNAVAILABLE, "%s greets with: %.*s", im->host, (int)(r.in.n < 200 ? r.in.n : 200),
-                     (const char *)r.in.p);
+        rc = err_set(e, ERR_UNAVAILABLE, "%s sent an unexpected greeting: %.*s", im->host,
+                     (int)(r.in.n < 200 ? r.in.n : 200), (const char *)r.in.p);
     return rc;
 }
 
@@ -517,7 +517,7 @@ int imap_open(const struct source_config *c, struct source **s_r, struct err_det
     im->s.config = *c;
     im->wire.fd = -1;
     if (!c->login || !c->password)
-        return err_set(e, ERR_INVALID, "%s wants a login and its password", c->from);
+        return err_set(e, ERR_INVALID, "%s requires a login name and a password", c->from);
     int rc = address_parse(im, c->from, e);
     if (rc == 0)
         rc = wire_open(&im->wire, im->host, im->port, e);

@@ -210,7 +210,7 @@ static int maildir_select(struct source *s, const struct source_mailbox *box, st
         close(m->box);
     m->box = folder_open(m->root, box->where);
     if (m->box < 0)
-        return err_set(e, ERR_NOTFOUND, "%s: the folder is gone", box->name);
+        return err_set(e, ERR_NOTFOUND, "%s: the directory no longer exists", box->name);
     /* The list first: what is renamed or comes meanwhile is waited for, and not given a number of ours. */
     int rc = file_read(m->box, "dovecot-uidlist", LIST_MAX, &list, NULL);
     if (rc == 0 && !uidlist_begin(&u, buf_slice(&list)))
@@ -231,7 +231,7 @@ static int maildir_select(struct source *s, const struct source_mailbox *box, st
     buf_close(&list);
     buf_close(&words);
     mem_free(f.at);
-    return rc ? err_set(e, rc, "%s: its dovecot-uidlist cannot be read: %s", box->name, err_text(rc)) : 0;
+    return rc ? err_set(e, rc, "%s: cannot read dovecot-uidlist: %s", box->name, err_text(rc)) : 0;
 }
 
 /* ---- octets ---- */
@@ -280,13 +280,13 @@ static int one_read(struct maildir *m, const struct source_message *msg, source_
     if (rc == ERR_NOTFOUND)
         rc = renamed_read(m, msg->where, &raw, &text.time_ms);
     if (rc == 0 && is_packed(buf_slice(&raw)))
-        text.error = "it is packed or encrypted: take this mailbox over by IMAP (mailctl import imaps://…)";
+        text.error = "the message is compressed or encrypted: import this mailbox over IMAP (mailctl import imaps://…)";
     else if (rc == 0)
         source_lines(buf_slice(&raw), &lines);
     else
-        text.error = rc == ERR_TOOBIG   ? "it is larger than this node takes: see [limits] message_size_mb"
-                     : rc == ERR_DENIED ? "it is no ordinary file, or may not be read"
-                                        : "it cannot be read";
+        text.error = rc == ERR_TOOBIG   ? "the message exceeds this node's size limit: see [limits] message_size_mb"
+                     : rc == ERR_DENIED ? "not a regular file, or permission denied"
+                                        : "cannot read the message file";
     text.octets = buf_slice(&lines);
     rc = rc == ERR_NOTFOUND ? 0 : each(arg, msg, &text);
     buf_close(&raw);
@@ -325,9 +325,9 @@ int maildir_open(const struct source_config *c, struct source **s_r, struct err_
     if (m->root < 0 && errno == ELOOP)
         return source_link_refuse(c, e);
     if (m->root < 0)
-        return err_set(e, ERR_DENIED, "%s: the folder cannot be read: run mailctl as root", c->from);
+        return err_set(e, ERR_DENIED, "%s: cannot read the directory: run mailctl as root", c->from);
     if (!folder_there(m->root, "cur"))
-        return err_set(e, ERR_NOTFOUND, "%s: that is no Maildir: there is no folder \"cur\" in it", c->from);
+        return err_set(e, ERR_NOTFOUND, "%s: not a Maildir: it has no \"cur\" directory", c->from);
     int rc = mailbox_add(m, "", SLICE_LITERAL("INBOX"), false, e);
     if (rc == 0)
         rc = folders_look(m, "", 0, e);

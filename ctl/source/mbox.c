@@ -203,7 +203,7 @@ static int mbox_read(struct source *s, size_t first, size_t n, source_each *each
         struct source_text text = {.time_ms = from_time_ms(head)};
         rest = last_line_drop(slice_first(rest, message_look(s, &scratch, rest)));
         if (rest.n > s->config.message_max)
-            text.error = "it is larger than this node takes: see [limits] message_size_mb";
+            text.error = "the message exceeds this node's size limit: see [limits] message_size_mb";
         else
             text_copy(s, rest, &lines);
         text.octets = buf_slice(&lines);
@@ -237,9 +237,9 @@ static int file_map(struct mbox *m, struct err_detail *e)
     if (fstat(m->fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0)
         at = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, m->fd, 0);
     if (at == MAP_FAILED)
-        return err_set(e, ERR_INVALID, "%s: it is empty, or no ordinary file", path);
+        return err_set(e, ERR_INVALID, "%s: empty, or not a regular file", path);
     m->all = slice_make(at, (size_t)st.st_size);
-    return is_from(line_at(m->all)) ? 0 : err_set(e, ERR_INVALID, "%s: that is no mbox, and no Maildir", path);
+    return is_from(line_at(m->all)) ? 0 : err_set(e, ERR_INVALID, "%s: neither an mbox file nor a Maildir", path);
 }
 
 /* The last one. */

@@ -56,7 +56,7 @@ int source_open(const struct source_config *c, struct source **s_r, struct err_d
     if (strncmp(c->from, "imap://", 7) == 0 || strncmp(c->from, "imaps://", 8) == 0)
         rc = imap_open(c, s_r, e);
     else if (stat(c->from, &st) != 0)
-        rc = err_set(e, ERR_NOTFOUND, "%s: there is no such folder or file", c->from);
+        rc = err_set(e, ERR_NOTFOUND, "%s: no such file or directory", c->from);
     else
         rc = S_ISDIR(st.st_mode) ? maildir_open(c, s_r, e) : mbox_open(c, s_r, e);
     if (rc)
@@ -137,7 +137,8 @@ int source_read(struct source *s, size_t first, size_t n, source_each *each, voi
 int source_link_refuse(const struct source_config *c, struct err_detail *e)
 {
     return err_set(e, ERR_DENIED,
-                   "%s: a link that a user made leads there, maybe to other people's mail: name the place itself",
+                   "%s: the path contains a user-owned symbolic link, which could point to another user's mail: "
+                   "specify the real path",
                    c->from);
 }
 

@@ -58,7 +58,7 @@ static const char *tls_trouble(SSL *ssl)
     unsigned long code = ERR_peek_last_error();
     if (verify != X509_V_OK)
         return X509_verify_cert_error_string(verify);
-    return code ? ERR_reason_error_string(code) : "it hung up";
+    return code ? ERR_reason_error_string(code) : "the server closed the connection";
 }
 
 int wire_tls(struct wire *w, const char *host, bool insecure, struct err_detail *e)
@@ -68,7 +68,7 @@ int wire_tls(struct wire *w, const char *host, bool insecure, struct err_detail 
     w->tls = tls;
     w->ssl = ssl;
     if (!ssl)
-        return err_set(e, ERR_IO, "TLS cannot begin");
+        return err_set(e, ERR_IO, "cannot initialize TLS");
     SSL_CTX_set_default_verify_paths(tls);
     if (insecure) { /* servers that are left are often old */
         SSL_set_min_proto_version(ssl, TLS1_VERSION);
@@ -85,8 +85,8 @@ int wire_tls(struct wire *w, const char *host, bool insecure, struct err_detail 
     SSL_set_fd(ssl, w->fd);
     if (SSL_connect(ssl) == 1)
         return 0;
-    return err_set(e, ERR_UNAVAILABLE, "%s: no TLS: %s%s", host, tls_trouble(ssl),
-                   SSL_get_verify_result(ssl) == X509_V_OK ? "" : " (--insecure believes it all the same)");
+    return err_set(e, ERR_UNAVAILABLE, "%s: TLS handshake failed: %s%s", host, tls_trouble(ssl),
+                   SSL_get_verify_result(ssl) == X509_V_OK ? "" : " (--insecure skips certificate verification)");
 }
 
 void wire_close(struct wire *w)
@@ -102,7 +102,7 @@ void wire_close(struct wire *w)
 static int broken(struct err_detail *e)
 {
     return err_set(e, ERR_UNAVAILABLE,
-                   "the old server closed the connection, or is silent: run it again, and it goes on");
+                   "the old server closed the connection or timed out: run the import again to resume");
 }
 
 int wire_send(struct wire *w, struct slice octets, struct err_detail *e)
@@ -144,7 +144,7 @@ static int line_find(struct wire *w, size_t *n_r, struct err_detail *e)
         }
         seen += in.n;
         if (seen > LINE_MAX_OCTETS)
-            return err_set(e, ERR_PROTOCOL, "the old server sends a line without an end");
+            return err_set(e, ERR_PROTOCOL, "the old server sent a line that is too long");
         int rc = receive(w, e);
         if (rc)
             return rc;

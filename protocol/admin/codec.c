@@ -90,28 +90,28 @@ static int arg_check(const struct admin_arg *a, const json_t *value, struct err_
     case ADMIN_PASSWORD:
     case ADMIN_TOKEN:
         if (!json_is_string(value))
-            return err_set(detail, ERR_INVALID, "%s: a string is wanted", a->name);
+            return err_set(detail, ERR_INVALID, "%s: must be a string", a->name);
         if (json_string_length(value) == 0 && !a->empty_ok)
             return err_set(detail, ERR_INVALID, "%s: must not be empty", a->name);
         if (a->choices && !choice_valid(a->choices, json_string_value(value)))
-            return err_set(detail, ERR_INVALID, "%s: one of: %s", a->name, a->choices);
+            return err_set(detail, ERR_INVALID, "%s: must be one of: %s", a->name, a->choices);
         return 0;
     case ADMIN_PATH:
         return json_is_string(value) && json_string_value(value)[0] == '/'
                    ? 0
-                   : err_set(detail, ERR_INVALID, "%s: an absolute path is wanted", a->name);
+                   : err_set(detail, ERR_INVALID, "%s: must be an absolute path", a->name);
     case ADMIN_LIST:
-        return list_valid(value) ? 0 : err_set(detail, ERR_INVALID, "%s: a list of strings is wanted", a->name);
+        return list_valid(value) ? 0 : err_set(detail, ERR_INVALID, "%s: must be a list of strings", a->name);
     case ADMIN_SIZE:
         if (json_is_integer(value) && json_integer_value(value) >= 0)
             return 0;
-        return err_set(detail, ERR_INVALID, "%s: a number of octets is wanted", a->name);
+        return err_set(detail, ERR_INVALID, "%s: must be a number of bytes", a->name);
     case ADMIN_COUNT:
         if (json_is_integer(value) && json_integer_value(value) >= 0)
             return 0;
-        return err_set(detail, ERR_INVALID, "%s: a number is wanted", a->name);
+        return err_set(detail, ERR_INVALID, "%s: must be a number", a->name);
     case ADMIN_BOOL:
-        return json_is_boolean(value) ? 0 : err_set(detail, ERR_INVALID, "%s: true or false is wanted", a->name);
+        return json_is_boolean(value) ? 0 : err_set(detail, ERR_INVALID, "%s: must be true or false", a->name);
     }
     return ERR_INVALID;
 }
@@ -144,7 +144,7 @@ static int request_take(json_t *root, struct admin_request *r_r, struct err_deta
     json_t *args = json_object_get(root, "args");
 
     if (!name || (args && !json_is_object(args)))
-        return err_set(detail, ERR_PROTOCOL, "a request is {\"verb\":\"…\",\"args\":{…}}");
+        return err_set(detail, ERR_PROTOCOL, "a request must have the form {\"verb\":\"…\",\"args\":{…}}");
     const struct admin_verb *verb = admin_verb_find(name);
     if (!verb)
         return err_set(detail, ERR_NOTFOUND, "no such verb: %.64s", name);
@@ -280,8 +280,8 @@ void admin_ok_write(json_t *data, struct buf *out)
     else
         json_object_set_new(root, "data", json_null());
     if (line_write(root, out) != 0)
-        admin_error_write(ERR_TOOBIG, "the answer is too long",
-                          "ask for less, as for one domain; mailctl export has all users", out);
+        admin_error_write(ERR_TOOBIG, "the response is too large",
+                          "narrow the request, for example to one domain; mailctl export lists all users", out);
 }
 
 void admin_progress_write(json_t *progress, struct buf *out)

@@ -6,11 +6,11 @@
 /* Of long lists mailctl asks for one piece after the other. */
 #define AFTER                                                                                                          \
     {                                                                                                                  \
-        "after", ADMIN_STRING, .inner = true, .help = "the last row of the piece before"                               \
+        "after", ADMIN_STRING, .inner = true, .help = "the last row of the previous page"                              \
     }
 #define ADDRESS_ARG                                                                                                    \
     {                                                                                                                  \
-        "address", ADMIN_STRING, REQUIRED, .help = "mail address of the user"                                          \
+        "address", ADMIN_STRING, REQUIRED, .help = "the user's email address"                                          \
     }
 
 #define MEMBER_COLUMNS                                                                                                 \
@@ -40,23 +40,25 @@
     }
 
 #define SINCE_UNTIL(which)                                                                                             \
-    {"since", ADMIN_STRING, .help = "only those " which " since then: 4h, 2d, or \"2026-12-22 15:30\" (UTC)"},         \
+    {"since", ADMIN_STRING,                                                                                            \
+     .help = "only " which " since this time: an age (90s, 10m, 4h, 2d) or \"2026-12-22 15:30\" (UTC)"},               \
     {                                                                                                                  \
-        "until", ADMIN_STRING, .help = "the same, until then"                                                          \
+        "until", ADMIN_STRING, .help = "only " which " until this time, in the same format"                            \
     }
 
 #define QUEUE_FILTERS                                                                                                  \
-    {"sender", ADMIN_STRING, .help = "of this sender, or of this user, whoever he wrote as (<> for notices)"},         \
-        {"recipient", ADMIN_STRING, .help = "to this recipient"},                                                      \
-        {"domain", ADMIN_STRING, .help = "to this destination"},                                                       \
+    {"sender", ADMIN_STRING,                                                                                           \
+     .help = "only mail from this sender, or from this user with any sender address; `<>` selects bounces"},           \
+        {"recipient", ADMIN_STRING, .help = "only mail to this recipient"},                                            \
+        {"domain", ADMIN_STRING, .help = "only mail to this destination domain"},                                      \
     {                                                                                                                  \
-        "older_than", ADMIN_STRING, .help = "that entered the queue longer ago, as 90s, 10m, 4h, 2d"                   \
+        "older_than", ADMIN_STRING, .help = "only mail queued for longer than this: 90s, 10m, 4h, 2d"                  \
     }
 #define QUEUE_CHOICE                                                                                                   \
     {                                                                                                                  \
-        {"ids", ADMIN_LIST, .positional = true, .help = "ids from mailctl queue list"}, QUEUE_FILTERS,                 \
+        {"ids", ADMIN_LIST, .positional = true, .help = "queue IDs from mailctl queue list"}, QUEUE_FILTERS,           \
         {                                                                                                              \
-            "all", ADMIN_BOOL, .help = "every message in the queue"                                                    \
+            "all", ADMIN_BOOL, .help = "select all queued messages"                                                    \
         }                                                                                                              \
     }
 #define QUEUE_CHANGED                                                                                                  \
@@ -77,61 +79,65 @@
 
 const struct admin_verb admin_verbs[] = {
     {.name = "cluster init",
-     .summary = "Make a new cluster of this node alone",
-     .about = "Makes this node's certificate and starts serving. Run it once, on the first node. Every further node "
-              "joins with a\n"
-              "token: see mailctl member add.",
+     .summary = "Create a new cluster with this node as its only member",
+     .about = "Creates this node's certificate and starts serving clients. Run it once, on the first node. All other "
+              "nodes join with a token: see `mailctl member add`.",
+     .manual = "guide/installation.md",
      .examples = "mailctl cluster init\n",
      .columns = {{"cluster", "CLUSTER", ADMIN_TEXT}, {"name", "NODE", ADMIN_TEXT}}},
     {.name = "cluster join",
-     .summary = "Join this node to a cluster with a token",
-     .about = "Run it on the new node. It asks for the token that mailctl member add printed on a node of the cluster, "
-              "or reads\n"
-              "it from standard input. The node then copies all state and mail; follow it with mailctl status --watch.",
+     .summary = "Join this node to a cluster with a join token",
+     .about = "Run it on the new node, with maild running. It prompts for the token that `mailctl member add` printed "
+              "on an existing member, or reads it from standard input. The node then copies all metadata and mail; "
+              "follow its progress with `mailctl status --watch`.",
+     .manual = "guide/installation.md",
      .examples = "mailctl cluster join\nssh n1 mailctl member add n2 mail2.example.org:7450 --json | jq -r .token | "
                  "mailctl cluster join\n",
-     .args = {{"token", ADMIN_TOKEN, .required = true, .help = "the one-time token from mailctl member add"}},
+     .args = {{"token", ADMIN_TOKEN, .required = true,
+               .help = "the one-time join token from mailctl member add; prompted for, or read from standard input"}},
      .columns = {{"cluster", "CLUSTER", ADMIN_TEXT}, {"name", "NODE", ADMIN_TEXT}},
      .wait = "until this node has caught up"},
     {.name = "cluster renew",
-     .summary = "Give every node a new certificate, and secrets a new key",
-     .about =
-         "Nodes make new certificates by themselves once a month. Do it when a disk, a backup or a copy of a node's "
-         "data\n"
-         "folder may be in the wrong hands: what is in it opens no node then, and no secret that is set later. It "
-         "takes some\n"
-         "seconds. A node that is down does it when it is back, and its old certificate is good until then: if that is "
-         "the\n"
-         "one in the wrong hands, use member remove --compromised.",
+     .summary = "Rotate node certificates and the key that encrypts secrets",
+     .about = "Every node creates a new certificate, as it does automatically once a month, and secrets that are set "
+              "from then on are encrypted with a new key. This takes a few seconds.\n\n"
+              "Run it when a disk, a backup or a copy of a node's data directory may be compromised. The keys in that "
+              "copy then give no access to any node, and cannot decrypt secrets that are set later.\n\n"
+              "A node that is down renews when it returns, and its old certificate stays valid until then. If that "
+              "node is the compromised one, use `mailctl member remove --compromised`.",
+     .manual = "runbooks/compromised-node.md",
      .examples = "mailctl cluster renew\n",
-     .done = "The nodes make new certificates now; mailctl status says when one has not. Until then its old one is "
-             "still good.\n"},
+     .done = "The nodes are renewing their certificates; mailctl status reports any node that has not. A node's old "
+             "certificate stays valid until it has renewed.\n"},
     {.name = "status",
      .looks = true,
-     .summary = "Show the cluster and every node in it",
-     .about =
-         "ROLE      voter, standby (replicates and serves, no vote), spare, or invited\n"
-         "STATE     ok, or what keeps the node from it; the leader is marked with *, this node with @\n"
-         "LAG       log entries the node has still to apply\n"
-         "MISSING   bodies of mail that the node has still to fetch\n"
-         "LOST      of those, the ones that no node has that answers: their mail cannot be read. A node that is down\n"
-         "          may have them: bring it back. Otherwise mailctl restore repairs them from a backup\n\n"
-         "What is wrong stands below, a line each: clocks, ports that are blocked, certificates that end, replicas "
-         "that differ.\nExit code 1 then, and 4 when there is no leader.",
+     .summary = "Show cluster health: leader, quorum, nodes and problems",
+     .about = "  NODE     the leader is marked with *, this node with @\n"
+              "  ROLE     `voter`, `standby` (replicates and serves clients, but does not vote), `spare` or `invited`\n"
+              "  STATE    `ok`, or why the node is not; `starting` until it listens for clients\n"
+              "  LAG      replication lag: log entries that the node has yet to apply\n"
+              "  MISSING  message bodies that the node has yet to fetch\n"
+              "  LOST     missing bodies that no reachable node has; those messages cannot be read. A node that is "
+              "down may have them, so bring it back. Otherwise `mailctl restore` repairs them from a backup\n\n"
+              "Problems are listed below the table, one per line: unreachable nodes, clock skew, blocked ports, "
+              "expiring certificates, diverged replicas, limits that differ between nodes (`state_max_mb`, "
+              "`message_size_mb`, `recipients`), or only a single copy of the mail after a recovery or restore.\n\n"
+              "The exit status is 1 if there are problems, and 4 if there is no leader, as during a failover or after "
+              "quorum loss. The age of the last successful backup is shown too, but does not affect the exit status.",
+     .manual = "guide/monitoring.md",
      .examples = "mailctl status\nmailctl status --watch\nmailctl status --json\n",
      .rows = "members",
      .columns = MEMBER_COLUMNS},
     {.name = "upgrade",
      .looks = true,
-     .summary = "Show how far an upgrade is",
-     .about =
-         "Install the new package on one node after the other, in any order, and restart maild there. Versions may "
-         "be mixed for as\n"
-         "long as you like, and each node can go back to its earlier one. What only a newer version can read is not "
-         "written\n"
-         "until mailctl upgrade finalize.\n\n"
-         "FORMAT    the form of all that is written now\n"
-         "KNOWS     the newest one that this node's version can read",
+     .summary = "Show the progress of a rolling upgrade",
+     .about = "Shows each node's version, and whether a newer data format is pending.\n\n"
+              "To upgrade, install the new package and restart maild on one node at a time, in any order. Versions can "
+              "stay mixed for as long as you like, and each node can be rolled back to its earlier version. Data that "
+              "only the newer version can read is not written until `mailctl upgrade finalize`.\n\n"
+              "  FORMAT  the data format that the cluster writes now\n"
+              "  KNOWS   the newest format that the node's version can read",
+     .manual = "runbooks/upgrade-and-rollback.md",
      .examples = "mailctl upgrade\nmailctl upgrade finalize\n",
      .head = {{"format", "FORMAT", ADMIN_NUMBER}},
      .rows = "members",
@@ -140,19 +146,20 @@ const struct admin_verb admin_verbs[] = {
                  {"version", "VERSION", ADMIN_TEXT},
                  {"knows", "KNOWS", ADMIN_NUMBER}}},
     {.name = "upgrade finalize",
-     .summary = "Write the new version's format from now on: no way back",
-     .about = "When all nodes have the new version, and you are content with it. Refused while a node has an earlier "
-              "one, or does not\n"
-              "answer. Nobody's mail is touched, and clients notice nothing. An earlier version that is put back "
-              "afterwards does not start,\n"
-              "says which one to install, and leaves its disk as it is.",
+     .summary = "Switch to the new data format; this rules out a rollback",
+     .about = "Run it when all nodes have the new version and you are satisfied with it. It is refused while any node "
+              "runs a version that does not support the new format, or does not answer. Stored mail is not changed, "
+              "and clients are not affected.\n\n"
+              "After a later downgrade, maild does not start. It names the version to install and leaves its data "
+              "unchanged.",
+     .manual = "runbooks/upgrade-and-rollback.md",
      .examples = "mailctl upgrade finalize\nmailctl upgrade finalize --yes\n",
      .head = {{"format", "FORMAT", ADMIN_NUMBER}},
-     .confirm = "Is the new version good? No node can go back to an earlier one afterwards."},
+     .confirm = "Finalize the upgrade? No node can be rolled back to an earlier version afterwards."},
     {.name = "member list",
      .looks = true,
      .summary = "List the nodes with their addresses",
-     .about = "As status, with peer addresses.",
+     .about = "Like `mailctl status`, but shows each node's ID, zone and peer address.",
      .examples = "mailctl member list\n",
      .rows = "members",
      .columns = {{"name", "NODE", ADMIN_TEXT},
@@ -163,93 +170,97 @@ const struct admin_verb admin_verbs[] = {
                  {"address", "ADDRESS", ADMIN_TEXT},
                  {"version", "VERSION", ADMIN_TEXT}}},
     {.name = "member add",
-     .summary = "Invite a node: make its join token",
-     .about =
-         "The token works once, within a day. On the new node start maild, then run mailctl cluster join and type the "
-         "token.\n"
-         "It enters as standby, copies everything and is promoted when it lacks nothing and the cluster wants another "
-         "voter.",
+     .summary = "Invite a new node and print its join token",
+     .about = "The token can be used once and expires after a day. On the new node, start maild, run `mailctl cluster "
+              "join` and enter the token.\n\n"
+              "The node joins as a standby and copies all data. It is promoted when it has caught up and the cluster "
+              "needs another voter.",
+     .manual = "guide/installation.md",
      .examples = "mailctl member add n2 mail2.example.org:7450\n",
      .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the new node's name, as in its configuration"},
               {"address", ADMIN_STRING, REQUIRED,
-               .help = "its peer address, HOST:PORT, reachable from the other nodes"}},
+               .help = "the new node's peer address, HOST:PORT, reachable from the other nodes"}},
      .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, {"token", "TOKEN", ADMIN_TEXT}},
-     .done = "Next, on the new node: mailctl cluster join, and type the token there.\n",
+     .done = "Next, run mailctl cluster join on the new node and enter the token.\n",
      .wait = "until the node has joined and caught up"},
     {.name = "member remove",
-     .summary = "Take a node out of the cluster for good",
-     .about =
-         "Refused if any message would be left on fewer nodes than a majority; --force does it all the same and "
-         "may lose\n"
-         "mail. A removed node comes back only as a new one, with a new token.\n\n"
-         "Who has its disk has all mail up to now, the hashes of passwords, and the secrets that were in the "
-         "settings. With\n"
-         "--compromised the others get new certificates, and what is set from then on is sealed under a new key. "
-         "Then set the\n"
-         "smarthosts' passwords anew (settings set queue.routes), and queue.srs to its domain again, sign with new "
-         "keys\n"
-         "(domain sign --rotate), and get new certificates (certificate renew --new-account).",
+     .summary = "Permanently remove a node from the cluster",
+     .about = "Refused if any message would be left on fewer than a majority of the nodes. --force overrides this "
+              "check and can lose mail. A removed node can return only as a new node, with a new token.\n\n"
+              "The removed node's disk holds all mail up to now, the password hashes, and the secrets in the settings. "
+              "With --compromised, the other nodes get new certificates and secrets that are set from then on are "
+              "encrypted with a new key, as with `mailctl cluster renew`. Afterwards, replace the exposed secrets:\n\n"
+              "  Smarthosts  set their passwords again: `mailctl settings set queue.routes`\n"
+              "  SRS         set `queue.srs` to its domain again\n"
+              "  DKIM        `mailctl domain sign --rotate`\n"
+              "  TLS         `mailctl certificate renew --new-account`",
+     .manual = "runbooks/replace-a-node.md",
      .examples = "mailctl member remove n3\nmailctl member remove n3 --yes\nmailctl member remove n3 --compromised\n",
      .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
-              {"force", ADMIN_BOOL, .help = "even if messages may be lost with it"},
-              {"compromised", ADMIN_BOOL, .help = "its disk may be in the wrong hands: then mailctl cluster renew"}},
-     .confirm = "Take node %s out of the cluster?",
+              {"force", ADMIN_BOOL, .help = "remove the node even if mail may be lost"},
+              {"compromised", ADMIN_BOOL,
+               .help = "the node's disk may be compromised: also run mailctl cluster renew"}},
+     .confirm = "Remove node %s from the cluster?",
      .done = "Removed node %s.\n",
-     .wait = "until the node is out"},
+     .wait = "until the node has been removed"},
     {.name = "member replace",
-     .summary = "Let a new machine take the place of a dead node",
-     .about = "Takes the dead node out and invites the new one, which may have its name and address. The others go on "
-              "meanwhile: a node that\n"
-              "is down helps no majority. Refused while the old one runs (to move it, add the new machine, then remove "
-              "the old one), and\n"
-              "when messages would be left on fewer nodes than a majority; --force does it all the same and may lose "
-              "mail.",
+     .summary = "Replace a failed node with a new machine",
+     .about = "Removes the failed node and invites the new one, which can have the same name and address. The other "
+              "nodes keep serving meanwhile: a node that is down does not contribute to the quorum anyway.\n\n"
+              "Refused while the old node is running. To move a running node, add the new machine and then remove the "
+              "old one. Also refused if any message would be left on fewer than a majority of the nodes; --force "
+              "overrides this check and can lose mail.",
+     .manual = "runbooks/replace-a-node.md",
      .examples = "mailctl member replace n2 n2 mail2.example.org:7450\nmailctl member replace n2 n4 "
                  "mail4.example.org:7450\n",
-     .args = {{"old", ADMIN_STRING, REQUIRED, .help = "the dead node"},
+     .args = {{"old", ADMIN_STRING, REQUIRED, .help = "the failed node's name"},
               {"name", ADMIN_STRING, REQUIRED, .help = "the new node's name, as in its configuration"},
               {"address", ADMIN_STRING, REQUIRED,
-               .help = "its peer address, HOST:PORT, reachable from the other nodes"},
-              {"force", ADMIN_BOOL, .help = "even if messages may be lost with the dead node"}},
+               .help = "the new node's peer address, HOST:PORT, reachable from the other nodes"},
+              {"force", ADMIN_BOOL, .help = "replace the node even if mail may be lost"}},
      .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, {"token", "TOKEN", ADMIN_TEXT}},
-     .confirm = "Is %s dead for good? It is taken out of the cluster, and comes back only as a new node.",
-     .done = "Took out %s. Next, on the new node: mailctl cluster join, and type the token there.\n",
+     .confirm = "Has %s failed permanently? It will be removed from the cluster, and can return only as a new node.",
+     .done = "Removed node %s. Next, run mailctl cluster join on the new node and enter the token.\n",
      .wait = "until the node has joined and caught up"},
     {.name = "member readdress",
-     .summary = "Tell the cluster where a node is now",
-     .about = "A node that can reach the others tells its new address itself, after a restart with another [peer] "
-              "advertise.\n"
-              "This is for one that cannot.",
+     .summary = "Change a node's peer address",
+     .about = "A node that can reach the others announces its new address itself, when it restarts with a different "
+              "`[peer] advertise`. Use this command for a node that cannot.",
+     .manual = "runbooks/replace-a-node.md",
      .examples = "mailctl member readdress n2 mail2.example.net:7450\n",
      .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
-              {"address", ADMIN_STRING, REQUIRED, .help = "its peer address, HOST:PORT"}},
+              {"address", ADMIN_STRING, REQUIRED, .help = "the node's new peer address, HOST:PORT"}},
      .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}}},
     {.name = "member role",
-     .summary = "Make a node voter, standby or spare",
-     .about = "A voter counts for the majority. A standby replicates and serves clients, without a vote. A spare does "
-              "neither. A voter stops being one as soon as another member has its place; refused when none may.",
+     .summary = "Make a node a voter, standby or spare",
+     .about = "  voter    counts toward the quorum\n"
+              "  standby  replicates and serves clients, but does not vote\n"
+              "  spare    does not vote, replicate or serve clients\n\n"
+              "A voter is demoted as soon as another member has taken its place. The command is refused if no member "
+              "is eligible.",
+     .manual = "guide/failover.md",
      .examples = "mailctl member role n3 voter\n",
      .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
-              {"role", ADMIN_STRING, REQUIRED, .choices = "voter standby spare", .help = "its new role"}},
+              {"role", ADMIN_STRING, REQUIRED, .choices = "voter standby spare", .help = "the node's new role"}},
      .columns = {{"name", "NODE", ADMIN_TEXT}, {"role", "ROLE", ADMIN_TEXT}},
      .wait = "until the node has the role"},
     {.name = "leader transfer",
-     .summary = "Hand leadership to another node",
-     .about = "Without a name the best voter is chosen. Clients notice nothing but a pause of some milliseconds.",
+     .summary = "Transfer leadership to another node (manual failover)",
+     .about = "Without a name, the most suitable voter is chosen. Clients see only a pause of a few milliseconds.",
+     .manual = "guide/failover.md",
      .examples = "mailctl leader transfer\nmailctl leader transfer n2\n",
-     .args = {{"to", ADMIN_STRING, .positional = true, .help = "the voter that takes over"}},
+     .args = {{"to", ADMIN_STRING, .positional = true, .help = "the voter to become leader"}},
      .columns = {{"leader", "LEADER", ADMIN_TEXT}},
-     .wait = "until another node leads"},
+     .wait = "until another node is the leader"},
     {.name = "domain add",
      .summary = "Accept mail for a domain",
-     .about = "Mail to unknown users goes to the catch-all address, if there is one. Adding the domain again with "
-              "--catch-all\n"
-              "changes it; none removes it.",
+     .about = "Mail to unknown users is delivered to the catch-all address, if the domain has one. To change that "
+              "address, add the domain again with --catch-all; `none` removes it.",
      .examples = "mailctl domain add example.org\nmailctl domain add example.org --catch-all ann@example.org\n"
                  "mailctl domain add example.org --catch-all none\n",
      .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the domain"},
               {"catch_all", ADMIN_STRING, .help = "address that gets mail for unknown users, or none"}},
-     .done = "Mail for %s is accepted. Next: mailctl user add NAME@DOMAIN\n"},
+     .done = "Mail for %s is now accepted. Next: mailctl user add NAME@DOMAIN\n"},
     {.name = "domain list",
      .looks = true,
      .summary = "List the domains",
@@ -266,47 +277,47 @@ const struct admin_verb admin_verbs[] = {
      .confirm = "Stop accepting mail for %s?",
      .done = "Removed domain %s.\n"},
     {.name = "domain sign",
-     .summary = "Sign a domain's mail (DKIM)",
-     .about = "Makes a key of each kind that receivers know, RSA and Ed25519. Mail is signed with a key as soon as DNS "
-              "shows\n"
-              "its record, so nothing breaks between the two. --rotate makes new ones: publish their records beside "
-              "the old\n"
-              "ones, and remove those of the old ones a week later.",
+     .summary = "Enable DKIM signing for a domain, or rotate its keys",
+     .about = "Generates an RSA and an Ed25519 DKIM key. Outbound mail is signed with a key only once its record is in "
+              "DNS, so mail is not affected while you publish the records.\n\n"
+              "--rotate generates new keys. Publish their records in addition to the old ones, and remove the old "
+              "records a week later.",
+     .manual = "guide/dkim.md",
      .examples =
          "mailctl domain sign example.org\nmailctl domain dns example.org\nmailctl domain sign example.org --rotate\n",
      .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the domain"},
-              {"rotate", ADMIN_BOOL, .help = "make new keys; those in use stay until the new ones are published"}},
-     .done = "Keys are there. Publish what mailctl domain dns %s prints.\n"},
+              {"rotate", ADMIN_BOOL,
+               .help = "generate new keys; the current ones stay in use until the new ones are published"}},
+     .done = "The DKIM keys are ready. Publish the records that mailctl domain dns %s prints.\n"},
     {.name = "domain unsign",
-     .summary = "Sign a domain's mail no more, and forget its keys",
+     .summary = "Disable DKIM signing for a domain and delete its keys",
      .about = "",
+     .manual = "guide/dkim.md",
      .examples = "mailctl domain unsign example.org\n",
      .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the domain"}},
-     .confirm = "Forget the keys of %s?",
-     .done = "Mail of %s is not signed any more.\n"},
+     .confirm = "Delete the DKIM keys of %s?",
+     .done = "Mail from %s is no longer DKIM-signed.\n"},
     {.name = "domain dns",
      .looks = true,
-     .summary = "The DNS records that a domain publishes",
-     .about =
-         "Lines of a zone file: where its mail goes, which hosts send it, the keys that sign it, what receivers do "
-         "with\n"
-         "mail that is neither, and where mail programs find the servers (mailctl settings set clients.server). Write\n"
-         "p=quarantine, then p=reject, once the reports show that all of yours passes.",
+     .summary = "Print a domain's DNS records (MX, SPF, DKIM, DMARC)",
+     .about = "Prints the records to publish, in zone file format: MX, SPF, DKIM, DMARC, the records for mail client "
+              "autoconfiguration (see the setting `clients.server`), and MTA-STS and TLSA records where they apply.\n\n"
+              "Tighten the DMARC policy to `p=quarantine`, then `p=reject`, once the DMARC reports show that all your "
+              "mail passes.",
+     .manual = "guide/dns.md",
      .examples = "mailctl domain dns example.org\n",
      .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the domain"}},
      .rows = "records",
      .columns = {{"record", "; RECORD", ADMIN_TEXT}}}, /* a remark, as a zone file has them */
     {.name = "domain check",
      .looks = true,
-     .summary = "Is in DNS what a domain should publish?",
-     .about =
-         "Asks DNS for all that mailctl domain dns prints, and says of each whether it is right, missing or wrong, and "
-         "what\n"
-         "to write. What means the same is right, whatever its text. Also for the names of all nodes: has each an "
-         "address,\n"
-         "does the address lead back (PTR), and may it send for the domain (SPF)? Exit code 1 if something is missing "
-         "or\n"
-         "wrong, 4 if DNS did not answer all.",
+     .summary = "Check a domain's published DNS records",
+     .about = "Looks up every record that `mailctl domain dns` prints, reports whether it is right, missing or wrong, "
+              "and shows what to publish. An equivalent record counts as right even if its text differs.\n\n"
+              "It also checks each node's host name: that it has an address, that the address has forward-confirmed "
+              "reverse DNS (PTR), and that SPF allows it to send for the domain.\n\n"
+              "The exit status is 1 if a record is missing or wrong, and 4 if some DNS queries got no answer.",
+     .manual = "guide/dns.md",
      .examples = "mailctl domain check example.org\n",
      .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the domain"}},
      .rows = "records",
@@ -316,31 +327,35 @@ const struct admin_verb admin_verbs[] = {
                  {"what", "WHAT", ADMIN_TEXT}}},
     {.name = "user add",
      .summary = "Add a user",
-     .about =
-         "The password is asked for twice, or read as one line from standard input with --password-stdin. The domain\n"
-         "must have been added before. Passwords that are short (mailctl settings get password.length) or that "
-         "guessers\n"
-         "try first are refused.\n"
-         "\n"
-         "With --password-hash it is a hash that is given, as Dovecot has it: {ARGON2ID}, {BLF-CRYPT}, {SHA512-CRYPT}, "
-         "{SHA256-CRYPT}, {SSHA512}\n"
-         "and others. The user logs in with the password as before, and is given a hash of ours by that.",
+     .about = "Prompts twice for the password, or reads it as one line from standard input with --password-stdin. Add "
+              "the user's domain first. Passwords that are too short (see the setting `password.length`) or commonly "
+              "guessed are rejected.\n\n"
+              "With --password-hash, enter a hash in Dovecot's format instead: `{ARGON2ID}`, `{BLF-CRYPT}`, "
+              "`{SHA512-CRYPT}`, `{SHA256-CRYPT}`, `{SSHA512}` and others. The user keeps the same password, which is "
+              "rehashed with Merlion's own scheme at the first login. A plaintext password (`{PLAIN}secret`) is hashed "
+              "immediately.\n\n"
+              "The output names the aliases, catch-alls and settings that already point to the address (JSON: "
+              "`inherits`, at most 1000).",
+     .manual = "guide/users-and-quotas.md",
      .examples = "mailctl user add ann@example.org\nmailctl user add ann@example.org --quota 10G\n"
                  "pwgen -s 20 1 | mailctl user add ann@example.org --password-stdin\n",
      .args = {ADDRESS_ARG,
-              {"password", ADMIN_PASSWORD, .required = true, .help = "asked for, or read with --password-stdin"},
-              {"password_hash", ADMIN_BOOL, .help = "the password is given as its hash"},
-              {"quota", ADMIN_SIZE, .help = "octets the user may store, as 500M or 10G; 0: no limit"},
-              {"messages", ADMIN_STRING, .help = "and how many messages; the setting quota.messages unless told"}},
+              {"password", ADMIN_PASSWORD, .required = true,
+               .help = "prompted for, or read from standard input with --password-stdin"},
+              {"password_hash", ADMIN_BOOL, .help = "the input is a password hash, not a password"},
+              {"quota", ADMIN_SIZE, .help = "storage quota in bytes, or a size such as 500M or 10G; 0: no limit"},
+              {"messages", ADMIN_STRING, .help = "message limit (default: the setting `quota.messages`)"}},
      .done = "Added user %s.\n"},
     {.name = "user passwd",
      .summary = "Change a user's password",
-     .about =
-         "Takes effect on all nodes at once: sessions that are logged in end. Nodes that cannot be reached are named.",
+     .about = "Takes effect on all nodes immediately, and closes the user's sessions.\n\n"
+              "The command waits about two seconds for all nodes to apply the change, and names those that have not "
+              "(JSON: `unreached`). The exit status is still 0.",
      .examples = "mailctl user passwd ann@example.org\n",
      .args = {ADDRESS_ARG,
-              {"password", ADMIN_PASSWORD, .required = true, .help = "asked for, or read with --password-stdin"},
-              {"password_hash", ADMIN_BOOL, .help = "the password is given as its hash: see mailctl user add --help"}},
+              {"password", ADMIN_PASSWORD, .required = true,
+               .help = "prompted for, or read from standard input with --password-stdin"},
+              {"password_hash", ADMIN_BOOL, .help = "the input is a password hash: see `mailctl user add --help`"}},
      .done = "Changed the password of %s.\n"},
     {.name = "user list",
      .looks = true,
@@ -352,7 +367,7 @@ const struct admin_verb admin_verbs[] = {
      .columns = USER_COLUMNS},
     {.name = "user show",
      .looks = true,
-     .summary = "Show one user",
+     .summary = "Show a user's state, quota usage and retained mail",
      .about = "",
      .examples = "mailctl user show ann@example.org\n",
      .args = {ADDRESS_ARG},
@@ -368,89 +383,104 @@ const struct admin_verb admin_verbs[] = {
                  {"retention", "DAYS THAT IT STAYS", ADMIN_TEXT},
                  {"held", "ON HOLD", ADMIN_TEXT}}},
     {.name = "user remove",
-     .summary = "Remove a user with all mail",
-     .about = "The user's mailboxes are gone for good, and sessions end. Their space comes back by and by,\n"
-              "a million messages within a minute or so; merlion_upkeep_pending is 1 meanwhile.",
+     .summary = "Remove a user and all their mail",
+     .about =
+         "Permanently deletes the user's mailboxes and closes their sessions. Disk space is freed in the background, "
+         "at about a million messages a minute; the metric `merlion_upkeep_pending` is 1 meanwhile.\n\n"
+         "The command waits about two seconds for all nodes to apply the change, and names those that have not (JSON: "
+         "`unreached`). The exit status is still 0.",
      .examples = "mailctl user remove ann@example.org\nmailctl user remove ann@example.org --yes\n",
      .args = {ADDRESS_ARG},
-     .confirm = "Remove %s with all mail?",
+     .confirm = "Remove %s and all their mail?",
      .done = "Removed user %s.\n"},
     {.name = "user hold",
-     .summary = "Keep all that a user deletes",
-     .about = "Legal hold: all that is deleted from the account or moved out of it is retained, and the user cannot\n"
-              "be removed. The user notices nothing until the retained mail exceeds twice the quota: then saving and\n"
-              "copying fail as over quota, while incoming mail is still accepted. mailctl user show has the amount.",
+     .summary = "Place a user on legal hold",
+     .about = "Until `mailctl user release`, everything that is deleted from the account or moved out of it is "
+              "retained, and the user cannot be removed.\n\n"
+              "The user notices nothing until the retained mail exceeds twice the quota. Saving and copying then fail "
+              "as over quota, while inbound mail is still accepted. `mailctl user show` shows the retained amount.",
+     .manual = "runbooks/undelete-and-legal-hold.md",
      .examples = "mailctl user hold ann@example.org\n",
      .args = {ADDRESS_ARG},
-     .done = "What %s deletes stays.\n"},
+     .done = "%s is on legal hold: all deleted mail is retained.\n"},
     {.name = "user release",
-     .summary = "Undo user hold",
-     .about = "What was deleted longer ago than it stays for others goes now.",
+     .summary = "Release a user from legal hold",
+     .about = "Deleted mail that is past its retention period is purged now.",
+     .manual = "runbooks/undelete-and-legal-hold.md",
      .examples = "mailctl user release ann@example.org\n",
      .args = {ADDRESS_ARG},
-     .confirm = "Let go of old mail that %s has deleted?",
-     .done = "What %s deletes goes after its time.\n"},
+     .confirm = "Release the legal hold on %s and purge deleted mail that is past its retention period?",
+     .done = "Released the legal hold on %s: deleted mail is purged after its retention period.\n"},
     {.name = "user retention",
-     .summary = "Set for how long a user's deleted mail stays",
-     .about = "Until then mailctl undelete brings it back. For all others it is the setting deleted.days.",
+     .summary = "Set the retention period for a user's deleted mail",
+     .about = "During this period, `mailctl undelete` can restore the mail. Users without their own period follow the "
+              "setting `deleted.days`.",
+     .manual = "runbooks/undelete-and-legal-hold.md",
      .examples = "mailctl user retention ann@example.org 90\nmailctl user retention ann@example.org default\n",
-     .args = {ADDRESS_ARG, {"days", ADMIN_STRING, REQUIRED, .help = "a number, 0: it goes at once; or default"}},
+     .args = {ADDRESS_ARG,
+              {"days", ADMIN_STRING, REQUIRED,
+               .help = "a number of days (0: purge immediately), or \"default\" for the setting deleted.days"}},
      .columns = {{"address", "ADDRESS", ADMIN_TEXT}, {"days", "DAYS", ADMIN_TEXT}}},
     {.name = "user lock",
-     .summary = "Lock a user: no login",
-     .about =
-         "Sessions of the user end at once on all nodes, and mail that is being sent is not taken. The account goes on "
-         "receiving\nwhile you sort things out; with --refuse-mail senders get theirs back, as for somebody who has "
-         "left.\n"
-         "Mail of theirs that waits in the queue is held when its turn comes, but for --refuse-mail: see mailctl queue "
-         "list --sender.\nWith --only-sending the user can log in, and send nothing; that is also what happens to who "
-         "sends spam\n(settings filter.stop_after). Undo it with mailctl user unlock.",
+     .summary = "Lock a user: disable logins, or only sending",
+     .about = "Immediately closes the user's sessions on all nodes; a message that is being submitted is not accepted. "
+              "The account keeps receiving mail. With --refuse-mail, inbound mail is rejected and bounces to its "
+              "senders, as for a user who has left.\n\n"
+              "Except with --refuse-mail, the user's messages in the outbound queue are put on hold when their next "
+              "attempt is due: see `mailctl queue list --sender`.\n\n"
+              "With --only-sending, the user can log in and receive mail, but cannot send. Users who send spam are "
+              "suspended in the same way automatically (see the setting `filter.stop_after`). `mailctl user unlock` "
+              "undoes any lock.\n\n"
+              "The command waits about two seconds for all nodes to apply the change, and names those that have not "
+              "(JSON: `unreached`). The exit status is still 0.",
+     .manual = "guide/security.md",
      .examples = "mailctl user lock ann@example.org\nmailctl user lock left@example.org --refuse-mail\n"
                  "mailctl user lock bob@example.org --only-sending\n",
      .args = {ADDRESS_ARG,
-              {"refuse_mail", ADMIN_BOOL, .help = "take no new mail either"},
-              {"only_sending", ADMIN_BOOL, .help = "the user logs in and gets mail, and sends none"}},
+              {"refuse_mail", ADMIN_BOOL, .help = "also reject inbound mail"},
+              {"only_sending", ADMIN_BOOL, .help = "only suspend sending; the user can still log in and receive mail"}},
      .done = "Locked user %s.\n"},
     {.name = "user unlock",
-     .summary = "Undo user lock",
-     .about = "Mail of theirs that was held meanwhile stays so until you look at it: mailctl queue list --sender, then "
-              "queue release or\nqueue cancel.",
+     .summary = "Unlock a user, or lift a sending suspension",
+     .about = "Queued messages that were put on hold during the lock stay on hold. Review them with `mailctl queue "
+              "list --sender`, then run `mailctl queue release` or `mailctl queue cancel`.",
      .examples = "mailctl user unlock ann@example.org\n",
      .args = {ADDRESS_ARG},
      .done = "Unlocked user %s.\n"},
     {.name = "user quota",
-     .summary = "Set what a user may store",
-     .about = "Lowering it below what is stored deletes nothing, but refuses new mail. Deleted mail that can be had "
-              "back keeps its days, too. Users hear of it by mail when "
-              "they have used 80 and "
-              "95 %\nof it (settings quota.warnings, quota.text). Who has a quota and no number of messages has at "
-              "most 100,000, or one a "
-              "KiB.",
+     .summary = "Set a user's storage quota and message limit",
+     .about = "Lowering a quota below the current usage deletes nothing, but new mail is rejected. Mail that is "
+              "already deleted keeps its retention period.\n\n"
+              "Users get a warning message at 80% and 95% of their quota (see the settings `quota.warnings` and "
+              "`quota.text`). A user with a storage quota but no message limit can store 100,000 messages, or one per "
+              "KiB of quota if that is more.",
+     .manual = "guide/users-and-quotas.md",
      .examples = "mailctl user quota ann@example.org 20G\nmailctl user quota ann@example.org 0\n"
                  "mailctl user quota ann@example.org --messages 50000\n",
      .args = {ADDRESS_ARG,
-              {"quota", ADMIN_SIZE, .positional = true, .help = "octets, as 500M or 10G; 0: no limit"},
+              {"quota", ADMIN_SIZE, .positional = true,
+               .help = "storage quota in bytes, or a size such as 500M or 10G; 0: no limit"},
               {"messages", ADMIN_STRING,
-               .help = "how many messages; 0: no limit of its own; default: as quota.messages says"}},
+               .help = "message limit; 0: no separate message limit; `default`: follow the setting `quota.messages`"}},
      .columns = {{"address", "ADDRESS", ADMIN_TEXT},
                  {"quota", "QUOTA", ADMIN_QUOTA},
                  {"quota_messages", "MESSAGES ALLOWED", ADMIN_LIMIT}}},
     {.name = "alias add",
-     .summary = "Deliver an address to other addresses",
-     .about = "Makes the alias, or gives one that is there more targets. Targets may be aliases themselves; one that "
-              "nobody gets mail for, or that leads\n"
-              "back to the alias, is refused.",
+     .summary = "Create an alias (forwarding address), or add targets",
+     .about = "Targets can be aliases themselves. A target is rejected if it has no recipient, or if it would create a "
+              "loop.\n\n"
+              "An alias can have up to 1000 targets, and up to 100,000 recipients through nested aliases.",
      .examples = "mailctl alias add info@example.org ann@example.org bob@example.org\n"
                  "mailctl alias add info@example.org eve@example.org\n",
      .args = {{"address", ADMIN_STRING, REQUIRED, .help = "the alias"},
-              {"targets", ADMIN_LIST, REQUIRED, .help = "addresses that get its mail"}},
+              {"targets", ADMIN_LIST, REQUIRED, .help = "addresses that receive the alias's mail"}},
      .columns = ALIAS_COLUMNS},
     {.name = "alias set",
-     .summary = "Deliver an address to these addresses and no others",
-     .about = "As alias add, but the targets that it had are replaced.",
+     .summary = "Replace the targets of an alias",
+     .about = "Like `mailctl alias add`, but replaces the existing targets.",
      .examples = "mailctl alias set info@example.org eve@example.org\n",
      .args = {{"address", ADMIN_STRING, REQUIRED, .help = "the alias"},
-              {"targets", ADMIN_LIST, REQUIRED, .help = "addresses that get its mail"}},
+              {"targets", ADMIN_LIST, REQUIRED, .help = "addresses that receive the alias's mail"}},
      .columns = ALIAS_COLUMNS},
     {.name = "alias list",
      .looks = true,
@@ -462,69 +492,77 @@ const struct admin_verb admin_verbs[] = {
      .columns = ALIAS_COLUMNS},
     {.name = "alias remove",
      .summary = "Remove an alias, or some of its targets",
-     .about = "With targets these alone get its mail no more. Without, the alias is gone.",
+     .about = "With targets, removes only those from the alias. Without targets, removes the alias itself.",
      .examples = "mailctl alias remove info@example.org bob@example.org\nmailctl alias remove info@example.org\n",
      .args = {{"address", ADMIN_STRING, REQUIRED, .help = "the alias"},
-              {"targets", ADMIN_LIST, .positional = true, .help = "addresses that get its mail no more"}},
+              {"targets", ADMIN_LIST, .positional = true, .help = "targets to remove from the alias"}},
      .columns = ALIAS_COLUMNS,
      .confirm = "Remove alias %s?",
      .unasked = "targets"},
     {.name = "share add",
-     .summary = "Share a user's mailboxes with others",
-     .about =
-         "The members see them among their own, as Shared/info@example.org/INBOX, and read, file and delete there. "
-         "Each has what\n"
-         "he has read marked for himself, unless --common-seen is given; mail from before counts as read. For a member "
-         "who is\n"
-         "there already it sets what he may do anew.\n"
-         "\n"
-         "With --send-as they may write as that address, and a copy of what they send so is put into the shared Sent.\n"
-         "\n"
-         "The address is a user's: make one with mailctl user add, and nobody needs its password (mailctl user lock).",
+     .summary = "Share a user's mailboxes with other users",
+     .about = "Members see the mailboxes next to their own, as `Shared/info@example.org/INBOX`, including mailboxes "
+              "that are created later. They can read, file and delete mail there. For an existing member, the command "
+              "replaces their rights.\n\n"
+              "Each member has their own read status, unless --common-seen is given. Mail that arrived earlier counts "
+              "as read.\n\n"
+              "With --send-as, members can send from the shared address, and a copy of each such message is saved in "
+              "the shared Sent mailbox.\n\n"
+              "The address must be a user: create it with `mailctl user add`. Members do not need its password, so you "
+              "can lock it with `mailctl user lock`.",
+     .manual = "guide/shared-mailboxes.md",
      .examples = "mailctl share add info@example.org ann@example.org bob@example.org --send-as\n"
                  "mailctl share add info@example.org eve@example.org --read-only\n",
      .args = {{"address", ADMIN_STRING, REQUIRED, .help = "the user whose mailboxes are shared"},
-              {"members", ADMIN_LIST, REQUIRED, .help = "users who get them"},
-              {"send_as", ADMIN_BOOL, .help = "they may write as that address"},
-              {"read_only", ADMIN_BOOL, .help = "they may read, and change nothing"},
-              {"common_seen", ADMIN_BOOL, .help = "what one of them has read is read for all"}},
+              {"members", ADMIN_LIST, REQUIRED, .help = "users who get access"},
+              {"send_as", ADMIN_BOOL, .help = "let the members send from the shared address"},
+              {"read_only", ADMIN_BOOL, .help = "give read-only access"},
+              {"common_seen", ADMIN_BOOL, .help = "share the read status among all members"}},
      .rows = "shares",
      .columns = SHARE_COLUMNS},
     {.name = "share list",
      .looks = true,
-     .summary = "List who shares mailboxes with whom",
-     .about =
-         "MAY is all, read, or the letters of RFC 4314; \"some mailboxes\" are those that the user has shared by "
-         "a mail program. A member who gave those up has refused: until share remove nothing is shared with him so.",
+     .summary = "List shared mailboxes and their members",
+     .about = "MAY is `all`, `read`, or IMAP ACL rights (RFC 4314). `some mailboxes` means that the owner has shared "
+              "single mailboxes from a mail client.\n\n"
+              "A member who has removed their own rights on those is shown as `nothing: refused`. The owner cannot "
+              "share mailboxes with that member again until you run `mailctl share remove`.",
+     .manual = "guide/shared-mailboxes.md",
      .examples = "mailctl share list\nmailctl share list info@example.org\n",
-     .args = {{"address", ADMIN_STRING, .positional = true, .help = "only what this user shares, or has from others"},
+     .args = {{"address", ADMIN_STRING, .positional = true,
+               .help = "only shares that this user owns or is a member of"},
               AFTER},
      .rows = "shares",
      .columns = SHARE_COLUMNS},
     {.name = "share remove",
-     .summary = "End sharing a user's mailboxes",
-     .about = "Takes effect at once, also where a member has one open. Without members nobody has them any more.",
+     .summary = "Stop sharing a user's mailboxes",
+     .about = "Takes effect immediately, even if a member has one of the mailboxes open. If no members are named, all "
+              "members lose access.",
+     .manual = "guide/shared-mailboxes.md",
      .examples = "mailctl share remove info@example.org bob@example.org\nmailctl share remove info@example.org\n",
      .args = {{"address", ADMIN_STRING, REQUIRED, .help = "the user whose mailboxes are shared"},
-              {"members", ADMIN_LIST, .positional = true, .help = "users who lose them"}},
+              {"members", ADMIN_LIST, .positional = true, .help = "members who lose access"}},
      .rows = "shares",
      .columns = SHARE_COLUMNS,
-     .confirm = "Share the mailboxes of %s with nobody any more?",
+     .confirm = "Stop sharing the mailboxes of %s with all members?",
      .unasked = "members"},
     {.name = "session list",
      .looks = true,
-     .summary = "List who is connected, on all nodes",
-     .about = "Newest and oldest alike, at most 1000 of each node; name a user to see all of one.",
+     .summary = "List client sessions on all nodes",
+     .about = "Lists at most 1000 sessions per node, regardless of their age. Name a user to see all of that user's "
+              "sessions.",
      .examples = "mailctl session list\nmailctl session list ann@example.org\nmailctl session list --json\n",
-     .args = {{"who", ADMIN_STRING, .positional = true, .help = "only this user's, or the session of this id"}},
+     .args = {{"who", ADMIN_STRING, .positional = true,
+               .help = "only this user's sessions, or the session with this ID"}},
      .head = {{"total", "SESSIONS", ADMIN_NUMBER}, {"silent", "NO ANSWER FROM", ADMIN_JOINED}},
      .rows = "sessions",
      .columns = SESSION_COLUMNS},
     {.name = "session kick",
-     .summary = "End sessions, on all nodes",
-     .about = "Who knows the password comes back at once: to keep somebody out use mailctl user lock or user passwd.",
+     .summary = "Disconnect client sessions on all nodes",
+     .about = "A client that has the password can reconnect immediately. To keep it out, use `mailctl user lock` or "
+              "`mailctl user passwd`.",
      .examples = "mailctl session kick ann@example.org\nmailctl session kick 694431a2-1f\n",
-     .args = {{"who", ADMIN_STRING, REQUIRED, .help = "the user whose sessions end, or the id of one session"}},
+     .args = {{"who", ADMIN_STRING, REQUIRED, .help = "the user to disconnect, or the ID of one session"}},
      .head = {{"total", "ENDED", ADMIN_NUMBER}, {"silent", "NO ANSWER FROM", ADMIN_JOINED}},
      .rows = "sessions",
      .columns = SESSION_COLUMNS},
@@ -533,22 +571,24 @@ const struct admin_verb admin_verbs[] = {
      .summary = "List a user's mailboxes",
      .about = "",
      .examples = "mailctl mailbox list ann@example.org\n",
-     .args = {{"user", ADMIN_STRING, REQUIRED, .help = "mail address of the user"}},
+     .args = {{"user", ADMIN_STRING, REQUIRED, .help = "the user's email address"}},
      .rows = "mailboxes",
      .columns = MAILBOX_COLUMNS},
     {.name = "mailbox status",
      .looks = true,
-     .summary = "Show one mailbox",
+     .summary = "Show a mailbox's message counts, size and UIDs",
      .about = "",
      .examples = "mailctl mailbox status ann@example.org INBOX\n",
-     .args = {{"user", ADMIN_STRING, REQUIRED, .help = "mail address of the user"},
+     .args = {{"user", ADMIN_STRING, REQUIRED, .help = "the user's email address"},
               {"mailbox", ADMIN_STRING, REQUIRED, .help = "the mailbox's name"}},
      .columns = MAILBOX_COLUMNS},
     {.name = "verify",
      .looks = true,
-     .summary = "Check that all replicas are the same",
-     .about = "Every node computes its digest at one and the same log index; they must be equal. Exit code 1 if they "
-              "are\nnot or if message bodies are lost, 4 if some could not be compared.",
+     .summary = "Check that all replicas are consistent",
+     .about = "Every node computes a digest of its replica at the same log index. The digests must be equal.\n\n"
+              "The exit status is 1 if they differ or if message bodies are lost, and 4 if some replicas could not be "
+              "compared.",
+     .manual = "runbooks/corruption.md",
      .examples = "mailctl verify\n",
      .rows = "members",
      .columns = {{"name", "NODE", ADMIN_TEXT},
@@ -557,80 +597,76 @@ const struct admin_verb admin_verbs[] = {
                  {"state", "STATE", ADMIN_TEXT}}},
     {.name = "settings list",
      .looks = true,
-     .summary = "List the cluster's settings",
+     .summary = "List the cluster settings with their values and defaults",
      .about =
-         "audit.days              for how long nodes keep what operators did (mailctl audit); 0: not at all\n"
-         "clients.server          the name by which mail programs connect, as mail.example.org, or with ports that "
-         "others open:\n"
-         "                        mail.example.org imaps:993 submissions:465 https:443\n"
-         "certificates            names that the cluster gets certificates for, and terms=agreed (of the authority; "
-         "Let's Encrypt\n"
-         "                        unless directory=URL says else); maybe contact=ADDRESS. See mailctl certificate "
-         "list\n"
-         "trace.days              for how long nodes keep what became of mail (mailctl trace); 0: not at all\n"
-         "postmaster              who gets mail for postmaster where no such user or alias is; else the domain's first "
-         "user\n"
-         "check.mail              yes: SPF, DKIM and DMARC are checked for mail from other servers; no\n"
-         "check.dmarc             obey what the author's domain wishes; junk: refuse nothing; mark: results only\n"
-         "check.except            domains in From whose wishes do not count, as example.org .example.com\n"
-         "check.greylist          seconds after which mail that neither SPF nor DKIM proves is taken; 0: at once\n"
-         "check.lists             DNS block lists, whose clients are refused, as zen.spamhaus.org bl.example:junk\n"
-         "check.trusted           networks whose mail is not checked, as private 192.0.2.0/24; none\n"
-         "filter.learn            yes: the spam filter learns from what users move into Junk and out of it; no\n"
-         "filter.on_failure       when the spam filter does not answer: accept mail without it; defer: senders try "
-         "again\n"
-         "filter.stop_after       refused messages of a user within an hour, after which the user sends nothing; 0: "
+         "  audit.days             days for which each node keeps the audit log (`mailctl audit`); 0 keeps nothing and "
+         "deletes existing records\n"
+         "  certificates           up to 100 host names to get ACME certificates for, and `terms=agreed`; optionally "
+         "`directory=URL` (default: Let's Encrypt) and `contact=ADDRESS`. See `mailctl certificate list`\n"
+         "  check.dmarc            `obey`: apply the From domain's DMARC policy; `junk`: deliver to Junk instead of "
+         "rejecting; `mark`: only record the results\n"
+         "  check.except           From domains whose DMARC policy is ignored: `example.org .example.com`\n"
+         "  check.greylist         greylisting delay in seconds for mail that passes neither SPF nor DKIM; 0: off\n"
+         "  check.lists            DNS blocklists (DNSBL) whose listed clients are rejected: `zen.spamhaus.org "
+         "bl.example:junk`\n"
+         "  check.mail             `yes` or `no`: check SPF, DKIM and DMARC on inbound mail\n"
+         "  check.trusted          networks whose mail is not checked: `private 192.0.2.0/24`, or `none`\n"
+         "  clients.server         host name for mail client autoconfiguration. If a load balancer uses other ports "
+         "than the nodes, list all of them: `mail.example.org imaps:993 submissions:465 https:443`. Default: the node "
+         "that is asked, unless clients connect through a load balancer\n"
+         "  deleted.days           retention period of deleted mail (`mailctl undelete`); 0: purge immediately\n"
+         "  filter.learn           `yes` or `no`: train the spam filter on mail that users move into and out of Junk\n"
+         "  filter.on_failure      when the spam filter does not answer: `accept` mail unfiltered, or `defer` it so "
+         "that senders retry\n"
+         "  filter.stop_after      number of rejected messages within an hour that suspends a user's sending; 0: "
          "never\n"
-         "filter.users            yes: what users send is checked, and spam refused; no\n"
-         "journal.to              an address, here or elsewhere, that gets a copy of mail, with who sent it to whom\n"
-         "journal.of              whose mail that is: users and domains, as ann@example.org example.com; none: "
-         "everybody's\n"
-         "journal.required        yes: mail waits while nobody can take its copy; no: it goes on without\n"
-         "logins.domain           of users who log in without one, as \"ann\"\n"
-         "leader.prefer           nodes and zones that shall lead, the best first, as mail1 sg1\n"
-         "deleted.days            for how long deleted mail stays, and mailctl undelete brings it back; 0: it goes at "
-         "once\n"
-         "mta_sts                 testing|enforce and the hosts that MX names: how other servers know them; none\n"
-         "network.connections     what a network of other servers (a /24, or /64) may do in an hour, all nodes "
-         "together; 0: "
-         "no limit.\n"
-         "network.messages        Who wants more is told to come again later\n"
-         "network.recipients\n"
-         "network.except          networks that may do more, as 192.0.2.0/24; those in check.trusted may, too\n"
-         "password.length         characters that a new password has at least, 8 to 64\n"
-         "quota.messages          how many messages a user may have of whom mailctl user quota says nothing else; 0: "
-         "no limit\n"
-         "quota.text              what users are told instead of our words when they have little room left; its first "
-         "line is the "
-         "subject.\n"
-         "                        {percent}, {address} and {facts} stand for what is so, the last one for a line or "
-         "two\n"
-         "quota.warnings          yes: users get a mail when they have used 80 and 95 % of their quota; no\n"
-         "queue.schedule          waits after the 1st, 2nd ... attempt; the last one repeats\n"
-         "queue.lifetime          how long mail is tried before it goes back to its sender\n"
-         "queue.notice_after      after which a sender is told, once, that mail is late; 0: never\n"
-         "queue.destination_max   deliveries at once to one destination, all nodes; 0: half of each node's slots\n"
-         "queue.rate              recipients elsewhere a user may send to in an hour; 0: no limit\n"
-         "queue.sender            own: users send as their own addresses only; any\n"
-         "queue.rotate            days after which new keys are made to sign mail with, and postmaster hears what to "
-         "publish; "
-         "0:\n"
-         "                        by domain sign --rotate alone\n"
-         "queue.private           yes: DNS may name mail hosts in private networks; no\n"
-         "queue.reports           yes: domains that ask for it hear once a day how TLS with their hosts went; no\n"
-         "queue.routes            lines: DOMAIN|.DOMAIN|* host=NAME[:PORT] tls=may|none|require|verify|wrapped "
-         "user=... "
-         "password=...\n"
-         "                        source=ADDRESS rate=MESSAGES-AN-HOUR hold=yes\n"
-         "queue.sources           lines: @DOMAIN|USER@DOMAIN ADDRESS: what mail of a sender is sent from\n"
-         "queue.hosts             lines: NAME ADDRESS[:PORT][,...]: hosts known without DNS\n"
-         "queue.warmup            lines: NODE|ADDRESS DATE [FIRST]: what is new to others sends FIRST messages on that "
-         "day, "
-         "and\n"
-         "                        half as many more each day, for 30 days\n"
-         "queue.srs               a domain here: senders of mail that an alias sends on become addresses there\n"
-         "sharing.users           yes: users share mailboxes with colleagues of their domain by themselves; no\n"
-         "pop3.mark_read          yes: what a POP3 client fetched is marked as read when it quits; no",
+         "  filter.users           `yes` or `no`: filter mail that users submit, and reject spam\n"
+         "  journal.of             users and domains whose mail is journaled: `ann@example.org example.com`; unset: "
+         "all mail\n"
+         "  journal.required       `yes`: defer mail while its journal copy cannot be accepted; `no`: deliver it "
+         "without a copy\n"
+         "  journal.to             local or remote address that gets journal copies of mail, with the envelope sender "
+         "and recipients\n"
+         "  leader.prefer          nodes and zones preferred as leader, best first: `mail1 sg1`\n"
+         "  logins.domain          default domain for login names without one, such as `ann`\n"
+         "  mta_sts                MTA-STS policy (RFC 8461) for all local domains: `testing` or `enforce` followed by "
+         "the MX hosts, as in `enforce mail1.example.org mail2.example.org`; `none` withdraws it. Default: no policy\n"
+         "  network.connections    rate limit on inbound connections per network (/24 or /64) and hour, across all "
+         "nodes; the excess is temporarily rejected; 0: no limit\n"
+         "  network.except         networks exempt from the rate limits, in addition to `check.trusted`: "
+         "`192.0.2.0/24`\n"
+         "  network.messages       like `network.connections`, for messages\n"
+         "  network.recipients     like `network.connections`, for recipients\n"
+         "  password.length        minimum length of new passwords, 8 to 64 characters\n"
+         "  pop3.mark_read         `yes` or `no`: mark messages that a POP3 client fetched as read when it quits\n"
+         "  postmaster             who gets mail for postmaster in domains without such a user or alias. Default: the "
+         "domain's first user\n"
+         "  queue.destination_max  concurrent deliveries to one destination, across all nodes; 0: half of each node's "
+         "delivery slots\n"
+         "  queue.hosts            hosts that are not looked up in DNS, one per line: `NAME ADDRESS[:PORT][,...]`\n"
+         "  queue.lifetime         how long a message is retried before it bounces\n"
+         "  queue.notice_after     time until the sender gets a single delay warning; 0: never\n"
+         "  queue.private          `yes` or `no`: allow delivery to MX hosts in private networks\n"
+         "  queue.rate             rate limit on remote recipients per user and hour; 0: no limit\n"
+         "  queue.reports          `yes` or `no`: send daily TLS reports (TLS-RPT) to domains that request them\n"
+         "  queue.rotate           age in days at which DKIM keys are rotated; the postmaster gets the records to "
+         "publish; 0: only by `mailctl domain sign --rotate`\n"
+         "  queue.routes           routes and smarthosts, one per line: `DOMAIN|.DOMAIN|* host=NAME[:PORT] "
+         "tls=may|none|require|verify|wrapped user=... password=... source=ADDRESS rate=MESSAGES-PER-HOUR hold=yes`\n"
+         "  queue.schedule         retry intervals after the first, second and later attempts; the last one repeats\n"
+         "  queue.sender           `own`: users can send only from their own addresses; `any`: from any address\n"
+         "  queue.sources          source IP address by sender, one per line: `@DOMAIN|USER@DOMAIN ADDRESS`\n"
+         "  queue.srs              local domain for SRS rewriting of the senders of mail that an alias forwards\n"
+         "  queue.warmup           IP warm-up, one per line: `NODE|ADDRESS DATE [FIRST]`. The limit is FIRST messages "
+         "on that date, and grows by half each day for 30 days\n"
+         "  quota.messages         message limit for users without their own (`mailctl user quota`); 0: none\n"
+         "  quota.text             custom quota warning; its first line is the subject. Placeholders: `{percent}`, "
+         "`{address}`, and `{facts}` for a line or two about usage\n"
+         "  quota.warnings         `yes` or `no`: warn users by mail at 80% and 95% of their quota\n"
+         "  sharing.users          `yes` or `no`: let users share mailboxes within their domain themselves (IMAP ACL)\n"
+         "  trace.days             days for which each node keeps message tracking records (`mailctl trace`); 0 keeps "
+         "nothing and deletes existing records",
+     .manual = "reference/settings.md",
      .examples = "mailctl settings list\n",
      .rows = "settings",
      .columns = {{"name", "NAME", ADMIN_TEXT}, {"value", "VALUE", ADMIN_TEXT}, {"default", "DEFAULT", ADMIN_TEXT}}},
@@ -638,29 +674,37 @@ const struct admin_verb admin_verbs[] = {
      .looks = true,
      .summary = "Show one setting",
      .about = "",
+     .manual = "reference/settings.md",
      .examples = "mailctl settings get postmaster\n",
-     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the setting"}},
+     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the setting's name"}},
      .columns = {{"name", "NAME", ADMIN_TEXT}, {"value", "VALUE", ADMIN_TEXT}, {"default", "DEFAULT", ADMIN_TEXT}}},
     {.name = "settings set",
      .summary = "Change a setting on all nodes",
-     .about =
-         "An empty value removes the setting. - reads it from standard input: passwords are not for the command line.",
+     .about = "An empty value restores the default. The value `-` is read from standard input, which keeps passwords "
+              "off the command line. `mailctl settings list --help` describes all settings.",
+     .manual = "reference/settings.md",
      .examples = "mailctl settings set postmaster ann@example.org\n"
                  "mailctl settings set queue.routes - <routes\n",
-     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the setting"},
-              {"value", ADMIN_STRING, REQUIRED, .empty_ok = true, .help = "its new value"}},
+     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the setting's name"},
+              {"value", ADMIN_STRING, REQUIRED, .empty_ok = true, .help = "the new value"}},
      .done = "Set %s.\n"},
     {.name = "certificate list",
      .looks = true,
-     .summary = "List the certificates that clients see",
-     .about =
-         "First those that the cluster gets by itself, for the names in the setting certificates (see mailctl settings "
-         "list). STATE is ok;\n"
-         "waiting, until the leader has one; or failing: then WHY says what to do, and NEXT when it is tried again: "
-         "three times in the\n"
-         "first hour, later less often. Then those of this node's files, which maild.conf names: ok, ends soon, ended, "
-         "not yet good, or\n"
-         "untrusted: made by the node itself, as it has no other one.",
+     .summary = "List the TLS certificates that clients see",
+     .about = "First come the certificates that the cluster obtains through ACME (RFC 8555), for the names in the "
+              "setting `certificates`. Their STATE is one of:\n\n"
+              "  ok       the certificate has been issued\n"
+              "  waiting  the leader has not obtained it yet\n"
+              "  failing  WHY says what to do, and NEXT is the time of the next attempt: three in the first hour, then "
+              "less often\n\n"
+              "Then come this node's certificate files from `maild.conf`. Their STATE is `ok`, `ends soon` (about to "
+              "expire), `ended` (expired), `not yet good` (not yet valid), or `untrusted` (self-signed, because the "
+              "node has no other certificate).\n\n"
+              "In the setting, the first name is the default for clients without SNI. `terms=agreed` accepts the terms "
+              "of the certificate authority, and `contact=ADDRESS` is for authorities that send notices. The authority "
+              "validates each name on port 80, which any node answers through a listener with `protocol = web` and "
+              "`tls = none`.",
+     .manual = "guide/tls-certificates.md",
      .examples = "mailctl certificate list\n",
      .rows = "certificates",
      .columns = {{"name", "NAME", ADMIN_TEXT},
@@ -670,32 +714,32 @@ const struct admin_verb admin_verbs[] = {
                  {"next_ms", "NEXT", ADMIN_TIME},
                  {"why", "WHY", ADMIN_TEXT}}},
     {.name = "certificate renew",
-     .summary = "Get new certificates now",
-     .about =
-         "They come by themselves when a third of their life is left. Do it when what kept them away is mended, or "
-         "when "
-         "keys may be in\n"
-         "the wrong hands: with a node's disk or a backup, then with --new-account. Authorities make few of the same "
-         "name in a week:\n"
-         "Let's Encrypt five.",
+     .summary = "Renew ACME (Let's Encrypt) certificates now",
+     .about = "Certificates are renewed automatically when a third of their lifetime is left. Run this command after "
+              "fixing the cause of a failed renewal, or when keys may be compromised. If a node's disk or a backup is "
+              "compromised, use --new-account.\n\n"
+              "Keys are reused by default, because TLSA records may refer to them. Certificate authorities limit how "
+              "many certificates they issue for the same name: Let's Encrypt allows five a week.",
+     .manual = "guide/tls-certificates.md",
      .examples = "mailctl certificate renew\nmailctl certificate renew mail.example.org\n",
      .args = {{"names", ADMIN_LIST, .positional = true, .help = "only for these names"},
-              {"new_key", ADMIN_BOOL, .help = "with new keys: remove TLSA records of the old ones first"},
+              {"new_key", ADMIN_BOOL, .help = "generate new keys; remove the TLSA records of the old keys first"},
               {"new_account", ADMIN_BOOL,
-               .help = "with new keys and another account at the authority, so its old key is worth nothing"}},
-     .done = "The leader gets them now: mailctl certificate list shows how it goes.\n"},
+               .help = "generate new keys and a new ACME account, so that the old account key is of no use"}},
+     .done = "The leader is requesting the certificates; follow the progress with mailctl certificate list.\n"},
     {.name = "queue list",
      .looks = true,
-     .summary = "List mail that waits to leave",
-     .about =
-         "One line for each message and destination, oldest first. STATE is waiting (until NEXT), delivering (by a "
-         "node) or held. What was canceled while it is being delivered is here until that ends.",
+     .summary = "List the outbound mail queue",
+     .about = "Shows one line per message and destination, oldest first. STATE is `waiting` (until NEXT), `delivering` "
+              "(on one of the nodes) or `held`. A message that was canceled during a delivery attempt is listed until "
+              "that attempt finishes.",
+     .manual = "guide/outbound-queue.md",
      .examples = "mailctl queue list\nmailctl queue list --domain example.com --older-than 4h\n"
                  "mailctl queue list --sender ann@example.org --limit 2000 --json\n",
      .args = {QUEUE_FILTERS,
-              {"state", ADMIN_STRING, .choices = "waiting delivering held", .help = "in this state"},
-              {"limit", ADMIN_SIZE, .help = "rows shown, 100 unless told, at most 2000"},
-              {"ids", ADMIN_LIST, .help = "only these"}},
+              {"state", ADMIN_STRING, .choices = "waiting delivering held", .help = "only mail in this state"},
+              {"limit", ADMIN_SIZE, .help = "maximum number of rows (default 100, at most 2000)"},
+              {"ids", ADMIN_LIST, .help = "only these queue IDs"}},
      .rows = "queue",
      .columns = {{"id", "ID", ADMIN_NUMBER},
                  {"received_ms", "RECEIVED", ADMIN_TIME},
@@ -708,12 +752,12 @@ const struct admin_verb admin_verbs[] = {
                  {"reply", "LAST REPLY", ADMIN_TEXT}}},
     {.name = "queue show",
      .looks = true,
-     .summary = "Show one queued message and every attempt to deliver it",
-     .about =
-         "Why it is still here: when, from which node, to which host and address, with which TLS it was tried, and "
-         "what was answered.",
+     .summary = "Show a queued message and its delivery attempts",
+     .about = "Shows why the message is still queued. Each attempt has its time, the sending node, the remote host and "
+              "address, the TLS that was used, and the remote server's reply.",
+     .manual = "guide/outbound-queue.md",
      .examples = "mailctl queue show 1042\n",
-     .args = {{"id", ADMIN_STRING, REQUIRED, .help = "its id from mailctl queue list"}},
+     .args = {{"id", ADMIN_STRING, REQUIRED, .help = "a queue ID from mailctl queue list"}},
      .head = {{"id", "ID", ADMIN_NUMBER},
               {"session", "SESSION", ADMIN_TEXT},
               {"sender", "SENDER", ADMIN_TEXT},
@@ -733,8 +777,9 @@ const struct admin_verb admin_verbs[] = {
                  {"reply", "REPLY", ADMIN_TEXT}}},
     {.name = "queue stats",
      .looks = true,
-     .summary = "Show how much waits, for how long, and for whom",
-     .about = "Destinations with the most messages come first, 50 of them.",
+     .summary = "Show the queue's size and age, and its top destinations",
+     .about = "Lists the 50 destinations with the most messages, largest first.",
+     .manual = "guide/outbound-queue.md",
      .examples = "mailctl queue stats\nmailctl queue stats --json\n",
      .head = {{"messages", "MESSAGES", ADMIN_NUMBER},
               {"recipients", "RECIPIENTS", ADMIN_NUMBER},
@@ -751,61 +796,65 @@ const struct admin_verb admin_verbs[] = {
                  {"held", "HELD", ADMIN_NUMBER},
                  {"next_ms", "NEXT", ADMIN_TIME}}},
     {.name = "queue flush",
-     .summary = "Try all that waits now",
-     .about = "Or all that waits for one domain. What is held stays held.",
+     .summary = "Retry all deferred mail now",
+     .about = "With a domain, retries only the mail for that domain. Held messages stay on hold.",
+     .manual = "guide/outbound-queue.md",
      .examples = "mailctl queue flush\nmailctl queue flush example.com\n",
-     .args = {{"domain", ADMIN_STRING, .positional = true, .help = "only this destination"}},
+     .args = {{"domain", ADMIN_STRING, .positional = true, .help = "only this destination domain"}},
      .columns = QUEUE_CHANGED},
     {.name = "queue hold",
-     .summary = "Keep messages in the queue, untried",
-     .about = "Until mailctl queue release. What is being delivered at this moment ends first.",
+     .summary = "Put queued messages on hold",
+     .about = "Delivery is not attempted until `mailctl queue release`. An attempt that is in progress finishes first. "
+              "Select messages by queue ID, with the filters, or with --all.",
+     .manual = "guide/outbound-queue.md",
      .examples = "mailctl queue hold 1042 1043\nmailctl queue hold --sender ann@example.org\n",
      .args = QUEUE_CHOICE,
      .columns = QUEUE_CHANGED},
     {.name = "queue release",
-     .summary = "Undo queue hold",
-     .about = "They are tried when it is their time; mailctl queue retry does not wait for it.",
+     .summary = "Release queued messages from hold",
+     .about = "They are retried at their next scheduled time; `mailctl queue retry` retries them immediately. Select "
+              "messages by queue ID, with the filters, or with --all.",
+     .manual = "guide/outbound-queue.md",
      .examples = "mailctl queue release 1042\nmailctl queue release --all\n",
      .args = QUEUE_CHOICE,
      .columns = QUEUE_CHANGED},
     {.name = "queue retry",
-     .summary = "Try messages now instead of at their next time",
-     .about = "",
+     .summary = "Retry selected messages now",
+     .about = "Select messages by queue ID, with the filters, or with --all.",
+     .manual = "guide/outbound-queue.md",
      .examples = "mailctl queue retry 1042\nmailctl queue retry --domain example.com\n",
      .args = QUEUE_CHOICE,
      .columns = QUEUE_CHANGED},
     {.name = "queue cancel",
-     .summary = "Drop messages from the queue",
-     .about = "They are gone, and their senders are not told. What is being delivered at this moment may still arrive.",
+     .summary = "Delete messages from the queue, without a bounce",
+     .about = "The messages are permanently deleted, and their senders are not notified. A message whose delivery is "
+              "in progress may still arrive. Select messages by queue ID, with the filters, or with --all.",
+     .manual = "guide/outbound-queue.md",
      .examples =
          "mailctl queue cancel 1042\nmailctl queue cancel --sender ann@example.org --domain example.com --yes\n",
      .args = QUEUE_CHOICE,
      .columns = QUEUE_CHANGED,
-     .confirm = "Drop these messages for good?"},
+     .confirm = "Permanently delete these messages from the queue?"},
     {.name = "backup",
-     .summary = "Write a backup of everything into a folder",
-     .about = "One moment of the whole cluster: users with their passwords, domains, aliases, settings, mailboxes with "
-              "UIDs and "
-              "flags, the queue, all mail.\n"
-              "The node writes it itself, into a folder of its machine that its user may write to. A follower is best, "
-              "as the "
-              "leader has more to do.\n"
-              "A directory that maild and mailctl do not both see is refused, such as maild's private /var/tmp.\n"
-              "The next run writes only what is new. One that was interrupted goes on when it is run again. Files in "
-              "the folder "
-              "never change,\n"
-              "so restic, borg or rclone can carry it away at any time. Each run makes a point; --keep removes old "
-              "ones with what "
-              "only they needed.\n"
-              "\n"
-              "Who can read the folder can read all mail, and has the keys that sign mail and the passwords of "
-              "smarthosts: encrypt "
-              "what you carry\n"
-              "away. With --no-keys those two are left out, and have to be set anew after a restore.",
+     .summary = "Back up the whole cluster into a directory",
+     .about = "Writes a consistent snapshot of the cluster: users and their passwords, domains, aliases, settings, "
+              "mailboxes with UIDs and flags, the queue, and all mail.\n\n"
+              "maild writes the backup itself, so the directory must be on the node's machine and writable by maild's "
+              "user. A directory that maild and mailctl do not both see is refused, such as maild's private "
+              "`/var/tmp`. Prefer a follower, because the leader is busier.\n\n"
+              "Backups are incremental: later runs write only what is new, and an interrupted run resumes when it is "
+              "repeated. Each run creates a restore point. --keep removes old restore points and the data that only "
+              "they need. Files in the directory never change, so restic, borg or rclone can copy it at any time.\n\n"
+              "Anyone who can read the directory can read all mail, the DKIM keys and the smarthost passwords, so "
+              "encrypt off-site copies. With --no-keys, the DKIM keys and smarthost passwords cannot be recovered from "
+              "the backup and must be set again after a restore.\n\n"
+              "To restore a whole cluster, see `maild restore` in maild(8).",
+     .manual = "runbooks/backup-and-restore.md",
      .examples = "mailctl backup /var/lib/merlion-backup\nmailctl backup /var/lib/merlion-backup --keep 14\n",
-     .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "where to; an empty one, or that of the last backup"},
-              {"keep", ADMIN_COUNT, .help = "how many points remain, the newest ones; all unless told"},
-              {"no_keys", ADMIN_BOOL, .help = "leave out what opens the cluster's secrets"}},
+     .args = {{"folder", ADMIN_PATH, REQUIRED,
+               .help = "the backup directory: an empty one, or that of the previous backup"},
+              {"keep", ADMIN_COUNT, .help = "keep only this many of the newest restore points (default: all)"},
+              {"no_keys", ADMIN_BOOL, .help = "omit the key that decrypts the cluster's secrets"}},
      .columns = {{"point", "POINT", ADMIN_TEXT},
                  {"messages", "MESSAGES", ADMIN_NUMBER},
                  {"added", "NEW", ADMIN_NUMBER},
@@ -813,13 +862,14 @@ const struct admin_verb admin_verbs[] = {
                  {"state_bytes", "STATE", ADMIN_BYTES},
                  {"lost", "LOST", ADMIN_NUMBER},
                  {"removed", "POINTS REMOVED", ADMIN_NUMBER}},
-     .done = "Who can read %s can read all mail: encrypt what you carry away.\n"},
+     .done = "Anyone who can read %s can read all mail: encrypt off-site copies.\n"},
     {.name = "backup list",
      .looks = true,
-     .summary = "List what a backup can take you back to",
-     .about = "Each point is everything as it was at that time (UTC).",
+     .summary = "List the restore points in a backup",
+     .about = "Each restore point is the whole cluster as it was at that time (UTC).",
+     .manual = "runbooks/backup-and-restore.md",
      .examples = "mailctl backup list /var/lib/merlion-backup\n",
-     .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup's folder"}},
+     .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"}},
      .rows = "points",
      .columns = {{"point", "POINT", ADMIN_TEXT},
                  {"messages", "MESSAGES", ADMIN_NUMBER},
@@ -827,40 +877,40 @@ const struct admin_verb admin_verbs[] = {
                  {"lost", "LOST", ADMIN_NUMBER}}},
     {.name = "backup verify",
      .looks = true,
-     .summary = "Read a backup and check that it is whole",
-     .about =
-         "Exit code 1 if messages are damaged, or were already lost when the backup was made. Remove a file that is "
-         "named:\nthe next backup writes its contents again.",
+     .summary = "Check a backup for corruption",
+     .about = "The exit status is 1 if anything in the backup is corrupt, or if messages were already lost when it was "
+              "made. Delete any file that is reported as corrupt: the next backup writes its contents again.",
+     .manual = "runbooks/backup-and-restore.md",
      .examples = "mailctl backup verify /var/lib/merlion-backup\n",
-     .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup's folder"},
-              {"point", ADMIN_STRING, .help = "one from mailctl backup list; the newest unless told"}},
+     .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"},
+              {"point", ADMIN_STRING, .help = "a restore point from `mailctl backup list` (default: the newest)"}},
      .columns = {{"point", "POINT", ADMIN_TEXT},
                  {"messages", "MESSAGES", ADMIN_NUMBER},
                  {"damaged", "DAMAGED", ADMIN_NUMBER},
                  {"pack", "IN FILE", ADMIN_TEXT},
                  {"lost", "LOST BEFORE", ADMIN_NUMBER}}},
     {.name = "restore",
-     .summary = "Bring mail back from a backup: users, a mailbox or a message",
-     .about =
-         "Adds what is not there, and changes nothing that is: what is in the mailbox already stays once. A user or a "
-         "mailbox that was removed\n"
-         "is made again. The node needs space for the backup's accounts and mailboxes meanwhile (STATE in mailctl "
-         "backup "
-         "list).\n"
-         "Mail belongs to an account, not to its address. If the address now belongs to a different account, a restore "
-         "of all users\nskips it and says so, and --user is refused. --into-new-account overrides that.\n"
-         "To restore a whole cluster see maild restore in maild(8).",
+     .summary = "Restore users, a mailbox or a message from a backup",
+     .about = "Adds missing mail to the running cluster and changes nothing that exists. Messages that are already in "
+              "the mailbox are not duplicated. Removed users and mailboxes are recreated. During the restore, the node "
+              "needs free disk space for the backup's metadata (STATE in `mailctl backup list`).\n\n"
+              "--since and --until select by the time a message was saved to its mailbox, not by its date.\n\n"
+              "Mail belongs to an account, not to its address. If the address now belongs to a different account, a "
+              "restore of all users skips it and says so, and --user is refused. --into-new-account overrides that.\n\n"
+              "To restore a whole cluster, see `maild restore` in maild(8).",
+     .manual = "runbooks/backup-and-restore.md",
      .examples = "mailctl restore /var/lib/merlion-backup --user ann@example.org\n"
                  "mailctl restore /var/lib/merlion-backup --user ann@example.org --mailbox INBOX --to Restored\n"
                  "mailctl restore /var/lib/merlion-backup --user ann@example.org --message "
                  "'<20261218.4711@example.com>'\n",
-     .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup's folder"},
-              {"user", ADMIN_STRING, .help = "mail address of the user; all users unless told"},
+     .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"},
+              {"user", ADMIN_STRING, .help = "the user's email address (default: all users)"},
               {"mailbox", ADMIN_STRING, .help = "only this mailbox"},
               {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
-              SINCE_UNTIL("that were saved to their mailbox"),
-              {"to", ADMIN_STRING, .help = "the mailbox it goes into; for a whole user, one above all that come"},
-              {"point", ADMIN_STRING, .help = "one from mailctl backup list; the newest unless told"},
+              SINCE_UNTIL("messages saved to their mailbox"),
+              {"to", ADMIN_STRING,
+               .help = "restore into this mailbox; for a whole user, it becomes the parent of all restored mailboxes"},
+              {"point", ADMIN_STRING, .help = "a restore point from `mailctl backup list` (default: the newest)"},
               {"into_new_account", ADMIN_BOOL,
                .help = "restore even if the address now belongs to a different account"}},
      .columns = {{"restored", "RESTORED", ADMIN_NUMBER},
@@ -869,43 +919,37 @@ const struct admin_verb admin_verbs[] = {
                  {"lost", "NOT IN THE BACKUP", ADMIN_NUMBER},
                  {"skipped_users", "USERS SKIPPED", ADMIN_NUMBER}}},
     {.name = "import",
-     .summary = "Move mail in from another server, so that clients notice nothing",
+     .summary = "Migrate mail from Maildir, mbox or an IMAP server",
      .about =
-         "FROM is a Maildir (Dovecot's, with its UIDs and subscriptions, or a plain one), an mbox file, or "
-         "imaps://HOST[:PORT], imap://HOST[:PORT].\n"
-         "%u, %n and %d in it, and in --login, are the user's address, what is before the @, and the domain.\n"
-         "\n"
-         "UIDVALIDITY, UIDs, flags, keywords, dates, subscriptions and what POP3 clients know messages by stay as they "
-         "are, where the mailbox here\n"
-         "has had no mail yet. Run it days before the move and once more at the end, with --last, when the old server "
-         "has "
-         "stopped: each run brings what\n"
-         "is new. Flags that changed over there and mail that was deleted follow, as long as nobody has changed the "
-         "mailbox here.\n"
-         "It can be cut off at any time: the next run goes on.\n"
-         "\n"
-         "--users names a file whose first line has the names of its columns: user, and where they differ from "
-         "one "
-         "to another from, login, password;\n"
-         "and hash, with which users are added who are not here yet (mailctl user add --password-hash). Passwords that "
-         "the old server kept as\n"
-         "they are, {PLAIN}secret, are hashed then, and never stored.\n"
-         "\n"
-         "An mbox file is INBOX when it is called inbox, mbox or as the user is, or lies in /var/mail. Else it "
-         "becomes a mailbox of its name.",
+         "FROM is a Maildir (plain, or Dovecot's with its UIDs and subscriptions), an mbox file, `imaps://HOST[:PORT]` "
+         "or `imap://HOST[:PORT]`. In FROM and --login, `%u` stands for the user's address, `%n` for its local part "
+         "and `%d` for its domain. mailctl prompts for the IMAP password, or reads it with --password-stdin.\n\n"
+         "If the target mailbox has had no mail yet, UIDVALIDITY, UIDs, flags, keywords, dates, subscriptions and POP3 "
+         "UIDLs are preserved, so clients do not resynchronize.\n\n"
+         "Run the import days before the cutover, and again with --last after the old server has stopped. Each run "
+         "copies what is new. It also applies flag changes and deletions from the old server, unless the mailbox has "
+         "been changed on this cluster. You can interrupt an import at any time; the next run resumes it. The exit "
+         "status is 1 if anything was left out.\n\n"
+         "--users names a CSV file whose first line lists its columns: `user`; `from`, `login` and `password` if they "
+         "differ between users; and `hash`, to add users that do not exist yet (see `mailctl user add "
+         "--password-hash`). Plaintext passwords (`{PLAIN}secret`) are hashed and never stored.\n\n"
+         "An mbox file becomes INBOX if it is in `/var/mail`, or is named `inbox`, `mbox` or after the user. Any other "
+         "file becomes a mailbox of its own name.",
+     .manual = "guide/migration.md",
      .examples = "mailctl import /var/vmail/example.org/ann/Maildir --user ann@example.org\n"
                  "mailctl import /var/vmail/%d/%n/Maildir --users users.csv --jobs 4 --last\n"
                  "mailctl import imaps://old.example.org --users users.csv --login '%u*master' --password-stdin\n",
-     .args = {{"from", ADMIN_STRING, .positional = true, .help = "where the mail is"},
-              {"user", ADMIN_STRING, .help = "the user it is for"},
-              {"users", ADMIN_PATH, .help = "many users: a file with a line each"},
-              {"login", ADMIN_STRING, .help = "the name at the old server, for IMAP; the user's address unless told"},
-              {"uidl", ADMIN_STRING, .help = "the old server's pop3_uidl_format, if that was set"},
-              {"jobs", ADMIN_COUNT, .help = "users at once, 2 unless told, at most 8"},
-              {"last", ADMIN_BOOL, .help = "the old server has stopped: mail that it has not numbered comes, too"},
-              {"dry_run", ADMIN_BOOL, .help = "say what would come, and change nothing"},
-              {"insecure", ADMIN_BOOL, .help = "believe whatever server answers, with TLS or without"},
-              {"hash", ADMIN_PASSWORD, .inner = true, .help = "of a user who would be added"}},
+     .args = {{"from", ADMIN_STRING, .positional = true, .help = "the source: a Maildir, an mbox file or an IMAP URL"},
+              {"user", ADMIN_STRING, .help = "the user to import the mail for"},
+              {"users", ADMIN_PATH, .help = "a CSV file with one line per user"},
+              {"login", ADMIN_STRING, .help = "IMAP login name on the old server (default: the user's address)"},
+              {"uidl", ADMIN_STRING, .help = "the old server's `pop3_uidl_format`, if it was set"},
+              {"jobs", ADMIN_COUNT, .help = "number of users to import in parallel (default 2, at most 8)"},
+              {"last", ADMIN_BOOL,
+               .help = "final run, after the old server has stopped: also import mail that has no UID yet"},
+              {"dry_run", ADMIN_BOOL, .help = "show what would be imported, and change nothing"},
+              {"insecure", ADMIN_BOOL, .help = "skip certificate verification, and allow connections without TLS"},
+              {"hash", ADMIN_PASSWORD, .inner = true, .help = "the password hash of a user who would be added"}},
      .rows = "users",
      .columns = {{"user", "USER", ADMIN_TEXT},
                  {"mailboxes", "MAILBOXES", ADMIN_NUMBER},
@@ -917,18 +961,20 @@ const struct admin_verb admin_verbs[] = {
                  {"refused", "REFUSED", ADMIN_NUMBER},
                  {"error", "TROUBLE", ADMIN_TEXT}}},
     {.name = "trace",
-     .summary = "Say what became of mail: who took or refused it, where it went, who moved or deleted it",
-     .about = "Name an address, a Message-ID, or the id that a server was told (queued as …). Of several words each "
-              "must fit, "
-              "as sender and\n"
-              "recipient. Each node keeps notes of what it did itself, for as long as the setting trace.days says. All "
-              "nodes "
-              "are asked, and\n"
-              "those that do not answer are named. Times are UTC.",
+     .summary = "Track a message: delivery, rejection, bounce, deletion",
+     .about = "Message tracking shows one line per step: received or rejected, and why; SPF, DKIM and DMARC results; "
+              "delivered to which mailbox; relayed with which reply, or failed, and who was notified; read (or fetched "
+              "by POP3), moved or deleted by which session; restored by whom; and where the message is now.\n\n"
+              "Search by address, by Message-ID, or by the ID that the sending server was given (`queued as ...`). "
+              "With several terms, such as sender and recipient, all must match. This separates forged mail from mail "
+              "with the same Message-ID.\n\n"
+              "Each node records its own steps and keeps them for `trace.days` days. All nodes are queried. Those that "
+              "do not answer are named, and their steps are missing. Times are UTC.",
+     .manual = "runbooks/missing-mail.md",
      .examples = "mailctl trace ann@example.org --since 4h\nmailctl trace bob@example.com ann@example.org\n"
                  "mailctl trace '<20261222.4711@example.com>' --json\n",
-     .args = {{"what", ADMIN_LIST, REQUIRED, .help = "an address, a Message-ID or an id; at most 4"},
-              SINCE_UNTIL("that came")},
+     .args = {{"what", ADMIN_LIST, REQUIRED, .help = "up to 4 search terms: addresses, Message-IDs or IDs"},
+              SINCE_UNTIL("messages received")},
      .head = {{"silent", "NO ANSWER FROM", ADMIN_JOINED}},
      .rows = "steps",
      .columns = {{"time_ms", "TIME", ADMIN_MOMENT},
@@ -938,12 +984,14 @@ const struct admin_verb admin_verbs[] = {
                  {"address", "WHO", ADMIN_TEXT},
                  {"what", "WHAT", ADMIN_TEXT}}},
     {.name = "audit",
-     .summary = "Say who changed what with mailctl, on all nodes",
-     .about = "Also who traced mail. Each node keeps what was asked of it, for as long as the setting audit.days says. "
-              "Times are UTC.",
+     .summary = "Show the audit log of mailctl commands on all nodes",
+     .about = "Shows who made changes or traced mail with mailctl, and the outcome. WHO is the user who logged in, "
+              "even under sudo(8). Passwords are not recorded.\n\n"
+              "Each node records the commands that it received and keeps them for `audit.days` days. Times are UTC.",
+     .manual = "runbooks/missing-mail.md",
      .examples = "mailctl audit --since 7d\nmailctl audit ann@example.org\n",
-     .args = {{"what", ADMIN_LIST, .positional = true, .help = "only commands that name this; at most 4"},
-              SINCE_UNTIL("that were given")},
+     .args = {{"what", ADMIN_LIST, .positional = true, .help = "only commands that mention these terms, at most 4"},
+              SINCE_UNTIL("commands run")},
      .looks = true,
      .head = {{"silent", "NO ANSWER FROM", ADMIN_JOINED}},
      .rows = "commands",
@@ -953,38 +1001,38 @@ const struct admin_verb admin_verbs[] = {
                  {"command", "COMMAND", ADMIN_TEXT},
                  {"outcome", "OUTCOME", ADMIN_TEXT}}},
     {.name = "undelete",
-     .summary = "Bring deleted mail back",
-     .about =
-         "Each message comes back into the mailbox where it was, with its flags and date; a mailbox that was deleted "
-         "is "
-         "made again. Clients\n"
-         "see new mail. Deleted mail stays for 14 days (settings set deleted.days, user retention); old backups may "
-         "have "
-         "older mail: see\n"
-         "restore. Interrupted, or run twice, it goes on where it was.",
+     .summary = "Restore deleted mail",
+     .about = "Each message returns to its original mailbox with its flags and date, and clients see it as new mail. A "
+              "deleted mailbox is recreated.\n\n"
+              "Deleted mail is retained for 14 days by default (see the setting `deleted.days`, and `mailctl user "
+              "retention`). Backups may have older mail: see `mailctl restore`.\n\n"
+              "An interrupted or repeated run resumes where it stopped. Mail that `mailctl restore` has already "
+              "restored is not added again, and --to skips messages that the target mailbox already has.",
+     .manual = "runbooks/undelete-and-legal-hold.md",
      .examples = "mailctl undelete ann@example.org --since 2h\n"
                  "mailctl undelete ann@example.org --mailbox Projects --to Found\n"
                  "mailctl undelete ann@example.org --message '<20261218.4711@example.com>'\n",
-     .args = {{"user", ADMIN_STRING, REQUIRED, .help = "mail address of the user"},
-              {"mailbox", ADMIN_STRING, .help = "only what was in this mailbox"},
-              SINCE_UNTIL("that were deleted"),
+     .args = {{"user", ADMIN_STRING, REQUIRED, .help = "the user's email address"},
+              {"mailbox", ADMIN_STRING, .help = "only mail that was in this mailbox"},
+              SINCE_UNTIL("messages deleted"),
               {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
-              {"to", ADMIN_STRING, .help = "the mailbox it goes into; where it was unless told"},
-              {"dry_run", ADMIN_BOOL, .help = "say what would come back"}},
+              {"to", ADMIN_STRING, .help = "restore into this mailbox (default: the original mailbox)"},
+              {"dry_run", ADMIN_BOOL, .help = "show what would be restored, and change nothing"}},
      .rows = "mail",
      .columns = {{"mailbox", "MAILBOX", ADMIN_TEXT},
                  {"messages", "MESSAGES", ADMIN_NUMBER},
                  {"size", "SIZE", ADMIN_BYTES}}},
     {.name = "undelete list",
-     .summary = "List deleted mail that can be had back",
-     .about = "The last deleted first.",
+     .summary = "List deleted mail that can be restored",
+     .about = "The most recently deleted message is listed first.",
+     .manual = "runbooks/undelete-and-legal-hold.md",
      .examples =
          "mailctl undelete list ann@example.org\nmailctl undelete list ann@example.org --mailbox INBOX --since 1d\n",
-     .args = {{"user", ADMIN_STRING, REQUIRED, .help = "mail address of the user"},
-              {"mailbox", ADMIN_STRING, .help = "only what was in this mailbox"},
-              SINCE_UNTIL("that were deleted"),
+     .args = {{"user", ADMIN_STRING, REQUIRED, .help = "the user's email address"},
+              {"mailbox", ADMIN_STRING, .help = "only mail that was in this mailbox"},
+              SINCE_UNTIL("messages deleted"),
               {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
-              {"limit", ADMIN_COUNT, .help = "rows shown, 100 unless told, at most 2000"}},
+              {"limit", ADMIN_COUNT, .help = "maximum number of rows (default 100, at most 2000)"}},
      .rows = "mail",
      .columns = {{"deleted_ms", "DELETED", ADMIN_TIME},
                  {"mailbox", "MAILBOX", ADMIN_TEXT},
@@ -993,58 +1041,76 @@ const struct admin_verb admin_verbs[] = {
                  {"from", "FROM", ADMIN_TEXT},
                  {"subject", "SUBJECT", ADMIN_TEXT}}},
     {.name = "node drain",
-     .summary = "Stop serving new clients on this node",
-     .about = "Gives leadership away, lets load balancers see the node as not ready, and ends sessions as they become "
-              "idle.\n"
-              "Do it before maintenance. A restart of maild, or mailctl node undrain, ends it.",
+     .summary = "Drain this node of clients before maintenance",
+     .about = "Transfers leadership, reports the node as not ready to load balancers, and closes sessions as they "
+              "become idle. `mailctl node undrain` or a restart of maild returns the node to service.",
+     .manual = "guide/failover.md",
      .examples = "mailctl node drain\n",
      .done = "Draining: new clients go to other nodes.\n"},
     {.name = "node undrain",
-     .summary = "Undo node drain",
-     .about = "The node serves clients again, delivers mail, and may lead. Right after a drain that waits until the "
-              "sessions that\n"
-              "were told to end are over, 10 seconds at most.",
+     .summary = "Return a drained node to service",
+     .about = "The node serves clients and delivers mail again, and can become the leader. Right after a drain, it "
+              "first waits up to 10 seconds for the sessions that are being closed.",
+     .manual = "guide/failover.md",
      .examples = "mailctl node undrain\n",
      .done = "Serving clients again.\n"},
     {.name = "apply",
-     .summary = "Make domains, users, aliases and settings as a file says",
+     .summary = "Provision domains, users, aliases and settings from a file",
      .about =
-         "A line for each, in JSON; what a line does not say stays as it is, and lines that begin with # are remarks:\n"
-         "\n"
-         "  {\"domain\": \"example.org\", \"catch_all\": \"none\"}\n"
-         "  {\"user\": \"ann@example.org\", \"quota\": \"10G\", \"state\": \"active\"}\n"
-         "  {\"alias\": \"info@example.org\", \"targets\": [\"ann@example.org\", \"bob@example.com\"]}\n"
-         "  {\"setting\": \"postmaster\", \"value\": \"ann@example.org\"}\n"
-         "\n"
-         "A new user may have a \"password\", or a \"hash\" from mailctl export --hashes; else one is made and shown, "
-         "once. Users who\n"
-         "are there keep theirs. mailctl export writes such a file to begin with.\n"
-         "\n"
-         "Nothing is changed unless all lines are right, and what is done already is not done again: run it as often "
-         "as you like,\n"
-         "also when it was interrupted. What the file does not have stays, unless --prune is given.",
+         "The file has one JSON object per line. Empty lines and lines that start with # are ignored. `mailctl export` "
+         "writes such a file, and `/usr/share/merlion/accounts` is a commented example.\n\n"
+         "    {\"domain\": \"example.org\", \"catch_all\": \"none\"}\n"
+         "    {\"user\": \"ann@example.org\", \"quota\": \"10G\", \"state\": \"active\"}\n"
+         "    {\"alias\": \"info@example.org\", \"targets\": [\"ann@example.org\"]}\n"
+         "    {\"share\": \"ann@example.org\", \"members\": {\"bob@example.org\": \"all send-as\"}}\n"
+         "    {\"setting\": \"postmaster\", \"value\": \"ann@example.org\"}\n\n"
+         "Each line names one domain, user, alias, share or setting, and can have these fields. Whatever a line omits "
+         "is left unchanged.\n\n"
+         "  catch_all  domain: the address that gets mail for unknown users, or `\"none\"`\n"
+         "  quota      user: a size such as `\"10G\"`, or `\"0\"` for no limit\n"
+         "  messages   user: the message limit, or `\"default\"`\n"
+         "  state      user: `\"active\"`, `\"no-sending\"`, `\"no-login\"` (mail is still accepted) or `\"locked\"`\n"
+         "  retention  user: days for which deleted mail is retained, or `\"default\"`\n"
+         "  held       user: `true` for legal hold\n"
+         "  password   new user: the password\n"
+         "  hash       new user: a password hash from `mailctl export --hashes`\n"
+         "  targets    alias: a list of addresses, which replaces the existing one\n"
+         "  members    share: the members and their rights, which replace the existing ones: `all` or `read`, "
+         "optionally with `send-as` and `common-seen` as in `mailctl share add`\n"
+         "  value      setting: as in `mailctl settings set`\n\n"
+         "Existing users keep their passwords. A new user without a password or hash gets a generated password, which "
+         "is shown only once. --passwords instead appends `ADDRESS PASSWORD` lines to a file that only its owner can "
+         "read. Passwords are written before the users are created, so none is lost; if a user appears there twice, "
+         "the last line is the valid one.\n\n"
+         "All lines are validated before anything is changed. Errors are reported by file and line, with exit status "
+         "2. The command is idempotent: you can repeat it at any time, and an interrupted run then resumes.\n\n"
+         "Whatever is not in the file is kept, unless --prune or --prune-users is given. Both ask for confirmation, "
+         "unless --yes is given.",
+     .manual = "guide/users-and-quotas.md",
      .examples = "mailctl apply accounts --dry-run\nmailctl apply accounts --passwords new-passwords\n"
                  "mailctl apply accounts --prune\n"
                  "jq -Rc 'split(\",\") | {user: .[0], quota: .[1]}' users.csv | mailctl apply -\n",
-     .args = {{"file", ADMIN_STRING, REQUIRED, .help = "what shall be; -: standard input"},
+     .args = {{"file", ADMIN_STRING, REQUIRED, .help = "the accounts file, or - for standard input"},
               {"dry_run", ADMIN_BOOL, .help = "show what would change, and change nothing"},
-              {"prune", ADMIN_BOOL, .help = "remove aliases and domains that are not in it"},
-              {"prune_users", ADMIN_COUNT, .help = "and users with all their mail, so many at most"},
-              {"passwords", ADMIN_STRING, .help = "a file that passwords which are made are added to"},
+              {"prune", ADMIN_BOOL, .help = "remove aliases, domains and shares that are not in the file"},
+              {"prune_users", ADMIN_COUNT,
+               .help = "also remove users that are not in the file, with all their mail; nothing is changed if there "
+                       "are more than this many"},
+              {"passwords", ADMIN_STRING, .help = "append generated passwords to this file"},
               {"step", ADMIN_STRING, .inner = true, .required = true, .choices = "text plan lines passwords run",
-               .help = "what is asked"},
-              {"text", ADMIN_PASSWORD, .inner = true, .empty_ok = true, .help = "a piece of the file"}},
+               .help = "the step to perform"},
+              {"text", ADMIN_PASSWORD, .inner = true, .empty_ok = true, .help = "a chunk of the file"}},
      .done = ""},
     {.name = "export",
      .looks = true,
-     .summary = "Write domains, users, aliases and settings as a file for mailctl apply",
-     .about =
-         "Everything that mailctl apply knows, as it is now. With --hashes another cluster takes the users with "
-         "their passwords:\n"
-         "keep that file as you keep passwords. Smarthosts' passwords stay sealed, and only this cluster opens them.",
+     .summary = "Export domains, users, aliases and settings for apply",
+     .about = "Writes the current state of everything that `mailctl apply` manages to standard output.\n\n"
+              "With --hashes, another cluster can import the users with their passwords; protect that file like a "
+              "password file. Smarthost passwords stay encrypted, and only this cluster can decrypt them.",
+     .manual = "guide/users-and-quotas.md",
      .examples = "mailctl export >accounts\nmailctl export --hashes >accounts\n",
-     .args = {{"hashes", ADMIN_BOOL, .help = "with the hashes of passwords"},
-              {"more", ADMIN_BOOL, .inner = true, .help = "the next piece"}},
+     .args = {{"hashes", ADMIN_BOOL, .help = "include password hashes"},
+              {"more", ADMIN_BOOL, .inner = true, .help = "request the next chunk"}},
      .done = ""},
 };
 const size_t admin_verb_n = sizeof(admin_verbs) / sizeof(admin_verbs[0]);

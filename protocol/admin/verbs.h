@@ -177,9 +177,13 @@ struct admin_column {
 
 enum { ADMIN_ARGS_MAX = 12, ADMIN_COLUMNS_MAX = 12 };
 struct admin_verb {
-    const char *name;     /* one or two words */
-    const char *summary;  /* one line */
-    const char *about;    /* paragraphs for --help */
+    const char *name;    /* one or two words */
+    const char *summary; /* one line */
+    /* Blocks for --help and the generated reference (dev/reference), separated by empty lines. mailctl wraps long lines.
+     * A block is a paragraph on one line, a list of "  TERM  text" lines, or literal lines indented by four spaces.
+     * Backticks mark commands and literal values. */
+    const char *about;
+    const char *manual;   /* related page, relative to docs/; may be NULL */
     const char *examples; /* lines, each a command without leading spaces */
     struct admin_arg args[ADMIN_ARGS_MAX];
     struct admin_column head[ADMIN_COLUMNS_MAX]; /* members of data that are shown above the rows */

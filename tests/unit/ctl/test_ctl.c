@@ -140,18 +140,18 @@ static void command_lines(void **state)
         {"backup verify /b --point x", "backup verify", "{\"folder\":\"/b\",\"point\":\"x\"}"},
         {"undelete a@b --since 2h --dry-run", "undelete", "{\"dry_run\":true,\"since\":\"2h\",\"user\":\"a@b\"}"},
         {"undelete list a@b --limit 5", "undelete list", "{\"limit\":5,\"user\":\"a@b\"}"},
-        {"backup /b --keep few", NULL, "KEEP: few is no number"},
-        {"leader transfer --to n2 n3", NULL, "one argument too many: n3"},
+        {"backup /b --keep few", NULL, "KEEP: few is not a number"},
+        {"leader transfer --to n2 n3", NULL, "unexpected argument: n3"},
         {"user lock -- -x@y", "user lock", "{\"address\":\"-x@y\"}"},
-        {"user lock a b", NULL, "one argument too many: b"},
-        {"user add a --quota", NULL, "--quota wants a value"},
-        {"user add a --quota x", NULL, "QUOTA: x is no size; give octets, or 500M, 10G"},
+        {"user lock a b", NULL, "unexpected argument: b"},
+        {"user add a --quota", NULL, "--quota requires a value"},
+        {"user add a --quota x", NULL, "QUOTA: x is not a size; use bytes, or a unit as in 500M or 10G"},
         {"user add a --password x", NULL, "unknown option --password"},
         {"user lock a --force", NULL, "unknown option --force"},
         {"member remove n --force=1", NULL, "--force takes no value"},
         {"status --json=1", NULL, "unknown option --json"},
-        {"status --timeout 0", NULL, "--timeout wants seconds, at most 86400"},
-        {"status --socket", NULL, "--socket wants a value"},
+        {"status --timeout 0", NULL, "--timeout requires a number of seconds from 1 to 86400"},
+        {"status --socket", NULL, "--socket requires a value"},
     };
 
     (void)state;
@@ -192,10 +192,10 @@ static void checks(void **state)
         const char *line, *error;
     } cases[] = {
         {"user add a@b", NULL}, /* the password is asked for later */
-        {"user add", "ADDRESS is missing: mail address of the user"},
-        {"user list --wait", "user list has nothing to --wait for"},
-        {"user list --watch", "--watch goes with status only"},
-        {"member add n", "ADDRESS is missing: its peer address, HOST:PORT, reachable from the other nodes"},
+        {"user add", "ADDRESS is missing: the user's email address"},
+        {"user list --wait", "user list does not support --wait"},
+        {"user list --watch", "--watch is only valid with status"},
+        {"member add n", "ADDRESS is missing: the new node's peer address, HOST:PORT, reachable from the other nodes"},
     };
 
     (void)state;
@@ -229,6 +229,59 @@ static void helps(void **state)
         help_verb(&admin_verbs[i], &out);
     help_all(&out);
     buf_close(&out);
+}
+
+static void wraps_help(void **state)
+{
+#define WORD "abcdefghijklmnopqrstuvwxyz"
+    static const struct {
+        const char *text, *wrapped;
+    } cases[] = {
+        {"", ""},
+        {"one\n\ntwo", "one\n\ntwo\n"},
+        {WORD " " WORD " " WORD " x", WORD " " WORD " " WORD "\nx\n"}, /* exactly 80 columns fit */
+        {WORD " " WORD " " WORD "x", WORD " " WORD "\n" WORD "x\n"},
+        {WORD WORD WORD WORD " x", WORD WORD WORD WORD "\nx\n"},
+        {"  -a B   " WORD " " WORD " " WORD "\n  C  d\n", "  -a B   " WORD " " WORD "\n         " WORD "\n  C  d\n"},
+        {"    " WORD "  " WORD " " WORD, "    " WORD "  " WORD " " WORD "\n"},
+    };
+#undef WORD
+    struct buf out = {0};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        help_wrap(slice_str(cases[i].text), &out);
+        expect(&out, cases[i].wrapped);
+    }
+}
+
+static bool help_has(const char *verb, const char *text)
+{
+    struct buf out = {0};
+
+    if (verb)
+        help_verb(admin_verb_find(verb), &out);
+    else
+        help_all(&out);
+    buf_append_byte(&out, '\0');
+    bool found = strstr((const char *)buf_slice(&out).p, text) != NULL;
+    buf_close(&out);
+    return found;
+}
+
+static void help_contents(void **state)
+{
+    static const char *const terms[] = {"failover", "quorum", "legal hold", "rollback", "DKIM", "bounce", "quota"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(terms) / sizeof(terms[0]); i++)
+        if (!help_has(NULL, terms[i]))
+            fail_msg("mailctl --help does not mention %s", terms[i]);
+    assert_true(help_has("domain sign", "\nSee also: /usr/share/doc/merlion/guide/dkim.md\n"));
+    assert_true(help_has("status", "\nArguments:\n  --watch "));
+    assert_true(help_has("cluster join", "\n  token "));
+    assert_false(help_has("cluster join", "--token"));   /* secrets are never options */
+    assert_false(help_has("domain list", "Arguments:")); /* its only argument is internal */
 }
 
 static void completes(void **state)
@@ -314,8 +367,10 @@ static void waits(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(tables), cmocka_unit_test(sizes), cmocka_unit_test(command_lines), cmocka_unit_test(paths),
-        cmocka_unit_test(checks), cmocka_unit_test(helps), cmocka_unit_test(completes),     cmocka_unit_test(waits),
+        cmocka_unit_test(tables),        cmocka_unit_test(sizes),  cmocka_unit_test(command_lines),
+        cmocka_unit_test(paths),         cmocka_unit_test(checks), cmocka_unit_test(helps),
+        cmocka_unit_test(completes),     cmocka_unit_test(waits),  cmocka_unit_test(wraps_help),
+        cmocka_unit_test(help_contents),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

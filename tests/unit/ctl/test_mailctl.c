@@ -210,7 +210,7 @@ static void exit_codes(void **state)
         {"status", "{\"ok\":true,\"data\":{\"leader\":null,\"members\":[]}}\n", 4,
          "Cluster -, term 0, commit 0, no leader", ""},
         {"member list", "{\"ok\":true,\"data\":{\"leader\":null,\"members\":[]}}\n", 0, "NODE", ""},
-        {"status", "rubbish\n", 1, "", "mailctl: status: the answer makes no sense"},
+        {"status", "rubbish\n", 1, "", "mailctl: status: malformed response"},
         {"status", NULL, 4, "", "mailctl: status: maild closed the connection"},
         {"status", "{\"ok\":true", 4, "", "mailctl: status: maild closed the connection"},
         {"user remove a@b --yes", "{\"ok\":true,\"data\":{}}\n", 0, "Removed user a@b.\n", ""},
@@ -240,28 +240,29 @@ static void usage_errors(void **state)
         int code;
         const char *err;
     } cases[] = {
-        {"", 2, "mailctl: runs a Merlion"},
+        {"", 2, "mailctl: administer a Merlion"},
         {"fly", 2, "mailctl: no such command: fly\n"},
-        {"user", 2, "mailctl: user is followed by what to do\nCommands of user:\n"},
+        {"user", 2, "mailctl: user requires a subcommand\nSubcommands of user:\n"},
         {"user fly", 2, "mailctl: no such command: user fly\n"},
         {"user add", 2,
-         "mailctl: user add: ADDRESS is missing: mail address of the user\nUsage: mailctl user add ADDRESS"},
-        {"member role n king", 2, "mailctl: member role: role: one of: voter standby spare\n"},
-        {"user add a@b", 2, "mailctl: user add: no terminal to ask for the password: use --password-stdin\n"},
+         "mailctl: user add: ADDRESS is missing: the user's email address\nUsage: mailctl user add ADDRESS"},
+        {"member role n king", 2, "mailctl: member role: role: must be one of: voter standby spare\n"},
+        {"user add a@b", 2, "mailctl: user add: no terminal to prompt for the password: use --password-stdin\n"},
         {"user add a@b --password-stdin", 2, "mailctl: user add: the password is empty"},
-        {"user remove a@b", 2, "mailctl: user remove: Remove a@b with all mail? No terminal to ask on: say --yes\n"},
+        {"user remove a@b", 2,
+         "mailctl: user remove: Remove a@b and all their mail? No terminal for confirmation: use --yes\n"},
         {"user list --frob", 2, "mailctl: user list: unknown option --frob\n"},
         {"user list --frob --json", 2, "{\"ok\":false,\"code\":\"invalid\",\"error\":\"unknown option --frob\""},
         {"status", 4, "mailctl: status: /nonexistent/sock: No such file or directory: is maild running?"},
         {"import /nonexistent/mbox --user a@b", 4, "mailctl: import: /nonexistent/sock: No such file or directory"},
-        {"import x --user a@b --jobs 9", 2, "mailctl: import: --jobs: 8 users at once at most\n"},
+        {"import x --user a@b --jobs 9", 2, "mailctl: import: --jobs: at most 8 users can be imported in parallel\n"},
         {"help user add", 0, ""},
         {"user add --help", 0, ""},
         {"user --help", 0, ""},
         {"--help", 0, ""},
         {"--version", 0, ""},
         {"settings set deleted.days 3", 2,
-         "mailctl: settings set: Mail that was deleted more than 3 days ago goes now, for good. Do it?"},
+         "mailctl: settings set: Mail that was deleted more than 3 days ago will be permanently purged now. Continue?"},
         {"fly --help", 2, "mailctl: no such command: fly\n"},
     };
     struct run *r = malloc(sizeof(*r));
@@ -340,23 +341,24 @@ static void applies_not(void **state)
         const char *out, *err;
     } cases[] = {
         {"apply -", "{\"changes\":0,\"wrong\":1,\"passwords\":false,\"question\":null}", "-:1: no\\n", 2, "",
-         "-:1: no\nmailctl: apply: 1 line is wrong: nothing is changed\n"},
+         "-:1: no\nmailctl: apply: 1 line is invalid: nothing was changed\n"},
         {"apply - --json", "{\"changes\":0,\"wrong\":2,\"passwords\":false,\"question\":null}", "-:1: no\\n-:3: nor\\n",
          2, "",
-         "{\"ok\":false,\"code\":\"invalid\",\"error\":\"2 lines are wrong: nothing is changed\","
+         "{\"ok\":false,\"code\":\"invalid\",\"error\":\"2 lines are invalid: nothing was changed\","
          "\"lines\":[\"-:1: no\",\"-:3: nor\"]}\n"},
         {"apply - --dry-run", "{\"changes\":1,\"wrong\":0,\"passwords\":true,\"question\":\"Remove 1 user?\"}",
          "- user a@b\\n", 0, "- user a@b\n1 change to make.\n", ""},
         {"apply - --prune-users 1", "{\"changes\":1,\"wrong\":0,\"passwords\":false,\"question\":\"Remove 1 user?\"}",
-         "- user a@b\\n", 2, "- user a@b\n", "mailctl: apply: Remove 1 user? No terminal to ask on: say --yes\n"},
+         "- user a@b\\n", 2, "- user a@b\n",
+         "mailctl: apply: Remove 1 user? No terminal for confirmation: use --yes\n"},
         {"apply - --json", "{\"changes\":1,\"wrong\":0,\"passwords\":true,\"question\":null}", "+ user a@b\\n", 2, "",
-         "{\"ok\":false,\"code\":\"invalid\",\"error\":\"with --json new passwords need a file: --passwords "
+         "{\"ok\":false,\"code\":\"invalid\",\"error\":\"with --json, generated passwords require --passwords "
          "FILE\"}\n"},
         {"apply - --passwords /nonexistent/x", "{\"changes\":1,\"wrong\":0,\"passwords\":true,\"question\":null}",
          "+ user a@b\\n", 1, "+ user a@b\n",
-         "mailctl: apply: /nonexistent/x: No such file or directory\nNothing is changed.\n"},
+         "mailctl: apply: /nonexistent/x: No such file or directory\nNothing was changed.\n"},
         {"apply -", "{\"changes\":0,\"wrong\":0,\"passwords\":false,\"question\":null}", "", 0,
-         "Nothing to change: all is as the file says.\n", ""},
+         "Nothing to change: the cluster already matches the file.\n", ""},
     };
     struct run *r = malloc(sizeof(*r));
     char plan[300], lines[300];
@@ -429,11 +431,12 @@ static void prompts(void **state)
 {
     static const char *add[] = {"mailctl", "user", "add", "a@b", NULL};
     static const char *removal[] = {"mailctl", "user", "remove", "a@b", NULL};
-    static const char *const same[][2] = {{"Password: ", "pass word\n"}, {"Once more: ", "pass word\n"}, {NULL, NULL}};
+    static const char *const same[][2] = {
+        {"Password: ", "pass word\n"}, {"Retype password: ", "pass word\n"}, {NULL, NULL}};
     static const char *const differ[][2] = {
-        {"Password: ", "pass word\n"}, {"Once more: ", "pass wort\n"}, {NULL, NULL}};
-    static const char *const yes[][2] = {{"Remove a@b with all mail? [y/N] ", "y\n"}, {NULL, NULL}};
-    static const char *const no[][2] = {{"Remove a@b with all mail? [y/N] ", "\n"}, {NULL, NULL}};
+        {"Password: ", "pass word\n"}, {"Retype password: ", "pass wort\n"}, {NULL, NULL}};
+    static const char *const yes[][2] = {{"Remove a@b and all their mail? [y/N] ", "y\n"}, {NULL, NULL}};
+    static const char *const no[][2] = {{"Remove a@b and all their mail? [y/N] ", "\n"}, {NULL, NULL}};
     struct server s = {.answers = {"{\"ok\":true,\"data\":{}}\n", "{\"ok\":true,\"data\":{}}\n"}, .connections = 2};
     char said[5000];
 
