@@ -306,7 +306,7 @@ def run(t):
     by_imap = (f"imap://127.0.0.1:{dovecot.port['imap']}", "--users", others, "--login", "%u*master", "--password-stdin")
     planned = imported(node, *maildirs, "--dry-run")
     r = node.ctl("import", f"{dovecot.dir}/nowhere/%u/Maildir", "--users", table, ok=False)
-    check(r.returncode != 0 and "no such folder" in r.stdout + r.stderr, f"{r.stdout}{r.stderr}")
+    check(r.returncode != 0 and "no such file or directory" in r.stdout + r.stderr, f"{r.stdout}{r.stderr}")
     check(half[0] not in node.ctl("user", "list").stdout, "a dry run, or one with a wrong path, changed something")
     first = imported(node, *maildirs)
     check(first["messages"] == planned["messages"] and not first["refused"], f"planned {planned}, done {first}")
