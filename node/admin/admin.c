@@ -1,127 +1,13 @@
 #include "node/admin/admin.h"
 
 #include "base/clock.h"
-#include "base/list.h"
+#include "node/admin/transport.h"
 #include "node/runtime/address.h"
 #include "store/command.pb-c.h"
 
 #include <ctype.h>
-#include <fcntl.h>
-#include <pwd.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-enum { CONNECTIONS_MAX = 64 };
-
-struct admin {
-    struct admin_host host;
-    uv_pipe_t pipe;
-    struct list connections;
-    unsigned connection_n;
-    char path[108];
-    bool closing;
-};
-
-struct admin_connection {
-    struct list item;
-    struct admin *admin;
-    uv_pipe_t pipe;
-    struct buf in;
-    struct admin_call *call; /* under way: requests are answered in order */
-    void *kept;              /* admin_keep */
-    void (*kept_free)(void *kept);
-    char chunk[4096];
-};
-
-static void connection_next(struct admin_connection *c);
-
-/* ---- connections ---- */
-
-static void connection_freed(uv_handle_t *h)
-{
-    struct admin_connection *c = h->data;
-    if (c->kept)
-        c->kept_free(c->kept);
-    buf_close(&c->in);
-    mem_free(c);
-}
-
-static void connection_close(struct admin_connection *c)
-{
-    if (uv_is_closing((uv_handle_t *)&c->pipe))
-        return;
-    if (c->call)
-        c->call->connection = NULL;
-    list_remove(&c->item);
-    c->admin->connection_n--;
-    uv_close((uv_handle_t *)&c->pipe, connection_freed);
-}
-
-struct write_request {
-    uv_write_t uv;
-    struct buf line;
-};
-
-static void write_done(uv_write_t *w, int status)
-{
-    struct write_request *r = container_of(w, struct write_request, uv);
-    (void)status; /* a reader that is gone shows up in read */
-    buf_close(&r->line);
-    mem_free(r);
-}
-
-/* Takes over the line. */
-static void connection_write(struct admin_connection *c, struct buf *line)
-{
-    struct write_request *r = mem_zalloc(sizeof *r);
-    r->line = *line;
-    struct slice s = buf_slice(&r->line);
-    uv_buf_t out = uv_buf_init((char *)s.p, (unsigned)s.n);
-    if (uv_write(&r->uv, (uv_stream_t *)&c->pipe, &out, 1, write_done))
-        write_done(&r->uv, 0);
-}
-
-static void connection_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *out)
-{
-    struct admin_connection *c = h->data;
-    (void)suggested;
-    *out = uv_buf_init(c->chunk, sizeof c->chunk);
-}
-
-static void connection_read(uv_stream_t *s, ssize_t n, const uv_buf_t *in)
-{
-    struct admin_connection *c = s->data;
-    (void)in;
-    if (n < 0) {
-        connection_close(c);
-        return;
-    }
-    buf_append(&c->in, c->chunk, (size_t)n);
-    mem_wipe(c->chunk, (size_t)n); /* passwords pass through */
-    if (buf_len(&c->in) > ADMIN_LINE_MAX + sizeof c->chunk)
-        connection_close(c);
-    else if (!c->call)
-        connection_next(c);
-}
-
-static void accepted(uv_stream_t *server, int status)
-{
-    struct admin *a = server->data;
-    if (status || a->closing)
-        return;
-    struct admin_connection *c = mem_zalloc(sizeof *c);
-    c->admin = a;
-    uv_pipe_init(server->loop, &c->pipe, 0);
-    c->pipe.data = c;
-    list_append(&a->connections, &c->item);
-    a->connection_n++;
-    if (uv_accept(server, (uv_stream_t *)&c->pipe) || a->connection_n > CONNECTIONS_MAX ||
-        uv_read_start((uv_stream_t *)&c->pipe, connection_alloc, connection_read))
-        connection_close(c);
-}
 
 /* ---- calls ---- */
 
@@ -139,6 +25,12 @@ static admin_handler *handler_find(const char *verb)
     return NULL;
 }
 
+void admin_handlers_check(void)
+{
+    for (size_t i = 0; i < admin_verb_n; i++)
+        ENSURE(handler_find(admin_verbs[i].name) != NULL);
+}
+
 static void call_free(struct admin_call *c)
 {
     admin_request_close(&c->request);
@@ -147,58 +39,45 @@ static void call_free(struct admin_call *c)
     mem_free(c);
 }
 
-static void call_end(struct admin_call *c, struct buf *line)
+/* Makes the call's client idle and returns it; NULL if it has disconnected. */
+static struct admin_client *call_detach(struct admin_call *c)
 {
-    struct admin_connection *connection = c->connection;
-    call_free(c);
-    if (!connection) {
-        buf_close(line);
-        return;
-    }
-    connection->call = NULL;
-    connection_write(connection, line);
-    connection_next(connection);
+    struct admin_client *client = c->client;
+    if (client)
+        client->call = NULL;
+    c->client = NULL;
+    return client;
 }
 
 int admin_take(struct admin_call *c, struct buf *read_r)
 {
-    struct admin_connection *connection = c->connection;
-    uv_os_fd_t theirs;
-    int fd = -1;
     *read_r = (struct buf){0};
-    admin_audit(c, NULL);
-    call_free(c);
-    if (!connection)
+    if (c->client && !c->client->transport->take_stream) {
+        admin_fail(c, ERR_INVALID, "use mailctl", "%s is not available through this interface", c->request.verb->name);
         return -1;
-    if (uv_fileno((uv_handle_t *)&connection->pipe, &theirs) == 0)
-        fd = fcntl(theirs, F_DUPFD_CLOEXEC, 0);
-    *read_r = connection->in;
-    connection->in = (struct buf){0};
-    connection->call = NULL;
-    connection_close(connection);
-    if (fd >= 0)
-        fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) & ~O_NONBLOCK); /* the loop has let go of it */
-    return fd;
+    }
+    admin_audit(c, NULL);
+    struct admin_client *client = call_detach(c);
+    call_free(c);
+    return client ? client->transport->take_stream(client, read_r) : -1;
 }
 
 void admin_ok(struct admin_call *c, json_t *data)
 {
     admin_audit(c, NULL);
-    struct buf line = {0};
-    admin_ok_write(data, &line);
+    struct admin_client *client = call_detach(c);
+    if (client)
+        client->transport->ok(client, data);
     json_decref(data);
-    call_end(c, &line);
+    call_free(c);
 }
 
 bool admin_progress(struct admin_call *c, json_t *progress)
 {
-    struct buf line = {0};
-    admin_progress_write(progress, &line);
-    if (c->connection)
-        connection_write(c->connection, &line);
-    else
-        buf_close(&line);
-    return c->connection != NULL;
+    if (c->client)
+        c->client->transport->progress(c->client, progress);
+    json_decref(progress);
+    return c->client != NULL;
 }
 
 void admin_fail(struct admin_call *c, int code, const char *hint, const char *format, ...)
@@ -208,40 +87,43 @@ void admin_fail(struct admin_call *c, int code, const char *hint, const char *fo
     va_start(ap, format);
     vsnprintf(text, sizeof text, format, ap);
     va_end(ap);
-    struct buf line = {0};
-    admin_error_write(code, text, hint, &line);
     admin_audit(c, text);
     log_event(LOG_INFO, "admin refused", LOG_S("verb", c->request.verb->name), LOG_E("code", code),
               LOG_S("error", text));
-    call_end(c, &line);
+    struct admin_client *client = call_detach(c);
+    if (client)
+        client->transport->error(client, code, text, hint);
+    call_free(c);
 }
 
 void admin_keep(struct admin_call *c, void *kept, void (*free)(void *kept))
 {
     void *old = admin_kept_take(c);
     if (old)
-        c->connection->kept_free(old);
-    if (!c->connection) {
+        c->client->kept_free(old);
+    if (!c->client) {
         free(kept);
         return;
     }
-    c->connection->kept = kept;
-    c->connection->kept_free = free;
+    c->client->kept = kept;
+    c->client->kept_free = free;
 }
 
 void *admin_kept_take(struct admin_call *c)
 {
-    void *kept = c->connection ? c->connection->kept : NULL;
+    void *kept = c->client ? c->client->kept : NULL;
     if (kept)
-        c->connection->kept = NULL;
+        c->client->kept = NULL;
     return kept;
 }
 
-static void connection_refuse(struct admin_connection *c, int code, const char *text)
+void admin_client_close(struct admin_client *client)
 {
-    struct buf line = {0};
-    admin_error_write(code, text, "see: mailctl --help", &line);
-    connection_write(c, &line);
+    if (client->call)
+        call_detach(client->call);
+    if (client->kept)
+        client->kept_free(client->kept);
+    client->kept = NULL;
 }
 
 json_t *admin_text(struct slice s)
@@ -302,52 +184,27 @@ static void args_ascii(const struct admin_request *r)
     }
 }
 
-/* The socket is for root and the node's own user, so no directory elsewhere is asked for a name. */
-static void user_name(const struct admin_connection *c, char *out, size_t n)
+void admin_run(const struct admin_host *host, struct admin_client *client, const char *actor,
+               struct admin_request *request)
 {
-    struct ucred peer;
-    socklen_t size = sizeof peer;
-    struct passwd entry, *found = NULL;
-    char text[1024];
-    uv_os_fd_t fd;
-    if (uv_fileno((const uv_handle_t *)&c->pipe, &fd) || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size))
+    admin_handler *run = handler_find(request->verb->name);
+    struct err_detail detail = {0};
+    ENSURE(run && !client->call);
+    int r = admin_args_check(request->verb, request->args, &detail);
+    if (r) {
+        admin_request_close(request);
+        client->transport->error(client, r, detail.text, ADMIN_USAGE_HINT);
         return;
-    if (getpwuid_r(peer.uid, &entry, text, sizeof text, &found) == 0 && found)
-        snprintf(out, n, "%s", found->pw_name);
-    else
-        snprintf(out, n, "%u", peer.uid);
-}
-
-static void connection_next(struct admin_connection *c)
-{
-    while (!c->call && !uv_is_closing((uv_handle_t *)&c->pipe)) {
-        int64_t n = admin_line_find(buf_slice(&c->in));
-        if (n == 0)
-            return;
-        if (n < 0) {
-            connection_close(c);
-            return;
-        }
-        struct admin_call *call = mem_zalloc(sizeof *call);
-        struct err_detail detail = {0};
-        int r = admin_request_parse(slice_first(buf_slice(&c->in), (size_t)n), &call->request, &detail);
-        mem_wipe((void *)buf_slice(&c->in).p, (size_t)n);
-        buf_consume(&c->in, (size_t)n);
-        admin_handler *run = r ? NULL : handler_find(call->request.verb->name);
-        if (!run) {
-            if (r == 0)
-                admin_request_close(&call->request);
-            mem_free(call);
-            connection_refuse(c, r ? r : ERR_NOTFOUND, r ? detail.text : "this node does not know that verb");
-            continue;
-        }
-        args_ascii(&call->request);
-        user_name(c, call->user, sizeof call->user);
-        call->host = &c->admin->host;
-        call->connection = c;
-        c->call = call;
-        run(call);
     }
+    struct admin_call *call = mem_zalloc(sizeof *call);
+    call->request = *request;
+    *request = (struct admin_request){0};
+    args_ascii(&call->request);
+    snprintf(call->user, sizeof call->user, "%s", actor);
+    call->host = host;
+    call->client = client;
+    client->call = call;
+    run(call);
 }
 
 /* ---- what handlers go through ---- */
@@ -492,48 +349,4 @@ void admin_propose(struct admin_call *c, const admin_command *command, const cha
     p->propose.home = &c->host->loop->queue;
     p->propose.command = slice_make(c->command, n);
     replication_propose(c->host->services->replication, &p->propose);
-}
-
-/* ---- the socket ---- */
-
-int admin_listen(const struct admin_host *h, const char *path, struct admin **a_r, struct err_detail *e)
-{
-    for (size_t i = 0; i < admin_verb_n; i++)
-        ENSURE(handler_find(admin_verbs[i].name) != NULL);
-    struct admin *a = mem_zalloc(sizeof *a);
-    a->host = *h;
-    list_init(&a->connections);
-    if (strlen(path) >= sizeof a->path) {
-        mem_free(a);
-        return err_set(e, ERR_TOOBIG, "admin socket path %s is longer than %zu characters", path, sizeof a->path - 1);
-    }
-    snprintf(a->path, sizeof a->path, "%s", path);
-    uv_pipe_init(&h->loop->uv, &a->pipe, 0);
-    a->pipe.data = a;
-    unlink(path); /* only one maild may use a data folder (its lock says so), so a socket left there is stale */
-    mode_t old = umask(0177);
-    int r = uv_pipe_bind(&a->pipe, path);
-    umask(old);
-    if (r == 0)
-        r = uv_listen((uv_stream_t *)&a->pipe, 16, accepted);
-    *a_r = a;
-    return r ? err_set(e, ERR_IO, "admin socket %s: %s", path, uv_strerror(r)) : 0;
-}
-
-static void admin_freed(uv_handle_t *h)
-{
-    mem_free(h->data);
-}
-
-void admin_close(struct admin **ap)
-{
-    struct admin *a = *ap;
-    *ap = NULL;
-    if (!a)
-        return;
-    a->closing = true;
-    LIST_EACH(item, tmp, &a->connections)
-        connection_close(container_of(item, struct admin_connection, item));
-    unlink(a->path);
-    uv_close((uv_handle_t *)&a->pipe, admin_freed);
 }

@@ -1,4 +1,5 @@
-/* The admin socket: mailctl's requests (protocol/admin/verbs.h), each handled by one function of a table. Main loop. */
+/* Administrative operations (protocol/admin/verbs.h), each handled by one function of a table. Requests and results travel
+ * through a transport (transport.h). Main loop. */
 #ifndef NODE_ADMIN_ADMIN_H
 #define NODE_ADMIN_ADMIN_H
 
@@ -12,7 +13,7 @@
 #include "node/cluster/sessions.h"
 #include "protocol/admin/codec.h"
 
-/* What the admin socket needs of the node, and may ask it to do. Main thread. */
+/* What the operations need of the node, and may ask it to do. Main thread. */
 struct admin_host {
     struct services *services; /* services->replication: NULL until the node is a member */
     struct loop *loop;
@@ -38,15 +39,12 @@ void admin_chains_answer(struct tls *t, const char *hostname, struct asked *a);
     "to bring it back: maild reset, then join anew. Has it mail that the cluster lacks? Save that first with "         \
     "mailctl backup; see LOST MAJORITY in maild(8)"
 
-struct admin;
-
-/* Listens on the Unix socket at path, mode 0600; a stale socket file is replaced. */
-int admin_listen(const struct admin_host *h, const char *path, struct admin **a_r, struct err_detail *e);
-void admin_close(struct admin **a);
-
 /* ---- for handlers: cluster.c, mail.c, dkim.c, queue.c, session.c, backup.c, import.c, trace.c, deleted.c, upgrade.c, share.c, publish.c, certificate.c ---- */
 
+enum { ADMIN_ACTOR_MAX = 64 }; /* bytes, with the NUL */
+
 struct admin_call;
+struct admin_client;
 typedef void admin_handler(struct admin_call *c);
 struct admin_handler_entry {
     const char *verb;
@@ -62,8 +60,8 @@ extern const struct admin_handler_entry admin_cluster_handlers[], admin_mail_han
 struct admin_call {
     const struct admin_host *host;
     struct admin_request request;
-    struct admin_connection *connection; /* NULL when mailctl went away */
-    char user[64];                       /* who runs mailctl, as the kernel says */
+    struct admin_client *client; /* NULL after the client has disconnected */
+    char user[ADMIN_ACTOR_MAX];  /* the actor, as authenticated by the transport */
     /* Carriers: a call uses one at a time. */
     union {
         struct propose propose;
@@ -93,7 +91,7 @@ void admin_fail(struct admin_call *c, int code, const char *hint, const char *fo
 bool admin_progress(struct admin_call *c, json_t *progress);
 
 /* Ends the call without an answer: its connection is the caller's, blocking, with what was read behind the request. -1: mailctl went
- * away. */
+ * away, or the transport has no stream and the call has failed. */
 int admin_take(struct admin_call *c, struct buf *read_r);
 /* For mailctl audit: the call has ended, why NULL if well. audit.c */
 void admin_audit(const struct admin_call *c, const char *why);

@@ -151,8 +151,7 @@ static void hashed(struct task *t)
     r->hashing--;
     if (c->status)
         apply_wrong(r->a, c->item->line, "%s: a password has 1 to %d octets", c->item->name, PASSWORD_MAX);
-    if (!r->stopped &&
-        (!admin_is_member(r->call->host) || !r->call->connection)) /* the node stops, or mailctl is gone */
+    if (!r->stopped && (!admin_is_member(r->call->host) || !r->call->client)) /* the node stops, or mailctl is gone */
         r->stopped = ERR_CANCELED;
     if (c->status || r->stopped)
         change_end(c);
@@ -205,7 +204,7 @@ static bool may_begin(const struct run *r)
 static void go_on(struct run *r)
 {
     tell(r);
-    if (!r->call->connection && !r->stopped) /* mailctl is gone */
+    if (!r->call->client && !r->stopped) /* mailctl is gone */
         r->stopped = ERR_CANCELED;
     while (!r->stopped && r->step < APPLY_STEPS) {
         const struct apply_list *l = &r->a->changes[r->step];

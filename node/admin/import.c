@@ -33,11 +33,12 @@ static void import_found(struct admin_call *c)
         return;
     }
     int fd = admin_take(c, &read);
-    log_event(LOG_INFO, "import begins", LOG_S("user", address), LOG_U("account", a.id));
-    if (fd >= 0)
-        import_begin(imports, fd, &read, a.id);
-    else
+    if (fd < 0) {
         buf_close(&read);
+        return;
+    }
+    log_event(LOG_INFO, "import begins", LOG_S("user", address), LOG_U("account", a.id));
+    import_begin(imports, fd, &read, a.id);
 }
 
 /* hash: with which the user would be added, for a dry run. */

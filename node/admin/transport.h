@@ -1,0 +1,46 @@
+/* The interface between administrative operations and the transports that carry them, such as the admin socket. A transport
+ * authenticates its client, decodes requests and encodes results. Everything else, from the argument check to the audit
+ * log, is admin_run's job. Main thread. */
+#ifndef NODE_ADMIN_TRANSPORT_H
+#define NODE_ADMIN_TRANSPORT_H
+
+#include "node/admin/admin.h"
+
+#define ADMIN_USAGE_HINT "see: mailctl --help"
+
+/* Each call ends with exactly one of ok, error and take_stream, possibly before admin_run returns. The client is idle by
+ * then, so these three may start its next call or close it. Arguments are borrowed until the callback returns. */
+struct admin_transport {
+    void (*ok)(struct admin_client *client, json_t *data);                                    /* data may be NULL */
+    void (*error)(struct admin_client *client, int code, const char *text, const char *hint); /* hint may be NULL */
+    /* Any number of times before the end of a long call. */
+    void (*progress)(struct admin_client *client, json_t *progress);
+    /* Gives the client's connection to an import (protocol/admin/import.h), which sends the result itself. Returns a blocking
+     * descriptor or -1, and in read_r the bytes already read after the request; the caller owns both. NULL if the
+     * transport has no such stream: imports then fail. */
+    int (*take_stream)(struct admin_client *client, struct buf *read_r);
+};
+
+/* A sequence of calls, one at a time. `apply` and `export` take several calls and keep their state here in between.
+ * The transport embeds this struct, zeroes it and sets `transport`; it only reads the other fields. */
+struct admin_client {
+    const struct admin_transport *transport;
+    struct admin_call *call; /* in progress; NULL while the client is idle */
+    void *kept;              /* admin_keep */
+    void (*kept_free)(void *kept);
+};
+
+/* Starts an operation for an idle client. Consumes *request, whose verb is one of admin_verbs and whose args are an
+ * object. `actor` is the authenticated name for the audit log; it is copied, and may run any operation. `host` must
+ * outlive the call. */
+void admin_run(const struct admin_host *host, struct admin_client *client, const char *actor,
+               struct admin_request *request);
+
+/* The client has disconnected: frees its kept state. No callback follows, so the struct may be freed at once. A call in
+ * progress runs to its end, or stops early if it is a long one, and is still audited. */
+void admin_client_close(struct admin_client *client);
+
+/* Asserts that every verb has a handler. For a transport to call at startup. */
+void admin_handlers_check(void);
+
+#endif
