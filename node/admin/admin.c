@@ -213,7 +213,7 @@ static void call_synced(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, barrier.task);
     if (c->barrier.status)
-        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "no majority of nodes answers");
+        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "no quorum: a majority of nodes is not responding");
     else
         c->then(c);
 }
@@ -226,8 +226,9 @@ bool admin_needs_member(struct admin_call *c)
         admin_fail(c, ERR_UNAVAILABLE, ADMIN_GIVEN_UP_HINT, REPLICATION_GIVEN_UP);
     else
         admin_fail(c, ERR_UNAVAILABLE,
-                   "run mailctl cluster init here, or mailctl member add on a member and mailctl cluster join here",
-                   "this node belongs to no cluster yet");
+                   "run mailctl cluster init on this node; or run mailctl member add on a member, then mailctl cluster "
+                   "join on this node",
+                   "this node is not a member of a cluster yet");
     return false;
 }
 
@@ -309,7 +310,7 @@ static void call_proposed(struct task *t)
     Merlion__Result *r = p->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
     if (p->propose.status || !r) {
         int status = p->propose.status ? p->propose.status : ERR_PROTOCOL;
-        admin_fail(c, status, "see: mailctl status", "not done: %s", err_text(status));
+        admin_fail(c, status, "see: mailctl status", "the command failed: %s", err_text(status));
     } else if (r->status) {
         admin_fail(c, r->status, p->hint, "%s", r->text && r->text[0] ? r->text : err_text(r->status));
     } else {

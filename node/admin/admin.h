@@ -36,8 +36,8 @@ static inline bool admin_is_member(const struct admin_host *h)
 /* Which certificates this node shows, for domain dns and check of any node (QUESTION_CHAINS). */
 void admin_chains_answer(struct tls *t, const char *hostname, struct asked *a);
 #define ADMIN_GIVEN_UP_HINT                                                                                            \
-    "to bring it back: maild reset, then join anew. Has it mail that the cluster lacks? Save that first with "         \
-    "mailctl backup; see LOST MAJORITY in maild(8)"
+    "to bring it back, run maild reset and rejoin the cluster. If it has mail that the cluster lacks, save that "      \
+    "first with mailctl backup; see LOST MAJORITY in maild(8)"
 
 /* ---- for handlers: cluster.c, mail.c, dkim.c, queue.c, session.c, backup.c, import.c, trace.c, deleted.c, upgrade.c, share.c, publish.c, certificate.c ---- */
 

@@ -62,7 +62,7 @@ static struct apply *flow_end(struct flow *f)
 {
     struct apply *a = f->a;
     if (f->status) {
-        admin_fail(f->call, f->status, NULL, "the store does not answer: %s", err_text(f->status));
+        admin_fail(f->call, f->status, NULL, "cannot read the metadata store: %s", err_text(f->status));
         apply_free(a);
         a = NULL;
     }
@@ -100,7 +100,7 @@ static json_t *question(const struct apply *a)
     removal_add(&b, a->changes[APPLY_ALIAS_REMOVE].n, "alias", "aliases");
     removal_add(&b, a->changes[APPLY_DOMAIN_REMOVE].n, "domain", "domains");
     if (a->released)
-        buf_printf(&b, "%s the hold of %zu %s", buf_len(&b) ? ", and end" : "End", a->released,
+        buf_printf(&b, "%s the legal hold on %zu %s", buf_len(&b) ? ", and release" : "Release", a->released,
                    a->released == 1 ? "user" : "users");
     buf_append_str(&b, buf_len(&b) ? "?" : "");
     json_t *text = buf_len(&b) ? json_stringn((const char *)buf_slice(&b).p, buf_len(&b)) : json_null();
@@ -141,7 +141,8 @@ static void text_take(struct admin_call *c, struct apply *a)
     a = incoming(c, a);
     if (buf_len(&a->text) + text.n > TEXT_MAX) {
         apply_free(a);
-        admin_fail(c, ERR_TOOBIG, "apply it in parts", "the file is longer than %d MB", TEXT_MAX >> 20);
+        admin_fail(c, ERR_TOOBIG, "split the file and apply each part", "the file is larger than %d MB",
+                   TEXT_MAX >> 20);
         return;
     }
     buf_append_slice(&a->text, text);
@@ -153,7 +154,7 @@ static void run_done(struct admin_call *c, struct apply *a, int stopped)
 {
     size_t changes = apply_count(a);
     if (stopped) {
-        admin_fail(c, stopped, "run it again: it goes on from there", "%zu of %zu changes are made, then: %s", a->made,
+        admin_fail(c, stopped, "run the command again to resume", "stopped after %zu of %zu changes: %s", a->made,
                    changes, err_text(stopped));
         apply_free(a);
         return;
@@ -172,7 +173,8 @@ static void step_take(struct admin_call *c, const char *step, struct apply *a)
         lines_answer(c, a);
     } else if (!a->planned || (strcmp(step, "run") == 0 && apply_makes_passwords(a))) {
         apply_free(a);
-        admin_fail(c, ERR_CONFLICT, NULL, "a file is planned first, and new passwords are asked for, then it is run");
+        admin_fail(c, ERR_CONFLICT, NULL,
+                   "steps out of order: plan the file, fetch the generated passwords, then run the plan");
     } else if (strcmp(step, "run") == 0) {
         apply_run(c, a, run_done);
     } else {

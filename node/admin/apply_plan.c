@@ -111,7 +111,7 @@ static void domain_plan(struct planning *p, struct apply_item *i)
     struct slice wanted = slice_str(i->catch_all && strcmp(i->catch_all, "none") != 0 ? i->catch_all : "");
     bool changed = i->catch_all && !slice_ieq(d.catch_all, wanted);
     if (wanted.n && is_checked(p, changed) && !is_delivered(p, i->catch_all, false)) {
-        apply_wrong(p->a, i->line, "%s: nobody here gets mail for the catch-all %s", i->name, i->catch_all);
+        apply_wrong(p->a, i->line, "%s: the catch-all address %s is not a local user or alias", i->name, i->catch_all);
         return;
     }
     if (!known)
@@ -142,9 +142,9 @@ static bool password_checked(struct planning *p, const struct apply_item *i)
 {
     struct err_detail why = {{0}};
     if (i->hash && !password_is_hash(slice_str(i->hash)))
-        apply_wrong(p->a, i->line, "%s: that is no hash that maild can check ($argon2id$…)", i->name);
+        apply_wrong(p->a, i->line, "%s: unsupported password hash (expected $argon2id$…)", i->name);
     else if (i->password && strlen(i->password) > PASSWORD_MAX)
-        apply_wrong(p->a, i->line, "%s: a password has at most %d octets", i->name, PASSWORD_MAX);
+        apply_wrong(p->a, i->line, "%s: the password must be at most %d bytes long", i->name, PASSWORD_MAX);
     else if (i->password && policy_check(slice_str(i->password), slice_str(i->name), p->password_length, &why))
         apply_wrong(p->a, i->line, "%s: %s", i->name, why.text);
     else
@@ -155,15 +155,15 @@ static bool password_checked(struct planning *p, const struct apply_item *i)
 static const char *messages_text(uint64_t n, char out[24])
 {
     snprintf(out, 24, "%llu", (unsigned long long)n);
-    return n == STORE_AS_ALL ? "as everybody's" : n ? out : "none";
+    return n == STORE_AS_ALL ? "default" : n ? out : "none";
 }
 
 static const char *kept_text(int days, bool held, char out[48])
 {
     if (days == STORE_KEEP_AS_ALL)
-        snprintf(out, 48, "%s", held ? "all for good" : "as everybody's");
+        snprintf(out, 48, "%s", held ? "legal hold" : "default");
     else
-        snprintf(out, 48, held ? "all for good, then %d days" : "%d days", days);
+        snprintf(out, 48, held ? "legal hold, then %d days" : "%d days", days);
     return out;
 }
 
@@ -181,11 +181,11 @@ static void user_add_plan(struct planning *p, struct apply_item *i)
     if (i->has_messages && i->messages != STORE_AS_ALL)
         buf_printf(&p->a->shown, ", messages %s", messages_text(i->messages, messages));
     buf_printf(&p->a->shown, "%s%s, %s\n", i->state > 0 ? ", " : "", i->state > 0 ? apply_state_names[i->state] : "",
-               i->hash       ? "password by its hash"
-               : i->password ? "password of the file"
-                             : "a password is made");
+               i->hash       ? "password hash from the file"
+               : i->password ? "password from the file"
+                             : "generated password");
     if (i->set_kept)
-        buf_printf(&p->a->shown, "  its deleted mail is kept: %s\n", kept_text(days, i->held, kept));
+        buf_printf(&p->a->shown, "  deleted mail retention: %s\n", kept_text(days, i->held, kept));
 }
 
 static void user_set_plan(struct planning *p, struct apply_item *i, const struct store_account *is)
@@ -211,7 +211,7 @@ static void user_set_plan(struct planning *p, struct apply_item *i, const struct
     CHANGE(i->set_quota, "quota ", size_text(is->quota_bytes, was), size_text(i->quota, now))
     CHANGE(i->set_messages, "messages ", messages_text(is->own_messages, was), messages_text(i->messages, now))
     CHANGE(i->set_state, "", apply_state_names[is->state], apply_state_names[i->state])
-    CHANGE(i->set_kept, "deleted mail is kept: ", kept_text(is->keep_days, is->held, was), kept_text(days, held, now))
+    CHANGE(i->set_kept, "deleted mail retention ", kept_text(is->keep_days, is->held, was), kept_text(days, held, now))
 #undef CHANGE
     buf_printf(&p->a->shown, "\n");
 }
@@ -223,7 +223,7 @@ static void user_plan(struct planning *p, struct apply_item *i)
     if (!domain_checked(p, i))
         return;
     if (store_alias_find(p->v, slice_str(i->name), &targets) == 0)
-        apply_wrong(p->a, i->line, "%s is an alias: mailctl alias remove it first", i->name);
+        apply_wrong(p->a, i->line, "%s is an alias: remove it first with mailctl alias remove", i->name);
     else if (store_account_find(p->v, slice_str(i->name), &account) == 0)
         user_set_plan(p, i, &account);
     else
@@ -285,7 +285,7 @@ static bool targets_checked(struct planning *p, const struct apply_item *i)
 {
     for (unsigned t = 0; t < i->target_n; t++)
         if (!is_delivered(p, i->targets[t], true) && !is_elsewhere(p, i->targets[t])) {
-            apply_wrong(p->a, i->line, "%s: nobody gets mail for its target %s", i->name, i->targets[t]);
+            apply_wrong(p->a, i->line, "%s: the target %s is not an existing user or alias", i->name, i->targets[t]);
             return false;
         }
     return true;
@@ -298,7 +298,7 @@ static void alias_plan(struct planning *p, struct apply_item *i)
     if (!domain_checked(p, i))
         return;
     if (store_account_find(p->v, slice_str(i->name), &account) == 0) {
-        apply_wrong(p->a, i->line, "%s is a user, and no alias", i->name);
+        apply_wrong(p->a, i->line, "%s is a user, not an alias", i->name);
         return;
     }
     (void)store_alias_find(p->v, slice_str(i->name), &is);
@@ -367,7 +367,7 @@ static void circle_refuse(struct planning *p, const struct walk *w, const struct
     for (size_t n = w->n; n > 0; n--) {
         const struct apply_item *i = w->at[n - 1].item;
         if (i->line && i->changed) {
-            apply_wrong(p->a, i->line, "%s: its mail comes back to it: that would be a circle", i->name);
+            apply_wrong(p->a, i->line, "%s: alias loop: its targets expand to the alias itself", i->name);
             return;
         }
         if (i == round)
@@ -454,10 +454,10 @@ static const struct {
     bool (*right)(struct planning *p, const char *value);
     const char *wrong;
 } naming[] = {
-    {"postmaster", somebody_here, "postmaster is an address of a user or alias here"},
+    {"postmaster", somebody_here, "postmaster must be the address of a local user or alias"},
     {"journal.to", somebody_without_quota,
-     "journal.to is an address that gets mail, elsewhere or here in a mailbox without quota"},
-    {"journal.of", users_and_domains, "journal.of names users and domains here"},
+     "journal.to must be a remote address, or a local address whose account has no quota"},
+    {"journal.of", users_and_domains, "journal.of must list local users and domains"},
 };
 
 static bool setting_checked(struct planning *p, const struct setting *known, const struct apply_item *i)
@@ -554,7 +554,7 @@ static void prune(struct planning *p)
 {
     struct apply *a = p->a;
     if (p->declared == 0) {
-        apply_wrong(a, 0, "the file declares nothing: all would be removed");
+        apply_wrong(a, 0, "the file declares nothing: pruning would remove everything");
         return;
     }
     for (size_t n = 0; n < p->declared; n++)
@@ -566,8 +566,8 @@ static void prune(struct planning *p)
     apply_shares_prune(a, p->v);
     if (a->changes[APPLY_USER_REMOVE].n > a->users_max)
         apply_wrong(a, 0,
-                    "%zu users with %llu messages are not in it, and --prune-users allows %llu to go: is it the whole "
-                    "file?",
+                    "%zu users with %llu messages are not in the file, but --prune-users allows removing only %llu; "
+                    "check that the file is complete",
                     a->changes[APPLY_USER_REMOVE].n, (unsigned long long)a->gone_messages,
                     (unsigned long long)a->users_max);
 }

@@ -116,7 +116,7 @@ static const char *quota_take(struct apply *a, struct apply_item *i, const json_
     if (json_is_integer(value) ? json_integer_value(value) >= 0
                                : json_is_string(value) && size_parse(json_string_value(value), &i->quota) == 0)
         return NULL;
-    return "a size, as \"10G\" or \"500M\"; 0: no limit";
+    return "a size such as \"10G\" or \"500M\", or 0 for no limit";
 }
 
 bool apply_messages_parse(const char *text, uint64_t *n_r)
@@ -134,7 +134,7 @@ static const char *messages_take(struct apply *a, struct apply_item *i, const js
     if (json_is_integer(value) ? n >= 0 && n <= UINT32_MAX
                                : json_is_string(value) && apply_messages_parse(json_string_value(value), &i->messages))
         return NULL;
-    return "a number, or \"default\"; 0: no limit";
+    return "a number, \"default\", or 0 for no limit";
 }
 
 static const char *state_take(struct apply *a, struct apply_item *i, const json_t *value)
@@ -144,7 +144,7 @@ static const char *state_take(struct apply *a, struct apply_item *i, const json_
     for (i->state = ACCOUNT_STATES - 1; i->state >= 0; i->state--)
         if (text && strcmp(text, apply_state_names[i->state]) == 0)
             return NULL;
-    return "\"active\", \"no-sending\", \"no-login\" (mail is taken all the same), or \"locked\"";
+    return "\"active\", \"no-sending\", \"no-login\" (mail is still accepted), or \"locked\"";
 }
 
 static const char *retention_take(struct apply *a, struct apply_item *i, const json_t *value)
@@ -170,13 +170,13 @@ static const char *held_take(struct apply *a, struct apply_item *i, const json_t
 static const char *password_take(struct apply *a, struct apply_item *i, const json_t *value)
 {
     i->password = text_take(a, value);
-    return i->password && i->password[0] ? NULL : "a text; leave it out, and one is made";
+    return i->password && i->password[0] ? NULL : "a non-empty string; omit the field to generate a password";
 }
 
 static const char *hash_take(struct apply *a, struct apply_item *i, const json_t *value)
 {
     i->hash = text_take(a, value);
-    return i->hash && i->hash[0] ? NULL : "a text, as mailctl export --hashes writes it";
+    return i->hash && i->hash[0] ? NULL : "a string as written by mailctl export --hashes";
 }
 
 static const char *targets_take(struct apply *a, struct apply_item *i, const json_t *value)
@@ -188,7 +188,7 @@ static const char *targets_take(struct apply *a, struct apply_item *i, const jso
     for (; i->target_n < n; i->target_n++) {
         i->targets[i->target_n] = address_take(a, json_is_string(value) ? value : json_array_get(value, i->target_n));
         if (!i->targets[i->target_n])
-            return "a list of mail addresses, and one of them is none";
+            return "a list of mail addresses, but one entry is not an address";
     }
     return NULL;
 }
@@ -196,7 +196,7 @@ static const char *targets_take(struct apply *a, struct apply_item *i, const jso
 static const char *value_take(struct apply *a, struct apply_item *i, const json_t *value)
 {
     i->value = text_take(a, value);
-    return i->value ? NULL : "a text; \"\": back to the default";
+    return i->value ? NULL : "a string, or \"\" to restore the default";
 }
 
 static const struct field {
@@ -243,7 +243,7 @@ static bool name_take(struct apply *a, struct apply_item *i, const json_t *value
     if (form.n == 0)
         apply_wrong(a, i->line, "%s: %s", given ? given : apply_kind_names[i->kind],
                     i->kind == APPLY_DOMAIN    ? "not a domain name"
-                    : i->kind == APPLY_SETTING ? "the name of a setting is wanted"
+                    : i->kind == APPLY_SETTING ? "expected the name of a setting"
                                                : "not a mail address");
     return form.n > 0;
 }
@@ -258,13 +258,13 @@ static bool field_take(struct apply *a, struct apply_item *i, const char *name, 
             buf_close(&known);
             const char *wanted = fields[f].take(a, i, value);
             if (wanted)
-                apply_wrong(a, i->line, "%s: %s: write %s", i->name, name, wanted);
+                apply_wrong(a, i->line, "%s: %s: expected %s", i->name, name, wanted);
             return !wanted;
         }
         buf_printf(&known, "%s%s", buf_len(&known) ? ", " : "", fields[f].name);
     }
     buf_append_byte(&known, 0);
-    apply_wrong(a, i->line, "%s: a %s has no \"%s\"; there is %s", i->name, apply_kind_names[i->kind], name,
+    apply_wrong(a, i->line, "%s: unknown %s field \"%s\"; valid fields: %s", i->name, apply_kind_names[i->kind], name,
                 (const char *)buf_slice(&known).p);
     buf_close(&known);
     return false;
@@ -278,7 +278,7 @@ static bool complete(struct apply *a, const struct apply_item *i, const json_t *
             return false;
         }
     if (i->password && i->hash)
-        apply_wrong(a, i->line, "%s: \"password\" or \"hash\", not both", i->name);
+        apply_wrong(a, i->line, "%s: specify \"password\" or \"hash\", not both", i->name);
     return !(i->password && i->hash);
 }
 
@@ -298,7 +298,7 @@ static bool is_first(struct apply *a, const struct apply_item *i)
 {
     const struct apply_item *before = apply_find(a, i->kind, slice_str(i->name));
     if (before)
-        apply_wrong(a, i->line, "%s is in line %u already", i->name, before->line);
+        apply_wrong(a, i->line, "%s is already declared on line %u", i->name, before->line);
     return !before;
 }
 
@@ -321,7 +321,8 @@ static void object_take(struct apply *a, unsigned line, json_t *root)
     if (kind >= 0 && kind < APPLY_KINDS)
         item_take(a, line, (enum apply_kind)kind, root);
     else
-        apply_wrong(a, line, "a line has one of \"domain\", \"user\", \"alias\", \"share\" and \"setting\"");
+        apply_wrong(a, line,
+                    "each line must have exactly one of \"domain\", \"user\", \"alias\", \"share\" and \"setting\"");
 }
 
 static void line_take(struct apply *a, unsigned line, struct slice text)
@@ -333,7 +334,8 @@ static void line_take(struct apply *a, unsigned line, struct slice text)
     if (json_is_object(root))
         object_take(a, line, root);
     else if (root)
-        apply_wrong(a, line, "a line is a JSON object, as {\"user\": \"ann@example.org\", \"quota\": \"10G\"}");
+        apply_wrong(a, line,
+                    "each line must be a JSON object, such as {\"user\": \"ann@example.org\", \"quota\": \"10G\"}");
     else
         apply_wrong(a, line, "column %d: %s", e.column, e.text);
     json_decref(root);

@@ -150,7 +150,7 @@ static void hashed(struct task *t)
     struct run *r = c->run;
     r->hashing--;
     if (c->status)
-        apply_wrong(r->a, c->item->line, "%s: a password has 1 to %d octets", c->item->name, PASSWORD_MAX);
+        apply_wrong(r->a, c->item->line, "%s: the password must be 1 to %d bytes long", c->item->name, PASSWORD_MAX);
     if (!r->stopped && (!admin_is_member(r->call->host) || !r->call->client)) /* the node stops, or mailctl is gone */
         r->stopped = ERR_CANCELED;
     if (c->status || r->stopped)

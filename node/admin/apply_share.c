@@ -32,7 +32,8 @@ static bool words_take(struct apply_member *m, const char *text)
 
 const char *apply_members_take(struct apply *a, struct apply_item *i, const json_t *value)
 {
-    static const char wanted[] = "{\"ADDRESS\": \"all\", …}, or \"read\"; and behind it \"send-as\", \"common-seen\"";
+    static const char wanted[] =
+        "{\"ADDRESS\": \"RIGHTS\", …}, where RIGHTS is all or read, optionally followed by send-as and common-seen";
     const char *address;
     json_t *words;
     size_t n = json_object_size(value);
@@ -72,9 +73,9 @@ static void change_add(struct apply *a, enum apply_step step, const char *accoun
     apply_list_add(&a->changes[step], one);
     buf_printf(&a->shown, "%s share %s: %s%s%s%s\n", step == APPLY_SHARE_END ? "-" : "+", account, m->address,
                step == APPLY_SHARE_END         ? ""
-               : m->rights & STORE_RIGHT_WRITE ? " may do all"
-                                               : " may read",
-               m->send_as ? ", and send as it" : "", m->common_seen ? ", \\Seen is common" : "");
+               : m->rights & STORE_RIGHT_WRITE ? " has full access"
+                                               : " has read access",
+               m->send_as ? ", may send as this address" : "", m->common_seen ? ", \\Seen is shared" : "");
 }
 
 static bool member_compare(void *arg, struct slice address, const struct store_sharing *s)
@@ -110,7 +111,8 @@ void apply_share_plan(struct apply *a, struct store_view *v, struct apply_item *
         if (!is_user(a, v, i->members[n].address) || strcmp(i->members[n].address, i->name) == 0)
             stranger = i->members[n].address;
     if (stranger) {
-        apply_wrong(a, i->line, "%s: %s is no user who could be in it", i->name, stranger);
+        apply_wrong(a, i->line, "%s: cannot share: %s is not a user, or is listed as its own member", i->name,
+                    stranger);
         return;
     }
     c.same = arena_alloc(&a->arena, (i->member_n + 1) * sizeof *c.same);

@@ -168,13 +168,13 @@ static void tick(struct job *j)
 /* What the node may not write to is an operator's to mend, and no damage. */
 static const char *hint_of(int status)
 {
-    return status == ERR_DENIED || status == ERR_IO ? "maild's user must own the folder, and its systemd unit let it "
-                                                      "write there (ReadWritePaths=); see maild(8)"
-           : status == ERR_NOSPACE
-               ? "make room, or remove the oldest folders in its points/, and run it again: it goes on from there"
+    return status == ERR_DENIED || status == ERR_IO ? "maild's user must own the directory, and the systemd unit must "
+                                                      "allow writing to it (ReadWritePaths=); see maild(8)"
+           : status == ERR_NOSPACE ? "free some disk space, or remove the oldest directories in the backup's points/, "
+                                     "then run the command again to resume"
            : status == ERR_QUOTA || status == ERR_MESSAGES
-               ? "give the user more for now (mailctl user quota), and run it again: it goes on from there"
-           : status == ERR_CANCELED ? "run it again: it goes on from there"
+               ? "raise the user's quota temporarily (mailctl user quota), then run the command again to resume"
+           : status == ERR_CANCELED ? "run the command again to resume"
                                     : NULL;
 }
 
@@ -197,7 +197,8 @@ static void flow_begin(struct admin_call *c, void (*work)(struct job *j))
     if (!admin_times(c, &since_ms, &until_ms))
         return;
     if (jobs_busy(c->host->jobs)) {
-        admin_fail(c, ERR_BUSY, "try again when it is done", "a backup or a restore is under way on this node");
+        admin_fail(c, ERR_BUSY, "try again when it has finished",
+                   "a backup or restore is already running on this node");
         return;
     }
     struct flow *f = mem_zalloc(sizeof *f);
@@ -247,7 +248,7 @@ static void restore(struct admin_call *c)
 {
     bool some = admin_arg_given(&c->request, "mailbox") || admin_arg_given(&c->request, "message");
     if (some && !admin_arg_given(&c->request, "user")) {
-        admin_fail(c, ERR_INVALID, "add --user ADDRESS", "--mailbox and --message are of one user");
+        admin_fail(c, ERR_INVALID, "add --user ADDRESS", "--mailbox and --message require --user");
         return;
     }
     admin_synced(c, restore_synced);

@@ -10,7 +10,7 @@ static struct certificates_wish *wish_open(struct admin_call *c, struct store_vi
 {
     int r = store_view_open(c->host->services->store, v_r);
     if (r) {
-        admin_fail(c, r, NULL, "the store does not answer: %s", err_text(r));
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
         return NULL;
     }
     struct certificates_wish *w = mem_alloc(sizeof *w);
@@ -18,8 +18,8 @@ static struct certificates_wish *wish_open(struct admin_call *c, struct store_vi
         return w;
     mem_free(w);
     store_view_close(v_r);
-    admin_fail(c, ERR_NOTFOUND, "begin with: mailctl settings set certificates \"mail.example.org terms=agreed\"",
-               "the cluster is not asked to get certificates");
+    admin_fail(c, ERR_NOTFOUND, "enable them with: mailctl settings set certificates \"mail.example.org terms=agreed\"",
+               "automatic certificates (ACME) are not enabled");
     return NULL;
 }
 
@@ -60,8 +60,9 @@ static void file_row(void *rows, const struct tls_shown *s)
                   : s->warn_s <= now_s ? "ends soon"
                                        : "ok",
                   "ends_ms", time_json(s->ends_s * 1000), "next_ms", "why",
-                  s->generated ? "the node made it itself: name those that clients use in the setting certificates"
-                               : ""));
+                  s->generated
+                      ? "self-signed by this node: list the host names that clients use in the setting certificates"
+                      : ""));
 }
 
 static void list_now(struct admin_call *c)
@@ -69,7 +70,7 @@ static void list_now(struct admin_call *c)
     struct store_view *v;
     int r = store_view_open(c->host->services->store, &v);
     if (r) {
-        admin_fail(c, r, NULL, "the store does not answer: %s", err_text(r));
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
         return;
     }
     struct certificates_wish *w = mem_alloc(sizeof *w);
@@ -102,9 +103,10 @@ static bool asked_for(const json_t *names, const char *name)
 static void tlsa_warn(struct admin_call *c, json_t *data)
 {
     (void)c;
-    json_object_set_new(data, "notes",
-                        json_pack("[s]", "They get new keys. Where TLSA records name the old ones, mail waits until "
-                                         "you publish what mailctl domain dns prints then."));
+    json_object_set_new(
+        data, "notes",
+        json_pack("[s]", "The certificates get new keys. If TLSA records refer to the old keys, senders defer mail "
+                         "until you publish the records that mailctl domain dns prints after the renewal."));
 }
 
 /* Trouble that is over by now is what makes the leader try. */
@@ -162,7 +164,7 @@ static void renew_now(struct admin_call *c)
                 unknown = NULL;
     }
     if (unknown)
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl certificate list", "the setting certificates does not name %s",
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl certificate list", "%s is not listed in the setting certificates",
                    unknown);
     else
         renew_propose(c, w, names);

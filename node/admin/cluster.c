@@ -32,7 +32,7 @@ static bool is_member_already(struct admin_call *c)
         return !admin_needs_member(c);
     if (!admin_is_member(c->host))
         return false;
-    admin_fail(c, ERR_EXISTS, "see: mailctl status", "this node belongs to a cluster already");
+    admin_fail(c, ERR_EXISTS, "see: mailctl status", "this node is already a member of a cluster");
     return true;
 }
 
@@ -82,7 +82,7 @@ static void join_done(uv_work_t *w, int canceled)
     if (r == 0)
         r = c->host->become_member(c->host->node, &f->e);
     if (r)
-        admin_fail(c, r, "make a new token with: mailctl member add", "%s", f->e.text);
+        admin_fail(c, r, "create a new token with: mailctl member add", "%s", f->e.text);
     else
         admin_ok(c, identity_json(c));
     mem_wipe(f->token, strlen(f->token));
@@ -112,11 +112,11 @@ static void renewal_note(struct admin_call *c, json_t *data)
     if (strcmp(c->request.verb->name, "member remove") != 0)
         return;
     json_t *notes = json_array();
-    json_array_append_new(notes,
-                          json_string("The others make new certificates now; mailctl status says when one has not."));
     json_array_append_new(
-        notes, json_string("Left to do: new passwords for smarthosts (settings set queue.routes), and new keys "
-                           "(domain sign DOMAIN --rotate)."));
+        notes,
+        json_string("The remaining nodes are renewing their certificates; mailctl status reports any that has not."));
+    json_array_append_new(notes, json_string("Next steps: change the smarthost passwords (settings set queue.routes) "
+                                             "and rotate the DKIM keys (domain sign DOMAIN --rotate)."));
     json_object_set_new(data, "notes", notes);
 }
 
@@ -287,8 +287,9 @@ static void member_done(struct task *t)
     struct admin_call *c = container_of(t, struct admin_call, member.task);
     struct member_request *m = &c->member;
     if (m->status && m->action == MEMBER_INVITE && is_replacement(c)) {
-        admin_fail(c, m->status, "invite the new one with: mailctl member add", "%s is out, but %s is not invited: %s",
-                   arg(c, "old"), arg(c, "name"), m->detail.text[0] ? m->detail.text : err_text(m->status));
+        admin_fail(c, m->status, "invite the new node with: mailctl member add",
+                   "%s was removed, but %s could not be invited: %s", arg(c, "old"), arg(c, "name"),
+                   m->detail.text[0] ? m->detail.text : err_text(m->status));
         return;
     }
     if (m->action == MEMBER_REMOVE && m->status == 0 && is_replacement(c)) {
@@ -337,7 +338,7 @@ static bool address_right(struct admin_call *c)
     bool right = colon && colon > address && !strpbrk(address, "/ ") &&
                  slice_u64(slice_str(colon + 1), 65534, &port) == 0 && port > 0;
     if (!right)
-        admin_fail(c, ERR_INVALID, "as mail2.example.org:7450", "%s: write HOST:PORT, with a port below 65535",
+        admin_fail(c, ERR_INVALID, "example: mail2.example.org:7450", "%s: expected HOST:PORT, with a port below 65535",
                    address);
     return right;
 }
@@ -386,14 +387,16 @@ static void replace_looked(struct task *t)
     struct admin_call *c = container_of(t, struct admin_call, status.task);
     const struct member_status *old = member_named(c, arg(c, "old")), *other = namesake(c);
     if (!old)
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl member list; one that is out already: mailctl member add",
+        admin_fail(c, ERR_NOTFOUND,
+                   "see: mailctl member list; if the old node is already removed, use mailctl member add",
                    "no such member: %s", arg(c, "old"));
     else if (answers(old))
         admin_fail(c, ERR_CONFLICT,
-                   "to move it: mailctl member add the new one, then mailctl member remove the old one", "%s runs",
-                   old->name);
+                   "to replace a running node, add the new one with mailctl member add, then remove the old one with "
+                   "mailctl member remove",
+                   "%s is still running", old->name);
     else if (other)
-        admin_fail(c, ERR_EXISTS, "see: mailctl member list", "%s has that name or address already", other->name);
+        admin_fail(c, ERR_EXISTS, "see: mailctl member list", "%s already has that name or address", other->name);
     else
         member_ask(c, (struct member_request){.action = MEMBER_REMOVE,
                                               .name = arg(c, "old"),

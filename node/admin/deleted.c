@@ -200,12 +200,12 @@ static void finish(struct deleted *d)
     }
     json_t *notes = json_array();
     if (d->present)
-        json_array_append_new(notes, json_sprintf("Messages skipped because %s has them already: %llu", d->to,
+        json_array_append_new(notes, json_sprintf("Messages skipped because %s already has them: %llu", d->to,
                                                   (unsigned long long)d->present));
     if (json_array_size(d->rows) == 0 && !d->present)
-        json_array_append_new(notes, json_string("No such mail is kept."));
+        json_array_append_new(notes, json_string("No matching deleted mail is retained."));
     else if (d->full)
-        json_array_append_new(notes, json_string("Some stayed where they are: their mailbox is full."));
+        json_array_append_new(notes, json_string("Some messages were not restored because their mailbox is full."));
     if (json_array_size(notes))
         json_object_set(data, "notes", notes);
     json_decref(notes);
@@ -219,8 +219,8 @@ static const char *hint_of(const struct deleted *d, int status)
     return status == ERR_NOTFOUND
                ? d->account ? "see: mailctl mailbox list, mailctl undelete list" : "see: mailctl user list"
            : status == ERR_QUOTA || status == ERR_MESSAGES
-               ? "see: mailctl user quota; then run it again: it goes on from there"
-               : "run it again: it goes on from there";
+               ? "raise the quota (mailctl user quota), then run the command again to resume"
+               : "run the command again to resume";
 }
 
 static void end(struct deleted *d, int status, const char *why)
@@ -228,7 +228,7 @@ static void end(struct deleted *d, int status, const char *why)
     if (status == 0)
         finish(d);
     else if (d->came)
-        admin_fail(d->call, status, hint_of(d, status), "%s; %llu messages came back before that", why,
+        admin_fail(d->call, status, hint_of(d, status), "%s; %llu messages were restored before the error", why,
                    (unsigned long long)d->came);
     else
         admin_fail(d->call, status, hint_of(d, status), "%s", why);
@@ -363,7 +363,7 @@ static void looked(struct task *t)
     else if (d->n)
         undelete_step(d);
     else if (!d->mailbox_known)
-        end(d, ERR_NOTFOUND, "there is no such mailbox, and no deleted mail from one");
+        end(d, ERR_NOTFOUND, "no such mailbox, and no deleted mail from a mailbox of that name");
     else
         end(d, 0, NULL);
 }
@@ -373,7 +373,7 @@ static void look_on(struct deleted *d)
     int64_t now = clock_steady_ms();
     if (now - d->told_ms >= TELL_MS) {
         d->told_ms = now;
-        if (!admin_progress(d->call, json_pack("{s:s, s:I, s:I}", "what", "bringing mail back", "bodies",
+        if (!admin_progress(d->call, json_pack("{s:s, s:I, s:I}", "what", "restoring deleted mail", "bodies",
                                                (json_int_t)d->came, "bytes", (json_int_t)d->came_bytes))) {
             end(d, ERR_CANCELED, "stopped");
             return;
@@ -409,7 +409,7 @@ static void begin(struct admin_call *c, bool is_list)
 {
     uint64_t limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : LIST_DEFAULT;
     if (limit > LIST_MAX) {
-        admin_fail(c, ERR_TOOBIG, NULL, "at most %d rows at once: narrow it down by mailbox or time", LIST_MAX);
+        admin_fail(c, ERR_TOOBIG, NULL, "at most %d rows can be listed: filter by mailbox or time", LIST_MAX);
         return;
     }
     struct deleted *d = mem_zalloc(sizeof *d);
@@ -488,7 +488,8 @@ static void user_retention(struct admin_call *c)
     op.has_keep_days = true;
     op.keep_as_all = strcmp(days, "default") == 0;
     if (!op.keep_as_all && slice_u64(slice_str(days), STORE_KEEP_MAX, &n)) {
-        admin_fail(c, ERR_INVALID, NULL, "%s is no number of days up to %d, nor default", days, STORE_KEEP_MAX);
+        admin_fail(c, ERR_INVALID, NULL, "%s: expected a number of days up to %d, or \"default\"", days,
+                   STORE_KEEP_MAX);
         return;
     }
     op.keep_days = (uint32_t)n;

@@ -41,7 +41,7 @@ static bool keys_load(struct admin_call *c, char setting[300], struct buf *text_
     struct slice domain = slice_str(domain_of(c)), text;
     int r = store_view_open(c->host->services->store, &v);
     if (r) {
-        admin_fail(c, r, NULL, "the store does not answer: %s", err_text(r));
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
         return false;
     }
     bool ours = store_domain_is_ours(v, domain) && dkim_keys_setting(domain, setting, 300);
@@ -60,7 +60,7 @@ static void keys_made(struct task *t)
     char setting[300];
     struct buf old_text = {0}, text = {0};
     if (m->job.status) {
-        admin_fail(c, m->job.status, NULL, "too much is being computed: try again");
+        admin_fail(c, m->job.status, NULL, "the node is too busy to generate keys: try again later");
     } else if (keys_load(c, setting, &old_text)) {
         dkim_keys_renew(c->host->services->replication, setting, buf_slice(&old_text), m->made, &text);
         setting_propose(c, setting, buf_slice(&text));
@@ -96,7 +96,8 @@ static bool keys_count(struct admin_call *c, unsigned *n_r, bool *room_r)
 
 static void published_found(void *arg, const struct list *findings)
 {
-    static const char hint[] = "publish what mailctl domain dns prints; mailctl domain unsign forgets all keys";
+    static const char hint[] =
+        "publish the records that mailctl domain dns prints; mailctl domain unsign deletes all keys";
     struct admin_call *c = arg;
     const struct domain_finding *needed = domain_key_needed(findings);
     unsigned n;
@@ -104,10 +105,12 @@ static void published_found(void *arg, const struct list *findings)
     if (!admin_needs_member(c) || !keys_count(c, &n, &room))
         return;
     if (needed)
-        admin_fail(c, ERR_EXISTS, hint, "new keys would push out %s, and DNS shows no newer one", needed->name);
+        admin_fail(c, ERR_EXISTS, hint, "rotating would delete the DKIM key %s, and no newer key is published in DNS",
+                   needed->name);
     else if (!room)
         admin_fail(c, ERR_EXISTS, hint,
-                   "%s got new keys %d times within a week: more would push out those that may still be in use",
+                   "the DKIM keys of %s were rotated %d times within a week: another rotation would delete keys that "
+                   "may still be in use",
                    domain_of(c), DKIM_KEYS_KEPT - 1);
     else
         making_begin(c);
@@ -126,7 +129,7 @@ static void published_ask(struct admin_call *c)
     c->status.n = 0; /* no hosts */
     int rc = domain_records_open(&r, c->host->services, domain_of(c), &c->status);
     if (rc) {
-        admin_fail(c, rc, NULL, "the store does not answer: %s", err_text(rc));
+        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
         return;
     }
     domain_records_keys_only(&r);
@@ -142,8 +145,8 @@ static void sign_now(struct admin_call *c)
     if (!keys_count(c, &n, &room))
         return;
     if (n > 0 && !admin_arg_bool(&c->request, "rotate"))
-        admin_fail(c, ERR_EXISTS, "see: mailctl domain dns; new keys are made with --rotate", "%s has keys",
-                   domain_of(c));
+        admin_fail(c, ERR_EXISTS, "see: mailctl domain dns; use --rotate to generate new keys",
+                   "%s already has DKIM keys", domain_of(c));
     else if (n == DKIM_KEYS_MAX)
         published_ask(c);
     else

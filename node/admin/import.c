@@ -20,16 +20,17 @@ static void import_found(struct admin_call *c)
     }
     if (homeless) {
         admin_fail(c, ERR_INVALID, "see: mailctl domain add",
-                   "%s cannot be added: its domain is not one of this cluster", address);
+                   "%s cannot be added: its domain is not hosted on this cluster", address);
         return;
     }
     if (rc) {
         admin_fail(c, rc, "see: mailctl user add",
-                   rc == ERR_NOTFOUND ? "no such user: %s" : "the store does not answer (%s)", address);
+                   rc == ERR_NOTFOUND ? "no such user: %s" : "cannot read the metadata store to look up %s", address);
         return;
     }
     if (imports_full(imports)) {
-        admin_fail(c, ERR_BUSY, "try again when one is done", "%d imports are under way on this node", IMPORTS_MAX);
+        admin_fail(c, ERR_BUSY, "try again when one has finished", "%d imports are already running on this node",
+                   IMPORTS_MAX);
         return;
     }
     int fd = admin_take(c, &read);
@@ -47,7 +48,7 @@ static void import(struct admin_call *c)
     struct err_detail why = {{0}};
     const char *hash = admin_arg_string(&c->request, "hash");
     if (!admin_arg_given(&c->request, "user"))
-        admin_fail(c, ERR_INVALID, "see: mailctl import --help", "an import is for one account");
+        admin_fail(c, ERR_INVALID, "see: mailctl import --help", "an import requires a user");
     else if (hash && foreign_check(hash, &why))
         admin_fail(c, ERR_INVALID, "see: mailctl user add --help", "%s", why.text);
     else

@@ -45,7 +45,7 @@ static void domain_add_now(struct admin_call *c)
         store_view_close(&v);
         if (found == RESOLVE_UNKNOWN) {
             admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
-                       "nobody gets mail for %s", to);
+                       "no such user or alias: %s", to);
             return;
         }
     }
@@ -93,7 +93,7 @@ static void list_answer(struct admin_call *c, const char *key, void (*fill)(stru
     struct store_view *v;
     int r = store_view_open(c->host->services->store, &v);
     if (r) {
-        admin_fail(c, r, NULL, "the store does not answer: %s", err_text(r));
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
         return;
     }
     if (arg(c, "domain")[0] && !store_domain_is_ours(v, slice_str(arg(c, "domain")))) {
@@ -146,9 +146,9 @@ static void password_done(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, hashing.job.task);
     if (c->hashing.status)
-        admin_fail(c, c->hashing.status, NULL, "too many passwords wait to be hashed: try again");
+        admin_fail(c, c->hashing.status, NULL, "too many passwords are waiting to be hashed: try again later");
     else if (c->password_status)
-        admin_fail(c, c->password_status, NULL, "a password has 1 to %d octets", PASSWORD_MAX);
+        admin_fail(c, c->password_status, NULL, "the password must be 1 to %d bytes long", PASSWORD_MAX);
     else
         c->then(c);
 }
@@ -203,7 +203,7 @@ static bool messages_arg(struct admin_call *c, uint64_t *n_r)
 {
     bool right = !admin_arg_given(&c->request, "messages") || apply_messages_parse(arg(c, "messages"), n_r);
     if (!right)
-        admin_fail(c, ERR_INVALID, NULL, "%s is no number of messages, nor default", arg(c, "messages"));
+        admin_fail(c, ERR_INVALID, NULL, "%s: expected a number of messages, or \"default\"", arg(c, "messages"));
     return right;
 }
 
@@ -211,7 +211,7 @@ static void inherited_find(struct admin_call *c, json_t *data)
 {
     json_t *found = referrers_find(c->host->services->store, arg(c, "address"));
     json_object_set_new(data, "notes",
-                        referrers_notes(found, "already leads to this address: the new user gets its mail"));
+                        referrers_notes(found, "already points to this address: the new user receives its mail"));
     json_object_set_new(data, "inherits", found);
 }
 
@@ -264,7 +264,8 @@ static void user_lock_set(struct admin_call *c, bool locked)
 static void user_lock(struct admin_call *c)
 {
     if (admin_arg_bool(&c->request, "refuse_mail") && admin_arg_bool(&c->request, "only_sending"))
-        admin_fail(c, ERR_INVALID, "see: mailctl user lock --help", "write --refuse-mail or --only-sending");
+        admin_fail(c, ERR_INVALID, "see: mailctl user lock --help",
+                   "specify --refuse-mail or --only-sending, not both");
     else
         user_lock_set(c, true);
 }
@@ -297,7 +298,7 @@ static void user_quota(struct admin_call *c)
     op.quota_bytes = admin_arg_size(&c->request, "quota");
     op.has_quota_messages = admin_arg_given(&c->request, "messages");
     if (!op.has_quota && !op.has_quota_messages) {
-        admin_fail(c, ERR_INVALID, "see: mailctl user quota --help", "write a size, or --messages");
+        admin_fail(c, ERR_INVALID, "see: mailctl user quota --help", "specify a size or --messages");
         return;
     }
     if (!messages_arg(c, &messages))
@@ -312,7 +313,7 @@ static void user_quota(struct admin_call *c)
 static void orphans_find(struct admin_call *c, json_t *data)
 {
     json_t *found = referrers_find(c->host->services->store, arg(c, "address"));
-    json_object_set_new(data, "notes", referrers_notes(found, "still leads there"));
+    json_object_set_new(data, "notes", referrers_notes(found, "still points to this address"));
     json_decref(found);
 }
 
@@ -322,7 +323,7 @@ static void user_remove(struct admin_call *c)
     c->finish = admin_confirm_on_all;
     COMMAND(UserRemove, user_remove, USER_REMOVE);
     op.address = arg(c, "address");
-    admin_propose(c, &command, "address", "see: mailctl user list; what a hold keeps, mailctl user release lets go");
+    admin_propose(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release");
 }
 
 static json_t *user_json(const struct store_account *a)
@@ -365,7 +366,7 @@ static int account_open(struct admin_call *c, const char *argument, struct store
     }
     if (r)
         admin_fail(c, r, "see: mailctl user list",
-                   r == ERR_NOTFOUND ? "no such user: %s" : "the store does not answer (%s)", address);
+                   r == ERR_NOTFOUND ? "no such user: %s" : "cannot read the metadata store to look up %s", address);
     return r;
 }
 
@@ -409,17 +410,16 @@ static int target_check(struct admin_call *c, struct store_view *v, const char *
     struct resolve_foreign elsewhere;
     struct slice address = slice_str(target);
     if (strpbrk(target, ", ") || !strchr(target, '@')) {
-        admin_fail(c, ERR_INVALID, "write targets with blanks between them", "%s is not a mail address", target);
+        admin_fail(c, ERR_INVALID, "separate targets with spaces", "%s is not a mail address", target);
         return ERR_INVALID;
     }
     if (directory_resolve(v, address, &account, 1, &n, &elsewhere) == RESOLVE_UNKNOWN) {
         admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
-                   "nobody gets mail for %s", target);
+                   "no such user or alias: %s", target);
         return ERR_NOTFOUND;
     }
     if (store_alias_loops(v, slice_str(arg(c, "address")), address)) {
-        admin_fail(c, ERR_DENIED, "see: mailctl alias list", "mail for %s comes back to %s: that would be a circle",
-                   target, arg(c, "address"));
+        admin_fail(c, ERR_DENIED, "see: mailctl alias list", "alias loop: %s expands to %s", target, arg(c, "address"));
         return ERR_DENIED;
     }
     return 0;
@@ -457,7 +457,7 @@ static void alias_add_now(struct admin_call *c)
     struct store_view *v;
     int r = store_view_open(c->host->services->store, &v);
     if (r) {
-        admin_fail(c, r, NULL, "the store does not answer: %s", err_text(r));
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
         return;
     }
     for (size_t i = 0; i < n && r == 0; i++)
@@ -471,7 +471,7 @@ static void alias_add(struct admin_call *c)
 {
     if (strncmp(arg(c, "address"), "*@", 2) == 0) {
         admin_fail(c, ERR_INVALID, "see: mailctl domain add --help",
-                   "an alias is one address; for all unknown ones of a domain there is --catch-all");
+                   "an alias is a single address; use --catch-all for all unknown addresses of a domain");
         return;
     }
     admin_synced(c, alias_add_now);

@@ -32,7 +32,8 @@ static bool moment_take(struct admin_call *c, const char *name, int64_t *ms_r)
     if (!text || moment_parse(text, replication_clock_ms(c->host->services->replication), ms_r) == 0)
         return true;
     admin_fail(c, ERR_INVALID, NULL,
-               "--%s: %s is no time: write 4h or 2d for so long ago, or \"2026-12-22 15:30\" (UTC)", name, text);
+               "--%s: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" (UTC)",
+               name, text);
     return false;
 }
 
@@ -43,7 +44,7 @@ bool admin_times(struct admin_call *c, int64_t *since_ms, int64_t *until_ms)
     if (*since_ms < *until_ms)
         return true;
     admin_fail(c, ERR_INVALID, NULL,
-               "nothing lies between --since %s and --until %s: the earlier time goes with --since",
+               "the range from --since %s to --until %s is empty: --since must be the earlier time",
                admin_arg_given(&c->request, "since") ? admin_arg_string(&c->request, "since") : "now",
                admin_arg_given(&c->request, "until") ? admin_arg_string(&c->request, "until") : "now");
     return false;

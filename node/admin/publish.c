@@ -18,7 +18,7 @@ static bool records_open(struct admin_call *c, struct domain_records *r)
     if (rc == ERR_NOTFOUND)
         admin_fail(c, rc, "see: mailctl domain list", "no such domain: %s", domain_of(c));
     else if (rc)
-        admin_fail(c, rc, NULL, "the store does not answer: %s", err_text(rc));
+        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
     return rc == 0;
 }
 
@@ -160,12 +160,13 @@ static json_t *notes_of(const struct list *findings, const unsigned *count)
             continue;
         if (json_array_size(notes) == 0) {
             json_array_append_new(notes, json_string(""));
-            json_array_append_new(notes, json_string("To be written, instead of what is there under these names:"));
+            json_array_append_new(notes,
+                                  json_string("Publish these records, replacing the existing ones under these names:"));
         }
         json_array_append_new(notes, record_text(f->write));
     }
     if (count[FINDING_MISSING] + count[FINDING_WRONG] + count[FINDING_UNKNOWN] == 0)
-        json_array_append_new(notes, json_string("DNS has all that the domain needs."));
+        json_array_append_new(notes, json_string("All DNS records that the domain needs are published."));
     return notes;
 }
 

@@ -15,7 +15,7 @@ static void list_done(struct queue_scan *s)
 {
     struct admin_call *c = s->call;
     if (s->status)
-        admin_fail(c, s->status, NULL, "the store does not answer: %s", err_text(s->status));
+        admin_fail(c, s->status, NULL, "cannot read the metadata store: %s", err_text(s->status));
     else
         admin_ok(c, json_pack("{s:O, s:o, s:o}", "queue", s->rows, "shown", queue_json_number(json_array_size(s->rows)),
                               "matched", queue_json_number(s->matched)));
@@ -26,7 +26,7 @@ static void list_now(struct admin_call *c)
 {
     uint64_t limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : LIST_DEFAULT;
     if (limit > LIST_MAX) {
-        admin_fail(c, ERR_TOOBIG, NULL, "at most %d rows at once: narrow it down by sender, recipient, domain, age",
+        admin_fail(c, ERR_TOOBIG, NULL, "at most %d rows can be listed: filter by sender, recipient, domain or age",
                    LIST_MAX);
         return;
     }
@@ -126,15 +126,16 @@ static void show_now(struct admin_call *c)
     uint64_t id;
     int r = slice_u64(queue_arg(c, "id"), UINT64_MAX, &id);
     if (r) {
-        admin_fail(c, ERR_INVALID, "see: mailctl queue list", "that is no id of a queued message");
+        admin_fail(c, ERR_INVALID, "see: mailctl queue list", "invalid queue ID");
         return;
     }
     r = store_view_open(c->host->services->store, &v);
     if (r == 0 && (r = store_queue_item(v, id, &item)))
         store_view_close(&v);
     if (r) {
-        admin_fail(c, r, "see: mailctl queue list; what left the queue is in the nodes' logs",
-                   r == ERR_NOTFOUND ? "message %llu is not in the queue" : "the store does not answer (%llu)",
+        admin_fail(c, r, "see: mailctl queue list; for messages that have left the queue, see the nodes' logs",
+                   r == ERR_NOTFOUND ? "message %llu is not in the queue"
+                                     : "cannot read the metadata store to look up message %llu",
                    (unsigned long long)id);
         return;
     }
@@ -169,7 +170,8 @@ static void control_end(struct control *k, int status, const char *why)
     log_event(LOG_INFO, "admin", LOG_S("verb", c->request.verb->name), LOG_U("messages", k->changed));
     if (status)
         admin_fail(c, status, status == ERR_NOTFOUND ? "see: mailctl queue list" : "see: mailctl status",
-                   k->changed ? "%s (%llu messages were changed before)" : "%s", why, (unsigned long long)k->changed);
+                   k->changed ? "%s (%llu messages were changed before the error)" : "%s", why,
+                   (unsigned long long)k->changed);
     else
         admin_ok(c, json_pack("{s:o}", "messages", queue_json_number(k->changed)));
     queue_scan_free(k->scan);
@@ -254,7 +256,7 @@ static void control_found(struct queue_scan *s)
     k->scan = s;
     k->action = action_of(s->call->request.verb->name);
     if (s->status)
-        control_end(k, s->status, "the store does not answer");
+        control_end(k, s->status, "cannot read the metadata store");
     else if (s->filter.id_n && buf_len(&s->found) == 0)
         control_end(k, ERR_NOTFOUND, "none of these messages is in the queue");
     else
@@ -278,7 +280,7 @@ static void queue_control(struct admin_call *c)
             return;
         }
     admin_fail(c, ERR_INVALID, "see: mailctl queue list",
-               "which messages? Give ids, --sender, --recipient, --domain, --older-than, or --all");
+               "no messages selected: specify queue IDs, --sender, --recipient, --domain, --older-than, or --all");
 }
 
 /* What waits for its next try, all or of one domain, now. */
@@ -322,7 +324,7 @@ static void stats_now(struct admin_call *c)
     int r = store_view_open(c->host->services->store, &v);
     if (r) {
         json_decref(s.rows);
-        admin_fail(c, r, NULL, "the store does not answer: %s", err_text(r));
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
         return;
     }
     store_queue_totals(v, &t);

@@ -176,11 +176,11 @@ static int ids_take(struct admin_call *c, struct queue_scan *s)
     size_t n = admin_arg_list(&c->request, "ids", given, QUEUE_IDS_MAX + 1);
     for (size_t i = 0; i < n && i < QUEUE_IDS_MAX; i++)
         if (slice_u64(slice_str(given[i]), UINT64_MAX, &s->ids[i])) {
-            admin_fail(c, ERR_INVALID, "see: mailctl queue list", "%s is no id of a queued message", given[i]);
+            admin_fail(c, ERR_INVALID, "see: mailctl queue list", "invalid queue ID: %s", given[i]);
             return ERR_INVALID;
         }
     if (n > QUEUE_IDS_MAX) {
-        admin_fail(c, ERR_TOOBIG, NULL, "at most %d ids at once", QUEUE_IDS_MAX);
+        admin_fail(c, ERR_TOOBIG, NULL, "at most %d queue IDs are allowed", QUEUE_IDS_MAX);
         return ERR_TOOBIG;
     }
     s->filter.ids = s->ids;
@@ -199,8 +199,8 @@ static int filter_take(struct admin_call *c, struct queue_scan *s)
                                .state = queue_arg(c, "state"),
                                .received_before = INT64_MAX};
     if (older.n && queue_duration_parse(older, &age)) {
-        admin_fail(c, ERR_INVALID, NULL, "%.*s is no age: write 90s, 10m, 4h or 2d", (int)older.n,
-                   (const char *)older.p);
+        admin_fail(c, ERR_INVALID, NULL, "invalid age %.*s: expected a duration such as 90s, 10m, 4h or 2d",
+                   (int)older.n, (const char *)older.p);
         return ERR_INVALID;
     }
     if (older.n)

@@ -104,6 +104,7 @@ json_t *referrers_notes(const json_t *referrers, const char *predicate)
                                                   json_string_value(json_object_get(r, "name")), predicate));
     }
     if (n > NOTES_MAX)
-        json_array_append_new(notes, json_string("There are more: see mailctl alias list and mailctl domain list."));
+        json_array_append_new(notes,
+                              json_string("More references exist: see mailctl alias list and mailctl domain list."));
     return notes;
 }

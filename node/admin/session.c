@@ -64,8 +64,8 @@ static void sessions_got(struct task *t)
     if (n == 0 && f->choice.id[0]) {
         json_decref(rows);
         json_decref(silent);
-        admin_fail(c, ERR_NOTFOUND, "for a user write the whole address; see: mailctl session list", "no session %s",
-                   f->choice.id);
+        admin_fail(c, ERR_NOTFOUND, "for a user, specify the full address; see: mailctl session list",
+                   "no such session: %s", f->choice.id);
         flow_free(f);
         return;
     }
@@ -138,8 +138,8 @@ static void confirm_end(struct admin_call *c)
         if (!json_object_get(c->answer, "notes"))
             json_object_set_new(c->answer, "notes", json_array());
         json_array_append_new(json_object_get(c->answer, "notes"),
-                              json_sprintf("Could not reach %s: sessions there end when it applies the change, or has "
-                                           "had no leader for quorum_timeout_s.",
+                              json_sprintf("Could not reach %s: its sessions are closed when it applies the change, or "
+                                           "after quorum_timeout_s without a leader.",
                                            m->name));
     }
     json_object_set_new(c->answer, "unreached", unreached);

@@ -55,8 +55,8 @@ static void share_propose(struct admin_call *c, bool end)
     op.rights = end ? 0 : share_rights(admin_arg_bool(&c->request, "read_only"), op.common_seen);
     admin_propose(c, &command, "address",
                   end ? "see: mailctl share list"
-                      : "name users by their whole addresses (mailctl user list); a new team is made first, with "
-                        "mailctl user add");
+                      : "specify users by their full addresses (mailctl user list); create a new team account first, "
+                        "with mailctl user add");
 }
 
 /* ---- lists ---- */
@@ -113,7 +113,7 @@ static void share_list_now(struct admin_call *c)
     struct slice name = admin_lower(arg(c, "address"), address);
     int r = store_view_open(c->host->services->store, &v);
     if (r) {
-        admin_fail(c, r, NULL, "the store does not answer: %s", err_text(r));
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
         return;
     }
     r = name.n > 0 ? store_account_find(v, name, &a) : 0;

@@ -56,7 +56,7 @@ static void account_say(const struct rows *r, uint64_t account, struct buf *out)
 {
     struct store_account a;
     if (store_account_get(r->view, account, &a))
-        buf_append_str(out, "a user who was removed");
+        buf_append_str(out, "a removed user");
     else
         say(out, a.address);
 }
@@ -67,7 +67,7 @@ static void mailbox_say(const struct rows *r, uint64_t mailbox, struct buf *out)
     if (mailbox == 0)
         buf_append_str(out, "INBOX");
     else if (store_mailbox_get(r->view, mailbox, &m))
-        buf_append_str(out, "a mailbox that was deleted");
+        buf_append_str(out, "a deleted mailbox");
     else
         say(out, m.name);
 }
@@ -165,11 +165,11 @@ static void origin_rows(struct rows *r, const struct trail_step *s)
     who_say(v, NOTE_FROM, &who);
     recipients_say(v, &what);
     if (user.n) {
-        buf_append_str(&what, ", written by ");
+        buf_append_str(&what, ", submitted by ");
         say(&what, user);
     }
     client_say(v, &what);
-    buf_printf(&what, ", %llu octets", (unsigned long long)size);
+    buf_printf(&what, ", %llu bytes", (unsigned long long)size);
     if (id.n) {
         buf_append_str(&what, ", ");
         say(&what, id);
@@ -180,7 +180,7 @@ static void origin_rows(struct rows *r, const struct trail_step *s)
         row_add(r, s, NULL, "checked", &who, &what);
     }
     if (item) {
-        buf_printf(&what, "for other servers, as %llu in mailctl queue", (unsigned long long)item);
+        buf_printf(&what, "for outbound delivery, queue ID %llu", (unsigned long long)item);
         row_add(r, s, NULL, "queued", &who, &what);
     }
 }
@@ -197,7 +197,7 @@ static void delivered_row(struct rows *r, const struct trail_step *s, uint64_t a
     if (refused)
         status_say(end->number, &what);
     else if (repeated)
-        buf_append_str(&what, "it is there already: its sender had no answer, and tried again");
+        buf_append_str(&what, "duplicate suppressed: the sender got no reply and retried");
     else
         mailbox_say(r, mailbox, &what);
     row_add(r, s, NULL, refused ? "not delivered" : repeated ? "repeated" : "delivered", &who, &what);
@@ -270,7 +270,7 @@ static void sent_row(struct rows *r, const struct trail_step *s)
         buf_append_byte(&what, ']');
     }
     if (next)
-        buf_printf(&what, " (next try in %llu s)", (unsigned long long)next / 1000);
+        buf_printf(&what, " (next attempt in %llu s)", (unsigned long long)next / 1000);
     row_add(r, s, NULL, outcome <= SMTP_FAILED ? outcomes[outcome] : "?", &who, &what);
 }
 
@@ -278,7 +278,7 @@ static void notice_row(struct rows *r, const struct trail_step *s)
 {
     struct buf who = {0}, what = {0};
     who_say(&s->note, NOTE_TO, &who);
-    buf_append_str(&what, "is told, by ");
+    buf_append_str(&what, "DSN sent as ");
     say(&what, note_field_find(&s->note, NOTE_NOTICED).text);
     row_add(r, s, NULL, "notice", &who, &what);
 }
@@ -321,7 +321,7 @@ static void change_say(const struct rows *r, const struct note_view *v, enum not
     else
         mailbox_say(r, note_field_find(v, NOTE_MAILBOX).number, out);
     if (change == CHANGE_MARKED || change == CHANGE_UNMARKED)
-        buf_append_str(out, ", to be deleted");
+        buf_append_str(out, ", \\Deleted flag");
     if (change == CHANGE_COPIED || change == CHANGE_MOVED || change == CHANGE_UNDELETED) {
         buf_append_str(out, " to ");
         mailbox_say(r, note_field_find(v, NOTE_TARGET).number, out);
@@ -367,7 +367,7 @@ static void now_row(struct rows *r, const struct trail_place *p)
     if (store_mailbox_get(r->view, p->mailbox, &box) == 0)
         account_say(r, box.account, &who);
     mailbox_say(r, p->mailbox, &what);
-    buf_append_str(&what, !there ? ": what moved or deleted it is not known" : m.flags & 1 ? ", read" : ", unread");
+    buf_append_str(&what, !there ? ": no record of what moved or deleted it" : m.flags & 1 ? ", read" : ", unread");
     row_add(r, NULL, p->mail, there ? "is now in" : "is gone from", &who, &what);
 }
 
@@ -430,11 +430,11 @@ static void gaps_say(const struct rows *r, json_t *notes)
         struct buf text = {0};
         json_t *node = node_name(r, gaps[i].node);
         buf_append_str(&text, json_string_value(node));
-        buf_append_str(&text, " wrote no notes from ");
+        buf_append_str(&text, " wrote no trace records from ");
         time_say(gaps[i].first_ms, &text);
         buf_append_str(&text, " to ");
         time_say(gaps[i].last_ms, &text);
-        buf_append_str(&text, ", as its disk was full: what it did or refused then is missing here.");
+        buf_append_str(&text, " because its disk was full: its actions and rejections in that period are not shown.");
         json_array_append_new(notes, text_json(&text));
         json_decref(node);
     }
@@ -443,13 +443,16 @@ static void gaps_say(const struct rows *r, json_t *notes)
 static void notes_say(const struct rows *r, unsigned silent_n, json_t *notes)
 {
     if (silent_n)
-        json_array_append_new(notes, json_string("What was done on nodes that did not answer is missing here."));
+        json_array_append_new(notes, json_string("Records from nodes that did not respond are not shown."));
     if (json_array_size(r->all) == 0 && !silent_n && json_array_size(notes) == 0)
-        json_array_append_new(notes, json_string(r->context->audit ? "No such command was given."
-                                                                   : "No such mail came here, as far as notes go back "
-                                                                     "(mailctl settings get trace.days)."));
+        json_array_append_new(notes,
+                              json_string(r->context->audit ? "No matching command found in the audit log."
+                                                            : "No matching mail found within the retention period of "
+                                                              "trace records (mailctl settings get trace.days)."));
     if (r->octets > OCTETS_MAX || trail_has_more(r->trail))
-        json_array_append_new(notes, json_string("There is more: say --since and --until, or another word."));
+        json_array_append_new(
+            notes,
+            json_string("More records match: narrow the search with --since and --until, or add a search term."));
 }
 
 json_t *steps_json(struct trail *t, const struct steps_context *c, const uint64_t *silent, unsigned silent_n)

@@ -105,14 +105,14 @@ static void trace_synced(struct admin_call *c)
     struct trail_config tc = {.since_ms = 0, .until_ms = INT64_MAX, .inbox = inbox_find};
     struct store_view *v;
     if (n > WORDS_MAX) {
-        admin_fail(c, ERR_INVALID, NULL, "at most %d words", WORDS_MAX);
+        admin_fail(c, ERR_INVALID, NULL, "at most %d search terms are allowed", WORDS_MAX);
         return;
     }
     if (!admin_times(c, &tc.since_ms, &tc.until_ms))
         return;
     int r = store_view_open(c->host->services->store, &v);
     if (r) {
-        admin_fail(c, r, NULL, "the store does not answer: %s", err_text(r));
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
         return;
     }
     struct trace_flow *f = mem_zalloc(sizeof *f);

@@ -29,7 +29,7 @@ static void shown(struct task *t)
     }
     upgrade_tell(s, text, sizeof text);
     if (!text[0])
-        snprintf(text, sizeof text, "No node knows a newer format: there is nothing to finalize.");
+        snprintf(text, sizeof text, "No node supports a newer format: there is nothing to finalize.");
     admin_ok(c, json_pack("{s:I, s:I, s:o, s:o}", "format", (json_int_t)s->format, "newest",
                           (json_int_t)upgrade_look(s).newest, "members", members, "notes", notes_of(text)));
 }
@@ -53,7 +53,8 @@ static void raised(struct admin_call *c, json_t *data)
     struct store_position p;
     store_position(c->host->services->store, &p);
     json_object_set_new(data, "format", json_integer(p.format));
-    json_object_set_new(data, "notes", notes_of("It is in force. Nodes need this version or a later one from now on."));
+    json_object_set_new(data, "notes",
+                        notes_of("The new format is active. From now on, nodes need this version or a later one."));
 }
 
 static void raise_to(struct admin_call *c, uint32_t format)
@@ -95,13 +96,15 @@ static void finalize_looked(struct task *t)
     uint32_t format = u.last->format;
     if (u.newest == s->format)
         admin_ok(c, json_pack("{s:I, s:o}", "format", (json_int_t)s->format, "notes",
-                              notes_of("No node knows a newer one: there is nothing to finalize.")));
+                              notes_of("No node supports a newer format: there is nothing to finalize.")));
     else if (u.silent)
-        admin_fail(c, ERR_CONFLICT, "bring it back, or take it out of the cluster: mailctl member remove",
-                   "%s does not answer, and may have an earlier version", u.silent->name);
+        admin_fail(c, ERR_CONFLICT,
+                   "bring the node back online, or remove it from the cluster with mailctl member remove",
+                   "%s is not responding and may be running an earlier version", u.silent->name);
     else if (format <= s->format)
-        admin_fail(c, ERR_CONFLICT, "install the new version there, and restart maild",
-                   "%s has version %s, which does not know format %u", u.last->name, u.last->version, u.newest);
+        admin_fail(c, ERR_CONFLICT, "install the new version on that node and restart maild",
+                   "%s is running version %s, which does not support format %u", u.last->name, u.last->version,
+                   u.newest);
     else if (is_recorded(c, format) || ++c->tries > TRIES)
         raise_to(c, format);
     else

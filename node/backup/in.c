@@ -271,7 +271,7 @@ static int mailbox_look(struct restoring *r)
     r->to = 0;
     int rc = store_view_open(r->s->store, &v);
     if (rc)
-        return err_set(r->e, rc, "read the state: %s", err_text(rc));
+        return err_set(r->e, rc, "cannot read the metadata store: %s", err_text(rc));
     if (store_mailbox_find(v, r->account, slice_str(r->name), &m) == 0 && m.selectable) {
         r->to = m.id;
         store_message_each(v, m.id, 1, UINT32_MAX, present_note, r);
@@ -298,7 +298,7 @@ static int mailbox_name(struct restoring *r, struct slice from)
     if (rc == 0)
         snprintf(r->name, sizeof r->name, "%.*s", (int)name.n, (const char *)name.p);
     else
-        err_set(r->e, rc, "%.*s is no mailbox name", (int)buf_len(&b), (const char *)buf_slice(&b).p);
+        err_set(r->e, rc, "invalid mailbox name: %.*s", (int)buf_len(&b), (const char *)buf_slice(&b).p);
     buf_close(&b);
     arena_close(&a);
     return rc;
@@ -343,7 +343,7 @@ static int account_look(struct restoring *r, const struct store_account *was)
     if (rc == ERR_CONFLICT)
         return err_set(r->e, rc, "%.*s now belongs to %s", (int)was->address.n, (const char *)was->address.p,
                        r->account ? "a different account than in the backup" : "an alias");
-    return err_set(r->e, rc, "read the state: %s", err_text(rc));
+    return err_set(r->e, rc, "cannot read the metadata store: %s", err_text(rc));
 }
 
 static int account_restore(struct restoring *r, const struct store_account *was)
@@ -364,14 +364,16 @@ static int one_restore(struct restoring *r)
     struct store_mailbox m;
     const char *point = backup_point(r->backup)->name;
     if (store_account_find(r->view, slice_str(r->o->account), &was) != 0)
-        return err_set(r->e, ERR_NOTFOUND, "point %s has no user %s; see mailctl backup list", point, r->o->account);
+        return err_set(r->e, ERR_NOTFOUND, "restore point %s has no user %s; see mailctl backup list", point,
+                       r->o->account);
     if (r->o->mailbox && store_mailbox_find(r->view, was.id, slice_str(r->o->mailbox), &m) != 0)
-        return err_set(r->e, ERR_NOTFOUND, "in point %s %s has no mailbox %s", point, r->o->account, r->o->mailbox);
+        return err_set(r->e, ERR_NOTFOUND, "in restore point %s, %s has no mailbox %s", point, r->o->account,
+                       r->o->mailbox);
     int rc = account_look(r, &was);
     if (rc == 0)
         rc = account_restore(r, &was);
     if (rc == 0 && r->o->message && r->result->restored + r->result->present + r->result->lost == 0)
-        return err_set(r->e, ERR_NOTFOUND, "point %s has no message %s of theirs", point, r->o->message);
+        return err_set(r->e, ERR_NOTFOUND, "restore point %s has no message %s for this user", point, r->o->message);
     return rc;
 }
 
@@ -426,14 +428,14 @@ static int state_open(struct restoring *r)
     restore_clean(r->o->data);
     folder_name(r->o->data, path, sizeof path);
     if (mkdir(path, 0700) != 0)
-        return err_set(r->e, ERR_IO, "make %s: it cannot be made", path);
+        return err_set(r->e, ERR_IO, "cannot create directory %s", path);
     int rc = store_open(path, &(struct store_options){0}, &r->store, r->e);
     if (rc == 0)
         rc = backup_state(r->backup, path, r->w, &i, &p, r->e);
     if (rc == 0)
         rc = store_import_swap(r->store, &i, r->e);
     if (rc == 0 && (rc = store_view_open(r->store, &r->view)) != 0)
-        err_set(r->e, rc, "read the backup's state: %s", err_text(rc));
+        err_set(r->e, rc, "cannot read the backup's metadata: %s", err_text(rc));
     return rc;
 }
 

@@ -54,7 +54,7 @@ static int keys(void *arg, struct buf *out, struct err_detail *e)
     for (int64_t until = clock_steady_ms() + FETCH_MS;
          (rc = replication_keys(s->replication, out)) == ERR_UNAVAILABLE && clock_steady_ms() < until;)
         usleep(KEYS_REST_US);
-    return rc ? err_set(e, rc, "the newest key of the cluster's secrets is not on this node yet") : 0;
+    return rc ? err_set(e, rc, "this node does not yet have the newest encryption key for the cluster's secrets") : 0;
 }
 
 int backup_out(struct services *s, const struct backup_order *o, const struct backup_watch *w, struct backup_result *r,

@@ -64,13 +64,13 @@ int access_parse(struct slice setting, struct mail_access *a_r, struct err_detai
     *a_r = (struct mail_access){0};
     if (!host_take(slice_word(&setting), a_r))
         return err_set(e, ERR_INVALID,
-                       "the first word is the host name that mail programs connect to, as mail.example.org");
+                       "the first word must be the host name that mail clients connect to, such as mail.example.org");
     for (struct slice word; (word = slice_word(&setting)).n > 0;)
         if (!service_take(word, a_r))
-            return err_set(
-                e, ERR_INVALID,
-                "%.*s: write SERVICE:PORT, with imaps, imap, pop3s, pop3, submissions, submission, https or http",
-                (int)slice_first(word, 60).n, (const char *)word.p);
+            return err_set(e, ERR_INVALID,
+                           "%.*s: expected SERVICE:PORT, where SERVICE is imaps, imap, pop3s, pop3, submissions, "
+                           "submission, https or http",
+                           (int)slice_first(word, 60).n, (const char *)word.p);
     return 0;
 }
 

@@ -54,7 +54,7 @@ struct domain_finding *finding_new(struct domain_check *c, const char *name, con
     f->name = name;
     f->type = type;
     f->write = r;
-    finding_set(f, FINDING_UNKNOWN, "DNS did not answer in time: try again");
+    finding_set(f, FINDING_UNKNOWN, "DNS lookup timed out: try again");
     list_append(&c->findings, &f->place);
     return f;
 }
@@ -76,9 +76,9 @@ void finding_set(struct domain_finding *f, enum finding_state state, const char 
 void finding_set_without(struct domain_finding *f, const struct dns_answer *a)
 {
     if (a->result == DNS_TEMPORARY)
-        finding_set(f, FINDING_UNKNOWN, "DNS does not answer: %s", a->why);
+        finding_set(f, FINDING_UNKNOWN, "DNS lookup failed: %s", a->why);
     else
-        finding_set(f, FINDING_MISSING, "DNS has none");
+        finding_set(f, FINDING_MISSING, "no record found");
 }
 
 struct part *part_new(struct domain_check *c, struct domain_finding *f)
@@ -158,7 +158,7 @@ static void host_got(struct dns_lookup *l, const struct dns_answer *a)
     else if (h->unknown)
         part_end_without(p, a);
     else
-        part_end(p, FINDING_MISSING, "it has no address: write one for it");
+        part_end(p, FINDING_MISSING, "no address found: publish an A or AAAA record");
 }
 
 static struct host *host_add(struct domain_check *c, const char *name, bool is_node)

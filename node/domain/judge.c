@@ -17,8 +17,8 @@ static void key_other(struct part *p, struct slice record, enum sign_kind kind)
     if (key.p && key.n == 0)
         part_end(p, FINDING_MISSING, "revoked");
     else
-        part_end(p, FINDING_WRONG, "%s: what ours signs looks forged, so nothing is signed with it",
-                 why ? why : "another key");
+        part_end(p, FINDING_WRONG, "%s: signatures would fail verification, so this key is not used for signing",
+                 why ? why : "a different key is published");
 }
 
 static void key_got(struct dns_lookup *l, const struct dns_answer *a)
@@ -34,7 +34,7 @@ static void key_got(struct dns_lookup *l, const struct dns_answer *a)
     }
     for (unsigned i = 0; i < a->n; i++, text += strlen(text) + 1)
         if (dkim_key_shown(&ours, slice_str(text))) {
-            part_end(p, FINDING_RIGHT, "the same key");
+            part_end(p, FINDING_RIGHT, "the key matches");
             return;
         }
     key_other(p, slice_str(a->n ? a->texts : ""), ours.kind);
@@ -57,9 +57,10 @@ void keys_settle(struct domain_check *c)
         for (struct list *n = it->next; n != &c->findings; n = n->next) {
             const struct domain_finding *newer = container_of(n, struct domain_finding, place);
             if (is_key_like(newer, f) && newer->state == FINDING_RIGHT)
-                finding_set(f, FINDING_RIGHT,
-                            gone ? "gone, as a newer key is there"
-                                 : "a newer key signs: remove this one a week after that was published");
+                finding_set(
+                    f, FINDING_RIGHT,
+                    gone ? "no longer needed: a newer key is published"
+                         : "replaced by a newer key: remove this record a week after the newer one was published");
         }
     }
 }
@@ -101,11 +102,11 @@ static void dmarc_next(struct part *p)
     }
     const struct dmarc_record *r = dmarc_policy(&p->walk, &of);
     if (!r && p->walk.unknown)
-        part_end(p, FINDING_UNKNOWN, "DNS does not answer");
+        part_end(p, FINDING_UNKNOWN, "DNS lookup failed");
     else if (!r)
-        part_end(p, FINDING_MISSING, "DNS has none");
+        part_end(p, FINDING_MISSING, "no record found");
     else
-        part_end(p, FINDING_RIGHT, "asks for %s with mail that proves nothing (record of %s)",
+        part_end(p, FINDING_RIGHT, "policy is %s for unauthenticated mail (record of %s)",
                  dmarc_wish_names[dmarc_wish(r, of == p->walk.domain, true)], of);
 }
 
@@ -127,7 +128,8 @@ static void dmarc_got(struct dns_lookup *l, const struct dns_answer *a)
     }
     if (p->walk.at == 0 && meant && good != 1) {
         part_end(p, FINDING_WRONG,
-                 good ? "there are several, and others follow none of them: leave one" : "others cannot understand it");
+                 good ? "multiple records found, so receivers ignore all of them: keep only one"
+                      : "invalid record: receivers cannot parse it");
         return;
     }
     dmarc_walk_take(&p->walk, texts, n, a->result == DNS_TEMPORARY);
@@ -151,11 +153,12 @@ static void sts_got(struct dns_lookup *l, const struct dns_answer *a)
     if (a->result != DNS_FOUND)
         part_end_without(p, a);
     else if (id.n == 0)
-        part_end(p, FINDING_WRONG, "there may be one such record, with an id");
+        part_end(p, FINDING_WRONG, "there must be exactly one record, with an id");
     else if (slice_eq(id, sts_id(ours, 1)))
-        part_end(p, FINDING_RIGHT, "tells of the present policy");
+        part_end(p, FINDING_RIGHT, "the id matches the current policy");
     else
-        part_end(p, FINDING_WRONG, "tells of another policy, so others keep the one from before");
+        part_end(p, FINDING_WRONG,
+                 "the id does not match the current policy, so senders keep using their cached policy");
 }
 
 static void reports_got(struct dns_lookup *l, const struct dns_answer *a)
@@ -167,7 +170,7 @@ static void reports_got(struct dns_lookup *l, const struct dns_answer *a)
     else if (tls_report_uris(a->texts, a->n, uris))
         part_end(p, FINDING_RIGHT, "reports go to %.*s", (int)slice_first(uris[0], 200).n, (const char *)uris[0].p);
     else
-        part_end(p, FINDING_WRONG, "there may be one such record, with rua=");
+        part_end(p, FINDING_WRONG, "there must be exactly one record, with rua=");
 }
 
 /* ---- what mail programs look for: by where it leads ---- */
@@ -199,9 +202,9 @@ static void setup_got(struct dns_lookup *l, const struct dns_answer *a)
     if (a->result != DNS_FOUND)
         part_end_without(p, a);
     else if (leads_to_clients(p->check, a))
-        part_end(p, FINDING_RIGHT, "leads to %s", clients_name(p->check));
+        part_end(p, FINDING_RIGHT, "points to %s", clients_name(p->check));
     else
-        part_end(p, FINDING_WRONG, "leads elsewhere, to %s", a->addresses[0]);
+        part_end(p, FINDING_WRONG, "points to the wrong host: %s", a->addresses[0]);
 }
 
 static void service_address_got(struct dns_lookup *l, const struct dns_answer *a)
@@ -210,9 +213,9 @@ static void service_address_got(struct dns_lookup *l, const struct dns_answer *a
     if (a->result == DNS_TEMPORARY)
         part_end_without(p, a);
     else if (a->result == DNS_FOUND && leads_to_clients(p->check, a))
-        part_end(p, FINDING_RIGHT, "leads to %s, by way of %s", clients_name(p->check), p->mx[0].name);
+        part_end(p, FINDING_RIGHT, "points to %s via %s", clients_name(p->check), p->mx[0].name);
     else
-        part_end(p, FINDING_WRONG, "leads elsewhere, to %s", p->mx[0].name);
+        part_end(p, FINDING_WRONG, "points to the wrong host: %s", p->mx[0].name);
 }
 
 static void service_got(struct dns_lookup *l, const struct dns_answer *a)
@@ -228,14 +231,14 @@ static void service_got(struct dns_lookup *l, const struct dns_answer *a)
         if (a->services[i].port != r->port)
             continue;
         if (slice_ieq(slice_str(a->services[i].host), slice_str(r->text))) {
-            part_end(p, FINDING_RIGHT, "leads to %s, port %u", r->text, r->port);
+            part_end(p, FINDING_RIGHT, "points to %s, port %u", r->text, r->port);
             return;
         }
         other = &a->services[i];
     }
     if (!other) {
-        part_end(p, FINDING_WRONG, "leads elsewhere, to port %u of %s", a->n ? a->services[0].port : 0,
-                 a->n ? a->services[0].host : "nobody");
+        part_end(p, FINDING_WRONG, "points to the wrong target: port %u of %s", a->n ? a->services[0].port : 0,
+                 a->n ? a->services[0].host : "no host");
         return;
     }
     p->mx[0].name = arena_str(&p->check->records.arena, slice_str(other->host));
@@ -255,17 +258,17 @@ static void tlsa_got(struct dns_lookup *l, const struct dns_answer *a)
     if (a->result != DNS_FOUND) {
         if (r->unasked)
             list_remove(&p->finding->place);
-        part_end(p, FINDING_RIGHT, "none, and none is needed");
+        part_end(p, FINDING_RIGHT, "no record, and none is needed");
         return;
     }
     for (struct slice rest = slice_make(a->texts, a->texts_n), one; dns_tlsa_next(&rest, &one);)
         if (tlsa_matches(one, r->chain, r->host, p->check->records.domain)) {
-            part_end(p, FINDING_RIGHT, "matches what %s shows", r->node);
+            part_end(p, FINDING_RIGHT, "matches the certificate of %s", r->node);
             return;
         }
     part_end(p, FINDING_WRONG,
-             "none matches what %s shows, so who believes them delivers nothing there: write ours, and keep those that "
-             "match other nodes",
+             "no record matches the certificate of %s, so senders that use DANE cannot deliver to it: publish this "
+             "record, and keep those that match other nodes",
              r->node);
 }
 

@@ -62,14 +62,14 @@ static void way_judge(const struct part *p, struct domain_finding *f)
     const char *node = f->write->text;
     const struct host *mx = way_to(p, host_known(c, node));
     if (!mx) {
-        finding_set(f, FINDING_MISSING, "no MX record leads to %s", node);
+        finding_set(f, FINDING_MISSING, "no MX record points to %s", node);
     } else if (is_barred(c, mx->name)) {
         finding_set(f, FINDING_WRONG,
-                    "leads to %s, which the MTA-STS policy does not name: name it with mailctl settings set mta_sts",
+                    "points to %s, which is not in the MTA-STS policy: add it with mailctl settings set mta_sts",
                     mx->name);
         f->write = NULL;
     } else {
-        finding_set(f, FINDING_RIGHT, "leads to %s%s%s", node, same_name(mx, node) ? "" : ", by way of ",
+        finding_set(f, FINDING_RIGHT, "points to %s%s%s", node, same_name(mx, node) ? "" : " via ",
                     same_name(mx, node) ? "" : mx->name);
     }
 }
@@ -78,10 +78,12 @@ static void stranger_judge(struct domain_check *c, const struct host *mx)
 {
     struct domain_finding *f = finding_new(c, c->records.domain, "MX", NULL);
     if (mx->unknown)
-        finding_set(f, FINDING_UNKNOWN, "leads to %s, whose address DNS does not tell now", mx->name);
+        finding_set(f, FINDING_UNKNOWN, "points to %s, whose address lookup failed temporarily", mx->name);
     else
         finding_set(f, FINDING_WRONG,
-                    "leads to %s, which is no node here: remove it, unless that host passes mail on to here", mx->name);
+                    "points to %s, which is not a node of this cluster: remove the record unless that host relays mail "
+                    "to this cluster",
+                    mx->name);
 }
 
 static bool is_way(const struct domain_finding *f)
@@ -133,7 +135,8 @@ static void mx_got(struct dns_lookup *l, const struct dns_answer *a)
     LIST_EACH(it, tmp, &c->findings) {
         struct domain_finding *f = container_of(it, struct domain_finding, place);
         if (is_way(f) && a->result == DNS_NULL_MX)
-            finding_set(f, FINDING_WRONG, "DNS says that the domain takes no mail (null MX): write this instead");
+            finding_set(f, FINDING_WRONG,
+                        "a null MX record says that the domain accepts no mail: replace it with this record");
         else if (is_way(f))
             finding_set_without(f, a);
     }

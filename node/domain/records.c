@@ -49,7 +49,7 @@ static void hosts_add(struct domain_records *r, struct replication_status *s)
             one->priority = 10;
             r->hosts[r->host_n++] = one->text;
         } else {
-            snprintf(note, sizeof note, "%s does not answer: its host name belongs here, too", m->name);
+            snprintf(note, sizeof note, "%s is not responding: add its host name to these records too", m->name);
             note_add(r, note);
         }
     }
@@ -69,7 +69,7 @@ static void keys_add(struct domain_records *r, struct slice text)
         buf_close(&record);
     }
     if (k.n == 0)
-        note_add(r, "its mail is not signed, and lands in others' spam folders: mailctl domain sign DOMAIN");
+        note_add(r, "outbound mail is not DKIM-signed, so receivers may treat it as spam: mailctl domain sign DOMAIN");
 }
 
 /* Who is told what happens to mail in the domain's name. */
@@ -87,7 +87,8 @@ static void transport_add(struct domain_records *r, const struct services *s)
     struct buf line = {0}, policy = {0};
     struct mail_access a;
     if (access_sts_policy(s, slice_str(r->domain), &policy) || access_of_domain(s, slice_str(r->domain), &a)) {
-        note_add(r, "for MTA-STS name the mail hosts, as MX has them: mailctl settings set mta_sts \"testing HOST…\"");
+        note_add(r,
+                 "to enable MTA-STS, list the hosts of the MX records: mailctl settings set mta_sts \"testing HOST…\"");
     } else {
         r->policy = arena_copy(&r->arena, buf_slice(&policy));
         sts_record_write(r->policy, &line);
@@ -103,11 +104,11 @@ static void transport_add(struct domain_records *r, const struct services *s)
 static void access_add(struct domain_records *r, const struct mail_access *a, int status, bool said)
 {
     static const char say[] = " mailctl settings set clients.server NAME";
-    char text[160];
+    char text[200];
     if (!said) {
         snprintf(text, sizeof text, "%s%s",
-                 status ? "records for mail programs lack: say by which name they connect, with"
-                        : "mail programs are sent to this node alone. For a name that leads to all:",
+                 status ? "records for mail clients are omitted. Set the host name that they connect to:"
+                        : "mail clients are directed to this node only. To use a host name that covers all nodes:",
                  say);
         note_add(r, text);
     }
@@ -185,10 +186,10 @@ static bool clients_is_balancer(const struct domain_records *r)
 void domain_records_tlsa_add(struct domain_records *r, const struct domain_shown *shown, unsigned n)
 {
     char note[400];
-    note_add(r, "TLSA is for zones with DNSSEC, and stops mail when the key changes: certbot needs --reuse-key");
+    note_add(r, "TLSA records require DNSSEC, and block inbound mail if the key changes: run certbot with --reuse-key");
     for (const struct domain_shown *s = shown; s < shown + n; s++) {
         snprintf(note, sizeof note, "no TLSA for %s: %s %s", s->node->hostname, s->node->name,
-                 s->own.n ? "needs a certificate for that name first" : "does not say which certificate it shows");
+                 s->own.n ? "needs a certificate for that name first" : "did not report its certificate");
         if (!s->lasts)
             note_add(r, note);
         tlsa_add(r, s->node->hostname, s->node->name, s->own, !s->lasts);

@@ -20,17 +20,18 @@ static void sender_end(struct part *p)
         sender_next(p);
         break;
     case SPF_NONE:
-        part_end(p, FINDING_MISSING, "DNS has none");
+        part_end(p, FINDING_MISSING, "no record found");
         break;
     case SPF_TEMPERROR:
-        part_end(p, FINDING_UNKNOWN, "DNS does not answer all that the record refers to");
+        part_end(p, FINDING_UNKNOWN, "DNS lookup failed for the record or a name that it refers to (temperror)");
         break;
     case SPF_PERMERROR:
-        part_end(p, FINDING_WRONG,
-                 "others cannot use it (permerror): there may be one record, with ten terms that ask DNS");
+        part_end(
+            p, FINDING_WRONG,
+            "receivers cannot evaluate it (permerror): there must be one valid record, with at most ten DNS lookups");
         break;
     default:
-        part_end(p, FINDING_WRONG, "does not let %s send, which is %s: %s", address, h->name, name);
+        part_end(p, FINDING_WRONG, "does not authorize %s (%s): %s", address, h->name, name);
     }
 }
 
@@ -62,7 +63,7 @@ static void sender_next(struct part *p)
         p->at = 0;
     }
     if (p->host == end) {
-        part_end(p, FINDING_RIGHT, "lets all nodes send");
+        part_end(p, FINDING_RIGHT, "authorizes all nodes");
         return;
     }
     char sender[DNS_NAME_MAX + 16];
@@ -81,7 +82,7 @@ void senders_judge(struct domain_check *c, struct domain_finding *f)
     if (known)
         sender_next(p);
     else
-        part_end(p, FINDING_UNKNOWN, "no node has an address that could be tried");
+        part_end(p, FINDING_UNKNOWN, "no node has an IP address to check");
 }
 
 /* ---- reverse names ---- */
@@ -92,11 +93,12 @@ static void back_got(struct dns_lookup *l, const struct dns_answer *a)
     const char *name = p->mx[0].name, *address = p->finding->name;
     for (unsigned i = 0; a->result == DNS_FOUND && i < a->n; i++)
         if (strcmp(a->addresses[i], address) == 0) {
-            part_end(p, FINDING_RIGHT, "%s, which leads back", name);
+            part_end(p, FINDING_RIGHT, "%s (forward-confirmed)", name);
             return;
         }
-    part_end(p, FINDING_WRONG, "is %s, which does not lead back: have whoever gave you the address write %s", name,
-             p->host->name);
+    part_end(p, FINDING_WRONG,
+             "is %s, which does not resolve to this address: ask the address's provider to set the PTR record to %s",
+             name, p->host->name);
 }
 
 static void name_got(struct dns_lookup *l, const struct dns_answer *a)
@@ -110,8 +112,10 @@ static void name_got(struct dns_lookup *l, const struct dns_answer *a)
     if (a->result == DNS_TEMPORARY) {
         part_end_without(p, a);
     } else if (a->result != DNS_FOUND || a->n == 0) {
-        part_end(p, FINDING_MISSING, "has no name, so many refuse its mail: have whoever gave you the address write %s",
-                 p->host->name);
+        part_end(
+            p, FINDING_MISSING,
+            "no reverse DNS, so many receivers reject its mail: ask the address's provider to set the PTR record to %s",
+            p->host->name);
     } else {
         p->mx[0].name = arena_str(&p->check->records.arena, slice_str(a->names[0]));
         part_ask(p, strchr(p->finding->name, ':') ? dns_addresses_six : dns_addresses_four, p->mx[0].name, back_got);

@@ -32,9 +32,9 @@ static void fetched(struct fetch *f, const struct http_answer *a, const char *wh
     if (!a)
         fetch_next(p, why);
     else if (same_policy(p->check, buf_slice(&a->body)))
-        part_end(p, FINDING_RIGHT, "shows the present policy");
+        part_end(p, FINDING_RIGHT, "serves the current policy");
     else
-        part_end(p, FINDING_WRONG, "shows another policy than the setting mta_sts");
+        part_end(p, FINDING_WRONG, "serves a policy that differs from the setting mta_sts");
 }
 
 static void fetch_next(struct part *p, const char *why)
@@ -42,9 +42,9 @@ static void fetch_next(struct part *p, const char *why)
     struct domain_check *c = p->check;
     char address[DNS_ADDRESS_TEXT_MAX + 8];
     if (p->at == p->address_n || !tls_open(c)) {
-        part_end(p, FINDING_WRONG, "others cannot fetch the policy from there: %s%s", why,
+        part_end(p, FINDING_WRONG, "senders cannot fetch the policy from this host: %s%s", why,
                  strstr(why, "certificate")
-                     ? ". It needs a certificate for that name: mailctl settings set certificates"
+                     ? ". The host needs a certificate for this name: mailctl settings set certificates"
                      : "");
         return;
     }
@@ -67,8 +67,8 @@ static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)
         memcpy(p->addresses[p->address_n++], a->addresses[i], DNS_ADDRESS_TEXT_MAX);
     if (leads_to_clients(p->check, a))
         p->finding->write = NULL; /* the record is right, whatever else is not */
-    finding_set(p->finding, FINDING_UNKNOWN, "its web server did not answer in time");
-    fetch_next(p, "the authorities' certificates cannot be read here");
+    finding_set(p->finding, FINDING_UNKNOWN, "the web server timed out");
+    fetch_next(p, "this node cannot read the CA certificates");
 }
 
 void policy_judge(struct domain_check *c, struct domain_finding *f)

@@ -197,7 +197,7 @@ static int mailbox_compare(struct following *f, const json_t *line, json_t *lack
     json_int_t from = json_integer_value(json_object_get(line, "from")),
                to = json_integer_value(json_object_get(line, "to"));
     if (from < 1 || to < from || to > UINT32_MAX || json_array_size(told) > 3 * IMPORT_FOLLOW_MAX)
-        return err_set(&f->i->e, ERR_PROTOCOL, "no UIDs, or too many at once");
+        return err_set(&f->i->e, ERR_PROTOCOL, "the UID list is missing or too long");
     int rc = store_view_open(f->i->services->store, &v);
     if (rc == 0 && (rc = store_mailbox_get(v, f->i->mailbox, &m)) == 0) {
         f->at = mem_zalloc((json_array_size(told) / 3 + 1) * sizeof *f->at);
@@ -207,7 +207,7 @@ static int mailbox_compare(struct following *f, const json_t *line, json_t *lack
         lacks_tell(f, v, json_is_true(json_object_get(line, "follows")), lacks);
     }
     store_view_close(&v);
-    return rc ? err_set(&f->i->e, rc, "read the mailbox: %s", err_text(rc)) : 0;
+    return rc ? err_set(&f->i->e, rc, "cannot read the mailbox: %s", err_text(rc)) : 0;
 }
 
 int follow_line(struct importing *i, json_t *line, json_t **answer_r)
@@ -216,7 +216,7 @@ int follow_line(struct importing *i, json_t *line, json_t **answer_r)
     json_t *lacks = json_array();
     bool follows = json_is_true(json_object_get(line, "follows"));
     int rc = i->mailbox && i->origin ? mailbox_compare(&f, line, lacks)
-                                     : err_set(&i->e, ERR_PROTOCOL, "no mailbox with UIDs");
+                                     : err_set(&i->e, ERR_PROTOCOL, "no mailbox with source UIDs is selected");
     for (size_t k = 0; k < f.n && rc == 0 && follows; k++)
         if (f.at[k].changed)
             rc = flags_store(&f, k);

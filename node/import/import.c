@@ -55,7 +55,7 @@ static int line_answer(struct importing *i, json_t *line)
                  {"late", late_line},
                  {"end", end_line}};
     json_t *answer = NULL;
-    int rc = err_set(&i->e, ERR_PROTOCOL, "that is no line of an import");
+    int rc = err_set(&i->e, ERR_PROTOCOL, "unknown import request");
     for (size_t k = 0; k < sizeof lines / sizeof lines[0]; k++)
         if (json_object_get(line, lines[k].member)) {
             i->e.text[0] = '\0';

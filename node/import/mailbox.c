@@ -106,7 +106,7 @@ static int look(struct importing *i, struct slice name, struct target *t_r)
     *t_r = (struct target){.uidnext = 1};
     int rc = store_view_open(i->services->store, &v);
     if (rc)
-        return err_set(&i->e, rc, "read the state: %s", err_text(rc));
+        return err_set(&i->e, rc, "cannot read the metadata store: %s", err_text(rc));
     if (store_mailbox_find(v, i->account, name, &m) == 0 && m.selectable) {
         *t_r = (struct target){
             .id = m.id, .highest_modseq = m.highest_modseq, .uidnext = m.uidnext, .subscribed = m.subscribed};
@@ -142,7 +142,7 @@ static int present_read(struct importing *i)
         return 0;
     int rc = store_view_open(i->services->store, &v);
     if (rc)
-        return err_set(&i->e, rc, "read the state: %s", err_text(rc));
+        return err_set(&i->e, rc, "cannot read the metadata store: %s", err_text(rc));
     store_message_each(v, i->mailbox, 1, UINT32_MAX, present_note, i);
     store_view_close(&v);
     if (i->present_n)
@@ -180,7 +180,7 @@ static int open_named(struct importing *i, char *name, json_t *line, json_t **an
         if (rc == 0)
             rc = look(i, slice_str(name), &t);
         if (rc == 0 && !t.id)
-            rc = err_set(&i->e, ERR_CONFLICT, "%s was removed a moment ago", name);
+            rc = err_set(&i->e, ERR_CONFLICT, "mailbox %s was deleted during the import", name);
         i->mailbox = rc ? 0 : t.id;
         if (rc == 0 && i->origin && (!t.has_origin || t.origin.uidvalidity != i->origin) &&
             (rc = origin_tell(i, 0)) == 0)
@@ -204,7 +204,7 @@ int mailbox_line(struct importing *i, json_t *line, json_t **answer_r)
     i->origin = uidvalidity > 0 && uidvalidity <= UINT32_MAX ? (uint32_t)uidvalidity : 0;
     int rc = imap_name_read(&a, true, slice_str(given ? given : ""), &name);
     if (rc)
-        err_set(&i->e, rc, "that cannot be a mailbox name here");
+        err_set(&i->e, rc, "the mailbox name is not valid on this server");
     else
         rc = open_named(i, arena_str(&a, name), line, answer_r);
     arena_close(&a);
@@ -215,7 +215,7 @@ int late_line(struct importing *i, json_t *line, json_t **answer_r)
 {
     (void)line;
     if (!i->mailbox)
-        return err_set(&i->e, ERR_PROTOCOL, "no mailbox for messages");
+        return err_set(&i->e, ERR_PROTOCOL, "no mailbox is selected");
     i->late = i->by_body = true;
     int rc = present_read(i);
     *answer_r = rc ? NULL : json_object();

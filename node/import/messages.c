@@ -38,7 +38,7 @@ static int memory_take(struct importing *i, uint64_t octets)
     for (unsigned n = 0; atomic_load(&i->services->memory_full) || !budget_take(i->services->budget, &i->claim, octets);
          n++) {
         if (n == MEMORY_WAITS)
-            return err_set(&i->e, ERR_NOSPACE, "too much mail is on its way in");
+            return err_set(&i->e, ERR_NOSPACE, "the memory budget for incoming mail is exhausted");
         usleep(MEMORY_WAIT_US);
     }
     return 0;
@@ -100,7 +100,9 @@ static int message_take(struct batch *b, unsigned at)
     json_int_t size = json_integer_value(json_object_get(m->told, "size"));
     m->size = size > 0 ? (uint64_t)size : 0;
     if (m->size == 0 || m->size > i->message_max) {
-        refuse(b, at, m->size ? "it is larger than this node takes: see [limits] message_size_mb" : "it is empty",
+        refuse(b, at,
+               m->size ? "the message exceeds this node's size limit: see [limits] message_size_mb"
+                       : "the message is empty",
                false);
         return message_skip(i, m->size);
     }
@@ -221,7 +223,7 @@ static int append_one(struct batch *b, unsigned at)
         return rc;
     snprintf(why, sizeof why, "%s", b->i->e.text);
     if (json_array_size(json_object_get(b->at[at].told, "keywords")) && (rc = append(b, at, 1, false)) == 0)
-        snprintf(why, sizeof why, "its keywords were left out: %s", b->i->e.text);
+        snprintf(why, sizeof why, "imported without its keywords: %s", b->i->e.text);
     if (rc && !is_its_own(rc))
         return rc;
     refuse(b, at, why, rc == 0);
@@ -246,7 +248,7 @@ int messages_line(struct importing *i, json_t *line, json_t **answer_r)
 {
     const json_t *told = json_object_get(line, "messages");
     if (!i->mailbox || json_array_size(told) > IMPORT_MESSAGES_MAX)
-        return err_set(&i->e, ERR_PROTOCOL, "no mailbox for messages, or too many at once");
+        return err_set(&i->e, ERR_PROTOCOL, "no mailbox is selected, or the batch has too many messages");
     struct batch *b = mem_zalloc(sizeof *b);
     int rc = 0;
     b->i = i;

@@ -185,7 +185,8 @@ static void error_has_code_text_and_hint(void **state)
     (void)state;
     struct recorder r = {.client.transport = &plain};
     run(&r, "ann", "member add", json_pack("{s:s, s:s}", "name", "n2", "address", "no-port"));
-    expect(&r.events, "invalid: no-port: write HOST:PORT, with a port below 65535 (as mail2.example.org:7450)\n");
+    expect(&r.events,
+           "invalid: no-port: expected HOST:PORT, with a port below 65535 (example: mail2.example.org:7450)\n");
     expect_audit("ann: member add\n");
 }
 
