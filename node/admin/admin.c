@@ -1,6 +1,7 @@
 #include "node/admin/admin.h"
 
 #include "base/clock.h"
+#include "node/admin/refusal.h"
 #include "node/admin/transport.h"
 #include "node/runtime/address.h"
 #include "store/command.pb-c.h"
@@ -312,7 +313,8 @@ static void call_proposed(struct task *t)
         int status = p->propose.status ? p->propose.status : ERR_PROTOCOL;
         admin_fail(c, status, "see: mailctl status", "the command failed: %s", err_text(status));
     } else if (r->status) {
-        admin_fail(c, r->status, p->hint, "%s", r->text && r->text[0] ? r->text : err_text(r->status));
+        admin_fail(c, r->status, p->hint, "%s",
+                   r->text && r->text[0] ? admin_refusal_text(r->text) : err_text(r->status));
     } else {
         const char *name = admin_arg_string(&c->request, p->name_key);
         json_t *data = json_pack("{s:s}", p->name_key, name ? name : "");

@@ -4,6 +4,7 @@
  *   change ──(a new user's password)──► hashed ──► proposed ──► done ──► the next one */
 #include "base/clock.h"
 #include "node/admin/apply.h"
+#include "node/admin/refusal.h"
 #include "node/admin/settings.h"
 #include "node/auth/password.h"
 
@@ -101,8 +102,8 @@ static void result_take(struct change *c, const Merlion__Result *result)
                   LOG_S("object", c->item->name));
         audit(c, NULL);
     } else {
-        audit(c, result->text);
-        apply_wrong(r->a, c->item->line, "%s: %s", c->item->name, result->text);
+        audit(c, admin_refusal_text(result->text));
+        apply_wrong(r->a, c->item->line, "%s: %s", c->item->name, admin_refusal_text(result->text));
     }
 }
 

@@ -1,5 +1,6 @@
 /* Backups, and mail back out of them: each is a job (node/backup/job.h) that ends with its mailctl. */
 #include "node/admin/admin.h"
+#include "node/admin/refusal.h"
 #include "node/backup/age.h"
 #include "node/backup/in.h"
 #include "node/backup/out.h"
@@ -186,7 +187,7 @@ static void done(struct job *j)
     } else {
         json_decref(f->answer);
         admin_fail(f->call, f->status, f->hint ? f->hint : hint_of(f->status), "%s",
-                   f->e.text[0] ? f->e.text : err_text(f->status));
+                   f->e.text[0] ? admin_refusal_text(f->e.text) : err_text(f->status));
     }
     mem_free(f);
 }

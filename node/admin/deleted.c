@@ -9,6 +9,7 @@
  * What came back is not there any more, so who runs it again goes on where it ended. */
 #include "base/clock.h"
 #include "node/admin/admin.h"
+#include "node/admin/refusal.h"
 #include "node/backup/message_index.h"
 #include "node/trace/trace.h"
 #include "protocol/mime/summary.h"
@@ -300,7 +301,7 @@ static void step_done(struct task *t)
     Merlion__Result *r = d->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
     int status = d->propose.status ? d->propose.status : r ? r->status : ERR_PROTOCOL;
     char why[256];
-    snprintf(why, sizeof why, "%s", r && r->text && r->text[0] ? r->text : err_text(status));
+    snprintf(why, sizeof why, "%s", r && r->text && r->text[0] ? admin_refusal_text(r->text) : err_text(status));
     if (status == 0) {
         result_count(d, r);
         result_note(d, r);

@@ -1,5 +1,6 @@
 /* mailctl import: the connection becomes an import's (node/import). */
 #include "node/admin/admin.h"
+#include "node/admin/refusal.h"
 #include "node/auth/foreign.h"
 
 static void import_found(struct admin_call *c)
@@ -39,7 +40,7 @@ static void import_found(struct admin_call *c)
         return;
     }
     log_event(LOG_INFO, "import begins", LOG_S("user", address), LOG_U("account", a.id));
-    import_begin(imports, fd, &read, a.id);
+    import_begin(imports, fd, &read, a.id, admin_refusal_text);
 }
 
 /* hash: with which the user would be added, for a dry run. */

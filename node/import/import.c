@@ -65,7 +65,7 @@ static int line_answer(struct importing *i, json_t *line)
     if (rc == 0)
         return stream_answer(&i->stream, answer);
     if (rc != ERR_CLOSED)
-        stream_refuse(&i->stream, rc, &i->e);
+        stream_refuse(&i->stream, rc, i->refusal_text(i->e.text));
     return json_object_get(line, "messages") ? ERR_CLOSED : 0; /* octets that were not read cannot be told from lines */
 }
 
@@ -130,7 +130,8 @@ bool imports_full(const struct imports *im)
     return im->stopped || atomic_load(&im->n) >= IMPORTS_MAX;
 }
 
-void import_begin(struct imports *im, int fd, struct buf *read, uint64_t account)
+void import_begin(struct imports *im, int fd, struct buf *read, uint64_t account,
+                  const char *(*refusal_text)(const char *text))
 {
     struct import *new = mem_zalloc(sizeof *new);
     new->imports = im;
@@ -138,6 +139,7 @@ void import_begin(struct imports *im, int fd, struct buf *read, uint64_t account
     new->now = (struct importing){.services = im->services,
                                   .stream = {.fd = fd, .in = *read},
                                   .account = account,
+                                  .refusal_text = refusal_text,
                                   .message_max = im->message_max};
     *read = (struct buf){0};
     waiter_init(&new->now.waiter);

@@ -20,7 +20,7 @@ int stream_line(struct import_stream *s, json_t **line_r);
 /* The next n octets, for buf_consume(&s->in) when they were used; valid until the next call. 0 or ERR_CLOSED. */
 int stream_octets(struct import_stream *s, size_t n, struct slice *octets_r);
 int stream_answer(struct import_stream *s, json_t *data); /* takes the reference */
-int stream_refuse(struct import_stream *s, int code, const struct err_detail *e);
+int stream_refuse(struct import_stream *s, int code, const char *text);
 
 /* ---- the account, and the mailbox under way ---- */
 
@@ -32,6 +32,7 @@ struct importing {
     uint64_t stored; /* messages */
     struct waiter waiter;
     struct err_detail e;
+    const char *(*refusal_text)(const char *text); /* for e.text, before it is sent */
     struct budget_claim claim;
 
     uint64_t mailbox;  /* 0: none yet */

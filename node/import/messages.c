@@ -221,9 +221,9 @@ static int append_one(struct batch *b, unsigned at)
     int rc = append(b, at, 1, true);
     if (!is_its_own(rc))
         return rc;
-    snprintf(why, sizeof why, "%s", b->i->e.text);
+    snprintf(why, sizeof why, "%s", b->i->refusal_text(b->i->e.text));
     if (json_array_size(json_object_get(b->at[at].told, "keywords")) && (rc = append(b, at, 1, false)) == 0)
-        snprintf(why, sizeof why, "imported without its keywords: %s", b->i->e.text);
+        snprintf(why, sizeof why, "imported without its keywords: %s", b->i->refusal_text(b->i->e.text));
     if (rc && !is_its_own(rc))
         return rc;
     refuse(b, at, why, rc == 0);

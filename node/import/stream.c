@@ -65,9 +65,9 @@ int stream_answer(struct import_stream *s, json_t *data)
     return send_all(s, &line);
 }
 
-int stream_refuse(struct import_stream *s, int code, const struct err_detail *e)
+int stream_refuse(struct import_stream *s, int code, const char *text)
 {
     struct buf line = {0};
-    admin_error_write(code, e->text[0] ? e->text : err_text(code), NULL, &line);
+    admin_error_write(code, text[0] ? text : err_text(code), NULL, &line);
     return send_all(s, &line);
 }
