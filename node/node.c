@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "node/tls/acme/acme.h"
 #include "node/tls/acme/served.h"
-#include "node/admin/admin.h"
+#include "node/admin/socket/socket.h"
 #include "node/domain/access.h"
 #include "node/delivery/answers.h"
 #include "node/auth/auth.h"

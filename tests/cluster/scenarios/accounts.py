@@ -70,7 +70,7 @@ def aliases(cluster, users):
     left = {users[(i + 1) * third - 1] for i in range(3)}
     check(targets(cluster.nodes[0], alias) == left, "targets that were removed are back")
     r = cluster.nodes[1].ctl("alias", "remove", alias, users[0], ok=False)
-    check(r.returncode == 3 and "does not lead there" in r.stderr, r.stderr)
+    check(r.returncode == 3 and "is not a target of the alias" in r.stderr, r.stderr)
 
 
 class Logins(threading.Thread):

@@ -208,7 +208,7 @@ def run(t):
     wait_for(lambda: {s.decode() for s in selectors(send(f"probe{t_count()}", 1, [first])[0])} == fresh, dns_kept_s + 30,
              "new keys are not used", every=3)
     all_good(send("rotated", count, [first]), fresh)
-    check(first.ctl("domain", "check", DOMAIN, ok=False).stdout.count("remove this one") == 2, "nobody says which records may go")
+    check(first.ctl("domain", "check", DOMAIN, ok=False).stdout.count("remove this record") == 2, "nobody says which records may go")
     # The first records are gone, as they may be after a week, and our resolver says nothing of the newest keys.
     first.ctl("domain", "sign", DOMAIN, "--rotate")
     cluster.nodes[1].ctl("domain", "list")  # it has caught up
@@ -232,9 +232,9 @@ def run(t):
     refused("within a week")
     dns.records.clear()
     publish(dns, old)
-    refused("DNS shows no newer one")
+    refused("no newer key is published")
     dns.failing.update(dns.records)
-    refused("DNS shows no newer one")
+    refused("no newer key is published")
     print(f"MAIL-AUTH signed={total} unsigned=0 bad=0")
     if not t.quick:
         many(t)

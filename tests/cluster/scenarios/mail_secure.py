@@ -222,23 +222,23 @@ def published(w, first):
         return next(name for name in dns if name.endswith(f"._domainkey.{domain}"))
     mx, spf = [r for r in dns[domain] if r[0] == "MX"], [r for r in dns[domain] if r[0] == "TXT"]
     for name, records, kind, state, like in (
-            (domain, mx, "SPF", "missing", "none"),
+            (domain, mx, "SPF", "missing", "no record"),
             (domain, mx + [("TXT", f"v=spf1 ip4:{here}0/24 ~all")], "SPF", "right", ""),
             (domain, mx + [("TXT", f"v=spf1 ip4:{here}1 ip4:{here}2 ~all")], "SPF", "wrong", f"{here}3"),
-            (domain, mx + spf * 2, "SPF", "wrong", "one record"),
+            (domain, mx + spf * 2, "SPF", "wrong", "one valid record"),
             (domain, mx[:2] + spf, "MX", "missing", "node3.example"),
             (domain, spf + [("MX", 5, f"mail.{domain}")], "MX", "wrong", "MTA-STS"),
             (domain, mx + spf + [("MX", 50, "mx.none.example")], "MX", "wrong", "mx.none.example"),
             (domain, [("MX", 0, ".")] + spf, "MX", "wrong", "null MX"),
-            (key(), [("TXT", "v=DKIM1; p=AAAA")], "DKIM", "wrong", "another key"),
+            (key(), [("TXT", "v=DKIM1; p=AAAA")], "DKIM", "wrong", "a different key"),
             (key(), [tuple(s.replace("v=DKIM1; k=rsa", "k=ed25519") for s in dns[key()][0])], "DKIM", "wrong", "another kind"),
             (key(), [("TXT", "v=DKIM1; p=")], "DKIM", "missing", "revoked"),
             (f"_dmarc.{domain}", [("TXT", "v=DMARC1; p=reject; rua=mailto:a@b.example")], "DMARC", "right", "reject"),
-            (f"_dmarc.{domain}", [("TXT", "v=DMARC1; p=none")] * 2, "DMARC", "wrong", "several"),
+            (f"_dmarc.{domain}", [("TXT", "v=DMARC1; p=none")] * 2, "DMARC", "wrong", "multiple records"),
             (f"_smtp._tls.{domain}", [("TXT", "v=TLSRPTv1; rua=https://a.example/")], "TLS-RPT", "right", "a.example"),
             (f"_imaps._tcp.{domain}", [("SRV", 0, 1, 993, "elsewhere.example")], "SRV", "wrong", "elsewhere"),
             (f"autoconfig.{domain}", [("A", f"{here}4")], "CNAME", "right", ""),
-            (f"autoconfig.{domain}", [("A", f"{here}1")], "CNAME", "wrong", "elsewhere"),
+            (f"autoconfig.{domain}", [("A", f"{here}1")], "CNAME", "wrong", "wrong host"),
             (f"mta-sts.{domain}", [("A", f"{here}9")], "MTA-STS", "wrong", "fetch"),
             ("node2.example", [], "A, AAAA", "missing", "address"),
             (f"2.6.{'.'.join(reversed(w.net.split('.')))}.in-addr.arpa", [("PTR", "customer.isp.example")], "PTR", "wrong", "node2.example")):

@@ -350,8 +350,8 @@ def operating(p):
         found = [str(r["id"]) for r in p.listed(*filters)]
         check(found == expected, f"list {filters}: {found}, not {expected}")
     for words, like in ((["list", "--state", "lost"], "waiting"), (["list", "--older-than", "old"], "90s"),
-                        (["list", "--limit", "9999"], "2000"), (["show", "abc"], "id"), (["show", "99999"], "not in the queue"),
-                        (["hold"], "which messages"), (["hold", "x"], "no id"), (["retry", "99999"], "none of these"),
+                        (["list", "--limit", "9999"], "2000"), (["show", "abc"], "invalid queue ID"), (["show", "99999"], "not in the queue"),
+                        (["hold"], "no messages selected"), (["hold", "x"], "invalid queue ID"), (["retry", "99999"], "none of these"),
                         (["cancel", ids[0]], "--yes"), (["release", "--sender"], "sender")):
         p.fails(p.b, "queue", *words, like=like)
 

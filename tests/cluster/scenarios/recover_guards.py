@@ -33,7 +33,7 @@ def resumed(cluster, user):
     check(c.select("INBOX")["exists"] == 1, "the majority's mail is lost")
     c.logout()
     r = first.ctl("undelete", "list", user, "--since", "2026-02-31", ok=False)
-    check(r.returncode != 0 and "is no time" in r.stdout + r.stderr, f"31 February is a date: {r}")
+    check(r.returncode != 0 and "invalid time" in r.stdout + r.stderr, f"31 February is a date: {r}")
 
 
 def answers(node):

@@ -118,7 +118,7 @@ def with_undelete(node, folder, user):
 
     expunge(c, "INBOX")
     node.ctl(*restoring, "--mailbox", "INBOX", "--to", "Found")
-    check("has them already: 6" in node.ctl(*undeleting, "--to", "Found").stdout, "undelete does not say what it skipped")
+    check("already has them: 6" in node.ctl(*undeleting, "--to", "Found").stdout, "undelete does not say what it skipped")
     expect(node, user, {"Work": whole["Work"], "Found": 6}, "restore and undelete into another mailbox")
     node.ctl(*undeleting)
     expect(node, user, {**whole, "Found": 6}, "undelete after a restore into another mailbox")

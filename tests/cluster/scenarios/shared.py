@@ -52,7 +52,7 @@ def answer(t, nodes, ann, bob):
     s.send(TEAM, [BOB], message("answer", TEAM, BOB))
     s.send(TEAM, ["customer@never.example"], message("outside", TEAM, "customer@never.example"))
     s.quit()
-    wait_for(lambda: f"written by {ANN}" in nodes[0].ctl("trace", ANN, "--json").stdout, 10, "nobody knows who wrote as the team")
+    wait_for(lambda: f"submitted by {ANN}" in nodes[0].ctl("trace", ANN, "--json").stdout, 10, "nobody knows who wrote as the team")
     check(len(json.loads(nodes[0].ctl("queue", "list", "--sender", ANN, "--json").stdout)["queue"]) == 1, "what Ann wrote as the team is not hers")
     check(flags(bob, SENT) == [{r"\Seen"}] * 2 and len(flags(bob, "INBOX")) == 1, "the answer, and its copy")
     try:

@@ -46,7 +46,7 @@ def life(t, a, b, c, user):
     third.select("Archive")
     third.do("STORE 1 +FLAGS (\\Deleted)")
     third.do("EXPUNGE")
-    gone = ("marked", c, user, "Archive, to be deleted"), ("deleted", c, user, "Archive by imap")
+    gone = ("marked", c, user, "Archive, \\Deleted flag"), ("deleted", c, user, "Archive by imap")
     for words in (["<life@submit>"], [user, "bob@good.example"], [user.upper(), "--since", "1h"]):
         expect(trace(a, *words)[1], *came, *moved, *gone)
     check(not trace(a, user, "eve@good.example")[1], "another sender's mail is taken for bob's")
@@ -142,7 +142,7 @@ def run(t):
 
     b.kill()
     data, rows = trace(a, "<life@submit>")
-    check(data["silent"] == [b.name] and any("missing" in n for n in data["notes"]), f"who is missing? {data}")
+    check(data["silent"] == [b.name] and any("did not respond" in n for n in data["notes"]), f"who is missing? {data}")
     expect(rows, *came, ("is gone from", None, user, "INBOX"))
     b.start()
     cluster.wait_well()

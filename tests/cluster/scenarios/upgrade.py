@@ -134,12 +134,12 @@ def run(t):
         check(mixed["format"] == before["format"], f"the format changed by itself: {mixed}")
         newer = mixed["newest"] > mixed["format"]
         if newer:
-            finalize_refused(n1, f"has version {re.escape(old.version)}, which does not know format {mixed['newest']}")
+            finalize_refused(n1, f"is running version {re.escape(old.version)}, which does not support format {mixed['newest']}")
         rolling.change(n2, new)
         rolling.change(n1, old)
         t.say(f"{old.version} and {new.version} run side by side, and {n1.name} went back")
         rolling.change(n1, new)
-        rolling.change(n3, new, (lambda: finalize_refused(n1, f"{n3.name} does not answer")) if newer else None)
+        rolling.change(n3, new, (lambda: finalize_refused(n1, f"{n3.name} is not responding")) if newer else None)
         done = json.loads(n2.ctl("upgrade", "finalize", "--yes", "--json").stdout)
         check(done["format"] == mixed["newest"], f"upgrade finalize: {done}")
         check(not cluster.status()["upgrade"], "mailctl status still speaks of an upgrade")

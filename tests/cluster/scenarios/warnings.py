@@ -29,12 +29,12 @@ def inherited(node, user):
     node.ctl("alias", "add", "unrelated@example.sg", "user2@example.sg")
     node.ctl("domain", "add", "other.example", "--catch-all", user)
     node.ctl("settings", "set", "postmaster", "all@example.sg")
-    check("The alias sales@example.sg still leads there." in node.ctl("user", "remove", user, "--yes").stdout, "user remove names no alias")
+    check("The alias sales@example.sg still points to this address." in node.ctl("user", "remove", user, "--yes").stdout, "user remove names no alias")
     found = sorted((r["kind"], r["name"]) for r in json.loads(add(user.upper(), "--json"))["inherits"])
     check(found == [("alias", "all@example.sg"), ("alias", "sales@example.sg"), ("alias", "tagged@example.sg"),
                     ("catch-all", "other.example"), ("setting", "postmaster")], f"inherits: {found}")
     node.ctl("user", "remove", user, "--yes")
-    check("The alias sales@example.sg already leads" in add(user), "user add names no alias")
+    check("The alias sales@example.sg already points to this address" in add(user), "user add names no alias")
     check(json.loads(add("new@example.sg", "--json"))["inherits"] == [], "an unused address inherits something")
 
 

@@ -29,7 +29,7 @@ def cluster_init(run):
 
 def finish_init(rig, node, told):
     r = node.ctl("cluster", "init", ok=False)
-    check(r.returncode == 0 or "belongs to a cluster already" in r.stderr, f"cluster init: {r.stderr}")
+    check(r.returncode == 0 or "already a member of a cluster" in r.stderr, f"cluster init: {r.stderr}")
     check(not (told and r.returncode == 0), f"init was acknowledged and is gone: {node.log_tail()}")
     rig.wait_well(20)
     rig.make_clients()

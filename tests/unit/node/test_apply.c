@@ -79,9 +79,9 @@ static void test_apply(void **state)
     applies(&f, company,
             "+ domain example.org: catch-all ann@example.org\n"
             "+ domain xn--mnchen-3ya.example\n"
-            "+ user ann@example.org: quota 10G, a password is made\n"
-            "  its deleted mail is kept: all for good, then 90 days\n"
-            "+ user bob@example.org: quota none, no-login, password of the file\n"
+            "+ user ann@example.org: quota 10G, generated password\n"
+            "  deleted mail retention: legal hold, then 90 days\n"
+            "+ user bob@example.org: quota none, no-login, password from the file\n"
             "+ alias all@example.org: info@example.org, bob@example.org\n"
             "+ alias info@example.org: Ann@example.org, X@else.com\n"
             "+ alias x@xn--mnchen-3ya.example: ann+x@example.org\n"
@@ -97,13 +97,13 @@ static void test_apply(void **state)
             "{\"setting\": \"postmaster\", \"value\": \"\"}\n",
             "~ domain example.org: catch-all ann@example.org -> none\n"
             "~ user bob@example.org: quota none -> 5G, no-login -> active\n"
-            "~ user ann@example.org: active -> locked, deleted mail is kept: all for good, then 90 days -> 90 days\n"
+            "~ user ann@example.org: active -> locked, deleted mail retention legal hold, then 90 days -> 90 days\n"
             "~ alias info@example.org: +bob@example.org, -ann@example.org\n"
             "~ setting postmaster: the default\n");
     applies(&f, "{\"user\": \"ann@example.org\", \"messages\": 500, \"quota\": \"1G\"}\n",
-            "~ user ann@example.org: quota 10G -> 1G, messages as everybody's -> 500\n");
+            "~ user ann@example.org: quota 10G -> 1G, messages default -> 500\n");
     applies(&f, "{\"user\": \"ann@example.org\", \"messages\": \"default\"}\n",
-            "~ user ann@example.org: messages 500 -> as everybody's\n");
+            "~ user ann@example.org: messages 500 -> default\n");
     fx_close(&f);
 }
 
@@ -168,46 +168,48 @@ static void test_wrong(void **state)
         const char *text, *error;
     } cases[] = {
         {"{", "file:1: column 1: string or '}' expected near end of file\n"},
-        {"\n[1]", "file:2: a line is a JSON object, as {\"user\": \"ann@example.org\", \"quota\": \"10G\"}\n"},
+        {"\n[1]",
+         "file:2: each line must be a JSON object, such as {\"user\": \"ann@example.org\", \"quota\": \"10G\"}\n"},
         {"{\"user\": \"a@x.org\", \"alias\": \"b@x.org\"}",
-         "file:1: a line has one of \"domain\", \"user\", \"alias\", \"share\" and \"setting\"\n"},
+         "file:1: each line must have exactly one of \"domain\", \"user\", \"alias\", \"share\" and \"setting\"\n"},
         {"{\"user\": 7}", "file:1: user: not a mail address\n"},
         {"{\"domain\": \"-x\"}", "file:1: -x: not a domain name\n"},
-        {"{\"user\": \"a@x.org\", \"qouta\": 7}", "file:1: a@x.org: a user has no \"qouta\"; there is quota, messages, "
-                                                  "state, retention, held, password, hash\n"},
+        {"{\"user\": \"a@x.org\", \"qouta\": 7}",
+         "file:1: a@x.org: unknown user field \"qouta\"; valid fields: quota, messages, "
+         "state, retention, held, password, hash\n"},
         {"{\"user\": \"a@x.org\", \"quota\": -7}",
-         "file:1: a@x.org: quota: write a size, as \"10G\" or \"500M\"; 0: no limit\n"},
+         "file:1: a@x.org: quota: expected a size such as \"10G\" or \"500M\", or 0 for no limit\n"},
         {"{\"alias\": \"a@x.org\"}", "file:1: a@x.org: \"targets\" is missing\n"},
         {"{\"alias\": \"i@x.org\", \"targets\": []}",
-         "file:1: i@x.org: targets: write a list of 1 to 1000 addresses\n"},
+         "file:1: i@x.org: targets: expected a list of 1 to 1000 addresses\n"},
         {"{\"user\": \"a@x.org\"}\n{\"alias\": \"A@x.org\", \"targets\": \"b@x.org\"}",
-         "file:2: a@x.org is in line 1 already\n"},
+         "file:2: a@x.org is already declared on line 1\n"},
         {"{\"user\": \"a@y.org\"}", "file:1: a@y.org: no such domain; declare it: {\"domain\": \"y.org\"}\n"},
         {"{\"user\": \"b@x.org\", \"password\": \"short\"}",
          "file:1: b@x.org: the password has fewer than 12 characters: take some words, or pwgen -s 20 1\n"},
         {"{\"user\": \"b@x.org\", \"hash\": \"short\"}",
-         "file:1: b@x.org: that is no hash that maild can check ($argon2id$\xe2\x80\xa6)\n"},
-        {"{\"user\": \"old@x.org\"}", "file:1: old@x.org is an alias: mailctl alias remove it first\n"},
-        {"{\"alias\": \"a@x.org\", \"targets\": \"old@x.org\"}", "file:1: a@x.org is a user, and no alias\n"},
+         "file:1: b@x.org: unsupported password hash (expected $argon2id$\xe2\x80\xa6)\n"},
+        {"{\"user\": \"old@x.org\"}", "file:1: old@x.org is an alias: remove it first with mailctl alias remove\n"},
+        {"{\"alias\": \"a@x.org\", \"targets\": \"old@x.org\"}", "file:1: a@x.org is a user, not an alias\n"},
         {"{\"alias\": \"i@x.org\", \"targets\": \"nobody@x.org\"}",
-         "file:1: i@x.org: nobody gets mail for its target nobody@x.org\n"},
+         "file:1: i@x.org: the target nobody@x.org is not an existing user or alias\n"},
         {"{\"domain\": \"x.org\", \"catch_all\": \"nobody@x.org\"}",
-         "file:1: x.org: nobody here gets mail for the catch-all nobody@x.org\n"},
+         "file:1: x.org: the catch-all address nobody@x.org is not a local user or alias\n"},
         {"{\"setting\": \"fly\", \"value\": \"1\"}", "file:1: no such setting: fly; see mailctl settings list\n"},
         {"{\"setting\": \"postmaster\", \"value\": \"x@else.com\"}",
-         "file:1: postmaster is an address of a user or alias here\n"},
+         "file:1: postmaster must be the address of a local user or alias\n"},
         {"{\"setting\": \"journal.to\", \"value\": \"nobody@x.org\"}",
-         "file:1: journal.to is an address that gets mail, elsewhere or here in a mailbox without quota\n"},
+         "file:1: journal.to must be a remote address, or a local address whose account has no quota\n"},
         {"{\"user\": \"full@x.org\", \"quota\": \"1G\"}\n{\"setting\": \"journal.to\", \"value\": \"full@x.org\"}",
-         "file:2: journal.to is an address that gets mail, elsewhere or here in a mailbox without quota\n"},
+         "file:2: journal.to must be a remote address, or a local address whose account has no quota\n"},
         {"{\"setting\": \"journal.of\", \"value\": \"x.org else.com\"}",
-         "file:1: journal.of names users and domains here\n"},
+         "file:1: journal.of must list local users and domains\n"},
         /* circles: in the file, and by way of what is there */
         {"{\"alias\": \"i@x.org\", \"targets\": \"j@x.org\"}\n{\"alias\": \"j@x.org\", \"targets\": [\"a@x.org\", "
          "\"i@x.org\"]}",
-         "file:2: j@x.org: its mail comes back to it: that would be a circle\n"},
+         "file:2: j@x.org: alias loop: its targets expand to the alias itself\n"},
         {"{\"alias\": \"last@x.org\", \"targets\": \"old@x.org\"}",
-         "file:1: last@x.org: its mail comes back to it: that would be a circle\n"},
+         "file:1: last@x.org: alias loop: its targets expand to the alias itself\n"},
     };
     struct fx f;
     (void)state;
@@ -306,14 +308,14 @@ static void test_prune(void **state)
     expect(&a->shown, "- alias j@y.org\n");
     apply_free(a);
     a = planned(&f, file, true, 0);
-    expect(&a->errors, "file: 1 users with 1 messages are not in it, and --prune-users allows 0 to go: is it the whole "
-                       "file?\n");
+    expect(&a->errors, "file: 1 users with 1 messages are not in the file, but --prune-users allows removing only 0; "
+                       "check that the file is complete\n");
     apply_free(a);
     a = planned(&f, "# nothing\n", true, 5);
-    expect(&a->errors, "file: the file declares nothing: all would be removed\n");
+    expect(&a->errors, "file: the file declares nothing: pruning would remove everything\n");
     apply_free(a);
     a = planned(&f, "{\"alias\": \"i@x.org\", \"targets\": \"b@y.org\"}", true, 5); /* to somebody who goes */
-    expect(&a->errors, "file:1: i@x.org: nobody gets mail for its target b@y.org\n");
+    expect(&a->errors, "file:1: i@x.org: the target b@y.org is not an existing user or alias\n");
     apply_free(a);
     a = planned(&f, file, true, 1);
     expect(&a->shown, "- user b@y.org with 1 messages\n- alias j@y.org\n- domain y.org\n");
@@ -399,14 +401,14 @@ static void test_shares(void **state)
         "{\"domain\": \"x.org\"}\n{\"user\": \"info@x.org\"}\n{\"user\": \"ann@x.org\"}\n{\"user\": \"bob@x.org\"}\n"
         "{\"share\": \"info@x.org\", \"members\": {\"Ann@x.org\": \"all send-as\", \"bob@x.org\": \"read\"}}",
         "+ domain x.org\n"
-        "+ user info@x.org: quota none, a password is made\n"
-        "+ user ann@x.org: quota none, a password is made\n"
-        "+ user bob@x.org: quota none, a password is made\n"
-        "+ share info@x.org: ann@x.org may do all, and send as it\n"
-        "+ share info@x.org: bob@x.org may read\n");
+        "+ user info@x.org: quota none, generated password\n"
+        "+ user ann@x.org: quota none, generated password\n"
+        "+ user bob@x.org: quota none, generated password\n"
+        "+ share info@x.org: ann@x.org has full access, may send as this address\n"
+        "+ share info@x.org: bob@x.org has read access\n");
     applies(&f, "{\"share\": \"info@x.org\", \"members\": {\"ann@x.org\": \"all common-seen\"}}",
             "- share info@x.org: bob@x.org\n"
-            "+ share info@x.org: ann@x.org may do all, \\Seen is common\n");
+            "+ share info@x.org: ann@x.org has full access, \\Seen is shared\n");
     struct apply *a = apply_new("export");
     struct store_view *v;
     assert_int_equal(store_view_open(f.s, &v), 0);
@@ -415,7 +417,7 @@ static void test_shares(void **state)
     apply_free(a);
     store_view_close(&v);
     a = planned(&f, "{\"share\": \"info@x.org\", \"members\": {\"eve@x.org\": \"all\"}}", false, -1);
-    expect(&a->errors, "file:1: info@x.org: eve@x.org is no user who could be in it\n");
+    expect(&a->errors, "file:1: info@x.org: cannot share: eve@x.org is not a user, or is listed as its own member\n");
     apply_free(a);
     fx_close(&f);
 }
