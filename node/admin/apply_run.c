@@ -4,6 +4,7 @@
  *   change ──(a new user's password)──► hashed ──► proposed ──► done ──► the next one */
 #include "base/clock.h"
 #include "node/admin/apply.h"
+#include "node/admin/refusal.h"
 #include "node/admin/settings.h"
 #include "node/auth/password.h"
 
@@ -101,8 +102,8 @@ static void result_take(struct change *c, const Merlion__Result *result)
                   LOG_S("object", c->item->name));
         audit(c, NULL);
     } else {
-        audit(c, result->text);
-        apply_wrong(r->a, c->item->line, "%s: %s", c->item->name, result->text);
+        audit(c, admin_refusal_text(result->text));
+        apply_wrong(r->a, c->item->line, "%s: %s", c->item->name, admin_refusal_text(result->text));
     }
 }
 
@@ -150,9 +151,8 @@ static void hashed(struct task *t)
     struct run *r = c->run;
     r->hashing--;
     if (c->status)
-        apply_wrong(r->a, c->item->line, "%s: a password has 1 to %d octets", c->item->name, PASSWORD_MAX);
-    if (!r->stopped &&
-        (!admin_is_member(r->call->host) || !r->call->connection)) /* the node stops, or mailctl is gone */
+        apply_wrong(r->a, c->item->line, "%s: the password must be 1 to %d bytes long", c->item->name, PASSWORD_MAX);
+    if (!r->stopped && (!admin_is_member(r->call->host) || !r->call->client)) /* the node stops, or mailctl is gone */
         r->stopped = ERR_CANCELED;
     if (c->status || r->stopped)
         change_end(c);
@@ -205,7 +205,7 @@ static bool may_begin(const struct run *r)
 static void go_on(struct run *r)
 {
     tell(r);
-    if (!r->call->connection && !r->stopped) /* mailctl is gone */
+    if (!r->call->client && !r->stopped) /* mailctl is gone */
         r->stopped = ERR_CANCELED;
     while (!r->stopped && r->step < APPLY_STEPS) {
         const struct apply_list *l = &r->a->changes[r->step];

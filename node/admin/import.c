@@ -1,5 +1,6 @@
 /* mailctl import: the connection becomes an import's (node/import). */
 #include "node/admin/admin.h"
+#include "node/admin/refusal.h"
 #include "node/auth/foreign.h"
 
 static void import_found(struct admin_call *c)
@@ -20,24 +21,26 @@ static void import_found(struct admin_call *c)
     }
     if (homeless) {
         admin_fail(c, ERR_INVALID, "see: mailctl domain add",
-                   "%s cannot be added: its domain is not one of this cluster", address);
+                   "%s cannot be added: its domain is not hosted on this cluster", address);
         return;
     }
     if (rc) {
         admin_fail(c, rc, "see: mailctl user add",
-                   rc == ERR_NOTFOUND ? "no such user: %s" : "the store does not answer (%s)", address);
+                   rc == ERR_NOTFOUND ? "no such user: %s" : "cannot read the metadata store to look up %s", address);
         return;
     }
     if (imports_full(imports)) {
-        admin_fail(c, ERR_BUSY, "try again when one is done", "%d imports are under way on this node", IMPORTS_MAX);
+        admin_fail(c, ERR_BUSY, "try again when one has finished", "%d imports are already running on this node",
+                   IMPORTS_MAX);
         return;
     }
     int fd = admin_take(c, &read);
-    log_event(LOG_INFO, "import begins", LOG_S("user", address), LOG_U("account", a.id));
-    if (fd >= 0)
-        import_begin(imports, fd, &read, a.id);
-    else
+    if (fd < 0) {
         buf_close(&read);
+        return;
+    }
+    log_event(LOG_INFO, "import begins", LOG_S("user", address), LOG_U("account", a.id));
+    import_begin(imports, fd, &read, a.id, admin_refusal_text);
 }
 
 /* hash: with which the user would be added, for a dry run. */
@@ -46,7 +49,7 @@ static void import(struct admin_call *c)
     struct err_detail why = {{0}};
     const char *hash = admin_arg_string(&c->request, "hash");
     if (!admin_arg_given(&c->request, "user"))
-        admin_fail(c, ERR_INVALID, "see: mailctl import --help", "an import is for one account");
+        admin_fail(c, ERR_INVALID, "see: mailctl import --help", "an import requires a user");
     else if (hash && foreign_check(hash, &why))
         admin_fail(c, ERR_INVALID, "see: mailctl user add --help", "%s", why.text);
     else
