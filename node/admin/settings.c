@@ -33,14 +33,14 @@ static int postmaster_check(struct store_view *v, const char *name, struct slice
     enum resolve found = directory_resolve(v, value, accounts, RECIPIENT_ACCOUNTS_MAX, &n, NULL);
     if (found == RESOLVE_LOCAL || found == RESOLVE_OVERQUOTA || found == RESOLVE_MANY)
         return 0;
-    return err_set(e, ERR_INVALID, "postmaster is an address of a user or alias here: see mailctl user list");
+    return err_set(e, ERR_INVALID, "postmaster must be the address of a local user or alias: see mailctl user list");
 }
 
 static int domain_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     if (value.n == 0 || store_domain_is_ours(v, value))
         return 0;
-    return err_set(e, ERR_INVALID, "%s is a domain here: see mailctl domain list", name);
+    return err_set(e, ERR_INVALID, "%s must be a local domain: see mailctl domain list", name);
 }
 
 static int queue_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
@@ -49,21 +49,30 @@ static int queue_check(struct store_view *v, const char *name, struct slice valu
     return queue_setting_check(slice_str(name), value, e);
 }
 
-static int yes_no_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+static int word_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
+    const char *const *words = setting_find(name)->words;
+    struct buf list = {0};
     (void)v;
-    if (slice_eq(value, SLICE_LITERAL("yes")) || slice_eq(value, SLICE_LITERAL("no")))
-        return 0;
-    return err_set(e, ERR_INVALID, "%s: write yes or no", name);
+    for (size_t i = 0; words[i]; i++)
+        if (slice_eq(value, slice_str(words[i])))
+            return 0;
+    for (size_t i = 0; words[i]; i++)
+        buf_printf(&list, "%s%s", i == 0 ? "" : words[i + 1] ? ", " : " or ", words[i]);
+    err_set(e, ERR_INVALID, "%s: expected %.*s", name, (int)buf_len(&list), (const char *)buf_slice(&list).p);
+    buf_close(&list);
+    return ERR_INVALID;
 }
 
-static int length_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+static int number_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
+    const struct setting *known = setting_find(name);
     uint64_t n;
     (void)v;
-    if (slice_u64(value, POLICY_LENGTH_MAX, &n) == 0 && n >= POLICY_LENGTH_MIN)
+    if (slice_u64(value, known->max, &n) == 0 && n >= known->min)
         return 0;
-    return err_set(e, ERR_INVALID, "%s is a number from %d to %d", name, POLICY_LENGTH_MIN, POLICY_LENGTH_MAX);
+    return err_set(e, ERR_INVALID, "%s: expected a number from %llu to %llu (%s)", name, (unsigned long long)known->min,
+                   (unsigned long long)known->max, known->hint);
 }
 
 static int server_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
@@ -74,38 +83,11 @@ static int server_check(struct store_view *v, const char *name, struct slice val
     return access_parse(value, &a, e);
 }
 
-static int days_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
-{
-    uint64_t n;
-    (void)v;
-    if (slice_u64(value, FILES_DAYS_MAX, &n) == 0)
-        return 0;
-    return err_set(e, ERR_INVALID, "%s is a number of days up to %d; with 0 nothing is kept", name, FILES_DAYS_MAX);
-}
-
-static int messages_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
-{
-    uint64_t n;
-    (void)v;
-    if (slice_u64(value, UINT32_MAX, &n) == 0)
-        return 0;
-    return err_set(e, ERR_INVALID, "%s is a number of messages; 0: no limit", name);
-}
-
 static int warning_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     (void)v;
     (void)name;
     return warning_text_check(value, e);
-}
-
-static int kept_days_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
-{
-    uint64_t n;
-    (void)v;
-    if (slice_u64(value, STORE_KEEP_MAX, &n) == 0)
-        return 0;
-    return err_set(e, ERR_INVALID, "%s is a number of days from 0 to %d", name, STORE_KEEP_MAX);
 }
 
 static int sts_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
@@ -134,20 +116,14 @@ static int srs_check(struct store_view *v, const char *name, struct slice value,
     return forward_setting_check(v, value, e);
 }
 
-static int check_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
-{
-    (void)v;
-    return check_setting_check(slice_str(name), value, e);
-}
-
 /* Which nodes and zones there are, and when, is not for a setting to say. */
 static int names_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     (void)v;
     for (size_t i = 0; i < value.n; i++)
         if (value.p[i] < ' ' || value.p[i] == ',' || value.p[i] == ';')
-            return err_set(e, ERR_INVALID,
-                           "%s: write names of nodes and zones with blanks between them, the best first", name);
+            return err_set(e, ERR_INVALID, "%s: expected node and zone names separated by spaces, most preferred first",
+                           name);
     return 0;
 }
 
@@ -173,17 +149,16 @@ static int journal_to_check(struct store_view *v, const char *name, struct slice
     arena_close(&a);
     mem_free(j);
     if (limited)
-        return err_set(
-            e, ERR_INVALID,
-            "%s: its mailbox has a quota, which any user could fill with mail to himself: first mailctl user "
-            "quota ADDRESS 0 --messages 0",
-            name);
+        return err_set(e, ERR_INVALID,
+                       "%s: the mailbox has a quota, which any user could fill by sending mail to themselves. Remove "
+                       "the quota first: mailctl user quota ADDRESS 0 --messages 0",
+                       name);
     if (found == RESOLVE_MANY)
-        return err_set(e, ERR_INVALID, "%s: that leads to more than %d users, and a copy goes to fewer", name,
-                       RECIPIENT_ACCOUNTS_MAX);
+        return err_set(e, ERR_INVALID, "%s: the address expands to more than %d users, the limit for a journal copy",
+                       name, RECIPIENT_ACCOUNTS_MAX);
     if (found == RESOLVE_FOREIGN || found == RESOLVE_LOCAL)
         return 0;
-    return err_set(e, ERR_INVALID, "%s is an address that gets mail, here or elsewhere", name);
+    return err_set(e, ERR_INVALID, "%s must be a local or remote address that accepts mail", name);
 }
 
 static bool is_user_or_domain(struct store_view *v, struct slice word)
@@ -197,7 +172,7 @@ static int journal_of_check(struct store_view *v, const char *name, struct slice
     for (struct slice rest = slice_trim(value); rest.n;) {
         struct slice word = slice_first(rest, slice_find(rest, ' '));
         if (!is_user_or_domain(v, word))
-            return err_set(e, ERR_INVALID, "%s: %.*s is neither a user nor a domain here", name, (int)word.n,
+            return err_set(e, ERR_INVALID, "%s: %.*s is not a local user or domain", name, (int)word.n,
                            (const char *)word.p);
         rest = slice_trim(slice_from(rest, word.n));
     }
@@ -205,75 +180,30 @@ static int journal_of_check(struct store_view *v, const char *name, struct slice
 }
 
 const struct setting settings[] = {
-    {"audit.days", "365", days_check},
-    {"certificates", "", certificates_check},
-    {"check.mail", "yes", check_check},
-    {"check.dmarc", "obey", check_check},
-    {"check.trusted", "private", check_check},
-    {"check.except", "", check_check},
-    {"check.lists", "", check_check},
-    {"check.greylist", "0", check_check},
-    {"clients.server", "", server_check},
-    {"deleted.days", "14", kept_days_check},
-    {"filter.learn", "yes", check_check},
-    {"filter.on_failure", "accept", check_check},
-    {"filter.stop_after", "10", check_check},
-    {"filter.users", "yes", check_check},
-    {"journal.to", "", journal_to_check},
-    {"journal.of", "", journal_of_check},
-    {"journal.required", "no", yes_no_check},
-    {"leader.prefer", "", names_check},
-    {"logins.domain", "", domain_check},
-    {"mta_sts", "", sts_check},
-    {"network.connections", "10000", check_check},
-    {"network.messages", "10000", check_check},
-    {"network.recipients", "20000", check_check},
-    {"network.except", "", check_check},
-    {"password.length", "12", length_check},
-    {"pop3.mark_read", "no", yes_no_check},
-    {"postmaster", "", postmaster_check},
-    {"quota.messages", "0", messages_check},
-    {"quota.text", "", warning_check},
-    {"quota.warnings", "yes", yes_no_check},
-    {"queue.schedule", "5m 10m 30m 1h 2h 4h", queue_check},
-    {"queue.lifetime", "5d", queue_check},
-    {"queue.notice_after", "4h", queue_check},
-    {"queue.destination_max", "20", queue_check},
-    {"queue.rate", "2000", queue_check},
-    {"queue.sender", "own", queue_check},
-    {"queue.routes", "", queue_check},
-    {"queue.sources", "", queue_check},
-    {"queue.hosts", "", queue_check},
-    {"queue.private", "no", queue_check},
-    {"queue.reports", "yes", queue_check},
-    {"queue.warmup", "", queue_check},
-    {"queue.rotate", "0", queue_check},
-    {"queue.srs", "", srs_check},
-    {"sharing.users", "yes", yes_no_check},
-    {"trace.days", "30", days_check},
+#define ONE_OF(...) .check = word_check, .words = {__VA_ARGS__, NULL}
+#define NUMBER(low, high, text) .check = number_check, .min = (low), .max = (high), .hint = (text)
+#define CUSTOM(function) .check = (function)
+#define SETTING(id, text, default_value, section, validator, help)                                                     \
+    {.name = (text), .otherwise = (default_value), validator},
+#include "node/settings/settings.def"
+#undef SETTING
 };
-const size_t setting_n = sizeof settings / sizeof settings[0];
+const size_t setting_n = SETTING_COUNT;
 
 const struct setting *setting_find(const char *name)
 {
-    for (size_t i = 0; i < setting_n; i++)
-        if (strcmp(settings[i].name, name) == 0)
-            return &settings[i];
-    return NULL;
+    enum setting_id id;
+    return setting_lookup(slice_str(name), &id) ? &settings[id] : NULL;
 }
 
 unsigned setting_password_length(struct store_view *v)
 {
-    struct slice value;
-    uint64_t length = POLICY_LENGTH;
-    if (store_setting_get(v, SLICE_LITERAL("password.length"), &value) || slice_u64(value, POLICY_LENGTH_MAX, &length))
-        return POLICY_LENGTH;
-    return (unsigned)length;
+    return (unsigned)setting_number(v, SETTING_PASSWORD_LENGTH, POLICY_LENGTH_MAX);
 }
 
 static bool has_secrets(const struct setting *known)
 {
-    return strcmp(known->name, "queue.routes") == 0 || known->check == srs_check;
+    return known == &settings[SETTING_QUEUE_ROUTES] || known == &settings[SETTING_QUEUE_SRS];
 }
 
 void setting_keep(struct replication *r, const struct setting *known, struct slice value, struct buf *out)
@@ -312,8 +242,7 @@ static const struct setting *setting_named(struct admin_call *c)
 {
     const struct setting *known = setting_find(arg(c, "name"));
     if (!known)
-        admin_fail(c, ERR_NOTFOUND,
-                   "see: mailctl settings list; what is a node's own, as limits.*, stands in its maild.conf",
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl settings list; per-node options such as limits.* are in maild.conf",
                    "no such setting: %s", arg(c, "name"));
     return known;
 }
@@ -324,7 +253,7 @@ static struct store_view *view_open(struct admin_call *c)
     struct store_view *v = NULL;
     int r = store_view_open(c->host->services->store, &v);
     if (r)
-        admin_fail(c, r, NULL, "the store does not answer: %s", err_text(r));
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
     return r ? NULL : v;
 }
 

@@ -2,7 +2,7 @@
 #ifndef NODE_ADMIN_SETTINGS_H
 #define NODE_ADMIN_SETTINGS_H
 
-#include "store/store.h"
+#include "node/settings/settings.h"
 
 struct replication;
 
@@ -10,10 +10,12 @@ struct replication;
  * so neither shown nor changed. */
 struct setting {
     const char *name, *otherwise; /* otherwise: what holds while it is not set */
-    /* 0, or ERR_INVALID with why this value cannot be. */
-    int (*check)(struct store_view *v, const char *name, struct slice value, struct err_detail *e);
+    setting_validator *check;
+    const char *words[4]; /* ONE_OF: the valid values, then NULL */
+    uint64_t min, max;    /* NUMBER: the valid range */
+    const char *hint;     /* NUMBER: the unit and special values, for the error message */
 };
-extern const struct setting settings[];
+extern const struct setting settings[]; /* from node/settings/settings.def */
 extern const size_t setting_n;
 
 const struct setting *setting_find(const char *name); /* NULL: no such one */

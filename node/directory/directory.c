@@ -1,15 +1,15 @@
 #include "node/directory/directory.h"
 
 #include "node/runtime/address.h"
+#include "node/settings/settings.h"
 
 #include <stdio.h>
 
 static void default_domain_append(struct store_view *v, char *name, size_t size)
 {
-    struct slice domain;
+    struct slice domain = setting_value(v, SETTING_LOGINS_DOMAIN);
     size_t n = strlen(name);
-    if (strchr(name, '@') || store_setting_get(v, SLICE_LITERAL("logins.domain"), &domain) || domain.n == 0 ||
-        n + domain.n + 2 > size)
+    if (strchr(name, '@') || domain.n == 0 || n + domain.n + 2 > size)
         return;
     snprintf(name + n, size - n, "@%.*s", (int)domain.n, (const char *)domain.p);
 }

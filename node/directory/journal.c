@@ -3,8 +3,7 @@
 #include "base/mem.h"
 #include "node/directory/directory.h"
 #include "node/runtime/address.h"
-
-static const char to[] = "journal.to";
+#include "node/settings/settings.h"
 
 static bool elsewhere(struct slice address, struct journal *j)
 {
@@ -28,8 +27,8 @@ enum resolve journal_resolve(struct store_view *v, struct slice address, struct 
 
 bool journal_find(struct store_view *v, struct journal *j)
 {
-    struct slice address;
-    if (store_setting_get(v, slice_str(to), &address) || address.n == 0)
+    struct slice address = setting_value(v, SETTING_JOURNAL_TO);
+    if (address.n == 0)
         return false;
     enum resolve r = journal_resolve(v, address, j);
     return r == RESOLVE_FOREIGN || r == RESOLVE_LOCAL;
@@ -37,8 +36,7 @@ bool journal_find(struct store_view *v, struct journal *j)
 
 bool journal_is_broken(struct store_view *v)
 {
-    struct slice address;
-    if (store_setting_get(v, slice_str(to), &address) || address.n == 0)
+    if (setting_value(v, SETTING_JOURNAL_TO).n == 0)
         return false;
     struct journal *j = mem_alloc(sizeof *j);
     bool broken = !journal_find(v, j);
@@ -48,7 +46,5 @@ bool journal_is_broken(struct store_view *v)
 
 bool journal_is_required(struct store_view *v)
 {
-    struct slice value;
-    return store_setting_get(v, SLICE_LITERAL("journal.required"), &value) == 0 &&
-           slice_eq(value, SLICE_LITERAL("yes"));
+    return setting_equals(v, SETTING_JOURNAL_REQUIRED, "yes");
 }

@@ -11,6 +11,7 @@
 
 #include "node/runtime/metrics.h"
 #include "node/runtime/services.h"
+#include "node/settings/settings.h"
 #include "protocol/backend.h"
 #include "protocol/dkim/dkim.h"
 
@@ -91,9 +92,10 @@ bool checks_wanted_of_users(struct services *s);
 /* How much a client's network may do in an hour (traffic.c): true, and it counts. Any thread. */
 bool checks_traffic(struct services *s, const char *client, enum traffic what);
 /* So many different messages of a user that filters refuse, within an hour, stop his sending; 0: never. */
-enum { CHECK_STOP_AFTER = 10, CHECK_STOP_MAX = 1000 };
 unsigned checks_stop_after(struct services *s);
-/* May this be the value of that setting? 0, or ERR_INVALID with what to write instead. Pure. */
-int check_setting_check(struct slice name, struct slice value, struct err_detail *e);
+
+/* Upper limits and validators for node/settings/settings.def. The validators do not use the view. */
+enum { CHECK_STOP_MAX = 1000, CHECK_GREYLIST_MAX_S = 3600, CHECK_TRAFFIC_MAX = 1000000 };
+setting_validator networks_setting_check, except_setting_check, lists_setting_check;
 
 #endif

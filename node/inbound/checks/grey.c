@@ -10,25 +10,12 @@
 
 #include <stdio.h>
 
-enum { WAIT_MAX_S = 3600 };
-
-int grey_setting_check(struct slice value, struct err_detail *e)
-{
-    uint64_t s;
-    if (slice_u64(value, WAIT_MAX_S, &s) == 0)
-        return 0;
-    return err_set(e, ERR_INVALID, "check.greylist: write seconds up to %d, as 300; 0: no greylisting", WAIT_MAX_S);
-}
-
 static uint64_t wait_s(struct services *s)
 {
     struct store_view *v;
-    struct slice value;
-    uint64_t wait = 0;
     if (!s->greys || store_view_open(s->store, &v))
         return 0;
-    if (store_setting_get(v, SLICE_LITERAL("check.greylist"), &value) || slice_u64(value, WAIT_MAX_S, &wait))
-        wait = 0;
+    uint64_t wait = setting_number(v, SETTING_CHECK_GREYLIST, CHECK_GREYLIST_MAX_S);
     store_view_close(&v);
     return wait;
 }
@@ -62,6 +49,5 @@ bool grey_defers(struct run *r)
 
 void grey_refusal(char out[CHECK_TEXT_MAX])
 {
-    snprintf(out, CHECK_TEXT_MAX,
-             "Nobody answers for this mail yet (SPF, DKIM), so it is taken when it comes again in some minutes");
+    snprintf(out, CHECK_TEXT_MAX, "Greylisted, try again later");
 }

@@ -179,15 +179,12 @@ void milters_refusal(const struct run *r, char out[CHECK_TEXT_MAX]);
 bool lists_are_silent(const struct checks *c);              /* one of them; any thread */
 const struct listing *lists_strictest(const struct run *r); /* NULL: the client is on none */
 void lists_refusal(const struct run *r, char out[CHECK_TEXT_MAX]);
-int lists_setting_check(struct slice value, struct err_detail *e);
 
 /* grey.c */
 bool grey_defers(struct run *r); /* it comes for the first time */
 void grey_refusal(char out[CHECK_TEXT_MAX]);
-int grey_setting_check(struct slice value, struct err_detail *e);
 
 /* traffic.c */
-int traffic_setting_check(struct slice value, struct err_detail *e);
 void traffic_metrics_open(struct checks *c, struct metrics *m);
 
 /* settings.c */

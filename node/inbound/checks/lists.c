@@ -45,17 +45,18 @@ static bool word_read(struct slice word, struct slice *zone_r, enum check_verdic
     return known && zone_good(*zone_r);
 }
 
-int lists_setting_check(struct slice value, struct err_detail *e)
+int lists_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     struct slice word, zone;
-    enum check_verdict v;
+    enum check_verdict verdict;
+    (void)v;
     for (unsigned n = 0; setting_word_next(&value, &word); n++)
-        if (n == LISTS_MAX || !word_read(word, &zone, &v))
+        if (n == LISTS_MAX || !word_read(word, &zone, &verdict))
             return err_set(
                 e, ERR_INVALID,
-                "check.lists: write at most %d zones, as \"zen.spamhaus.org bl.example.net:junk\", with refuse, "
-                "junk or mark; not %.*s",
-                LISTS_MAX, (int)slice_first(word, 60).n, (const char *)word.p);
+                "%s: expected at most %d zones, each optionally followed by :refuse, :junk or :mark, such as "
+                "\"zen.spamhaus.org bl.example.net:junk\", but got %.*s",
+                name, LISTS_MAX, (int)slice_first(word, 60).n, (const char *)word.p);
     return 0;
 }
 
@@ -116,7 +117,7 @@ static void proof_got(struct ask *q, const struct dns_answer *a)
     struct run *r = q->run;
     struct blocklist *l = list_of(r, q);
     if (heard(r, l, a))
-        list_rest(r, l, WRONG_MS, "it has every address");
+        list_rest(r, l, WRONG_MS, "the blocklist lists every address");
     else if (a->result != DNS_TEMPORARY)
         l->proven_until_ms = clock_steady_ms() + PROVEN_MS;
     if (l->proven_until_ms > clock_steady_ms() && l->rests_until_ms <= clock_steady_ms())
@@ -137,9 +138,10 @@ static void address_got(struct ask *q, const struct dns_answer *a)
     }
     if (of_us)
         list_rest(r, l, WRONG_MS,
-                  "it does not answer this resolver, or was asked too much: see its terms, and [queue] resolvers");
+                  "the blocklist refuses queries from this resolver, or its query limit is exceeded: see its terms of "
+                  "use and [queue] resolvers");
     else if (nonsense)
-        list_rest(r, l, WRONG_MS, "what it answers is nothing that a block list says");
+        list_rest(r, l, WRONG_MS, "invalid blocklist response: the address is outside 127.0.0.0/8");
     if (a->result != DNS_TEMPORARY && !of_us && !nonsense && (!found || l->proven_until_ms > clock_steady_ms()))
         atomic_fetch_and(&r->all->lists_silent, ~bit_of(r, l)); /* as it should */
     if (!found || of_us || nonsense) {
@@ -171,11 +173,12 @@ static void list_begin(struct run *r, unsigned i, struct slice zone, const char 
 void lists_begin(struct run *r)
 {
     struct store_view *v;
-    struct slice list = {0}, word, zone;
+    struct slice word, zone;
     char reverse[DNS_REVERSE_MAX];
     if (!dns_reverse(r->check->client, reverse) || store_view_open(r->all->services->store, &v))
         return;
-    if (store_setting_get(v, SLICE_LITERAL("check.lists"), &list) == 0)
+    struct slice list = setting_value(v, SETTING_CHECK_LISTS);
+    if (list.n)
         list = arena_copy(&r->arena, list);
     store_view_close(&v);
     if (atomic_exchange(&r->all->lists_mark, checksum64(list)) != checksum64(list))
@@ -190,11 +193,10 @@ void lists_begin(struct run *r)
 bool lists_are_silent(const struct checks *c)
 {
     struct store_view *v;
-    struct slice list;
     if (!atomic_load(&c->lists_silent) || store_view_open(c->services->store, &v))
         return false;
-    bool same = store_setting_get(v, SLICE_LITERAL("check.lists"), &list) == 0 &&
-                checksum64(list) == atomic_load(&c->lists_mark);
+    struct slice list = setting_value(v, SETTING_CHECK_LISTS);
+    bool same = list.n && checksum64(list) == atomic_load(&c->lists_mark);
     store_view_close(&v);
     return same;
 }
@@ -213,7 +215,7 @@ const struct listing *lists_strictest(const struct run *r)
 void lists_refusal(const struct run *r, char out[CHECK_TEXT_MAX])
 {
     const struct listing *g = lists_strictest(r);
-    snprintf(out, CHECK_TEXT_MAX, "%s is on the block list %.80s. Have it removed there%s%.200s", r->check->client,
+    snprintf(out, CHECK_TEXT_MAX, "%s is on the blocklist %.80s. Request delisting there%s%.200s", r->check->client,
              g->zone, g->words[0] ? ": " : "", g->words);
     for (char *p = out; *p; p++)
         if (*p < ' ' || *p > '~')

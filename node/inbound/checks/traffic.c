@@ -6,29 +6,21 @@
 #include "node/runtime/client.h"
 #include "node/cluster/debts.h"
 
-enum { HOUR_MS = 3600 * 1000, LIMIT_MAX = 1000000, SITE_SHARES = 8 /* of all 65,536 networks of an IPv6 /48 */ };
+enum { HOUR_MS = 3600 * 1000, SITE_SHARES = 8 /* of all 65,536 networks of an IPv6 /48 */ };
 
-static const struct {
-    const char *setting;
-    uint64_t otherwise;
-} limits[] = {[TRAFFIC_CONNECTION] = {"network.connections", 10000},
-              [TRAFFIC_MESSAGE] = {"network.messages", 10000},
-              [TRAFFIC_RECIPIENT] = {"network.recipients", 20000}};
+static const enum setting_id limits[] = {[TRAFFIC_CONNECTION] = SETTING_NETWORK_CONNECTIONS,
+                                         [TRAFFIC_MESSAGE] = SETTING_NETWORK_MESSAGES,
+                                         [TRAFFIC_RECIPIENT] = SETTING_NETWORK_RECIPIENTS};
 
 /* 0: no limit. */
 static uint64_t limit_of(struct services *s, const char *client, enum traffic what)
 {
     struct store_view *v;
-    struct slice value;
-    uint64_t n = limits[what].otherwise;
     if (store_view_open(s->store, &v))
         return 0;
-    if (store_setting_get(v, slice_str(limits[what].setting), &value) == 0 && slice_u64(value, LIMIT_MAX, &n))
-        n = limits[what].otherwise;
-    if (store_setting_get(v, SLICE_LITERAL("check.trusted"), &value))
-        value = SLICE_LITERAL("private");
-    if (setting_networks_have(value, client) ||
-        (store_setting_get(v, SLICE_LITERAL("network.except"), &value) == 0 && setting_networks_have(value, client)))
+    uint64_t n = setting_number(v, limits[what], CHECK_TRAFFIC_MAX);
+    if (setting_networks_have(setting_value(v, SETTING_CHECK_TRUSTED), client) ||
+        setting_networks_have(setting_value(v, SETTING_NETWORK_EXCEPT), client))
         n = 0;
     store_view_close(&v);
     return n;
@@ -50,18 +42,9 @@ bool checks_traffic(struct services *s, const char *client, enum traffic what)
     return false;
 }
 
-int traffic_setting_check(struct slice value, struct err_detail *e)
-{
-    uint64_t n;
-    return slice_u64(value, LIMIT_MAX, &n) == 0
-               ? 0
-               : err_set(e, ERR_INVALID, "write how many a network may have in an hour, up to %d; 0: no limit",
-                         LIMIT_MAX);
-}
-
 void traffic_metrics_open(struct checks *c, struct metrics *m)
 {
-    static const char help[] = "What clients were refused as their network had its share of the hour";
+    static const char help[] = "Connections, messages and recipients rejected by the hourly per-network rate limits";
     static const char *const labels[] = {"what=\"connection\"", "what=\"message\"", "what=\"recipient\""};
     for (unsigned i = 0; i < TRAFFIC_KINDS; i++)
         c->limited[i] = metrics_counter(m, "merlion_network_limited_total", help, labels[i]);

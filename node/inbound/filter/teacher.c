@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "node/inbound/filter/filter.h"
 #include "node/inbound/filter/lessons.h"
+#include "node/settings/settings.h"
 
 enum { REST_MS = 1000, PIECE = 2 * BLOB_BLOCK };
 
@@ -125,10 +126,9 @@ static void read_begin(struct teacher *t)
 static bool is_wanted(struct services *s)
 {
     struct store_view *v;
-    struct slice value;
     if (store_view_open(s->store, &v))
         return true;
-    bool wanted = store_setting_get(v, SLICE_LITERAL("filter.learn"), &value) || !slice_eq(value, SLICE_LITERAL("no"));
+    bool wanted = !setting_equals(v, SETTING_FILTER_LEARN, "no");
     store_view_close(&v);
     return wanted;
 }
@@ -176,13 +176,13 @@ bool teacher_is_silent(const struct teacher *t)
 struct teacher *teacher_new(struct services *s, struct loop *loop, const char *controller, struct metrics *m)
 {
     static const char name[] = "merlion_lessons_total";
-    static const char help[] = "Messages that users moved into Junk or out of it, by what the filter made of them";
+    static const char help[] = "Messages that users moved into or out of Junk, by spam training result";
     struct teacher *t = mem_zalloc(sizeof *t);
     t->services = s;
     t->loop = loop;
     t->controller =
         filter_new(loop, controller,
-                   "what users move into Junk and out of it waits to be learnt; is it rspamd's controller?", NULL);
+                   "spam training from Junk is postponed; check that this is the address of rspamd's controller", NULL);
     t->lessons = lessons_new();
     t->nudge.run = nudged;
     uv_timer_init(&loop->uv, &t->rest);

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "node/outbound/queue/deliver/letter.h"
+#include "node/settings/settings.h"
 #include "protocol/smtp/warning.h"
 
 static void next(struct warnings *w, uint64_t after);
@@ -19,9 +20,8 @@ static void told(struct queue_command *c, int status, const Merlion__Result *r)
 static struct letter *letter_write(struct warnings *w, struct store_view *v, const struct store_account *a)
 {
     struct letter *l = mem_zalloc(sizeof *l);
-    struct slice text = {0};
     const struct quota_info q = {a->used_bytes, a->quota_bytes, a->messages, a->quota_messages};
-    store_setting_get(v, SLICE_LITERAL("quota.text"), &text);
+    struct slice text = setting_value(v, SETTING_QUOTA_TEXT);
     l->accounts[l->account_n++] = a->id; /* whether it is full or not */
     l->now_ms = ground_clock_ms(w->ground);
     letter_begin(l);

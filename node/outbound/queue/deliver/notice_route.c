@@ -2,6 +2,7 @@
 
 #include "node/outbound/queue/plan/destination.h"
 #include "node/runtime/address.h"
+#include "node/settings/settings.h"
 #include "protocol/mime/text.h"
 
 #include <stdio.h>
@@ -60,16 +61,11 @@ static void remote_add(struct resolve_foreign *f, const char *address)
     f->count++;
 }
 
-static struct slice setting(struct store_view *v, const char *name)
-{
-    struct slice value;
-    return store_setting_get(v, slice_str(name), &value) == 0 ? value : SLICE_LITERAL("");
-}
-
 /* Whether the operator chose the account, as opposed to the default: the first user of the domain, else of any domain. */
 static bool is_named_postmaster(const struct search *s, uint64_t id, struct slice postmaster)
 {
-    return store_address_belongs(s->v, id, postmaster) || store_address_belongs(s->v, id, setting(s->v, "postmaster"));
+    return store_address_belongs(s->v, id, postmaster) ||
+           store_address_belongs(s->v, id, setting_value(s->v, SETTING_POSTMASTER));
 }
 
 static bool is_in_other_domain(const struct store_account *account, struct slice address)
@@ -116,7 +112,7 @@ static const char *submitter_add(struct search *s)
     struct store_account account;
     if (store_account_get(s->v, i->account, &account))
         return "The account that submitted the message has been removed.";
-    if (slice_ieq(setting(s->v, "queue.sender"), SLICE_LITERAL("any")) ||
+    if (slice_ieq(setting_value(s->v, SETTING_QUEUE_SENDER), SLICE_LITERAL("any")) ||
         store_address_belongs(s->v, i->account, s->sender))
         address_add(s, i->sender, true);
     if (!has_recipients(s->letter) && account.state != ACCOUNT_LOCKED && store_queue_notice_fits(s->v, &account))
@@ -182,7 +178,7 @@ static struct slice postmasters_add(struct search *s, const int *kinds)
     if (has_recipients(s->letter))
         return to;
     /* Without the setting, plain "postmaster" is the first user of any domain, who must not get another domain's mail. */
-    if (to.n == 0 || setting(s->v, "postmaster").n > 0)
+    if (to.n == 0 || setting_value(s->v, SETTING_POSTMASTER).n > 0)
         address_add(s, SLICE_LITERAL("postmaster"), false);
     return SLICE_LITERAL("postmaster");
 }

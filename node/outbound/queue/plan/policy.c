@@ -7,13 +7,6 @@
 
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
 
-const struct queue_schedule queue_schedule_default = {
-    .waits_ms = {5 * MINUTE, 10 * MINUTE, 30 * MINUTE, HOUR, 2 * HOUR, 4 * HOUR},
-    .n = 6,
-    .lifetime_ms = 5 * (int64_t)DAY,
-    .notice_after_ms = 4 * HOUR,
-};
-
 int queue_duration_parse(struct slice text, int64_t *ms_r)
 {
     static const struct {

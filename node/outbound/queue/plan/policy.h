@@ -12,7 +12,6 @@ struct queue_schedule {
     int64_t lifetime_ms;     /* then what is left has failed */
     int64_t notice_after_ms; /* one notice of delay then; 0: none */
 };
-extern const struct queue_schedule queue_schedule_default;
 
 /* "90s", "5m", "2h", "5d"; a bare "0". At most 365 days. 0 or ERR_INVALID. */
 int queue_duration_parse(struct slice text, int64_t *ms_r);

@@ -1,18 +1,20 @@
 #include "node/outbound/queue/plan/settings.h"
 
 #include "base/log.h"
+#include "node/settings/settings.h"
 
 /* One setting: understands its text, into s unless that is NULL. */
 struct setting {
-    const char *name;
+    enum setting_id id;
     int (*take)(struct slice value, struct queue_settings *s, struct err_detail *e);
 };
 
 static int schedule_take(struct slice v, struct queue_settings *s, struct err_detail *e)
 {
-    struct queue_schedule t = queue_schedule_default;
-    if (v.n && queue_schedule_parse(v, &t))
-        return err_set(e, ERR_INVALID, "queue.schedule: write at most %d waits of a second or more, as \"5m 10m 1h\"",
+    struct queue_schedule t = {0};
+    if (queue_schedule_parse(v, &t))
+        return err_set(e, ERR_INVALID,
+                       "queue.schedule: expected at most %d durations of one second or more, such as \"5m 10m 1h\"",
                        QUEUE_SCHEDULE_MAX);
     if (s) {
         s->schedule.n = t.n;
@@ -23,9 +25,9 @@ static int schedule_take(struct slice v, struct queue_settings *s, struct err_de
 
 static int lifetime_take(struct slice v, struct queue_settings *s, struct err_detail *e)
 {
-    int64_t ms = queue_schedule_default.lifetime_ms;
-    if (v.n && (queue_duration_parse(v, &ms) || ms < 1000))
-        return err_set(e, ERR_INVALID, "queue.lifetime: write how long mail is tried, as \"5d\"");
+    int64_t ms;
+    if (queue_duration_parse(v, &ms) || ms < 1000)
+        return err_set(e, ERR_INVALID, "queue.lifetime: expected a duration from 1s to 365d, such as \"5d\"");
     if (s)
         s->schedule.lifetime_ms = ms;
     return 0;
@@ -33,9 +35,10 @@ static int lifetime_take(struct slice v, struct queue_settings *s, struct err_de
 
 static int notice_take(struct slice v, struct queue_settings *s, struct err_detail *e)
 {
-    int64_t ms = queue_schedule_default.notice_after_ms;
-    if (v.n && queue_duration_parse(v, &ms))
-        return err_set(e, ERR_INVALID, "queue.notice_after: write a duration, as \"4h\", or 0 for no notice");
+    int64_t ms;
+    if (queue_duration_parse(v, &ms))
+        return err_set(e, ERR_INVALID,
+                       "queue.notice_after: expected a duration such as \"4h\", or 0 for no delay warning");
     if (s)
         s->schedule.notice_after_ms = ms;
     return 0;
@@ -43,9 +46,11 @@ static int notice_take(struct slice v, struct queue_settings *s, struct err_deta
 
 static int rotate_take(struct slice v, struct queue_settings *s, struct err_detail *e)
 {
-    uint64_t days = 0;
-    if (v.n && slice_u64(v, 3650, &days))
-        return err_set(e, ERR_INVALID, "queue.rotate: write days, as 180, or 0 for never");
+    uint64_t days;
+    if (slice_u64(v, 3650, &days))
+        return err_set(
+            e, ERR_INVALID,
+            "queue.rotate: expected a number of days up to 3650, such as 180, or 0 for no automatic rotation");
     if (s)
         s->rotate_days = (unsigned)days;
     return 0;
@@ -53,36 +58,21 @@ static int rotate_take(struct slice v, struct queue_settings *s, struct err_deta
 
 static int destination_take(struct slice v, struct queue_settings *s, struct err_detail *e)
 {
-    uint64_t n = QUEUE_DESTINATION_MAX_DEFAULT;
-    if (v.n && slice_u64(v, 1000000, &n))
-        return err_set(e, ERR_INVALID, "queue.destination_max: write a number, or 0 for half of each node's slots");
+    uint64_t n;
+    if (slice_u64(v, 1000000, &n))
+        return err_set(
+            e, ERR_INVALID,
+            "queue.destination_max: expected a number up to 1000000, or 0 for half of each node's [queue] deliveries");
     if (s)
         s->destination_max = (unsigned)n;
-    return 0;
-}
-
-static int rate_take(struct slice v, struct queue_settings *s, struct err_detail *e)
-{
-    uint64_t n;
-    (void)s; /* the state machine's own */
-    if (v.n && slice_u64(v, 1000000000, &n))
-        return err_set(e, ERR_INVALID, "queue.rate: write recipients an hour, or 0 for no limit");
-    return 0;
-}
-
-static int sender_take(struct slice v, struct queue_settings *s, struct err_detail *e)
-{
-    (void)s; /* asked for where mail comes in */
-    if (v.n && !slice_eq(v, SLICE_LITERAL("own")) && !slice_eq(v, SLICE_LITERAL("any")))
-        return err_set(e, ERR_INVALID, "queue.sender: write own or any");
     return 0;
 }
 
 static int private_take(struct slice v, struct queue_settings *s, struct err_detail *e)
 {
     bool yes = slice_eq(v, SLICE_LITERAL("yes"));
-    if (v.n && !yes && !slice_eq(v, SLICE_LITERAL("no")))
-        return err_set(e, ERR_INVALID, "queue.private: write yes or no");
+    if (!yes && !slice_eq(v, SLICE_LITERAL("no")))
+        return err_set(e, ERR_INVALID, "queue.private: expected yes or no");
     if (s)
         s->private_hosts = yes;
     return 0;
@@ -91,8 +81,8 @@ static int private_take(struct slice v, struct queue_settings *s, struct err_det
 static int reports_take(struct slice v, struct queue_settings *s, struct err_detail *e)
 {
     bool no = slice_eq(v, SLICE_LITERAL("no"));
-    if (v.n && !no && !slice_eq(v, SLICE_LITERAL("yes")))
-        return err_set(e, ERR_INVALID, "queue.reports: write yes or no");
+    if (!no && !slice_eq(v, SLICE_LITERAL("yes")))
+        return err_set(e, ERR_INVALID, "queue.reports: expected yes or no");
     if (s)
         s->reports = !no;
     return 0;
@@ -136,36 +126,36 @@ static int hosts_take(struct slice v, struct queue_settings *s, struct err_detai
 
 enum { ROUTES_AT = 0, SOURCES_AT, HOSTS_AT };
 static const struct setting settings[] = {
-    {"queue.routes", routes_take},
-    {"queue.sources", sources_take},
-    {"queue.hosts", hosts_take},
-    {"queue.schedule", schedule_take},
-    {"queue.lifetime", lifetime_take},
-    {"queue.notice_after", notice_take},
-    {"queue.destination_max", destination_take},
-    {"queue.rate", rate_take},
-    {"queue.sender", sender_take},
-    {"queue.private", private_take},
-    {"queue.reports", reports_take},
-    {"queue.warmup", warmup_take},
-    {"queue.rotate", rotate_take},
+    {SETTING_QUEUE_ROUTES, routes_take},
+    {SETTING_QUEUE_SOURCES, sources_take},
+    {SETTING_QUEUE_HOSTS, hosts_take},
+    {SETTING_QUEUE_SCHEDULE, schedule_take},
+    {SETTING_QUEUE_LIFETIME, lifetime_take},
+    {SETTING_QUEUE_NOTICE_AFTER, notice_take},
+    {SETTING_QUEUE_DESTINATION_MAX, destination_take},
+    {SETTING_QUEUE_PRIVATE, private_take},
+    {SETTING_QUEUE_REPORTS, reports_take},
+    {SETTING_QUEUE_WARMUP, warmup_take},
+    {SETTING_QUEUE_ROTATE, rotate_take},
 };
 enum { SETTINGS_N = sizeof settings / sizeof settings[0] };
 
 int queue_setting_check(struct slice name, struct slice value, struct err_detail *e)
 {
     for (unsigned i = 0; i < SETTINGS_N; i++)
-        if (slice_eq(name, slice_str(settings[i].name)))
-            return settings[i].take(value, NULL, e);
+        if (slice_eq(name, slice_str(setting_name(settings[i].id))))
+            return settings[i].take(value.n ? value : setting_default(settings[i].id), NULL, e);
     return ERR_NOTFOUND;
 }
 
 void queue_settings_init(struct queue_settings *s)
 {
     struct err_detail e;
-    *s = (struct queue_settings){
-        .schedule = queue_schedule_default, .destination_max = QUEUE_DESTINATION_MAX_DEFAULT, .reports = true};
-    ENSURE(routes_new((struct slice){0}, (struct slice){0}, (struct slice){0}, &s->routes, &e) == 0);
+    *s = (struct queue_settings){0};
+    for (unsigned i = HOSTS_AT + 1; i < SETTINGS_N; i++)
+        ENSURE(settings[i].take(setting_default(settings[i].id), s, &e) == 0);
+    ENSURE(routes_new(setting_default(SETTING_QUEUE_ROUTES), setting_default(SETTING_QUEUE_SOURCES),
+                      setting_default(SETTING_QUEUE_HOSTS), &s->routes, &e) == 0);
 }
 
 void queue_settings_close(struct queue_settings *s)
@@ -184,7 +174,7 @@ bool queue_settings_load(struct queue_settings *s, struct store_view *v)
     struct slice values[SETTINGS_N] = {{0}};
     struct buf texts = {0};
     for (unsigned i = 0; i < SETTINGS_N; i++) {
-        store_setting_get(v, slice_str(settings[i].name), &values[i]);
+        values[i] = setting_value(v, settings[i].id);
         buf_put_bytes(&texts, values[i]);
     }
     if (slice_eq(buf_slice(&texts), buf_slice(&s->seen))) {

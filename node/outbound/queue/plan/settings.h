@@ -7,11 +7,9 @@
 #include "node/outbound/queue/plan/warmup.h"
 #include "store/store.h"
 
-enum { QUEUE_DESTINATION_MAX_DEFAULT = 20 };
-
 struct queue_settings {
     struct queue_schedule schedule;
-    unsigned destination_max; /* deliveries at once to one destination over the whole cluster; 0: no limit */
+    unsigned destination_max; /* deliveries at once to one destination over the whole cluster; 0: see queue_share */
     bool private_hosts;       /* DNS may name mail hosts in private networks */
     bool reports;             /* about TLS are sent (RFC 8460) */
     unsigned rotate_days;     /* after which keys that sign mail get successors; 0: never by themselves */
@@ -26,7 +24,7 @@ void queue_settings_close(struct queue_settings *s);
 bool queue_settings_load(struct queue_settings *s, struct store_view *v);
 
 /* May this be the value of that setting ("queue.schedule" …)? Empty: back to the default. 0; ERR_INVALID or ERR_TOOBIG
- * with what to write instead; ERR_NOTFOUND for a name that is not the queue's. Pure. */
+ * with what to write instead; ERR_NOTFOUND for a setting that queue_settings_load does not read. Pure. */
 int queue_setting_check(struct slice name, struct slice value, struct err_detail *e);
 
 #endif

@@ -1,0 +1,53 @@
+#include "node/settings/settings.h"
+
+static const struct {
+    const char *name, *default_value;
+} table[SETTING_COUNT] = {
+#define SETTING(id, name, default_value, section, validator, help) {name, default_value},
+#include "node/settings/settings.def"
+#undef SETTING
+};
+
+const char *setting_name(enum setting_id id)
+{
+    return table[id].name;
+}
+
+bool setting_lookup(struct slice name, enum setting_id *id_r)
+{
+    for (enum setting_id id = 0; id < SETTING_COUNT; id++)
+        if (slice_eq(name, slice_str(table[id].name))) {
+            *id_r = id;
+            return true;
+        }
+    return false;
+}
+
+struct slice setting_default(enum setting_id id)
+{
+    return slice_str(table[id].default_value);
+}
+
+uint64_t setting_default_number(enum setting_id id)
+{
+    uint64_t n;
+    ENSURE(slice_u64(setting_default(id), UINT64_MAX, &n) == 0);
+    return n;
+}
+
+struct slice setting_value(struct store_view *v, enum setting_id id)
+{
+    struct slice value;
+    return store_setting_get(v, slice_str(table[id].name), &value) == 0 && value.n ? value : setting_default(id);
+}
+
+bool setting_equals(struct store_view *v, enum setting_id id, const char *word)
+{
+    return slice_eq(setting_value(v, id), slice_str(word));
+}
+
+uint64_t setting_number(struct store_view *v, enum setting_id id, uint64_t max)
+{
+    uint64_t n;
+    return slice_u64(setting_value(v, id), max, &n) == 0 ? n : setting_default_number(id);
+}
