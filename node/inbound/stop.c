@@ -38,30 +38,31 @@ static void stop_end(struct stop *s)
 static void user_text(const struct stop *s, struct buf *out)
 {
     buf_printf(out,
-               "To: <%s>\r\nSubject: You cannot send mail for now\r\n\r\n"
-               "The spam filter refused %u messages within an hour that were sent under your name.\r\n"
-               "The server takes no more mail from you for now. What others send you still comes.\r\n\r\n"
-               "If you did not send them, somebody else knows your password: change it at once, and\r\n"
-               "wherever else you use it.\r\n\r\n"
-               "Then, or if they were no spam, ask your administrator to let you send again. As you\r\n"
-               "cannot write from here: call, or write from another address to postmaster@%s.\r\n",
+               "To: <%s>\r\nSubject: Sending from your account has been suspended\r\n\r\n"
+               "Within one hour, the spam filter rejected %u messages sent from your account.\r\n"
+               "You cannot send mail until the suspension is lifted. You still receive mail.\r\n\r\n"
+               "If you did not send these messages, someone else knows your password. Change it\r\n"
+               "immediately, here and everywhere else you use it.\r\n\r\n"
+               "After that, or if the messages were not spam, ask your administrator to lift the\r\n"
+               "suspension. Call them, or write from another address to postmaster@%s.\r\n",
                s->user, s->refused_n, strrchr(s->user, '@') + 1);
 }
 
 static void postmaster_text(const struct stop *s, struct buf *out)
 {
-    buf_printf(
-        out,
-        "To: <postmaster@%s>\r\nSubject: A user was stopped from sending mail\r\n\r\n"
-        "The spam filter refused %u messages of %s within an hour,\r\nthe last one from %s (%s).\r\n"
-        "Somebody else may have the password. The account sends nothing more, and what waits in the\r\n"
-        "queue is held. The user can log in and gets mail, and was told.\r\n\r\n"
-        "What was sent:\r\n    mailctl trace %s\r\n\r\n"
-        "If it was not the user:\r\n    mailctl user passwd %s\r\n    mailctl queue cancel --sender %s\r\n\r\n"
-        "Then, or if it was no spam:\r\n    mailctl user unlock %s\r\n    mailctl queue release --sender %s\r\n\r\n"
-        "How many refused messages it takes: mailctl settings get filter.stop_after\r\n",
-        strrchr(s->user, '@') + 1, s->refused_n, s->user, s->last->peer->address, s->last->id, s->user, s->user,
-        s->user, s->user, s->user);
+    buf_printf(out,
+               "To: <postmaster@%s>\r\nSubject: Sending has been suspended for a user\r\n\r\n"
+               "Within one hour, the spam filter rejected %u messages from %s.\r\nThe last one came from %s (%s).\r\n"
+               "The password may be compromised. The account cannot send mail, and its queued messages\r\n"
+               "are on hold. The user can still log in and receive mail, and has been notified.\r\n\r\n"
+               "To see what was sent:\r\n    mailctl trace %s\r\n\r\n"
+               "If the user did not send the messages:\r\n    mailctl user passwd %s\r\n    mailctl queue cancel "
+               "--sender %s\r\n\r\n"
+               "After that, or if the messages were not spam:\r\n    mailctl user unlock %s\r\n    mailctl queue "
+               "release --sender %s\r\n\r\n"
+               "To see the suspension threshold:\r\n    mailctl settings get filter.stop_after\r\n",
+               strrchr(s->user, '@') + 1, s->refused_n, s->user, s->last->peer->address, s->last->id, s->user, s->user,
+               s->user, s->user, s->user);
 }
 
 static void notice_write(const struct stop *s, struct buf *out)

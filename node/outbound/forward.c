@@ -68,9 +68,10 @@ int forward_setting_check(struct store_view *v, struct slice value, struct err_d
 {
     struct slice domain = forward_setting_domain(value), rest = slice_from(slice_trim(value), domain.n);
     if (!is_ours(v, domain))
-        return err_set(e, ERR_INVALID, "%s is a domain of ours: see mailctl domain list", name);
+        return err_set(e, ERR_INVALID, "%s must be a local domain: see mailctl domain list", name);
     if (rest.n && (!slice_istarts(rest, slice_str(key)) || slice_find(slice_from(rest, 1), ' ') < rest.n - 1))
-        return err_set(e, ERR_INVALID, "%s: write the domain alone, or what settings list has shown", name);
+        return err_set(e, ERR_INVALID, "%s: expected only a domain, or the value that mailctl settings list shows",
+                       name);
     return 0;
 }
 

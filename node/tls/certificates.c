@@ -74,27 +74,27 @@ static const char *word_read(struct slice word, struct certificates_wish *w, boo
     struct slice key = slice_first(word, equals), value = slice_from(word, equals + 1);
     if (equals == word.n) {
         if (w->n == CERTIFICATES_MAX)
-            return "100 names are the most";
+            return "at most 100 names are allowed";
         if (!name_take(word, w->names[w->n]))
-            return "write whole host names, as mail.example.org (no * and no addresses; those of other scripts as "
-                   "xn--…)";
+            return "expected a fully qualified host name such as mail.example.org (no wildcards or IP addresses; "
+                   "internationalized names as xn--…)";
         w->n += !known(w, w->names[w->n]);
         return NULL;
     }
     if (slice_eq(key, SLICE_LITERAL("terms"))) {
         *agreed = slice_eq(value, SLICE_LITERAL("agreed"));
-        return *agreed ? NULL : "write terms=agreed when you agree to the authority's terms";
+        return *agreed ? NULL : "use terms=agreed to accept the CA's terms of service";
     }
     if (slice_eq(key, SLICE_LITERAL("contact")))
         return text_take(value, "\"\\<>,;?#%&", w->contact, sizeof w->contact) && strchr(w->contact, '@')
                    ? NULL
-                   : "write contact=ADDRESS, as contact=postmaster@example.org";
+                   : "expected contact=ADDRESS, such as contact=postmaster@example.org";
     if (slice_eq(key, SLICE_LITERAL("directory")))
         return text_take(value, "\"\\<>^`{|}#[]@", w->directory, sizeof w->directory) &&
                        strncmp(w->directory, "https://", 8) == 0 && strchr(w->directory + 9, '/')
                    ? NULL
-                   : "write directory=https://HOST/PATH, as the authority says";
-    return "write host names, terms=agreed, contact=ADDRESS and directory=URL";
+                   : "expected directory=https://HOST/PATH, the CA's ACME directory URL";
+    return "expected a host name, terms=agreed, contact=ADDRESS or directory=URL";
 }
 
 int certificates_wish_parse(struct slice text, struct certificates_wish *w, struct err_detail *e)
@@ -110,11 +110,11 @@ int certificates_wish_parse(struct slice text, struct certificates_wish *w, stru
                            (const char *)word.p, wrong);
     }
     if (w->n == 0)
-        return err_set(e, ERR_INVALID, "certificates: write the host names that clients use, as mail.example.org");
+        return err_set(e, ERR_INVALID, "certificates: list the host names that clients use, such as mail.example.org");
     if (!agreed)
         return err_set(e, ERR_INVALID,
-                       "certificates: the authority wants its terms agreed to (of Let's Encrypt: "
-                       "https://letsencrypt.org/repository/): add terms=agreed if you do");
+                       "certificates: add terms=agreed to accept the CA's terms of service (for Let's Encrypt, see "
+                       "https://letsencrypt.org/repository/)");
     return 0;
 }
 

@@ -134,7 +134,7 @@ static int generated_add(struct shelf *s, const struct tls_config *c, struct err
 static int files_read(struct shelf *s, const struct tls_config *c, struct err_detail *e)
 {
     if (!c->certificate != !c->key)
-        return err_set(e, ERR_INVALID, "a certificate needs a key, and a key a certificate: give both or neither");
+        return err_set(e, ERR_INVALID, "certificate and key must be configured together: set both or neither");
     int rc = c->certificate ? file_add(s, c->certificate, c->key, c->secrets, e) : generated_add(s, c, e);
     for (unsigned i = 0; rc == 0 && i < c->more_n; i++)
         rc = file_add(s, c->more[i].certificate, c->more[i].key, c->secrets, e);
@@ -154,7 +154,7 @@ static SSL_CTX *given_context(const struct tls_given *g, struct secrets *secrets
         ENSURE(sk_X509_push(chain, next) > 0);
     ERR_clear_error(); /* the end of the text is one to the reader */
     if (!own || !key || SSL_CTX_use_cert_and_key(ctx, own, key, chain, 1) != 1) {
-        openssl_error(e, "TLS refuses", "it");
+        openssl_error(e, "cannot load", "the certificate and its key");
         SSL_CTX_free(ctx);
         ctx = NULL;
     }

@@ -65,7 +65,7 @@ int tls_identity_make(const char *path, const char *host_name, struct err_detail
     if (rc == 0 && rename(temporary, path) != 0)
         rc = err_from_errno(errno);
     if (rc < 0)
-        err_set(e, rc, "cannot make a certificate for %s in %s: %s", host_name, path, err_text(rc));
+        err_set(e, rc, "cannot create a certificate for %s in %s: %s", host_name, path, err_text(rc));
     X509_free(cert);
     EVP_PKEY_free(key);
     mem_free(temporary);

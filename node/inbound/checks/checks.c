@@ -13,7 +13,7 @@ typedef void step(struct run *r);
 static step *const incoming[STEPS_MAX] = {step_ask, step_verify, step_align, step_doubt, step_milters, step_decide};
 static step *const outgoing[STEPS_MAX] = {step_ask_filter, step_milters, step_decide_outgoing};
 
-static const struct dns_answer silence = {.result = DNS_TEMPORARY, .why = "no answer in time"};
+static const struct dns_answer silence = {.result = DNS_TEMPORARY, .why = "timed out"};
 
 /* ---- one message ---- */
 
@@ -234,18 +234,18 @@ static double silent_read(void *arg)
 
 static void metrics_open(struct checks *c, struct metrics *m)
 {
-    static const char help[] = "Messages that were checked, by what that led to";
+    static const char help[] = "Messages checked, by verdict";
     static const char *const labels[] = {"verdict=\"taken\"", "verdict=\"junk\"", "verdict=\"deferred\"",
                                          "verdict=\"refused\""};
     for (unsigned i = 0; i <= CHECK_REFUSE; i++)
         c->verdicts[i] = metrics_counter(m, "merlion_checks_total", help, labels[i]);
-    metrics_gauge(m, "merlion_filter_silent", "1 while the spam filter, or a milter, does not answer", NULL,
+    metrics_gauge(m, "merlion_filter_silent", "1 while the spam filter or a milter is not responding", NULL,
                   silent_read, c);
     traffic_metrics_open(c, m);
-    c->seconds = metrics_histogram(m, "merlion_check_seconds", "How long checking a message took", "", NULL, 0);
+    c->seconds = metrics_histogram(m, "merlion_check_seconds", "Time taken to check a message", "", NULL, 0);
 }
 
-static const char hint[] = "mail goes on without it; see: mailctl settings get filter.on_failure";
+static const char hint[] = "mail is accepted unfiltered or deferred; see: mailctl settings get filter.on_failure";
 
 int checks_start(struct services *s, const struct checks_config *config, struct metrics *m, struct checks **c_r,
                  struct err_detail *e)

@@ -179,13 +179,13 @@ void companion_refusal(const struct run *r, char out[CHECK_TEXT_MAX])
 {
     const struct filter_answer *a = &r->filter.answer;
     if (r->filter.status)
-        snprintf(out, CHECK_TEXT_MAX, "Mail cannot be checked for spam now, try again later");
+        snprintf(out, CHECK_TEXT_MAX, "Spam filter unavailable, try again later");
     else if (a->advice == FILTER_DEFER)
-        snprintf(out, CHECK_TEXT_MAX, "The spam filter asks to try again later%s%s", a->words[0] ? ": " : "", a->words);
+        snprintf(out, CHECK_TEXT_MAX, "Deferred by the spam filter, try again later%s%s", a->words[0] ? ": " : "",
+                 a->words);
     else
-        snprintf(
-            out, CHECK_TEXT_MAX,
-            "The spam filter refuses this message (score %s%s%s). If it is no spam, see whether your address is on a "
-            "block list, and whether SPF and DKIM answer for your domain",
-            a->score, a->words[0] ? ": " : "", a->words);
+        snprintf(out, CHECK_TEXT_MAX,
+                 "Message rejected by the spam filter (score %s%s%s). If it is not spam, check whether your IP address "
+                 "is on a blocklist and whether SPF and DKIM pass for your domain",
+                 a->score, a->words[0] ? ": " : "", a->words);
 }

@@ -134,9 +134,9 @@ void milters_refusal(const struct run *r, char out[CHECK_TEXT_MAX])
 {
     bool refused = r->milters == CHECK_REFUSE;
     if (r->milter_silent && !refused)
-        snprintf(out, CHECK_TEXT_MAX, "Mail cannot be checked now, try again later");
+        snprintf(out, CHECK_TEXT_MAX, "Mail filter unavailable, try again later");
     else
-        snprintf(out, CHECK_TEXT_MAX, "A mail filter %s%s%s",
-                 refused ? "refuses this message" : "asks to try again later", r->milter_words[0] ? ": " : "",
-                 r->milter_words);
+        snprintf(out, CHECK_TEXT_MAX, "%s%s%s",
+                 refused ? "Message rejected by a mail filter" : "Deferred by a mail filter, try again later",
+                 r->milter_words[0] ? ": " : "", r->milter_words);
 }

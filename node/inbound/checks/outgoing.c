@@ -20,9 +20,8 @@ static void refusal_write(const struct run *r, char out[CHECK_TEXT_MAX])
 {
     const struct filter_answer *a = &r->filter.answer;
     snprintf(out, CHECK_TEXT_MAX,
-             "The spam filter refuses this message (score %s%s%.100s). If it is no spam, change its text or links, or "
-             "ask your "
-             "administrator, and tell him this: %.80s",
+             "Message rejected by the spam filter (score %s%s%.100s). If it is not spam, change its text or links, or "
+             "contact your administrator and quote this ID: %.80s",
              a->score, a->words[0] ? ": " : "", a->words, r->check->id);
 }
 

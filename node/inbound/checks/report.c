@@ -58,7 +58,7 @@ static void dmarc_report(const struct run *r, struct buf *out)
     if (r->policy && !r->authors_unclear)
         buf_printf(out, " (p=%s)", dmarc_wish_names[r->policy->domain]);
     if (r->authors_unclear)
-        buf_printf(out, " reason=\"From names several domains, or nobody can tell which\"");
+        buf_printf(out, " reason=\"From has multiple domains or cannot be parsed\"");
     else if (r->author[0])
         results_property_write("header.from", slice_str(r->author), out);
 }
@@ -103,8 +103,8 @@ const char *report_dkim(const struct run *r)
 void report_deferral(const struct run *r, char out[CHECK_TEXT_MAX])
 {
     snprintf(out, CHECK_TEXT_MAX,
-             "DMARC: %.80s asks to refuse mail that it does not answer for, and DNS does not tell now whether it does "
-             "(SPF %s, DKIM %s): try again later",
+             "DMARC: the policy of %.80s rejects unauthenticated mail, and a temporary DNS error prevents "
+             "authentication (SPF %s, DKIM %s): try again later",
              r->policy_of, spf_result_names[r->spf_result], report_dkim(r));
 }
 
@@ -118,8 +118,8 @@ void report_refusal(const struct run *r, char out[CHECK_TEXT_MAX])
                  (const char *)d.p, r->signed_by[best].why[0] ? ": " : "", r->signed_by[best].why);
     struct buf text = {0};
     buf_printf(&text,
-               "DMARC: %.80s asks to refuse mail that it does not answer for. Sign with DKIM for %.80s, or send from "
-               "where its SPF allows, with a sender in it. Found: SPF %s for %.60s, %s",
+               "DMARC: the policy of %.80s rejects unauthenticated mail. Sign with DKIM for %.80s, or pass SPF with an "
+               "envelope sender in that domain. Found: SPF %s for %.60s, %s",
                r->policy_of, r->author, spf_result_names[r->spf_result], spf_domain(r->spf), dkim);
     struct slice fits = slice_first(buf_slice(&text), CHECK_TEXT_MAX - 1);
     memcpy(out, fits.p, fits.n);

@@ -30,7 +30,7 @@ static void key_got(struct ask *q, const struct dns_answer *a)
         s->record = record_choose(r, a);
     } else {
         s->result = a->result == DNS_TEMPORARY ? DKIM_TEMPERROR : DKIM_PERMERROR;
-        s->why = a->result == DNS_TEMPORARY ? "its key cannot be looked up now" : "there is no such key";
+        s->why = a->result == DNS_TEMPORARY ? "key lookup failed temporarily" : "key not found";
     }
     run_part_end(r);
 }
@@ -57,7 +57,7 @@ static void verify(struct run *r, unsigned i)
     struct signature *by = &r->signed_by[i];
     const uint8_t *hash = dkim_bodies_hash(r->check->bodies, s);
     by->result = DKIM_POLICY;
-    by->why = "it covers only a part of the body (l=)";
+    by->why = "signature covers only part of the body (l=)";
     if (hash)
         by->result = dkim_check(s, r->check->header, hash, by->record, r->all->keys, clock_wall_ms() / 1000, &by->why);
 }

@@ -235,11 +235,12 @@ void filter_cut(struct filter *f)
 static void metrics_open(struct filter *f, struct metrics *m)
 {
     static const char name[] = "merlion_filter_total";
-    static const char help[] = "Messages for the filter, by whether it said something: skipped ones are too large";
+    static const char help[] = "Messages for the spam filter, by whether it responded; skipped messages were too large";
     f->answered = metrics_counter(m, name, help, "answer=\"yes\"");
     f->failed = metrics_counter(m, name, help, "answer=\"no\"");
     f->skipped = metrics_counter(m, name, help, "answer=\"skipped\"");
-    f->seconds = metrics_histogram(m, "merlion_filter_seconds", "How long the filter took for a message", "", NULL, 0);
+    f->seconds =
+        metrics_histogram(m, "merlion_filter_seconds", "Time the spam filter took to scan a message", "", NULL, 0);
 }
 
 struct filter *filter_new(struct loop *loop, const char *address, const char *hint, struct metrics *m)

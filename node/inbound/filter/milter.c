@@ -434,7 +434,8 @@ static void probe(struct milter *m)
                  .recipient_n = 1},
         .host = "mail.invalid",
         .header = &m->probe_header,
-        .piece = bytes_copy(SLICE_LITERAL("It is asked because it had no answer to other mail.\r\n")),
+        .piece = bytes_copy(
+            SLICE_LITERAL("This is a probe, sent because the filter did not respond to an earlier message.\r\n")),
         .probe = true,
         .done = probed};
     call_begin(m, &m->probe);
@@ -475,8 +476,9 @@ struct milter *milter_new(struct loop *loop, const char *address)
     struct milter *m = mem_zalloc(sizeof *m);
     m->loop = loop;
     m->address = mem_strdup(address);
-    m->breaker = (struct breaker){.address = m->address,
-                                  .hint = "mail goes on without it; see: mailctl settings get filter.on_failure"};
+    m->breaker = (struct breaker){
+        .address = m->address,
+        .hint = "mail is accepted unfiltered or deferred; see: mailctl settings get filter.on_failure"};
     list_init(&m->calls);
     uv_timer_init(&loop->uv, &m->tick);
     m->tick.data = m;

@@ -200,8 +200,10 @@ void queue_leased(struct queue *q, struct queue_reservation **r, uint64_t item, 
 /* All of them, also after an error: `finish` closes them. */
 static int parts_open(struct queue *q, const struct queue_config *c, struct err_detail *e)
 {
-    metrics_gauge(c->metrics, "merlion_queue_capped", "1 while mail waits for long, as no more may go out", NULL,
-                  limited_read, &q->ground);
+    metrics_gauge(c->metrics, "merlion_queue_capped",
+                  "1 while an outbound rate limit (queue.warmup, or rate= in queue.routes) has been delaying mail for "
+                  "a long time",
+                  NULL, limited_read, &q->ground);
     const struct dispatch_config dc = {
         .metrics = c->metrics, .resolvers = c->resolvers, .ca_file = c->ca_file, .dnssec = c->dnssec};
     int r = dispatch_open(&q->dispatch, &q->ground, &dc, e);

@@ -192,7 +192,7 @@ static void box_deliver(struct report_day *d, const char *to)
 static const char *answered(struct web *w, const struct http_answer *a)
 {
     (void)w;
-    return a->status >= 200 && a->status < 300 ? NULL : "the web server does not take it";
+    return a->status >= 200 && a->status < 300 ? NULL : "the web server rejected the report";
 }
 
 static void posted(struct web *w, const char *why)

@@ -29,13 +29,13 @@ static void letter_write(struct rotation *r)
     l->now_ms = ground_clock_ms(r->ground);
     smtp_date_field_write(l->now_ms, &l->text);
     smtp_message_id_write(l->now_ms, r->ground->hostname, &l->text);
-    buf_printf(&l->text,
-               "From: Mail server <mailer-daemon@%s>\r\nTo: <postmaster@%s>\r\nSubject: New keys sign the mail of %s, "
-               "when DNS "
-               "shows them\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
-               "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n"
-               "Publish these records beside the present ones:\r\n\r\n",
-               r->ground->hostname, r->domain, r->domain);
+    buf_printf(
+        &l->text,
+        "From: Mail server <mailer-daemon@%s>\r\nTo: <postmaster@%s>\r\nSubject: Publish the new DKIM keys for %s"
+        "\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
+        "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n"
+        "Publish these DNS records in addition to the existing ones:\r\n\r\n",
+        r->ground->hostname, r->domain, r->domain);
     dkim_keys_read(buf_slice(&r->fresh), &keys);
     for (unsigned i = keys.n - 2; i < keys.n; i++) {
         buf_printf(&l->text, "%.*s._domainkey.%s. IN TXT", (int)keys.key[i].selector.n,
@@ -50,8 +50,10 @@ static void letter_write(struct rotation *r)
         buf_close(&record);
     }
     buf_printf(&l->text,
-               "\r\nMail is signed with them as soon as they are there. Remove the old records a week later.\r\n"
-               "The same again: mailctl domain dns %s\r\nWhat is missing: mailctl domain check %s\r\n",
+               "\r\nMail is signed with the new keys as soon as they are in DNS.\r\n"
+               "Remove the old records a week later.\r\n"
+               "To show the records again: mailctl domain dns %s\r\n"
+               "To see which are missing: mailctl domain check %s\r\n",
                r->domain, r->domain);
     letter_end(l);
     l->id = "new-keys";

@@ -64,8 +64,8 @@ static int account_open(struct acme *a, struct acme_client *c, struct acme_key *
         r = keep_account(&a->keep, *key_r, e);
     } else if (r) {
         err_set(e, r,
-                "the account's key cannot be opened here: if that stays so, mailctl certificate renew "
-                "--new-account makes another one");
+                "cannot decrypt the ACME account key on this node: if this persists, create a new one with mailctl "
+                "certificate renew --new-account");
     }
     c->key = *key_r;
     return r ? r : order_account(c, a->keep.wish.contact, e);
@@ -104,7 +104,7 @@ static int certificate_check(struct acme *a, const struct acme_key *key, const s
     const struct tls_given given = {chain, buf_slice(&der)};
     int r = acme_certificate_check(made, replication_clock_ms(a->keep.services->replication), e);
     if (r == 0 && (r = tls_given_check(&given, &why)))
-        err_set(e, r, "the certificate that came cannot be used: %s", why.text);
+        err_set(e, r, "the issued certificate is unusable: %s", why.text);
     buf_wipe(&der);
     return r;
 }
@@ -117,9 +117,9 @@ static int certificate_get_new(struct acme *a, struct acme_client *c, const char
     struct buf chain = {0};
     struct err_detail e = {{0}};
     if (keep_key(&a->keep, name, &key)) {
-        trouble(
-            a, c, name,
-            "its key cannot be opened here: if that stays so, mailctl certificate renew --new-key makes another one");
+        trouble(a, c, name,
+                "cannot decrypt the private key on this node: if this persists, create a new one with mailctl "
+                "certificate renew --new-key");
         return 0;
     }
     log_event(LOG_INFO, "getting a certificate", LOG_S("name", name), LOG_S("from", c->host));

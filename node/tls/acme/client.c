@@ -103,7 +103,7 @@ static int exchange(struct acme_client *c, const char *url, const struct buf *po
             return 0;
         c->address = (c->address + 1) % c->address_n;
     }
-    return err_set(e, ERR_UNAVAILABLE, "%s does not answer (%s)", c->host, c->said.text);
+    return err_set(e, ERR_UNAVAILABLE, "no response from %s (%s)", c->host, c->said.text);
 }
 
 /* ---- requests ---- */
@@ -111,7 +111,7 @@ static int exchange(struct acme_client *c, const char *url, const struct buf *po
 static int nonce_get(struct acme_client *c, struct err_detail *e)
 {
     int r = c->nonce[0] ? 0 : exchange(c, c->at.nonce, NULL, e);
-    return r || c->nonce[0] ? r : err_set(e, ERR_PROTOCOL, "%s gives no nonce", c->host);
+    return r || c->nonce[0] ? r : err_set(e, ERR_PROTOCOL, "%s returned no nonce", c->host);
 }
 
 static int refused(struct acme_client *c, struct acme_refusal *why, struct err_detail *e)
@@ -122,9 +122,9 @@ static int refused(struct acme_client *c, struct acme_refusal *why, struct err_d
     acme_refusal_read(buf_slice(&c->body), why);
     c->limited = strcmp(why->type, "rateLimited") == 0 || c->status == 429;
     if (c->limited)
-        return err_set(e, ERR_DENIED, "%s has had too many requests, and wants a pause (%s)", c->host, why->detail);
-    return err_set(e, ERR_DENIED, "%s refuses: %s (%s, status %d)", c->host,
-                   why->detail[0] ? why->detail : "it does not say why", why->type, c->status);
+        return err_set(e, ERR_DENIED, "rate limit exceeded at %s (%s)", c->host, why->detail);
+    return err_set(e, ERR_DENIED, "%s rejected the request: %s (%s, status %d)", c->host,
+                   why->detail[0] ? why->detail : "no reason given", why->type, c->status);
 }
 
 int client_post(struct acme_client *c, const char *url, struct slice payload, struct err_detail *e)
@@ -166,7 +166,7 @@ static int server_find(struct acme_client *c, struct err_detail *e)
     unsigned long port = from[n] == ':' ? strtoul(from + n + 1, NULL, 10) : 443;
     struct sockaddr_in scratch;
     if (n == 0 || n >= sizeof c->host || port == 0 || port > 65535)
-        return err_set(e, ERR_INVALID, "%s is no address of a directory", c->directory);
+        return err_set(e, ERR_INVALID, "%s is not a valid ACME directory URL", c->directory);
     c->port = (unsigned)port;
     snprintf(c->host, sizeof c->host, "%.*s", (int)n, from);
     if (uv_ip4_addr(c->host, 0, &scratch) == 0) {
@@ -178,15 +178,15 @@ static int server_find(struct acme_client *c, struct err_detail *e)
     dns_addresses(c->dns, c->host, &c->lookup);
     int r = turn(c, 0);
     dns_cancel(&c->lookup);
-    return r || c->address_n ? r : err_set(e, ERR_UNAVAILABLE, "%s is not found in DNS (%s)", c->host, c->why);
+    return r || c->address_n ? r : err_set(e, ERR_UNAVAILABLE, "DNS lookup of %s failed (%s)", c->host, c->why);
 }
 
 static int tls_open(struct acme_client *c, struct err_detail *e)
 {
     int r = fetch_trust(&c->tls, c->ca_file);
     if (r == ERR_NOMEM)
-        return err_set(e, r, "TLS context");
-    return r ? err_set(e, r, "the certificate authorities that are trusted cannot be read") : 0;
+        return err_set(e, r, "cannot create a TLS context");
+    return r ? err_set(e, r, "cannot read the trusted CA certificates") : 0;
 }
 
 static int directory_read(struct acme_client *c, struct err_detail *e)
@@ -195,9 +195,9 @@ static int directory_read(struct acme_client *c, struct err_detail *e)
     if (r)
         return r;
     if (c->status != 200 || acme_directory_read(c->directory, buf_slice(&c->body), &c->at))
-        return err_set(e, ERR_PROTOCOL, "what is at %s is no ACME directory (status %d)", c->directory, c->status);
+        return err_set(e, ERR_PROTOCOL, "%s is not an ACME directory (status %d)", c->directory, c->status);
     if (c->at.bound)
-        return err_set(e, ERR_DENIED, "%s wants an account that is made elsewhere first: take another authority",
+        return err_set(e, ERR_DENIED, "%s requires external account binding, which is not supported: use another CA",
                        c->host);
     return 0;
 }
@@ -208,7 +208,7 @@ int client_open(struct acme_client *c, struct err_detail *e)
     ENSURE(uv_loop_init(&c->loop) == 0);
     uv_timer_init(&c->loop, &c->tick);
     uv_timer_start(&c->tick, woken, TICK_MS, TICK_MS);
-    int r = acme_path(c->directory, c->directory) ? 0 : err_set(e, ERR_INVALID, "%s is no URL", c->directory);
+    int r = acme_path(c->directory, c->directory) ? 0 : err_set(e, ERR_INVALID, "%s is not a valid URL", c->directory);
     if (r || (r = dns_new(&c->loop, &dc, &c->dns, e)) || (r = tls_open(c, e)) || (r = server_find(c, e)))
         return r;
     return directory_read(c, e);

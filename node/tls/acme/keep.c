@@ -330,7 +330,7 @@ int keep_making(struct keep *k, const char *name, struct err_detail *e)
     if (failures_get(k, name, &failures)) {
         const struct certificate_trouble t = {.failures = failures,
                                               .next_ms = replication_clock_ms(k->services->replication) + MAKING_MS,
-                                              .why = SLICE_LITERAL("the authority is making it")};
+                                              .why = SLICE_LITERAL("the CA is issuing the certificate")};
         certificate_trouble_write(&k->wish, &t, &value);
         certificate_trouble_setting(name, setting);
         change(c, setting, buf_slice(&value));

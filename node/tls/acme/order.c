@@ -8,23 +8,22 @@ enum { ORDER_MS = 5 * 60 * 1000 /* the authority's time for each of both steps *
 static const struct {
     const char *type, *advice;
 } advice[] = {
-    {"connection", "port 80 of that name is not reachable from outside: open it in the firewall, and lead it to the "
-                   "nodes' http listener"},
-    {"unauthorized", "port 80 of that name leads to something else than the nodes: lead it to their http listener"},
-    {"incorrectResponse",
-     "port 80 of that name leads to something else than the nodes: lead it to their http listener"},
-    {"dns", "the authority does not find that name in DNS: publish its address"},
-    {"caa", "a CAA record in DNS lets other authorities alone make certificates for that name"},
-    {"rejectedIdentifier", "the authority makes no certificates for that name"},
+    {"connection",
+     "port 80 of this host is unreachable: open it in the firewall and forward it to the nodes' http listener"},
+    {"unauthorized", "port 80 of this host is answered by another server: forward it to the nodes' http listener"},
+    {"incorrectResponse", "port 80 of this host is answered by another server: forward it to the nodes' http listener"},
+    {"dns", "the CA cannot resolve this name: publish an A or AAAA record for it"},
+    {"caa", "a CAA record forbids this CA to issue certificates for this name"},
+    {"rejectedIdentifier", "the CA does not issue certificates for this name"},
 };
 
 static int refused(struct acme_client *c, const struct acme_refusal *r, struct err_detail *e)
 {
-    const char *what = "the authority does not believe that the name is ours";
+    const char *what = "the CA could not validate control of this name";
     for (size_t i = 0; i < sizeof advice / sizeof advice[0]; i++)
         if (strcmp(r->type, advice[i].type) == 0)
             what = advice[i].advice;
-    return err_set(e, ERR_DENIED, "%s (%s says: %s)", what, c->host, r->detail[0] ? r->detail : "nothing");
+    return err_set(e, ERR_DENIED, "%s (%s says: %s)", what, c->host, r->detail[0] ? r->detail : "no reason given");
 }
 
 static int payload_post(struct acme_client *c, const char *url, struct buf *payload, struct err_detail *e)
@@ -39,12 +38,12 @@ int order_account(struct acme_client *c, const char *contact, struct err_detail 
     struct buf payload = {0};
     acme_account_write(contact, &payload);
     int r = payload_post(c, c->at.account, &payload, e);
-    return r || c->location[0] ? r : err_set(e, ERR_PROTOCOL, "%s does not say who we are there", c->host);
+    return r || c->location[0] ? r : err_set(e, ERR_PROTOCOL, "%s returned no account URL", c->host);
 }
 
 static int nonsense(struct acme_client *c, struct err_detail *e)
 {
-    return err_set(e, ERR_PROTOCOL, "what %s answers makes no sense", c->host);
+    return err_set(e, ERR_PROTOCOL, "invalid response from %s", c->host);
 }
 
 static int authorization_get(struct acme_client *c, const char *url, struct acme_authorization *a, struct err_detail *e)
@@ -60,12 +59,12 @@ static int authorize(struct acme_client *c, const char *url, struct err_detail *
     int64_t until = clock_steady_ms() + ORDER_MS;
     int r = authorization_get(c, url, &a, e);
     if (r == 0 && a.state == ACME_PENDING && !a.challenge[0])
-        return err_set(e, ERR_PROTOCOL, "%s offers no proof by HTTP for that name", c->host);
+        return err_set(e, ERR_PROTOCOL, "%s offers no http-01 challenge for this name", c->host);
     if (r == 0 && a.state == ACME_PENDING)
         r = client_post(c, a.challenge, SLICE_LITERAL("{}"), e);
     while (r == 0 && (r = authorization_get(c, url, &a, e)) == 0 && a.state != ACME_VALID && a.state != ACME_INVALID) {
         if (clock_steady_ms() > until)
-            return err_set(e, ERR_TIMEOUT, "%s has not looked at that name in five minutes", c->host);
+            return err_set(e, ERR_TIMEOUT, "%s did not validate this name within five minutes", c->host);
         r = client_rest(c);
     }
     return r == 0 && a.state == ACME_INVALID ? refused(c, &a.refusal, e) : r;
@@ -86,7 +85,7 @@ static int order_await(struct acme_client *c, const char *url, struct acme_order
     int r = 0;
     while (r == 0 && o->state != state && o->state != ACME_VALID) {
         if (clock_steady_ms() > until)
-            return err_set(e, ERR_TIMEOUT, "%s has not made the certificate in five minutes", c->host);
+            return err_set(e, ERR_TIMEOUT, "%s did not issue the certificate within five minutes", c->host);
         r = client_rest(c);
         if (r == 0)
             r = client_post(c, url, (struct slice){0}, e);

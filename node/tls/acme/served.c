@@ -32,8 +32,8 @@ struct served *served_new(struct services *s, struct tls *t, struct metrics *m)
     v->tls = t;
     atomic_store(&v->changed, true);
     metrics_gauge(m, "merlion_certificates_lacking",
-                  "Names of the setting certificates that the cluster gets no certificate for", NULL, lacking_read,
-                  &v->lacking);
+                  "Names in the certificates setting for which the cluster cannot obtain a certificate", NULL,
+                  lacking_read, &v->lacking);
     return v;
 }
 

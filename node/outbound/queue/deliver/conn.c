@@ -114,7 +114,7 @@ static void handshake_begin(struct queue_conn *c)
             dane_expect(stream_ssl(c->stream), c->config.server_name, c->config.domain, c->config.tlsa);
     if (r < 0) {
         c->tls_failed = true;
-        smtp_client_closed(c->client, ERR_INVALID, "TLS cannot be started");
+        smtp_client_closed(c->client, ERR_INVALID, "cannot start TLS");
     }
 }
 
@@ -227,7 +227,7 @@ static void tls_text(struct queue_conn *c)
     X509_free(cert);
     const char *how = c->tlsa_usable ? " verified by DANE" : verified ? " verified" : "";
     snprintf(c->tls, sizeof c->tls, "%s %s%s%s", SSL_get_version(ssl), SSL_get_cipher_name(ssl), how,
-             c->config.tlsa.n && !c->tlsa_usable ? ", no TLSA record can be used" : "");
+             c->config.tlsa.n && !c->tlsa_usable ? ", no usable TLSA record" : "");
 }
 
 static void stream_tls_ready(void *arg)
@@ -272,9 +272,9 @@ static void stream_closed(void *arg, int status, const char *why)
 static void timed_out(uv_timer_t *t)
 {
     struct queue_conn *c = container_of(t, struct queue_conn, timer);
-    const char *why = c->phase == CONNECTING  ? "no connection in time"
-                      : c->phase == HANDSHAKE ? "no end of the TLS handshake in time"
-                                              : "no answer in time";
+    const char *why = c->phase == CONNECTING  ? "connection timed out"
+                      : c->phase == HANDSHAKE ? "TLS handshake timed out"
+                                              : "timed out waiting for a reply";
     lost(c, ERR_TIMEOUT, why);
 }
 

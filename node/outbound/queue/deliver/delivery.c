@@ -163,7 +163,7 @@ static void body_more(struct queue_body *b, int status)
     if (d->state != DELIVERY_SENDING)
         return; /* that host has gone */
     if (status)
-        queue_conn_cut(pool_conn(&d->user), status, "the message cannot be read at present");
+        queue_conn_cut(pool_conn(&d->user), status, "the message is temporarily unreadable");
     else
         queue_conn_more(pool_conn(&d->user));
 }
@@ -191,7 +191,7 @@ static void message_ready(struct delivery *d, int status)
     if (connected && (status || d->all->ground->draining))
         pool_release(&d->user);
     if (status) {
-        outcome_set(&o, SMTP_DEFERRED, "4.3.0", "the message cannot be read at present: %s", err_text(status));
+        outcome_set(&o, SMTP_DEFERRED, "4.3.0", "the message is temporarily unreadable: %s", err_text(status));
         settle_all(d, &o);
     } else if (d->all->ground->draining) {
         give_back(d);
@@ -269,9 +269,9 @@ static bool confirm_try(struct delivery *d)
     if (!touch_is_recent(&d->all->touch)) {
         if (clock_steady_ms() < d->confirm_until_ms)
             return false;
-        withhold(d, "no touch with the cluster");
+        withhold(d, "no contact with the cluster");
     } else if (!attempt_is_ours(&d->attempt)) {
-        withhold(d, "the lease is another's");
+        withhold(d, "this node no longer holds the delivery lease");
     } else {
         d->state = DELIVERY_SENDING;
         queue_conn_commit(pool_conn(&d->user));
@@ -364,7 +364,7 @@ void delivery_cut(struct delivery *d)
     if (d->state == DELIVERY_OVER)
         return;
     if (c) {
-        queue_conn_cut(c, ERR_CANCELED, "the node stops");
+        queue_conn_cut(c, ERR_CANCELED, "the node is shutting down");
     } else if (d->state != DELIVERY_BODY) {
         target_cancel(&d->target);
         pool_unpark(&d->user);
@@ -377,7 +377,7 @@ bool delivery_cut_overdue(struct delivery *d)
     struct queue_conn *c = pool_conn(&d->user);
     if (!c || d->state == DELIVERY_OVER || !attempt_is_overdue(&d->attempt))
         return false;
-    queue_conn_cut(c, ERR_TIMEOUT, "took too long");
+    queue_conn_cut(c, ERR_TIMEOUT, "delivery timed out");
     return true;
 }
 

@@ -50,10 +50,12 @@ struct queue_metrics *queue_metrics_new(struct metrics *m, const struct queue_bo
         {"merlion_queue_items", "Messages in the cluster's queue", &x->items},
         {"merlion_queue_recipients", "Recipients in the cluster's queue", &x->recipients},
         {"merlion_queue_bytes", "Bytes of messages in the cluster's queue", &x->bytes},
-        {"merlion_queue_waiting", "Legs that wait for their time or their turn", &x->waiting},
-        {"merlion_queue_leased", "Legs leased to nodes", &x->leased},
-        {"merlion_queue_held", "Legs held by an operator", &x->held},
-        {"merlion_queue_unreported", "Failed legs that stay queued because no notice could be delivered",
+        {"merlion_queue_waiting",
+         "Legs (per-destination deliveries) waiting for their next attempt or a free delivery slot", &x->waiting},
+        {"merlion_queue_leased", "Legs (per-destination deliveries) leased to nodes for delivery", &x->leased},
+        {"merlion_queue_held", "Legs (per-destination deliveries) on hold", &x->held},
+        {"merlion_queue_unreported",
+         "Failed legs (per-destination deliveries) that stay queued because no bounce could be delivered",
          &x->unreported},
     };
     x->m = m;
@@ -67,9 +69,10 @@ struct queue_metrics *queue_metrics_new(struct metrics *m, const struct queue_bo
         char label[64];
         snprintf(label, sizeof label, "outcome=\"%s\"", outcomes[i]);
         x->attempts[i] = metrics_counter(m, "merlion_queue_attempts_total",
-                                         "Recipients tried by this node, by what became of it", label);
+                                         "Delivery attempts by this node, counted per recipient, by outcome", label);
     }
-    x->delay = metrics_histogram(m, "merlion_queue_delay_seconds", "From accepted to delivered elsewhere", NULL, bounds,
+    x->delay = metrics_histogram(m, "merlion_queue_delay_seconds",
+                                 "Time from acceptance of a message to its delivery to a remote host", NULL, bounds,
                                  sizeof bounds / sizeof bounds[0]);
     return x;
 }
@@ -106,8 +109,9 @@ static void promote(struct queue_metrics *x, const struct busy *c)
     for (unsigned i = 0; i < 3; i++) {
         char label[400];
         snprintf(label, sizeof label, "destination=\"%s\",outcome=\"%s\"", b->name, outcomes[i]);
-        b->counters[i] = metrics_counter(x->m, "merlion_queue_destination_outcomes_total",
-                                         "The same for each of the busiest destinations", label);
+        b->counters[i] = metrics_counter(
+            x->m, "merlion_queue_destination_outcomes_total",
+            "Delivery attempts by this node to the busiest destinations, counted per recipient, by outcome", label);
         counter_add(b->counters[i], b->seen[i]);
     }
 }

@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-static const char no_policy[] = "what came is no policy";
+static const char no_policy[] = "the response is not a valid MTA-STS policy";
 
 struct policy_domain {
     struct policies *all;

@@ -256,7 +256,7 @@ static void host_use(struct pool_host *h, struct pool_user *u, bool fresh)
         events->connected(u, true);
     } else if (host_rests(h)) {
         struct smtp_outcome o = h->trouble;
-        snprintf(o.text, sizeof o.text, "%.400s (not tried again yet)", h->trouble.text);
+        snprintf(o.text, sizeof o.text, "%.400s (host not retried yet)", h->trouble.text);
         u->fault = "";
         events->failed(u, QUEUE_CONN_SILENT, &o);
     } else if (host_is_full(h) && list_empty(&h->idle)) {
@@ -351,11 +351,11 @@ static int context_open(SSL_CTX **ctx_r, const char *ca_file, struct err_detail 
 {
     SSL_CTX *ctx = *ctx_r = SSL_CTX_new(TLS_client_method());
     if (!ctx)
-        return err_set(e, ERR_NOMEM, "TLS context");
+        return err_set(e, ERR_NOMEM, "cannot create a TLS context");
     SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION);
     SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);
     if (SSL_CTX_dane_enable(ctx) != 1)
-        return err_set(e, ERR_NOMEM, "TLS context");
+        return err_set(e, ERR_NOMEM, "cannot create a TLS context");
     int ok = ca_file ? SSL_CTX_load_verify_locations(ctx, ca_file, NULL) : SSL_CTX_set_default_verify_paths(ctx);
     ERR_clear_error();
     if (ca_file && ok != 1)

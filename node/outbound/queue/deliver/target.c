@@ -46,7 +46,7 @@ static bool address_allowed(struct target *t, const char *address)
                    (!inside_private(address) && !inside_machine(address));
     if (allowed)
         return true;
-    outcome_set(&o, SMTP_FAILED, "5.4.4", "%s is an address of a private network", address);
+    outcome_set(&o, SMTP_FAILED, "5.4.4", "%s is a private network address", address);
     target_trouble(t, &o);
     return false;
 }
@@ -101,7 +101,7 @@ static void addresses_failed(struct target *t, const struct dns_answer *a, const
     /* A mail host without address is its domain's fault; a smarthost's is ours to mend. */
     enum smtp_outcome_kind kind = a->result == DNS_TEMPORARY || t->route.host ? SMTP_DEFERRED : SMTP_FAILED;
     if (a->result == DNS_TEMPORARY)
-        outcome_set(&o, kind, "4.4.3", "address of %s: %s", host, a->why);
+        outcome_set(&o, kind, "4.4.3", "address lookup for %s failed: %s", host, a->why);
     else
         outcome_set(&o, kind, kind == SMTP_FAILED ? "5.4.4" : "4.4.4", "mail host %s has no address", host);
     target_trouble(t, &o);
@@ -152,7 +152,7 @@ static void tell(struct target *t, enum tls_policy_kind kind, const char *fault,
     buf_close(&policy);
 }
 
-static const char not_named[] = "the policy does not name the mail host";
+static const char not_named[] = "the MX host is not listed in the policy";
 
 void target_tell(struct target *t, const char *fault, const char *why)
 {
@@ -181,8 +181,8 @@ static void policy_apply(struct target *t)
         t->tls = SMTP_TLS_VERIFY;
         t->by_policy = true;
         if (!sts_policy_permits(&t->policy, slice_str(host))) {
-            outcome_set(&o, SMTP_DEFERRED, "4.7.5", "%.200s is no mail host by the MTA-STS policy of %.200s", host,
-                        t->domain);
+            outcome_set(&o, SMTP_DEFERRED, "4.7.5", "MX host %.200s is not listed in the MTA-STS policy of %.200s",
+                        host, t->domain);
             target_trouble(t, &o);
             tell(t, TLS_POLICY_STS, "validation-failure", NULL, not_named);
             t->address_n = 0;
@@ -195,7 +195,7 @@ static void policy_apply(struct target *t)
 static void tlsa_silent(struct target *t, const char *why)
 {
     struct smtp_outcome o;
-    outcome_set(&o, SMTP_DEFERRED, "4.7.5", "TLSA records of %s: %s", t->known_as, why);
+    outcome_set(&o, SMTP_DEFERRED, "4.7.5", "TLSA lookup for %s failed: %s", t->known_as, why);
     target_trouble(t, &o);
     tell(t, TLS_POLICY_TLSA, "dnssec-invalid", NULL, why);
     t->address_n = 0;
@@ -272,7 +272,7 @@ static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)
         }
         struct smtp_outcome o;
         struct slice destination = t->attempt->destination;
-        outcome_set(&o, SMTP_FAILED, "5.4.6", "mail for %.*s loops back to us (%s)", (int)destination.n,
+        outcome_set(&o, SMTP_FAILED, "5.4.6", "mail for %.*s loops back to this server (%s)", (int)destination.n,
                     (const char *)destination.p, a->addresses[i]);
         target_trouble(t, &o);
         t->host_n = t->host; /* and so would those behind it */
@@ -382,20 +382,20 @@ static void mx_got(struct dns_lookup *l, const struct dns_answer *a)
     case DNS_FOUND:
         if (hosts_take(t, a))
             break;
-        end_with(t, SMTP_FAILED, "5.4.6", " loops back to us: we are its best mail host", name);
+        end_with(t, SMTP_FAILED, "5.4.6", " loops back to this server, which is its most preferred MX host", name);
         return;
     case DNS_NO_DATA: /* the implicit MX */
         host_add(t, name);
         break;
     case DNS_NULL_MX:
-        end_with(t, SMTP_FAILED, "5.1.10", " takes no mail (null MX)", name);
+        end_with(t, SMTP_FAILED, "5.1.10", " does not accept mail (null MX)", name);
         return;
     case DNS_NO_NAME:
         end_with(t, t->route.host ? SMTP_DEFERRED : SMTP_FAILED, t->route.host ? "4.4.4" : "5.1.2", " does not exist",
                  name);
         return;
     case DNS_TEMPORARY:
-        snprintf(what, sizeof what, "mail hosts of %.200s: ", name);
+        snprintf(what, sizeof what, "MX lookup for %.200s failed: ", name);
         end_with(t, SMTP_DEFERRED, "4.4.3", a->why, what);
         return;
     }
@@ -461,7 +461,7 @@ void target_start(struct target *t)
     if (!t->route.host && literal_parse(t->attempt->destination, literal, sizeof literal)) {
         host_add(t, literal)->numeric = true;
         if (address_is_ours(t, literal)) {
-            end_with(t, SMTP_FAILED, "5.4.6", " is an address of ours", literal);
+            end_with(t, SMTP_FAILED, "5.4.6", " is an address of this server", literal);
             return;
         }
     } else if (t->route.direct || route_host(t->attempt->ground->plan.settings.routes, slice_str(name), &texts)) {

@@ -38,7 +38,7 @@ static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)
     for (unsigned i = 0; a->result == DNS_FOUND && i < a->n && w->address_n < WEB_ADDRESSES_MAX; i++)
         if (all_allowed || (!inside_private(a->addresses[i]) && !inside_machine(a->addresses[i])))
             memcpy(w->addresses[w->address_n++], a->addresses[i], DNS_ADDRESS_TEXT_MAX);
-    address_next(w, a->result == DNS_TEMPORARY ? a->why : "its web server has no address that may be used");
+    address_next(w, a->result == DNS_TEMPORARY ? a->why : "the web server has no usable address");
 }
 
 void web_ask(struct web *w, struct ground *g, struct dns *dns, SSL_CTX *tls)

@@ -120,7 +120,7 @@ static int table_sort(struct lines *l, struct table *t)
         qsort(t->rows, t->n, t->row, row_cmp);
     for (unsigned i = 1; i < t->n; i++)
         if (row_cmp(row_at(t, i - 1), row_at(t, i)) == 0)
-            return err_set(l->e, ERR_INVALID, "%s: \"%s\" is there twice", l->name, *(char **)row_at(t, i));
+            return err_set(l->e, ERR_INVALID, "%s: duplicate entry \"%s\"", l->name, *(char **)row_at(t, i));
     return 0;
 }
 
@@ -204,7 +204,8 @@ static int route_host_set(struct lines *l, struct route *r, struct slice v)
     struct slice host;
     bool brackets;
     if (host_port_split(v, &host, &r->port, &brackets))
-        return fail(l, "host=%.*s: write host=NAME, host=NAME:PORT or host=[NAME]:PORT", (int)v.n, (const char *)v.p);
+        return fail(l, "host=%.*s: expected host=NAME, host=NAME:PORT or host=[NAME]:PORT", (int)v.n,
+                    (const char *)v.p);
     mem_free(r->host);
     r->host = lower(host);
     r->direct = brackets || route_is_address(host);
@@ -218,27 +219,28 @@ static int route_key_set(struct lines *l, struct route *r, struct slice key, str
     if (slice_eq(key, SLICE_LITERAL("tls"))) {
         r->has_tls = true;
         return route_tls_parse(v, &r->tls)
-                   ? fail(l, "tls=%.*s: write may, none, require, verify or wrapped", (int)v.n, (const char *)v.p)
+                   ? fail(l, "tls=%.*s: expected may, none, require, verify or wrapped", (int)v.n, (const char *)v.p)
                    : 0;
     }
     if (slice_eq(key, SLICE_LITERAL("hold"))) {
         r->hold = slice_eq(v, SLICE_LITERAL("yes"));
-        return r->hold ? 0 : fail(l, "hold: write hold=yes, or leave it out");
+        return r->hold ? 0 : fail(l, "hold: use hold=yes, or omit it");
     }
     if (slice_eq(key, SLICE_LITERAL("rate"))) {
         uint64_t n;
         int bad = slice_u64(v, RATE_MAX, &n) || n == 0;
         r->rate = bad ? 0 : (unsigned)n;
-        return bad ? fail(l, "rate=%.*s: write messages an hour, as rate=500", (int)v.n, (const char *)v.p) : 0;
+        return bad ? fail(l, "rate=%.*s: expected messages per hour, such as rate=500", (int)v.n, (const char *)v.p)
+                   : 0;
     }
     if (slice_eq(key, SLICE_LITERAL("source")) && !route_is_address(v))
-        return fail(l, "source=%.*s: write an address, as source=192.0.2.1", (int)v.n, (const char *)v.p);
+        return fail(l, "source=%.*s: expected an IP address, such as source=192.0.2.1", (int)v.n, (const char *)v.p);
     char **to = slice_eq(key, SLICE_LITERAL("user"))       ? &r->user
                 : slice_eq(key, SLICE_LITERAL("password")) ? &r->password
                 : slice_eq(key, SLICE_LITERAL("source"))   ? &r->source
                                                            : NULL;
     if (!to)
-        return fail(l, "%.*s is not known: write host=, tls=, user=, password=, source=, rate= or hold=", (int)key.n,
+        return fail(l, "unknown key %.*s: expected host=, tls=, user=, password=, source=, rate= or hold=", (int)key.n,
                     (const char *)key.p);
     mem_free(*to);
     *to = mem_strndup(v);
@@ -248,11 +250,11 @@ static int route_key_set(struct lines *l, struct route *r, struct slice key, str
 static int route_check(struct lines *l, struct route *r)
 {
     if (!r->user != !r->password)
-        return fail(l, "user= and password= go together");
+        return fail(l, "user= and password= must be set together");
     if (r->user && !r->has_tls)
         r->tls = SMTP_TLS_VERIFY;
     if (r->user && (r->tls == SMTP_TLS_NONE || r->tls == SMTP_TLS_MAY))
-        return fail(l, "a password is not sent without TLS: write tls=verify, require or wrapped");
+        return fail(l, "a password requires TLS: use tls=verify, require or wrapped");
     return 0;
 }
 
@@ -263,7 +265,7 @@ static int route_parse(struct lines *l, struct route *r, struct slice line)
     if (!slice_eq(pattern, SLICE_LITERAL("*"))) {
         if (!word_ok(pattern) || slice_find(pattern, '@') < pattern.n || slice_find(pattern, '*') < pattern.n ||
             slice_find(pattern, '=') < pattern.n || slice_eq(pattern, SLICE_LITERAL(".")))
-            return fail(l, "%.*s: write a domain, .domain for those below it, or * for all others",
+            return fail(l, "%.*s: expected a domain, .domain for its subdomains, or * for all other domains",
                         (int)slice_first(pattern, 200).n, (const char *)pattern.p);
         mem_free(r->pattern);
         r->pattern = lower(pattern);
@@ -272,7 +274,7 @@ static int route_parse(struct lines *l, struct route *r, struct slice line)
         size_t equal = slice_find(word, '=');
         struct slice v = slice_from(word, equal + 1);
         if (equal == word.n || !word_ok(v))
-            return fail(l, "%.*s: write key=value", (int)slice_first(word, 200).n, (const char *)word.p);
+            return fail(l, "%.*s: expected key=value", (int)slice_first(word, 200).n, (const char *)word.p);
         if (route_key_set(l, r, slice_first(word, equal), v))
             return ERR_INVALID;
     }
@@ -287,9 +289,9 @@ static int source_parse(struct lines *l, struct source *s, struct slice line)
     s->pattern = lower(slice_first(pattern, ROUTE_TEXT_MAX));
     s->address = mem_strndup(slice_first(address, ROUTE_TEXT_MAX));
     if (!word_ok(pattern) || slice_find(pattern, '@') == pattern.n)
-        return fail(l, "%s: write @domain ADDRESS or user@domain ADDRESS", s->pattern);
+        return fail(l, "%s: expected @domain ADDRESS or user@domain ADDRESS", s->pattern);
     if (!route_is_address(address) || slice_trim(line).n)
-        return fail(l, "%s: write a local address behind it, as 192.0.2.1", s->pattern);
+        return fail(l, "%s: expected a local IP address after the sender, such as 192.0.2.1", s->pattern);
     return 0;
 }
 
@@ -298,7 +300,7 @@ static int host_parse(struct lines *l, struct host *h, struct slice line)
     struct slice name = slice_word(&line);
     h->name = lower(slice_first(name, ROUTE_TEXT_MAX));
     if (!word_ok(name))
-        return fail(l, "%s: write NAME ADDRESS[,ADDRESS…]", h->name);
+        return fail(l, "%s: expected NAME ADDRESS[,ADDRESS…]", h->name);
     line = slice_trim(line);
     while (line.n) {
         size_t comma = slice_find(line, ',');
@@ -306,13 +308,13 @@ static int host_parse(struct lines *l, struct host *h, struct slice line)
         char scratch[160];
         line = slice_from(line, comma + 1);
         if (route_address(one, 25, scratch, sizeof scratch))
-            return fail(l, "%s: write addresses, as 192.0.2.1 or [2001:db8::1]:2525, not \"%.*s\"", h->name,
-                        (int)slice_first(one, 100).n, (const char *)one.p);
+            return fail(l, "%s: expected IP addresses such as 192.0.2.1 or [2001:db8::1]:2525, but got \"%.*s\"",
+                        h->name, (int)slice_first(one, 100).n, (const char *)one.p);
         if (h->n == ROUTE_ADDRESSES_MAX)
             return fail(l, "%s: more than %d addresses", h->name, ROUTE_ADDRESSES_MAX);
         h->addresses[h->n++] = mem_strndup(one);
     }
-    return h->n ? 0 : fail(l, "%s: write an address behind it", h->name);
+    return h->n ? 0 : fail(l, "%s: expected an IP address after the name", h->name);
 }
 
 static int table_parse(struct table *t, const char *name, struct slice text,

@@ -46,11 +46,10 @@ int warmups_parse(struct slice text, struct warmups *w_r, struct err_detail *e)
         if (line.n == 0)
             continue;
         if (w_r->n == WARMUPS_MAX || !line_parse(line, &w_r->all[w_r->n]))
-            return err_set(
-                e, ERR_INVALID,
-                "queue.warmup: write at most %d lines \"NAME DATE [FIRST]\", as \"mail4.example.org 2026-12-24 "
-                "200\"; not %.*s",
-                WARMUPS_MAX, (int)slice_first(line, 100).n, (const char *)line.p);
+            return err_set(e, ERR_INVALID,
+                           "queue.warmup: expected at most %d lines of \"NAME DATE [FIRST]\", such as "
+                           "\"mail4.example.org 2026-12-24 200\", but got %.*s",
+                           WARMUPS_MAX, (int)slice_first(line, 100).n, (const char *)line.p);
         w_r->n++;
     }
     return 0;
