@@ -17,6 +17,7 @@
 #include "node/runtime/address.h"
 #include "node/tls/certificates.h"
 #include "node/runtime/client.h"
+#include "node/settings/settings.h"
 
 /* ---- sync, compute: a small carrier that goes away and comes home ---- */
 
@@ -106,12 +107,10 @@ static void backend_order_remember(struct backend *b, struct slice name, struct 
 static bool backend_sender_allowed(struct backend *b, uint64_t account, struct slice address)
 {
     struct store_view *v;
-    struct slice policy;
     char text[ADDRESS_TEXT_MAX];
     if (store_view_open(worker_of(b)->services->store, &v))
         return false;
-    bool any =
-        store_setting_get(v, SLICE_LITERAL("queue.sender"), &policy) == 0 && slice_ieq(policy, SLICE_LITERAL("any"));
+    bool any = slice_ieq(setting_value(v, SETTING_QUEUE_SENDER), SLICE_LITERAL("any"));
     bool allowed = any || store_address_belongs(v, account, slice_str(address_ascii(address, text)));
     store_view_close(&v);
     return allowed;
@@ -174,10 +173,10 @@ static uint64_t backend_sender_lent(struct backend *b, uint64_t account, struct 
 static bool backend_setting_yes(struct backend *b, struct slice name)
 {
     struct store_view *v;
-    struct slice value;
-    if (store_view_open(worker_of(b)->services->store, &v))
+    enum setting_id id;
+    if (!setting_lookup(name, &id) || store_view_open(worker_of(b)->services->store, &v))
         return false;
-    bool yes = store_setting_get(v, name, &value) == 0 && slice_eq(value, SLICE_LITERAL("yes"));
+    bool yes = setting_equals(v, id, "yes");
     store_view_close(&v);
     return yes;
 }

@@ -157,7 +157,7 @@ static unsigned length_wanted(struct admin_call *c)
 {
     struct store_view *v;
     if (store_view_open(c->host->services->store, &v))
-        return POLICY_LENGTH;
+        return (unsigned)setting_default_number(SETTING_PASSWORD_LENGTH);
     unsigned length = setting_password_length(v);
     store_view_close(&v);
     return length;

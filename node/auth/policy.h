@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 
-enum { POLICY_LENGTH = 12, POLICY_LENGTH_MIN = 8, POLICY_LENGTH_MAX = 64 };
+enum { POLICY_LENGTH_MIN = 8, POLICY_LENGTH_MAX = 64 };
 
 /* length: characters wanted at least. 0, or ERR_DENIED with what is wrong for a person. */
 int policy_check(struct slice password, struct slice address, unsigned length, struct err_detail *e);

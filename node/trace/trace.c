@@ -5,6 +5,7 @@
 #include "base/wait.h"
 #include "node/trace/files.h"
 #include "node/trace/search.h"
+#include "node/settings/settings.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -195,23 +196,14 @@ void trace_add(struct trace *t, struct note *n)
 
 /* ---- the thread ---- */
 
-static unsigned setting_days(struct store_view *v, struct slice name, unsigned otherwise)
-{
-    struct slice value;
-    uint64_t days;
-    if (store_setting_get(v, name, &value) || slice_u64(value, FILES_DAYS_MAX, &days))
-        return otherwise;
-    return (unsigned)days;
-}
-
 static bool settings_read(struct trace *t)
 {
     struct store_view *v;
     unsigned days = atomic_load(&t->days), audit_days = atomic_load(&t->audit_days);
     if (store_view_open(t->services->store, &v))
         return false;
-    atomic_store(&t->days, setting_days(v, SLICE_LITERAL("trace.days"), TRACE_DAYS));
-    atomic_store(&t->audit_days, setting_days(v, SLICE_LITERAL("audit.days"), TRACE_AUDIT_DAYS));
+    atomic_store(&t->days, (unsigned)setting_number(v, SETTING_TRACE_DAYS, FILES_DAYS_MAX));
+    atomic_store(&t->audit_days, (unsigned)setting_number(v, SETTING_AUDIT_DAYS, FILES_DAYS_MAX));
     store_view_close(&v);
     return days != atomic_load(&t->days) || audit_days != atomic_load(&t->audit_days);
 }

@@ -16,8 +16,6 @@
 #include "node/runtime/services.h"
 #include "node/trace/note.h"
 
-enum { TRACE_DAYS = 30, TRACE_AUDIT_DAYS = 365 }; /* settings trace.days and audit.days, unless set */
-
 struct trace;
 
 /* bytes: of all files together. */

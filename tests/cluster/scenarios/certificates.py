@@ -91,7 +91,7 @@ def run(t):
     t.say(told)
     # One that clients cannot be given is that name's trouble alone, and the others stay.
     row = wait_for(lambda: rows(first)[WEAK]["why"] and rows(first)[WEAK], 30, lambda: f"mailctl certificate list: {rows(first)}")
-    check(row["state"] == "failing" and "cannot be used" in row["why"], f"mailctl certificate list: {row}")
+    check(row["state"] == "failing" and "is unusable" in row["why"], f"mailctl certificate list: {row}")
     all_show(cluster, authority, MAIL, IMAP, LATER)
     t.say(f"{WEAK}: {row['why']}")
 

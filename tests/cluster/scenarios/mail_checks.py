@@ -121,7 +121,7 @@ def run(t):
     for i in range(3):
         check(deliver("a@none.example", message(f"free-{i}", "a@none.example"), source="127.0.0.6") is None, "refused by a list that is none")
     refused = deliver("a@none.example", message("listed", "a@none.example"), source="127.0.0.5")
-    expect(refused or "taken", "550 5.7.1", "127.0.0.5 is on the block list strict.bl.example", "/why?127.0.0.5")
+    expect(refused or "taken", "550 5.7.1", "127.0.0.5 is on the blocklist strict.bl.example", "/why?127.0.0.5")
     check(deliver("a@none.example", message("soft", "a@none.example"), source="127.0.0.7") is None, "refused, not put into Junk")
     expect(found("soft", "Junk"), "x-dnsbl=fail dns.zone=soft.bl.example")
     for zone in ("all", "quota", "dead"):
@@ -139,7 +139,7 @@ def run(t):
     first.ctl("settings", "set", "check.greylist", "1")
     for n in cluster.nodes:
         n.ctl("domain", "list")  # it has caught up
-    expect(deliver("grey@none.example", message("grey", "a@none.example")) or "taken", "451 4.7.1", "comes again")
+    expect(deliver("grey@none.example", message("grey", "a@none.example")) or "taken", "451 4.7.1", "Greylisted, try again later")
     check(deliver("a@good.example", message("grey-proven", "a@good.example")) is None, "proven mail is late")
     time.sleep(2.2)
     check(deliver("grey@none.example", message("grey", "a@none.example"), node=cluster.nodes[1]) is None, "another node does not know of the first try")

@@ -92,7 +92,7 @@ def sts(w):
     w.policy(w.domain("sts-any", DELIVERED, by_policy, trusted=True), mx="*.sts-any.example")
     w.policy(w.domain("sts-wrong", DEFERRED, r"4\.7\.5 TLS handshake: certificate"))
     w.policy(w.domain("sts-plain", DEFERRED, r"4\.7\.10 ", tls=False))
-    w.policy(w.domain("sts-other", DEFERRED, r"4\.7\.5 mx\.sts-other\.example is no mail host", trusted=True), mx="a.example")
+    w.policy(w.domain("sts-other", DEFERRED, r"4\.7\.5 MX host mx\.sts-other\.example is not listed", trusted=True), mx="a.example")
     # Not to be enforced, or not proven: as without.
     w.policy(w.domain("sts-testing", DELIVERED, plain), mode="testing")
     w.policy(w.domain("sts-unproven", DELIVERED, plain), trusted=False)
@@ -108,10 +108,10 @@ def dane(w):
     w.domain("right", DELIVERED, "verified by DANE", right)
     w.domain("wrong", DEFERRED, r"4\.7\.5 .*TLSA", wrong)
     w.domain("none", DELIVERED, "tls=.?TLS")
-    w.domain("unusable", DELIVERED, "no TLSA record can be used", (1, 1, 1, False))
+    w.domain("unusable", DELIVERED, "no usable TLSA record", (1, 1, 1, False))
     w.domain("unsigned", DELIVERED, "tls=.?TLS", wrong, signed=())
-    w.domain("bogus", DEFERRED, r"4\.7\.5 TLSA records of mx\.bogus", right, bogus="_25._tcp.mx.")
-    w.domain("bogus-mx", DEFERRED, r"4\.4\.3 mail hosts", right, bogus="")
+    w.domain("bogus", DEFERRED, r"4\.7\.5 TLSA lookup for mx\.bogus", right, bogus="_25._tcp.mx.")
+    w.domain("bogus-mx", DEFERRED, r"4\.4\.3 MX lookup for bogus-mx", right, bogus="")
     w.domain("plain", DEFERRED, r"4\.7\.10 ", right, tls=False)
     w.domain("down", DEFERRED, r"4\.4\.1 ", right, up=False)
     # The MX answer is not signed: whoever forged it could name a host with records of his own.
@@ -352,7 +352,7 @@ def rotated(cluster, user, clock):
     check(len(keys()) == len(before) + 2, f"too many keys: {keys()}")
 
     def told():
-        return [m for _, m in Imap(first, user).fetch_all("INBOX")[1] if b"New keys sign the mail of example.sg" in m]
+        return [m for _, m in Imap(first, user).fetch_all("INBOX")[1] if b"Publish the new DKIM keys for example.sg" in m]
     wait_for(told, 30, "postmaster is not told", every=0.3)
     fresh = [k for k in keys() if k not in before]
     check(len(told()) == 1 and all(k.split()[0].encode() in told()[0] for k in fresh), f"postmaster is told {told()}")
@@ -394,7 +394,7 @@ def validated(t):
     w = World(t, first_host=100)
     for domains in (dane, aliases, sts):
         domains(w)
-    stale = w.domain("expired-zone", DEFERRED, r"4\.4\.3 mail hosts", (3, 1, 1, True))
+    stale = w.domain("expired-zone", DEFERRED, r"4\.4\.3 MX lookup for expired-zone", (3, 1, 1, True))
     w.domain("expired", DELIVERED, "verified by DANE", (3, 1, 1, True), expired=True)
     w.policy(w.domain("sts-expired", DEFERRED, r"4\.7\.5 .*expired", trusted=True, expired=True))
     w.policy(w.domain("sts-web-expired", DELIVERED, r'tls="TLSv1.3 \w+"'), expired=True)

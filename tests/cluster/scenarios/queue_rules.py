@@ -155,7 +155,7 @@ def settings(p):
                               ("notice_after", "soon", "4h"), ("destination_max", "few", "number"), ("rate", "many", "recipients"),
                               ("sender", "all", "own or any"), ("routes", "a.example tls=perhaps", "line 1: tls=perhaps"),
                               ("routes", "a.example\nb.example user=x", "line 2: user= and password="),
-                              ("routes", "a.example\na.example", "twice"), ("sources", "example.sg 1.2.3.4", "@domain ADDRESS"),
+                              ("routes", "a.example\na.example", "duplicate entry"), ("sources", "example.sg 1.2.3.4", "@domain ADDRESS"),
                               ("hosts", "a.example somewhere", "addresses"), ("nonsense", "1", "queue.nonsense")):
         p.fails(p.b, "settings", "set", "queue." + name, value, like=like)
         p.fails(p.b, "settings", "set", "queue." + name, value, "--json", like=like)

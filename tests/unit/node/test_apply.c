@@ -254,11 +254,11 @@ static void test_journal_to(void **state)
         {"a@x.org", NULL},
         {"away@x.org", NULL},
         {"all@else.com", NULL},
-        {"nobody@x.org", "gets mail"},
+        {"nobody@x.org", "accepts mail"},
         {"quota@x.org", "has a quota"},
         {"both@x.org", "has a quota"},
         {"full@x.org", "has a quota"},
-        {"many@x.org", "leads to more than 1000"},
+        {"many@x.org", "expands to more than 1000"},
     };
     struct fx f;
     struct store_view *v;

@@ -385,45 +385,6 @@ static void reverse_names(void **state)
 static void settings(void **state)
 {
     (void)state;
-    static const struct {
-        const char *name, *value;
-        bool good;
-    } table[] = {
-        {"check.mail", "no", true},
-        {"check.mail", "maybe", false},
-        {"check.dmarc", "junk", true},
-        {"check.dmarc", "none", false},
-        {"check.trusted", "none", true},
-        {"check.trusted", "private, 192.0.2.0/24 2001:db8::/32 198.51.100.7", true},
-        {"check.trusted", "192.0.2.0/33", false},
-        {"check.trusted", "mail.example.org", false},
-        {"check.except", "example.org .example.com", true},
-        {"check.except", "ann@example.org", false},
-        {"check.except", "*.example.org", false},
-        {"check.lists", "zen.example.org, bl.example:junk other.example:mark", true},
-        {"check.lists", "a.b c.d e.f g.h i.j k.l", true},
-        {"check.lists", "a.b c.d e.f g.h i.j k.l m.n", false},
-        {"check.lists", "bl.example:maybe", false},
-        {"check.lists", "bl.example:", false},
-        {"check.lists", "http://bl.example", false},
-        {"check.lists", "local", false},
-        {"check.greylist", "300", true},
-        {"check.greylist", "5m", false},
-        {"network.messages", "600", true},
-        {"network.messages", "0", true},
-        {"network.connections", "many", false},
-        {"network.recipients", "10000000", false},
-        {"network.except", "192.0.2.0/24 2001:db8::/32", true},
-        {"network.except", "example.org", false},
-        {"filter.on_failure", "defer", true},
-        {"filter.on_failure", "reject", false},
-    };
-    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
-        struct err_detail e = {{0}};
-        int r = check_setting_check(slice_str(table[i].name), slice_str(table[i].value), &e);
-        if ((r == 0) != table[i].good || (r && !e.text[0]))
-            fail_msg("%s %s: %d", table[i].name, table[i].value, r);
-    }
     assert_false(checks_wanted(&rig.services, "127.0.0.1"));
     assert_false(checks_wanted(&rig.services, "fd00::1"));
     assert_true(checks_wanted(&rig.services, "203.0.113.9"));

@@ -383,7 +383,7 @@ static void test_dane(void **state)
         const char *enhanced, *tls; /* why not, or how */
     } table[] = {{taken, 3, true, NULL, " verified by DANE"},
                  {taken, 3, false, "4.7.5", NULL},
-                 {taken, 1, false, NULL, ", no TLSA record can be used"},
+                 {taken, 1, false, NULL, ", no usable TLSA record"},
                  {plain, 3, true, "4.7.10", NULL}};
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
         struct rig r;

@@ -39,10 +39,18 @@ static void test_duration(void **state)
     }
 }
 
+static struct queue_schedule default_schedule(void)
+{
+    struct queue_settings s;
+    queue_settings_init(&s);
+    queue_settings_close(&s);
+    return s.schedule;
+}
+
 static void test_schedule(void **state)
 {
     (void)state;
-    struct queue_schedule s = queue_schedule_default;
+    struct queue_schedule s = default_schedule();
     assert_int_equal(queue_schedule_parse(SLICE_LITERAL(" 1m  2m\t1h "), &s), 0);
     assert_int_equal(s.n, 3);
     assert_int_equal(s.waits_ms[2], H);
@@ -62,7 +70,7 @@ static void test_schedule(void **state)
 static void test_next(void **state)
 {
     (void)state;
-    const struct queue_schedule *s = &queue_schedule_default;
+    const struct queue_schedule schedule = default_schedule(), *s = &schedule;
     static const int64_t waits[] = {5 * M, 10 * M, 30 * M, H, 2 * H, 4 * H, 4 * H, 4 * H};
     int64_t far = 100 * (int64_t)D;
     for (unsigned a = 1; a <= 8; a++) {
@@ -100,7 +108,7 @@ static void test_lifetime_text(void **state)
 static void test_notices(void **state)
 {
     (void)state;
-    const struct queue_schedule *s = &queue_schedule_default;
+    const struct queue_schedule schedule = default_schedule(), *s = &schedule;
     static const struct {
         uint32_t notify;
         bool failed, relayed, delayed;
@@ -161,10 +169,6 @@ static void test_settings(void **state)
         {"queue.notice_after", "4", ERR_INVALID},
         {"queue.destination_max", "20", 0},
         {"queue.destination_max", "many", ERR_INVALID},
-        {"queue.rate", "0", 0},
-        {"queue.rate", "-1", ERR_INVALID},
-        {"queue.sender", "own", 0},
-        {"queue.sender", "all", ERR_INVALID},
         {"queue.private", "yes", 0},
         {"queue.private", "1", ERR_INVALID},
         {"queue.routes", "* host=[192.0.2.1]:2525", 0},

@@ -211,14 +211,14 @@ static void test_rests(void **state)
     until(&r, a.failed);
     assert_int_equal(a.trouble, QUEUE_CONN_SILENT);
     assert_true(b.failed == 1 && b.trouble == QUEUE_CONN_SILENT);
-    assert_non_null(strstr(b.outcome.text, "(not tried again yet)"));
+    assert_non_null(strstr(b.outcome.text, "(host not retried yet)"));
     use(&r, &c, closed, false);
     assert_true(c.failed == 1 && !pool_conn(&c.pool));
     pool_flush(&r.pool);
     use(&r, &c, closed, false);
     assert_true(c.failed == 0 && pool_conn(&c.pool));
     until(&r, c.failed);
-    assert_null(strstr(c.outcome.text, "(not tried again yet)"));
+    assert_null(strstr(c.outcome.text, "(host not retried yet)"));
     rig_close(&r);
 }
 
