@@ -246,10 +246,40 @@ static int backend_certificate_proof(struct backend *b, struct slice token, stru
 }
 
 static const struct backend_ops worker_ops = {
-    .answered = backend_answered,
-    .view_open = backend_view_open,
     .sync = backend_sync,
+    .body_begin = backend_body_begin,
+    .body_feed = backend_body_feed,
+    .body_abandon = backend_body_abandon,
+    .body_convert = backend_body_convert,
+    .write = backend_write,
+    .admit = backend_admit,
+};
+
+static const struct backend_auth_ops auth_ops = {
     .auth = backend_auth,
+    .login_lives = backend_login_lives,
+};
+
+static const struct backend_delivery_ops delivery_ops = {
+    .answered = backend_answered,
+    .checks = backend_checks,
+    .check = backend_check,
+    .body_front = backend_body_front,
+    .recipient = backend_recipient,
+    .refused = backend_refused,
+    .list = backend_list,
+    .sender_allowed = backend_sender_allowed,
+    .journaled = backend_journaled,
+    .cluster = backend_cluster,
+    .addresses = backend_addresses,
+    .may_send = backend_may_send,
+    .sender_lent = backend_sender_lent,
+    .traffic = backend_traffic,
+    .probes_delay_ms = backend_probes_delay_ms,
+};
+
+static const struct backend_mailbox_ops mailbox_ops = {
+    .view_open = backend_view_open,
     .body_get = backend_body_get,
     .compute = backend_compute,
     .memory_begin = backend_memory_begin,
@@ -262,33 +292,15 @@ static const struct backend_ops worker_ops = {
     .remember = backend_remember,
     .order_recall = backend_order_recall,
     .order_remember = backend_order_remember,
-    .body_begin = backend_body_begin,
-    .body_feed = backend_body_feed,
-    .body_abandon = backend_body_abandon,
-    .checks = backend_checks,
-    .check = backend_check,
-    .body_front = backend_body_front,
-    .body_convert = backend_body_convert,
-    .write = backend_write,
     .watch = backend_watch,
     .unwatch = backend_unwatch,
     .listen = backend_listen,
     .unlisten = backend_unlisten,
-    .recipient = backend_recipient,
-    .refused = backend_refused,
     .fetched = backend_fetched,
-    .list = backend_list,
-    .sender_allowed = backend_sender_allowed,
-    .journaled = backend_journaled,
-    .cluster = backend_cluster,
-    .addresses = backend_addresses,
-    .may_send = backend_may_send,
-    .sender_lent = backend_sender_lent,
     .setting_yes = backend_setting_yes,
-    .admit = backend_admit,
-    .traffic = backend_traffic,
-    .probes_delay_ms = backend_probes_delay_ms,
-    .login_lives = backend_login_lives,
+};
+
+static const struct backend_web_ops web_ops = {
     .access = backend_access,
     .sts_policy = backend_sts_policy,
     .certificate_proof = backend_certificate_proof,
@@ -300,6 +312,10 @@ struct backend *backend_new(struct services *s, struct loop *loop)
     struct worker_backend *w = mem_zalloc(sizeof *w);
     list_init(&w->second_readings);
     w->backend.ops = &worker_ops;
+    w->backend.auth = &auth_ops;
+    w->backend.delivery = &delivery_ops;
+    w->backend.mailbox = &mailbox_ops;
+    w->backend.web = &web_ops;
     w->backend.attached = s->attached != NULL;
     w->services = s;
     w->loop = loop;

@@ -41,7 +41,7 @@ static void ask(struct body_reader *r, uint64_t at, uint64_t end)
     r->get = (struct backend_body){.op = {.done = got, .owner = r}, .hash = r->hash, .from = at, .count = end - at};
     r->asking = true;
     session_op_begin(r->s, &r->get.op);
-    r->s->backend->ops->body_get(r->s->backend, &r->get);
+    r->s->backend->mailbox->body_get(r->s->backend, &r->get);
 }
 
 struct slice body_reader_at(struct body_reader *r, uint64_t at, uint64_t end)

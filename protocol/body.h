@@ -7,6 +7,7 @@
 #ifndef PROTOCOL_BODY_H
 #define PROTOCOL_BODY_H
 
+#include "protocol/backend_mailbox.h"
 #include "protocol/session.h"
 
 struct body_piece {

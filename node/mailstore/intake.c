@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "node/cluster/debts.h"
-#include "protocol/backend.h"
+#include "protocol/backend_mailbox.h"
 
 enum { HOUR_MS = 3600 * 1000 };
 

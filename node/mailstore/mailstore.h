@@ -1,4 +1,5 @@
-/* The mailbox access operations of protocol/backend.h, which documents them. On the worker's loop, unless stated otherwise. */
+/* The mailbox access operations of protocol/backend_mailbox.h and protocol/backend.h, which document them.
+ * On the worker's loop, unless stated otherwise. */
 #ifndef NODE_MAILSTORE_MAILSTORE_H
 #define NODE_MAILSTORE_MAILSTORE_H
 

@@ -46,7 +46,7 @@ static bool page_elsewhere(struct web *m, const struct http_head *h, struct answ
     struct backend *b = m->session.backend;
     struct slice domain = setup_domain_host(h->host);
     struct mail_access a;
-    if (b->ops->access(b, domain, &a) && b->ops->access(b, slice_from(domain, slice_find(domain, '.') + 1), &a))
+    if (b->web->access(b, domain, &a) && b->web->access(b, slice_from(domain, slice_find(domain, '.') + 1), &a))
         return false;
     return elsewhere(m, h, r, &a);
 }
@@ -61,7 +61,7 @@ static void outlook_answer(struct web *m, struct slice body, struct answer *r)
         setup_outlook_error(&r->body, 600, now);
     else if (setup_wants_other(body))
         setup_outlook_error(&r->body, 601, now);
-    else if (b->ops->access(b, setup_domain_address(address), &a))
+    else if (b->web->access(b, setup_domain_address(address), &a))
         setup_outlook_error(&r->body, 500, now);
     else
         setup_outlook(&r->body, address, &a);
@@ -74,7 +74,7 @@ static void get_answer(struct web *m, enum setup_kind kind, const struct http_he
     struct backend *b = m->session.backend;
     bool right = setup_address_query(h->query, address);
     struct slice domain = address[0] ? setup_domain_address(address) : setup_domain_host(h->host);
-    if (!right || b->ops->access(b, domain, a))
+    if (!right || b->web->access(b, domain, a))
         a = NULL;
     if (kind != SETUP_THUNDERBIRD && elsewhere(m, h, r, a))
         return; /* Outlook asks without TLS only for that; Thunderbird's file says nothing that it does not ask about */
@@ -102,7 +102,7 @@ static void sts_answer(struct web *m, const struct http_head *h, struct answer *
 {
     struct backend *b = m->session.backend;
     r->type = "text/plain";
-    if (b->ops->sts_policy(b, setup_domain_host(h->host), &r->body)) {
+    if (b->web->sts_policy(b, setup_domain_host(h->host), &r->body)) {
         buf_close(&r->body);
         r->status = 404;
     }
@@ -112,7 +112,7 @@ static void proof_answer(struct web *m, const struct http_head *h, struct answer
 {
     struct backend *b = m->session.backend;
     r->type = "application/octet-stream";
-    if (b->ops->certificate_proof(b, setup_token(h->path), &r->body))
+    if (b->web->certificate_proof(b, setup_token(h->path), &r->body))
         r->status = 404;
 }
 

@@ -11,7 +11,7 @@
 #define PROTOCOL_AUTOCONFIG_SETUP_H
 
 #include "base/buf.h"
-#include "protocol/backend.h"
+#include "protocol/backend_web.h"
 
 enum { SETUP_ADDRESS_MAX = 320, SETUP_BODY_MAX = 16 * 1024 };
 enum setup_kind { SETUP_NONE, SETUP_PAGE, SETUP_THUNDERBIRD, SETUP_APPLE, SETUP_OUTLOOK, SETUP_STS, SETUP_PROOF };

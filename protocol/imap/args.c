@@ -2,7 +2,7 @@
 #include "protocol/imap/text.h"
 
 #include "base/err.h"
-#include "protocol/backend.h"
+#include "protocol/backend_mailbox.h"
 
 #include <stdio.h>
 

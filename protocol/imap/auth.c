@@ -2,6 +2,7 @@
 #include "protocol/imap/internal.h"
 
 #include "base/log.h"
+#include "protocol/backend_auth.h"
 #include "protocol/sasl/sasl.h"
 
 struct auth_run {
@@ -91,7 +92,7 @@ static void auth_start(struct imap *im, struct slice user, struct slice password
     r->auth.client = slice_str(im->s.peer.address);
     im->s.blocked = true;
     session_op_begin(&im->s, &r->auth.op);
-    im->s.backend->ops->auth(im->s.backend, &r->auth);
+    im->s.backend->auth->auth(im->s.backend, &r->auth);
 }
 
 bool imap_login_parse(struct imap *im, struct imap_args *a)

@@ -3,7 +3,7 @@
 #ifndef PROTOCOL_IMAP_CHANGES_H
 #define PROTOCOL_IMAP_CHANGES_H
 
-#include "protocol/backend.h"
+#include "protocol/backend_mailbox.h"
 
 /* Kept from one portion to the next. All zero: none is under way. */
 struct imap_sweep {

@@ -99,7 +99,7 @@ static bool each_mailbox(void *arg, const struct mailbox_info *m)
 static bool places_find(void *arg)
 {
     struct search_among *e = arg;
-    struct backend_view *v = e->backend->ops->view_open(e->backend, e->account);
+    struct backend_view *v = e->backend->mailbox->view_open(e->backend, e->account);
     v->ops->mailbox_each(v, each_mailbox, e);
     v->ops->close(v);
     return false;
@@ -180,5 +180,5 @@ void imap_esearch_run(struct imap *im)
     e->selected = im->box != NULL ? im->box->id : 0;
     e->compute = (struct backend_compute){.op = {.done = found, .owner = im}, .work = places_find, .arg = e};
     session_op_begin(&im->s, &e->compute.op);
-    im->s.backend->ops->compute(im->s.backend, &e->compute);
+    im->s.backend->mailbox->compute(im->s.backend, &e->compute);
 }

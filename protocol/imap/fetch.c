@@ -283,7 +283,7 @@ static void marks_find(struct fetch_run *r)
     uint64_t at = r->section.at;
     if (r->marks == NULL || r->marks_at != at) {
         bytes_unref(&r->marks);
-        r->marks = b->ops->recall(b, &r->slots[r->first].body.hash, at);
+        r->marks = b->mailbox->recall(b, &r->slots[r->first].body.hash, at);
         r->marks_at = at;
     }
     if (r->marks != NULL)
@@ -296,7 +296,7 @@ static void marks_keep(struct fetch_run *r)
     if (r->section.item->kind == FETCH_SECTION || r->section.marks == NULL || r->marks != NULL)
         return;
     r->marks = bytes_ref(r->section.marks);
-    b->ops->remember(b, &r->slots[r->first].body.hash, r->marks_at, r->marks);
+    b->mailbox->remember(b, &r->slots[r->first].body.hash, r->marks_at, r->marks);
 }
 
 static bool section_work(void *arg)
@@ -323,7 +323,7 @@ static void section_compute(struct fetch_run *r)
     r->compute =
         (struct backend_compute){.op = {.done = section_made, .owner = r}, .work = section_work, .arg = &r->section};
     session_op_begin(&im->s, &r->compute.op);
-    im->s.backend->ops->compute(im->s.backend, &r->compute);
+    im->s.backend->mailbox->compute(im->s.backend, &r->compute);
 }
 
 static void section_begin(struct fetch_run *r, const struct fetch_item *item)

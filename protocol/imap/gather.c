@@ -17,7 +17,7 @@ void gather_end(struct gather *g)
     struct imap *im = g->im;
     g->ops->close(g);
     uid_set_close(&g->map);
-    im->s.backend->ops->memory_end(&g->memory);
+    im->s.backend->mailbox->memory_end(&g->memory);
     im->data = g->answer;
     im->cleanup = g->before_cleanup;
 }
@@ -77,14 +77,14 @@ static bool has_memory(struct gather *g)
     if (held > g->taken)
         more = (held - g->taken + MEMORY_UNIT - 1) / MEMORY_UNIT * MEMORY_UNIT;
     g->taken += more;
-    return g->backend->ops->memory_take(g->memory, more);
+    return g->backend->mailbox->memory_take(g->memory, more);
 }
 
 static bool work(void *arg)
 {
     struct gather *g = arg;
     g->left = PIECE;
-    g->view = g->backend->ops->view_open(g->backend, g->account);
+    g->view = g->backend->mailbox->view_open(g->backend, g->account);
     if (!g->begun)
         g->ops->begin(g);
     g->begun = true;
@@ -151,7 +151,7 @@ void gather_begin(struct imap *im, struct gather *g, const struct gather_ops *op
     g->answer = im->data;
     g->before_cleanup = im->cleanup;
     g->backend = b;
-    g->memory = b->ops->memory_begin(b, &im->s.client, revoked, g);
+    g->memory = b->mailbox->memory_begin(b, &im->s.client, revoked, g);
     g->mailbox = im->box->id;
     g->account = im->account;
     g->uid = imap_uid_command(im);
@@ -161,5 +161,5 @@ void gather_begin(struct imap *im, struct gather *g, const struct gather_ops *op
     im->cleanup = cleanup;
     g->compute = (struct backend_compute){.op = {.done = worked, .owner = im}, .work = work, .arg = g};
     session_op_begin(&im->s, &g->compute.op);
-    b->ops->compute(b, &g->compute);
+    b->mailbox->compute(b, &g->compute);
 }

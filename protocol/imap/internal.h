@@ -164,7 +164,7 @@ static inline struct imap *imap_of(struct session *s)
 }
 static inline struct backend_view *imap_view(struct imap *im)
 {
-    return im->s.backend->ops->view_open(im->s.backend, im->account);
+    return im->s.backend->mailbox->view_open(im->s.backend, im->account);
 }
 static inline bool imap_out_full(const struct imap *im)
 {

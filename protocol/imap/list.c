@@ -45,7 +45,7 @@ static bool each_read(void *arg, const struct mailbox_info *m)
 /* Returns whether that was all. */
 static bool boxes_read(struct list *l, size_t limit)
 {
-    struct backend_view *v = l->backend->ops->view_open(l->backend, l->account);
+    struct backend_view *v = l->backend->mailbox->view_open(l->backend, l->account);
     l->box_n = 0;
     l->box_limit = limit;
     v->ops->mailbox_each(v, each_read, l);
@@ -251,7 +251,7 @@ static void match_on_pool(struct imap *im)
     struct list *l = im->data;
     l->compute = (struct backend_compute){.op = {.done = match_done, .owner = im}, .work = match_work, .arg = l};
     session_op_begin(&im->s, &l->compute.op);
-    im->s.backend->ops->compute(im->s.backend, &l->compute);
+    im->s.backend->mailbox->compute(im->s.backend, &l->compute);
 }
 
 static void match_go_on(struct imap *im)

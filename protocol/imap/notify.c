@@ -184,7 +184,7 @@ static void unlisten(struct imap *im)
 {
     struct notify *n = im->notify;
     for (size_t i = 0; i < n->listener_n; i++)
-        im->s.backend->ops->unlisten(im->s.backend, &n->listeners[i]);
+        im->s.backend->mailbox->unlisten(im->s.backend, &n->listeners[i]);
     mem_free(n->listeners);
     n->listeners = NULL;
     n->listener_n = 0;
@@ -207,7 +207,7 @@ void notify_listen(struct imap *im)
         l->viewer = im->account;
         l->owner = im;
         l->changed = notify_heard;
-        im->s.backend->ops->listen(im->s.backend, l);
+        im->s.backend->mailbox->listen(im->s.backend, l);
     }
 }
 
@@ -285,7 +285,7 @@ static bool each_mailbox(void *arg, const struct mailbox_info *m)
 static bool look(void *arg)
 {
     struct notify_command *c = arg;
-    struct backend_view *v = c->backend->ops->view_open(c->backend, c->account);
+    struct backend_view *v = c->backend->mailbox->view_open(c->backend, c->account);
     v->ops->mailbox_each(v, each_mailbox, c);
     v->ops->close(v);
     return false;
@@ -371,5 +371,5 @@ void imap_notify_run(struct imap *im)
     c->box = im->box != NULL ? im->box->id : 0;
     c->compute = (struct backend_compute){.op = {.done = looked, .owner = im}, .work = look, .arg = c};
     session_op_begin(&im->s, &c->compute.op);
-    im->s.backend->ops->compute(im->s.backend, &c->compute);
+    im->s.backend->mailbox->compute(im->s.backend, &c->compute);
 }

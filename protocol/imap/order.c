@@ -1,5 +1,6 @@
 /* In its bytes: the number of ranges, the ranges, what was made. */
 #include "protocol/imap/order.h"
+#include "protocol/backend_mailbox.h"
 
 static void lay_out(struct order *o, struct bytes *b)
 {
@@ -28,7 +29,7 @@ void order_close(struct order *o)
 
 void order_recall(struct order *o, struct backend *b, const struct order_name *name)
 {
-    struct bytes *bytes = b->ops->order_recall(b, slice_make(name, sizeof *name));
+    struct bytes *bytes = b->mailbox->order_recall(b, slice_make(name, sizeof *name));
     *o = (struct order){0};
     if (bytes != NULL)
         lay_out(o, bytes);
@@ -36,5 +37,5 @@ void order_recall(struct order *o, struct backend *b, const struct order_name *n
 
 void order_remember(const struct order *o, struct backend *b, const struct order_name *name)
 {
-    b->ops->order_remember(b, slice_make(name, sizeof *name), o->bytes);
+    b->mailbox->order_remember(b, slice_make(name, sizeof *name), o->bytes);
 }

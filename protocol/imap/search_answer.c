@@ -56,7 +56,7 @@ void search_sorted_free(struct imap *im)
     struct search_answer *r = im->data;
     mem_free(r->sorted);
     r->sorted = NULL;
-    im->s.backend->ops->memory_end(&r->memory);
+    im->s.backend->mailbox->memory_end(&r->memory);
 }
 
 /* SEARCH may not tell of expunges (RFC 9051 7.5.1), but that there are some (RFC 5530 3). UID SEARCH tells them. */

@@ -14,7 +14,7 @@ void search_known_open(struct search_known *k, struct imap *im, const struct sea
 {
     struct backend *b = im->s.backend;
     *k = (struct search_known){.im = im, .s = s, .mailbox = mailbox, .here = here, .backend = b};
-    if (b->ops->texts == NULL || s->hint_n == 0)
+    if (b->mailbox->texts == NULL || s->hint_n == 0)
         k->until = UINT32_MAX; /* nothing is */
 }
 
@@ -50,7 +50,7 @@ static bool work(void *arg)
     struct search_known *k = arg;
     struct slice entries;
     struct grams_entry e;
-    struct bytes *block = k->backend->ops->texts(k->backend, k->mailbox, k->until, &entries);
+    struct bytes *block = k->backend->mailbox->texts(k->backend, k->mailbox, k->until, &entries);
     uint32_t last = UINT32_MAX - 1;
     for (; block != NULL && grams_entry_read(&entries, &e); last = e.uid)
         if (e.uid >= k->until)
@@ -79,7 +79,7 @@ static void ask(struct search_known *k, uint32_t uid)
     k->asking = true;
     k->compute = (struct backend_compute){.op = {.done = asked, .owner = k}, .work = work, .arg = k};
     session_op_begin(&k->im->s, &k->compute.op);
-    k->backend->ops->compute(k->backend, &k->compute);
+    k->backend->mailbox->compute(k->backend, &k->compute);
 }
 
 bool search_known_get(struct search_known *k, const struct message_info *m, uint64_t *lacks_r)

@@ -34,7 +34,7 @@ static void attached_begin(struct search_batch *b)
     bytes_unref(&b->attached);
     if (b->look.attached_read || b->look.lacks & SEARCH_NOTHING_ATTACHED)
         return;
-    b->attached = backend->ops->attached(backend, &b->look.info.hash, &bits, &b->text);
+    b->attached = backend->mailbox->attached(backend, &b->look.info.hash, &bits, &b->text);
     if (b->attached == NULL || !search_attached_may(b->s, bits)) {
         bytes_unref(&b->attached);
         search_look_attached(&b->look, (struct slice){NULL, 0}, true);
@@ -70,7 +70,7 @@ static bool octets_read(struct search_batch *b)
     if (!search_look_wants(&b->look, &at, &end))
         return false;
     bytes_unref(&b->octets);
-    b->octets = backend->ops->body_here(backend, &b->look.info.hash, at, end - at, &octets);
+    b->octets = backend->mailbox->body_here(backend, &b->look.info.hash, at, end - at, &octets);
     if (b->octets == NULL)
         return false;
     search_look_give(&b->look, at, end - at < octets.n ? slice_first(octets, (size_t)(end - at)) : octets);
@@ -144,7 +144,7 @@ void search_batch_start(struct search_batch *b)
     struct imap *im = b->im;
     b->compute = (struct backend_compute){.op = {.done = worked, .owner = b}, .work = work, .arg = b};
     session_op_begin(&im->s, &b->compute.op);
-    im->s.backend->ops->compute(im->s.backend, &b->compute);
+    im->s.backend->mailbox->compute(im->s.backend, &b->compute);
 }
 
 static void octets_ready(struct body_reader *body)

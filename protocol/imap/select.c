@@ -88,7 +88,7 @@ void imap_box_unwatch(struct imap *im)
 {
     struct backend_watch *w = &im->box->watch;
     if (w->owner != NULL)
-        im->s.backend->ops->unwatch(im->s.backend, w);
+        im->s.backend->mailbox->unwatch(im->s.backend, w);
     w->owner = NULL;
 }
 
@@ -121,7 +121,7 @@ static void box_open(struct imap *im, struct backend_view *v, const struct mailb
     v->ops->uids(v, info->id, &box->uids);
     box->top = box->fetched = imap_last(&box->uids);
     box->watch = (struct backend_watch){.mailbox = info->id, .changed = on_watch, .owner = im};
-    im->s.backend->ops->watch(im->s.backend, &box->watch);
+    im->s.backend->mailbox->watch(im->s.backend, &box->watch);
     box->dirty = true; /* the watch knows nothing of what came between the view and now */
     im->state = IMAP_SELECTED;
 }

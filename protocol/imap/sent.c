@@ -20,7 +20,7 @@ static bool is_teams_sent(struct imap *im, uint64_t mailbox)
     v->ops->close(v);
     if (!is)
         return false;
-    v = im->s.backend->ops->view_open(im->s.backend, box.account); /* members see no special use */
+    v = im->s.backend->mailbox->view_open(im->s.backend, box.account); /* members see no special use */
     is = v->ops->mailbox_get(v, mailbox, &box) == 0 && box.use == USE_SENT;
     v->ops->close(v);
     return is;

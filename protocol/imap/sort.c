@@ -305,8 +305,8 @@ static void answer(struct gather *g)
     struct backend *b = g->backend;
     struct search_answer *a = g->answer;
     gather_end(g);
-    a->memory = b->ops->memory_begin(b, &im->s.client, revoked, im);
-    if (b->ops->memory_take(a->memory, a->sorted_n * sizeof *a->sorted))
+    a->memory = b->mailbox->memory_begin(b, &im->s.client, revoked, im);
+    if (b->mailbox->memory_take(a->memory, a->sorted_n * sizeof *a->sorted))
         search_answer(im);
     else
         gather_give_way(im);

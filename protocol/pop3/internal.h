@@ -16,6 +16,7 @@
 #ifndef POP3_INTERNAL_H
 #define POP3_INTERNAL_H
 
+#include "protocol/backend_auth.h"
 #include "protocol/body.h"
 #include "protocol/line.h"
 #include "protocol/sasl/sasl.h"

@@ -40,7 +40,7 @@ static bool uidl_add(void *arg, uint32_t uid, struct slice uidl)
 
 static int maildrop_find(struct pop3 *p)
 {
-    struct backend_view *v = p->session.backend->ops->view_open(p->session.backend, p->account);
+    struct backend_view *v = p->session.backend->mailbox->view_open(p->session.backend, p->account);
     struct mailbox_info *info = mem_alloc(sizeof(*info));
     int rv = v->ops->mailbox_find(v, SLICE_LITERAL("INBOX"), info);
 
@@ -56,7 +56,7 @@ static int maildrop_find(struct pop3 *p)
 
 void pop3_maildrop_take(struct pop3 *p)
 {
-    struct backend_view *v = p->session.backend->ops->view_open(p->session.backend, p->account);
+    struct backend_view *v = p->session.backend->mailbox->view_open(p->session.backend, p->account);
     size_t before = p->message_n;
 
     if (p->taken < p->last)
@@ -142,7 +142,7 @@ static void password_check(struct pop3 *p, struct slice user, struct slice passw
                                     .client = slice_str(p->session.peer.address)};
     pop3_move(p, POP3_LOGIN);
     session_op_begin(&p->session, &p->auth.op);
-    b->ops->auth(b, &p->auth);
+    b->auth->auth(b, &p->auth);
     p->auth.user = p->auth.password = (struct slice){NULL, 0};
 }
 

@@ -164,13 +164,13 @@ void pop3_fetched_tell(struct pop3 *p)
     struct backend *b = p->session.backend;
     struct uid_set uids = {0};
 
-    if (!p->untold || !b->ops->fetched)
+    if (!p->untold || !b->mailbox->fetched)
         return;
     p->untold = false;
     for (size_t i = 0; i < p->message_n; i++)
         if (p->messages[i].read)
             uid_set_add(&uids, p->messages[i].uid, p->messages[i].uid);
-    b->ops->fetched(b, &p->session.client, p->mailbox, &uids);
+    b->mailbox->fetched(b, &p->session.client, p->mailbox, &uids);
     uid_set_close(&uids);
 }
 
@@ -185,7 +185,7 @@ void pop3_quit_run(struct pop3 *p, struct slice arg)
             uid_set_add(&p->doomed, p->messages[i].uid, p->messages[i].uid);
         else if (p->messages[i].read)
             uid_set_add(&p->read, p->messages[i].uid, p->messages[i].uid);
-    if (p->read.n > 0 && b->ops->setting_yes(b, SLICE_LITERAL("pop3.mark_read")))
+    if (p->read.n > 0 && b->mailbox->setting_yes(b, SLICE_LITERAL("pop3.mark_read")))
         write_begin(
             p, (struct write){
                    .op.done = marked, .kind = WRITE_STORE, .uids = &p->read, .mode = STORE_ADD, .flags = FLAG_SEEN});

@@ -159,7 +159,7 @@ static void body_ready(struct body_reader *r)
 static void message_fetch(struct pop3 *p, const struct pop3_message *m)
 {
     struct backend *b = p->session.backend;
-    struct backend_view *v = b->ops->view_open(b, p->account);
+    struct backend_view *v = b->mailbox->view_open(b, p->account);
     struct message_info info;
     int rv = v->ops->message_get(v, p->mailbox, m->uid, &info);
 

@@ -1,6 +1,7 @@
 #include "node/mailstore/command/command_queue.h"
 
 #include "node/runtime/address.h"
+#include "protocol/backend_delivery.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,7 @@
 #include "tests/unit/protocol/support_fake_backend.h"
 
 #include "base/task.h"
+#include "protocol/backend_auth.h"
 #include "protocol/mime/binary.h"
 #include "protocol/session.h"
 #include "tests/unit/protocol/support_fake_state.h"
@@ -555,9 +556,37 @@ static int op_certificate_proof(struct backend *b, struct slice token, struct bu
 }
 
 static const struct backend_ops ops = {
-    .view_open = fake_view_open,
     .sync = op_sync,
+    .body_begin = op_body_begin,
+    .body_feed = op_body_feed,
+    .body_abandon = op_body_abandon,
+    .body_convert = op_body_convert,
+    .write = op_write,
+    .admit = op_admit,
+};
+
+static const struct backend_auth_ops auth_ops = {
     .auth = op_auth,
+};
+
+static const struct backend_delivery_ops delivery_ops = {
+    .body_front = op_body_front,
+    .checks = op_checks,
+    .check = op_check,
+    .recipient = op_recipient,
+    .list = op_list,
+    .sender_allowed = op_sender_allowed,
+    .journaled = op_journaled,
+    .cluster = op_cluster,
+    .addresses = op_addresses,
+    .may_send = op_may_send,
+    .sender_lent = op_sender_lent,
+    .traffic = op_traffic,
+    .refused = op_refused,
+};
+
+static const struct backend_mailbox_ops mailbox_ops = {
+    .view_open = fake_view_open,
     .body_get = op_body,
     .body_here = op_body_here,
     .compute = op_compute,
@@ -568,31 +597,15 @@ static const struct backend_ops ops = {
     .order_remember = op_order_remember,
     .recall = op_recall,
     .remember = op_remember,
-    .body_begin = op_body_begin,
-    .body_feed = op_body_feed,
-    .body_abandon = op_body_abandon,
-    .body_front = op_body_front,
-    .body_convert = op_body_convert,
-    .checks = op_checks,
-    .check = op_check,
-    .write = op_write,
     .watch = op_watch,
     .unwatch = op_unwatch,
     .listen = fake_listen,
     .unlisten = fake_unlisten,
-    .recipient = op_recipient,
-    .list = op_list,
-    .sender_allowed = op_sender_allowed,
-    .journaled = op_journaled,
-    .cluster = op_cluster,
-    .addresses = op_addresses,
-    .may_send = op_may_send,
-    .sender_lent = op_sender_lent,
     .setting_yes = op_setting_yes,
-    .admit = op_admit,
-    .traffic = op_traffic,
-    .refused = op_refused,
     .fetched = op_fetched,
+};
+
+static const struct backend_web_ops web_ops = {
     .access = op_access,
     .sts_policy = op_sts_policy,
     .certificate_proof = op_certificate_proof,
@@ -605,8 +618,10 @@ struct fake_backend *fake_backend_new(void)
     struct fake_backend *fb = mem_zalloc(sizeof *fb);
     fb->access = (struct mail_access){.host = "mail.x.test",
                                       .port = {[MAIL_IMAPS] = 993, [MAIL_SUBMISSION] = 587, [MAIL_HTTPS] = 443}};
-    fb->ops = ops;
-    fb->backend.ops = &fb->ops;
+    fb->delivery_ops = delivery_ops;
+    fb->mailbox_ops = mailbox_ops;
+    fb->backend = (struct backend){
+        .ops = &ops, .auth = &auth_ops, .delivery = &fb->delivery_ops, .mailbox = &fb->mailbox_ops, .web = &web_ops};
     fb->now_ms = 1700000000000; /* 2023-11-14T22:13:20Z */
     fb->modseq = 1;
     fb->next_id = 1;

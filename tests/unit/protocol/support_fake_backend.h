@@ -5,7 +5,9 @@
 #define SUPPORT_FAKE_BACKEND_H
 
 #include "base/buf.h"
-#include "protocol/backend.h"
+#include "protocol/backend_delivery.h"
+#include "protocol/backend_mailbox.h"
+#include "protocol/backend_web.h"
 
 enum fake_op { FAKE_SYNC, FAKE_AUTH, FAKE_BODY, FAKE_COMPUTE, FAKE_LIST, FAKE_CHECK, FAKE_WRITE, FAKE_OPS };
 enum { FAKE_ORDERS = 61 };
@@ -20,7 +22,9 @@ struct body_in;
 
 struct fake_backend {
     struct backend backend; /* first: hand &fb->backend to a session */
-    struct backend_ops ops; /* what it points to: a test may take some away */
+    /* Tables that it points to: a test may replace or remove operations. */
+    struct backend_delivery_ops delivery_ops;
+    struct backend_mailbox_ops mailbox_ops;
 
     /* Knobs. */
     bool newest_first;         /* completes the newest operation first instead of the oldest */

@@ -1,0 +1,125 @@
+/* The delivery part of the backend, for SMTP and LMTP: recipient lookup, sender permissions, mail checks and rate limits.
+ * Threads and operations follow the conventions of protocol/backend.h. */
+#ifndef PROTOCOL_BACKEND_DELIVERY_H
+#define PROTOCOL_BACKEND_DELIVERY_H
+
+#include "protocol/backend.h"
+
+struct session_peer;
+
+/* ---- recipients ---- */
+
+enum recipient_kind {
+    RECIPIENT_LOCAL,     /* accounts holds >= 1 */
+    RECIPIENT_UNKNOWN,   /* our domain, no such user: 550 5.1.1 */
+    RECIPIENT_FOREIGN,   /* not our domain */
+    RECIPIENT_LOCKED,    /* 550 5.2.1 */
+    RECIPIENT_OVERQUOTA, /* 452 4.2.2 */
+    RECIPIENT_MANY,      /* a list of many: backend_list knows them. From there, of too many: 451 4.2.4 */
+    RECIPIENT_UNSURE,    /* cannot be told now: 451 */
+};
+enum { RECIPIENT_FOREIGN_BYTES = 96 * 1024 };
+struct recipient {
+    enum recipient_kind kind;
+    bool journaled; /* mail for some of them is copied */
+    unsigned n;
+    uint64_t *accounts; /* after aliases, catch-all, subaddress; no account twice. The session's to free */
+    /* LOCAL: aliases may lead elsewhere too (then n may be 0): addresses, a NUL after each. */
+    unsigned foreign_n;
+    size_t foreign_bytes;
+    char foreign[RECIPIENT_FOREIGN_BYTES];
+};
+/* A recipient elsewhere, for the queue. */
+struct foreign_recipient {
+    struct slice address; /* as it goes into RCPT */
+    struct slice orcpt;   /* RFC 3461 4.2, empty: none given */
+    uint32_t notify;      /* RFC 3461 4.1: NEVER 1, SUCCESS 2, FAILURE 4, DELAY 8; 0: not given */
+    struct slice alias;   /* of mail without a submitter: the RCPT address that forwards to it */
+};
+
+/* The recipients of a list that is too long to be looked through at once. */
+struct backend_list {
+    struct backend_op op;
+    struct slice address;
+    struct recipient found; /* result, as `recipient` gives it */
+};
+
+/* ---- mail from other servers is checked: SPF, DKIM, DMARC, a filter; users' own by the filter ---- */
+
+enum check_verdict {
+    CHECK_TAKE,
+    CHECK_JUNK,
+    CHECK_DEFER /* it is to come again later */,
+    CHECK_REFUSE
+}; /* by strictness */
+enum { CHECK_TEXT_MAX = 400, CHECK_SUMMARY_MAX = 128, CHECK_REMOVED_MAX = 64 };
+
+/* Status 0, or what became of `in` (as in struct write): nothing is known then. All texts are the session's until completion. */
+struct backend_check {
+    struct backend_op op;
+    struct body_in *in;  /* whole. The operation's until completion, then the session's again */
+    struct slice header; /* as it came, */
+    unsigned completed;  /* behind so many octets of ours */
+    const char *helo, *sender, *id;
+    const char *user; /* who is logged in; NULL: it comes from another server */
+    const struct slice *recipients;
+    unsigned recipient_n;
+    const struct session_peer *peer;
+    enum check_verdict verdict;        /* result */
+    struct buf results;                /* result: header fields with their CRLFs; the session's to close */
+    struct buf changed;                /* result: the header as it goes on; the session's to close. Empty: as it came */
+    size_t removed[CHECK_REMOVED_MAX]; /* result: where in that header fields begin that are to go */
+    unsigned removed_n;
+    char refusal[CHECK_TEXT_MAX];    /* result, of CHECK_DEFER and CHECK_REFUSE: for the sender's administrator */
+    char summary[CHECK_SUMMARY_MAX]; /* result: "spf=pass dkim=none dmarc=fail" */
+    bool sender_authenticated;       /* result: SPF or DKIM passed for the domain of `sender` */
+};
+
+/* Mail that is not taken, or a recipient; the client has its answer. */
+struct backend_refusal {
+    const struct backend_client *client;
+    const char *id, *helo, *sender, *checked; /* checked: backend_check.summary, "" */
+    const struct slice *recipients;
+    unsigned recipient_n;
+    struct slice header, reply; /* header: what is known of the message's; reply: as the client got it */
+};
+
+/* What strangers do that has a limit. */
+enum traffic { TRAFFIC_CONNECTION, TRAFFIC_MESSAGE, TRAFFIC_RECIPIENT, TRAFFIC_KINDS };
+
+struct backend_delivery_ops {
+    /* Is mail from that address checked, or (NULL) that of users? Immediate. NULL: a backend that checks none. */
+    bool (*checks)(struct backend *b, const char *client_address);
+    void (*check)(struct backend *b, struct backend_check *op);
+    /* Of checked mail, once it is: what comes before its body. came: the header as the client sent it, whatever filters have
+     * made of it in octets; by that and the body it is known when it comes again. */
+    void (*body_front)(struct body_in *in, struct slice octets, struct slice came);
+    /* The answer to a delivery is on its way to a client that has not hung up: if the same comes again, it is another
+     * message and no retry. NULL: nobody remembers. */
+    void (*answered)(struct backend *b, const struct write *w);
+    /* Immediate. address without angle brackets. */
+    void (*recipient)(struct backend *b, struct slice address, struct recipient *r);
+    /* Immediate. NULL: nobody asks later. */
+    void (*refused)(struct backend *b, const struct backend_refusal *r);
+    void (*list)(struct backend *b, struct backend_list *op);
+    /* May this account send as that address (MAIL FROM, From)? Immediate; a refusal is asked again after `sync`. NULL: a
+     * backend without a queue: nothing is sent elsewhere, and nobody is asked. */
+    bool (*sender_allowed)(struct backend *b, uint64_t account, struct slice address);
+    /* Is what this account sends as that address copied for the journal? Immediate. NULL: nothing is. */
+    bool (*journaled)(struct backend *b, uint64_t account, struct slice sender);
+    /* Appends the address of each account, with a NUL after it; those that are gone have none. Immediate: for some hundreds. */
+    void (*addresses)(struct backend *b, const uint64_t *accounts, size_t n, struct buf *out);
+    /* The number that tells this cluster from all others. Immediate. */
+    uint64_t (*cluster)(struct backend *b);
+    /* May this account send at all? Immediate; a refusal is asked again after `sync`. NULL: all may. */
+    bool (*may_send)(struct backend *b, uint64_t account);
+    /* Whose address that is, when the account sends as another one that lets it: a copy of the message goes among what that one
+     * sent. 0: nobody else's. Immediate. NULL: there are no such. */
+    uint64_t (*sender_lent)(struct backend *b, uint64_t account, struct slice address);
+    /* May a stranger do so now? It counts then. Immediate. NULL: nobody has a limit. */
+    bool (*traffic)(struct backend *b, const char *client_address, enum traffic what);
+    /* For the host: a client asked for n recipients that are none. Milliseconds that its answer is to wait. */
+    int64_t (*probes_delay_ms)(struct backend *b, struct slice client_address, unsigned n);
+};
+
+#endif
