@@ -115,9 +115,9 @@ void imap_getacl_run(struct imap *im)
 static void set_done(struct imap *im, struct imap_write *w)
 {
     if (w->w.op.status == ERR_CONFLICT)
-        imap_finish(im, "NO [CANNOT] Rights are for users of the same domain, by their addresses");
+        imap_finish(im, "NO [CANNOT] Identifier must be the address of a user in the same domain");
     else if (w->w.op.status == ERR_EXISTS)
-        imap_finish(im, "NO [CANNOT] A mailbox's owner has all rights");
+        imap_finish(im, "NO [CANNOT] Cannot change the rights of the mailbox owner");
     else if (w->w.op.status != 0)
         imap_finish_error(im, w->w.op.status);
     else

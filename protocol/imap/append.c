@@ -101,7 +101,7 @@ static void append_cleanup(struct imap *im)
         sent_twin_close(p->twin);
 }
 
-static const char no_replaced[] = "NO [EXPUNGEISSUED] The message to be replaced is gone";
+static const char no_replaced[] = "NO [EXPUNGEISSUED] Message to replace has been expunged";
 
 static void append_answer(struct imap *im)
 {
@@ -125,7 +125,7 @@ static void append_done(struct imap *im, struct imap_write *w)
 {
     struct append *p = im->data;
     if (w->w.op.status == ERR_NOTFOUND) {
-        imap_finish(im, "NO [TRYCREATE] No such mailbox");
+        imap_finish(im, "NO [TRYCREATE] Mailbox doesn't exist");
         return;
     }
     if (w->w.op.status == ERR_CONFLICT && p->replaced != 0) {
@@ -133,15 +133,16 @@ static void append_done(struct imap *im, struct imap_write *w)
         return;
     }
     if (w->w.op.status == ERR_BUSY) {
-        imap_finish(im, "NO [LIMIT] More than twice the quota and %d MB saved within an hour, try again later",
+        imap_finish(im, "NO [LIMIT] More than twice the quota and %d MB appended within an hour, try again later",
                     INTAKE_BESIDE >> 20);
         return;
     }
     if (w->w.op.status == ERR_TOOBIG && p->n > 1) {
-        imap_finish(im,
-                    "NO [LIMIT] More than %d keywords or %d octets of summaries in a command, or too much for the "
-                    "mailbox: send these messages one by one",
-                    APPEND_KEYWORDS_MAX, APPEND_SUMMARIES_MAX);
+        imap_finish(
+            im,
+            "NO [LIMIT] More than %d keywords or %d bytes of message summaries in a command, or a mailbox limit is "
+            "exceeded; append the messages one at a time",
+            APPEND_KEYWORDS_MAX, APPEND_SUMMARIES_MAX);
         return;
     }
     if (w->w.op.status != 0) {
@@ -206,7 +207,7 @@ void imap_append_run(struct imap *im)
     else if (status == 0 && box.selectable)
         append_write(im, box.id);
     else if (!imap_rerun_synced(im))
-        imap_finish(im, "NO [TRYCREATE] No such mailbox");
+        imap_finish(im, "NO [TRYCREATE] Mailbox doesn't exist");
 }
 
 void imap_replace_run(struct imap *im)

@@ -28,7 +28,7 @@ int imap_args_peek(const struct imap_args *a)
 bool imap_args_end(struct imap_args *a)
 {
     if (a->error == NULL && a->at < a->in.n)
-        imap_args_fail(a, "Unexpected text at the end");
+        imap_args_fail(a, "Unexpected text at end of command");
     return a->error == NULL;
 }
 
@@ -160,7 +160,7 @@ static struct slice take_literal(struct imap_args *a)
         if (a->input->bodies[i].at == a->at)
             return imap_args_fail(a, "Unexpected message literal"), none;
     if (n > a->in.n - a->at)
-        return imap_args_fail(a, "Literal is cut off"), none;
+        return imap_args_fail(a, "Truncated literal"), none;
     struct slice s = slice_make(a->in.p + a->at, (size_t)n);
     a->at += (size_t)n;
     return s;
@@ -220,7 +220,7 @@ bool imap_args_number(struct imap_args *a, uint64_t max, uint64_t *n_r)
     while (a->at < a->in.n && a->in.p[a->at] >= '0' && a->in.p[a->at] <= '9')
         a->at++;
     if (slice_u64(slice_make(a->in.p + start, a->at - start), max, n_r) != 0)
-        return imap_args_fail(a, "Expected a number in range");
+        return imap_args_fail(a, "Invalid or out-of-range number");
     return true;
 }
 
@@ -234,7 +234,7 @@ bool imap_args_seq_number(struct imap_args *a, uint32_t *n_r)
     if (!imap_args_number(a, UINT32_MAX, &n))
         return false;
     *n_r = (uint32_t)n;
-    return n > 0 || imap_args_fail(a, "0 is no message number");
+    return n > 0 || imap_args_fail(a, "Invalid message number 0");
 }
 
 bool imap_args_set(struct imap_args *a, struct imap_set *set_r)
@@ -246,7 +246,7 @@ bool imap_args_set(struct imap_args *a, struct imap_set *set_r)
     for (size_t i = a->at; i < a->in.n && memchr("0123456789:*,", a->in.p[i], 13) != NULL; i++)
         max += a->in.p[i] == ',';
     if (max > a->ranges_max)
-        return imap_args_over(a, a->ranges_max, "ranges in a set (limits.set_ranges)");
+        return imap_args_over(a, a->ranges_max, "ranges in a sequence set (limits.set_ranges)");
     set_r->spans = arena_alloc(a->arena, max * sizeof *set_r->spans);
     do {
         struct imap_span *s = &set_r->spans[set_r->n];
@@ -287,7 +287,7 @@ static bool take_flag(struct imap_args *a, struct imap_flags *f)
         return flag != 0 || imap_args_fail(a, "Unknown system flag");
     }
     if (name.n > KEYWORD_NAME_MAX)
-        return imap_args_over(a, KEYWORD_NAME_MAX, "octets in a keyword");
+        return imap_args_over(a, KEYWORD_NAME_MAX, "bytes in a keyword");
     for (unsigned i = 0; i < f->keyword_n; i++)
         if (slice_ieq(f->keywords[i], name))
             return true;

@@ -17,7 +17,7 @@ static bool plaintext_refused(struct imap *im)
 {
     if (im->s.peer.tls || !im->s.peer.tls_available)
         return false;
-    imap_finish(im, "NO [PRIVACYREQUIRED] Use STARTTLS first");
+    imap_finish(im, "NO [PRIVACYREQUIRED] Plaintext authentication is disabled, use STARTTLS first");
     return true;
 }
 
@@ -48,7 +48,7 @@ static void auth_failed(struct imap *im, const char *why)
 static void auth_refused(struct imap *im)
 {
     log_event(LOG_INFO, "login failed", LOG_S("session", im->s.peer.id), LOG_S("client", im->s.peer.address));
-    auth_failed(im, "[AUTHENTICATIONFAILED] Wrong user name or password");
+    auth_failed(im, "[AUTHENTICATIONFAILED] Authentication failed");
 }
 
 static void auth_done(struct backend_op *op)
@@ -62,7 +62,7 @@ static void auth_done(struct backend_op *op)
         return;
     }
     if (op->status != 0) {
-        auth_failed(im, op->status == ERR_BUSY ? "[UNAVAILABLE] Too many logins at once, try again later"
+        auth_failed(im, op->status == ERR_BUSY ? "[UNAVAILABLE] Too many login attempts, try again later"
                                                : "[UNAVAILABLE] Temporarily unavailable, try again later");
         return;
     }
@@ -145,16 +145,16 @@ static void sasl_step(struct imap *im, enum sasl_result result, struct buf *chal
         auth_start(im, r->sasl.user, r->sasl.password);
         break;
     case SASL_CANCELED:
-        imap_finish_bad(im, "Canceled");
+        imap_finish_bad(im, "Authentication aborted by client");
         break;
     case SASL_MALFORMED:
-        imap_finish_bad(im, "Malformed response");
+        imap_finish_bad(im, "Invalid SASL response");
         break;
     case SASL_REFUSED:
-        imap_finish(im, "NO [AUTHORIZATIONFAILED] Acting for another user is not offered");
+        imap_finish(im, "NO [AUTHORIZATIONFAILED] Logging in as another user is not supported");
         break;
     case SASL_UNKNOWN:
-        imap_finish(im, "NO [CANNOT] No such mechanism");
+        imap_finish(im, "NO [CANNOT] Unsupported authentication mechanism");
         break;
     }
 }
@@ -183,7 +183,7 @@ void imap_authenticate_run(struct imap *im)
 void imap_unauthenticate_run(struct imap *im)
 {
     if (im->compressed) {
-        imap_finish_bad(im, "Not on a compressed connection");
+        imap_finish_bad(im, "UNAUTHENTICATE is not allowed on a compressed connection");
         return;
     }
     imap_box_close(im);
@@ -192,13 +192,13 @@ void imap_unauthenticate_run(struct imap *im)
     im->account = 0;
     im->state = IMAP_NOT_AUTHENTICATED;
     im->rev2 = im->utf8 = im->utf8_accept = im->condstore = im->condstore_told = im->qresync = im->uidonly = false;
-    imap_finish(im, "OK Logged out, who is next?");
+    imap_finish(im, "OK UNAUTHENTICATE completed");
 }
 
 void imap_starttls_run(struct imap *im)
 {
     if (im->s.peer.tls || !im->s.peer.tls_available) {
-        imap_finish_bad(im, im->s.peer.tls ? "TLS is on already" : "TLS is not available");
+        imap_finish_bad(im, im->s.peer.tls ? "TLS is already active" : "TLS is not available");
         return;
     }
     imap_finish(im, "OK Begin TLS negotiation now");

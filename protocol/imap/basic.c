@@ -119,17 +119,17 @@ bool imap_compress_parse(struct imap *im, struct imap_args *a)
 {
     (void)im;
     imap_args_space(a);
-    return imap_args_word(a, "DEFLATE") || imap_args_fail(a, "Unknown compression");
+    return imap_args_word(a, "DEFLATE") || imap_args_fail(a, "Unknown compression mechanism");
 }
 
 void imap_compress_run(struct imap *im)
 {
     if (im->compressed) {
-        imap_finish(im, "NO [COMPRESSIONACTIVE] Compression is on already");
+        imap_finish(im, "NO [COMPRESSIONACTIVE] Compression is already active");
         return;
     }
     im->compressed = true;
-    imap_finish(im, "OK Compression begins now");
+    imap_finish(im, "OK Begin compression");
 }
 
 void imap_namespace_run(struct imap *im)

@@ -56,7 +56,7 @@ static bool bad_url(struct imap *im, struct catenate *c)
         else
             buf_append_byte(&text, o);
     }
-    buf_append_str(&text, "] No such message or part");
+    buf_append_str(&text, "] Message or part not found");
     const char *refusal = arena_str(&im->arena, buf_slice(&text));
     buf_close(&text);
     return end(im, c, refusal);
@@ -146,7 +146,7 @@ static bool lacks(struct imap *im, struct catenate *c)
 {
     if (c->body.status == ERR_NOTFOUND) /* expunged meanwhile */
         return bad_url(im, c);
-    return c->body.status != 0 && end(im, c, "NO [UNAVAILABLE] A message cannot be read now");
+    return c->body.status != 0 && end(im, c, "NO [UNAVAILABLE] Message is temporarily unavailable, try again later");
 }
 
 /* Some header fields. */

@@ -48,7 +48,7 @@ static void moved_tell(struct imap *im, const struct imap_write *w)
 static void copy_done(struct imap *im, struct imap_write *w)
 {
     if (w->w.op.status == ERR_NOTFOUND) {
-        imap_finish(im, "NO [TRYCREATE] No such mailbox");
+        imap_finish(im, "NO [TRYCREATE] Mailbox doesn't exist");
         return;
     }
     if (w->w.op.status != 0) {
@@ -58,7 +58,8 @@ static void copy_done(struct imap *im, struct imap_write *w)
         return;
     }
     if (w->w.uids_r.n == 0) {
-        imap_finish(im, imap_uid_command(im) ? "OK Nothing to do" : "NO [EXPUNGEISSUED] All of them are expunged");
+        imap_finish(im, imap_uid_command(im) ? "OK No messages found"
+                                             : "NO [EXPUNGEISSUED] All of the requested messages have been expunged");
         return;
     }
     struct buf code = {0};
@@ -80,14 +81,14 @@ static void copy_start(struct imap *im, bool move)
     v->ops->close(v);
     if (status != 0 || !to.selectable) {
         if (!imap_rerun_synced(im))
-            imap_finish(im, "NO [TRYCREATE] No such mailbox");
+            imap_finish(im, "NO [TRYCREATE] Mailbox doesn't exist");
         return;
     }
     im->cleanup = copy_cleanup;
     if (!imap_resolve(im, &c->set, &c->uids))
         return;
     if (c->uids.n == 0) {
-        imap_finish(im, "OK Nothing to do");
+        imap_finish(im, "OK No messages found");
         return;
     }
     struct imap_write *w = c->write = imap_write_new(im, WRITE_COPY);

@@ -52,7 +52,7 @@ static bool month_year(struct imap_args *a, int64_t day, int32_t *day_r)
         return false;
     bool leap = (year % 4 == 0 && year % 100 != 0) || year % 400 == 0;
     if (day < 1 || day > length[month - 1] || (month == 2 && day == 29 && !leap))
-        return imap_args_fail(a, "No such day");
+        return imap_args_fail(a, "Invalid day of month");
     *day_r = (int32_t)days_from_civil(year, month, day);
     return true;
 }
@@ -82,7 +82,7 @@ bool imap_args_date_time(struct imap_args *a, int64_t *ms_r)
     if ((!east && !imap_args_char(a, '-')) || !digits(a, 4, &zone) || !imap_args_char(a, '"'))
         return false;
     if (h > 23 || m > 59 || s > 60 || zone % 100 > 59 || zone > 2359)
-        return imap_args_fail(a, "No such time");
+        return imap_args_fail(a, "Invalid time or time zone");
     int64_t offset = (zone / 100 * 60 + zone % 100) * 60;
     *ms_r = ((int64_t)days * 86400 + h * 3600 + m * 60 + s + (east ? -offset : offset)) * 1000;
     return true;

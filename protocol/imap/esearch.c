@@ -37,7 +37,7 @@ static bool take_sources(struct imap *im, struct imap_args *a, struct search_amo
     if (first == NULL)
         return false;
     if (first->kind == SOURCE_SELECTED_DELAYED) /* NOTIFY's alone */
-        return imap_args_fail(a, "Unknown kind of mailboxes");
+        return imap_args_fail(a, "Unknown mailbox filter");
     for (e->n++; s->next != NULL; e->n++)
         s = s->next;
     s->next = e->sources;
@@ -69,7 +69,7 @@ bool imap_esearch_parse(struct imap *im, struct imap_args *a)
         others |= at->kind != SOURCE_SELECTED;
     if (!search_program_take(im, s, a))
         return false;
-    return !others || !(s->returns & RETURN_SAVE) || imap_args_fail(a, "SAVE is for the selected mailbox alone");
+    return !others || !(s->returns & RETURN_SAVE) || imap_args_fail(a, "SAVE is allowed only for the selected mailbox");
 }
 
 /* ---- which mailboxes ---- */
@@ -165,7 +165,7 @@ void imap_esearch_run(struct imap *im)
     struct search_among *e = s->among;
     for (const struct source *at = e->sources; at != NULL; at = at->next)
         if (at->kind == SOURCE_SELECTED && im->box == NULL) {
-            imap_finish_bad(im, "Select a mailbox first");
+            imap_finish_bad(im, "No mailbox selected");
             return;
         }
     if (s->bad_charset) {

@@ -447,11 +447,11 @@ static void answer(struct imap *im)
     if (r->spent)
         imap_finish_spent(im);
     else if (r->failed != 0)
-        imap_finish(im, "NO [UNAVAILABLE] Some messages cannot be read now");
+        imap_finish(im, "NO [UNAVAILABLE] Some messages are temporarily unavailable, try again later");
     else if (r->unknown_cte)
         imap_finish(im, "NO [UNKNOWN-CTE] Unknown transfer encoding");
     else if (r->any_gone && !imap_uid_command(im))
-        imap_finish(im, "NO [EXPUNGEISSUED] Some messages are expunged");
+        imap_finish(im, "NO [EXPUNGEISSUED] Some of the requested messages have been expunged");
     else
         imap_finish(im, "%s", r->text);
 }

@@ -98,7 +98,7 @@ static bool take_partial(struct imap_args *a, struct fetch_item *item)
     imap_args_number(a, INT64_MAX, &item->from);
     imap_args_char(a, '.');
     if (imap_args_number(a, INT64_MAX, &item->count) && item->count == 0)
-        return imap_args_fail(a, "Partial of 0 octets");
+        return imap_args_fail(a, "Partial length must not be 0");
     return imap_args_char(a, '>');
 }
 
@@ -245,12 +245,13 @@ static bool take_modifier(struct imap *im, struct imap_args *a, struct fetch *f)
 {
     if (imap_args_word(a, "PARTIAL")) {
         if (!imap_uid_command(im))
-            return imap_args_fail(a, "PARTIAL is for UID FETCH");
-        return f->partial.first == 0 ? imap_args_partial(a, &f->partial) : imap_args_fail(a, "A modifier twice");
+            return imap_args_fail(a, "PARTIAL requires UID FETCH");
+        return f->partial.first == 0 ? imap_args_partial(a, &f->partial)
+                                     : imap_args_fail(a, "Duplicate FETCH modifier");
     }
     if (imap_args_word(a, "VANISHED")) {
         f->vanished = imap_uid_command(im) && im->qresync;
-        return f->vanished || imap_args_fail(a, "VANISHED is for UID FETCH, after ENABLE QRESYNC");
+        return f->vanished || imap_args_fail(a, "VANISHED requires UID FETCH and ENABLE QRESYNC");
     }
     if (!imap_args_word(a, "CHANGEDSINCE") || !imap_args_space(a))
         return imap_args_fail(a, "Unknown FETCH modifier");
@@ -270,7 +271,7 @@ static bool take_modifiers(struct imap *im, struct imap_args *a, struct fetch *f
             return false;
     } while (imap_args_try(a, ' '));
     if (f->vanished && !f->changed_only)
-        return imap_args_fail(a, "VANISHED needs CHANGEDSINCE");
+        return imap_args_fail(a, "VANISHED requires CHANGEDSINCE");
     return imap_args_char(a, ')');
 }
 

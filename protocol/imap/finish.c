@@ -70,7 +70,7 @@ static void withheld_tell(struct imap *im)
 {
     const struct imap_box *box = im->box;
     if (im->qresync && box != NULL && box->gone.n > 0 && im->state != IMAP_LOGOUT)
-        buf_printf(&im->s.out, "* OK [HIGHESTMODSEQ %llu] Expunges are still to be told\r\n",
+        buf_printf(&im->s.out, "* OK [HIGHESTMODSEQ %llu] Expunges are pending\r\n",
                    (unsigned long long)(box->expunges < box->modseq ? box->expunges : box->modseq));
 }
 
@@ -135,7 +135,7 @@ void imap_finish(struct imap *im, const char *format, ...)
  * (RFC 9051 7.1.5), and the client finds out in its next session. */
 static void finish_unknown(struct imap *im)
 {
-    imap_bye(im, "Connection to the other servers was lost, look again whether the last command took effect");
+    imap_bye(im, "Lost connection to the cluster, reconnect and check whether the last command took effect");
     imap_finish(im, "NO"); /* not sent after BYE */
 }
 
@@ -145,12 +145,12 @@ const char *imap_error_text(int status)
         int status;
         const char *text;
     } table[] = {
-        {ERR_NOTFOUND, "NO [NONEXISTENT] No such mailbox"},
-        {ERR_EXISTS, "NO [ALREADYEXISTS] Mailbox exists already"},
-        {ERR_QUOTA, "NO [OVERQUOTA] Quota would be exceeded"},
-        {ERR_MESSAGES, "NO [OVERQUOTA] More messages than the quota allows, however short they are"},
-        {ERR_DENIED, "NO [NOPERM] Not permitted"},
-        {ERR_CONFLICT, "NO [INUSE] Changed meanwhile, try again"},
+        {ERR_NOTFOUND, "NO [NONEXISTENT] Mailbox doesn't exist"},
+        {ERR_EXISTS, "NO [ALREADYEXISTS] Mailbox already exists"},
+        {ERR_QUOTA, "NO [OVERQUOTA] Quota exceeded"},
+        {ERR_MESSAGES, "NO [OVERQUOTA] Message count quota exceeded"},
+        {ERR_DENIED, "NO [NOPERM] Permission denied"},
+        {ERR_CONFLICT, "NO [INUSE] Conflict with a concurrent change, try again"},
         {ERR_NOSPACE, "NO [UNAVAILABLE] No space left on the server, try again later"},
         {ERR_BUSY, "NO [UNAVAILABLE] Server is busy, try again later"},
     };

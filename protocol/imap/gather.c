@@ -103,7 +103,7 @@ void gather_give_way(struct imap *im)
     if (im->amid || im->s.closed)
         imap_cut(im);
     else
-        imap_finish(im, "NO [LIMIT] Too many messages for the memory that is free now, ask for fewer at once");
+        imap_finish(im, "NO [LIMIT] Not enough free memory for this many messages, request fewer at a time");
 }
 
 static void answer(struct imap *im)

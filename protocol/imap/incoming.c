@@ -156,7 +156,7 @@ const char *incoming_refusal(struct imap *im, uint64_t more)
     uint64_t total = size_so_far(im);
     if (total > im->limits->message_max || more > im->limits->message_max - total)
         return imap_over(im, "NO [TOOBIG] ", im->limits->message_max,
-                         "octets of messages in a command (limits.message_size_mb)");
+                         "bytes of messages in a command (limits.message_size_mb)");
     int status = im->s.backend->ops->admit(im->s.backend, &im->s.client, more);
     if (status == ERR_NOSPACE)
         return "NO [UNAVAILABLE] No space left on the server, try again later";

@@ -24,7 +24,7 @@ const char *imap_over(struct imap *im, const char *head, size_t max, const char 
 const char *imap_spent_text(struct imap *im)
 {
     return imap_over(im, "NO [LIMIT] ", (size_t)(im->limits->command_us / 1000000),
-                     "seconds of processor time (limits.command_cpu_s), ask for less at once");
+                     "seconds of CPU time (limits.command_cpu_s), split the request into smaller ones");
 }
 
 void imap_bye_at(struct imap *im, const char *why, size_t figure, const char *what)
@@ -49,7 +49,7 @@ static const char *too_much(struct imap *im)
         return imap_limit_text(im, "%sMore than %d mailboxes to rename, or %d in an account", head,
                                RENAME_MAILBOXES_MAX, ACCOUNT_MAILBOXES_MAX);
     if (is(im, "STORE"))
-        return imap_over(im, head, KEYWORDS_MAX, "keywords in a mailbox, take one off all its messages first");
+        return imap_over(im, head, KEYWORDS_MAX, "keywords in a mailbox, remove a keyword from all messages first");
     if (is(im, "SETACL"))
         return imap_over(im, head, ACCOUNT_SHARES_MAX, "users to share with, or accounts shared with that user");
     return imap_limit_text(im, "%sMore than %d keywords or %d messages in a mailbox", head, KEYWORDS_MAX,
@@ -59,10 +59,9 @@ static const char *too_much(struct imap *im)
 const char *imap_stored_limit(struct imap *im, int status)
 {
     if (status == ERR_INVALID)
-        return imap_limit_text(im, "NO [CANNOT] Name is not allowed, or has more than %d octets or %d levels",
+        return imap_limit_text(im, "NO [CANNOT] Mailbox name is invalid, or has more than %d bytes or %d levels",
                                NAME_OCTETS_MAX, NAME_LEVELS_MAX);
     if (status == ERR_QUOTA && (is(im, "CREATE") || is(im, "RENAME") || is(im, "SETACL")))
-        return imap_over(im, "NO [OVERQUOTA] ", ACCOUNT_NOTE_OCTETS_MAX,
-                         "octets of annotations and rights in an account");
+        return imap_over(im, "NO [OVERQUOTA] ", ACCOUNT_NOTE_OCTETS_MAX, "bytes of annotations and ACLs in an account");
     return status == ERR_TOOBIG ? too_much(im) : NULL;
 }

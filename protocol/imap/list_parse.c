@@ -18,7 +18,7 @@ static bool take_select_options(struct imap_args *a, struct list *l)
             return imap_args_fail(a, "Unknown selection option");
     } while (imap_args_try(a, ' '));
     if (l->recursive && !base)
-        return imap_args_fail(a, "RECURSIVEMATCH needs another option");
+        return imap_args_fail(a, "RECURSIVEMATCH requires another selection option");
     return imap_args_char(a, ')');
 }
 
@@ -62,7 +62,7 @@ static bool take_pattern(struct imap *im, struct imap_args *a, struct list *l)
     buf_append_slice(&whole, l->reference);
     buf_append_slice(&whole, pattern_read(im, in));
     if (buf_len(&whole) > 2 * IMAP_NAME_MAX)
-        imap_args_over(a, 2 * IMAP_NAME_MAX, "octets in a pattern");
+        imap_args_over(a, 2 * IMAP_NAME_MAX, "bytes in a pattern");
     else
         l->patterns[l->n++] = arena_copy(&im->arena, buf_slice(&whole));
     buf_close(&whole);

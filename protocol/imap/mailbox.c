@@ -81,7 +81,7 @@ static void create_done(struct imap *im, struct imap_write *w)
     if (w->w.op.status == 0)
         imap_finish(im, "OK [MAILBOXID (M%llx)] CREATE completed", (unsigned long long)w->w.mailbox_r);
     else if (w->w.op.status == ERR_CONFLICT)
-        imap_finish(im, "NO [USEATTR] Another mailbox has this use");
+        imap_finish(im, "NO [USEATTR] Another mailbox already has this special-use attribute");
     else
         imap_finish_error(im, w->w.op.status);
 }
@@ -97,11 +97,11 @@ void imap_create_run(struct imap *im)
 {
     struct create *c = im->data;
     if (c->bad_use) {
-        imap_finish(im, "NO [USEATTR] A mailbox has one use at most, of those that LIST shows");
+        imap_finish(im, "NO [USEATTR] Unsupported special-use attribute, or more than one given");
         return;
     }
     if (c->use != USE_NONE && is_anothers(c->name)) { /* its owner's drafts and sent mail would go there */
-        imap_finish(im, "NO [USEATTR] Only its owner gives a mailbox a use");
+        imap_finish(im, "NO [USEATTR] Only the mailbox owner can set a special-use attribute");
         return;
     }
     if (slice_eq(c->name, SLICE_LITERAL("INBOX"))) {
@@ -139,7 +139,7 @@ void imap_delete_run(struct imap *im)
 {
     struct slice name = *(struct slice *)im->data;
     if (slice_eq(name, SLICE_LITERAL("INBOX"))) {
-        imap_finish(im, "NO [CANNOT] INBOX stays");
+        imap_finish(im, "NO [CANNOT] INBOX cannot be deleted");
         return;
     }
     struct imap_write *w = name_write(im, WRITE_MAILBOX_DELETE);
@@ -170,7 +170,7 @@ static struct slice owner_of(struct slice name)
 static void rename_done(struct imap *im, struct imap_write *w)
 {
     if (w->w.op.status == ERR_DENIED && !slice_ieq(owner_of(w->w.name), owner_of(w->w.name_to))) {
-        imap_finish(im, "NO [CANNOT] A mailbox stays in its account: make one there, and move the messages");
+        imap_finish(im, "NO [CANNOT] Cannot rename across accounts, create a new mailbox and move the messages");
         return;
     }
     if (w->w.op.status == 0)

@@ -34,7 +34,7 @@ static bool take_entry(struct imap *im, struct imap_args *a, struct metadata *m)
     size_t top = slice_find(slice_from(name, 1), '/') + 1;
     good = good && (slice_eq(slice_first(name, top), shared) || slice_eq(slice_first(name, top), private));
     m->entries[m->n++].name = name;
-    return good || imap_args_fail(a, "Entries are paths below /shared or /private");
+    return good || imap_args_fail(a, "Entry name must be a valid path under /shared or /private");
 }
 
 /* The empty name is the server. */
@@ -206,18 +206,19 @@ static void set_done(struct imap *im, struct imap_write *w)
         break;
     case ERR_TOOBIG:
         imap_finish(im, "NO [METADATA MAXSIZE %d] " IMAP_OVER, NOTE_VALUE_MAX, (size_t)NOTE_VALUE_MAX,
-                    "octets in a value");
+                    "bytes in a value");
         break;
     case ERR_QUOTA:
-        imap_finish(
-            im, "NO [METADATA TOOMANY] More than %d annotations or %d octets of them here, or %d octets in the account",
-            MAILBOX_NOTES_MAX, MAILBOX_NOTE_OCTETS_MAX, ACCOUNT_NOTE_OCTETS_MAX);
+        imap_finish(im,
+                    "NO [METADATA TOOMANY] More than %d annotations or %d bytes of annotations per mailbox or server, "
+                    "or %d bytes per account",
+                    MAILBOX_NOTES_MAX, MAILBOX_NOTE_OCTETS_MAX, ACCOUNT_NOTE_OCTETS_MAX);
         break;
     case ERR_INVALID:
-        imap_finish(im, "NO [CANNOT] An entry's name is not allowed, or has more than %d octets", NOTE_NAME_MAX);
+        imap_finish(im, "NO [CANNOT] Entry name is invalid, or has more than %d bytes", NOTE_NAME_MAX);
         break;
     case ERR_CONFLICT:
-        imap_finish(im, "NO [METADATA NOPRIVATE] Private annotations are for one's own mailboxes");
+        imap_finish(im, "NO [METADATA NOPRIVATE] Private annotations are not supported on other users' mailboxes");
         break;
     default:
         imap_finish_error(im, w->w.op.status);

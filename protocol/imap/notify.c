@@ -59,7 +59,7 @@ static bool take_event(struct imap *im, struct imap_args *a, unsigned *events, s
     if (i != 0 || rest.n < 2 || rest.p[0] != ' ' || rest.p[1] != '(')
         return a->error == NULL;
     if (atts == NULL)
-        return imap_args_fail(a, "Only of the selected mailbox messages are fetched");
+        return imap_args_fail(a, "Fetch attributes are allowed only for the selected mailbox");
     return imap_args_space(a) && take_atts(im, a, atts);
 }
 
@@ -76,21 +76,21 @@ static bool take_events(struct imap *im, struct imap_args *a, unsigned *events, 
     } while (imap_args_try(a, ' '));
     unsigned both = *events & (NOTIFY_NEW | NOTIFY_EXPUNGE);
     if (both != (NOTIFY_NEW | NOTIFY_EXPUNGE) && (both != 0 || *events & NOTIFY_FLAGS))
-        return imap_args_fail(a, "MessageNew and MessageExpunge go together, and FlagChange with them");
+        return imap_args_fail(a, "MessageNew and MessageExpunge require each other, and FlagChange requires both");
     return imap_args_char(a, ')');
 }
 
 static bool take_selected(struct imap *im, struct imap_args *a, struct notify_command *c, bool delayed)
 {
     if (c->selected_given)
-        return imap_args_fail(a, "One group is for the selected mailbox");
+        return imap_args_fail(a, "Only one SELECTED or SELECTED-DELAYED filter is allowed");
     c->selected_given = true;
     c->delayed = delayed;
     if (!imap_args_space(a) || !take_events(im, a, &c->selected, &c->atts))
         return false;
     c->unknown |= c->selected & NOTIFY_UNKNOWN;
     return !(c->selected & ~(unsigned)(NOTIFY_MESSAGES | NOTIFY_UNKNOWN)) ||
-           imap_args_fail(a, "Of the selected mailbox only messages are told");
+           imap_args_fail(a, "Only message events are allowed for the selected mailbox");
 }
 
 /* event-group = "(" filter-mailboxes SP events ")" */
@@ -343,7 +343,7 @@ static void bad_event(struct imap *im)
     struct buf names = {0};
     for (unsigned i = 0; i < EVENTS; i++)
         buf_printf(&names, "%s%s", i > 0 ? " " : "", event_names[i].name);
-    imap_finish(im, "NO [BADEVENT (%.*s)] Others are not told", (int)buf_len(&names),
+    imap_finish(im, "NO [BADEVENT (%.*s)] Unsupported NOTIFY event", (int)buf_len(&names),
                 (const char *)buf_slice(&names).p);
     buf_close(&names);
 }
@@ -357,7 +357,7 @@ void imap_notify_run(struct imap *im)
     }
     if (octets_of(c) > im->limits->notify_max) {
         imap_finish(im, "NO [NOTIFICATIONOVERFLOW] " IMAP_OVER, im->limits->notify_max,
-                    "octets of what to notify of (limits.notify_kb)");
+                    "bytes of NOTIFY arguments (limits.notify_kb)");
         return;
     }
     notify_begin(im, c);

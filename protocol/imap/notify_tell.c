@@ -172,7 +172,7 @@ static void notes_tell(struct imap *im, struct backend_view *v, const struct not
 
 static void overflow_tell(struct imap *im)
 {
-    buf_append_str(&im->s.out, "* OK [NOTIFICATIONOVERFLOW] More has changed than can be told, NOTIFY is off\r\n");
+    buf_append_str(&im->s.out, "* OK [NOTIFICATIONOVERFLOW] Too many pending events, NOTIFY is disabled\r\n");
     imap_notify_drop(im);
     im->notify = mem_zalloc(sizeof *im->notify);
 }

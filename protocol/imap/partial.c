@@ -6,7 +6,7 @@ static bool take_number(struct imap_args *a, bool from_end, uint32_t *n_r)
     if (from_end && !imap_args_char(a, '-'))
         return false;
     if (!imap_args_number(a, UINT32_MAX, &n) || n == 0)
-        return imap_args_fail(a, "Results are counted from 1");
+        return imap_args_fail(a, "Invalid PARTIAL range, positions start at 1");
     *n_r = (uint32_t)n;
     return true;
 }

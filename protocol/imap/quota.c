@@ -66,7 +66,7 @@ void imap_getquota_run(struct imap *im)
     bool limited = root_find(im, v, *root, &account) == 0 && quota_read(v, account, &q);
     v->ops->close(v);
     if (!limited) {
-        imap_finish(im, "NO [NONEXISTENT] No such quota root");
+        imap_finish(im, "NO [NONEXISTENT] Quota root doesn't exist");
         return;
     }
     quota_write(im, *root, &q);
@@ -125,5 +125,5 @@ bool imap_setquota_parse(struct imap *im, struct imap_args *a)
 
 void imap_setquota_run(struct imap *im)
 {
-    imap_finish(im, "NO [NOPERM] Limits are the operator's to set");
+    imap_finish(im, "NO [NOPERM] Only the administrator can set quotas");
 }

@@ -11,14 +11,14 @@ static bool take_set(struct imap_args *a, struct imap_set *set)
         return false;
     for (size_t i = 0; i < set->n; i++)
         if (set->spans[i].first == 0 || set->spans[i].last == 0)
-            return imap_args_fail(a, "* is no known message");
-    return !set->saved || imap_args_fail(a, "$ is no known message");
+            return imap_args_fail(a, "* is not allowed in QRESYNC parameters");
+    return !set->saved || imap_args_fail(a, "$ is not allowed in QRESYNC parameters");
 }
 
 static bool take_match(const struct imap *im, struct imap_args *a, struct imap_resync *r)
 {
     if (im->uidonly)
-        return imap_args_fail(a, "[UIDREQUIRED] Sequence numbers are off");
+        return imap_args_fail(a, "[UIDREQUIRED] Sequence numbers are not allowed with UIDONLY");
     return imap_args_char(a, '(') && take_set(a, &r->match_numbers) && imap_args_space(a) &&
            take_set(a, &r->match_uids) && imap_args_char(a, ')');
 }
@@ -27,7 +27,7 @@ bool imap_resync_take(struct imap *im, struct imap_args *a, struct imap_resync *
 {
     uint64_t validity = 0;
     if (!im->qresync)
-        return imap_args_fail(a, "ENABLE QRESYNC first");
+        return imap_args_fail(a, "QRESYNC is not enabled");
     if (!imap_args_space(a) || !imap_args_char(a, '(') || !imap_args_number(a, UINT32_MAX, &validity) ||
         !imap_args_space(a) || !imap_args_number(a, INT64_MAX, &r->since))
         return false;

@@ -192,7 +192,7 @@ static void fail(struct search_run *r)
     if (r->failed == ERR_TOOBIG)
         imap_finish_spent(r->im);
     else
-        imap_finish(r->im, "NO [UNAVAILABLE] Some messages cannot be read now");
+        imap_finish(r->im, "NO [UNAVAILABLE] Some messages are temporarily unavailable, try again later");
 }
 
 static void answer(struct search_run *r)
@@ -211,7 +211,7 @@ static void progress_tell(struct search_run *r)
     if (now - r->told_ms < TELL_MS || imap_is_push(im))
         return;
     r->told_ms = now;
-    buf_printf(&im->s.out, "* OK [INPROGRESS (\"%s\" %llu %llu)] Still searching\r\n", im->tag,
+    buf_printf(&im->s.out, "* OK [INPROGRESS (\"%s\" %llu %llu)] Search in progress\r\n", im->tag,
                (unsigned long long)(r->looked - r->reading), (unsigned long long)uid_set_count(&r->want));
     imap_wake(im);
 }
@@ -359,7 +359,7 @@ void imap_search_run(struct imap *im)
 {
     struct search *s = im->data;
     if (s->returns & RETURN_UPDATE && update_find(im->box, slice_str(im->tag)) != NULL) {
-        imap_finish_bad(im, "Another search of that tag is kept up to date");
+        imap_finish_bad(im, "Tag is already in use by an updating search");
         return;
     }
     if (s->returns & RETURN_SAVE && s->bad_charset)

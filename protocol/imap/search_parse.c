@@ -38,13 +38,13 @@ static void take_text(struct parse *p, struct search_key *k)
     imap_args_space(p->a);
     struct slice text = imap_args_astring(p->a);
     if (p->a->error == NULL && !utf8_valid(text))
-        imap_args_fail(p->a, "Search text is not UTF-8");
+        imap_args_fail(p->a, "Search string is not valid UTF-8");
     struct buf folded = {0};
     text_fold(text, &folded);
     p->folded += buf_len(&folded);
     buf_close(&folded);
     if (p->folded > SEARCH_TEXTS_MAX)
-        imap_args_over(p->a, SEARCH_TEXTS_MAX, "octets of search texts");
+        imap_args_over(p->a, SEARCH_TEXTS_MAX, "bytes of search strings");
     if (p->a->error != NULL)
         return;
     k->text = text;
@@ -144,7 +144,7 @@ static struct search_key *take_with_value(struct parse *p)
             p->s->ages = true;
             imap_args_space(p->a);
             if (imap_args_number(p->a, UINT32_MAX, &k->number) && k->number == 0)
-                imap_args_fail(p->a, "At least one second");
+                imap_args_fail(p->a, "Interval must be at least 1 second");
         } else if (k->kind == SEARCH_LARGER || k->kind == SEARCH_SMALLER) {
             imap_args_space(p->a);
             imap_args_number(p->a, INT64_MAX, &k->number);
@@ -356,7 +356,7 @@ static bool take_return(struct imap *im, struct imap_args *a, struct search *s)
     if (i == sizeof table / sizeof *table)
         return imap_args_fail(a, "Unknown search return option");
     if ((table[i].bit & WHICH) != 0 && (s->returns & WHICH & (RETURN_PARTIAL | ~table[i].bit)) != 0)
-        return imap_args_fail(a, "ALL or one PARTIAL"); /* RFC 9394 3.1 */
+        return imap_args_fail(a, "PARTIAL cannot be repeated or combined with ALL"); /* RFC 9394 3.1 */
     s->returns |= table[i].bit;
     return table[i].bit != RETURN_PARTIAL || imap_args_partial(a, &s->partial);
 }
@@ -400,7 +400,7 @@ static bool take_keys(struct imap *im, struct search *s, struct imap_args *a)
     s->root = take_list(&p);
     for (const struct search_key *k = s->sets; k != NULL && im->uidonly; k = k->set_next)
         if (!k->uid && !k->set.saved)
-            imap_args_fail(a, "[UIDREQUIRED] Sequence numbers are off, say UID");
+            imap_args_fail(a, "[UIDREQUIRED] Sequence numbers are not allowed with UIDONLY, use UIDs");
     im->condstore |= s->has_modseq;
     if (a->error == NULL)
         search_group(s, a->arena);
@@ -426,7 +426,7 @@ bool search_program_take(struct imap *im, struct search *s, struct imap_args *a)
     if (!imap_args_word(a, "CHARSET"))
         return take_keys(im, s, a);
     if (im->utf8_accept) /* RFC 9755 3 */
-        return imap_args_fail(a, "All is UTF-8 since ENABLE UTF8=ACCEPT");
+        return imap_args_fail(a, "CHARSET is not allowed after ENABLE UTF8=ACCEPT");
     return imap_args_space(a) && search_criteria_take(im, s, a);
 }
 

@@ -166,7 +166,7 @@ static void open_named(struct imap *im, bool read_only)
     struct mailbox_info info;
     if (im->box != NULL) { /* a SELECT that fails leaves none selected */
         imap_box_close(im);
-        buf_append_str(&im->s.out, "* OK [CLOSED] Previous mailbox is closed\r\n");
+        buf_append_str(&im->s.out, "* OK [CLOSED] Previous mailbox closed\r\n");
     }
     im->condstore |= s->condstore;
     struct backend_view *v = imap_view(im);
@@ -235,7 +235,7 @@ void imap_close_run(struct imap *im)
 bool imap_read_only(struct imap *im)
 {
     if (im->box->read_only)
-        imap_finish(im, "NO [NOPERM] Mailbox is open read-only");
+        imap_finish(im, "NO [NOPERM] Mailbox is read-only");
     return im->box == NULL || im->box->read_only;
 }
 
@@ -243,6 +243,6 @@ bool imap_resolve(struct imap *im, const struct imap_set *set, struct uid_set *o
 {
     if (imap_set_resolve(set, imap_uid_command(im), &im->box->uids, &im->box->saved, out))
         return true;
-    imap_finish_bad(im, "No such message");
+    imap_finish_bad(im, "Invalid message sequence number");
     return false;
 }

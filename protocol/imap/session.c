@@ -95,7 +95,8 @@ static void write_progress(struct write *write, uint64_t done)
     struct imap *im = container_of(write, struct imap_write, w)->im;
     if (im->s.closed)
         return;
-    buf_printf(&im->s.out, "* OK [INPROGRESS (\"%s\" %llu NIL)] Still at it\r\n", im->tag, (unsigned long long)done);
+    buf_printf(&im->s.out, "* OK [INPROGRESS (\"%s\" %llu NIL)] Command in progress\r\n", im->tag,
+               (unsigned long long)done);
     imap_wake(im);
 }
 
@@ -143,7 +144,7 @@ static void tag_take(struct imap *im, struct imap_args *a)
 {
     struct slice tag = imap_args_tag(a);
     if (tag.n > IMAP_TAG_MAX)
-        imap_args_over(a, IMAP_TAG_MAX, "octets in a tag");
+        imap_args_over(a, IMAP_TAG_MAX, "bytes in a tag");
     if (a->error != NULL)
         tag = SLICE_LITERAL("*");
     memcpy(im->tag, tag.p, tag.n);
@@ -175,7 +176,7 @@ static const char *input_refusal(struct imap *im)
 {
     if (im->in.refused != imap_input_too_long)
         return im->in.refused;
-    return imap_over(im, "BAD [LIMIT] ", im->in.text_max, "octets in a command line (limits.command_line_kb)");
+    return imap_over(im, "BAD [LIMIT] ", im->in.text_max, "bytes in a command line (limits.command_line_kb)");
 }
 
 static void command_start(struct imap *im)
@@ -197,15 +198,15 @@ static void command_start(struct imap *im)
     if (c == NULL) {
         imap_finish_bad(im, a.error ? a.error : "Unknown command");
     } else if (!(c->states & im->state)) {
-        imap_finish_bad(im, im->state == IMAP_NOT_AUTHENTICATED ? "Log in first"
-                            : c->states == IMAP_SELECTED        ? "Select a mailbox first"
-                                                                : "Not now");
+        imap_finish_bad(im, im->state == IMAP_NOT_AUTHENTICATED ? "Not authenticated"
+                            : c->states == IMAP_SELECTED        ? "No mailbox selected"
+                                                                : "Command is not valid in this state");
     } else if (im->uidonly && (c->options & COMMAND_NUMBERS)) {
-        imap_finish_bad(im, "[UIDREQUIRED] Sequence numbers are off, say UID");
+        imap_finish_bad(im, "[UIDREQUIRED] Sequence numbers are not allowed with UIDONLY, use UIDs");
     } else if (!c->parse(im, &a) || !imap_args_end(&a)) {
         imap_finish_bad(im, a.error ? a.error : "Syntax error");
     } else if (im->bad_name && c->run != imap_select_run && c->run != imap_examine_run) { /* those close the last one */
-        imap_finish(im, "NO [CANNOT] Mailbox name is malformed, or has more than %d octets", NAME_OCTETS_MAX);
+        imap_finish(im, "NO [CANNOT] Mailbox name is malformed, or has more than %d bytes", NAME_OCTETS_MAX);
     } else if ((c->options & COMMAND_SYNC) && im->account != 0) {
         sync_start(im, sync_done);
     } else {
@@ -231,9 +232,9 @@ static const struct imap_command *command_appending(struct imap *im, struct imap
 static const char *message_refusal(struct imap *im)
 {
     if (!(im->state & (IMAP_AUTHENTICATED | IMAP_SELECTED)))
-        return "BAD Log in first";
+        return "BAD Not authenticated";
     if (im->in.body_n == IMAP_BODIES_MAX)
-        return imap_over(im, "NO [LIMIT] ", IMAP_BODIES_MAX, "literals of messages in a command");
+        return imap_over(im, "NO [LIMIT] ", IMAP_BODIES_MAX, "message literals in a command");
     return incoming_refusal(im, im->in.literal_size);
 }
 
@@ -246,11 +247,10 @@ static const char *inline_refusal(struct imap *im, const struct imap_args *appen
         return imap_limit_text(im, "BAD %s", append->error);
     if (im->in.literal_size > max || im->in.inline_n > max - im->in.literal_size)
         return imap_over(im, "BAD [TOOBIG] ", max,
-                         known ? "octets of literals in a command (limits.literal_kb)"
-                               : "octets of literals before the login");
+                         known ? "bytes of literals in a command (limits.literal_kb)"
+                               : "bytes of literals before login");
     if (append != NULL && im->in.inline_count == APPEND_INLINE_MAX)
-        return imap_over(im, "BAD [LIMIT] ", APPEND_INLINE_MAX,
-                         "literals beside messages, send URLs as quoted strings");
+        return imap_over(im, "BAD [LIMIT] ", APPEND_INLINE_MAX, "non-message literals, send URLs as quoted strings");
     return NULL;
 }
 
@@ -398,14 +398,14 @@ static void op_tls_started(struct session *s)
 
 static void op_timed_out(struct session *s)
 {
-    static const char why[] = "Autologout, idle for too long";
+    static const char why[] = "Disconnected for inactivity";
     struct imap *im = imap_of(s);
     if (im->draining) /* the host has less patience then */
         imap_bye(im, "Server is shutting down");
     else if (im->account != 0)
         imap_bye_at(im, why, im->limits->imap_idle_s, "seconds (limits.imap_idle_s)");
     else
-        imap_bye_at(im, why, LOGIN_S, "seconds before the login");
+        imap_bye_at(im, why, LOGIN_S, "seconds before login");
 }
 
 static void op_shutdown(struct session *s)
@@ -434,7 +434,7 @@ static void op_still_here(struct session *s)
     struct imap *im = imap_of(s);
     if (im->command == NULL || imap_is_push(im) || im->amid)
         return;
-    buf_printf(&s->out, "* OK [INPROGRESS (\"%s\" NIL NIL)] Still at it\r\n", im->tag);
+    buf_printf(&s->out, "* OK [INPROGRESS (\"%s\" NIL NIL)] Command in progress\r\n", im->tag);
     imap_wake(im);
 }
 

@@ -14,7 +14,7 @@ struct source *imap_sources_take(struct imap *im, struct imap_args *a)
     while (kind < sizeof words / sizeof *words && !imap_args_word(a, words[kind]))
         kind++;
     if (kind == sizeof words / sizeof *words) {
-        imap_args_fail(a, "Unknown kind of mailboxes");
+        imap_args_fail(a, "Unknown mailbox filter");
         return NULL;
     }
     bool many = kind >= SOURCE_MAILBOXES && imap_args_space(a) && imap_args_try(a, '(');

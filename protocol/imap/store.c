@@ -54,7 +54,7 @@ static const char *modified_text(struct imap *im, const struct uid_set *modified
     struct buf text = {0};
     buf_append_str(&text, "OK [MODIFIED ");
     imap_write_set(&text, &numbers);
-    buf_append_str(&text, "] Conditional STORE failed for some");
+    buf_append_str(&text, "] Conditional STORE failed for some messages");
     const char *copy = arena_str(&im->arena, buf_slice(&text));
     buf_close(&text);
     uid_set_close(&numbers);

@@ -54,7 +54,7 @@ static bool is_large(const struct imap *im, size_t ranges)
 
 static const char *scattered(struct imap *im)
 {
-    return imap_over(im, "", ranges_max(im), "ranges of messages to keep up to date (limits.notify_kb)");
+    return imap_over(im, "", ranges_max(im), "ranges in the result of an updating search (limits.notify_kb)");
 }
 
 /* Each set of sequence numbers is a walk over the mailbox's ranges, and all of them are one step. */
@@ -73,14 +73,14 @@ static const char *refusal(struct imap *im, const struct search *s, const struct
     for (const struct search_update *u = im->box->updates; u != NULL; u = u->next)
         n++;
     if (n >= im->limits->updates_max)
-        return imap_over(im, "", im->limits->updates_max, "searches to keep up to date (limits.search_updates)");
+        return imap_over(im, "", im->limits->updates_max, "updating searches (limits.search_updates)");
     if (s->text.n + s->atts.n > im->limits->notify_max)
-        return imap_over(im, "", im->limits->notify_max, "octets in a search to keep up to date (limits.notify_kb)");
+        return imap_over(im, "", im->limits->notify_max, "bytes in an updating search (limits.notify_kb)");
     if (is_large(im, found->n))
         return scattered(im);
     if (numbers_cost_much(im, s))
         return "Too many sets of sequence numbers for this mailbox, use UIDs";
-    return s->ages ? "What it finds changes with time alone" : NULL;
+    return s->ages ? "Searches with OLDER or YOUNGER cannot be updated" : NULL;
 }
 
 /* RFC 5267 4.3: sequence numbers stay with the messages that had them. False: those are too much to keep. */
@@ -199,7 +199,7 @@ static bool still_works(struct imap *im, struct search_update *u)
 {
     if (!is_over(im, u))
         return true;
-    refusal_tell(im, u->tag, u->searching ? "Some messages cannot be searched now" : scattered(im));
+    refusal_tell(im, u->tag, u->searching ? "Some messages are temporarily unavailable for searching" : scattered(im));
     update_drop(im->box, u);
     return false;
 }
@@ -349,10 +349,10 @@ void imap_cancelupdate_run(struct imap *im)
     for (unsigned i = 0; i < c->n; i++) {
         struct search_update *u = update_find(im->box, c->tags[i]);
         if (u == NULL) {
-            imap_finish_bad(im, "No search of that tag is kept up to date");
+            imap_finish_bad(im, "No updating search has this tag");
             return;
         }
         update_drop(im->box, u);
     }
-    imap_finish(im, "OK No further updates");
+    imap_finish(im, "OK CANCELUPDATE completed");
 }

@@ -70,7 +70,7 @@ void imap_flags_announce(struct imap *im, const struct mailbox_info *info)
         buf_truncate(out, buf_len(out) - 1);
         buf_append_str(out, " \\*)");
     }
-    buf_append_str(out, permanent ? "] Kept\r\n" : "] Read-only mailbox\r\n");
+    buf_append_str(out, permanent ? "] Flags permitted\r\n" : "] Read-only mailbox\r\n");
     im->box->keywords = keywords_sum(info);
 }
 
@@ -281,7 +281,7 @@ bool imap_updates_send(struct imap *im, bool expunge)
     struct backend_view *v = imap_view(im);
     if (v->ops->mailbox_get(v, box->id, &info) != 0) {
         v->ops->close(v);
-        imap_bye(im, "Selected mailbox is gone");
+        imap_bye(im, "Selected mailbox was deleted or is no longer accessible");
         return true;
     }
     members_find(im, v, &info);

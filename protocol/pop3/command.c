@@ -35,13 +35,13 @@ static void stls_run(struct pop3 *p, struct slice arg)
 {
     (void)arg;
     if (p->session.peer.tls) {
-        pop3_err(p, "", "TLS is on already");
+        pop3_err(p, "", "TLS is already active");
     } else if (!p->session.peer.tls_available) {
-        pop3_err(p, "", "TLS is not offered");
+        pop3_err(p, "", "TLS is not available");
     } else if (p->utf8) { /* RFC 6856 2.1 */
-        pop3_err(p, "", "STLS goes before UTF8");
+        pop3_err(p, "", "STLS is not allowed after UTF8");
     } else {
-        pop3_ok(p, "Start TLS");
+        pop3_ok(p, "Begin TLS negotiation now");
         p->session.starttls = true;
     }
 }
@@ -51,7 +51,7 @@ static void utf8_run(struct pop3 *p, struct slice arg)
 {
     (void)arg;
     p->utf8 = true;
-    pop3_ok(p, "UTF-8 from now on");
+    pop3_ok(p, "UTF-8 enabled");
 }
 
 /* RFC 6856 3: there is one language, also to who asks for one of its regions. */
@@ -61,15 +61,15 @@ static void lang_run(struct pop3 *p, struct slice arg)
     if (range.n == 0)
         buf_append_str(&p->session.out, "+OK Languages\r\nen English\r\n.\r\n");
     else if (slice_eq(range, SLICE_LITERAL("*")) || slice_ieq(language, SLICE_LITERAL("en")))
-        pop3_ok(p, "en Answers are in English");
+        pop3_ok(p, "en Language set to English");
     else
-        pop3_err(p, "", "Only English is spoken here");
+        pop3_err(p, "", "Unsupported language, only English is available");
 }
 
 static void noop_run(struct pop3 *p, struct slice arg)
 {
     (void)arg;
-    pop3_ok(p, "Nothing done");
+    pop3_ok(p, "NOOP completed");
 }
 
 static const struct command commands[] = {
@@ -109,13 +109,13 @@ void pop3_command_run(struct pop3 *p, struct slice line)
     if (line.n > POP3_LINE_MAX && !(c && (c->flags & LONG)))
         wrong = "Line too long";
     else if (line_has_bare(line) || slice_find(line, 0) < line.n)
-        wrong = "Lines end with CRLF; no CR, LF or NUL inside";
+        wrong = "Line must end with CRLF and contain no other CR, LF or NUL";
     else if (!c)
-        wrong = "Command not known";
+        wrong = "Unknown command";
     else if (!(c->flags & (p->state == POP3_AUTHORIZATION ? BEFORE_LOGIN : AFTER_LOGIN)))
-        wrong = p->state == POP3_AUTHORIZATION ? "Log in first" : "Logged in already";
+        wrong = p->state == POP3_AUTHORIZATION ? "Not authenticated" : "Already authenticated";
     else if ((c->flags & NO_ARGUMENT) && slice_trim(arg).n > 0)
-        wrong = "Takes no argument";
+        wrong = "Command takes no arguments";
     if (!wrong) {
         c->run(p, arg);
         return;

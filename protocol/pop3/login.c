@@ -84,7 +84,7 @@ static void sync_done(struct backend_op *op)
         session_again(&p->session);
         return;
     }
-    pop3_err(p, "[SYS/TEMP] ", "Mailbox cannot be opened now, try again later");
+    pop3_err(p, "[SYS/TEMP] ", "Mailbox is temporarily unavailable, try again later");
     p->session.user[0] = '\0';
     pop3_resume(p, POP3_AUTHORIZATION);
     p->session.host->wake(p->session.host);
@@ -122,11 +122,11 @@ static void auth_done(struct backend_op *op)
         return;
     }
     if (op->status == ERR_DENIED) {
-        auth_refused(p, "[AUTH] ", "Name or password is wrong");
+        auth_refused(p, "[AUTH] ", "Authentication failed");
     } else {
         auth_refused(p, "[SYS/TEMP] ",
-                     op->status == ERR_BUSY ? "Too many logins at once, try again later"
-                                            : "Cannot check passwords now, try again later");
+                     op->status == ERR_BUSY ? "Too many login attempts, try again later"
+                                            : "Temporary authentication failure, try again later");
     }
     pop3_resume(p, POP3_AUTHORIZATION);
     p->session.host->wake(p->session.host);
@@ -149,7 +149,7 @@ static void password_check(struct pop3 *p, struct slice user, struct slice passw
 static bool clear_refused(struct pop3 *p)
 {
     if (!pop3_password_allowed(p))
-        pop3_err(p, "[SYS/PERM] ", "Say STLS first: no passwords in the clear");
+        pop3_err(p, "[SYS/PERM] ", "Plaintext authentication is disabled, use STLS first");
     return !pop3_password_allowed(p);
 }
 
@@ -161,12 +161,12 @@ void pop3_user_run(struct pop3 *p, struct slice arg)
         return;
     p->name[0] = '\0';
     if (name.n == 0 || name.n > SASL_USER_MAX || !utf8_valid(name)) {
-        pop3_err(p, "", "Say USER and your address");
+        pop3_err(p, "", "Usage: USER <email address>");
         return;
     }
     memcpy(p->name, name.p, name.n);
     p->name[name.n] = '\0';
-    pop3_ok(p, "Say PASS"); /* for every name: who exists is not told */
+    pop3_ok(p, "Password required"); /* for every name: who exists is not told */
 }
 
 void pop3_pass_run(struct pop3 *p, struct slice arg)
@@ -174,11 +174,11 @@ void pop3_pass_run(struct pop3 *p, struct slice arg)
     if (clear_refused(p))
         return;
     if (p->name[0] == '\0') {
-        pop3_err(p, "", "Say USER first");
+        pop3_err(p, "", "No username given, send USER first");
         return;
     }
     if (arg.n == 0 || arg.n > SASL_PASSWORD_MAX || !utf8_valid(arg)) { /* RFC 6856 2.2 */
-        auth_refused(p, "[AUTH] ", "Name or password is wrong");
+        auth_refused(p, "[AUTH] ", "Authentication failed");
         return;
     }
     password_check(p, slice_str(p->name), arg);
@@ -203,13 +203,13 @@ static void exchange_step(struct pop3 *p, enum sasl_result result, struct buf *c
         return;
     }
     if (result == SASL_CANCELED)
-        pop3_err(p, "", "Authentication canceled");
+        pop3_err(p, "", "Authentication aborted by client");
     else if (result == SASL_UNKNOWN)
-        pop3_err(p, "", "Mechanisms are " SASL_MECHANISMS);
+        pop3_err(p, "", "Unsupported authentication mechanism, use one of: " SASL_MECHANISMS);
     else if (result == SASL_REFUSED)
-        auth_refused(p, "[AUTH] ", "Acting for another user is not offered");
+        auth_refused(p, "[AUTH] ", "Logging in as another user is not supported");
     else
-        auth_refused(p, "", "Malformed response");
+        auth_refused(p, "", "Invalid SASL response");
     pop3_resume(p, POP3_AUTHORIZATION);
 }
 

@@ -8,7 +8,7 @@ struct pop3_message *pop3_message_take(struct pop3 *p, struct slice number)
     uint64_t n = 0;
 
     if (slice_u64(slice_trim(number), UINT32_MAX, &n) != 0)
-        pop3_err(p, "", "Give a message number");
+        pop3_err(p, "", "Missing or invalid message number");
     else if (n == 0 || n > p->message_n)
         pop3_err(p, "", "No such message");
     else if (p->messages[n - 1].deleted)
@@ -78,7 +78,7 @@ void pop3_uidl_run(struct pop3 *p, struct slice arg)
         }
         return;
     }
-    pop3_ok(p, "Unique ids");
+    pop3_ok(p, "Unique-ID listing follows");
     pop3_send_begin(p, POP3_SEND_UIDL, p->message_n);
 }
 
@@ -89,7 +89,7 @@ void pop3_dele_run(struct pop3 *p, struct slice arg)
     if (!m)
         return;
     m->deleted = true;
-    pop3_ok(p, "Marked");
+    pop3_ok(p, "Marked to be deleted");
 }
 
 void pop3_rset_run(struct pop3 *p, struct slice arg)
@@ -97,7 +97,7 @@ void pop3_rset_run(struct pop3 *p, struct slice arg)
     (void)arg;
     for (size_t i = 0; i < p->message_n; i++)
         p->messages[i].deleted = false;
-    pop3_ok(p, "Nothing is marked");
+    pop3_ok(p, "Deletion marks cleared");
 }
 
 /* ---- QUIT ---- */
@@ -114,7 +114,7 @@ static void update_done(struct backend_op *op)
         log_event(LOG_WARN, "deletions failed", LOG_S("session", p->session.peer.id), LOG_S("user", p->session.user),
                   LOG_E("error", op->status));
         if (op->status != ERR_TIMEOUT) /* then they may be deleted: neither reply would be true */
-            pop3_err(p, "[SYS/TEMP] ", "Messages are not deleted, try again later");
+            pop3_err(p, "[SYS/TEMP] ", "Failed to delete messages, try again later");
     }
     pop3_move(p, POP3_CLOSING);
     p->session.host->wake(p->session.host);
@@ -141,7 +141,7 @@ static void doomed_delete(struct pop3 *p)
                            .op.done = update_done, .kind = WRITE_EXPUNGE, .uids = &p->doomed, .even_undeleted = true});
         return;
     }
-    pop3_ok(p, "Bye");
+    pop3_ok(p, "Logging out");
     pop3_move(p, POP3_CLOSING);
 }
 

@@ -132,9 +132,9 @@ void pop3_send_more(struct pop3 *p)
 static void body_refused(struct pop3 *p)
 {
     if (p->body.status == ERR_NOTFOUND)
-        pop3_err(p, "", "Message is gone: another session deleted it");
+        pop3_err(p, "", "Message was deleted by another session");
     else
-        pop3_err(p, "[SYS/TEMP] ", "Message cannot be had now, try again later");
+        pop3_err(p, "[SYS/TEMP] ", "Message is temporarily unavailable, try again later");
     body_reader_close(&p->body);
     pop3_resume(p, POP3_TRANSACTION);
 }
@@ -165,7 +165,7 @@ static void message_fetch(struct pop3 *p, const struct pop3_message *m)
 
     v->ops->close(v);
     if (rv != 0) {
-        pop3_err(p, "", "Message is gone: another session deleted it");
+        pop3_err(p, "", "Message was deleted by another session");
         return;
     }
     body_reader_open(&p->body, &p->session, &info.hash, body_ready, p);
@@ -199,7 +199,7 @@ void pop3_top_run(struct pop3 *p, struct slice arg)
     number = slice_first(arg, slice_find(arg, ' '));
     lines = slice_trim(slice_from(arg, number.n));
     if (lines.n == 0 || slice_u64(lines, UINT32_MAX, &lines_n) != 0) {
-        pop3_err(p, "", "Say TOP, a message number and a number of lines");
+        pop3_err(p, "", "Usage: TOP <message number> <number of lines>");
         return;
     }
     const struct pop3_message *m = pop3_message_take(p, number);

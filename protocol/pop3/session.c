@@ -55,7 +55,7 @@ void pop3_count_bad(struct pop3 *p)
         return;
     log_event(LOG_INFO, "too many bad commands", LOG_S("session", p->session.peer.id),
               LOG_S("client", p->session.peer.address));
-    close_with(p, "", "Too many bad commands, closing");
+    close_with(p, "", "Too many bad commands, closing connection");
 }
 
 void pop3_resume(struct pop3 *p, enum pop3_state to)
