@@ -19,10 +19,10 @@ static const char *own_check(const struct acme_key *k, const char *name, X509 *x
     c->from_ms = time_of(X509_get0_notBefore(x));
     c->ends_ms = time_of(X509_get0_notAfter(x));
     if (EVP_PKEY_eq(X509_get0_pubkey(x), k->pkey) != 1)
-        return "it is for another key";
+        return "it does not match the private key";
     if (X509_check_host(x, name, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) != 1)
-        return "it is for another name";
-    return c->ends_ms > c->from_ms ? NULL : "it has no time in which it is valid";
+        return "it does not match the host name";
+    return c->ends_ms > c->from_ms ? NULL : "its validity period is empty";
 }
 
 int acme_chain_read(const struct acme_key *k, const char *name, struct slice pem, struct acme_certificate *c,
@@ -41,14 +41,14 @@ int acme_chain_read(const struct acme_key *k, const char *name, struct slice pem
         n++;
     }
     if (n == 0)
-        wrong = "it is no PEM text";
+        wrong = "it is not in PEM format";
     ERR_clear_error(); /* the end of the text is an error to the reader */
     long length = BIO_get_mem_data(text, &written);
     if (!wrong)
         buf_append(out, written, (size_t)length);
     BIO_free(in);
     BIO_free(text);
-    return wrong ? err_set(e, ERR_PROTOCOL, "the certificate that came cannot be used: %s", wrong) : 0;
+    return wrong ? err_set(e, ERR_PROTOCOL, "the issued certificate cannot be used: %s", wrong) : 0;
 }
 
 int acme_certificate_check(const struct acme_certificate *c, int64_t now_ms, struct err_detail *e)
@@ -60,6 +60,6 @@ int acme_certificate_check(const struct acme_certificate *c, int64_t now_ms, str
     if (!over && c->from_ms <= now_ms + CLOCKS_MS)
         return 0;
     strftime(day, sizeof day, "%Y-%m-%d", gmtime_r(&at, &tm));
-    return err_set(e, ERR_PROTOCOL, "the certificate that came %s %s: is the clock right here, and the authority's?",
-                   over ? "was over on" : "is not good before", day);
+    return err_set(e, ERR_PROTOCOL, "the issued certificate %s %s: check the clocks of this node and of the CA",
+                   over ? "expired on" : "is not valid before", day);
 }

@@ -173,7 +173,7 @@ void setup_apple(struct buf *out, const char *address, const struct mail_access 
     key_put(out, "PayloadType", "Configuration");
     identity_put(out, "profile", address);
     key_put(out, "PayloadDisplayName", address);
-    key_put(out, "PayloadDescription", "Sets up this mail account. It asks for the password.");
+    key_put(out, "PayloadDescription", "Sets up this mail account. You will be prompted for your password.");
     buf_append_str(out, "</dict>\n</plist>\n");
 }
 
@@ -268,14 +268,15 @@ static void link_put(struct buf *out, const char *address)
 
 static void page_settings(struct buf *out, const char *address, const struct mail_access *a)
 {
-    static const char *const incoming[][2] = {{"imap", "Incoming mail, IMAP"}, {"pop3", "Or POP3"}};
+    static const char *const incoming[][2] = {{"imap", "Incoming mail, IMAP"}, {"pop3", "Incoming mail, POP3"}};
     struct server sends = server_find(a, "smtp");
     buf_append_str(out,
-                   "<h2>iPhone, iPad and Mac</h2>\n<p>Install this profile, and type your password when it asks.</p>\n"
+                   "<h2>iPhone, iPad and Mac</h2>\n<p>Install this profile and enter your password when prompted.</p>\n"
                    "<a class=\"button\" href=\"/mail.mobileconfig?emailaddress=");
     link_put(out, address);
-    buf_append_str(out, "\">Get the profile</a>\n<h2>Thunderbird, Outlook and others</h2>\n"
-                        "<p>Add an account with your address and password. If the program asks for more:</p>\n<table>\n"
+    buf_append_str(out, "\">Download profile</a>\n<h2>Thunderbird, Outlook and others</h2>\n"
+                        "<p>Add an account with your address and password. If your mail client asks for server "
+                        "settings, use these:</p>\n<table>\n"
                         "<tr><th scope=\"row\">User name</th><td>");
     text_put(out, slice_str(address));
     buf_append_str(out, "</td></tr>\n");
@@ -293,12 +294,12 @@ void setup_page(struct buf *out, const char *address, const struct mail_access *
 {
     buf_append_str(out, page_head);
     if (wrong)
-        buf_append_str(out, "<p role=\"alert\">That is no address of this server. Is it written right?</p>\n");
+        buf_append_str(out, "<p role=\"alert\">This server does not host that address. Check the spelling.</p>\n");
     buf_append_str(
-        out, "<form>\n<label for=\"address\">Your mail address</label>\n"
+        out, "<form>\n<label for=\"address\">Your email address</label>\n"
              "<input id=\"address\" name=\"emailaddress\" type=\"email\" autocomplete=\"email\" required value=\"");
     text_put(out, slice_str(address));
-    buf_append_str(out, "\">\n<button>Show how</button>\n</form>\n");
+    buf_append_str(out, "\">\n<button>Show settings</button>\n</form>\n");
     if (address[0] && a)
         page_settings(out, address, a);
     buf_append_str(out, "</body>\n</html>\n");
