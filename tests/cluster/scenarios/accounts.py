@@ -202,7 +202,7 @@ def quota(t, cluster):
         c.append("Sent", b"Subject: one too many\r\n\r\n")
         check(False, "more messages than the quota")
     except ImapNo as e:
-        check("[OVERQUOTA] More messages" in str(e), f"the refusal: {e}")
+        check("[OVERQUOTA] Message count quota exceeded" in str(e), f"the refusal: {e}")
     t.say(f"a full mailbox, and {leader.name} killed when its user was to be told")
 
 

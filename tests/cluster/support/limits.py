@@ -1,14 +1,14 @@
 """Limits of what is stored (docs/reference/limits.md), by IMAP: exactly so much is taken, and one more is refused with the figure.
 
-Sessions have the figures from protocol/backend.h and the state has its own: here they must agree."""
+Sessions have the figures from protocol/backend_mailbox.h and the state has its own: here they must agree."""
 from support.cluster import check
 from support.mail import Imap, ImapNo
 
 SETTINGS = ["limits.search_keys=150", "limits.set_ranges=1500"]
 USERS = 503
-NAME = "NO [CANNOT] Name is not allowed, or has more than 255 octets or 20 levels"
+NAME = "NO [CANNOT] Mailbox name is invalid, or has more than 255 bytes or 20 levels"
 MAILBOXES = "NO [LIMIT] More than {} mailboxes and subscriptions in an account"
-NOTES = "NO [METADATA TOOMANY] More than 100 annotations or 16384 octets of them here, or 1048576 octets in the account"
+NOTES = "NO [METADATA TOOMANY] More than 100 annotations or 16384 bytes of annotations per mailbox or server, or 1048576 bytes per account"
 
 
 def creates(top, n):
@@ -25,15 +25,15 @@ def rows(others):
     keywords = " ".join(f"k{i}" for i in range(64))
     return [
         (["SELECT INBOX", "SEARCH" + " ALL" * 150], "SEARCH" + " ALL" * 151, "BAD [LIMIT] More than 150 search keys (limits.search_keys)"),
-        (["SEARCH 1" + ",1" * 1499], "SEARCH 1" + ",1" * 1500, "BAD [LIMIT] More than 1500 ranges in a set (limits.set_ranges)"),
+        (["SEARCH 1" + ",1" * 1499], "SEARCH 1" + ",1" * 1500, "BAD [LIMIT] More than 1500 ranges in a sequence set (limits.set_ranges)"),
         (["CREATE " + "n" * 255], "CREATE " + "n" * 256, NAME),
         (["CREATE d" + "/d" * 19], "CREATE d" + "/d" * 20, NAME),
-        ([f"STORE 1 +FLAGS ({keywords})"], "STORE 1 +FLAGS (more)", "NO [LIMIT] More than 64 keywords in a mailbox, take one off all its messages first"),
+        ([f"STORE 1 +FLAGS ({keywords})"], "STORE 1 +FLAGS (more)", "NO [LIMIT] More than 64 keywords in a mailbox, remove a keyword from all messages first"),
         ([], "APPEND INBOX (more) {}", "NO [LIMIT] More than 64 keywords or 16777216 messages in a mailbox"),
-        ([note("d", "a", 8192)], note("d", "a", 8193), "NO [METADATA MAXSIZE 8192] More than 8192 octets in a value"),
+        ([note("d", "a", 8192)], note("d", "a", 8193), "NO [METADATA MAXSIZE 8192] More than 8192 bytes in a value"),
         ([note("d", "b", 8192 - 18)], note("d", "b", 8192 - 17), NOTES),
         ([note("d/d", i, 1) for i in range(100)], note("d/d", "more", 1), NOTES),
-        ([note("INBOX", "n" * 247, 1)], note("INBOX", "n" * 248, 1), "NO [CANNOT] An entry's name is not allowed, or has more than 255 octets"),
+        ([note("INBOX", "n" * 247, 1)], note("INBOX", "n" * 248, 1), "NO [CANNOT] Entry name is invalid, or has more than 255 bytes"),
         (creates("few", 999) + ["RENAME few many", "CREATE many/more"], "RENAME many most",
          "NO [LIMIT] More than 1000 mailboxes to rename, or 10000 in an account"),
         ([f"SETACL d {user} lr" for user in others[:500]], f"SETACL d {others[500]} lr",

@@ -308,10 +308,10 @@ static void chains(void **state)
     assert_int_equal(acme_certificate_check(&c, c.from_ms + 1000, &e), 0);
     assert_int_equal(acme_certificate_check(&c, c.from_ms - 3600 * 1000, &e), 0);
     assert_int_equal(acme_certificate_check(&c, c.from_ms - 3601 * 1000, &e), ERR_PROTOCOL);
-    assert_non_null(strstr(e.text, "not good before 20"));
+    assert_non_null(strstr(e.text, "not valid before 20"));
     assert_int_equal(acme_certificate_check(&c, c.ends_ms - 1, &e), 0);
     assert_int_equal(acme_certificate_check(&c, c.ends_ms, &e), ERR_PROTOCOL);
-    assert_non_null(strstr(e.text, "was over on 20"));
+    assert_non_null(strstr(e.text, "expired on 20"));
     buf_clear(&out);
     assert_int_equal(acme_chain_read(k, "imap.test", buf_slice(&all), &c, &out, &e), ERR_PROTOCOL);
     assert_int_equal(acme_chain_read(other, "mail.test", buf_slice(&all), &c, &out, &e), ERR_PROTOCOL);

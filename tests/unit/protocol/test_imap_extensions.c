@@ -49,20 +49,20 @@ static void test_quota(void **state)
     (void)state;
     static const struct row none[] = {
         {"a GETQUOTAROOT inbox\r\n", "* QUOTAROOT \"INBOX\"\r\na OK GETQUOTAROOT completed\r\n"},
-        {"b GETQUOTA \"\"\r\n", "b NO [NONEXISTENT] No such quota root\r\n"},
+        {"b GETQUOTA \"\"\r\n", "b NO [NONEXISTENT] Quota root doesn't exist\r\n"},
     };
     static const struct row limited[] = {
         /* 4.2 */
         {"a GETQUOTA \"\"\r\n", "* QUOTA \"\" (STORAGE 2 10)\r\na OK GETQUOTA completed\r\n"},
-        {"b GETQUOTA other\r\n", "b NO [NONEXISTENT] No such quota root\r\n"},
+        {"b GETQUOTA other\r\n", "b NO [NONEXISTENT] Quota root doesn't exist\r\n"},
         /* 4.3 */
         {"c GETQUOTAROOT INBOX\r\n",
          "* QUOTAROOT \"INBOX\" \"\"\r\n* QUOTA \"\" (STORAGE 2 10)\r\nc OK GETQUOTAROOT completed\r\n"},
         {"d GETQUOTAROOT Nope\r\n",
          "* QUOTAROOT \"Nope\" \"\"\r\n* QUOTA \"\" (STORAGE 2 10)\r\nd OK GETQUOTAROOT completed\r\n"},
         /* 4.1 */
-        {"e SETQUOTA \"\" (STORAGE 512 MESSAGE 7)\r\n", "e NO [NOPERM] Limits are the operator's to set\r\n"},
-        {"f SETQUOTA \"\" ()\r\n", "f NO [NOPERM] Limits are the operator's to set\r\n"},
+        {"e SETQUOTA \"\" (STORAGE 512 MESSAGE 7)\r\n", "e NO [NOPERM] Only the administrator can set quotas\r\n"},
+        {"f SETQUOTA \"\" ()\r\n", "f NO [NOPERM] Only the administrator can set quotas\r\n"},
         {"g SETQUOTA \"\" (STORAGE)\r\n", "g BAD Missing space or argument\r\n"},
         /* 5.1: how much an EXPUNGE gives back */
         {"h STATUS INBOX (DELETED DELETED-STORAGE)\r\n",
@@ -72,8 +72,7 @@ static void test_quota(void **state)
         /* 5.2 */
         {"a GETQUOTA \"\"\r\n", "* QUOTA \"\" (MESSAGE 1 2)\r\na OK GETQUOTA completed\r\n"},
         {"b APPEND INBOX {1+}\r\nx\r\n", "b OK [APPENDUID 1002 2] APPEND completed\r\n"},
-        {"c APPEND INBOX {1+}\r\nx\r\n",
-         "c NO [OVERQUOTA] More messages than the quota allows, however short they are\r\n"},
+        {"c APPEND INBOX {1+}\r\nx\r\n", "c NO [OVERQUOTA] Message count quota exceeded\r\n"},
     };
     static const struct row both[] = {
         {"a GETQUOTA \"\"\r\n", "* QUOTA \"\" (STORAGE 2 10 MESSAGE 2 3)\r\na OK GETQUOTA completed\r\n"},
@@ -90,7 +89,7 @@ static void test_quota(void **state)
     TABLE(both);
 }
 
-static const char over_quota[] = "a NO [OVERQUOTA] Quota would be exceeded\r\n", invited[] = "+ OK\r\n";
+static const char over_quota[] = "a NO [OVERQUOTA] Quota exceeded\r\n", invited[] = "+ OK\r\n";
 
 static void test_quota_before_literal(void **state)
 {
@@ -98,8 +97,7 @@ static void test_quota_before_literal(void **state)
     static const struct row rows[] = {
         {"a APPEND INBOX {6}\r\n", invited},
         {"a APPEND INBOX {7}\r\n", over_quota},
-        {"a APPEND INBOX {1+}\r\nx {1}\r\n",
-         "a NO [OVERQUOTA] More messages than the quota allows, however short they are\r\n"},
+        {"a APPEND INBOX {1+}\r\nx {1}\r\n", "a NO [OVERQUOTA] Message count quota exceeded\r\n"},
         {"a APPEND INBOX CATENATE (URL /INBOX/;UID=2 TEXT {2}\r\n", invited},
         {"a APPEND INBOX CATENATE (URL /INBOX/;UID=2 TEXT {3}\r\n", over_quota},
         {"a REPLACE 1 INBOX {10}\r\n", invited},
@@ -161,7 +159,7 @@ static void test_acl(void **state)
     static const struct row own[] = {
         /* 3.5, 2.1.1: "c" and "d" are for clients of RFC 2086 */
         {"a MYRIGHTS INBOX\r\n", "* MYRIGHTS \"INBOX\" lrswipkxteacd\r\na OK MYRIGHTS completed\r\n"},
-        {"b MYRIGHTS Nope\r\n", "b NO [NONEXISTENT] No such mailbox\r\n"},
+        {"b MYRIGHTS Nope\r\n", "b NO [NONEXISTENT] Mailbox doesn't exist\r\n"},
         /* 3.3 */
         {"c GETACL INBOX\r\n", "* ACL \"INBOX\" \"bob@example.org\" lrswipkxteacd\r\nc OK GETACL completed\r\n"},
         /* 3.1 */
@@ -174,9 +172,9 @@ static void test_acl(void **state)
         {"i SETACL INBOX ann@example.org lrq\r\n", "i BAD Unknown right\r\n"},
         {"j SETACL INBOX \"\" lr\r\n", "j BAD Empty identifier\r\n"},
         {"k SETACL INBOX anyone lr\r\n",
-         "k NO [CANNOT] Rights are for users of the same domain, by their addresses\r\n"},
-        {"l SETACL INBOX bob@example.org lr\r\n", "l NO [CANNOT] A mailbox's owner has all rights\r\n"},
-        {"m SETACL Nope ann@example.org lr\r\n", "m NO [NONEXISTENT] No such mailbox\r\n"},
+         "k NO [CANNOT] Identifier must be the address of a user in the same domain\r\n"},
+        {"l SETACL INBOX bob@example.org lr\r\n", "l NO [CANNOT] Cannot change the rights of the mailbox owner\r\n"},
+        {"m SETACL Nope ann@example.org lr\r\n", "m NO [NONEXISTENT] Mailbox doesn't exist\r\n"},
         /* 3.2 */
         {"n DELETEACL INBOX ann@example.org\r\n", "n OK DELETEACL completed\r\n"},
         {"o GETACL INBOX\r\n", "* ACL \"INBOX\" \"bob@example.org\" lrswipkxteacd\r\no OK GETACL completed\r\n"},
@@ -195,27 +193,27 @@ static void test_acl(void **state)
          "* STATUS \"Shared/ann@example.org/Box\" (MESSAGES 1)\r\n"
          "a OK LIST completed\r\n"},
         /* 6: nothing tells of a mailbox that is not shared */
-        {"b GETACL Shared/ann@example.org/INBOX\r\n", "b NO [NONEXISTENT] No such mailbox\r\n"},
-        {"c SELECT Shared/ann@example.org/INBOX\r\n", "c NO [NONEXISTENT] No such mailbox\r\n"},
-        {"d GETACL Shared/ann@example.org/Box\r\n", "d NO [NOPERM] Not permitted\r\n"},
-        {"e SETACL Shared/ann@example.org/Box bob@example.org +a\r\n", "e NO [NOPERM] Not permitted\r\n"},
-        {"f LISTRIGHTS Shared/ann@example.org/Box bob@example.org\r\n", "f NO [NOPERM] Not permitted\r\n"},
+        {"b GETACL Shared/ann@example.org/INBOX\r\n", "b NO [NONEXISTENT] Mailbox doesn't exist\r\n"},
+        {"c SELECT Shared/ann@example.org/INBOX\r\n", "c NO [NONEXISTENT] Mailbox doesn't exist\r\n"},
+        {"d GETACL Shared/ann@example.org/Box\r\n", "d NO [NOPERM] Permission denied\r\n"},
+        {"e SETACL Shared/ann@example.org/Box bob@example.org +a\r\n", "e NO [NOPERM] Permission denied\r\n"},
+        {"f LISTRIGHTS Shared/ann@example.org/Box bob@example.org\r\n", "f NO [NOPERM] Permission denied\r\n"},
         /* 5.2, and PERMANENTFLAGS of 5.1.1 */
         {"g SELECT Shared/ann@example.org/Box\r\n",
-         "* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft)\r\n* OK [PERMANENTFLAGS (\\Seen)] Kept\r\n"
+         "* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft)\r\n* OK [PERMANENTFLAGS (\\Seen)] Flags permitted\r\n"
          "* 1 EXISTS\r\n* 0 RECENT\r\n* OK [UNSEEN 1] First unseen\r\n* OK [UIDVALIDITY 1005] UIDs valid\r\n"
          "* OK [UIDNEXT 2] Next UID\r\n* OK [HIGHESTMODSEQ 11] Highest\r\n* OK [MAILBOXID (M5)] Ok\r\n"
          "g OK [READ-ONLY] SELECT completed\r\n"},
         /* 4 */
-        {"h EXPUNGE\r\n", "h NO [NOPERM] Not permitted\r\n"},
-        {"i COPY 1 Shared/ann@example.org/Box\r\n", "i NO [NOPERM] Not permitted\r\n"},
+        {"h EXPUNGE\r\n", "h NO [NOPERM] Permission denied\r\n"},
+        {"i COPY 1 Shared/ann@example.org/Box\r\n", "i NO [NOPERM] Permission denied\r\n"},
         {"j COPY 1 INBOX\r\n", "j OK [COPYUID 1002 1 1] COPY completed\r\n"},
-        {"k APPEND Shared/ann@example.org/Box {1+}\r\nx\r\n", "k NO [NOPERM] Not permitted\r\n"},
+        {"k APPEND Shared/ann@example.org/Box {1+}\r\nx\r\n", "k NO [NOPERM] Permission denied\r\n"},
         {"l CLOSE\r\n", "l OK CLOSE completed\r\n"},
         /* One's own rights need none to give them up. */
-        {"m DELETEACL Shared/ann@example.org/Box ann@example.org\r\n", "m NO [NOPERM] Not permitted\r\n"},
+        {"m DELETEACL Shared/ann@example.org/Box ann@example.org\r\n", "m NO [NOPERM] Permission denied\r\n"},
         {"n DELETEACL Shared/ann@example.org/Box bob@example.org\r\n", "n OK DELETEACL completed\r\n"},
-        {"o DELETEACL Shared/ann@example.org/Box bob@example.org\r\n", "o NO [NONEXISTENT] No such mailbox\r\n"},
+        {"o DELETEACL Shared/ann@example.org/Box bob@example.org\r\n", "o NO [NONEXISTENT] Mailbox doesn't exist\r\n"},
     };
     uint64_t box = ann_box("Box");
     TABLE(own);
@@ -234,10 +232,13 @@ static void test_metadata(void **state)
          "a OK SETMETADATA completed\r\n"},
         {"b SETMETADATA INBOX (/private/vendor/x/a ~{3+}\r\na b /private/vendor/x/a/b \"deep\")\r\n",
          "b OK SETMETADATA completed\r\n"},
-        {"c SETMETADATA Nope (/private/comment NIL)\r\n", "c NO [NONEXISTENT] No such mailbox\r\n"},
-        {"d SETMETADATA INBOX (/comment \"x\")\r\n", "d BAD Entries are paths below /shared or /private\r\n"},
-        {"e SETMETADATA INBOX (\"/private/a%b\" \"x\")\r\n", "e BAD Entries are paths below /shared or /private\r\n"},
-        {"f SETMETADATA INBOX (/private//a \"x\")\r\n", "f BAD Entries are paths below /shared or /private\r\n"},
+        {"c SETMETADATA Nope (/private/comment NIL)\r\n", "c NO [NONEXISTENT] Mailbox doesn't exist\r\n"},
+        {"d SETMETADATA INBOX (/comment \"x\")\r\n",
+         "d BAD Entry name must be a valid path under /shared or /private\r\n"},
+        {"e SETMETADATA INBOX (\"/private/a%b\" \"x\")\r\n",
+         "e BAD Entry name must be a valid path under /shared or /private\r\n"},
+        {"f SETMETADATA INBOX (/private//a \"x\")\r\n",
+         "f BAD Entry name must be a valid path under /shared or /private\r\n"},
         /* 4.2 */
         {"g GETMETADATA INBOX /private/comment\r\n",
          "* METADATA \"INBOX\" (/private/comment \"mine\")\r\ng OK GETMETADATA completed\r\n"},
@@ -279,9 +280,9 @@ static void test_acl_changes(void **state)
     fake_backend_rights(fb, box, bob, RIGHT_LOOKUP | RIGHT_READ | RIGHT_DELETE);
     imap_client_talk(&c, "a NOOP\r\n",
                      "* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft)\r\n"
-                     "* OK [PERMANENTFLAGS (\\Deleted)] Kept\r\na OK NOOP completed\r\n");
+                     "* OK [PERMANENTFLAGS (\\Deleted)] Flags permitted\r\na OK NOOP completed\r\n");
     fake_backend_rights(fb, box, bob, RIGHT_LOOKUP);
-    imap_client_talk(&c, "b NOOP\r\n", "* BYE Selected mailbox is gone\r\n");
+    imap_client_talk(&c, "b NOOP\r\n", "* BYE Selected mailbox was deleted or is no longer accessible\r\n");
     imap_client_close(&c);
 }
 
@@ -290,7 +291,7 @@ static void test_replace(void **state)
 {
     (void)state;
     static const struct row rows[] = {
-        {"a REPLACE 1 Drafts {3+}\r\nabc\r\n", "a BAD Select a mailbox first\r\n"},
+        {"a REPLACE 1 Drafts {3+}\r\nabc\r\n", "a BAD No mailbox selected\r\n"},
         {"b CREATE Drafts\r\n", "b OK [MAILBOXID (M4)] CREATE completed\r\n"},
     };
     static const struct row selected[] = {
@@ -303,14 +304,14 @@ static void test_replace(void **state)
         {"c UID REPLACE 2 {6+}\r\nDrafts \" 1-Jan-2024 12:00:00 +0000\" {4+}\r\nsent\r\n",
          "* OK [APPENDUID 1004 1] Replaced\r\n* 1 EXPUNGE\r\nc OK REPLACE completed\r\n"},
         /* 3.3: nothing, when not all */
-        {"d UID REPLACE 2 INBOX {1+}\r\nx\r\n", "d NO [EXPUNGEISSUED] The message to be replaced is gone\r\n"},
-        {"e REPLACE 3 INBOX {1+}\r\nx\r\n", "e BAD No such message\r\n"},
-        {"f REPLACE 1 Nope {1+}\r\nx\r\n", "f NO [TRYCREATE] No such mailbox\r\n"},
+        {"d UID REPLACE 2 INBOX {1+}\r\nx\r\n", "d NO [EXPUNGEISSUED] Message to replace has been expunged\r\n"},
+        {"e REPLACE 3 INBOX {1+}\r\nx\r\n", "e BAD Invalid message sequence number\r\n"},
+        {"f REPLACE 1 Nope {1+}\r\nx\r\n", "f NO [TRYCREATE] Mailbox doesn't exist\r\n"},
         {"g REPLACE 1 INBOX {0+}\r\n\r\n", "g NO Message is empty\r\n"},
         {"h REPLACE 1:2 INBOX {1+}\r\nx\r\n", "h BAD Missing space or argument\r\n"},
-        {"i REPLACE 0 INBOX {1+}\r\nx\r\n", "i BAD 0 is no message number\r\n"},
+        {"i REPLACE 0 INBOX {1+}\r\nx\r\n", "i BAD Invalid message number 0\r\n"},
         /* 4.7: one for one */
-        {"j REPLACE 1 INBOX {1+}\r\nx {1+}\r\ny\r\n", "j BAD Unexpected text at the end\r\n"},
+        {"j REPLACE 1 INBOX {1+}\r\nx {1+}\r\ny\r\n", "j BAD Unexpected text at end of command\r\n"},
         {"k UID SEARCH ALL\r\n", "* SEARCH 3 4\r\nk OK SEARCH completed\r\n"},
         {"l REPLACE * INBOX {1+}\r\nx\r\n",
          "* OK [APPENDUID 1002 5] Replaced\r\n* 2 EXPUNGE\r\n* 2 EXISTS\r\nl OK REPLACE completed\r\n"},
@@ -334,7 +335,7 @@ static void test_replace(void **state)
     imap_client_talk(&c, resync[0].say, resync[0].expect);
     imap_client_send(&c, slice_str("s EXAMINE INBOX\r\n"));
     imap_client_forget(&c);
-    imap_client_talk(&c, "n REPLACE 1 INBOX {1+}\r\nx\r\n", "n NO [NOPERM] Mailbox is open read-only\r\n");
+    imap_client_talk(&c, "n REPLACE 1 INBOX {1+}\r\nx\r\n", "n NO [NOPERM] Mailbox is read-only\r\n");
     imap_client_close(&c);
 }
 
@@ -364,18 +365,18 @@ static const struct row catenate_rows[] = {
      "f OK FETCH completed\r\n"},
     /* 4.1: at once when the client waits, and the first one */
     {"g APPEND INBOX CATENATE (URL /INBOX/;UID=9 URL /INBOX/;UID=8 TEXT {3}\r\n",
-     "g NO [BADURL /INBOX/;UID=9] No such message or part\r\n"},
+     "g NO [BADURL /INBOX/;UID=9] Message or part not found\r\n"},
     {"h APPEND INBOX CATENATE (TEXT {3+}\r\nabc URL \"/a ]b/;UID=1\" TEXT {3+}\r\nabc)\r\n",
-     "h NO [BADURL /a%20%5Db/;UID=1] No such message or part\r\n"},
+     "h NO [BADURL /a%20%5Db/;UID=1] Message or part not found\r\n"},
     {"i APPEND INBOX CATENATE (URL /INBOX;UIDVALIDITY=1/;UID=1)\r\n",
-     "i NO [BADURL /INBOX;UIDVALIDITY=1/;UID=1] No such message or part\r\n"},
+     "i NO [BADURL /INBOX;UIDVALIDITY=1/;UID=1] Message or part not found\r\n"},
     {"j APPEND INBOX CATENATE (URL /INBOX/;UID=1/;SECTION=3)\r\n",
-     "j NO [BADURL /INBOX/;UID=1/;SECTION=3] No such message or part\r\n"},
+     "j NO [BADURL /INBOX/;UID=1/;SECTION=3] Message or part not found\r\n"},
     {"k APPEND INBOX CATENATE (URL imap://bob@example.org/INBOX/;UID=1)\r\n",
-     "k NO [BADURL imap://bob@example.org/INBOX/;UID=1] No such message or part\r\n"},
+     "k NO [BADURL imap://bob@example.org/INBOX/;UID=1] Message or part not found\r\n"},
     {"l APPEND INBOX CATENATE (URL /INBOX/;UID=1/;URLAUTH=anonymous)\r\n",
-     "l NO [BADURL /INBOX/;UID=1/;URLAUTH=anonymous] No such message or part\r\n"},
-    {"m APPEND Nope CATENATE (URL /INBOX/;UID=1)\r\n", "m NO [TRYCREATE] No such mailbox\r\n"},
+     "l NO [BADURL /INBOX/;UID=1/;URLAUTH=anonymous] Message or part not found\r\n"},
+    {"m APPEND Nope CATENATE (URL /INBOX/;UID=1)\r\n", "m NO [TRYCREATE] Mailbox doesn't exist\r\n"},
     /* 5 */
     {"n APPEND INBOX CATENATE ()\r\n", "n BAD Expected TEXT or URL\r\n"},
     {"o APPEND INBOX CATENATE (TEXT \"a\")\r\n", "o BAD Syntax error\r\n"},
@@ -418,13 +419,13 @@ static void test_catenate_limits(void **state)
     limits.message_max = sizeof parts_mail + 10;
     fake_backend_message(fb, inbox, slice_str(parts_mail), 0, 0);
     imap_client_open_limits(&c, fb, true, &limits);
-    imap_client_talk(&c, "a APPEND INBOX CATENATE (URL /INBOX/;UID=1 TEXT {3}\r\n", "a BAD Log in first\r\n");
+    imap_client_talk(&c, "a APPEND INBOX CATENATE (URL /INBOX/;UID=1 TEXT {3}\r\n", "a BAD Not authenticated\r\n");
     imap_client_send(&c, slice_str("b LOGIN bob@example.org secret\r\n"));
     imap_client_forget(&c);
     imap_client_talk(&c, "c APPEND INBOX CATENATE (URL /INBOX/;UID=1 URL /INBOX/;UID=1)\r\n",
-                     "c NO [TOOBIG] More than 132 octets of messages in a command (limits.message_size_mb)\r\n");
+                     "c NO [TOOBIG] More than 132 bytes of messages in a command (limits.message_size_mb)\r\n");
     imap_client_talk(&c, "d APPEND INBOX CATENATE (URL /INBOX/;UID=1 TEXT {20}\r\n",
-                     "d NO [TOOBIG] More than 132 octets of messages in a command (limits.message_size_mb)\r\n");
+                     "d NO [TOOBIG] More than 132 bytes of messages in a command (limits.message_size_mb)\r\n");
     fb->held[FAKE_BODY] = true;
     imap_client_send(&c, slice_str("e APPEND INBOX CATENATE (URL /INBOX/;UID=1 TEXT {2}\r\n"));
     imap_client_expect(&c, "");
@@ -443,9 +444,8 @@ static void test_catenate_literals(void **state)
         for (unsigned i = 0; i < n; i++)
             imap_client_send(&c, slice_str("URL {13+}\r\n/INBOX/;UID=1 "));
         imap_client_talk(&c, "TEXT {1+}\r\nx)\r\n",
-                         n == 64
-                             ? "a OK [APPENDUID 1002 2] APPEND completed\r\n"
-                             : "a BAD [LIMIT] More than 64 literals beside messages, send URLs as quoted strings\r\n");
+                         n == 64 ? "a OK [APPENDUID 1002 2] APPEND completed\r\n"
+                                 : "a BAD [LIMIT] More than 64 non-message literals, send URLs as quoted strings\r\n");
     }
     imap_client_close(&c);
 }
@@ -454,7 +454,7 @@ static void test_catenate_literals(void **state)
 static void test_uidonly(void **state)
 {
     (void)state;
-    static const char required[] = "x BAD [UIDREQUIRED] Sequence numbers are off, say UID\r\n";
+    static const char required[] = "x BAD [UIDREQUIRED] Sequence numbers are not allowed with UIDONLY, use UIDs\r\n";
     static const char *const refused[] = {
         "x FETCH 1 FLAGS\r\n",
         "x STORE 1 FLAGS ()\r\n",
@@ -482,7 +482,8 @@ static void test_uidonly(void **state)
          "* 1 UIDFETCH (RFC822.SIZE 1)\r\n* 3 UIDFETCH (RFC822.SIZE 1)\r\n* 4 UIDFETCH (RFC822.SIZE 1)\r\n"
          "h OK FETCH completed\r\n"},
         {"i ENABLE QRESYNC\r\n", "* ENABLED QRESYNC\r\n* OK [HIGHESTMODSEQ 8] Highest\r\ni OK ENABLE completed\r\n"},
-        {"j SELECT INBOX (QRESYNC (1002 1 1:4 (1 1)))\r\n", "j BAD [UIDREQUIRED] Sequence numbers are off\r\n"},
+        {"j SELECT INBOX (QRESYNC (1002 1 1:4 (1 1)))\r\n",
+         "j BAD [UIDREQUIRED] Sequence numbers are not allowed with UIDONLY\r\n"},
     };
     struct imap_client c, other;
     for (unsigned i = 0; i < 4; i++)
@@ -527,7 +528,7 @@ static void test_utf8(void **state)
          "* 1 FETCH (BODY[] {16}\r\nSubject: \xc3\xbc\r\n\r\nx)\r\n* 2 FETCH (BODY[] {2}\r\naS)\r\n"
          "a OK FETCH completed\r\n"},
         {"b SEARCH SUBJECT \"\xc3\xbc\"\r\n", "* SEARCH 1\r\nb OK SEARCH completed\r\n"},
-        {"c SEARCH CHARSET UTF-8 ALL\r\n", "c BAD All is UTF-8 since ENABLE UTF8=ACCEPT\r\n"},
+        {"c SEARCH CHARSET UTF-8 ALL\r\n", "c BAD CHARSET is not allowed after ENABLE UTF8=ACCEPT\r\n"},
         {"d SORT (DATE) UTF-8 ALL\r\n", "* SORT 1 2\r\nd OK SORT completed\r\n"},
     };
     TABLE(rows);
@@ -561,7 +562,7 @@ static void test_inprogress(void **state)
     fb->now_ms += 10000;
     fb->held[FAKE_BODY] = false;
     imap_client_pump(&c);
-    imap_client_expect(&c, "* OK [INPROGRESS (\"b\" 16 20)] Still searching\r\n"
+    imap_client_expect(&c, "* OK [INPROGRESS (\"b\" 16 20)] Search in progress\r\n"
                            "* ESEARCH (TAG \"b\") COUNT 20\r\nb OK SEARCH completed\r\n");
     imap_client_close(&c);
 }
@@ -588,8 +589,8 @@ static void test_multisearch(void **state)
     imap_client_close(&c);
     static const struct row rows[] = {
         /* 2.2: a selected mailbox is needed where it is meant */
-        {"a ESEARCH ALL\r\n", "a BAD Select a mailbox first\r\n"},
-        {"b ESEARCH IN (personal selected) ALL\r\n", "b BAD Select a mailbox first\r\n"},
+        {"a ESEARCH ALL\r\n", "a BAD No mailbox selected\r\n"},
+        {"b ESEARCH IN (personal selected) ALL\r\n", "b BAD No mailbox selected\r\n"},
         {"c ESEARCH IN (mailboxes (Work/a Nope) inboxes) SUBJECT odd\r\n",
          "* ESEARCH (TAG \"c\" MAILBOX \"INBOX\" UIDVALIDITY 1002) UID ALL 1\r\n"
          "* ESEARCH (TAG \"c\" MAILBOX \"Work/a\" UIDVALIDITY 1004) UID ALL 2\r\nc OK ESEARCH completed\r\n"},
@@ -604,9 +605,9 @@ static void test_multisearch(void **state)
          "* ESEARCH (TAG \"f\" MAILBOX \"Work/a\" UIDVALIDITY 1004) UID ALL 2\r\nf OK ESEARCH completed\r\n"},
         /* 2.1: no response where nothing is found */
         {"g ESEARCH IN (personal) RETURN (COUNT) SUBJECT none\r\n", "g OK ESEARCH completed\r\n"},
-        {"h ESEARCH IN (personal) RETURN (SAVE) ALL\r\n", "h BAD SAVE is for the selected mailbox alone\r\n"},
-        {"i ESEARCH IN (selected-delayed) ALL\r\n", "i BAD Unknown kind of mailboxes\r\n"},
-        {"j ESEARCH IN () ALL\r\n", "j BAD Unknown kind of mailboxes\r\n"},
+        {"h ESEARCH IN (personal) RETURN (SAVE) ALL\r\n", "h BAD SAVE is allowed only for the selected mailbox\r\n"},
+        {"i ESEARCH IN (selected-delayed) ALL\r\n", "i BAD Unknown mailbox filter\r\n"},
+        {"j ESEARCH IN () ALL\r\n", "j BAD Unknown mailbox filter\r\n"},
         {"k ESEARCH IN (personal) CHARSET koi8-r SUBJECT x\r\n",
          "k NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset\r\n"},
     };
@@ -644,7 +645,7 @@ static void test_within(void **state)
         {"b SEARCH OLDER 3600\r\n", "* SEARCH 1 2\r\nb OK SEARCH completed\r\n"},
         {"c SEARCH OLDER 4294967295\r\n", "* SEARCH\r\nc OK SEARCH completed\r\n"},
         {"d SEARCH NOT YOUNGER 60\r\n", "* SEARCH 1 2\r\nd OK SEARCH completed\r\n"},
-        {"e SEARCH YOUNGER 0\r\n", "e BAD At least one second\r\n"},
+        {"e SEARCH YOUNGER 0\r\n", "e BAD Interval must be at least 1 second\r\n"},
         {"f SEARCH OLDER\r\n", "f BAD Missing space or argument\r\n"},
     };
     struct imap_client d;
@@ -761,19 +762,19 @@ static void test_compress(void **state)
     (void)state;
     struct imap_client c;
     imap_client_open(&c, fb, true);
-    imap_client_talk(&c, "a COMPRESS DEFLATE\r\n", "a BAD Log in first\r\n");
+    imap_client_talk(&c, "a COMPRESS DEFLATE\r\n", "a BAD Not authenticated\r\n");
     imap_client_close(&c);
     imap_client_login(&c, fb, "bob@example.org", "secret");
-    imap_client_talk(&c, "a COMPRESS LZ4\r\n", "a BAD Unknown compression\r\n");
+    imap_client_talk(&c, "a COMPRESS LZ4\r\n", "a BAD Unknown compression mechanism\r\n");
     imap_client_send(&c, slice_str("b CAPABILITY\r\n"));
     assert_true(imap_client_saw(&c, " COMPRESS=DEFLATE "));
     imap_client_forget(&c);
-    imap_client_talk(&c, "c COMPRESS deflate\r\nd NOOP\r\n", "c OK Compression begins now\r\n");
+    imap_client_talk(&c, "c COMPRESS deflate\r\nd NOOP\r\n", "c OK Begin compression\r\n");
     assert_true(c.s->compress);
     c.s->compress = false;
     imap_client_pump(&c);
     imap_client_expect(&c, "d OK NOOP completed\r\n");
-    imap_client_talk(&c, "e COMPRESS DEFLATE\r\n", "e NO [COMPRESSIONACTIVE] Compression is on already\r\n");
+    imap_client_talk(&c, "e COMPRESS DEFLATE\r\n", "e NO [COMPRESSIONACTIVE] Compression is already active\r\n");
     assert_false(c.s->compress);
     imap_client_send(&c, slice_str("f CAPABILITY\r\n"));
     assert_false(imap_client_saw(&c, "COMPRESS"));
@@ -804,19 +805,19 @@ static void test_unauthenticate(void **state)
     imap_client_send(&c, slice_str("a ENABLE QRESYNC IMAP4rev2\r\nb SELECT INBOX\r\nc SEARCH RETURN (SAVE) ALL\r\n"));
     imap_client_forget(&c);
     imap_client_send(&c, slice_str("d UNAUTHENTICATE\r\ne FETCH 1 FLAGS\r\nf LOGIN ann@example.org secret\r\n"));
-    assert_true(imap_client_saw(&c, "d OK Logged out, who is next?\r\ne BAD Log in first\r\nf OK [CAPABILITY "));
+    assert_true(imap_client_saw(&c, "d OK UNAUTHENTICATE completed\r\ne BAD Not authenticated\r\nf OK [CAPABILITY "));
     assert_int_equal(fb->watches, 0);
     assert_string_equal(c.s->user, "ann@example.org");
     assert_int_not_equal(c.s->client.account, account);
     imap_client_forget(&c);
-    imap_client_talk(&c, "g SELECT INBOX (QRESYNC (1 1))\r\n", "g BAD ENABLE QRESYNC first\r\n");
+    imap_client_talk(&c, "g SELECT INBOX (QRESYNC (1 1))\r\n", "g BAD QRESYNC is not enabled\r\n");
     imap_client_send(&c, slice_str("h SELECT INBOX\r\n"));
     assert_true(imap_client_saw(&c, "* 0 EXISTS\r\n* 0 RECENT\r\n"));
     imap_client_forget(&c);
     imap_client_talk(&c, "i SEARCH $\r\n", "* SEARCH\r\ni OK SEARCH completed\r\n");
-    imap_client_talk(&c, "j UNAUTHENTICATE\r\n", "j OK Logged out, who is next?\r\n");
+    imap_client_talk(&c, "j UNAUTHENTICATE\r\n", "j OK UNAUTHENTICATE completed\r\n");
     assert_string_equal(c.s->user, "");
-    imap_client_talk(&c, "k UNAUTHENTICATE\r\n", "k BAD Log in first\r\n");
+    imap_client_talk(&c, "k UNAUTHENTICATE\r\n", "k BAD Not authenticated\r\n");
     imap_client_close(&c);
 }
 

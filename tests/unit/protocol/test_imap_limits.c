@@ -85,25 +85,25 @@ static void test_defaults(void **state)
         {"a SEARCH", " UNSEEN", "", 2000, OVER "2000 search keys (limits.search_keys)"},
         {"a SORT (SIZE) UTF-8", " ALL", "", 2000, OVER "2000 search keys (limits.search_keys)"},
         {"a SEARCH", " OR TO x#", " ALL", 1998, OVER "2000 search keys (limits.search_keys)"},
-        {"a FETCH 1", ",1", " FLAGS", 19999, OVER "20000 ranges in a set (limits.set_ranges)"},
-        {"a SEARCH TEXT ", "x", "", 65536 - 16, OVER "65536 octets in a command line (limits.command_line_kb)"},
-        {"", "a", " NOOP", 64, OVER "64 octets in a tag"},
+        {"a FETCH 1", ",1", " FLAGS", 19999, OVER "20000 ranges in a sequence set (limits.set_ranges)"},
+        {"a SEARCH TEXT ", "x", "", 65536 - 16, OVER "65536 bytes in a command line (limits.command_line_kb)"},
+        {"", "a", " NOOP", 64, OVER "64 bytes in a tag"},
         {"a SEARCH", " NOT", " ALL", 499, OVER "500 levels of search keys"},
         {"a FETCH 1 (FLAGS", " BODY.PEEK[]<#.1>", ")", 99, OVER "100 FETCH items"},
         {"a FETCH 1 BODY.PEEK[HEADER.FIELDS (a", " f#", ")]", 999, OVER "1000 header fields in a FETCH item"},
         {"a FETCH 1 BODY.PEEK[1", ".1", "]", 59, OVER "60 levels in a section"},
         {"a LIST \"\" (a", " p#", ")", 63, OVER "64 patterns"},
-        {"a LIST \"\" ", "p", "", 2000, OVER "2000 octets in a pattern"},
+        {"a LIST \"\" ", "p", "", 2000, OVER "2000 bytes in a pattern"},
         {"a ESEARCH IN (mailboxes (INBOX", " m#", ")) ALL", 99, OVER "100 mailboxes named in a search"},
         {"a GETMETADATA INBOX (/shared/a", " /shared/e#", ")", 99, OVER "100 entries in a command"},
         {"a ID (\"a\" NIL", " \"f#\" NIL", ")", 29, OVER "30 ID fields"},
-        {"a STORE 1 -FLAGS ", "k", "", 100, OVER "100 octets in a keyword"},
+        {"a STORE 1 -FLAGS ", "k", "", 100, OVER "100 bytes in a keyword"},
         {"a STORE 1 -FLAGS", " k#", "", 64, OVER "64 keywords"},
         {"a APPEND INBOX", " {1+}\r\nx", "", 64, OVER "64 messages in a command"},
         {"a APPEND INBOX CATENATE (TEXT {1+}\r\nx", " TEXT {1+}\r\nx", ")", 63,
-         "NO [LIMIT] More than 64 literals of messages in a command"},
+         "NO [LIMIT] More than 64 message literals in a command"},
         {"a APPEND INBOX CATENATE (TEXT {1+}\r\nx", " URL {13+}\r\n/INBOX/;UID=1", ")", 64,
-         OVER "64 literals beside messages, send URLs as quoted strings"},
+         OVER "64 non-message literals, send URLs as quoted strings"},
     };
     (void)state;
     rows_try(&session_limits_default, rows, sizeof rows / sizeof *rows);
@@ -113,12 +113,12 @@ static void test_lower(void **state)
 {
     static const struct row rows[] = {
         {"a SEARCH", " ALL", "", 100, OVER "100 search keys (limits.search_keys)"},
-        {"a SEARCH UID 1", ",1", "", 999, OVER "1000 ranges in a set (limits.set_ranges)"},
-        {"a SEARCH TEXT ", "x", "", 16384 - 16, OVER "16384 octets in a command line (limits.command_line_kb)"},
+        {"a SEARCH UID 1", ",1", "", 999, OVER "1000 ranges in a sequence set (limits.set_ranges)"},
+        {"a SEARCH TEXT ", "x", "", 16384 - 16, OVER "16384 bytes in a command line (limits.command_line_kb)"},
         {"a SEARCH", " TO {1+}\r\nx", "", 30,
-         "BAD [TOOBIG] More than 30 octets of literals in a command (limits.literal_kb)"},
+         "BAD [TOOBIG] More than 30 bytes of literals in a command (limits.literal_kb)"},
         {"a APPEND INBOX", " {1+}\r\nx", "", 10,
-         "NO [TOOBIG] More than 10 octets of messages in a command (limits.message_size_mb)"},
+         "NO [TOOBIG] More than 10 bytes of messages in a command (limits.message_size_mb)"},
     };
     struct session_limits limits = session_limits_default;
     (void)state;
@@ -135,8 +135,8 @@ static void test_higher(void **state)
 {
     static const struct row rows[] = {
         {"a SEARCH", " HEADER f# x", "", 10000, OVER "10000 search keys (limits.search_keys)"},
-        {"a UID FETCH 1", ",1#0", " FLAGS", 99999, OVER "100000 ranges in a set (limits.set_ranges)"},
-        {"a SEARCH TEXT ", "x", "", 128 * 1024, OVER "131072 octets of search texts"},
+        {"a UID FETCH 1", ",1#0", " FLAGS", 99999, OVER "100000 ranges in a sequence set (limits.set_ranges)"},
+        {"a SEARCH TEXT ", "x", "", 128 * 1024, OVER "131072 bytes of search strings"},
     };
     struct session_limits limits = session_limits_default;
     (void)state;
@@ -157,7 +157,7 @@ static void test_cancelupdate(void **state)
     open_inbox(&c, &limits);
     assert_string_equal(ask(&c, &keep, keep.most), "OK NOOP completed");
     assert_string_equal(ask(&c, &cancel, cancel.most + 1), cancel.refusal);
-    assert_string_equal(ask(&c, &cancel, cancel.most), "OK No further updates");
+    assert_string_equal(ask(&c, &cancel, cancel.most), "OK CANCELUPDATE completed");
     imap_client_close(&c);
 }
 
@@ -177,11 +177,11 @@ static void test_before_login(void **state)
     struct imap_client c;
     (void)state;
     imap_client_open(&c, fb, true);
-    imap_client_talk(&c, "a LOGIN {2049}\r\n", "a BAD [TOOBIG] More than 2048 octets of literals before the login\r\n");
+    imap_client_talk(&c, "a LOGIN {2049}\r\n", "a BAD [TOOBIG] More than 2048 bytes of literals before login\r\n");
     imap_client_talk(&c, "b LOGIN {2048}\r\n", "+ OK\r\n");
     assert_int_equal(c.s->ops->idle_timeout_ms(c.s), 180 * 1000);
     c.s->ops->timed_out(c.s);
-    imap_client_expect(&c, "* BYE Autologout, idle for too long: 180 seconds before the login\r\n");
+    imap_client_expect(&c, "* BYE Disconnected for inactivity: 180 seconds before login\r\n");
     imap_client_close(&c);
 }
 
@@ -195,7 +195,7 @@ static void test_idle(void **state)
     open_inbox(&c, &limits);
     assert_int_equal(c.s->ops->idle_timeout_ms(c.s), 7200 * 1000);
     c.s->ops->timed_out(c.s);
-    imap_client_expect(&c, "* BYE Autologout, idle for too long: 7200 seconds (limits.imap_idle_s)\r\n");
+    imap_client_expect(&c, "* BYE Disconnected for inactivity: 7200 seconds (limits.imap_idle_s)\r\n");
     imap_client_close(&c);
 
     /* A node that drains ends the silent sooner: no limit is the reason. */

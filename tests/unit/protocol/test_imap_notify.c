@@ -57,28 +57,28 @@ static void test_grammar(void **state)
         /* 8 */
         {CLIENT, "a NOTIFY\r\n", "a BAD Missing space or argument\r\n"},
         {CLIENT, "b NOTIFY SET\r\n", "b BAD Missing space or argument\r\n"},
-        {CLIENT, "c NOTIFY SET (everything (MessageNew MessageExpunge))\r\n", "c BAD Unknown kind of mailboxes\r\n"},
+        {CLIENT, "c NOTIFY SET (everything (MessageNew MessageExpunge))\r\n", "c BAD Unknown mailbox filter\r\n"},
         {CLIENT, "d NOTIFY SET (personal ())\r\n", "d BAD Expected an atom\r\n"},
         {CLIENT, "e notify set (Selected none) (inboxes NONE)\r\n", "e OK NOTIFY completed\r\n"},
         {CLIENT, "f NOTIFY NONE\r\n", "f OK NOTIFY completed\r\n"},
         {CLIENT, "g NOTIFY SET (mailboxes () (MailboxName))\r\n", "g BAD Expected a string or an atom\r\n"},
         /* 5: what goes together */
         {CLIENT, "h NOTIFY SET (personal (MessageNew))\r\n",
-         "h BAD MessageNew and MessageExpunge go together, and FlagChange with them\r\n"},
+         "h BAD MessageNew and MessageExpunge require each other, and FlagChange requires both\r\n"},
         {CLIENT, "i NOTIFY SET (personal (FlagChange))\r\n",
-         "i BAD MessageNew and MessageExpunge go together, and FlagChange with them\r\n"},
+         "i BAD MessageNew and MessageExpunge require each other, and FlagChange requires both\r\n"},
         /* 6.1: one of them, and messages alone */
         {CLIENT, "j NOTIFY SET (selected NONE) (selected-delayed NONE)\r\n",
-         "j BAD One group is for the selected mailbox\r\n"},
+         "j BAD Only one SELECTED or SELECTED-DELAYED filter is allowed\r\n"},
         {CLIENT, "k NOTIFY SET (selected (MailboxName))\r\n",
-         "k BAD Of the selected mailbox only messages are told\r\n"},
+         "k BAD Only message events are allowed for the selected mailbox\r\n"},
         {CLIENT, "l NOTIFY SET (personal (MessageNew (UID) MessageExpunge))\r\n",
-         "l BAD Only of the selected mailbox messages are fetched\r\n"},
+         "l BAD Fetch attributes are allowed only for the selected mailbox\r\n"},
         {CLIENT, "m NOTIFY SET (selected (MessageNew (UID NOPE) MessageExpunge))\r\n", "m BAD Unknown FETCH item\r\n"},
         /* 3.1: all that there is */
         {CLIENT, "n NOTIFY SET (personal (MailboxName AnnotationChange))\r\n",
          "n NO [BADEVENT (MessageNew MessageExpunge FlagChange MailboxName SubscriptionChange MailboxMetadataChange "
-         "ServerMetadataChange)] Others are not told\r\n"},
+         "ServerMetadataChange)] Unsupported NOTIFY event\r\n"},
     };
     TABLE(rows);
 }
@@ -115,7 +115,7 @@ static void test_messages(void **state)
         {OTHER, "x APPEND Lists {1+}\r\nx\r\n",
          "* STATUS \"Lists\" (MESSAGES 1 UIDNEXT 2 UIDVALIDITY 1006 UNSEEN 1 HIGHESTMODSEQ 18)\r\n"},
         /* the selected mailbox is the business of SELECTED alone */
-        {CLIENT, "d UNSELECT\r\n", "d BAD Select a mailbox first\r\n"},
+        {CLIENT, "d UNSELECT\r\n", "d BAD No mailbox selected\r\n"},
         {CLIENT, "e NOTIFY NONE\r\n", "e OK NOTIFY completed\r\n"},
         {OTHER, "x APPEND Lists {1+}\r\nx\r\n", ""},
     };
@@ -313,7 +313,7 @@ static void test_overflow(void **state)
         " aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
         "a)"
         " (MailboxName))\r\n",
-        "a NO [NOTIFICATIONOVERFLOW] More than 500 octets of what to notify of (limits.notify_kb)\r\n");
+        "a NO [NOTIFICATIONOVERFLOW] More than 500 bytes of NOTIFY arguments (limits.notify_kb)\r\n");
     imap_client_talk(&c, "b NOTIFY SET (personal (MailboxName MessageNew MessageExpunge))\r\n",
                      "b OK NOTIFY completed\r\n");
     /* One mailbox that changes all the time is one thing to tell. */
@@ -333,7 +333,7 @@ static void test_overflow(void **state)
         fake_backend_run(fb);
     }
     imap_client_pump(&c);
-    imap_client_expect(&c, "* OK [NOTIFICATIONOVERFLOW] More has changed than can be told, NOTIFY is off\r\n");
+    imap_client_expect(&c, "* OK [NOTIFICATIONOVERFLOW] Too many pending events, NOTIFY is disabled\r\n");
     fake_backend_message(fb, box, SLICE_LITERAL(MAIL), 0, 0);
     imap_client_pump(&c);
     imap_client_expect(&c, "");
@@ -353,7 +353,7 @@ static void test_many_names(void **state)
     fake_backend_many(fb, bob);
     imap_client_pump(&c);
     imap_client_pump(&d);
-    imap_client_expect(&c, "* OK [NOTIFICATIONOVERFLOW] More has changed than can be told, NOTIFY is off\r\n");
+    imap_client_expect(&c, "* OK [NOTIFICATIONOVERFLOW] Too many pending events, NOTIFY is disabled\r\n");
     imap_client_expect(&d, "");
     imap_client_close(&c);
     imap_client_close(&d);
@@ -408,7 +408,7 @@ static void test_gone(void **state)
     imap_client_close(&c);
     imap_client_login(&c, fb, "bob@example.org", "secret");
     imap_client_talk(&c, "a NOTIFY SET (personal (MessageNew MessageExpunge))\r\n", "a OK NOTIFY completed\r\n");
-    imap_client_talk(&c, "b UNAUTHENTICATE\r\n", "b OK Logged out, who is next?\r\n");
+    imap_client_talk(&c, "b UNAUTHENTICATE\r\n", "b OK UNAUTHENTICATE completed\r\n");
     assert_int_equal(fb->listeners, 0);
     imap_client_close(&c);
 }

@@ -60,7 +60,7 @@ static void test_select(void **state)
     (void)state;
     struct imap_client c;
     imap_client_login(&c, fb, "bob@example.org", "secret");
-    imap_client_talk(&c, "a SELECT INBOX (QRESYNC (1002 3))\r\n", "a BAD ENABLE QRESYNC first\r\n");
+    imap_client_talk(&c, "a SELECT INBOX (QRESYNC (1002 3))\r\n", "a BAD QRESYNC is not enabled\r\n");
     imap_client_close(&c);
     enabled(&c);
     fake_backend_expunge(fb, inbox, 2); /* 11, */
@@ -121,9 +121,9 @@ static void test_fetch(void **state)
     fake_backend_expunge(fb, inbox, 4);
     imap_client_talk(&c, "a UID FETCH 1:5 (FLAGS) (CHANGEDSINCE 10 VANISHED)\r\n",
                      "* VANISHED (EARLIER) 2\r\n* VANISHED 4\r\na OK FETCH completed\r\n");
-    imap_client_talk(&c, "a UID FETCH 1 (FLAGS) (VANISHED)\r\n", "a BAD VANISHED needs CHANGEDSINCE\r\n");
+    imap_client_talk(&c, "a UID FETCH 1 (FLAGS) (VANISHED)\r\n", "a BAD VANISHED requires CHANGEDSINCE\r\n");
     imap_client_talk(&c, "a FETCH 1 (FLAGS) (CHANGEDSINCE 1 VANISHED)\r\n",
-                     "a BAD VANISHED is for UID FETCH, after ENABLE QRESYNC\r\n");
+                     "a BAD VANISHED requires UID FETCH and ENABLE QRESYNC\r\n");
     imap_client_close(&c);
 }
 
@@ -143,10 +143,9 @@ static void test_vanished(void **state)
     /* what may not be told now is not skipped either */
     imap_client_talk(&c, "a FETCH 2 (UID MODSEQ)\r\n",
                      "* 2 FETCH (UID 6 MODSEQ (15))\r\n* 2 FETCH (UID 6 FLAGS (\\Seen) MODSEQ (15))\r\n"
-                     "* OK [HIGHESTMODSEQ 13] Expunges are still to be told\r\na OK FETCH completed\r\n");
-    imap_client_talk(
-        &c, "a UID SEARCH 1:2\r\n",
-        "* SEARCH 6\r\n* OK [HIGHESTMODSEQ 13] Expunges are still to be told\r\na OK SEARCH completed\r\n");
+                     "* OK [HIGHESTMODSEQ 13] Expunges are pending\r\na OK FETCH completed\r\n");
+    imap_client_talk(&c, "a UID SEARCH 1:2\r\n",
+                     "* SEARCH 6\r\n* OK [HIGHESTMODSEQ 13] Expunges are pending\r\na OK SEARCH completed\r\n");
     imap_client_talk(&c, "a UID SEARCH UID 1:6\r\n", "* SEARCH 6\r\n* VANISHED 5\r\na OK SEARCH completed\r\n");
     imap_client_send(&c, slice_str("a CREATE T\r\n"));
     imap_client_forget(&c);

@@ -64,13 +64,15 @@ static void test_before_login(void **state)
         {"a CAPABILITY\r\n",
          "* CAPABILITY IMAP4rev2 IMAP4rev1 LITERAL+ SASL-IR ID ENABLE IDLE STARTTLS LOGINDISABLED\r\n"
          "a OK CAPABILITY completed\r\n"},
-        {"b LOGIN bob@example.org secret\r\n", "b NO [PRIVACYREQUIRED] Use STARTTLS first\r\n"},
-        {"c AUTHENTICATE PLAIN\r\n", "c NO [PRIVACYREQUIRED] Use STARTTLS first\r\n"},
-        {"d SELECT INBOX\r\n", "d BAD Log in first\r\n"},
+        {"b LOGIN bob@example.org secret\r\n",
+         "b NO [PRIVACYREQUIRED] Plaintext authentication is disabled, use STARTTLS first\r\n"},
+        {"c AUTHENTICATE PLAIN\r\n",
+         "c NO [PRIVACYREQUIRED] Plaintext authentication is disabled, use STARTTLS first\r\n"},
+        {"d SELECT INBOX\r\n", "d BAD Not authenticated\r\n"},
         {"e FOO\r\n", "e BAD Unknown command\r\n"},
         {"f NOOP\r\n", "f OK NOOP completed\r\n"},
         {"\r\n", "* BAD Expected a tag\r\n"},
-        {"g NOOP x\r\n", "g BAD Unexpected text at the end\r\n"},
+        {"g NOOP x\r\n", "g BAD Unexpected text at end of command\r\n"},
         {"h ID (\"name\" NIL)\r\n",
          "* ID (\"name\" \"Merlion\" \"version\" \"" MERLION_VERSION "\")\r\nh OK ID completed\r\n"},
         {"h2 ID NIL\r\n", "* ID (\"name\" \"Merlion\" \"version\" \"" MERLION_VERSION "\")\r\nh2 OK ID completed\r\n"},
@@ -94,7 +96,7 @@ static void test_starttls(void **state)
     buf_clear(&c.in);
     c.s->peer.tls = true;
     c.s->ops->tls_started(c.s);
-    imap_client_talk(&c, "c STARTTLS\r\n", "c BAD TLS is on already\r\n");
+    imap_client_talk(&c, "c STARTTLS\r\n", "c BAD TLS is already active\r\n");
     imap_client_send(&c, SLICE_LITERAL("d LOGIN bob@example.org secret\r\n"));
     assert_true(imap_client_saw(&c, "d OK [CAPABILITY IMAP4rev2 "));
     imap_client_close(&c);
@@ -104,11 +106,11 @@ static void test_login(void **state)
 {
     (void)state;
     static const struct turn turns[] = {
-        {"a LOGIN bob@example.org wrong\r\n", "a NO [AUTHENTICATIONFAILED] Wrong user name or password\r\n"},
-        {"b AUTHENTICATE FOO\r\n", "b NO [CANNOT] No such mechanism\r\n"},
+        {"a LOGIN bob@example.org wrong\r\n", "a NO [AUTHENTICATIONFAILED] Authentication failed\r\n"},
+        {"b AUTHENTICATE FOO\r\n", "b NO [CANNOT] Unsupported authentication mechanism\r\n"},
         {"c AUTHENTICATE LOGIN\r\n", "+ VXNlcm5hbWU6\r\n"},
-        {"*\r\n", "c BAD Canceled\r\n"},
-        {"d AUTHENTICATE PLAIN !!\r\n", "d BAD Malformed response\r\n"},
+        {"*\r\n", "c BAD Authentication aborted by client\r\n"},
+        {"d AUTHENTICATE PLAIN !!\r\n", "d BAD Invalid SASL response\r\n"},
     };
     struct imap_client c;
     imap_client_open(&c, fb, true);
@@ -120,7 +122,7 @@ static void test_login(void **state)
     fb->fail_n[FAKE_AUTH] = 1;
     fb->fail_status[FAKE_AUTH] = ERR_BUSY;
     imap_client_talk(&c, "f LOGIN bob@example.org secret\r\n",
-                     "f NO [UNAVAILABLE] Too many logins at once, try again later\r\n");
+                     "f NO [UNAVAILABLE] Too many login attempts, try again later\r\n");
     imap_client_talk(&c, "g AUTHENTICATE PLAIN\r\n", "+ \r\n");
     imap_client_send(&c, SLICE_LITERAL("AGJvYkBleGFtcGxlLm9yZwBzZWNyZXQ=\r\n"));
     assert_true(imap_client_saw(&c, "g OK [CAPABILITY "));
@@ -159,21 +161,21 @@ static void test_select(void **state)
     static const struct turn turns[] = {
         {"a SELECT INBOX\r\n",
          "* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft)\r\n"
-         "* OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft \\*)] Kept\r\n"
+         "* OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft \\*)] Flags permitted\r\n"
          "* 2 EXISTS\r\n* 0 RECENT\r\n* OK [UNSEEN 2] First unseen\r\n* OK [UIDVALIDITY 1002] UIDs valid\r\n"
          "* OK [UIDNEXT 3] Next UID\r\n* OK [HIGHESTMODSEQ 4] Highest\r\n* OK [MAILBOXID (M2)] Ok\r\n"
          "a OK [READ-WRITE] SELECT completed\r\n"},
-        {"b EXAMINE Nope\r\n", "* OK [CLOSED] Previous mailbox is closed\r\nb NO [NONEXISTENT] No such mailbox\r\n"},
-        {"c FETCH 1 FLAGS\r\n", "c BAD Select a mailbox first\r\n"},
+        {"b EXAMINE Nope\r\n", "* OK [CLOSED] Previous mailbox closed\r\nb NO [NONEXISTENT] Mailbox doesn't exist\r\n"},
+        {"c FETCH 1 FLAGS\r\n", "c BAD No mailbox selected\r\n"},
         {"d ENABLE IMAP4rev2 FOO\r\n", "* ENABLED IMAP4rev2\r\nd OK ENABLE completed\r\n"},
         {"e EXAMINE Sent\r\n",
          "* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft)\r\n* OK [PERMANENTFLAGS ()] Read-only mailbox\r\n"
          "* 0 EXISTS\r\n* LIST (\\HasNoChildren) \"/\" \"Sent\"\r\n* OK [UIDVALIDITY 1005] UIDs valid\r\n* OK [UIDNEXT "
          "1] Next UID\r\n"
          "* OK [HIGHESTMODSEQ 5] Highest\r\n* OK [MAILBOXID (M5)] Ok\r\ne OK [READ-ONLY] EXAMINE completed\r\n"},
-        {"f STORE 1 FLAGS ()\r\n", "f NO [NOPERM] Mailbox is open read-only\r\n"},
+        {"f STORE 1 FLAGS ()\r\n", "f NO [NOPERM] Mailbox is read-only\r\n"},
         {"g UNSELECT\r\n", "g OK UNSELECT completed\r\n"},
-        {"h CLOSE\r\n", "h BAD Select a mailbox first\r\n"},
+        {"h CLOSE\r\n", "h BAD No mailbox selected\r\n"},
     };
     struct imap_client c;
     imap_client_login(&c, fb, "bob@example.org", "secret");
@@ -204,14 +206,14 @@ static void test_fetch(void **state)
          "Content-Transfer-Encoding: base64\r\n\r\n)\r\ne OK FETCH completed\r\n"},
         {"f FETCH 2 (BINARY.SIZE[2] BODY.PEEK[9])\r\n",
          "* 2 FETCH (BINARY.SIZE[2] 3 BODY[9] NIL)\r\nf OK FETCH completed\r\n"},
-        {"g FETCH 3 FLAGS\r\n", "g BAD No such message\r\n"},
+        {"g FETCH 3 FLAGS\r\n", "g BAD Invalid message sequence number\r\n"},
         {"h UID FETCH 3:* FLAGS\r\n", "* 2 FETCH (UID 2 FLAGS ())\r\nh OK FETCH completed\r\n"},
         {"i FETCH 2 BODY[]<0.4>\r\n",
          "* 2 FETCH (BODY[]<0> {4}\r\nFrom)\r\n* 2 FETCH (UID 2 FLAGS (\\Seen))\r\ni OK FETCH completed\r\n"},
         {"j FETCH 1 (BODY[)\r\n", "j BAD Unknown section\r\n"},
         {"k FETCH 1 ()\r\n", "k BAD Unknown FETCH item\r\n"},
         {"l FETCH 1 BODY[MIME]\r\n", "l BAD Unknown section\r\n"},
-        {"m FETCH 0 FLAGS\r\n", "m BAD 0 is no message number\r\n"},
+        {"m FETCH 0 FLAGS\r\n", "m BAD Invalid message number 0\r\n"},
         {"n FETCH 2 (UID EMAILID MODSEQ THREADID)\r\n", "* 2 FETCH (UID 2 EMAILID (E4) MODSEQ (6) THREADID NIL)\r\n"
                                                         "* OK [HIGHESTMODSEQ 6] Highest\r\nn OK FETCH completed\r\n"},
         {"o FETCH 1:2 (FLAGS) (CHANGEDSINCE 5)\r\n",
@@ -238,16 +240,16 @@ static void test_store(void **state)
     static const struct turn turns[] = {
         {"a STORE 1 +FLAGS (\\Flagged Work)\r\n",
          "* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft Work)\r\n"
-         "* OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft Work \\*)] Kept\r\n"
+         "* OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft Work \\*)] Flags permitted\r\n"
          "* 1 FETCH (FLAGS (\\Flagged \\Seen Work))\r\n"
          "a OK STORE completed\r\n"},
         {"b STORE 1:2 -FLAGS.SILENT \\Flagged\r\n", "b OK STORE completed\r\n"},
         {"c UID STORE 2 FLAGS \\Deleted\r\n", "* 2 FETCH (UID 2 FLAGS (\\Deleted))\r\nc OK STORE completed\r\n"},
         {"d STORE 1 FLAGS (\\Foo)\r\n", "d BAD Unknown system flag\r\n"},
         {"e UID STORE 1:2 (UNCHANGEDSINCE 6) FLAGS.SILENT (\\Draft)\r\n",
-         "* OK [HIGHESTMODSEQ 8] Highest\r\ne OK [MODIFIED 1:2] Conditional STORE failed for some\r\n"},
+         "* OK [HIGHESTMODSEQ 8] Highest\r\ne OK [MODIFIED 1:2] Conditional STORE failed for some messages\r\n"},
         {"f UID STORE 1:2 (UNCHANGEDSINCE 7) +FLAGS.SILENT (\\Draft)\r\n",
-         "* 1 FETCH (UID 1 MODSEQ (10))\r\nf OK [MODIFIED 2] Conditional STORE failed for some\r\n"},
+         "* 1 FETCH (UID 1 MODSEQ (10))\r\nf OK [MODIFIED 2] Conditional STORE failed for some messages\r\n"},
         {"g EXPUNGE\r\n", "* 2 EXPUNGE\r\ng OK EXPUNGE completed\r\n"},
         {"h FETCH 1:* FLAGS\r\n", "* 1 FETCH (FLAGS (\\Seen \\Draft Work))\r\nh OK FETCH completed\r\n"},
         {"i UID STORE 99 FLAGS \\Seen\r\n", "i OK STORE completed\r\n"},
@@ -271,7 +273,7 @@ static void test_unknown_outcome(void **state)
                                            "a DELETE Sent\r\n",
                                            "a APPEND Sent {3+}\r\nabc\r\n"};
     static const char bye[] =
-        "* BYE Connection to the other servers was lost, look again whether the last command took effect\r\n";
+        "* BYE Lost connection to the cluster, reconnect and check whether the last command took effect\r\n";
     (void)state;
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
         struct imap_client c;
@@ -289,13 +291,14 @@ static void test_append(void **state)
     (void)state;
     static const struct turn turns[] = {
         {"a APPEND INBOX (\\Seen Later) \" 1-Jan-2024 12:00:00 +0100\" {6}\r\n", "+ OK\r\n"},
-        {"abc\r\nd\r\n", "* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft Later)\r\n"
-                         "* OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft Later \\*)] Kept\r\n"
-                         "* 3 EXISTS\r\na OK [APPENDUID 1002 3] APPEND completed\r\n"},
+        {"abc\r\nd\r\n",
+         "* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft Later)\r\n"
+         "* OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft Later \\*)] Flags permitted\r\n"
+         "* 3 EXISTS\r\na OK [APPENDUID 1002 3] APPEND completed\r\n"},
         {"b FETCH 3 (FLAGS INTERNALDATE BODY.PEEK[])\r\n",
          "* 3 FETCH (FLAGS (\\Seen Later) INTERNALDATE \" 1-Jan-2024 11:00:00 +0000\" BODY[] {6}\r\nabc\r\nd)\r\n"
          "b OK FETCH completed\r\n"},
-        {"c APPEND Nope {3+}\r\nabc\r\n", "c NO [TRYCREATE] No such mailbox\r\n"},
+        {"c APPEND Nope {3+}\r\nabc\r\n", "c NO [TRYCREATE] Mailbox doesn't exist\r\n"},
         {"d APPEND {4+}\r\nSent {3+}\r\nabc\r\n", "d OK [APPENDUID 1005 1] APPEND completed\r\n"},
         {"e APPEND Sent {1+}\r\nx {2+}\r\nyz\r\n", "e OK [APPENDUID 1005 2:3] APPEND completed\r\n"},
         {"f APPEND Sent {0+}\r\n\r\n", "f NO Message is empty\r\n"},
@@ -309,7 +312,7 @@ static void test_append(void **state)
     imap_client_send(&c, SLICE_LITERAL("j APPEND Sent {3+}\r\na\0b\r\n"));
     imap_client_expect(&c, "j BAD NUL is not allowed in a literal\r\n");
     fake_backend_quota(fb, account, 10, 0);
-    imap_client_talk(&c, "k APPEND Sent {3+}\r\nabc\r\n", "k NO [OVERQUOTA] Quota would be exceeded\r\n");
+    imap_client_talk(&c, "k APPEND Sent {3+}\r\nabc\r\n", "k NO [OVERQUOTA] Quota exceeded\r\n");
     fb->admit_status = ERR_NOSPACE;
     imap_client_talk(&c, "l APPEND Sent {3}\r\n",
                      "l NO [UNAVAILABLE] No space left on the server, try again later\r\n");
@@ -368,22 +371,21 @@ static void test_limits(void **state)
     imap_client_send(&c, SLICE_LITERAL("l LOGIN bob@example.org secret\r\n"));
     imap_client_forget(&c);
     imap_client_talk(&c, "a APPEND INBOX {11}\r\n",
-                     "a NO [TOOBIG] More than 10 octets of messages in a command (limits.message_size_mb)\r\n");
+                     "a NO [TOOBIG] More than 10 bytes of messages in a command (limits.message_size_mb)\r\n");
     imap_client_talk(&c, "b APPEND INBOX {11+}\r\n0123456789a\r\n",
-                     "b NO [TOOBIG] More than 10 octets of messages in a command (limits.message_size_mb)\r\n");
+                     "b NO [TOOBIG] More than 10 bytes of messages in a command (limits.message_size_mb)\r\n");
     imap_client_talk(&c, "c APPEND INBOX {6+}\r\n012345 {5+}\r\n01234\r\n",
-                     "c NO [TOOBIG] More than 10 octets of messages in a command (limits.message_size_mb)\r\n");
+                     "c NO [TOOBIG] More than 10 bytes of messages in a command (limits.message_size_mb)\r\n");
     imap_client_talk(&c, "d SELECT {21}\r\n",
-                     "d BAD [TOOBIG] More than 20 octets of literals in a command (limits.literal_kb)\r\n");
+                     "d BAD [TOOBIG] More than 20 bytes of literals in a command (limits.literal_kb)\r\n");
     imap_client_talk(&c, "e SELECT {99999999999999999999+}\r\n", "");
     assert_false(c.s->closing);
     imap_client_close(&c);
 
     imap_client_open(&c, fb, true);
-    imap_client_talk(&c, "a LOGIN {9999}\r\n", "a BAD [TOOBIG] More than 2048 octets of literals before the login\r\n");
-    imap_client_talk(&c, "b APPEND INBOX {9}\r\n", "b BAD Log in first\r\n");
-    imap_client_talk(&c, "c LOGIN {9999+}\r\n",
-                     "* BYE [TOOBIG] More than 2048 octets of literals before the login\r\n");
+    imap_client_talk(&c, "a LOGIN {9999}\r\n", "a BAD [TOOBIG] More than 2048 bytes of literals before login\r\n");
+    imap_client_talk(&c, "b APPEND INBOX {9}\r\n", "b BAD Not authenticated\r\n");
+    imap_client_talk(&c, "c LOGIN {9999+}\r\n", "* BYE [TOOBIG] More than 2048 bytes of literals before login\r\n");
     assert_true(c.s->closing);
     imap_client_close(&c);
 
@@ -397,7 +399,7 @@ static void test_limits(void **state)
     buf_close(&line);
     imap_client_expect(
         &c,
-        "tag BAD [LIMIT] More than 100 octets in a command line (limits.command_line_kb)\r\nu OK NOOP completed\r\n");
+        "tag BAD [LIMIT] More than 100 bytes in a command line (limits.command_line_kb)\r\nu OK NOOP completed\r\n");
     imap_client_send(&c, SLICE_LITERAL("v NO\0OP\r\n"));
     imap_client_expect(&c, "v BAD NUL is not allowed\r\n");
     imap_client_talk(
@@ -413,7 +415,7 @@ static void test_search(void **state)
     static const struct turn turns[] = {
         {"a SEARCH ALL\r\n", "* SEARCH 1 2\r\na OK SEARCH completed\r\n"},
         {"b UID SEARCH UNSEEN\r\n", "* SEARCH 2\r\nb OK SEARCH completed\r\n"},
-        {"c SEARCH SUBJECT gr\xc3\xbc\xc3\x9f\x65\r\n", "c BAD Unexpected text at the end\r\n"},
+        {"c SEARCH SUBJECT gr\xc3\xbc\xc3\x9f\x65\r\n", "c BAD Unexpected text at end of command\r\n"},
         {"d SEARCH CHARSET UTF-8 SUBJECT {6+}\r\ngr\xc3\xbc\xc3\x9f\r\n", "* SEARCH 1\r\nd OK SEARCH completed\r\n"},
         {"e SEARCH CHARSET KOI8-R TEXT {1+}\r\na\r\n", "e NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset\r\n"},
         {"f SEARCH BODY \"FIRST part\"\r\n", "* SEARCH 2\r\nf OK SEARCH completed\r\n"},
@@ -435,7 +437,7 @@ static void test_search(void **state)
         {"s SEARCH OLD UNKEYWORD Nope\r\n", "* SEARCH 1 2\r\ns OK SEARCH completed\r\n"},
         {"t SEARCH FOO\r\n", "t BAD Unknown search key\r\n"},
         {"u SEARCH 7\r\n", "* SEARCH\r\nu OK SEARCH completed\r\n"},
-        {"v SEARCH BEFORE 31-Feb-2023\r\n", "v BAD No such day\r\n"},
+        {"v SEARCH BEFORE 31-Feb-2023\r\n", "v BAD Invalid day of month\r\n"},
         {"w SEARCH EMAILID E3\r\n", "* SEARCH 1\r\nw OK SEARCH completed\r\n"},
         {"x ENABLE IMAP4rev2\r\n", "* ENABLED IMAP4rev2\r\nx OK ENABLE completed\r\n"},
         {"y SEARCH FLAGGED\r\n", "* ESEARCH (TAG \"y\")\r\ny OK SEARCH completed\r\n"},
@@ -470,7 +472,8 @@ static void test_search(void **state)
     buf_close(&deep);
     fb->fail_n[FAKE_BODY] = 1;
     fb->fail_status[FAKE_BODY] = ERR_UNAVAILABLE;
-    imap_client_talk(&c, "A SEARCH BODY part\r\n", "A NO [UNAVAILABLE] Some messages cannot be read now\r\n");
+    imap_client_talk(&c, "A SEARCH BODY part\r\n",
+                     "A NO [UNAVAILABLE] Some messages are temporarily unavailable, try again later\r\n");
     imap_client_close(&c);
 }
 
@@ -496,24 +499,25 @@ static void test_list(void **state)
         {"j LIST (SUBSCRIBED RECURSIVEMATCH) \"\" %\r\n",
          "* LIST (\\HasChildren) \"/\" \"a\" (\"CHILDINFO\" (\"SUBSCRIBED\"))\r\n"
          "* LIST (\\NonExistent \\Subscribed \\HasNoChildren) \"/\" \"gone\"\r\nj OK LIST completed\r\n"},
-        {"k LIST (RECURSIVEMATCH) \"\" %\r\n", "k BAD RECURSIVEMATCH needs another option\r\n"},
-        {"l CREATE inbox\r\n", "l NO [ALREADYEXISTS] Mailbox exists already\r\n"},
-        {"m CREATE x (USE (\\Archive))\r\n", "m NO [USEATTR] Another mailbox has this use\r\n"},
+        {"k LIST (RECURSIVEMATCH) \"\" %\r\n", "k BAD RECURSIVEMATCH requires another selection option\r\n"},
+        {"l CREATE inbox\r\n", "l NO [ALREADYEXISTS] Mailbox already exists\r\n"},
+        {"m CREATE x (USE (\\Archive))\r\n",
+         "m NO [USEATTR] Another mailbox already has this special-use attribute\r\n"},
         {"n DELETE a\r\n", "n NO [HASCHILDREN] Mailbox has children\r\n"},
-        {"o DELETE INBOX\r\n", "o NO [CANNOT] INBOX stays\r\n"},
+        {"o DELETE INBOX\r\n", "o NO [CANNOT] INBOX cannot be deleted\r\n"},
         {"p RENAME a &AOQ-/\r\n", "p OK RENAME completed\r\n"},
         {"q LIST \"\" &AOQ-*\r\n", "* LIST (\\HasChildren) \"/\" \"&AOQ-\"\r\n* LIST (\\HasNoChildren \\Archive) \"/\" "
                                    "\"&AOQ-/b\"\r\nq OK LIST completed\r\n"},
-        {"r CREATE &x\r\n", "r NO [CANNOT] Mailbox name is malformed, or has more than 255 octets\r\n"},
-        {"r1 STATUS &x (MESSAGES)\r\n", "r1 NO [CANNOT] Mailbox name is malformed, or has more than 255 octets\r\n"},
+        {"r CREATE &x\r\n", "r NO [CANNOT] Mailbox name is malformed, or has more than 255 bytes\r\n"},
+        {"r1 STATUS &x (MESSAGES)\r\n", "r1 NO [CANNOT] Mailbox name is malformed, or has more than 255 bytes\r\n"},
         {"r2 LIST \"\" &x\r\n", "r2 OK LIST completed\r\n"},
         {"r3 LIST &x *\r\n", "r3 OK LIST completed\r\n"},
         {"r4 CREATE x (USE (\\All))\r\n",
-         "r4 NO [USEATTR] A mailbox has one use at most, of those that LIST shows\r\n"},
+         "r4 NO [USEATTR] Unsupported special-use attribute, or more than one given\r\n"},
         {"s STATUS Sent (MESSAGES RECENT UIDNEXT UIDVALIDITY SIZE DELETED HIGHESTMODSEQ MAILBOXID)\r\n",
          "* STATUS \"Sent\" (MESSAGES 0 RECENT 0 UIDNEXT 1 UIDVALIDITY 1005 DELETED 0 SIZE 0 HIGHESTMODSEQ 5 "
          "MAILBOXID (M5))\r\ns OK STATUS completed\r\n"},
-        {"t STATUS Nope (MESSAGES)\r\n", "t NO [NONEXISTENT] No such mailbox\r\n"},
+        {"t STATUS Nope (MESSAGES)\r\n", "t NO [NONEXISTENT] Mailbox doesn't exist\r\n"},
         {"u ENABLE IMAP4rev2\r\n", "* ENABLED IMAP4rev2\r\nu OK ENABLE completed\r\n"},
         /* A name that is stored otherwise is told. */
         {"u1 CREATE \"o\xcc\x88\"\r\n", "* LIST (\\HasNoChildren) \"/\" \"\xc3\xb6\" (\"OLDNAME\" (\"o\xcc\x88\"))\r\n"
@@ -525,7 +529,7 @@ static void test_list(void **state)
         {"w DELETE \"\xc3\xa4/b\"\r\n", "w OK DELETE completed\r\n"},
         {"x NAMESPACE\r\n", "* NAMESPACE ((\"\" \"/\")) ((\"Shared/\" \"/\")) NIL\r\nx OK NAMESPACE completed\r\n"},
         {"y UNSUBSCRIBE gone\r\n", "y OK UNSUBSCRIBE completed\r\n"},
-        {"z RENAME Nope b\r\n", "z NO [NONEXISTENT] No such mailbox\r\n"},
+        {"z RENAME Nope b\r\n", "z NO [NONEXISTENT] Mailbox doesn't exist\r\n"},
     };
     struct imap_client c;
     imap_client_login(&c, fb, "bob@example.org", "secret");
@@ -537,10 +541,10 @@ static void test_copy_move(void **state)
 {
     (void)state;
     static const struct turn turns[] = {
-        {"a COPY 1:2 Nope\r\n", "a NO [TRYCREATE] No such mailbox\r\n"},
+        {"a COPY 1:2 Nope\r\n", "a NO [TRYCREATE] Mailbox doesn't exist\r\n"},
         {"b COPY 1:2 Sent\r\n", "b OK [COPYUID 1005 1:2 1:2] COPY completed\r\n"},
         {"c UID MOVE 1 Sent\r\n", "* OK [COPYUID 1005 1 3] Moved\r\n* 1 EXPUNGE\r\nc OK MOVE completed\r\n"},
-        {"d UID COPY 1 Sent\r\n", "d OK Nothing to do\r\n"},
+        {"d UID COPY 1 Sent\r\n", "d OK No messages found\r\n"},
         {"e UID EXPUNGE 2\r\n", "e OK EXPUNGE completed\r\n"},
         {"f STORE 1 +FLAGS.SILENT \\Deleted\r\n", "f OK STORE completed\r\n"},
         {"g UID EXPUNGE 1\r\n", "g OK EXPUNGE completed\r\n"},
@@ -564,7 +568,7 @@ static void test_limits_named(void **state)
         {"a RENAME Sent Other\r\n", "a NO [LIMIT] More than 1000 mailboxes to rename, or 10000 in an account\r\n"},
         {"a SUBSCRIBE One\r\n", "a NO [LIMIT] More than 10000 mailboxes and subscriptions in an account\r\n"},
         {"a STORE 1 +FLAGS (one)\r\n",
-         "a NO [LIMIT] More than 64 keywords in a mailbox, take one off all its messages first\r\n"},
+         "a NO [LIMIT] More than 64 keywords in a mailbox, remove a keyword from all messages first\r\n"},
         {"a SETACL Sent ann@example.org lr\r\n",
          "a NO [LIMIT] More than 500 users to share with, or accounts shared with that user\r\n"},
         {"a APPEND Sent {1+}\r\nx\r\n", "a NO [LIMIT] More than 64 keywords or 16777216 messages in a mailbox\r\n"},
@@ -581,7 +585,7 @@ static void test_limits_named(void **state)
     fb->fail_status[FAKE_WRITE] = ERR_QUOTA;
     fb->fail_n[FAKE_WRITE] = 1;
     imap_client_talk(&c, "a SETACL Sent ann@example.org lr\r\n",
-                     "a NO [OVERQUOTA] More than 1048576 octets of annotations and rights in an account\r\n");
+                     "a NO [OVERQUOTA] More than 1048576 bytes of annotations and ACLs in an account\r\n");
     imap_client_close(&c);
 }
 

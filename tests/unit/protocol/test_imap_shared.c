@@ -57,7 +57,7 @@ static void test_two_sessions(void **state)
     /* B's numbers stay as they were until it is told. */
     imap_client_talk(&b, "1 FETCH 1:5 UID\r\n",
                      "* 1 FETCH (UID 1)\r\n* 3 FETCH (UID 3)\r\n* 5 FETCH (UID 5)\r\n"
-                     "1 NO [EXPUNGEISSUED] Some messages are expunged\r\n");
+                     "1 NO [EXPUNGEISSUED] Some of the requested messages have been expunged\r\n");
     imap_client_talk(&b, "2 FETCH 5 (UID BODY.PEEK[TEXT]<0.4>)\r\n",
                      "* 5 FETCH (UID 5 BODY[TEXT]<0> {4}\r\nText)\r\n2 OK FETCH completed\r\n");
     imap_client_talk(&b, "3 SEARCH 2:5\r\n", "* SEARCH 3 5\r\n3 OK [EXPUNGEISSUED] SEARCH completed\r\n");
@@ -190,10 +190,11 @@ static void test_mailbox_deleted(void **state)
     open_box(&d, "Box");
     imap_client_talk(&b, "1 IDLE\r\n", "+ idling\r\n");
     imap_client_talk(&a, "1 DELETE Box\r\n", "* OK [CLOSED] Selected mailbox was deleted\r\n1 OK DELETE completed\r\n");
-    imap_client_talk(&a, "2 CHECK\r\n", "2 BAD Select a mailbox first\r\n");
-    imap_client_expect(&b, "* BYE Selected mailbox is gone\r\n");
+    imap_client_talk(&a, "2 CHECK\r\n", "2 BAD No mailbox selected\r\n");
+    imap_client_expect(&b, "* BYE Selected mailbox was deleted or is no longer accessible\r\n");
     assert_true(b.s->closing);
-    imap_client_talk(&d, "1 UID FETCH 1:* FLAGS\r\n", "* BYE Selected mailbox is gone\r\n");
+    imap_client_talk(&d, "1 UID FETCH 1:* FLAGS\r\n",
+                     "* BYE Selected mailbox was deleted or is no longer accessible\r\n");
     assert_true(d.s->closing);
     imap_client_close(&a);
     imap_client_close(&b);
@@ -213,7 +214,7 @@ static void test_seen_without_quorum(void **state)
     fb->fail_status[FAKE_BODY] = ERR_UNAVAILABLE;
     imap_client_talk(&a, "2 FETCH 1:2 BODY.PEEK[TEXT]<0.2>\r\n",
                      "* 2 FETCH (BODY[TEXT]<0> {2}\r\nTe)\r\n"
-                     "2 NO [UNAVAILABLE] Some messages cannot be read now\r\n");
+                     "2 NO [UNAVAILABLE] Some messages are temporarily unavailable, try again later\r\n");
     imap_client_close(&a);
 }
 
@@ -344,7 +345,7 @@ static void test_timeouts(void **state)
     open_box(&a, "INBOX");
     assert_true(a.s->ops->idle_timeout_ms(a.s) >= 30 * 60 * 1000);
     a.s->ops->timed_out(a.s);
-    imap_client_expect(&a, "* BYE Autologout, idle for too long: 1860 seconds (limits.imap_idle_s)\r\n");
+    imap_client_expect(&a, "* BYE Disconnected for inactivity: 1860 seconds (limits.imap_idle_s)\r\n");
     assert_true(a.s->closing);
     imap_client_close(&a);
     /* A command under way ends first. */
@@ -395,7 +396,7 @@ static void test_uses_are_the_owners(void **state)
     fake_backend_rights(fb, fake_backend_mailbox(fb, ann, "Team"), account, RIGHTS_ALL);
     open_box(&c, "INBOX");
     imap_client_talk(&c, "1 CREATE Shared/ann@example.org/Team/x (USE (\\Sent))\r\n",
-                     "1 NO [USEATTR] Only its owner gives a mailbox a use\r\n");
+                     "1 NO [USEATTR] Only the mailbox owner can set a special-use attribute\r\n");
     imap_client_close(&c);
 }
 

@@ -238,11 +238,12 @@ static void test_partial(void **state)
          "* ESEARCH (TAG \"a\") PARTIAL (-6:-8 NIL)\r\na OK SEARCH completed\r\n"},
         {"a SEARCH RETURN (PARTIAL 1:5) SUBJECT nope\r\n",
          "* ESEARCH (TAG \"a\") PARTIAL (1:5 NIL)\r\na OK SEARCH completed\r\n"},
-        {"a SEARCH RETURN (PARTIAL 1:5 ALL) ALL\r\n", "a BAD ALL or one PARTIAL\r\n"},
-        {"a SEARCH RETURN (ALL PARTIAL 1:5) ALL\r\n", "a BAD ALL or one PARTIAL\r\n"},
-        {"a SEARCH RETURN (PARTIAL 1:5 PARTIAL 6:9) ALL\r\n", "a BAD ALL or one PARTIAL\r\n"},
-        {"a SEARCH RETURN (PARTIAL 0:5) ALL\r\n", "a BAD Results are counted from 1\r\n"},
-        {"a SEARCH RETURN (PARTIAL 1:*) ALL\r\n", "a BAD Expected a number in range\r\n"},
+        {"a SEARCH RETURN (PARTIAL 1:5 ALL) ALL\r\n", "a BAD PARTIAL cannot be repeated or combined with ALL\r\n"},
+        {"a SEARCH RETURN (ALL PARTIAL 1:5) ALL\r\n", "a BAD PARTIAL cannot be repeated or combined with ALL\r\n"},
+        {"a SEARCH RETURN (PARTIAL 1:5 PARTIAL 6:9) ALL\r\n",
+         "a BAD PARTIAL cannot be repeated or combined with ALL\r\n"},
+        {"a SEARCH RETURN (PARTIAL 0:5) ALL\r\n", "a BAD Invalid PARTIAL range, positions start at 1\r\n"},
+        {"a SEARCH RETURN (PARTIAL 1:*) ALL\r\n", "a BAD Invalid or out-of-range number\r\n"},
         {"a SEARCH RETURN (PARTIAL -1:5) ALL\r\n", "a BAD Syntax error\r\n"},
         /* 3.2, table 1 */
         {"a UID SEARCH RETURN (SAVE PARTIAL 2:3) ALL\r\n",
@@ -262,8 +263,8 @@ static void test_partial(void **state)
          "* 3 FETCH (UID 5)\r\n* 4 FETCH (UID 6)\r\na OK FETCH completed\r\n"},
         {"a UID FETCH 1:* (UID) (PARTIAL 1:1)\r\n", "* 1 FETCH (UID 2)\r\na OK FETCH completed\r\n"},
         {"a UID FETCH 1:* (UID) (PARTIAL 7:9)\r\n", "a OK FETCH completed\r\n"},
-        {"a FETCH 1:* (UID) (PARTIAL 7:9)\r\n", "a BAD PARTIAL is for UID FETCH\r\n"},
-        {"a UID FETCH 1:* (UID) (PARTIAL 1:2 PARTIAL 1:3)\r\n", "a BAD A modifier twice\r\n"},
+        {"a FETCH 1:* (UID) (PARTIAL 7:9)\r\n", "a BAD PARTIAL requires UID FETCH\r\n"},
+        {"a UID FETCH 1:* (UID) (PARTIAL 1:2 PARTIAL 1:3)\r\n", "a BAD Duplicate FETCH modifier\r\n"},
         /* 3.4 */
         {"a UID FETCH 1:* (UID) (PARTIAL 4:5 CHANGEDSINCE 8)\r\n",
          "* 5 FETCH (UID 7 MODSEQ (9))\r\n* OK [HIGHESTMODSEQ 11] Highest\r\na OK FETCH completed\r\n"},
@@ -441,9 +442,9 @@ static void test_memory(void **state)
     (void)state;
     static const struct row rows[] = {
         {"a SORT (DATE) UTF-8 ALL\r\n",
-         "a NO [LIMIT] Too many messages for the memory that is free now, ask for fewer at once\r\n"},
+         "a NO [LIMIT] Not enough free memory for this many messages, request fewer at a time\r\n"},
         {"a THREAD REFERENCES UTF-8 ALL\r\n",
-         "a NO [LIMIT] Too many messages for the memory that is free now, ask for fewer at once\r\n"},
+         "a NO [LIMIT] Not enough free memory for this many messages, request fewer at a time\r\n"},
         {"a SEARCH ALL\r\n", "* SEARCH 1 2 3 4\r\na OK SEARCH completed\r\n"},
     };
     mails_make();

@@ -265,7 +265,8 @@ static void decoding_that_fails(void **state)
     f.fb->fail_n[FAKE_COMPUTE] = 1;
     f.fb->fail_status[FAKE_COMPUTE] = ERR_UNAVAILABLE;
     c.manual = false;
-    imap_client_expect(&c, "* 3 FETCH (BINARY.SIZE[2] 0)\r\nb NO [UNAVAILABLE] Some messages cannot be read now\r\n");
+    imap_client_expect(&c, "* 3 FETCH (BINARY.SIZE[2] 0)\r\nb NO [UNAVAILABLE] Some messages are temporarily "
+                           "unavailable, try again later\r\n");
     imap_client_talk(&c, "c FETCH 3 (BINARY.SIZE[2])\r\n",
                      "* 3 FETCH (BINARY.SIZE[2] 466668)\r\nc OK FETCH completed\r\n");
     imap_client_close(&c);
@@ -433,7 +434,7 @@ static void texts_count_as_they_are_compared(void **state)
     imap_client_forget(&c);
     for (unsigned i = 0; i < 5000; i++)
         imap_client_send(&c, SLICE_LITERAL("\357\267\272")); /* U+FDFA */
-    imap_client_talk(&c, "\r\n", "b BAD [LIMIT] More than 131072 octets of search texts\r\n");
+    imap_client_talk(&c, "\r\n", "b BAD [LIMIT] More than 131072 bytes of search strings\r\n");
     imap_client_close(&c);
     fake_backend_free(&f.fb);
 }

@@ -72,7 +72,7 @@ static void test_grammar(void **state)
         /* 4.3 */
         {CLIENT, "c SEARCH RETURN (UPDATE COUNT) UNSEEN\r\n",
          "* ESEARCH (TAG \"c\") COUNT 3\r\nc OK SEARCH completed\r\n"},
-        {CLIENT, "c SEARCH RETURN (UPDATE COUNT) SEEN\r\n", "c BAD Another search of that tag is kept up to date\r\n"},
+        {CLIENT, "c SEARCH RETURN (UPDATE COUNT) SEEN\r\n", "c BAD Tag is already in use by an updating search\r\n"},
         {CLIENT, "c SEARCH RETURN (COUNT) SEEN\r\n", "* ESEARCH (TAG \"c\") COUNT 1\r\nc OK SEARCH completed\r\n"},
         {CLIENT, "d UID SEARCH RETURN (UPDATE (UID) MIN) 1:*\r\n",
          "* ESEARCH (TAG \"d\") UID MIN 1\r\nd OK SEARCH completed\r\n"},
@@ -81,12 +81,13 @@ static void test_grammar(void **state)
         /* 4.4: a part of it */
         {CLIENT, "g SEARCH RETURN (UPDATE PARTIAL 1:2) UNSEEN\r\n",
          "* ESEARCH (TAG \"g\") PARTIAL (1:2 2:3)\r\ng OK SEARCH completed\r\n"},
-        {CLIENT, "h SEARCH RETURN (PARTIAL 1:2 ALL) UNSEEN\r\n", "h BAD ALL or one PARTIAL\r\n"},
+        {CLIENT, "h SEARCH RETURN (PARTIAL 1:2 ALL) UNSEEN\r\n",
+         "h BAD PARTIAL cannot be repeated or combined with ALL\r\n"},
         /* 4.3.5 */
         {CLIENT, "i CANCELUPDATE\r\n", "i BAD Missing space or argument\r\n"},
-        {CLIENT, "j CANCELUPDATE \"nope\"\r\n", "j BAD No search of that tag is kept up to date\r\n"},
-        {CLIENT, "k CANCELUPDATE \"c\" \"d\" \"g\"\r\n", "k OK No further updates\r\n"},
-        {CLIENT, "l CANCELUPDATE \"c\"\r\n", "l BAD No search of that tag is kept up to date\r\n"},
+        {CLIENT, "j CANCELUPDATE \"nope\"\r\n", "j BAD No updating search has this tag\r\n"},
+        {CLIENT, "k CANCELUPDATE \"c\" \"d\" \"g\"\r\n", "k OK CANCELUPDATE completed\r\n"},
+        {CLIENT, "l CANCELUPDATE \"c\"\r\n", "l BAD No updating search has this tag\r\n"},
         {CLIENT, "c SEARCH RETURN (UPDATE COUNT) SEEN\r\n",
          "* ESEARCH (TAG \"c\") COUNT 1\r\nc OK SEARCH completed\r\n"},
         /* CONTEXT=SORT is not offered, nor is it over mailboxes */
@@ -128,12 +129,12 @@ static void test_changes(void **state)
         {CLIENT, "e NOOP\r\n",
          "* ESEARCH (TAG \"n\") REMOVEFROM (0 2)\r\n* 3 EXPUNGE\r\n* 2 EXPUNGE\r\ne OK NOOP completed\r\n"},
         /* 4.3.5 */
-        {CLIENT, "f CANCELUPDATE \"n\"\r\n", "f OK No further updates\r\n"},
+        {CLIENT, "f CANCELUPDATE \"n\"\r\n", "f OK CANCELUPDATE completed\r\n"},
         {OTHER, "x APPEND INBOX (\\Seen) {16+}\r\nSubject: odd\r\n\r\n\r\n", ""},
         {CLIENT, "g NOOP\r\n", "* 4 EXISTS\r\ng OK NOOP completed\r\n"},
         /* it ends with the mailbox */
         {CLIENT, "h SELECT Box\r\n", NULL},
-        {CLIENT, "i CANCELUPDATE \"u\"\r\n", "i BAD No search of that tag is kept up to date\r\n"},
+        {CLIENT, "i CANCELUPDATE \"u\"\r\n", "i BAD No updating search has this tag\r\n"},
     };
     TABLE(rows);
 }
@@ -196,21 +197,22 @@ static void test_limits(void **state)
     (void)state;
     static const struct others_row rows[] = {
         {CLIENT, "a SEARCH RETURN (UPDATE COUNT) YOUNGER 100\r\n",
-         "* NO [NOUPDATE \"a\"] What it finds changes with time alone\r\n* ESEARCH (TAG \"a\") COUNT 0\r\na OK SEARCH "
+         "* NO [NOUPDATE \"a\"] Searches with OLDER or YOUNGER cannot be updated\r\n* ESEARCH (TAG \"a\") COUNT 0\r\na "
+         "OK SEARCH "
          "completed\r\n"},
         {CLIENT, "b SEARCH RETURN (UPDATE COUNT) ALL\r\n",
          "* ESEARCH (TAG \"b\") COUNT 4\r\nb OK SEARCH completed\r\n"},
         {CLIENT, "c SEARCH RETURN (UPDATE COUNT) ALL\r\n",
          "* ESEARCH (TAG \"c\") COUNT 4\r\nc OK SEARCH completed\r\n"},
         {CLIENT, "d SEARCH RETURN (UPDATE COUNT) ALL\r\n",
-         "* NO [NOUPDATE \"d\"] More than 2 searches to keep up to date (limits.search_updates)\r\n* ESEARCH (TAG "
+         "* NO [NOUPDATE \"d\"] More than 2 updating searches (limits.search_updates)\r\n* ESEARCH (TAG "
          "\"d\") COUNT 4\r\nd OK SEARCH "
          "completed\r\n"},
-        {CLIENT, "e CANCELUPDATE \"b\"\r\n", "e OK No further updates\r\n"},
+        {CLIENT, "e CANCELUPDATE \"b\"\r\n", "e OK CANCELUPDATE completed\r\n"},
         {CLIENT,
          "f SEARCH RETURN (UPDATE COUNT) OR ALL SUBJECT "
          "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\r\n",
-         "* NO [NOUPDATE \"f\"] More than 60 octets in a search to keep up to date (limits.notify_kb)\r\n* ESEARCH "
+         "* NO [NOUPDATE \"f\"] More than 60 bytes in an updating search (limits.notify_kb)\r\n* ESEARCH "
          "(TAG \"f\") COUNT 4\r\nf OK SEARCH "
          "completed\r\n"},
         {CLIENT, "d SEARCH RETURN (UPDATE COUNT) ALL\r\n",
@@ -225,7 +227,7 @@ static void test_limits(void **state)
     imap_client_forget(&c);
     others_talk(&c, rows, sizeof rows / sizeof *rows, short_turns);
     /* every other message of many */
-    imap_client_talk(&c, "g CANCELUPDATE \"c\"\r\n", "g OK No further updates\r\n");
+    imap_client_talk(&c, "g CANCELUPDATE \"c\"\r\n", "g OK CANCELUPDATE completed\r\n");
     imap_client_talk(&c, "h SEARCH RETURN (UPDATE COUNT) SUBJECT odd\r\n",
                      "* ESEARCH (TAG \"h\") COUNT 2\r\nh OK SEARCH completed\r\n");
     for (unsigned i = 0; i < 100; i++)
@@ -233,15 +235,17 @@ static void test_limits(void **state)
     fake_backend_run(fb);
     imap_client_send(&c, slice_str("i NOOP\r\n"));
     assert_true(imap_client_saw(
-        &c, "* NO [NOUPDATE \"h\"] More than 30 ranges of messages to keep up to date (limits.notify_kb)\r\n"));
+        &c, "* NO [NOUPDATE \"h\"] More than 30 ranges in the result of an updating search (limits.notify_kb)\r\n"));
     imap_client_forget(&c);
-    imap_client_talk(&c, "j SEARCH RETURN (UPDATE COUNT) SUBJECT odd\r\n",
-                     "* NO [NOUPDATE \"j\"] More than 30 ranges of messages to keep up to date (limits.notify_kb)\r\n"
-                     "* ESEARCH (TAG \"j\") COUNT 52\r\nj OK SEARCH completed\r\n");
-    imap_client_talk(&c, "k SEARCH RETURN (SAVE) 1:20 SUBJECT odd\r\nl SEARCH RETURN (UPDATE COUNT) $ $ $ $\r\n",
-                     "k OK SEARCH completed\r\n"
-                     "* NO [NOUPDATE \"l\"] More than 30 ranges of messages to keep up to date (limits.notify_kb)\r\n"
-                     "* ESEARCH (TAG \"l\") COUNT 10\r\nl OK SEARCH completed\r\n");
+    imap_client_talk(
+        &c, "j SEARCH RETURN (UPDATE COUNT) SUBJECT odd\r\n",
+        "* NO [NOUPDATE \"j\"] More than 30 ranges in the result of an updating search (limits.notify_kb)\r\n"
+        "* ESEARCH (TAG \"j\") COUNT 52\r\nj OK SEARCH completed\r\n");
+    imap_client_talk(
+        &c, "k SEARCH RETURN (SAVE) 1:20 SUBJECT odd\r\nl SEARCH RETURN (UPDATE COUNT) $ $ $ $\r\n",
+        "k OK SEARCH completed\r\n"
+        "* NO [NOUPDATE \"l\"] More than 30 ranges in the result of an updating search (limits.notify_kb)\r\n"
+        "* ESEARCH (TAG \"l\") COUNT 10\r\nl OK SEARCH completed\r\n");
     imap_client_close(&c);
 }
 
@@ -261,7 +265,7 @@ static void test_slow(void **state)
                      "* ESEARCH (TAG \"u\") UID ADDTO (0 5:1004)\r\n"
                      "* ESEARCH (TAG \"u\") UID ADDTO (0 1005:2004)\r\n"
                      "* ESEARCH (TAG \"u\") UID ADDTO (0 2005:2504)\r\n");
-    imap_client_talk(&c, "b CANCELUPDATE \"u\"\r\n", "b OK No further updates\r\n");
+    imap_client_talk(&c, "b CANCELUPDATE \"u\"\r\n", "b OK CANCELUPDATE completed\r\n");
     imap_client_talk(&c, "v UID SEARCH RETURN (UPDATE COUNT) 1:4 BODY even\r\n",
                      "* ESEARCH (TAG \"v\") UID COUNT 2\r\nv OK SEARCH completed\r\n");
     fb->held[FAKE_BODY] = true;
@@ -276,7 +280,7 @@ static void test_slow(void **state)
     imap_client_talk(&c, "f STORE 1 -FLAGS.SILENT (\\Flagged)\r\n", "f OK STORE completed\r\n");
     imap_client_talk(&c, "g NOOP\r\n",
                      "g OK NOOP completed\r\n"
-                     "* NO [NOUPDATE \"v\"] Some messages cannot be searched now\r\n");
+                     "* NO [NOUPDATE \"v\"] Some messages are temporarily unavailable for searching\r\n");
     fb->fail_n[FAKE_BODY] = 0;
     imap_client_talk(&c, "v UID SEARCH RETURN (UPDATE COUNT) 1:4 BODY even\r\n",
                      "* ESEARCH (TAG \"v\") UID COUNT 2\r\nv OK SEARCH completed\r\n");

@@ -46,7 +46,8 @@ static void login(struct fixture *f)
     f->c.peer.tls = true;
     start(f);
     client_expect(&f->c, "", "+OK Merlion POP3 ready\r\n");
-    client_expect(&f->c, "USER ann@example.org\r\nPASS  se cret \r\n", "+OK Say PASS\r\n+OK 2 messages, 67 octets\r\n");
+    client_expect(&f->c, "USER ann@example.org\r\nPASS  se cret \r\n",
+                  "+OK Password required\r\n+OK 2 messages, 67 octets\r\n");
 }
 
 /* The list of messages takes many turns; one that comes meanwhile is not in it. */
@@ -61,7 +62,7 @@ static void login_in_turns(void **state)
     f.c.peer.tls = true;
     f.c.hasty = true;
     start(&f);
-    client_expect(&f.c, "USER ann@example.org\r\n", "+OK Merlion POP3 ready\r\n+OK Say PASS\r\n");
+    client_expect(&f.c, "USER ann@example.org\r\n", "+OK Merlion POP3 ready\r\n+OK Password required\r\n");
     f.c.hold = true;
     client_expect(&f.c, "PASS  se cret \r\nSTAT\r\n", "");
     fake_backend_run(f.c.fb);
@@ -88,18 +89,18 @@ static void before_login(void **state)
     client_expect(&f.c, "PASS x\r\n", "-ERR [SYS/PERM] …");
     client_expect(&f.c, "AUTH PLAIN\r\n", "-ERR [SYS/PERM] …");
     client_expect(&f.c, "AUTH\r\n", "+OK\r\n.\r\n");
-    client_expect(&f.c, "STAT\r\n", "-ERR Log in first\r\n");
-    client_expect(&f.c, "STLS now\r\n", "-ERR Takes no argument\r\n");
-    client_expect(&f.c, "STLS\r\nUSER evil\r\n", "+OK Start TLS\r\n");
+    client_expect(&f.c, "STAT\r\n", "-ERR Not authenticated\r\n");
+    client_expect(&f.c, "STLS now\r\n", "-ERR Command takes no arguments\r\n");
+    client_expect(&f.c, "STLS\r\nUSER evil\r\n", "+OK Begin TLS negotiation now\r\n");
     client_tls(&f.c);
     client_expect(&f.c, "", "");
-    client_expect(&f.c, "STLS\r\n", "-ERR TLS is on already\r\n");
-    client_expect(&f.c, "PASS x\r\n", "-ERR Say USER first\r\n");
+    client_expect(&f.c, "STLS\r\n", "-ERR TLS is already active\r\n");
+    client_expect(&f.c, "PASS x\r\n", "-ERR No username given, send USER first\r\n");
     client_expect(
         &f.c, "CAPA\r\n",
         "+OK Capabilities\r\nTOP\r\nUIDL\r\nRESP-CODES\r\nAUTH-RESP-CODE\r\nPIPELINING\r\nUTF8 USER\r\nLANG\r\nUSER\r\n"
         "SASL PLAIN LOGIN\r\nEXPIRE NEVER\r\n…");
-    client_expect(&f.c, "QUIT\r\n", "+OK Bye\r\n");
+    client_expect(&f.c, "QUIT\r\n", "+OK Logging out\r\n");
     assert_true(f.c.session->closing);
     client_close(&f.c);
 }
@@ -112,27 +113,28 @@ static void logins(void **state)
     prepare(&f);
     start(&f); /* no TLS to be had: passwords are taken */
     client_take(&f.c);
-    client_expect(&f.c, "USER nobody\r\nPASS x\r\nPASS x\r\n",
-                  "+OK Say PASS\r\n-ERR [AUTH] Name or password is wrong\r\n-ERR Say USER first\r\n");
+    client_expect(
+        &f.c, "USER nobody\r\nPASS x\r\nPASS x\r\n",
+        "+OK Password required\r\n-ERR [AUTH] Authentication failed\r\n-ERR No username given, send USER first\r\n");
     client_expect(&f.c, "USER ann@example.org\r\nPASS se cret\r\n",
-                  "+OK Say PASS\r\n-ERR [AUTH] Name or password is wrong\r\n");
+                  "+OK Password required\r\n-ERR [AUTH] Authentication failed\r\n");
     f.c.fb->fail_status[FAKE_AUTH] = f.c.fb->fail_status[FAKE_SYNC] = ERR_UNAVAILABLE;
     f.c.fb->fail_n[FAKE_AUTH] = 1;
     client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwAgc2UgY3JldCA=\r\n", "-ERR [SYS/TEMP] …");
     f.c.fb->fail_status[FAKE_AUTH] = ERR_BUSY;
     f.c.fb->fail_n[FAKE_AUTH] = 1;
     client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwAgc2UgY3JldCA=\r\n",
-                  "-ERR [SYS/TEMP] Too many logins at once, try again later\r\n");
+                  "-ERR [SYS/TEMP] Too many login attempts, try again later\r\n");
     f.c.fb->fail_n[FAKE_SYNC] = 1;
     client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwAgc2UgY3JldCA=\r\n", "-ERR [SYS/TEMP] …");
     assert_string_equal(f.c.session->user, "");
-    client_expect(&f.c, "AUTH FOO\r\n", "-ERR Mechanisms are PLAIN LOGIN\r\n");
-    client_expect(&f.c, "AUTH PLAIN\r\n*\r\n", "+ \r\n-ERR Authentication canceled\r\n");
+    client_expect(&f.c, "AUTH FOO\r\n", "-ERR Unsupported authentication mechanism, use one of: PLAIN LOGIN\r\n");
+    client_expect(&f.c, "AUTH PLAIN\r\n*\r\n", "+ \r\n-ERR Authentication aborted by client\r\n");
     client_expect(&f.c, "AUTH LOGIN\r\nYW5uQGV4YW1wbGUub3Jn\r\nIHNlIGNyZXQg\r\nSTAT\r\n",
                   "+ VXNlcm5hbWU6\r\n+ UGFzc3dvcmQ6\r\n+OK 0 messages, 0 octets\r\n+OK 0 0\r\n");
     assert_string_equal(f.c.session->user, "ann@example.org");
     assert_int_equal(f.c.session->proof.bytes[0], 1);
-    client_expect(&f.c, "USER x\r\n", "-ERR Logged in already\r\n");
+    client_expect(&f.c, "USER x\r\n", "-ERR Already authenticated\r\n");
     client_close(&f.c);
 
     prepare(&f);
@@ -140,8 +142,8 @@ static void logins(void **state)
     start(&f);
     client_take(&f.c);
     client_expect(&f.c, "USER a\r\nPASS b\r\nUSER a\r\nPASS b\r\nUSER a\r\n",
-                  "+OK Say PASS\r\n-ERR [AUTH] Name or password is wrong\r\n"
-                  "+OK Say PASS\r\n-ERR [AUTH] Name or password is wrong\r\n");
+                  "+OK Password required\r\n-ERR [AUTH] Authentication failed\r\n"
+                  "+OK Password required\r\n-ERR [AUTH] Authentication failed\r\n");
     assert_true(f.c.session->closing);
     client_close(&f.c);
 }
@@ -153,23 +155,23 @@ static void utf8(void **state)
         const char *say, *expect;
     } rows[] = {
         /* 2.1 */
-        {"UTF8 now\r\n", "-ERR Takes no argument\r\n"},
-        {"UTF8\r\n", "+OK UTF-8 from now on\r\n"},
-        {"UTF8\r\n", "+OK UTF-8 from now on\r\n"},
+        {"UTF8 now\r\n", "-ERR Command takes no arguments\r\n"},
+        {"UTF8\r\n", "+OK UTF-8 enabled\r\n"},
+        {"UTF8\r\n", "+OK UTF-8 enabled\r\n"},
         /* 3 */
         {"LANG\r\n", "+OK Languages\r\nen English\r\n.\r\n"},
-        {"LANG *\r\n", "+OK en Answers are in English\r\n"},
-        {"LANG EN\r\n", "+OK en Answers are in English\r\n"},
-        {"LANG en-GB\r\n", "+OK en Answers are in English\r\n"},
-        {"LANG eng\r\n", "-ERR Only English is spoken here\r\n"},
-        {"LANG uga\r\n", "-ERR Only English is spoken here\r\n"},
+        {"LANG *\r\n", "+OK en Language set to English\r\n"},
+        {"LANG EN\r\n", "+OK en Language set to English\r\n"},
+        {"LANG en-GB\r\n", "+OK en Language set to English\r\n"},
+        {"LANG eng\r\n", "-ERR Unsupported language, only English is available\r\n"},
+        {"LANG uga\r\n", "-ERR Unsupported language, only English is available\r\n"},
         /* 2.2: names and passwords are UTF-8, and nothing else */
-        {"USER j\xf6rg@example.org\r\n", "-ERR Say USER and your address\r\n"},
-        {"USER j\303\266rg@example.org\r\n", "+OK Say PASS\r\n"},
-        {"PASS schl\xfcssel\r\n", "-ERR [AUTH] Name or password is wrong\r\n"},
+        {"USER j\xf6rg@example.org\r\n", "-ERR Usage: USER <email address>\r\n"},
+        {"USER j\303\266rg@example.org\r\n", "+OK Password required\r\n"},
+        {"PASS schl\xfcssel\r\n", "-ERR [AUTH] Authentication failed\r\n"},
         {"PASS schl\303\274ssel\r\n", "+OK 1 messages, 19 octets\r\n"},
         /* 2.1, 3: the states they go with */
-        {"UTF8\r\n", "-ERR Logged in already\r\n"},
+        {"UTF8\r\n", "-ERR Already authenticated\r\n"},
         {"LANG\r\n", "+OK Languages\r\nen English\r\n.\r\n"},
         {"RETR 1\r\n", "+OK 19 octets\r\nSubject: \303\274\r\n\r\n\303\274\r\n.\r\n"},
     };
@@ -180,7 +182,7 @@ static void utf8(void **state)
     f.c.peer.tls_available = true;
     start(&f);
     client_take(&f.c);
-    client_expect(&f.c, "UTF8\r\nSTLS\r\n", "+OK UTF-8 from now on\r\n-ERR STLS goes before UTF8\r\n");
+    client_expect(&f.c, "UTF8\r\nSTLS\r\n", "+OK UTF-8 enabled\r\n-ERR STLS is not allowed after UTF8\r\n");
     client_close(&f.c);
     prepare(&f);
     uint64_t user = fake_backend_account(f.c.fb, "j\303\266rg@example.org", "schl\303\274ssel");
@@ -210,20 +212,21 @@ static void listings(void **state)
     client_expect(&f.c, "LIST 2\r\n", "+OK 2 24\r\n");
     client_expect(&f.c, "LIST 3\r\n", "-ERR No such message\r\n");
     client_expect(&f.c, "LIST 0\r\n", "-ERR No such message\r\n");
-    client_expect(&f.c, "LIST x\r\n", "-ERR Give a message number\r\n");
-    snprintf(uidl, sizeof(uidl), "+OK Unique ids\r\n1 00000001%08x\r\n2 00000003%08x\r\n.\r\n", info.uidvalidity,
-             info.uidvalidity);
+    client_expect(&f.c, "LIST x\r\n", "-ERR Missing or invalid message number\r\n");
+    snprintf(uidl, sizeof(uidl), "+OK Unique-ID listing follows\r\n1 00000001%08x\r\n2 00000003%08x\r\n.\r\n",
+             info.uidvalidity, info.uidvalidity);
     client_expect(&f.c, "uidl\r\n", uidl);
     snprintf(uidl, sizeof(uidl), "+OK 2 00000003%08x\r\n", info.uidvalidity);
     client_expect(&f.c, "UIDL 2\r\n", uidl);
     /* Mail that came later is for the next session. */
     message(&f, "new");
     client_expect(&f.c, "STAT\r\n", "+OK 2 67\r\n");
-    client_expect(&f.c, "DELE 1\r\nDELE 1\r\nLIST 1\r\nRETR 1\r\nTOP 1 0\r\n",
-                  "+OK Marked\r\n-ERR Message is marked as deleted\r\n-ERR Message is marked as deleted\r\n"
-                  "-ERR Message is marked as deleted\r\n-ERR Message is marked as deleted\r\n");
+    client_expect(
+        &f.c, "DELE 1\r\nDELE 1\r\nLIST 1\r\nRETR 1\r\nTOP 1 0\r\n",
+        "+OK Marked to be deleted\r\n-ERR Message is marked as deleted\r\n-ERR Message is marked as deleted\r\n"
+        "-ERR Message is marked as deleted\r\n-ERR Message is marked as deleted\r\n");
     client_expect(&f.c, "LIST\r\nSTAT\r\n", "+OK 1 messages, 24 octets\r\n2 24\r\n.\r\n+OK 1 24\r\n");
-    client_expect(&f.c, "RSET\r\nNOOP\r\nSTAT\r\n", "+OK Nothing is marked\r\n+OK Nothing done\r\n+OK 2 67\r\n");
+    client_expect(&f.c, "RSET\r\nNOOP\r\nSTAT\r\n", "+OK Deletion marks cleared\r\n+OK NOOP completed\r\n+OK 2 67\r\n");
     client_close(&f.c);
 }
 
@@ -241,19 +244,19 @@ static void bodies(void **state)
     client_expect(&f.c, "TOP 1  2\r\n", "+OK 43 octets\r\nSubject: 1\r\n\r\nline 1\r\n..line 2\r\n.\r\n");
     client_expect(&f.c, "TOP 1 99\r\n", one_sent);
     client_expect(&f.c, "TOP 2 1\r\n", "+OK 24 octets\r\n..Subject: 2\r\n\r\n..\r\n.\r\n");
-    client_expect(&f.c, "TOP 1\r\n", "-ERR Say TOP…");
-    client_expect(&f.c, "TOP 1 -1\r\n", "-ERR Say TOP…");
-    client_expect(&f.c, "RETR\r\n", "-ERR Give a message number\r\n");
+    client_expect(&f.c, "TOP 1\r\n", "-ERR Usage: TOP…");
+    client_expect(&f.c, "TOP 1 -1\r\n", "-ERR Usage: TOP…");
+    client_expect(&f.c, "RETR\r\n", "-ERR Missing or invalid message number\r\n");
     f.c.fb->fail_n[FAKE_BODY] = 1;
     f.c.fb->fail_status[FAKE_BODY] = ERR_UNAVAILABLE;
     client_expect(&f.c, "RETR 1\r\n", "-ERR [SYS/TEMP] …");
     f.c.fb->fail_n[FAKE_BODY] = 1;
     f.c.fb->fail_status[FAKE_BODY] = ERR_NOTFOUND;
-    client_expect(&f.c, "RETR 1\r\n", "-ERR Message is gone…");
+    client_expect(&f.c, "RETR 1\r\n", "-ERR Message was deleted by another session…");
     fake_backend_expunge(f.c.fb, f.inbox, 1);
-    client_expect(&f.c, "RETR 1\r\n", "-ERR Message is gone…");
+    client_expect(&f.c, "RETR 1\r\n", "-ERR Message was deleted by another session…");
     client_expect(&f.c, "RETR 2\r\nNOOP\r\n",
-                  "+OK 24 octets\r\n..Subject: 2\r\n\r\n..\r\nno end\r\n.\r\n+OK Nothing done\r\n");
+                  "+OK 24 octets\r\n..Subject: 2\r\n\r\n..\r\nno end\r\n.\r\n+OK NOOP completed\r\n");
     client_close(&f.c);
 }
 
@@ -352,7 +355,7 @@ static void slow_client(void **state)
         assert_true(f.c.out_peak < SESSION_OUT_HIGH + 64 * 1024);
         const char *got = client_take(&f.c);
         got = strchr(got, '\n') + 1;
-        buf_append_str(&expect, "\r\n.\r\n+OK Nothing done\r\n");
+        buf_append_str(&expect, "\r\n.\r\n+OK NOOP completed\r\n");
         assert_int_equal(strlen(got), buf_len(&expect));
         assert_memory_equal(got, buf_slice(&expect).p, buf_len(&expect));
         buf_close(&text);
@@ -367,7 +370,8 @@ static void deletion(void **state)
 
     (void)state;
     login(&f);
-    client_expect(&f.c, "DELE 1\r\nDELE 2\r\nQUIT\r\n", "+OK Marked\r\n+OK Marked\r\n+OK 2 messages deleted\r\n");
+    client_expect(&f.c, "DELE 1\r\nDELE 2\r\nQUIT\r\n",
+                  "+OK Marked to be deleted\r\n+OK Marked to be deleted\r\n+OK 2 messages deleted\r\n");
     assert_true(f.c.session->closing);
     assert_int_equal(f.c.fb->calls[FAKE_WRITE], 1);
     assert_int_equal(fake_backend_count(f.c.fb, f.inbox), 0);
@@ -377,7 +381,7 @@ static void deletion(void **state)
     f.c.fb->fail_n[FAKE_WRITE] = 1;
     f.c.fb->fail_status[FAKE_WRITE] = ERR_UNAVAILABLE;
     client_expect(&f.c, "DELE 1\r\nQUIT\r\n",
-                  "+OK Marked\r\n-ERR [SYS/TEMP] Messages are not deleted, try again later\r\n");
+                  "+OK Marked to be deleted\r\n-ERR [SYS/TEMP] Failed to delete messages, try again later\r\n");
     assert_true(f.c.session->closing);
     assert_int_equal(fake_backend_count(f.c.fb, f.inbox), 2);
     client_close(&f.c);
@@ -386,17 +390,17 @@ static void deletion(void **state)
     login(&f);
     f.c.fb->fail_n[FAKE_WRITE] = 1;
     f.c.fb->fail_status[FAKE_WRITE] = ERR_TIMEOUT;
-    client_expect(&f.c, "DELE 1\r\nQUIT\r\n", "+OK Marked\r\n");
+    client_expect(&f.c, "DELE 1\r\nQUIT\r\n", "+OK Marked to be deleted\r\n");
     assert_true(f.c.session->closing);
     client_close(&f.c);
 
     /* One that another session deleted meanwhile is no trouble; without QUIT nothing is deleted. */
     login(&f);
     fake_backend_expunge(f.c.fb, f.inbox, 1);
-    client_expect(&f.c, "DELE 1\r\nQUIT\r\n", "+OK Marked\r\n+OK 0 messages deleted\r\n");
+    client_expect(&f.c, "DELE 1\r\nQUIT\r\n", "+OK Marked to be deleted\r\n+OK 0 messages deleted\r\n");
     client_close(&f.c);
     login(&f);
-    client_expect(&f.c, "DELE 1\r\n", "+OK Marked\r\n");
+    client_expect(&f.c, "DELE 1\r\n", "+OK Marked to be deleted\r\n");
     f.c.session->ops->timed_out(f.c.session);
     client_expect(&f.c, "", "");
     assert_true(f.c.session->closing);
@@ -413,12 +417,12 @@ static void bad_lines_and_shutdown(void **state)
     login(&f);
     memset(line, 'x', sizeof(line));
     client_expect(&f.c, "NOOP\n", "");
-    client_expect(&f.c, "NOOP\r\n", "-ERR Lines end with CRLF; no CR, LF or NUL inside\r\n");
+    client_expect(&f.c, "NOOP\r\n", "-ERR Line must end with CRLF and contain no other CR, LF or NUL\r\n");
     client_send(&f.c, line, sizeof(line));
     client_expect(&f.c, "\r\n", "-ERR Line too long\r\n");
     for (unsigned i = 2; i < f.limits.bad_commands_max; i++)
-        client_expect(&f.c, "FOO\r\n", "-ERR Command not known\r\n");
-    client_expect(&f.c, "FOO\r\n", "-ERR Command not known\r\n-ERR Too many bad commands, closing\r\n");
+        client_expect(&f.c, "FOO\r\n", "-ERR Unknown command\r\n");
+    client_expect(&f.c, "FOO\r\n", "-ERR Unknown command\r\n-ERR Too many bad commands, closing connection\r\n");
     assert_true(f.c.session->closing);
     client_close(&f.c);
 
@@ -432,7 +436,7 @@ static void bad_lines_and_shutdown(void **state)
     const char *end = strstr(got, "\r\n.\r\n");
     assert_non_null(end);
     assert_string_equal(end, "\r\n.\r\n"); /* and not a word that nobody asked for */
-    client_expect(&f.c, "DELE 1\r\nQUIT\r\n", "+OK Marked\r\n+OK 1 messages deleted\r\n");
+    client_expect(&f.c, "DELE 1\r\nQUIT\r\n", "+OK Marked to be deleted\r\n+OK 1 messages deleted\r\n");
     assert_true(f.c.session->closing);
     client_close(&f.c);
 
