@@ -283,7 +283,7 @@ static void marks_find(struct fetch_run *r)
     uint64_t at = r->section.at;
     if (r->marks == NULL || r->marks_at != at) {
         bytes_unref(&r->marks);
-        r->marks = b->ops->recall(b, &r->slots[r->first].body.hash, at);
+        r->marks = b->mailbox->recall(b, &r->slots[r->first].body.hash, at);
         r->marks_at = at;
     }
     if (r->marks != NULL)
@@ -296,7 +296,7 @@ static void marks_keep(struct fetch_run *r)
     if (r->section.item->kind == FETCH_SECTION || r->section.marks == NULL || r->marks != NULL)
         return;
     r->marks = bytes_ref(r->section.marks);
-    b->ops->remember(b, &r->slots[r->first].body.hash, r->marks_at, r->marks);
+    b->mailbox->remember(b, &r->slots[r->first].body.hash, r->marks_at, r->marks);
 }
 
 static bool section_work(void *arg)
@@ -323,7 +323,7 @@ static void section_compute(struct fetch_run *r)
     r->compute =
         (struct backend_compute){.op = {.done = section_made, .owner = r}, .work = section_work, .arg = &r->section};
     session_op_begin(&im->s, &r->compute.op);
-    im->s.backend->ops->compute(im->s.backend, &r->compute);
+    im->s.backend->mailbox->compute(im->s.backend, &r->compute);
 }
 
 static void section_begin(struct fetch_run *r, const struct fetch_item *item)
@@ -447,11 +447,11 @@ static void answer(struct imap *im)
     if (r->spent)
         imap_finish_spent(im);
     else if (r->failed != 0)
-        imap_finish(im, "NO [UNAVAILABLE] Some messages cannot be read now");
+        imap_finish(im, "NO [UNAVAILABLE] Some messages are temporarily unavailable, try again later");
     else if (r->unknown_cte)
         imap_finish(im, "NO [UNKNOWN-CTE] Unknown transfer encoding");
     else if (r->any_gone && !imap_uid_command(im))
-        imap_finish(im, "NO [EXPUNGEISSUED] Some messages are expunged");
+        imap_finish(im, "NO [EXPUNGEISSUED] Some of the requested messages have been expunged");
     else
         imap_finish(im, "%s", r->text);
 }

@@ -40,7 +40,7 @@ static bool uidl_add(void *arg, uint32_t uid, struct slice uidl)
 
 static int maildrop_find(struct pop3 *p)
 {
-    struct backend_view *v = p->session.backend->ops->view_open(p->session.backend, p->account);
+    struct backend_view *v = p->session.backend->mailbox->view_open(p->session.backend, p->account);
     struct mailbox_info *info = mem_alloc(sizeof(*info));
     int rv = v->ops->mailbox_find(v, SLICE_LITERAL("INBOX"), info);
 
@@ -56,7 +56,7 @@ static int maildrop_find(struct pop3 *p)
 
 void pop3_maildrop_take(struct pop3 *p)
 {
-    struct backend_view *v = p->session.backend->ops->view_open(p->session.backend, p->account);
+    struct backend_view *v = p->session.backend->mailbox->view_open(p->session.backend, p->account);
     size_t before = p->message_n;
 
     if (p->taken < p->last)
@@ -84,7 +84,7 @@ static void sync_done(struct backend_op *op)
         session_again(&p->session);
         return;
     }
-    pop3_err(p, "[SYS/TEMP] ", "Mailbox cannot be opened now, try again later");
+    pop3_err(p, "[SYS/TEMP] ", "Mailbox is temporarily unavailable, try again later");
     p->session.user[0] = '\0';
     pop3_resume(p, POP3_AUTHORIZATION);
     p->session.host->wake(p->session.host);
@@ -122,11 +122,11 @@ static void auth_done(struct backend_op *op)
         return;
     }
     if (op->status == ERR_DENIED) {
-        auth_refused(p, "[AUTH] ", "Name or password is wrong");
+        auth_refused(p, "[AUTH] ", "Authentication failed");
     } else {
         auth_refused(p, "[SYS/TEMP] ",
-                     op->status == ERR_BUSY ? "Too many logins at once, try again later"
-                                            : "Cannot check passwords now, try again later");
+                     op->status == ERR_BUSY ? "Too many login attempts, try again later"
+                                            : "Temporary authentication failure, try again later");
     }
     pop3_resume(p, POP3_AUTHORIZATION);
     p->session.host->wake(p->session.host);
@@ -142,14 +142,14 @@ static void password_check(struct pop3 *p, struct slice user, struct slice passw
                                     .client = slice_str(p->session.peer.address)};
     pop3_move(p, POP3_LOGIN);
     session_op_begin(&p->session, &p->auth.op);
-    b->ops->auth(b, &p->auth);
+    b->auth->auth(b, &p->auth);
     p->auth.user = p->auth.password = (struct slice){NULL, 0};
 }
 
 static bool clear_refused(struct pop3 *p)
 {
     if (!pop3_password_allowed(p))
-        pop3_err(p, "[SYS/PERM] ", "Say STLS first: no passwords in the clear");
+        pop3_err(p, "[SYS/PERM] ", "Plaintext authentication is disabled, use STLS first");
     return !pop3_password_allowed(p);
 }
 
@@ -161,12 +161,12 @@ void pop3_user_run(struct pop3 *p, struct slice arg)
         return;
     p->name[0] = '\0';
     if (name.n == 0 || name.n > SASL_USER_MAX || !utf8_valid(name)) {
-        pop3_err(p, "", "Say USER and your address");
+        pop3_err(p, "", "Usage: USER <email address>");
         return;
     }
     memcpy(p->name, name.p, name.n);
     p->name[name.n] = '\0';
-    pop3_ok(p, "Say PASS"); /* for every name: who exists is not told */
+    pop3_ok(p, "Password required"); /* for every name: who exists is not told */
 }
 
 void pop3_pass_run(struct pop3 *p, struct slice arg)
@@ -174,11 +174,11 @@ void pop3_pass_run(struct pop3 *p, struct slice arg)
     if (clear_refused(p))
         return;
     if (p->name[0] == '\0') {
-        pop3_err(p, "", "Say USER first");
+        pop3_err(p, "", "No username given, send USER first");
         return;
     }
     if (arg.n == 0 || arg.n > SASL_PASSWORD_MAX || !utf8_valid(arg)) { /* RFC 6856 2.2 */
-        auth_refused(p, "[AUTH] ", "Name or password is wrong");
+        auth_refused(p, "[AUTH] ", "Authentication failed");
         return;
     }
     password_check(p, slice_str(p->name), arg);
@@ -203,13 +203,13 @@ static void exchange_step(struct pop3 *p, enum sasl_result result, struct buf *c
         return;
     }
     if (result == SASL_CANCELED)
-        pop3_err(p, "", "Authentication canceled");
+        pop3_err(p, "", "Authentication aborted by client");
     else if (result == SASL_UNKNOWN)
-        pop3_err(p, "", "Mechanisms are " SASL_MECHANISMS);
+        pop3_err(p, "", "Unsupported authentication mechanism, use one of: " SASL_MECHANISMS);
     else if (result == SASL_REFUSED)
-        auth_refused(p, "[AUTH] ", "Acting for another user is not offered");
+        auth_refused(p, "[AUTH] ", "Logging in as another user is not supported");
     else
-        auth_refused(p, "", "Malformed response");
+        auth_refused(p, "", "Invalid SASL response");
     pop3_resume(p, POP3_AUTHORIZATION);
 }
 
