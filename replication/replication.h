@@ -10,6 +10,7 @@
 #ifndef REPLICATION_REPLICATION_H
 #define REPLICATION_REPLICATION_H
 
+#include "replication/problems.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/hash.h"
@@ -103,6 +104,10 @@ struct recovery {
 uint64_t replication_given_up(const char *data_dir);
 #define REPLICATION_GIVEN_UP                                                                                           \
     "this node was given up as lost, and the cluster was made anew without it (maild recover): it serves nobody"
+/* The message for operators; the text above is the name of a log event. merlion-setup matches "given up as lost". */
+#define REPLICATION_FENCED                                                                                             \
+    "this node is fenced and serves no clients: it was given up as lost when the cluster was recovered without it "    \
+    "(maild recover)"
 /* What there is, and who else answers: some seconds. Nothing is changed. ERR_NOTFOUND: no member of a cluster. */
 int replication_recovery_look(const char *data_dir, struct store *s, struct recovery *r_r, struct err_detail *e);
 /* Fills in only the members and whether they answer. It needs no log, so it works after an interrupted recovery. */
@@ -282,8 +287,8 @@ struct member_status {
     struct member_load load;
     struct member_limits limits;
     struct scrub_status scrub;
-    int64_t clock_ms;    /* its wall clock; 0: it did not answer */
-    char problems[1024]; /* what is wrong with it beyond that, in words; "": nothing */
+    int64_t clock_ms;                /* its wall clock; 0: it did not answer */
+    struct member_problems problems; /* in addition to its state */
 };
 struct replication_status {
     struct task task;
@@ -343,8 +348,8 @@ int64_t replication_clock_ms(struct replication *r);
 int64_t replication_time_ms(struct replication *r);
 /* This node takes no new mail for want of memory, or does again: its state tells. Any thread. */
 void replication_memory_full(struct replication *r, bool full);
-/* What the node itself finds wrong, in words, for member_status.problems; "": nothing. Any thread. */
-void replication_problems(struct replication *r, const char *text);
+/* The problems that the node's other modules report, for member_status.problems; copied. Any thread. */
+void replication_problems(struct replication *r, const struct member_problems *problems);
 /* What this node tells the others of its load. Any thread. */
 void replication_load(struct replication *r, const struct member_load *l);
 /* Serves no new client, and gives leadership away; on false: does both again. */

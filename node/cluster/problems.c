@@ -8,6 +8,165 @@
 
 enum { RENEWAL_MS = 60 * 1000 /* takes some seconds */ };
 
+/* ---- codes and advice ---- */
+
+/* Every problem. docs/guide/monitoring.md lists the codes.
+ *
+ * Releases before 0.4.0 send no codes and choose their advice by old_prefix. The texts that contain addresses or are
+ * grave therefore still start with that prefix: the status page of such a release would otherwise show the address,
+ * which it must not, or miss the severity. */
+static const struct remedy {
+    const char *code;
+    const char *old_prefix; /* identifies the text that a release before 0.4.0 sends; the first match applies */
+    const char *says;       /* the title, after the node's name; NULL: the problem's text up to its colon */
+    const char *advice;     /* NULL: the problem's text after its colon */
+    const char *command;
+    bool grave;
+} remedies[] = {
+    {.code = "unreachable",
+     .says = "is unreachable",
+     .advice = "The other nodes continue without it. Start it, and it catches up automatically. If the machine is "
+               "lost, replace the node with `mailctl member replace`.",
+     .command = "systemctl start maild"},
+    {.code = "no-answer",
+     .says = "is connected but not responding",
+     .advice = "The node is stalled or overloaded. Check its log.",
+     .command = "journalctl -u maild -n 50"},
+    {.code = "refused"},
+    {.code = "no-leader"},
+    {.code = "disk-full",
+     .says = "is out of disk space",
+     .advice = "The node rejects new mail. Reading and deleting still work. Enlarge the file system or remove "
+               "unrelated files until more than `disk_reserve_mb` is free.",
+     .command = "df -h /var/lib/merlion",
+     .grave = true},
+    {.code = "state-full",
+     .says = "has reached its metadata size limit",
+     .advice = "The node rejects new mail until an eighth of the limit is free again. Raise `state_max_mb` in its "
+               "maild.conf and restart it, or lower the setting `deleted.days` to purge deleted mail.",
+     .command = "systemctl restart maild",
+     .grave = true},
+    {.code = "memory-full",
+     .says = "has no memory left for new mail",
+     .advice = "Check what else runs on the machine, or raise `memory_mb` in the node's maild.conf and restart it.",
+     .command = "free -h",
+     .grave = true},
+    {.code = "bodies-lost",
+     .says = "is missing message bodies that no reachable node has",
+     .advice = "Bring the unreachable nodes back. If that is not possible, restore the messages from a backup.",
+     .command = "mailctl restore --help",
+     .grave = true},
+    {.code = "cluster-disk-full", .command = "mailctl status", .grave = true},
+    {.code = "two-voters"},
+    {.code = "zone-holds-quorum"},
+    {.code = "limits-differ"},
+    {.code = "node-certificate-not-renewed"},
+    {.code = "journal-undeliverable", .command = "mailctl settings get journal.to", .grave = true},
+    {.code = "journal-delayed",
+     .advice = "No copy is lost: each is retried until the archive accepts it. Check the archive's replies and fix the "
+               "cause.",
+     .command = "mailctl queue list --sender '<>'",
+     .grave = true},
+    {.code = "bounce-undeliverable", .command = "mailctl queue list"},
+    {.code = PROBLEM_VERSION_TOO_OLD,
+     .old_prefix = "the others do not let it in, as",
+     .says = "is rejected by the cluster",
+     .advice = "The cluster uses a newer format. Install the cluster's version on this node and restart it.",
+     .command = "apt install ./*.deb"},
+    {.code = PROBLEM_NOT_A_MEMBER,
+     .old_prefix = "the others do not let it in",
+     .says = "is rejected by the cluster",
+     .advice = "The node was removed, or runs on an old copy of its disk. Reset it, then rejoin with a new token.",
+     .command = "systemctl stop maild && maild reset --yes"},
+    {.code = PROBLEM_SINGLE_COPY,
+     .old_prefix = "there is only one copy",
+     .command = "mailctl member add --help",
+     .grave = true},
+    {.code = PROBLEM_CLOCK_SKEW, .old_prefix = "its clock is", .command = "timedatectl set-ntp true"},
+    {.code = PROBLEM_BODY_PORT,
+     .old_prefix = "it cannot connect to the port after",
+     .says = "cannot connect to the second peer port of another node",
+     .advice = "That port transfers message bodies. In the firewall, open the port that follows the peer port. "
+               "`mailctl status` shows the address.",
+     .command = "mailctl status"},
+    {.code = PROBLEM_PEER_PORT,
+     .old_prefix = "it cannot connect",
+     .says = "cannot connect to a node that connects to it",
+     .advice = "Check the other node's address and the firewall. `mailctl status` shows the address.",
+     .command = "mailctl status"},
+    {.code = PROBLEM_REPLICAS_DIFFER,
+     .old_prefix = "replicas differ",
+     .says = "found mailboxes that differ between nodes",
+     .advice =
+         "This should never happen. Leave all nodes and their disks unchanged, and report the output of this command.",
+     .command = "mailctl verify",
+     .grave = true},
+    {.code = PROBLEM_CERTIFICATE_SELF_SIGNED,
+     .old_prefix = "the certificate that clients see is the node's own",
+     .advice = "Mail clients show a warning or refuse to connect. Let the cluster obtain certificates for the names "
+               "that clients use: `mailctl settings set certificates \"mail.example.org terms=agreed\"`.",
+     .command = "mailctl certificate list"},
+    {.code = PROBLEM_CERTIFICATE_VALIDITY,
+     .old_prefix = "the certificate that clients see",
+     .advice = "Mail clients show a warning for a certificate that is not valid. Install a new one at the path in the "
+               "`[tls]` section of the node's maild.conf, and reload maild.",
+     .command = "systemctl reload maild"},
+    {.code = PROBLEM_ACME_FAILED,
+     .old_prefix = "no new certificate for",
+     .advice =
+         "The certificate authority is unreachable, cannot connect to port 80 of that name, or refuses the request.",
+     .command = "mailctl certificate list"},
+    {.code = PROBLEM_FILTER,
+     .old_prefix = "the spam filter does not answer",
+     .advice = "Mail is accepted unfiltered, or deferred if `mailctl settings get filter.on_failure` says so. Start "
+               "the filter on that node.",
+     .command = "systemctl restart rspamd"},
+    {.code = PROBLEM_MILTER,
+     .old_prefix = "a milter does not answer",
+     .advice = "Mail is accepted without the milter, or deferred if `mailctl settings get filter.on_failure` says so. "
+               "The log names the milter.",
+     .command = "journalctl -u maild -g 'filter does not answer'"},
+    {.code = PROBLEM_FILTER_CONTROLLER,
+     .old_prefix = "the spam filter's controller",
+     .advice = "Spam training is delayed for messages that users move into Junk. Check that the controller is running "
+               "at the address in maild.conf.",
+     .command = "systemctl restart rspamd"},
+    {.code = PROBLEM_BLOCKLIST,
+     .old_prefix = "a block list does not answer",
+     .advice = "The blocklist is skipped for a while, so more spam is accepted. Most blocklists refuse public "
+               "resolvers: run a resolver on the node (`[queue] resolvers` in maild.conf). The log has the blocklist's "
+               "name and its response.",
+     .command = "journalctl -u maild -g 'block list'"},
+    {.code = PROBLEM_OUTBOUND_LIMITED,
+     .old_prefix = "mail waits, as no more",
+     .says = "has reached an outbound rate limit",
+     .advice = "Outbound mail is delayed by a configured limit: IP warm-up (`queue.warmup`) or the `rate=` of a route.",
+     .command = "mailctl settings list"},
+    {.code = PROBLEM_SENDING_SUSPENDED,
+     .old_prefix = "users who may send",
+     .says = "reports users whose sending is suspended",
+     .advice = "An operator suspended them, or they sent spam. In that case the postmaster received a notification "
+               "with instructions for each.",
+     .command = "mailctl user list"},
+};
+
+static const struct remedy *remedy_of(const char *code)
+{
+    static const struct remedy none = {0};
+    for (size_t i = 0; i < sizeof remedies / sizeof remedies[0]; i++)
+        if (strcmp(code, remedies[i].code) == 0)
+            return &remedies[i];
+    return &none;
+}
+
+static const char *code_of_old_text(struct slice text)
+{
+    for (size_t i = 0; i < sizeof remedies / sizeof remedies[0]; i++)
+        if (remedies[i].old_prefix && slice_istarts(text, slice_str(remedies[i].old_prefix)))
+            return remedies[i].code;
+    return "unknown";
+}
+
 /* ---- what there is ---- */
 
 /* A state that is no passing one. */
@@ -30,17 +189,19 @@ static size_t find(struct slice text, const char *mark)
     return text.n;
 }
 
-static void member_problems(const struct member_status *m, problem_each *each, void *arg)
+void problems_find_member(const struct member_status *m, problem_each *each, void *arg)
 {
-    struct slice rest = slice_str(m->problems);
+    struct slice rest = slice_str(m->problems.texts), codes = slice_str(m->problems.codes);
     if (is_trouble(m))
-        each(arg, m->name, slice_str(m->state));
+        each(arg, m->name, m->state, slice_str(m->state));
     if (m->lost)
-        each(arg, m->name, SLICE_LITERAL("mail is lost: no node that answers has its text"));
+        each(arg, m->name, "bodies-lost", SLICE_LITERAL("mail is lost: no reachable node has the message bodies"));
     while (rest.n) {
-        size_t n = find(rest, "; ");
-        each(arg, m->name, slice_first(rest, n));
-        rest = slice_from(rest, n + 2);
+        char code[sizeof m->problems.codes];
+        struct slice text = slice_first(rest, find(rest, "; ")), word = slice_word(&codes);
+        snprintf(code, sizeof code, "%.*s", (int)word.n, word.n ? (const char *)word.p : "");
+        each(arg, m->name, code[0] ? code : code_of_old_text(text), text);
+        rest = slice_from(rest, text.n + 2);
     }
 }
 
@@ -70,14 +231,15 @@ static void places_judge(const struct replication_status *s, problem_each *each,
 {
     unsigned voters = voters_in(s, NULL);
     if (voters == 2 && s->n == 2) /* a third one is made a voter by itself */
-        each(arg, "cluster", SLICE_LITERAL("if one of its two voters is lost, mail stands still: add a third node"));
+        each(arg, "cluster", "two-voters",
+             SLICE_LITERAL("losing either of the two voters stops mail service: add a third node"));
     for (unsigned i = 0; i < s->n; i++) {
         const char *zone = s->members[i].zone;
         unsigned here = voters_in(s, zone);
         if (zone[0] && is_first_of_zone(s, i) && here < voters && voters - here < voters / 2 + 1)
-            each(arg, zone,
-                 SLICE_LITERAL("if this zone is lost, so is the majority, and mail stands still: have nodes in three "
-                               "zones"));
+            each(arg, zone, "zone-holds-quorum",
+                 SLICE_LITERAL(
+                     "losing this zone loses the quorum and stops mail service: spread the nodes over three zones"));
     }
 }
 
@@ -118,10 +280,11 @@ void problems_find_limits(const struct replication_status *s, problem_each *each
         struct buf text = {0};
         buf_printf(&text, "the limit %s differs between nodes (", limits[i].key);
         bool differ = limit_values(s, &limits[i], &text);
-        buf_append_str(&text, "): some refuse mail that others accept. Set the same value in each maild.conf, and "
-                              "restart the nodes that change");
+        buf_append_str(&text,
+                       "): some nodes reject mail that others accept. Set the same value in each maild.conf, and "
+                       "restart the nodes that change");
         if (differ)
-            each(arg, "cluster", buf_slice(&text));
+            each(arg, "cluster", "limits-differ", buf_slice(&text));
         buf_close(&text);
     }
 }
@@ -142,10 +305,9 @@ static void unrenewed(const struct replication_status *s, struct services *servi
         struct store_member x;
         bool old = store_member_get(v, m->id, &x) == 0 && x.instance != 0 && x.pinned_ms < (int64_t)since;
         if (old && (!(m->reachable || m->self) || now - (int64_t)since > RENEWAL_MS))
-            each(
-                arg, m->name,
-                SLICE_LITERAL("it has not renewed its certificate yet, so the old one is still good: bring it back or, "
-                              "if its disk is in the wrong hands, use member remove --compromised"));
+            each(arg, m->name, "node-certificate-not-renewed",
+                 SLICE_LITERAL("its node certificate is not renewed yet, so the old one is still valid: bring the node "
+                               "back or, if its disk is compromised, run mailctl member remove --compromised"));
     }
     store_view_close(&v);
 }
@@ -158,11 +320,11 @@ static void journal(struct services *services, problem_each *each, void *arg)
     bool broken = journal_is_broken(v), required = journal_is_required(v);
     store_view_close(&v);
     if (broken)
-        each(arg, "journal.to",
-             required
-                 ? SLICE_LITERAL("nobody can take copies of mail, so mail that is to be copied waits: is its "
-                                 "mailbox full, or gone?")
-                 : SLICE_LITERAL("nobody can take copies of mail, so there are none: is its mailbox full, or gone?"));
+        each(arg, "journal.to", "journal-undeliverable",
+             required ? SLICE_LITERAL("journal copies cannot be delivered, so mail that must be journaled is deferred: "
+                                      "check that the journal mailbox exists and is not full")
+                      : SLICE_LITERAL("journal copies cannot be delivered, so mail is not journaled: check that the "
+                                      "journal mailbox exists and is not full"));
 }
 
 static void space(struct services *services, problem_each *each, void *arg)
@@ -170,10 +332,9 @@ static void space(struct services *services, problem_each *each, void *arg)
     struct replication_now now;
     replication_now(services->replication, &now);
     if (now.others_full)
-        each(arg, "cluster",
-             SLICE_LITERAL(
-                 "no node takes new mail, as too few have room on their disks: make room; reading and deleting "
-                 "go on"));
+        each(arg, "cluster", "cluster-disk-full",
+             SLICE_LITERAL("no node accepts new mail, because too few have free disk space: free up disk space. "
+                           "Reading and deleting still work"));
 }
 
 /* Journal copies that the archive refuses, and failed mail that has no postmaster to go to. */
@@ -187,25 +348,25 @@ static void queue_stuck(struct services *services, problem_each *each, void *arg
     store_queue_totals(v, &t);
     store_view_close(&v);
     int n = snprintf(text, sizeof text,
-                     "copies of mail do not reach their archive, %llu wait: mailctl queue list shows what it answers; "
-                     "they are tried again by themselves, or at once with mailctl queue flush",
+                     "journal copies are not reaching the archive, %llu queued: mailctl queue list shows its replies. "
+                     "They are retried automatically, or immediately with mailctl queue flush",
                      (unsigned long long)t.late);
     if (t.late)
-        each(arg, "journal.to", slice_make(text, (size_t)n));
+        each(arg, "journal.to", "journal-delayed", slice_make(text, (size_t)n));
     n = snprintf(
         text, sizeof text,
         "failed mail cannot be bounced, %llu deliveries stay queued: set a local mailbox with mailctl settings "
         "set postmaster ADDRESS, then run mailctl queue flush",
         (unsigned long long)t.unreported);
     if (t.unreported)
-        each(arg, "postmaster", slice_make(text, (size_t)n));
+        each(arg, "postmaster", "bounce-undeliverable", slice_make(text, (size_t)n));
 }
 
 void problems_find(const struct replication_status *s, struct services *services, problem_each *each, void *arg)
 {
     for (unsigned i = 0; i < s->n; i++)
         if (s->members[i].name[0]) /* else it was removed a moment ago */
-            member_problems(&s->members[i], each, arg);
+            problems_find_member(&s->members[i], each, arg);
     space(services, each, arg);
     unrenewed(s, services, each, arg);
     places_judge(s, each, arg);
@@ -216,93 +377,7 @@ void problems_find(const struct replication_status *s, struct services *services
 
 /* ---- what to do ---- */
 
-/* By how it begins. says: behind the node's name; NULL: its own words, of which those behind the colon are the advice. */
-static const struct remedy {
-    const char *begins, *says, *advice, *command;
-    bool grave;
-} remedies[] = {
-    {"unreachable", "does not answer",
-     "The others go on without it. Start it; it catches up by itself. If the machine is lost, let a new one "
-     "take its place with `mailctl member replace`.",
-     "systemctl start maild", false},
-    {"no-answer", "is connected, and does not answer", "It stands still, or is very busy. Its log may say why.",
-     "journalctl -u maild -n 50", false},
-    {"disk-full", "has no room left on its disk",
-     "It takes no new mail; reading and deleting go on. Make the file system larger, or remove what does not belong "
-     "there, until more than `disk_reserve_mb` is free.",
-     "df -h /var/lib/merlion", true},
-    {"no node takes new mail", NULL, NULL, "mailctl status", true},
-    {"state-full", "has as much metadata as it may",
-     "It takes no new mail until an eighth of that is free again. Raise `state_max_mb` in its maild.conf and restart "
-     "it, or lower the setting `deleted.days` to purge deleted mail.",
-     "systemctl restart maild", true},
-    {"memory-full", "has no memory left for new mail",
-     "See what else runs there, or raise `memory_mb` in its maild.conf, and restart it.", "free -h", true},
-    {"mail is lost", "misses mail that no node has",
-     "Bring back the nodes that are away. If that is not possible, bring the messages back from a backup.",
-     "mailctl restore --help", true},
-    {"there is only one copy", NULL, NULL, "mailctl member add --help", true},
-    {"nobody can take copies of mail", NULL, NULL, "mailctl settings get journal.to", true},
-    {"copies of mail do not reach", NULL,
-     "None is lost: each is tried again until the archive takes it. See what it answers, and mend that.",
-     "mailctl queue list --sender '<>'", true},
-    {"failed mail cannot be bounced", NULL, NULL, "mailctl queue list", false},
-    {"REPLICAS DIFFER", "finds mailboxes that differ between nodes",
-     "This must not be. Keep all nodes and their disks as they are, and report what this says.", "mailctl verify",
-     true},
-    {"the others do not let it in, as", "is not let in by the others",
-     "They went over to a newer format: install the version that they have, and restart it.", "apt install ./*.deb",
-     false},
-    {"the others do not let it in", "is not let in by the others",
-     "It was removed, or has an old copy of its disk. Make it ready to join anew, with a new token.",
-     "systemctl stop maild && maild reset --yes", false},
-    {"the spam filter does not answer", NULL,
-     "Mail goes on without it, or waits if `mailctl settings get filter.on_failure` says so. Start it there.",
-     "systemctl restart rspamd", false},
-    {"a milter does not answer", NULL,
-     "Mail goes on without it, or waits if `mailctl settings get filter.on_failure` says so. The log names it.",
-     "journalctl -u maild -g 'filter does not answer'", false},
-    {"the spam filter's controller", NULL,
-     "What users move into Junk waits to be learnt. Is it where maild.conf says, and running?",
-     "systemctl restart rspamd", false},
-    {"mail waits, as no more", "has more mail to send than it may",
-     "A limit of yours holds it back: that of an address that warms up (`queue.warmup`), or a route's `rate=`.",
-     "mailctl settings list", false},
-    {"users who may send", "knows of users who may send no mail",
-     "An operator decided so, or their mail was spam: postmaster got a letter about each, with what to do.",
-     "mailctl user list", false},
-    {"its clock is", NULL, NULL, "timedatectl set-ntp true", false},
-    {"the certificate that clients see is the node's own", NULL,
-     "Mail programs warn their users, or refuse. Let the cluster get some for the names that clients use: "
-     "`mailctl settings set certificates \"mail.example.org terms=agreed\"`.",
-     "mailctl certificate list", false},
-    {"the certificate that clients see", NULL,
-     "Mail programs warn their users when it has ended. "
-     "Put a new one where `[tls]` in its maild.conf says, and reload maild.",
-     "systemctl reload maild", false},
-    {"no new certificate for", NULL, "The authority does not answer, does not reach port 80 of that name, or refuses.",
-     "mailctl certificate list", false},
-    {"a block list does not answer", NULL,
-     "It is not asked for a while, and spam gets through. Most lists refuse public resolvers: run one on the node "
-     "(`[queue] resolvers` in maild.conf). The log has its name, and what it says.",
-     "journalctl -u maild -g 'block list'", false},
-    {"it cannot connect to the port after", "reaches another node, but not its second port",
-     "Texts of messages go there. Open the port behind the nodes' own in the firewall; `mailctl status` names it.",
-     "mailctl status", false}, /* no addresses: the page is for more people than mailctl */
-    {"it cannot connect", "is reached by another node, and cannot reach it",
-     "Is its address right, and open? `mailctl status` names it.", "mailctl status", false},
-};
-
-static const struct remedy *remedy_of(struct slice what)
-{
-    static const struct remedy none = {0};
-    for (size_t i = 0; i < sizeof remedies / sizeof remedies[0]; i++)
-        if (slice_istarts(what, slice_str(remedies[i].begins)))
-            return &remedies[i];
-    return &none;
-}
-
-/* "its clock is 75 s ahead: set it, and …" */
+/* "its clock is 75 s ahead: synchronize it …" */
 static void own_words(const char *node, struct slice what, struct problem_advice *a)
 {
     size_t colon = find(what, ": ");
@@ -313,16 +388,16 @@ static void own_words(const char *node, struct slice what, struct problem_advice
 }
 
 /* Each node that comes back may be the one that makes a majority. */
-static const struct remedy missed = {"unreachable", "does not answer",
-                                     "Start it, and mail goes on as soon as a majority of the nodes runs. If too many "
-                                     "are lost for ever, one that is left can become the cluster: `maild recover`.",
-                                     "systemctl start maild", true};
+static const struct remedy missed = {
+    .says = "is unreachable",
+    .advice = "Start it. Mail service resumes as soon as a majority of the nodes is running. If too many nodes are "
+              "permanently lost, recover from quorum loss with `maild recover` on a surviving node.",
+    .command = "systemctl start maild",
+    .grave = true};
 
-bool problem_explain(const char *node, struct slice what, bool led, struct problem_advice *a_r)
+bool problem_explain(const char *node, const char *code, struct slice what, bool led, struct problem_advice *a_r)
 {
-    const struct remedy *r = remedy_of(what);
-    if (!led && r->begins && strcmp(r->begins, missed.begins) == 0)
-        r = &missed;
+    const struct remedy *r = !led && strcmp(code, "unreachable") == 0 ? &missed : remedy_of(code);
     *a_r = (struct problem_advice){.grave = r->grave};
     own_words(node, what, a_r);
     if (r->says)
@@ -333,5 +408,5 @@ bool problem_explain(const char *node, struct slice what, bool led, struct probl
         snprintf(a_r->command, sizeof a_r->command, "%s", r->command);
     a_r->here = strncmp(a_r->command, "mailctl ", 8) == 0;
     /* Its own words say why, or those about the nodes that lack. */
-    return !slice_eq(what, SLICE_LITERAL("refused")) && !slice_eq(what, SLICE_LITERAL("no-leader"));
+    return strcmp(code, "refused") != 0 && strcmp(code, "no-leader") != 0;
 }

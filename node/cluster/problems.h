@@ -5,21 +5,37 @@
 
 #include "node/runtime/services.h"
 
-/* `what` is valid during the call: "unreachable", "its clock is 75 s ahead: set it, …". */
-typedef void problem_each(void *arg, const char *node, struct slice what);
+/* Codes of the problems that the modules of a node report through replication_problems. They never change. */
+#define PROBLEM_REPLICAS_DIFFER "replicas-differ"
+#define PROBLEM_CERTIFICATE_SELF_SIGNED "certificate-self-signed"
+#define PROBLEM_CERTIFICATE_VALIDITY "certificate-validity"
+#define PROBLEM_ACME_FAILED "acme-failed"
+#define PROBLEM_FILTER "filter-unreachable"
+#define PROBLEM_MILTER "milter-unreachable"
+#define PROBLEM_FILTER_CONTROLLER "filter-controller-unreachable"
+#define PROBLEM_BLOCKLIST "blocklist-unavailable"
+#define PROBLEM_OUTBOUND_LIMITED "outbound-rate-limited"
+#define PROBLEM_SENDING_SUSPENDED "sending-suspended"
+
+/* The arguments are valid during the call. `what` is a member's state ("unreachable") or a text ("its clock is 75 s
+ * ahead: …"). `code` may come from a newer release. It is "unknown" if an older release sent a text that has no code. */
+typedef void problem_each(void *arg, const char *node, const char *code, struct slice what);
 void problems_find(const struct replication_status *s, struct services *services, problem_each *each, void *arg);
+
+/* The part of problems_find that reads one member's status. */
+void problems_find_member(const struct member_status *m, problem_each *each, void *arg);
 
 /* The part of problems_find that compares the nodes' limits: one problem for each limit that differs. */
 void problems_find_limits(const struct replication_status *s, problem_each *each, void *arg);
 
 struct problem_advice {
-    char title[400];  /* "node3 does not answer" */
+    char title[400];  /* "node3 is unreachable" */
     char advice[600]; /* sentences, commands in them between backquotes; "": none */
     char command[96]; /* that helps to mend it, or shows more; "": none */
     bool here;        /* the command may be given on any node; else on that one */
     bool grave;       /* mail stands still, or is in danger */
 };
 /* led: there is a leader. False: nothing to show, as another problem says more. */
-bool problem_explain(const char *node, struct slice what, bool led, struct problem_advice *a_r);
+bool problem_explain(const char *node, const char *code, struct slice what, bool led, struct problem_advice *a_r);
 
 #endif

@@ -344,7 +344,7 @@ struct replication {
     bool disk_full, state_full;
     bool disk_near;                                          /* or will be soon */
     int64_t spaceless_ms;                                    /* the disk was last seen without any; 0: never */
-    char problems[512];                                      /* now_lock: replication_problems */
+    struct member_problems problems;                         /* now_lock: replication_problems */
     struct member_load load;                                 /* now_lock */
     _Atomic bool others_full;                                /* a majority lacks disk space */
     _Atomic bool space_near;                                 /* as leader: mail will soon be refused everywhere */
@@ -469,13 +469,13 @@ bool address_probe(const struct link_identity *id, const char *address, bool mov
 
 /* ---- join.c ---- */
 /* The same whoever finds it out: the member that is asked, or the leader, where that one's state is a moment behind. */
-#define JOIN_TOKEN_UNKNOWN "the cluster does not know this token: it was mistyped or used, or it expired"
+#define JOIN_TOKEN_UNKNOWN "unknown join token: it is mistyped, already used or expired"
 bool core_invited(void *replication, struct slice name, struct invitation *i_r); /* any thread */
 void core_join_asked(struct replication *r, struct origin o, uint64_t token, struct slice payload);
 
 /* ---- problems.c ---- */
 /* What is wrong with this node, in words, "; " between them; nothing when all is well. */
-void problems_write(struct replication *r, struct buf *out);
+void problems_write(struct replication *r, struct member_problems *out);
 bool problems_writable(struct replication *r, int64_t now);
 
 /* ---- propose.c ---- */

@@ -5,7 +5,8 @@
  *                i64 wall clock ms, u32 + problems in words (problems.c), u32 + host name,
  *                load: u64 connections, taken, sent, free and all octets of its disk, u32 + zone,
  *                limits (since release 0.4.0): u64 bytes of the state, bytes of a message, recipients,
- *                scrub (since release 0.4.0): u8 enabled, u64 checked, total, i64 last complete pass, ms
+ *                scrub (since release 0.4.0): u8 enabled, u64 checked, total, i64 last complete pass, ms,
+ *                u32 + the codes of the problems (since release 0.4.0; replication/problems.h)
  *   LINK_DIGEST  u64 index (0: the leader puts a marker into the log first)
  *     answer     u32 status, u64 index, u64 digest lo, hi
  *
@@ -15,13 +16,7 @@
 #include "base/clock.h"
 #include "replication/core/cluster_time.h"
 
-enum {
-    STATUS_VERSION = 4,
-    PROBLEMS_MAX = sizeof(((struct member_status *)0)->problems) - 1,
-    STATUS_MS = 2000,
-    DIGEST_MS = 10000,
-    ASK_SLACK_MS = 50
-};
+enum { STATUS_VERSION = 4, STATUS_MS = 2000, DIGEST_MS = 10000, ASK_SLACK_MS = 50 };
 enum { FLAG_LEADER = 1, FLAG_SERVING = 2, FLAG_SYNCING = 4, FLAG_FULL = 8, FLAG_DRAINING = 16, FLAG_NEAR = 32 };
 
 struct status_wait {
@@ -118,10 +113,9 @@ static void own_encode(struct replication *r, struct buf *b)
     buf_put_bytes(b, slice_str(MERLION_VERSION));
     buf_put_bytes(b, slice_str(state_text(r)));
     buf_put_u64(b, (uint64_t)clock_wall_ms());
-    struct buf problems = {0};
+    struct member_problems problems;
     problems_write(r, &problems);
-    buf_put_bytes(b, slice_first(buf_slice(&problems), PROBLEMS_MAX));
-    buf_close(&problems);
+    buf_put_bytes(b, slice_str(problems.texts));
     buf_put_bytes(b, slice_str(r->hostname));
     const struct member_load l = own_load(r);
     buf_put_u64(b, l.connections);
@@ -138,6 +132,7 @@ static void own_encode(struct replication *r, struct buf *b)
     buf_put_u64(b, scrub.checked);
     buf_put_u64(b, scrub.total);
     buf_put_u64(b, (uint64_t)scrub.completed_ms);
+    buf_put_bytes(b, slice_str(problems.codes));
 }
 
 static void text_copy(char *out, size_t n, struct slice s)
@@ -162,7 +157,7 @@ static int answer_decode(struct slice in, struct member_status *m, unsigned *fla
     text_copy(m->version, sizeof m->version, read_bytes(&rd, 256));
     text_copy(m->state, sizeof m->state, read_bytes(&rd, 256));
     *clock_ms_r = (int64_t)read_u64(&rd);
-    text_copy(m->problems, sizeof m->problems, read_bytes(&rd, PROBLEMS_MAX));
+    text_copy(m->problems.texts, sizeof m->problems.texts, read_bytes(&rd, sizeof m->problems.texts - 1));
     text_copy(m->hostname, sizeof m->hostname, read_bytes(&rd, 256));
     m->load.connections = read_u64(&rd);
     m->load.taken = read_u64(&rd);
@@ -182,6 +177,8 @@ static int answer_decode(struct slice in, struct member_status *m, unsigned *fla
         m->scrub.total = read_u64(&rd);
         m->scrub.completed_ms = (int64_t)read_u64(&rd);
     }
+    if (rd.in.n > 0)
+        text_copy(m->problems.codes, sizeof m->problems.codes, read_bytes(&rd, sizeof m->problems.codes - 1));
     m->leader = *flags_r & FLAG_LEADER;
     m->serving = *flags_r & FLAG_SERVING;
     return rd.failed || version != STATUS_VERSION ? ERR_PROTOCOL : 0;
@@ -335,7 +332,7 @@ static void peer_answered(void *arg, int status, struct slice payload)
             m->seen_ms_ago = 0;
             memcpy(m->version, got.version, sizeof m->version);
             memcpy(m->state, got.state, sizeof m->state);
-            memcpy(m->problems, got.problems, sizeof m->problems);
+            m->problems = got.problems;
             memcpy(m->hostname, got.hostname, sizeof m->hostname);
             memcpy(m->zone, got.zone, sizeof m->zone);
         }
@@ -490,10 +487,7 @@ static void self_fill(struct replication *r, struct member_status *m)
     text_copy(m->zone, sizeof m->zone, slice_str(r->zone));
     text_copy(m->version, sizeof m->version, slice_str(MERLION_VERSION));
     text_copy(m->state, sizeof m->state, slice_str(state_text(r)));
-    struct buf problems = {0};
-    problems_write(r, &problems);
-    text_copy(m->problems, sizeof m->problems, buf_slice(&problems));
-    buf_close(&problems);
+    problems_write(r, &m->problems);
 }
 
 static void peer_fill(struct peer *p, struct member_status *m, int64_t now)

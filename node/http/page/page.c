@@ -94,14 +94,15 @@ static json_t *member_json(const struct replication_status *s, const struct memb
     return row;
 }
 
-static void problem_add(void *arg, const char *node, struct slice what)
+static void problem_add(void *arg, const char *node, const char *code, struct slice what)
 {
     json_t *root = arg;
     struct problem_advice a;
-    if (problem_explain(node, what, json_object_get(root, "leader") != NULL, &a))
+    if (problem_explain(node, code, what, json_object_get(root, "leader") != NULL, &a))
         json_array_append_new(json_object_get(root, "problems"),
-                              json_pack("{s:s, s:s, s:s, s:s, s:b, s:b}", "node", node, "title", a.title, "advice",
-                                        a.advice, "command", a.command, "anywhere", a.here, "grave", a.grave));
+                              json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "node", node, "code", code, "title",
+                                        a.title, "advice", a.advice, "command", a.command, "anywhere", a.here, "grave",
+                                        a.grave));
 }
 
 static int by_name(const void *a, const void *b)
