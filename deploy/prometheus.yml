@@ -1,4 +1,4 @@
-# Scrapes three Merlion nodes. [http] listen in maild.conf must be reachable from here (and from nowhere public).
+# Scrapes three Merlion nodes. [http] listen in maild.conf must be reachable from Prometheus, but not from the Internet.
 rule_files: [/usr/share/merlion/alerts.yml]
 scrape_configs:
   - job_name: merlion

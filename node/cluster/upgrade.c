@@ -31,12 +31,12 @@ void upgrade_tell(const struct replication_status *s, char *out, size_t n)
     out[0] = 0;
     if (u.last->format > s->format)
         snprintf(out, n,
-                 "All nodes know format %u. When you are content with the new version: mailctl upgrade finalize. Until "
-                 "then each node can go back to its earlier one.",
+                 "All nodes support format %u. When you are satisfied with the new version, run mailctl upgrade "
+                 "finalize. Until then each node can be rolled back to its previous version.",
                  u.last->format);
     else if (u.newest > s->format)
         snprintf(out, n,
-                 "Format %u waits until all nodes know it: %s has version %s. Until mailctl upgrade finalize each node "
-                 "can go back to its earlier version.",
+                 "Format %u cannot be enabled until all nodes support it: %s has version %s. Until mailctl upgrade "
+                 "finalize, each node can be rolled back to its previous version.",
                  u.newest, u.last->name, u.last->version);
 }

@@ -56,9 +56,9 @@ void health_close(struct health *h)
 static const char *full_reason(const struct health *h)
 {
     if (h->now.others_full)
-        return "no node takes new mail, as too few have free disk space";
+        return "no node accepts new mail, because too few have free disk space";
     if (h->now.disk_full)
-        return "disk full: other nodes take new mail";
+        return "disk full: other nodes accept new mail";
     if (h->now.state_full)
         return "metadata size limit reached (state_max_mb): new mail is refused";
     return atomic_load(&h->services->memory_full) ? "memory limit reached (memory_mb): new mail is refused" : NULL;
@@ -70,16 +70,17 @@ void health_set(struct health *h, bool member, const struct replication_now *now
         return;
     h->now = *now;
     h->draining = member && draining;
-    h->not_read_ready = !member            ? h->services->given_up ? REPLICATION_GIVEN_UP : "belongs to no cluster"
+    h->not_read_ready = !member            ? h->services->given_up ? REPLICATION_FENCED : "belongs to no cluster"
                         : draining         ? "draining"
-                        : now->healing     ? "healing: the state was damaged, and is made anew"
-                        : now->syncing     ? "syncing state from a peer"
-                        : now->refused     ? "the cluster does not let this node in: its log says why"
-                        : now->stuck       ? "no space is left on the disk: what others write does not get here"
+                        : now->healing     ? "healing: rebuilding the corrupt metadata store"
+                        : now->syncing     ? "syncing metadata from a peer"
+                        : now->refused     ? "rejected by the cluster: see this node's log for the reason"
+                        : now->stuck       ? "disk full: cannot apply changes from other nodes"
                         : !now->has_leader ? "no leader is known: no quorum"
-                        : !now->writable ? "no contact with the leader, or as leader with a majority: writes would fail"
-                        : !serving       ? "not serving yet"
-                                         : NULL;
+                        : !now->writable
+                            ? "no contact with the leader (or, on the leader, with a majority): writes would fail"
+                        : !serving ? "not serving yet"
+                                   : NULL;
     h->not_ready = h->not_read_ready ? h->not_read_ready : full_reason(h);
 }
 
@@ -148,59 +149,65 @@ void health_init(struct health *h, struct metrics *m, struct services *s)
         uint64_t *field;
         bool counter;
     } numbers[] = {
-        {"merlion_raft_term", "Raft term", &h->now.term, false},
-        {"merlion_raft_commit_index", "Highest committed log index known here", &h->now.commit, false},
-        {"merlion_raft_applied_index", "Highest log index applied here", &h->now.applied, false},
-        {"merlion_bodies_missing", "Bodies referred to and not here yet", &h->now.missing, false},
-        {"merlion_bodies_lost", "Of those, bodies that no member has that answers", &h->now.lost, false},
-        {"merlion_scrub_checked_bodies", "Bodies checked in the current scrub pass", &h->now.scrub.checked, false},
-        {"merlion_scrub_pass_bodies", "Bodies in the current scrub pass; 0 between passes", &h->now.scrub.total, false},
+        {"merlion_raft_term", "Current Raft term", &h->now.term, false},
+        {"merlion_raft_commit_index", "Highest committed Raft log index known to this node", &h->now.commit, false},
+        {"merlion_raft_applied_index", "Highest Raft log index applied on this node", &h->now.applied, false},
+        {"merlion_bodies_missing", "Message bodies that are referenced but not yet stored on this node",
+         &h->now.missing, false},
+        {"merlion_bodies_lost", "Missing message bodies that no reachable member has", &h->now.lost, false},
+        {"merlion_scrub_checked_bodies", "Message bodies checked in the current scrub pass", &h->now.scrub.checked,
+         false},
+        {"merlion_scrub_pass_bodies", "Message bodies in the current scrub pass; 0 between passes", &h->now.scrub.total,
+         false},
         {"merlion_proposals_total", "Commands proposed through this node", &h->now.proposals, true},
-        {"merlion_raft_entries_total", "Log entries made as leader", &h->now.entries, true},
+        {"merlion_raft_entries_total", "Raft log entries created by this node as leader", &h->now.entries, true},
         {"merlion_forwards_total", "Commands forwarded to the leader", &h->now.forwards, true},
-        {"merlion_elections_total", "Changes of leader seen", &h->now.elections, true},
+        {"merlion_elections_total", "Leader changes seen by this node", &h->now.elections, true},
         {"merlion_read_barriers_total", "Linearizable reads confirmed", &h->now.read_barriers, true},
-        {"merlion_state_transfers_total", "State transfers taken in", &h->now.transfers, true},
-        {"merlion_blob_bodies", "Bodies in the blob log", &h->blobs.bodies, false},
+        {"merlion_state_transfers_total", "Metadata transfers received from peers", &h->now.transfers, true},
+        {"merlion_blob_bodies", "Message bodies in the blob log", &h->blobs.bodies, false},
         {"merlion_blob_bytes", "Bytes in the blob log", &h->blobs.bytes, false},
-        {"merlion_blob_segments", "Segment files", &h->blobs.segments, false},
-        {"merlion_blob_appends_total", "Bodies appended", &h->blobs.appends, true},
-        {"merlion_blob_syncs_total", "Syncs of the blob log", &h->blobs.syncs, true},
-        {"merlion_blob_corrupt_total", "Damaged bodies met", &h->blobs.corrupt, true},
-        {"merlion_disk_free_bytes", "Free space of the data folder's file system", &h->blobs.free_bytes, false},
-        {"merlion_accounts", "Accounts", &h->store.accounts, false},
-        {"merlion_users_stopped", "Users who may log in, and send nothing", &h->store.stopped_users, false},
-        {"merlion_mailboxes", "Mailboxes", &h->store.mailboxes, false},
-        {"merlion_messages", "Messages", &h->store.messages, false},
-        {"merlion_state_bytes", "Bytes of the replicated state: all but the bodies", &h->store.used, false},
+        {"merlion_blob_segments", "Segment files in the blob log", &h->blobs.segments, false},
+        {"merlion_blob_appends_total", "Message bodies appended to the blob log", &h->blobs.appends, true},
+        {"merlion_blob_syncs_total", "Disk syncs of the blob log", &h->blobs.syncs, true},
+        {"merlion_blob_corrupt_total", "Corrupt message bodies detected", &h->blobs.corrupt, true},
+        {"merlion_disk_free_bytes", "Free space on the file system of the data directory", &h->blobs.free_bytes, false},
+        {"merlion_accounts", "Accounts in the cluster", &h->store.accounts, false},
+        {"merlion_users_stopped", "Users who can log in but whose sending is suspended", &h->store.stopped_users,
+         false},
+        {"merlion_mailboxes", "Mailboxes in the cluster", &h->store.mailboxes, false},
+        {"merlion_messages", "Messages in the cluster's mailboxes", &h->store.messages, false},
+        {"merlion_state_bytes", "Size of the metadata store, which excludes message bodies", &h->store.used, false},
     };
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
         (numbers[i].counter ? metrics_counter_read : metrics_gauge)(m, numbers[i].name, numbers[i].help, NULL,
                                                                     read_u64_field, numbers[i].field);
-    metrics_gauge(m, "merlion_raft_oldest_write_seconds", "Age of the oldest write to the log's disk under way", NULL,
+    metrics_gauge(m, "merlion_raft_oldest_write_seconds", "Age of the oldest pending write to the Raft log", NULL,
                   read_seconds, &h->now.oldest_write_ms);
     metrics_gauge(m, "merlion_scrub_age_seconds", "Time since the last complete scrub pass, or since the first began",
                   NULL, read_scrub_age, &h->now.scrub);
-    metrics_gauge(m, "merlion_voters", "Members that vote", NULL, read_unsigned, &h->now.voters);
-    metrics_gauge(m, "merlion_voters_reachable", "Of those, the ones that this node is connected to, itself included",
-                  NULL, read_unsigned, &h->now.voters_reachable);
-    metrics_gauge(m, "merlion_clock_offset_seconds", "This node's clock less the middle one of the members'", NULL,
+    metrics_gauge(m, "merlion_voters", "Voting members of the cluster", NULL, read_unsigned, &h->now.voters);
+    metrics_gauge(m, "merlion_voters_reachable", "Voters that this node is connected to, including itself", NULL,
+                  read_unsigned, &h->now.voters_reachable);
+    metrics_gauge(m, "merlion_clock_offset_seconds", "This node's clock minus the median of the members' clocks", NULL,
                   read_clock, s);
-    metrics_gauge(m, "merlion_ready", "1 when /readyz says so: clients are served, and writes succeed", NULL,
+    metrics_gauge(m, "merlion_ready", "1 when /readyz reports ready: clients are served and writes succeed", NULL,
                   read_ready, &h->not_ready);
-    metrics_gauge(m, "merlion_read_ready", "1 when /readyz/read says so: logins, reads and deletions succeed", NULL,
-                  read_ready, &h->not_read_ready);
+    metrics_gauge(m, "merlion_read_ready", "1 when /readyz/read reports ready: logins, reads and deletions succeed",
+                  NULL, read_ready, &h->not_read_ready);
     metrics_gauge(m, "merlion_leader", "1 on the Raft leader", NULL, read_bool_field, &h->now.is_leader);
     metrics_gauge(m, "merlion_has_leader", "1 when a leader is known", NULL, read_bool_field, &h->now.has_leader);
-    metrics_gauge(m, "merlion_syncing", "1 while state is taken over from a peer", NULL, read_bool_field,
-                  &h->now.syncing);
-    metrics_gauge(m, "merlion_disk_full", "1 while new mail is refused for want of disk space", NULL, read_bool_field,
+    metrics_gauge(m, "merlion_syncing", "1 while this node copies the metadata store from a peer", NULL,
+                  read_bool_field, &h->now.syncing);
+    metrics_gauge(m, "merlion_disk_full", "1 while new mail is rejected for lack of disk space", NULL, read_bool_field,
                   &h->now.disk_full);
-    metrics_gauge(m, "merlion_state_full", "1 while new mail is refused as the state is at its limit", NULL,
-                  read_bool_field, &h->now.state_full);
-    metrics_gauge(m, "merlion_upkeep_pending", "1 while what was deleted is being cleared away", NULL, read_upkeep, s);
-    metrics_gauge(m, "merlion_memory_full", "1 while new mail is refused for want of memory", NULL, read_memory_full,
+    metrics_gauge(m, "merlion_state_full",
+                  "1 while new mail is rejected because the metadata store is at its size limit", NULL, read_bool_field,
+                  &h->now.state_full);
+    metrics_gauge(m, "merlion_upkeep_pending", "1 while background cleanup of deleted data is pending", NULL,
+                  read_upkeep, s);
+    metrics_gauge(m, "merlion_memory_full", "1 while new mail is rejected for lack of memory", NULL, read_memory_full,
                   s);
-    metrics_gauge(m, "merlion_in_flight_bytes", "Memory that messages on their way in take, finished or not", NULL,
+    metrics_gauge(m, "merlion_in_flight_bytes", "Memory used by incoming messages, complete or partial", NULL,
                   read_in_flight, s);
 }

@@ -214,7 +214,7 @@ int http_open(struct loop *loop, const char *address, const struct http_route *r
     int fd;
     *h_r = NULL;
     if (socket_address_parse(slice_str(address), host, sizeof host, &port) < 0)
-        return err_set(e, ERR_INVALID, "%s: write ADDRESS:PORT, as 127.0.0.1:8080 or [::]:8080", address);
+        return err_set(e, ERR_INVALID, "%s: expected ADDRESS:PORT, such as 127.0.0.1:8080 or [::]:8080", address);
     int rc = socket_listen(host, port, &fd, &port, e);
     if (rc < 0)
         return rc;

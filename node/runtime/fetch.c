@@ -36,7 +36,7 @@ static void over(struct fetch *f, const char *why)
     struct http_answer a = f->answer;
     char status[64];
     if (!why && !f->any_status && a.status != 200) {
-        snprintf(status, sizeof status, "the web server answered with status %d", a.status);
+        snprintf(status, sizeof status, "the web server responded with status %d", a.status);
         why = status;
     }
     f->answer = (struct http_answer){0};
@@ -51,7 +51,7 @@ static void answered(struct fetch *f)
     if (f->answer.state == HTTP_ANSWER_WHOLE)
         over(f, NULL);
     else if (f->answer.state == HTTP_ANSWER_WRONG)
-        over(f, "the web server's answer makes no sense, or is too long");
+        over(f, "the web server's response is malformed or too long");
 }
 
 static size_t stream_read(void *arg, struct slice in)
@@ -90,7 +90,7 @@ static void stream_up(void *arg)
 
 static void timed_out(uv_timer_t *t)
 {
-    over(t->data, "no answer in time");
+    over(t->data, "timed out waiting for a response");
 }
 
 static const struct stream_events events = {.read = stream_read, .closed = stream_closed};

@@ -64,11 +64,12 @@ void process_metrics(struct metrics *m)
 {
     static double started;
     started = (double)clock_wall_ms() / 1000;
-    metrics_counter_read(m, "process_cpu_seconds_total", "Processor time used", NULL, cpu_s, NULL);
-    metrics_gauge(m, "process_resident_memory_bytes", "Memory in use, pages of files included", NULL, resident, NULL);
-    metrics_gauge(m, "process_open_fds", "Open files and connections", NULL, files, NULL);
-    metrics_gauge(m, "process_max_fds", "Files and connections that may be open", NULL, files_max, NULL);
-    metrics_gauge(m, "process_start_time_seconds", "Start of the process (Unix time)", NULL, started_s, &started);
-    metrics_gauge(m, "merlion_build_info", "1; its label says which build this is", "version=\"" MERLION_VERSION "\"",
-                  one, NULL);
+    metrics_counter_read(m, "process_cpu_seconds_total", "CPU time used, in seconds", NULL, cpu_s, NULL);
+    metrics_gauge(m, "process_resident_memory_bytes", "Resident memory, including mapped file pages", NULL, resident,
+                  NULL);
+    metrics_gauge(m, "process_open_fds", "Open file descriptors (files and connections)", NULL, files, NULL);
+    metrics_gauge(m, "process_max_fds", "Maximum number of open file descriptors", NULL, files_max, NULL);
+    metrics_gauge(m, "process_start_time_seconds", "Start time of the process (Unix time)", NULL, started_s, &started);
+    metrics_gauge(m, "merlion_build_info", "Always 1; the label is the version of maild",
+                  "version=\"" MERLION_VERSION "\"", one, NULL);
 }

@@ -60,7 +60,7 @@ static void housekeeping(struct applier *a)
     applier_space_look(a);
     applier_bodies_retry(a);
     if (a->c.mark && mark_sync(a->c.mark) != 0)
-        applier_fail(a, ERR_IO, "sync the mark of acknowledged entries");
+        applier_fail(a, ERR_IO, "sync the acknowledged-index watermark");
     pthread_mutex_lock(&a->lock);
 }
 

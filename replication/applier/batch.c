@@ -139,7 +139,7 @@ static void held_pick(struct applier *a, struct picked *b)
         e = held_next(&a->held);
     while (e && picked_add(a, b, e) && held_unread(&a->held));
     if (!e)
-        applier_fail(a, ERR_CORRUPT, "entries that were held back are damaged");
+        applier_fail(a, ERR_CORRUPT, "deferred log entries are corrupt");
     pthread_mutex_lock(&a->lock);
 }
 

@@ -69,7 +69,7 @@ static void body_appended(struct task *t)
         return;
     }
     if (status != 0)
-        a->c.fatal(a->c.arg, status, "append a body");
+        a->c.fatal(a->c.arg, status, "append a message body");
     body_settle(b);
 }
 

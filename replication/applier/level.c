@@ -53,7 +53,7 @@ static bool held_renew_step(struct applier *a)
     applier_entries_free(again);
     int rc = held_begin(&a->held, from);
     if (rc != 0 && !applier_space_gone(a, rc))
-        applier_fail(a, rc, "hold entries back");
+        applier_fail(a, rc, "defer log entries");
     pthread_mutex_lock(&a->lock);
     a->held_renew = a->held_renew || rc != 0;
     if (!a->held_renew)
@@ -113,7 +113,7 @@ static bool held_step(struct applier *a)
     if (rc == 0)
         applier_space_found(a);
     else if (!applier_space_gone(a, rc))
-        applier_fail(a, rc, "hold entries back");
+        applier_fail(a, rc, "defer log entries");
     pthread_mutex_lock(&a->lock);
     if (rc == 0)
         a->held.to = a->held_to = a->held_put;
@@ -163,7 +163,7 @@ static bool snapshot_step(struct applier *a)
     store_position(a->c.store, &p);
     int rc = behind ? held_sync(&a->held) : 0;
     if (rc != 0)
-        applier_fail(a, rc, "make what is held back durable");
+        applier_fail(a, rc, "sync deferred log entries");
     else if (!behind)
         held_remove(&a->held);
     pthread_mutex_lock(&a->lock);

@@ -323,18 +323,18 @@ int bulk_start(const struct bulk_config *c, struct bulk **b_r, struct err_detail
     int rv = loop_init(&b->loop, "bulk");
     if (rv != 0) {
         mem_free(b);
-        return err_set(e, rv, "bulk loop: %s", err_text(rv));
+        return err_set(e, rv, "cannot create the bulk transfer event loop: %s", err_text(rv));
     }
     ENSURE(uv_timer_init(&b->loop.uv, &b->tick) == 0);
     b->tick.data = b;
     rv = link_listen(&b->loop.uv, c->identity, c->listen, LINK_BULK, &LISTENER, b, &b->listener, e);
     b->c.listen = NULL;
     if (rv == 0 && (rv = workers_start(b)) != 0)
-        err_set(e, rv, "bulk threads: %s", err_text(rv));
+        err_set(e, rv, "cannot start the bulk transfer helper threads: %s", err_text(rv));
     tick_set(b, false);
     if (rv == 0 && (rv = loop_start(&b->loop)) != 0) {
         workers_stop(b);
-        err_set(e, rv, "bulk thread: %s", err_text(rv));
+        err_set(e, rv, "cannot start the bulk transfer thread: %s", err_text(rv));
     }
     if (rv != 0) {
         link_listener_close(&b->listener);

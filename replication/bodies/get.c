@@ -85,7 +85,7 @@ static void appended(struct task *t)
     struct get *g = container_of(container_of(t, struct blob_append, task), struct get, append);
     g->b->outstanding--;
     if (g->append.status == ERR_IO)
-        bulk_fatal(g->b, ERR_IO, "append of a body failed");
+        bulk_fatal(g->b, ERR_IO, "cannot append a message body");
     if (g->append.status != 0 && g->background && list_empty(&g->waiters))
         get_end(g, g->append.status);
     else
@@ -135,7 +135,7 @@ static void took(struct task *t)
     if (g->status == 0 && g->whole && !body_hash_eq(&name, &g->hash))
         g->status = ERR_CORRUPT;
     if (g->status == ERR_IO)
-        bulk_fatal(b, ERR_IO, "a large body cannot be written");
+        bulk_fatal(b, ERR_IO, "cannot write a large message body");
     if (b->stopping || g->status == ERR_IO || g->status == ERR_NOSPACE) {
         get_end(g, b->stopping ? ERR_CANCELED : g->status);
     } else if (g->status) {

@@ -170,7 +170,7 @@ static void part_run(struct task *task)
     else if (p->status == 0)
         p->status = store_import_finish(t->import, &t->position, &p->detail);
     if (p->status == 0 && !p->data && t->position.index < index_wanted(t))
-        p->status = err_set(&p->detail, ERR_STALE, "the copy is older than asked for");
+        p->status = err_set(&p->detail, ERR_STALE, "the received metadata is older than requested");
     t->broken = t->broken || p->status != 0;
     task->run = part_done;
     bulk_home(t->b, task);
@@ -193,7 +193,8 @@ static void begin_take(struct fetch *t, struct reader *r)
     read_u64(r); /* term */
     uint64_t total = read_u64(r);
     if (r->failed || t->index < index_wanted(t)) {
-        attempt_failed(t, r->failed ? ERR_PROTOCOL : ERR_STALE, "malformed, or older than asked for");
+        attempt_failed(t, r->failed ? ERR_PROTOCOL : ERR_STALE,
+                       "the offered metadata is malformed or older than requested");
         return;
     }
     __atomic_store_n(&t->f->bytes_total, total, __ATOMIC_RELAXED);
@@ -202,7 +203,7 @@ static void begin_take(struct fetch *t, struct reader *r)
     if (t->f->no_space) {
         log_event(LOG_ERROR, "no space for a copy of the state", LOG_U("bytes", total),
                   LOG_U("free", (uint64_t)(room + SPACE_LEFT)), LOG_U("to_leave", SPACE_LEFT));
-        attempt_failed(t, ERR_NOSPACE, "no space for it");
+        attempt_failed(t, ERR_NOSPACE, "not enough disk space for the metadata");
         return;
     }
     log_event(LOG_INFO, "state transfer begins", LOG_U("from", t->peer), LOG_U("index", t->index),
@@ -219,16 +220,16 @@ void fetch_part(struct bulk *b, struct link *l, uint64_t request, struct slice p
     uint8_t kind = read_u8(&r);
     int32_t status = kind == STATE_FAILED ? (int32_t)read_u32(&r) : 0;
     if (t->ended || r.failed)
-        attempt_failed(t, ERR_PROTOCOL, "a part after the end");
+        attempt_failed(t, ERR_PROTOCOL, "malformed data, or data after the end of the transfer");
     else if (kind == STATE_BEGIN)
         begin_take(t, &r);
     else if (kind == STATE_FAILED)
-        attempt_failed(t, status < 0 ? status : ERR_PROTOCOL, "the peer cannot");
+        attempt_failed(t, status < 0 ? status : ERR_PROTOCOL, "the peer cannot send its metadata");
     else if (kind == STATE_END) {
         t->ended = true;
         part_post(t, NULL);
     } else if (kind != STATE_DATA || r.in.n > 2 * BULK_STATE_WINDOW - (t->received - t->taken))
-        attempt_failed(t, ERR_PROTOCOL, "more than was asked for");
+        attempt_failed(t, ERR_PROTOCOL, "the peer sent more data than requested");
     else {
         t->received += r.in.n;
         part_post(t, bytes_copy(r.in));
@@ -273,9 +274,9 @@ void fetch_tick(struct bulk *b, int64_t now)
     if (t->at_importer > 0 && now - t->told_ms >= ALIVE_MS)
         ack_send(t, t->taken);
     if (t->index != 0 && t->index < index_wanted(t))
-        attempt_failed(t, ERR_STALE, "the log went on without this node");
+        attempt_failed(t, ERR_STALE, "the Raft log advanced beyond the metadata being transferred");
     else if (t->at_importer == 0 && now - t->moved_ms >= BULK_STATE_STALL_MS)
-        attempt_failed(t, ERR_TIMEOUT, "nothing came for too long");
+        attempt_failed(t, ERR_TIMEOUT, "timed out waiting for data");
     else if (now - t->logged_ms >= BULK_LOG_MS) {
         if (t->logged_ms)
             log_event(LOG_INFO, "state transfer", LOG_U("from", t->peer), LOG_U("bytes", t->taken),
@@ -287,7 +288,7 @@ void fetch_tick(struct bulk *b, int64_t now)
 void fetch_peer_down(struct bulk *b, const struct link *l)
 {
     if (b->fetch && b->fetch->link == l)
-        attempt_failed(b->fetch, ERR_CLOSED, "the connection went down");
+        attempt_failed(b->fetch, ERR_CLOSED, "connection lost");
 }
 
 static void fetch_run(struct task *task)

@@ -339,7 +339,7 @@ static void own_appended(struct task *t)
     u->own_done = true;
     b->outstanding--;
     if (u->own.status == ERR_IO)
-        bulk_fatal(b, ERR_IO, "append of a body failed");
+        bulk_fatal(b, ERR_IO, "cannot append a message body");
     if (u->own.status != 0)
         u->failed = u->own.status;
     put_check(u);

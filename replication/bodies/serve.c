@@ -55,7 +55,7 @@ static void received(struct task *t)
     struct receive *r = container_of(container_of(t, struct blob_append, task), struct receive, append);
     r->c->b->outstanding--;
     if (r->append.status == ERR_IO)
-        bulk_fatal(r->c->b, ERR_IO, "append of a body failed");
+        bulk_fatal(r->c->b, ERR_IO, "cannot append a message body");
     receive_end(r, r->append.status);
 }
 

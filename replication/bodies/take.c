@@ -56,7 +56,7 @@ static void appended(struct task *task)
     struct take *t = container_of(container_of(task, struct blob_append, task), struct take, append);
     t->c->b->outstanding--;
     if (t->append.status == ERR_IO)
-        bulk_fatal(t->c->b, ERR_IO, "append of a body failed");
+        bulk_fatal(t->c->b, ERR_IO, "cannot append a message body");
     take_end(t, t->append.status);
 }
 
@@ -72,7 +72,7 @@ static void came_home(struct task *task)
     b->outstanding--;
     t->running = false;
     if (t->status == ERR_IO)
-        bulk_fatal(b, ERR_IO, "a large body cannot be written");
+        bulk_fatal(b, ERR_IO, "cannot write a large message body");
     if (t->status == ERR_CORRUPT || t->status == ERR_PROTOCOL)
         log_event(LOG_ERROR, "peer sent a damaged body", LOG_U("peer", t->c->hello.node_id), LOG_E("error", t->status));
     if (t->status || t->dropped) {

@@ -42,9 +42,8 @@ static void lost_end(struct replication *r, uint64_t last, uint64_t told)
 {
     char why[200];
     snprintf(why, sizeof why,
-             "the Raft log lacks entries that this node had: it ends at %llu, %llu was told. Its disk was put back "
-             "from an old "
-             "copy, or lost them",
+             "the Raft log lacks entries that this node acknowledged: it ends at %llu, expected %llu. The disk was "
+             "rolled back to an old copy, or lost data",
              (unsigned long long)last, (unsigned long long)told);
     int rc = mark_raise(&r->mark, told, 0);
     if (rc == 0)

@@ -307,7 +307,7 @@ static int bulk_begin(struct replication *r, struct err_detail *e)
     char address[256];
     const char *colon = strrchr(r->listen, ':');
     if (!colon || atoi(colon + 1) <= 0)
-        return err_set(e, ERR_INVALID, "peer address %s: write host:port", r->listen);
+        return err_set(e, ERR_INVALID, "peer address %s: expected HOST:PORT", r->listen);
     snprintf(address, sizeof address, "%.*s:%d", (int)(colon - r->listen), r->listen, atoi(colon + 1) + 1);
     struct bulk_config c = {.identity = &r->identity,
                             .listen = address,
@@ -376,7 +376,7 @@ static int member_start(struct replication *r, struct err_detail *e)
 {
     int rc = loop_init(&r->loop, "raft");
     if (rc != 0)
-        return err_set(e, rc, "make the core loop: %s", err_text(rc));
+        return err_set(e, rc, "cannot create the replication event loop: %s", err_text(rc));
     if ((rc = core_mark_open(r, e)) == 0 && (rc = applier_begin(r)) == 0 && (rc = core_raft_open(r, e)) == 0 &&
         (rc = bulk_begin(r, e)) == 0 && (rc = core_raft_start(r, e)) == 0)
         rc = core_peers_start(r, e);
@@ -396,7 +396,7 @@ static int member_start(struct replication *r, struct err_detail *e)
                                                   .ready = scrub_ready,
                                                   .report = scrub_report});
     if ((rc = loop_start(&r->loop)) != 0)
-        err_panic(__FILE__, __LINE__, "a thread for the core loop");
+        err_panic(__FILE__, __LINE__, "cannot start the replication thread");
     bulk_missing_kick(r->bulk);
     return 0;
 }
@@ -405,7 +405,7 @@ int replication_start(const struct replication_config *c, struct store *s, struc
                       struct err_detail *e)
 {
     if (replication_given_up(c->data_dir))
-        return err_set(e, ERR_STALE, REPLICATION_GIVEN_UP);
+        return err_set(e, ERR_STALE, REPLICATION_FENCED);
     struct replication *r = replication_new(c, s, b);
     int rc = identity_load(c->data_dir, &r->identity, e);
     r->member = rc == 0;

@@ -44,7 +44,8 @@ static int welcome_take(struct joiner *j, struct reader *in)
     if (rc == 0)
         rc = seal_keys_read(read_bytes(in, ROSTER_TEXT_MAX), &keys);
     if (rc != 0 || in->failed || n.cluster_id == 0 || n.node_id == 0)
-        rc = err_set(j->e, ERR_PROTOCOL, "the cluster's answer makes no sense: install its version");
+        rc = err_set(j->e, ERR_PROTOCOL,
+                     "cannot parse the cluster's response: install the cluster's version on this node");
     else
         rc = identity_write(j->data_dir, &n, j->e);
     mem_wipe(&keys, sizeof keys);
@@ -58,9 +59,8 @@ static void answered(void *arg, int status, struct slice payload)
     j->answered = true;
     if (status != 0) {
         fail(j, status,
-             "the connection ended before the answer came: if `mailctl member list` shows this node as invited, make a "
-             "new "
-             "token with `mailctl member add`");
+             "the connection closed before the cluster responded: if `mailctl member list` shows this node as invited, "
+             "create a new token with `mailctl member add`");
         return;
     }
     int said = (int)(int32_t)read_u32(&in);
@@ -99,7 +99,7 @@ static void failed(void *arg, struct link *l, int status, const char *why)
     if (status == ERR_PROTOCOL || status == ERR_DENIED)
         fail(j, ERR_DENIED, JOIN_TOKEN_UNKNOWN);
     else {
-        snprintf(text, sizeof text, "no member answers: %s", why);
+        snprintf(text, sizeof text, "no cluster member is reachable: %s", why);
         fail(j, status, text);
     }
 }
@@ -108,7 +108,7 @@ static void late(uv_timer_t *t)
 {
     struct joiner *j = t->data;
     if (!j->answered && !(j->link && link_is_up(j->link)))
-        fail(j, ERR_TIMEOUT, "no member answers");
+        fail(j, ERR_TIMEOUT, "no cluster member is reachable");
 }
 
 static int member_ask(struct joiner *j, const char *address)

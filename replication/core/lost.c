@@ -40,7 +40,7 @@ static void end(struct replication *r, const struct peer *by)
     if (identity_given_up_set(r->data_dir, by->address, &e) != 0)
         log_event(LOG_WARN, "that this node was given up is not written down", LOG_S("why", e.text));
     log_event(LOG_ERROR, "this node was given up as lost", LOG_S("by", by->address));
-    core_fatal(r, ERR_STALE, REPLICATION_GIVEN_UP);
+    core_fatal(r, ERR_STALE, REPLICATION_FENCED);
 }
 
 void lost_told(struct replication *r, struct peer *by)

@@ -14,8 +14,8 @@ static int result_status(int status, struct slice result, char *text, size_t n)
         snprintf(text, n, "%s", member_leader_changed);
     else if (status == ERR_TIMEOUT)
         snprintf(text, n,
-                 "the leader changed while it was done, or no majority confirmed it: look at the list of members, "
-                 "then try again");
+                 "the leader changed during the operation, or no majority confirmed it: check the member list, then "
+                 "try again");
     if (status != 0)
         return status;
     Merlion__Result *res = merlion__result__unpack(NULL, result.n, result.p);
@@ -177,8 +177,8 @@ static void join(struct member_wait *w, struct store_view *v)
         member_request_finish(w, ERR_DENIED, JOIN_TOKEN_UNKNOWN, NULL);
     } else if (!slice_eq(m.name, slice_str(w->name))) {
         snprintf(text, sizeof text,
-                 "the join token is for %.*s, this node is called %s: change the name in the configuration, or make a "
-                 "token for it with `mailctl member add`",
+                 "the join token is for %.*s, but this node is named %s: change the name in the configuration, or "
+                 "create a token for it with `mailctl member add`",
                  (int)m.name.n, (const char *)m.name.p, w->name);
         member_request_finish(w, ERR_INVALID, text, NULL);
     } else {
@@ -231,23 +231,24 @@ static uint64_t id_last(struct member_wait *w, struct store_view *v, const struc
 static void address_refuse(struct member_wait *w, struct slice name)
 {
     char text[TEXT_MAX + 1];
-    snprintf(text, sizeof text, "member %.*s has that address: remove it first", (int)name.n, (const char *)name.p);
+    snprintf(text, sizeof text, "member %.*s already has that address: remove it first", (int)name.n,
+             (const char *)name.p);
     member_request_finish(w, ERR_EXISTS, text, NULL);
 }
 
 static void invite(struct member_wait *w, const struct search *s)
 {
     if (!*w->name || !strchr(w->address, ':')) {
-        member_request_finish(w, ERR_INVALID, "a name and an address host:port are needed", NULL);
+        member_request_finish(w, ERR_INVALID, "a name and an address (HOST:PORT) are required", NULL);
     } else if (s->id != 0 && !s->invited) {
-        member_request_finish(w, ERR_EXISTS, "a member of that name is there", NULL);
+        member_request_finish(w, ERR_EXISTS, "a member with that name already exists", NULL);
     } else if (s->address_user.n > 0) {
         address_refuse(w, s->address_user);
     } else if (!s->self_known) { /* a cluster that was just made, or restored: its own record comes first */
         w->r->membership.turn = 0;
         w->waits = true;
     } else if (w->r->n_peers + 1 >= REPLICATION_MEMBERS_MAX && s->id == 0) {
-        member_request_finish(w, ERR_TOOBIG, "the cluster has as many members as it can have", NULL);
+        member_request_finish(w, ERR_TOOBIG, "the cluster has reached the maximum number of members", NULL);
     } else {
         w->id = s->id ? s->id : w->last + 1;
         record_propose(w);
@@ -263,9 +264,10 @@ static void change(struct member_wait *w, const struct search *s)
     if (s->address_user.n > 0) {
         address_refuse(w, s->address_user);
     } else if (s->invited) {
-        member_request_finish(w, ERR_CONFLICT, "it has not joined yet: invite it with the new address", NULL);
+        member_request_finish(w, ERR_CONFLICT, "the member has not joined yet: invite it again with the new address",
+                              NULL);
     } else if (w->action == MEMBER_ADDRESS && !strchr(w->address, ':')) {
-        member_request_finish(w, ERR_INVALID, "an address host:port is needed", NULL);
+        member_request_finish(w, ERR_INVALID, "an address (HOST:PORT) is required", NULL);
     } else {
         set.id = w->id;
         set.address = w->address;
@@ -303,11 +305,11 @@ static const char *removal_objection(struct member_wait *w)
     if (voters == 0)
         return "the last voter cannot be removed";
     if (up < voters / 2 + 1)
-        return "nothing would be served any more, as too many of the voters that are left are down: bring them back, "
-               "or remove those first";
+        return "the cluster would lose its quorum, because too many of the remaining voters are down: bring them back, "
+               "or remove them first";
     if (whole < voters / 2 + 1 && !w->force)
-        return "bodies would be left on fewer than a majority: members are down or still fetch bodies (--force removes "
-               "nevertheless)";
+        return "message bodies would remain on less than a majority of the voters: members are down or still fetching "
+               "bodies (--force removes the member anyway)";
     return NULL;
 }
 
@@ -345,16 +347,16 @@ static void role_set(struct member_wait *w, struct store_view *v, bool invited)
     static const char *const names[] = {"standby", "voter", "spare"};
     char name[64];
     if (invited) {
-        member_request_finish(w, ERR_CONFLICT, "it has not joined yet", NULL);
+        member_request_finish(w, ERR_CONFLICT, "the member has not joined yet", NULL);
         return;
     }
     if (w->role < 0 || w->role > 2) {
-        member_request_finish(w, ERR_INVALID, "a role is standby, voter or spare", NULL);
+        member_request_finish(w, ERR_INVALID, "the role must be standby, voter or spare", NULL);
         return;
     }
     if (w->role != 1 && !membership_role_spared(w->r, v, w->id)) {
         member_request_finish(w, ERR_CONFLICT,
-                              "too few voters would be left: add a member, or make another one a voter, first", NULL);
+                              "too few voters would remain: first add a member, or make another member a voter", NULL);
         return;
     }
     snprintf(name, sizeof name, "member.%llu.role", (unsigned long long)w->id);
@@ -368,7 +370,7 @@ void member_transferred(struct replication *r, struct list *transfer)
     /* libraft gives the heir one election timeout to have the whole log on its disk, and asks it to stand once only. */
     if (!ok && ++w->transfers < TRANSFERS_MAX && membership_transfer(r, w->id, &w->transfer) == 0)
         return;
-    member_request_finish(w, ok ? 0 : ERR_TIMEOUT, "the other node did not take over", NULL);
+    member_request_finish(w, ok ? 0 : ERR_TIMEOUT, "the other node did not take over leadership", NULL);
 }
 
 static void transfer(struct member_wait *w)
@@ -381,7 +383,7 @@ static void transfer(struct member_wait *w)
     }
     int rc = membership_transfer(w->r, w->id, &w->transfer);
     if (rc != 0)
-        member_request_finish(w, rc, rc == ERR_UNAVAILABLE ? "no other voter can take over" : "", NULL);
+        member_request_finish(w, rc, rc == ERR_UNAVAILABLE ? "no other voter can take over leadership" : "", NULL);
 }
 
 void member_action_begin(struct member_wait *w)
@@ -389,7 +391,7 @@ void member_action_begin(struct member_wait *w)
     struct search s = {.w = w};
     struct store_view *v;
     if (w->action != LEADER_TRANSFER && !membership_known(w->r)) {
-        member_request_finish(w, ERR_UNAVAILABLE, "an earlier change of members is not confirmed yet, try again", NULL);
+        member_request_finish(w, ERR_UNAVAILABLE, "an earlier membership change is not committed yet, try again", NULL);
         return;
     }
     if (store_view_open(w->r->store, &v) != 0) {
@@ -405,7 +407,7 @@ void member_action_begin(struct member_wait *w)
     else if (w->action == MEMBER_JOIN)
         join(w, v);
     else if (s.id == 0 && !(w->action == LEADER_TRANSFER && !*w->name))
-        member_request_finish(w, ERR_NOTFOUND, "no member of that name", NULL);
+        member_request_finish(w, ERR_NOTFOUND, "no such member", NULL);
     else if (w->action == MEMBER_ADDRESS || w->action == MEMBER_REFRESH)
         change(w, &s);
     else if (w->action == MEMBER_REMOVE)

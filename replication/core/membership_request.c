@@ -22,7 +22,7 @@ enum {
     ADDRESS_MAX_BYTES = 127,
 };
 
-const char member_leader_changed[] = "the leader changed meanwhile, try again";
+const char member_leader_changed[] = "the leader changed during the request, try again";
 
 struct member_ask {
     struct replication *r;
@@ -99,7 +99,7 @@ static void confirmed(struct replication *r, void *arg, int status)
     else if (status == ERR_NOTLEADER)
         member_request_finish(w, status, member_leader_changed, NULL);
     else
-        member_request_finish(w, status, "no majority of the voters can be reached", NULL);
+        member_request_finish(w, status, "no quorum: a majority of the voters is unreachable", NULL);
 }
 
 static void read_begin(struct member_wait *w)
@@ -138,7 +138,7 @@ void member_requests_turn(struct replication *r)
             m->turn = w->serial;
             read_begin(w);
         } else if (w->deadline_ms <= clock_steady_ms()) {
-            member_request_finish(w, ERR_UNAVAILABLE, "another change of members is still under way, try again", NULL);
+            member_request_finish(w, ERR_UNAVAILABLE, "another membership change is in progress, try again", NULL);
         }
     }
 }
@@ -154,7 +154,7 @@ static void answered(void *arg, int status, struct slice payload)
     int answer = status == 0 ? (int)(int32_t)read_u32(&in) : status;
     char *text = mem_strndup(read_bytes(&in, TEXT_MAX)), *token = mem_strndup(read_bytes(&in, TOKEN_MAX));
     member_request_finish(w, status == 0 && in.failed ? ERR_PROTOCOL : answer,
-                          status ? "the leader did not answer" : text, token);
+                          status ? "the leader did not respond" : text, token);
     mem_free(text);
     mem_wipe(token, strlen(token));
     mem_free(token);
@@ -188,7 +188,7 @@ static void enter(struct member_wait *w)
     if (r->life == CORE_CLOSING)
         member_request_finish(w, ERR_CANCELED, NULL, NULL);
     else if (strlen(w->name) > NAME_MAX_BYTES || strlen(w->address) > ADDRESS_MAX_BYTES)
-        member_request_finish(w, ERR_INVALID, "a name has at most 63 bytes, an address 127", NULL);
+        member_request_finish(w, ERR_INVALID, "a name is limited to 63 bytes and an address to 127", NULL);
     else if (core_is_leader(r))
         lead(w);
     else if (w->m)
@@ -223,7 +223,7 @@ void replication_member(struct replication *r, struct member_request *m)
     m->token = NULL;
     if (!r->member) {
         m->status = err_set(&m->detail, ERR_UNAVAILABLE,
-                            "this node is in no cluster: make one with mailctl cluster init, or run maild join");
+                            "this node is not in a cluster: create one with mailctl cluster init, or run maild join");
         task_post(m->home, &m->task);
         return;
     }

@@ -63,7 +63,7 @@ static int mark_begin(const char *data_dir, const struct store_position *p, stru
     if (rc)
         return rc;
     if ((rc = mark_raise(&m, p->index, p->term)) != 0 || (rc = mark_sync(&m)) != 0)
-        err_set(e, rc, "write %s: %s", path, err_text(rc));
+        err_set(e, rc, "cannot write %s: %s", path, err_text(rc));
     mark_close(&m);
     return rc;
 }

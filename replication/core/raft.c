@@ -62,11 +62,11 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
 
 static int refuse(struct replication *r, int status, const char *what, uint64_t have, uint64_t want)
 {
-    r->load_status = err_set(
-        &r->load_error, status,
-        "%s (the log ends at %llu, %llu is needed): this node may not vote. Let it join again: here `maild reset`, on "
-        "another node `mailctl member replace`, which says how to go on",
-        what, (unsigned long long)have, (unsigned long long)want);
+    r->load_status =
+        err_set(&r->load_error, status,
+                "%s (the log ends at %llu, %llu is needed): this node must not vote. To rejoin, run `maild reset` here "
+                "and `mailctl member replace` on another node, which prints the next steps",
+                what, (unsigned long long)have, (unsigned long long)want);
     return status;
 }
 
@@ -79,15 +79,16 @@ static int loaded(void *arg, uint64_t last, uint64_t last_term, uint64_t bytes)
     if (last < r->mark.index)
         return refuse(r, ERR_CORRUPT, "the Raft log lost entries that were acknowledged", last, r->mark.index);
     if (last == r->mark.index && r->mark.term != 0 && last_term != r->mark.term)
-        return refuse(r, ERR_CORRUPT, "the Raft log's last entry is another one than was acknowledged", last,
+        return refuse(r, ERR_CORRUPT, "the Raft log's last entry differs from the one that was acknowledged", last,
                       r->mark.index);
     if (r->mark.fresh && last > 1)
-        return refuse(r, ERR_CORRUPT, "the mark of acknowledged entries is missing", last, last);
+        return refuse(r, ERR_CORRUPT, "the acknowledged-index watermark (raft.mark) is missing", last, last);
     if (p.index > last)
-        return refuse(r, ERR_CORRUPT, "the store is ahead of the Raft log", last, p.index);
+        return refuse(r, ERR_CORRUPT, "the metadata store is ahead of the Raft log", last, p.index);
     r->level_index = last;
     int rc = mark_raise(&r->mark, last, last_term);
-    return rc ? err_set(&r->load_error, r->load_status = rc, "write %s/raft.mark: %s", r->data_dir, err_text(rc)) : 0;
+    return rc ? err_set(&r->load_error, r->load_status = rc, "cannot write %s/raft.mark: %s", r->data_dir, err_text(rc))
+              : 0;
 }
 
 static void persisted(void *arg, uint64_t index)
@@ -158,7 +159,7 @@ static int raft_error(struct replication *r, struct err_detail *e, const char *w
         return err_set(e, r->load_status, "%s", r->load_error.text);
     const char *detail = r->raft.errmsg[0] ? r->raft.errmsg : r->guard.io.errmsg;
     int status = rc == RAFT_CORRUPT || rc == RAFT_MALFORMED ? ERR_CORRUPT : rc == RAFT_NOSPACE ? ERR_NOSPACE : ERR_IO;
-    return err_set(e, status, "%s in %s: %s (%s)%s", what, r->raft_dir, raft_strerror(rc), detail,
+    return err_set(e, status, "cannot %s in %s: %s (%s)%s", what, r->raft_dir, raft_strerror(rc), detail,
                    status == ERR_CORRUPT ? ": run maild reset, and join the cluster again (maild join)" : "");
 }
 
@@ -175,7 +176,7 @@ static int bootstrap(struct replication *r, struct err_detail *e)
     if (rc == 0)
         rc = raft_bootstrap(&r->raft, &c);
     raft_configuration_close(&c);
-    return rc == 0 || rc == RAFT_CANTBOOTSTRAP ? 0 : raft_error(r, e, "make the first configuration", rc);
+    return rc == 0 || rc == RAFT_CANTBOOTSTRAP ? 0 : raft_error(r, e, "create the initial Raft configuration", rc);
 }
 
 int core_mark_open(struct replication *r, struct err_detail *e)
@@ -213,7 +214,7 @@ static int bootstrap_again(struct replication *r, struct err_detail *e)
         return 0;
     snprintf(path, sizeof path, "%s/metadata1", r->raft_dir);
     log_event(LOG_WARN, "the cluster was half made: once more", LOG_S("file", path));
-    return unlink(path) == 0 ? 0 : err_set(e, err_from_errno(errno), "remove %s: %s", path, strerror(errno));
+    return unlink(path) == 0 ? 0 : err_set(e, err_from_errno(errno), "cannot remove %s: %s", path, strerror(errno));
 }
 
 /* libraft syncs what it makes in its folder, but the folder's own name is ours to make durable: each time, because a
@@ -221,10 +222,11 @@ static int bootstrap_again(struct replication *r, struct err_detail *e)
 static int folder_make(struct replication *r, struct err_detail *e)
 {
     if (mkdir(r->raft_dir, 0700) != 0 && errno != EEXIST)
-        return err_set(e, err_from_errno(errno), "make %s: %s", r->raft_dir, strerror(errno));
+        return err_set(e, err_from_errno(errno), "cannot create %s: %s", r->raft_dir, strerror(errno));
     int fd = open(r->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc =
-        fd >= 0 && fsync(fd) == 0 ? 0 : err_set(e, err_from_errno(errno), "sync %s: %s", r->data_dir, strerror(errno));
+    int rc = fd >= 0 && fsync(fd) == 0
+                 ? 0
+                 : err_set(e, err_from_errno(errno), "cannot sync %s: %s", r->data_dir, strerror(errno));
     if (fd >= 0)
         close(fd);
     return rc;
@@ -270,9 +272,10 @@ static int copy_check(struct replication *r, struct err_detail *e)
         if (c->servers[i].id != r->identity.node_id && c->servers[i].role != RAFT_SPARE)
             return 0;
     return err_set(e, ERR_CORRUPT,
-                   "the state in %s is lost, the log does not reach back, and no other member has a copy: restore %s "
-                   "from a backup%s",
-                   r->data_dir, r->data_dir, r->healing ? " (what was damaged lies in its state.damaged)" : "");
+                   "the metadata store in %s is lost, the Raft log is too short to rebuild it, and no other member has "
+                   "a copy: restore %s from a backup%s",
+                   r->data_dir, r->data_dir,
+                   r->healing ? " (the corrupt store is in its subdirectory state.damaged)" : "");
 }
 
 int core_raft_start(struct replication *r, struct err_detail *e)
@@ -366,7 +369,7 @@ static void watchdog(struct replication *r)
         r->spaceless_ms = now;
     bool lately = r->spaceless_ms != 0 && now - r->spaceless_ms < CORE_WATCHDOG_MS;
     if (!lately && raft_guard_oldest_ms(&r->guard) > CORE_WATCHDOG_MS)
-        core_fatal(r, ERR_IO, "a write to the Raft log takes longer than 5 s");
+        core_fatal(r, ERR_IO, "a write to the Raft log took longer than 5 s");
 }
 
 void core_raft_tick(struct replication *r)

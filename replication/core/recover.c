@@ -107,7 +107,7 @@ int replication_recovery_probe(const char *data_dir, struct store *s, struct rec
     r->id = id.node_id;
     identity_close(&id);
     if ((rc = store_view_open(s, &v)) != 0)
-        return err_set(e, rc, "read the state: %s", err_text(rc));
+        return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
     store_member_each(v, member_list, r);
     store_view_close(&v);
     others_dial(r);

@@ -53,8 +53,9 @@ static int log_read(const char *data_dir, struct replay *r, struct err_detail *e
 
 static int state_behind(struct err_detail *e)
 {
-    return err_set(e, ERR_STALE,
-                   "this node's state does not reach its log: it was still copying the state from a peer");
+    return err_set(
+        e, ERR_STALE,
+        "this node's metadata store is too far behind its Raft log: it was still copying the metadata from a peer");
 }
 
 /* ---- applying ---- */

@@ -21,7 +21,7 @@ static int id_next(struct store *s, uint64_t *id_r, struct err_detail *e)
     uint64_t last = 0, noted = 0;
     int rc = store_view_open(s, &v);
     if (rc)
-        return err_set(e, rc, "read the state: %s", err_text(rc));
+        return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
     store_member_each(v, highest, &last);
     if (store_setting_get(v, SLICE_LITERAL("member.last"), &value) == 0)
         slice_u64(value, UINT64_MAX / 2, &noted);
@@ -38,7 +38,7 @@ static int identity_make(const struct replication_restored *n, uint64_t id, stru
     if (n->keys.n == 0)
         seal_keys_make(&keys);
     else if (seal_keys_read(n->keys, &keys) != 0)
-        return err_set(e, ERR_CORRUPT, "the keys of the cluster's secrets are damaged");
+        return err_set(e, ERR_CORRUPT, "the encryption keys for the cluster's secrets are corrupt");
     int rc = identity_pair_make(NULL, &pair, e);
     const struct identity_new new = {
         .cluster_id = n->cluster_id, .node_id = id, .name = n->name, .pair = pair, .roster = &nobody, .keys = &keys};

@@ -39,11 +39,11 @@ int core_fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
         rc = ERR_VERSION;
     if (rc != 0) {
         if (r->started)
-            core_fatal(r, rc, "a snapshot's descriptor is damaged or of a newer format");
+            core_fatal(r, rc, "a snapshot descriptor is corrupt or has a newer format");
         else
             r->load_status = err_set(&r->load_error, rc,
-                                     "the snapshot's descriptor in %s is damaged: set the data directory aside and "
-                                     "join the cluster again (maild join)",
+                                     "the snapshot descriptor in %s is corrupt: move the data directory aside and join "
+                                     "the cluster again (maild join)",
                                      r->raft_dir);
         return RAFT_CORRUPT;
     }

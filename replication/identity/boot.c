@@ -73,7 +73,9 @@ int identity_boot_next(const char *data_dir, uint64_t now_ms, uint64_t *boot_r, 
     if (rv == 0)
         rv = number_read(dir, names[1], &have[1], e);
     if (rv == 0 && unknown(&have[0], &have[1]))
-        rv = err_set(e, ERR_CORRUPT, "node/boot: damaged: remove it and boot.2 when the clock is right");
+        rv = err_set(e, ERR_CORRUPT,
+                     "node/boot: the boot counter is corrupt: make sure that the clock is correct, then remove "
+                     "node/boot and node/boot.2");
     if (rv == 0) {
         uint64_t last = have[0].boot > have[1].boot ? have[0].boot : have[1].boot;
         *boot_r = now_ms > last ? now_ms : last + 1;

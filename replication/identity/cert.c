@@ -58,7 +58,7 @@ int identity_pair_make(const struct link_identity *of, char **pair_r, struct err
         long n = BIO_get_mem_data(b, &p);
         *pair_r = mem_strndup(slice_make(p, (size_t)n));
     } else {
-        rv = tls_fail(e, "make this node's certificate");
+        rv = tls_fail(e, "cannot create this node's certificate");
     }
     BIO_free(b);
     X509_free(cert);
@@ -272,7 +272,7 @@ int identity_contexts_make(struct trust *t, SSL_CTX **client_r, SSL_CTX **server
     SSL_CTX_free(*client_r);
     SSL_CTX_free(*server_r);
     *client_r = *server_r = NULL;
-    return tls_fail(e, "TLS between nodes");
+    return tls_fail(e, "cannot set up TLS between nodes");
 }
 
 /* The other end shows a certificate only when it does not know the token. */
@@ -289,7 +289,7 @@ int identity_join_context_make(const char *secret, SSL_CTX **client_r, struct er
     if (!*client_r || SSL_CTX_set_ciphersuites(*client_r, "TLS_AES_256_GCM_SHA384") != 1) {
         SSL_CTX_free(*client_r);
         *client_r = NULL;
-        return tls_fail(e, "TLS to the cluster");
+        return tls_fail(e, "cannot set up TLS to the cluster");
     }
     SSL_CTX_set_app_data(*client_r, (void *)(uintptr_t)secret);
     SSL_CTX_set_cert_verify_callback(*client_r, none_verify, NULL);

@@ -16,7 +16,7 @@ int identity_dir_open(const char *data_dir, bool make, struct err_detail *e)
 {
     char path[4096];
     if (snprintf(path, sizeof(path), "%s/node", data_dir) >= (int)sizeof(path))
-        return err_set(e, ERR_INVALID, "data folder: path too long");
+        return err_set(e, ERR_INVALID, "data directory: path too long");
     if (make && mkdir(data_dir, 0700) != 0 && errno != EEXIST)
         return err_set(e, err_from_errno(errno), "%s: %s", data_dir, strerror(errno));
     if (make && mkdir(path, 0700) != 0 && errno != EEXIST)
@@ -103,7 +103,7 @@ int identity_dir_read(int dir, const char *name, char **text_r, struct err_detai
     text[n] = 0;
     if (n == FILE_MAX || memchr(text, 0, n)) {
         mem_free(text);
-        return err_set(e, ERR_CORRUPT, "node/%s: not what was written there", name);
+        return err_set(e, ERR_CORRUPT, "node/%s: the file is corrupt", name);
     }
     *text_r = text;
     return 0;

@@ -109,8 +109,8 @@ static int identity_file_read(int dir, struct identity_file *f_r, struct err_det
     if (rv != 0) {
         identity_file_close(f_r);
         return err_set(e, rv,
-                       rv == ERR_VERSION ? "node/identity: written by another version: install that one"
-                                         : "node/identity: damaged");
+                       rv == ERR_VERSION ? "node/identity: written by another version of maild: install that version"
+                                         : "node/identity: the file is corrupt");
     }
     return 0;
 }
@@ -207,7 +207,7 @@ int identity_write(const char *data_dir, const struct identity_new *n, struct er
     if (replication_is_member(data_dir))
         return err_set(e, ERR_EXISTS, "%s/node: this node belongs to a cluster already", data_dir);
     if (!text_ok(n->name, 1, NAME_MAX_BYTES))
-        return err_set(e, ERR_INVALID, "node name: 1 to %d characters without spaces", NAME_MAX_BYTES);
+        return err_set(e, ERR_INVALID, "the node name must have 1 to %d characters and no spaces", NAME_MAX_BYTES);
     int dir = identity_dir_open(data_dir, true, e);
     if (dir < 0)
         return dir;
@@ -241,7 +241,7 @@ static int seal_load(int dir, struct seal **s_r, struct err_detail *e)
     char *text = NULL;
     int rv = identity_dir_read(dir, "seal", &text, e);
     if (rv == 0 && seal_keys_read(slice_str(text), &keys) != 0)
-        rv = err_set(e, ERR_CORRUPT, "node/seal: damaged");
+        rv = err_set(e, ERR_CORRUPT, "node/seal: the file is corrupt");
     if (rv == 0)
         *s_r = seal_new(&keys);
     mem_wipe(&keys, sizeof keys);

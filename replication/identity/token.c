@@ -62,11 +62,12 @@ int identity_token_read(const char *text, struct identity_token *t_r, struct err
     struct slice addresses = slice_first(s, slice_find(s, '/'));
     if (addresses.n == 0 || addresses.n >= sizeof t_r->addresses || addresses.n == s.n ||
         !secret_read(slice_from(s, addresses.n + 1), t_r->secret))
-        return err_set(e, ERR_INVALID,
-                       "not a join token: `mailctl member add` prints one, as HOST:PORT/XXXXX-XXXXX-XXXXX-XXXXX-XXXXX");
+        return err_set(
+            e, ERR_INVALID,
+            "not a join token: `mailctl member add` prints one in the form HOST:PORT/XXXXX-XXXXX-XXXXX-XXXXX-XXXXX");
     for (size_t i = 0; i < addresses.n; i++)
         if (addresses.p[i] <= ' ' || addresses.p[i] >= 127)
-            return err_set(e, ERR_INVALID, "the join token's address makes no sense");
+            return err_set(e, ERR_INVALID, "the join token's address is invalid");
     memcpy(t_r->addresses, addresses.p, addresses.n);
     return 0;
 }

@@ -102,15 +102,15 @@ const char *link_refusal_text(int status)
 {
     switch (status) {
     case ERR_DENIED:
-        return "it is no member: it was removed, or its data folder is an old copy. To bring it back: stop maild, move "
-               "the "
-               "data folder away, start maild, and join with a new token (mailctl member add)";
+        return "the node is not a member: it was removed, or its data directory is an old copy. To rejoin: stop maild, "
+               "move the data directory aside, start maild, and join with a new token (mailctl member add)";
     case ERR_CONFLICT:
-        return "another data folder is known under its name: remove the member, and join with a new token";
+        return "another data directory is registered under the node's name: remove the member, and join with a new "
+               "token";
     case ERR_STALE:
-        return "it was given up as lost, and the cluster was made anew without it (maild recover)";
+        return "the node is fenced: it was given up as lost when the cluster was recovered without it (maild recover)";
     case ERR_VERSION:
-        return "its version is too old for the cluster's format: install the cluster's version";
+        return "the node's version is too old for the cluster's format: install the cluster's version";
     case ERR_EXISTS:
         return "this member is already connected from another process: one of the two runs on a copy of the data "
                "directory";

@@ -236,11 +236,11 @@ static void timer_fired(uv_timer_t *t)
             return;
         }
         if (l->state != LINK_STATE_UP) {
-            link_down(l, ERR_TIMEOUT, "no answer to the handshake");
+            link_down(l, ERR_TIMEOUT, "handshake timed out");
             return;
         }
         if (l->alive_ms + l->dead_ms <= now) {
-            link_down(l, ERR_TIMEOUT, "silent for too long");
+            link_down(l, ERR_TIMEOUT, "timed out waiting for data from the peer");
             return;
         }
         /* Both sides do this, so that each one hears something even while all its own bytes go the other way. */
@@ -326,14 +326,14 @@ static const char *stranger(struct link *l, struct link_greeting *g)
     if (g->hello.joins)
         g->hello.node_id = l->who.id;
     if (g->hello.class != l->class)
-        return "wrong kind of link";
+        return "wrong link type";
     if (l->who.joins)
         return NULL;
     if (g->cluster_id != l->id->cluster_id)
-        return "of another cluster";
+        return "the peer belongs to another cluster";
     if (l->who.id != g->hello.node_id || l->who.id == l->id->node_id ||
         (l->outgoing && !l->any_peer && l->who.id != l->peer))
-        return "the certificate is of another node";
+        return "the certificate belongs to another node";
     return NULL;
 }
 
@@ -346,7 +346,7 @@ static void greeting_take(struct link *l, const struct link_frame *f)
         return;
     }
     if (f->type != LINK_HELLO || link_greeting_decode(f->payload, &g) != 0) {
-        link_down(l, ERR_PROTOCOL, "no hello of ours");
+        link_down(l, ERR_PROTOCOL, "invalid hello message");
         return;
     }
     if (g.status != 0) {
@@ -392,7 +392,7 @@ static void frame_take(struct link *l, const struct link_frame *f)
     else if (f->type == LINK_PING)
         link_answer(l, f->request, (struct slice){0}, (struct slice){0});
     else if (f->type == LINK_HELLO)
-        link_down(l, ERR_PROTOCOL, "a second hello");
+        link_down(l, ERR_PROTOCOL, "duplicate hello message");
     else if (l->ev && l->ev->frame)
         l->ev->frame(l->arg, l, f->type, f->request, f->payload);
 }
@@ -501,7 +501,7 @@ static void on_tls_ready(void *arg)
     struct link *l = arg;
     l->seen_ms = clock_steady_ms();
     if (identity_peer_check(stream_ssl(l->stream), l->id, &l->who) != 0) {
-        link_down(l, ERR_DENIED, "not a certificate of a member");
+        link_down(l, ERR_DENIED, "the certificate does not belong to a member");
         return;
     }
     int64_t since = l->state_ms; /* the handshake's time runs on */
@@ -555,7 +555,7 @@ void link_accept(struct link_listener *listener, uv_tcp_t *tcp, uint64_t from)
     l->stream = stream_accept(tcp->loop, tcp, &STREAM_EVENTS, l);
     state_set(l, LINK_STATE_CONNECTING);
     if (stream_tls_accept(l->stream, listener->id->server) != 0)
-        link_down(l, ERR_IO, "no TLS");
+        link_down(l, ERR_IO, "cannot set up TLS");
 }
 
 void link_set_events(struct link *l, const struct link_events *ev, void *arg)
@@ -580,7 +580,7 @@ void link_recheck(struct link *l)
 {
     bool shown = l->state == LINK_STATE_HELLO || l->state == LINK_STATE_UP;
     if (shown && !l->who.joins && trust_member(l->id->trust, &l->who.pin) != l->who.id)
-        link_down(l, ERR_CLOSED, "the certificate is no member's any more");
+        link_down(l, ERR_CLOSED, "the certificate no longer belongs to a member");
 }
 
 bool link_is_up(const struct link *l)

@@ -33,7 +33,7 @@ static int address_resolve(const char *address, struct sockaddr_storage *out, st
     char host[256];
     const char *port;
     if (address_split(address, host, sizeof(host), &port) != 0)
-        return err_set(e, ERR_INVALID, "%s: want host:port", address);
+        return err_set(e, ERR_INVALID, "%s: expected HOST:PORT", address);
     struct addrinfo hints = {
         .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
     struct addrinfo *found;
@@ -138,7 +138,7 @@ int link_listen(uv_loop_t *loop, const struct link_identity *id, const char *add
         rv = uv_listen((uv_stream_t *)&l->tcp, BACKLOG, connection_new);
     if (rv != 0) {
         uv_close((uv_handle_t *)&l->tcp, listener_freed);
-        return err_set(e, rv == UV_EADDRINUSE ? ERR_BUSY : ERR_IO, "listen on %s: %s", address, uv_strerror(rv));
+        return err_set(e, rv == UV_EADDRINUSE ? ERR_BUSY : ERR_IO, "cannot listen on %s: %s", address, uv_strerror(rv));
     }
     *l_r = l;
     return 0;

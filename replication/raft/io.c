@@ -86,7 +86,7 @@ static int guard_load(struct raft_io *io, raft_term *term, raft_id *voted_for, s
         last_term = (*snapshot)->term;
     }
     if (falls)
-        snprintf(io->errmsg, sizeof io->errmsg, "terms fall along the log: its segments are out of order");
+        snprintf(io->errmsg, sizeof io->errmsg, "terms decrease within the log: its segments are out of order");
     if (falls || g->ev.loaded(g->ev.arg, last, last_term, bytes) != 0) {
         loaded_free(*snapshot, *entries, *n_entries);
         *snapshot = NULL;
@@ -126,7 +126,7 @@ static void traced(struct raft_tracer *t, int type, const void *info)
     else if (strcmp(m, "uv truncate work cb ok") == 0)
         atomic_store(&g->cutting, false);
     else if (begins(m, "uv truncate after work cb") && atomic_load(&g->cutting))
-        g->ev.fatal(g->ev.arg, ERR_IO, "cut the log");
+        g->ev.fatal(g->ev.arg, ERR_IO, "truncate the log");
 }
 
 void raft_guard_watch(struct raft_guard *g)
@@ -146,7 +146,7 @@ static void append_done(struct raft_io_append *req, int status)
     if (status == 0 && a->last >= a->first) {
         int rc = mark_raise(g->mark, a->last, a->last_term);
         if (rc != 0)
-            g->ev.fatal(g->ev.arg, rc, "write the mark of acknowledged entries");
+            g->ev.fatal(g->ev.arg, rc, "write the acknowledged-index watermark");
         g->persisted = a->last;
         g->ev.persisted(g->ev.arg, a->last);
     }
@@ -205,7 +205,7 @@ static int guard_truncate(struct raft_io *io, raft_index index)
     if (g->mark->index >= index) {
         int rc = mark_lower(g->mark, index - 1, 0);
         if (rc != 0) {
-            g->ev.fatal(g->ev.arg, rc, "lower the mark of acknowledged entries");
+            g->ev.fatal(g->ev.arg, rc, "lower the acknowledged-index watermark");
             return RAFT_IOERR;
         }
     }
@@ -260,7 +260,7 @@ static void install_done(struct raft_io_snapshot_put *req, int status)
     if (status == 0) {
         int rc = mark_raise(g->mark, i->index, i->term);
         if (rc != 0)
-            g->ev.fatal(g->ev.arg, rc, "write the mark of acknowledged entries");
+            g->ev.fatal(g->ev.arg, rc, "write the acknowledged-index watermark");
         g->persisted = i->index;
         g->next = i->index + 1;
         g->ev.persisted(g->ev.arg, i->index);
@@ -279,7 +279,7 @@ static int install_put(struct raft_guard *g, struct raft_io_snapshot_put *req, c
     if (g->mark->index > s->index) {
         int rc = mark_lower(g->mark, s->index, s->term);
         if (rc != 0) {
-            g->ev.fatal(g->ev.arg, rc, "lower the mark of acknowledged entries");
+            g->ev.fatal(g->ev.arg, rc, "lower the acknowledged-index watermark");
             return RAFT_IOERR;
         }
     }

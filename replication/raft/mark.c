@@ -122,7 +122,7 @@ int mark_open(struct mark *m, const char *path, struct err_detail *e)
     *m = (struct mark){.fd = -1};
     m->fd = open(path, O_RDWR | O_CLOEXEC);
     if (m->fd < 0 && errno != ENOENT)
-        return err_set(e, err_from_errno(errno), "open %s: %s", path, strerror(errno));
+        return err_set(e, err_from_errno(errno), "cannot open %s: %s", path, strerror(errno));
     int rc = 0;
     if (m->fd < 0 || half_made(m)) {
         rc = mark_make(m, path);

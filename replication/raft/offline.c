@@ -18,7 +18,7 @@ static int failed(const struct offline *o, const char *what, int rc, struct err_
 {
     int status = rc == RAFT_NOSPACE ? ERR_NOSPACE : rc == RAFT_IOERR ? ERR_IO : ERR_CORRUPT;
     const char *detail = o->raft.errmsg[0] ? o->raft.errmsg : o->io.errmsg;
-    return err_set(e, status, "%s in %s: %s (%s)", what, o->dir, raft_strerror(rc), detail);
+    return err_set(e, status, "cannot %s in %s: %s (%s)", what, o->dir, raft_strerror(rc), detail);
 }
 
 static int offline_open(struct offline *o, const char *dir, uint64_t id, const char *address, struct err_detail *e)
@@ -168,7 +168,7 @@ int raft_offline_begin(const char *dir, uint64_t id, const char *address, const 
         rc = snapshot_put(&o, &c, p);
     raft_configuration_close(&c);
     if (rc)
-        rc = failed(&o, "begin the Raft log", rc, e);
+        rc = failed(&o, "initialize the Raft log", rc, e);
     offline_close(&o);
     return rc;
 }

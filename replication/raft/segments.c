@@ -53,7 +53,7 @@ int raft_segments_lengthen(const char *dir, struct err_detail *e)
 {
     DIR *d = opendir(dir);
     if (!d)
-        return err_set(e, err_from_errno(errno), "open %s: %s", dir, strerror(errno));
+        return err_set(e, err_from_errno(errno), "cannot open %s: %s", dir, strerror(errno));
     int rc = 0;
     for (struct dirent *f = readdir(d); f && rc == 0; f = readdir(d)) {
         int error = strncmp(f->d_name, "open-", 5) == 0 ? lengthen(dirfd(d), f->d_name) : 0;

@@ -6,12 +6,12 @@ const $ = (selector, within = document) => within.querySelector(selector);
 const samples = []; // {at, taken, sent, clients, queue}: counted since this page was opened
 
 const STATES = {
-  "ok": "Serves mail", "starting": "Starting", "syncing": "Copies the mail from another node", "healing": "Makes its damaged state anew",
-  "catching-up": "Catches up", "draining": "Lets its clients go", "unreachable": "Does not answer", "no-answer": "Does not answer",
-  "invited": "Invited, has not joined yet", "refused": "Not let in", "no-leader": "Waits for a majority", "disk-full": "Disk full",
+  "ok": "Serving mail", "starting": "Starting", "syncing": "Syncing from another node", "healing": "Rebuilding corrupt metadata",
+  "catching-up": "Catching up", "draining": "Draining connections", "unreachable": "Unreachable", "no-answer": "Not responding",
+  "invited": "Invited, has not joined yet", "refused": "Rejected by the cluster", "no-leader": "Waiting for quorum", "disk-full": "Disk full",
   "state-full": "Metadata full", "memory-full": "Memory full",
 };
-const ROLES = { standby: "stands by", spare: "spare", invited: "invited" };
+const ROLES = { standby: "standby", spare: "spare", invited: "invited" };
 
 const number = n => Math.round(n).toLocaleString("en");
 const WORDS = ["No", "One", "Two", "Three", "Four", "Five", "Six", "Seven", "Eight", "Nine"];
@@ -113,7 +113,7 @@ function nodeMake(name) {
 }
 
 function nodeShow(item, m) {
-  const role = m.leads ? "leads" : ROLES[m.role], state = $("small", item);
+  const role = m.leads ? "leader" : ROLES[m.role], state = $("small", item);
   item.dataset.mood = m.state === "ok" ? "well" : m.answers ? "look" : "gone";
   say(state, role || "");
   state.hidden = !role;
@@ -133,7 +133,7 @@ function nodeShow(item, m) {
   if (m.behind > 100)
     more.unshift(`${count(m.behind, "change", "changes")} behind`);
   if (m.missing > 0)
-    more.unshift(`${count(m.missing, "text", "texts")} to fetch`);
+    more.unshift(`${count(m.missing, "message body", "message bodies")} to fetch`);
   say($(".more", item), more.join(" · "));
 }
 
@@ -190,10 +190,10 @@ function mailShow(s) {
   before = new Map(s.members.filter(m => m.answers).map(m => [m.name, m]));
   $("#mail").hidden = false;
   const rates = key => samples.map((_, i) => perMinute(key, i + 1));
-  tileShow("#taken", perMinute("taken"), "a minute", rates("taken"));
-  tileShow("#sent", perMinute("sent"), "a minute", rates("sent"));
+  tileShow("#taken", perMinute("taken"), "per minute", rates("taken"));
+  tileShow("#sent", perMinute("sent"), "per minute", rates("sent"));
   tileShow("#clients", samples.at(-1).clients, "", samples.map(x => x.clients));
-  tileShow("#queue", s.queue.messages, s.queue.messages ? `for up to ${duration(s.queue.oldest_s)}` : "", samples.map(x => x.queue));
+  tileShow("#queue", s.queue.messages, s.queue.messages ? `oldest: ${duration(s.queue.oldest_s)}` : "", samples.map(x => x.queue));
 }
 
 // ---- all of it ----
@@ -203,33 +203,33 @@ const majority = s => Math.floor(s.voters / 2) + 1;
 function spare(s) {
   const left = s.reachable - majority(s), holders = s.members.filter(m => m.role === "voter" || m.role === "standby");
   if (s.voters === 1)
-    return "One node holds all mail. Let two more join, and one of them may fail.";
+    return "One node stores all mail. Add two more nodes to tolerate the failure of one.";
   if (left <= 0)
-    return "When one more node is lost, nobody is served until it is back.";
-  return `${inWords(holders.length)} nodes hold all mail. ${inWords(left)} may fail, and mail goes on.`;
+    return "If one more node fails, service stops until it is back.";
+  return `${inWords(holders.length)} nodes store all mail. ${inWords(left)} can fail without stopping service.`;
 }
 
 function show(s) {
   say($("#seen"), `seen from ${s.node}`);
   document.body.classList.remove("old");
   if (s.given_up) {
-    verdict("grave", "This node was given up as lost", "The cluster was made anew without it, and it serves nobody. `mailctl status` there says what to do.");
+    verdict("grave", "This node is fenced", "The cluster was recovered without it, so it serves no clients. Run mailctl status on this node for instructions.");
     return;
   }
   if (!s.member) {
-    verdict("look", "This node belongs to no cluster yet", "Run merlion-setup on it: it makes a cluster, or joins one.");
+    verdict("look", "This node is not in a cluster yet", "Run merlion-setup on this node to create or join a cluster.");
     return;
   }
   const grave = s.problems.some(p => p.grave), n = s.problems.length;
   s.problems.sort((a, b) => b.grave - a.grave);
   if (!s.leader && s.reachable >= majority(s))
-    verdict("look", "The nodes elect a leader", "It takes a second or two. Clients wait, and lose nothing.");
+    verdict("look", "Leader election in progress", "This takes a second or two. Clients wait, and no data is lost.");
   else if (!s.leader)
-    verdict("grave", "No majority, no mail", `${s.node} reaches ${s.reachable} of ${s.voters} voters, itself included, and serves nobody until it reaches a majority.`);
+    verdict("grave", "No quorum: mail service is down", `${s.node} reaches ${s.reachable} of ${s.voters} voters, including itself, and serves no clients until it reaches a majority.`);
   else if (n)
-    verdict(grave ? "grave" : "look", `${n === 1 ? "One thing wants" : `${inWords(n)} things want`} your attention`, `Mail is served. ${spare(s)}`);
+    verdict(grave ? "grave" : "look", `${n === 1 ? "One problem needs" : `${inWords(n)} problems need`} attention`, `Mail service is running. ${spare(s)}`);
   else
-    verdict("well", "All is well", spare(s));
+    verdict("well", "The cluster is healthy", spare(s));
   problemsShow(s.problems);
   nodesShow(s.members);
   mailShow(s);
@@ -241,7 +241,7 @@ async function ask() {
     show(await answer.json());
   } catch (error) {
     document.body.classList.add("old");
-    verdict("look", "This node does not answer any more", "What is below was true before. Other nodes may know more: open this page there.");
+    verdict("look", "This node is not responding", "The information below is out of date. Open this page on another node for the current status.");
   }
 }
 
