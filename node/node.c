@@ -1,5 +1,6 @@
 #include "node/node.h"
 
+#include "node/cluster/problems.h"
 #include "base/clock.h"
 #include "node/tls/acme/acme.h"
 #include "node/tls/acme/served.h"
@@ -364,29 +365,26 @@ static void healed(struct node *n)
     store_aside_remove(n->config->data);
 }
 
-static void problem_add(char *text, size_t n, const char *problem)
-{
-    size_t at = strlen(text);
-    if (problem[0])
-        snprintf(text + at, n - at, "%s%s", at ? "; " : "", problem);
-}
-
 /* What only the node itself knows, for mailctl status; what all know the leader says. */
 static void problems_tell(struct node *n, const struct replication_now *now)
 {
-    char text[500] = "", stopped[100] = "", certificate[250];
+    struct member_problems found = {0};
+    char certificate[250];
     replicas_tick(n->replicas, now, clock_steady_ms());
     served_tick(n->served);
-    problem_add(text, sizeof text, replicas_problem(n->replicas));
-    tls_problem(n->tls, clock_wall_ms() / 1000, certificate, sizeof certificate);
-    problem_add(text, sizeof text, certificate);
-    problem_add(text, sizeof text, checks_problem(n->services.checks));
-    problem_add(text, sizeof text, n->services.queue ? queue_problem(n->services.queue) : "");
+    member_problems_add(&found, PROBLEM_REPLICAS_DIFFER, "%s", replicas_problem(n->replicas));
+    const char *code = tls_problem(n->tls, clock_wall_ms() / 1000, certificate, sizeof certificate);
+    if (code)
+        member_problems_add(&found, code, "%s", certificate);
+    checks_problem(n->services.checks, &found);
+    if (n->services.queue)
+        member_problems_add(&found, PROBLEM_OUTBOUND_LIMITED, "%s", queue_problem(n->services.queue));
     if (now->is_leader && n->stopped_users)
-        snprintf(stopped, sizeof stopped, "users who may send no mail: %llu", (unsigned long long)n->stopped_users);
-    problem_add(text, sizeof text, stopped);
-    problem_add(text, sizeof text, now->is_leader ? served_problem(n->served) : "");
-    replication_problems(n->services.replication, text);
+        member_problems_add(&found, PROBLEM_SENDING_SUSPENDED, "users whose sending is suspended: %llu",
+                            (unsigned long long)n->stopped_users);
+    if (now->is_leader)
+        member_problems_add(&found, PROBLEM_ACME_FAILED, "%s", served_problem(n->served));
+    replication_problems(n->services.replication, &found);
 }
 
 static void load_tell(struct node *n)

@@ -366,7 +366,7 @@ bool admin_needs_member(struct admin_call *c)
     if (admin_is_member(c->host))
         return true;
     if (c->host->services->given_up)
-        admin_fail(c, ERR_UNAVAILABLE, ADMIN_GIVEN_UP_HINT, REPLICATION_GIVEN_UP);
+        admin_fail(c, ERR_UNAVAILABLE, ADMIN_GIVEN_UP_HINT, REPLICATION_FENCED);
     else
         admin_fail(c, ERR_UNAVAILABLE,
                    "run mailctl cluster init here, or mailctl member add on a member and mailctl cluster join here",

@@ -171,14 +171,15 @@ static json_t *member_json(const struct replication_status *s, const struct memb
 }
 
 /* All that is wrong, a line each: "n2: its clock is 75 s ahead …". A state is one word: what to do about it is beside it. */
-static void problem_add(void *arg, const char *node, struct slice what)
+static void problem_add(void *arg, const char *node, const char *code, struct slice what)
 {
     char text[1200];
     struct problem_advice a = {.advice = ""};
     snprintf(text, sizeof text, "%s: %.*s", node, (int)what.n, (const char *)what.p);
     json_array_append_new(json_object_get(arg, "problems"), json_string(text));
+    json_array_append_new(json_object_get(arg, "codes"), json_string(code));
     if (!memchr(what.p, ' ', what.n))
-        problem_explain(node, what, json_object_get(arg, "led") != NULL, &a);
+        problem_explain(node, code, what, json_object_get(arg, "led") != NULL, &a);
     json_array_append_new(json_object_get(arg, "advice"), json_string(a.advice));
 }
 
@@ -188,7 +189,7 @@ static void status_got(struct task *t)
     struct replication_status *s = &c->status;
     char id[17];
     snprintf(id, sizeof id, "%016llx", (unsigned long long)s->cluster_id);
-    json_t *members = json_array(), *wrong = json_pack("{s:[], s:[]}", "problems", "advice");
+    json_t *members = json_array(), *wrong = json_pack("{s:[], s:[], s:[]}", "problems", "advice", "codes");
     const char *leader = NULL;
     for (unsigned i = 0; i < s->n; i++) {
         if (!member_row(&s->members[i]))
@@ -206,6 +207,7 @@ static void status_got(struct task *t)
                              (json_int_t)s->term, "commit", (json_int_t)s->commit, "format", (json_int_t)s->format,
                              "leader", leader, "members", members, "problems", json_object_get(wrong, "problems"),
                              "advice", json_object_get(wrong, "advice"), "upgrade", upgrade);
+    json_object_set(data, "codes", json_object_get(wrong, "codes"));
     int64_t backup_age = backup_age_ms(c->host->services);
     json_object_set_new(data, "backup_age_ms", backup_age < 0 ? json_null() : json_integer(backup_age));
     admin_ok(c, data);

@@ -80,7 +80,7 @@ static void compared(struct task *t)
     atomic_store(&r->differ, differ);
     r->problem[0] = 0;
     if (differ)
-        snprintf(r->problem, sizeof r->problem, "REPLICAS DIFFER, others than most: %s (mailctl verify)", names);
+        snprintf(r->problem, sizeof r->problem, "REPLICAS DIFFER from the majority: %s (mailctl verify)", names);
 }
 
 void replicas_tick(struct replicas *r, const struct replication_now *now, int64_t now_ms)

@@ -1,5 +1,6 @@
 #include "node/tls/tls.h"
 
+#include "node/cluster/problems.h"
 #include "base/mem.h"
 #include "node/tls/tls_identity.h"
 #include "node/tls/tls_names.h"
@@ -362,7 +363,7 @@ static void worst_find(void *arg, const struct tls_shown *s)
     w->any = true;
 }
 
-void tls_problem(struct tls *t, int64_t now_s, char *out, size_t n)
+const char *tls_problem(struct tls *t, int64_t now_s, char *out, size_t n)
 {
     struct worst w = {.now_s = now_s};
     char day[16], more[48] = "";
@@ -370,17 +371,18 @@ void tls_problem(struct tls *t, int64_t now_s, char *out, size_t n)
     out[0] = 0;
     tls_each(t, worst_find, &w);
     if (!w.any)
-        return;
+        return NULL;
     time_t at = (time_t)(w.one.from_s > now_s ? w.one.from_s : w.one.ends_s);
     strftime(day, sizeof day, "%Y-%m-%d", gmtime_r(&at, &tm));
     if (w.more)
-        snprintf(more, sizeof more, ", and %u more want a look", w.more);
+        snprintf(more, sizeof more, ", and %u more need attention", w.more);
     if (w.one.generated)
-        snprintf(out, n, "the certificate that clients see is the node's own, which no mail program trusts%s", more);
+        snprintf(out, n, "the TLS certificate is self-signed, so mail clients do not trust it%s", more);
     else
-        snprintf(out, n, "the certificate that clients see for %s %s %s%s", w.one.names,
-                 w.one.from_s > now_s    ? "is not good before"
-                 : w.one.ends_s <= now_s ? "ended on"
-                                         : "ends on",
+        snprintf(out, n, "the TLS certificate for %s %s %s%s", w.one.names,
+                 w.one.from_s > now_s    ? "is not valid before"
+                 : w.one.ends_s <= now_s ? "expired on"
+                                         : "expires on",
                  day, more);
+    return w.one.generated ? PROBLEM_CERTIFICATE_SELF_SIGNED : PROBLEM_CERTIFICATE_VALIDITY;
 }

@@ -67,7 +67,7 @@ void tls_each(struct tls *t, void (*each)(void *arg, const struct tls_shown *s),
 /* Appends what a client gets that asks for that name: DER, one after the other, its own first. False: that is a makeshift, generated
  * or for other names, and gives way to the next best. */
 bool tls_chain_write(struct tls *t, const char *name, struct buf *out);
-/* What is wrong with them, in words: "the certificate that clients see for …"; "": nothing. */
-void tls_problem(struct tls *t, int64_t now_s, char *out, size_t n);
+/* What is wrong with them, in words: "the TLS certificate for …"; "": nothing. Returns the problem's code, or NULL. */
+const char *tls_problem(struct tls *t, int64_t now_s, char *out, size_t n);
 
 #endif

@@ -14,7 +14,7 @@
  *                                                                    "version","uptime_ms","address","zone",
  *                                                                    "scrub":{"checked","total","age_ms"} or null}],
  *                                                                    "problems":["n2: what is wrong"],"advice":["or
- *                                                                    nothing, of each"],"format",
+ *                                                                    nothing, of each"],"codes":["of each"],"format",
  *                                                                    "upgrade":"what waits for one, or nothing",
  *                                                                    "backup_age_ms": null if none is recorded}
  *   member list       -                                             as status

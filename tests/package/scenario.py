@@ -203,7 +203,7 @@ def well(operator, warnings=()):
     m, deadline = operator.machines["mail1"], time.monotonic() + 60
     while True:
         *said, code = m.output("mailctl status; echo $?")
-        if code in ("0", "1") and [line for line in said if line.startswith("!") and "no mail program trusts" not in line] == list(warnings):
+        if code in ("0", "1") and [line for line in said if line.startswith("!") and "is self-signed" not in line] == list(warnings):
             break
         check(time.monotonic() < deadline, "\n".join(said))
         time.sleep(0.2)
@@ -249,7 +249,7 @@ def majority_lost(operator):
         if name == "mail2" and not operator.machines["mail2"].is_running():
             operator.machines["mail2"].boot()
         operator.do(operator.machines[name], command)
-    well(operator, ["! cluster: if one of its two voters is lost, mail stands still: add a third node"])
+    well(operator, ["! cluster: losing either of the two voters stops mail service: add a third node"])
 
 
 def nightly_backup(operator):

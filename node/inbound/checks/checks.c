@@ -1,6 +1,7 @@
 /* The thread, and a message's way through the steps. */
 #include "node/inbound/checks/internal.h"
 
+#include "node/cluster/problems.h"
 #include "base/clock.h"
 
 enum { TICK_MS = 250, SILENT_RUNS = 10 };
@@ -211,16 +212,19 @@ void checks_judged(struct checks *c, uint64_t account, const struct body_hash *h
         teacher_judged(c->teacher, account, hash, junk);
 }
 
-const char *checks_problem(const struct checks *c)
+void checks_problem(const struct checks *c, struct member_problems *out)
 {
-    if (c->filter && filter_is_silent(c->filter))
-        return "the spam filter does not answer";
+    bool milter_silent = false;
     for (unsigned i = 0; i < c->milter_n; i++)
-        if (milter_is_silent(c->milters[i]))
-            return "a milter does not answer";
-    if (c->teacher && teacher_is_silent(c->teacher))
-        return "the spam filter's controller does not answer";
-    return lists_are_silent(c) ? "a block list does not answer this node's resolver as it should" : "";
+        milter_silent = milter_silent || milter_is_silent(c->milters[i]);
+    if (c->filter && filter_is_silent(c->filter))
+        member_problems_add(out, PROBLEM_FILTER, "the spam filter is not responding");
+    else if (milter_silent)
+        member_problems_add(out, PROBLEM_MILTER, "a milter is not responding");
+    else if (c->teacher && teacher_is_silent(c->teacher))
+        member_problems_add(out, PROBLEM_FILTER_CONTROLLER, "the spam filter's controller is not responding");
+    else if (lists_are_silent(c))
+        member_problems_add(out, PROBLEM_BLOCKLIST, "a DNS blocklist gives this node's resolver no valid response");
 }
 
 static double silent_read(void *arg)

@@ -75,8 +75,9 @@ void checks_piece(struct check *k, struct bytes *octets);
 void checks_judged(struct checks *c, uint64_t account, const struct body_hash *hash, bool junk);
 /* "inet:127.0.0.1:7357 unix:/run/x.sock": 0, or ERR_INVALID. Pure. */
 int checks_milters_check(const char *milters);
-/* What is wrong, in words for mailctl status; "": nothing. Any thread. */
-const char *checks_problem(const struct checks *c);
+struct member_problems;
+/* Adds the most serious problem, if there is one, for mailctl status. Any thread. */
+void checks_problem(const struct checks *c, struct member_problems *out);
 /* What is under way ends as if DNS were silent, and so does what comes after. When it returns the compute pool is not
  * needed any more. */
 void checks_drain(struct checks *c);

@@ -161,8 +161,9 @@ void queue_undrain(struct queue *q)
 
 const char *queue_problem(const struct queue *q)
 {
-    return caps_hold_long(&q->ground) ? "mail waits, as no more may go out: see queue.warmup, and rate= in queue.routes"
-                                      : "";
+    return caps_hold_long(&q->ground)
+               ? "outbound mail is delayed by a rate limit: see queue.warmup, and rate= in queue.routes"
+               : "";
 }
 
 static double limited_read(void *arg)

@@ -58,8 +58,8 @@ static void problem_find(struct served *s, struct store_view *v, const struct ce
     s->problem[0] = 0;
     if (s->refused)
         snprintf(s->problem, sizeof s->problem,
-                 "no new certificate for %s: the one that is kept cannot be used: get another one "
-                 "with mailctl certificate renew",
+                 "no new certificate for %s: the stored certificate is unusable: request another with mailctl "
+                 "certificate renew",
                  s->refused_name);
     for (unsigned i = 0; i < w->n; i++) {
         unsigned told = certificate_get(v, w->names[i], &c) ? FAILURES_TOLD : 1;
@@ -141,10 +141,9 @@ static bool look(struct served *s, struct certificates_wish *w)
     bool all = certificates_take(s, v, w);
     problem_find(s, v, w);
     if (!all && !s->problem[0]) /* after a start for a second or two; after a restore without keys until it is done */
-        snprintf(
-            s->problem, sizeof s->problem,
-            "no new certificate for names whose keys cannot be opened: mailctl certificate renew --new-account makes "
-            "others");
+        snprintf(s->problem, sizeof s->problem,
+                 "no new certificate for names whose keys cannot be decrypted: run mailctl certificate renew "
+                 "--new-account to create new keys");
     store_view_close(&v);
     return all;
 }

@@ -105,7 +105,7 @@ def removed_node(a):
         check(gets_in(a.cluster.nodes[0], s.pair()), "this try shows nothing: a member does not get in either")
         remove(a, "spare2")
         wait_for(lambda: not any(gets_in(n, s.pair()) for n in a.cluster.nodes), 10, "its certificate still opens")
-        wait_for(lambda: "it is no member" in s.log(), 10, "it is not told what to do")
+        wait_for(lambda: "the node is not a member" in s.log(), 10, "it is not told what to do")
         shut(a, s.pair(), "a removed node")
         a.cluster.nodes[0].ctl("domain", "add", "after.example")
         state = b"".join(open(f, "rb").read() for f in glob.glob(os.path.join(s.data, "*", "*")) if os.path.isfile(f))

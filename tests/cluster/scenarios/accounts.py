@@ -165,7 +165,7 @@ def zones(cluster):
     node.stop()
     node.configure("node", zone="there")
     node.start()
-    wanted = ["here: if this zone is lost, so is the majority, and mail stands still: have nodes in three zones"]
+    wanted = ["here: losing this zone loses the quorum and stops mail service: spread the nodes over three zones"]
     wait_for(lambda: cluster.status()["problems"] == wanted, 60, lambda: f"problems: {cluster.status()['problems']}")
 
 
@@ -220,7 +220,7 @@ def journal(t, cluster, user, other):
     check(wanted in reports[0][1] and message in reports[0][1], f"the report: {reports[0][1][:2000]}")
 
     def told():
-        return any(p.startswith("journal.to: nobody can take copies") for p in cluster.status()["problems"])
+        return any(p.startswith("journal.to: journal copies cannot be delivered") for p in cluster.status()["problems"])
     check(not told(), "a journal that is well has a problem")
     second.ctl("user", "quota", archive, "1")
     check(taken(second, user)[1] and told(), f"a full journal stops mail, or nobody says so: {cluster.status()['problems']}")
@@ -238,7 +238,7 @@ def journal(t, cluster, user, other):
 
     # It refuses them for good: they wait for the day when it does not, and nobody but operators hears of it.
     def late():
-        return [p for p in cluster.status()["problems"] if "copies of mail do not reach" in p]
+        return [p for p in cluster.status()["problems"] if "journal copies are not reaching" in p]
     elsewhere.behaviour.rcpt = "550 5.7.1 not today"
     check(taken(second, user)[1], "an archive that refuses copies stops mail")
     wait_for(late, 30, "copies are refused, and nobody says so")

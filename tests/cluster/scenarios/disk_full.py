@@ -91,7 +91,7 @@ def two_full(cluster, rest):
         other.start()
         for n in rest:
             def says(n=n):
-                return n.ready(), n.read_ready(), "no node takes new mail" in json.dumps(cluster.status(n)["problems"])
+                return n.ready(), n.read_ready(), "no node accepts new mail" in json.dumps(cluster.status(n)["problems"])
             wait_for(lambda: says() == (not full, True, full), 30,
                      lambda: f"with full={full} on {other.name} {n.name} says: {says()}")
 

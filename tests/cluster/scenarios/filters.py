@@ -150,7 +150,7 @@ def stopped(t, mail, user):
     for who, subject in ((user, b"You cannot send mail for now"), (mail.users[0], b"A user was stopped from sending mail")):
         wait_for(lambda: any(subject in m for _, m in Imap(first, who).fetch_all("INBOX")[1]), 30, f"{who} is not told")
     check("no-sending" in first.ctl("user", "list").stdout, "user list does not say who is stopped")
-    wait_for(lambda: "users who may send no mail: 1" in first.ctl("status", ok=False).stdout, 30, "status does not say it")
+    wait_for(lambda: "users whose sending is suspended: 1" in first.ctl("status", ok=False).stdout, 30, "status does not say it")
     first.ctl("user", "unlock", user)
     check(submit("lunch", 2) is None, "the user may not send again")
     t.say("who sends spam sends nothing more, until an administrator lets him")
@@ -193,7 +193,7 @@ def hanging(t, mail, milter):
     for w in waiting:
         w.join()
     held = time.monotonic() - began
-    wait_for(lambda: "a milter does not answer" in mail.cluster.nodes[0].ctl("status", ok=False).stdout, 30, "status does not say it")
+    wait_for(lambda: "a milter is not responding" in mail.cluster.nodes[0].ctl("status", ok=False).stdout, 30, "status does not say it")
     began = time.monotonic()
     for i in range(20):
         check(mail.send("ham", f"unheld-{i}") is None, "refused as the milter hangs")
@@ -214,7 +214,7 @@ def frozen(t, mail, companion):
         w.join()
     for i in range(20):  # nobody asks it any more
         check(mail.send("spam", f"silent-{i}") is None, "refused as the filter is silent")
-    wait_for(lambda: "the spam filter does not answer" in first.ctl("status", ok=False).stdout, 30, "status does not say it")
+    wait_for(lambda: "the spam filter is not responding" in first.ctl("status", ok=False).stdout, 30, "status does not say it")
     silent = [f"frozen-{i}" for i in range(8)] + [f"silent-{i}" for i in range(20)]
     inbox = mail.found("INBOX")
     check(all(name in inbox for name in silent), "mail is lost with a frozen filter")

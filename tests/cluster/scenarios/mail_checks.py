@@ -126,9 +126,9 @@ def run(t):
     expect(found("soft", "Junk"), "x-dnsbl=fail dns.zone=soft.bl.example")
     for zone in ("all", "quota", "dead"):
         check(re.search(f"block list is not asked.*{zone}.bl.example", first.log_text()), f"nobody says what is wrong with {zone}.bl.example")
-    wait_for(lambda: "a block list does not answer" in first.ctl("status", ok=False).stdout, 20, "mailctl status says nothing of lists that do not answer")
+    wait_for(lambda: "a DNS blocklist gives" in first.ctl("status", ok=False).stdout, 20, "mailctl status says nothing of lists that do not answer")
     first.ctl("settings", "set", "check.lists", "")
-    wait_for(lambda: "a block list" not in first.ctl("status", ok=False).stdout, 20, "mailctl status speaks of lists that nobody wants")
+    wait_for(lambda: "a DNS blocklist" not in first.ctl("status", ok=False).stdout, 20, "mailctl status speaks of lists that nobody wants")
     t.say("block lists are believed while they behave")
 
     waiting.join()

@@ -65,7 +65,7 @@ def moved(t, cluster):
     node.configure("peer", advertise=f"127.0.0.1:{port}")
     node.start()
     wait_for(lambda: address(cluster, node) == f"127.0.0.1:{port}", 30, lambda: f"its address stays {address(cluster, node)}")
-    told(t, first, f"it cannot connect to the port after 127.0.0.1:{port}, where bodies go")
+    told(t, first, f"it cannot connect to the port after 127.0.0.1:{port}, which transfers message bodies")
     node.stop()
     first.ctl("member", "readdress", node.name, "127.0.0.1:1")
     check(address(cluster, node) == "127.0.0.1:1", "member readdress changes nothing")
@@ -84,7 +84,7 @@ def certificate_ends(t, cluster):
                     "-out", short], cwd=tls, check=True, stderr=subprocess.DEVNULL)
     node.configure("tls", certificate=short)
     node.reload()
-    told(t, cluster.nodes[1], "the certificate that clients see for ")
+    told(t, cluster.nodes[1], "the TLS certificate for ")
     row = next(r for r in json.loads(node.ctl("certificate", "list", "--json").stdout)["certificates"] if r["from"] == short)
     check(row["state"] == "ends soon" and row["ends_ms"], f"mailctl certificate list says {row}")
     node.configure("tls", certificate=os.path.join(tls, "cert.pem"))
@@ -138,7 +138,7 @@ def differ(t, cluster):
     check(r.returncode == 0, r.stdout)
     node.start()
     wait_for(lambda: cluster.members().get(node.name, {}).get("state") == "ok", 60, f"{node.name} does not come back")
-    told(t, cluster.nodes[0], f"REPLICAS DIFFER, others than most: {node.name}", 90)
+    told(t, cluster.nodes[0], f"REPLICAS DIFFER from the majority: {node.name}", 90)
 
 
 def run(t):

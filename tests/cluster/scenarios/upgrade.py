@@ -6,6 +6,7 @@ import re
 import shlex
 import subprocess
 import time
+import urllib.request
 
 from scenarios import backup
 from scenarios.planned_move import excused
@@ -116,11 +117,39 @@ def releases_live_on(t):
         t.say(f"a node of {version} lives on: {sum(len(box[1]) for boxes in was['mail'].values() for box in boxes.values())} messages, and its backup")
 
 
+def problems_cross_versions(t, old, new):
+    """Each version shows the other's problem, and the new one has a code and advice for both."""
+    cluster = t.cluster(env=old.env)
+    new_node, old_node, _ = cluster.nodes
+    for node, build in ((old_node, old), (new_node, new)):
+        node.stop()
+        node.configure("tls", certificate=None, key=None)
+        cluster.env.update(build.env)
+        node.start()
+        cluster.wait_well()
+
+    def page(node):
+        with urllib.request.urlopen(f"http://127.0.0.1:{node.port['http']}/status.json", timeout=10) as response:
+            found = {p["node"]: p for p in json.load(response)["problems"]}
+        return found.keys() == {new_node.name, old_node.name} and found
+    shown = wait_for(lambda: page(old_node), 30, "the old node does not show both problems")
+    check("is self-signed" in shown[new_node.name]["title"], f"the old node shows {shown}")
+    shown = wait_for(lambda: page(new_node), 30, "the new node does not show both problems")
+    check(all((p["code"], p["command"]) == ("certificate-self-signed", "mailctl certificate list") for p in shown.values()),
+          f"the new node shows {shown}")
+    status = cluster.status(new_node)
+    check(status["codes"] == ["certificate-self-signed"] * 2 and len(status["problems"]) == 2, f"mailctl status: {status}")
+    for node in cluster.nodes:
+        node.stop()
+    t.say("both versions show each other's problems")
+
+
 def run(t):
     releases_live_on(t)
     here = os.path.join(t.build, "maild")
     old = Build(t.args.old or here)
     new = Build(here if t.args.old else os.path.join(t.build, "jepsen-like", "maild-next"))
+    problems_cross_versions(t, old, new)
     cluster = t.cluster(env=old.env)
     cluster.add_users(4)
     ledger = Ledger()

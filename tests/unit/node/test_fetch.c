@@ -36,10 +36,10 @@ static void test_answers(void **state)
     } table[] = {
         {"web.example", OK "Content-Length: 5\r\n\r\nhello", false, "hello", ""},
         {"web.example", OK "\r\nhello", true, "hello", ""},
-        {"web.example", OK "Content-Length: 9\r\n\r\nhello", true, "", "no sense"},
+        {"web.example", OK "Content-Length: 9\r\n\r\nhello", true, "", "is malformed"},
         {"web.example", OK "Content-Length: 21\r\n\r\n", false, "", "too long"},
         {"web.example", "HTTP/1.1 301 Moved\r\nLocation: /y\r\nContent-Length: 0\r\n\r\n", false, "", "status 301"},
-        {"web.example", "", true, "", "no sense"},
+        {"web.example", "", true, "", "is malformed"},
         {"other.example", NULL, false, "", "certificate"},
     };
     SSL_CTX *server = test_server_ctx("web.example"), *client = test_client_ctx(server);

@@ -71,8 +71,7 @@ static void test_check(void **state)
                   "subjectAltName=DNS:soon.test "
                   "-keyout soon.pem -out soon.crt 2>/dev/null && cat soon.crt >>soon.pem");
     file_write(path_in(dir, "soon.conf"), BASIC "[tls]\ncertificate = soon.pem\nkey = soon.pem\n");
-    expect("--config soon.conf --check-config", 0,
-           "right, but the certificate that clients see for soon.test ends on 2");
+    expect("--config soon.conf --check-config", 0, "right, but the TLS certificate for soon.test expires on 2");
     struct stat st;
     assert_int_equal(stat(path_in(dir, "data"), &st), -1); /* a check makes nothing */
 }

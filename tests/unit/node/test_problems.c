@@ -8,38 +8,45 @@
 #include <cmocka.h>
 
 static const struct {
-    const char *what;
+    const char *code, *what;
     bool led;
     const char *title, *advice, *command; /* of the advice: how it begins; title NULL: not shown */
     bool here, grave;
 } rows[] = {
-    {"unreachable", true, "n2 does not answer", "The others go on", "systemctl start maild", false, false},
-    {"unreachable", false, "n2 does not answer", "Start it, and mail goes on", "systemctl start maild", false, true},
-    {"no-leader", false, NULL, NULL, NULL, false, false}, /* the page's first words say it */
-    {"refused", true, NULL, NULL, NULL, false, false},
-    {"disk-full", true, "n2 has no room left on its disk", "It takes no new mail", "df -h /var/lib/merlion", false,
-     true},
-    {"its clock is 75 s ahead: set it, and keep it right with NTP", true, "n2: its clock is 75 s ahead",
-     "Set it, and keep it right with NTP", "timedatectl set-ntp true", false, false},
+    {"unreachable", "unreachable", true, "n2 is unreachable", "The other nodes continue", "systemctl start maild",
+     false, false},
+    {"unreachable", "unreachable", false, "n2 is unreachable", "Start it. Mail service resumes",
+     "systemctl start maild", false, true},
+    {"no-leader", "no-leader", false, NULL, NULL, NULL, false, false}, /* the page's first words say it */
+    {"refused", "refused", true, NULL, NULL, NULL, false, false},
+    {"disk-full", "disk-full", true, "n2 is out of disk space", "The node rejects new mail", "df -h /var/lib/merlion",
+     false, true},
+    {"clock-skew", "its clock is 75 s ahead: synchronize it with NTP", true, "n2: its clock is 75 s ahead",
+     "Synchronize it with NTP", "timedatectl set-ntp true", false, false},
     /* No addresses: more people see the page than may use mailctl. */
-    {"it cannot connect to 192.0.2.7:7450, which connects to it: is that address right, and open?", true,
-     "n2 is reached by another node, and cannot reach it", "Is its address right", "mailctl status", true, false},
-    {"it cannot connect to the port after 192.0.2.7:7450, where bodies go: is it blocked?", true,
-     "n2 reaches another node, but not its second port", "Texts of messages", "mailctl status", true, false},
-    {"REPLICAS DIFFER, others than most: n3 (mailctl verify)", true, "n2 finds mailboxes that differ between nodes",
-     "This must not be.", "mailctl verify", true, true},
-    {"nobody can take copies of mail, so there are none: is its mailbox full, or gone?", true,
-     "n2: nobody can take copies of mail, so there are none", "Is its mailbox full", "mailctl settings get journal.to",
-     true, true},
-    {"copies of mail do not reach their archive, 7 wait: mailctl queue list shows what it answers", true,
-     "n2: copies of mail do not reach their archive, 7 wait", "None is lost", "mailctl queue list --sender '<>'", true,
-     true},
-    {"no new certificate for mail.example.org: 192.0.2.7 does not answer", true,
-     "n2: no new certificate for mail.example.org", "The authority does not answer", "mailctl certificate list", true,
+    {"peer-port-unreachable",
+     "it cannot connect to 192.0.2.7:7450, although that node connects to it: check the address", true,
+     "n2 cannot connect to a node that connects to it", "Check the other node's address", "mailctl status", true,
      false},
-    {"no node takes new mail, as too few have room on their disks: make room", true,
-     "n2: no node takes new mail, as too few have room on their disks", "Make room", "mailctl status", true, true},
-    {"something new", true, "n2: something new", "", "", false, false},
+    {"body-port-unreachable",
+     "it cannot connect to the port after 192.0.2.7:7450, which transfers message bodies: check", true,
+     "n2 cannot connect to the second peer port of another node", "That port transfers", "mailctl status", true, false},
+    {"replicas-differ", "REPLICAS DIFFER from the majority: n3 (mailctl verify)", true,
+     "n2 found mailboxes that differ between nodes", "This should never happen.", "mailctl verify", true, true},
+    {"journal-undeliverable",
+     "journal copies cannot be delivered, so mail is not journaled: check that the journal mailbox", true,
+     "n2: journal copies cannot be delivered, so mail is not journaled", "Check that the journal mailbox",
+     "mailctl settings get journal.to", true, true},
+    {"journal-delayed", "journal copies are not reaching the archive, 7 queued: mailctl queue list shows its replies",
+     true, "n2: journal copies are not reaching the archive, 7 queued", "No copy is lost",
+     "mailctl queue list --sender '<>'", true, true},
+    {"acme-failed", "no new certificate for mail.example.org: 192.0.2.7 does not answer", true,
+     "n2: no new certificate for mail.example.org", "The certificate authority is unreachable",
+     "mailctl certificate list", true, false},
+    {"cluster-disk-full", "no node accepts new mail, because too few have free disk space: free up disk space", true,
+     "n2: no node accepts new mail, because too few have free disk space", "Free up disk space", "mailctl status", true,
+     true},
+    {"new-code", "something new", true, "n2: something new", "", "", false, false},
 };
 
 static void explained(void **state)
@@ -47,7 +54,7 @@ static void explained(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct problem_advice a;
-        bool shown = problem_explain("n2", slice_str(rows[i].what), rows[i].led, &a);
+        bool shown = problem_explain("n2", rows[i].code, slice_str(rows[i].what), rows[i].led, &a);
         assert_int_equal(shown, rows[i].title != NULL);
         if (!shown)
             continue;
@@ -61,8 +68,9 @@ static void explained(void **state)
     }
 }
 
-static void collect(void *arg, const char *node, struct slice what)
+static void collect(void *arg, const char *node, const char *code, struct slice what)
 {
+    assert_string_equal(code, "limits-differ");
     buf_printf(arg, "%s: %.*s\n", node, (int)slice_find(what, ':'), (const char *)what.p);
 }
 

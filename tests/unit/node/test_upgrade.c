@@ -29,15 +29,15 @@ static void told(void **state)
          2,
          "b",
          "",
-         "Format 2 waits until all nodes know it: b has version 0.2"},
+         "Format 2 cannot be enabled until all nodes support it: b has version 0.2"},
         {1,
          {{"a", 1, 1}, {"b", 3, 1}, {"c", 2, 0}},
          3,
          "a",
          "",
-         "Format 3 waits until all nodes know it: a has version 0.2"},
-        {1, {{"a", 2, 1}, {"b", 2, 1}, {"c", 3, 1}}, 3, "a", "", "All nodes know format 2. "},
-        {1, {{"a", 2, 1}, {"?b", 2, 1}, {"c", 2, 1}}, 2, "a", "?b", "All nodes know format 2. "},
+         "Format 3 cannot be enabled until all nodes support it: a has version 0.2"},
+        {1, {{"a", 2, 1}, {"b", 2, 1}, {"c", 3, 1}}, 3, "a", "", "All nodes support format 2. "},
+        {1, {{"a", 2, 1}, {"?b", 2, 1}, {"c", 2, 1}}, 2, "a", "?b", "All nodes support format 2. "},
         {2, {{"a", 2, 1}, {"b", 2, 1}, {"?late", 0, -1}}, 2, "a", "", ""}, /* invited */
         {2, {{"a", 2, 1}, {"b", 2, 1}, {"", 0, 1}}, 2, "a", "", ""},       /* removed a moment ago */
     };

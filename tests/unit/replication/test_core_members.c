@@ -196,7 +196,7 @@ static int join_as(int i, const char *name, const char *token, struct err_detail
 /* A token is for one node, once, and a wrong one learns nothing: whatever is wrong with it, the answer is the same. */
 static void tokens_open_once(void **state)
 {
-    static const char unknown[] = "does not know this token";
+    static const char unknown[] = "unknown join token";
     (void)state;
     char token[1024], later[1024];
     struct err_detail e;
@@ -208,7 +208,7 @@ static void tokens_open_once(void **state)
     assert_false(replication_is_member(node_dir(&c, 1)));
     *last = was;
     assert_int_equal(join_as(1, "n2", token, &e), ERR_INVALID);
-    assert_non_null(strstr(e.text, "is for n1, this node is called n2"));
+    assert_non_null(strstr(e.text, "is for n1, but this node is named n2"));
     assert_int_equal(join_as(1, "n1", token, &e), 0);
     assert_int_equal(join_as(1, "n1", token, &e), ERR_EXISTS);
     assert_int_equal(join_as(2, "n1", token, &e), ERR_DENIED); /* used, and its node not even started */

@@ -121,7 +121,7 @@ static void stranger_is_told_why(void **state)
     link_set_failed(p.dialler.link, on_failed, NULL);
     assert_true(test_loop_until(&p.loop, &failures, 1, 20000));
     assert_int_equal(failed_status, ERR_CONFLICT);
-    assert_non_null(strstr(failed_why, "another data folder is known under its name"));
+    assert_non_null(strstr(failed_why, "another data directory is registered under the node's name"));
     assert_int_equal(p.dialler.ups, 0);
     p.server.ok_status = 0;
     assert_true(test_loop_until(&p.loop, &p.dialler.ups, 1, 20000));
