@@ -479,7 +479,7 @@ static int servers_set(struct dns *d, const char *servers, struct err_detail *e)
     good = good && buf_len(&list) > 1 && ares_set_servers_ports_csv(d->channel, (char *)list.base) == ARES_SUCCESS;
     buf_close(&list);
     return good ? 0
-                : err_set(e, ERR_INVALID, "resolvers = %s: write ADDRESS or ADDRESS:PORT, with commas between them",
+                : err_set(e, ERR_INVALID, "resolvers = %s: expected a comma-separated list of ADDRESS or ADDRESS:PORT",
                           servers);
 }
 

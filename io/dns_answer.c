@@ -248,7 +248,7 @@ void dns_answer_tlsa(int status, const unsigned char *in, int n, struct dns_answ
         return;
     if (!tlsa_take(slice_make(in, (size_t)n), a)) {
         a->result = DNS_TEMPORARY;
-        a->why = "an answer that is cut off";
+        a->why = "truncated DNS response";
     } else if (a->n == 0 && !a->more) { /* an alias of a name without any */
         a->result = DNS_NO_DATA;
     }

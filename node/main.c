@@ -18,30 +18,27 @@
 #include <unistd.h>
 
 static const char help[] =
-    "maild: one node of a Merlion mail cluster\n"
-    "\n"
-    "  maild                    run the node in the foreground\n"
-    "  maild --check-config     say whether the configuration is right, and end\n"
-    "  maild join               make this node a member of a cluster: reads the token that mailctl member add\n"
-    "                           printed from standard input. Then start maild.\n"
-    "  maild check              verify the metadata, the index of bodies and all message bodies; the node may be\n"
+    "maild: run one node of a Merlion mail cluster\n\n"
+    "  maild                    Run the node in the foreground.\n"
+    "  maild --check-config     Check the configuration file and exit.\n"
+    "  maild join               Join a cluster. Reads the token that mailctl member add printed from standard input.\n"
+    "                           Start maild afterwards.\n"
+    "  maild check              Verify the metadata store, the body index and all message bodies. The node may be\n"
     "                           running. Exit codes: 0 intact, 1 not checked, 3 metadata corrupt, 4 index corrupt,\n"
-    "                           5 bodies missing or corrupt. A node that starts repairs these from its peers.\n"
-    "  maild recover [--lead]   when a majority of the nodes is lost for ever: says what this stopped node has,\n"
-    "                           and with --lead makes it the whole cluster\n"
-    "  maild skip [INDEX.PLACE] when every node exits with \"apply failed\" at each start: shows the command of the\n"
-    "                           log that fails on this stopped node, and with its number skips it\n"
-    "  maild reset [--yes]      makes a stopped node ready to join anew\n"
-    "  maild restore FOLDER     makes a new cluster out of a backup (mailctl backup), with this node as its first:\n"
-    "        [--point TIME]     of its newest point unless told\n"
-    "  maild --version | --help\n"
-    "\n"
-    "  --config FILE            instead of /etc/merlion/maild.conf\n"
-    "\n"
-    "A first node makes the cluster: start maild, then run mailctl cluster init.\n"
-    "SIGTERM hands leadership over, lets sessions end and stops; SIGHUP reads FILE again for the\n"
-    "certificate and for the log's level and format.\n"
-    "Exit codes: 0 stopped, 1 could not start, 2 wrong usage or configuration, 70 storage or invariant trouble.\n"
+    "                           5 bodies missing or corrupt. A node repairs these at its next start.\n"
+    "  maild recover [--lead]   Recover from permanent quorum loss. Shows how far this stopped node's log reaches;\n"
+    "                           with --lead, makes the node a single-node cluster.\n"
+    "  maild skip [INDEX.PLACE] Use when every node exits with \"apply failed\" at each start. Shows the log command\n"
+    "                           that fails on this stopped node; given that command's number, skips it.\n"
+    "  maild reset [--yes]      Prepare a stopped node to rejoin a cluster. Changes nothing without --yes.\n"
+    "  maild restore DIRECTORY  Create a new cluster from a backup (mailctl backup), with this as its first node.\n"
+    "        [--point TIME]     The restore point (default: the newest).\n"
+    "  maild --version | --help\n\n"
+    "  --config FILE            The configuration file (default: /etc/merlion/maild.conf).\n\n"
+    "To create a cluster, start maild on the first node and run mailctl cluster init.\n"
+    "SIGTERM transfers leadership, lets sessions finish and stops the node. SIGHUP reloads the TLS certificates,\n"
+    "log_level and log_format from FILE.\n"
+    "Exit codes: 0 stopped, 1 failed to start, 2 usage or configuration error, 70 storage failure or internal error.\n"
     "See maild(8), maild.conf(5), mailctl(1).\n";
 
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2 };
@@ -96,10 +93,10 @@ static int arguments_parse(int argc, char **argv, struct arguments *a)
         else if (strcmp(argv[i], "join") == 0 && !a->join && !a->check)
             a->join = true;
         else
-            return usage("cannot make sense of", argv[i]);
+            return usage("unexpected argument", argv[i]);
     }
     if (a->restore && !a->folder)
-        return usage("restore wants the backup's folder", NULL);
+        return usage("restore requires the backup directory", NULL);
     return -1;
 }
 
@@ -121,7 +118,7 @@ static int run_check(const struct config *c)
     if (tls)
         tls_problem(tls, time(NULL), problem, sizeof problem);
     tls_free(&tls);
-    printf("%s: right%s%s\n", c->path, problem[0] ? ", but " : "", problem);
+    printf("%s: valid%s%s\n", c->path, problem[0] ? ", but " : "", problem);
     return EXIT_OK;
 }
 
@@ -131,8 +128,7 @@ static int run_join(const struct config *c)
     struct err_detail e = {{0}};
     char token[1024];
     if (!fgets(token, sizeof token, stdin))
-        return usage("join reads the token that mailctl member add printed from standard input, and there was none",
-                     NULL);
+        return usage("no token on standard input: join requires the token that mailctl member add printed", NULL);
     if (folder_is_new(c->data) ? 0 : folder_take(c->data)) /* one that runs is told by mailctl cluster join */
         return EXIT_START;
     int rc = replication_join(c->data, c->name, token, &e);
@@ -141,7 +137,8 @@ static int run_join(const struct config *c)
         fprintf(stderr, "maild: %s\n", e.text);
         return EXIT_START;
     }
-    printf("joined: start it with maild --config %s, and watch it with mailctl status --watch\n", c->path);
+    printf("joined: start the node with maild --config %s, and follow its progress with mailctl status --watch\n",
+           c->path);
     return EXIT_OK;
 }
 

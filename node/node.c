@@ -209,7 +209,7 @@ static void fatal(void *arg, int status, const char *why)
 static void state_damaged(void *arg, const char *what)
 {
     (void)what; /* it is in the log */
-    fatal(arg, ERR_CORRUPT, "the state is damaged, or not on disk");
+    fatal(arg, ERR_CORRUPT, "the metadata store is corrupt, or could not be written to disk");
 }
 
 static int queue_begin(struct node *n, struct err_detail *e)
@@ -437,7 +437,7 @@ static void check(uv_timer_t *t)
     struct node *n = t->data;
     struct replication_now now = {0};
     if (blob_failed(n->services.blobs))
-        fatal(n, ERR_IO, "bodies cannot be written or found any more");
+        fatal(n, ERR_IO, "message bodies can no longer be written or looked up");
     if (n->services.replication) {
         replication_now(n->services.replication, &now);
         known_tick(n->services.known, clock_steady_ms(), tell, n);
@@ -582,15 +582,15 @@ static int data_open(struct node *n, struct err_detail *e)
     const struct config *c = n->config;
     char path[4200];
     if (mkdir(c->data, 0700) && errno != EEXIST)
-        return err_set(e, ERR_IO, "data folder %s: %s", c->data, strerror(errno));
+        return err_set(e, ERR_IO, "cannot create data directory %s: %s", c->data, strerror(errno));
     snprintf(path, sizeof path, "%s/lock", c->data);
     n->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (n->lock_fd < 0)
         return err_set(e, ERR_IO, "%s: %s", path, strerror(errno));
     if (flock(n->lock_fd, LOCK_EX | LOCK_NB))
-        return err_set(e, ERR_BUSY, "another maild runs in %s", c->data);
+        return err_set(e, ERR_BUSY, "another maild is already running in %s", c->data);
     if (restore_is_unfinished(c->data))
-        return err_set(e, ERR_CONFLICT, "a restore into %s was cut short: run maild restore again", c->data);
+        return err_set(e, ERR_CONFLICT, "a restore into %s was interrupted: run maild restore again", c->data);
     if (recover_is_unfinished(c->data))
         return err_set(e, ERR_CONFLICT, RECOVER_UNFINISHED);
     const struct store_options so = {.damaged = state_damaged, .arg = n};
@@ -768,11 +768,12 @@ static int services_open(struct node *n, struct err_detail *e)
         n->services.attached = attached_open(c->data, c->attachment_text);
     int r = trace_start(&n->services, c->data, c->trace, n->metrics, &n->services.trace);
     if (r)
-        return err_set(e, r, "thread of the trace: %s", err_text(r));
+        return err_set(e, r, "cannot start the trace thread: %s", err_text(r));
     const struct tls_config files = tls_files(n, c);
     r = tls_new(&files, &n->tls, e);
     if (r == 0 && c->filter_milter && checks_milters_check(c->filter_milter))
-        return err_set(e, ERR_INVALID, "%s: [filter] milter = %s: write inet:ADDRESS:PORT or unix:/PATH, up to 8",
+        return err_set(e, ERR_INVALID,
+                       "%s: [filter] milter = %s: expected up to 8 addresses, each inet:ADDRESS:PORT or unix:/PATH",
                        c->path, c->filter_milter);
     const struct checks_config checks = {c->queue_resolvers, c->filter_rspamd, c->filter_controller, c->filter_milter};
     if (r == 0)
@@ -800,9 +801,9 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     if (r)
         return err_set(e, r, "event loop: %s", err_text(r));
     n->metrics = metrics_new();
-    n->commits = metrics_histogram(n->metrics, "merlion_commit_seconds",
-                                   "From a change's request on this node until a majority has it and it is applied",
-                                   NULL, NULL, 0);
+    n->commits = metrics_histogram(
+        n->metrics, "merlion_commit_seconds",
+        "Time from a write request on this node until it is committed by a majority and applied", NULL, NULL, 0);
     process_metrics(n->metrics);
     if ((r = data_open(n, e)) || (r = services_open(n, e)) || (r = workers_open(n)) || (r = http_start(n, e)))
         return r;

@@ -2,7 +2,7 @@
 
 #include "node/listener/visit.h"
 
-static const char ended[] = "ended by an operator";
+static const char ended[] = "closed by an operator";
 
 struct looking {
     struct session_visit visit;

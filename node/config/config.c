@@ -132,7 +132,7 @@ static int number_parse(struct parse *p, const char *name, const char *value, ui
                         uint64_t *out_r)
 {
     if (slice_u64(slice_str(value), UINT64_MAX, out_r) || *out_r < min || *out_r > max)
-        return FAIL(p, "%s = %s: write a whole number from %llu to %llu", name, value, (unsigned long long)min,
+        return FAIL(p, "%s = %s: expected an integer from %llu to %llu", name, value, (unsigned long long)min,
                     (unsigned long long)max);
     return 0;
 }
@@ -140,13 +140,13 @@ static int number_parse(struct parse *p, const char *name, const char *value, ui
 static int bool_parse(struct parse *p, const char *name, const char *value, bool *out_r)
 {
     *out_r = strcmp(value, "yes") == 0;
-    return *out_r || strcmp(value, "no") == 0 ? 0 : FAIL(p, "%s = %s: write yes or no", name, value);
+    return *out_r || strcmp(value, "no") == 0 ? 0 : FAIL(p, "%s = %s: expected yes or no", name, value);
 }
 
 static int text_set(struct parse *p, const char *name, const char *value, size_t max, char **to)
 {
     if (!value[0])
-        return FAIL(p, "%s is empty: write a value or leave the line out", name);
+        return FAIL(p, "%s is empty: set a value or remove the line", name);
     if (strlen(value) > max)
         return FAIL(p, "%s is longer than %zu characters", name, max);
     mem_free(*to);
@@ -175,10 +175,10 @@ static int key_set(struct parse *p, const struct key *k, const char *value)
     case YES_NO:
         return bool_parse(p, k->name, value, to);
     case LEVEL:
-        return log_level_parse(value, to) ? FAIL(p, "log_level = %s: write debug, info, warn or error", value) : 0;
+        return log_level_parse(value, to) ? FAIL(p, "log_level = %s: expected debug, info, warn or error", value) : 0;
     case FORMAT:
         *(bool *)to = strcmp(value, "json") == 0;
-        return *(bool *)to || strcmp(value, "text") == 0 ? 0 : FAIL(p, "log_format = %s: write text or json", value);
+        return *(bool *)to || strcmp(value, "text") == 0 ? 0 : FAIL(p, "log_format = %s: expected text or json", value);
     }
     return ERR_INVALID;
 }
@@ -219,7 +219,7 @@ static int trusted_set(struct parse *p, struct listener_config *l, const char *v
         if (l->trusted_n == PROXY_NETWORKS_MAX)
             return FAIL(p, "proxy_trusted: more than %d networks", PROXY_NETWORKS_MAX);
         if (network_parse(one, &l->trusted[l->trusted_n++]))
-            return FAIL(p, "proxy_trusted = %s: write networks, as 192.0.2.0/24 2001:db8::/32", value);
+            return FAIL(p, "proxy_trusted = %s: expected networks, such as 192.0.2.0/24 2001:db8::/32", value);
     }
     return 0;
 }
@@ -230,23 +230,25 @@ static int listener_set(struct parse *p, struct config_listener *l, const char *
     if (strcmp(name, "protocol") == 0) {
         l->has_protocol = true;
         return listener_protocol_parse(text, &l->listener.protocol)
-                   ? FAIL(p, "protocol = %s: write imap, pop3, smtp, submission, lmtp or web", value)
+                   ? FAIL(p, "protocol = %s: expected imap, pop3, smtp, submission, lmtp or web", value)
                    : 0;
     }
     if (strcmp(name, "tls") == 0)
-        return listener_tls_parse(text, &l->listener.tls) ? FAIL(p, "tls = %s: write starttls, implicit or none", value)
-                                                          : 0;
+        return listener_tls_parse(text, &l->listener.tls)
+                   ? FAIL(p, "tls = %s: expected starttls, implicit or none", value)
+                   : 0;
     if (strcmp(name, "listen") == 0) {
         l->has_listen = true;
         return listener_address_parse(text, &l->listener) || l->listener.port == 0
-                   ? FAIL(p, "listen = %s: write ADDRESS:PORT, as 127.0.0.1:143 or [::]:143", value)
+                   ? FAIL(p, "listen = %s: expected ADDRESS:PORT, such as 127.0.0.1:143 or [::]:143", value)
                    : 0;
     }
     if (strcmp(name, "proxy_protocol") == 0)
         return bool_parse(p, name, value, &l->listener.proxy);
     if (strcmp(name, "proxy_trusted") == 0)
         return trusted_set(p, &l->listener, value);
-    return FAIL(p, "%s is not known in [listener]: write protocol, listen, tls, proxy_protocol or proxy_trusted", name);
+    return FAIL(p, "unknown key %s in [listener]: expected protocol, listen, tls, proxy_protocol or proxy_trusted",
+                name);
 }
 
 /* ---- [tls NAME] ---- */
@@ -265,22 +267,21 @@ static int tls_set(struct parse *p, const char *section, const char *name, const
         return text_set(p, name, value, 4000, &c->tls_more[i].certificate);
     if (strcmp(name, "key") == 0)
         return text_set(p, name, value, 4000, &c->tls_more[i].key);
-    return FAIL(p, "%s is not known in [tls %s]: write certificate and key", name, section);
+    return FAIL(p, "unknown key %s in [tls %s]: expected certificate or key", name, section);
 }
 
 static int tls_complete(struct parse *p)
 {
     struct config *c = p->config;
     if (!c->tls_certificate != !c->tls_key)
-        return err_set(p->e, ERR_INVALID, "%s: [tls] certificate and key go together: write both or neither", p->path);
+        return err_set(p->e, ERR_INVALID, "%s: [tls] requires both certificate and key, or neither", p->path);
     if (c->tls_more_n && !c->tls_certificate)
         return err_set(p->e, ERR_INVALID,
-                       "%s: [tls %s] is for further names: write [tls] with the certificate for clients that ask for "
-                       "none",
+                       "%s: [tls %s] requires a [tls] section with the default certificate, for clients without SNI",
                        p->path, c->tls_names[0]);
     for (unsigned i = 0; i < c->tls_more_n; i++)
         if (!c->tls_more[i].certificate || !c->tls_more[i].key)
-            return err_set(p->e, ERR_INVALID, "%s: [tls %s] needs certificate and key", p->path, c->tls_names[i]);
+            return err_set(p->e, ERR_INVALID, "%s: [tls %s] requires certificate and key", p->path, c->tls_names[i]);
     return 0;
 }
 
@@ -300,12 +301,11 @@ static int section_pair(struct parse *p, const char *section, const char *name, 
     char known[400];
     names_of(section, known, sizeof known);
     if (section_known(section))
-        return FAIL(p, "%s is not known in [%s]: write one of %s", name, section, known);
-    return FAIL(
-        p,
-        "section [%s] is not known: write [node], [peer], [admin], [http], [tls], [store], [queue], [limits] or "
-        "[listener NAME]",
-        section);
+        return FAIL(p, "unknown key %s in [%s]: expected one of %s", name, section, known);
+    return FAIL(p,
+                "unknown section [%s]: expected [node], [peer], [admin], [http], [tls], [tls NAME], [store], [queue], "
+                "[filter], [limits] or [listener NAME]",
+                section);
 }
 
 /* The line in which that key was there already; 0: it was not. Notes it. */
@@ -342,7 +342,7 @@ static int pair(void *arg, const char *section, const char *name, const char *gi
     struct parse *p = arg;
     unsigned line = seen_before(p, section, name);
     if (line) /* mostly a [listener] that was copied and not renamed */
-        return FAIL(p, "[%s] %s is there already, in line %u", section, name, line) == 0;
+        return FAIL(p, "[%s] %s is already set on line %u", section, name, line) == 0;
     char *value = mem_strdup(given);
     remark_cut(value);
     int r = section_pair(p, section, name, value);
@@ -365,7 +365,7 @@ static char *line_read(char *out, int n, void *arg)
     if (!p->in_line)
         p->line++;
     if (c == 0) {
-        FAIL(p, "a NUL byte: write text");
+        FAIL(p, "unexpected NUL byte: the file must be plain text");
         return NULL;
     }
     out[at] = 0;
@@ -375,7 +375,7 @@ static char *line_read(char *out, int n, void *arg)
 
 static int required(struct parse *p, const char *value, const char *section, const char *name)
 {
-    return value ? 0 : err_set(p->e, ERR_INVALID, "%s: [%s] %s is missing: write %s = …", p->path, section, name, name);
+    return value ? 0 : err_set(p->e, ERR_INVALID, "%s: [%s] %s is missing: add %s = …", p->path, section, name, name);
 }
 
 static unsigned port_of(const char *address)
@@ -400,17 +400,17 @@ static int peer_check(struct parse *p)
     const struct config *c = p->config;
     unsigned port = port_of(c->peer_listen);
     if (port == 0 || port >= 65535)
-        return err_set(p->e, ERR_INVALID, "%s: [peer] listen: write HOST:PORT, with a port below 65535", p->path);
+        return err_set(p->e, ERR_INVALID, "%s: [peer] listen: expected HOST:PORT, with a port below 65535", p->path);
     if (leads_nowhere(c->peer_advertise) || port_of(c->peer_advertise) == 0)
-        return err_set(
-            p->e, ERR_INVALID,
-            "%s: [peer] the other nodes cannot connect to %s: write advertise = this node's own name or address, "
-            "and its port",
-            p->path, c->peer_advertise);
+        return err_set(p->e, ERR_INVALID,
+                       "%s: [peer] the other nodes cannot connect to %s: set advertise to this node's host name or "
+                       "address, with its port",
+                       p->path, c->peer_advertise);
     for (unsigned i = 0; i < c->listener_n; i++)
         if (c->listeners[i].listener.port == port || c->listeners[i].listener.port == port + 1)
-            return err_set(p->e, ERR_INVALID, "%s: [listener %s] port %u is the nodes' own: they use %u and %u",
-                           p->path, c->listeners[i].name, c->listeners[i].listener.port, port, port + 1);
+            return err_set(p->e, ERR_INVALID,
+                           "%s: [listener %s] port %u is reserved: [peer] listen uses ports %u and %u", p->path,
+                           c->listeners[i].name, c->listeners[i].listener.port, port, port + 1);
     return 0;
 }
 
@@ -427,12 +427,13 @@ static int filter_complete(struct parse *p)
 {
     struct config *c = p->config;
     if (c->filter_rspamd && !host_port(c->filter_rspamd))
-        return err_set(p->e, ERR_INVALID, "%s: [filter] rspamd = %s: write ADDRESS:PORT, as 127.0.0.1:11333", p->path,
-                       c->filter_rspamd);
+        return err_set(p->e, ERR_INVALID, "%s: [filter] rspamd = %s: expected ADDRESS:PORT, such as 127.0.0.1:11333",
+                       p->path, c->filter_rspamd);
     if (c->filter_controller && (!c->filter_rspamd || !host_port(c->filter_controller)))
-        return err_set(p->e, ERR_INVALID,
-                       "%s: [filter] controller = %s: write ADDRESS:PORT, as 127.0.0.1:11334, beside rspamd", p->path,
-                       c->filter_controller);
+        return err_set(
+            p->e, ERR_INVALID,
+            "%s: [filter] controller = %s: expected ADDRESS:PORT, such as 127.0.0.1:11334; rspamd must also be set",
+            p->path, c->filter_controller);
     if (!c->filter_rspamd || c->filter_controller)
         return 0;
     char next[160];
@@ -469,16 +470,16 @@ static int complete(struct parse *p)
     if (peer_check(p))
         return ERR_INVALID;
     if (c->data[0] == '"' || c->data[0] == '\'')
-        return err_set(p->e, ERR_INVALID, "%s: [node] data = %s: write the path without quotes", p->path, c->data);
+        return err_set(p->e, ERR_INVALID, "%s: [node] data = %s: the path must not be quoted", p->path, c->data);
     struct listener_config http;
     if (c->http_listen && (listener_address_parse(slice_str(c->http_listen), &http) || http.port == 0))
-        return err_set(p->e, ERR_INVALID, "%s: [http] listen = %s: write ADDRESS:PORT, as 127.0.0.1:8080", p->path,
-                       c->http_listen);
+        return err_set(p->e, ERR_INVALID, "%s: [http] listen = %s: expected ADDRESS:PORT, such as 127.0.0.1:8080",
+                       p->path, c->http_listen);
     if (filter_complete(p))
         return ERR_INVALID;
     if (c->attachment_text && (c->attachment_text[0] != '/' || access(c->attachment_text, X_OK)))
         return err_set(p->e, ERR_INVALID,
-                       "%s: [store] attachment_text = %s: write the path of a program, as "
+                       "%s: [store] attachment_text = %s: expected the absolute path of an executable, such as "
                        "/usr/lib/merlion/attachment-text",
                        p->path, c->attachment_text);
     if (!c->admin_socket)
@@ -494,17 +495,21 @@ static int complete(struct parse *p)
         const struct config_listener *l = &c->listeners[i];
         p->line = l->line;
         if (!l->has_protocol || !l->has_listen)
-            return FAIL(p, "[listener %s] needs protocol and listen", l->name);
+            return FAIL(p, "[listener %s] requires protocol and listen", l->name);
         if (l->listener.protocol == LISTENER_WEB && l->listener.tls == LISTENER_TLS_STARTTLS)
-            return FAIL(p, "[listener %s] has no STARTTLS: write tls = implicit (https) or tls = none (http)", l->name);
+            return FAIL(p,
+                        "[listener %s] protocol = web does not support STARTTLS: set tls = implicit (HTTPS) or tls = "
+                        "none (HTTP)",
+                        l->name);
         if (l->listener.proxy && l->listener.trusted_n == 0)
-            return FAIL(p, "[listener %s] has proxy_protocol: write proxy_trusted with the balancers' networks",
+            return FAIL(p,
+                        "[listener %s] proxy_protocol requires proxy_trusted: set it to the load balancers' networks",
                         l->name);
         for (unsigned j = 0; j < i; j++)
             if (c->listeners[j].listener.port == l->listener.port &&
                 strcmp(c->listeners[j].listener.address, l->listener.address) == 0)
-                return FAIL(p, "[listener %s] listens on %s port %u like [listener %s]", l->name, l->listener.address,
-                            l->listener.port, c->listeners[j].name);
+                return FAIL(p, "[listener %s] address %s port %u is already used by [listener %s]", l->name,
+                            l->listener.address, l->listener.port, c->listeners[j].name);
     }
     return 0;
 }
@@ -550,14 +555,14 @@ int config_load(const char *path, struct config **c_r, struct err_detail *e)
     defaults(c);
     p.file = fopen(path, "re");
     if (!p.file)
-        return err_set(e, ERR_NOTFOUND, "%s: cannot be read: %s", path, strerror(errno));
+        return err_set(e, ERR_NOTFOUND, "cannot read %s: %s", path, strerror(errno));
     int r = ini_parse_stream(line_read, &p, pair, &p);
     fclose(p.file);
     buf_close(&p.seen);
     if (p.failed)
         return ERR_INVALID;
     if (r > 0)
-        return err_set(e, ERR_INVALID, "%s:%d: neither a [section] nor NAME = VALUE", path, r);
+        return err_set(e, ERR_INVALID, "%s:%d: syntax error: expected [section] or NAME = VALUE", path, r);
     return complete(&p);
 }
 

@@ -38,7 +38,7 @@ int check_at_start(const char *data, struct err_detail *e)
     if (rc == 0)
         return 0;
     if (rc != ERR_CORRUPT)
-        return err_set(e, rc, "the state in %s cannot be checked: %s", data, found.text);
+        return err_set(e, rc, "cannot check the metadata store in %s: %s", data, found.text);
     log_event(LOG_ERROR, "the state is damaged: it is set aside and made anew", LOG_S("why", found.text),
               LOG_S("kept", "state.damaged"));
     return store_set_aside(data, e);
@@ -79,9 +79,9 @@ static void check_all(void *arg)
     int64_t began = clock_steady_ms();
     behind_others();
     int state = store_check(c->store, &w, &e);
-    judge(c, state, "the state is damaged", &e);
+    judge(c, state, "the metadata store is corrupt", &e);
     int index = state == ERR_CANCELED ? state : blob_check(c->blobs, &w, &e);
-    judge(c, index, "the index of bodies is damaged", &e);
+    judge(c, index, "the body index is corrupt", &e);
     if (state == 0 && index == 0)
         log_event(LOG_INFO, "read for damage: none", LOG_I("ms", clock_steady_ms() - began));
 }
@@ -110,9 +110,9 @@ void checker_stop(struct checker **cp)
 static int say(int rc, int damaged_code, const char *what, const struct err_detail *e)
 {
     if (rc == 0)
-        printf("%s: whole\n", what);
+        printf("%s: intact\n", what);
     else if (rc == ERR_CORRUPT)
-        printf("%s: damaged: %s\n", what, e->text);
+        printf("%s: corrupt: %s\n", what, e->text);
     else
         printf("%s: not checked: %s\n", what, e->text);
     fflush(stdout);
@@ -140,8 +140,8 @@ int check_command(const struct config *c)
     struct err_detail e = {""};
     if (folder_lock(c->data, &live))
         return CHECK_FAILED;
-    int state = say(store_check_files(c->data, live, NULL, &e), CHECK_STATE_DAMAGED, "state", &e);
-    int index = say(blob_check_files(c->data, live, NULL, &e), CHECK_INDEX_DAMAGED, "index of bodies", &e);
+    int state = say(store_check_files(c->data, live, NULL, &e), CHECK_STATE_DAMAGED, "metadata store", &e);
+    int index = say(blob_check_files(c->data, live, NULL, &e), CHECK_INDEX_DAMAGED, "body index", &e);
     if (state == CHECK_WHOLE && index == CHECK_WHOLE)
         return bodies_check(c->data, live);
     return state == CHECK_STATE_DAMAGED || index == CHECK_WHOLE ? state : index;

@@ -26,7 +26,7 @@ struct replicas *replicas_new(struct services *s, struct loop *loop, struct metr
     struct replicas *r = mem_zalloc(sizeof *r);
     r->services = s;
     r->loop = loop;
-    metrics_gauge(m, "merlion_replicas_differ", "1 while this node, as the leader's, finds replicas that differ", NULL,
+    metrics_gauge(m, "merlion_replicas_differ", "1 while this node is the leader and finds that replicas differ", NULL,
                   differ_read, &r->differ);
     return r;
 }

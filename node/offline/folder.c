@@ -17,7 +17,7 @@ int folder_owner_become(const char *data)
     if (geteuid() != 0 || stat(data, &st) || st.st_uid == 0)
         return 0;
     if (setgroups(0, NULL) || setgid(st.st_gid) || setuid(st.st_uid)) {
-        fprintf(stderr, "maild: cannot become the owner of %s: %s\n", data, strerror(errno));
+        fprintf(stderr, "maild: cannot switch to the user that owns %s: %s\n", data, strerror(errno));
         return ERR_IO;
     }
     return 0;
@@ -54,7 +54,7 @@ int folder_take(const char *data)
     bool live;
     int rc = folder_lock(data, &live);
     if (rc == 0 && live) {
-        fprintf(stderr, "maild: a node runs in %s: stop it first\n", data);
+        fprintf(stderr, "maild: a node is running in %s: stop it first\n", data);
         rc = ERR_BUSY;
     }
     return rc;

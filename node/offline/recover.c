@@ -77,13 +77,13 @@ static void tell(const struct config *c, const struct recovery *r, const struct 
     char when[32];
     time_text(r->time_ms, when, sizeof when);
     printf("This node, %s, has the cluster's log up to entry %llu of term %llu.\n"
-           "Its last change is of %s. What was acknowledged by then is here, later changes may not be.\n",
+           "Its last write was at %s. It has everything acknowledged until then; later writes may be missing.\n",
            c->name, (unsigned long long)r->last, (unsigned long long)r->term, when);
     if (r->acknowledged > r->last)
-        printf("Its disk lost the end of the log: entries up to %llu had been there.\n",
+        printf("The end of its log is missing from the disk: it had acknowledged entries up to %llu.\n",
                (unsigned long long)r->acknowledged);
-    printf("Of %llu messages' texts %llu are not here%s.\n", (unsigned long long)n->all, (unsigned long long)n->lacking,
-           n->lacking ? ", and lost if no other node has its disk" : "");
+    printf("Message bodies: %llu in total, %llu missing on this node%s.\n", (unsigned long long)n->all,
+           (unsigned long long)n->lacking, n->lacking ? " (lost unless another node's disk survives)" : "");
     if (replication_given_up(c->data))
         printf("WARNING: another node has been recovered and continues without this one. Recover this node only if "
                "that cluster is lost too.\n");
@@ -156,8 +156,9 @@ static int take_over(const struct config *c)
     store_close(&s);
     if (rc || marker_set(c->data, false, &e))
         return refuse(e.text);
-    printf("\n%s is the whole cluster now. Start maild, then add others: mailctl member add NAME ADDRESS.\n"
-           "Nodes that were members are made ready with: maild reset\n" RECOVER_RENEWED,
+    printf("\n"
+           "%s is now a single-node cluster. Start maild, then add nodes: mailctl member add NAME ADDRESS.\n"
+           "Before a former member rejoins, run this on it: maild reset\n" RECOVER_RENEWED,
            c->name);
     return RECOVER_DONE;
 }
@@ -206,15 +207,15 @@ int recover_command(const struct config *c, bool lead)
         return refuse(e.text);
     tell(c, &r, &n);
     if (members_tell(&r, occupied) > 0)
-        return refuse(
-            "another member answers. While a majority can come back nothing needs recovering; else stop maild "
-            "there, for good, and try again. Recover only one node");
+        return refuse("another member answers. If a majority can be brought back, no recovery is needed. Otherwise "
+                      "stop maild there permanently and try again. Recover only one node");
     if (!lead) {
-        printf("\nNothing was changed. If another node's disk is left, run this there too: the one with the highest "
-               "term,\n"
-               "and in it the highest entry, has most. On that one:\n\n"
+        printf("\n"
+               "Nothing was changed. Run this command on every other surviving node too, and choose the node with\n"
+               "the highest term and, within that term, the highest entry. On that node, run:\n\n"
                "    maild recover --config %s --lead\n\n"
-               "makes it the whole cluster. The others are removed for ever, and join anew (maild reset).\n",
+               "This makes it a single-node cluster. The other nodes are removed permanently, and must be reset\n"
+               "(maild reset) before they rejoin.\n",
                c->path);
         return RECOVER_DONE;
     }

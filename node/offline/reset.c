@@ -29,7 +29,7 @@ static int parts_move(const char *data, const char *to)
         snprintf(old, sizeof old, "%s/%s", data, parts[i]);
         snprintf(new, sizeof new, "%s/%s", to, parts[i]);
         if (rename(old, new) && errno != ENOENT)
-            return failed("move", old);
+            return failed("cannot move", old);
     }
     sync();
     return RECOVER_DONE;
@@ -43,23 +43,25 @@ int reset_command(const struct config *c, bool yes)
     if (folder_take(c->data))
         return RECOVER_REFUSED;
     if (!yes) {
-        printf("%s would be no member of its cluster any more, with all mail but the texts set aside in %s.\n"
-               "Do so only while the cluster is well without it. Nothing was changed; to do it:\n\n"
-               "    maild reset --config %s --yes\n",
-               c->name, c->data, c->path);
+        printf(
+            "A reset ends the cluster membership of %s, and moves its metadata, log and identity to a new directory\n"
+            "in %s. Message bodies are kept.\n"
+            "Reset a node only if the cluster is healthy without it. Nothing was changed. To proceed, run:\n\n"
+            "    maild reset --config %s --yes\n",
+            c->name, c->data, c->path);
         return RECOVER_DONE;
     }
     size_t n = (size_t)snprintf(to, sizeof to - 20, "%s/before-reset-", c->data);
     gmtime_r(&now, &tm);
     strftime(to + n, sizeof to - n, "%Y%m%dT%H%M%SZ", &tm);
     if (mkdir(to, 0700) && errno != EEXIST)
-        return failed("make", to);
+        return failed("cannot create", to);
     texts_remove(c->data); /* another cluster has other mailboxes of the same numbers */
     if (parts_move(c->data, to))
         return RECOVER_REFUSED;
-    printf(
-        "%s can join anew: on a member run mailctl member add, here maild join. What was here lies in\n%s\nand may be "
-        "removed when the cluster is well.\n",
-        c->name, to);
+    printf("%s is ready to rejoin: run mailctl member add on a member, then maild join here. Its old data is in\n"
+           "%s\n"
+           "and can be removed once the cluster is healthy.\n",
+           c->name, to);
     return RECOVER_DONE;
 }

@@ -87,7 +87,7 @@ static int file_touch(struct restoring *r, const char *name)
     char path[4200];
     path_of(r->c, name, path, sizeof path);
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    int rc = fd >= 0 && fsync(fd) == 0 ? 0 : err_set(&r->e, ERR_IO, "make %s: %s", path, strerror(errno));
+    int rc = fd >= 0 && fsync(fd) == 0 ? 0 : err_set(&r->e, ERR_IO, "cannot create %s: %s", path, strerror(errno));
     if (fd >= 0)
         close(fd);
     return rc;
@@ -97,7 +97,7 @@ static int file_touch(struct restoring *r, const char *name)
 static int folder_begin(struct restoring *r)
 {
     if (mkdir(r->c->data, 0700) != 0 && errno != EEXIST)
-        return err_set(&r->e, ERR_IO, "make %s: %s", r->c->data, strerror(errno));
+        return err_set(&r->e, ERR_IO, "cannot create %s: %s", r->c->data, strerror(errno));
     int rc = file_touch(r, "lock");
     if (rc == 0 && (rc = folder_take(r->c->data)) != 0)
         err_set(&r->e, rc, "nothing was restored");
@@ -116,8 +116,8 @@ static int folder_prepare(struct restoring *r)
             continue;
         if (!again)
             return err_set(&r->e, ERR_EXISTS,
-                           "%s has a node's data: a backup is restored where there is none. Set it aside first, with "
-                           "maild reset --config %s",
+                           "%s already contains a node's data. To restore a backup there, first move that data aside "
+                           "with maild reset --config %s",
                            data, r->c->path);
         path_of(r->c, parts[i], path, sizeof path);
         nftw(path, entry_remove, DEPTH, FTW_DEPTH | FTW_PHYS);
@@ -146,7 +146,7 @@ static int folder_finish(struct restoring *r)
     owner = st.st_uid;
     group = st.st_gid;
     if (geteuid() == 0 && owner != 0 && nftw(r->c->data, entry_give, DEPTH, FTW_PHYS) != 0)
-        return err_set(&r->e, ERR_IO, "give %s to its owner: %s", r->c->data, strerror(errno));
+        return err_set(&r->e, ERR_IO, "cannot change the owner of the files in %s: %s", r->c->data, strerror(errno));
     return 0;
 }
 
@@ -168,7 +168,7 @@ static int batch_wait(struct restoring *r)
     }
     r->n = 0;
     r->bytes = 0;
-    return rc ? failed(r, rc, "write messages") : 0;
+    return rc ? failed(r, rc, "cannot write message bodies") : 0;
 }
 
 static bool body_wanted(void *arg, const struct body_hash *hash)
@@ -222,10 +222,10 @@ static int state_restore(struct restoring *r, const struct backup_watch *w)
         (rc = store_import_swap(r->store, &i, &r->e)) != 0)
         return rc;
     if ((rc = store_view_open(r->store, &v)) != 0)
-        return failed(r, rc, "read the state");
+        return failed(r, rc, "cannot read the metadata store");
     store_content_each(v, 0, body_check, r);
     store_view_close(&v);
-    return (rc = blob_index_flush(r->blobs)) ? failed(r, rc, "write the index of messages") : 0;
+    return (rc = blob_index_flush(r->blobs)) ? failed(r, rc, "cannot write the body index") : 0;
 }
 
 static int cluster_restore(struct restoring *r)
@@ -234,8 +234,8 @@ static int cluster_restore(struct restoring *r)
     int rc = backup_keys(r->backup, &keys, &r->e);
     if (rc == ERR_NOTFOUND || rc == ERR_CORRUPT) {
         buf_wipe(&keys);
-        printf("The backup has no keys, or damaged ones: set passwords of smarthosts anew (mailctl settings set\n"
-               "queue.routes), and keys that sign mail (mailctl domain sign --rotate).\n");
+        printf("The keys for the cluster's secrets are missing or corrupt in the backup. Set the smarthost passwords\n"
+               "again (mailctl settings set queue.routes), and rotate the DKIM keys (mailctl domain sign --rotate).\n");
         rc = 0;
     }
     const struct replication_restored n = {.data_dir = r->c->data,
@@ -267,14 +267,14 @@ static int restore(struct restoring *r, const char *folder, const char *point)
 static void tell(const struct restoring *r)
 {
     const struct backup_point *p = backup_point(r->backup);
-    printf("%s is the whole cluster, as it was at %s: %llu messages.\n", r->c->name, p->name,
+    printf("%s is now a single-node cluster, restored to %s: %llu messages.\n", r->c->name, p->name,
            (unsigned long long)p->bodies);
     if (r->lacking)
-        printf("%llu messages' texts are not in the backup, or damaged there: they are lost (mailctl status).\n",
+        printf("%llu message bodies are missing or corrupt in the backup, and are lost (see mailctl status).\n",
                (unsigned long long)r->lacking);
     printf(
-        "Start maild, then add others: mailctl member add NAME ADDRESS. No node of the old cluster may run any more.\n"
-        "Mail that waited in the queue then is sent, perhaps for the second time.\n" RECOVER_RENEWED);
+        "Start maild, then add nodes: mailctl member add NAME ADDRESS. Never start a node of the old cluster again.\n"
+        "Mail that was queued at the time of the backup will be sent, possibly for the second time.\n" RECOVER_RENEWED);
 }
 
 int restore_command(const struct config *c, const char *folder, const char *point)

@@ -45,10 +45,12 @@ static int failure_find(const char *data, struct outcome *o, const char **why_r)
     if (child == 0)
         _exit(trial_run(data, o) != 0);
     if (child < 0 || waitpid(child, &how, 0) != child)
-        return err_set(&o->e, ERR_IO, "cannot run the trial: %s", strerror(errno));
+        return err_set(&o->e, ERR_IO, "cannot start the trial replay of the log: %s", strerror(errno));
     if (WIFSIGNALED(how)) {
         *why_r = strsignal(WTERMSIG(how));
-        return o->trial.running && is_crash(WTERMSIG(how)) ? 0 : err_set(&o->e, ERR_IO, "the trial died: %s", *why_r);
+        return o->trial.running && is_crash(WTERMSIG(how))
+                   ? 0
+                   : err_set(&o->e, ERR_IO, "the trial replay of the log was killed: %s", *why_r);
     }
     if (WEXITSTATUS(how) != 0)
         return ERR_IO;
@@ -64,7 +66,7 @@ static int state_verify(const char *data, struct err_detail *e)
     struct err_detail found = {""};
     int rc = store_check_files(data, false, NULL, &found);
     if (rc == ERR_CORRUPT)
-        return err_set(e, rc, "this node's state is corrupt (%s): start maild, which rebuilds it", found.text);
+        return err_set(e, rc, "this node's metadata store is corrupt (%s): start maild, which rebuilds it", found.text);
     return rc ? err_set(e, rc, "%s", found.text) : 0;
 }
 

@@ -254,9 +254,10 @@ struct converter *converter_new(struct services *s, const char *program, uint64_
     c->attached = s->attached;
     c->program = program ? mem_strdup(program) : NULL;
     c->reserve = reserve;
-    c->made = metrics_counter(m, "merlion_attachments_read_total", "Attachments whose text can be searched", NULL);
+    c->made = metrics_counter(m, "merlion_attachments_read_total",
+                              "Attachments whose text was extracted for full-text search", NULL);
     c->failed = metrics_counter(m, "merlion_attachments_unread_total",
-                                "Attachments that the converter has no text of, or took too long for", NULL);
+                                "Attachments for which the converter returned no text or timed out", NULL);
     return c;
 }
 

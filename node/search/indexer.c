@@ -328,8 +328,8 @@ struct indexer *indexer_new(struct services *s, uint64_t reserve, struct metrics
     struct indexer *i = mem_zalloc(sizeof *i);
     i->services = s;
     i->reserve = reserve;
-    i->made = metrics_counter(m, "merlion_texts_indexed_total", "Messages added to the index of texts", NULL);
-    metrics_gauge(m, "merlion_texts_bytes", "Disk space of the index of texts", NULL, bytes_read, i);
+    i->made = metrics_counter(m, "merlion_texts_indexed_total", "Messages added to the full-text search index", NULL);
+    metrics_gauge(m, "merlion_texts_bytes", "Disk space used by the full-text search index", NULL, bytes_read, i);
     return i;
 }
 

@@ -50,7 +50,7 @@ static void step(struct checkpoints *c)
         store_view_close(&c->view);
         c->view = v;
     } else if (rc != ERR_STALE && rc != ERR_NOSPACE && rc != ERR_BUSY) {
-        store_env_damaged(env, "what was written could not be made durable");
+        store_env_damaged(env, "written data could not be synced to disk");
     }
 }
 

@@ -47,14 +47,14 @@ static int state_open(struct store *s, struct opened *o, struct err_detail *e)
     if (rc == 0)
         rc = store_env_open(path, &s->options, MDB_NOSYNC, &o->env, e);
     if (rc == 0 && (rc = position_load(o->env, &o->position)))
-        err_set(e, rc, "%s: the state's own records are damaged", path);
+        err_set(e, rc, "%s: the metadata store's internal records are corrupt", path);
     if (rc == 0 && o->position.format > store_format_newest)
-        rc = err_set(e, ERR_VERSION, "%s has format %u, this program knows up to %u", path, o->position.format,
-                     store_format_newest);
+        rc = err_set(e, ERR_VERSION, "%s has format %u, but this version supports only formats up to %u", path,
+                     o->position.format, store_format_newest);
     if (rc == 0 && !s->options.no_sync)
         rc = store_files_sync(s->dir, e);
     if (rc == 0 && file && (rc = checkpoints_start(o->env, &file, &o->checkpoints)))
-        err_set(e, rc, "%s: no view of it", path);
+        err_set(e, rc, "%s: cannot open a read transaction", path);
     if (rc)
         store_env_unref(&o->env);
     checkpoint_close(&file);

@@ -91,7 +91,7 @@ int file_get(int dir, const char *name, size_t max, struct buf *out, struct err_
         left -= n > 0 ? (size_t)n : 0;
     }
     close(fd);
-    return rc ? err_set(e, rc, "%s: cannot be read, or is not what was written", name) : 0;
+    return rc ? err_set(e, rc, "%s: unreadable or corrupt", name) : 0;
 }
 
 int folder_each(int dir, void (*each)(void *arg, const char *name), void *arg, struct err_detail *e)
@@ -99,7 +99,7 @@ int folder_each(int dir, void (*each)(void *arg, const char *name), void *arg, s
     int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *d = fd < 0 ? NULL : fdopendir(fd);
     if (!d)
-        return failed("the folder", e);
+        return failed("cannot list directory", e);
     for (struct dirent *f = readdir(d); f; f = readdir(d))
         if (f->d_name[0] != '.')
             each(arg, f->d_name);
@@ -183,7 +183,8 @@ int pieces_read(struct pieces *p, uint64_t at, void *out, size_t n, struct err_d
         if (got < 0 && errno == EINTR)
             continue;
         if (got <= 0)
-            return err_set(e, ERR_CORRUPT, "%s.%04u: %s", p->name, p->number, got ? strerror(errno) : "cut short");
+            return err_set(e, ERR_CORRUPT, "%s.%04u: %s", p->name, p->number,
+                           got ? strerror(errno) : "file is truncated");
         to += got;
         at += (uint64_t)got;
         n -= (size_t)got;

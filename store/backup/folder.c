@@ -6,16 +6,14 @@
 #include <unistd.h>
 
 static const char about[] =
-    "This folder is a backup of a Merlion mail cluster, made by `mailctl backup`.\n"
-    "\n"
-    "WHO CAN READ IT CAN READ ALL MAIL, and try passwords against their hashes. Encrypt what you carry away.\n"
-    "\n"
-    "  everything, on a new machine    maild restore --config /etc/merlion/maild.conf FOLDER\n"
-    "  one user, mailbox or message    mailctl restore FOLDER --user ann@example.org\n"
-    "  is it whole?                    mailctl backup verify FOLDER\n"
-    "\n"
-    "Each folder in points/ is everything as it was at that time (UTC). Remove one to remove that point: the next\n"
-    "backup frees what no other point needs. Nothing else in here may be removed or changed.\n";
+    "This directory is a backup of a Merlion mail cluster, created by `mailctl backup`.\n\n"
+    "ANYONE WHO CAN READ IT CAN READ ALL MAIL, and can attack the password hashes. Encrypt off-site copies.\n\n"
+    "  Restore everything on a new machine     maild restore --config /etc/merlion/maild.conf DIRECTORY\n"
+    "  Restore one user, mailbox or message    mailctl restore DIRECTORY --user ann@example.org\n"
+    "  Verify the backup                       mailctl backup verify DIRECTORY\n\n"
+    "Each directory in points/ is a complete restore point, named by its time (UTC). To delete a restore point,\n"
+    "remove its directory: the next backup frees the data that no other point needs. Do not remove or change\n"
+    "anything else.\n";
 
 enum { NAMES_MAX = 100000 };
 
@@ -26,9 +24,9 @@ static int folder_check(struct backup_folder *f, const char *dir, bool make, str
     if (faccessat(f->dir, "points", F_OK, 0) == 0)
         return 0;
     if (!make)
-        return err_set(e, ERR_NOTFOUND, "%s: no backup is there", dir);
+        return err_set(e, ERR_NOTFOUND, "%s: no backup found", dir);
     return is_empty(f->dir) ? file_keep(f->dir, "README", slice_str(about), e)
-                            : err_set(e, ERR_EXISTS, "%s: it has other files; name an empty folder", dir);
+                            : err_set(e, ERR_EXISTS, "%s contains other files: specify an empty directory", dir);
 }
 
 int backup_folder_open(struct backup_folder *f, const char *dir, bool make, struct err_detail *e)
@@ -102,8 +100,9 @@ char *backup_names(const struct backup_folder *f, size_t *n_r, struct err_detail
 static int manifest_fail(const char *name, int rc, struct err_detail *e)
 {
     return err_set(e, rc,
-                   rc == ERR_VERSION ? "point %s was written by another version of Merlion: restore it with that one"
-                                     : "point %s: its manifest is damaged, or missing",
+                   rc == ERR_VERSION
+                       ? "restore point %s was written by another version of Merlion: restore it with that version"
+                       : "restore point %s: the manifest is corrupt or missing",
                    name);
 }
 
@@ -112,7 +111,7 @@ int backup_manifest(const struct backup_folder *f, const char *name, struct mani
     struct buf text = {0};
     int dir = folder_open(f->points, name, false, e);
     if (dir < 0)
-        return err_set(e, dir, "there is no point %s: see mailctl backup list", name);
+        return err_set(e, dir, "no such restore point %s: see mailctl backup list", name);
     int rc = file_get(dir, "manifest", MANIFEST_MAX, &text, e);
     if (rc == 0)
         rc = manifest_read(buf_slice(&text), m_r);
@@ -161,7 +160,7 @@ static int point_open(struct backup *b, const char *name, struct err_detail *e)
     char padded[BACKUP_NAME] = "";
     size_t n = strlen(name);
     if (n >= BACKUP_NAME || strpbrk(name, "/."))
-        return err_set(e, ERR_NOTFOUND, "there is no point %s: see mailctl backup list", name);
+        return err_set(e, ERR_NOTFOUND, "no such restore point %s: see mailctl backup list", name);
     memcpy(padded, name, n);
     int rc = backup_manifest(&b->folder, padded, &b->manifest, e);
     if (rc || (rc = b->dir = folder_open(b->folder.points, name, false, e)) < 0)
@@ -171,7 +170,7 @@ static int point_open(struct backup *b, const char *name, struct err_detail *e)
     b->list = (struct pieces){.dir = b->dir, .name = "list"};
     b->packs = (struct pack_reader){.dir = b->folder.bodies};
     if (pieces_size(&b->state) != b->manifest.state || pieces_size(&b->list) != b->manifest.bodies * ENTRY_SIZE)
-        return err_set(e, ERR_CORRUPT, "point %s is not whole: files of it are missing or cut short", name);
+        return err_set(e, ERR_CORRUPT, "restore point %s is incomplete: files are missing or truncated", name);
     return 0;
 }
 
@@ -183,7 +182,7 @@ int backup_open(const char *dir, const char *name, struct backup **b_r, struct e
     int rc = backup_folder_open(&b->folder, dir, false, e);
     char *names = rc ? NULL : backup_names(&b->folder, &n, e);
     if (rc == 0 && n == 0)
-        rc = err_set(e, ERR_NOTFOUND, "%s: it has no whole backup", dir);
+        rc = err_set(e, ERR_NOTFOUND, "%s: no complete restore point found", dir);
     if (rc == 0)
         rc = point_open(b, name ? name : names + (n - 1) * BACKUP_NAME, e);
     mem_free(names);

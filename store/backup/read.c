@@ -14,7 +14,7 @@ int backup_keys(struct backup *b, struct buf *out, struct err_detail *e)
     size_t start = buf_len(out);
     int rc = file_get(b->dir, "keys", KEYS_MAX, out, e);
     if (rc == 0 && checksum64(slice_from(buf_slice(out), start)) != b->manifest.keys)
-        rc = err_set(e, ERR_CORRUPT, "the keys of the cluster's secrets are damaged");
+        rc = err_set(e, ERR_CORRUPT, "the encryption keys for the cluster's secrets are corrupt");
     return rc;
 }
 
@@ -66,7 +66,7 @@ int backup_state_check(struct backup *b, const struct backup_watch *w, struct er
     if (rc == 0)
         rc = store_import_finish(i, &p, e);
     if (rc == 0 && (p.index != b->manifest.index || p.term != b->manifest.term))
-        rc = err_set(e, ERR_CORRUPT, "the state is not that of its manifest");
+        rc = err_set(e, ERR_CORRUPT, "the metadata in the backup does not match its manifest");
     store_import_abort(&i);
     return rc;
 }

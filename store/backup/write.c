@@ -45,7 +45,7 @@ static int step(struct run *r, const char *what)
     struct statvfs st;
     r->progress.what = what;
     if (r->s->reserve_bytes && fstatvfs(r->folder.dir, &st) == 0 && st.f_bavail * st.f_frsize < r->s->reserve_bytes)
-        return err_set(r->e, ERR_NOSPACE, "less than %llu MB are free where the backup is written",
+        return err_set(r->e, ERR_NOSPACE, "less than %llu MB free on the backup's file system",
                        (unsigned long long)(r->s->reserve_bytes >> 20));
     return r->s->watch.step(r->s->watch.arg, &r->progress) ? 0 : err_set(r->e, ERR_CANCELED, "stopped");
 }
@@ -113,7 +113,7 @@ static int look(struct run *r, uint64_t after, struct look *l)
     int rc = store_view_open(r->s->store, &v);
     l->n = 0;
     if (rc)
-        return err_set(r->e, rc, "read the state: %s", err_text(rc));
+        return err_set(r->e, rc, "cannot read the metadata store: %s", err_text(rc));
     store_content_each(v, after, look_one, l);
     store_view_close(&v);
     return 0;
@@ -228,7 +228,7 @@ static int state_take(struct run *r, struct store_export *x)
     int rc = 0;
     while (rc == 0 && !done) {
         if ((rc = store_export_next(x, STATE_STEP, &b, &done)) != 0)
-            err_set(r->e, rc, "read the state: %s", err_text(rc));
+            err_set(r->e, rc, "cannot read the metadata store: %s", err_text(rc));
         else if ((rc = pieces_write(&p, r->manifest.state, buf_slice(&b), r->e)) == 0)
             rc = step(r, "copying accounts and mailboxes");
         r->manifest.state += buf_len(&b);
@@ -248,7 +248,7 @@ static int point_make(struct run *r, int64_t time_ms)
     if (at <= newest)
         at = newest + 1;
     if (!gmtime_r(&at, &tm) || !strftime(name, BACKUP_NAME, POINT_NAME, &tm))
-        return err_set(r->e, ERR_INVALID, "the state's time makes no sense");
+        return err_set(r->e, ERR_INVALID, "the metadata store has an invalid timestamp");
     snprintf(r->part, sizeof r->part, "%s.part", name);
     int rc = r->dir = folder_open(r->folder.points, r->part, true, r->e);
     return rc < 0 ? rc : 0;
@@ -261,7 +261,7 @@ static int take(struct run *r)
     uint64_t total;
     int rc = store_export_begin(r->s->store, &x, &p, &total);
     if (rc)
-        return err_set(r->e, rc, "read the state: %s", err_text(rc));
+        return err_set(r->e, rc, "cannot read the metadata store: %s", err_text(rc));
     r->manifest = (struct manifest){.cluster = r->s->cluster_id,
                                     .index = p.index,
                                     .term = p.term,
@@ -285,7 +285,7 @@ static int gap_fill(struct run *r, uint64_t at)
     bool finished;
     int rc = pieces_read(&r->list.pieces, at * ENTRY_SIZE, raw, sizeof raw, r->e);
     if (rc == 0 && !entry_read(raw, &e))
-        rc = err_set(r->e, ERR_CORRUPT, "the list of messages is not what was just written: is that disk well?");
+        rc = err_set(r->e, ERR_CORRUPT, "the message list was corrupt when read back: check the backup disk");
     if (rc || (rc = body_copy(r, &e, true, &finished)) != 0)
         return rc;
     if (!e.pack) {
@@ -368,7 +368,8 @@ static int begin(struct run *r, const char *dir)
     if (rc)
         return rc;
     if (r->last && r->last->point.cluster_id != r->s->cluster_id)
-        return err_set(r->e, ERR_CONFLICT, "%s holds backups of another cluster: name another folder", dir);
+        return err_set(r->e, ERR_CONFLICT, "%s contains backups of another cluster: specify a different directory",
+                       dir);
     r->after = gathered_end(r);
     r->packer = (struct packer){.dir = r->folder.bodies,
                                 .max = r->s->pack_bytes ? r->s->pack_bytes : PACK_MAX,

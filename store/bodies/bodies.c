@@ -25,7 +25,7 @@ static int folder_make(const char *dir, const char *name, bool no_sync, char *ou
     if (mkdir(out, 0700) != 0) {
         if (errno == EEXIST)
             return 0;
-        return err_set(e, err_from_errno(errno), "make %s: %s", out, strerror(errno));
+        return err_set(e, err_from_errno(errno), "cannot create %s: %s", out, strerror(errno));
     }
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     bool ok = fd >= 0 && (no_sync || fsync(fd) == 0);

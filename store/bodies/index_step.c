@@ -149,7 +149,8 @@ int index_open(struct blob_index *x, const char *dir, bool no_sync, struct err_d
     if (rc == 0)
         rc = databases_open(x);
     if (rc)
-        return err_set(e, index_error(rc), "index of bodies %s: %s (moved away, it is built anew from the bodies)", dir,
+        return err_set(e, index_error(rc),
+                       "body index %s: %s (move it away to have it rebuilt from the message bodies)", dir,
                        mdb_strerror(rc));
     return 0;
 }

@@ -131,5 +131,5 @@ int blob_reconcile(struct blob_log *b, struct err_detail *e)
     if (!err && index_backlog(&b->index))
         err = index_flush(&b->index); /* durable before new records take the same places */
     mem_free(files.at);
-    return err ? err_set(e, err, "cannot update the index of bodies: %s", err_text(err)) : 0;
+    return err ? err_set(e, err, "cannot update the body index: %s", err_text(err)) : 0;
 }

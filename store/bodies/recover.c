@@ -111,7 +111,7 @@ static int tail_cut(struct blob_log *b, struct segment *s, uint64_t end, struct 
     log_event(LOG_WARN, "torn tail cut off", LOG_U("segment", s->number), LOG_U("from", end),
               LOG_I("bytes", was - end));
     if (ftruncate(s->fd, (off_t)end) != 0 || (!b->o.no_sync && fsync(s->fd) != 0))
-        return err_set(e, ERR_IO, "cutting the torn tail of segment %u failed", s->number);
+        return err_set(e, ERR_IO, "cannot truncate the incomplete write at the end of segment %u", s->number);
     atomic_store(&s->end, end);
     return 0;
 }
@@ -133,8 +133,8 @@ static int head_check(struct blob_log *b, struct segment *s, bool last, bool *go
     int err = segment_header_check(s->fd, s->number);
     *gone_r = err == ERR_CORRUPT && last && atomic_load(&s->end) <= SEGMENT_HEADER_SIZE;
     if (err == ERR_VERSION)
-        return err_set(e, err, "segment %u in %s is of another version's format, which this one does not read",
-                       s->number, b->segments.dir);
+        return err_set(e, err, "segment %u in %s has a format that this version cannot read", s->number,
+                       b->segments.dir);
     if (*gone_r)
         segment_remove(&b->segments, s->number);
     else if (err)
@@ -164,7 +164,7 @@ static int recover_one(struct blob_log *b, struct segment *s, uint64_t from, boo
         return err;
     index_position_set(&b->index, s->number, atomic_load(&s->end));
     err = index_flush(&b->index);
-    return err ? err_set(e, err, "index of bodies cannot be written") : 0;
+    return err ? err_set(e, err, "cannot write the body index") : 0;
 }
 
 /* A large body has its name when it is whole and synced. */
@@ -203,7 +203,7 @@ static int lone_recover(struct blob_log *b, struct err_detail *e)
     if (!b->o.no_sync && fsync(b->segments.dir_fd) != 0)
         return err_set(e, ERR_IO, "%s cannot be synced", b->segments.dir);
     int err = index_flush(&b->index);
-    return err ? err_set(e, err, "index of bodies cannot be written") : 0;
+    return err ? err_set(e, err, "cannot write the body index") : 0;
 }
 
 int blob_recover(struct blob_log *b, struct err_detail *e)

@@ -32,7 +32,7 @@ int bytes_read(struct walk *w, uint8_t *out, size_t n, uint64_t at, uint64_t pag
         if (got > 0)
             have += (size_t)got;
         else if (got == 0)
-            return damage(w, page, "behind the end of the file");
+            return damage(w, page, "beyond the end of the file");
         else if (errno != EINTR && errno != EIO)
             return err_set(w->e, ERR_IO, "read: %s", strerror(errno));
         else if (errno == EIO && ++tries == READ_TRIES)
@@ -82,20 +82,20 @@ static int meta_read(struct walk *w, unsigned slot, struct meta *m_r)
     if (rc)
         return rc;
     if (u64_at(raw) != slot || u16_at(raw + 10) != PAGE_META || u32_at(p) != meta_magic)
-        return damage(w, slot, "no meta page");
+        return damage(w, slot, "not a meta page");
     if (u32_at(p + 4) != META_VERSION)
-        return damage(w, slot, "a meta page of another version");
+        return damage(w, slot, "unsupported meta page version");
     db_read(p + 24, &m_r->free);
     db_read(p + 72, &m_r->tables);
     m_r->last = u64_at(p + 120);
     m_r->txn = u64_at(p + 128);
     unsigned size = m_r->free.pad;
     if (slot == 0 && (size < PAGE_SIZE_MIN || size > PAGE_SIZE_MAX || (size & (size - 1))))
-        return damage(w, slot, "no size of pages");
+        return damage(w, slot, "invalid page size");
     if (slot == 0)
         w->page_size = size;
     if (m_r->free.flags != INTEGER_KEY || m_r->tables.flags != 0 || m_r->tables.pad != 0 || size != w->page_size)
-        return damage(w, slot, "a meta page that LMDB did not write");
+        return damage(w, slot, "invalid meta page");
     return 0;
 }
 
@@ -105,7 +105,7 @@ static int meta_newest(struct walk *w, const struct meta m[2], const struct meta
     unsigned newer = m[1].txn > m[0].txn;
     bool fresh = m[0].txn == 0 && m[1].txn == 0;
     if (!fresh && (m[newer].txn != m[!newer].txn + 1 || m[newer].txn % 2 != newer))
-        return damage(w, newer, "transactions out of turn");
+        return damage(w, newer, "transaction IDs out of sequence");
     *m_r = &m[newer];
     return 0;
 }
@@ -120,7 +120,7 @@ static int meta_choose(struct walk *w, struct meta *m_r)
     if (rc == 0 && !w->c->live)
         rc = meta_newest(w, m, &chosen);
     if (rc == 0 && w->c->live && chosen->txn != w->c->txn)
-        rc = err_set(w->e, ERR_STALE, "written over");
+        rc = err_set(w->e, ERR_STALE, "the snapshot was overwritten during the check");
     if (rc == 0)
         *m_r = *chosen;
     return rc;
@@ -145,7 +145,7 @@ static int whole(struct walk *w, const struct meta *m)
     if (rc == 0)
         rc = tree_walk(w, TREE_FREE, -1, &m->free);
     if (rc == 0 && atomic_load(&w->seen->pages) + 2 != w->last + 1)
-        rc = damage(w, w->last, "pages before it belong to nothing");
+        rc = damage(w, w->last, "some earlier pages are neither in use nor free");
     return rc;
 }
 
@@ -171,7 +171,7 @@ int pages_check(int fd, const struct pages_check *c, struct err_detail *e)
     w.last = m.last;
     w.txn = m.txn;
     if (m.last < 1 || m.last > 2 * w.file_pages + unwritten_max)
-        return damage(&w, m.txn % 2, "more pages than the file can have");
+        return damage(&w, m.txn % 2, "page count exceeds the size of the file");
     read_ahead(&w);
     seen.bits = mem_zalloc(w.last / 8 + 1);
     w.crew = crew_open(&w, c->readers ? c->readers - 1 : 0);

@@ -26,7 +26,8 @@ int pages_check_env(MDB_env *env, struct pages_check *c, struct err_detail *e)
         if (checked != ERR_STALE)
             return checked;
     }
-    return err_set(e, ERR_IO, "no snapshot: %s", rc ? mdb_strerror(rc) : "it changes too fast");
+    return err_set(e, ERR_IO, "cannot take a snapshot: %s",
+                   rc ? mdb_strerror(rc) : "the database is changing too fast");
 }
 
 static int folder_live(const char *path, struct pages_check *c, struct err_detail *e)

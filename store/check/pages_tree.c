@@ -66,16 +66,16 @@ static int layout_check(struct walk *w, const uint8_t *p, uint64_t number, unsig
         unsigned at = u16_at(p + PAGE_HEADER + 2 * i);
         uint8_t bit = (uint8_t)(1u << at / 2 % 8);
         if (at < upper || at >= w->page_size || at % 2 || starts[at / 16] & bit)
-            return damage(w, number, "offset of a node");
+            return damage(w, number, "invalid B-tree node offset");
         starts[at / 16] |= bit;
     }
     for (size_t at = upper; at < w->page_size; chained++) {
         size_t size = node_size(p + at, w->page_size - at, leaf);
         if (size == 0 || !(starts[at / 16] >> at / 2 % 8 & 1))
-            return damage(w, number, "a node");
+            return damage(w, number, "invalid B-tree node");
         at += size;
     }
-    return chained == n ? 0 : damage(w, number, "number of nodes");
+    return chained == n ? 0 : damage(w, number, "wrong number of B-tree nodes");
 }
 
 /* ---- records ---- */
@@ -84,11 +84,11 @@ static int free_record(struct walk *w, uint64_t page, struct slice key, struct s
 {
     uint64_t txn = u64_at(key.p), n, above = w->last + 1;
     if (txn < 1 || txn > w->txn || value.n % 8 || value.n < 8 || (n = u64_at(value.p)) > value.n / 8 - 1)
-        return damage(w, page, "record of free pages");
+        return damage(w, page, "invalid free list record");
     for (uint64_t i = 1; i <= n; i++) {
         uint64_t freed = u64_at(value.p + 8 * i);
         if (freed >= above)
-            return damage(w, page, "order of free pages");
+            return damage(w, page, "free list out of order");
         int rc = page_take(w, above = freed);
         if (rc)
             return rc;
@@ -100,13 +100,13 @@ static int table_record(struct walk *w, uint64_t page, struct slice key, struct 
 {
     struct db db;
     if (value.n != DB_SIZE)
-        return damage(w, page, "record of a table");
+        return damage(w, page, "invalid table record");
     db_read(value.p, &db);
     int table = w->c->table(w->c->arg, key);
     if (table < 0 && db.entries > 0)
-        return damage(w, page, "records in a table of no known name");
+        return damage(w, page, "records in an unknown table");
     if (db.flags != 0 || db.pad != 0)
-        return damage(w, page, "kind of a table");
+        return damage(w, page, "invalid table type");
     return tree_walk(w, TREE_TABLE, table, &db);
 }
 
@@ -121,7 +121,7 @@ static int overflow_read(struct walk *w, struct tree *t, const struct node *n, s
         return rc;
     uint64_t pages = u32_at(head + 12);
     if (u64_at(head) != first || u16_at(head + 10) != PAGE_OVERFLOW || pages < needed || pages > w->last)
-        return damage(w, first, "overflow page");
+        return damage(w, first, "invalid overflow page");
     for (uint64_t i = 0; i < pages; i++)
         if ((rc = page_take(w, first + i)))
             return rc;
@@ -141,7 +141,7 @@ static int record_check(struct walk *w, struct tree *t, uint64_t page, const str
     bool overflow = n->flags == NODE_OVERFLOW, tree = n->flags == NODE_TREE && t->kind == TREE_TABLES;
     t->counted.entries++;
     if (n->flags != 0 && !overflow && !tree)
-        return damage(w, page, "kind of a node");
+        return damage(w, page, "invalid B-tree node type");
     int rc = overflow ? overflow_read(w, t, n, &value) : 0;
     if (rc)
         return rc;
@@ -149,7 +149,7 @@ static int record_check(struct walk *w, struct tree *t, uint64_t page, const str
         return free_record(w, page, n->key, value);
     if (tree)
         return table_record(w, page, n->key, value);
-    return w->c->record(w->c->arg, w->reader, t->table, n->key, value) ? 0 : damage(w, page, "a record");
+    return w->c->record(w->c->arg, w->reader, t->table, n->key, value) ? 0 : damage(w, page, "invalid record");
 }
 
 /* ---- pages ---- */
@@ -158,17 +158,17 @@ static int key_check(struct walk *w, const struct tree *t, uint64_t page, struct
                      const struct bounds *b)
 {
     if (t->kind == TREE_FREE ? key.n != 8 : key.n == 0 || key.n > KEY_MAX_LMDB)
-        return damage(w, page, "length of a key");
+        return damage(w, page, "invalid key length");
     if ((before && order(t, *before, key) >= 0) || (b->low && order(t, key, *b->low) < 0) ||
         (b->high && order(t, key, *b->high) >= 0))
-        return damage(w, page, "order of keys");
+        return damage(w, page, "keys out of order");
     return 0;
 }
 
 static int leaf_walk(struct walk *w, struct tree *t, const uint8_t *p, uint64_t number, unsigned n, struct bounds b)
 {
     struct slice before;
-    int rc = n ? 0 : damage(w, number, "an empty leaf");
+    int rc = n ? 0 : damage(w, number, "empty leaf page");
     t->counted.leaves++;
     for (unsigned i = 0; i < n && rc == 0; i++) {
         struct node node = node_read(p, i);
@@ -192,7 +192,7 @@ static int branch_walk(struct walk *w, struct tree *t, const uint8_t *p, uint64_
                        struct bounds b)
 {
     /* While LMDB rearranges its list of free pages, a branch of that may have a single child. */
-    int rc = n >= (t->kind == TREE_FREE ? 1 : 2) ? 0 : damage(w, number, "a branch without children");
+    int rc = n >= (t->kind == TREE_FREE ? 1 : 2) ? 0 : damage(w, number, "branch page with too few children");
     struct node node, next = {.n = 0};
     t->counted.branches++;
     if (rc == 0)
@@ -216,7 +216,7 @@ static int branch_walk(struct walk *w, struct tree *t, const uint8_t *p, uint64_
 int page_walk(struct walk *w, struct tree *t, uint64_t number, unsigned depth, struct bounds b)
 {
     unsigned n = 0;
-    int rc = w->levels < LEVELS_MAX ? page_take(w, number) : damage(w, number, "too deep");
+    int rc = w->levels < LEVELS_MAX ? page_take(w, number) : damage(w, number, "B-tree too deep");
     if (rc)
         return rc;
     uint8_t **level = &w->level[w->levels++];
@@ -226,7 +226,7 @@ int page_walk(struct walk *w, struct tree *t, uint64_t number, unsigned depth, s
     bool leaf = depth == t->db->depth;
     rc = bytes_read(w, *level, w->page_size, number * w->page_size, number);
     if (rc == 0 && (u64_at(p) != number || u16_at(p + 10) != (leaf ? PAGE_LEAF : PAGE_BRANCH)))
-        rc = damage(w, number, leaf ? "no leaf" : "no branch");
+        rc = damage(w, number, leaf ? "not a leaf page" : "not a branch page");
     if (rc == 0)
         rc = layout_check(w, p, number, &n);
     if (rc == 0)
@@ -241,12 +241,12 @@ int tree_walk(struct walk *w, enum tree_kind kind, int table, const struct db *d
     const struct db *c = &t.counted;
     bool empty = db->root == ROOT_NONE;
     if (db->depth > DEPTH_MAX || (db->depth == 0) != empty)
-        return damage(w, empty ? 0 : db->root, "depth of a tree");
+        return damage(w, empty ? 0 : db->root, "invalid B-tree depth");
     int rc = empty ? 0 : page_walk(w, &t, db->root, 1, (struct bounds){NULL, NULL});
     if (rc == 0 && w->crew)
         rc = crew_wait(w->crew, &t, w->e);
     if (rc == 0 && (c->branches != db->branches || c->leaves != db->leaves || c->overflows != db->overflows ||
                     c->entries != db->entries))
-        rc = damage(w, empty ? 0 : db->root, "counts of a tree");
+        rc = damage(w, empty ? 0 : db->root, "wrong B-tree page or entry counts");
     return rc;
 }

@@ -49,7 +49,7 @@ static int digest_check(struct whole *w, int rc, struct err_detail *e)
         buf_close(&w->parts[i].scratch);
     }
     if (rc == 0 && !sum128_eq(digest, w->position.digest))
-        rc = err_set(e, ERR_CORRUPT, "the records are not those that were written: their digest is another one");
+        rc = err_set(e, ERR_CORRUPT, "the records do not match their stored digest");
     return rc;
 }
 
@@ -80,7 +80,7 @@ int store_check(struct store *s, const struct store_watch *watch, struct err_det
     struct store_view *v; /* the environment stays while it is open */
     int rc = store_view_open(s, &v);
     if (rc)
-        return err_set(e, rc, "no view of the state: %s", err_text(rc));
+        return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
     rc = pages_check_env(v->env->env, &c, e);
     store_view_close(&v);
     return digest_check(&w, rc, e);

@@ -24,7 +24,7 @@ struct store_import {
 static int fail(struct store_import *i, struct err_detail *e, int rc, const char *what)
 {
     i->stage = STAGE_FAILED;
-    return err_set(e, rc, "copy of the state: %s", what);
+    return err_set(e, rc, "metadata snapshot: %s", what);
 }
 
 int store_import_begin(const char *dir, struct store_import **i_r, struct err_detail *e)
@@ -70,9 +70,9 @@ static int header_take(struct store_import *i, struct slice h, struct err_detail
 {
     struct reader r = {.in = slice_from(h, 4)};
     if (memcmp(h.p, "MLX", 3))
-        return fail(i, e, ERR_PROTOCOL, "not one at all");
+        return fail(i, e, ERR_PROTOCOL, "unrecognized data");
     if (h.p[3] != STREAM_VERSION)
-        return fail(i, e, ERR_VERSION, "its form is of another version");
+        return fail(i, e, ERR_VERSION, "unsupported stream version");
     i->position.index = read_u64(&r);
     i->position.term = read_u64(&r);
     i->position.digest.lo = read_u64(&r);
@@ -80,9 +80,9 @@ static int header_take(struct store_import *i, struct slice h, struct err_detail
     i->position.format = read_u32(&r);
     i->position.time_ms = (int64_t)read_u64(&r);
     if (read_u64(&r) != checksum64(slice_first(h, STREAM_HEADER - 8)))
-        return fail(i, e, ERR_CORRUPT, "the header is damaged");
+        return fail(i, e, ERR_CORRUPT, "corrupt header");
     if (i->position.format < STORE_FORMAT_FIRST || i->position.format > store_format_newest)
-        return fail(i, e, ERR_VERSION, "this program does not know its format");
+        return fail(i, e, ERR_VERSION, "the data format is not supported by this version");
     i->stage = STAGE_BLOCKS;
     return 0;
 }
@@ -111,9 +111,9 @@ static int record_take(struct store_import *i, struct reader *r, struct err_deta
         return fail(i, e, ERR_PROTOCOL, "a record is too long");
     struct slice key = read_exact(r, key_n), value = read_exact(r, value_n);
     if (r->failed || table <= TABLE_POSITION || table >= TABLE_N || !record_valid(table, key, value))
-        return fail(i, e, ERR_PROTOCOL, "a record makes no sense");
+        return fail(i, e, ERR_PROTOCOL, "invalid record");
     if (table == TABLE_STATE && !state_promised(i, value))
-        return fail(i, e, ERR_PROTOCOL, "its state is not that of the header");
+        return fail(i, e, ERR_PROTOCOL, "the state record does not match the header");
     sum128_add(&i->digest, record_sum(&i->sum_scratch, table, key, value));
     int rc = i->env ? record_write(i, table, key, value) : 0;
     if (rc)
@@ -126,7 +126,7 @@ static int record_take(struct store_import *i, struct reader *r, struct err_deta
 static int block_take(struct store_import *i, struct slice payload, uint64_t checksum, struct err_detail *e)
 {
     if (checksum64(payload) != checksum)
-        return fail(i, e, ERR_CORRUPT, "a block is damaged");
+        return fail(i, e, ERR_CORRUPT, "corrupt block");
     int rc = i->txn || !i->env ? 0 : mdb_txn_begin(i->env->env, NULL, 0, &i->txn);
     if (rc)
         return fail(i, e, store_env_error(rc), mdb_strerror(rc));
@@ -147,9 +147,9 @@ static int trailer_take(struct store_import *i, struct slice t, struct err_detai
     struct sum128 digest = {.lo = read_u64(&r)};
     digest.hi = read_u64(&r);
     if (read_u64(&r) != checksum64(slice_first(t, STREAM_TRAILER - 8)))
-        return fail(i, e, ERR_CORRUPT, "the trailer is damaged");
+        return fail(i, e, ERR_CORRUPT, "corrupt trailer");
     if (records != i->records || !sum128_eq(digest, i->digest) || !sum128_eq(digest, i->position.digest))
-        return fail(i, e, ERR_CORRUPT, "its digest is not that of its records");
+        return fail(i, e, ERR_CORRUPT, "the digest does not match the records");
     i->stage = STAGE_COMPLETE;
     return 0;
 }
@@ -188,12 +188,12 @@ int store_import_feed(struct store_import *i, struct slice in, struct err_detail
     bool more = true;
     int rc = 0;
     if (i->stage == STAGE_FAILED)
-        return err_set(e, ERR_PROTOCOL, "copy of the state: it failed before");
+        return err_set(e, ERR_PROTOCOL, "metadata snapshot: the import has already failed");
     buf_append_slice(&i->in, in);
     while (rc == 0 && more && (i->stage == STAGE_HEADER || i->stage == STAGE_BLOCKS))
         rc = step(i, &more, e);
     if (rc == 0 && i->stage >= STAGE_COMPLETE && buf_len(&i->in))
-        rc = fail(i, e, ERR_PROTOCOL, "bytes after its end");
+        rc = fail(i, e, ERR_PROTOCOL, "unexpected data after the trailer");
     return rc;
 }
 
@@ -212,9 +212,9 @@ static int position_write(struct store_import *i)
 int store_import_finish(struct store_import *i, struct store_position *p_r, struct err_detail *e)
 {
     if (i->stage != STAGE_COMPLETE)
-        return err_set(e, ERR_PROTOCOL, "copy of the state: it is not complete");
+        return err_set(e, ERR_PROTOCOL, "metadata snapshot: incomplete");
     if (!i->has_state && i->records)
-        return fail(i, e, ERR_PROTOCOL, "it has no state record");
+        return fail(i, e, ERR_PROTOCOL, "the state record is missing");
     *p_r = i->position;
     if (!i->env)
         return 0;
@@ -224,7 +224,7 @@ int store_import_finish(struct store_import *i, struct store_position *p_r, stru
     if (rc == 0)
         rc = store_env_error(mdb_env_sync(i->env->env, 1));
     if (rc)
-        return fail(i, e, rc, "writing it");
+        return fail(i, e, rc, "write failed");
     store_env_unref(&i->env);
     char *path = store_files_path(i->dir, "state.incoming");
     rc = checkpoint_reserve(path, e);

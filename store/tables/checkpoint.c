@@ -146,7 +146,7 @@ int checkpoint_restore(const char *path, struct err_detail *e)
         if (!is_newest(fd, &k))
             log_event(LOG_INFO, "the state is put back to its last checkpoint", LOG_U("commit", meta_txn(k.meta)));
         if (metas_write(fd, &k))
-            rc = err_set(e, ERR_IO, "put the checkpoint of %s back: %s", path, strerror(errno));
+            rc = err_set(e, ERR_IO, "cannot roll %s back to its checkpoint: %s", path, strerror(errno));
     }
     if (kept >= 0)
         close(kept);
@@ -169,7 +169,7 @@ int checkpoint_reserve(const char *path, struct err_detail *e)
     int rc = fd < 0 || places_make(fd) || fdatasync(fd) ? err_from_errno(errno) : 0;
     if (fd >= 0)
         close(fd);
-    return rc ? err_set(e, rc, "make room for checkpoints in %s: %s", path, err_text(rc)) : 0;
+    return rc ? err_set(e, rc, "cannot allocate space for checkpoints in %s: %s", path, err_text(rc)) : 0;
 }
 
 static int first_make(struct checkpoint *c, const char *path, int fd)
@@ -190,7 +190,7 @@ int checkpoint_open(const char *path, struct checkpoint **c_r, struct err_detail
     struct checkpoint *c = mem_zalloc(sizeof *c);
     int fd = file_open(path, "data.mdb", O_RDWR);
     rc = first_make(c, path, fd);
-    rc = rc ? err_set(e, rc, "make a checkpoint in %s: %s", path, err_text(rc)) : store_files_sync(path, e);
+    rc = rc ? err_set(e, rc, "cannot write a checkpoint in %s: %s", path, err_text(rc)) : store_files_sync(path, e);
     if (fd >= 0)
         close(fd);
     if (rc)

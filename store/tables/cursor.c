@@ -111,7 +111,7 @@ bool record_walk_next(struct record_walk *w, enum table *t_r, struct slice *key_
         if (place_read(w->tree, slice_of(k), t_r, &w->key, key_r))
             return true;
         if (w->tree != TREE_NOW || !is_tree_name(slice_of(k)))
-            store_env_damaged(w->v->env, "a record of no table");
+            store_env_damaged(w->v->env, "a record that belongs to no table");
     }
     return false;
 }

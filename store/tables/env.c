@@ -61,7 +61,7 @@ int store_env_open(const char *path, const struct store_options *o, unsigned fla
                    struct err_detail *e)
 {
     if (mkdir(path, 0700) && errno != EEXIST)
-        return err_set(e, ERR_IO, "make folder %s: %s", path, strerror(errno));
+        return err_set(e, ERR_IO, "cannot create directory %s: %s", path, strerror(errno));
     struct store_env *env = mem_zalloc(sizeof *env);
     atomic_init(&env->refs, 1);
     pthread_mutex_init(&env->lock, NULL);

@@ -149,7 +149,7 @@ void store_aside_remove(const char *dir)
 int store_files_recover(const char *dir, struct err_detail *e)
 {
     if (mkdir(dir, 0700) && errno != EEXIST)
-        return err_set(e, ERR_IO, "make folder %s: %s", dir, strerror(errno));
+        return err_set(e, ERR_IO, "cannot create directory %s: %s", dir, strerror(errno));
     int rc = 0;
     if (!store_files_has(dir, "state")) {
         if (store_files_has(dir, "state.incoming/complete"))

@@ -30,7 +30,7 @@ static int line_read(const char *dir, struct line *l, struct err_detail *e)
     struct slice text = slice_make(l->text, n > 0 ? (size_t)n : 0);
     size_t space = slice_find(text, ' '), end = slice_find(text, '\n');
     if (rc == 0 && (slice_u64(slice_first(text, space), UINT32_MAX, &l->format) || space >= end || end == text.n))
-        rc = err_set(e, ERR_INVALID, "%s is damaged: copy that file of another node", path);
+        rc = err_set(e, ERR_INVALID, "%s is corrupt: copy that file from another node", path);
     if (rc == 0)
         l->version = slice_from(slice_first(text, end), space + 1);
     mem_free(path);
@@ -43,7 +43,7 @@ int store_format_check(const char *dir, struct err_detail *e)
     int rc = line_read(dir, &l, e);
     if (rc == ERR_NOTFOUND)
         return store_files_has(dir, "state")
-                   ? err_set(e, ERR_VERSION, "%s was made by a build before 0.2.0, which no release reads", dir)
+                   ? err_set(e, ERR_VERSION, "%s was created by a build before 0.2.0; no release can read it", dir)
                    : 0;
     if (rc || l.format <= store_format_newest)
         return rc;
