@@ -141,7 +141,7 @@ def first_cluster(operator, folder):
 
 def twice(machines):
     said = machines["mail1"].feed("merlion-setup", "")
-    check("stays as it is" in said and "serves mail" in said, f"merlion-setup a second time:\n{said}")
+    check("is left unchanged" in said and "serves mail" in said, f"merlion-setup a second time:\n{said}")
     say("merlion-setup again: nothing changes")
 
 
@@ -283,7 +283,7 @@ def cluster_lost(operator):
     operator.follow(recipe("Restore the whole cluster"))
     m.feed("systemctl is-enabled maild && systemctl stop maild", "")
     *said, code = m.output("merlion-setup --restore; echo $?")
-    check(code == "1" and "has a node's data" in " ".join(said), f"a restore over a node's data: {said}")
+    check(code == "1" and "contains a node's data" in " ".join(said), f"a restore over a node's data: {said}")
     m.feed("merlion-setup", "")
     seen = subjects(m.address)
     check(len(seen) == 2, f"the restored node shows {seen}")

@@ -209,15 +209,15 @@ def destroyed_and_restored(t, cluster, folder):
     for n in cluster.nodes:
         n.kill()
     text = restore(cluster, first, folder, code=1)
-    check("has a node's data" in text, f"over a node's data: {text}")
+    check("contains a node's data" in text, f"over a node's data: {text}")
     for n in cluster.nodes:
         shutil.rmtree(n.data)
     with flipped(newest(folder, "points/*/state.0000")):
         text = restore(cluster, first, folder, code=1)
-        check("damaged" in text and not os.path.exists(first.data), f"from a damaged state: {text}")
+        check("corrupt" in text and not os.path.exists(first.data), f"from a damaged state: {text}")
     start = time.monotonic()
     text = restore(cluster, first, folder)
-    check("is the whole cluster" in text and "lost" not in text, text)
+    check("is now a single-node cluster" in text and "lost" not in text, text)
     took = time.monotonic() - start
     first.start()
     wait_for(lambda: list(cluster.members(first)) == [first.name], 20, "the lost members stay in the list")

@@ -13,7 +13,7 @@ from support.load import Load
 from support.mail import Imap, ImapNo, Refused, Uncertain
 
 PAGE = 4096
-FILES = {"state": (3, "state: damaged: "), "local": (4, "index of bodies: damaged: ")}  # as `maild check` has it
+FILES = {"state": (3, "metadata store: corrupt: "), "local": (4, "body index: corrupt: ")}  # as `maild check` has it
 HEAL_S = 60
 
 

@@ -50,6 +50,8 @@ def concurrent(cluster):
     running = maild(cluster, first, "recover", "--lead", output=writer)
     os.close(writer)
     with open(reader) as output:
+        # Until the first recovery has probed the other members, it would find the second one and refuse too.
+        wait_for(lambda: os.path.exists(os.path.join(first.data, "node", "recovered")), 30, "the first recovery does not proceed")
         wait_for(lambda: answers(first), 30, "a node that is being recovered does not answer")
         p = maild(cluster, second, "recover", "--lead")
         said = p.communicate(timeout=60)[0]

@@ -46,7 +46,7 @@ def repaired_from_a_peer(t, cluster, messages):
     wait_for(lambda: all(m["scrub"]["age_ms"] is not None for m in cluster.status()["members"]), 30, "no pass is complete")
     check("Last body scrub: " in node.ctl("status", ok=False).stdout, "the text of mailctl status lacks the scrub")
     r = maild(node, "check")
-    check(r.returncode == 0 and "message bodies: whole" in r.stdout, f"maild check of a repaired node: {r.stdout}")
+    check(r.returncode == 0 and "message bodies: intact" in r.stdout, f"maild check of a repaired node: {r.stdout}")
     t.say(f"{node.name}: the scrub found and repaired two corrupt bodies")
 
 
@@ -71,7 +71,7 @@ def repaired_from_a_backup(t, cluster, user, messages, backup):
         remove_large(node)
     r = maild(first, "check")
     check(r.returncode == 5 and "2 are unreadable" in r.stdout, f"maild check: {r.stdout}")
-    check(f"Of {len(messages)} messages' texts 1 are not here" in maild(first, "recover").stdout, "recover counts a missing file")
+    check(f"{len(messages)} in total, 1 missing on this node" in maild(first, "recover").stdout, "recover counts a missing file")
     check("1 are missing and 1 are unreadable" in maild(first, "check").stdout, "maild check forgets what is marked as missing")
     for node in cluster.nodes:
         node.start()

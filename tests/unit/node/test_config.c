@@ -39,9 +39,9 @@ static void test_nul(void **state)
         const char *text;
         size_t n;
         const char *says;
-    } rows[] = {{first, sizeof first - 1, ":6: a NUL byte"},
-                {middle, sizeof middle - 1, ":6: a NUL byte"},
-                {only, sizeof only - 1, ":1: a NUL byte"}};
+    } rows[] = {{first, sizeof first - 1, ":6: unexpected NUL byte"},
+                {middle, sizeof middle - 1, ":6: unexpected NUL byte"},
+                {only, sizeof only - 1, ":1: unexpected NUL byte"}};
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct config *c;
         struct err_detail e = {{0}};
@@ -120,36 +120,38 @@ static void test_bad(void **state)
         const char *text, *says;
     } rows[] = {
         {"[node]\nname = n1\n", "[node] data is missing"},
-        {"[node]\nnames = n1\n", ":2: names is not known in [node]: write one of name, data"},
-        {MINIMAL "[limits]\nrecipients = 1001\n", ":7: recipients = 1001: write a whole number from 1 to 1000"},
-        {MINIMAL "[limits]\nsearch_keys = 10001\n", ":7: search_keys = 10001: write a whole number from 100 to 10000"},
-        {MINIMAL "[limits]\nset_ranges = 999\n", ":7: set_ranges = 999: write a whole number from 1000 to 100000"},
-        {MINIMAL "[limits]\nimap_idle_s = 1799\n", ":7: imap_idle_s = 1799: write a whole number from 1800 to 86400"},
+        {"[node]\nnames = n1\n", ":2: unknown key names in [node]: expected one of name, data"},
+        {MINIMAL "[limits]\nrecipients = 1001\n", ":7: recipients = 1001: expected an integer from 1 to 1000"},
+        {MINIMAL "[limits]\nsearch_keys = 10001\n", ":7: search_keys = 10001: expected an integer from 100 to 10000"},
+        {MINIMAL "[limits]\nset_ranges = 999\n", ":7: set_ranges = 999: expected an integer from 1000 to 100000"},
+        {MINIMAL "[limits]\nimap_idle_s = 1799\n", ":7: imap_idle_s = 1799: expected an integer from 1800 to 86400"},
         {MINIMAL "[limits]\nsearch_key = 100\n", "command_line_kb, literal_kb"}, /* the list is whole */
-        {MINIMAL "[queue]\ndeliveries = 0\n", ":7: deliveries = 0: write a whole number from 1 to 10000"},
-        {"[nod]\nname = n1\n", ":2: section [nod] is not known"},
-        {"[node]\n\n# a comment\nlog_level = loud\n", ":4: log_level = loud: write debug"},
-        {"[node]\nthis is no pair\n", ":2: neither a [section] nor NAME = VALUE"},
-        {MINIMAL "heartbeat_ms = x\n", ":6: heartbeat_ms = x: write a whole number from 10 to 10000"},
+        {MINIMAL "[queue]\ndeliveries = 0\n", ":7: deliveries = 0: expected an integer from 1 to 10000"},
+        {"[nod]\nname = n1\n", ":2: unknown section [nod]"},
+        {"[node]\n\n# a comment\nlog_level = loud\n", ":4: log_level = loud: expected debug"},
+        {"[node]\nthis is no pair\n", ":2: syntax error: expected [section] or NAME = VALUE"},
+        {MINIMAL "heartbeat_ms = x\n", ":6: heartbeat_ms = x: expected an integer from 10 to 10000"},
         {MINIMAL "heartbeat_ms = 200\nelection_ms = 300\n", "three times heartbeat_ms"},
         {MINIMAL "quorum_timeout_s = 1\n", "quorum_timeout_s must be 0, or at least four times election_ms (2 s)"},
-        {MINIMAL "[tls]\nkey = /k\n", "certificate and key go together"},
-        {MINIMAL "[tls shop]\nkey = /k\ncertificate = /c\n", "[tls shop] is for further names: write [tls]"},
-        {MINIMAL "[tls]\nkey = /k\ncertificate = /c\n[tls shop]\nkey = /k\n", "[tls shop] needs certificate and key"},
-        {MINIMAL "[tls shop]\nkeys = /k\n", ":7: keys is not known in [tls shop]"},
-        {MINIMAL "[filter]\nrspamd = 127.0.0.1\n", "[filter] rspamd = 127.0.0.1: write ADDRESS:PORT"},
-        {MINIMAL "[listener a]\nprotocol = http\n", ":7: protocol = http: write imap"},
-        {MINIMAL "[listener a]\nprotocol = imap\nlisten = localhost\n", ":8: listen = localhost: write ADDRESS:PORT"},
-        {MINIMAL "[listener a]\nprotocol = imap\n", "[listener a] needs protocol and listen"},
-        {MINIMAL "[listener a]\nprotocol = imap\nlisten = 1.2.3.4:5\nproxy_protocol = yes\n", "write proxy_trusted"},
+        {MINIMAL "[tls]\nkey = /k\n", "requires both certificate and key"},
+        {MINIMAL "[tls shop]\nkey = /k\ncertificate = /c\n", "[tls shop] requires a [tls] section"},
+        {MINIMAL "[tls]\nkey = /k\ncertificate = /c\n[tls shop]\nkey = /k\n",
+         "[tls shop] requires certificate and key"},
+        {MINIMAL "[tls shop]\nkeys = /k\n", ":7: unknown key keys in [tls shop]"},
+        {MINIMAL "[filter]\nrspamd = 127.0.0.1\n", "[filter] rspamd = 127.0.0.1: expected ADDRESS:PORT"},
+        {MINIMAL "[listener a]\nprotocol = http\n", ":7: protocol = http: expected imap"},
+        {MINIMAL "[listener a]\nprotocol = imap\nlisten = localhost\n",
+         ":8: listen = localhost: expected ADDRESS:PORT"},
+        {MINIMAL "[listener a]\nprotocol = imap\n", "[listener a] requires protocol and listen"},
+        {MINIMAL "[listener a]\nprotocol = imap\nlisten = 1.2.3.4:5\nproxy_protocol = yes\n", "requires proxy_trusted"},
         {MINIMAL "[listener a]\nprotocol=imap\nlisten=1.2.3.4:5\n[listener b]\nprotocol=imap\nlisten=1.2.3.4:5\n",
-         "listens on 1.2.3.4 port 5 like [listener a]"},
+         "address 1.2.3.4 port 5 is already used by [listener a]"},
         {MINIMAL "[listener a]\nprotocol=imap\nlisten=1.2.3.4:5\nproxy_trusted=1.2.3.4/99\n", ":9: proxy_trusted"},
         {"[node]\nname = n1\ndata = d\n[peer]\nlisten = 0.0.0.0:7450\n",
-         "cannot connect to 0.0.0.0:7450: write advertise"},
+         "cannot connect to 0.0.0.0:7450: set advertise"},
         {MINIMAL "advertise = [::]:7450\n", "cannot connect to [::]:7450"},
         {MINIMAL "advertise = mail1\n", "cannot connect to mail1"},
-        {MINIMAL "[listener a]\nprotocol=imap\nlisten=1.2.3.4:2\n", "port 2 is the nodes' own"},
+        {MINIMAL "[listener a]\nprotocol=imap\nlisten=1.2.3.4:2\n", "port 2 is reserved"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct config *c;

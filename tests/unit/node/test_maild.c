@@ -48,11 +48,11 @@ static void expect(const char *arguments, int code, const char *says)
 static void test_usage(void **state)
 {
     (void)state;
-    expect("--fly", 2, "cannot make sense of --fly");
+    expect("--fly", 2, "unexpected argument --fly");
     expect("--help", 0, "--config FILE");
     expect("--version", 0, "maild ");
-    expect("join --config good.conf TOKEN", 2, "cannot make sense of TOKEN"); /* others would see it */
-    expect("--config nothere.conf", 2, "cannot be read");
+    expect("join --config good.conf TOKEN", 2, "unexpected argument TOKEN"); /* others would see it */
+    expect("--config nothere.conf", 2, "cannot read nothere.conf");
 }
 
 static void test_check(void **state)
@@ -63,8 +63,8 @@ static void test_check(void **state)
     file_write(path_in(dir, "nocert.conf"), BASIC "[tls]\ncertificate = nothere.pem\nkey = nothere.key\n");
     file_write(path_in(dir, "rubbish.pem"), "rubbish\n");
     file_write(path_in(dir, "rubbish.conf"), BASIC "[tls]\ncertificate = rubbish.pem\nkey = rubbish.pem\n");
-    expect("--config good.conf --check-config", 0, "good.conf: right");
-    expect("--config bad.conf --check-config", 2, "lisen is not known in [peer]");
+    expect("--config good.conf --check-config", 0, "good.conf: valid");
+    expect("--config bad.conf --check-config", 2, "unknown key lisen in [peer]");
     expect("--config nocert.conf --check-config", 2, "certificate nothere.pem: No such file");
     expect("--config rubbish.conf --check-config", 2, "certificate rubbish.pem: ");
     shell_in(dir, "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3 -subj /CN=x -addext "
@@ -72,7 +72,7 @@ static void test_check(void **state)
                   "-keyout soon.pem -out soon.crt 2>/dev/null && cat soon.crt >>soon.pem");
     file_write(path_in(dir, "soon.conf"), BASIC "[tls]\ncertificate = soon.pem\nkey = soon.pem\n");
     expect("--config soon.conf --check-config", 0,
-           "right, but the certificate that clients see for soon.test ends on 2");
+           "valid, but the certificate that clients see for soon.test ends on 2");
     struct stat st;
     assert_int_equal(stat(path_in(dir, "data"), &st), -1); /* a check makes nothing */
 }
@@ -86,7 +86,7 @@ static void test_start(void **state)
     FILE *lock = fopen(path_in(dir, "data/lock"), "w");
     assert_non_null(lock);
     assert_int_equal(flock(fileno(lock), LOCK_EX), 0);
-    expect("--config good.conf", 1, "another maild runs in data");
+    expect("--config good.conf", 1, "another maild is already running in data");
     fclose(lock);
 }
 
@@ -99,21 +99,22 @@ static void test_damage(void **state)
     shell_in(dir,
              "timeout -s TERM 60 sh -c '$MAILD --config good.conf 2>log & "
              "until grep -q started log; do sleep 0.05; done; $MAILD check --config good.conf; kill $!; wait' >live");
-    shell_in(dir, "grep -q 'state: whole' live && grep -q 'index of bodies: whole' live"); /* of a node that ran */
-    expect("check --config good.conf", 0, "state: whole");
+    shell_in(dir,
+             "grep -q 'metadata store: intact' live && grep -q 'body index: intact' live"); /* of a node that ran */
+    expect("check --config good.conf", 0, "metadata store: intact");
     shell_in(dir, "printf '\\377' | dd of=data/local/data.mdb bs=1 seek=16 conv=notrunc 2>/dev/null");
-    expect("check --config good.conf", 4, "index of bodies: damaged: page 0");
+    expect("check --config good.conf", 4, "body index: corrupt: page 0");
     shell_in(dir, "printf '\\377' | dd of=data/state/data.mdb bs=1 seek=20 conv=notrunc 2>/dev/null");
-    expect("check --config good.conf", 4, "state: whole"); /* its last checkpoint has that page, too */
+    expect("check --config good.conf", 4, "metadata store: intact"); /* its last checkpoint has that page, too */
     shell_in(dir, "truncate -s 8192 data/state/data.mdb");
-    expect("check --config good.conf", 3, "state: damaged: page ");
+    expect("check --config good.conf", 3, "metadata store: corrupt: page ");
     /* The start heals both. */
     shell_in(
         dir,
         "timeout -s TERM 60 sh -c '$MAILD --config good.conf 2>healed & " /* no log of before says that it started */
         "until grep -q started healed; do sleep 0.05; done; kill $!; wait'");
     shell_in(dir, "grep -q 'the state is damaged: it is set aside' healed && grep -q 'built anew' healed");
-    expect("check --config good.conf", 0, "index of bodies: whole");
+    expect("check --config good.conf", 0, "body index: intact");
 }
 
 /* A socket with a port of 127.0.0.1 that nobody else gets while it is open; a node may listen there. port 0: any. -1: it is

@@ -122,9 +122,9 @@ static void later_folder_is_refused(void **state)
         {"1 0.2.0\n", 0, ""},
         {"2 0.9.1\n", 0, ""},
         {"99 1.4.2\n", ERR_VERSION, "format 99, which Merlion 1.4.2 and later ones read"},
-        {"", ERR_INVALID, "copy that file of another node"},
-        {"3", ERR_INVALID, "is damaged"},
-        {"x 0.2.0\n", ERR_INVALID, "is damaged"},
+        {"", ERR_INVALID, "copy that file from another node"},
+        {"3", ERR_INVALID, "is corrupt"},
+        {"x 0.2.0\n", ERR_INVALID, "is corrupt"},
     };
     struct fx f;
     (void)state;
