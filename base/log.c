@@ -3,15 +3,20 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/escape.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 static _Atomic int level_now = LOG_INFO;
 static _Atomic bool json;
 static char node_name[64]; /* set once, before threads start */
+static bool to_journal;    /* set once, by journal_detect */
 
 static const char *const level_names[] = {"debug", "info", "warn", "error"};
 
@@ -45,40 +50,52 @@ void log_set_node(const char *name)
     snprintf(node_name, sizeof node_name, "%s", name);
 }
 
+/* Child processes inherit JOURNAL_STREAM even if their standard error is redirected: see systemd.exec(5). */
+static void journal_detect(void)
+{
+    const char *stream = getenv("JOURNAL_STREAM");
+    struct stat st;
+    char identity[48];
+
+    if (!stream || fstat(STDERR_FILENO, &st) != 0)
+        return;
+    snprintf(identity, sizeof identity, "%llu:%llu", (unsigned long long)st.st_dev, (unsigned long long)st.st_ino);
+    to_journal = strcmp(stream, identity) == 0;
+}
+
+const char *log_priority_prefix(enum log_level level)
+{
+    static const char *const prefixes[] = {
+        [LOG_DEBUG] = "<7>", [LOG_INFO] = "<6>", [LOG_WARN] = "<4>", [LOG_ERROR] = "<3>"};
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    pthread_once(&once, journal_detect);
+    return to_journal ? prefixes[level] : "";
+}
+
 static void put_quoted(struct buf *b, struct slice s)
 {
     buf_append_byte(b, '"');
-    for (size_t i = 0; i < s.n; i++) {
-        uint8_t c = s.p[i];
-        if (c == '"' || c == '\\') {
-            buf_append_byte(b, '\\');
-            buf_append_byte(b, c);
-        } else if (c < 0x20 || c == 0x7f) {
-            buf_printf(b, "\\u%04x", c);
-        } else {
-            buf_append_byte(b, c);
-        }
-    }
+    escape_text(s, ESCAPE_QUOTED, b);
     buf_append_byte(b, '"');
 }
 
 static bool is_plain(struct slice s)
 {
     for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] <= ' ' || s.p[i] == '"' || s.p[i] == '=' || s.p[i] == '\\' || s.p[i] == 0x7f)
+        if (s.p[i] == ' ' || s.p[i] == '"' || s.p[i] == '=' || s.p[i] == '\\')
             return false;
-    return s.n > 0;
+    return s.n > 0 && !escape_needed(s);
 }
 
 static void put_field(struct buf *b, bool as_json, const char *key, struct slice value, bool number)
 {
     if (as_json) {
-        buf_append_byte(b, buf_len(b) > 1 ? ',' : ' ');
+        buf_append_byte(b, ',');
         put_quoted(b, slice_str(key));
         buf_append_byte(b, ':');
     } else {
-        if (buf_len(b))
-            buf_append_byte(b, ' ');
+        buf_append_byte(b, ' ');
         buf_append_str(b, key);
         buf_append_byte(b, '=');
     }
@@ -121,9 +138,7 @@ void log_write(enum log_level level, const char *event, const struct log_field *
     struct buf b = {0};
     char stamp[48];
     stamp_write(stamp, sizeof stamp);
-    if (as_json)
-        buf_append_byte(&b, '{');
-    put_field(&b, as_json, "time", slice_str(stamp), false);
+    buf_printf(&b, as_json ? "%s{ \"time\":\"%s\"" : "%stime=%s", log_priority_prefix(level), stamp);
     put_field(&b, as_json, "level", slice_str(level_names[level]), false);
     if (node_name[0])
         put_field(&b, as_json, "node", slice_str(node_name), false);
@@ -148,8 +163,9 @@ void log_without_memory(const char *event, const char *key, uint64_t value)
     char stamp[48], line[512];
     stamp_write(stamp, sizeof stamp);
     const char *format = atomic_load_explicit(&json, memory_order_relaxed)
-                             ? "{\"time\":\"%s\",\"level\":\"error\",\"node\":\"%s\",\"event\":\"%s\",\"%s\":%llu}\n"
-                             : "time=%s level=error node=%s event=\"%s\" %s=%llu\n";
-    int n = snprintf(line, sizeof line, format, stamp, node_name, event, key, (unsigned long long)value);
+                             ? "%s{\"time\":\"%s\",\"level\":\"error\",\"node\":\"%s\",\"event\":\"%s\",\"%s\":%llu}\n"
+                             : "%stime=%s level=error node=%s event=\"%s\" %s=%llu\n";
+    int n = snprintf(line, sizeof line, format, log_priority_prefix(LOG_ERROR), stamp, node_name, event, key,
+                     (unsigned long long)value);
     line_write(slice_make(line, n < 0 ? 0 : (size_t)n < sizeof line ? (size_t)n : sizeof line - 1));
 }

@@ -1,5 +1,5 @@
 /* Structured logs: one line an event, `key=value` or JSON, to standard error. Any thread. Never message content or
- * secrets. Values with spaces or quotes are quoted and escaped. */
+ * secrets. Values with spaces, quotes or unsafe characters (base/escape.h) are quoted and escaped. */
 #ifndef BASE_LOG_H
 #define BASE_LOG_H
 
@@ -13,6 +13,9 @@ int log_level_parse(const char *name, enum log_level *level_r); /* "debug", "inf
 void log_set_json(bool json);
 /* Node name in every line; copied. */
 void log_set_node(const char *name);
+/* The sd-daemon(3) priority prefix, such as "<3>", if standard error is the systemd journal; otherwise "". Every log
+ * line starts with it, and so should other messages that a service writes to standard error. */
+const char *log_priority_prefix(enum log_level level);
 
 enum log_type { LOG_END, LOG_TYPE_STR, LOG_TYPE_SLICE, LOG_TYPE_INT, LOG_TYPE_UINT, LOG_TYPE_ERR };
 struct log_field {
