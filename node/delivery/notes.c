@@ -1,5 +1,6 @@
 #include "node/delivery/notes.h"
 
+#include "node/delivery/reject_log.h"
 #include "protocol/mime/summary.h"
 #include "protocol/mime/text.h"
 #include "protocol/session.h"
@@ -28,19 +29,20 @@ static void message_id_note(struct note *n, struct slice summary)
 
 /* ---- refusals ---- */
 
-static void header_id_note(struct note *n, struct slice header)
+static struct slice header_message_id(struct slice header)
 {
     struct header_field f;
     for (size_t at = 0; header_next(header, &at, &f);)
-        if (slice_ieq(f.name, SLICE_LITERAL("Message-ID"))) {
-            note_text(n, NOTE_MESSAGE_ID, slice_trim(f.value));
-            return;
-        }
+        if (slice_ieq(f.name, SLICE_LITERAL("Message-ID")))
+            return slice_first(slice_trim(f.value), NOTE_TEXT_MAX);
+    return SLICE_LITERAL("");
 }
 
 void notes_refusal(struct trace *t, const struct backend_refusal *r)
 {
     struct note n;
+    struct slice message_id = header_message_id(r->header);
+    reject_log(r, message_id);
     if (!trace_wants(t))
         return;
     note_begin(&n, NOTE_REFUSED);
@@ -50,7 +52,7 @@ void notes_refusal(struct trace *t, const struct backend_refusal *r)
     note_text(&n, NOTE_HELO, slice_str(r->helo));
     note_text(&n, NOTE_CHECKED, slice_str(r->checked));
     note_text(&n, NOTE_REPLY, r->reply);
-    header_id_note(&n, r->header);
+    note_text(&n, NOTE_MESSAGE_ID, message_id);
     for (unsigned i = 0; i < r->recipient_n; i++)
         note_text(&n, NOTE_TO,
                   r->recipients[i]); /* what finds no room is in the others' notes, if they are tried again */
@@ -239,7 +241,7 @@ static void rights_given(struct trace *t, const struct write *w)
     note_text(&n, NOTE_BY, slice_str(s->peer.address));
     note_text(&n, NOTE_WORD, slice_str(s->user));
     note_text(&n, NOTE_COMMAND,
-              none ? SLICE_LITERAL("shares less of a mailbox with") : SLICE_LITERAL("shares a mailbox with"));
+              none ? SLICE_LITERAL("reduces the mailbox rights of") : SLICE_LITERAL("shares a mailbox with"));
     note_text(&n, NOTE_WORD, w->name);
     trace_add(t, &n);
 }

@@ -5,6 +5,7 @@
 #include "node/mailstore/command/command.h"
 #include "node/trace/trace.h"
 
+/* Also logs it (reject_log.h). */
 void notes_refusal(struct trace *t, const struct backend_refusal *r);
 
 /* A message that came in, or a part of its accounts (parts.h). */

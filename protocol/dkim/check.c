@@ -27,11 +27,11 @@ const char *dkim_record_objection(struct slice record, enum sign_kind kind)
 {
     struct slice v = dkim_tag(record, "v"), k = dkim_tag(record, "k");
     if (!dkim_tags_good(record) || (v.p && !slice_eq(v, SLICE_LITERAL("DKIM1"))))
-        return "its key record cannot be read";
+        return "malformed key record";
     if (!slice_ieq(k.p ? k : SLICE_LITERAL("rsa"), kind == SIGN_RSA ? SLICE_LITERAL("rsa") : SLICE_LITERAL("ed25519")))
-        return "its key is of another kind";
+        return "key type does not match the signature algorithm";
     if (!allows(dkim_tag(record, "h"), "sha256") || !allows(dkim_tag(record, "s"), "email"))
-        return "its key is not for this";
+        return "key does not allow SHA-256 or email use";
     return NULL;
 }
 
@@ -45,7 +45,7 @@ static const char *key_objection(const struct dkim_signature *s, struct slice re
         if (slice_eq(flag, SLICE_LITERAL("s")) &&
             !slice_ieq(slice_from(s->identity, slice_find(s->identity, '@') + 1), s->domain) &&
             !slice_ieq(s->identity, s->domain))
-            return "its key does not sign for subdomains";
+            return "key does not allow subdomains";
     return NULL;
 }
 
@@ -56,11 +56,11 @@ static enum dkim_result key_read(const struct dkim_signature *s, struct slice re
     struct slice p = dkim_tag(record, "p");
     *why_r = NULL;
     if (p.n == 0)
-        *why_r = p.p ? "its key is revoked" : "its key record has no key";
+        *why_r = p.p ? "key is revoked" : "key record has no public key";
     dkim_value_pack(p, &text);
     if (!*why_r && (base64_decode(buf_slice(&text), KEY_MAX, &der) != 0 ||
                     sign_key_public_read(s->kind, buf_slice(&der), k_r) != 0))
-        *why_r = "its key cannot be read";
+        *why_r = "malformed public key";
     buf_close(&text);
     buf_close(&der);
     if (*why_r)
@@ -69,7 +69,7 @@ static enum dkim_result key_read(const struct dkim_signature *s, struct slice re
     if (s->kind == SIGN_ED25519 || (bits >= RSA_BITS_MIN && bits <= RSA_BITS_MAX))
         return DKIM_PASS;
     sign_key_free(k_r);
-    *why_r = bits < RSA_BITS_MIN ? "its key is too short" : "its key is too long";
+    *why_r = bits < RSA_BITS_MIN ? "key is too short" : "key is too long";
     return DKIM_POLICY;
 }
 
@@ -135,7 +135,7 @@ enum dkim_result dkim_check(const struct dkim_signature *s, struct slice header,
     *why_r = "the header has too many fields";
     if (dkim_fields_count(header) > DKIM_FIELDS_MAX)
         return DKIM_POLICY;
-    *why_r = "the body was changed";
+    *why_r = "body hash did not verify";
     if (memcmp(s->body_hash, body_hash, SIGN_HASH) != 0)
         return DKIM_FAIL;
     enum dkim_result r = key_find(s, record, known, &k, why_r);
@@ -144,6 +144,6 @@ enum dkim_result dkim_check(const struct dkim_signature *s, struct slice header,
     struct body_hash hash = header_hash(s, header);
     bool good = sign_check(k, hash.b, s->signature);
     sign_key_free(&k);
-    *why_r = good ? "" : "the header was changed";
+    *why_r = good ? "" : "signature did not verify";
     return good ? DKIM_PASS : DKIM_FAIL;
 }

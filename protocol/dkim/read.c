@@ -43,7 +43,7 @@ static void algorithm_read(struct dkim_signature *s, struct slice a)
     else if (slice_ieq(a, SLICE_LITERAL("ed25519-sha256")))
         s->kind = SIGN_ED25519;
     else if (slice_ieq(a, SLICE_LITERAL("rsa-sha1")))
-        broken(s, DKIM_POLICY, "SHA-1 proves nothing any more");
+        broken(s, DKIM_POLICY, "SHA-1 signatures are not accepted");
     else
         broken(s, DKIM_NEUTRAL, "unknown algorithm");
 }
@@ -69,7 +69,7 @@ static void canonical_read(struct dkim_signature *s, struct slice c)
 static void number_read(struct dkim_signature *s, struct slice text, uint64_t *n_r)
 {
     if (text.p && (text.n > NUMBER_DIGITS || slice_u64(text, INT64_MAX, n_r) != 0))
-        broken(s, DKIM_NEUTRAL, "a number that is none");
+        broken(s, DKIM_NEUTRAL, "malformed numeric tag");
 }
 
 /* NULL: From is among them, and they are not so many that looking for them all takes long. */
@@ -80,7 +80,7 @@ static const char *fields_objection(struct slice fields)
     unsigned n = 0;
     for (size_t at = 0; dkim_item_next(fields, &at, &item); n++)
         from = from || slice_ieq(item, SLICE_LITERAL("from"));
-    return n > NAMES_MAX ? "too many fields are named" : from ? NULL : "From is not signed";
+    return n > NAMES_MAX ? "too many signed header fields" : from ? NULL : "From is not signed";
 }
 
 /* i= must be of the domain, or below it. */
@@ -101,9 +101,9 @@ static void domain_read(struct dkim_signature *s, struct slice list, struct aren
     int n = snprintf(s->key_name, sizeof s->key_name, "%.*s._domainkey.%.*s", (int)s->selector.n,
                      (const char *)s->selector.p, (int)s->domain.n, (const char *)s->domain.p);
     if (s->domain.n == 0 || s->selector.n == 0 || n >= (int)sizeof s->key_name)
-        broken(s, DKIM_NEUTRAL, "no name to look its key up under");
+        broken(s, DKIM_NEUTRAL, "missing or invalid domain or selector");
     else if (i.p && !identity_fits(s))
-        broken(s, DKIM_NEUTRAL, "i= is not of its domain");
+        broken(s, DKIM_NEUTRAL, "i= is not within the signing domain");
 }
 
 /* Where the value of b= lies in the field: the hash is over the field without it. */
@@ -118,7 +118,7 @@ static void signature_read(struct slice list, struct arena *a, struct dkim_signa
     struct slice b = dkim_tag(list, "b"), bh = dkim_tag(list, "bh"), q = dkim_tag(list, "q");
     uint64_t expires = 0;
     if (!dkim_tags_good(list)) {
-        broken(s, DKIM_NEUTRAL, "no list of tags");
+        broken(s, DKIM_NEUTRAL, "malformed tag list");
         return;
     }
     if (!slice_eq(dkim_tag(list, "v"), SLICE_LITERAL("1")))
@@ -134,11 +134,11 @@ static void signature_read(struct slice list, struct arena *a, struct dkim_signa
     if (why)
         broken(s, DKIM_NEUTRAL, why);
     if (q.p && !slice_ieq(q, SLICE_LITERAL("dns/txt")))
-        broken(s, DKIM_NEUTRAL, "its key is not in DNS");
+        broken(s, DKIM_NEUTRAL, "unsupported key query method");
     struct slice hash = base64_value_of(bh, a);
     s->signature = base64_value_of(b, a);
     if (hash.n != SIGN_HASH || s->signature.n == 0) {
-        broken(s, DKIM_NEUTRAL, "no signature, or no hash of the body");
+        broken(s, DKIM_NEUTRAL, "missing or malformed signature or body hash");
         return;
     }
     memcpy(s->body_hash, hash.p, SIGN_HASH);

@@ -10,7 +10,7 @@ static void auth_refused(struct smtp *m, int code, const char *enhanced, const c
     smtp_reply(m, code, enhanced, "%s", text);
     if (++m->auth_tries < m->limits->auth_tries_max)
         return;
-    smtp_close_with(m, "4.7.0", "Too many failed logins, closing");
+    smtp_close_with(m, "4.7.0", "Too many failed logins, closing connection");
 }
 
 static void auth_succeeded(struct smtp *m)
@@ -21,7 +21,7 @@ static void auth_succeeded(struct smtp *m)
     snprintf(m->session.user, sizeof(m->session.user), "%s", m->auth.address);
     log_event(LOG_INFO, "login", LOG_S("session", m->session.peer.id), LOG_S("user", m->session.user),
               LOG_S("client", m->session.peer.address));
-    smtp_reply(m, 235, "2.7.0", "Authenticated");
+    smtp_reply(m, 235, "2.7.0", "Authentication successful");
 }
 
 static void auth_done(struct backend_op *op)
@@ -33,11 +33,11 @@ static void auth_done(struct backend_op *op)
     if (op->status == 0) {
         auth_succeeded(m);
     } else if (op->status == ERR_DENIED) {
-        auth_refused(m, 535, "5.7.8", "Name or password is wrong");
+        auth_refused(m, 535, "5.7.8", "Authentication failed: invalid user name or password");
     } else {
         auth_refused(m, 454, "4.7.0",
-                     op->status == ERR_BUSY ? "Too many logins at once, try again later"
-                                            : "Cannot check passwords now, try again later");
+                     op->status == ERR_BUSY ? "Too many login attempts, try again later"
+                                            : "Temporary authentication failure, try again later");
     }
     smtp_resume(m);
     m->session.host->wake(m->session.host);
@@ -74,9 +74,9 @@ static void exchange_step(struct smtp *m, enum sasl_result result, struct buf *c
     if (result == SASL_CANCELED)
         smtp_reply(m, 501, "5.7.0", "Authentication canceled");
     else if (result == SASL_UNKNOWN)
-        smtp_reply(m, 504, "5.5.4", "Mechanisms are " SASL_MECHANISMS);
+        smtp_reply(m, 504, "5.5.4", "Unsupported authentication mechanism, use one of: " SASL_MECHANISMS);
     else if (result == SASL_REFUSED)
-        auth_refused(m, 535, "5.7.8", "Acting for another user is not offered");
+        auth_refused(m, 535, "5.7.8", "Authentication failed: logging in as another user is not supported");
     else
         auth_refused(m, 501, "5.5.2", "Malformed response");
     smtp_resume(m);
@@ -89,15 +89,15 @@ void smtp_auth_run(struct smtp *m, struct slice arg)
     struct buf challenge = {0};
 
     if (!smtp_knows_auth(m))
-        smtp_reply(m, 502, "5.5.1", "AUTH is not offered here");
+        smtp_reply(m, 502, "5.5.1", "Authentication is not enabled on this port");
     else if (m->authenticated)
-        smtp_reply(m, 503, "5.5.1", "Authenticated already");
+        smtp_reply(m, 503, "5.5.1", "Already authenticated");
     else if (!smtp_is_private(m))
-        smtp_reply(m, 538, "5.7.11", "Say STARTTLS first: no passwords in the clear");
+        smtp_reply(m, 538, "5.7.11", "Encryption required for authentication, send STARTTLS first");
     else if (m->tx.open)
-        smtp_reply(m, 503, "5.5.1", "Not in a transaction");
+        smtp_reply(m, 503, "5.5.1", "AUTH is not allowed during a mail transaction");
     else if (mechanism.n == 0)
-        smtp_reply(m, 501, "5.5.4", "Say AUTH and a mechanism: " SASL_MECHANISMS);
+        smtp_reply(m, 501, "5.5.4", "Syntax: AUTH mechanism, one of: " SASL_MECHANISMS);
     else
         exchange_step(m, sasl_start(&m->sasl, mechanism, initial.n > 0, initial, &challenge), &challenge);
     buf_close(&challenge);

@@ -44,7 +44,7 @@ void client_fail_reply(struct smtp_client *c, const struct client_reply *r, cons
     if (r->code >= 400)
         client_outcome_reply(&o, r);
     else
-        client_outcome_local(&o, SMTP_DEFERRED, "4.5.0", "%s was answered with %d %s", what, r->code, r->text);
+        client_outcome_local(&o, SMTP_DEFERRED, "4.5.0", "unexpected reply to %s: %d %s", what, r->code, r->text);
     client_fail(c, &o, r->code != 421);
 }
 
@@ -87,7 +87,7 @@ static void protocol_error(struct smtp_client *c)
 {
     struct smtp_outcome o;
 
-    client_outcome_local(&o, SMTP_DEFERRED, "4.5.0", "the server sent what is no SMTP reply");
+    client_outcome_local(&o, SMTP_DEFERRED, "4.5.0", "the server sent a malformed SMTP reply");
     connection_end(c, &o);
 }
 
@@ -101,7 +101,7 @@ static void unasked(struct smtp_client *c, const struct client_reply *r)
 
     client_outcome_reply(&o, r);
     if (o.kind != SMTP_DEFERRED)
-        client_outcome_local(&o, SMTP_DEFERRED, "4.4.2", "the server ended the session: %d %s", r->code, r->text);
+        client_outcome_local(&o, SMTP_DEFERRED, "4.4.2", "the server closed the session: %d %s", r->code, r->text);
     client_fail(c, &o, false);
 }
 

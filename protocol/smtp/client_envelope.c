@@ -105,13 +105,13 @@ static struct refusal mail_refusal(const struct smtp_client *c)
         return (struct refusal){"5.1.7", "the sender's address is malformed"};
     /* What said SMTPUTF8 may still be plain: then any server can take it. */
     if (!c->offers.utf8 && (needs_utf8(m->sender) || (m->utf8 && !is_ascii(header))))
-        return (struct refusal){"5.6.7", "the message needs SMTPUTF8, and the server does not offer it"};
+        return (struct refusal){"5.6.7", "the message requires SMTPUTF8, but the server does not offer it"};
     if (t->binary && !(c->offers.binary && c->offers.chunking))
-        return (struct refusal){"5.6.3", "the message is binary, and the server does not offer BINARYMIME"};
+        return (struct refusal){"5.6.3", "the message is binary, but the server does not offer BINARYMIME"};
     if (m->eight && !t->binary && !c->offers.eight)
-        return (struct refusal){"5.6.3", "the message has 8-bit octets, and the server does not offer 8BITMIME"};
+        return (struct refusal){"5.6.3", "the message contains 8-bit data, but the server does not offer 8BITMIME"};
     if (!address_sendable(c, m->sender))
-        return (struct refusal){"5.6.7", "the sender's domain needs SMTPUTF8, and the server does not offer it"};
+        return (struct refusal){"5.6.7", "the sender's domain requires SMTPUTF8, but the server does not offer it"};
     return (struct refusal){NULL, NULL};
 }
 
@@ -120,7 +120,7 @@ static struct refusal recipient_refusal(const struct smtp_client *c, struct slic
     if (!address_valid(address, SMTP_PATH_FORWARD))
         return (struct refusal){"5.1.3", "the address is malformed"};
     if (!c->mail.utf8 && (needs_utf8(address) || !address_sendable(c, address)))
-        return (struct refusal){"5.6.7", "the address needs SMTPUTF8, and the server does not offer it"};
+        return (struct refusal){"5.6.7", "the address requires SMTPUTF8, but the server does not offer it"};
     return (struct refusal){NULL, NULL};
 }
 
@@ -138,7 +138,7 @@ static bool size_fits(const struct smtp_client *c)
     if (!c->offers.size || c->offers.size_max == 0 || n <= c->offers.size_max)
         return true;
     client_outcome_local(&o, SMTP_FAILED, "5.3.4",
-                         "the message has %" PRIu64 " octets, and the server takes at most %" PRIu64, n,
+                         "message size %" PRIu64 " exceeds the server's limit of %" PRIu64 " bytes", n,
                          c->offers.size_max);
     all_fail(c->mail.mail, &o);
     return false;

@@ -100,7 +100,8 @@ static void hello_done(struct smtp_client *c)
     if (!c->user) {
         ready(c);
     } else if (!c->tls) {
-        fail_local(c, "4.7.11", "a password is set for this server, and it is not sent without TLS");
+        fail_local(c, "4.7.11",
+                   "authentication is configured for this server, but the password is never sent without TLS");
     } else if (!c->offers.auth_plain && !c->offers.auth_login) {
         fail_local(c, "4.7.0", "the server offers neither AUTH PLAIN nor AUTH LOGIN");
     } else {
@@ -122,7 +123,7 @@ void client_ehlo(struct smtp_client *c, const struct client_reply *r)
 {
     /* RFC 5321 3.2: a server that knows no EHLO is asked again in its own tongue. It has no extensions then. */
     if (r->code / 100 == 5 && !c->tls && (tls_is_a_must(c) || c->user)) {
-        fail_local(c, "4.7.10", "TLS is required, and the server refuses EHLO");
+        fail_local(c, "4.7.10", "TLS is required, but the server rejected EHLO");
     } else if (r->code / 100 == 5 && !c->tls) {
         buf_printf(&c->out, "HELO %s\r\n", c->helo);
         c->offers = (struct client_offers){0};
@@ -133,7 +134,7 @@ void client_ehlo(struct smtp_client *c, const struct client_reply *r)
         buf_append_str(&c->out, "STARTTLS\r\n");
         client_phase_set(c, CLIENT_STARTTLS);
     } else if (!c->tls && tls_is_a_must(c)) {
-        fail_local(c, "4.7.10", "TLS is required, and the server does not offer STARTTLS");
+        fail_local(c, "4.7.10", "TLS is required, but the server does not offer STARTTLS");
     } else {
         hello_done(c);
     }
@@ -158,7 +159,7 @@ void client_starttls(struct smtp_client *c, const struct client_reply *r)
     } else if (r->code == 421) {
         client_fail_reply(c, r, "STARTTLS");
     } else if (tls_is_a_must(c)) {
-        client_outcome_local(&o, SMTP_DEFERRED, "4.7.10", "TLS is required, and STARTTLS was answered with %d %s",
+        client_outcome_local(&o, SMTP_DEFERRED, "4.7.10", "TLS is required, but the server rejected STARTTLS: %d %s",
                              r->code, r->text);
         client_fail(c, &o, true);
     } else {
@@ -191,7 +192,7 @@ static void auth_go_on(struct smtp_client *c)
         c->auth_step = CLIENT_AUTH_LAST;
         break;
     case CLIENT_AUTH_LAST:
-        fail_local(c, "4.7.0", "the server asks on and on during AUTH");
+        fail_local(c, "4.7.0", "the server sent too many AUTH challenges");
         break;
     }
 }
@@ -206,7 +207,8 @@ void client_auth(struct smtp_client *c, const struct client_reply *r)
     } else if (r->code == 334) {
         auth_go_on(c);
     } else {
-        client_outcome_local(&o, SMTP_DEFERRED, "4.7.8", "AUTH was answered with %d %s", r->code, r->text);
+        client_outcome_local(&o, SMTP_DEFERRED, "4.7.8", "authentication failed, the server said: %d %s", r->code,
+                             r->text);
         o.code = r->code;
         client_fail(c, &o, r->code != 421);
     }

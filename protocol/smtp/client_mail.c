@@ -90,7 +90,7 @@ void smtp_client_send(struct smtp_client *c, struct smtp_client_mail *m)
     t->accepted = mem_zalloc((m->n + 1) * sizeof(*t->accepted));
     for (size_t i = 0; i < m->n; i++) {
         m->recipients[i].relayed = false;
-        client_outcome_local(&m->recipients[i].outcome, SMTP_DEFERRED, "4.4.0", "not tried");
+        client_outcome_local(&m->recipients[i].outcome, SMTP_DEFERRED, "4.4.0", "delivery not attempted");
     }
     client_phase_set(c, CLIENT_ENVELOPE);
     if (client_envelope_prepare(c))
@@ -106,7 +106,7 @@ static void nonsense(struct smtp_client *c, const struct client_reply *r, const 
 {
     struct smtp_outcome o;
 
-    client_outcome_local(&o, SMTP_DEFERRED, "4.5.0", "%s was answered with %d %s", to, r->code, r->text);
+    client_outcome_local(&o, SMTP_DEFERRED, "4.5.0", "unexpected reply to %s: %d %s", to, r->code, r->text);
     client_mail_abort(c, &o);
 }
 
@@ -234,7 +234,8 @@ void client_final(struct smtp_client *c, const struct client_reply *r)
 
     client_outcome_reply(&o, r);
     if (r->code / 100 == 3 || (early && o.kind == SMTP_DELIVERED)) {
-        client_outcome_local(&o, SMTP_DEFERRED, "4.5.0", "the message was answered with %d %s", r->code, r->text);
+        client_outcome_local(&o, SMTP_DEFERRED, "4.5.0", "unexpected reply to the message data: %d %s", r->code,
+                             r->text);
         o.unsure = !early;
         client_mail_abort(c, &o);
         return;

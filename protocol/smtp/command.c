@@ -54,13 +54,13 @@ static void helo_run(struct smtp *m, struct slice arg)
     if (helo_take(m, arg))
         smtp_reply(m, 250, NULL, "%s", m->session.peer.local_name);
     else
-        smtp_reply(m, 501, "5.5.4", "Say HELO and your host name");
+        smtp_reply(m, 501, "5.5.4", "Syntax: HELO hostname");
 }
 
 static void ehlo_run(struct smtp *m, struct slice arg)
 {
     if (!helo_take(m, arg)) {
-        smtp_reply(m, 501, "5.5.4", "Say %s and your host name", m->kind == SMTP_LMTP ? "LHLO" : "EHLO");
+        smtp_reply(m, 501, "5.5.4", "Syntax: %s hostname", m->kind == SMTP_LMTP ? "LHLO" : "EHLO");
         return;
     }
     m->extended = true;
@@ -84,21 +84,21 @@ static void noop_run(struct smtp *m, struct slice arg)
 static void vrfy_run(struct smtp *m, struct slice arg)
 {
     if (arg.n == 0)
-        smtp_reply(m, 501, "5.5.4", "Say VRFY and an address");
+        smtp_reply(m, 501, "5.5.4", "Syntax: VRFY address");
     else
-        smtp_reply(m, 252, "2.0.0", "Not verified; send to it and see");
+        smtp_reply(m, 252, "2.0.0", "Cannot verify the address, but will attempt delivery");
 }
 
 static void expn_run(struct smtp *m, struct slice arg)
 {
     (void)arg;
-    smtp_reply(m, 502, "5.5.1", "Lists are not expanded");
+    smtp_reply(m, 502, "5.5.1", "EXPN is not supported");
 }
 
 static void quit_run(struct smtp *m, struct slice arg)
 {
     (void)arg;
-    smtp_reply(m, 221, "2.0.0", "%s closing", m->session.peer.local_name);
+    smtp_reply(m, 221, "2.0.0", "%s closing connection", m->session.peer.local_name);
     smtp_mode_set(m, SMTP_MODE_CLOSING);
 }
 
@@ -106,12 +106,12 @@ static void starttls_run(struct smtp *m, struct slice arg)
 {
     (void)arg;
     if (m->session.peer.tls) {
-        smtp_reply(m, 503, "5.5.1", "TLS is on already");
+        smtp_reply(m, 503, "5.5.1", "TLS is already active");
     } else if (!m->session.peer.tls_available) {
-        smtp_reply(m, 502, "5.5.1", "TLS is not offered");
+        smtp_reply(m, 502, "5.5.1", "TLS is not available");
     } else {
         smtp_transaction_reset(m);
-        smtp_reply(m, 220, "2.0.0", "Start TLS");
+        smtp_reply(m, 220, "2.0.0", "Ready to start TLS");
         m->session.starttls = true;
     }
 }
@@ -172,14 +172,14 @@ static bool command_allowed(struct smtp *m, const struct command *c, struct slic
         return false;
     }
     if ((c->flags & WANTS_HELLO) && m->helo[0] == '\0') {
-        smtp_reply(m, 503, "5.5.1", "Say %s first", hello);
+        smtp_reply(m, 503, "5.5.1", "Send %s first", hello);
         return false;
     }
     if ((c->flags & WANTS_LOGIN) && m->kind == SMTP_SUBMISSION && !m->authenticated) {
         if (smtp_is_private(m))
             smtp_reply(m, 530, "5.7.0", "Authentication required");
         else
-            smtp_reply(m, 530, "5.7.0", "Say STARTTLS first, then authenticate");
+            smtp_reply(m, 530, "5.7.0", "Must issue a STARTTLS command first, then authenticate");
         return false;
     }
     return true;
@@ -194,9 +194,9 @@ void smtp_command_run(struct smtp *m, struct slice line)
     if (line.n > SMTP_LINE_MAX && !(c && (c->flags & SECRET))) {
         smtp_reply(m, 500, "5.5.2", "Line too long");
     } else if (line_has_bare(line) || slice_find(line, 0) < line.n) {
-        smtp_reply(m, 500, "5.5.2", "Lines end with CRLF; no CR, LF or NUL inside");
+        smtp_reply(m, 500, "5.5.2", "Command must end with CRLF and contain no bare CR, LF or NUL");
     } else if (!c) {
-        smtp_reply(m, 500, "5.5.2", "Command not known");
+        smtp_reply(m, 500, "5.5.2", "Command not recognized");
     } else {
         if (command_allowed(m, c, arg))
             c->run(m, arg);

@@ -21,7 +21,7 @@ static bool admitted(struct smtp *m)
 static bool recipients_ready(struct smtp *m)
 {
     if (!m->tx.open)
-        smtp_reply(m, 503, "5.5.1", "Say MAIL first");
+        smtp_reply(m, 503, "5.5.1", "Need MAIL command first");
     else if (m->tx.recipient_n == 0) /* RFC 2033 4.2 wants 503 */
         smtp_reply(m, m->kind == SMTP_LMTP ? 503 : 554, "5.5.1", "No valid recipients");
     return m->tx.open && m->tx.recipient_n > 0;
@@ -41,7 +41,7 @@ void smtp_data_run(struct smtp *m, struct slice arg)
         return;
     smtp_content_begin(&m->content, m->limits->message_max, false);
     smtp_passage_begin(m);
-    smtp_reply(m, 354, NULL, "End with <CRLF>.<CRLF>");
+    smtp_reply(m, 354, NULL, "End data with <CR><LF>.<CR><LF>");
     smtp_mode_set(m, SMTP_MODE_DATA);
 }
 
@@ -68,9 +68,9 @@ static bool content_accepted(struct smtp *m)
     unsigned faults = m->content.faults;
 
     if (faults & SMTP_FAULT_BARE)
-        message_refuse(m, 550, "5.6.0", "Message has a CR or LF that is not part of a CRLF");
+        message_refuse(m, 550, "5.6.0", "Message contains a bare CR or LF");
     else if (faults & SMTP_FAULT_NUL)
-        message_refuse(m, 550, "5.6.0", "Message has a NUL octet");
+        message_refuse(m, 550, "5.6.0", "Message contains a NUL byte");
     else if (faults & SMTP_FAULT_TOOBIG)
         message_refuse(m, 552, "5.3.4", "Message is too big");
     else if (faults & SMTP_FAULT_UNCONVERTIBLE)
@@ -129,7 +129,9 @@ static void chunk_end(struct smtp *m)
         smtp_content_chunk_end(&m->content);
     if (!m->chunk_last) {
         if (m->content.faults & SMTP_FAULT_TOOBIG) { /* no use in sending on */
+            size_t said = buf_len(&m->session.out);
             smtp_reply(m, 552, "5.3.4", "Message is too big");
+            smtp_refusal_tell(m, said, smtp_recipients_named(m), m->tx.recipient_n);
             smtp_transaction_reset(m);
         } else {
             smtp_reply(m, 250, "2.0.0", "Ok");
@@ -144,7 +146,7 @@ void smtp_bdat_run(struct smtp *m, struct slice arg)
 {
     /* Without a size nobody knows where the next command begins: guessing is how commands get smuggled. */
     if (bdat_parse(m, arg) != 0) {
-        smtp_reply(m, 501, "5.5.4", "Say BDAT size [LAST]");
+        smtp_reply(m, 501, "5.5.4", "Syntax: BDAT size [LAST]");
         smtp_mode_set(m, SMTP_MODE_CLOSING);
         return;
     }
@@ -217,16 +219,16 @@ static struct verdict verdict_of(int status)
 {
     switch (status) {
     case ERR_NOSPACE:
-        return (struct verdict){452, "4.3.1", "Not enough storage, try again later"};
+        return (struct verdict){452, "4.3.1", "Insufficient system storage, try again later"};
     case ERR_QUOTA:
     case ERR_MESSAGES:
         return (struct verdict){452, "4.2.2", "Mailbox is full"};
     case ERR_TOOBIG:
         return (struct verdict){552, "5.3.4", "Message is too big"};
     case ERR_NOTFOUND:
-        return (struct verdict){450, "4.2.0", "Mailbox went away, try again"};
+        return (struct verdict){450, "4.2.0", "Mailbox was removed during delivery, try again"};
     case ERR_BUSY: /* only when it goes elsewhere */
-        return (struct verdict){450, "4.7.1", "Too many recipients in an hour, try again later"};
+        return (struct verdict){450, "4.7.1", "Hourly recipient limit exceeded, try again later"};
     case ERR_DENIED: /* the account was stopped a moment ago */
         return (struct verdict){550, "5.7.1", SMTP_STOPPED};
     default:
@@ -277,7 +279,7 @@ static void outcome_reply(struct smtp *m, int status, const char *address)
     else if (status == 0)
         smtp_reply(m, 250, "2.0.0", "Ok: queued as %s", m->tx.id);
     else if (address)
-        smtp_reply(m, v.code, v.enhanced, "<%s> %s", address, v.text);
+        smtp_reply(m, v.code, v.enhanced, "<%s>: %s", address, v.text);
     else
         smtp_reply(m, v.code, v.enhanced, "%s", v.text);
 }
@@ -298,6 +300,18 @@ static void outcomes_reply(struct smtp *m, int status)
     }
 }
 
+static void message_log(const struct smtp *m, int status)
+{
+    struct smtp_header_facts facts = m->facts;
+
+    if (m->kind == SMTP_SUBMISSION && !facts.message_id) /* the completed header has one */
+        smtp_header_look(buf_slice(&m->passage.begun), &facts);
+    log_event(status == 0 ? LOG_INFO : LOG_WARN, "message in", LOG_S("session", m->session.peer.id),
+              LOG_S("id", m->tx.id), LOG_S("from", m->tx.sender), LOG_S("to", m->tx.recipients[0].address),
+              LOG_U("recipients", m->tx.recipient_n), LOG_U("foreign", m->tx.foreign_n),
+              LOG_U("size", m->ours + m->content.size), LOG_E("status", status), LOG_S("message_id", facts.logged_id));
+}
+
 static void deliver_done(struct backend_op *op)
 {
     struct smtp *m = op->owner;
@@ -308,13 +322,10 @@ static void deliver_done(struct backend_op *op)
         failures_log(m);
         session_count(&m->session, SESSION_TAKEN);
     }
-    log_event(op->status == 0 ? LOG_INFO : LOG_WARN, "message in", LOG_S("session", m->session.peer.id),
-              LOG_S("id", m->tx.id), LOG_S("from", m->tx.sender), LOG_S("to", m->tx.recipients[0].address),
-              LOG_U("recipients", m->tx.recipient_n), LOG_U("foreign", m->tx.foreign_n),
-              LOG_U("size", m->ours + m->content.size), LOG_E("status", op->status));
+    message_log(m, op->status);
     if (op->status ==
         ERR_TIMEOUT) /* it may be stored or not: as if the connection were lost (RFC 5321 3.8, RFC 1047) */
-        smtp_close_with(m, "4.4.0", "Not known whether the message is stored, closing");
+        smtp_close_with(m, "4.4.0", "Timeout while storing the message, delivery status unknown, closing connection");
     else
         outcomes_reply(m, op->status);
     /* Also after the end of input: a client that half-closed can still read the reply. */
@@ -425,8 +436,8 @@ void smtp_checked(struct smtp *m, int status)
         message_refuse(m, 451, "4.7.1", "%s", m->check.refusal);
     } else if (away) {
         message_refuse(m, 550, "5.7.1",
-                       "<%s> leads to another server, and what looks forged or like spam is not sent on: nobody got "
-                       "it. See to SPF, DKIM and block lists",
+                       "<%s>: Suspected spam or forged mail is not forwarded to other servers. Message rejected for "
+                       "all recipients; check SPF, DKIM and DNS blocklists",
                        away);
     } else {
         if (stays)
@@ -458,16 +469,18 @@ static void author_decide(struct smtp *m, bool rechecked, int status)
         message_refuse(m, 550, "5.6.0", "Message has too many addresses in From and Sender");
         break;
     case SMTP_AUTHOR_UNCLEAR:
-        message_refuse(m, 550, "5.6.0",
-                       "From or Sender is malformed: write Name <address>, in quotes if the name has signs");
+        message_refuse(
+            m, 550, "5.6.0",
+            "From or Sender is malformed: use Name <address>, and quote a name that contains special characters");
         break;
     case SMTP_AUTHOR_FOREIGN:
         if (!rechecked) /* this node may be a moment behind, as with recipients */
             smtp_sync(m, author_rechecked);
         else if (status != 0)
-            message_refuse(m, 451, "4.3.0", "<%s> cannot be checked now, try again later", address);
+            message_refuse(m, 451, "4.3.0", "<%s>: Temporary lookup failure, try again later", address);
         else
-            message_refuse(m, 550, "5.7.1", "<%s> in the header is not an address of %s", address, m->session.user);
+            message_refuse(m, 550, "5.7.1", "<%s>: From or Sender header rejected: not owned by user %s", address,
+                           m->session.user);
         break;
     }
 }
@@ -487,13 +500,13 @@ static void deliver(struct smtp *m)
     bool known = smtp_passage_complete(m);
 
     if (m->facts.received > m->limits->received_max || m->facts.reports >= SMTP_REPORTS_MAX) /* RFC 5321 6.3 */
-        message_refuse(m, 554, "5.4.6", "Too many hops: this is a mail loop");
+        message_refuse(m, 554, "5.4.6", "Too many hops, mail loop detected");
     else if (!known && (m->passage.checked || m->kind == SMTP_SUBMISSION))
-        message_refuse(m, 552, "5.3.4", "Message has too long a header");
+        message_refuse(m, 552, "5.3.4", "Message header is too large");
     else if (m->kind == SMTP_SUBMISSION)
         author_decide(m, false, 0);
     else if (m->passage.checked && smtp_header_is_odd(m))
-        message_refuse(m, 550, "5.6.0", "Message has NUL, or CR or LF alone, in its header");
+        message_refuse(m, 550, "5.6.0", "Message header contains a NUL byte or a bare CR or LF");
     else if (m->passage.checked)
         smtp_check(m);
     else

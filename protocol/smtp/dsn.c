@@ -117,9 +117,9 @@ static bool has_action(const struct dsn *d, enum dsn_action action)
 static const char *subject_of(const struct dsn *d)
 {
     if (has_action(d, DSN_FAILED))
-        return d->postmaster_reason ? "Undelivered mail: for the postmaster" : "Undelivered mail: returned to sender";
+        return d->postmaster_reason ? "Undelivered mail: postmaster copy" : "Undelivered mail: returned to sender";
     if (has_action(d, DSN_DELAYED))
-        return "Delayed mail: still being tried";
+        return "Delayed mail: still being retried";
     return "Delivery report";
 }
 
@@ -183,11 +183,11 @@ static const struct {
 } actions[] = {
     [DSN_FAILED] = {"failed", "5.0.0", "Your message could not be delivered to:"},
     [DSN_DELAYED] = {"delayed", "4.0.0",
-                     "Your message could not be delivered yet, and is still being tried. You need not send "
-                     "it again.\r\nIt waits for:"},
+                     "Your message could not be delivered yet and will be retried. You do not need\r\nto resend it. "
+                     "Delivery is delayed for:"},
     [DSN_DELIVERED] = {"delivered", "2.0.0", "Your message was delivered to:"},
-    [DSN_RELAYED] = {"relayed", "2.0.0", "Your message was passed on to a server that sends no delivery reports, for:"},
-    [DSN_EXPANDED] = {"expanded", "2.0.0", "Your message was passed on to the members of:"},
+    [DSN_RELAYED] = {"relayed", "2.0.0", "Your message was relayed to a server that sends no delivery reports, for:"},
+    [DSN_EXPANDED] = {"expanded", "2.0.0", "Your message was forwarded to the members of:"},
 };
 enum { ACTION_N = sizeof(actions) / sizeof(actions[0]) };
 
@@ -215,7 +215,7 @@ static void person_recipient_put(const struct writer *w, const struct dsn_recipi
         buf_append_str(w->out, "\r\n");
     }
     if (r->action == DSN_DELAYED && r->will_retry_until_ms) {
-        buf_append_str(w->out, "    It is tried until ");
+        buf_append_str(w->out, "    Delivery will be retried until ");
         smtp_date_write(r->will_retry_until_ms, w->out);
         buf_append_str(w->out, ".\r\n");
     }

@@ -22,7 +22,7 @@ static bool size_taken(struct smtp *m, uint64_t size)
 
     if (size <= m->limits->message_max)
         return true;
-    smtp_reply(m, 552, "5.3.4", "Messages of at most %zu octets are taken", m->limits->message_max);
+    smtp_reply(m, 552, "5.3.4", "Message size exceeds the limit of %zu bytes", m->limits->message_max);
     smtp_refusal_tell(m, said, NULL, 0);
     return false;
 }
@@ -33,9 +33,9 @@ bool smtp_admitted(struct smtp *m, uint64_t size, const struct slice *recipients
     int rv = m->session.backend->ops->admit(m->session.backend, &m->session.client, size);
 
     if (rv == ERR_NOSPACE)
-        smtp_reply(m, 452, "4.3.1", "Not enough storage, try again later");
+        smtp_reply(m, 452, "4.3.1", "Insufficient system storage, try again later");
     else if (rv != 0)
-        smtp_reply(m, 451, "4.3.2", "Busy, try again later");
+        smtp_reply(m, 451, "4.3.2", "Server busy, try again later");
     if (rv != 0)
         smtp_refusal_tell(m, said, recipients, n);
     return rv == 0;
@@ -86,11 +86,12 @@ static void sender_rechecked(struct backend_op *op)
         mail_accept(m);
     } else {
         if (op->status != 0)
-            smtp_reply(m, 451, "4.3.0", "<%s> cannot be checked now, try again later", m->tx.sender);
+            smtp_reply(m, 451, "4.3.0", "<%s>: Temporary lookup failure, try again later", m->tx.sender);
         else if (!smtp_may_send(m))
             smtp_reply(m, 550, "5.7.1", SMTP_STOPPED);
         else
-            smtp_reply(m, 553, "5.7.1", "<%s> is not an address of %s", m->tx.sender, m->session.user);
+            smtp_reply(m, 553, "5.7.1", "<%s>: Sender address rejected: not owned by user %s", m->tx.sender,
+                       m->session.user);
         smtp_refusal_tell(m, said, NULL, 0);
         smtp_transaction_reset(m);
     }
@@ -106,7 +107,7 @@ static bool mail_take(struct smtp *m, struct slice arg)
     if (!path_take(m, &arg, SMTP_PATH_RETURN, &path) || !smtp_mail_params_take(m, arg))
         return false;
     if (path.utf8 && !m->tx.params.utf8) {
-        smtp_reply(m, 553, "5.6.7", "Address needs SMTPUTF8");
+        smtp_reply(m, 553, "5.6.7", "Non-ASCII address requires SMTPUTF8");
         return false;
     }
     if (!smtp_submits(m)) /* as with NOTIFY */
@@ -118,9 +119,9 @@ static bool mail_take(struct smtp *m, struct slice arg)
 void smtp_mail_run(struct smtp *m, struct slice arg)
 {
     if (m->tx.open)
-        smtp_reply(m, 503, "5.5.1", "A transaction is open: say RSET to drop it");
+        smtp_reply(m, 503, "5.5.1", "Nested MAIL command, send RSET first");
     else if (keyword_take(&arg, "FROM:") != 0)
-        smtp_reply(m, 501, "5.5.4", "Say MAIL FROM:<address>");
+        smtp_reply(m, 501, "5.5.4", "Syntax: MAIL FROM:<address>");
     else if (!mail_take(m, arg))
         smtp_transaction_reset(m);
     else if (smtp_may_send(m) && smtp_sender_allowed(m, slice_str(m->tx.sender)))
@@ -233,6 +234,14 @@ void smtp_forwards_allow_bounce(struct smtp_transaction *t)
     }
 }
 
+static void recipient_defer(struct smtp *m, struct slice address)
+{
+    size_t said = buf_len(&m->session.out);
+
+    smtp_reply(m, 452, "4.5.3", "Too many recipients, send the rest separately");
+    smtp_refusal_tell(m, said, &address, 1);
+}
+
 static void recipient_accept(struct smtp *m, const struct candidate *c, const struct recipient *r)
 {
     if (!smtp_traffic(m, TRAFFIC_RECIPIENT)) {
@@ -248,7 +257,7 @@ static void recipient_accept(struct smtp *m, const struct candidate *c, const st
     } else if (m->tx.recipient_n == 0) { /* nor does it fit alone */
         recipient_refuse(m, c->path.address, RECIPIENT_MANY);
     } else {
-        smtp_reply(m, 452, "4.5.3", "Too many recipients, send the rest separately");
+        recipient_defer(m, slice_str(c->path.address));
     }
 }
 
@@ -259,7 +268,7 @@ static void count_refused(struct smtp *m)
         return;
     log_event(LOG_INFO, "too many refused recipients", LOG_S("session", m->session.peer.id),
               LOG_S("client", m->session.peer.address));
-    smtp_close_with(m, "4.7.0", "Too many refused recipients, closing");
+    smtp_close_with(m, "4.7.0", "Too many rejected recipients, closing connection");
 }
 
 static bool recipient_acceptable(const struct smtp *m, const struct recipient *r)
@@ -274,29 +283,30 @@ static void recipient_refuse(struct smtp *m, const char *address, enum recipient
 
     switch (kind) {
     case RECIPIENT_UNKNOWN:
-        smtp_reply(m, 550, "5.1.1", "<%s> no such user here", address);
+        smtp_reply(m, 550, "5.1.1", "<%s>: Recipient address rejected: User unknown", address);
         m->session.probes += m->kind == SMTP_RELAY;
         count_refused(m);
         break;
     case RECIPIENT_FOREIGN:
-        smtp_reply(m, 550, "5.7.1", "<%s> relaying denied: not a domain of this server", address);
+        smtp_reply(m, 550, "5.7.1", "<%s>: Relay access denied: domain is not hosted here", address);
         count_refused(m);
         break;
     case RECIPIENT_LOCKED:
-        smtp_reply(m, 550, "5.2.1", "<%s> mailbox is locked", address);
+        smtp_reply(m, 550, "5.2.1", "<%s>: Recipient address rejected: Mailbox is locked", address);
         m->session.probes += m->kind == SMTP_RELAY;
         count_refused(m);
         break;
     case RECIPIENT_MANY:
-        smtp_reply(m, 451, "4.2.4", "<%s> leads to more than %d people here or %d elsewhere: its owner has to split it",
-                   address, MESSAGE_ACCOUNTS_MAX, RECIPIENTS_MAX);
+        smtp_reply(m, 451, "4.2.4",
+                   "<%s>: List expands to more than %d local or %d remote recipients, its owner must split it", address,
+                   MESSAGE_ACCOUNTS_MAX, RECIPIENTS_MAX);
         break;
     case RECIPIENT_OVERQUOTA:
-        smtp_reply(m, 452, "4.2.2", "<%s> mailbox is full", address);
+        smtp_reply(m, 452, "4.2.2", "<%s>: Recipient address rejected: Mailbox is full", address);
         break;
     case RECIPIENT_LOCAL:
     case RECIPIENT_UNSURE:
-        smtp_reply(m, 451, "4.3.0", "<%s> cannot be checked now, try again later", address);
+        smtp_reply(m, 451, "4.3.0", "<%s>: Temporary lookup failure, try again later", address);
         break;
     }
     smtp_refusal_tell(m, said, &refused, 1);
@@ -401,22 +411,28 @@ static void recipient_decide(struct smtp *m, const struct candidate *candidate)
 void smtp_rcpt_run(struct smtp *m, struct slice arg)
 {
     struct candidate c;
-    struct slice named;
+    size_t said = buf_len(&m->session.out);
 
     if (!m->tx.open || m->tx.chunked) {
-        smtp_reply(m, 503, "5.5.1", m->tx.open ? "Not after BDAT" : "Say MAIL first");
+        smtp_reply(m, 503, "5.5.1", m->tx.open ? "RCPT is not allowed after BDAT" : "Need MAIL command first");
         return;
     }
     if (keyword_take(&arg, "TO:") != 0) {
-        smtp_reply(m, 501, "5.5.4", "Say RCPT TO:<address>");
+        smtp_reply(m, 501, "5.5.4", "Syntax: RCPT TO:<address>");
         return;
     }
-    if (!path_take(m, &arg, SMTP_PATH_FORWARD, &c.path) || !smtp_rcpt_params_take(m, arg, &c.params))
+    struct slice named = slice_first(arg, SMTP_ADDRESS_MAX); /* as sent, if it cannot be parsed */
+    if (!path_take(m, &arg, SMTP_PATH_FORWARD, &c.path) || !smtp_rcpt_params_take(m, arg, &c.params)) {
+        smtp_refusal_tell(m, said, &named, 1);
         return;
-    if (c.path.utf8 && !m->tx.params.utf8)
-        smtp_reply(m, 553, "5.6.7", "Address needs SMTPUTF8");
-    else if (m->tx.recipient_n >= m->limits->recipients_max)
-        smtp_reply(m, 452, "4.5.3", "Too many recipients, send the rest separately");
-    else if (named = slice_make(c.path.address, c.path.n), smtp_admitted(m, m->tx.params.size, &named, 1))
+    }
+    named = slice_make(c.path.address, c.path.n);
+    if (c.path.utf8 && !m->tx.params.utf8) {
+        smtp_reply(m, 553, "5.6.7", "Non-ASCII address requires SMTPUTF8");
+        smtp_refusal_tell(m, said, &named, 1);
+    } else if (m->tx.recipient_n >= m->limits->recipients_max) {
+        recipient_defer(m, named);
+    } else if (smtp_admitted(m, m->tx.params.size, &named, 1)) {
         recipient_decide(m, &c);
+    }
 }

@@ -32,8 +32,9 @@ enum {
 };
 
 #define SMTP_STOPPED                                                                                                   \
-    "You may send nothing for now: spam went out under your name, or your administrator decided so. Change your "      \
-    "password, as somebody else may know it, and ask him"
+    "Sending is suspended for this account (spam was sent from it, or an administrator suspended it). Change your "    \
+    "password, "                                                                                                       \
+    "which may be compromised, and contact your administrator"
 
 enum smtp_mode {
     SMTP_MODE_COMMAND,
@@ -166,7 +167,7 @@ void smtp_refusal_tell(struct smtp *m, size_t said, const struct slice *recipien
 struct slice *smtp_recipients_named(struct smtp *m);
 /* May this client do that now? Mail servers of others have a limit by network; the caller answers. */
 bool smtp_traffic(struct smtp *m, enum traffic what);
-#define SMTP_LIMITED "Your network sent more than this server takes in an hour, try again later"
+#define SMTP_LIMITED "Hourly rate limit exceeded for your network, try again later"
 /* Is there room for a message of that size (0: not known)? Else it replies. Asked when a recipient is known, as it is by him that
  * people ask later where their mail is. */
 bool smtp_admitted(struct smtp *m, uint64_t size, const struct slice *recipients, size_t n);

@@ -79,9 +79,9 @@ static bool params_take(struct smtp *m, struct slice in, struct smtp_rcpt_params
         int rv = rcpt ? rcpt_param_take(m, &params[i], rcpt) : mail_param_take(m, &params[i]);
         int name_n = params[i].name.n > 40 ? 40 : (int)params[i].name.n;
         if (rv == ERR_NOTFOUND)
-            smtp_reply(m, 555, "5.5.4", "Parameter %.*s is not known", name_n, (const char *)params[i].name.p);
+            smtp_reply(m, 555, "5.5.4", "Unsupported parameter %.*s", name_n, (const char *)params[i].name.p);
         else if (rv != 0)
-            smtp_reply(m, 501, "5.5.4", "Bad value of %.*s", name_n, (const char *)params[i].name.p);
+            smtp_reply(m, 501, "5.5.4", "Invalid value for parameter %.*s", name_n, (const char *)params[i].name.p);
         if (rv != 0)
             return false;
     }

@@ -83,7 +83,7 @@ void smtp_count_bad(struct smtp *m)
         return;
     log_event(LOG_INFO, "too many bad commands", LOG_S("session", m->session.peer.id),
               LOG_S("client", m->session.peer.address));
-    smtp_close_with(m, "4.7.0", "Too many bad commands, closing");
+    smtp_close_with(m, "4.7.0", "Too many bad commands, closing connection");
 }
 
 void smtp_resume(struct smtp *m)
@@ -218,7 +218,7 @@ static void smtp_timed_out(struct session *s)
     struct smtp *m = smtp_of(s);
 
     if (m->mode != SMTP_MODE_WAIT && m->mode != SMTP_MODE_CLOSING)
-        smtp_close_with(m, "4.4.2", "Timeout, closing");
+        smtp_close_with(m, "4.4.2", "Timeout exceeded, closing connection");
 }
 
 static void smtp_shutdown(struct session *s)

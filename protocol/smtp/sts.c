@@ -127,21 +127,21 @@ int sts_policy_write(struct slice setting, struct buf *out, struct err_detail *e
     enum sts_mode mode;
     unsigned hosts = 0;
     if (!mode_of(word, &mode))
-        return err_set(e, ERR_INVALID, "mta_sts: the first word is testing, enforce or none");
+        return err_set(e, ERR_INVALID, "mta_sts: the value must start with testing, enforce or none");
     buf_printf(out, "version: STSv1\r\nmode: %.*s\r\nmax_age: %d\r\n", (int)word.n, (const char *)word.p,
                mode == STS_ENFORCE ? ENFORCE_S : OTHERWISE_S);
     while ((left = slice_trim(left)).n) {
         word = until(&left, ' ');
         if (!is_host(word))
             return err_set(e, ERR_INVALID,
-                           "mta_sts: %.*s is no name of a mail host, as mail1.example.org or *.example.org",
+                           "mta_sts: %.*s is not a valid MX host name, such as mail1.example.org or *.example.org",
                            (int)slice_first(word, 60).n, (const char *)word.p);
         buf_printf(out, "mx: %.*s\r\n", (int)word.n, (const char *)word.p);
         hosts++;
     }
     if (hosts == 0 && mode != STS_NONE)
         return err_set(e, ERR_INVALID,
-                       "mta_sts: write the names of all mail hosts behind the first word, as MX has them");
+                       "mta_sts: list all MX host names after the mode, as they appear in the MX records");
     return 0;
 }
 

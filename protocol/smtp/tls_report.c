@@ -258,7 +258,7 @@ void tls_report_mail(const struct tls_report *r, const char *to, struct slice gz
     buf_printf(out, "Content-Type: multipart/report; report-type=\"tlsrpt\";\r\n\tboundary=\"=_%s\"\r\n\r\n", r->id);
     buf_printf(out,
                "--=_%s\r\nContent-Type: text/plain; charset=us-ascii\r\n\r\n"
-               "This is a report of %s about TLS on the way to the mail hosts of\r\n%.*s (RFC 8460).\r\n\r\n",
+               "This is an aggregate TLS report from %s for the MX hosts of\r\n%.*s (RFC 8460).\r\n\r\n",
                r->id, r->submitter, n, domain);
     buf_printf(out, "--=_%s\r\nContent-Type: application/tlsrpt+gzip\r\nContent-Transfer-Encoding: base64\r\n", r->id);
     buf_printf(out, "Content-Disposition: attachment;\r\n\tfilename=\"%s!%.*s!%lld!%lld.json.gz\"\r\n\r\n",

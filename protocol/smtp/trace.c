@@ -4,6 +4,7 @@
 #include "protocol/mime/text.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <time.h>
 
 void smtp_date_write(int64_t ms, struct buf *out)
@@ -113,6 +114,16 @@ static bool has_identifier(struct slice value)
     return false;
 }
 
+static void logged_id_set(struct smtp_header_facts *f, struct slice value)
+{
+    struct buf line = {0};
+
+    header_unfold(value, &line);
+    struct slice id = slice_first(slice_trim(buf_slice(&line)), SMTP_LOGGED_MESSAGE_ID_MAX);
+    snprintf(f->logged_id, sizeof(f->logged_id), "%.*s", (int)id.n, id.n ? (const char *)id.p : "");
+    buf_close(&line);
+}
+
 void smtp_header_look(struct slice message, struct smtp_header_facts *f_r)
 {
     struct slice header = slice_first(message, header_length(message));
@@ -126,6 +137,8 @@ void smtp_header_look(struct slice message, struct smtp_header_facts *f_r)
         else if (slice_ieq(field.name, SLICE_LITERAL("Date")))
             f_r->date = true;
         else if (slice_ieq(field.name, SLICE_LITERAL("Message-ID"))) {
+            if (!f_r->message_id)
+                logged_id_set(f_r, field.value);
             f_r->message_id = true;
             f_r->identified |= has_identifier(field.value);
         }

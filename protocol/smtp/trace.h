@@ -4,7 +4,7 @@
 
 #include "protocol/session.h"
 
-enum { SMTP_ID_MAX = 48 };
+enum { SMTP_ID_MAX = 48, SMTP_LOGGED_MESSAGE_ID_MAX = 250 };
 
 struct smtp_trace {
     const struct session_peer *peer;
@@ -40,6 +40,7 @@ struct smtp_header_facts {
     bool date, message_id;
     bool identified;  /* its Message-ID field is not blank or "<>" */
     uint64_t reports; /* it is one of ours for the journal, of one, of one …: how often (journal.c) */
+    char logged_id[SMTP_LOGGED_MESSAGE_ID_MAX + 1]; /* the first Message-ID, unfolded and truncated; "" if none */
 };
 void smtp_header_look(struct slice message, struct smtp_header_facts *f_r);
 

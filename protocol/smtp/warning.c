@@ -12,14 +12,14 @@ enum {
 };
 
 static const char our_words[] = "Your mailbox is {percent} % full\n"
-                                "There is little room left in your mailbox, {address}:\n"
+                                "Your mailbox {address} is close to its quota:\n"
                                 "\n"
                                 "{facts}\n"
-                                "When it is full, nobody can send you mail: it waits for some days, and then goes\n"
-                                "back to its senders. You cannot file messages or copies of what you send, either.\n"
+                                "When the mailbox is full, new mail is delayed for some days and then returned\n"
+                                "to its senders. You also cannot save messages or copies of sent mail.\n"
                                 "\n"
-                                "To make room, delete what is old or large, and then empty the trash, which counts,\n"
-                                "too. If you need all of it, ask your administrator for more.\n";
+                                "To free space, delete old or large messages and then empty the trash, which\n"
+                                "also counts toward the quota. If you need more space, ask your administrator.\n";
 
 /* ---- what is so ---- */
 
@@ -117,8 +117,8 @@ int warning_text_check(struct slice text, struct err_detail *e)
     }
     return right ? 0
                  : err_set(e, ERR_INVALID,
-                           "quota.text: write up to %d octets of text, the subject in the first line; only {percent}, "
-                           "{address} and {facts} have a meaning",
+                           "quota.text: expected at most %d bytes of text, with the subject on the first line; the "
+                           "only placeholders are {percent}, {address} and {facts}",
                            TEXT_MAX);
 }
 
