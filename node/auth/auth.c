@@ -15,6 +15,7 @@
 #include "node/auth/password.h"
 #include "node/runtime/address.h"
 #include "node/runtime/client.h"
+#include "protocol/session.h"
 #include "store/command.pb-c.h"
 
 #include <stdio.h>
@@ -37,10 +38,9 @@ struct login_counts {
 
 static struct login_counts *counts_new(struct metrics *m)
 {
-    static const char failed[] = "merlion_logins_failed_total",
-                      help[] = "Logins that failed, by the reason in the log.";
+    static const char failed[] = "merlion_logins_failed_total", help[] = "Failed logins, by reason.";
     struct login_counts *c = mem_zalloc(sizeof *c);
-    c->right = metrics_counter(m, "merlion_logins_total", "Logins that succeeded.", NULL);
+    c->right = metrics_counter(m, "merlion_logins_total", "Successful logins.", NULL);
     c->unsure = metrics_counter(m, failed, help, "reason=\"could not be checked\"");
     for (unsigned i = 0; i < REASON_N; i++) {
         char label[64];
@@ -106,9 +106,10 @@ static void login_end(struct login *l, int status, const char *why)
 {
     struct backend_auth *op = l->op;
     login_count(l->worker->services->login_counts, status, why);
-    if (why)
+    const struct session *session = op->op.client->session;
+    if (why) /* deploy/fail2ban/merlion.conf depends on the order of the fields */
         log_event(LOG_INFO, "login failed", LOG_S("account", l->user), LOG_B("client", op->client),
-                  LOG_S("reason", why));
+                  LOG_S("reason", why), LOG_S("session", session ? session->peer.id : ""));
     mem_wipe(l->password, l->password_n);
     mem_free(l->password);
     mem_free(l->encoded);

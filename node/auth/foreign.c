@@ -122,7 +122,9 @@ int foreign_take(const char *given, char out[PASSWORD_HASH_MAX], struct err_deta
     bool fits = split(slice_str(given), &s);
     if (fits && strncmp(s.hash, "$argon2id$", 10) == 0) {
         snprintf(out, PASSWORD_HASH_MAX, "%s", s.hash);
-        return password_is_hash(slice_str(out)) ? 0 : err_set(e, ERR_INVALID, "it would take too long to check");
+        return password_is_hash(slice_str(out))
+                   ? 0
+                   : err_set(e, ERR_INVALID, "the password hash is malformed or too expensive to verify");
     }
     if (fits && is_crypt(s.name)) {
         fits = crypt_is_fine(s.hash) && snprintf(out, PASSWORD_HASH_MAX, "{CRYPT}%s", s.hash) < PASSWORD_HASH_MAX;
@@ -131,11 +133,12 @@ int foreign_take(const char *given, char out[PASSWORD_HASH_MAX], struct err_deta
                snprintf(out, PASSWORD_HASH_MAX, "{%s}%s", s.name, s.hash) < PASSWORD_HASH_MAX;
         buf_close(&d.all);
     }
-    return fits ? 0
-                : err_set(e, ERR_INVALID,
-                          "that is no hash of a kind that can be checked here, or it would take too long: ARGON2ID, "
-                          "BLF-CRYPT, SHA512-CRYPT, SHA256-CRYPT and SSHA512 can, among others; a password itself is "
-                          "written {PLAIN}…");
+    return fits
+               ? 0
+               : err_set(
+                     e, ERR_INVALID,
+                     "the password hash is unsupported or too expensive to verify: supported schemes include ARGON2ID, "
+                     "BLF-CRYPT, SHA512-CRYPT, SHA256-CRYPT and SSHA512; write a plaintext password as {PLAIN}…");
 }
 
 const char *foreign_plain(const char *given)
@@ -154,7 +157,8 @@ int foreign_check(const char *given, struct err_detail *e)
     size_t n = plain ? strlen(plain) : 0;
     if (!plain)
         return foreign_take(given, hash, e);
-    return n > 0 && n <= PASSWORD_MAX ? 0 : err_set(e, ERR_INVALID, "a password has 1 to %d octets", PASSWORD_MAX);
+    return n > 0 && n <= PASSWORD_MAX ? 0
+                                      : err_set(e, ERR_INVALID, "a password must be 1 to %d bytes long", PASSWORD_MAX);
 }
 
 bool foreign_is(struct slice encoded)

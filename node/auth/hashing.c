@@ -21,10 +21,10 @@ struct hashing *hashing_new(unsigned threads, unsigned waiting_max, struct metri
     h->threads = compute_new(threads);
     h->running_max = threads;
     h->waiting_max = waiting_max;
-    h->hashed =
-        metrics_counter(m, "merlion_passwords_hashed_total", "Passwords hashed, to check or to set them.", NULL);
-    h->refused =
-        metrics_counter(m, "merlion_passwords_refused_total", "Passwords not hashed, as too many waited.", NULL);
+    h->hashed = metrics_counter(m, "merlion_passwords_hashed_total",
+                                "Password hashes computed for logins and password changes.", NULL);
+    h->refused = metrics_counter(m, "merlion_passwords_refused_total",
+                                 "Password hash requests rejected because the queue was full.", NULL);
     list_init(&h->jobs);
     pthread_mutex_init(&h->lock, NULL);
     return h;

@@ -183,7 +183,7 @@ static bool stall_check(struct conn *c, bool waits, bool taken)
     if (now(c) - c->taken_ms < allowed)
         return false;
     counter_add(c->all->timeouts, 1);
-    conn_close(c, 0, "takes no output");
+    conn_close(c, 0, "client is not reading");
     return true;
 }
 
@@ -268,8 +268,8 @@ static void session_tick(struct conn *c)
         counter_add(c->all->timeouts, 1);
         enum listener_protocol p = c->listener->config.protocol;
         end_with(
-            c, p == LISTENER_IMAP ? SLICE_LITERAL("* BYE Not logged in in time (limits.login_s)\r\n") : barred_text(p),
-            p == LISTENER_WEB ? "here for too long" : "not logged in in time");
+            c, p == LISTENER_IMAP ? SLICE_LITERAL("* BYE Login timeout exceeded (limits.login_s)\r\n") : barred_text(p),
+            p == LISTENER_WEB ? "connection time limit exceeded" : "login timeout");
         return;
     }
     lives_tell(c);

@@ -99,9 +99,9 @@ static void refusal_register(struct listeners *l, struct metrics *m, enum listen
         [SESSION_OVER_LIMIT] = "limit"};
     char label[96];
     snprintf(label, sizeof label, "protocol=\"%s\",reason=\"%s\"", protocol_names[p], reasons[e]);
-    l->events[p][e] = metrics_counter(
-        m, "merlion_refusals_total",
-        "Replies that refused a message, a sender, a recipient or a command, for good or for now.", label);
+    l->events[p][e] =
+        metrics_counter(m, "merlion_refusals_total",
+                        "Temporary and permanent rejections of a message, sender, recipient or command.", label);
 }
 
 /* Of the protocols by which mail comes. */
@@ -110,7 +110,7 @@ static void events_register(struct listeners *l, struct metrics *m, enum listene
     char label[96];
     snprintf(label, sizeof label, "protocol=\"%s\"", protocol_names[p]);
     l->events[p][SESSION_TAKEN] =
-        metrics_counter(m, "merlion_messages_taken_total", "Messages that clients handed over.", label);
+        metrics_counter(m, "merlion_messages_taken_total", "Messages accepted from clients.", label);
     for (unsigned i = SESSION_TAKEN + 1; i <= SESSION_MALFORMED; i++)
         refusal_register(l, m, p, (enum session_event)i);
 }
@@ -120,10 +120,10 @@ static void metrics_register(struct listeners *l, struct metrics *m)
     for (unsigned i = 0; i < LISTENER_PROTOCOLS; i++) {
         char label[64];
         snprintf(label, sizeof label, "protocol=\"%s\"", protocol_names[i]);
-        l->total[i] = metrics_counter(m, "merlion_connections_total", "Client connections taken.", label);
+        l->total[i] = metrics_counter(m, "merlion_connections_total", "Client connections accepted.", label);
         l->bytes_in[i] = metrics_counter(m, "merlion_received_bytes_total", "Bytes from clients, TLS included.", label);
         l->bytes_out[i] = metrics_counter(m, "merlion_sent_bytes_total", "Bytes to clients, TLS included.", label);
-        metrics_gauge(m, "merlion_connections", "Client connections open.", label, gauge_read, &l->open_by[i]);
+        metrics_gauge(m, "merlion_connections", "Open client connections.", label, gauge_read, &l->open_by[i]);
     }
     for (unsigned i = LISTENER_RELAY; i <= LISTENER_LMTP; i++)
         events_register(l, m, (enum listener_protocol)i);
@@ -133,14 +133,16 @@ static void metrics_register(struct listeners *l, struct metrics *m)
     l->refused_address = metrics_counter(m, refused, help, "reason=\"address\"");
     l->refused_proxy = metrics_counter(m, refused, help, "reason=\"proxy\"");
     l->tls_failed = metrics_counter(m, "merlion_tls_handshake_failures_total", "TLS handshakes that failed.", NULL);
-    l->timeouts = metrics_counter(m, "merlion_session_timeouts_total", "Sessions ended for silence.", NULL);
+    l->timeouts =
+        metrics_counter(m, "merlion_session_timeouts_total", "Sessions closed by an idle or login timeout.", NULL);
     if (!l->options.tls)
         return;
     metrics_gauge(m, "merlion_tls_certificate_not_after_seconds",
-                  "End of validity of the certificate that ends first (Unix time).", NULL, not_after_read,
+                  "Expiry time of the certificate that expires first (Unix time).", NULL, not_after_read,
                   l->options.tls);
-    metrics_gauge(m, "merlion_tls_certificate_ends_soon", "1 when somebody should have renewed it by now", NULL,
-                  ends_soon_read, l->options.tls);
+    metrics_gauge(m, "merlion_tls_certificate_ends_soon",
+                  "1 if a TLS certificate expires soon and is overdue for renewal.", NULL, ends_soon_read,
+                  l->options.tls);
 }
 
 struct listeners *listeners_new(struct loop *loop, struct workers *workers, const struct listeners_options *o)

@@ -50,10 +50,10 @@ int socket_listen(const char *address, uint16_t port, int *fd_r, uint16_t *port_
     struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port)};
     bool is_six = inet_pton(AF_INET6, address, &six.sin6_addr) == 1;
     if (!is_six && inet_pton(AF_INET, address, &four.sin_addr) != 1)
-        return err_set(e, ERR_INVALID, "%s is no IPv4 or IPv6 address", address);
+        return err_set(e, ERR_INVALID, "%s is not an IPv4 or IPv6 address", address);
     int fd = socket(is_six ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), on = 1, off = 0;
     if (fd < 0)
-        return failed(fd, e, "socket for", address, port);
+        return failed(fd, e, "cannot create a socket for", address, port);
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (is_six)
         setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);

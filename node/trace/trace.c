@@ -289,7 +289,7 @@ static void noted(void *arg)
 int trace_start(struct services *s, const char *data_dir, uint64_t bytes, struct metrics *m, struct trace **t_r)
 {
     static const char name[] = "merlion_trace_lost_total";
-    static const char help[] = "Notes for mailctl trace and audit that are not kept, by why.";
+    static const char help[] = "Trace and audit records that were dropped, by reason.";
     struct trace *t = mem_zalloc(sizeof *t);
     t->services = s;
     snprintf(t->folder, sizeof t->folder, "%s/trace", data_dir);
