@@ -125,7 +125,9 @@ static bool lines_take(struct talk *t, FILE *to)
 {
     for (;;) {
         const char *text = json_string_value(json_object_get(t->answer.data, "text"));
-        if (text && to)
+        if (text && (to == stdout || to == stderr))
+            ctl_print_escaped(to, slice_str(text));
+        else if (text && to)
             fputs(text, to);
         else if (text)
             shown_add(t, text);
@@ -187,7 +189,8 @@ static enum ctl_exit answer_show(struct talk *t, const char *what, json_int_t n)
     if (t->o->json) {
         json_t *all = json_pack("{s:O, s:I}", "changes", t->shown, what, n);
         char *text = json_dumps(all, JSON_INDENT(2));
-        puts(text ? text : "null");
+        ctl_print_escaped(stdout, slice_str(text ? text : "null"));
+        putchar('\n');
         free(text);
         json_decref(all);
     } else if (n == 0) {

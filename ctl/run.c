@@ -1,5 +1,6 @@
 #include "ctl/run.h"
 
+#include "base/escape.h"
 #include "base/mem.h"
 #include "ctl/apply.h"
 #include "ctl/complete.h"
@@ -8,7 +9,6 @@
 #include "ctl/import.h"
 #include "ctl/prompt.h"
 #include "ctl/show.h"
-#include "ctl/table.h"
 #include "ctl/wait.h"
 
 #include <ctype.h>
@@ -23,6 +23,15 @@ static void print(FILE *to, struct buf *text)
     fflush(to);
 }
 
+void ctl_print_escaped(FILE *to, struct slice text)
+{
+    struct buf escaped = {0};
+
+    escape_text(text, ESCAPE_LINES, &escaped);
+    if (buf_len(&escaped) > 0)
+        print(to, &escaped);
+}
+
 /* ---- errors ---- */
 
 static enum ctl_exit fail(const struct options *o, int code, const char *error, const char *hint)
@@ -33,12 +42,12 @@ static enum ctl_exit fail(const struct options *o, int code, const char *error, 
         admin_error_write(code, error, hint, &line);
     } else {
         buf_printf(&line, "mailctl: %s%s", o->verb ? o->verb->name : "", o->verb ? ": " : "");
-        text_tame(error, true, &line); /* it may quote mail, or another server */
-        buf_append_byte(&line, '\n');
+        buf_printf(&line, "%s\n", error);
         if (hint)
             buf_printf(&line, "%c%s\n", toupper((unsigned char)hint[0]), hint + (hint[0] != 0));
     }
-    print(stderr, &line);
+    ctl_print_escaped(stderr, buf_slice(&line)); /* it may quote mail, or another server */
+    buf_close(&line);
     return exit_of_error(code);
 }
 
@@ -67,7 +76,8 @@ enum ctl_exit ctl_fail_lines(const struct options *o, int code, const char *erro
     json_t *root = json_loadb((const char *)buf_slice(&line).p, buf_len(&line), 0, NULL);
     json_object_set(root, "lines", lines);
     char *text = json_dumps(root, JSON_COMPACT);
-    fprintf(stderr, "%s\n", text ? text : "null");
+    ctl_print_escaped(stderr, slice_str(text ? text : "null"));
+    fputc('\n', stderr);
     free(text);
     json_decref(root);
     buf_close(&line);
@@ -233,7 +243,8 @@ static void data_print(const struct options *o, const json_t *data)
             fill_in(o->verb->done, first_arg(o), &out);
         show_notes(data, &out);
     }
-    print(stdout, &out);
+    ctl_print_escaped(stdout, buf_slice(&out));
+    buf_close(&out);
 }
 
 /* What was shown may be bad news, which a script is to see from the exit code. */

@@ -2,12 +2,17 @@
 #ifndef CTL_RUN_H
 #define CTL_RUN_H
 
+#include "base/slice.h"
 #include "ctl/options.h"
+
+#include <stdio.h>
 
 enum ctl_exit ctl_run(int argc, char **argv);
 /* Says what is wrong, and what to do about it; hint may be NULL. */
 enum ctl_exit ctl_fail(const struct options *o, int code, const char *error, const char *hint);
 /* With --json the lines that are wrong are a part of the error; else they were shown before it. */
 enum ctl_exit ctl_fail_lines(const struct options *o, int code, const char *error, json_t *lines);
+/* Prints and flushes text or JSON that may come from clients, with unsafe characters escaped (base/escape.h). */
+void ctl_print_escaped(FILE *to, struct slice text);
 
 #endif

@@ -1,6 +1,7 @@
 #include "ctl/show.h"
 
 #include "base/err.h"
+#include "base/escape.h"
 #include "ctl/table.h"
 
 #include <stdlib.h>
@@ -281,7 +282,7 @@ void show_notes(const json_t *data, struct buf *out)
 
     json_array_foreach(json_object_get(data, "notes"), i, note)
     {
-        text_tame(json_string_value(note) ? json_string_value(note) : "?", false, out);
+        escape_text(slice_str(json_string_value(note) ? json_string_value(note) : "?"), ESCAPE_LINE, out);
         buf_append_byte(out, '\n');
     }
 }

@@ -1,6 +1,7 @@
 #include "ctl/table.h"
 
 #include "base/err.h"
+#include "base/escape.h"
 
 #include <utf8proc.h>
 
@@ -27,23 +28,6 @@ size_t text_width(const char *text)
     return width;
 }
 
-void text_tame(const char *text, bool lines, struct buf *out)
-{
-    while (*text) {
-        utf8proc_int32_t c;
-        size_t n = character(text, &c);
-        utf8proc_category_t category = c < 0 ? UTF8PROC_CATEGORY_CC : utf8proc_category(c);
-        if (lines && c == '\n')
-            buf_append_byte(out, '\n');
-        else if (category == UTF8PROC_CATEGORY_CC || category == UTF8PROC_CATEGORY_CF ||
-                 category == UTF8PROC_CATEGORY_ZL || category == UTF8PROC_CATEGORY_ZP)
-            buf_append_byte(out, '?');
-        else
-            buf_append(out, text, n);
-        text += n;
-    }
-}
-
 void table_init(struct table *t, unsigned columns, const char *const *titles, const bool *right)
 {
     ENSURE(columns > 0 && columns <= TABLE_COLUMNS_MAX);
@@ -59,7 +43,7 @@ void table_cell(struct table *t, const char *text)
     size_t before = buf_len(&t->cells);
     size_t *width = &t->width[t->n++ % t->columns];
 
-    text_tame(text[0] ? text : "-", false, &t->cells);
+    escape_text(slice_str(text[0] ? text : "-"), ESCAPE_LINE, &t->cells);
     buf_append_byte(&t->cells, '\0');
     size_t w = text_width((const char *)buf_slice(&t->cells).p + before);
     if (w > *width)

@@ -16,7 +16,7 @@ struct table {
 
 /* titles: columns of them. */
 void table_init(struct table *t, unsigned columns, const char *const *titles, const bool *right);
-/* The next cell; control characters become "?", an empty one "-". A row is complete after `columns` cells. */
+/* The next cell; it is escaped (base/escape.h), and an empty one becomes "-". A row is complete after `columns` cells. */
 void table_cell(struct table *t, const char *text);
 /* Rows under titles. */
 void table_write(const struct table *t, struct buf *out);
@@ -24,8 +24,6 @@ void table_write(const struct table *t, struct buf *out);
 void table_write_list(const struct table *t, struct buf *out);
 void table_close(struct table *t);
 
-/* Values come from mail and may hold anything: what could steer the terminal is "?", as are line ends unless `lines`. */
-void text_tame(const char *text, bool lines, struct buf *out);
 /* Columns that text takes on a screen: wide ones count two, combining ones none. */
 size_t text_width(const char *text);
 

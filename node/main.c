@@ -115,7 +115,7 @@ static int run_check(const struct config *c)
                                   .more_n = c->tls_more_n,
                                   .host_name = c->hostname};
     if (c->tls_certificate && tls_new(&tc, &tls, &e)) {
-        fprintf(stderr, "maild: %s: [tls] %s\n", c->path, e.text);
+        fprintf(stderr, "%smaild: %s: [tls] %s\n", log_priority_prefix(LOG_ERROR), c->path, e.text);
         return EXIT_USAGE;
     }
     if (tls)
@@ -178,7 +178,7 @@ static int run_node(struct config *c)
     log_set_level(c->log_level);
     log_set_json(c->log_json);
     if (node_start(c, &n, &e)) {
-        fprintf(stderr, "maild: %s\n", e.text);
+        fprintf(stderr, "%smaild: %s\n", log_priority_prefix(LOG_ERROR), e.text);
         _exit(EXIT_START); /* nothing was promised yet; what is open, threads too, ends with the process */
     }
     int code = node_run(n);
@@ -197,7 +197,7 @@ int main(int argc, char **argv)
     struct config *c;
     struct err_detail e = {{0}};
     if (config_load(a.config, &c, &e)) {
-        fprintf(stderr, "maild: %s\n", e.text);
+        fprintf(stderr, "%smaild: %s\n", log_priority_prefix(LOG_ERROR), e.text);
         code = EXIT_USAGE;
     } else if (a.check_config) {
         code = run_check(c);

@@ -1,7 +1,9 @@
 #include "node/admin/admin.h"
 
 #include "base/clock.h"
+#include "base/escape.h"
 #include "base/list.h"
+#include "base/utf8.h"
 #include "node/runtime/address.h"
 #include "store/command.pb-c.h"
 
@@ -246,7 +248,13 @@ static void connection_refuse(struct admin_connection *c, int code, const char *
 
 json_t *admin_text(struct slice s)
 {
-    return json_stringn_nocheck(s.n ? (const char *)s.p : "", s.n);
+    if (utf8_valid(s) && slice_find(s, 0) == s.n)
+        return json_stringn_nocheck(s.n ? (const char *)s.p : "", s.n);
+    struct buf escaped = {0}; /* JSON cannot carry invalid UTF-8, and mailctl rejects NUL */
+    escape_text(s, ESCAPE_LINE, &escaped);
+    json_t *text = json_stringn_nocheck((const char *)buf_slice(&escaped).p, buf_len(&escaped));
+    buf_close(&escaped);
+    return text;
 }
 
 json_t *admin_texts(struct slice list)

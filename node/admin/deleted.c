@@ -91,7 +91,7 @@ static json_t *field_text(struct slice summary, enum mime_field field)
 {
     struct buf b = {0};
     bool there = mime_summary_check(summary) == 0 && mime_summary_field(summary, field, &b);
-    json_t *value = there ? json_stringn((const char *)buf_slice(&b).p, buf_len(&b)) : NULL;
+    json_t *value = there ? admin_text(buf_slice(&b)) : NULL;
     buf_close(&b);
     return value ? value : json_string("");
 }

@@ -21,8 +21,7 @@ static struct slice text_cut(struct slice s, size_t max)
 
 json_t *queue_json_text(struct slice s)
 {
-    json_t *j = json_stringn((const char *)s.p, s.n);
-    return j ? j : json_string("(not UTF-8)");
+    return admin_text(s);
 }
 
 json_t *queue_json_number(uint64_t n)

@@ -1,6 +1,6 @@
 #include "node/admin/steps.h"
 
-#include "base/utf8.h"
+#include "base/escape.h"
 #include "protocol/smtp/client.h"
 
 #include <stdio.h>
@@ -23,19 +23,10 @@ struct rows {
 
 /* ---- words ---- */
 
-/* Texts came from anywhere: what is no printable character becomes "?". */
+/* Texts came from anywhere. */
 static void say(struct buf *out, struct slice text)
 {
-    while (text.n) {
-        int32_t code;
-        int n = utf8_step(text.p, text.n, &code);
-        bool plain = n > 0 && code >= ' ' && code != 0x7f && !(code >= 0x80 && code < 0xa0);
-        if (plain)
-            buf_append(out, text.p, (size_t)n);
-        else
-            buf_append_byte(out, '?');
-        text = slice_from(text, n > 0 ? (size_t)n : 1);
-    }
+    escape_text(text, ESCAPE_LINE, out);
 }
 
 static json_t *text_json(struct buf *text)

@@ -46,7 +46,6 @@ static void auth_failed(struct imap *im, const char *why)
 
 static void auth_refused(struct imap *im)
 {
-    log_event(LOG_INFO, "login failed", LOG_S("session", im->s.peer.id), LOG_S("client", im->s.peer.address));
     auth_failed(im, "[AUTHENTICATIONFAILED] Wrong user name or password");
 }
 
@@ -81,6 +80,8 @@ static void auth_start(struct imap *im, struct slice user, struct slice password
 {
     struct auth_run *r = im->data;
     if (user.n == 0 || user.n > SASL_USER_MAX || password.n > SASL_PASSWORD_MAX) {
+        /* The backend logs all other failures. */
+        log_event(LOG_INFO, "login failed", LOG_S("session", im->s.peer.id), LOG_S("client", im->s.peer.address));
         auth_refused(im);
         return;
     }

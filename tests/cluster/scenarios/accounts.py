@@ -274,7 +274,7 @@ def moved_in(t, cluster):
             f.write(f"user,hash\n{user},{hash_}\n")
         return json.loads(node.ctl("import", os.path.join(folder, "%n"), "--users", f.name, "--json", *words, ok=False).stdout)
     bad = import_("{CRAM-MD5}0123", "--dry-run")
-    check("no hash of a kind" in bad["users"][0]["error"], f"a dry run takes any hash: {bad}")
+    check("hash is unsupported" in bad["users"][0]["error"], f"a dry run takes any hash: {bad}")
     user = "moved@nowhere.example"
     bad = import_("{PLAIN}" + PASSWORD, "--dry-run")
     check("domain" in bad["users"][0]["error"], f"a dry run takes any domain: {bad}")

@@ -146,7 +146,7 @@ def stopped(t, mail, user):
     check(submit("lunch", 0) is None, "a user's ham is refused")
     for i in range(3):
         expect(submit("reject", i), "550 5.7.1", "ask your administrator")
-    wait_for(lambda: "You may send nothing" in (submit("lunch", 1) or ""), 30, "the user may still send")
+    wait_for(lambda: "Sending is suspended" in (submit("lunch", 1) or ""), 30, "the user may still send")
     for who, subject in ((user, b"You cannot send mail for now"), (mail.users[0], b"A user was stopped from sending mail")):
         wait_for(lambda: any(subject in m for _, m in Imap(first, who).fetch_all("INBOX")[1]), 30, f"{who} is not told")
     check("no-sending" in first.ctl("user", "list").stdout, "user list does not say who is stopped")

@@ -82,7 +82,7 @@ def run(t):
             check(text.count(host) == 1, f"forged results are there: {text}")
             changed = data.replace(b"Some words", b"Same words")
             refused = deliver("b@other.example", changed)
-            expect(refused or "taken", "550 5.7.1", "good.example", "the body was changed")
+            expect(refused or "taken", "550 5.7.1", "good.example", "body hash did not verify")
     t.say("signatures of another implementation are right, and changed mail is refused")
 
     check(deliver("a@good.example", message("spf", "a@good.example")) is None, "mail with a right SPF is refused")

@@ -88,7 +88,7 @@ def refused(t, a, b, user):
             pass
     s.quit()
     expect(trace(a, "nobody@example.sg")[1], ("refused", b, "ann@good.example", "for nobody@example.sg", "550 5.1.1", "client.example"))
-    expect(trace(a, "ann@good.example")[1], ("refused", b, "550 5.1.1"), ("refused", b, "550 5.7.1", "relaying denied"))
+    expect(trace(a, "ann@good.example")[1], ("refused", b, "550 5.1.1"), ("refused", b, "550 5.7.1", "Relay access denied"))
     t.say("refused recipients, and why")
 
 

@@ -37,7 +37,7 @@ static void tables(void **state)
     expect(&out, "NAME     SIZE  WHAT\n"
                  "ann         7  x\n"
                  "日本  1234567  -\n"
-                 "e\xcc\x81t\xc3\xa9        10  a?[2Jb?c\n");
+                 "e\xcc\x81t\xc3\xa9        10  a\\u001b[2Jb\\u000ac\n");
     table_close(&t);
     table_init(&t, 3, titles, right);
     for (size_t i = 0; i < 3; i++)
@@ -47,9 +47,6 @@ static void tables(void **state)
     table_close(&t);
     assert_int_equal(text_width("\xff\xfe"), 2);
     assert_int_equal(text_width("\xe6\x97"), 2); /* half a character */
-    text_tame("a\033]0;x\007\nb", true, &out);
-    text_tame("\n", false, &out);
-    expect(&out, "a?]0;x?\nb?");
 }
 
 static void sizes(void **state)

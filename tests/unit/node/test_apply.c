@@ -184,7 +184,8 @@ static void test_wrong(void **state)
          "file:2: a@x.org is in line 1 already\n"},
         {"{\"user\": \"a@y.org\"}", "file:1: a@y.org: no such domain; declare it: {\"domain\": \"y.org\"}\n"},
         {"{\"user\": \"b@x.org\", \"password\": \"short\"}",
-         "file:1: b@x.org: the password has fewer than 12 characters: take some words, or pwgen -s 20 1\n"},
+         "file:1: b@x.org: the password has fewer than 12 characters: use a passphrase, or generate one with pwgen -s "
+         "20 1\n"},
         {"{\"user\": \"b@x.org\", \"hash\": \"short\"}",
          "file:1: b@x.org: that is no hash that maild can check ($argon2id$\xe2\x80\xa6)\n"},
         {"{\"user\": \"old@x.org\"}", "file:1: old@x.org is an alias: mailctl alias remove it first\n"},

@@ -138,9 +138,10 @@ static void bounded(void **state)
         assert_int_equal(jobs[i].hashing.status, i >= 3 && i <= 9 ? ERR_BUSY : 0);
     let(12);
     check_order((const int[]){0, 10, 11, 1, 2}, 5);
-    assert_int_equal(
-        metrics_counter(m, "merlion_passwords_refused_total", "Passwords not hashed, as too many waited.", NULL)->value,
-        7);
+    assert_int_equal(metrics_counter(m, "merlion_passwords_refused_total",
+                                     "Password hash requests rejected because the queue was full.", NULL)
+                         ->value,
+                     7);
 }
 
 /* What runs is finished; nobody waits for the rest. */

@@ -12,14 +12,14 @@ static void passwords(void **state)
     static const struct {
         const char *password, *why; /* NULL: taken */
     } cases[] = {
-        {"short", "fewer than 12"},       {"elevenchars", "fewer than 12"},
+        {"short", "fewer than 12"},         {"elevenchars", "fewer than 12"},
         {"größer äöü", "fewer than 12"}, /* characters, not octets */
-        {"password1234", "guessers"},     {"P@ssw0rd!!!!", "guessers"},
-        {"123456789012", "guessers"},     {"aaaaaaaaaaaaaaaa", "guessers"},
-        {"abcdefghijklmnop", "guessers"}, {"2026singapore!", "guessers"},
-        {"ann.tan12345", "own address"},  {"Example12345", "own address"},
-        {"a long enough password", NULL}, {"correct horse battery", NULL},
-        {"uG7aeXoh4Quai9ee", NULL},       {"passwords of ann", NULL},
+        {"password1234", "too common"},     {"P@ssw0rd!!!!", "too common"},
+        {"123456789012", "too common"},     {"aaaaaaaaaaaaaaaa", "too common"},
+        {"abcdefghijklmnop", "too common"}, {"2026singapore!", "too common"},
+        {"ann.tan12345", "user's address"}, {"Example12345", "user's address"},
+        {"a long enough password", NULL},   {"correct horse battery", NULL},
+        {"uG7aeXoh4Quai9ee", NULL},         {"passwords of ann", NULL},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -21,7 +21,7 @@ bool has(struct slice body, const char *text);
 
 #define OK_MAIL "250 2.1.0 Ok\r\n"
 #define OK_RCPT "250 2.1.5 Ok\r\n"
-#define GO "354 End with <CRLF>.<CRLF>\r\n"
+#define GO "354 End data with <CR><LF>.<CR><LF>\r\n"
 #define ENVELOPE "MAIL FROM:<a@b.c>\r\nRCPT TO:<ann@example.org>\r\n"
 
 #endif

@@ -54,8 +54,8 @@ static void refused(void **state)
 
     (void)state;
     smtp_begin(&f, SMTP_RELAY);
-    send(&f, "", SLICE_LITERAL(FIELDS "\r\n\0"), "550 5.6.0 Message has a NUL octet\r\n");
-    send(&f, "", SLICE_LITERAL("A: \n" BINARY FILE_BYTES), "550 5.6.0 Message has a CR or LF …");
+    send(&f, "", SLICE_LITERAL(FIELDS "\r\n\0"), "550 5.6.0 Message contains a NUL byte\r\n");
+    send(&f, "", SLICE_LITERAL("A: \n" BINARY FILE_BYTES), "550 5.6.0 Message contains a bare CR or LF\r\n");
     send(&f, BINARYMIME, SLICE_LITERAL("Content-Type: multipart/mixed\r\n\r\n\0"), "554 5.6.3 …");
     assert_int_equal(inbox_count(&f, f.ann), 0);
     assert_int_equal(f.c.fb->bodies, 0);

@@ -86,7 +86,7 @@ static void junk_stays(void **state)
     } cases[] = {
         {CHECK_TAKE, "RCPT TO:<fwd@example.org>\r\n", "250 2.0.0 …", true, true},
         {CHECK_JUNK, "RCPT TO:<both@example.org>\r\n", "250 2.0.0 …", true, false},
-        {CHECK_JUNK, "RCPT TO:<fwd@example.org>\r\n", "550 5.7.1 <fwd@example.org> leads …", false, false},
+        {CHECK_JUNK, "RCPT TO:<fwd@example.org>\r\n", "550 5.7.1 <fwd@example.org>: Suspected spam …", false, false},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
@@ -209,10 +209,10 @@ static void users_forged(void **state)
     client_expect(&f.c, ".\r\nMAIL FROM:<ann@example.org>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\n",
                   "250 2.0.0 Ok: queued as s1.1\r\n" OK_MAIL OK_RCPT GO);
     client_say(&f.c, "From: bob@example.org\r\n\r\n");
-    client_expect(&f.c, ".\r\n", "550 5.7.1 <bob@example.org> …");
+    client_expect(&f.c, ".\r\n", "550 5.7.1 <bob@example.org>: From or Sender header rejected…");
     assert_int_equal(f.c.fb->calls[FAKE_CHECK], 1);
     f.c.fb->stopped = true;
-    client_expect(&f.c, "MAIL FROM:<ann@example.org>\r\n", "550 5.7.1 You may send nothing for now…");
+    client_expect(&f.c, "MAIL FROM:<ann@example.org>\r\n", "550 5.7.1 Sending is suspended…");
     f.c.fb->stopped = false;
     client_expect(&f.c, "MAIL FROM:<ann@example.org>\r\n", OK_MAIL);
     smtp_end(&f);

@@ -27,7 +27,7 @@ static void greeting(void **state)
         "S: 220\nC: EHLO c.test\n", /* no text at all */
         "S: 554 5.7.1 go away\nE: failed 2 554 5.7.1 5.7.1 go away\nC: QUIT\nF:\n",
         "S: 421 busy\nE: failed 1 421 4.3.2 busy\nC\nF:\n",
-        "S: 250 what\nE: failed 1 0 4.5.0 the connection was answered with 250 what\nC: QUIT\nF:\n",
+        "S: 250 what\nE: failed 1 0 4.5.0 unexpected reply to the connection: 250 what\nC: QUIT\nF:\n",
         "X: refused\nE: failed 1 0 4.4.1 refused\nF:\n",
         "S: 220 x\nC: EHLO c.test\nX: lost\nE: failed 1 0 4.4.2 lost\nF:\nX: again\n",
         "S: 220 x\nC: EHLO c.test\nS: 421 4.7.0 slow down\nE: failed 1 421 4.7.0 4.7.0 slow down\nF:\n",
@@ -36,7 +36,7 @@ static void greeting(void **state)
         "S: 220 x\nC: EHLO c.test\nS: 250 x\nE: ready\nS: 421 idle\nE: failed 1 421 4.3.2 idle\nF:\n",
         /* Mail that was not offered is not refused. */
         "S: 220 x\nC: EHLO c.test\nS: 250 x\nE: ready\nS: 500 idle\n"
-        "E: failed 1 0 4.4.2 the server ended the session: 500 idle\nF:\n",
+        "E: failed 1 0 4.4.2 the server closed the session: 500 idle\nF:\n",
         "S: 220 x\nC: EHLO c.test\nS: 250 x\nE: ready\nX: gone\nE: failed 1 0 4.4.2 gone\nF:\n",
         "S: 220 x\nC: EHLO c.test\nS: 250 x\nE: ready\nQ:\nC: QUIT\nX: gone\nF:\n",
     };
@@ -45,7 +45,7 @@ static void greeting(void **state)
     RUN((&(struct smtp_client_config){.tls = SMTP_TLS_MAY}), cases);
 }
 
-#define BAD "E: failed 1 0 4.5.0 the server sent what is no SMTP reply\nC\nF:\nS: 220 late\nC\n"
+#define BAD "E: failed 1 0 4.5.0 the server sent a malformed SMTP reply\nC\nF:\nS: 220 late\nC\n"
 
 static void garbage(void **state)
 {
@@ -176,12 +176,12 @@ static void tls_must(void **state)
     static const char *const cases[] = {
         HELLO_TLS "C: STARTTLS\nC\nS: 220 go\nC\nT:\nC: EHLO c.test\nS: 250 mx.test\nE: ready\n",
         HELLO_TLS "C: STARTTLS\nS: 454 not now\n"
-                  "E: failed 1 0 4.7.10 TLS is required, and STARTTLS was answered with 454 not now\nC: QUIT\nF:\n",
+                  "E: failed 1 0 4.7.10 TLS is required, but the server rejected STARTTLS: 454 not now\nC: QUIT\nF:\n",
         HELLO_TLS "C: STARTTLS\nS: 502 no\n"
-                  "E: failed 1 0 4.7.10 TLS is required, and STARTTLS was answered with 502 no\nC: QUIT\nF:\n",
-        HELLO "E: failed 1 0 4.7.10 TLS is required, and the server does not offer STARTTLS\nC: QUIT\nF:\n",
+                  "E: failed 1 0 4.7.10 TLS is required, but the server rejected STARTTLS: 502 no\nC: QUIT\nF:\n",
+        HELLO "E: failed 1 0 4.7.10 TLS is required, but the server does not offer STARTTLS\nC: QUIT\nF:\n",
         "S: 220 x\nC: EHLO c.test\nS: 502 what?\n"
-        "E: failed 1 0 4.7.10 TLS is required, and the server refuses EHLO\nC: QUIT\nF:\n",
+        "E: failed 1 0 4.7.10 TLS is required, but the server rejected EHLO\nC: QUIT\nF:\n",
     };
     static const char *const none[] = {HELLO_TLS "E: ready\nC\n"};
 
@@ -203,17 +203,18 @@ static void login(void **state)
         HELLO_AUTH(" LOGIN X") "C: AUTH LOGIN\nC\nS: 334 VXNlcm5hbWU6\nC: YW5u\nC\nS: 334 UGFzc3dvcmQ6\nC: c2VjcmV0\n"
                                "S: 235 in\nE: ready\n",
         /* Never the sender's fault: mail waits. */
-        HELLO_AUTH(" PLAIN") "C: AUTH PLAIN AGFubgBzZWNyZXQ=\nS: 535 5.7.8 wrong\n"
-                             "E: failed 1 535 4.7.8 AUTH was answered with 535 5.7.8 wrong\nC: QUIT\nF:\n",
+        HELLO_AUTH(
+            " PLAIN") "C: AUTH PLAIN AGFubgBzZWNyZXQ=\nS: 535 5.7.8 wrong\n"
+                      "E: failed 1 535 4.7.8 authentication failed, the server said: 535 5.7.8 wrong\nC: QUIT\nF:\n",
         HELLO_AUTH(" LOGIN") "C: AUTH LOGIN\nS: 334 \nC: YW5u\nS: 334 \nC: c2VjcmV0\nS: 334 \n"
-                             "E: failed 1 0 4.7.0 the server asks on and on during AUTH\nC: QUIT\nF:\n",
+                             "E: failed 1 0 4.7.0 the server sent too many AUTH challenges\nC: QUIT\nF:\n",
         HELLO_AUTH(" LOGIN") "C: AUTH LOGIN\nS: 250 ok\n"
-                             "E: failed 1 250 4.7.8 AUTH was answered with 250 ok\nC: QUIT\nF:\n",
+                             "E: failed 1 250 4.7.8 authentication failed, the server said: 250 ok\nC: QUIT\nF:\n",
         HELLO_AUTH(" GSSAPI") "E: failed 1 0 4.7.0 the server offers neither AUTH PLAIN nor AUTH LOGIN\nC: QUIT\nF:\n",
     };
     static const char *const plain[] = {
-        HELLO_AUTH(" PLAIN") "E: failed 1 0 4.7.11 a password is set for this server, and it is not sent without "
-                             "TLS\nC: QUIT\nF:\n",
+        HELLO_AUTH(" PLAIN") "E: failed 1 0 4.7.11 authentication is configured for this server, but the password is "
+                             "never sent without TLS\nC: QUIT\nF:\n",
     };
 
     (void)state;

@@ -84,7 +84,7 @@ static void step_by_step(void **state)
                  "\nS: 550 no\nC: DATA\nS: 554 5.7.1 not so\n"
                  "E: done again\nO: 0 2 554 5.7.1 5.7.1 not so\nO: 1 2 550 5.0.0 no\nM: 0\nC: RSET\n",
         EHLO("") "M: 0\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 250 ok\nC: DATA\nS: 250 what\n"
-                 "E: done last\nO: 0 1 0 4.5.0 DATA was answered with 250 what\nF:\n",
+                 "E: done last\nO: 0 1 0 4.5.0 unexpected reply to DATA: 250 what\nF:\n",
         /* the final dot */
         EHLO("") "M: 0\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 250 ok\nC: DATA\nS: 354 go\n" LINES
                  "S: 452 4.3.1 full\nE: done again\nO: 0 1 452 4.3.1 4.3.1 full\nM: 0\nC: " MAIL "\n",
@@ -93,9 +93,9 @@ static void step_by_step(void **state)
         EHLO("") "M: 0\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 250 ok\nC: DATA\nS: 354 go\n" LINES
                  "X: lost\nE: done last\nO: 0 1? 0 4.4.2 lost\nF:\nX: again\n",
         EHLO("") "M: 0\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 250 ok\nC: DATA\nS: 354 go\n" LINES
-                 "S: what\nE: done last\nO: 0 1? 0 4.5.0 the server sent what is no SMTP reply\nF:\n",
+                 "S: what\nE: done last\nO: 0 1? 0 4.5.0 the server sent a malformed SMTP reply\nF:\n",
         EHLO("") "M: 0\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 250 ok\nC: DATA\nS: 354 go\n" LINES
-                 "S: 354 more\nE: done last\nO: 0 1? 0 4.5.0 the message was answered with 354 more\nF:\n",
+                 "S: 354 more\nE: done last\nO: 0 1? 0 4.5.0 unexpected reply to the message data: 354 more\nF:\n",
         EHLO("") "M: 0\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 250 ok\nC: DATA\nS: 354 go\n" LINES
                  "S: 421 4.3.2 stop\nE: done last\nO: 0 1 421 4.3.2 4.3.2 stop\nF:\n",
         /* 421, and what is none, at each step */
@@ -104,15 +104,16 @@ static void step_by_step(void **state)
                  "\nS: 421 stop\nE: done last\nO: 0 2 550 5.0.0 no\nO: 1 1 421 4.3.2 stop\nF:\n",
         EHLO("") "M: 0\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 250 ok\nC: DATA\nS: 421 stop\nE: done last\n"
                  "O: 0 1 421 4.3.2 stop\nF:\n",
-        EHLO("") "M: 0\nC: " MAIL "\nS: 354 what\nE: done last\nO: 0 1 0 4.5.0 MAIL was answered with 354 what\nF:\n",
+        EHLO("") "M: 0\nC: " MAIL
+                 "\nS: 354 what\nE: done last\nO: 0 1 0 4.5.0 unexpected reply to MAIL: 354 what\nF:\n",
         EHLO("") "M: 0\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 354 what\nE: done last\n"
-                 "O: 0 1 0 4.5.0 RCPT was answered with 354 what\nF:\n",
+                 "O: 0 1 0 4.5.0 unexpected reply to RCPT: 354 what\nF:\n",
         EHLO("") "M: 1\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 250 ok\nC: " BOB
                  "\nS: 550 no\nC: DATA\nX: lost\nE: done last\nO: 0 1 0 4.4.2 lost\nO: 1 2 550 5.0.0 no\nF:\n",
         EHLO("") "M: 0\nC: " MAIL "\nX: timed out\nE: done last\nO: 0 1 0 4.4.2 timed out\nF:\n",
         /* RSET refused: nobody knows what this server thinks */
         EHLO("") "M: 0\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 550 no\nE: done again\nM: 0\nC: RSET\nS: 500 no\n"
-                 "E: done last\nO: 0 1 0 4.5.0 RSET was answered with 500 no\nF:\n",
+                 "E: done last\nO: 0 1 0 4.5.0 unexpected reply to RSET: 500 no\nF:\n",
     };
 
     (void)state;
@@ -231,7 +232,7 @@ static void confirmation(void **state)
         TO_DATA "C: A: b\nC: \nC: hi\nE: confirm\nS: 421 stop\nE: done last\nO: 0 1 421 4.3.2 stop\nF:\nK:\nC\n",
         TO_DATA "C: A: b\nC: \nC: hi\nE: confirm\nS: 552 big\nE: done last\nO: 0 2 552 5.2.2 big\nF:\n",
         TO_DATA "C: A: b\nC: \nC: hi\nE: confirm\nS: 250 what\nE: done last\n"
-                "O: 0 1 0 4.5.0 the message was answered with 250 what\nF:\n",
+                "O: 0 1 0 4.5.0 unexpected reply to the message data: 250 what\nF:\n",
         TO_BDAT "E: confirm\nC\nK:\nC: BDAT 12 LAST\nC: A: b\nC: \nC: hi\nC\nS: 250 ok\nE: done again\n",
         TO_BDAT "E: confirm\nW: no\nC\nE: done last\nO: 0 1 0 4.3.0 no\nF:\n",
         /* Nobody would get it: nothing to confirm. */
@@ -262,9 +263,8 @@ static void offers(void **state)
         {.what = "SIZE unknown", .script = EHLO("S: 250-SIZE\n") "M: 0\nC: " MAIL " SIZE=12\n"},
         {.what = "SIZE 0 is no limit", .script = EHLO("S: 250-SIZE 0\n") "M: 0\nC: " MAIL " SIZE=12\n"},
         {.what = "too big",
-         .script =
-             EHLO("S: 250-SIZE 11\n") "M: 0\nE: done again\nC\n"
-                                      "O: 0 2 0 5.3.4 the message has 12 octets, and the server takes at most 11\n"},
+         .script = EHLO("S: 250-SIZE 11\n") "M: 0\nE: done again\nC\n"
+                                            "O: 0 2 0 5.3.4 message size 12 exceeds the server's limit of 11 bytes\n"},
         {.what = "skip counts", .skip = 6, .script = EHLO("S: 250-SIZE 6\n") "M: 0\nC: " MAIL " SIZE=6\n"},
         {.what = "so does the CRLF that we add",
          .text = "x",
@@ -274,22 +274,23 @@ static void offers(void **state)
         {.what = "8BITMIME not needed", .script = EHLO("S: 250-8BITMIME\n") "M: 0\nC: " MAIL "\n"},
         {.what = "8BITMIME lacks",
          .eight = true,
-         .script = EHLO("") "M: 0\nE: done again\nC\nO: 0 2 0 5.6.3 the message has 8-bit octets, and the server does "
-                            "not offer 8BITMIME\n"},
+         .script =
+             EHLO("") "M: 0\nE: done again\nC\nO: 0 2 0 5.6.3 the message contains 8-bit data, but the server does "
+                      "not offer 8BITMIME\n"},
         {.what = "BINARYMIME",
          .binary = true,
          .eight = true,
          .script = EHLO(CHUNK "S: 250-BINARYMIME\nS: 250-8BITMIME\n") "M: 0\nC: " MAIL " BODY=BINARYMIME\n"},
         {.what = "a bare LF is binary, whatever was said",
          .text = "a\n.\r\n",
-         .script = EHLO(CHUNK) "M: 0\nE: done again\nO: 0 2 0 5.6.3 the message is binary, and the server does not "
+         .script = EHLO(CHUNK) "M: 0\nE: done again\nO: 0 2 0 5.6.3 the message is binary, but the server does not "
                                "offer BINARYMIME\n"},
         {.what = "binary is sent as it is",
          .text = "a\n.\r",
          .script = EHLO(CHUNK "S: 250-BINARYMIME\nS: 250-SIZE\n") "M: 0\nC: " MAIL " SIZE=4 BODY=BINARYMIME\n"},
         {.what = "BINARYMIME without CHUNKING",
          .binary = true,
-         .script = EHLO("S: 250-BINARYMIME\n") "M: 0\nE: done again\nO: 0 2 0 5.6.3 the message is binary, and the "
+         .script = EHLO("S: 250-BINARYMIME\n") "M: 0\nE: done again\nO: 0 2 0 5.6.3 the message is binary, but the "
                                                "server does not offer BINARYMIME\n"},
         {.what = "SMTPUTF8",
          .to = "b\xc3\xbc@d\xc3\xbc.test",
@@ -299,8 +300,9 @@ static void offers(void **state)
         {.what = "SMTPUTF8 lacks, local part",
          .to = "b\xc3\xbc@d.test",
          .utf8 = true,
-         .script = EHLO("") "M: 0\nE: done again\nO: 0 2 0 5.6.7 the address needs SMTPUTF8, and the server does not "
-                            "offer it\n"},
+         .script =
+             EHLO("") "M: 0\nE: done again\nO: 0 2 0 5.6.7 the address requires SMTPUTF8, but the server does not "
+                      "offer it\n"},
         {.what = "SMTPUTF8 lacks, only domains need it",
          .sender = "joe@\xc3\xbc.test",
          .to = "bob@b\xc3\xbc"
@@ -313,13 +315,15 @@ static void offers(void **state)
         {.what = "SMTPUTF8 lacks, sender",
          .sender = "j\xc3\xbc@b.test",
          .utf8 = true,
-         .script = EHLO("") "M: 0\nE: done again\nO: 0 2 0 5.6.7 the message needs SMTPUTF8, and the server does not "
-                            "offer it\n"},
+         .script =
+             EHLO("") "M: 0\nE: done again\nO: 0 2 0 5.6.7 the message requires SMTPUTF8, but the server does not "
+                      "offer it\n"},
         {.what = "SMTPUTF8 lacks, header",
          .text = "Subject: \xc3\xbc\r\n\r\nx\r\n",
          .utf8 = true,
-         .script = EHLO("S: 250-8BITMIME\n") "M: 0\nE: done again\nO: 0 2 0 5.6.7 the message needs SMTPUTF8, and the "
-                                             "server does not offer it\n"},
+         .script =
+             EHLO("S: 250-8BITMIME\n") "M: 0\nE: done again\nO: 0 2 0 5.6.7 the message requires SMTPUTF8, but the "
+                                       "server does not offer it\n"},
         {.what = "SMTPUTF8 lacks, nothing needs it",
          .text = "Subject: x\r\n\r\n\xc3\xbc\r\n",
          .utf8 = true,
@@ -406,7 +410,7 @@ static void settled_before(void **state)
     smtp_script_run(&f.script,
                     EHLO(PIPE) "M: 1\nC: " MAIL "\nC: " BOB "\nC: DATA\nC\nS: 250 ok\nS: 250 ok\nS: 354 go\n" LINES
                                "S: 250 ok\nE: done again\nO: 1 0 250 2.0.0 ok\n"
-                               "O: 0 2 0 5.6.7 the address needs SMTPUTF8, and the server does not offer it\n");
+                               "O: 0 2 0 5.6.7 the address requires SMTPUTF8, but the server does not offer it\n");
     finish(&f);
 }
 

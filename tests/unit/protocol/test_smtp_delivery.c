@@ -51,7 +51,7 @@ static void recipients(void **state)
     fake_backend_address(f.c.fb, "locked@example.org", RECIPIENT_LOCKED, locked, 1);
     fake_backend_address(f.c.fb, "full@example.org", RECIPIENT_OVERQUOTA, locked, 1);
     fake_backend_address(f.c.fb, "postmaster", RECIPIENT_LOCAL, both, 1);
-    client_expect(&f.c, "RCPT TO:<ann@example.org>\r\n", "503 5.5.1 Say MAIL first\r\n");
+    client_expect(&f.c, "RCPT TO:<ann@example.org>\r\n", "503 5.5.1 Need MAIL command first\r\n");
     client_expect(&f.c, "MAIL FROM:<>\r\n", OK_MAIL);
     client_expect(&f.c, "MAIL FROM:<>\r\n", "503 5.5.1 …");
     client_expect(&f.c, "DATA\r\n", "554 5.5.1 No valid recipients\r\n");
@@ -73,7 +73,7 @@ static void recipients(void **state)
     assert_int_equal(inbox_count(&f, f.bob), 1);
     assert_true(slice_eq(buf_slice(&f.c.fb->trace), slice_str("deliver 2\n")));
     assert_false(has(inbox(&f, f.ann, 1), "for <"));
-    client_expect(&f.c, "DATA\r\n", "503 5.5.1 Say MAIL first\r\n");
+    client_expect(&f.c, "DATA\r\n", "503 5.5.1 Need MAIL command first\r\n");
     smtp_end(&f);
 }
 
@@ -109,7 +109,7 @@ static void mail_parameters(void **state)
     client_expect(&f.c, "MAIL FROM:<\xc3\xbc@b.c>\r\n", "553 5.6.7 …");
     client_expect(&f.c, "MAIL FROM:<\xc3\xbc@b.c> SMTPUTF8\r\n", OK_MAIL);
     client_expect(&f.c, "RSET\r\nMAIL\r\nMAIL FROM\r\nMAIL FROM:\r\n",
-                  "250 2.0.0 Ok\r\n501 5.5.4 Say MAIL FROM:<address>\r\n501 5.5.4 Say MAIL FROM:<address>\r\n"
+                  "250 2.0.0 Ok\r\n501 5.5.4 Syntax: MAIL FROM:<address>\r\n501 5.5.4 Syntax: MAIL FROM:<address>\r\n"
                   "501 5.1.7 Malformed address\r\n");
     smtp_end(&f);
 }
@@ -141,7 +141,7 @@ static void no_room(void **state)
     client_expect(&f.c, "DATA\r\n", "452 4.3.1 …");
     assert_non_null(strstr(told(&f), "<a@b.c> ann@example.org: 452"));
     client_expect(&f.c, "BDAT 5 LAST\r\nQUIT\nNOOP\r\n",
-                  "452 4.3.1 Not enough storage, try again later\r\n250 2.0.0 Ok\r\n");
+                  "452 4.3.1 Insufficient system storage, try again later\r\n250 2.0.0 Ok\r\n");
     smtp_end(&f);
 }
 
@@ -219,7 +219,7 @@ static void nul_size_and_loop(void **state)
 #define ENVELOPE "MAIL FROM:<a@b.c>\r\nRCPT TO:<ann@example.org>\r\n"
     client_expect(&f.c, ENVELOPE "DATA\r\n", OK_MAIL OK_RCPT GO);
     client_send(&f.c, "a\0b\r\n.\r\n", 8);
-    client_expect(&f.c, "", "550 5.6.0 Message has a NUL octet\r\n");
+    client_expect(&f.c, "", "550 5.6.0 Message contains a NUL byte\r\n");
     client_expect(&f.c, ENVELOPE "DATA\r\n", OK_MAIL OK_RCPT GO);
     for (int i = 0; i < 50; i++)
         client_say(&f.c, "0123456789012345678901234567890123456789012345678901234567890123456789\r\n");
@@ -250,24 +250,25 @@ static void chunking(void **state)
         struct slice body = inbox(&f, f.ann, 1);
         assert_true(body.n > 13 && memcmp(body.p + body.n - 13, "A: b\r\n\r\n.\r\n\r\n", 13) == 0);
         /* A zero LAST ends it; DATA and RCPT do not mix with chunks. */
-        client_expect(&f.c, ENVELOPE "BDAT 6\r\nA: b\r\nDATA\r\nRCPT TO:<bob@example.org>\r\nBDAT 0 LAST\r\n",
-                      OK_MAIL OK_RCPT
-                      "250 2.0.0 Ok\r\n503 5.5.1 Use BDAT for this message\r\n503 5.5.1 Not after BDAT\r\n"
-                      "250 2.0.0 Ok: queued as s1.2\r\n");
+        client_expect(
+            &f.c, ENVELOPE "BDAT 6\r\nA: b\r\nDATA\r\nRCPT TO:<bob@example.org>\r\nBDAT 0 LAST\r\n",
+            OK_MAIL OK_RCPT
+            "250 2.0.0 Ok\r\n503 5.5.1 Use BDAT for this message\r\n503 5.5.1 RCPT is not allowed after BDAT\r\n"
+            "250 2.0.0 Ok: queued as s1.2\r\n");
         /* Bare LF: only in binary mail. */
         client_expect(&f.c, ENVELOPE "BDAT 3 LAST\r\na\nbNOOP\r\n",
-                      OK_MAIL OK_RCPT
-                      "550 5.6.0 Message has a CR or LF that is not part of a CRLF\r\n250 2.0.0 Ok\r\n");
+                      OK_MAIL OK_RCPT "550 5.6.0 Message contains a bare CR or LF\r\n250 2.0.0 Ok\r\n");
         client_expect(&f.c,
                       "MAIL FROM:<a@b.c> BODY=BINARYMIME\r\nRCPT TO:<ann@example.org>\r\nDATA\r\nBDAT 3 LAST\r\na\nb",
                       OK_MAIL OK_RCPT "503 5.5.1 Use BDAT for this message\r\n250 2.0.0 Ok: queued as s1.4\r\n");
         /* A refused chunk is taken off the stream, never run. */
-        client_expect(&f.c, "BDAT 6 LAST\r\nQUIT\r\nNOOP\r\n", "503 5.5.1 Say MAIL first\r\n250 2.0.0 Ok\r\n");
+        client_expect(&f.c, "BDAT 6 LAST\r\nQUIT\r\nNOOP\r\n", "503 5.5.1 Need MAIL command first\r\n250 2.0.0 Ok\r\n");
         /* Too big: told at once. */
         f.limits.message_max = 5;
         client_expect(&f.c, ENVELOPE "BDAT 6\r\nQUIT\r\nBDAT 6 LAST\r\nQUIT\r\nNOOP\r\n",
-                      OK_MAIL OK_RCPT "552 5.3.4 Message is too big\r\n503 5.5.1 Say MAIL first\r\n250 2.0.0 Ok\r\n");
-        client_expect(&f.c, "BDAT x\r\nNOOP\r\n", "501 5.5.4 Say BDAT size [LAST]\r\n");
+                      OK_MAIL OK_RCPT
+                      "552 5.3.4 Message is too big\r\n503 5.5.1 Need MAIL command first\r\n250 2.0.0 Ok\r\n");
+        client_expect(&f.c, "BDAT x\r\nNOOP\r\n", "501 5.5.4 Syntax: BDAT size [LAST]\r\n");
         assert_true(f.c.session->closing);
         assert_int_equal(inbox_count(&f, f.ann), 3);
         smtp_end(&f);
@@ -330,21 +331,21 @@ static void lmtp(void **state)
     fake_backend_address(f.c.fb, "all@example.org", RECIPIENT_LOCAL, both, 2);
     client_expect(&f.c, "EHLO x\r\n", "500 5.5.2 …");
     client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<x@example.org>\r\nDATA\r\nRSET\r\n",
-                  OK_MAIL
-                  "550 5.1.1 <x@example.org> no such user here\r\n503 5.5.1 No valid recipients\r\n250 2.0.0 Ok\r\n");
+                  OK_MAIL "550 5.1.1 <x@example.org>: Recipient address rejected: User unknown\r\n503 5.5.1 No valid "
+                          "recipients\r\n250 2.0.0 Ok\r\n");
     fake_backend_quota(f.c.fb, f.ann, 1, 0);
     client_expect(&f.c,
                   "MAIL FROM:<>\r\nRCPT TO:<ann@example.org>\r\nRCPT TO:<bob@example.org>\r\n"
                   "RCPT TO:<all@example.org>\r\nDATA\r\n",
                   OK_MAIL OK_RCPT OK_RCPT OK_RCPT GO);
     client_expect(&f.c, "x\r\n.\r\n",
-                  "452 4.2.2 <ann@example.org> Mailbox is full\r\n250 2.1.5 <bob@example.org> delivered, id s1.2\r\n"
+                  "452 4.2.2 <ann@example.org>: Mailbox is full\r\n250 2.1.5 <bob@example.org> delivered, id s1.2\r\n"
                   "250 2.1.5 <all@example.org> delivered, id s1.2\r\n");
     assert_int_equal(inbox_count(&f, f.bob), 1);
     /* Refusals are said once for each recipient too. */
     client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<ann@example.org>\r\nRCPT TO:<bob@example.org>\r\nBDAT 1 LAST\r\n\n",
-                  OK_MAIL OK_RCPT OK_RCPT "550 5.6.0 Message has a CR or LF that is not part of a CRLF\r\n"
-                                          "550 5.6.0 Message has a CR or LF that is not part of a CRLF\r\n");
+                  OK_MAIL OK_RCPT OK_RCPT "550 5.6.0 Message contains a bare CR or LF\r\n"
+                                          "550 5.6.0 Message contains a bare CR or LF\r\n");
     smtp_end(&f);
 }
 

@@ -224,7 +224,7 @@ static void for_postmaster(void **state)
     assert_false(dsn_is_full(&f.dsn));
     f.dsn.separate = true;
     write_checked(&f);
-    assert_true(header_has(&f, "Subject: Undelivered mail: for the postmaster\r\n"));
+    assert_true(header_has(&f, "Subject: Undelivered mail: postmaster copy\r\n"));
     assert_true(part_has(&f, 1, "in place of the sender.\r\nThe reason.\r\n"));
     assert_true(part_has(&f, 1, "<ann@a.test>, forwarded from <sales@b.test>"));
     assert_true(part_has(&f, 1, "delivered to you separately"));
@@ -240,7 +240,7 @@ static void each_action(void **state)
     } cases[] = {
         {DSN_FAILED, "\r\nAction: failed\r\nStatus: 5.0.0\r\n", "\r\nSubject: Undelivered",
          "could not be delivered to:"},
-        {DSN_DELAYED, "\r\nAction: delayed\r\nStatus: 4.0.0\r\n", "\r\nSubject: Delayed", "still being tried"},
+        {DSN_DELAYED, "\r\nAction: delayed\r\nStatus: 4.0.0\r\n", "\r\nSubject: Delayed", "will be retried"},
         {DSN_DELIVERED, "\r\nAction: delivered\r\nStatus: 2.0.0\r\n", "\r\nSubject: Delivery report", "was delivered"},
         {DSN_RELAYED, "\r\nAction: relayed\r\nStatus: 2.0.0\r\n", "\r\nSubject: Delivery report",
          "sends no delivery reports"},
@@ -258,7 +258,7 @@ static void each_action(void **state)
         assert_true(header_has(&f, cases[i].subject));
         assert_true(part_has(&f, 1, cases[i].text));
         assert_int_equal(part_has(&f, 2, "\r\nWill-Retry-Until: Tue, 14 Nov 2023 23:13:20 +0000\r\n"), delayed);
-        assert_int_equal(part_has(&f, 1, "It is tried until Tue, 14 Nov 2023 23:13:20 +0000."), delayed);
+        assert_int_equal(part_has(&f, 1, "Delivery will be retried until Tue, 14 Nov 2023 23:13:20 +0000."), delayed);
         finish(&f);
     }
 }

@@ -131,7 +131,7 @@ static void loops(void **state)
             client_say(&f.c, "0123456789012345678901234567890123456789012345678\r\n");
         client_take(&f.c);
         client_expect(&f.c, ".\r\n",
-                      rows[i / 2].wanted ? "250 2.0.0 …" : "554 5.4.6 Too many hops: this is a mail loop\r\n");
+                      rows[i / 2].wanted ? "250 2.0.0 …" : "554 5.4.6 Too many hops, mail loop detected\r\n");
         if (rows[i / 2].wanted)
             assert_true(has(report(&f), rows[i / 2].wanted));
         else

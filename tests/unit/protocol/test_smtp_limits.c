@@ -48,12 +48,12 @@ static void accounts_of_aliases(void **state)
     assert_int_equal(c.fb->calls[FAKE_LIST], 3);
     client_expect(&c, list_add(&c, 4, 4 * LIST, LIST), "452 4.5.3 Too many recipients, send the rest separately\r\n");
     client_expect(&c, list_add(&c, 5, 1, MESSAGE_ACCOUNTS_MAX + 1),
-                  "451 4.2.4 <list5@example.org> leads to more than 100000 people here or 1000 elsewhere: its owner "
-                  "has to split it\r\n");
+                  "451 4.2.4 <list5@example.org>: List expands to more than 100000 local or 1000 remote recipients, "
+                  "its owner must split it\r\n");
     c.fb->fail_status[FAKE_LIST] = ERR_UNAVAILABLE;
     c.fb->fail_n[FAKE_LIST] = 1;
     client_expect(&c, list_add(&c, 6, 1, 2000),
-                  "451 4.3.0 <list6@example.org> cannot be checked now, try again later\r\n");
+                  "451 4.3.0 <list6@example.org>: Temporary lookup failure, try again later\r\n");
     client_expect(&c, "RCPT TO:<ann@example.org>\r\n", "250 2.1.5 Ok\r\n"); /* one more still fits */
     client_close(&c);
 }
@@ -83,15 +83,16 @@ static void recipient_that_cannot_be_told(void **state)
     fake_backend_address(c.fb, "who@example.org", RECIPIENT_UNSURE, NULL, 0);
     fake_backend_address(c.fb, "all@example.org", RECIPIENT_MANY, NULL, 0);
     client_expect(&c, "RCPT TO:<all@example.org>\r\n",
-                  "451 4.2.4 <all@example.org> leads to more than 100000 people here or 1000 elsewhere: its owner has "
-                  "to split it\r\n");
+                  "451 4.2.4 <all@example.org>: List expands to more than 100000 local or 1000 remote recipients, its "
+                  "owner must split it\r\n");
     client_expect(&c, "RCPT TO:<who@example.org>\r\n",
-                  "451 4.3.0 <who@example.org> cannot be checked now, try again later\r\n");
+                  "451 4.3.0 <who@example.org>: Temporary lookup failure, try again later\r\n");
     c.fb->fail_status[FAKE_SYNC] = ERR_UNAVAILABLE;
     c.fb->fail_n[FAKE_SYNC] = 1;
     client_expect(&c, "RCPT TO:<new@example.org>\r\n",
-                  "451 4.3.0 <new@example.org> cannot be checked now, try again later\r\n");
-    client_expect(&c, "RCPT TO:<new@example.org>\r\n", "550 5.1.1 <new@example.org> no such user here\r\n");
+                  "451 4.3.0 <new@example.org>: Temporary lookup failure, try again later\r\n");
+    client_expect(&c, "RCPT TO:<new@example.org>\r\n",
+                  "550 5.1.1 <new@example.org>: Recipient address rejected: User unknown\r\n");
     client_close(&c);
 }
 
@@ -109,8 +110,8 @@ static void refused_recipients(void **state)
     }
     client_expect(&c, "RCPT TO:<ann@example.org>\r\n", "250 2.1.5 Ok\r\n");
     client_expect(&c, "RCPT TO:<who@example.org>\r\nNOOP\r\n",
-                  "550 5.1.1 <who@example.org> no such user here\r\n"
-                  "421 4.7.0 mx.example.org Too many refused recipients, closing\r\n");
+                  "550 5.1.1 <who@example.org>: Recipient address rejected: User unknown\r\n"
+                  "421 4.7.0 mx.example.org Too many rejected recipients, closing connection\r\n");
     assert_true(c.session->closing);
     client_close(&c);
 
@@ -156,13 +157,14 @@ static void refusals_are_told(void **state)
     } cases[] = {
         {"RCPT TO:<ann@example.org>\r\n", ""},
         {"RCPT TO:<no@example.org>\r\nRCPT TO:<x@else.example>\r\n",
-         "s1.1 <joe@else.example> no@example.org: 550 5.1.1 <no@example.org> no such user here\n"
-         "s1.1 <joe@else.example> x@else.example: 550 5.7.1 <x@else.example> relaying denied: not a domain of this "
-         "server\n"},
+         "s1.1 <joe@else.example> no@example.org: 550 5.1.1 <no@example.org>: Recipient address rejected: User "
+         "unknown\n"
+         "s1.1 <joe@else.example> x@else.example: 550 5.7.1 <x@else.example>: Relay access denied: domain is not "
+         "hosted here\n"},
         {"RCPT TO:<ann@example.org>\r\nDATA\r\na\nb\r\n.\r\n",
-         "s1.1 <joe@else.example> ann@example.org: 550 5.6.0 Message has a CR or LF that is not part of a CRLF\n"},
+         "s1.1 <joe@else.example> ann@example.org: 550 5.6.0 Message contains a bare CR or LF\n"},
         {"RSET\r\nMAIL FROM:<eve@else.example> SIZE=99999999999\r\n",
-         "s1 <eve@else.example>: 552 5.3.4 Messages of at most 67108864 octets are taken\n"},
+         "s1 <eve@else.example>: 552 5.3.4 Message size exceeds the limit of 67108864 bytes\n"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

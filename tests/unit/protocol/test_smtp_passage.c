@@ -127,7 +127,7 @@ static void ends_early(void **state)
     client_say(&f.c, "a\nb\r\n"); /* a fault: the rest is for nobody */
     assert_int_equal(f.c.fb->bodies, 0);
     client_say(&f.c, large);
-    client_expect(&f.c, ".\r\n", "550 5.6.0 Message has a CR or LF that is not part of a CRLF\r\n");
+    client_expect(&f.c, ".\r\n", "550 5.6.0 Message contains a bare CR or LF\r\n");
     client_say(&f.c, ENVELOPE "BDAT 300000\r\n");
     client_take(&f.c);
     client_send(&f.c, large, 300000 < buf_len(&text) ? 300000 : buf_len(&text) - 1);
@@ -150,7 +150,7 @@ static void no_space(void **state)
         client_say(&f.c, "12345678\r\n");
     f.c.fb->fail_status[FAKE_WRITE] = ERR_NOSPACE;
     f.c.fb->fail_n[FAKE_WRITE] = 1;
-    client_expect(&f.c, ".\r\n", "452 4.3.1 Not enough storage, try again later\r\n");
+    client_expect(&f.c, ".\r\n", "452 4.3.1 Insufficient system storage, try again later\r\n");
     smtp_end(&f);
 }
 
@@ -209,7 +209,7 @@ static void large_loop(void **state)
         buf_append_str(&hops, "Received: by somebody\r\n");
     buf_append_byte(&hops, 0);
     assert_string_equal(header_sent(&f, (const char *)buf_slice(&hops).p, 3 * HELD, ""),
-                        "554 5.4.6 Too many hops: this is a mail loop\r\n");
+                        "554 5.4.6 Too many hops, mail loop detected\r\n");
     assert_int_equal(f.c.fb->bodies, 0);
     buf_close(&hops);
     smtp_end(&f);

@@ -19,9 +19,9 @@ static void greeting_and_help(void **state)
     f.c.peer.tls_available = true;
     smtp_start(&f, SMTP_RELAY);
     client_take(&f.c);
-    client_expect(&f.c, "MAIL FROM:<a@b.c>\r\n", "503 5.5.1 Say EHLO first\r\n");
-    client_expect(&f.c, "EHLO\r\n", "501 5.5.4 Say EHLO and your host name\r\n");
-    client_expect(&f.c, "LHLO x\r\n", "500 5.5.2 Command not known\r\n");
+    client_expect(&f.c, "MAIL FROM:<a@b.c>\r\n", "503 5.5.1 Send EHLO first\r\n");
+    client_expect(&f.c, "EHLO\r\n", "501 5.5.4 Syntax: EHLO hostname\r\n");
+    client_expect(&f.c, "LHLO x\r\n", "500 5.5.2 Command not recognized\r\n");
     client_expect(&f.c, "ehlo [192.0.2.7]\r\n",
                   "250-mx.example.org\r\n250-PIPELINING\r\n250-SIZE 67108864\r\n250-8BITMIME\r\n250-SMTPUTF8\r\n"
                   "250-CHUNKING\r\n250-BINARYMIME\r\n250-ENHANCEDSTATUSCODES\r\n250-STARTTLS\r\n250 HELP\r\n");
@@ -32,8 +32,8 @@ static void greeting_and_help(void **state)
     client_expect(&f.c, "NOOP what ever\r\n", "250 2.0.0 Ok\r\n");
     client_expect(&f.c, "RSET now\r\n", "501 5.5.4 …");
     client_expect(&f.c, "AUTH PLAIN\r\n", "502 5.5.1 …");
-    client_expect(&f.c, "FOO\r\n", "500 5.5.2 Command not known\r\n");
-    client_expect(&f.c, "QUIT\r\n", "221 2.0.0 mx.example.org closing\r\n");
+    client_expect(&f.c, "FOO\r\n", "500 5.5.2 Command not recognized\r\n");
+    client_expect(&f.c, "QUIT\r\n", "221 2.0.0 mx.example.org closing connection\r\n");
     assert_true(f.c.session->closing);
     smtp_end(&f);
 }
@@ -55,9 +55,10 @@ static void bad_lines(void **state)
     client_send(&f.c, line, sizeof(line));
     client_expect(&f.c, "\r\n", "500 5.5.2 Line too long\r\n");
     for (unsigned i = 4; i < f.limits.bad_commands_max; i++)
-        client_expect(&f.c, "FOO\r\n", "500 5.5.2 Command not known\r\n");
-    client_expect(&f.c, "FOO\r\nNOOP\r\n",
-                  "500 5.5.2 Command not known\r\n421 4.7.0 mx.example.org Too many bad commands, closing\r\n");
+        client_expect(&f.c, "FOO\r\n", "500 5.5.2 Command not recognized\r\n");
+    client_expect(
+        &f.c, "FOO\r\nNOOP\r\n",
+        "500 5.5.2 Command not recognized\r\n421 4.7.0 mx.example.org Too many bad commands, closing connection\r\n");
     assert_true(f.c.session->closing);
     smtp_end(&f);
 }
@@ -75,12 +76,13 @@ static void starttls_and_auth(void **state)
     assert_non_null(strstr(caps, "250-STARTTLS\r\n"));
     assert_null(strstr(caps, "AUTH"));
     client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwBzZWNyZXQ=\r\n", "538 5.7.11 …");
-    client_expect(&f.c, "MAIL FROM:<ann@example.org>\r\n", "530 5.7.0 Say STARTTLS first, then authenticate\r\n");
+    client_expect(&f.c, "MAIL FROM:<ann@example.org>\r\n",
+                  "530 5.7.0 Must issue a STARTTLS command first, then authenticate\r\n");
     /* What follows STARTTLS in plaintext is never run. */
-    client_expect(&f.c, "STARTTLS\r\nNOOP\r\nEHLO evil\r\n", "220 2.0.0 Start TLS\r\n");
+    client_expect(&f.c, "STARTTLS\r\nNOOP\r\nEHLO evil\r\n", "220 2.0.0 Ready to start TLS\r\n");
     client_tls(&f.c);
     client_expect(&f.c, "", "");
-    client_expect(&f.c, "AUTH PLAIN\r\n", "503 5.5.1 Say EHLO first\r\n");
+    client_expect(&f.c, "AUTH PLAIN\r\n", "503 5.5.1 Send EHLO first\r\n");
     client_say(&f.c, "EHLO c.example\r\n");
     caps = client_take(&f.c);
     assert_null(strstr(caps, "STARTTLS"));
@@ -98,13 +100,13 @@ static void starttls_and_auth(void **state)
     f.c.fb->fail_n[FAKE_AUTH] = 1;
     f.c.fb->fail_status[FAKE_AUTH] = ERR_BUSY;
     client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwBzZWNyZXQ=\r\n",
-                  "454 4.7.0 Too many logins at once, try again later\r\n");
+                  "454 4.7.0 Too many login attempts, try again later\r\n");
     client_expect(&f.c, "AUTH LOGIN\r\n", "334 VXNlcm5hbWU6\r\n");
     client_expect(&f.c, "YW5uQGV4YW1wbGUub3Jn\r\n", "334 UGFzc3dvcmQ6\r\n");
-    client_expect(&f.c, "c2VjcmV0\r\n", "235 2.7.0 Authenticated\r\n");
+    client_expect(&f.c, "c2VjcmV0\r\n", "235 2.7.0 Authentication successful\r\n");
     assert_string_equal(f.c.session->user, "ann@example.org");
     assert_int_equal(f.c.session->proof.bytes[0], 1);
-    client_expect(&f.c, "AUTH PLAIN\r\n", "503 5.5.1 Authenticated already\r\n");
+    client_expect(&f.c, "AUTH PLAIN\r\n", "503 5.5.1 Already authenticated\r\n");
     client_expect(&f.c,
                   "MAIL FROM:<ann@example.org> AUTH=<>\r\nRCPT TO:<x@foreign.example>\r\nRCPT TO:<bob@example.org>\r\n",
                   OK_MAIL OK_RCPT OK_RCPT);
@@ -136,7 +138,7 @@ static void behind_a_balancer(void **state)
     assert_non_null(strstr(caps, "250-AUTH PLAIN LOGIN\r\n"));
     assert_null(strstr(caps, "STARTTLS"));
     client_expect(&f.c, "MAIL FROM:<ann@example.org>\r\n", "530 5.7.0 Authentication required\r\n");
-    client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwBzZWNyZXQ=\r\n", "235 2.7.0 Authenticated\r\n");
+    client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwBzZWNyZXQ=\r\n", "235 2.7.0 Authentication successful\r\n");
     client_expect(&f.c, "MAIL FROM:<ann@example.org>\r\n", OK_MAIL);
     smtp_end(&f);
 }
@@ -153,10 +155,10 @@ static void too_many_logins(void **state)
     client_take(&f.c);
     for (unsigned i = 1; i < f.limits.auth_tries_max; i++)
         client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwB3cm9uZw==\r\n",
-                      "535 5.7.8 Name or password is wrong\r\n");
-    client_expect(
-        &f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwB3cm9uZw==\r\n",
-        "535 5.7.8 Name or password is wrong\r\n421 4.7.0 mx.example.org Too many failed logins, closing\r\n");
+                      "535 5.7.8 Authentication failed: invalid user name or password\r\n");
+    client_expect(&f.c, "AUTH PLAIN AGFubkBleGFtcGxlLm9yZwB3cm9uZw==\r\n",
+                  "535 5.7.8 Authentication failed: invalid user name or password\r\n421 4.7.0 mx.example.org Too many "
+                  "failed logins, closing connection\r\n");
     assert_true(f.c.session->closing);
     smtp_end(&f);
 }

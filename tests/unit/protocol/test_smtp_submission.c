@@ -91,14 +91,14 @@ static void parameters(void **state)
         {" RET=HDRS", " ORCPT=rfc822;a NOTIFY=DELAY", NULL, " x@a.test[rfc822;a]8 headers\n"},
         {" SMTPUTF8", " ORCPT=utf-8;\xc3\xbc", NULL, " x@a.test[utf-8;\xc3\xbc] utf8\n"},
         {"", " ORCPT=utf-8;\\x{FC}", NULL, " x@a.test[utf-8;\xc3\xbc]\n"},
-        {"", " ORCPT=utf-8;\xc3\xbc", "501 5.5.4 Bad value of ORCPT\r\n", NULL},
-        {"", " NOTIFY=NEVER,DELAY", "501 5.5.4 Bad value of NOTIFY\r\n", NULL},
-        {"", " NOTIFY", "501 5.5.4 Bad value of NOTIFY\r\n", NULL},
+        {"", " ORCPT=utf-8;\xc3\xbc", "501 5.5.4 Invalid value for parameter ORCPT\r\n", NULL},
+        {"", " NOTIFY=NEVER,DELAY", "501 5.5.4 Invalid value for parameter NOTIFY\r\n", NULL},
+        {"", " NOTIFY", "501 5.5.4 Invalid value for parameter NOTIFY\r\n", NULL},
         {"", " NOTIFY=DELAY NOTIFY=DELAY", "501 5.5.4 Malformed parameters\r\n", NULL},
-        {"", " ORCPT=a", "501 5.5.4 Bad value of ORCPT\r\n", NULL},
-        {"", " ORCPT", "501 5.5.4 Bad value of ORCPT\r\n", NULL},
-        {"", " ORCPT=rfc822;a+0D+0A", "501 5.5.4 Bad value of ORCPT\r\n", NULL},
-        {"", " RET=FULL", "555 5.5.4 Parameter RET is not known\r\n", NULL},
+        {"", " ORCPT=a", "501 5.5.4 Invalid value for parameter ORCPT\r\n", NULL},
+        {"", " ORCPT", "501 5.5.4 Invalid value for parameter ORCPT\r\n", NULL},
+        {"", " ORCPT=rfc822;a+0D+0A", "501 5.5.4 Invalid value for parameter ORCPT\r\n", NULL},
+        {"", " RET=FULL", "555 5.5.4 Unsupported parameter RET\r\n", NULL},
     };
     char text[300], trace[300];
 
@@ -125,10 +125,10 @@ static void parameters_of_mail(void **state)
         const char *text, *reply;
     } cases[] = {
         {"RET=HDRS", "250 2.1.0 …"},
-        {"RET=ALL", "501 5.5.4 Bad value of RET\r\n"},
+        {"RET=ALL", "501 5.5.4 Invalid value for parameter RET\r\n"},
         {"RET", "501 5.5.4 …"},
         {"RET=FULL RET=HDRS", "501 5.5.4 Malformed parameters\r\n"},
-        {"ENVID=a+2b", "501 5.5.4 Bad value of ENVID\r\n"},
+        {"ENVID=a+2b", "501 5.5.4 Invalid value for parameter ENVID\r\n"},
         {"ENVID=a+0D+0Ab", "501 5.5.4 …"},
         {"ENVID", "501 5.5.4 …"},
         {"ENVID=a ENVID=b", "501 5.5.4 Malformed parameters\r\n"},
@@ -190,7 +190,7 @@ static void only_after_login(void **state)
         smtp_prepare(&f);
         start(&f, (enum smtp_kind)kind);
         client_expect(&f.c, "MAIL FROM:<ann@example.org>\r\nRCPT TO:<x@a.test>\r\n",
-                      OK_MAIL "550 5.7.1 <x@a.test> relaying denied: not a domain of this server\r\n");
+                      OK_MAIL "550 5.7.1 <x@a.test>: Relay access denied: domain is not hosted here\r\n");
         smtp_end(&f);
     }
     /* A backend without a queue. */
@@ -244,7 +244,7 @@ static void mixed_outcomes(void **state)
         int status;
         const char *reply;
     } cases[] = {
-        {ERR_BUSY, "450 4.7.1 Too many recipients in an hour, try again later\r\n"},
+        {ERR_BUSY, "450 4.7.1 Hourly recipient limit exceeded, try again later\r\n"},
         {ERR_UNAVAILABLE, "451 4.3.0 …"},
     };
     struct fixture f;
@@ -273,7 +273,8 @@ static void mail_from(void **state)
                   OK_MAIL "250 2.0.0 Ok\r\n" OK_MAIL "250 2.0.0 Ok\r\n");
     assert_int_equal(f.c.fb->calls[FAKE_SYNC], syncs);
     client_expect(&f.c, "MAIL FROM:<bob@example.org> ENVID=x\r\nRCPT TO:<bob@example.org>\r\n",
-                  "553 5.7.1 <bob@example.org> is not an address of ann@example.org\r\n503 5.5.1 Say MAIL first\r\n");
+                  "553 5.7.1 <bob@example.org>: Sender address rejected: not owned by user ann@example.org\r\n503 "
+                  "5.5.1 Need MAIL command first\r\n");
     assert_int_equal(f.c.fb->calls[FAKE_SYNC], syncs + 1);
     /* Given a moment ago, through another node. */
     f.c.hold = true;
@@ -285,7 +286,7 @@ static void mail_from(void **state)
     f.c.fb->fail_status[FAKE_SYNC] = ERR_UNAVAILABLE;
     f.c.fb->fail_n[FAKE_SYNC] = 1;
     client_expect(&f.c, "MAIL FROM:<bob@example.org>\r\n",
-                  "451 4.3.0 <bob@example.org> cannot be checked now, try again later\r\n");
+                  "451 4.3.0 <bob@example.org>: Temporary lookup failure, try again later\r\n");
     client_expect(&f.c, "MAIL FROM:<ann@example.org>\r\n", OK_MAIL);
     smtp_end(&f);
 
@@ -303,7 +304,8 @@ static void mail_from(void **state)
     smtp_end(&f);
 }
 
-#define NOT_HERS(address) "550 5.7.1 <" address "> in the header is not an address of ann@example.org\r\n"
+#define NOT_HERS(address)                                                                                              \
+    "550 5.7.1 <" address ">: From or Sender header rejected: not owned by user ann@example.org\r\n"
 #define UNCLEAR "550 5.6.0 From or Sender is malformed…"
 
 static void authors(void **state)

@@ -24,10 +24,9 @@ static void test_ours(void **state)
     warning_write(&most, SLICE_LITERAL("ann@x.org"), "mx.x.org", 0, SLICE_LITERAL(""), &out);
     assert_true(has(&out, "To: <ann@x.org>\r\nSubject: Your mailbox is 90 % full\r\n"));
     assert_true(has(&out, "Auto-Submitted: auto-generated\r\n"));
-    assert_true(has(&out,
-                    "\r\n\r\nThere is little room left in your mailbox, ann@x.org:\r\n\r\n    1.5 GB of 2.0 GB\r\n"
-                    "    9 messages of 10\r\n\r\n"));
-    assert_true(has(&out, "ask your administrator for more.\r\n"));
+    assert_true(has(&out, "\r\n\r\nYour mailbox ann@x.org is close to its quota:\r\n\r\n    1.5 GB of 2.0 GB\r\n"
+                          "    9 messages of 10\r\n\r\n"));
+    assert_true(has(&out, "If you need more space, ask your administrator.\r\n"));
     buf_close(&out);
 }
 
