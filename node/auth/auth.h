@@ -1,9 +1,10 @@
-/* Authentication: the login operation of protocol/backend.h, and the state that all logins of a node share. */
+/* Authentication: the login operation of protocol/backend_auth.h, and the state that all logins of a node share. */
 #ifndef NODE_AUTH_AUTH_H
 #define NODE_AUTH_AUTH_H
 
 #include "node/runtime/metrics.h"
 #include "node/runtime/worker_backend.h"
+#include "protocol/backend_auth.h"
 
 /* Creates the hashing pool, login throttling, the authentication cache and their secrets in s. Main thread. */
 void logins_open(struct services *s, unsigned cores, struct metrics *m);

@@ -1,8 +1,9 @@
-/* The recipient and mail check operations of protocol/backend.h, which documents them. On the worker's loop. */
+/* The recipient and mail check operations of protocol/backend_delivery.h, which documents them. On the worker's loop. */
 #ifndef NODE_DELIVERY_DELIVERY_H
 #define NODE_DELIVERY_DELIVERY_H
 
 #include "node/runtime/worker_backend.h"
+#include "protocol/backend_delivery.h"
 
 void backend_recipient(struct backend *b, struct slice address, struct recipient *r);
 void backend_list(struct backend *b, struct backend_list *op);

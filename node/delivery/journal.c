@@ -4,6 +4,7 @@
 #include "node/mailstore/command/command_queue.h"
 #include "node/directory/journal.h"
 #include "store/queue.h"
+#include "protocol/backend_delivery.h"
 
 static Merlion__Enqueue *enqueue(struct arena *a, const struct write *w, const struct journal *j)
 {

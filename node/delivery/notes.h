@@ -4,6 +4,7 @@
 
 #include "node/mailstore/command/command.h"
 #include "node/trace/trace.h"
+#include "protocol/backend_delivery.h"
 
 /* Also logs it (reject_log.h). */
 void notes_refusal(struct trace *t, const struct backend_refusal *r);

@@ -3,7 +3,7 @@
 #ifndef NODE_DELIVERY_REJECT_LOG_H
 #define NODE_DELIVERY_REJECT_LOG_H
 
-#include "protocol/backend.h"
+#include "protocol/backend_delivery.h"
 
 enum {
     REJECT_LOG_WINDOW_MS = 60 * 1000,

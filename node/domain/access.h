@@ -6,7 +6,7 @@
 #define NODE_DOMAIN_ACCESS_H
 
 #include "node/runtime/services.h"
-#include "protocol/backend.h"
+#include "protocol/backend_web.h"
 
 /* own: of this node; host "" where clients come by a balancer, whose name it cannot know. Copied. Before the workers. */
 void access_open(struct services *s, const struct mail_access *own);

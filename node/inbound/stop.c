@@ -144,7 +144,7 @@ static void tell_next(struct stop *s)
     }
     snprintf(postmaster, sizeof postmaster, "postmaster%.380s", strrchr(s->user, '@'));
     s->to = (struct recipient){0};
-    s->worker->backend.ops->recipient(&s->worker->backend, slice_str(s->told == 0 ? s->user : postmaster), &s->to);
+    s->worker->backend.delivery->recipient(&s->worker->backend, slice_str(s->told == 0 ? s->user : postmaster), &s->to);
     if (s->to.kind == RECIPIENT_LOCAL) {
         notice_send(s);
         return;

@@ -4,6 +4,7 @@
 #define NODE_INBOUND_STOP_H
 
 #include "node/runtime/worker_backend.h"
+#include "protocol/backend_delivery.h"
 
 /* After that check, the last of so many; and then ends it: a node that stops waits for its sessions' operations. */
 void stop_sending(struct worker_backend *w, struct backend_check *last, unsigned refused_n);

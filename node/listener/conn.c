@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/task.h"
 #include "node/listener/compress.h"
+#include "protocol/backend_auth.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -240,7 +241,7 @@ static void lives_tell(struct conn *c)
     if (!s->user[0] || now(c) < c->lives_ms)
         return;
     if (c->lives_ms)
-        s->backend->ops->login_lives(s->backend, &s->proof);
+        s->backend->auth->login_lives(s->backend, &s->proof);
     c->lives_ms = now(c) + most / 2 + get_le32(s->proof.bytes) % (most / 2);
 }
 

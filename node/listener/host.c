@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/listener/compress.h"
+#include "protocol/backend_delivery.h"
 
 #include <stdio.h>
 
@@ -117,7 +118,7 @@ static void probes_check(struct conn *c)
     struct session *s = c->session;
     if (!s->probes)
         return;
-    int64_t wait = s->backend->ops->probes_delay_ms(s->backend, slice_str(c->address), s->probes);
+    int64_t wait = s->backend->delivery->probes_delay_ms(s->backend, slice_str(c->address), s->probes);
     s->probes = 0;
     if (wait <= 0)
         return;

@@ -5,7 +5,7 @@
 
 #include "io/loop.h"
 #include "node/runtime/services.h"
-#include "protocol/backend.h"
+#include "protocol/backend_mailbox.h"
 
 enum { WATCH_BUCKETS = 8192 };
 

@@ -53,7 +53,7 @@ static void password_check(struct smtp *m)
                                     .client = slice_str(m->session.peer.address)};
     smtp_mode_set(m, SMTP_MODE_WAIT);
     session_op_begin(&m->session, &m->auth.op);
-    b->ops->auth(b, &m->auth);
+    b->auth->auth(b, &m->auth);
     m->auth.user = m->auth.password = (struct slice){NULL, 0};
     sasl_close(&m->sasl);
 }

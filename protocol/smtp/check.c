@@ -7,7 +7,7 @@
 
 bool smtp_is_checked(struct smtp *m)
 {
-    const struct backend_ops *ops = m->session.backend->ops;
+    const struct backend_delivery_ops *ops = m->session.backend->delivery;
 
     return (m->kind == SMTP_RELAY || smtp_submits(m)) && ops->checks &&
            ops->checks(m->session.backend, m->kind == SMTP_RELAY ? m->session.peer.address : NULL);
@@ -88,5 +88,5 @@ void smtp_check(struct smtp *m)
     if (m->mode != SMTP_MODE_WAIT)
         smtp_mode_set(m, SMTP_MODE_WAIT);
     session_op_begin(&m->session, &m->check.op);
-    m->session.backend->ops->check(m->session.backend, &m->check);
+    m->session.backend->delivery->check(m->session.backend, &m->check);
 }

@@ -329,8 +329,8 @@ static void deliver_done(struct backend_op *op)
     else
         outcomes_reply(m, op->status);
     /* Also after the end of input: a client that half-closed can still read the reply. */
-    if (op->status == 0 && m->session.backend->ops->answered)
-        m->session.backend->ops->answered(m->session.backend, &m->write);
+    if (op->status == 0 && m->session.backend->delivery->answered)
+        m->session.backend->delivery->answered(m->session.backend, &m->write);
     if (op->status == 0)
         smtp_receipt_send(m);
     smtp_deliver_free(m);
@@ -351,9 +351,9 @@ static void targets_place(struct smtp *m, enum special_use use)
 static uint64_t sender_lent(const struct smtp *m)
 {
     struct backend *b = m->session.backend;
-    bool asked = m->tx.lent == 0 && smtp_submits(m) && b->ops->sender_lent && m->tx.sender[0] != 0;
+    bool asked = m->tx.lent == 0 && smtp_submits(m) && b->delivery->sender_lent && m->tx.sender[0] != 0;
 
-    return asked ? b->ops->sender_lent(b, m->account, slice_str(m->tx.sender)) : m->tx.lent;
+    return asked ? b->delivery->sender_lent(b, m->account, slice_str(m->tx.sender)) : m->tx.lent;
 }
 
 /* The team finds what one of them sent in its name. Who wrote to the team itself has it in its INBOX. */

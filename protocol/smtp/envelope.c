@@ -329,7 +329,7 @@ static void recipient_resolve(struct smtp *m, const struct smtp_path *path, stru
     r->accounts = NULL;
     r->n = r->foreign_n = 0;
     r->foreign_bytes = 0;
-    m->session.backend->ops->recipient(m->session.backend, slice_make(path->address, path->n), r);
+    m->session.backend->delivery->recipient(m->session.backend, slice_make(path->address, path->n), r);
     ENSURE(r->n <= RECIPIENT_ACCOUNTS_MAX && r->foreign_bytes <= sizeof(r->foreign));
 }
 
@@ -369,7 +369,7 @@ static void list_begin(struct recheck *c)
     c->list.op = (struct backend_op){.done = list_done, .owner = c};
     c->list.address = slice_make(c->candidate.path.address, c->candidate.path.n);
     session_op_begin(&m->session, &c->list.op);
-    m->session.backend->ops->list(m->session.backend, &c->list);
+    m->session.backend->delivery->list(m->session.backend, &c->list);
 }
 
 static void recheck_done(struct backend_op *op)

@@ -12,7 +12,8 @@
 #ifndef SMTP_INTERNAL_H
 #define SMTP_INTERNAL_H
 
-#include "protocol/backend.h"
+#include "protocol/backend_auth.h"
+#include "protocol/backend_delivery.h"
 #include "protocol/line.h"
 #include "protocol/sasl/sasl.h"
 #include "protocol/session.h"

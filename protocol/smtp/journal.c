@@ -22,7 +22,7 @@ static const char reports_field[] = "X-Merlion-Journal";
 
 static bool is_journaled(struct smtp *m)
 {
-    const struct backend_ops *ops = m->session.backend->ops;
+    const struct backend_delivery_ops *ops = m->session.backend->delivery;
 
     return m->tx.journaled || (smtp_submits(m) && ops->journaled &&
                                ops->journaled(m->session.backend, m->account, slice_str(m->tx.sender)));
@@ -40,7 +40,7 @@ static void room(void *arg)
 /* "1234567890abcdef ": whose reports are counted. */
 static void cluster_write(struct smtp *m, char out[18])
 {
-    snprintf(out, 18, "%016" PRIx64 " ", m->session.backend->ops->cluster(m->session.backend));
+    snprintf(out, 18, "%016" PRIx64 " ", m->session.backend->delivery->cluster(m->session.backend));
 }
 
 uint64_t smtp_journal_reports(struct smtp *m, struct slice header)
@@ -98,7 +98,7 @@ static void recipient_write(struct smtp *m, const struct smtp_recipient *r, size
 
     if (r->n + r->foreign_n <= *left) {
         *left -= r->n + r->foreign_n;
-        m->session.backend->ops->addresses(m->session.backend, t->accounts + r->first, r->n, &who);
+        m->session.backend->delivery->addresses(m->session.backend, t->accounts + r->first, r->n, &who);
         for (size_t i = 0; i < r->foreign_n; i++) {
             buf_append_slice(&who, t->foreign[r->foreign_first + i].address);
             buf_append_byte(&who, 0);

@@ -101,7 +101,7 @@ void smtp_passage_front(struct smtp *m, struct slice results)
     else
         smtp_check_header(m, header, &front);
     m->eight = has_eight(slice_from(buf_slice(&front), m->skip)); /* a filter's fields may have some */
-    m->session.backend->ops->body_front(m->passage.in, buf_slice(&front), came);
+    m->session.backend->delivery->body_front(m->passage.in, buf_slice(&front), came);
     smtp_passage_convert(m, m->passage.in, 0, buf_len(&front));
     if (m->kind == SMTP_SUBMISSION) {
         buf_close(&m->passage.begun);

@@ -19,7 +19,7 @@ void smtp_refusal_tell(struct smtp *m, size_t said, const struct slice *recipien
     struct backend *b = m->session.backend;
     struct slice reply = slice_from(buf_slice(&m->session.out), said);
 
-    if (!b->ops->refused)
+    if (!b->delivery->refused)
         return;
     struct backend_refusal r = {.client = &m->session.client,
                                 .id = m->tx.id[0] ? m->tx.id : m->session.peer.id,
@@ -30,5 +30,5 @@ void smtp_refusal_tell(struct smtp *m, size_t said, const struct slice *recipien
                                 .recipient_n = (unsigned)n,
                                 .header = smtp_passage_header(m),
                                 .reply = slice_first(reply, slice_find(reply, '\r'))};
-    b->ops->refused(b, &r);
+    b->delivery->refused(b, &r);
 }

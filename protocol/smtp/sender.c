@@ -7,21 +7,21 @@
 
 bool smtp_submits(const struct smtp *m)
 {
-    return m->kind == SMTP_SUBMISSION && m->authenticated && m->session.backend->ops->sender_allowed;
+    return m->kind == SMTP_SUBMISSION && m->authenticated && m->session.backend->delivery->sender_allowed;
 }
 
 bool smtp_sender_allowed(struct smtp *m, struct slice address)
 {
     struct backend *b = m->session.backend;
 
-    return !smtp_submits(m) || address.n == 0 || b->ops->sender_allowed(b, m->account, address);
+    return !smtp_submits(m) || address.n == 0 || b->delivery->sender_allowed(b, m->account, address);
 }
 
 bool smtp_may_send(struct smtp *m)
 {
     struct backend *b = m->session.backend;
 
-    return !smtp_submits(m) || !b->ops->may_send || b->ops->may_send(b, m->account);
+    return !smtp_submits(m) || !b->delivery->may_send || b->delivery->may_send(b, m->account);
 }
 
 void smtp_sync(struct smtp *m, void (*done)(struct backend_op *op))
@@ -72,10 +72,10 @@ static void author_note(struct smtp *m, struct slice address)
 
     if (!smtp_submits(m))
         return;
-    if (m->tx.lent == 0 && b->ops->sender_lent)
-        m->tx.lent = b->ops->sender_lent(b, m->account, address);
-    if (!m->tx.journaled && b->ops->journaled)
-        m->tx.journaled = b->ops->journaled(b, m->account, address);
+    if (m->tx.lent == 0 && b->delivery->sender_lent)
+        m->tx.lent = b->delivery->sender_lent(b, m->account, address);
+    if (!m->tx.journaled && b->delivery->journaled)
+        m->tx.journaled = b->delivery->journaled(b, m->account, address);
 }
 
 static bool author_look(void *arg, const struct mime_address *a)

@@ -68,7 +68,7 @@ bool smtp_traffic(struct smtp *m, enum traffic what)
 {
     struct backend *b = m->session.backend;
 
-    if (m->kind != SMTP_RELAY || !b->ops->traffic || b->ops->traffic(b, m->session.peer.address, what))
+    if (m->kind != SMTP_RELAY || !b->delivery->traffic || b->delivery->traffic(b, m->session.peer.address, what))
         return true;
     if (!m->limited)
         log_event(LOG_INFO, "a network is at its limit", LOG_S("session", m->session.peer.id),

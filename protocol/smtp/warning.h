@@ -2,7 +2,7 @@
 #ifndef SMTP_WARNING_H
 #define SMTP_WARNING_H
 
-#include "protocol/backend.h"
+#include "protocol/backend_mailbox.h"
 
 /* Instead of our words: lines of UTF-8, the first of which is the subject. {percent}, {address} and {facts} stand for how full the
  * mailbox is, whose it is, and what it has of what it may have, a line each. */

@@ -139,7 +139,7 @@ static void backend_trouble(struct connection *c)
 
 static bool message_is(struct connection *c, uint64_t inbox, uint32_t uid)
 {
-    struct backend_view *v = c->fb->backend.ops->view_open(&c->fb->backend, 1);
+    struct backend_view *v = c->fb->backend.mailbox->view_open(&c->fb->backend, 1);
     struct message_info info;
     bool is = v->ops->message_get(v, inbox, uid, &info) == 0;
     v->ops->close(v);

@@ -12,7 +12,7 @@
 #include "node/runtime/metrics.h"
 #include "node/runtime/services.h"
 #include "node/settings/settings.h"
-#include "protocol/backend.h"
+#include "protocol/backend_delivery.h"
 #include "protocol/dkim/dkim.h"
 
 enum { CHECKS_MS = 10000, CHECKS_SILENT_MS = 2000 /* after SILENT_RUNS without any answer */ };

@@ -1,5 +1,5 @@
 /* The backend hears of sessions that are logged in, again and again while they live. */
-#include "protocol/backend.h"
+#include "protocol/backend_auth.h"
 #include "tests/unit/node/support_listener.h"
 
 static _Atomic int lives;
@@ -10,8 +10,8 @@ static void login_lives(struct backend *b, const struct login_proof *p)
     lives += p->bytes[0] == 7;
 }
 
-static const struct backend_ops ops = {.login_lives = login_lives};
-static struct backend backend = {.ops = &ops};
+static const struct backend_auth_ops ops = {.login_lives = login_lives};
+static struct backend backend = {.auth = &ops};
 static bool logged_in;
 
 static struct session *session_new(enum listener_protocol p, struct session_host *h, struct backend *b,

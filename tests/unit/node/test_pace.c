@@ -4,6 +4,7 @@
 #include "node/mailstore/intake.h"
 #include "node/mailstore/pace.h"
 #include "node/cluster/debts.h"
+#include "protocol/backend_mailbox.h"
 
 enum { MB = 1 << 20 };
 

@@ -279,9 +279,9 @@ static void key_make(struct buf *out, unsigned depth)
 static void ask(struct imap_client *c, struct slice question, struct buf answers[2])
 {
     for (int i = 0; i < 2; i++) {
-        fb->ops.attached = attached;
-        fb->ops.texts = i ? texts : NULL;
-        fb->ops.body_here = body_here;
+        fb->mailbox_ops.attached = attached;
+        fb->mailbox_ops.texts = i ? texts : NULL;
+        fb->mailbox_ops.body_here = body_here;
         imap_client_send(c, question);
         buf_append_slice(&answers[i], buf_slice(&c->seen));
         imap_client_forget(c);
@@ -331,8 +331,8 @@ static unsigned bodies_read(const char *question, const char *answer)
 {
     struct imap_client c;
     lacking = 0;
-    fb->ops.texts = texts;
-    fb->ops.body_here = body_here;
+    fb->mailbox_ops.texts = texts;
+    fb->mailbox_ops.body_here = body_here;
     open_box(&c);
     read = 0;
     imap_client_talk(&c, question, answer);

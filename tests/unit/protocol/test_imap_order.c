@@ -185,8 +185,8 @@ static void test_expunged_meanwhile(void **state)
         compare("UID SORT (SUBJECT) UTF-8 ALL");
         mails_add(3);
         catch_up();
-        view_open = fb->ops.view_open;
-        fb->ops.view_open = view_open_late;
+        view_open = fb->mailbox_ops.view_open;
+        fb->mailbox_ops.view_open = view_open_late;
         views_left = views;
         say(&clients[0], "a UID SORT RETURN (COUNT) (SUBJECT) UTF-8 ALL\r\n");
         assert_true(imap_client_saw(&clients[0], "COUNT 58\r\n"));

@@ -237,7 +237,7 @@ static unsigned count_of(const struct follower *f)
 
 static void others_change(uint64_t *seed)
 {
-    struct backend_view *v = fb->backend.ops->view_open(&fb->backend, 1);
+    struct backend_view *v = fb->backend.mailbox->view_open(&fb->backend, 1);
     struct message_info m;
     uint32_t uid = 1 + (uint32_t)dice(seed, 60);
     bool is = v->ops->message_get(v, inbox, uid, &m) == 0;
@@ -254,7 +254,7 @@ static void others_change(uint64_t *seed)
 
 static void same(const struct follower *f)
 {
-    struct backend_view *v = fb->backend.ops->view_open(&fb->backend, 1);
+    struct backend_view *v = fb->backend.mailbox->view_open(&fb->backend, 1);
     struct message_info m;
     for (uint32_t uid = 1; uid < UIDS; uid++) {
         bool is = v->ops->message_get(v, inbox, uid, &m) == 0;

@@ -204,7 +204,7 @@ static void listings(void **state)
 
     (void)state;
     login(&f);
-    struct backend_view *v = f.c.fb->backend.ops->view_open(&f.c.fb->backend, 1);
+    struct backend_view *v = f.c.fb->backend.mailbox->view_open(&f.c.fb->backend, 1);
     assert_int_equal(v->ops->mailbox_get(v, f.inbox, &info), 0);
     v->ops->close(v);
     client_expect(&f.c, "STAT\r\n", "+OK 2 67\r\n");
@@ -289,7 +289,7 @@ static void marks_read(void **state)
         client_take(&f.c);
         buf_append_byte(&f.c.fb->trace, 0);
         assert_string_equal(buf_slice(&f.c.fb->trace).p, cases[i].trace);
-        struct backend_view *v = f.c.fb->backend.ops->view_open(&f.c.fb->backend, 1);
+        struct backend_view *v = f.c.fb->backend.mailbox->view_open(&f.c.fb->backend, 1);
         assert_int_equal(v->ops->message_get(v, f.inbox, 1, &info), 0);
         assert_int_equal(info.flags, cases[i].flags);
         v->ops->close(v);

@@ -195,7 +195,7 @@ static void only_after_login(void **state)
     }
     /* A backend without a queue. */
     smtp_prepare(&f);
-    f.c.fb->ops.sender_allowed = NULL;
+    f.c.fb->delivery_ops.sender_allowed = NULL;
     start(&f, SMTP_SUBMISSION);
     client_expect(&f.c, "MAIL FROM:<joe@b.test>\r\nRCPT TO:<x@a.test>\r\n", OK_MAIL "550 5.7.1 …");
     smtp_end(&f);
