@@ -37,7 +37,7 @@ static inline bool admin_is_member(const struct admin_host *h)
 void admin_chains_answer(struct tls *t, const char *hostname, struct asked *a);
 #define ADMIN_GIVEN_UP_HINT                                                                                            \
     "to bring it back, run maild reset and rejoin the cluster. If it has mail that the cluster lacks, save that "      \
-    "first with mailctl backup; see LOST MAJORITY in maild(8)"
+    "first with mailctl backup; see QUORUM LOSS in maild(8)"
 
 /* ---- for handlers: cluster.c, mail.c, dkim.c, queue.c, session.c, backup.c, import.c, trace.c, deleted.c, upgrade.c, share.c, publish.c, certificate.c ---- */
 

@@ -184,7 +184,7 @@ static bool stall_check(struct conn *c, bool waits, bool taken)
     if (now(c) - c->taken_ms < allowed)
         return false;
     counter_add(c->all->timeouts, 1);
-    conn_close(c, 0, "client is not reading");
+    conn_close(c, 0, "takes no output");
     return true;
 }
 
@@ -270,7 +270,7 @@ static void session_tick(struct conn *c)
         enum listener_protocol p = c->listener->config.protocol;
         end_with(
             c, p == LISTENER_IMAP ? SLICE_LITERAL("* BYE Login timeout exceeded (limits.login_s)\r\n") : barred_text(p),
-            p == LISTENER_WEB ? "connection time limit exceeded" : "login timeout");
+            p == LISTENER_WEB ? "here for too long" : "not logged in in time");
         return;
     }
     lives_tell(c);

@@ -150,7 +150,7 @@ int replication_join(const char *data_dir, const char *name, const char *token, 
     struct identity_token t;
     char *pair = NULL;
     if (replication_is_member(data_dir))
-        return err_set(e, ERR_EXISTS, "%s/node: this node belongs to a cluster already", data_dir);
+        return err_set(e, ERR_EXISTS, "%s/node: this node already belongs to a cluster", data_dir);
     int rc = identity_token_read(token, &t, e);
     if (rc == 0)
         rc = identity_pair_make(NULL, &pair, e);

@@ -205,7 +205,7 @@ static int files_write(int dir, const struct identity_new *n, struct err_detail 
 int identity_write(const char *data_dir, const struct identity_new *n, struct err_detail *e)
 {
     if (replication_is_member(data_dir))
-        return err_set(e, ERR_EXISTS, "%s/node: this node belongs to a cluster already", data_dir);
+        return err_set(e, ERR_EXISTS, "%s/node: this node already belongs to a cluster", data_dir);
     if (!text_ok(n->name, 1, NAME_MAX_BYTES))
         return err_set(e, ERR_INVALID, "the node name must have 1 to %d characters and no spaces", NAME_MAX_BYTES);
     int dir = identity_dir_open(data_dir, true, e);
