@@ -21,13 +21,25 @@ static size_t item_indent(struct slice line)
     return at < line.n ? at : 0;
 }
 
-/* Breaks the line at spaces. A list item continues below its text; a word that is too long overflows. */
-static void line_wrap(struct slice line, struct buf *out)
+/* The largest item_indent of the list that starts the text. */
+static size_t list_indent(struct slice text)
 {
-    size_t indent = item_indent(line), column = indent;
+    size_t most = 0;
 
-    buf_append_slice(out, slice_first(line, indent));
-    for (struct slice rest = slice_from(line, indent); rest.n > 0;) {
+    for (size_t indent; (indent = item_indent(slice_first(text, slice_find(text, '\n')))) > 0;) {
+        most = indent > most ? indent : most;
+        text = slice_from(text, slice_find(text, '\n') + 1);
+    }
+    return most;
+}
+
+/* Breaks the line at spaces. The text of a list item starts and continues at `indent`; a word that is too long overflows. */
+static void line_wrap(struct slice line, size_t indent, struct buf *out)
+{
+    size_t term = item_indent(line), column = indent;
+
+    buf_printf(out, "%-*.*s", (int)indent, (int)term, (const char *)line.p);
+    for (struct slice rest = slice_from(line, term); rest.n > 0;) {
         struct slice word = slice_first(rest, slice_find(rest, ' '));
         if (column > indent && column + 1 + word.n > HELP_WIDTH) {
             buf_printf(out, "\n%*s", (int)indent, "");
@@ -44,12 +56,14 @@ static void line_wrap(struct slice line, struct buf *out)
 
 void help_wrap(struct slice text, struct buf *out)
 {
-    while (text.n > 0) {
+    for (size_t indent = 0; text.n > 0;) {
         struct slice line = slice_first(text, slice_find(text, '\n'));
+        if (indent == 0 || item_indent(line) == 0)
+            indent = list_indent(text);
         if (slice_eq(slice_first(line, 4), SLICE_LITERAL("    ")))
             buf_append_slice(out, line);
         else
-            line_wrap(line, out);
+            line_wrap(line, indent, out);
         buf_append_byte(out, '\n');
         text = slice_from(text, line.n + 1);
     }
@@ -199,13 +213,29 @@ static void indented(const char *lines, struct buf *out)
     }
 }
 
+/* Replaces each Markdown link, [text](target), by its text. */
+static void links_strip(const char *text, struct buf *out)
+{
+    for (const char *middle, *end; (middle = strstr(text, "](")) && (end = strchr(middle, ')')); text = end + 1) {
+        const char *open = memrchr(text, '[', (size_t)(middle - text));
+        if (!open)
+            break;
+        buf_append(out, text, (size_t)(open - text));
+        buf_append(out, open + 1, (size_t)(middle - open - 1));
+    }
+    buf_append_str(out, text);
+}
+
 void help_verb(const struct admin_verb *verb, struct buf *out)
 {
     buf_printf(out, "%s.\n\nUsage: ", verb->summary);
     help_usage(verb, out);
     if (verb->about[0]) {
+        struct buf about = {0};
+        links_strip(verb->about, &about);
         buf_append_byte(out, '\n');
-        help_wrap(slice_str(verb->about), out);
+        help_wrap(buf_slice(&about), out);
+        buf_close(&about);
     }
     arguments_write(verb, out);
     buf_append_str(out, "\nExamples:\n");

@@ -185,7 +185,7 @@ const struct setting settings[] = {
 #define CUSTOM(function) .check = (function)
 #define SETTING(id, text, default_value, section, validator, help)                                                     \
     {.name = (text), .otherwise = (default_value), validator},
-#include "node/settings/settings.def"
+#include "protocol/admin/settings.def"
 #undef SETTING
 };
 const size_t setting_n = SETTING_COUNT;

@@ -15,7 +15,7 @@ struct setting {
     uint64_t min, max;    /* NUMBER: the valid range */
     const char *hint;     /* NUMBER: the unit and special values, for the error message */
 };
-extern const struct setting settings[]; /* from node/settings/settings.def */
+extern const struct setting settings[]; /* from protocol/admin/settings.def */
 extern const size_t setting_n;
 
 const struct setting *setting_find(const char *name); /* NULL: no such one */

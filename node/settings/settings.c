@@ -4,7 +4,7 @@ static const struct {
     const char *name, *default_value;
 } table[SETTING_COUNT] = {
 #define SETTING(id, name, default_value, section, validator, help) {name, default_value},
-#include "node/settings/settings.def"
+#include "protocol/admin/settings.def"
 #undef SETTING
 };
 

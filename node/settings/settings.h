@@ -7,7 +7,7 @@
 
 enum setting_id {
 #define SETTING(id, name, default_value, section, validator, help) SETTING_##id,
-#include "node/settings/settings.def"
+#include "protocol/admin/settings.def"
 #undef SETTING
     SETTING_COUNT
 };

@@ -77,6 +77,11 @@
             {"send_as", "SENDS AS IT", ADMIN_TEXT}, {"seen", "SEEN", ADMIN_TEXT},                                      \
     }
 
+static const char settings_help[] =
+#define SETTING(id, name, otherwise, section, validator, help) "  " name "  " help "\n"
+#include "protocol/admin/settings.def"
+    ;
+
 const struct admin_verb admin_verbs[] = {
     {.name = "cluster init",
      .summary = "Create a new cluster with this node as its only member",
@@ -598,74 +603,7 @@ const struct admin_verb admin_verbs[] = {
     {.name = "settings list",
      .looks = true,
      .summary = "List the cluster settings with their values and defaults",
-     .about =
-         "  audit.days             days for which each node keeps the audit log (`mailctl audit`); 0 keeps nothing and "
-         "deletes existing records\n"
-         "  certificates           up to 100 host names to get ACME certificates for, and `terms=agreed`; optionally "
-         "`directory=URL` (default: Let's Encrypt) and `contact=ADDRESS`. See `mailctl certificate list`\n"
-         "  check.dmarc            `obey`: apply the From domain's DMARC policy; `junk`: deliver to Junk instead of "
-         "rejecting; `mark`: only record the results\n"
-         "  check.except           From domains whose DMARC policy is ignored: `example.org .example.com`\n"
-         "  check.greylist         greylisting delay in seconds for mail that passes neither SPF nor DKIM; 0: off\n"
-         "  check.lists            DNS blocklists (DNSBL) whose listed clients are rejected: `zen.spamhaus.org "
-         "bl.example:junk`\n"
-         "  check.mail             `yes` or `no`: check SPF, DKIM and DMARC on inbound mail\n"
-         "  check.trusted          networks whose mail is not checked: `private 192.0.2.0/24`, or `none`\n"
-         "  clients.server         host name for mail client autoconfiguration. If a load balancer uses other ports "
-         "than the nodes, list all of them: `mail.example.org imaps:993 submissions:465 https:443`. Default: the node "
-         "that is asked, unless clients connect through a load balancer\n"
-         "  deleted.days           retention period of deleted mail (`mailctl undelete`); 0: purge immediately\n"
-         "  filter.learn           `yes` or `no`: train the spam filter on mail that users move into and out of Junk\n"
-         "  filter.on_failure      when the spam filter does not answer: `accept` mail unfiltered, or `defer` it so "
-         "that senders retry\n"
-         "  filter.stop_after      number of rejected messages within an hour that suspends a user's sending; 0: "
-         "never\n"
-         "  filter.users           `yes` or `no`: filter mail that users submit, and reject spam\n"
-         "  journal.of             users and domains whose mail is journaled: `ann@example.org example.com`; unset: "
-         "all mail\n"
-         "  journal.required       `yes`: defer mail while its journal copy cannot be accepted; `no`: deliver it "
-         "without a copy\n"
-         "  journal.to             local or remote address that gets journal copies of mail, with the envelope sender "
-         "and recipients\n"
-         "  leader.prefer          nodes and zones preferred as leader, best first: `mail1 sg1`\n"
-         "  logins.domain          default domain for login names without one, such as `ann`\n"
-         "  mta_sts                MTA-STS policy (RFC 8461) for all local domains: `testing` or `enforce` followed by "
-         "the MX hosts, as in `enforce mail1.example.org mail2.example.org`; `none` withdraws it. Default: no policy\n"
-         "  network.connections    rate limit on inbound connections per network (/24 or /64) and hour, across all "
-         "nodes; the excess is temporarily rejected; 0: no limit\n"
-         "  network.except         networks exempt from the rate limits, in addition to `check.trusted`: "
-         "`192.0.2.0/24`\n"
-         "  network.messages       like `network.connections`, for messages\n"
-         "  network.recipients     like `network.connections`, for recipients\n"
-         "  password.length        minimum length of new passwords, 8 to 64 characters\n"
-         "  pop3.mark_read         `yes` or `no`: mark messages that a POP3 client fetched as read when it quits\n"
-         "  postmaster             who gets mail for postmaster in domains without such a user or alias. Default: the "
-         "domain's first user\n"
-         "  queue.destination_max  concurrent deliveries to one destination, across all nodes; 0: half of each node's "
-         "delivery slots\n"
-         "  queue.hosts            hosts that are not looked up in DNS, one per line: `NAME ADDRESS[:PORT][,...]`\n"
-         "  queue.lifetime         how long a message is retried before it bounces\n"
-         "  queue.notice_after     time until the sender gets a single delay warning; 0: never\n"
-         "  queue.private          `yes` or `no`: allow delivery to MX hosts in private networks\n"
-         "  queue.rate             rate limit on remote recipients per user and hour; 0: no limit\n"
-         "  queue.reports          `yes` or `no`: send daily TLS reports (TLS-RPT) to domains that request them\n"
-         "  queue.rotate           age in days at which DKIM keys are rotated; the postmaster gets the records to "
-         "publish; 0: only by `mailctl domain sign --rotate`\n"
-         "  queue.routes           routes and smarthosts, one per line: `DOMAIN|.DOMAIN|* host=NAME[:PORT] "
-         "tls=may|none|require|verify|wrapped user=... password=... source=ADDRESS rate=MESSAGES-PER-HOUR hold=yes`\n"
-         "  queue.schedule         retry intervals after the first, second and later attempts; the last one repeats\n"
-         "  queue.sender           `own`: users can send only from their own addresses; `any`: from any address\n"
-         "  queue.sources          source IP address by sender, one per line: `@DOMAIN|USER@DOMAIN ADDRESS`\n"
-         "  queue.srs              local domain for SRS rewriting of the senders of mail that an alias forwards\n"
-         "  queue.warmup           IP warm-up, one per line: `NODE|ADDRESS DATE [FIRST]`. The limit is FIRST messages "
-         "on that date, and grows by half each day for 30 days\n"
-         "  quota.messages         message limit for users without their own (`mailctl user quota`); 0: none\n"
-         "  quota.text             custom quota warning; its first line is the subject. Placeholders: `{percent}`, "
-         "`{address}`, and `{facts}` for a line or two about usage\n"
-         "  quota.warnings         `yes` or `no`: warn users by mail at 80% and 95% of their quota\n"
-         "  sharing.users          `yes` or `no`: let users share mailboxes within their domain themselves (IMAP ACL)\n"
-         "  trace.days             days for which each node keeps message tracking records (`mailctl trace`); 0 keeps "
-         "nothing and deletes existing records",
+     .about = settings_help,
      .manual = "reference/settings.md",
      .examples = "mailctl settings list\n",
      .rows = "settings",

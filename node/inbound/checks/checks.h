@@ -95,7 +95,7 @@ bool checks_traffic(struct services *s, const char *client, enum traffic what);
 /* So many different messages of a user that filters refuse, within an hour, stop his sending; 0: never. */
 unsigned checks_stop_after(struct services *s);
 
-/* Upper limits and validators for node/settings/settings.def. The validators do not use the view. */
+/* Upper limits and validators for protocol/admin/settings.def. The validators do not use the view. */
 enum { CHECK_STOP_MAX = 1000, CHECK_GREYLIST_MAX_S = 3600, CHECK_TRAFFIC_MAX = 1000000 };
 setting_validator networks_setting_check, except_setting_check, lists_setting_check;
 

@@ -239,7 +239,9 @@ static void wraps_help(void **state)
         {WORD " " WORD " " WORD " x", WORD " " WORD " " WORD "\nx\n"}, /* exactly 80 columns fit */
         {WORD " " WORD " " WORD "x", WORD " " WORD "\n" WORD "x\n"},
         {WORD WORD WORD WORD " x", WORD WORD WORD WORD "\nx\n"},
-        {"  -a B   " WORD " " WORD " " WORD "\n  C  d\n", "  -a B   " WORD " " WORD "\n         " WORD "\n  C  d\n"},
+        {"  -a B   " WORD " " WORD " " WORD "\n  C  d\n",
+         "  -a B   " WORD " " WORD "\n         " WORD "\n  C      d\n"},
+        {"  a  b\n  ccc  d\n\n  e  f", "  a    b\n  ccc  d\n\n  e  f\n"}, /* each list is aligned by itself */
         {"    " WORD "  " WORD " " WORD, "    " WORD "  " WORD " " WORD "\n"},
     };
 #undef WORD
@@ -274,6 +276,7 @@ static void help_contents(void **state)
     for (size_t i = 0; i < sizeof(terms) / sizeof(terms[0]); i++)
         if (!help_has(NULL, terms[i]))
             fail_msg("mailctl --help does not mention %s", terms[i]);
+    assert_true(help_has("settings list", "get ACME certificates for")); /* a link in the table */
     assert_true(help_has("domain sign", "\nSee also: /usr/share/doc/merlion/guide/dkim.md\n"));
     assert_true(help_has("status", "\nArguments:\n  --watch "));
     assert_true(help_has("cluster join", "\n  token "));
