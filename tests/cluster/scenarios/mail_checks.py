@@ -150,7 +150,7 @@ def run(t):
     first.ctl("settings", "set", "network.messages", "6")
     sent = [deliver("a@none.example", message(f"many-{i}", "a@none.example"), source="127.0.9.1") for i in range(4)]
     check(sent[:3] == [None] * 3, f"refused too early: {sent}")
-    expect(sent[3] or "taken", "450 4.7.1", "Your network")
+    expect(sent[3] or "taken", "450 4.7.1", "Hourly rate limit exceeded")
     wait_for(lambda: "450 4.7.1" in (deliver("a@none.example", message("many", "a@none.example"), source="127.0.9.2", node=cluster.nodes[1]) or ""),
              20, "another node knows nothing of it")
     check(deliver("a@none.example", message("other", "a@none.example"), source="127.0.8.1") is None, "another network is refused")
@@ -163,7 +163,7 @@ def run(t):
         Smtp(first, source="127.0.7.2")
         check(False, "a second connection is served")
     except Refused as e:
-        expect(str(e), "421 4.7.1", "Your network")
+        expect(str(e), "421 4.7.1", "Hourly rate limit exceeded")
     first.ctl("settings", "set", "network.connections", "0")
     t.say("a network has its share of the hour")
 

@@ -231,7 +231,7 @@ def published(w, first):
             (domain, mx + spf + [("MX", 50, "mx.none.example")], "MX", "wrong", "mx.none.example"),
             (domain, [("MX", 0, ".")] + spf, "MX", "wrong", "null MX"),
             (key(), [("TXT", "v=DKIM1; p=AAAA")], "DKIM", "wrong", "a different key"),
-            (key(), [tuple(s.replace("v=DKIM1; k=rsa", "k=ed25519") for s in dns[key()][0])], "DKIM", "wrong", "another kind"),
+            (key(), [tuple(s.replace("v=DKIM1; k=rsa", "k=ed25519") for s in dns[key()][0])], "DKIM", "wrong", "key type does not match"),
             (key(), [("TXT", "v=DKIM1; p=")], "DKIM", "missing", "revoked"),
             (f"_dmarc.{domain}", [("TXT", "v=DMARC1; p=reject; rua=mailto:a@b.example")], "DMARC", "right", "reject"),
             (f"_dmarc.{domain}", [("TXT", "v=DMARC1; p=none")] * 2, "DMARC", "wrong", "multiple records"),

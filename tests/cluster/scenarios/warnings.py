@@ -29,7 +29,8 @@ def inherited(node, user):
     node.ctl("alias", "add", "unrelated@example.sg", "user2@example.sg")
     node.ctl("domain", "add", "other.example", "--catch-all", user)
     node.ctl("settings", "set", "postmaster", "all@example.sg")
-    check("The alias sales@example.sg still points to this address." in node.ctl("user", "remove", user, "--yes").stdout, "user remove names no alias")
+    check("The alias sales@example.sg still points to this address." in node.ctl("user", "remove", user, "--yes").stdout,
+          "user remove names no alias")
     found = sorted((r["kind"], r["name"]) for r in json.loads(add(user.upper(), "--json"))["inherits"])
     check(found == [("alias", "all@example.sg"), ("alias", "sales@example.sg"), ("alias", "tagged@example.sg"),
                     ("catch-all", "other.example"), ("setting", "postmaster")], f"inherits: {found}")

@@ -85,7 +85,7 @@ static void chunks(void **state)
 {
     struct fixture f;
     struct buf text = {0};
-    char command[32];
+    char command[40];
 
     (void)state;
     begin(&f, SMTP_LMTP);
