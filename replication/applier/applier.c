@@ -153,9 +153,7 @@ void applier_free(struct applier **ap)
 
 void applier_log_loaded(struct applier *a, uint64_t index)
 {
-    pthread_mutex_lock(&a->lock);
-    a->loaded_index = index;
-    pthread_mutex_unlock(&a->lock);
+    a->loaded_index = index; /* read only after applier_go, which takes the lock */
 }
 
 /* Without a snapshot the log reaches back to the beginning: nothing that was held back is needed. */
