@@ -68,7 +68,7 @@ def join_dying(run, rig, node, power):
             break
         if code == 1:  # the first try went far enough to be a member already, or the token was used
             text = node.log_tail()
-            if "already" in text:
+            if "already belongs to a cluster" in text:
                 break
             token = rig.token(node)
     for at in (run.rnd.randint(1, 40), run.rnd.randint(1, 80), run.rnd.randint(1, 150)):
