@@ -53,11 +53,6 @@ if(MERLION_ASAN)
   # With optimization, GCC's sanitizers cause false warnings. The other builds treat warnings as errors.
   target_compile_options(options INTERFACE -Wno-error)
 endif()
-if(MERLION_ASAN OR MERLION_FUZZ) # hundreds of large test programs, which gold links much faster
-  include(CheckLinkerFlag)
-  check_linker_flag(C -fuse-ld=gold HAVE_GOLD)
-  target_link_options(options INTERFACE $<$<BOOL:${HAVE_GOLD}>:-fuse-ld=gold>)
-endif()
 if(MERLION_TSAN)
   target_compile_options(options INTERFACE -fsanitize=thread)
   target_link_options(options INTERFACE -fsanitize=thread)
