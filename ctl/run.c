@@ -52,18 +52,18 @@ static enum ctl_exit fail(const struct options *o, int code, const char *error, 
 }
 
 /* What to do next, when the node did not say. */
-static const char *hint_of(int code)
+static const char *hint_of(const struct options *o, int code)
 {
     if (exit_of_error(code) == CTL_UNAVAILABLE)
         return "See mailctl status: a quorum (a majority of the voters) must be reachable.";
-    if (code == ERR_NOTFOUND)
+    if (code == ERR_NOTFOUND && !json_object_get(o->args, "folder")) /* errors about a backup say what is missing */
         return "Check the name with mailctl domain list, user list, alias list or member list.";
     return NULL;
 }
 
 enum ctl_exit ctl_fail(const struct options *o, int code, const char *error, const char *hint)
 {
-    return fail(o, code, error, hint ? hint : hint_of(code));
+    return fail(o, code, error, hint ? hint : hint_of(o, code));
 }
 
 enum ctl_exit ctl_fail_lines(const struct options *o, int code, const char *error, json_t *lines)
@@ -281,7 +281,7 @@ static bool is_known_later(const struct options *o)
 static enum ctl_exit answer_take(const struct options *o, const struct admin_answer *a)
 {
     if (a->kind == ADMIN_ERROR)
-        return fail(o, a->code, a->text, a->hint ? a->hint : hint_of(a->code));
+        return fail(o, a->code, a->text, a->hint ? a->hint : hint_of(o, a->code));
     if (!is_known_later(o))
         data_print(o, a->data);
     return exit_of_data(o, a->data);

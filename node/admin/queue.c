@@ -133,7 +133,7 @@ static void show_now(struct admin_call *c)
     if (r == 0 && (r = store_queue_item(v, id, &item)))
         store_view_close(&v);
     if (r) {
-        admin_fail(c, r, "see: mailctl queue list; for messages that have left the queue, see the nodes' logs",
+        admin_fail(c, r, "see: mailctl queue list; for messages that have left the queue, see mailctl trace",
                    r == ERR_NOTFOUND ? "message %llu is not in the queue"
                                      : "cannot read the metadata store to look up message %llu",
                    (unsigned long long)id);

@@ -8,6 +8,7 @@ const struct admin_refusal admin_refusals[] = {
     {"the password was changed meanwhile", "the password was changed concurrently"},
     {"the user is on hold: nothing of theirs may go", "the user is under legal hold and cannot be removed"},
     {"an alias has 1 to 1000 targets", "an alias must have 1 to 1000 targets"},
+    {"a user of that address exists", "a user with this address already exists"},
     {"they get its mail already", "the alias already has these targets"},
     {"the alias does not lead there", "the address is not a target of the alias"},
     {"nobody would get its mail any more: remove the alias itself",

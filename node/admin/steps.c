@@ -1,6 +1,7 @@
 #include "node/admin/steps.h"
 
 #include "base/escape.h"
+#include "base/utf8.h"
 #include "protocol/smtp/client.h"
 
 #include <stdio.h>
@@ -23,10 +24,13 @@ struct rows {
 
 /* ---- words ---- */
 
-/* Texts came from anywhere. */
+/* Texts came from anywhere. Valid UTF-8 stays as it is for JSON; mailctl escapes what it shows. */
 static void say(struct buf *out, struct slice text)
 {
-    escape_text(text, ESCAPE_LINE, out);
+    if (utf8_valid(text) && slice_find(text, 0) == text.n)
+        buf_append_slice(out, text);
+    else
+        escape_text(text, ESCAPE_LINE, out);
 }
 
 static json_t *text_json(struct buf *text)

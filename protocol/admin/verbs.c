@@ -419,7 +419,9 @@ const struct admin_verb admin_verbs[] = {
     {.name = "user retention",
      .summary = "Set the retention period for a user's deleted mail",
      .about = "During this period, `mailctl undelete` can restore the mail. Users without their own period follow the "
-              "setting `deleted.days`.",
+              "setting `deleted.days`.\n\n"
+              "The period also applies to mail that is already deleted: shortening it permanently purges older deleted "
+              "mail at once, without confirmation, unless the user is under legal hold.",
      .manual = "runbooks/undelete-and-legal-hold.md",
      .examples = "mailctl user retention ann@example.org 90\nmailctl user retention ann@example.org default\n",
      .args = {ADDRESS_ARG,

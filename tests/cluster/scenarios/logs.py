@@ -157,6 +157,7 @@ def expect_escaped(node, *words):
 
 def mailctl(node, user):
     s = Smtp(node, "lmtp")
+    s.send("valid@remote.example", [user], f"Message-ID: <{HOSTILE}@x>\r\n\r\ntext\r\n".encode())
     text = HOSTILE.encode() + b"\x1b\xff"
     s.send("tricky@remote.example", [user], b"Message-ID: <" + text + b"@x>\r\nSubject: " + text + b" =?utf-8?q?=00?=\r\n\r\ntext\r\n")
     s.quit()
@@ -168,6 +169,9 @@ def mailctl(node, user):
     imap.do("EXPUNGE")
     imap.logout()
     expect_escaped(node, "trace", "tricky@remote.example")
+    expect_escaped(node, "trace", "valid@remote.example")
+    steps = json.loads(node.ctl("trace", "valid@remote.example", "--json").stdout)["steps"]
+    check(HOSTILE in steps[0]["what"], f"trace --json does not decode to the original text: {steps[0]}")
     expect_escaped(node, "mailbox", "list", user)
     expect_escaped(node, "undelete", "list", user)
 
