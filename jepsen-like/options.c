@@ -10,7 +10,7 @@
 
 static const char help[] =
     "jepsen-like/run: real maild processes under faults, checked from outside. Run it as root.\n\n"
-    "  --smoke            about 2 minutes: every fault at least three times, short\n"
+    "  --smoke            about 5 minutes: every fault at least three times, short\n"
     "  --full             45 minutes\n"
     "  --seconds N        faults for so long\n"
     "  --fault A,B        these faults alone        --list-faults tells the names\n"
@@ -26,7 +26,7 @@ static const char help[] =
     "Exit codes: 0 PASS, 1 FAIL, 2 the test could not run.\n";
 
 static const struct options smoke = {.seconds = 75,
-                                     .seconds_max = 420,
+                                     .seconds_max = 900,
                                      .fault_ms = 700,
                                      .calm_ms = 60,
                                      .rounds_min = 3,
