@@ -2,17 +2,23 @@
 
 There are two kinds of step. A live step runs real daemons against real timeouts and mostly waits; it occupies one or more
 of a fixed number of slots. A batch step only computes, and its result does not depend on time; it runs at the lowest
-priority, on whatever CPU time the live steps leave."""
+priority, on whatever CPU time the live steps leave.
+
+Steps keep their files in memory where the machine has room. On a shared disk, one step's writes can stall another's fsync
+for seconds, and a node exits when a log write takes that long."""
 import contextlib
 import dataclasses
 import os
+import shutil
 import signal
 import subprocess
+import tempfile
 import time
 from collections.abc import Iterable
 
 STEP_TIMEOUT_S = 3600
 FAILURE_LINES = 40
+MEMORY_FILESYSTEM, MEMORY_NEEDED = "/dev/shm", 8 << 30
 PRIVATE_NETWORK = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
 
 
@@ -24,6 +30,7 @@ class Step:
     slots: int = 0  # 0: a batch step
     urgent: bool = False  # a batch step that live steps wait for: it runs at normal priority
     network: bool = False  # a live step that needs the machine's network
+    disk: bool = False  # its files are on a real disk in any case
     outcome: str = ""  # ok, skipped or FAILED, once it has ended
     process: subprocess.Popen[bytes] | None = None
     started: float = 0
@@ -43,12 +50,29 @@ def lowest_priority() -> None:
             return
 
 
+def memory_directory() -> str | None:
+    """A new directory that every user can write to, as /tmp is, or None if it would be too small or not allow programs."""
+    with contextlib.suppress(OSError):
+        space = os.statvfs(MEMORY_FILESYSTEM)
+        if space.f_bavail * space.f_frsize >= MEMORY_NEEDED and not space.f_flag & os.ST_NOEXEC:
+            directory = tempfile.mkdtemp(prefix="t", dir=MEMORY_FILESYSTEM)  # short: it will hold Unix sockets
+            os.chmod(directory, 0o1777)
+            return directory
+    return None
+
+
+def children_cpu_seconds() -> float:
+    times = os.times()
+    return times.children_user + times.children_system
+
+
 class Scheduler:
     def __init__(self, steps: Iterable[Step], logs: str, slots: int, batch_jobs: int) -> None:
         self.steps = {step.name: step for step in steps}
         self.logs, self.slots, self.batch_jobs = logs, slots, batch_jobs
         self.running: list[Step] = []
         self.reports: list[str] = []
+        self.memory = None if "TMPDIR" in os.environ else memory_directory()
         works = subprocess.run([*PRIVATE_NETWORK, "true"], stderr=subprocess.DEVNULL).returncode == 0
         self.isolation = PRIVATE_NETWORK if works else []
 
@@ -57,9 +81,10 @@ class Scheduler:
 
     def start(self, step: Step) -> None:
         prefix = self.isolation if step.slots and not step.network else []
+        environment = os.environ | {"TMPDIR": self.memory} if self.memory and not step.disk else None
         with open(self.log_of(step), "w") as log:
             step.process = subprocess.Popen([*prefix, "sh", "-c", step.command], stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, start_new_session=True,
+                                            stderr=log, start_new_session=True, env=environment,
                                             preexec_fn=None if step.slots or step.urgent else lowest_priority)
         step.started = time.monotonic()
         self.running.append(step)
@@ -88,12 +113,13 @@ class Scheduler:
     def slots_used(self) -> int:
         return sum(step.slots for step in self.running)
 
-    def end(self, step: Step, passed: bool) -> None:
+    def end(self, step: Step, passed: bool, cpu_before: float) -> None:
         with open(self.log_of(step), errors="replace") as log:
             lines = log.read().splitlines() or [""]
         step.outcome = "FAILED" if not passed else "skipped" if "SKIPPED" in lines[-1] else "ok"
         detail = lines[-1][:160] if passed else f"(log: {self.log_of(step)})"
-        line = f"{step.outcome:7} {step.name:28} {time.monotonic() - step.started:4.0f} s  {detail}"
+        elapsed, cpu = time.monotonic() - step.started, children_cpu_seconds() - cpu_before
+        line = f"{step.outcome:7} {step.name:28} {elapsed:4.0f} s, CPU {cpu:4.0f} s  {detail}"
         print(line, flush=True)
         if not passed:
             self.reports.append("\n    ".join([line, *(text[:400] for text in lines[-FAILURE_LINES:])]))
@@ -114,13 +140,14 @@ class Scheduler:
     def collect(self) -> None:
         for step in list(self.running):
             assert step.process
+            cpu_before = children_cpu_seconds()  # a child's time is added when it is reaped
             if step.process.poll() is not None:
-                self.end(step, step.process.returncode == 0)
+                self.end(step, step.process.returncode == 0, cpu_before)
             elif time.monotonic() - step.started > STEP_TIMEOUT_S:
                 self.stop(step)
                 with open(self.log_of(step), "a") as log:
                     print(f"stopped after {STEP_TIMEOUT_S} s", file=log)
-                self.end(step, False)
+                self.end(step, False, cpu_before)
 
     def run(self) -> bool:
         """Prints a line for each step, then the end of each failed step's log, then the totals."""
@@ -133,7 +160,9 @@ class Scheduler:
         finally:
             for step in self.running:
                 self.stop(step)
+            if self.memory:
+                shutil.rmtree(self.memory, ignore_errors=True)
         outcomes = [step.outcome for step in self.steps.values()]
-        print(*self.reports, f"Total time: {time.monotonic() - started:.0f} s", sep="\n")
+        print(*self.reports, f"Total time: {time.monotonic() - started:.0f} s, CPU {children_cpu_seconds():.0f} s", sep="\n")
         print(f"{outcomes.count('ok')} passed, {outcomes.count('FAILED')} failed, {outcomes.count('skipped')} skipped")
         return "FAILED" not in outcomes
