@@ -129,12 +129,25 @@ void admin_client_close(struct admin_client *client)
     client->kept = NULL;
 }
 
+static bool fits_json(struct slice s)
+{
+    return utf8_valid(s) && slice_find(s, 0) == s.n; /* JSON cannot carry invalid UTF-8, and mailctl rejects NUL */
+}
+
+void admin_text_append(struct buf *out, struct slice s)
+{
+    if (fits_json(s))
+        buf_append_slice(out, s);
+    else
+        escape_text(s, ESCAPE_LINE, out);
+}
+
 json_t *admin_text(struct slice s)
 {
-    if (utf8_valid(s) && slice_find(s, 0) == s.n)
+    if (fits_json(s))
         return json_stringn_nocheck(s.n ? (const char *)s.p : "", s.n);
-    struct buf escaped = {0}; /* JSON cannot carry invalid UTF-8, and mailctl rejects NUL */
-    escape_text(s, ESCAPE_LINE, &escaped);
+    struct buf escaped = {0};
+    admin_text_append(&escaped, s);
     json_t *text = json_stringn_nocheck((const char *)buf_slice(&escaped).p, buf_len(&escaped));
     buf_close(&escaped);
     return text;

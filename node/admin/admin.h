@@ -105,7 +105,8 @@ void *admin_kept_take(struct admin_call *c); /* NULL: nothing */
 /* An address or a domain in the form that the store knows (node/runtime/address.h); what is neither stays. A new reference. */
 json_t *admin_ascii(json_t *value);
 json_t *admin_text(struct slice s);
-json_t *admin_texts(struct slice list); /* each but the last one ends with NUL */
+void admin_text_append(struct buf *out, struct slice s); /* the same text, as a part of a longer one */
+json_t *admin_texts(struct slice list);                  /* each but the last one ends with NUL */
 
 /* The arguments since and until, where they are given. False: the call has failed. */
 bool admin_times(struct admin_call *c, int64_t *since_ms, int64_t *until_ms);

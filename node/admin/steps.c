@@ -1,7 +1,6 @@
 #include "node/admin/steps.h"
 
-#include "base/escape.h"
-#include "base/utf8.h"
+#include "node/admin/admin.h"
 #include "protocol/smtp/client.h"
 
 #include <stdio.h>
@@ -24,27 +23,11 @@ struct rows {
 
 /* ---- words ---- */
 
-/* Texts came from anywhere. Valid UTF-8 stays as it is for JSON; mailctl escapes what it shows. */
-static void say(struct buf *out, struct slice text)
-{
-    if (utf8_valid(text) && slice_find(text, 0) == text.n)
-        buf_append_slice(out, text);
-    else
-        escape_text(text, ESCAPE_LINE, out);
-}
-
 static json_t *text_json(struct buf *text)
 {
     json_t *value = json_stringn(buf_len(text) ? (const char *)buf_slice(text).p : "", buf_len(text));
     buf_close(text);
     return value;
-}
-
-static json_t *said(struct slice text)
-{
-    struct buf out = {0};
-    say(&out, text);
-    return text_json(&out);
 }
 
 static void account_say(const struct rows *r, uint64_t account, struct buf *out)
@@ -53,7 +36,7 @@ static void account_say(const struct rows *r, uint64_t account, struct buf *out)
     if (store_account_get(r->view, account, &a))
         buf_append_str(out, "a removed user");
     else
-        say(out, a.address);
+        admin_text_append(out, a.address);
 }
 
 static void mailbox_say(const struct rows *r, uint64_t mailbox, struct buf *out)
@@ -64,13 +47,13 @@ static void mailbox_say(const struct rows *r, uint64_t mailbox, struct buf *out)
     else if (store_mailbox_get(r->view, mailbox, &m))
         buf_append_str(out, "a deleted mailbox");
     else
-        say(out, m.name);
+        admin_text_append(out, m.name);
 }
 
 static json_t *node_name(const struct rows *r, uint64_t id)
 {
     struct store_member m;
-    return store_member_get(r->view, id, &m) == 0 ? said(m.name) : json_string(id ? "?" : "");
+    return store_member_get(r->view, id, &m) == 0 ? admin_text(m.name) : json_string(id ? "?" : "");
 }
 
 /* " by imap from 192.0.2.7, session 694431a2-1f" */
@@ -81,17 +64,17 @@ static void client_say(const struct note_view *v, struct buf *out)
     if (protocol.n == 0)
         return;
     buf_append_str(out, " by ");
-    say(out, protocol);
+    admin_text_append(out, protocol);
     buf_append_str(out, " from ");
-    say(out, client);
+    admin_text_append(out, client);
     if (helo.n) {
         buf_append_str(out, " (");
-        say(out, helo);
+        admin_text_append(out, helo);
         buf_append_byte(out, ')');
     }
     if (session.n && !note_field_find(v, NOTE_ID).text.n) {
         buf_append_str(out, ", session ");
-        say(out, session);
+        admin_text_append(out, session);
     }
 }
 
@@ -116,8 +99,8 @@ static void row_add(struct rows *r, const struct trail_step *s, const struct tra
     }
     json_t *row =
         json_pack("{s:I, s:o, s:o, s:s, s:o, s:o}", "time_ms", (json_int_t)(s ? s->note.time_ms : r->context->now_ms),
-                  "node", node_name(r, s ? s->node : 0), "id", said(note_field_find(v, NOTE_ID).text), "step", step,
-                  "address", text_json(who), "what", text_json(what));
+                  "node", node_name(r, s ? s->node : 0), "id", admin_text(note_field_find(v, NOTE_ID).text), "step",
+                  step, "address", text_json(who), "what", text_json(what));
     json_array_append_new(r->all, row);
 }
 
@@ -125,7 +108,7 @@ static void who_say(const struct note_view *v, enum note_tag tag, struct buf *ou
 {
     struct slice who = note_field_find(v, tag).text;
     if (who.n)
-        say(out, who);
+        admin_text_append(out, who);
     else
         buf_append_str(out, "<>");
 }
@@ -139,7 +122,7 @@ static void recipients_say(const struct note_view *v, struct buf *out)
     while (note_field_next(&fields, &f))
         if (f.tag == NOTE_TO && ++n <= NAMED_MAX) {
             buf_append_str(out, n == 1 ? "for " : ", ");
-            say(out, f.text);
+            admin_text_append(out, f.text);
         }
     if (n > NAMED_MAX)
         buf_printf(out, " and %u more", n - NAMED_MAX);
@@ -161,17 +144,17 @@ static void origin_rows(struct rows *r, const struct trail_step *s)
     recipients_say(v, &what);
     if (user.n) {
         buf_append_str(&what, ", submitted by ");
-        say(&what, user);
+        admin_text_append(&what, user);
     }
     client_say(v, &what);
     buf_printf(&what, ", %llu bytes", (unsigned long long)size);
     if (id.n) {
         buf_append_str(&what, ", ");
-        say(&what, id);
+        admin_text_append(&what, id);
     }
     row_add(r, s, NULL, "received", &who, &what);
     if (checked.n) {
-        say(&what, checked);
+        admin_text_append(&what, checked);
         row_add(r, s, NULL, "checked", &who, &what);
     }
     if (item) {
@@ -232,10 +215,10 @@ static void refused_row(struct rows *r, const struct trail_step *s)
     recipients_say(v, &what);
     client_say(v, &what);
     buf_append_str(&what, ": ");
-    say(&what, note_field_find(v, NOTE_REPLY).text);
+    admin_text_append(&what, note_field_find(v, NOTE_REPLY).text);
     if (checked.n) {
         buf_append_str(&what, " [");
-        say(&what, checked);
+        admin_text_append(&what, checked);
         buf_append_byte(&what, ']');
     }
     row_add(r, s, NULL, "refused", &who, &what);
@@ -251,17 +234,17 @@ static void sent_row(struct rows *r, const struct trail_step *s)
     struct slice tls = note_field_find(v, NOTE_TLS).text;
     uint64_t outcome = note_field_find(v, NOTE_OUTCOME).number, next = note_field_find(v, NOTE_NEXT).number;
     who_say(v, NOTE_TO, &who);
-    say(&what, host);
+    admin_text_append(&what, host);
     if (at.n) {
         buf_append_str(&what, " [");
-        say(&what, at);
+        admin_text_append(&what, at);
         buf_append_byte(&what, ']');
     }
     buf_append_str(&what, host.n || at.n ? ": " : "");
-    say(&what, note_field_find(v, NOTE_REPLY).text);
+    admin_text_append(&what, note_field_find(v, NOTE_REPLY).text);
     if (tls.n) {
         buf_append_str(&what, " [");
-        say(&what, tls);
+        admin_text_append(&what, tls);
         buf_append_byte(&what, ']');
     }
     if (next)
@@ -274,14 +257,14 @@ static void notice_row(struct rows *r, const struct trail_step *s)
     struct buf who = {0}, what = {0};
     who_say(&s->note, NOTE_TO, &who);
     buf_append_str(&what, "DSN sent as ");
-    say(&what, note_field_find(&s->note, NOTE_NOTICED).text);
+    admin_text_append(&what, note_field_find(&s->note, NOTE_NOTICED).text);
     row_add(r, s, NULL, "notice", &who, &what);
 }
 
 static void saved_row(struct rows *r, const struct trail_step *s)
 {
     struct buf who = {0}, what = {0};
-    say(&who, note_field_find(&s->note, NOTE_USER).text);
+    admin_text_append(&who, note_field_find(&s->note, NOTE_USER).text);
     mailbox_say(r, note_field_find(&s->note, NOTE_MAILBOX).number, &what);
     client_say(&s->note, &what);
     row_add(r, s, NULL, "saved", &who, &what);
@@ -294,9 +277,9 @@ static void imported_row(struct rows *r, const struct trail_step *s)
     account_say(r, note_field_find(v, NOTE_ACCOUNT).number, &who);
     mailbox_say(r, note_field_find(v, NOTE_MAILBOX).number, &what);
     buf_append_str(&what, " from another server, with mailctl: from ");
-    say(&what, note_field_find(v, NOTE_FROM).text);
+    admin_text_append(&what, note_field_find(v, NOTE_FROM).text);
     buf_append_str(&what, ", ");
-    say(&what, note_field_find(v, NOTE_MESSAGE_ID).text);
+    admin_text_append(&what, note_field_find(v, NOTE_MESSAGE_ID).text);
     row_add(r, s, NULL, "imported", &who, &what);
 }
 
@@ -323,7 +306,7 @@ static void change_say(const struct rows *r, const struct note_view *v, enum not
     }
     if (change == CHANGE_UNDELETED) {
         buf_append_str(out, " by ");
-        say(out, note_field_find(v, NOTE_BY).text);
+        admin_text_append(out, note_field_find(v, NOTE_BY).text);
         buf_append_str(out, " with mailctl");
     }
     client_say(v, out);
@@ -343,7 +326,7 @@ static void change_rows(struct rows *r, const struct trail_step *s)
         if (change == CHANGE_READ && p->read)
             continue;
         p->read = change == CHANGE_READ || (p->read && change != CHANGE_UNREAD);
-        say(&who, note_field_find(&s->note, NOTE_USER).text);
+        admin_text_append(&who, note_field_find(&s->note, NOTE_USER).text);
         change_say(r, &s->note, change, &what);
         row_add(r, s, p->mail, changes[change], &who, &what);
     }
@@ -373,17 +356,17 @@ static void admin_row(struct rows *r, const struct trail_step *s)
     struct slice fields = s->note.fields, reply = note_field_find(&s->note, NOTE_REPLY).text;
     struct note_field f;
     struct buf who = {0}, what = {0}, outcome = {0};
-    say(&who, note_field_find(&s->note, NOTE_BY).text);
+    admin_text_append(&who, note_field_find(&s->note, NOTE_BY).text);
     while (note_field_next(&fields, &f)) {
         if (f.tag != NOTE_COMMAND && f.tag != NOTE_WORD && f.tag != NOTE_OPTION)
             continue;
         bool quoted = f.tag == NOTE_WORD && slice_find(f.text, ' ') < f.text.n;
         buf_append_str(&what, buf_len(&what) ? " " : "");
         buf_append_str(&what, quoted ? "'" : "");
-        say(&what, f.text);
+        admin_text_append(&what, f.text);
         buf_append_str(&what, quoted ? "'" : "");
     }
-    say(&outcome, reply.n ? reply : SLICE_LITERAL("done"));
+    admin_text_append(&outcome, reply.n ? reply : SLICE_LITERAL("done"));
     if (!has_room(r, &what, &outcome)) {
         buf_close(&who);
         buf_close(&what);
