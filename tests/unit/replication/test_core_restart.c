@@ -182,7 +182,7 @@ static void what_was_lost_is_noticed(void **state)
     assert_true(cluster_start(&c, back));
     assert_string_equal(node_ask(&c, back, "read"), "ok");
     cluster_stop(&c, other);
-    node_ask(&c, leader, "load 50 4");
+    assert_true(field(node_ask(&c, leader, "load 50 4"), "acked") > 0); /* otherwise nothing is lost */
     cluster_kill(&c, back);
     cluster_stop(&c, leader); /* so that its last checkpoint has it */
     shell_in(c.dir, "rm -rf n%d && mv old n%d", back, back);
