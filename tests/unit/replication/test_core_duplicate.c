@@ -16,9 +16,22 @@ enum { COPY = TEST_NODES_MAX - 1 };
 
 static struct test_cluster c;
 
+/* A new member writes its own address to its disk a moment after it has started. */
+static bool knows_own_address(int i)
+{
+    struct link_identity id;
+    struct roster roster;
+    assert_int_equal(identity_load(node_dir(&c, i), &id, NULL), 0);
+    trust_get(id.trust, &roster);
+    identity_close(&id);
+    return roster_find(&roster, (uint64_t)i + 1) != NULL;
+}
+
 /* Like a snapshot of a running machine. */
 static void copy(int i)
 {
+    for (int tries = 0; !knows_own_address(i); tries++, nap(20))
+        assert_true(tries < 1000);
     kill(c.pid[i], SIGSTOP);
     waitpid(c.pid[i], NULL, WUNTRACED);
     shell_in(c.dir, "rm -rf n%d && cp -a n%d n%d", COPY, i, COPY);
