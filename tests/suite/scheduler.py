@@ -61,11 +61,6 @@ def memory_directory() -> str | None:
     return None
 
 
-def children_cpu_seconds() -> float:
-    times = os.times()
-    return times.children_user + times.children_system
-
-
 class Scheduler:
     def __init__(self, steps: Iterable[Step], logs: str, slots: int, batch_jobs: int) -> None:
         self.steps = {step.name: step for step in steps}
@@ -113,13 +108,12 @@ class Scheduler:
     def slots_used(self) -> int:
         return sum(step.slots for step in self.running)
 
-    def end(self, step: Step, passed: bool, cpu_before: float) -> None:
+    def end(self, step: Step, passed: bool) -> None:
         with open(self.log_of(step), errors="replace") as log:
             lines = log.read().splitlines() or [""]
         step.outcome = "FAILED" if not passed else "skipped" if "SKIPPED" in lines[-1] else "ok"
         detail = lines[-1][:160] if passed else f"(log: {self.log_of(step)})"
-        elapsed, cpu = time.monotonic() - step.started, children_cpu_seconds() - cpu_before
-        line = f"{step.outcome:7} {step.name:28} {elapsed:4.0f} s, CPU {cpu:4.0f} s  {detail}"
+        line = f"{step.outcome:7} {step.name:28} {time.monotonic() - step.started:4.0f} s  {detail}"
         print(line, flush=True)
         if not passed:
             self.reports.append("\n    ".join([line, *(text[:400] for text in lines[-FAILURE_LINES:])]))
@@ -140,14 +134,13 @@ class Scheduler:
     def collect(self) -> None:
         for step in list(self.running):
             assert step.process
-            cpu_before = children_cpu_seconds()  # a child's time is added when it is reaped
             if step.process.poll() is not None:
-                self.end(step, step.process.returncode == 0, cpu_before)
+                self.end(step, step.process.returncode == 0)
             elif time.monotonic() - step.started > STEP_TIMEOUT_S:
                 self.stop(step)
                 with open(self.log_of(step), "a") as log:
                     print(f"stopped after {STEP_TIMEOUT_S} s", file=log)
-                self.end(step, False, cpu_before)
+                self.end(step, False)
 
     def run(self) -> bool:
         """Prints a line for each step, then the end of each failed step's log, then the totals."""
@@ -163,6 +156,6 @@ class Scheduler:
             if self.memory:
                 shutil.rmtree(self.memory, ignore_errors=True)
         outcomes = [step.outcome for step in self.steps.values()]
-        print(*self.reports, f"Total time: {time.monotonic() - started:.0f} s, CPU {children_cpu_seconds():.0f} s", sep="\n")
+        print(*self.reports, f"Total time: {time.monotonic() - started:.0f} s", sep="\n")
         print(f"{outcomes.count('ok')} passed, {outcomes.count('FAILED')} failed, {outcomes.count('skipped')} skipped")
         return "FAILED" not in outcomes
