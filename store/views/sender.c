@@ -2,48 +2,72 @@
 #include "store/views/address.h"
 
 /* Who may send as an address: the account whose own it is, those to whom it is lent (mailctl share --send-as), and those to whom an alias of that name leads. Nothing of who
- * gets its mail counts here: no catch-all, no postmaster. */
+ * gets its mail counts here: no catch-all, no postmaster.
+ *
+ * Nested aliases are searched breadth first, and a level is searched either completely or not at all. The result therefore does not
+ * depend on the order of targets. */
 
-enum { ALIAS_DEPTH_MAX = 10, LOOKUPS_MAX = 1000 };
+enum {
+    ALIAS_DEPTH_MAX = 10,
+    TARGETS_MAX = 4000, /* of all levels together: some milliseconds */
+};
 
 struct claim {
     struct store_view *v;
     struct arena arena;
     uint64_t account;
-    uint64_t lent;    /* whose address it is, if not the account's own */
-    unsigned lookups; /* bounds aliases that branch at each level */
+    bool own;
+    uint64_t lent;   /* whose address it is, if not the account's own; the lowest of several */
+    struct buf next; /* the targets of the next level, each followed by a NUL */
+    size_t target_n; /* including that level's */
 };
 
-static bool leads_to(struct claim *c, struct slice address, unsigned depth);
-
-static bool any_leads_to(struct claim *c, struct slice targets, unsigned depth)
+static void targets_add(struct claim *c, struct slice targets)
 {
-    while (targets.n) {
-        size_t n = slice_find(targets, 0);
-        if (leads_to(c, slice_first(targets, n), depth))
-            return true;
-        targets = slice_from(targets, n + 1);
+    while (targets.n > 0 && c->target_n++ < TARGETS_MAX) {
+        struct slice target = slice_first(targets, slice_find(targets, 0));
+        buf_append_slice(&c->next, target);
+        buf_append_byte(&c->next, 0);
+        targets = slice_from(targets, target.n + 1);
     }
-    return false;
 }
 
-static bool leads_to(struct claim *c, struct slice address, unsigned depth)
+static void address_look(struct claim *c, struct slice address)
 {
     struct address_record r;
-    if (depth > ALIAS_DEPTH_MAX || c->lookups++ >= LOOKUPS_MAX || !address_find(c->v, &c->arena, address, &r))
-        return false;
+    if (!address_find(c->v, &c->arena, address, &r))
+        return;
     if (r.kind != ADDRESS_USER)
-        return any_leads_to(c, r.targets, depth + 1);
-    c->lent = r.account != c->account && store_sends_as(c->v, r.account, c->account) ? r.account : 0;
-    return r.account == c->account || c->lent != 0;
+        targets_add(c, r.targets);
+    else if (r.account == c->account)
+        c->own = true;
+    else if ((c->lent == 0 || r.account < c->lent) && store_sends_as(c->v, r.account, c->account))
+        c->lent = r.account;
+}
+
+static void level_look(struct claim *c)
+{
+    struct buf level = c->next;
+    c->next = (struct buf){0};
+    for (struct slice rest = buf_slice(&level); rest.n > 0 && !c->own;) {
+        struct slice target = slice_first(rest, slice_find(rest, 0));
+        address_look(c, target);
+        arena_reset(&c->arena);
+        rest = slice_from(rest, target.n + 1);
+    }
+    buf_close(&level);
 }
 
 static bool claim_look(struct claim *c, struct slice address)
 {
     struct slice canonical;
-    bool belongs = address_check(&c->arena, address, &canonical) && leads_to(c, canonical, 0);
+    if (address_check(&c->arena, address, &canonical))
+        address_look(c, canonical);
+    for (unsigned depth = 0; depth < ALIAS_DEPTH_MAX && !c->own && !c->lent && c->target_n <= TARGETS_MAX; depth++)
+        level_look(c);
+    buf_close(&c->next);
     arena_close(&c->arena);
-    return belongs;
+    return c->own || c->lent;
 }
 
 bool store_address_belongs(struct store_view *v, uint64_t account, struct slice address)
@@ -54,5 +78,5 @@ bool store_address_belongs(struct store_view *v, uint64_t account, struct slice 
 uint64_t store_address_lent(struct store_view *v, uint64_t account, struct slice address)
 {
     struct claim c = {.v = v, .account = account};
-    return claim_look(&c, address) ? c.lent : 0;
+    return claim_look(&c, address) && !c.own ? c.lent : 0;
 }

@@ -85,6 +85,45 @@ static void test_depth(void **state)
     qx_close(&q);
 }
 
+/* 1000 targets: `first`, addresses elsewhere, `last`. */
+static void large_alias(struct fx *f, const char *address, const char *first, const char *last)
+{
+    static char names[1000][20];
+    char *targets[1000];
+    Merlion__AliasAdd add = MERLION__ALIAS_ADD__INIT;
+    for (int i = 0; i < 1000; i++) {
+        snprintf(names[i], sizeof names[i], "m%d@a.org", i);
+        targets[i] = i == 0 ? text(first) : i == 999 ? text(last) : names[i];
+    }
+    add.address = text(address);
+    add.targets = targets;
+    add.n_targets = 1000;
+    COMMAND(c, alias_add, ALIAS_ADD, add);
+    assert_int_equal(fx_run(f, &c), 0);
+}
+
+/* The position in an alias never matters: a level that exceeds the limit is left out as a whole. */
+static void test_large_aliases(void **state)
+{
+    struct qx q;
+    struct fx *f = &q.f;
+    (void)state;
+    qx_open(&q);
+    uint64_t first = fx_user(f, "first@x.org", 0), last = fx_user(f, "last@x.org", 0);
+    large_alias(f, "flat@x.org", "first@x.org", "last@x.org");
+    large_alias(f, "front@x.org", "first@x.org", "x@a.org");
+    large_alias(f, "back@x.org", "x@a.org", "last@x.org");
+    large_alias(f, "nested@x.org", "front@x.org", "back@x.org");
+    large_alias(f, "four-thousand@x.org", "x@a.org", "nested@x.org");
+    large_alias(f, "huge@x.org", "four-thousand@x.org", "u@x.org");
+    static const char *const allowed[] = {"flat@x.org", "nested@x.org", "four-thousand@x.org"};
+    for (size_t i = 0; i < sizeof allowed / sizeof *allowed; i++)
+        assert_true(belongs(f, first, allowed[i]) && belongs(f, last, allowed[i]) && !belongs(f, 1, allowed[i]));
+    assert_false(belongs(f, first, "huge@x.org") || belongs(f, last, "huge@x.org"));
+    assert_true(belongs(f, 1, "huge@x.org"));
+    qx_close(&q);
+}
+
 static uint64_t lent(struct fx *f, uint64_t account, const char *address)
 {
     struct store_view *v;
@@ -118,12 +157,15 @@ static void test_lent(void **state)
     assert_int_equal(lent(&q.f, ann, "Sales@x.org"), info);
     assert_int_equal(lent(&q.f, ann, "ann@x.org"), 0);
     assert_int_equal(lent(&q.f, info, "info@x.org"), 0);
+    fx_alias(&q.f, "one@x.org", "info@x.org", "ann@x.org");
+    fx_alias(&q.f, "two@x.org", "ann@x.org", "info@x.org");
+    assert_true(lent(&q.f, ann, "one@x.org") == 0 && lent(&q.f, ann, "two@x.org") == 0);
     qx_close(&q);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_rules), cmocka_unit_test(test_depth),
-                                       cmocka_unit_test(test_lent)};
+                                       cmocka_unit_test(test_large_aliases), cmocka_unit_test(test_lent)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
