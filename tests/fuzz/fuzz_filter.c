@@ -13,21 +13,43 @@ static void header_check(struct slice added)
     }
 }
 
+/* Whatever text of the message an answer quotes, its action counts. */
+static void verdict_check(struct slice text)
+{
+    struct filter_response r = {0};
+    struct filter_answer a = {0};
+    struct buf all = {0};
+    buf_append_str(&all, "HTTP/1.1 200 OK\r\n\r\n{\"milter\":{\"add_headers\":{\"X\":\"");
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] == '"' || text.p[i] == '\\')
+            buf_append_byte(&all, '\\');
+        buf_append_byte(&all, text.p[i]);
+    }
+    buf_append_str(&all, "\"}},\"action\":\"reject\"}");
+    ENSURE(filter_response_feed(&r, buf_slice(&all), true) == 1 && filter_answer_read(&r, &a) == 0);
+    ENSURE(a.advice == FILTER_REFUSE);
+    header_check(buf_slice(&a.added));
+    filter_answer_close(&a);
+    filter_response_close(&r);
+    buf_close(&all);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
-    struct slice body = {0}, in = slice_make(data, n);
+    struct slice in = slice_make(data, n);
+    struct filter_response r = {0};
     struct filter_answer a = {0};
-    if (filter_http_read(in, true, &body) == 1)
-        ENSURE(body.n <= n);
-    else
-        body = in;
-    if (filter_answer_read(body, &a) == 0) {
+    if (!slice_istarts(in, SLICE_LITERAL("HTTP/")))
+        ENSURE(filter_response_feed(&r, SLICE_LITERAL("HTTP/1.1 200 OK\r\n\r\n"), false) == 0);
+    if (filter_response_feed(&r, in, true) == 1 && filter_answer_read(&r, &a) == 0) {
         header_check(buf_slice(&a.added));
         ENSURE(buf_len(&a.added) <= FILTER_ADDED_MAX && a.removed_n <= FILTER_REMOVED_MAX);
         for (const char *p = a.words; *p; p++)
             ENSURE(*p >= ' ' && *p <= '~');
     }
     filter_answer_close(&a);
+    filter_response_close(&r);
+    verdict_check(in);
     ENSURE(filter_learnt_read(in, true) != 0);
     return 0;
 }

@@ -7,6 +7,10 @@
 
 enum { HEAD_MAX = 8192 };
 
+enum { MEMBER_ACTION, MEMBER_SCORE, MEMBER_MESSAGES, MEMBER_MILTER };
+static const char *const member_names[JSON_MEMBERS_MAX] = {
+    [MEMBER_ACTION] = "action", [MEMBER_SCORE] = "score", [MEMBER_MESSAGES] = "messages", [MEMBER_MILTER] = "milter"};
+
 /* ---- HTTP ---- */
 
 /* Octets of the head with the empty line, or 0. */
@@ -59,26 +63,45 @@ int filter_learnt_read(struct slice in, bool ended)
     return code == 200 || code == 208 || code == 404 ? 1 : code < 500 ? ERR_DENIED : ERR_UNAVAILABLE;
 }
 
-int filter_http_read(struct slice in, bool ended, struct slice *body_r)
+/* Takes the bytes of the head off *in. 1: the head is complete. */
+static int head_feed(struct filter_response *r, struct slice *in, bool ended)
 {
-    uint64_t length, code;
-    size_t head = head_length(in);
+    uint64_t code;
+    size_t before = buf_len(&r->head);
+    buf_append_slice(&r->head, slice_first(*in, HEAD_MAX));
+    size_t head = head_length(buf_slice(&r->head));
     if (head == 0)
-        return ended || in.n >= HEAD_MAX ? ERR_PROTOCOL : 0;
-    struct slice fields = slice_first(in, head), body = slice_from(in, head), status = line_take(&fields);
+        return ended || buf_len(&r->head) >= HEAD_MAX ? ERR_PROTOCOL : 0;
+    *in = slice_from(*in, head - before);
+    struct slice fields = slice_first(buf_slice(&r->head), head), status = line_take(&fields);
     if (!status_read(status, &code))
         return ERR_PROTOCOL;
     if (code != 200)
         return ERR_UNAVAILABLE;
-    int r = length_read(fields, &length);
-    if (r)
-        return r;
-    if (body.n > FILTER_ANSWER_MAX || (length != UINT64_MAX && length > FILTER_ANSWER_MAX))
+    return length_read(fields, &r->length) ? ERR_PROTOCOL : 1;
+}
+
+int filter_response_feed(struct filter_response *r, struct slice in, bool ended)
+{
+    int rc = r->in_body ? 1 : head_feed(r, &in, ended);
+    if (rc != 1)
+        return rc;
+    r->in_body = true;
+    if (in.n > r->length - r->received)
+        in.n = (size_t)(r->length - r->received);
+    r->received += in.n;
+    if ((r->length == UINT64_MAX ? r->received : r->length) > FILTER_ANSWER_MAX)
         return ERR_TOOBIG;
-    *body_r = slice_first(body, (size_t)(length < body.n ? length : body.n));
-    if (length == UINT64_MAX)
+    json_members_feed(&r->json, member_names, in);
+    if (r->length == UINT64_MAX)
         return ended;
-    return body.n >= length ? 1 : ended ? ERR_PROTOCOL : 0;
+    return r->received == r->length ? 1 : ended ? ERR_PROTOCOL : 0;
+}
+
+void filter_response_close(struct filter_response *r)
+{
+    buf_close(&r->head);
+    json_members_close(&r->json);
 }
 
 /* ---- header fields ---- */
@@ -180,30 +203,36 @@ static void words_copy(const char *from, char *to, size_t n)
             *p = '?';
 }
 
-static int body_read(const json_t *o, struct filter_answer *a)
+static int members_read(json_t *const members[JSON_MEMBERS_MAX], struct filter_answer *a)
 {
-    const char *name, *action = json_string_value(json_object_get(o, "action"));
-    const json_t *value, *milter = json_object_get(o, "milter"), *score = json_object_get(o, "score");
-    if (!action || !json_is_number(score))
+    const char *name, *action = json_string_value(members[MEMBER_ACTION]);
+    const json_t *value;
+    if (!action)
         return ERR_PROTOCOL;
     a->advice = advice_of(action);
     words_copy(action, a->action, sizeof a->action);
-    snprintf(a->score, sizeof a->score, "%.2f", json_number_value(score));
-    words_copy(json_string_value(json_object_get(json_object_get(o, "messages"), "smtp_message")), a->words,
-               sizeof a->words);
-    json_object_foreach((json_t *)(uintptr_t)json_object_get(milter, "add_headers"), name, value)
-        added_read(a, name, value);
-    json_object_foreach((json_t *)(uintptr_t)json_object_get(milter, "remove_headers"), name, value)
+    if (json_is_number(members[MEMBER_SCORE]))
+        snprintf(a->score, sizeof a->score, "%.2f", json_number_value(members[MEMBER_SCORE]));
+    else
+        words_copy("unknown", a->score, sizeof a->score);
+    words_copy(json_string_value(json_object_get(members[MEMBER_MESSAGES], "smtp_message")), a->words, sizeof a->words);
+    json_object_foreach(json_object_get(members[MEMBER_MILTER], "add_headers"), name, value) added_read(a, name, value);
+    json_object_foreach(json_object_get(members[MEMBER_MILTER], "remove_headers"), name, value)
         removed_read(a, name, value);
     return 0;
 }
 
-int filter_answer_read(struct slice body, struct filter_answer *a)
+int filter_answer_read(const struct filter_response *r, struct filter_answer *a)
 {
-    json_t *o = json_loadb((const char *)body.p, body.n, 0, NULL);
-    int r = o ? body_read(o, a) : ERR_PROTOCOL;
-    json_decref(o);
-    return r;
+    json_t *members[JSON_MEMBERS_MAX];
+    if (r->json.state != JSON_COMPLETE)
+        return ERR_PROTOCOL;
+    for (unsigned i = 0; i < JSON_MEMBERS_MAX; i++)
+        members[i] = json_members_parse(&r->json, i);
+    int rc = members_read(members, a);
+    for (unsigned i = 0; i < JSON_MEMBERS_MAX; i++)
+        json_decref(members[i]);
+    return rc;
 }
 
 void filter_answer_close(struct filter_answer *a)

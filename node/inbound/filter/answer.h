@@ -3,9 +3,10 @@
 #define NODE_INBOUND_FILTER_ANSWER_H
 
 #include "base/buf.h"
+#include "node/inbound/filter/json_members.h"
 
 enum {
-    FILTER_ANSWER_MAX = 1 << 20, /* octets: it lists what it found, domain by domain */
+    FILTER_ANSWER_MAX = 256 << 20, /* bytes, few of which are kept: it lists every link of the message */
     FILTER_ADDED_MAX = 16384, /* octets of header fields that it puts before a message; what does not fit is left out */
     FILTER_REMOVED_MAX = 16,
     FILTER_NAME_MAX = 64,
@@ -22,7 +23,7 @@ struct filter_removal {
 struct filter_answer {
     enum filter_advice advice;
     char action[32];              /* as it calls it: "add header" */
-    char score[24];               /* "7.50" */
+    char score[24];               /* "7.50", or "unknown" */
     char words[FILTER_WORDS_MAX]; /* for the sender; "" when it says none */
     struct buf added;             /* header fields with their CRLFs */
     struct filter_removal removed[FILTER_REMOVED_MAX];
@@ -32,13 +33,22 @@ void filter_answer_close(struct filter_answer *a);
 /* Appends a header field with its CRLF; what would end it early does not. False: it may be none. */
 bool filter_field_write(const char *name, const char *value, struct buf *out);
 
-/* The octets of an answer as far as they came. ended: no more will come. 1: whole, *body_r lies in `in`; 0: more is wanted;
- * ERR_PROTOCOL; ERR_TOOBIG, which is the doing of the message, as its links are listed; ERR_UNAVAILABLE: it is no 200. */
-int filter_http_read(struct slice in, bool ended, struct slice *body_r);
+/* A response while it arrives. All zero is the initial state. */
+struct filter_response {
+    struct buf head;
+    bool in_body;
+    uint64_t length, received; /* of the body; length is UINT64_MAX without Content-Length */
+    struct json_members json;
+};
+/* Takes the next bytes. ended: no more will come. 1: the response is complete; 0: more is wanted; ERR_PROTOCOL; ERR_TOOBIG, which
+ * the message causes, as its links are listed; ERR_UNAVAILABLE: the status is not 200. */
+int filter_response_feed(struct filter_response *r, struct slice in, bool ended);
+void filter_response_close(struct filter_response *r);
 /* An answer to /learnspam and /learnham is its first line. 1: that is there, and what it was asked is done, or known already;
  * 0: more is wanted; ERR_DENIED: it does not learn this; else as above. */
 int filter_learnt_read(struct slice in, bool ended);
-/* The body of an answer to /checkv2. 0, or ERR_PROTOCOL. Close it either way. */
-int filter_answer_read(struct slice body, struct filter_answer *a);
+/* Reads a complete response to /checkv2. Only its action is required: other members may quote the message, and a fault in them must
+ * not void the verdict. 0, or ERR_PROTOCOL. Close the answer either way. */
+int filter_answer_read(const struct filter_response *r, struct filter_answer *a);
 
 #endif

@@ -37,7 +37,7 @@ static void call_done(struct filter_call *c)
     struct filter *f = c->filter;
     bool asked = c->status != ERR_TOOBIG && c->status != ERR_CANCELED;
     list_remove(&c->link);
-    buf_close(&c->in);
+    filter_response_close(&c->response);
     if (c->ping && asked)
         breaker_pinged(&f->breaker, c->status);
     else if (asked)
@@ -123,30 +123,29 @@ static void drained(void *arg)
 }
 
 /* 1: it is whole, and *status_r what came of it. */
-static int answer_read(struct filter_call *c, bool ended, int *status_r)
+static int answer_read(struct filter_call *c, struct slice in, bool ended, int *status_r)
 {
-    struct slice body;
     *status_r = 0;
-    if (c->mail.question != FILTER_CHECK)
-        return filter_learnt_read(buf_slice(&c->in), ended);
-    int r = filter_http_read(buf_slice(&c->in), ended, &body);
+    if (c->mail.question != FILTER_CHECK) {
+        buf_append_slice(&c->response.head, in);
+        return filter_learnt_read(buf_slice(&c->response.head), ended);
+    }
+    int r = filter_response_feed(&c->response, in, ended);
     if (r == 1 && !c->ping)
-        *status_r = filter_answer_read(body, &c->answer);
+        *status_r = filter_answer_read(&c->response, &c->answer);
     return r;
 }
 
-static void answer_look(struct filter_call *c, bool ended)
+static void answer_look(struct filter_call *c, struct slice in, bool ended)
 {
-    int status, r = answer_read(c, ended, &status);
+    int status, r = answer_read(c, in, ended, &status);
     if (r != 0)
         call_end(c, r == 1 ? status : r);
 }
 
 static size_t came(void *arg, struct slice in)
 {
-    struct filter_call *c = arg;
-    buf_append_slice(&c->in, in);
-    answer_look(c, false);
+    answer_look(arg, in, false);
     return in.n;
 }
 
@@ -155,7 +154,7 @@ static void closed(void *arg, int status, const char *why)
     struct filter_call *c = arg;
     (void)why;
     if (status == 0)
-        answer_look(c, true);
+        answer_look(c, (struct slice){0}, true);
     else
         call_end(c, ERR_UNAVAILABLE);
 }

@@ -38,7 +38,7 @@ struct filter_call {
     int64_t begun_ms;
     uint64_t left; /* octets of the body that have not been asked for */
     struct filter_parts parts;
-    struct buf in;
+    struct filter_response response;
     bool ping, reading, ended;
 };
 

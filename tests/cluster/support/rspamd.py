@@ -55,7 +55,8 @@ class Handler(BaseHTTPRequestHandler):
         subject = re.search(rb"(?m)^Subject: ([a-z]*)", data)
         action, score = ACTIONS.get(subject.group(1) if subject else b"", ("no action", 0.5))
         seen = f"{len(data)} {self.headers['IP']} {self.headers['Helo']} {self.headers['From']} {','.join(self.headers.get_all('Rcpt'))}"
-        self.answer(json.dumps({"action": action, "score": score, "messages": {"smtp_message": "It looks like that"},
+        urls = ["ex\0ample.test", "\ud800"] * (50000 if b"X-Links: many" in data else 1)  # what a strict JSON parser rejects
+        self.answer(json.dumps({"urls": urls, "action": action, "score": score, "messages": {"smtp_message": "It looks like that"},
                                 "milter": {"add_headers": {"X-Seen": {"value": seen, "order": 0}},
                                            "remove_headers": {"X-Seen": 0}}}).encode())
 

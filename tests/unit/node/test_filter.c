@@ -13,6 +13,21 @@
 
 /* ---- its answers ---- */
 
+/* Feeds the body in portions of `step` bytes. */
+static int answer_of(struct slice body, size_t step, struct filter_answer *a)
+{
+    struct filter_response r = {0};
+    assert_int_equal(filter_response_feed(&r, SLICE_LITERAL("HTTP/1.1 200 OK\r\n\r\n"), false), 0);
+    for (; body.n > 0; body = slice_from(body, step))
+        assert_int_equal(filter_response_feed(&r, slice_first(body, step), false), 0);
+    assert_int_equal(filter_response_feed(&r, body, true), 1);
+    int status = filter_answer_read(&r, a);
+    filter_response_close(&r);
+    return status;
+}
+
+#define REJECT "\"action\":\"reject\",\"score\":20"
+
 static void answers(void **state)
 {
     static const struct {
@@ -34,7 +49,18 @@ static void answers(void **state)
          "\"X-B\":\"c\\r\\nX-Evil: d\\r\\n\\r\\n\",\"X-C\":\"d\\n \"},\"remove_headers\":{\"\":0}}}",
          0, FILTER_JUNK, "7.00", "", "X-B: c X-Evil: d  \r\nX-C: d  \r\n", 0},
         {"{\"action\":\"reject\",\"score\":1e300}", 0, FILTER_REFUSE, NULL, "", "", 0},
-        {"{\"action\":\"reject\"}", ERR_PROTOCOL, FILTER_TAKE, "", "", "", 0},
+        {"{\"action\":\"reject\"}", 0, FILTER_REFUSE, "unknown", "", "", 0},
+        {" {\n\"score\" : nan, \"action\" : \"reject\"\n}\n", 0, FILTER_REFUSE, "unknown", "", "", 0},
+        /* Text of the message. */
+        {"{\"urls\":[\"a\\u0000b\",\"\xff\xc3\",\"\\ud800\",\"\x01\\x\"],\"\\u0000\":1e999," REJECT "}", 0,
+         FILTER_REFUSE, "20.00", "", "", 0},
+        {"{\"subject\":\"\\\\\\\"},\\\"action\\\":\\\"no action\\\\\",\"x\":{\"action\":\"no action\"}," REJECT "}", 0,
+         FILTER_REFUSE, "20.00", "", "", 0},
+        {"{" REJECT ",\"action\":\"no action\",\"score\":0}", 0, FILTER_REFUSE, "20.00", "", "", 0},
+        {"{" REJECT ",\"messages\":{\"smtp_message\":\"a\\u0000b\",\"\\u0000\":1},\"milter\":{\"add_headers\":"
+         "{\"X\":\"\\u0000 \xff \\ud800 \\udc00 \\q \\\\u0000 \\u00e4\xc3\xa4 \\ud83d\\ude00\x01\"}}}",
+         0, FILTER_REFUSE, "20.00", "a?b", "X: ? ? ? ? ?q \\u0000 \xc3\xa4\xc3\xa4 \xf0\x9f\x98\x80 \r\n", 0},
+        {"{" REJECT ",\"milter\":{\"add_headers\":{\"X\":nan}}}", 0, FILTER_REFUSE, "20.00", "", "", 0},
         {"{\"action\":1,\"score\":1}", ERR_PROTOCOL, FILTER_TAKE, "", "", "", 0},
         {"[\"action\"]", ERR_PROTOCOL, FILTER_TAKE, "", "", "", 0},
         {"{\"action\":\"reject\",\"score\":15", ERR_PROTOCOL, FILTER_TAKE, "", "", "", 0},
@@ -43,7 +69,7 @@ static void answers(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
         struct filter_answer a = {0};
-        assert_int_equal(filter_answer_read(slice_str(table[i].body), &a), table[i].status);
+        assert_int_equal(answer_of(slice_str(table[i].body), 1, &a), table[i].status);
         assert_int_equal(a.advice, table[i].advice);
         if (table[i].score)
             assert_string_equal(a.score, table[i].score);
@@ -53,6 +79,27 @@ static void answers(void **state)
             fail_msg("%.*s", (int)buf_len(&a.added), (const char *)buf_slice(&a.added).p);
         filter_answer_close(&a);
     }
+}
+
+/* Neither the size nor the depth of another member voids the action. */
+static void huge_answers(void **state)
+{
+    static const char *const names[] = {"urls", "milter", "messages"};
+    static const size_t depths[] = {5000, JSON_MEMBER_MAX};
+    (void)state;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        for (size_t k = 0; k < sizeof depths / sizeof depths[0]; k++) {
+            struct filter_answer a = {0};
+            struct buf body = {0};
+            buf_printf(&body, "{\"%s\":", names[i]);
+            for (size_t n = 0; n < 2 * depths[k]; n++)
+                buf_append_byte(&body, n < depths[k] ? '[' : ']');
+            buf_append_str(&body, "," REJECT "}");
+            assert_int_equal(answer_of(buf_slice(&body), 65536, &a), 0);
+            assert_int_equal(a.advice, FILTER_REFUSE);
+            filter_answer_close(&a);
+            buf_close(&body);
+        }
 }
 
 static void http(void **state)
@@ -68,7 +115,7 @@ static void http(void **state)
         {"HTTP/1.1 200 OK\r\n\r\nab", false, 0, NULL},
         {"HTTP/1.1 200 OK\r\n\r\nab", true, 1, "ab"},
         {"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nabc", true, ERR_PROTOCOL, NULL},
-        {"HTTP/1.1 200 OK\r\nContent-Length: 99999999\r\n\r\nabc", false, ERR_TOOBIG, NULL},
+        {"HTTP/1.1 200 OK\r\nContent-Length: 999999999\r\n\r\nabc", false, ERR_TOOBIG, NULL},
         {"HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\nabc", false, ERR_PROTOCOL, NULL},
         {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nabc", false, ERR_PROTOCOL, NULL},
         {"HTTP/1.1 500 Sorry\r\n\r\n", false, ERR_UNAVAILABLE, NULL},
@@ -77,12 +124,17 @@ static void http(void **state)
     };
     (void)state;
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
-        struct slice body, all = slice_str(table[i].text);
-        assert_int_equal(filter_http_read(all, table[i].ended, &body), table[i].status);
-        if (table[i].body)
-            assert_true(slice_eq(body, slice_str(table[i].body)));
-        for (size_t n = 0; n < all.n && table[i].status == 1 && !table[i].ended; n++) /* cut anywhere */
-            assert_true(filter_http_read(slice_first(all, n), false, &body) == (n + 1 == all.n && i == 1));
+        struct slice all = slice_str(table[i].text);
+        for (size_t cut = 0; cut <= all.n; cut++) {
+            struct filter_response r = {0};
+            int status = filter_response_feed(&r, slice_first(all, cut), false);
+            if (status == 0)
+                status = filter_response_feed(&r, slice_from(all, cut), table[i].ended);
+            assert_int_equal(status, table[i].status);
+            if (table[i].body)
+                assert_int_equal(r.received, strlen(table[i].body));
+            filter_response_close(&r);
+        }
     }
 }
 
@@ -319,7 +371,7 @@ static void nested(void **state)
 static void long_answers(void **state)
 {
     (void)state;
-    rig.answer = "HTTP/1.1 200 OK\r\nContent-Length: 1205260\r\n\r\n";
+    rig.answer = "HTTP/1.1 200 OK\r\nContent-Length: 1205260000\r\n\r\n";
     for (unsigned i = 0; i < FAILURES_MAX; i++)
         assert_int_not_equal(ask_once(), 0);
     assert_false(filter_is_silent(rig.filter));
@@ -335,7 +387,7 @@ static void useless(void **state)
     } table[] = {{"HTTP/1.1 503 Busy\r\n\r\n", 0, false, ERR_UNAVAILABLE},
                  {"nonsense", 100000, false, ERR_PROTOCOL},
                  {ANSWER("{"), 0, false, ERR_PROTOCOL},
-                 {ANSWER("["), 3 * FILTER_ANSWER_MAX, false, ERR_TOOBIG},
+                 {ANSWER("["), 100000, false, ERR_PROTOCOL},
                  {NULL, 0, true, 0}};
     (void)state;
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
@@ -500,6 +552,7 @@ static void taught(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(answers),
+                                       cmocka_unit_test(huge_answers),
                                        cmocka_unit_test(http),
                                        cmocka_unit_test(learnt),
                                        cmocka_unit_test(parts),
