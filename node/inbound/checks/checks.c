@@ -13,6 +13,8 @@ enum { STEPS_MAX = 7 }; /* and a NULL */
 typedef void step(struct run *r);
 static step *const incoming[STEPS_MAX] = {step_ask, step_verify, step_align, step_doubt, step_milters, step_decide};
 static step *const outgoing[STEPS_MAX] = {step_ask_filter, step_milters, step_decide_outgoing};
+static step *const on_behalf[STEPS_MAX] = {step_ask_on_behalf, step_verify,  step_align,
+                                           step_doubt,         step_milters, step_decide_outgoing};
 
 static const struct dns_answer silence = {.result = DNS_TEMPORARY, .why = "timed out"};
 
@@ -43,7 +45,7 @@ void run_part_end(struct run *r)
 {
     if (--r->open > 0)
         return;
-    step *next = (r->check->user ? outgoing : incoming)[r->step];
+    step *next = (r->author_checked ? on_behalf : r->check->user ? outgoing : incoming)[r->step];
     if (!next) {
         run_end(r);
         return;
@@ -85,6 +87,8 @@ static struct run *run_new(struct checks *c, struct check *k)
     r->all = c;
     r->begun_ms = clock_steady_ms();
     r->author = "";
+    r->author_checked = k->behalf_header.n > 0 && setting_checks_mail(c->services);
+    r->unfiltered = k->behalf_header.n > 0 && !checks_wanted_of_users(c->services);
     for (unsigned i = 0; i < RUN_ASKS; i++)
         r->asks[i].lookup.done = answered;
     for (unsigned i = 0; i < DKIM_SIGNATURES_MAX; i++)

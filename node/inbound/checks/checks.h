@@ -9,6 +9,7 @@
 #ifndef NODE_INBOUND_CHECKS_CHECKS_H
 #define NODE_INBOUND_CHECKS_CHECKS_H
 
+#include "node/inbound/checks/new_body.h"
 #include "node/runtime/metrics.h"
 #include "node/runtime/services.h"
 #include "node/settings/settings.h"
@@ -38,9 +39,11 @@ struct check {
     uint64_t account;                 /* for whom dear work is done: its turns (compute.h) */
     const char *client, *helo;        /* its address, and what it called itself */
     const char *sender, *host, *id;   /* MAIL FROM; this server's name; the transaction, for the log */
-    const char *user;                 /* of ours, whose mail it is: the filter alone is asked. NULL: another server's */
+    const char *user;                 /* of ours, whose mail it is. NULL: another server's */
     struct slice header;              /* as it came, */
     unsigned completed;               /* behind so many octets of ours */
+    struct slice behalf_header;       /* as in struct backend_check */
+    bool binary;                      /* the same */
     const struct dkim_bodies *bodies; /* ended */
     const struct slice *recipients;
     unsigned recipient_n;
@@ -57,6 +60,7 @@ struct check {
     struct buf changed; /* the header as filters want it; the caller's to close. Empty: they left it as it came */
     size_t removed[CHECK_REMOVED_MAX]; /* where in that header fields begin that are to go */
     unsigned removed_n;
+    struct new_body *new_body; /* from a milter, the caller's to free; NULL: the body is unchanged */
     /* ours */
     struct task submitted;
     struct checks *checks;

@@ -134,7 +134,7 @@ enum check_verdict companion_verdict(struct run *r)
 
 const char *companion_action(const struct run *r)
 {
-    return !r->all->filter                  ? "off"
+    return !r->all->filter || r->unfiltered ? "off"
            : r->filter.status == ERR_TOOBIG ? "skipped"
            : r->filter.status               ? "silent"
                                             : r->filter.answer.action;

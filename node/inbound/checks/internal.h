@@ -5,6 +5,7 @@
 #include "io/dns.h"
 #include "io/loop.h"
 #include "node/inbound/checks/checks.h"
+#include "node/inbound/checks/list_entry.h"
 #include "node/inbound/checks/offenders.h"
 #include "node/inbound/checks/spf_dns.h"
 #include "node/inbound/filter/filter.h"
@@ -14,7 +15,7 @@
 #include "protocol/mime/text.h"
 
 struct run;
-enum { LISTS_MAX = 6, LIST_ZONE_MAX = 128, LIST_WORDS_MAX = 256 };
+enum { LISTS_MAX = 6, LIST_WORDS_MAX = 256 };
 /* Questions at a time, besides those for keys: SPF's, DMARC's, the client's name, and to block lists. */
 enum { REVERSE_ASK = 2, LIST_ASKS = 3, RUN_ASKS = LIST_ASKS + LISTS_MAX };
 
@@ -36,9 +37,9 @@ struct signature {
 
 /* What a block list says of the client. */
 struct listing {
+    struct list_entry entry;                                         /* in the run's arena */
     char zone[LIST_ZONE_MAX], name[LIST_ZONE_MAX + DNS_REVERSE_MAX]; /* name: that is looked up in it */
     bool listed;
-    enum check_verdict verdict; /* what the operator wants to follow */
     char words[LIST_WORDS_MAX]; /* the list's own */
 };
 /* And how it behaves. */
@@ -59,6 +60,8 @@ struct run {
     bool late;         /* in this step DNS is asked nothing more */
     bool asked, heard; /* DNS was asked, and said something */
     struct ask asks[RUN_ASKS];
+    bool unfiltered;     /* a user's mail, which filter.users exempts */
+    bool author_checked; /* a user's mail on behalf of another author */
 
     struct spf *spf;
     enum spf_result spf_result;
@@ -86,6 +89,7 @@ struct run {
 
     struct milter_call milter;
     struct buf header;                   /* as that milter wants it */
+    struct new_body *new_body;           /* what it has sent of a replacement body */
     unsigned milter_at;                  /* who is asked next */
     enum check_verdict milters;          /* what those so far want, the strictest, */
     char milter_words[FILTER_WORDS_MAX]; /* and why */
@@ -129,6 +133,7 @@ void step_decide(struct run *r);  /* verdict.c */
 
 /* Of users' own mail (outgoing.c). */
 void step_ask_filter(struct run *r);
+void step_ask_on_behalf(struct run *r);
 void step_decide_outgoing(struct run *r);
 
 void run_part_begin(struct run *r);
@@ -149,8 +154,10 @@ void walk_answer(struct dmarc_walk *w, const struct dns_answer *a);
 
 /* Who answers for the message: 0 SPF's domain, 1 … those of signatures; p NULL: that one proved nothing. */
 struct slice run_identity(const struct run *r, unsigned i);
-enum dmarc_wish run_wish(const struct run *r);  /* of its policy, should it fail */
-extern const char *const check_verdict_names[]; /* verdict.c */
+enum dmarc_wish run_wish(const struct run *r);       /* of its policy, should it fail */
+extern const char *const check_verdict_names[];      /* verdict.c */
+enum check_verdict author_verdict(struct run *r);    /* the same: what DMARC and the settings ask for */
+struct slice run_signed_header(const struct run *r); /* signatures.c: the header as the client sent it */
 /* report.c */
 extern const char *const dmarc_result_names[];
 void report_results(const struct run *r, struct buf *out);
@@ -190,7 +197,8 @@ void traffic_metrics_open(struct checks *c, struct metrics *m);
 /* settings.c */
 bool setting_networks_have(struct slice list, const char *client); /* "private 192.0.2.0/24" */
 bool setting_word_next(struct slice *rest, struct slice *word_r);  /* with blanks or commas between them */
-bool setting_filter_defers(struct services *s);                    /* when the filter says nothing */
+bool setting_checks_mail(struct services *s);
+bool setting_filter_defers(struct services *s); /* when the filter says nothing */
 enum dmarc_obeying { OBEY_WISHES, OBEY_JUNK, OBEY_MARK };
 enum dmarc_obeying setting_obeying(struct services *s, const char *author);
 

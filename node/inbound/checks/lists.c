@@ -16,47 +16,17 @@ enum {
     PROVEN_MS = 60 * 60 * 1000, /* and when it did */
 };
 
-static const struct {
-    const char *name;
-    enum check_verdict verdict;
-} effects[] = {{"refuse", CHECK_REFUSE}, {"junk", CHECK_JUNK}, {"mark", CHECK_TAKE}};
-
-/* ---- the setting: "zen.spamhaus.org bl.example.net:junk" ---- */
-
-static bool zone_good(struct slice zone)
-{
-    for (size_t i = 0; i < zone.n; i++)
-        if (!zone.p[i] || !strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.", zone.p[i]))
-            return false;
-    return zone.n > 0 && zone.n < LIST_ZONE_MAX && zone.p[0] != '.' && slice_find(zone, '.') < zone.n - 1;
-}
-
-static bool word_read(struct slice word, struct slice *zone_r, enum check_verdict *v_r)
-{
-    *zone_r = slice_first(word, slice_find(word, ':'));
-    struct slice effect = slice_from(word, zone_r->n + 1);
-    *v_r = CHECK_REFUSE;
-    bool known = zone_r->n == word.n;
-    for (unsigned i = 0; i < sizeof effects / sizeof effects[0]; i++)
-        if (slice_eq(effect, slice_str(effects[i].name))) {
-            *v_r = effects[i].verdict;
-            known = true;
-        }
-    return known && zone_good(*zone_r);
-}
-
 int lists_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
-    struct slice word, zone;
-    enum check_verdict verdict;
+    struct slice word;
+    struct list_entry entry;
     (void)v;
     for (unsigned n = 0; setting_word_next(&value, &word); n++)
-        if (n == LISTS_MAX || !word_read(word, &zone, &verdict))
-            return err_set(
-                e, ERR_INVALID,
-                "%s: expected at most %d zones, each optionally followed by :refuse, :junk or :mark, such as "
-                "\"zen.spamhaus.org bl.example.net:junk\", but got %.*s",
-                name, LISTS_MAX, (int)slice_first(word, 60).n, (const char *)word.p);
+        if (n == LISTS_MAX || !list_entry_parse(word, &entry))
+            return err_set(e, ERR_INVALID,
+                           "%s: expected at most %d entries ZONE[=CODES][:refuse|junk|mark[:NAME]], such as "
+                           "\"zen.spamhaus.org=127.0.0.[2;4..11] bl.example.net:junk\", but got %.*s",
+                           name, LISTS_MAX, (int)slice_first(word, 60).n, (const char *)word.p);
     return 0;
 }
 
@@ -102,8 +72,12 @@ static void words_got(struct ask *q, const struct dns_answer *a)
 {
     struct run *r = q->run;
     struct listing *g = listing_of(r, q);
+    struct buf text = {0};
     g->listed = true;
-    snprintf(g->words, sizeof g->words, "%.*s", LIST_WORDS_MAX - 1, a->result == DNS_FOUND && a->n ? a->texts : "");
+    list_entry_redact(&g->entry, slice_str(a->result == DNS_FOUND && a->n ? a->texts : ""), &text);
+    buf_append_byte(&text, 0);
+    snprintf(g->words, sizeof g->words, "%s", (const char *)buf_slice(&text).p);
+    buf_close(&text);
     run_part_end(r);
 }
 
@@ -131,10 +105,11 @@ static void address_got(struct ask *q, const struct dns_answer *a)
     struct run *r = q->run;
     struct blocklist *l = list_of(r, q);
     char name[LIST_ZONE_MAX + 16];
-    bool found = heard(r, l, a), of_us = false, nonsense = false;
+    bool found = heard(r, l, a), of_us = false, nonsense = false, selected = false;
     for (unsigned i = 0; found && i < a->n; i++) {
         of_us = of_us || strncmp(a->addresses[i], "127.255.255.", 12) == 0;
         nonsense = nonsense || strncmp(a->addresses[i], "127.", 4) != 0;
+        selected = selected || list_entry_selects(&listing_of(r, q)->entry, a->addresses[i]);
     }
     if (of_us)
         list_rest(r, l, WRONG_MS,
@@ -142,9 +117,9 @@ static void address_got(struct ask *q, const struct dns_answer *a)
                   "use and [queue] resolvers");
     else if (nonsense)
         list_rest(r, l, WRONG_MS, "invalid blocklist response: the address is outside 127.0.0.0/8");
-    if (a->result != DNS_TEMPORARY && !of_us && !nonsense && (!found || l->proven_until_ms > clock_steady_ms()))
+    if (a->result != DNS_TEMPORARY && !of_us && !nonsense && (!selected || l->proven_until_ms > clock_steady_ms()))
         atomic_fetch_and(&r->all->lists_silent, ~bit_of(r, l)); /* as it should */
-    if (!found || of_us || nonsense) {
+    if (!selected || of_us || nonsense) {
         run_part_end(r);
     } else if (l->proven_until_ms > clock_steady_ms()) {
         words_ask(r, q);
@@ -173,7 +148,7 @@ static void list_begin(struct run *r, unsigned i, struct slice zone, const char 
 void lists_begin(struct run *r)
 {
     struct store_view *v;
-    struct slice word, zone;
+    struct slice word;
     char reverse[DNS_REVERSE_MAX];
     if (!dns_reverse(r->check->client, reverse) || store_view_open(r->all->services->store, &v))
         return;
@@ -185,8 +160,8 @@ void lists_begin(struct run *r)
         atomic_store(&r->all->lists_silent, 0);
     *strstr(reverse, strchr(r->check->client, ':') ? "ip6.arpa" : "in-addr.arpa") = 0;
     for (unsigned i = 0; i < LISTS_MAX && setting_word_next(&list, &word); i++)
-        if (word_read(word, &zone, &r->listings[i].verdict))
-            list_begin(r, i, zone, reverse);
+        if (list_entry_parse(word, &r->listings[i].entry))
+            list_begin(r, i, r->listings[i].entry.zone, reverse);
 }
 
 /* Of the lists that the setting names now. */
@@ -207,7 +182,7 @@ const struct listing *lists_strictest(const struct run *r)
 {
     const struct listing *worst = NULL;
     for (unsigned i = 0; i < LISTS_MAX; i++)
-        if (r->listings[i].listed && (!worst || r->listings[i].verdict > worst->verdict))
+        if (r->listings[i].listed && (!worst || r->listings[i].entry.verdict > worst->entry.verdict))
             worst = &r->listings[i];
     return worst;
 }
@@ -215,8 +190,8 @@ const struct listing *lists_strictest(const struct run *r)
 void lists_refusal(const struct run *r, char out[CHECK_TEXT_MAX])
 {
     const struct listing *g = lists_strictest(r);
-    snprintf(out, CHECK_TEXT_MAX, "%s is on the blocklist %.80s. Request delisting there%s%.200s", r->check->client,
-             g->zone, g->words[0] ? ": " : "", g->words);
+    snprintf(out, CHECK_TEXT_MAX, "%s is on the blocklist %.*s. Request delisting there%s%.200s", r->check->client,
+             (int)slice_first(g->entry.name, 80).n, (const char *)g->entry.name.p, g->words[0] ? ": " : "", g->words);
     for (char *p = out; *p; p++)
         if (*p < ' ' || *p > '~')
             *p = '?';

@@ -1,4 +1,4 @@
-/* Milters, one after the other: each is shown the header as those before it left it. One that refuses ends it. */
+/* Milters, one after the other: each is shown the message as those before it left it. One that refuses ends it. */
 #include "node/inbound/checks/internal.h"
 
 #include <stdio.h>
@@ -60,23 +60,58 @@ void milters_close(struct checks *c)
 
 static void ask_next(struct run *r);
 
+/* A milter reads the body that an earlier one sent, if there is one. */
 static void piece_next(struct milter_call *m)
 {
     struct check *k = container_of(m, struct run, milter)->check;
-    k->body_next(k);
+    if (k->new_body)
+        checks_piece(k, bytes_copy(new_body_read(k->new_body, k->new_body->size - m->left)));
+    else
+        k->body_next(k);
 }
 
-/* Half of its changes are none. */
-static void changes_take(struct run *r)
+static void new_body_take(struct milter_call *m, struct slice part)
+{
+    struct run *r = container_of(m, struct run, milter);
+    if (!r->new_body)
+        r->new_body = new_body_new(r->all->services->budget, r->check->account);
+    new_body_append(r->new_body, part);
+}
+
+/* A message without a body may lack the empty line. */
+static void header_terminate(struct buf *header)
+{
+    if (buf_len(header) > 0 && buf_slice(header).p[buf_len(header) - 1] != '\n')
+        buf_append_str(header, "\r\n");
+    struct slice all = buf_slice(header);
+    if (!slice_eq(all, SLICE_LITERAL("\r\n")) && (all.n < 3 || memcmp(all.p + all.n - 3, "\n\r\n", 3) != 0))
+        buf_append_str(header, "\r\n");
+}
+
+/* Half of its changes are none. False: there was no memory for its body. */
+static bool changes_take(struct run *r)
 {
     struct check *k = r->check;
-    if (r->milter.status || r->milter.changes == 0) {
+    if (r->milter.status || r->milter.unfit)
+        new_body_free(&r->new_body);
+    if (r->new_body)
+        new_body_end(r->new_body);
+    bool complete = !r->new_body || !r->new_body->failed;
+    if (!complete || r->milter.status || (r->milter.changes == 0 && !r->new_body)) {
+        new_body_free(&r->new_body);
         buf_close(&r->header);
-        return;
+        return complete;
+    }
+    if (r->new_body) {
+        header_terminate(&r->header);
+        new_body_free(&k->new_body);
+        k->new_body = r->new_body;
+        r->new_body = NULL;
     }
     buf_close(&k->changed);
     k->changed = r->header;
     r->header = (struct buf){0};
+    return true;
 }
 
 static void answered(struct milter_call *m)
@@ -84,6 +119,10 @@ static void answered(struct milter_call *m)
     struct run *r = container_of(m, struct run, milter);
     bool silent = m->status != 0;
     enum check_verdict wants = silent ? CHECK_TAKE : advice_verdict(m->advice);
+    if (!changes_take(r) && wants < CHECK_DEFER) {
+        wants = CHECK_DEFER;
+        snprintf(m->words, sizeof m->words, "Insufficient memory for the modified message");
+    }
     if (silent && !r->check->user && setting_filter_defers(r->all->services))
         wants = CHECK_DEFER;
     r->milter_silent = r->milter_silent || silent;
@@ -91,7 +130,6 @@ static void answered(struct milter_call *m)
         r->milters = wants;
         memcpy(r->milter_words, m->words, sizeof r->milter_words);
     }
-    changes_take(r);
     ask_next(r);
 }
 
@@ -105,8 +143,14 @@ static void ask_next(struct run *r)
     }
     struct milter *next = r->all->milters[r->milter_at++];
     buf_append_slice(&r->header, buf_len(&k->changed) ? buf_slice(&k->changed) : k->header);
-    r->milter = (struct milter_call){
-        .mail = run_mail(r), .host = k->host, .header = &r->header, .next = piece_next, .done = answered};
+    r->milter = (struct milter_call){.mail = run_mail(r),
+                                     .host = k->host,
+                                     .header = &r->header,
+                                     .next = piece_next,
+                                     .done = answered,
+                                     .new_body = k->binary ? NULL : new_body_take};
+    if (k->new_body)
+        r->milter.mail.body_n = k->new_body->size;
     k->milter = &r->milter;
     k->body_again = true;
     milter_ask(next, &r->milter);
@@ -115,7 +159,7 @@ static void ask_next(struct run *r)
 /* What rspamd refuses needs no look at viruses. */
 void step_milters(struct run *r)
 {
-    if (r->all->milter_n == 0 || (!r->filter.status && r->filter.answer.advice >= FILTER_DEFER))
+    if (r->all->milter_n == 0 || r->unfiltered || (!r->filter.status && r->filter.answer.advice >= FILTER_DEFER))
         return;
     r->milters_asked = true;
     run_part_begin(r);

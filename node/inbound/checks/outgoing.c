@@ -1,5 +1,7 @@
 /* Users' own mail: the filter alone is asked. What it surely takes for spam does not go out; a message that it doubts is the
- * user's to answer for. When it says nothing mail goes on, as no thief knows when that is. */
+ * user's to answer for. When it says nothing mail goes on, as no thief knows when that is.
+ *
+ * Mail on behalf of another author also gets the SPF, DKIM and DMARC checks of inbound mail, for its local recipients. */
 #include "node/inbound/checks/internal.h"
 
 #include "base/clock.h"
@@ -10,10 +12,19 @@
 void step_ask_filter(struct run *r)
 {
     r->client_name = "";
-    if (!r->all->filter)
+    if (!r->all->filter || r->unfiltered)
         return;
     run_part_begin(r);
     companion_ask(r);
+}
+
+/* Blocklists, reverse DNS and greylisting are left out: they judge mail servers, and this client has logged in. */
+void step_ask_on_behalf(struct run *r)
+{
+    spf_begin(r);
+    signatures_begin(r);
+    author_begin(r);
+    step_ask_filter(r);
 }
 
 static void refusal_write(const struct run *r, char out[CHECK_TEXT_MAX])
@@ -58,6 +69,18 @@ static void verdict_find(struct run *r)
     milters_refusal(r, k->refusal);
 }
 
+/* What port 25 would reject goes to Junk: the message has a known sender, and its one reply also covers remote recipients. */
+static void author_judge(struct run *r)
+{
+    struct check *k = r->check;
+    bool is_spam = !r->filter.status && r->filter.answer.advice == FILTER_JUNK;
+    if ((author_verdict(r) != CHECK_TAKE || is_spam) && k->verdict == CHECK_TAKE)
+        k->verdict = CHECK_JUNK;
+    report_results(r, &k->results);
+    snprintf(k->summary, sizeof k->summary, "spf=%s dkim=%s dmarc=%s ", spf_result_names[r->spf_result], report_dkim(r),
+             dmarc_result_names[r->dmarc]);
+}
+
 void step_decide_outgoing(struct run *r)
 {
     struct check *k = r->check;
@@ -65,10 +88,14 @@ void step_decide_outgoing(struct run *r)
     verdict_find(r);
     if (k->verdict == CHECK_REFUSE)
         k->refused_n = offence_note(r);
-    snprintf(k->summary, sizeof k->summary, "filter=\"%s\"%s%s%s%s", companion_action(r), a->score[0] ? " score=" : "",
-             a->score, r->milters_asked ? " milters=" : "", milters_word(r));
+    if (r->author_checked)
+        author_judge(r);
+    size_t n = strlen(k->summary);
+    snprintf(k->summary + n, sizeof k->summary - n, "filter=\"%s\"%s%s%s%s", companion_action(r),
+             a->score[0] ? " score=" : "", a->score, r->milters_asked ? " milters=" : "", milters_word(r));
     log_event(LOG_INFO, "mail checked", LOG_S("id", k->id), LOG_S("client", k->client), LOG_S("from", k->sender),
               LOG_S("user", k->user), LOG_S("filter", companion_action(r)), LOG_S("score", a->score),
               LOG_S("milters", milters_word(r)), LOG_S("verdict", check_verdict_names[k->verdict]),
-              LOG_I("ms", clock_steady_ms() - r->begun_ms));
+              LOG_I("ms", clock_steady_ms() - r->begun_ms), LOG_S("author", r->author),
+              LOG_S("dmarc", r->author_checked ? dmarc_result_names[r->dmarc] : ""));
 }

@@ -66,6 +66,8 @@ static void dmarc_report(const struct run *r, struct buf *out)
 void report_results(const struct run *r, struct buf *out)
 {
     buf_printf(out, "Authentication-Results: %s", r->check->host);
+    if (r->check->user)
+        buf_append_str(out, ";\r\n\tauth=pass");
     spf_report(r, out);
     for (unsigned i = 0; i < r->signature_n; i++)
         signature_report(r, i, out);
@@ -79,7 +81,7 @@ void report_results(const struct run *r, struct buf *out)
     for (unsigned i = 0; i < LISTS_MAX; i++)
         if (r->listings[i].listed) {
             buf_append_str(out, ";\r\n\tx-dnsbl=fail");
-            results_property_write("dns.zone", slice_str(r->listings[i].zone), out);
+            results_property_write("dns.zone", r->listings[i].entry.name, out);
         }
     buf_append_str(out, "\r\n");
 }

@@ -127,6 +127,11 @@ enum dmarc_obeying setting_obeying(struct services *s, const char *author)
     return o;
 }
 
+bool setting_checks_mail(struct services *s)
+{
+    return !is_set(s, SETTING_CHECK_MAIL, "no");
+}
+
 bool setting_filter_defers(struct services *s)
 {
     return is_set(s, SETTING_FILTER_ON_FAILURE, "defer");

@@ -10,6 +10,11 @@ enum {
     HERE_SIGNATURES_MAX = 2
 };
 
+struct slice run_signed_header(const struct run *r)
+{
+    return r->author_checked ? r->check->behalf_header : r->check->header;
+}
+
 /* The record that has a key, else the first. */
 static struct slice record_choose(struct run *r, const struct dns_answer *a)
 {
@@ -37,7 +42,7 @@ static void key_got(struct ask *q, const struct dns_answer *a)
 
 void signatures_begin(struct run *r)
 {
-    r->signature_n = dkim_read(r->check->header, &r->arena, r->signatures);
+    r->signature_n = dkim_read(run_signed_header(r), &r->arena, r->signatures);
     for (unsigned i = 0; i < r->signature_n; i++) {
         const struct dkim_signature *s = &r->signatures[i];
         r->signed_by[i].result = s->broken;
@@ -59,7 +64,8 @@ static void verify(struct run *r, unsigned i)
     by->result = DKIM_POLICY;
     by->why = "signature covers only part of the body (l=)";
     if (hash)
-        by->result = dkim_check(s, r->check->header, hash, by->record, r->all->keys, clock_wall_ms() / 1000, &by->why);
+        by->result =
+            dkim_check(s, run_signed_header(r), hash, by->record, r->all->keys, clock_wall_ms() / 1000, &by->why);
 }
 
 static void work(struct compute_job *job)
@@ -96,7 +102,7 @@ void step_verify(struct run *r)
     }
     if (n == 0)
         return;
-    if (n <= HERE_SIGNATURES_MAX && keys <= HERE_KEYS_MAX && r->check->header.n <= HERE_HEADER_MAX) {
+    if (n <= HERE_SIGNATURES_MAX && keys <= HERE_KEYS_MAX && run_signed_header(r).n <= HERE_HEADER_MAX) {
         while (r->verified_n < r->signature_n)
             work(&r->job);
         return;

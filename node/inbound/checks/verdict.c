@@ -47,8 +47,9 @@ static enum check_verdict wished(struct run *r)
     return r->wish == DMARC_WISH_REJECT ? CHECK_REFUSE : r->wish == DMARC_WISH_QUARANTINE ? CHECK_JUNK : CHECK_TAKE;
 }
 
-static enum check_verdict obeyed(struct run *r, enum check_verdict wish)
+enum check_verdict author_verdict(struct run *r)
 {
+    enum check_verdict wish = wished(r);
     enum dmarc_obeying o = wish == CHECK_TAKE ? OBEY_WISHES : setting_obeying(r->all->services, r->author);
     return o == OBEY_MARK ? CHECK_TAKE : o == OBEY_JUNK ? CHECK_JUNK : wish;
 }
@@ -72,13 +73,13 @@ static void summary_write(struct run *r)
 void step_decide(struct run *r)
 {
     struct check *k = r->check;
-    enum check_verdict author = obeyed(r, wished(r)), filter = companion_verdict(r);
+    enum check_verdict author = author_verdict(r), filter = companion_verdict(r);
     const struct listing *listed = lists_strictest(r);
     k->verdict = author > filter ? author : filter;
     if (r->milters > k->verdict)
         k->verdict = r->milters;
-    if (listed && listed->verdict > k->verdict)
-        k->verdict = listed->verdict;
+    if (listed && listed->entry.verdict > k->verdict)
+        k->verdict = listed->entry.verdict;
     k->sender_authenticated = sender_is_authenticated(r);
     report_results(r, &k->results);
     companion_report(r);
@@ -90,7 +91,7 @@ void step_decide(struct run *r)
         milters_refusal(r, k->refusal);
     else if (author == CHECK_DEFER)
         report_deferral(r, k->refusal);
-    if (listed && listed->verdict == CHECK_REFUSE)
+    if (listed && listed->entry.verdict == CHECK_REFUSE)
         lists_refusal(r, k->refusal); /* that is what its administrator can mend first */
     if (k->verdict < CHECK_DEFER && !anybody_proven(r) && r->spf_result != SPF_TEMPERROR && grey_defers(r)) {
         k->verdict = CHECK_DEFER;

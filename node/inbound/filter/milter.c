@@ -75,6 +75,8 @@ static void decide(struct milter_call *c, const struct milter_answer *a)
 {
     if (a->advice > c->advice) /* what was put into quarantine stays there */
         c->advice = a->advice;
+    if (c->replaces && c->unfit && c->advice == FILTER_TAKE) /* the milter may have meant to remove something harmful */
+        c->advice = FILTER_JUNK;
     snprintf(c->words, sizeof c->words, "%s", a->words);
     c->changes = c->unfit ? 0 : c->changes;
     call_end(c, 0);
@@ -131,7 +133,9 @@ static void macros_put(const struct milter_call *c, struct buf *b)
     const struct filter_mail *m = &c->mail;
     char address[400];
     if (c->stage == MILTER_CONNECT) {
+        snprintf(address, sizeof address, "%.255s [%.70s]", m->client_name[0] ? m->client_name : "unknown", m->client);
         pair_put(b, "j", c->host);
+        pair_put(b, "_", address);
         pair_put(b, "{client_addr}", m->client);
         pair_put(b, "{client_name}", m->client_name);
         return;
@@ -300,6 +304,18 @@ static void change(struct milter_call *c, const struct milter_packet *p)
         c->unfit = true;
 }
 
+static void body_replace(struct milter_call *c, struct slice part)
+{
+    if (c->stage != MILTER_END) {
+        call_end(c, ERR_PROTOCOL);
+        return;
+    }
+    c->replaces = true;
+    c->unfit = c->unfit || !c->new_body;
+    if (!c->unfit)
+        c->new_body(c, part);
+}
+
 static void answered(struct milter_call *c, const struct milter_packet *p)
 {
     struct milter_answer a;
@@ -317,6 +333,9 @@ static void answered(struct milter_call *c, const struct milter_packet *p)
         break;
     case MILTER_CHANGE:
         change(c, p);
+        break;
+    case MILTER_NEW_BODY:
+        body_replace(c, p->data);
         break;
     case MILTER_JUNK:
         c->advice = FILTER_JUNK;

@@ -30,11 +30,15 @@ struct milter_call {
     struct buf *header;                  /* with the empty line; changed as the filter wants it */
     void (*next)(struct milter_call *c); /* the body's next piece is wanted: milter_piece, never inside of this call */
     void (*done)(struct milter_call *c);
+    /* The next part of a replacement body; it is void if the call fails or ends with `unfit`. NULL: the body cannot be replaced. */
+    void (*new_body)(struct milter_call *c, struct slice part);
     /* Results. 0; ERR_UNAVAILABLE, ERR_TIMEOUT, ERR_PROTOCOL: there is no answer */
     int status;
     enum filter_advice advice;
     char words[FILTER_WORDS_MAX]; /* for the sender; "" when it says none */
     unsigned changes;             /* of the header; 0, too, when one of them could not be made: half of them are none */
+    bool unfit;                   /* a change could not be made */
+    bool replaces;                /* it asked to replace the body */
     /* ours */
     struct milter *milter;
     struct list link;
@@ -48,9 +52,9 @@ struct milter_call {
     struct bytes *piece; /* of it, sent up to piece_at */
     size_t piece_at;
     struct buf in;
-    bool probe, waits, reading, ended, unfit; /* unfit: a change could not be made */
-    bool doubted;                             /* it is late, and that was counted */
-    bool *gone;                               /* set when the call is done */
+    bool probe, waits, reading, ended;
+    bool doubted; /* it is late, and that was counted */
+    bool *gone;   /* set when the call is done */
 };
 
 /* address: "127.0.0.1:7357", "unix:/run/clamav/clamav-milter.ctl". */

@@ -10,9 +10,10 @@ enum {
     VERSION_MIN = 2,
     VERSION_DATA = 4, /* the first one that knows DATA */
     ADD_HEADERS = 0x01,
+    CHANGE_BODY = 0x02,
     CHANGE_HEADERS = 0x10,
     QUARANTINE = 0x20,
-    ACTIONS = ADD_HEADERS | CHANGE_HEADERS | QUARANTINE,
+    ACTIONS = ADD_HEADERS | CHANGE_BODY | CHANGE_HEADERS | QUARANTINE,
     SKIP = 0x400,
 };
 
@@ -148,12 +149,14 @@ int milter_answer_read(const struct milter_packet *p, struct milter_answer *a_r)
         char letter;
         enum milter_wish wish;
         enum filter_advice advice;
-    } table[] = {
-        {'c', MILTER_GO_ON, FILTER_TAKE},     {'s', MILTER_SKIP, FILTER_TAKE},     {'p', MILTER_WAIT, FILTER_TAKE},
-        {'h', MILTER_CHANGE, FILTER_TAKE},    {'i', MILTER_CHANGE, FILTER_TAKE},   {'m', MILTER_CHANGE, FILTER_TAKE},
-        {'q', MILTER_JUNK, FILTER_JUNK},      {'a', MILTER_DECIDED, FILTER_TAKE},  {'d', MILTER_DECIDED, FILTER_JUNK},
-        {'r', MILTER_DECIDED, FILTER_REFUSE}, {'t', MILTER_DECIDED, FILTER_DEFER}, {'f', MILTER_DECIDED, FILTER_DEFER},
-        {'4', MILTER_DECIDED, FILTER_DEFER},  {'y', MILTER_DECIDED, FILTER_REFUSE}};
+    } table[] = {{'c', MILTER_GO_ON, FILTER_TAKE},    {'s', MILTER_SKIP, FILTER_TAKE},
+                 {'p', MILTER_WAIT, FILTER_TAKE},     {'h', MILTER_CHANGE, FILTER_TAKE},
+                 {'i', MILTER_CHANGE, FILTER_TAKE},   {'m', MILTER_CHANGE, FILTER_TAKE},
+                 {'q', MILTER_JUNK, FILTER_JUNK},     {'a', MILTER_DECIDED, FILTER_TAKE},
+                 {'d', MILTER_DECIDED, FILTER_JUNK},  {'r', MILTER_DECIDED, FILTER_REFUSE},
+                 {'t', MILTER_DECIDED, FILTER_DEFER}, {'f', MILTER_DECIDED, FILTER_DEFER},
+                 {'4', MILTER_DECIDED, FILTER_DEFER}, {'y', MILTER_DECIDED, FILTER_REFUSE},
+                 {'b', MILTER_NEW_BODY, FILTER_TAKE}};
     *a_r = (struct milter_answer){0};
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
         if (table[i].letter != p->letter)

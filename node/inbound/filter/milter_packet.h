@@ -1,17 +1,17 @@
 /* The milter protocol, version 6, from the mail server's side (libmilter's mfdef.h has the numbers): packets of u32 length, a
  * letter and its data. Pure.
  *
- * A filter may add and change header fields, and quarantine. What it can have no right answer to here is not offered: other
- * recipients or senders (their servers were told that all is well), and another body (it is checked and kept as it came). */
+ * A filter may add and change header fields, replace the body, and quarantine. Changing the sender or the recipients is not offered:
+ * the client was already told that they are accepted. */
 #ifndef NODE_INBOUND_FILTER_MILTER_PACKET_H
 #define NODE_INBOUND_FILTER_MILTER_PACKET_H
 
 #include "node/inbound/filter/answer.h"
 
 enum {
-    MILTER_ANSWER_MAX = 128 * 1024, /* octets of a packet that a filter sends */
-    MILTER_DATA_MAX = 65535,        /* of data in a packet to it: libmilter hangs up on more */
-    MILTER_HEADER_MAX = 2 << 20,    /* of what a header may become */
+    MILTER_ANSWER_MAX = 1 << 20, /* octets of a packet that a filter sends */
+    MILTER_DATA_MAX = 65535,     /* of data in a packet to it: libmilter hangs up on more */
+    MILTER_HEADER_MAX = 2 << 20, /* of what a header may become */
 };
 
 /* Of what it does not want to hear, and where it does not answer: bits of the negotiation. */
@@ -56,11 +56,12 @@ int milter_options_read(const struct milter_packet *p, struct milter_options *o_
 /* What it wants for the message, or for the step that it was told of. */
 enum milter_wish {
     MILTER_GO_ON,
-    MILTER_SKIP,   /* and no more of this stage */
-    MILTER_WAIT,   /* it is still at work */
-    MILTER_CHANGE, /* of the header; it is not done */
-    MILTER_JUNK,   /* the same, and quarantine */
-    MILTER_DECIDED /* advice and words say what */
+    MILTER_SKIP,     /* and no more of this stage */
+    MILTER_WAIT,     /* it is still at work */
+    MILTER_CHANGE,   /* of the header; it is not done */
+    MILTER_JUNK,     /* the same, and quarantine */
+    MILTER_NEW_BODY, /* the packet's data is the next part of a replacement body */
+    MILTER_DECIDED   /* advice and words say what */
 };
 struct milter_answer {
     enum milter_wish wish;

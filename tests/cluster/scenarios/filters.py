@@ -10,7 +10,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from support import clamav, rspamd
+from support import clamav, rspamd, spamass
 from support.cluster import Failure, check, free_base, needs, wait_for
 from support.dns import Dns
 from support.mail import Imap, Smtp, Uncertain
@@ -82,6 +82,7 @@ def decided(t, mail):
             check(seen and seen[0].split()[0].decode() == str(whole), f"the filter saw {seen} of {whole} octets")
             check(len(seen) == 1 and mail.users[0].encode() in seen[0], f"what the filter wants in the header: {seen}")
     expect(mail.send("reject", "reject"), "550 5.7.1", "It looks like that")
+    expect(mail.send("reject", "links", more="X-Links: many\r\n"), "550 5.7.1", "It looks like that")
     expect(mail.send("later", "later"), "451 4.7.1", "It looks like that")
     parts = "Content-Type: text/plain\r\n" * 1001
     check(mail.send("reject", "parts", more=parts) is None and "parts" in mail.found("Junk"), "spam gets past the filter by many parts")
@@ -173,6 +174,19 @@ def scanned(t, mail, milter):
     milter.begin()
     wait_for(lambda: "550" in mail.unique("virus"), 30, "the milter is not asked again")
     t.say("a milter changes, keeps apart, refuses; and mail goes on without it")
+
+
+def replaced(t, mail):
+    """spamass-milter replaces the body of spam. The next milter sees the new one."""
+    for size in (1000, 400000, 3000000):
+        name = f"tagged-{size}"
+        check(mail.send("tagged", name, size=size) is None, "tagged mail is refused")
+        header, body = mail.found("INBOX")[name].split(b"\r\n\r\n", 1)
+        original = message("tagged", name, size=size).split(b"\r\n\r\n", 1)[1]
+        expect(header.decode(), "X-Spam-Flag: YES", "Subject: [SPAM] tagged", "multipart/mixed", f"X-Scanned: {len(body)} ")
+        check(body.startswith(spamass.REPORT.replace(b"\n", b"\r\n")) and body.endswith(original + b"\r\n--report--\r\n"),
+              f"the body is not the report: {body[:500]} ... {body[-100:]}")
+    t.say("spamass-milter replaces the body")
 
 
 def infected(t, mail, scanner):
@@ -383,10 +397,13 @@ def real(t, dns, milter):
 def run(t):
     dns = Dns({"other.example": [("TXT", "v=spf1 ip4:127.0.0.1 -all")]})
     t.cleanups.append(dns.end)
-    port = free_base(5) + 1  # the first one is held
+    port = free_base(7) + 1  # the first one is held
     companion, milter = rspamd.Filter(port), Milter(port + 2)
     t.cleanups += [companion.end, milter.end]
     milters, scanner = f"inet:127.0.0.1:{port + 2}", None
+    if spamass.installed():
+        t.cleanups.append(spamass.SpamassMilter(port + 4).end)
+        milters = f"inet:127.0.0.1:{port + 4} {milters}"
     if not t.quick and clamav.installed():
         scanner = clamav.ClamAv(t.folder("clamav"), port + 3)
         t.cleanups.append(scanner.end)
@@ -398,6 +415,8 @@ def run(t):
     cluster.nodes[0].ctl("settings", "set", "check.trusted", "none")
     decided(t, mail)
     scanned(t, mail, milter)
+    if spamass.installed():
+        replaced(t, mail)
     if scanner:
         infected(t, mail, scanner)
     if not t.quick:

@@ -41,7 +41,8 @@ static void options(void **state)
     struct milter_options o;
     struct milter_packet good = PACKET('O', "\0\0\0\6\0\0\0\x31\0\0\2\x84"),
                          short_one = PACKET('O', "\0\0\0\6\0\0\0\1"), old = PACKET('O', "\0\0\0\1\0\0\0\1\0\0\0\0"),
-                         other_body = PACKET('O', "\0\0\0\6\0\0\0\3\0\0\0\0"), other = PACKET('c', ""),
+                         other_body = PACKET('O', "\0\0\0\6\0\0\0\3\0\0\0\0"),
+                         other_recipients = PACKET('O', "\0\0\0\6\0\0\0\5\0\0\0\0"), other = PACKET('c', ""),
                          listed = PACKET('O', "\0\0\0\2\0\0\0\0\0\0\0\0\0\0\0\1i\0");
     (void)state;
     assert_int_equal(milter_options_read(&good, &o), 0);
@@ -52,7 +53,8 @@ static void options(void **state)
     assert_false(milter_is_wanted(&o, MILTER_DATA)); /* it came with version 4 */
     assert_int_equal(milter_options_read(&short_one, &o), ERR_PROTOCOL);
     assert_int_equal(milter_options_read(&old, &o), ERR_PROTOCOL);
-    assert_int_equal(milter_options_read(&other_body, &o), ERR_PROTOCOL);
+    assert_int_equal(milter_options_read(&other_body, &o), 0);
+    assert_int_equal(milter_options_read(&other_recipients, &o), ERR_PROTOCOL);
     assert_int_equal(milter_options_read(&other, &o), ERR_PROTOCOL);
 }
 
@@ -76,7 +78,7 @@ static void answers(void **state)
         {'y', "451-Later", MILTER_DECIDED, FILTER_DEFER, "Later", 0},
         {'y', "554", MILTER_DECIDED, FILTER_REFUSE, "", 0},
         {'y', "250 Ok", MILTER_DECIDED, FILTER_REFUSE, "", ERR_PROTOCOL},
-        {'b', "another body", MILTER_GO_ON, FILTER_TAKE, "", ERR_PROTOCOL},
+        {'b', "another body", MILTER_NEW_BODY, FILTER_TAKE, "", 0},
         {'+', "<x@y.z>", MILTER_GO_ON, FILTER_TAKE, "", ERR_PROTOCOL},
     };
     (void)state;
@@ -168,7 +170,9 @@ struct rig {
     char at, says;                 /* and to that letter; else 'c' */
     bool hangs_up;
     bool chokes, ours; /* chokes: on our own message, too; ours: that is what it is told of */
+    bool keeps_body;   /* the caller cannot replace it */
     unsigned connections;
+    struct buf new_body;
     struct buf in, told; /* told: what came, with the letter of each packet, NULs as '|' */
     uv_pipe_t *peer;
 };
@@ -281,6 +285,7 @@ static int teardown(void **state)
     loop_close(&rig.loop);
     buf_close(&rig.in);
     buf_close(&rig.told);
+    buf_close(&rig.new_body);
     folder_remove(rig.dir);
     return 0;
 }
@@ -302,6 +307,12 @@ static void piece_give(uv_timer_t *t)
 static void piece_next(struct milter_call *c)
 {
     uv_timer_start(&container_of(c, struct asked, call)->later, piece_give, 0, 0);
+}
+
+static void new_body(struct milter_call *c, struct slice part)
+{
+    (void)c;
+    buf_append_slice(&rig.new_body, part);
 }
 
 static void on_done(struct milter_call *c)
@@ -328,6 +339,7 @@ static int ask_of(struct asked *a, struct slice header)
                                    .host = "mx.example.org",
                                    .header = &a->header,
                                    .next = piece_next,
+                                   .new_body = rig.keeps_body ? NULL : new_body,
                                    .done = on_done};
     uv_timer_init(&rig.loop.uv, &a->later);
     a->later.data = a;
@@ -369,7 +381,8 @@ static void whole(void **state)
     assert_true(a.call.advice == FILTER_JUNK && a.call.changes == 1);
     assert_true(slice_eq(buf_slice(&a.header), SLICE_LITERAL("Subject: x\r\n y\r\nTo:z\r\nX: y\r\n\r\n")));
     buf_close(&a.header);
-    heard("O\nDCj|mx.example.org|{client_addr}|192.0.2.1|\nC[192.0.2.1]|4||192.0.2.1|\nHc.example|\n"
+    heard("O\nDCj|mx.example.org|_|unknown "
+          "[192.0.2.1]|{client_addr}|192.0.2.1|\nC[192.0.2.1]|4||192.0.2.1|\nHc.example|\n"
           "DMi|s1.1|{mail_addr}|a@b.c|{auth_authen}|ann@example.org|\nM<a@b.c>|\n"
           "DRi|s1.1|{rcpt_addr}|ann@example.org|\nR<ann@example.org>|\n"
           "DRi|s1.1|{rcpt_addr}|bob@example.org|\nR<bob@example.org>|\nDTi|s1.1|\nT\n"
@@ -399,7 +412,7 @@ static void early(void **state)
 
 static void useless(void **state)
 {
-    static const char *const ends[] = {"\0\0\0\1b", "\0\0\0\1x", "\0\0\0\0", "HTTP/1.1 400 Bad\r\n"};
+    static const char *const ends[] = {"\0\0\0\1+", "\0\0\0\1x", "\0\0\0\0", "HTTP/1.1 400 Bad\r\n"};
     (void)state;
     for (size_t i = 0; i < sizeof ends / sizeof ends[0] && i < 4; i++) {
         rig.end = slice_make(ends[i], i == 3 ? 18 : 5 - (i == 2));
@@ -426,6 +439,34 @@ static void unfit_changes(void **state)
     buf_close(&end);
 }
 
+/* A message whose body cannot be replaced is quarantined. */
+static void replaced_body(void **state)
+{
+    const struct slice replaces = SLICE_LITERAL("\0\0\0\5hX\0y\0\0\0\0\3bne\0\0\0\2bw\0\0\0\1c");
+    const struct {
+        struct slice end;
+        bool keeps_body, unfit;
+        enum filter_advice advice;
+    } table[] = {{replaces, false, false, FILTER_TAKE},
+                 {replaces, true, true, FILTER_JUNK},
+                 {SLICE_LITERAL("\0\0\0\2bx\0\0\0\5h \0y\0\0\0\0\1c"), false, true, FILTER_JUNK},
+                 {SLICE_LITERAL("\0\0\0\2bx\0\0\0\1r"), true, true, FILTER_REFUSE}};
+    (void)state;
+    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
+        struct asked a;
+        rig.end = table[i].end;
+        rig.keeps_body = table[i].keeps_body;
+        assert_int_equal(ask(&a), 0);
+        assert_true(a.call.advice == table[i].advice && a.call.unfit == table[i].unfit);
+        assert_int_equal(a.call.changes, !table[i].unfit);
+        assert_true(table[i].unfit || slice_eq(buf_slice(&rig.new_body), SLICE_LITERAL("new")));
+        buf_close(&a.header);
+    }
+    rig.at = 'M'; /* only at the end */
+    rig.says = 'b';
+    assert_int_equal(ask_once(), ERR_PROTOCOL);
+}
+
 /* Fields longer than a packet are cut, and what is behind them is told, too. */
 static void long_fields(void **state)
 {
@@ -444,7 +485,7 @@ static void long_fields(void **state)
 static void odd_messages(void **state)
 {
     (void)state;
-    rig.end = SLICE_LITERAL("\0\0\0\1b");
+    rig.end = SLICE_LITERAL("\0\0\0\1+");
     for (unsigned i = 0; i < 2 * FAILURES_MAX; i++) {
         assert_int_equal(ask_once(), ERR_PROTOCOL);
         assert_false(milter_is_silent(rig.milter));
@@ -461,7 +502,7 @@ static void chokes_on_all(void **state)
 {
     (void)state;
     rig.chokes = true;
-    rig.end = SLICE_LITERAL("\0\0\0\1b");
+    rig.end = SLICE_LITERAL("\0\0\0\1+");
     for (unsigned i = 0; i < FAILURES_MAX; i++)
         assert_int_equal(ask_once(), ERR_PROTOCOL);
     while (!milter_is_silent(rig.milter))
@@ -517,6 +558,7 @@ int main(void)
                                        TEST(early),
                                        TEST(useless),
                                        TEST(unfit_changes),
+                                       TEST(replaced_body),
                                        TEST(long_fields),
                                        TEST(odd_messages),
                                        TEST(chokes_on_all),
