@@ -62,6 +62,7 @@ static void check_done(struct backend_op *op)
     if (!session_op_end(&m->session))
         return;
     m->passage.in = c->in;
+    m->content.eight |= c->eight;
     if (c->sender_authenticated)
         smtp_forwards_allow_bounce(&m->tx);
     smtp_checked(m, op->status);
@@ -74,17 +75,20 @@ void smtp_check(struct smtp *m)
 {
     struct body_in *in = smtp_passage_take(m);
 
-    m->check = (struct backend_check){.op = {.done = check_done, .owner = m},
-                                      .in = in,
-                                      .header = smtp_passage_shown(m),
-                                      .completed = m->passage.completed_n,
-                                      .helo = m->helo,
-                                      .sender = m->tx.sender,
-                                      .user = smtp_submits(m) ? m->session.user : NULL,
-                                      .recipients = smtp_recipients_named(m),
-                                      .recipient_n = (unsigned)m->tx.recipient_n,
-                                      .peer = &m->session.peer,
-                                      .id = m->tx.id};
+    m->check =
+        (struct backend_check){.op = {.done = check_done, .owner = m},
+                               .in = in,
+                               .header = smtp_passage_shown(m),
+                               .completed = m->passage.completed_n,
+                               .behalf_header = m->behalf.local ? buf_slice(&m->passage.header) : (struct slice){0},
+                               .binary = m->content.plan || m->content.stays_binary,
+                               .helo = m->helo,
+                               .sender = m->tx.sender,
+                               .user = smtp_submits(m) ? m->session.user : NULL,
+                               .recipients = smtp_recipients_named(m),
+                               .recipient_n = (unsigned)m->tx.recipient_n,
+                               .peer = &m->session.peer,
+                               .id = m->tx.id};
     if (m->mode != SMTP_MODE_WAIT)
         smtp_mode_set(m, SMTP_MODE_WAIT);
     session_op_begin(&m->session, &m->check.op);

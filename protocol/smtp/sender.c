@@ -1,4 +1,7 @@
-/* Who may send as whom: a submission's MAIL FROM, and its From and Sender fields (RFC 6409 6.1, 8.1). */
+/* Who may send as whom: a submission's MAIL FROM, and its From and Sender fields (RFC 6409 6.1, 8.1).
+ *
+ * From may name another author if Sender (RFC 5322 3.6.2) or Resent-From (3.6.6) names the user. Such a message is sent "on behalf" of
+ * its author: submission.c completes its header, and the author is checked for local recipients. */
 #include "protocol/smtp/internal.h"
 
 #include "protocol/mime/address.h"
@@ -35,12 +38,15 @@ void smtp_sync(struct smtp *m, void (*done)(struct backend_op *op))
 
 /* ---- From and Sender ---- */
 
+/* The addresses in the fields of one name. */
 struct authors {
     struct smtp *session;
-    struct smtp_path path; /* the last one looked at */
-    unsigned n;            /* with a domain */
-    bool bare;             /* there are some without */
-    bool refused, unclear;
+    bool noted;            /* they count for the journal and for the Sent mailbox of a shared address */
+    struct smtp_path path; /* the first one that is not the user's, else the last one */
+    unsigned field_n;
+    unsigned n; /* with a domain */
+    bool bare;  /* there are some without */
+    bool foreign, unclear;
 };
 
 /* The address as MAIL would have it, so that both are compared in one form. What MAIL could not have said stays as it
@@ -89,62 +95,49 @@ static bool author_look(void *arg, const struct mime_address *a)
         return true;
     if (++as->n > SMTP_AUTHORS_MAX)
         return false;
+    if (as->foreign)
+        return true;
     author_path(a, &as->path);
     struct slice address = slice_make(as->path.address, as->path.n);
-    author_note(as->session, address);
-    as->refused = !smtp_sender_allowed(as->session, address);
-    return !as->refused;
+    if (as->noted)
+        author_note(as->session, address);
+    as->foreign = !smtp_sender_allowed(as->session, address);
+    return true;
 }
 
-static void author_read(struct authors *as, struct slice value)
+static struct authors authors_read(struct smtp *m, struct slice header, const char *name, bool noted)
 {
+    struct authors as = {.session = m, .noted = noted};
+    struct header_field field;
     struct buf text = {0};
 
-    header_unfold(value, &text);
-    as->unclear |= !mime_address_each(buf_slice(&text), author_look, as);
+    for (size_t at = 0; as.n <= SMTP_AUTHORS_MAX && header_next(header, &at, &field);) {
+        if (!slice_ieq(field.name, slice_str(name)))
+            continue;
+        as.field_n++;
+        buf_clear(&text);
+        header_unfold(field.value, &text);
+        as.unclear |= !mime_address_each(buf_slice(&text), author_look, &as);
+    }
     buf_close(&text);
+    return as;
 }
 
-static bool is_resent(struct slice name)
-{
-    return slice_istarts(name, SLICE_LITERAL("Resent-"));
-}
-
-/* Who sends a message on (RFC 5322 3.6.6) answers for the first block of Resent- fields: From is its author's. */
-static bool resent_read(struct authors *as, struct slice header)
+/* The user answers only for the first block of Resent- fields. Empty if there is none. */
+static struct slice resent_block(struct slice header)
 {
     struct header_field field;
-    size_t at = 0;
-    unsigned from_n = 0;
-    bool begun = false;
+    struct slice block = {0};
 
-    while (!as->refused && as->n <= SMTP_AUTHORS_MAX && header_next(header, &at, &field)) {
-        if (begun && !is_resent(field.name))
+    for (size_t at = 0; header_next(header, &at, &field);) {
+        if (slice_istarts(field.name, SLICE_LITERAL("Resent-"))) {
+            block.p = block.p ? block.p : field.line.p;
+            block.n = (size_t)(field.line.p - block.p) + field.line.n;
+        } else if (block.p) {
             break;
-        begun |= is_resent(field.name);
-        bool is_from = slice_ieq(field.name, SLICE_LITERAL("Resent-From"));
-        unsigned before = as->n;
-        if (is_from || slice_ieq(field.name, SLICE_LITERAL("Resent-Sender")))
-            author_read(as, field.value);
-        from_n += is_from ? as->n - before : 0;
+        }
     }
-    return from_n > 0;
-}
-
-static void from_read(struct authors *as, struct slice header)
-{
-    struct header_field field;
-    unsigned from_n = 0;
-    size_t at = 0;
-
-    while (!as->refused && as->n <= SMTP_AUTHORS_MAX && header_next(header, &at, &field)) {
-        bool from = slice_ieq(field.name, SLICE_LITERAL("From"));
-        unsigned before = as->n;
-        if (from || slice_ieq(field.name, SLICE_LITERAL("Sender")))
-            author_read(as, field.value);
-        from_n += from ? as->n - before : 0;
-    }
-    as->session->complete_from = from_n == 0;
+    return block;
 }
 
 /* Where all may send as anybody there is nothing that an unclear address could get past. */
@@ -153,19 +146,78 @@ static bool anybody_allowed(struct smtp *m)
     return smtp_sender_allowed(m, SLICE_LITERAL("@"));
 }
 
+static bool are_own(const struct authors *as)
+{
+    return !as->foreign && !as->unclear && !as->bare && as->n <= SMTP_AUTHORS_MAX;
+}
+
+/* Every mail client shows the user as the sender. */
+static bool names_user(const struct authors *sender)
+{
+    return are_own(sender) && sender->field_n == 1 && sender->n == 1;
+}
+
+static void behalf_set(struct smtp *m, const struct authors *user, bool resent, bool has_sender)
+{
+    struct smtp_behalf *b = &m->behalf;
+
+    memcpy(b->address, user->path.address, sizeof(b->address));
+    b->resent = resent;
+    b->local = m->tx.account_n > 0;
+    b->needs_sender = b->local && !has_sender;
+    if (b->local && !m->passage.in && m->session.backend->delivery->check)
+        m->passage.checked = true;
+}
+
+/* The original From and Sender of a resent message may be anything. */
+static void resent_judge(struct smtp *m, struct slice header, const struct authors *user)
+{
+    struct authors from = authors_read(m, header, "From", false), sender = authors_read(m, header, "Sender", false);
+
+    if (!(from.n > 0 && are_own(&from) && are_own(&sender)) && !anybody_allowed(m))
+        behalf_set(m, user, true, names_user(&sender));
+}
+
+/* For From and Sender, or Resent-From and Resent-Sender. */
+static enum smtp_author pair_judge(struct smtp *m, const struct authors *from, const struct authors *sender,
+                                   char address_r[SMTP_ADDRESS_MAX + 1])
+{
+    bool is_foreign = from->foreign && !smtp_is_on_behalf(m);
+    bool unclear = from->unclear || sender->unclear || ((from->bare || sender->bare) && !m->complete_from);
+
+    memcpy(address_r, (is_foreign ? from : sender)->path.address, SMTP_ADDRESS_MAX + 1);
+    if (is_foreign || sender->foreign)
+        return SMTP_AUTHOR_FOREIGN;
+    if (from->n + sender->n > SMTP_AUTHORS_MAX)
+        return SMTP_AUTHOR_MANY;
+    return unclear && !anybody_allowed(m) ? SMTP_AUTHOR_UNCLEAR : SMTP_AUTHOR_OK;
+}
+
+bool smtp_is_on_behalf(const struct smtp *m)
+{
+    return m->behalf.address[0] != 0;
+}
+
 enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char address_r[SMTP_ADDRESS_MAX + 1])
 {
-    struct slice header = slice_first(message, header_length(message));
-    struct authors as = {.session = m, .unclear = smtp_header_has_bare(header)};
+    struct slice header = slice_first(message, header_length(message)), block = resent_block(header);
+    struct authors from = authors_read(m, block, "Resent-From", true);
+    struct authors sender = authors_read(m, block, "Resent-Sender", true);
+    bool resent = from.n > 0;
 
-    m->complete_from = false;
-    if (!resent_read(&as, header) && !as.refused)
-        from_read(&as, header);
-    as.unclear |= as.bare && !m->complete_from;
-    memcpy(address_r, as.path.address, sizeof(as.path.address));
-    if (as.refused)
-        return SMTP_AUTHOR_FOREIGN;
-    if (as.n > SMTP_AUTHORS_MAX)
-        return SMTP_AUTHOR_MANY;
-    return as.unclear && !anybody_allowed(m) ? SMTP_AUTHOR_UNCLEAR : SMTP_AUTHOR_OK;
+    m->behalf = (struct smtp_behalf){0};
+    if (!resent && !sender.foreign) {
+        from = authors_read(m, header, "From", true);
+        sender = authors_read(m, header, "Sender", true);
+        if (from.foreign && names_user(&sender))
+            behalf_set(m, &sender, false, true);
+    }
+    m->complete_from = from.n == 0;
+    /* As on port 25: a NUL could hide a field from the checks. */
+    bool has_nul = (resent || smtp_is_on_behalf(m)) && slice_find(header, 0) < header.n;
+    from.unclear |= smtp_header_has_bare(header) || has_nul;
+    enum smtp_author result = pair_judge(m, &from, &sender, address_r);
+    if (resent && result == SMTP_AUTHOR_OK)
+        resent_judge(m, header, &from);
+    return result;
 }

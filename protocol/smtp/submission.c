@@ -62,10 +62,24 @@ static void from_write(const struct smtp *m, struct slice message, struct buf *o
     buf_close(&name);
 }
 
+/* Resent-From keeps the queue from signing the message, on nodes of every release (node/outbound/queue/deliver/sign.c). Sender shows
+ * the user in IMAP's ENVELOPE. */
+static void behalf_write(const struct smtp_behalf *b, int64_t now, struct buf *out)
+{
+    if (!b->resent) {
+        buf_printf(out, "Resent-From: <%s>\r\nResent-", b->address);
+        smtp_date_field_write(now, out);
+    }
+    if (b->needs_sender)
+        buf_printf(out, "Sender: <%s>\r\n", b->address);
+}
+
 void smtp_submission_complete(struct smtp *m, struct slice message, struct buf *out)
 {
     int64_t now = smtp_now_ms(m);
 
+    if (smtp_is_on_behalf(m))
+        behalf_write(&m->behalf, now, out);
     if (m->complete_from)
         from_write(m, message, out);
     if (!m->facts.date)
@@ -99,6 +113,11 @@ size_t smtp_submission_header(const struct smtp *m, struct slice message, struct
 
     while (header_next(header, &at, &field)) {
         size_t from = (size_t)(field.line.p - header.p);
+        if (m->behalf.needs_sender && slice_ieq(field.name, SLICE_LITERAL("Sender"))) {
+            buf_append(out, header.p + done, from - done);
+            buf_append_str(out, "X-Original-");
+            done = from;
+        }
         if (stays(m, field.name) && !smtp_field_is_forged(m, &field))
             continue;
         buf_append(out, header.p + done, from - done);

@@ -197,6 +197,12 @@ def run(t):
 
     count = 12
     all_good(send("signed", count, cluster.nodes), names(old))
+    for field in ("Sender", "Resent-From"):
+        s = Submit(first, user)
+        s.send(user, [TO], message(field, f"boss@{DOMAIN}", TO, head=f"{field}: <{user}>\r\n"))
+        s.quit()
+        wait_for(lambda: field in sink.by_name, 60, f"mail with the user in {field} does not arrive")
+        check(not selectors(sink.by_name[field][0].data), f"signed for another author, with the user in {field}")
     first.ctl("domain", "sign", DOMAIN, "--rotate")
     both = records()
     check(len(names(both)) == 4 and names(old) < names(both), f"after a rotation: {names(both)}")

@@ -7,6 +7,7 @@ from support.cluster import Failure, check, wait_for
 from support.dkim_keys import dkim_keys, dkim_sign
 from support.dns import Dns
 from support.mail import Imap, Refused, Smtp, Uncertain
+from support.submit import Submit
 
 DOMAIN = "example.sg"
 HERE, ELSEWHERE = "v=spf1 ip4:127.0.0.1 -all", "v=spf1 ip4:192.0.2.1 -all"
@@ -57,6 +58,26 @@ def run(t):
 
     check(deliver("a@strict.example", message("trusted", "a@strict.example")) is None, "a trusted network's mail is refused")
     check(found("trusted") == "", "mail of a trusted network has results")
+
+    # On behalf of another author: checked even from a trusted network, with the user in ENVELOPE.
+    resent = f"Resent-From: <{users[1]}>\r\n".encode()
+    listed = message("resent-signed", "a@good.example", 200000, "Sender: <list@good.example>\r\n")
+    for name, data, mailbox, result in (
+            ("meeting", message("meeting", "a@none.example", head=f"Sender: <{users[1]}>\r\n"), "INBOX", "dmarc=none"),
+            ("meeting-strict", message("meeting-strict", "a@strict.example", head=f"Sender: <{users[1]}>\r\n"), "Junk", "dmarc=fail"),
+            ("resent-strict", resent + message("resent-strict", "a@strict.example"), "Junk", "dmarc=fail"),
+            ("resent-signed", resent + dkim_sign(listed, "good.example", keys, (b"relaxed", b"relaxed")), "INBOX", "dmarc=pass")):
+        s = Submit(first, users[1])
+        s.send(users[1], users[:1], data)
+        s.quit()
+        expect(found(name, mailbox), "auth=pass", result)
+        c = Imap(first, users[0])
+        c.select(mailbox)
+        author = r'\(\("Some One" NIL "a" "[a-z.]+"\)\)'
+        envelope = b"".join(c.do("FETCH * ENVELOPE")[0]).decode()
+        check(re.search(rf'"{name}" {author} \(\(NIL NIL "{users[1].split("@")[0]}" "{DOMAIN}"\)\)', envelope), f"sender in {envelope}")
+        c.logout()
+    t.say("mail on behalf of another author is checked and marked")
     first.ctl("settings", "set", "check.trusted", "none")
 
     # A name server that says nothing, while all else goes on.
@@ -130,6 +151,20 @@ def run(t):
     first.ctl("settings", "set", "check.lists", "")
     wait_for(lambda: "a DNS blocklist" not in first.ctl("status", ok=False).stdout, 20, "mailctl status speaks of lists that nobody wants")
     t.say("block lists are believed while they behave")
+
+    paid = "k3y0fmine.zen.dq.example"
+    on(paid, 5)
+    on(paid, 6, code="127.0.0.10")
+    on(paid, 7, code="127.0.0.20")
+    first.ctl("settings", "set", "check.lists", f"{paid}=127.0.0.[2..4;9] {paid}=127.0.0.[10;11]:junk")
+    refused, junk, taken = (deliver("a@none.example", message(f"paid-{n}", "a@none.example"), source=f"127.0.0.{n}") for n in (5, 6, 7))
+    check(junk is None and taken is None, f"refused for a code that is not selected: {junk} {taken}")
+    expect(refused or "taken", "550 5.7.1", "on the blocklist dq.example", "/why?127.0.0.5")
+    expect(found("paid-6", "Junk"), "x-dnsbl=fail dns.zone=dq.example")
+    check("k3y0fmine" not in refused + found("paid-6", "Junk"), f"the key is disclosed: {refused}")
+    check("x-dnsbl" not in found("paid-7"), "marked for a code that is not selected")
+    first.ctl("settings", "set", "check.lists", "")
+    t.say("return codes are selected, and a list's key is not disclosed")
 
     waiting.join()
     check(slow["refused"] is None, f"refused for a silent name server: {slow['refused']}")

@@ -343,6 +343,17 @@ static void authors(void **state)
         {"From: ann@example.org, bob\r\n", UNCLEAR},
         {"From: ann@example.org> <bob@example.org>\r\n", UNCLEAR},
         {"From: ann@example.org\r\nSender: ann@example.org bob\r\n", UNCLEAR},
+        /* On behalf of another author: Sender names the user, and nobody else. */
+        {"From: bob@example.org\r\nSender: Ann <ann@example.org>\r\n", "250 2.0.0 …"},
+        {"Sender: list@example.org\r\nFrom: ann@example.org, x@b.test\r\n", "250 2.0.0 …"},
+        {"From: x@b.test\r\nSender: bob@example.org\r\n", NOT_HERS("x@b.test")},
+        {"From: x@b.test\r\nSender: ann\r\n", NOT_HERS("x@b.test")},
+        {"From: x@b.test\r\nSender: ann@example.org, list@example.org\r\n", NOT_HERS("x@b.test")},
+        {"From: x@b.test\r\nSender: Boss:;\r\nSender: ann@example.org\r\n", NOT_HERS("x@b.test")},
+        {"From: x@b.test\r\nSender: bob@example.org <ann@example.org>\r\n", NOT_HERS("x@b.test")},
+        {"From: x@b.test y <bob@example.org>\r\nSender: ann@example.org\r\n", UNCLEAR},
+        {"Resent-Sender: bob@example.org\r\nFrom: ann@example.org\r\n", NOT_HERS("bob@example.org")},
+        {"Resent-Sender: ann@example.org\r\nFrom: bob@example.org\r\n", NOT_HERS("bob@example.org")},
         /* Sending on: the first block is hers, the rest is others'. */
         {"Resent-From: ann@example.org\r\nFrom: bob@example.org\r\n", "250 2.0.0 …"},
         {"Received: x\r\nResent-Date: x\r\nResent-Sender: ann@example.org\r\nResent-From: ann@example.org\r\n"
@@ -384,6 +395,83 @@ static void authors(void **state)
     client_expect(&f.c, "", "550 5.6.0 Message has too many addresses in From and Sender\r\n");
     assert_int_equal(f.c.fb->asked_senders - asked, 100);
     buf_close(&many);
+    smtp_end(&f);
+}
+
+#define DATED "Date: d\r\nMessage-ID: i\r\n"
+
+/* Local recipients get the checks and see the user in Sender. Resent-From keeps the message from being signed. */
+static void on_behalf(void **state)
+{
+    static const struct {
+        const char *to, *header;
+        bool checked;
+        const char *added, *after; /* the start of our fields, and the end of the header */
+    } cases[] = {
+        {"bob@example.org", "From: x@b.test\r\nSender: Ann <ann@example.org>\r\n", true,
+         "\r\nResent-From: <ann@example.org>\r\nResent-Date: ",
+         " +0000\r\n" DATED "From: x@b.test\r\nSender: Ann <ann@example.org>\r\n"},
+        {"bob@example.org", "Resent-From: list@example.org\r\nFrom: x@b.test\r\n", true, "",
+         "\r\nSender: <list@example.org>\r\n" DATED "Resent-From: list@example.org\r\nFrom: x@b.test\r\n"},
+        {"bob@example.org", "Resent-From: ann@example.org\r\n" FROM "sender: y@b.test\r\n", true, "",
+         "\r\nSender: <ann@example.org>\r\n" DATED "Resent-From: ann@example.org\r\n" FROM
+         "X-Original-sender: y@b.test\r\n"},
+        {"bob@example.org", "Resent-From: ann@example.org\r\nFrom: Boss\r\n", true, "\r\nSender: <ann@example.org>\r\n",
+         "From: Boss\r\n"},
+        {"bob@example.org", "Resent-From: ann@example.org\r\n" FROM, false, "",
+         " +0000\r\n" DATED "Resent-From: ann@example.org\r\n" FROM},
+        {"bob@example.org", "From: list@example.org\r\nSender: ann@example.org\r\n", false, "",
+         " +0000\r\n" DATED "From: list@example.org\r\nSender: ann@example.org\r\n"},
+        {"x@a.test", "From: x@b.test\r\nSender: ann@example.org\r\n", false, "\r\nResent-From: <ann@example.org>\r\n",
+         "Sender: ann@example.org\r\n"},
+        {"x@a.test", "Resent-From: ann@example.org\r\nFrom: x@b.test\r\nSender: y@b.test\r\n", false, "",
+         " +0000\r\n" DATED "Resent-From: ann@example.org\r\nFrom: x@b.test\r\nSender: y@b.test\r\n"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        for (size_t lines = 1; lines <= 4001; lines += 4000) { /* held until its end, and streamed */
+            struct fixture f;
+            char text[300];
+            begin(&f);
+            fake_backend_sender(f.c.fb, f.ann, "list@example.org");
+            snprintf(text, sizeof(text), "MAIL FROM:<ann@example.org>\r\nRCPT TO:<%s>\r\nDATA\r\n", cases[i].to);
+            client_expect(&f.c, text, OK_MAIL OK_RCPT GO);
+            snprintf(text, sizeof(text), DATED "%s\r\n", cases[i].header);
+            client_say(&f.c, text);
+            for (size_t n = 0; n < lines; n++)
+                client_say(&f.c, "0123456789012345678901234567890123456789012345678\r\n");
+            client_expect(&f.c, ".\r\n", "250 2.0.0 …");
+            struct slice got = f.c.fb->queued ? queued(&f) : inbox(&f, f.bob, 1);
+            snprintf(text, sizeof(text), "%s\r\n0123", cases[i].after);
+            if (!has(got, cases[i].added) || !has(got, text) ||
+                has(got, "Authentication-Results") != cases[i].checked ||
+                has(got, "Resent-Date") != (strstr(cases[i].added, "Resent-From") != NULL))
+                fail_msg("case %zu: %.600s", i, (const char *)got.p);
+            smtp_end(&f);
+        }
+}
+
+/* Junk is for the local recipients only. */
+static void on_behalf_junk(void **state)
+{
+    struct fixture f;
+
+    (void)state;
+    begin(&f);
+    f.c.fb->verdict = CHECK_JUNK;
+    send(&f, "MAIL FROM:<ann@example.org>\r\nRCPT TO:<bob@example.org>\r\nRCPT TO:<x@a.test>\r\n",
+         "From: x@b.test\r\nSender: ann@example.org\r\n\r\nx\r\n", "250 2.0.0 …",
+         "deliver 1 junk\nqueue from <ann@example.org> by 1: x@a.test\n");
+    /* The address was given to the user a moment ago, through another node. */
+    client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\n", OK_MAIL OK_RCPT GO);
+    f.c.fb->verdict = CHECK_TAKE;
+    f.c.hold = true;
+    client_expect(&f.c, "From: list@example.org\r\nSender: ann@example.org\r\n\r\nx\r\n.\r\n", "");
+    fake_backend_sender(f.c.fb, f.ann, "list@example.org");
+    f.c.hold = false;
+    client_expect(&f.c, "", "250 2.0.0 …");
+    assert_false(has(buf_slice(&f.c.fb->checked), "Resent-From"));
     smtp_end(&f);
 }
 
@@ -516,7 +604,7 @@ int main(void)
         cmocka_unit_test(kinds_of_content), cmocka_unit_test(only_after_login), cmocka_unit_test(forwarding),
         cmocka_unit_test(mixed_outcomes),   cmocka_unit_test(mail_from),        cmocka_unit_test(authors),
         cmocka_unit_test(author_recheck),   cmocka_unit_test(completed),        cmocka_unit_test(receipts),
-        cmocka_unit_test(sent_as),
+        cmocka_unit_test(sent_as),          cmocka_unit_test(on_behalf),        cmocka_unit_test(on_behalf_junk),
     };
     log_set_level(LOG_ERROR);
     return cmocka_run_group_tests(tests, NULL, NULL);
