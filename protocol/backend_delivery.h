@@ -60,6 +60,9 @@ struct backend_check {
     struct body_in *in;  /* whole. The operation's until completion, then the session's again */
     struct slice header; /* as it came, */
     unsigned completed;  /* behind so many octets of ours */
+    /* Of a submission on behalf of another author, to local recipients: the header as the client sent it. Else empty. */
+    struct slice behalf_header;
+    bool binary; /* the message has binary parts, so a milter cannot replace its body */
     const char *helo, *sender, *id;
     const char *user; /* who is logged in; NULL: it comes from another server */
     const struct slice *recipients;
@@ -72,6 +75,7 @@ struct backend_check {
     unsigned removed_n;
     char refusal[CHECK_TEXT_MAX];    /* result, of CHECK_DEFER and CHECK_REFUSE: for the sender's administrator */
     char summary[CHECK_SUMMARY_MAX]; /* result: "spf=pass dkim=none dmarc=fail" */
+    bool eight;                      /* result: a milter replaced `in` by a body with bytes above 127 */
     bool sender_authenticated;       /* result: SPF or DKIM passed for the domain of `sender` */
 };
 

@@ -1,6 +1,7 @@
 /* The check of a message from another server, or of a user's own: its signatures read it to the end, then the thread of checks has
  * it, which asks for its octets again if there is a filter. */
 #include "node/delivery/body_in.h"
+#include "node/delivery/body_swap.h"
 #include "node/delivery/delivery.h"
 #include "node/inbound/stop.h"
 #include "node/inbound/checks/checks.h"
@@ -13,6 +14,7 @@ struct check_flow {
     struct task wanted; /* home, for the next piece */
     struct worker_backend *worker;
     struct backend_check *op;
+    struct buf behalf_header;
     struct buf header; /* the session may be gone before the answer is there */
 };
 
@@ -30,10 +32,16 @@ static void flow_end(struct check_flow *f, int status)
     op->op.status = status;
     struct worker_backend *w = f->worker;
     unsigned refused_n = f->check.refused_n;
+    struct new_body *new_body = f->check.new_body;
     buf_close(&f->header);
+    buf_close(&f->behalf_header);
     mem_free(f);
+    if (op->verdict >= CHECK_DEFER)
+        new_body_free(&new_body);
     if (refused_n)
         stop_sending(w, op, refused_n);
+    else if (new_body)
+        body_swap(&w->backend, op, new_body);
     else
         op->op.done(&op->op);
 }
@@ -83,6 +91,8 @@ static void read_all(struct body_reading *r)
                               .id = op->id,
                               .header = buf_slice(&f->header),
                               .completed = op->completed,
+                              .behalf_header = buf_slice(&f->behalf_header),
+                              .binary = op->binary,
                               .bodies = body_in_signed(op->in),
                               .recipients = op->recipients,
                               .recipient_n = op->recipient_n,
@@ -99,6 +109,7 @@ void backend_check(struct backend *b, struct backend_check *op)
     f->reading.done = read_all;
     f->look.done = looked;
     buf_append_slice(&f->header, op->header);
+    buf_append_slice(&f->behalf_header, op->behalf_header);
     body_in_read(op->in, &f->reading);
 }
 

@@ -362,7 +362,8 @@ static void sent_place(struct smtp *m, uint64_t lent)
     for (size_t i = 0; i < m->tx.account_n; i++)
         if (m->tx.accounts[i] == lent)
             return;
-    targets_place(m, USE_NONE);
+    if (!m->target_places)
+        targets_place(m, USE_NONE);
     for (size_t i = 0; i < m->target_n; i++)
         if (m->targets[i] == lent)
             m->target_places[i] = USE_SENT;
@@ -376,7 +377,7 @@ static void deliver_start(struct smtp *m, enum special_use use)
     targets_make(m, lent);
     if (use != USE_NONE)
         targets_place(m, use);
-    else if (lent != 0)
+    if (lent != 0)
         sent_place(m, lent);
     m->messages[0] = (struct write_message){.in = smtp_passage_take(m), .internal_ms = smtp_now_ms(m)};
     m->messages[1] = (struct write_message){.in = smtp_journal_take(m), .internal_ms = m->messages[0].internal_ms};
@@ -458,7 +459,9 @@ static void author_decide(struct smtp *m, bool rechecked, int status)
 
     switch (smtp_author_check(m, smtp_passage_header(m), address)) {
     case SMTP_AUTHOR_OK:
-        if (smtp_passage_is_stale(m))
+        if (smtp_is_on_behalf(m) && !rechecked) /* From may have become the user's a moment ago */
+            smtp_sync(m, author_rechecked);
+        else if (smtp_passage_is_stale(m))
             message_refuse(m, 451, "4.3.0", "Cannot store mail now, try again later");
         else if (m->passage.checked)
             smtp_check(m);

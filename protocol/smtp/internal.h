@@ -88,6 +88,14 @@ struct smtp_transaction {
     char id[SMTP_ID_MAX];
 };
 
+/* A submission whose From is not the user's (sender.c). */
+struct smtp_behalf {
+    char address[SMTP_ADDRESS_MAX + 1]; /* the user's, from Sender or Resent-From; "": From is the user's own */
+    bool resent;                        /* the header has the user's Resent-From */
+    bool local;                         /* there are local recipients: the author is checked */
+    bool needs_sender;                  /* for them, Sender must be added or replaced */
+};
+
 /* The message's way from the client to the backend (passage.c). */
 struct smtp_passage {
     struct body_in *in;   /* NULL: all of it is in smtp.content still */
@@ -96,6 +104,7 @@ struct smtp_passage {
     size_t look_at;       /* octets in content at which the end of the header is looked for again */
     bool known;           /* the header's end was found before the message's */
     bool completed;       /* complete_from, as it was when our lines were made */
+    bool on_behalf;       /* smtp_is_on_behalf, at the same time */
     unsigned completed_n; /* octets of `begun` that a submission lacked, when it is checked */
     struct buf header;    /* of mail to be checked, as it came; of a submission: its authors are judged at the end, */
     struct buf begun;     /* and a receipt has what it became, behind our lines */
@@ -141,6 +150,7 @@ struct smtp {
     enum special_use *target_places; /* NULL: INBOX */
     size_t target_n;
     struct smtp_header_facts facts;
+    struct smtp_behalf behalf;
     bool complete_from; /* no From names an address */
     unsigned skip;      /* octets of our Return-Path */
     unsigned ours;      /* and of all that we put before the message */
@@ -209,9 +219,11 @@ bool smtp_submits(const struct smtp *m); /* logged in on submission, and the bac
 bool smtp_sender_allowed(struct smtp *m, struct slice address);
 bool smtp_may_send(struct smtp *m); /* anything at all */
 /* What From and Sender of a message say, or Resent-From and Resent-Sender of one that is sent on. FOREIGN: address_r is not
- * one of the account's; UNCLEAR: other readers may find others. Sets complete_from, and the transaction's lent and journaled. */
+ * one of the account's; UNCLEAR: other readers may find others. Sets complete_from, behalf, and the transaction's lent and
+ * journaled. */
 enum smtp_author { SMTP_AUTHOR_OK, SMTP_AUTHOR_MANY, SMTP_AUTHOR_FOREIGN, SMTP_AUTHOR_UNCLEAR };
 enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char address_r[SMTP_ADDRESS_MAX + 1]);
+bool smtp_is_on_behalf(const struct smtp *m); /* after smtp_author_check */
 /* Runs done (op->owner: m) when this node knows what was true when it was called. Mode WAIT meanwhile. */
 void smtp_sync(struct smtp *m, void (*done)(struct backend_op *op));
 

@@ -126,11 +126,11 @@ static void checked_begin(struct smtp *m)
     if (buf_len(&p->header) == 0) /* else its authors were looked at */
         buf_append_slice(&p->header, header);
     buf_consume(&m->content.body, header.n);
-    /* Who logged in needs no signature. */
+    /* A user's own mail needs no signature. */
     struct body_in_config c = {.client = &m->session.client,
                                .delivery = true,
-                               .checked_header =
-                                   m->kind == SMTP_SUBMISSION ? SLICE_LITERAL("\r\n") : buf_slice(&p->header),
+                               .checked_header = m->kind == SMTP_SUBMISSION && !m->behalf.local ? SLICE_LITERAL("\r\n")
+                                                                                                : buf_slice(&p->header),
                                .room = room,
                                .arg = m};
     p->in = ops->body_begin(m->session.backend, &c);
@@ -198,6 +198,7 @@ static void authors_note(struct smtp *m, struct slice header)
 
     (void)smtp_author_check(m, header, address);
     m->passage.completed = m->complete_from;
+    m->passage.on_behalf = smtp_is_on_behalf(m);
     buf_append_slice(&m->passage.header, header);
 }
 
@@ -239,7 +240,7 @@ struct slice smtp_passage_header(const struct smtp *m)
 
 bool smtp_passage_is_stale(const struct smtp *m)
 {
-    return m->passage.in && m->passage.completed != m->complete_from;
+    return m->passage.in && (m->passage.completed != m->complete_from || m->passage.on_behalf != smtp_is_on_behalf(m));
 }
 
 struct body_in *smtp_passage_take(struct smtp *m)
