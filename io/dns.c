@@ -1,6 +1,5 @@
 #include "io/dns_internal.h"
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/mem.h"
@@ -12,11 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum {
-    BUCKETS = 1024,
-    EDNS_OCTETS = 1232, /* of an answer by UDP, without fragments */
-    AD = 0x20,          /* in the fourth octet of a header: "authentic data" (RFC 4035 3.2.3) */
-};
+enum { BUCKETS = 1024 };
 
 enum kind {
     KIND_ADDRESSES,
@@ -47,111 +42,14 @@ struct entry {
     char name[DNS_NAME_MAX + 1]; /* lower case */
 };
 
-/* A socket of c-ares'. */
-struct poller {
-    struct list link;
-    uv_poll_t poll;
-    struct dns *dns;
-    ares_socket_t fd;
-};
-
 struct dns {
-    uv_loop_t *loop;
-    ares_channel channel;
-    uv_timer_t timer; /* c-ares' retries, while questions are open */
-    uv_idle_t idle;   /* while lookups wait for an answer that is there */
+    struct dns_channel *channel;
+    uv_idle_t idle; /* while lookups wait for an answer that is there */
     struct list ready;
     struct list buckets[BUCKETS], age;
-    struct list pollers;
-    unsigned entries, questions, handles;
+    unsigned entries;
     bool closing, validates;
 };
-
-/* ---- the loop under c-ares ---- */
-
-static void dns_unref(struct dns *d)
-{
-    if (--d->handles == 0)
-        mem_free(d);
-}
-
-static void handle_closed(uv_handle_t *h)
-{
-    dns_unref(h->data);
-}
-
-static void poller_closed(uv_handle_t *h)
-{
-    struct poller *p = container_of((uv_poll_t *)h, struct poller, poll);
-    struct dns *d = p->dns;
-    mem_free(p);
-    dns_unref(d);
-}
-
-static void timer_update(struct dns *d);
-
-static void timed_out(uv_timer_t *t)
-{
-    struct dns *d = t->data;
-    ares_process_fd(d->channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD);
-    timer_update(d);
-}
-
-static void timer_update(struct dns *d)
-{
-    struct timeval tv, *next = ares_timeout(d->channel, NULL, &tv);
-    if (d->questions == 0 || !next) {
-        uv_timer_stop(&d->timer);
-        return;
-    }
-    uv_timer_start(&d->timer, timed_out, (uint64_t)tv.tv_sec * 1000 + (uint64_t)tv.tv_usec / 1000 + 1, 0);
-}
-
-static void polled(uv_poll_t *h, int status, int events)
-{
-    struct poller *p = container_of(h, struct poller, poll);
-    struct dns *d = p->dns;
-    ares_socket_t fd = p->fd;
-    ares_process_fd(d->channel, status < 0 || (events & UV_READABLE) ? fd : ARES_SOCKET_BAD,
-                    status < 0 || (events & UV_WRITABLE) ? fd : ARES_SOCKET_BAD);
-    timer_update(d);
-}
-
-static struct poller *poller_find(struct dns *d, ares_socket_t fd)
-{
-    LIST_EACH(it, tmp, &d->pollers) {
-        struct poller *p = container_of(it, struct poller, link);
-        if (p->fd == fd)
-            return p;
-    }
-    return NULL;
-}
-
-/* c-ares wants to hear of a socket, or is about to close it. */
-static void socket_state(void *arg, ares_socket_t fd, int readable, int writable)
-{
-    struct dns *d = arg;
-    struct poller *p = poller_find(d, fd);
-    if (!readable && !writable) {
-        if (p) {
-            list_remove(&p->link);
-            uv_close((uv_handle_t *)&p->poll, poller_closed);
-        }
-        return;
-    }
-    if (!p) {
-        p = mem_zalloc(sizeof *p);
-        p->dns = d;
-        p->fd = fd;
-        if (uv_poll_init(d->loop, &p->poll, fd)) {
-            mem_free(p);
-            return; /* its question times out */
-        }
-        d->handles++;
-        list_append(&d->pollers, &p->link);
-    }
-    uv_poll_start(&p->poll, (readable ? UV_READABLE : 0) | (writable ? UV_WRITABLE : 0), polled);
-}
 
 /* ---- entries ---- */
 
@@ -258,32 +156,9 @@ static void entry_answered(struct entry *e)
     entry_ready(e);
 }
 
-/* Asks with the AD bit set: a server that validates says then what it found (RFC 6840 5.7). */
-static void question_send(struct dns *d, const char *name, int type, ares_callback got, struct entry *e)
-{
-    unsigned char *question = NULL;
-    int n = 0;
-    uint16_t id;
-    random_bytes(&id, sizeof id);
-    int r = ares_create_query(name, ns_c_in, type, id, 1, &question, &n, EDNS_OCTETS);
-    if (r != ARES_SUCCESS) {
-        got(e, r, 0, NULL, 0);
-        return;
-    }
-    question[3] |= AD;
-    ares_send(d->channel, question, n, got, e);
-    ares_free_string(question);
-}
-
 static bool is_secure(const struct entry *e, int status, const unsigned char *in, int n)
 {
-    return e->dns->validates && status == ARES_SUCCESS && n >= 12 && (in[3] & AD);
-}
-
-static void got(struct entry *e)
-{
-    e->dns->questions--;
-    e->asking--;
+    return e->dns->validates && status == ARES_SUCCESS && n >= 12 && (in[3] & DNS_FLAG_AD);
 }
 
 /* What is one question alone. */
@@ -294,7 +169,7 @@ static void one_got(void *arg, int status, int timeouts, unsigned char *in, int 
         [KIND_TLSA] = dns_answer_tlsa, [KIND_SERVICES] = dns_answer_services, [KIND_ALIAS] = dns_answer_alias};
     struct entry *e = arg;
     (void)timeouts;
-    got(e);
+    e->asking--;
     e->answer->secure = is_secure(e, status, in, n);
     takes[e->kind](dns_answer_status(status, in, n), in, n, e->answer);
     entry_answered(e);
@@ -306,7 +181,7 @@ static void family_got(void *arg, int status, int timeouts, unsigned char *in, i
     struct dns_answer *a = e->answer;
     int family = e->kind == KIND_FOUR ? AF_INET : AF_INET6;
     (void)timeouts;
-    got(e);
+    e->asking--;
     a->secure = is_secure(e, status, in, n);
     status = dns_answer_status(status, in, n);
     a->result = dns_answer_addresses(status, in, n, family, DNS_FAMILY_MAX, a, &a->why);
@@ -319,7 +194,7 @@ static void four_got(void *arg, int status, int timeouts, unsigned char *in, int
     struct entry *e = arg;
     bool secure = is_secure(e, status, in, n);
     (void)timeouts;
-    got(e);
+    e->asking--;
     status = dns_answer_status(status, in, n);
     e->four = dns_answer_addresses(status, in, n, AF_INET, DNS_ADDRESSES_MAX, e->answer, &e->four_why);
     e->answer->secure = (secure || e->four == DNS_TEMPORARY) && (e->six_secure || e->six == DNS_TEMPORARY);
@@ -336,11 +211,11 @@ static void six_got(void *arg, int status, int timeouts, unsigned char *in, int 
     e->six = dns_answer_addresses(dns_answer_status(status, in, n), in, n, AF_INET6, DNS_ADDRESSES_MAX / 2, e->answer,
                                   &e->six_why);
     e->six_n = e->answer->n;
-    if (status == ARES_EDESTRUCTION || status == ARES_ECANCELLED) {
-        got(e);
+    if (status == ARES_EDESTRUCTION) {
+        e->asking--;
         return;
     }
-    question_send(d, e->name, ns_t_a, four_got, e);
+    dns_channel_ask(d->channel, e->name, ns_t_a, four_got, e);
 }
 
 static void lookup_start(struct dns *d, const char *name, enum kind kind, struct dns_lookup *l)
@@ -365,12 +240,10 @@ static void lookup_start(struct dns *d, const char *name, enum kind kind, struct
     }
     e->answer = mem_zalloc(sizeof *e->answer);
     e->asking = 1;
-    d->questions++;
     if (strlen(name) > DNS_NAME_MAX) /* cannot be a name */
         questions[kind].got(e, ARES_EBADNAME, 0, NULL, 0);
     else
-        question_send(d, e->name, questions[kind].type, questions[kind].got, e);
-    timer_update(d);
+        dns_channel_ask(d->channel, e->name, questions[kind].type, questions[kind].got, e);
 }
 
 void dns_mx(struct dns *d, const char *domain, struct dns_lookup *l)
@@ -437,94 +310,27 @@ void dns_flush(struct dns *d)
 
 /* ---- life ---- */
 
-/* "192.0.2.1", "192.0.2.1:53", "2001:db8::1", "[2001:db8::1]:53"; c-ares itself takes anything. */
-static bool is_server(struct slice text)
+static void idle_closed(uv_handle_t *h)
 {
-    char host[64];
-    struct in6_addr scratch;
-    struct slice port = {0};
-    if (text.n && text.p[0] == '[') {
-        size_t end = slice_find(text, ']');
-        if (end == text.n)
-            return false;
-        port = slice_from(text, end + 1);
-        text = slice_make(text.p + 1, end - 1);
-    } else if (slice_find(text, '.') < text.n) {
-        size_t colon = slice_find(text, ':');
-        port = slice_from(text, colon);
-        text = slice_first(text, colon);
-    }
-    uint64_t number;
-    if (port.n && (port.p[0] != ':' || slice_u64(slice_from(port, 1), 65535, &number) || number == 0))
-        return false;
-    snprintf(host, sizeof host, "%.*s", (int)slice_first(text, 63).n, (const char *)text.p);
-    return uv_inet_pton(AF_INET, host, &scratch) == 0 || uv_inet_pton(AF_INET6, host, &scratch) == 0;
-}
-
-/* "A, B": c-ares wants them without spaces. */
-static int servers_set(struct dns *d, const char *servers, struct err_detail *e)
-{
-    struct buf list = {0};
-    bool good = true;
-    struct slice rest = slice_str(servers);
-    while (rest.n && good) {
-        size_t comma = slice_find(rest, ',');
-        struct slice one = slice_trim(slice_first(rest, comma));
-        rest = slice_from(rest, comma + 1);
-        good = is_server(one);
-        buf_append_slice(&list, one);
-        buf_append_str(&list, rest.n ? "," : "");
-    }
-    buf_append_byte(&list, 0);
-    good = good && buf_len(&list) > 1 && ares_set_servers_ports_csv(d->channel, (char *)list.base) == ARES_SUCCESS;
-    buf_close(&list);
-    return good ? 0
-                : err_set(e, ERR_INVALID, "resolvers = %s: expected a comma-separated list of ADDRESS or ADDRESS:PORT",
-                          servers);
-}
-
-static int channel_open(struct dns *d, const struct dns_config *c, struct err_detail *e)
-{
-    struct ares_options o = {
-        .flags = ARES_FLAG_NOSEARCH | ARES_FLAG_NOALIASES | ARES_FLAG_EDNS,
-        .ednspsz = EDNS_OCTETS,
-        .timeout = (int)(c->timeout_ms ? c->timeout_ms : 3000),
-        .tries = (int)(c->tries ? c->tries : 2),
-        .lookups = (char[]){"b"},
-        .sock_state_cb = socket_state,
-        .sock_state_cb_data = d,
-    };
-    int r = ares_init_options(&d->channel, &o,
-                              ARES_OPT_FLAGS | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_LOOKUPS |
-                                  ARES_OPT_SOCK_STATE_CB | ARES_OPT_EDNSPSZ);
-    if (r != ARES_SUCCESS)
-        return err_set(e, ERR_INVALID, "resolver: %s", ares_strerror(r));
-    r = c->servers ? servers_set(d, c->servers, e) : 0;
-    if (r)
-        ares_destroy(d->channel);
-    return r;
+    mem_free(h->data);
 }
 
 int dns_new(uv_loop_t *loop, const struct dns_config *c, struct dns **d_r, struct err_detail *e)
 {
     struct dns *d = mem_zalloc(sizeof *d);
     *d_r = NULL;
-    d->loop = loop;
     d->validates = c->validates;
     list_init(&d->ready);
     list_init(&d->age);
-    list_init(&d->pollers);
     for (unsigned i = 0; i < BUCKETS; i++)
         list_init(&d->buckets[i]);
-    int r = ares_library_init(ARES_LIB_INIT_ALL) == ARES_SUCCESS ? channel_open(d, c, e) : ERR_NOMEM;
+    int r = dns_channel_new(loop, c, &d->channel, e);
     if (r) {
         mem_free(d);
         return r;
     }
-    uv_timer_init(loop, &d->timer);
     uv_idle_init(loop, &d->idle);
-    d->timer.data = d->idle.data = d;
-    d->handles = 2;
+    d->idle.data = d;
     *d_r = d;
     return 0;
 }
@@ -536,7 +342,7 @@ void dns_free(struct dns **dp)
     if (!d)
         return;
     d->closing = true;
-    ares_destroy(d->channel); /* answers what is open, closes the sockets */
+    dns_channel_free(&d->channel); /* answers what is open, closes the sockets */
     for (unsigned i = 0; i < BUCKETS; i++)
         LIST_EACH(it, tmp, &d->buckets[i]) {
             struct entry *e = container_of(it, struct entry, bucket);
@@ -544,6 +350,5 @@ void dns_free(struct dns **dp)
                 dns_cancel(container_of(jt, struct dns_lookup, link));
             entry_free(e);
         }
-    uv_close((uv_handle_t *)&d->timer, handle_closed);
-    uv_close((uv_handle_t *)&d->idle, handle_closed);
+    uv_close((uv_handle_t *)&d->idle, idle_closed);
 }

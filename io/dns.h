@@ -30,16 +30,16 @@ enum {
 struct dns;
 
 struct dns_config {
-    const char *servers; /* "192.0.2.1, 127.0.0.1:5353, [::1]:5353"; NULL: the system's */
-    unsigned timeout_ms; /* of the first try; later ones wait longer. 0: 3000 */
-    unsigned tries;      /* of each server; 0: 2 */
-    bool validates;      /* the servers do (DNSSEC), and nobody can change what they say on the way here */
+    const char *servers;  /* "192.0.2.1, 127.0.0.1:5353, [::1]:5353"; NULL: the system's */
+    unsigned timeout_ms;  /* before a query is first repeated; c-ares may repeat it sooner. 0: 3000 */
+    unsigned deadline_ms; /* of a query, over all servers; at most 16 s. 0: three times timeout_ms */
+    bool validates;       /* the servers do (DNSSEC), and nobody can change what they say on the way here */
 };
 
 enum dns_result {
     DNS_FOUND,
     DNS_NO_NAME,   /* NXDOMAIN: no such name */
-    DNS_NO_DATA,   /* the name is there, what was asked for is not */
+    DNS_NO_DATA,   /* the name, or the target of its CNAME, exists without such records */
     DNS_TEMPORARY, /* no answer, SERVFAIL, REFUSED, nonsense */
     DNS_NULL_MX,   /* RFC 7505: takes no mail */
 };

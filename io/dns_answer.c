@@ -39,6 +39,12 @@ static enum dns_result result_of(int status, const char **why_r)
     }
 }
 
+/* Depending on its version, c-ares parses an answer that has only CNAME records as a success without records. */
+static enum dns_result records_result(int status, bool has_records, const char **why_r)
+{
+    return result_of(status == ARES_SUCCESS && !has_records ? ARES_ENODATA : status, why_r);
+}
+
 /* Empty for ".", the null MX. */
 static bool host_copy(char out[DNS_NAME_MAX + 1], const char *host)
 {
@@ -78,7 +84,7 @@ void dns_answer_mx(int status, const unsigned char *in, int n, struct dns_answer
     struct ares_mx_reply *list = NULL;
     if (status == ARES_SUCCESS)
         status = ares_parse_mx_reply(in, n, &list);
-    a->result = result_of(status, &a->why);
+    a->result = records_result(status, list != NULL, &a->why);
     unsigned all = 0;
     for (struct ares_mx_reply *m = list; m; m = m->next, all++)
         mx_insert(a, m->priority, m->host);
@@ -117,7 +123,7 @@ void dns_answer_texts(int status, const unsigned char *in, int n, struct dns_ans
     size_t used = 0, begin = 0;
     if (status == ARES_SUCCESS)
         status = ares_parse_txt_reply_ext(in, n, &list);
-    a->result = result_of(status, &a->why);
+    a->result = records_result(status, list != NULL, &a->why);
     for (struct ares_txt_ext *t = list; t; t = t->next) {
         if (t->record_start)
             begin = used;
@@ -171,7 +177,7 @@ void dns_answer_services(int status, const unsigned char *in, int n, struct dns_
     struct ares_srv_reply *list = NULL;
     if (status == ARES_SUCCESS)
         status = ares_parse_srv_reply(in, n, &list);
-    a->result = result_of(status, &a->why);
+    a->result = records_result(status, list != NULL, &a->why);
     for (struct ares_srv_reply *s = list; s; s = s->next) {
         a->more = a->more || a->n == DNS_HOSTS_MAX;
         if (a->n == DNS_HOSTS_MAX || !host_copy(a->services[a->n].host, s->host))
@@ -314,7 +320,7 @@ enum dns_result dns_answer_addresses(int status, const unsigned char *in, int n,
     if (status == ARES_SUCCESS)
         status = family == AF_INET ? ares_parse_a_reply(in, n, &h, NULL, NULL)
                                    : ares_parse_aaaa_reply(in, n, &h, NULL, NULL);
-    enum dns_result r = result_of(status, why_r);
+    enum dns_result r = records_result(status, h && h->h_addr_list && h->h_addr_list[0], why_r);
     if (r == DNS_FOUND)
         owner_take(in, n, family == AF_INET ? ns_t_a : ns_t_aaaa, a->owner);
     for (char **p = h ? h->h_addr_list : NULL; p && *p && a->n < most; p++)

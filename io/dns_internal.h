@@ -1,10 +1,27 @@
-/* Between dns.c (c-ares on the loop, the cache) and dns_answer.c (what answers say). */
+/* Between dns.c (the cache), dns_channel.c and dns_direct.c (queries) and dns_answer.c (what answers say). */
 #ifndef IO_DNS_INTERNAL_H
 #define IO_DNS_INTERNAL_H
 
 #include "io/dns.h"
 
 #include <ares.h>
+
+enum { DNS_FLAG_AD = 0x20 }; /* in the fourth byte of a header: "authentic data" (RFC 4035 3.2.3) */
+
+struct dns_channel;
+int dns_channel_new(uv_loop_t *loop, const struct dns_config *config, struct dns_channel **c_r, struct err_detail *e);
+/* Open queries end with ARES_EDESTRUCTION. The memory goes when the loop has closed the handles. */
+void dns_channel_free(struct dns_channel **c);
+/* Sends one query for a name of at most DNS_NAME_MAX bytes. `done` is called once, by the deadline, and possibly before
+ * this returns. */
+void dns_channel_ask(struct dns_channel *c, const char *name, int type, ares_callback done, void *arg);
+
+struct dns_direct;
+/* Sends `query`, which is borrowed, to the first three servers of `ares`, and again every retry_ms. Calls `done` from the
+ * loop with the first answer, or when all servers have failed; `done` must call dns_direct_free. Has no deadline. */
+struct dns_direct *dns_direct_new(uv_loop_t *loop, ares_channel ares, struct slice query, unsigned retry_ms,
+                                  ares_callback done, void *arg);
+void dns_direct_free(struct dns_direct **d); /* NULL is fine; `done` is not called afterwards */
 
 /* What the answer's code says, as ares_query would tell it. */
 int dns_answer_status(int status, const unsigned char *in, int n);

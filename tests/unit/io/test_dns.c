@@ -21,10 +21,17 @@ struct record {
     const char *value;
 };
 
+struct response {
+    struct sockaddr_in to;
+    struct buf packet;
+};
+
 struct server {
     uv_loop_t loop;
     uv_udp_t udp;
-    uv_timer_t limit;
+    uv_timer_t limit, delay;
+    unsigned delay_ms; /* before each response */
+    struct response response;
     const struct record *records;
     size_t n;
     unsigned asked;
@@ -118,6 +125,27 @@ static void answer_put(struct server *s, struct buf *b, const char *name, int ty
     }
 }
 
+static void response_send(uv_timer_t *t)
+{
+    struct server *s = t->data;
+    uv_buf_t iov = uv_buf_init((char *)s->response.packet.base, (unsigned)buf_len(&s->response.packet));
+    uv_udp_try_send(&s->udp, &iov, 1, (const struct sockaddr *)&s->response.to);
+    buf_close(&s->response.packet);
+}
+
+/* While a response is delayed, retransmissions are ignored. */
+static void respond(struct server *s, struct slice packet, const struct sockaddr *to)
+{
+    if (uv_is_active((uv_handle_t *)&s->delay))
+        return;
+    memcpy(&s->response.to, to, sizeof s->response.to);
+    buf_append_slice(&s->response.packet, packet);
+    if (s->delay_ms)
+        uv_timer_start(&s->delay, response_send, s->delay_ms, 0);
+    else
+        response_send(&s->delay);
+}
+
 static void asked(uv_udp_t *udp, ssize_t n, const uv_buf_t *in, const struct sockaddr *from, unsigned flags)
 {
     struct server *s = udp->data;
@@ -142,8 +170,7 @@ static void asked(uv_udp_t *udp, ssize_t n, const uv_buf_t *in, const struct soc
         buf_append(&out, q + 12, end + 4 - 12);
         if (rcode == 0)
             buf_append_slice(&out, buf_slice(&body));
-        uv_buf_t iov = uv_buf_init((char *)out.base, (unsigned)buf_len(&out));
-        uv_udp_try_send(udp, &iov, 1, from);
+        respond(s, buf_slice(&out), from);
     }
     buf_close(&body);
     buf_close(&out);
@@ -169,7 +196,8 @@ static void server_open(struct server *s, const struct record *records, size_t n
     uv_loop_init(&s->loop);
     uv_udp_init(&s->loop, &s->udp);
     uv_timer_init(&s->loop, &s->limit);
-    s->udp.data = s->limit.data = s;
+    uv_timer_init(&s->loop, &s->delay);
+    s->udp.data = s->limit.data = s->delay.data = s;
     struct sockaddr_in a;
     uv_ip4_addr("127.0.0.1", 0, &a);
     assert_int_equal(uv_udp_bind(&s->udp, (const struct sockaddr *)&a, 0), 0);
@@ -178,7 +206,14 @@ static void server_open(struct server *s, const struct record *records, size_t n
     snprintf(s->address, sizeof s->address, " 127.0.0.1:%d ", ntohs(a.sin_port));
     uv_udp_recv_start(&s->udp, give_buffer, asked);
     struct err_detail e;
-    assert_int_equal(dns_new(&s->loop, &(struct dns_config){s->address, 100, 2, true}, &s->dns, &e), 0);
+    assert_int_equal(dns_new(&s->loop, &(struct dns_config){s->address, 1000, 9000, true}, &s->dns, &e), 0);
+}
+
+static void resolver_set(struct server *s, unsigned timeout_ms, unsigned deadline_ms)
+{
+    dns_free(&s->dns);
+    assert_int_equal(dns_new(&s->loop, &(struct dns_config){s->address, timeout_ms, deadline_ms, true}, &s->dns, NULL),
+                     0);
 }
 
 static void server_close(struct server *s)
@@ -186,6 +221,8 @@ static void server_close(struct server *s)
     dns_free(&s->dns);
     uv_close((uv_handle_t *)&s->udp, NULL);
     uv_close((uv_handle_t *)&s->limit, NULL);
+    uv_close((uv_handle_t *)&s->delay, NULL);
+    buf_close(&s->response.packet);
     uv_run(&s->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&s->loop), 0);
 }
@@ -243,6 +280,9 @@ static const struct record zone[] = {
     {"four.example", A, 0, 0, "192.0.2.3"},
     {"six.example", AAAA, 0, 0, "2001:db8::2"},
     {"www.example", CNAME, 0, 0, "four.example"},
+    {"srs0=x+y@a b.example", A, 0, 0, "192.0.2.4"},
+    {"a+b.broken.example", 0, 2, 0, NULL},
+    {"a+b.silent.example", 0, SILENT, 0, NULL},
 };
 
 static void test_texts(void **state)
@@ -407,16 +447,96 @@ static void test_one_kind(void **state)
 static void test_temporary(void **state)
 {
     (void)state;
-    static const char *const names[] = {"broken.example", "refused.example", "silent.example"};
+    static const char *const names[] = {"broken.example", "refused.example", "silent.example", "a+b.broken.example",
+                                        "a+b.silent.example"};
     struct server s;
     struct ask k;
     server_open(&s, zone, sizeof zone / sizeof zone[0]);
-    for (size_t i = 0; i < 3; i++)
+    resolver_set(&s, 3000, 100);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         for (int mx = 0; mx < 2; mx++) {
             assert_int_equal(ask(&s, &k, names[i], mx)->result, DNS_TEMPORARY);
             assert_non_null(k.answer.why);
         }
     server_close(&s);
+}
+
+/* RFC 5321 5.1: the target of a CNAME may be an implicit MX. */
+static void test_alias_without_records(void **state)
+{
+    static void (*const lookups[])(struct dns *, const char *, struct dns_lookup *) = {
+        dns_mx, dns_texts, dns_services, dns_addresses_six, dns_names, dns_tlsa};
+    struct server s;
+    (void)state;
+    server_open(&s, zone, sizeof zone / sizeof zone[0]);
+    for (size_t i = 0; i < sizeof lookups / sizeof lookups[0]; i++) {
+        struct ask k = {.lookup.done = answered};
+        lookups[i](s.dns, "www.example", &k.lookup);
+        wait_for(&s, &k);
+        assert_int_equal(k.answer.result, DNS_NO_DATA);
+    }
+    server_close(&s);
+}
+
+/* Only the deadline ends a lookup: neither a short timeout nor the latency that c-ares has measured does. */
+static void test_slow_server(void **state)
+{
+    struct server s;
+    struct ask k;
+    (void)state;
+    server_open(&s, zone, sizeof zone / sizeof zone[0]);
+    resolver_set(&s, 250, 9000);
+    for (int i = 0; i < 5; i++) {
+        dns_flush(s.dns);
+        assert_int_equal(ask(&s, &k, "implicit.example", true)->result, DNS_NO_DATA);
+    }
+    s.delay_ms = 1200;
+    assert_int_equal(ask(&s, &k, "example.com", true)->result, DNS_FOUND);
+    server_close(&s);
+}
+
+/* A query past its deadline is canceled in c-ares, also among many, and others are not harmed. */
+static void test_abandoned(void **state)
+{
+    enum { QUERIES = 1500 };
+    struct server s;
+    struct ask *all = mem_zalloc(QUERIES * sizeof *all);
+    (void)state;
+    server_open(&s, NULL, 0);
+    resolver_set(&s, 3000, 100);
+    uv_udp_recv_stop(&s.udp);
+    for (unsigned i = 0; i < QUERIES; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "n%u.example", i);
+        all[i].lookup.done = answered;
+        (i % 10 ? dns_mx : dns_addresses)(s.dns, name, &all[i].lookup); /* the second query of these is still open */
+    }
+    for (unsigned i = 0; i < QUERIES; i++) {
+        wait_for(&s, &all[i]);
+        assert_int_equal(all[i].answer.result, DNS_TEMPORARY);
+        assert_string_equal(all[i].answer.why, ares_strerror(ARES_ETIMEOUT));
+    }
+    assert_int_equal(uv_run(&s.loop, UV_RUN_NOWAIT), 0); /* no retry timer, no socket */
+    mem_free(all);
+    server_close(&s);
+}
+
+/* SPF macros put local parts into names. */
+static void test_not_a_host_name(void **state)
+{
+    struct server s;
+    struct ask k;
+    (void)state;
+    server_open(&s, zone, sizeof zone / sizeof zone[0]);
+    assert_int_equal(ask(&s, &k, "SRS0=x+y@a b.example", false)->result, DNS_FOUND);
+    assert_string_equal(k.answer.addresses[0], "192.0.2.4");
+    assert_int_equal(ask(&s, &k, "srs0=x+y@a b.example", true)->result, DNS_NO_DATA);
+    assert_int_equal(ask(&s, &k, "[192.0.2.1].\\\xc3\xbc.example.", true)->result, DNS_NO_NAME);
+    assert_int_equal(s.asked, 4);
+    k = (struct ask){.lookup.done = answered};
+    dns_addresses(s.dns, "a+b.silent.example", &k.lookup); /* still open at the end */
+    server_close(&s);
+    assert_int_equal(k.done, 0);
 }
 
 static void test_not_a_name(void **state)
@@ -569,12 +689,12 @@ static void test_tlsa(void **state)
     static const struct record records[] = {{"_25._tcp.mx.example", TLSA, 0, 0, "\3\1\1abcdef"},
                                             {"_25._tcp.mx.example", TLSA, 0, 0, "\2\1\2xyz"},
                                             {"_25._tcp.alias.example", CNAME, 0, 0, "_25._tcp.mx.example"},
-                                            {"_25._tcp.short.example", TLSA, 0, 0, "\3\1"},
+                                            {"_25._tcp.other.example", A, 0, 0, "192.0.2.1"},
                                             {"_25._tcp.broken.example", 0, 2, 0, NULL}};
     static const struct {
         const char *name;
         enum dns_result result;
-    } none[] = {{"_25._tcp.short.example", DNS_NO_DATA},
+    } none[] = {{"_25._tcp.other.example", DNS_NO_DATA},
                 {"_25._tcp.no.example", DNS_NO_NAME},
                 {"_25._tcp.broken.example", DNS_TEMPORARY}};
     static const char *const names[] = {"_25._tcp.mx.example", "_25._tcp.alias.example"};
@@ -620,20 +740,28 @@ static void test_tlsa_cut(void **state)
         assert_int_equal(a.result, n == buf_len(&b) ? DNS_FOUND : DNS_TEMPORARY);
         mem_free(exact);
     }
+    /* A record that is too short is ignored. Newer versions of c-ares drop such a response, so no server sends it here. */
+    size_t data = strlen(record.value);
+    b.base[buf_len(&b) - data - 1] = 2;
+    a = (struct dns_answer){0};
+    dns_answer_tlsa(ARES_SUCCESS, b.base, (int)(buf_len(&b) - data + 2), &a);
+    assert_int_equal(a.result, DNS_NO_DATA);
     buf_close(&b);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_texts),     cmocka_unit_test(test_mx),
-        cmocka_unit_test(test_addresses), cmocka_unit_test(test_one_kind),
-        cmocka_unit_test(test_temporary), cmocka_unit_test(test_not_a_name),
-        cmocka_unit_test(test_equal),     cmocka_unit_test(test_many),
-        cmocka_unit_test(test_servers),   cmocka_unit_test(test_shared_and_canceled),
-        cmocka_unit_test(test_secure),    cmocka_unit_test(test_tlsa),
-        cmocka_unit_test(test_tlsa_cut),  cmocka_unit_test(test_services),
-        cmocka_unit_test(test_reverse),
+        cmocka_unit_test(test_texts),           cmocka_unit_test(test_mx),
+        cmocka_unit_test(test_addresses),       cmocka_unit_test(test_one_kind),
+        cmocka_unit_test(test_temporary),       cmocka_unit_test(test_not_a_name),
+        cmocka_unit_test(test_equal),           cmocka_unit_test(test_many),
+        cmocka_unit_test(test_servers),         cmocka_unit_test(test_shared_and_canceled),
+        cmocka_unit_test(test_secure),          cmocka_unit_test(test_tlsa),
+        cmocka_unit_test(test_tlsa_cut),        cmocka_unit_test(test_services),
+        cmocka_unit_test(test_reverse),         cmocka_unit_test(test_alias_without_records),
+        cmocka_unit_test(test_slow_server),     cmocka_unit_test(test_abandoned),
+        cmocka_unit_test(test_not_a_host_name),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
