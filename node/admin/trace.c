@@ -1,6 +1,7 @@
 /* mailctl trace and audit: what all nodes noted, in the order of time. Questions go out from the main loop; answers are read, and
  * what follows from them, on the compute pool. */
 #include "node/admin/steps.h"
+#include "node/runtime/address.h"
 
 #include <stdio.h>
 
@@ -18,7 +19,22 @@ struct trace_flow {
 
 /* ---- what is asked ---- */
 
-/* An address, a Message-ID or the id of a transaction: whichever it is. */
+/* "example.com" or "@example.com", in either form of an international name. */
+static void domain_add(struct keys *keys, struct slice word)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+    bool marked = word.n > 0 && word.p[0] == '@';
+    struct slice domain = slice_from(word, marked);
+    if (slice_find(domain, '@') < domain.n || (!marked && slice_find(domain, '.') == domain.n))
+        return;
+    if (domain.n > 0 && domain.p[domain.n - 1] == '.')
+        domain.n--;
+    keys_add(keys, note_key_by_domain());
+    keys_add(keys, note_key_domain(domain));
+    keys_add(keys, note_key_domain(slice_str(address_ascii(domain, ascii))));
+}
+
+/* An address, a domain, a Message-ID or the id of a transaction: whichever it is. */
 static void word_add(struct trace_flow *f, struct store_view *v, const char *text)
 {
     struct keys *keys = trail_word(f->trail);
@@ -28,6 +44,8 @@ static void word_add(struct trace_flow *f, struct store_view *v, const char *tex
     keys_add(keys, note_key_text(NOTE_FROM, word));
     keys_add(keys, note_key_text(NOTE_MESSAGE_ID, word));
     keys_add(keys, note_key_text(NOTE_ID, word));
+    if (!f->context.audit)
+        domain_add(keys, word);
     if (store_account_find(v, admin_lower(text, lower), &a))
         return;
     keys_add(keys, note_key_number(NOTE_ACCOUNT, a.id));

@@ -2,8 +2,9 @@
 
 #include "base/buf.h"
 #include "base/hash.h"
+#include "node/trace/note.h"
 
-static const uint8_t mark[8] = "MTRFILT1";
+static const uint8_t mark[8] = "MTRFILT2", mark_without_domains[8] = "MTRFILT1";
 /* 13 bits a key, in a slot of short notes: six of them are wrong for one slot in some hundreds. */
 enum { HASHES = 6, AT_SUM = 8, AT_FIRST = 16, AT_LAST = 24 };
 
@@ -21,8 +22,15 @@ void filter_add(struct filter *f, uint64_t key)
     }
 }
 
+static bool lacks_domains(const struct filter *f)
+{
+    return memcmp(f->b, mark_without_domains, sizeof mark) == 0;
+}
+
 bool filter_has(const struct filter *f, uint64_t key)
 {
+    if (lacks_domains(f) && key == note_key_by_domain())
+        return true;
     for (unsigned i = 0; i < HASHES; i++) {
         size_t bit = bit_of(key, i);
         if (!(f->b[FILTER_HEAD + bit / 8] & 1 << bit % 8))
@@ -41,7 +49,7 @@ void filter_end(struct filter *f, int64_t first_ms, int64_t last_ms)
 
 bool filter_is_whole(const struct filter *f)
 {
-    return memcmp(f->b, mark, sizeof mark) == 0 &&
+    return (memcmp(f->b, mark, sizeof mark) == 0 || lacks_domains(f)) &&
            get_le64(f->b + AT_SUM) == checksum64(slice_make(f->b + AT_FIRST, SLOT_FILTER - AT_FIRST));
 }
 

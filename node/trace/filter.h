@@ -14,7 +14,8 @@ struct filter {
 void filter_add(struct filter *f, uint64_t key);
 void filter_end(struct filter *f, int64_t first_ms, int64_t last_ms);
 bool filter_is_whole(const struct filter *f);
-bool filter_has(const struct filter *f, uint64_t key); /* perhaps */
+/* Perhaps. A filter of version 1 has no domain keys: it says yes to note_key_by_domain, so that its slot is read. */
+bool filter_has(const struct filter *f, uint64_t key);
 void filter_times(const struct filter *f, int64_t *first_r, int64_t *last_r);
 
 #endif

@@ -158,7 +158,7 @@ void note_uids_read(struct slice text, struct uid_set *set)
 
 /* ---- keys ---- */
 
-enum key_class { KEY_NONE, KEY_ADDRESS, KEY_MESSAGE_ID, KEY_ID, KEY_ACCOUNT, KEY_MAILBOX };
+enum key_class { KEY_NONE, KEY_ADDRESS, KEY_MESSAGE_ID, KEY_ID, KEY_ACCOUNT, KEY_MAILBOX, KEY_DOMAIN };
 static const uint8_t classes[NOTE_TAGS] = {
     [NOTE_ID] = KEY_ID,           [NOTE_NOTICED] = KEY_ID,      [NOTE_FROM] = KEY_ADDRESS,
     [NOTE_TO] = KEY_ADDRESS,      [NOTE_WORD] = KEY_ADDRESS,    [NOTE_MESSAGE_ID] = KEY_MESSAGE_ID,
@@ -183,7 +183,7 @@ static uint64_t key_of(enum key_class c, struct slice text)
     b[0] = (uint8_t)c;
     for (size_t i = 0; i < n; i++) {
         uint8_t o = text.p[i];
-        b[1 + i] = c == KEY_ADDRESS && o >= 'A' && o <= 'Z' ? (uint8_t)(o | 0x20) : o;
+        b[1 + i] = (c == KEY_ADDRESS || c == KEY_DOMAIN) && o >= 'A' && o <= 'Z' ? (uint8_t)(o | 0x20) : o;
     }
     return checksum64(slice_make(b, 1 + n));
 }
@@ -198,6 +198,25 @@ uint64_t note_key_number(enum note_tag tag, uint64_t number)
     uint8_t b[8];
     put_le64(b, number);
     return key_of((enum key_class)classes[tag], slice_make(b, sizeof b));
+}
+
+uint64_t note_key_domain(struct slice domain)
+{
+    return key_of(KEY_DOMAIN, domain);
+}
+
+uint64_t note_key_by_domain(void)
+{
+    return key_of(KEY_NONE, (struct slice){0});
+}
+
+/* What follows the last "@"; empty if there is none. */
+static struct slice domain_of(struct slice address)
+{
+    size_t at = address.n;
+    while (at > 0 && address.p[at - 1] != '@')
+        at--;
+    return at ? slice_from(address, at) : (struct slice){0};
 }
 
 /* The same address without what is between "+" and "@"; empty when nothing is. */
@@ -219,8 +238,11 @@ unsigned note_field_keys(const struct note_field *f, uint64_t keys_r[NOTE_KEYS_M
         return 0;
     keys_r[0] = f->text.p ? key_of(c, f->text) : note_key_number(f->tag, f->number);
     struct slice cut = c == KEY_ADDRESS ? detail_cut(f->text, plain) : (struct slice){0};
-    if (cut.n == 0)
-        return 1;
-    keys_r[1] = key_of(c, cut);
-    return 2;
+    struct slice domain = f->tag == NOTE_FROM || f->tag == NOTE_TO ? domain_of(f->text) : (struct slice){0};
+    unsigned n = 1;
+    if (cut.n)
+        keys_r[n++] = key_of(c, cut);
+    if (domain.n)
+        keys_r[n++] = note_key_domain(domain);
+    return n;
 }

@@ -119,10 +119,14 @@ void note_uids_read(struct slice text, struct uid_set *set);
 
 /* ---- keys ---- */
 
-enum { NOTE_KEYS_MAX = 2 /* of one field */ };
-/* An address has two if it has a detail (ann+news@example.org): without that it is ann's, too. */
+enum { NOTE_KEYS_MAX = 3 /* of one field */ };
+/* An address has two if it has a detail (ann+news@example.org): without that it is ann's, too. A sender or recipient
+ * also has the key of its domain. */
 unsigned note_field_keys(const struct note_field *f, uint64_t keys_r[NOTE_KEYS_MAX]);
 uint64_t note_key_text(enum note_tag tag, struct slice text); /* FROM, TO and WORD are alike */
 uint64_t note_key_number(enum note_tag tag, uint64_t number);
+uint64_t note_key_domain(struct slice domain);
+/* A key that no note has. It marks a search term with domain keys, which older filters lack (filter.h). */
+uint64_t note_key_by_domain(void);
 
 #endif

@@ -89,6 +89,9 @@ def refused(t, a, b, user):
     s.quit()
     expect(trace(a, "nobody@example.sg")[1], ("refused", b, "ann@good.example", "for nobody@example.sg", "550 5.1.1", "client.example"))
     expect(trace(a, "ann@good.example")[1], ("refused", b, "550 5.1.1"), ("refused", b, "550 5.7.1", "Relay access denied"))
+    for words in (["elsewhere.example"], ["@ElseWhere.example", "good.example"]):
+        expect(trace(a, *words)[1], ("refused", b, "for x@elsewhere.example"))
+    check(not trace(a, "where.example")[1], "a part of a domain matches")
     t.say("refused recipients, and why")
 
 

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "node/trace/filter.h"
 #include "node/trace/search.h"
 #include "node/trace/note.h"
 #include "tests/unit/support_folder.h"
@@ -52,7 +53,12 @@ static void add_many(struct files *f, unsigned from, unsigned to)
 static unsigned found(const char *folder, const char *address, bool *more_r)
 {
     struct search_query q = {.until_ms = INT64_MAX, .streams = 1 << TRACE_MAIL, .term_n = 1};
-    keys_add(&q.terms[0], note_key_text(NOTE_TO, slice_str(address)));
+    if (address[0] == '@') {
+        keys_add(&q.terms[0], note_key_by_domain());
+        keys_add(&q.terms[0], note_key_domain(slice_str(address + 1)));
+    } else {
+        keys_add(&q.terms[0], note_key_text(NOTE_TO, slice_str(address)));
+    }
     struct search *s = search_open(folder, &q, MB);
     while (search_step(s)) {
     }
@@ -261,6 +267,26 @@ static void too_many(void **state)
     assert_true(more);
 }
 
+/* A domain is found in slots whose filter was written before there were domain keys. */
+static void by_domain(void **state)
+{
+    const char *folder = folder_make();
+    struct files *f = files_open(folder, "mail", (uint64_t)64 * MB);
+    struct filter old = {0};
+    (void)state;
+    add_many(f, 0, 2000);
+    files_close(&f);
+    assert_int_equal(found(folder, "@Example.ORG", NULL), 2000);
+    assert_int_equal(found(folder, "@org", NULL), 0);
+    filter_end(&old, begun_ms, begun_ms + 2000);
+    memcpy(old.b, "MTRFILT1", 8);
+    int fd = open(path_in(folder, "mail.00000001"), O_RDWR);
+    assert_int_equal(pwrite(fd, old.b, sizeof old.b, SLOT_DATA), sizeof old.b);
+    close(fd);
+    assert_int_equal(found(folder, "@example.org", NULL), 2000);
+    assert_int_equal(found_of(folder, 0, 1), 0); /* for other keys, that empty filter still counts */
+}
+
 int main(void)
 {
     begun_ms = clock_wall_ms();
@@ -273,6 +299,7 @@ int main(void)
         cmocka_unit_test(full_disk),
         cmocka_unit_test(no_folder),
         cmocka_unit_test(too_many),
+        cmocka_unit_test(by_domain),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
