@@ -45,16 +45,52 @@ bool queue_recipient_see(void *arg, unsigned place, const struct store_queue_rec
     return to->list || !to->found;
 }
 
-struct last_reply {
-    struct slice text; /* the view's */
+/* The replies of an attempt for the recipients that are still queued. */
+struct last_replies {
+    const struct store_queue_leg *leg;
+    struct slice wanted; /* only this recipient's; empty: all */
+    unsigned n;
+    struct slice first; /* the view's */
+    struct buf named;   /* "ADDRESS: REPLY; ADDRESS: REPLY" */
 };
+
+static bool names_have(struct slice names, struct slice wanted)
+{
+    for (size_t n; names.n; names = slice_from(names, n + 1)) {
+        n = slice_find(names, 0);
+        if (slice_ieq(slice_first(names, n), wanted))
+            return true;
+    }
+    return false;
+}
 
 static bool reply_see(void *arg, const struct store_queue_reply *r)
 {
-    struct last_reply *last = arg;
-    if (r->kind != MERLION__QUEUE_REPLY__KIND__DELIVERED)
-        last->text = text_cut(r->text, SHOWN_TEXT_MAX);
-    return true;
+    struct last_replies *last = arg;
+    bool stays = r->kind == MERLION__QUEUE_REPLY__KIND__DEFERRED ||
+                 (r->kind == MERLION__QUEUE_REPLY__KIND__FAILED && last->leg->unreported);
+    if (!stays || (last->wanted.n && !names_have(r->recipients, last->wanted)))
+        return true;
+    if (last->n++ == 0)
+        last->first = r->text;
+    else
+        buf_append_str(&last->named, "; ");
+    size_t name_n = slice_find(r->recipients, 0);
+    buf_append_slice(&last->named, slice_first(r->recipients, name_n));
+    buf_append_str(&last->named, name_n < r->recipients.n ? " and others: " : ": ");
+    buf_append_slice(&last->named, r->text);
+    return last->n < 2 || buf_len(&last->named) < SHOWN_TEXT_MAX;
+}
+
+/* Replies that differ are each shown with their recipient. */
+static json_t *reply_json(const struct queue_scan *s, const struct store_queue_leg *l)
+{
+    struct last_replies last = {.leg = l, .wanted = s->filter.recipient, .first = SLICE_LITERAL("")};
+    uint32_t finished = l->state == QUEUE_LEASED ? l->attempts - 1 : l->attempts;
+    store_queue_reply_each(s->view, l->item, l->leg, finished, reply_see, &last);
+    json_t *text = queue_json_text(text_cut(last.n > 1 ? buf_slice(&last.named) : last.first, SHOWN_TEXT_MAX));
+    buf_close(&last.named);
+    return text;
 }
 
 static bool leg_matches(struct queue_scan *s, const struct store_queue_leg *l)
@@ -75,15 +111,13 @@ static void leg_row(struct queue_scan *s, const struct store_queue_leg *l)
 {
     const struct store_queue_item *i = &s->item;
     struct queue_recipients to = {.list = json_array()};
-    struct last_reply last = {SLICE_LITERAL("")};
     store_queue_recipient_each(s->view, l->item, l->leg, queue_recipient_see, &to);
-    store_queue_reply_each(s->view, l->item, l->leg, l->attempts, reply_see, &last);
     json_t *row = json_pack(
         "{s:o, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "id", queue_json_number(i->id), "leg",
         queue_json_number(l->leg), "destination", queue_json_text(l->destination), "state", queue_state_names[l->state],
         "attempts", queue_json_number(l->attempts), "received_ms", json_integer(i->received_ms), "next_ms",
         l->state == QUEUE_WAITING ? json_integer(l->due_ms) : json_null(), "size", queue_json_number(i->size - i->skip),
-        "sender", queue_json_text(i->sender), "recipients", to.list, "reply", queue_json_text(last.text));
+        "sender", queue_json_text(i->sender), "recipients", to.list, "reply", reply_json(s, l));
     json_object_set_new(row, "node", l->state == QUEUE_LEASED ? queue_json_holder(s->view, l->holder) : json_null());
     json_array_append_new(s->rows, row);
 }
