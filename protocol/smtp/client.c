@@ -45,6 +45,9 @@ void client_fail_reply(struct smtp_client *c, const struct client_reply *r, cons
         client_outcome_reply(&o, r);
     else
         client_outcome_local(&o, SMTP_DEFERRED, "4.5.0", "unexpected reply to %s: %d %s", what, r->code, r->text);
+    /* No mail was offered yet, so even a 5xx concerns only this connection (Postfix's smtp_skip_5xx_greeting). */
+    o.kind = SMTP_DEFERRED;
+    o.enhanced[0] = '4';
     client_fail(c, &o, r->code != 421);
 }
 

@@ -97,7 +97,7 @@ struct smtp_client_events {
     /* The mail's outcome is in its recipients. again: the connection is READY for the next one; else it ends. */
     void (*done)(void *arg, bool again);
     /* No mail under way and the connection is of no use (greeting 5xx/421, EHLO refused, TLS or AUTH failed or refused,
-     * closed): o says why and whether another host may be tried (DEFERRED) or the destination refuses all (FAILED). */
+     * closed): o says why, and is always DEFERRED. */
     void (*failed)(void *arg, const struct smtp_outcome *o);
 };
 

@@ -91,7 +91,7 @@ static void on_failed(void *arg, const struct smtp_outcome *o)
     struct host *h = arg;
     ENSURE(h->failed++ == 0 && h->done == h->sent);
     ensure_outcome(o);
-    ENSURE(o->kind != SMTP_DELIVERED);
+    ENSURE(o->kind == SMTP_DEFERRED);
     out_take(h);
     buf_printf(&h->said, "[failed %d %d %s %s]\n", o->kind, o->code, o->enhanced, o->text);
 }

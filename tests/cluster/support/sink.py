@@ -26,7 +26,7 @@ def certificate(folder, name, expired=False):
 class Behaviour:
     """What a sink does; may be changed while it runs."""
 
-    def __init__(self, tarpit=0.0, rcpt=None, data=None, drop_data=False, drop_after=0.0, broken_tls=False):
+    def __init__(self, tarpit=0.0, rcpt=None, data=None, drop_data=False, drop_after=0.0, broken_tls=False, greeting=None, rcpt_max=None):
         self.tarpit = tarpit          # seconds before each reply
         self.stalls = False           # no reply to RCPT while it is set
         self.rcpt = rcpt              # reply to RCPT, as "451 4.7.1 later"; or a function of the address
@@ -34,6 +34,8 @@ class Behaviour:
         self.drop_data = drop_data    # hangs up in the middle of DATA
         self.drop_after = drop_after  # part of the messages that are taken, and the connection cut before the 250
         self.broken_tls = broken_tls  # says 220 to STARTTLS, and then nonsense
+        self.greeting = greeting      # a refusal instead of the 220
+        self.rcpt_max = rcpt_max      # recipients in one transaction
 
 
 class Arrival:
@@ -61,6 +63,8 @@ class Session:
         self.sender, self.recipients, self.parameters, self.chunks = None, [], [], []
 
     async def run(self):
+        if self.sink.behaviour.greeting:
+            return await self.reply(self.sink.behaviour.greeting)
         await self.reply(f"220 {self.sink.name} ESMTP")
         self.reset()
         while True:
@@ -118,6 +122,8 @@ class Session:
         refusal = self.sink.behaviour.rcpt
         if callable(refusal):
             refusal = refusal(address)
+        if len(self.recipients) == self.sink.behaviour.rcpt_max:
+            refusal = "452 4.5.3 too many recipients"
         self.sink.asked.append((time.time(), address))
         while self.sink.behaviour.stalls:
             await asyncio.sleep(0.02)

@@ -473,14 +473,13 @@ static void test_refused(void **state)
     static const struct step scripts[][3] = {{{NULL, "554 5.7.1 go away\r\n"}, {"QUIT", hang_up}, {0}},
                                              {{NULL, "421 4.3.2 busy\r\n"}, {"QUIT", hang_up}, {0}},
                                              {{NULL, hang_up}, {0}, {0}}};
-    static const enum smtp_outcome_kind kinds[] = {SMTP_FAILED, SMTP_DEFERRED, SMTP_DEFERRED};
     for (size_t i = 0; i < 3; i++) {
         struct rig r;
         rig_open(&r, scripts[i]);
         dial(&r, (struct queue_conn_config){0});
         until(&r, r.failed == 1);
         assert_int_equal(r.trouble, QUEUE_CONN_REFUSED);
-        assert_int_equal(r.outcome.kind, kinds[i]);
+        assert_int_equal(r.outcome.kind, SMTP_DEFERRED);
         rig_close(&r);
     }
 }

@@ -16,8 +16,9 @@ struct rig {
     uv_tcp_t listener;
     uv_timer_t limit;
     char address[32];
-    struct stream *servers[4];
+    struct stream *servers[8];
     unsigned accepted;
+    const char *greeting;
     bool over;
 };
 
@@ -50,7 +51,7 @@ static void accepted(uv_stream_t *listener, int status)
     assert_true(r->accepted < sizeof r->servers / sizeof r->servers[0]);
     struct stream **s = &r->servers[r->accepted++];
     *s = stream_accept(&r->ground.loop.uv, tcp, &server_events, s);
-    stream_write(*s, SLICE_LITERAL("220 mx.example\r\n"));
+    stream_write(*s, slice_str(r->greeting));
 }
 
 /* ---- users ---- */
@@ -119,7 +120,7 @@ static void rig_open(struct rig *r)
     struct err_detail e;
     struct sockaddr_in a;
     int n = sizeof a;
-    *r = (struct rig){.over = false};
+    *r = (struct rig){.greeting = "220 mx.example\r\n"};
     assert_int_equal(ground_open(&r->ground, NULL, "us.example", DELIVERIES, &e), 0);
     assert_int_equal(pool_open(&r->pool, &r->ground, &events, NULL, &e), 0);
     uv_tcp_init(&r->ground.loop.uv, &r->listener);
@@ -222,12 +223,55 @@ static void test_rests(void **state)
     rig_close(&r);
 }
 
+/* A host that takes one connection: the second user waits for that one. */
+static void test_connection_limit(void **state)
+{
+    (void)state;
+    struct rig r;
+    struct user a, b, c;
+    rig_open(&r);
+    r.ground.plan.deliveries_max = 10;
+    use(&r, &a, r.address, false);
+    until(&r, a.connected);
+    r.greeting = "421 4.7.0 too many connections\r\n";
+    use(&r, &b, r.address, false);
+    until(&r, b.parked || b.failed);
+    use(&r, &c, r.address, false);
+    assert_true(pool_is_parked(&b.pool) && pool_is_parked(&c.pool));
+    pool_release(&a.pool);
+    assert_int_equal(b.connected, 1);
+    r.greeting = "220 mx.example\r\n";
+    pool_abandon(&b.pool);
+    until(&r, c.connected);
+    assert_int_equal(r.accepted, 3);
+    pool_release(&c.pool);
+    rig_close(&r);
+}
+
+static void test_rests_after_refusals(void **state)
+{
+    (void)state;
+    struct rig r;
+    struct user u;
+    rig_open(&r);
+    r.greeting = "554 5.7.1 no service\r\n";
+    for (int i = 0; i < 7; i++) {
+        use(&r, &u, r.address, false);
+        until(&r, u.failed);
+        assert_true(u.outcome.kind == SMTP_DEFERRED && u.outcome.code == 554);
+    }
+    assert_int_equal(r.accepted, 5);
+    rig_close(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_shared),
         cmocka_unit_test(test_fresh_among_idle),
         cmocka_unit_test(test_rests),
+        cmocka_unit_test(test_connection_limit),
+        cmocka_unit_test(test_rests_after_refusals),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

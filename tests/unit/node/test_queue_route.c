@@ -108,6 +108,8 @@ static void test_refused(void **state)
         {"a host=[]", "", "", "host="},
         {"a host=[x]y", "", "", "host="},
         {"a tls=maybe", "", "", "tls=maybe"},
+        {"a family=4", "", "", "expected ipv4, ipv6 or any"},
+        {"a family=ipv4 source=::1", "", "", "source=::1 is not an address of the family"},
         {"a hold=no", "", "", "hold=yes"},
         {"a rate=0", "", "", "rate=500"},
         {"a source=eth0", "", "", "source=eth0"},

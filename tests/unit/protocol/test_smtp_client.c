@@ -25,14 +25,14 @@ static void greeting(void **state)
         "Q:\nC: QUIT\nS: 221 bye\nF:\n",
         "S: 220-mx.test\nS: 220-please\nS: 220 wait\nC: EHLO c.test\nS: 250-mx.test\nS: 250 HELP\nE: ready\n",
         "S: 220\nC: EHLO c.test\n", /* no text at all */
-        "S: 554 5.7.1 go away\nE: failed 2 554 5.7.1 5.7.1 go away\nC: QUIT\nF:\n",
+        "S: 554 5.7.1 go away\nE: failed 1 554 4.7.1 5.7.1 go away\nC: QUIT\nF:\n",
         "S: 421 busy\nE: failed 1 421 4.3.2 busy\nC\nF:\n",
         "S: 250 what\nE: failed 1 0 4.5.0 unexpected reply to the connection: 250 what\nC: QUIT\nF:\n",
         "X: refused\nE: failed 1 0 4.4.1 refused\nF:\n",
         "S: 220 x\nC: EHLO c.test\nX: lost\nE: failed 1 0 4.4.2 lost\nF:\nX: again\n",
         "S: 220 x\nC: EHLO c.test\nS: 421 4.7.0 slow down\nE: failed 1 421 4.7.0 4.7.0 slow down\nF:\n",
         "S: 220 x\nC: EHLO c.test\nS: 502 what?\nC: HELO c.test\nS: 250 hi\nE: ready\n",
-        "S: 220 x\nC: EHLO c.test\nS: 502 what?\nC: HELO c.test\nS: 550 no\nE: failed 2 550 5.0.0 no\nC: QUIT\nF:\n",
+        "S: 220 x\nC: EHLO c.test\nS: 502 what?\nC: HELO c.test\nS: 550 no\nE: failed 1 550 4.0.0 no\nC: QUIT\nF:\n",
         "S: 220 x\nC: EHLO c.test\nS: 250 x\nE: ready\nS: 421 idle\nE: failed 1 421 4.3.2 idle\nF:\n",
         /* Mail that was not offered is not refused. */
         "S: 220 x\nC: EHLO c.test\nS: 250 x\nE: ready\nS: 500 idle\n"
@@ -142,7 +142,7 @@ static void hostile_texts(void **state)
         assert_int_equal(s.failed, 1);
         assert_string_equal(s.o.text, cases[i].text);
         bool given = strncmp(cases[i].text, "5.1.1", 5) == 0 && cases[i].text[5] != 'x';
-        assert_string_equal(s.o.enhanced, given ? "5.1.1" : "5.0.0");
+        assert_string_equal(s.o.enhanced, given ? "4.1.1" : "4.0.0");
         smtp_client_free(&c);
     }
 }
@@ -163,7 +163,7 @@ static void tls_may(void **state)
         HELLO_TLS "C: STARTTLS\nS: 220 go\nS: 554 forged\nS: 25\nC\nT:\nC: EHLO c.test\nS: 250 mx.test\nE: ready\n",
         /* What was offered before TLS is forgotten: no HELO, and STARTTLS is not said twice. */
         HELLO_TLS "C: STARTTLS\nS: 220 go\nT:\nC: EHLO c.test\nS: 250-mx.test\nS: 250 STARTTLS\nE: ready\nC\n",
-        HELLO_TLS "C: STARTTLS\nS: 220 go\nT:\nC: EHLO c.test\nS: 500 no\nE: failed 2 500 5.5.2 no\nC: QUIT\nF:\n",
+        HELLO_TLS "C: STARTTLS\nS: 220 go\nT:\nC: EHLO c.test\nS: 500 no\nE: failed 1 500 4.5.2 no\nC: QUIT\nF:\n",
         HELLO_TLS "C: STARTTLS\nS: 220 go\nX: handshake failed\nE: failed 1 0 4.4.2 handshake failed\nF:\n",
     };
 

@@ -118,6 +118,11 @@ bool attempt_is_overdue(const struct attempt *a)
 
 /* ---- outcomes ---- */
 
+struct attempt_hop attempt_hop(const struct attempt *a, size_t recipient)
+{
+    return a->hops && a->hops[recipient].host ? a->hops[recipient] : (struct attempt_hop){a->host, a->address, a->tls};
+}
+
 void outcome_set(struct smtp_outcome *o, enum smtp_outcome_kind kind, const char *enhanced, const char *format, ...)
 {
     *o = (struct smtp_outcome){.kind = kind};

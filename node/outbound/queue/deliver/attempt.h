@@ -5,6 +5,11 @@
 
 #include "node/outbound/queue/deliver/ground.h"
 
+/* Where a recipient's outcome came from. */
+struct attempt_hop {
+    const char *host, *address, *tls;
+};
+
 struct attempt {
     struct ground *ground;
     uint64_t item;
@@ -21,6 +26,8 @@ struct attempt {
 
     const char *host, *address; /* the last one tried; "" before */
     char tls[128];              /* its connection's, as queue_conn_tls */
+    struct attempt_hop *hops;   /* of its recipients (rcpt_batch.h); read them with attempt_hop */
+    bool unfinished;            /* it ends only to commit its deliveries: the other recipients are due at once */
 };
 
 void attempt_init(struct attempt *a, struct ground *g, uint64_t item, uint32_t leg, uint32_t number);
@@ -35,6 +42,7 @@ enum attempt_lease {
 enum attempt_lease attempt_load(struct attempt *a);
 bool attempt_is_ours(const struct attempt *a); /* as a view shows it now */
 bool attempt_is_overdue(const struct attempt *a);
+struct attempt_hop attempt_hop(const struct attempt *a, size_t recipient); /* by default the last one tried */
 
 /* What an attempt came to without a host's word: code 0, and a line for a person. */
 void outcome_set(struct smtp_outcome *o, enum smtp_outcome_kind kind, const char *enhanced, const char *format, ...)

@@ -4,6 +4,8 @@
 #include "base/log.h"
 #include "node/outbound/queue/deliver/caps.h"
 #include "node/outbound/queue/deliver/notice.h"
+#include "node/outbound/queue/deliver/rcpt_batch.h"
+#include "node/outbound/queue/deliver/refusal.h"
 #include "node/outbound/queue/deliver/sign.h"
 #include "node/outbound/queue/deliver/target.h"
 #include "node/outbound/queue/deliver/verdict.h"
@@ -11,6 +13,8 @@
 enum {
     TOUCH_WAIT_MS = 3000, /* a delivery waits that long for touch */
     CAPPED_MS = 60000,    /* and so long at least when no more may go out */
+    /* A crash repeats uncommitted deliveries, so no transaction begins later than this after the first one. */
+    UNCOMMITTED_MS = 10000,
 };
 
 enum state {
@@ -29,7 +33,10 @@ struct delivery {
     struct attempt attempt;
     struct target target;
     struct pool_user user;
-    bool reused, fresh_tried;
+    bool reused;
+    struct rcpt_batch batch;
+    uint64_t backoff_key;
+    int64_t commit_by_ms; /* steady; valid if batch.sent */
     struct queue_body body;
     struct signing signing;
     bool is_signed;         /* or nobody signs for it */
@@ -39,7 +46,6 @@ struct delivery {
     struct verdict verdict;
     struct notice *notice;
     struct caps caps;
-    bool sent; /* to somebody */
 };
 
 /* ---- the end ---- */
@@ -80,8 +86,6 @@ static void notice_body_got(struct queue_body *b, int status)
 /* Outcomes are in the recipients. */
 static void settle(struct delivery *d)
 {
-    for (size_t i = 0; i < d->attempt.mail.n; i++)
-        d->sent = d->sent || d->attempt.mail.recipients[i].outcome.kind == SMTP_DELIVERED;
     d->verdict = verdict_reach(&d->attempt, d->all->metrics);
     d->state = DELIVERY_OVER;
     if (!d->verdict.notices) {
@@ -95,12 +99,51 @@ static void settle(struct delivery *d)
         queue_body_read(&d->body, &d->attempt.i.hash, d->attempt.i.size, BODY_FOR_NOTICE, notice_body_got);
 }
 
-/* The same for every recipient. */
+/* The same for every recipient that has no outcome yet. */
 static void settle_all(struct delivery *d, const struct smtp_outcome *o)
 {
-    for (size_t i = 0; i < d->attempt.mail.n; i++)
-        d->attempt.mail.recipients[i].outcome = *o;
+    rcpt_batch_finish(&d->batch, o);
     settle(d);
+}
+
+static bool must_stop(const struct delivery *d)
+{
+    return d->all->ground->draining || (d->batch.sent && clock_steady_ms() > d->commit_by_ms);
+}
+
+/* Ends the attempt although recipients are left, which are due again at once. What was delivered must be committed. */
+static void interrupt(struct delivery *d)
+{
+    struct smtp_outcome o;
+    if (!d->batch.sent) {
+        give_back(d);
+        return;
+    }
+    d->attempt.unfinished = true;
+    outcome_set(&o, SMTP_DEFERRED, "4.5.3", "left for the next attempt, which follows at once");
+    settle_all(d, &o);
+}
+
+/* ---- destinations that throttle ---- */
+
+static void backoff_count(struct delivery *d, const struct smtp_outcome *reply)
+{
+    int64_t ms = backoff_refused(&d->all->backoffs, d->backoff_key, reply, clock_steady_ms());
+    if (ms)
+        log_event(LOG_WARN, "destination throttles", LOG_S("destination", d->target.domain),
+                  LOG_S("reply", reply->text), LOG_I("pause_ms", ms));
+}
+
+/* True: the destination is paused, and the attempt is over. */
+static bool backoff_settle(struct delivery *d)
+{
+    struct smtp_outcome o;
+    if (!backoff_is_paused(&d->all->backoffs, d->backoff_key, clock_steady_ms(), &o))
+        return false;
+    if (pool_conn(&d->user))
+        pool_release(&d->user);
+    settle_all(d, &o);
+    return true;
 }
 
 /* ---- where to ---- */
@@ -131,17 +174,22 @@ static void target_use(struct target *t)
 {
     struct delivery *d = container_of(t, struct delivery, target);
     d->attempt.tls[0] = 0;
-    d->fresh_tried = false;
-    connect_host(d, false);
+    d->backoff_key = backoff_key(t->domain, t->route.port, t->source);
+    rcpt_batch_host(&d->batch);
+    if (!backoff_settle(d))
+        connect_host(d, false);
 }
 
 static void target_end(struct target *t, const struct smtp_outcome *o)
 {
     struct delivery *d = container_of(t, struct delivery, target);
-    if (o)
-        settle_all(d, o);
-    else
-        give_back(d);
+    if (!o) {
+        interrupt(d);
+        return;
+    }
+    if (!d->batch.sent)
+        backoff_count(d, &d->batch.busy);
+    settle_all(d, o);
 }
 
 static const struct target_events target_events = {target_use, target_end};
@@ -154,7 +202,7 @@ static void send_now(struct delivery *d)
     d->attempt.mail.body = d->body.bytes;
     d->attempt.mail.rest = d->body.rest.n ? &d->body.rest : NULL;
     d->attempt.mail.front = buf_slice(&d->signing.fields);
-    queue_conn_send(pool_conn(&d->user), &d->attempt.mail);
+    queue_conn_send(pool_conn(&d->user), rcpt_batch_next(&d->batch));
 }
 
 static void body_more(struct queue_body *b, int status)
@@ -194,7 +242,7 @@ static void message_ready(struct delivery *d, int status)
         outcome_set(&o, SMTP_DEFERRED, "4.3.0", "the message is temporarily unreadable: %s", err_text(status));
         settle_all(d, &o);
     } else if (d->all->ground->draining) {
-        give_back(d);
+        interrupt(d);
     } else if (!connected) { /* the host did not wait for it */
         connect_host(d, true);
     } else {
@@ -218,6 +266,8 @@ static void connected(struct pool_user *u, bool reused)
 {
     struct delivery *d = container_of(u, struct delivery, user);
     const char *fault, *why;
+    if (backoff_settle(d)) /* the pause began while it waited for the connection */
+        return;
     d->reused = reused;
     d->state = DELIVERY_BODY;
     snprintf(d->attempt.tls, sizeof d->attempt.tls, "%.100s%s", queue_conn_tls(pool_conn(u)),
@@ -244,8 +294,10 @@ static void failed(struct pool_user *u, enum queue_conn_trouble t, const struct 
         target_tell(&d->target, u->fault, u->fault_why);
     if (d->state == DELIVERY_BODY)
         return; /* it is on its way, and is waited for */
-    if (d->all->ground->draining)
-        give_back(d);
+    if (t == QUEUE_CONN_REFUSED && refusal_classify(o) == REFUSAL_THROTTLE)
+        backoff_count(d, o);
+    if (must_stop(d))
+        interrupt(d);
     else if (t == QUEUE_CONN_TLS && d->target.tls == SMTP_TLS_MAY)
         connect_host(d, true); /* in plaintext now: better than not at all where nothing was promised */
     else
@@ -307,23 +359,10 @@ static void touched(struct touch *t)
 
 /* ---- the host's last word ---- */
 
-/* Nobody was taken or refused for good, and the host went away: the next one may do better. */
-static bool host_went_away(const struct delivery *d, bool *silent_r)
-{
-    *silent_r = true;
-    for (size_t i = 0; i < d->attempt.mail.n; i++) {
-        const struct smtp_outcome *o = &d->attempt.mail.recipients[i].outcome;
-        if (o->kind != SMTP_DEFERRED || o->unsure || (o->code != 0 && o->code != 421))
-            return false;
-        *silent_r &= o->code == 0;
-    }
-    return true;
-}
-
 static void withheld(struct delivery *d)
 {
     if (attempt_is_ours(&d->attempt))
-        give_back(d);
+        interrupt(d);
     else
         d->all->events->lost(d->owner);
 }
@@ -331,21 +370,33 @@ static void withheld(struct delivery *d)
 static void done(struct pool_user *u, bool again)
 {
     struct delivery *d = container_of(u, struct delivery, user);
-    bool silent;
+    bool was_sent = d->batch.sent;
+    enum rcpt_batch_step step = rcpt_batch_answered(&d->batch, again, d->reused);
     list_remove(&d->confirming);
+    if (d->batch.sent && !was_sent) {
+        d->commit_by_ms = clock_steady_ms() + UNCOMMITTED_MS;
+        backoff_delivered(&d->all->backoffs, d->backoff_key, clock_steady_ms());
+    }
+    if (step == BATCH_THROTTLED) /* before a waiting delivery gets the connection */
+        backoff_count(d, &d->batch.busy);
+    if (step == BATCH_MORE && !must_stop(d)) {
+        d->reused = true;
+        send_now(d);
+        return;
+    }
     if (again)
         pool_release(u);
     if (d->withheld) {
         withheld(d);
-    } else if (again || !host_went_away(d, &silent)) {
+    } else if (step == BATCH_DONE || step == BATCH_THROTTLED) {
         settle(d);
-    } else if (d->all->ground->draining) {
-        give_back(d);
-    } else if (silent && d->reused && !d->fresh_tried) {
-        d->fresh_tried = true; /* it had closed the connection that we kept */
+    } else if (must_stop(d)) {
+        interrupt(d);
+    } else if (step == BATCH_RECONNECT) {
         connect_host(d, true);
     } else {
-        next_try(d, &d->attempt.mail.recipients[0].outcome);
+        d->state = DELIVERY_TARGET;
+        target_after_session(&d->target, d->batch.source_refused);
     }
 }
 
@@ -368,13 +419,19 @@ void delivery_cut(struct delivery *d)
     } else if (d->state != DELIVERY_BODY) {
         target_cancel(&d->target);
         pool_unpark(&d->user);
-        give_back(d);
+        interrupt(d);
     }
 }
 
 bool delivery_cut_overdue(struct delivery *d)
 {
     struct queue_conn *c = pool_conn(&d->user);
+    if (d->batch.sent && must_stop(d) && (d->state == DELIVERY_TARGET || d->state == DELIVERY_CONNECTING)) {
+        target_cancel(&d->target);
+        pool_abandon(&d->user);
+        interrupt(d);
+        return true;
+    }
     if (!c || d->state == DELIVERY_OVER || !attempt_is_overdue(&d->attempt))
         return false;
     queue_conn_cut(c, ERR_TIMEOUT, "delivery timed out");
@@ -440,6 +497,7 @@ void delivery_begin(struct delivery *d)
         return;
     }
     touch_is_recent(&d->all->touch); /* asked for early, it is there when it is wanted */
+    rcpt_batch_init(&d->batch, &d->attempt);
     target_start(&d->target);
 }
 
@@ -459,7 +517,7 @@ void delivery_free(struct delivery **dp)
     *dp = NULL;
     if (!d)
         return;
-    if (!d->sent)
+    if (!d->batch.sent)
         caps_back(&d->caps, d->all->ground);
     target_cancel(&d->target);
     pool_unpark(&d->user);
@@ -524,6 +582,7 @@ void deliveries_tick_slow(struct deliveries *all)
 void deliveries_flush(struct deliveries *all)
 {
     pool_flush(&all->pool);
+    memset(&all->backoffs, 0, sizeof all->backoffs);
     policies_flush(&all->policies);
     dns_flush(all->dns);
 }

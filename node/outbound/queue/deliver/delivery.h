@@ -4,11 +4,13 @@
  *     └─ lost           └─ untried: the node stops, or had no touch with the cluster before the final dot
  *
  * What it does with: attempt.h has the facts, target.h says where to, pool.h has the connections, body.h the message,
- * touch.h says whether it may, verdict.h what came of it, notice.h tells the sender. The queue's thread. */
+ * rcpt_batch.h the recipients of each transaction, backoff.h and touch.h say whether it may, verdict.h what came of it,
+ * notice.h tells the sender. The queue's thread. */
 #ifndef NODE_OUTBOUND_QUEUE_DELIVER_DELIVERY_H
 #define NODE_OUTBOUND_QUEUE_DELIVER_DELIVERY_H
 
 #include "io/dns.h"
+#include "node/outbound/queue/deliver/backoff.h"
 #include "node/outbound/queue/deliver/body.h"
 #include "node/outbound/queue/deliver/metrics.h"
 #include "node/outbound/queue/deliver/policies.h"
@@ -37,6 +39,7 @@ struct deliveries {
     struct policies policies;
     struct tally tally;
     struct pool pool;
+    struct backoffs backoffs;
     struct queue_bodies bodies;
     struct touch touch;
     struct queue_metrics *metrics;

@@ -127,7 +127,7 @@ static void recipient_fill(const struct attempt *a, struct dsn_recipient *to, co
     memcpy(to->enhanced, r->outcome.enhanced, sizeof to->enhanced);
     to->reply = slice_str(r->outcome.text);
     to->code = r->outcome.code;
-    to->host = slice_str(a->host);
+    to->host = slice_str(attempt_hop(a, (size_t)(r - a->mail.recipients)).host);
     to->last_attempt_ms = a->begun_ms;
     to->will_retry_until_ms = kind == DSN_DELAYED ? a->i.expires_ms : 0;
 }

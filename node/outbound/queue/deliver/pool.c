@@ -13,7 +13,9 @@ enum {
     REST_MAX_MS = 240000,
     PLAIN_MS = 3600000, /* broken TLS is not offered for so long */
     IDLE_MS = 10000,
-    MAILS_MAX = 100, /* over one connection */
+    MAILS_MAX = 100,  /* over one connection */
+    REFUSALS_MAX = 5, /* of connections in a row; then the host rests */
+    LIMIT_RAISE_MS = 10000,
 };
 
 struct pool_host {
@@ -23,7 +25,10 @@ struct pool_host {
     struct list parked; /* users that wait for one */
     struct pool_key key;
     struct buf text; /* the key in one piece */
-    unsigned conns, failures;
+    bool serving;    /* inside of parked_next */
+    unsigned conns, failures, refusals;
+    unsigned limit;                         /* connections that it accepted when it refused another; 0: none known */
+    int64_t limit_ms;                       /* steady: when that last changed */
     int64_t rests_until_ms, plain_until_ms; /* steady; plain: TLS is broken there, not offered */
     struct smtp_outcome trouble;            /* what it did, when it rests */
 };
@@ -35,6 +40,7 @@ struct pool_link {
     struct pool_user *user; /* NULL: idle */
     struct list host_link, idle;
     int64_t idle_since_ms;
+    bool was_ready;
 };
 
 /* ---- hosts ---- */
@@ -125,7 +131,7 @@ static void host_rest(struct pool_host *h, const struct smtp_outcome *o)
 
 static bool host_is_full(const struct pool_host *h)
 {
-    return h->conns >= queue_share(0, 1, h->pool->ground->plan.deliveries_max);
+    return (h->limit && h->conns >= h->limit) || h->conns >= queue_share(0, 1, h->pool->ground->plan.deliveries_max);
 }
 
 /* ---- links ---- */
@@ -135,11 +141,15 @@ static void host_use(struct pool_host *h, struct pool_user *u, bool fresh);
 /* Those who wait for this host go on, as far as it has room, or is of no use. */
 static void parked_next(struct pool_host *h)
 {
+    if (h->serving) /* a user released the connection at once: no recursion as deep as the list is long */
+        return;
+    h->serving = true;
     while (!list_empty(&h->parked) && (!list_empty(&h->idle) || host_rests(h) || !host_is_full(h))) {
         struct pool_user *u = container_of(h->parked.next, struct pool_user, parked);
         list_remove(&u->parked);
         host_use(h, u, false);
     }
+    h->serving = false;
 }
 
 static void idle_leave(struct pool_link *l)
@@ -164,7 +174,8 @@ static void link_gone(struct pool_link *l)
 static void conn_ready(struct queue_conn *c)
 {
     struct pool_link *l = queue_conn_owner(c);
-    l->host->failures = 0;
+    l->host->failures = l->host->refusals = 0;
+    l->was_ready = true;
     l->host->pool->events->connected(l->user, false);
 }
 
@@ -184,6 +195,21 @@ static void conn_done(struct queue_conn *c, bool again)
     events->done(u, again);
 }
 
+/* The server replied to a new connection with a refusal. True: it has others of ours, so that is taken as its connection
+ * limit, and the user waits for one of them. */
+static bool refusal_take(struct pool_host *h, const struct smtp_outcome *o)
+{
+    h->refusals++;
+    if (o->code < 500 && h->conns > 1 && !h->pool->ground->draining) {
+        h->limit = h->conns - 1;
+        h->limit_ms = clock_steady_ms();
+        return true;
+    }
+    if (h->refusals >= REFUSALS_MAX)
+        host_rest(h, o);
+    return false;
+}
+
 static void conn_failed(struct queue_conn *c, enum queue_conn_trouble t, const struct smtp_outcome *o)
 {
     struct pool_link *l = queue_conn_owner(c);
@@ -197,8 +223,11 @@ static void conn_failed(struct queue_conn *c, enum queue_conn_trouble t, const s
         h->plain_until_ms = clock_steady_ms() + PLAIN_MS;
     else if (u && t == QUEUE_CONN_SILENT && !h->pool->ground->draining)
         host_rest(h, o);
+    bool waits = u && !l->was_ready && o->code != 0 && refusal_take(h, o);
     link_gone(l);
-    if (u)
+    if (waits)
+        host_use(h, u, false);
+    else if (u)
         events->failed(u, t, &copied);
 }
 
@@ -314,6 +343,18 @@ void pool_unpark(struct pool_user *u)
     list_remove(&u->parked);
 }
 
+void pool_abandon(struct pool_user *u)
+{
+    struct pool_link *l = u->link;
+    pool_unpark(u);
+    if (!l)
+        return;
+    struct pool_host *h = l->host;
+    u->link = NULL;
+    link_quit(l);
+    parked_next(h);
+}
+
 /* ---- upkeep ---- */
 
 void pool_tick(struct pool *p)
@@ -328,6 +369,10 @@ void pool_tick(struct pool *p)
     for (unsigned i = 0; i < POOL_TABLE; i++)
         LIST_EACH(it, tmp, &p->hosts[i]) {
             struct pool_host *h = container_of(it, struct pool_host, bucket);
+            if (h->limit && now - h->limit_ms >= LIMIT_RAISE_MS) { /* probes for one more */
+                h->limit = h->conns ? h->limit + 1 : 0;
+                h->limit_ms = now;
+            }
             /* Its record of failures is kept for as long again as it rested. */
             if (h->conns == 0 && list_empty(&h->parked) && now > h->rests_until_ms + REST_MAX_MS &&
                 now > h->plain_until_ms)
@@ -341,7 +386,7 @@ void pool_flush(struct pool *p)
         LIST_EACH(it, tmp, &p->hosts[i]) {
             struct pool_host *h = container_of(it, struct pool_host, bucket);
             h->rests_until_ms = h->plain_until_ms = 0;
-            h->failures = 0;
+            h->failures = h->refusals = h->limit = 0;
         }
 }
 

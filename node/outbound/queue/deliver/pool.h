@@ -1,4 +1,5 @@
-/* Connections to mail hosts, kept a while for the next mail, and what is known of hosts that do not answer.
+/* Connections to mail hosts, kept a while for the next mail, and what is known of hosts that do not answer or
+ * that refuse connections.
  *
  *   pool_use ─► (parked: the host has enough) ─► connected ─► [queue_conn_send … done] ─► pool_release: kept for others
  *        └─────────────────── failed ◄───────────────┴─ done(not again): the connection is gone
@@ -60,6 +61,7 @@ void pool_use(struct pool *p, struct pool_user *u, const struct pool_key *k, boo
 void pool_release(struct pool_user *u);                  /* its mail is done: the connection is for others */
 struct queue_conn *pool_conn(const struct pool_user *u); /* NULL: it has none */
 bool pool_is_parked(const struct pool_user *u);
-void pool_unpark(struct pool_user *u); /* wants none any more; harmless when it is not parked */
+void pool_unpark(struct pool_user *u);  /* wants none any more; harmless when it is not parked */
+void pool_abandon(struct pool_user *u); /* the same, and closes a connection that is not ready yet, without an event */
 
 #endif

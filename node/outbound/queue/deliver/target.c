@@ -8,7 +8,12 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
-enum { ADDRESSES_MAX = 5 }; /* tried in one attempt */
+/* Limits of one attempt, as Postfix's smtp_mx_address_limit and smtp_mx_session_limit. */
+enum {
+    ADDRESSES_MAX = 5,
+    FAMILY_MIN = 2, /* addresses of a family that are tried even if the other family has used up the limit */
+    SESSIONS_MAX = 2,
+};
 
 struct target_host {
     char name[DNS_NAME_MAX + 1];
@@ -25,7 +30,7 @@ static void end_with(struct target *t, enum smtp_outcome_kind kind, const char *
 
 void target_trouble(struct target *t, const struct smtp_outcome *o)
 {
-    if (t->has_trouble && t->trouble.kind == SMTP_DEFERRED && o->kind == SMTP_FAILED)
+    if (t->has_trouble && t->trouble.kind == SMTP_DEFERRED && (o->kind == SMTP_FAILED || (t->trouble.code && !o->code)))
         return;
     t->trouble = *o;
     t->has_trouble = true;
@@ -257,6 +262,19 @@ static void dane_begin(struct target *t, const struct dns_answer *a)
     }
 }
 
+/* DNS gives IPv6 and IPv4 addresses in turn. Either family is first equally often, so that a fault of one does not delay
+ * all mail (Postfix's smtp_address_preference = any). */
+static void families_shuffle(const char **texts, unsigned n)
+{
+    uint8_t random;
+    random_bytes(&random, sizeof random);
+    for (unsigned i = 0; (random & 1) && i + 1 < n; i += 2) {
+        const char *first = texts[i];
+        texts[i] = texts[i + 1];
+        texts[i + 1] = first;
+    }
+}
+
 static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)
 {
     struct target *t = container_of(l, struct target, lookup);
@@ -278,6 +296,7 @@ static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)
         t->host_n = t->host; /* and so would those behind it */
         break;
     }
+    families_shuffle(texts, n);
     addresses_take(t, texts, n);
     if (t->address_n && t->secure && is_open(t))
         dane_begin(t, a);
@@ -287,9 +306,15 @@ static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)
 
 /* ---- one after another ---- */
 
+static bool family_is_open(const struct target *t, enum route_family f)
+{
+    bool within_limit = t->tried[ROUTE_IPV4] + t->tried[ROUTE_IPV6] < ADDRESSES_MAX || t->tried[f] < FAMILY_MIN;
+    return !t->route.unused[f] && within_limit && t->sessions < SESSIONS_MAX;
+}
+
 static void address_use(struct target *t)
 {
-    t->tried++;
+    t->tried[route_family_of(t->addresses[t->address])]++;
     t->attempt->host = t->hosts[t->host - 1].name;
     t->attempt->address = t->addresses[t->address++];
     t->events->use(t);
@@ -310,6 +335,10 @@ static void host_use(struct target *t)
     } else if (n > 0) {
         addresses_take(t, texts, n);
         target_next(t);
+    } else if (route_is_address(slice_str(h->name))) { /* invalid in an MX record, but the meaning is plain */
+        struct dns_answer a = {.result = DNS_FOUND, .n = 1};
+        snprintf(a.addresses[0], sizeof a.addresses[0], "%.45s", h->name);
+        addresses_got(&t->lookup, &a);
     } else {
         t->lookup.done = addresses_got;
         dns_addresses(t->dns, h->name, &t->lookup);
@@ -318,16 +347,31 @@ static void host_use(struct target *t)
 
 void target_next(struct target *t)
 {
+    for (; t->address < t->address_n && !family_is_open(t, route_family_of(t->addresses[t->address])); t->address++)
+        t->skipped = true;
     if (t->attempt->ground->draining)
         t->events->end(t, NULL);
-    else if (t->address < t->address_n && t->tried < ADDRESSES_MAX)
+    else if (t->address < t->address_n)
         address_use(t);
-    else if (t->host < t->host_n && t->tried < ADDRESSES_MAX)
+    else if (t->host < t->host_n && (family_is_open(t, ROUTE_IPV4) || family_is_open(t, ROUTE_IPV6)))
         host_use(t);
+    else if (t->skipped && t->tried[ROUTE_IPV4] + t->tried[ROUTE_IPV6] == 0 &&
+             (!t->has_trouble || t->trouble.kind == SMTP_FAILED))
+        end_with(t, SMTP_DEFERRED, "4.4.4", " has no mail host in the address family of the route or source address",
+                 t->domain);
     else if (t->has_trouble)
         t->events->end(t, &t->trouble);
     else
         end_with(t, SMTP_DEFERRED, "4.4.4", "no mail host was found", "");
+}
+
+void target_after_session(struct target *t, bool source_refused)
+{
+    if (source_refused)
+        t->route.unused[route_family_of(t->attempt->address)] = true;
+    else
+        t->sessions++;
+    target_next(t);
 }
 
 /* ---- hosts ---- */
@@ -450,6 +494,8 @@ static void route_take(struct target *t)
     t->route.user = keep(t, r->user);
     t->route.password = password_open(t, r->password);
     t->source = keep(t, source ? source : r->source);
+    if (t->source)
+        t->route.unused[route_family_of(t->source) == ROUTE_IPV4 ? ROUTE_IPV6 : ROUTE_IPV4] = true;
 }
 
 void target_start(struct target *t)

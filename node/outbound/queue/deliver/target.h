@@ -45,8 +45,11 @@ struct target {
     struct target_host *hosts;
     unsigned host_n, host;
     char (*addresses)[160]; /* of the present host, with ports */
-    unsigned address_n, address, tried;
-    struct smtp_outcome trouble; /* the best reason so far why it did not work */
+    unsigned address_n, address;
+    unsigned tried[ROUTE_FAMILIES]; /* addresses */
+    unsigned sessions;              /* that got as far as a transaction */
+    bool skipped;                   /* an address, because of its family */
+    struct smtp_outcome trouble;    /* the best reason so far why it did not work */
     bool has_trouble;
 };
 
@@ -54,7 +57,11 @@ void target_init(struct target *t, struct attempt *a, struct dns *dns, struct po
                  const struct target_events *events);
 void target_start(struct target *t);
 void target_next(struct target *t); /* the next address, the next host, or the end */
-/* What did not work. The last one counts; a temporary trouble counts more than a lasting one, as that may pass. */
+/* The same after the present address has answered a transaction. source_refused: only the other address family is tried
+ * from now on. */
+void target_after_session(struct target *t, bool source_refused);
+/* What did not work before a transaction. A server's temporary reply counts most, then any other temporary trouble, as
+ * those may pass; among equals, the last one. */
 void target_trouble(struct target *t, const struct smtp_outcome *o);
 /* How the connection to the present address was: fault and why as queue_conn_fault says them. */
 void target_tell(struct target *t, const char *fault, const char *why);

@@ -14,7 +14,7 @@ enum { REPLY_MAX = QUEUE_REPLY_MAX - 12 }; /* its text, beside the code */
 static void expire(struct attempt *a, int64_t now_ms)
 {
     char text[64], lifetime[32];
-    if (!queue_is_expired(now_ms, a->i.expires_ms))
+    if (a->unfinished || !queue_is_expired(now_ms, a->i.expires_ms))
         return;
     queue_lifetime_text(a->i.received_ms, a->i.expires_ms, lifetime, sizeof lifetime);
     snprintf(text, sizeof text, " (expired after %s)", lifetime);
@@ -52,7 +52,8 @@ static void reply_text(const struct smtp_outcome *o, char out[QUEUE_REPLY_MAX])
 }
 
 /* For mailctl trace. */
-static void note_one(const struct attempt *a, const struct smtp_client_recipient *r, const char *reply, int64_t wait_ms)
+static void note_one(const struct attempt *a, const struct smtp_client_recipient *r, struct attempt_hop hop,
+                     const char *reply, int64_t wait_ms)
 {
     struct trace *t = a->ground->services->trace;
     struct note n;
@@ -62,9 +63,9 @@ static void note_one(const struct attempt *a, const struct smtp_client_recipient
     note_text(&n, NOTE_ID, a->i.session);
     note_text(&n, NOTE_FROM, a->i.sender);
     note_text(&n, NOTE_TO, r->address);
-    note_text(&n, NOTE_HOST, slice_str(a->host));
-    note_text(&n, NOTE_CLIENT, slice_str(a->address));
-    note_text(&n, NOTE_TLS, slice_str(a->tls));
+    note_text(&n, NOTE_HOST, slice_str(hop.host));
+    note_text(&n, NOTE_CLIENT, slice_str(hop.address));
+    note_text(&n, NOTE_TLS, slice_str(hop.tls));
     note_text(&n, NOTE_REPLY, slice_str(reply));
     note_number(&n, NOTE_OUTCOME, r->outcome.kind);
     note_number(&n, NOTE_ITEM, a->item);
@@ -73,18 +74,20 @@ static void note_one(const struct attempt *a, const struct smtp_client_recipient
     trace_add(t, &n);
 }
 
-static void log_one(const struct attempt *a, const struct smtp_client_recipient *r, int64_t now_ms, int64_t next_ms)
+static void log_one(const struct attempt *a, size_t recipient, int64_t now_ms, int64_t next_ms)
 {
     static const char *const kinds[] = {"delivered", "deferred", "failed"};
+    const struct smtp_client_recipient *r = &a->mail.recipients[recipient];
+    struct attempt_hop hop = attempt_hop(a, recipient);
     char reply[QUEUE_REPLY_MAX];
     reply_text(&r->outcome, reply);
     bool again = r->outcome.kind == SMTP_DEFERRED;
     log_event(LOG_INFO, "delivery", LOG_U("item", a->item), LOG_B("id", a->i.session), LOG_B("from", a->i.sender),
-              LOG_B("to", r->address), LOG_S("status", kinds[r->outcome.kind]), LOG_S("host", a->host),
-              LOG_S("address", a->address), LOG_S("tls", a->tls), LOG_U("attempt", a->number),
+              LOG_B("to", r->address), LOG_S("status", kinds[r->outcome.kind]), LOG_S("host", hop.host),
+              LOG_S("address", hop.address), LOG_S("tls", hop.tls), LOG_U("attempt", a->number),
               LOG_I("delay_ms", now_ms - a->i.received_ms), LOG_I("next_s", again ? (next_ms - now_ms) / 1000 : 0),
               LOG_S("reply", reply));
-    note_one(a, r, reply, next_ms - now_ms);
+    note_one(a, r, hop, reply, next_ms - now_ms);
 }
 
 /* ---- packed ---- */
@@ -121,15 +124,20 @@ static void replies_pack(struct attempt *a, Merlion__QueueLegOutcome *o)
         o->replies[0]->n_recipients = 0;
 }
 
+/* The history has one host for an attempt: that of the first recipient that stays in the queue. */
 static Merlion__QueueAttempt *attempt_pack(struct attempt *a)
 {
+    size_t shown = 0;
+    while (shown + 1 < a->mail.n && a->mail.recipients[shown].outcome.kind != SMTP_DEFERRED)
+        shown++;
+    struct attempt_hop hop = attempt_hop(a, shown);
     Merlion__QueueAttempt *how = arena_alloc(&a->arena, sizeof *how);
     merlion__queue_attempt__init(how);
     how->at_ms = a->begun_ms;
     how->node = atomic_load(&a->ground->node);
-    how->host = (char *)(uintptr_t)a->host;
-    how->address = (char *)(uintptr_t)a->address;
-    how->tls = a->tls;
+    how->host = (char *)(uintptr_t)hop.host;
+    how->address = (char *)(uintptr_t)hop.address;
+    how->tls = (char *)(uintptr_t)hop.tls;
     return how;
 }
 
@@ -160,7 +168,7 @@ static int notice_choose(const struct attempt *a, const struct smtp_client_recip
         return -1; /* nobody is told of delays, or of success */
     if (r->outcome.kind == SMTP_DELIVERED && r->relayed && queue_notice_relayed(r->notify))
         return DSN_RELAYED;
-    if (r->outcome.kind == SMTP_DEFERRED &&
+    if (r->outcome.kind == SMTP_DEFERRED && !a->unfinished &&
         queue_notice_delayed(&a->ground->plan.settings.schedule, r->notify, a->warned, a->i.received_ms, now_ms))
         return DSN_DELAYED;
     return -1;
@@ -190,10 +198,12 @@ struct verdict verdict_reach(struct attempt *a, struct queue_metrics *m)
     random_bytes(&random, sizeof random);
     expire(a, v.now_ms);
     bool late = journal_keep(a, v.now_ms);
-    int64_t next = queue_next_ms(&g->plan.settings.schedule, a->number, v.now_ms, a->i.expires_ms, random);
+    int64_t next = a->unfinished
+                       ? v.now_ms
+                       : queue_next_ms(&g->plan.settings.schedule, a->number, v.now_ms, a->i.expires_ms, random);
     for (size_t i = 0; i < a->mail.n; i++) {
         const struct smtp_client_recipient *r = &a->mail.recipients[i];
-        log_one(a, r, v.now_ms, next);
+        log_one(a, i, v.now_ms, next);
         queue_metrics_count(m, a->destination, r->outcome.kind, v.now_ms - a->i.received_ms);
     }
     v.notices = notices_choose(a, v.now_ms, &warned);

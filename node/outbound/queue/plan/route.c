@@ -142,6 +142,11 @@ bool route_is_address(struct slice text)
     return inet_pton(AF_INET, copy, &scratch) == 1 || inet_pton(AF_INET6, copy, &scratch) == 1;
 }
 
+enum route_family route_family_of(const char *address)
+{
+    return strchr(address, ':') != strrchr(address, ':') ? ROUTE_IPV6 : ROUTE_IPV4; /* one colon precedes a port */
+}
+
 static int port_parse(struct slice text, uint16_t *port_r)
 {
     uint64_t port;
@@ -212,6 +217,15 @@ static int route_host_set(struct lines *l, struct route *r, struct slice v)
     return 0;
 }
 
+static int route_family_set(struct lines *l, struct route *r, struct slice v)
+{
+    r->unused[ROUTE_IPV4] = slice_ieq(v, SLICE_LITERAL("ipv6"));
+    r->unused[ROUTE_IPV6] = slice_ieq(v, SLICE_LITERAL("ipv4"));
+    if (r->unused[ROUTE_IPV4] || r->unused[ROUTE_IPV6] || slice_ieq(v, SLICE_LITERAL("any")))
+        return 0;
+    return fail(l, "family=%.*s: expected ipv4, ipv6 or any", (int)v.n, (const char *)v.p);
+}
+
 static int route_key_set(struct lines *l, struct route *r, struct slice key, struct slice v)
 {
     if (slice_eq(key, SLICE_LITERAL("host")))
@@ -222,6 +236,8 @@ static int route_key_set(struct lines *l, struct route *r, struct slice key, str
                    ? fail(l, "tls=%.*s: expected may, none, require, verify or wrapped", (int)v.n, (const char *)v.p)
                    : 0;
     }
+    if (slice_eq(key, SLICE_LITERAL("family")))
+        return route_family_set(l, r, v);
     if (slice_eq(key, SLICE_LITERAL("hold"))) {
         r->hold = slice_eq(v, SLICE_LITERAL("yes"));
         return r->hold ? 0 : fail(l, "hold: use hold=yes, or omit it");
@@ -240,8 +256,8 @@ static int route_key_set(struct lines *l, struct route *r, struct slice key, str
                 : slice_eq(key, SLICE_LITERAL("source"))   ? &r->source
                                                            : NULL;
     if (!to)
-        return fail(l, "unknown key %.*s: expected host=, tls=, user=, password=, source=, rate= or hold=", (int)key.n,
-                    (const char *)key.p);
+        return fail(l, "unknown key %.*s: expected host=, tls=, user=, password=, source=, family=, rate= or hold=",
+                    (int)key.n, (const char *)key.p);
     mem_free(*to);
     *to = mem_strndup(v);
     return 0;
@@ -251,6 +267,8 @@ static int route_check(struct lines *l, struct route *r)
 {
     if (!r->user != !r->password)
         return fail(l, "user= and password= must be set together");
+    if (r->source && r->unused[route_family_of(r->source)])
+        return fail(l, "source=%s is not an address of the family in family=", r->source);
     if (r->user && !r->has_tls)
         r->tls = SMTP_TLS_VERIFY;
     if (r->user && (r->tls == SMTP_TLS_NONE || r->tls == SMTP_TLS_MAY))

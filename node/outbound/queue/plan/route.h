@@ -7,6 +7,7 @@
  *                    tls=may|none|require|verify|wrapped
  *                    user=… password=…     only over TLS: tls is verify when it is not said
  *                    source=ADDRESS        local address to connect from
+ *                    family=ipv4|ipv6|any  which addresses of the mail hosts are used
  *                    rate=N                messages an hour by this line, all nodes together
  *                    hold=yes              stays in the queue until the route changes
  *   queue.sources  "@domain ADDRESS" or "user@domain ADDRESS", by sender; wins over the route's
@@ -24,6 +25,8 @@ enum {
     ROUTE_TEXT_MAX = 255,
 };
 
+enum route_family { ROUTE_IPV4, ROUTE_IPV6, ROUTE_FAMILIES };
+
 struct route {
     char *pattern; /* lower case; ".domain" is what is below it, "" all others */
     char *host;    /* NULL: MX of the destination. Without brackets */
@@ -33,6 +36,7 @@ struct route {
     bool has_tls;
     char *user, *password; /* NULL: none */
     char *source;          /* numeric address; NULL: any */
+    bool unused[ROUTE_FAMILIES];
     bool hold;
     unsigned rate; /* messages an hour over the whole cluster, all by this line; 0: no limit */
 };
@@ -57,6 +61,7 @@ unsigned route_host(const struct routes *r, struct slice name, const char *const
 /* "192.0.2.1", "192.0.2.1:25", "::1", "[::1]", "[::1]:25" into "ADDRESS:PORT" / "[V6]:PORT" with that default port. 0
  * or ERR_INVALID. */
 int route_address(struct slice text, uint16_t port, char *out, size_t n);
-bool route_is_address(struct slice text); /* numeric, no port, no brackets */
+bool route_is_address(struct slice text);               /* numeric, no port, no brackets */
+enum route_family route_family_of(const char *address); /* numeric, in any form that route_address takes */
 
 #endif

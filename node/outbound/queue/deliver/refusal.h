@@ -1,0 +1,19 @@
+/* Classification of SMTP refusals by what they concern, which decides where and when mail is tried again. Pure. */
+#ifndef NODE_OUTBOUND_QUEUE_DELIVER_REFUSAL_H
+#define NODE_OUTBOUND_QUEUE_DELIVER_REFUSAL_H
+
+#include "protocol/smtp/client.h"
+
+enum refusal {
+    REFUSAL_PLAIN,          /* none of the others: the class of the reply code decides */
+    REFUSAL_TOO_MANY,       /* the transaction has too many recipients (RFC 5321 4.5.3.1.10) */
+    REFUSAL_MAYBE_TOO_MANY, /* a 452 or 552 that does not say what it means */
+    REFUSAL_THROTTLE,       /* the destination limits the rate of this source address */
+    REFUSAL_BUSY,           /* any other 421, or a rate limit that may concern one sender only */
+    REFUSAL_SESSION,        /* 5xx: the session lacks TLS or authentication */
+    REFUSAL_SOURCE,         /* 5xx: the source address lacks reverse DNS, fails SPF, or is on a blocklist */
+};
+
+enum refusal refusal_classify(const struct smtp_outcome *o);
+
+#endif

@@ -1,0 +1,146 @@
+"""Which refusals are final, and where and when the others are retried: MX hosts, address families, recipient limits, throttling."""
+import json
+import socket
+
+from support.cluster import check, wait_for
+from support.dns import Dns
+from support.sink import Behaviour, Sink
+from support.submit import Submit, message
+
+
+class Rig:
+    """One node, as backoff is per node, and mail hosts that share one port on several loopback addresses."""
+
+    def __init__(self, t):
+        self.dns = Dns()
+        t.cleanups.append(self.dns.end)
+        cluster = t.cluster(nodes=1, settings=[f"queue.resolvers={self.dns.address}"])
+        self.node, self.user = cluster.nodes[0], cluster.add_users(1)[0]
+        with socket.create_server(("::", 0), family=socket.AF_INET6, dualstack_ipv6=True) as free:
+            self.port = free.getsockname()[1]
+        self.four = [Sink(address=f"127.0.0.{i}", port=self.port) for i in (1, 2, 3)]
+        self.six = Sink(address="::1", port=self.port)
+        self.sinks = self.four + [self.six]
+        t.cleanups.extend(s.end for s in self.sinks)
+        self.node.ctl("settings", "set", "queue.schedule", "1h")
+        self.client = Submit(self.node, self.user)
+        t.cleanups.append(self.client.close)
+        self.domain, self.serial = "", 0
+
+    def destination(self, *hosts, route=""):
+        """A new domain whose MX hosts, in order of preference, have the addresses of these lists of sinks."""
+        self.serial += 1
+        self.domain = f"d{self.serial}.example"
+        self.dns.records[self.domain] = [("MX", i, f"mx{i}.{self.domain}") for i in range(len(hosts))]
+        for i, sinks in enumerate(hosts):
+            self.dns.records[f"mx{i}.{self.domain}"] = [("AAAA" if s is self.six else "A", s.address) for s in sinks]
+        for sink in self.sinks:
+            sink.behaviour = Behaviour()
+            sink.asked.clear()
+            sink.arrivals.clear()
+        self.node.ctl("settings", "set", "queue.routes", f"{self.domain} host={self.domain}:{self.port} {route}")
+
+    def listed(self, *filters):
+        return json.loads(self.node.ctl("queue", "list", "--json", "--domain", self.domain, *filters).stdout)["queue"]
+
+    def send(self, *users, count=1):
+        """Returns the domain's rows in the queue when every message has had its attempt."""
+        for _ in range(count):
+            self.serial += 1
+            self.client.send(self.user, [f"{u}@{self.domain}" for u in users], message(f"m{self.serial}", self.user, "them"))
+        wait_for(lambda: all(r["state"] == "waiting" and r["attempts"] for r in self.listed()), 60, lambda: f"not tried: {self.listed()}")
+        return self.listed()
+
+    def asked(self):
+        return [len(s.asked) for s in self.sinks]
+
+
+def received(sink):
+    return [r.split("@")[0] for a in sink.arrivals for r in a.recipients]
+
+
+def odd_dns(r):
+    r.destination([r.four[0]])
+    r.dns.records[r.domain] = [("CNAME", f"mx0.{r.domain}")]
+    check(not r.send("alias") and received(r.four[0]) == ["alias"], "no implicit MX behind a CNAME")
+    r.destination()
+    r.dns.records[r.domain] = [("MX", 10, r.four[1].address)]
+    check(not r.send("numeric") and received(r.four[1]) == ["numeric"], "an MX record with an address is not used")
+
+
+def recipient_limit(r):
+    r.destination([r.four[0]])
+    r.four[0].behaviour.rcpt_max = 30
+    users = [f"u{i}" for i in range(130)]
+    r.send(*users)
+    wait_for(lambda: not r.listed(), 60, lambda: f"recipients over the limit wait: {r.listed()}")
+    check(received(r.four[0]) == users, f"received: {received(r.four[0])}")
+
+
+def next_host(r):
+    first, second, third = r.four
+    r.destination([first], [second], [third])
+    first.behaviour.rcpt = lambda a: {"ok": None, "gone": "550 5.1.1 unknown"}.get(a.split("@")[0], "451 4.3.0 first")
+    second.behaviour.rcpt = lambda a: {"full": "452 4.2.2 full", "grey": "450 4.7.1 greylisted"}.get(a.split("@")[0])
+    rows = r.send("ok", "backup", "grey", "full", "gone")
+    check((received(first), received(second), r.asked()) == (["ok"], ["backup"], [5, 3, 0, 0]), f"RCPT commands: {r.asked()}")
+    check(rows[0]["reply"] == f"grey@{r.domain}: 450 4.7.1 greylisted; full@{r.domain}: 452 4.2.2 full", f"listed: {rows}")
+    check(r.listed("--recipient", f"grey@{r.domain}")[0]["reply"] == "450 4.7.1 greylisted", "the list shows another recipient's reply")
+    steps = json.loads(r.node.ctl("trace", r.domain, "--json").stdout)["steps"]
+    hosts = [next(i for i in range(3) if f"mx{i}." in s["what"]) for s in steps if s["step"] == "relayed"]
+    check(hosts == [0, 1], f"the trace does not name each recipient's own host: {steps}")
+
+
+def refused_connection(r):
+    r.destination([r.four[0]], [r.four[1]])
+    for sink in r.four:
+        sink.behaviour.greeting = "554 5.7.1 no service"
+    rows = r.send("x")
+    check([row["reply"] for row in rows] == ["554 5.7.1 no service"], f"a 5xx greeting is not deferred: {rows}")
+    r.four[1].behaviour.greeting = None
+    r.send("y")
+    check(received(r.four[1]) == ["y"], "the next MX host is not tried after a 5xx greeting")
+
+
+def families(r):
+    four, six = r.four[0], r.six
+    for refusing, accepting in ((six, four), (four, six)):
+        r.destination([four, six])
+        refusing.behaviour.data = "550 5.7.25 no reverse DNS"
+        check(not r.send("x", count=30) and len(accepting.arrivals) == 30, f"{len(accepting.arrivals)} of 30 arrive")
+        check(0 < len(refusing.asked) < 30, f"{refusing.address} is first for {len(refusing.asked)} of 30 messages")
+    r.destination([four, six], [r.four[1]])
+    four.behaviour.data = six.behaviour.data = "550 5.7.25 no reverse DNS"
+    check(not r.send("x") and r.asked() == [1, 0, 0, 1], f"refused in both families: {r.asked()}")
+    four.behaviour.data = six.behaviour.data = "554 5.7.1 spam"
+    check(not r.send("x") and sum(r.asked()) == 3, f"a refusal of the content is not final: {r.asked()}")
+    for route in ("family=ipv4", "source=127.0.0.9"):
+        r.destination(*[[six]] * 6, [six, four], route=route)
+        check(not r.send("x") and r.asked() == [1, 0, 0, 0], f"{route}: {r.asked()}")
+    r.destination([four], route="family=ipv6")
+    check("address family" in r.send("x")[0]["reply"], f"no address of the family: {r.listed()}")
+    r.destination(*[[six]] * 6, [four])
+    six.behaviour.greeting = "421 4.3.2 down"
+    check(not r.send("x") and received(four) == ["x"], "IPv6 addresses use up the address limit")
+
+
+def throttled(r):
+    r.destination(r.four)
+    for sink in r.four:
+        sink.behaviour.data = "421 4.7.28 rate limited"
+    r.send("first")
+    check(sum(r.asked()) == 1, f"a throttled message goes to other addresses: {r.asked()}")
+    rows = r.send("x", count=5)
+    paused = [row for row in rows if row["reply"] == "421 4.7.28 rate limited (destination not retried yet)"]
+    check(paused and len(rows) == 6 and sum(r.asked()) == 6 - len(paused), f"no backoff: {r.asked()}, {rows}")
+    for sink in r.four:
+        sink.behaviour.data = None
+    r.node.ctl("queue", "flush", r.domain)
+    wait_for(lambda: sum(len(s.arrivals) for s in r.four) == 6, 30, lambda: f"flush does not end the backoff: {r.listed()}")
+
+
+def run(t):
+    r = Rig(t)
+    for part in (odd_dns, recipient_limit, next_host, refused_connection, families, throttled):
+        part(r)
+        t.say(f"{part.__name__}: passed")
