@@ -80,6 +80,7 @@ static void query_answered(void *arg, int status, int timeouts, unsigned char *i
 static void query_end(struct query *q, int status)
 {
     ares_callback done = q->done;
+    ENSURE(done);
     list_remove(&q->link);
     q->done = NULL;
     done(q->arg, status, 0, NULL, 0);
