@@ -905,7 +905,7 @@ const struct admin_verb admin_verbs[] = {
      .about = "Message tracking shows one line per step: received or rejected, and why; SPF, DKIM and DMARC results; "
               "delivered to which mailbox; relayed with which reply, or failed, and who was notified; read (or fetched "
               "by POP3), moved or deleted by which session; restored by whom; and where the message is now.\n\n"
-              "Search by address, by Message-ID, or by the ID that the sending server was given (`queued as ...`). "
+              "Search by address, domain, Message-ID, or the ID that the sending server was given (`queued as ...`). "
               "With several terms, such as sender and recipient, all must match. This separates forged mail from mail "
               "with the same Message-ID.\n\n"
               "Each node records its own steps and keeps them for `trace.days` days. All nodes are queried. Those that "
@@ -913,7 +913,7 @@ const struct admin_verb admin_verbs[] = {
      .manual = "runbooks/missing-mail.md",
      .examples = "mailctl trace ann@example.org --since 4h\nmailctl trace bob@example.com ann@example.org\n"
                  "mailctl trace '<20261222.4711@example.com>' --json\n",
-     .args = {{"what", ADMIN_LIST, REQUIRED, .help = "up to 4 search terms: addresses, Message-IDs or IDs"},
+     .args = {{"what", ADMIN_LIST, REQUIRED, .help = "up to 4 search terms: addresses, domains, Message-IDs or IDs"},
               SINCE_UNTIL("messages received")},
      .head = {{"silent", "NO ANSWER FROM", ADMIN_JOINED}},
      .rows = "steps",
