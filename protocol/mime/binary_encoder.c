@@ -1,11 +1,12 @@
-/* The second pass of binary MIME conversion (binary.h): applies the edits of a plan at their offsets. */
+/* The second pass of MIME conversion (binary.h): applies the edits of a plan at their offsets. */
 #include "protocol/mime/binary.h"
 
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "protocol/mime/fold.h"
+#include "protocol/mime/quoted_printable.h"
 #include "protocol/mime/text.h"
-#include "protocol/mime/transfer.h"
 
 enum { LINE_BYTES = 57 }; /* 76 characters of base64 (RFC 2045 6.8) */
 
@@ -14,6 +15,7 @@ struct mime_binary_encoder {
     struct buf held; /* an incomplete header, or up to LINE_BYTES of a body */
     bool has_lines;  /* of that body */
     struct transfer decoder;
+    struct qp_encoder quoted;
     size_t next, n;
     struct mime_binary_edit edits[];
 };
@@ -21,8 +23,13 @@ struct mime_binary_encoder {
 /* The label replaces the first Content-Transfer-Encoding field, or is added as the last field. */
 static void header_write(const struct mime_binary_edit *edit, struct slice header, struct buf *out)
 {
-    const char *label = edit->action != MIME_BINARY_RELABEL ? "Content-Transfer-Encoding: base64\r\n"
-                                                            : "Content-Transfer-Encoding: 8bit\r\n";
+    static const char *const labels[] = {
+        [MIME_BINARY_BASE64] = "Content-Transfer-Encoding: base64\r\n",
+        [MIME_BINARY_QUOTED_PRINTABLE] = "Content-Transfer-Encoding: quoted-printable\r\n",
+        [MIME_BINARY_LABEL_8BIT] = "Content-Transfer-Encoding: 8bit\r\n",
+        [MIME_BINARY_LABEL_7BIT] = "Content-Transfer-Encoding: 7bit\r\n",
+    };
+    const char *label = labels[edit->action];
     struct header_field field;
     size_t at = 0, done = 0;
     bool lacks_version = edit->is_message;
@@ -47,10 +54,21 @@ static void header_write(const struct mime_binary_edit *edit, struct slice heade
 
 static void header_feed(struct mime_binary_encoder *e, struct slice in, bool ends, struct buf *out)
 {
+    const struct mime_binary_edit *edit = &e->edits[e->next];
+
     buf_append_slice(&e->held, in);
     if (!ends)
         return;
-    header_write(&e->edits[e->next], buf_slice(&e->held), out);
+    if (edit->fold) {
+        struct buf folded = {0};
+        header_fold(buf_slice(&e->held), &folded);
+        buf_close(&e->held);
+        e->held = folded;
+    }
+    if (edit->action == MIME_BINARY_FOLD_ONLY)
+        buf_append_slice(out, buf_slice(&e->held));
+    else
+        header_write(edit, buf_slice(&e->held), out);
     buf_clear(&e->held);
 }
 
@@ -81,18 +99,32 @@ static void base64_feed(struct mime_binary_encoder *e, struct slice in, bool end
         buf_append_str(out, "\r\n");
 }
 
-/* Escaping only the NULs would be shorter, but "=00" can complete a delimiter that no filter has seen. */
-static void quoted_printable_feed(struct mime_binary_encoder *e, struct slice in, bool ends, struct buf *out)
+static void body_feed(struct mime_binary_encoder *e, struct slice in, bool ends, struct buf *out)
+{
+    const struct mime_binary_edit *edit = &e->edits[e->next];
+
+    if (edit->action == MIME_BINARY_BASE64) {
+        base64_feed(e, in, ends, out);
+        return;
+    }
+    qp_encoder_feed(&e->quoted, in, out);
+    if (ends)
+        qp_encoder_end(&e->quoted, edit->is_last, out);
+}
+
+/* Escaping only the offending bytes would be shorter, but "=00" can complete a delimiter that no filter has seen. */
+static void encoded_body_feed(struct mime_binary_encoder *e, struct slice in, bool ends, struct buf *out)
 {
     struct buf decoded = {0};
 
+    e->decoder.kind = e->edits[e->next].decode;
     transfer_feed(&e->decoder, in, &decoded);
     if (ends) {
         transfer_end(&e->decoder, &decoded);
         transfer_close(&e->decoder);
-        transfer_open(&e->decoder, SLICE_LITERAL("quoted-printable"));
+        e->decoder = (struct transfer){0};
     }
-    base64_feed(e, buf_slice(&decoded), ends, out);
+    body_feed(e, buf_slice(&decoded), ends, out);
     buf_close(&decoded);
 }
 
@@ -110,10 +142,10 @@ static size_t edit_feed(struct mime_binary_encoder *e, struct slice in, struct b
         buf_append_slice(out, in);
     else if (e->at < body_at)
         header_feed(e, in, ends, out);
-    else if (edit->action == MIME_BINARY_BASE64)
-        base64_feed(e, in, ends, out);
+    else if (edit->decode == TRANSFER_PLAIN)
+        body_feed(e, in, ends, out);
     else
-        quoted_printable_feed(e, in, ends, out);
+        encoded_body_feed(e, in, ends, out);
     e->at += in.n;
     e->next += e->at == end;
     return in.n;
@@ -126,7 +158,6 @@ struct mime_binary_encoder *mime_binary_encoder_new(const struct mime_binary_pla
 
     ENSURE(plan->n > 0);
     e->n = plan->n;
-    transfer_open(&e->decoder, SLICE_LITERAL("quoted-printable"));
     for (size_t i = 0; i < plan->n; i++) {
         struct mime_binary_edit *edit = &e->edits[i];
         *edit = plan->edits[i];

@@ -1,4 +1,4 @@
-/* The first pass of binary MIME conversion (binary.h): finds the parts of a message and the bytes that each one holds.
+/* The first pass of MIME conversion (binary.h): finds the parts of a message and the bytes that each one holds.
  *
  * Line ends are read as in build.c: CRLF, a bare LF in headers too, and everywhere if the first line ends with one. Delimiters are
  * stricter than there, because binary data may contain anything: the whole line must match (RFC 2046 5.1.1),
@@ -7,11 +7,19 @@
 #include "protocol/mime/binary.h"
 
 #include "protocol/mime/build.h"
+#include "protocol/mime/fold.h"
 #include "protocol/mime/text.h"
 
 enum { DELIMITER_MAX = 2 + MIME_BOUNDARY_MAX + 2 + MIME_BINARY_PADDING_MAX + 2 };
 
-enum encoding { ENCODING_IDENTITY, ENCODING_BINARY, ENCODING_BASE64, ENCODING_QUOTED_PRINTABLE, ENCODING_UNKNOWN };
+enum encoding {
+    ENCODING_7BIT,
+    ENCODING_8BIT,
+    ENCODING_BINARY,
+    ENCODING_BASE64,
+    ENCODING_QUOTED_PRINTABLE,
+    ENCODING_UNKNOWN
+};
 
 struct part {
     uint64_t header_at, header_n;
@@ -19,11 +27,14 @@ struct part {
     enum encoding encoding;
     bool is_message;      /* its header is a message's */
     bool is_message_type; /* message/...: base64 is a last resort (RFC 2046 5.2) */
-    bool is_digest;
-    bool is_signed; /* multipart/signed, or inside one */
+    bool is_digest, is_global, is_text;
+    bool is_signed;  /* multipart/signed, or inside one */
+    bool is_covered; /* inside one */
     bool has_children;
+    bool fold;                /* its header has a long line, and may be changed */
+    uint64_t epilogue_at;     /* after its close delimiter; 0 before that */
     struct buf boundary;      /* empty: it has none, or its close delimiter was seen */
-    unsigned bytes;           /* MIME_BYTES_* of its body, without its children */
+    unsigned bytes;           /* MIME_BYTES_* of its body; of a multipart's preamble or epilogue */
     size_t edits, leaf_edits; /* the scanner's counts when it began */
 };
 
@@ -31,6 +42,9 @@ struct mime_binary_scanner {
     struct mime_binary_plan plan;
     size_t edits_cap, leaf_edits;
     unsigned triggers;
+    bool outbound;
+    bool has_8bit_edits; /* outbound: a leaf is converted for its 8-bit bytes */
+    enum mime_signed covered;
     struct part open[MIME_DEPTH_MAX]; /* from the message to the innermost part */
     unsigned depth;
     bool in_header;    /* of the innermost part */
@@ -57,7 +71,13 @@ static void bytes_remain(struct mime_binary_scanner *s, unsigned bytes)
     s->plan.undeclared |= bytes;
 }
 
-static bool edit_add(struct mime_binary_scanner *s, const struct part *p, struct mime_binary_edit edit)
+/* The MIME_BYTES_* that must not remain in content. */
+static unsigned bytes_forbidden(const struct mime_binary_scanner *s)
+{
+    return s->outbound ? s->triggers & MIME_BYTES_8BIT : MIME_BYTES_NUL;
+}
+
+static bool edit_append(struct mime_binary_scanner *s, struct mime_binary_edit edit)
 {
     if (s->plan.n == MIME_BINARY_EDITS_MAX)
         return false;
@@ -65,20 +85,41 @@ static bool edit_add(struct mime_binary_scanner *s, const struct part *p, struct
         s->edits_cap = s->edits_cap ? 2 * s->edits_cap : 4;
         s->plan.edits = mem_realloc(s->plan.edits, s->edits_cap * sizeof *s->plan.edits);
     }
+    s->plan.edits[s->plan.n++] = edit;
+    return true;
+}
+
+static bool edit_add(struct mime_binary_scanner *s, const struct part *p, struct mime_binary_edit edit)
+{
     edit.header_at = p->header_at;
     edit.header_n = p->header_n;
     edit.is_message = p->is_message;
-    s->plan.edits[s->plan.n++] = edit;
-    s->leaf_edits += edit.action != MIME_BINARY_RELABEL;
-    return true;
+    edit.fold = p->fold;
+    return edit_append(s, edit);
+}
+
+/* For a part whose body is not encoded. */
+static void header_edit_add(struct mime_binary_scanner *s, const struct part *p)
+{
+    bool is_binary = p->encoding == ENCODING_BINARY;
+
+    if (!s->outbound && is_binary)
+        edit_add(s, p, (struct mime_binary_edit){.action = MIME_BINARY_LABEL_8BIT});
+    else if ((s->triggers & MIME_BYTES_8BIT) && !p->is_covered && (is_binary || p->encoding == ENCODING_8BIT))
+        edit_add(s, p, (struct mime_binary_edit){.action = MIME_BINARY_LABEL_7BIT});
+    else if (p->fold)
+        edit_add(s, p, (struct mime_binary_edit){.action = MIME_BINARY_FOLD_ONLY});
 }
 
 static bool leaf_needs_conversion(const struct mime_binary_scanner *s, const struct part *p)
 {
+    if (s->outbound)
+        return p->bytes & (p->is_covered ? bytes_forbidden(s) : s->triggers);
     switch (p->encoding) {
     case ENCODING_BINARY:
         return (p->bytes & MIME_BYTES_BINARY) || !(p->is_signed || p->is_message_type);
-    case ENCODING_IDENTITY:
+    case ENCODING_7BIT:
+    case ENCODING_8BIT:
         return p->bytes & s->triggers & (s->lf_only ? MIME_BYTES_NUL : MIME_BYTES_BINARY);
     case ENCODING_BASE64: /* decoders skip all bytes outside the alphabet */
         return false;
@@ -90,29 +131,69 @@ static bool leaf_needs_conversion(const struct mime_binary_scanner *s, const str
 static void leaf_end(struct mime_binary_scanner *s, const struct part *p, uint64_t end, bool is_last)
 {
     uint64_t body_at = p->header_at + p->header_n;
-    bool recode = p->encoding == ENCODING_QUOTED_PRINTABLE;
+    bool quote = s->outbound && p->is_text && p->encoding != ENCODING_BASE64;
     struct mime_binary_edit edit = {.body_n = end > body_at ? end - body_at : 0,
-                                    .action = recode ? MIME_BINARY_RECODE_QUOTED_PRINTABLE : MIME_BINARY_BASE64,
+                                    .action = quote ? MIME_BINARY_QUOTED_PRINTABLE : MIME_BINARY_BASE64,
+                                    .decode = p->encoding == ENCODING_BASE64             ? TRANSFER_BASE64
+                                              : p->encoding == ENCODING_QUOTED_PRINTABLE ? TRANSFER_QUOTED_PRINTABLE
+                                                                                         : TRANSFER_PLAIN,
                                     .is_last = is_last};
 
     if (!leaf_needs_conversion(s, p)) {
         bytes_remain(s, p->bytes);
-        if (p->encoding == ENCODING_BINARY && !p->is_signed)
-            edit_add(s, p, (struct mime_binary_edit){.action = MIME_BINARY_RELABEL});
+        if (!p->is_signed)
+            header_edit_add(s, p);
     } else if (!edit_add(s, p, edit)) {
         bytes_remain(s, p->bytes);
-        s->plan.incomplete |= (p->bytes & MIME_BYTES_NUL) != 0;
-    } else if (p->encoding != ENCODING_BINARY) {
-        s->plan.undeclared |= p->bytes;
+        s->plan.incomplete |= (p->bytes & bytes_forbidden(s)) != 0;
+    } else {
+        s->leaf_edits++;
+        s->has_8bit_edits |= (p->bytes & s->triggers & MIME_BYTES_8BIT) != 0;
+        s->plan.undeclared |= p->encoding != ENCODING_BINARY ? p->bytes : 0;
     }
 }
 
-static void container_end(struct mime_binary_scanner *s, const struct part *p)
+/* The preamble or epilogue of p is [at, end). Readers ignore it (RFC 2046 5.1.1), so it can be encoded without a label. */
+static void filler_end(struct mime_binary_scanner *s, struct part *p, uint64_t at, uint64_t end, bool is_last)
 {
+    struct mime_binary_edit edit = {
+        .header_at = at, .body_n = end - at, .action = MIME_BINARY_QUOTED_PRINTABLE, .is_last = is_last};
+
+    if (!s->outbound || p->is_covered || !(p->bytes & s->triggers) || !edit_append(s, edit))
+        bytes_remain(s, p->bytes);
+    p->bytes = 0;
+}
+
+static void container_end(struct mime_binary_scanner *s, struct part *p, uint64_t end, bool is_last)
+{
+    s->plan.incomplete |= !p->has_children && (p->bytes & bytes_forbidden(s));
+    if (p->has_children && p->epilogue_at > 0)
+        filler_end(s, p, p->epilogue_at, end, is_last);
     bytes_remain(s, p->bytes);
-    s->plan.incomplete |= !p->has_children && (p->bytes & MIME_BYTES_NUL);
-    if (p->is_signed && s->leaf_edits == p->leaf_edits) /* a label alone is no reason to break a signature */
+    /* A label alone is no reason to break a signature. */
+    if (!s->outbound && p->is_signed && s->leaf_edits == p->leaf_edits)
         s->plan.n = p->edits;
+}
+
+/* No leaf has 8-bit bytes to convert, so labels stay as they are, and so does what a signature covers. */
+static void optional_edits_drop(struct mime_binary_scanner *s)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < s->plan.n; i++) {
+        struct mime_binary_edit edit = s->plan.edits[i];
+        if (s->covered == MIME_SIGNED_ALL || (s->covered == MIME_SIGNED_BODY && edit.header_at > 0))
+            break;
+        if (s->covered == MIME_SIGNED_BODY || edit.action == MIME_BINARY_LABEL_7BIT) {
+            edit.action = MIME_BINARY_FOLD_ONLY;
+            edit.body_n = 0;
+        }
+        if (edit.action != MIME_BINARY_FOLD_ONLY || edit.fold)
+            s->plan.edits[kept++] = edit;
+    }
+    s->plan.n = kept;
+    if (s->covered != MIME_SIGNED_NOTHING)
+        s->plan.remaining |= s->triggers;
 }
 
 /* ---- parts ---- */
@@ -126,22 +207,34 @@ static void part_begin(struct mime_binary_scanner *s, bool is_message)
     s->open[s->depth++] = (struct part){.header_at = s->line_at,
                                         .kind = MIME_LEAF,
                                         .is_message = is_message,
+                                        .is_text = true,
                                         .is_signed = parent && parent->is_signed,
+                                        .is_covered = parent && parent->is_signed,
                                         .edits = s->plan.n,
                                         .leaf_edits = s->leaf_edits};
     s->in_header = true;
     buf_clear(&s->header);
 }
 
+static void header_measure(struct mime_binary_scanner *s, struct part *p, uint64_t end)
+{
+    p->header_n = end - p->header_at;
+    p->fold &= p->header_n <= MIME_BINARY_HEADER_MAX;
+    if (s->depth == 1)
+        s->plan.header_n = p->header_n;
+}
+
 /* Ends the open parts until `depth` are left. */
 static void parts_end(struct mime_binary_scanner *s, unsigned depth, uint64_t end)
 {
+    if (s->in_header && innermost(s)->fold) /* a header without the empty line */
+        header_measure(s, innermost(s), end);
     for (; s->depth > depth; s->depth--) {
         struct part *p = innermost(s);
         if (p->kind == MIME_LEAF)
             leaf_end(s, p, end, depth == 0);
         else
-            container_end(s, p);
+            container_end(s, p, end, depth == 0);
         buf_close(&p->boundary);
     }
     s->in_header = false;
@@ -156,6 +249,7 @@ static bool type_read(struct part *p, struct slice value)
     mime_value_parse(value, &arena, &v);
     size_t slash = slice_find(v.token, '/');
     bool valid = slash > 0 && slash + 1 < v.token.n;
+    p->is_text = !valid || slice_istarts(v.token, SLICE_LITERAL("text/"));
     if (valid && slice_istarts(v.token, SLICE_LITERAL("multipart/"))) {
         struct slice boundary = mime_value_param(&v, "boundary");
         while (boundary.n > 0 && boundary.p[boundary.n - 1] == ' ')
@@ -167,7 +261,8 @@ static bool type_read(struct part *p, struct slice value)
         p->is_signed |= slice_eq(v.token, SLICE_LITERAL("multipart/signed"));
     } else if (valid && slice_istarts(v.token, SLICE_LITERAL("message/"))) {
         p->is_message_type = true;
-        if (slice_eq(v.token, SLICE_LITERAL("message/rfc822")) || slice_eq(v.token, SLICE_LITERAL("message/global")))
+        p->is_global = slice_eq(v.token, SLICE_LITERAL("message/global"));
+        if (slice_eq(v.token, SLICE_LITERAL("message/rfc822")) || p->is_global)
             p->kind = MIME_MESSAGE;
     }
     arena_close(&arena);
@@ -180,8 +275,8 @@ static bool encoding_read(struct part *p, struct slice value)
     static const struct {
         const char *name;
         enum encoding encoding;
-    } names[] = {{"7bit", ENCODING_IDENTITY},
-                 {"8bit", ENCODING_IDENTITY},
+    } names[] = {{"7bit", ENCODING_7BIT},
+                 {"8bit", ENCODING_8BIT},
                  {"binary", ENCODING_BINARY},
                  {"base64", ENCODING_BASE64},
                  {"quoted-printable", ENCODING_QUOTED_PRINTABLE}};
@@ -228,20 +323,20 @@ static void header_end(struct mime_binary_scanner *s)
     struct part *p = innermost(s);
 
     s->in_header = false;
-    p->header_n = s->line_at - p->header_at;
-    if (s->depth == 1)
-        s->plan.header_n = p->header_n;
+    header_measure(s, p, s->line_at);
     if (p->header_n > MIME_BINARY_HEADER_MAX) {
         p->kind = MIME_MULTIPART; /* one without parts is never converted */
         return;
     }
     header_read(p, buf_slice(&s->header), s->depth > 1 && p[-1].is_digest);
+    if (p->is_global && (s->triggers & MIME_BYTES_8BIT)) /* encoded whole, with its UTF-8 header (RFC 6532 3.7) */
+        p->kind = MIME_LEAF;
     if (s->depth == MIME_DEPTH_MAX) {
         buf_close(&p->boundary);
         return;
     }
-    if (p->kind != MIME_LEAF && p->encoding == ENCODING_BINARY)
-        edit_add(s, p, (struct mime_binary_edit){.action = MIME_BINARY_RELABEL});
+    if (p->kind != MIME_LEAF)
+        header_edit_add(s, p);
     if (p->kind == MIME_MESSAGE)
         part_begin(s, true);
 }
@@ -268,13 +363,31 @@ static unsigned delimiter_find(const struct mime_binary_scanner *s, unsigned eol
     return 0;
 }
 
+/* The current line delimits the multipart at that depth. */
+static void delimiter_read(struct mime_binary_scanner *s, unsigned depth, unsigned eol, bool is_close)
+{
+    struct part *p = &s->open[depth - 1];
+    /* It owns the line end before it; where lines end with LF, a CR there is data. */
+    uint64_t end = s->line_at - (s->lf_only && eol < 2 ? 1 : s->eol_before);
+
+    parts_end(s, depth, end);
+    if (is_close)
+        p->epilogue_at = s->line_at + s->line_n;
+    else if (!p->has_children)
+        filler_end(s, p, p->header_at + p->header_n, end, false);
+}
+
 static void line_end(struct mime_binary_scanner *s, unsigned eol)
 {
     bool is_close = false, is_empty = s->line_n == eol;
     unsigned depth = delimiter_find(s, eol, &is_close);
 
-    if (depth > 0) /* it owns the line end before it; where lines end with LF, a CR there is data */
-        parts_end(s, depth, s->line_at - (s->lf_only && eol < 2 ? 1 : s->eol_before));
+    if (s->outbound && s->line_n - eol > MIME_LINE_MAX)
+        s->line_bytes |= MIME_BYTES_LONG;
+    if (depth > 0)
+        delimiter_read(s, depth, eol, is_close);
+    if (s->in_header && (s->line_bytes & MIME_BYTES_LONG) && !innermost(s)->is_covered)
+        innermost(s)->fold = true;
     if (depth > 0 || s->in_header)
         bytes_remain(s, s->line_bytes);
     else
@@ -333,6 +446,15 @@ struct mime_binary_scanner *mime_binary_scanner_new(unsigned triggers)
     return s;
 }
 
+struct mime_binary_scanner *mime_binary_scanner_new_outbound(bool seven_bit, enum mime_signed covered)
+{
+    struct mime_binary_scanner *s = mime_binary_scanner_new(MIME_BYTES_LONG | (seven_bit ? MIME_BYTES_8BIT : 0u));
+
+    s->outbound = true;
+    s->covered = covered;
+    return s;
+}
+
 void mime_binary_scanner_feed(struct mime_binary_scanner *s, struct slice in)
 {
     while (in.n > 0) {
@@ -349,7 +471,9 @@ const struct mime_binary_plan *mime_binary_scanner_end(struct mime_binary_scanne
     if (s->line_n > 0)
         line_end(s, s->last == '\n' ? 1 : 0);
     parts_end(s, 0, s->line_at);
-    if (s->leaf_edits == 0) /* labels alone are no reason to change a message */
+    if (s->outbound && !s->has_8bit_edits)
+        optional_edits_drop(s);
+    if (!s->outbound && s->leaf_edits == 0) /* labels alone are no reason to change a message */
         s->plan.n = 0;
     buf_close(&s->header);
     return &s->plan;

@@ -1,5 +1,5 @@
 /* Any bytes as a message with binary parts: the conversion does not depend on how the input is split, reports all bytes that it
- * leaves, and leaves nothing that a second one would convert. */
+ * leaves, and leaves nothing that a second one would convert. Each input is also converted for a 7-bit host. */
 #include "protocol/mime/binary.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -11,9 +11,10 @@ static struct slice piece_take(struct slice *in, struct fuzz_dice *dice)
 }
 
 /* dice: NULL for one piece. Returns mime_binary_plan.remaining. */
-static unsigned convert(struct slice in, struct fuzz_dice *dice, struct buf *out)
+static unsigned convert(struct slice in, bool outbound, struct fuzz_dice *dice, struct buf *out)
 {
-    struct mime_binary_scanner *s = mime_binary_scanner_new(MIME_BYTES_BINARY);
+    struct mime_binary_scanner *s = outbound ? mime_binary_scanner_new_outbound(true, MIME_SIGNED_NOTHING)
+                                             : mime_binary_scanner_new(MIME_BYTES_BINARY);
     for (struct slice left = in; left.n > 0;)
         mime_binary_scanner_feed(s, piece_take(&left, dice));
     const struct mime_binary_plan *plan = mime_binary_scanner_end(s);
@@ -47,19 +48,25 @@ static struct slice text_of(const struct buf *b)
     return b->base ? buf_slice(b) : SLICE_LITERAL("");
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
+static void check(struct slice in, bool outbound)
 {
-    struct slice in = slice_make(data, n), seed = in;
+    struct slice seed = in;
     struct fuzz_dice dice = fuzz_dice_take(&seed);
     struct buf whole = {0}, split = {0}, again = {0};
 
-    unsigned remaining = convert(in, NULL, &whole);
-    ENSURE(convert(in, &dice, &split) == remaining && slice_eq(text_of(&whole), text_of(&split)));
+    unsigned remaining = convert(in, outbound, NULL, &whole);
+    ENSURE(convert(in, outbound, &dice, &split) == remaining && slice_eq(text_of(&whole), text_of(&split)));
     ENSURE((bytes_of(text_of(&whole)) & ~remaining) == 0);
-    convert(text_of(&whole), NULL, &again);
-    ENSURE((remaining & MIME_BYTES_BARE) || slice_eq(text_of(&whole), text_of(&again)));
+    convert(text_of(&whole), outbound, NULL, &again);
+    ENSURE(outbound || (remaining & MIME_BYTES_BARE) || slice_eq(text_of(&whole), text_of(&again)));
     buf_close(&whole);
     buf_close(&split);
     buf_close(&again);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
+{
+    check(slice_make(data, n), false);
+    check(slice_make(data, n), true);
     return 0;
 }
