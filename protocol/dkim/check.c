@@ -147,3 +147,32 @@ enum dkim_result dkim_check(const struct dkim_signature *s, struct slice header,
     *why_r = good ? "" : "signature did not verify";
     return good ? DKIM_PASS : DKIM_FAIL;
 }
+
+bool dkim_is_signed(struct slice header)
+{
+    struct arena a = {0};
+    struct dkim_signature s[DKIM_SIGNATURES_MAX];
+    bool found = false;
+    for (unsigned n = dkim_read(header, &a, s); n > 0 && !found; n--)
+        found = s[n - 1].broken == DKIM_PASS;
+    arena_close(&a);
+    return found;
+}
+
+bool dkim_signatures_survive(struct slice header, struct slice changed)
+{
+    if (slice_eq(header, changed))
+        return true;
+    struct arena a = {0};
+    struct dkim_signature before[DKIM_SIGNATURES_MAX], after[DKIM_SIGNATURES_MAX];
+    unsigned n = dkim_read(header, &a, before);
+    bool same = dkim_read(changed, &a, after) == n;
+    for (unsigned i = 0; i < n && same; i++) {
+        if (before[i].broken != DKIM_PASS)
+            continue;
+        same = after[i].broken == DKIM_PASS &&
+               memcmp(header_hash(&before[i], header).b, header_hash(&after[i], changed).b, SIGN_HASH) == 0;
+    }
+    arena_close(&a);
+    return same;
+}

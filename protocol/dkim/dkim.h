@@ -81,4 +81,11 @@ const char *dkim_record_objection(struct slice record, enum sign_kind kind);
 enum dkim_result dkim_check(const struct dkim_signature *s, struct slice header, const uint8_t body_hash[SIGN_HASH],
                             struct slice record, struct keyring *known, int64_t now_s, const char **why_r);
 
+/* ---- changing a signed message; no keys are needed ---- */
+
+/* The header has a well-formed signature. */
+bool dkim_is_signed(struct slice header);
+/* Each well-formed signature of `header` has the same header hash in `changed`. */
+bool dkim_signatures_survive(struct slice header, struct slice changed);
+
 #endif

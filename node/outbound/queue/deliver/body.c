@@ -1,6 +1,7 @@
 #include "node/outbound/queue/deliver/body.h"
 
 #include "base/clock.h"
+#include "node/outbound/queue/deliver/conversion.h"
 #include "protocol/mime/text.h"
 
 enum {
@@ -59,7 +60,16 @@ struct body_reader {
     bool looks, has_beginning;
     struct buf beginning;
     struct smtp_lines lines;
+    struct line_meter meter;
     struct dkim_body *dkim;
+    uint64_t looked_n; /* bytes that go out */
+    /* Of a converted message. `at` and `piece` still refer to the stored one. */
+    struct bytes *stored_beginning; /* until the conversion is made of it */
+    size_t skip;
+    bool seven_bit, scans, stays_8bit;
+    struct conversion *conversion;
+    struct buf out; /* converted bytes from out_at on */
+    uint64_t out_at, out_wanted;
 };
 
 static struct slice piece_from(const struct body_reader *r, uint64_t at)
@@ -67,6 +77,12 @@ static struct slice piece_from(const struct body_reader *r, uint64_t at)
     struct slice all = bytes_slice(r->piece.octets);
     bool has = at >= r->piece.at && at - r->piece.at < all.n;
     return has ? slice_first(slice_from(all, (size_t)(at - r->piece.at)), PIECE) : (struct slice){0};
+}
+
+static struct slice out_from(const struct body_reader *r, uint64_t at)
+{
+    bool has = at >= r->out_at && at - r->out_at < buf_len(&r->out);
+    return has ? slice_from(buf_slice(&r->out), (size_t)(at - r->out_at)) : (struct slice){0};
 }
 
 static void count(struct body_reader *r, uint64_t octets)
@@ -79,6 +95,9 @@ static void reader_free(struct body_reader *r)
 {
     count(r, 0);
     bytes_unref(&r->piece.octets);
+    bytes_unref(&r->stored_beginning);
+    conversion_free(&r->conversion);
+    buf_close(&r->out);
     mem_free(r);
 }
 
@@ -90,7 +109,7 @@ static void beginning_add(struct body_reader *r, struct slice octets)
     struct slice all = buf_slice(&r->beginning);
     size_t header = header_length(all);
     r->has_beginning = header < all.n || all.n >= BEGINNING_MAX;
-    if (!r->has_beginning || all.n == r->size || r->use != BODY_TO_SIGN)
+    if (!r->has_beginning || r->at == r->size || r->use != BODY_TO_SIGN)
         return;
     r->dkim = dkim_body_new(true, UINT64_MAX);
     dkim_body_feed(r->dkim, slice_from(all, header));
@@ -99,13 +118,45 @@ static void beginning_add(struct body_reader *r, struct slice octets)
 /* False: that was the last one that matters. */
 static bool look(struct body_reader *r, struct slice octets)
 {
+    r->looked_n += octets.n;
     smtp_lines_look(&r->lines, octets);
+    line_meter_feed(&r->meter, octets);
     if (!r->has_beginning)
         beginning_add(r, octets);
     else if (r->dkim)
         dkim_body_feed(r->dkim, octets);
-    r->at += octets.n;
     return r->at < r->size && !(r->has_beginning && r->use == BODY_FOR_NOTICE);
+}
+
+/* ---- conversion, on the pool ---- */
+
+/* False: nothing is to be converted. */
+static bool scan(struct body_reader *r, struct slice octets)
+{
+    if (!r->conversion)
+        r->conversion = conversion_new(bytes_slice(r->stored_beginning), r->skip, r->seven_bit);
+    conversion_scan(r->conversion, octets);
+    if (r->at < r->size)
+        return true;
+    r->at = 0;
+    r->scans = !conversion_scan_end(r->conversion, &r->stays_8bit);
+    return !r->scans;
+}
+
+/* False: the job is done. */
+static bool piece_use(struct body_reader *r, struct slice octets)
+{
+    if (!r->looks && !r->conversion)
+        return false;
+    r->at += octets.n;
+    if (r->scans)
+        return scan(r, octets);
+    if (!r->conversion)
+        return look(r, octets);
+    r->out_at += buf_len(&r->out);
+    buf_truncate(&r->out, 0);
+    conversion_feed(r->conversion, octets, &r->out);
+    return r->looks ? look(r, buf_slice(&r->out)) : out_from(r, r->out_wanted).n == 0;
 }
 
 static void work(struct compute_job *job)
@@ -119,7 +170,7 @@ static void work(struct compute_job *job)
     struct slice octets = piece_from(r, r->at);
     if (r->status == 0 && octets.n == 0 && r->at < r->size)
         r->status = ERR_CORRUPT;
-    job->more = r->status == 0 && r->looks && look(r, octets);
+    job->more = r->status == 0 && piece_use(r, octets);
 }
 
 /* ---- reading ---- */
@@ -129,12 +180,18 @@ static void look_end(struct body_reader *r, int status)
     struct queue_body *b = r->body;
     if (r->dkim)
         dkim_body_end(&r->dkim, b->dkim_hash);
-    if (status == 0) {
+    if (status == 0 && !r->scans) {
         b->bytes = bytes_copy(buf_slice(&r->beginning));
-        b->rest.n = r->size - b->bytes->n;
+        b->rest.n = (r->conversion ? r->looked_n : r->size) - b->bytes->n;
         b->rest.lines = r->lines;
+        b->may_have_long_line = r->meter.may_be_long;
+    }
+    if (b->stored) {
+        b->stored->is_adapted = status == 0;
+        b->stored->stays_8bit = r->stays_8bit;
     }
     buf_close(&r->beginning);
+    bytes_unref(&r->stored_beginning);
     bytes_unref(&r->piece.octets);
 }
 
@@ -150,8 +207,8 @@ static void read_end(struct body_reader *r, int status)
     }
     if (looked)
         look_end(r, status);
-    count(r, bytes_slice(b->bytes).n + bytes_slice(r->piece.octets).n);
-    (looked ? b->done : b->more)(b, status);
+    count(r, bytes_slice(b->bytes).n + bytes_slice(r->piece.octets).n + buf_len(&r->out));
+    (looked ? b->done : b->more)(b->stored ? b->stored : b, status);
 }
 
 static void got(struct task *t)
@@ -210,6 +267,93 @@ static struct slice rest_get(struct smtp_rest *rest, uint64_t at)
     return r->busy ? (struct slice){0} : piece_from(r, at);
 }
 
+static void reading_end(struct queue_body *b)
+{
+    if (!b->reader)
+        queue_bodies_drop(b->all, &b->bytes);
+    else if (b->reader->busy)
+        b->reader->body = NULL;
+    else
+        reader_free(b->reader);
+    bytes_unref(&b->bytes);
+}
+
+/* ---- adapting ---- */
+
+static struct slice converted_rest_get(struct smtp_rest *rest, uint64_t at)
+{
+    struct body_reader *r = container_of(rest, struct queue_body, rest)->reader;
+    if (!r->busy && out_from(r, at).n == 0) {
+        if (at < r->out_at) { /* after it was measured, or for another host */
+            conversion_rewind(r->conversion);
+            buf_clear(&r->out);
+            r->at = r->out_at = 0;
+        }
+        r->out_wanted = at;
+        read_begin(r, r->at);
+    }
+    return r->busy ? (struct slice){0} : out_from(r, at);
+}
+
+static void converted_free(struct queue_body *b)
+{
+    if (b->converted)
+        reading_end(b->converted);
+    mem_free(b->converted);
+    b->converted = NULL;
+}
+
+static bool may_have_long_line(const struct queue_body *b)
+{
+    struct line_meter meter = {0};
+    if (b->reader)
+        return b->may_have_long_line;
+    line_meter_feed(&meter, bytes_slice(b->bytes));
+    return meter.may_be_long;
+}
+
+enum queue_body_adapted queue_body_adapt(struct queue_body *b, const struct body_hash *hash, size_t skip,
+                                         bool seven_bit, enum queue_body_use use,
+                                         void (*done)(struct queue_body *b, int status))
+{
+    if (b->is_adapted && b->seven_bit == seven_bit)
+        return BODY_SAME;
+    bool was_converted = queue_body_outgoing(b) != b;
+    converted_free(b);
+    b->is_adapted = true;
+    b->seven_bit = seven_bit;
+    if (!seven_bit && !may_have_long_line(b))
+        return was_converted ? BODY_CHANGED : BODY_SAME;
+
+    struct body_reader *r = mem_alloc(sizeof *r);
+    b->converted = mem_alloc(sizeof *b->converted);
+    *b->converted = (struct queue_body){
+        .rest.get = converted_rest_get, .stored = b, .all = b->all, .reader = r, .done = done, .more = b->more};
+    *r = (struct body_reader){.all = b->all,
+                              .body = b->converted,
+                              .hash = *hash,
+                              .size = b->bytes->n + b->rest.n,
+                              .piece.octets = bytes_ref(b->bytes),
+                              .use = use,
+                              .looks = true,
+                              .stored_beginning = bytes_ref(b->bytes),
+                              .skip = skip,
+                              .seven_bit = seven_bit,
+                              .scans = true};
+    read_begin(r, 0);
+    return BODY_CONVERTING;
+}
+
+struct queue_body *queue_body_outgoing(struct queue_body *b)
+{
+    return b->converted && b->converted->bytes ? b->converted : b;
+}
+
+bool queue_body_is_7bit(const struct queue_body *b)
+{
+    return b->is_adapted && b->seven_bit && !b->stays_8bit;
+}
+
 /* ---- life ---- */
 
 void queue_body_init(struct queue_body *b, struct queue_bodies *all, struct bytes *kept,
@@ -220,11 +364,6 @@ void queue_body_init(struct queue_body *b, struct queue_bodies *all, struct byte
 
 void queue_body_close(struct queue_body *b)
 {
-    if (!b->reader)
-        queue_bodies_drop(b->all, &b->bytes);
-    else if (b->reader->busy)
-        b->reader->body = NULL;
-    else
-        reader_free(b->reader);
-    bytes_unref(&b->bytes);
+    converted_free(b);
+    reading_end(b);
 }
