@@ -1,12 +1,16 @@
 #include "node/cluster/problems.h"
 
+#include "node/cluster/srs_setting.h"
 #include "node/directory/journal.h"
+#include "store/forwards.h"
 #include "store/queue.h"
 
 #include <ctype.h>
+#include <pthread.h>
 #include <stdio.h>
 
 enum { RENEWAL_MS = 60 * 1000 /* takes some seconds */ };
+enum { FORWARD_STEPS = 20000 /* a few milliseconds */ };
 
 /* ---- codes and advice ---- */
 
@@ -68,6 +72,7 @@ static const struct remedy {
      .command = "mailctl queue list --sender '<>'",
      .grave = true},
     {.code = "bounce-undeliverable", .command = "mailctl queue list"},
+    {.code = "forwards-without-srs", .command = "mailctl settings set queue.srs auto"},
     {.code = PROBLEM_VERSION_TOO_OLD,
      .old_prefix = "the others do not let it in, as",
      .says = "is rejected by the cluster",
@@ -362,6 +367,33 @@ static void queue_stuck(struct services *services, problem_each *each, void *arg
         each(arg, "postmaster", "bounce-undeliverable", slice_make(text, (size_t)n));
 }
 
+/* Each call continues the search of the previous one, so a large directory takes several. */
+static bool has_forward(struct store_view *v)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static struct store_forward_search search;
+    pthread_mutex_lock(&lock);
+    bool found = store_forward_find(v, &search, FORWARD_STEPS);
+    pthread_mutex_unlock(&lock);
+    return found;
+}
+
+static void forwards(struct services *services, problem_each *each, void *arg)
+{
+    struct store_view *v;
+    struct srs_setting srs;
+    if (store_view_open(services->store, &v))
+        return;
+    int rc = srs_setting_open(services->replication, v, &srs);
+    bool unprotected = rc != 0 && rc != ERR_UNAVAILABLE && !srs.is_off && has_forward(v);
+    buf_wipe(&srs.text);
+    store_view_close(&v);
+    if (unprotected)
+        each(arg, "queue.srs", "forwards-without-srs",
+             SLICE_LITERAL("aliases forward to other servers without SRS, so that mail fails SPF there: run mailctl "
+                           "settings set queue.srs auto, or set it to off to hide this warning"));
+}
+
 void problems_find(const struct replication_status *s, struct services *services, problem_each *each, void *arg)
 {
     for (unsigned i = 0; i < s->n; i++)
@@ -373,6 +405,7 @@ void problems_find(const struct replication_status *s, struct services *services
     problems_find_limits(s, each, arg);
     journal(services, each, arg);
     queue_stuck(services, each, arg);
+    forwards(services, each, arg);
 }
 
 /* ---- what to do ---- */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 enum { HASH = 6, DAY = 2, DAY_MS = 24 * 3600 * 1000, DAYS = 1024 /* then they begin anew */ };
+enum { MAILBOX_MAX = 254 }; /* a path without its brackets (RFC 5321 4.5.3.1.3) */
 
 /* Neither case nor its loss on the way matters. */
 static const char digits[] = "abcdefghijklmnopqrstuvwxyz234567";
@@ -61,7 +62,8 @@ bool srs_write(struct slice sender, struct slice domain, struct slice secret, in
     digits_put((uint64_t)(now_ms / DAY_MS) % DAYS, DAY, day);
     int n = snprintf(rest, sizeof rest, "%s=%.*s=%.*s", day, (int)slice_first(from, 255).n, (const char *)from.p,
                      (int)slice_first(local, 255).n, (const char *)local.p);
-    if (n < 0 || strlen("SRS0=") + HASH + 1 + (size_t)n > SRS_LOCAL_MAX)
+    size_t local_n = strlen("SRS0=") + HASH + 1 + (size_t)n;
+    if (n < 0 || local_n > SRS_LOCAL_MAX || local_n + 1 + domain.n > MAILBOX_MAX)
         return false;
     hash_make(slice_str(rest), secret, hash);
     snprintf(out, SRS_ADDRESS_MAX, "SRS0=%s=%s@%.*s", hash, rest, (int)domain.n, (const char *)domain.p);

@@ -10,7 +10,8 @@
 #include "base/slice.h"
 
 enum {
-    SRS_LOCAL_MAX = 64, /* octets before the "@": RFC 5321 4.5.3.1.1 */
+    /* Bytes before the "@". RFC 5321 4.5.3.1.1 guarantees only 64, which bulk senders' addresses alone nearly fill. */
+    SRS_LOCAL_MAX = 128,
     SRS_ADDRESS_MAX = SRS_LOCAL_MAX + 256,
     SRS_DAYS = 21, /* it leads back for so long: longer than mail waits, there and on the way back */
 };

@@ -9,6 +9,7 @@
 
 #define DOMAIN SLICE_LITERAL("example.org")
 #define SECRET SLICE_LITERAL("a secret of the test's own")
+#define X50 "12345678901234567890123456789012345678901234567890"
 static const int64_t day_ms = 24 * 3600 * 1000, now_ms = 20000LL * 24 * 3600 * 1000 + 5;
 
 static void test_there_and_back(void **state)
@@ -19,8 +20,9 @@ static void test_there_and_back(void **state)
     } table[] = {{"ann@example.com", true},
                  {"Ann.Lee+news=2@Example.com", true},
                  {"a@b", true},
-                 {"1234567890123456789012345678901234567@example.com", true}, /* 64 octets */
-                 {"12345678901234567890123456789012345678@example.com", false},
+                 {"0100018c3f0a1b2c-1a2b3c4d-5e6f-7a8b-9c0d-1e2f3a4b5c6d-000000@amazonses.com", true},
+                 {X50 X50 "1@example.com", true}, /* 128 bytes */
+                 {X50 X50 "12@example.com", false},
                  {"\"a b\"@example.com", false},
                  {"gr\xc3\xbc\xc3\x9f"
                   "e@example.com",

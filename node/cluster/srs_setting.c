@@ -1,0 +1,39 @@
+#include "node/cluster/srs_setting.h"
+
+#include "node/cluster/sealed.h"
+#include "node/runtime/address.h"
+
+static const char name[] = "queue.srs";
+static const char key[] = SRS_SETTING_SECRET;
+
+bool srs_domain_is_local(struct store_view *v, struct slice domain)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+
+    return domain.n > 0 && store_domain_is_ours(v, slice_str(address_ascii(domain, ascii)));
+}
+
+struct slice srs_setting_word(struct slice value)
+{
+    value = slice_trim(value);
+    return slice_first(value, slice_find(value, ' '));
+}
+
+int srs_setting_open(struct replication *r, struct store_view *v, struct srs_setting *s_r)
+{
+    struct slice value;
+
+    *s_r = (struct srs_setting){0};
+    if (store_setting_get(v, slice_str(name), &value) || value.n == 0)
+        return ERR_NOTFOUND;
+    s_r->is_off = slice_eq(value, SLICE_LITERAL(SRS_SETTING_OFF));
+    int rc = secret_open_words(r, name, key + 1, value, &s_r->text);
+    if (rc)
+        return rc;
+    struct slice word = srs_setting_word(buf_slice(&s_r->text));
+    s_r->secret = slice_from(buf_slice(&s_r->text), word.n + sizeof key - 1);
+    if (srs_domain_is_local(v, word))
+        s_r->domain = word;
+    bool is_auto = slice_eq(word, SLICE_LITERAL(SRS_SETTING_AUTO));
+    return s_r->secret.n > 0 && (is_auto || s_r->domain.n > 0) ? 0 : ERR_NOTFOUND;
+}

@@ -1,0 +1,32 @@
+/* The setting queue.srs. Any thread.
+ *
+ *   auto password=sealed:…           rewrite into the domain of the forwarding alias; `cluster init` sets this
+ *   example.org password=sealed:…    rewrite into that local domain
+ *   off                              do not rewrite
+ *   (unset)                          the same, and `status` warns if there are forwards */
+#ifndef NODE_CLUSTER_SRS_SETTING_H
+#define NODE_CLUSTER_SRS_SETTING_H
+
+#include "replication/replication.h"
+#include "store/store.h"
+
+#define SRS_SETTING_AUTO "auto"
+#define SRS_SETTING_OFF "off"
+#define SRS_SETTING_SECRET " password="
+
+struct srs_setting {
+    struct buf text;     /* decrypted: buf_wipe it */
+    struct slice domain; /* in text; empty with `auto` */
+    struct slice secret; /* in text */
+    bool is_off;         /* explicitly */
+};
+
+/* 0: senders are rewritten. ERR_NOTFOUND: unset, off, or the domain is no longer local. Other errors are those of secret_open. Fills
+ * in s_r in any case. */
+int srs_setting_open(struct replication *r, struct store_view *v, struct srs_setting *s_r);
+/* The first word of a value. */
+struct slice srs_setting_word(struct slice value);
+/* domain: in any case, as A-labels or U-labels. */
+bool srs_domain_is_local(struct store_view *v, struct slice domain);
+
+#endif

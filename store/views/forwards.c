@@ -1,0 +1,51 @@
+#include "store/forwards.h"
+
+#include "store/tables/env.h"
+
+/* targets: addresses separated by NUL bytes. */
+static bool has_remote(struct store_view *v, struct slice targets, unsigned *used)
+{
+    for (; targets.n > 0; ++*used) {
+        struct slice target = slice_first(targets, slice_find(targets, 0));
+        size_t at = target.n;
+        while (at > 0 && target.p[at - 1] != '@')
+            at--;
+        if (at > 0 && !store_domain_is_ours(v, slice_from(target, at)))
+            return true;
+        targets = slice_from(targets, target.n + 1);
+    }
+    return false;
+}
+
+/* Leaves the search at the address where it stopped, or at the start after the last one. */
+static bool search_continue(struct store_view *v, struct store_forward_search *search, unsigned steps, unsigned *used)
+{
+    struct table_cursor *c = view_cursor(v, TABLE_ADDRESS);
+    struct address_record r;
+    struct slice key;
+    struct slice value;
+    bool found = false;
+    bool has = cursor_seek(c, slice_make(search->key, search->key_n), &key, &value);
+
+    for (; has && *used < steps; ++*used, has = cursor_next(c, &key, &value)) {
+        found = view_whole(v, TABLE_ADDRESS, record_address_read(value, &r)) && r.kind == ADDRESS_ALIAS &&
+                has_remote(v, r.targets, used);
+        if (found)
+            break;
+    }
+    search->key_n = has ? slice_first(key, sizeof search->key).n : 0;
+    if (has)
+        memcpy(search->key, key.p, search->key_n);
+    view_cursor_close(c);
+    return found;
+}
+
+bool store_forward_find(struct store_view *v, struct store_forward_search *search, unsigned steps)
+{
+    bool resumed = search->key_n > 0;
+    unsigned used = 0;
+
+    if (search_continue(v, search, steps, &used))
+        return true;
+    return resumed && used < steps && search_continue(v, search, steps, &used);
+}
