@@ -1,6 +1,7 @@
 /* The state as a declaration. */
 #include "node/admin/apply.h"
 #include "node/admin/settings.h"
+#include "node/cluster/srs_setting.h"
 #include "protocol/admin/size.h"
 
 #include <stdlib.h>
@@ -62,7 +63,13 @@ void apply_write(struct apply *a, struct store_view *v, bool hashes)
     store_account_each(v, slice_make(NULL, 0), slice_make(NULL, 0), user_write, &w);
     store_alias_each(v, slice_make(NULL, 0), alias_write, &w);
     apply_shares_write(a, v);
-    for (size_t i = 0; i < setting_n; i++)
-        if (store_setting_get(v, slice_str(settings[i].name), &value) == 0 && value.n)
-            line_write(&w, json_pack("{s:s, s:o}", "setting", settings[i].name, "value", admin_text(value)));
+    for (size_t i = 0; i < setting_n; i++) {
+        if (store_setting_get(v, slice_str(settings[i].name), &value) || value.n == 0)
+            continue;
+        /* Without its secret, which no other cluster can decrypt. */
+        if (&settings[i] == setting_find("queue.srs") &&
+            slice_eq(srs_setting_word(value), SLICE_LITERAL(SRS_SETTING_AUTO)))
+            value = srs_setting_word(value);
+        line_write(&w, json_pack("{s:s, s:o}", "setting", settings[i].name, "value", admin_text(value)));
+    }
 }

@@ -2,8 +2,10 @@
 #include "base/clock.h"
 #include "node/cluster/setting.h"
 #include "node/admin/admin.h"
+#include "node/admin/settings.h"
 #include "node/backup/age.h"
 #include "node/cluster/problems.h"
+#include "node/cluster/srs_setting.h"
 #include "node/cluster/upgrade.h"
 #include "store/command.pb-c.h"
 
@@ -36,10 +38,24 @@ static bool is_member_already(struct admin_call *c)
     return true;
 }
 
-/* A leader answers a read: the cluster takes writes. */
+static void init_answer(struct admin_call *c, json_t *data)
+{
+    json_object_clear(data);
+    json_object_update_new(data, identity_json(c));
+}
+
+/* A leader answers a read: the cluster takes writes. SRS is turned on here rather than by the setting's default, which would change
+ * existing clusters. */
 static void init_done(struct admin_call *c)
 {
-    admin_ok(c, identity_json(c));
+    const struct setting *srs = setting_find("queue.srs");
+    struct setting_command set;
+    struct buf value = {0};
+    setting_keep(c->host->services->replication, srs, SLICE_LITERAL(SRS_SETTING_AUTO), &value);
+    setting_command(&set, srs->name, buf_slice(&value));
+    c->after = init_answer;
+    admin_propose(c, &set.command, "name", NULL);
+    buf_close(&value);
 }
 
 static void cluster_init(struct admin_call *c)

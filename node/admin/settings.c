@@ -223,7 +223,7 @@ void setting_keep(struct replication *r, const struct setting *known, struct sli
 bool setting_same(struct replication *r, const struct setting *known, struct slice kept, struct slice value)
 {
     struct buf a = {0}, b = {0};
-    if (known->check == srs_check && slice_eq(forward_setting_domain(kept), slice_trim(value)))
+    if (known->check == srs_check && slice_eq(srs_setting_word(kept), slice_trim(value)))
         return true; /* the domain alone: the secret stays */
     if (slice_eq(kept, value) || !has_secrets(known))
         return slice_eq(kept, value);

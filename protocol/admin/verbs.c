@@ -196,7 +196,7 @@ const struct admin_verb admin_verbs[] = {
               "With --compromised, the other nodes get new certificates and secrets that are set from then on are "
               "encrypted with a new key, as with `mailctl cluster renew`. Afterwards, replace the exposed secrets:\n\n"
               "  Smarthosts  set their passwords again: `mailctl settings set queue.routes`\n"
-              "  SRS         set `queue.srs` to its domain again\n"
+              "  SRS         set `queue.srs` again, to `auto` or its domain\n"
               "  DKIM        `mailctl domain sign --rotate`\n"
               "  TLS         `mailctl certificate renew --new-account`",
      .manual = "runbooks/replace-a-node.md",

@@ -205,6 +205,11 @@ unsigned smtp_client_timeout_s(const struct smtp_client *c)
     }
 }
 
+bool smtp_client_offers_8bit(const struct smtp_client *c)
+{
+    return c->offers.eight;
+}
+
 bool smtp_client_idle(const struct smtp_client *c)
 {
     return c->phase == CLIENT_READY;

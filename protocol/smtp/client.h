@@ -119,7 +119,8 @@ unsigned smtp_client_timeout_s(const struct smtp_client *c);
 /* The connection is gone (or took too long): ends what is under way. status err.h, why for a person. */
 void smtp_client_closed(struct smtp_client *c, int status, const char *why);
 
-bool smtp_client_idle(const struct smtp_client *c); /* READY, no mail */
+bool smtp_client_offers_8bit(const struct smtp_client *c); /* from READY on */
+bool smtp_client_idle(const struct smtp_client *c);        /* READY, no mail */
 void smtp_client_send(struct smtp_client *c,
                       struct smtp_client_mail *m); /* only when idle; m is the caller's until done */
 void smtp_client_commit(struct smtp_client *c);    /* this and withhold do nothing when the mail has ended meanwhile */

@@ -28,6 +28,7 @@ struct shape {
 
 /* cost_mime.c, cost_text.c, cost_imap.c, cost_lines.c, cost_checks.c; each ends with a shape without name. */
 extern const struct shape shapes_mime[], shapes_text[], shapes_imap[], shapes_lines[], shapes_checks[];
+extern const struct shape shapes_conversion[];
 
 /* `text` n times. */
 static inline void repeat(struct buf *out, const char *text, unsigned n)

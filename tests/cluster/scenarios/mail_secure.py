@@ -142,13 +142,35 @@ def forwards(w, cluster):
     there, stranger = w.sinks["mx.right.example"], w.sinks["mx.none.example"]
     first.ctl("alias", "add", "team@example.sg", "team@right.example")
 
-    def forward(node, name):
+    def forward(node, name, sender="ann@none.example", alias="team@example.sg"):
         s = Smtp(node)
-        s.send("ann@none.example", ["team@example.sg"], message(name, "ann@none.example", "team@example.sg"))
+        s.send(sender, [alias], message(name, sender, alias))
         s.quit()
         wait_for(lambda: name in there.by_name, 30, f"{name} is not sent on")
         return there.by_name[name][0].sender
-    check(forward(second, "as-it-was") == "ann@none.example", "a sender changes unasked")
+
+    def warns():
+        return "forwards-without-srs" in json.loads(first.ctl("status", "--json", ok=False).stdout)["codes"]
+
+    # A new cluster rewrites into the alias's domain, bulk senders' long addresses too.
+    first.ctl("domain", "add", "second.example")
+    first.ctl("alias", "add", "team@second.example", "team@right.example")
+    bulk = "b" * 70 + "@none.example"
+    sender = forward(second, "by-default", bulk, "team@second.example")
+    check(re.fullmatch(r"SRS0=\w{6}=\w\w=none\.example=b{70}@second\.example", sender), f"it is forwarded as {sender}")
+    s = Smtp(third)
+    s.send("", [sender], message("default-return", "mailer@right.example", sender))
+    s.quit()
+    wait_for(lambda: "default-return" in stranger.by_name, 30, "a bounce does not reach the original sender")
+    check(stranger.by_name["default-return"][0].recipients == [bulk], "a bounce goes to another address")
+    check('{"setting": "queue.srs", "value": "auto"}' in first.ctl("export").stdout, "the export has the cluster's SRS secret")
+    check(not warns(), "status warns although SRS is on")
+    for value in ("off", ""):
+        first.ctl("settings", "set", "queue.srs", value)
+        check(forward(first, f"unchanged-{value}") == "ann@none.example", f"queue.srs={value}: the sender is rewritten")
+        check(warns() == (value == ""), f"queue.srs={value}: wrong warning in status")
+    first.ctl("alias", "remove", "team@second.example", "--yes")
+    first.ctl("domain", "remove", "second.example", "--yes")
     check(first.ctl("settings", "set", "queue.srs", "elsewhere.example", ok=False).returncode != 0, "a domain of others is taken")
     first.ctl("settings", "set", "queue.srs", "example.sg")
     shown = first.ctl("settings", "get", "queue.srs").stdout

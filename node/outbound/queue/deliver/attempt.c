@@ -68,7 +68,8 @@ static void leg_copy(struct attempt *a, struct store_view *v, const struct store
 static void sender_rewrite(struct attempt *a, struct store_view *v)
 {
     char sender[SRS_ADDRESS_MAX];
-    if (a->i.account == 0 && forward_sender(a->ground->services->replication, v, a->i.sender, sender))
+    if (a->i.account == 0 && a->mail.n > 0 &&
+        forward_sender(a->ground->services->replication, v, a->i.sender, a->aliases[0], sender))
         a->mail.sender = arena_copy(&a->arena, slice_str(sender));
 }
 
@@ -91,8 +92,8 @@ enum attempt_lease attempt_load(struct attempt *a)
     if (leg_find(a, v, &l) && store_queue_item(v, a->item, &i) == 0) {
         queue_plan_refresh(&a->ground->plan, v);
         item_copy(a, &i);
-        sender_rewrite(a, v);
         leg_copy(a, v, &l);
+        sender_rewrite(a, v);
     }
     store_view_close(&v);
     if (a->mail.n == 0)

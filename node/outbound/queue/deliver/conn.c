@@ -400,6 +400,11 @@ const char *queue_conn_fault(const struct queue_conn *c, const char **why_r)
     return c->config.tls != SMTP_TLS_NONE && (refused || c->is_up) ? "starttls-not-supported" : "";
 }
 
+bool queue_conn_offers_8bit(const struct queue_conn *c)
+{
+    return smtp_client_offers_8bit(c->client);
+}
+
 unsigned queue_conn_mails(const struct queue_conn *c)
 {
     return c->mails;

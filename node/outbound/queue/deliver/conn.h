@@ -58,7 +58,8 @@ void queue_conn_withhold(struct queue_conn *c, const char *why);
 void queue_conn_quit(struct queue_conn *c); /* when idle; no event comes any more */
 /* Ends what is under way: `done` or `failed` follow, from inside. */
 void queue_conn_cut(struct queue_conn *c, int status, const char *why);
-unsigned queue_conn_mails(const struct queue_conn *c); /* sent so far */
+bool queue_conn_offers_8bit(const struct queue_conn *c); /* when ready */
+unsigned queue_conn_mails(const struct queue_conn *c);   /* sent so far */
 /* "TLSv1.3 TLS_AES_256_GCM_SHA384 verified", "… verified by DANE"; "" in plaintext. */
 const char *queue_conn_tls(const struct queue_conn *c);
 /* What was wrong with it, as a result-type of RFC 8460 4.3, which others may want to hear; why_r: more of that, or "". A certificate is

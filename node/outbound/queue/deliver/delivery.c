@@ -40,6 +40,7 @@ struct delivery {
     struct queue_body body;
     struct signing signing;
     bool is_signed;         /* or nobody signs for it */
+    bool seven_bit;         /* the message is 8-bit, and the host lacks 8BITMIME */
     struct list confirming; /* in all->confirming */
     int64_t confirm_until_ms;
     bool withheld;
@@ -198,9 +199,11 @@ static const struct target_events target_events = {target_use, target_end};
 
 static void send_now(struct delivery *d)
 {
+    struct queue_body *out = queue_body_outgoing(&d->body);
     d->state = DELIVERY_SENDING;
-    d->attempt.mail.body = d->body.bytes;
-    d->attempt.mail.rest = d->body.rest.n ? &d->body.rest : NULL;
+    d->attempt.mail.body = out->bytes;
+    d->attempt.mail.rest = out->rest.n ? &out->rest : NULL;
+    d->attempt.mail.eight = (d->attempt.i.flags & QUEUE_8BIT) && !queue_body_is_7bit(&d->body);
     d->attempt.mail.front = buf_slice(&d->signing.fields);
     queue_conn_send(pool_conn(&d->user), rcpt_batch_next(&d->batch));
 }
@@ -227,9 +230,23 @@ static bool sign_first(struct delivery *d)
 {
     if (d->is_signed || !may_sign(d))
         return false;
+    const struct queue_body *out = queue_body_outgoing(&d->body);
     d->is_signed = true;
-    return signing_begin(&d->signing, slice_from(bytes_slice(d->body.bytes), d->attempt.mail.skip),
-                         d->body.rest.n ? d->body.dkim_hash : NULL, d->attempt.i.sender);
+    return signing_begin(&d->signing, slice_from(bytes_slice(out->bytes), d->attempt.mail.skip),
+                         out->rest.n ? out->dkim_hash : NULL, d->attempt.i.sender);
+}
+
+static void body_got(struct queue_body *b, int status);
+
+/* Converts the message for the host, then signs it. True: it takes a while, and message_ready follows. */
+static bool prepare_first(struct delivery *d)
+{
+    enum queue_body_adapted adapted = BODY_SAME;
+    if (!d->attempt.mail.binary)
+        adapted = queue_body_adapt(&d->body, &d->attempt.i.hash, d->attempt.mail.skip, d->seven_bit,
+                                   may_sign(d) ? BODY_TO_SIGN : BODY_TO_SEND, body_got);
+    d->is_signed &= adapted == BODY_SAME;
+    return adapted == BODY_CONVERTING || sign_first(d);
 }
 
 static void message_ready(struct delivery *d, int status)
@@ -253,7 +270,7 @@ static void message_ready(struct delivery *d, int status)
 static void body_got(struct queue_body *b, int status)
 {
     struct delivery *d = container_of(b, struct delivery, body);
-    if (status || !sign_first(d))
+    if (status || !prepare_first(d))
         message_ready(d, status);
 }
 
@@ -274,7 +291,8 @@ static void connected(struct pool_user *u, bool reused)
              d->target.by_policy ? " (MTA-STS)" : "");
     fault = queue_conn_fault(pool_conn(u), &why);
     target_tell(&d->target, fault, why);
-    if (d->body.bytes && !sign_first(d))
+    d->seven_bit = (d->attempt.i.flags & QUEUE_8BIT) && !queue_conn_offers_8bit(pool_conn(u));
+    if (d->body.bytes && !prepare_first(d))
         send_now(d);
     else if (!d->body.bytes)
         queue_body_read(&d->body, &d->attempt.i.hash, d->attempt.i.size, may_sign(d) ? BODY_TO_SIGN : BODY_TO_SEND,
