@@ -5,6 +5,8 @@
 
 static const uint8_t signature[12] = {0x0d, 0x0a, 0x0d, 0x0a, 0x00, 0x0d, 0x0a, 0x51, 0x55, 0x49, 0x54, 0x0a};
 
+static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff}; /* ::ffff:0:0/96 */
+
 enum { V2_FIXED = 16, V2_LOCAL = 0x20, V2_PROXY = 0x21 };
 enum { FAMILY_INET = 1, FAMILY_INET6 = 2, FAMILY_UNIX = 3, TRANSPORT_STREAM = 1 };
 
@@ -15,6 +17,15 @@ static struct slice word(struct slice *s)
     struct slice w = slice_first(*s, n);
     *s = slice_from(*s, n + 1);
     return w;
+}
+
+/* A balancer with a dual-stack socket reports IPv4 clients as IPv4-mapped addresses (RFC 4291 2.5.5.2). */
+static void address_write(int family, const uint8_t *raw, char *out, size_t out_n)
+{
+    if (family == AF_INET6 && memcmp(raw, mapped, sizeof mapped) == 0)
+        inet_ntop(AF_INET, raw + sizeof mapped, out, (socklen_t)out_n);
+    else
+        inet_ntop(family, raw, out, (socklen_t)out_n);
 }
 
 /* An address in the text form of its family, rewritten in the canonical form. */
@@ -29,7 +40,7 @@ static int address_text(int family, struct slice text, char *out, size_t out_n)
     if (strlen(copy) != text.n || inet_pton(family, copy, raw) != 1)
         return ERR_PROTOCOL;
     if (out)
-        inet_ntop(family, raw, out, (socklen_t)out_n);
+        address_write(family, raw, out, out_n);
     return 0;
 }
 
@@ -89,7 +100,7 @@ static int v2_addresses(uint8_t family, struct slice body, struct proxy_header *
     }
     if (body.n < 2 * address_n + 4)
         return ERR_PROTOCOL;
-    inet_ntop(address_n == 4 ? AF_INET : AF_INET6, body.p, h->address, sizeof h->address);
+    address_write(address_n == 4 ? AF_INET : AF_INET6, body.p, h->address, sizeof h->address);
     h->port = (uint16_t)(body.p[2 * address_n] << 8 | body.p[2 * address_n + 1]);
     return 0;
 }
@@ -128,7 +139,6 @@ int proxy_parse(struct slice in, struct proxy_header *h_r, size_t *used_r)
 /* Sixteen bytes for either family. Returns the family or 0. */
 static int address_raw(const char *text, uint8_t out[16])
 {
-    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
     if (inet_pton(AF_INET6, text, out) == 1)
         return AF_INET6;
     memcpy(out, mapped, sizeof mapped);

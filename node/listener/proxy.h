@@ -13,8 +13,8 @@ enum {
 };
 
 struct proxy_header {
-    bool local; /* UNKNOWN or LOCAL (a health check): the connection's own addresses hold */
-    char address[64];
+    bool local;       /* UNKNOWN or LOCAL (a health check): the connection's own addresses hold */
+    char address[64]; /* an IPv4-mapped address is given as IPv4 */
     uint16_t port;
 };
 

@@ -12,6 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     ENSURE(result == 0 || result == 1 || result == ERR_PROTOCOL);
     if (result == 0) {
         ENSURE(used > 0 && used <= n && memchr(h.address, 0, sizeof(h.address)));
+        ENSURE(strncmp(h.address, "::ffff:", 7) != 0 || !strchr(h.address, '.'));
         ENSURE(proxy_parse(slice_first(in, used), &again, &used_again) == 0 && used_again == used);
         for (size_t cut = 0; cut < used; cut++)
             ENSURE(proxy_parse(slice_first(in, cut), &again, &used_again) == 1);

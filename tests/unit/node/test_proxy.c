@@ -13,6 +13,7 @@
     }
 #define SIG "\r\n\r\n\0\r\nQUIT\n"
 #define FOUR "\xc0\x00\x02\x01\x0a\x00\x00\x02\x1f\x90\x00\x19"
+#define MAPPED "\0\0\0\0\0\0\0\0\0\0\xff\xff"
 #define SIX "\x20\x01\x0d\xb8\0\0\0\0\0\0\0\0\0\0\0\1\x20\x01\x0d\xb8\0\0\0\0\0\0\0\0\0\0\0\2\xff\xff\x03\xe1"
 
 struct row {
@@ -27,6 +28,11 @@ struct row {
 static const struct row rows[] = {
     {"v1 tcp4", BYTES("PROXY TCP4 192.0.2.1 198.51.100.2 56324 143\r\n"), 0, false, "192.0.2.1", 56324},
     {"v1 tcp6", BYTES("PROXY TCP6 2001:DB8::1 ::1 1 65535\r\n"), 0, false, "2001:db8::1", 1},
+    {"v1 mapped", BYTES("PROXY TCP6 ::ffff:192.0.2.1 ::ffff:10.0.0.2 1 25\r\n"), 0, false, "192.0.2.1", 1},
+    {"v1 mapped, hex", BYTES("PROXY TCP6 ::FFFF:c000:201 ::1 1 25\r\n"), 0, false, "192.0.2.1", 1},
+    {"v1 not mapped", BYTES("PROXY TCP6 1::ffff:c000:201 ::1 1 25\r\n"), 0, false, "1::ffff:c000:201", 1},
+    {"v2 mapped", BYTES(SIG "\x21\x21\x00\x24" MAPPED "\xc0\x00\x02\x01" MAPPED "\x0a\x00\x00\x02\x1f\x90\x00\x19"), 0,
+     false, "192.0.2.1", 8080},
     {"v1 unknown", BYTES("PROXY UNKNOWN\r\n"), 0, true, "", 0},
     {"v1 unknown, more", BYTES("PROXY UNKNOWN ffff::1 ffff::2 65535 65535\r\n"), 0, true, "", 0},
     {"v1 longest",
