@@ -1,6 +1,7 @@
 #include "node/tls/tls.h"
 
 #include "node/cluster/problems.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "node/tls/tls_identity.h"
 #include "node/tls/tls_names.h"
@@ -30,15 +31,21 @@ struct shelf {
 
 struct tls {
     struct shelf files, given;
-    bool generated; /* the first of files is */
+    bool generated;     /* the first of files is */
+    struct shelf spare; /* the self-signed RSA certificate for old clients, or empty */
     struct secrets *secrets;
     pthread_mutex_t lock;   /* guards what follows: held for copies only */
-    SSL_CTX *ctx;           /* chooses among all */
+    SSL_CTX *ctx, *legacy;  /* choose among all */
     int64_t ends_s, warn_s; /* the first of all */
 };
 
 /* TLS 1.2 suites with forward secrecy and AEAD (RFC 9325 4.2); TLS 1.3's are all fine. */
 static const char ciphers[] = "ECDHE+AESGCM:ECDHE+CHACHA20:DHE+AESGCM:DHE+CHACHA20:!aNULL:!PSK";
+
+/* All ECDSA suites come first: the RSA certificate may be self-signed, and is only for clients that can use no other. */
+static const char legacy_ciphers[] = "aECDSA+AESGCM:aECDSA+CHACHA20:aECDSA+AES:"
+                                     "ECDHE+AESGCM:ECDHE+CHACHA20:DHE+AESGCM:DHE+CHACHA20:ECDHE+AES:DHE+AES:"
+                                     "kRSA+AESGCM:kRSA+AES:!AESCCM:!aNULL:!PSK:!DSS";
 
 static int openssl_error(struct err_detail *e, const char *what, const char *path)
 {
@@ -66,6 +73,15 @@ static SSL_CTX *context_new(struct secrets *secrets)
     SSL_CTX_set_num_tickets(ctx, 1);
     if (secrets)
         tls_ticket_secrets_set(ctx, secrets);
+    return ctx;
+}
+
+static SSL_CTX *legacy_context_new(struct secrets *secrets)
+{
+    SSL_CTX *ctx = context_new(secrets);
+    SSL_CTX_set_cipher_list(ctx, legacy_ciphers);
+    /* A ticket must not carry these suites to another listener. */
+    SSL_CTX_set_session_id_context(ctx, (const unsigned char *)"merlion-legacy", 14);
     return ctx;
 }
 
@@ -132,6 +148,17 @@ static int generated_add(struct shelf *s, const struct tls_config *c, struct err
     return rc ? rc : file_add(s, path, path, c->secrets, e);
 }
 
+/* Without it only old clients fail, so an error, such as a full disk, does not stop the node. */
+static void spare_add(struct shelf *s, const struct tls_config *c)
+{
+    struct err_detail e = {{0}};
+    char path[4200];
+    snprintf(path, sizeof path, "%s/tls-selfsigned-rsa.pem", c->data);
+    if ((access(path, F_OK) != 0 && tls_identity_make_rsa(path, c->host_name, &e)) ||
+        file_add(s, path, path, c->secrets, &e))
+        log_event(LOG_WARN, "no self-signed RSA certificate for old clients", LOG_S("why", e.text));
+}
+
 static int files_read(struct shelf *s, const struct tls_config *c, struct err_detail *e)
 {
     if (!c->certificate != !c->key)
@@ -179,7 +206,8 @@ int tls_given_check(const struct tls_given *g, struct err_detail *e)
 static int show(struct tls *t, struct shelf *files, struct shelf *given, bool generated)
 {
     unsigned n = 0, most = files->n + given->n;
-    SSL_CTX **all = mem_alloc(most * sizeof *all), *ctx = context_new(t->secrets);
+    SSL_CTX **all = mem_alloc(most * sizeof *all), *ctx = context_new(t->secrets),
+            *legacy = legacy_context_new(t->secrets);
     int64_t ends = INT64_MAX, warn = INT64_MAX;
     for (unsigned i = generated && given->n ? 1 : 0; i < most; i++) {
         const struct shown *s = i < files->n ? &files->all[i] : &given->all[i - files->n];
@@ -188,17 +216,22 @@ static int show(struct tls *t, struct shelf *files, struct shelf *given, bool ge
         warn = s->warn_s < warn ? s->warn_s : warn;
     }
     int rc = tls_names_set(ctx, all, n);
+    if (rc == 0)
+        rc = tls_names_set_with_rsa(legacy, all, n, t->spare.n ? t->spare.all[0].ctx : NULL);
     mem_free(all);
     if (rc == 0) {
         pthread_mutex_lock(&t->lock);
-        SSL_CTX *old = t->ctx;
+        SSL_CTX *old = t->ctx, *old_legacy = t->legacy;
         t->ctx = ctx;
+        t->legacy = legacy;
         t->ends_s = ends;
         t->warn_s = warn;
         pthread_mutex_unlock(&t->lock);
         ctx = old;
+        legacy = old_legacy;
     }
     SSL_CTX_free(ctx);
+    SSL_CTX_free(legacy);
     return rc;
 }
 
@@ -213,6 +246,8 @@ int tls_reload(struct tls *t, const struct tls_config *c, struct err_detail *e)
     struct shelf fresh = {0};
     t->secrets = c->secrets;
     int rc = files_read(&fresh, c, e);
+    if (rc == 0 && c->legacy && t->spare.n == 0)
+        spare_add(&t->spare, c);
     if (rc == 0 && show(t, &fresh, &t->given, !c->certificate))
         rc = err_set(e, ERR_INVALID, "certificate %s cannot be used", c->certificate);
     if (rc < 0) {
@@ -257,19 +292,31 @@ void tls_free(struct tls **t)
         return;
     shelf_clear(&(*t)->files);
     shelf_clear(&(*t)->given);
+    shelf_clear(&(*t)->spare);
     SSL_CTX_free((*t)->ctx);
+    SSL_CTX_free((*t)->legacy);
     pthread_mutex_destroy(&(*t)->lock);
     mem_free(*t);
     *t = NULL;
 }
 
-SSL_CTX *tls_context(struct tls *t)
+static SSL_CTX *context_get(struct tls *t, bool legacy)
 {
     pthread_mutex_lock(&t->lock);
-    SSL_CTX *ctx = t->ctx;
+    SSL_CTX *ctx = legacy ? t->legacy : t->ctx;
     SSL_CTX_up_ref(ctx);
     pthread_mutex_unlock(&t->lock);
     return ctx;
+}
+
+SSL_CTX *tls_context(struct tls *t)
+{
+    return context_get(t, false);
+}
+
+SSL_CTX *tls_context_legacy(struct tls *t)
+{
+    return context_get(t, true);
 }
 
 int64_t tls_not_after(struct tls *t)

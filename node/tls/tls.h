@@ -24,8 +24,9 @@ struct tls_config {
     const char *certificate, *key; /* the first pair; both NULL: a generated certificate */
     const struct tls_files *more;  /* for further names */
     unsigned more_n;
-    const char *data;        /* folder where a generated one is kept (tls-selfsigned.pem, mode 0600) */
-    const char *host_name;   /* its name */
+    const char *data;      /* folder where a generated one is kept (tls-selfsigned.pem, mode 0600) */
+    const char *host_name; /* its name */
+    bool legacy; /* tls_context_legacy is used: keep a self-signed RSA certificate in `data` (tls-selfsigned-rsa.pem) */
     struct secrets *secrets; /* tickets are the cluster's (tls_ticket.h); NULL: of this process alone */
 };
 
@@ -48,6 +49,9 @@ void tls_given_set(struct tls *t, const struct tls_given *given, unsigned n, uin
 
 /* Any thread. The present context with a reference of the caller's own: SSL_CTX_free it. */
 SSL_CTX *tls_context(struct tls *t);
+/* The same for listeners that serve old TLS 1.2 clients. It adds CBC suites, RSA key exchange, and
+ * an RSA certificate where the name's own is of another type (tls_names.h). Other clients negotiate as with tls_context. */
+SSL_CTX *tls_context_legacy(struct tls *t);
 /* When the first of the certificates that clients may see ends, seconds since the epoch; for metrics. */
 int64_t tls_not_after(struct tls *t);
 /* Does one end soon, and nobody has renewed it? */

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/pem.h>
+#include <openssl/rsa.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -54,12 +55,12 @@ static int pem_write(const char *path, EVP_PKEY *key, X509 *cert)
     return ok ? 0 : ERR_IO;
 }
 
-int tls_identity_make(const char *path, const char *host_name, struct err_detail *e)
+/* Takes over the key, which is NULL if OpenSSL failed to make one. */
+static int identity_write(EVP_PKEY *key, const char *path, const char *host_name, struct err_detail *e)
 {
     size_t n = strlen(path) + 5;
     char *temporary = mem_alloc(n);
     snprintf(temporary, n, "%s.new", path);
-    EVP_PKEY *key = EVP_EC_gen("P-256");
     X509 *cert = key ? certificate_make(key, host_name) : NULL;
     int rc = cert ? pem_write(temporary, key, cert) : ERR_INVALID;
     if (rc == 0 && rename(temporary, path) != 0)
@@ -70,4 +71,21 @@ int tls_identity_make(const char *path, const char *host_name, struct err_detail
     EVP_PKEY_free(key);
     mem_free(temporary);
     return rc;
+}
+
+int tls_identity_make(const char *path, const char *host_name, struct err_detail *e)
+{
+    return identity_write(EVP_EC_gen("P-256"), path, host_name, e);
+}
+
+/* Three primes (RFC 8017 3.2) are found several times faster than two, and the node's first start waits for them. */
+int tls_identity_make_rsa(const char *path, const char *host_name, struct err_detail *e)
+{
+    EVP_PKEY *key = NULL;
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, "RSA", NULL);
+    if (ctx && EVP_PKEY_keygen_init(ctx) == 1 && EVP_PKEY_CTX_set_rsa_keygen_bits(ctx, 2048) == 1 &&
+        EVP_PKEY_CTX_set_rsa_keygen_primes(ctx, 3) == 1)
+        EVP_PKEY_generate(ctx, &key);
+    EVP_PKEY_CTX_free(ctx);
+    return identity_write(key, path, host_name, e);
 }

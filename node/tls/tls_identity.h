@@ -6,5 +6,7 @@
 
 /* Writes key and certificate into one PEM file (mode 0600), atomically and durably. */
 int tls_identity_make(const char *path, const char *host_name, struct err_detail *e);
+/* The same with an RSA 2048 key. */
+int tls_identity_make_rsa(const char *path, const char *host_name, struct err_detail *e);
 
 #endif

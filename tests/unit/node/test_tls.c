@@ -328,6 +328,92 @@ static void names(void **state)
     tls_free(&t);
 }
 
+/* "SUITE COMMON-NAME" of a handshake, or "". suites NULL: a TLS 1.3 client. Takes over server_ctx. */
+static const char *negotiated(SSL_CTX *server_ctx, const char *name, const char *suites, const char *signatures)
+{
+    static char text[200];
+    char common[80];
+    SSL_CTX *client_ctx = SSL_CTX_new(TLS_client_method());
+    SSL_CTX_set_security_level(client_ctx, 0); /* so that it offers whatever it is told to */
+    SSL *server = SSL_new(server_ctx), *client = SSL_new(client_ctx);
+    BIO *a, *b;
+    assert_int_equal(BIO_new_bio_pair(&a, 0, &b, 0), 1);
+    SSL_set_bio(server, a, a);
+    SSL_set_bio(client, b, b);
+    SSL_set_accept_state(server);
+    SSL_set_connect_state(client);
+    assert_true(!name || SSL_set_tlsext_host_name(client, name));
+    assert_true(!suites || (SSL_set_max_proto_version(client, TLS1_2_VERSION) && SSL_set_cipher_list(client, suites)));
+    assert_true(!signatures || SSL_set1_sigalgs_list(client, signatures));
+    for (int i = 0; i < 10; i++) {
+        SSL_do_handshake(client);
+        SSL_do_handshake(server);
+    }
+    text[0] = 0;
+    if (SSL_is_init_finished(client)) {
+        X509_NAME_get_text_by_NID(X509_get_subject_name(SSL_get0_peer_certificate(client)), NID_commonName, common,
+                                  sizeof common);
+        snprintf(text, sizeof text, "%s %s", SSL_get_cipher_name(client), common);
+    }
+    SSL_free(client);
+    SSL_free(server);
+    SSL_CTX_free(client_ctx);
+    SSL_CTX_free(server_ctx);
+    return text;
+}
+
+static void legacy_clients(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *name, *suites, *signatures, *legacy;
+        bool strict; /* other listeners negotiate the same */
+    } rows[] = {
+        {NULL, NULL, "rsa_pss_rsae_sha256:ECDSA+SHA256", "TLS_AES_256_GCM_SHA384 a.test", true},
+        {"b.test", "ECDHE-RSA-AES256-GCM-SHA384:ECDHE-ECDSA-AES128-GCM-SHA256", NULL,
+         "ECDHE-ECDSA-AES128-GCM-SHA256 b.test", true},
+        {NULL, "ECDHE-RSA-AES256-GCM-SHA384:ECDHE-ECDSA-AES128-SHA", NULL, "ECDHE-ECDSA-AES128-SHA a.test", false},
+        {"b.test", "ECDHE-ECDSA-AES128-SHA256", NULL, "ECDHE-ECDSA-AES128-SHA256 b.test", false},
+        {NULL, "ECDHE-RSA-AES128-GCM-SHA256", NULL, "ECDHE-RSA-AES128-GCM-SHA256 own.test", false},
+        {"b.test", "ECDHE-RSA-AES256-SHA", "RSA+SHA256", "ECDHE-RSA-AES256-SHA own.test", false},
+        {NULL, "AES128-SHA:ECDHE-RSA-AES128-SHA", NULL, "ECDHE-RSA-AES128-SHA own.test", false},
+        {"a.test", "AES128-SHA", NULL, "AES128-SHA own.test", false},
+        {NULL, "aNULL:eNULL", NULL, "", true},
+    };
+    struct err_detail e = {{0}};
+    struct buf chains[2] = {{0}}, keys[2] = {{0}};
+    const struct tls_given all[] = {given("a.test", &chains[0], &keys[0]), given("b.test", &chains[1], &keys[1])};
+    struct tls_config c = {.data = folder, .host_name = "own.test", .legacy = true};
+    struct tls *t;
+    uint64_t refused[2];
+    assert_int_equal(tls_new(&c, &t, &e), 0);
+    assert_string_equal(negotiated(tls_context_legacy(t), NULL, "AES128-SHA", NULL), "AES128-SHA own.test");
+    tls_given_set(t, all, 2, refused);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        assert_string_equal(negotiated(tls_context_legacy(t), rows[i].name, rows[i].suites, rows[i].signatures),
+                            rows[i].legacy);
+        assert_string_equal(negotiated(tls_context(t), rows[i].name, rows[i].suites, rows[i].signatures),
+                            rows[i].strict ? rows[i].legacy : "");
+    }
+
+    /* An RSA file for the same name takes the place of the self-signed certificate. */
+    const char *ec = path_in(folder, "ec.pem"), *rsa = path_in(folder, "rsa.pem");
+    assert_int_equal(tls_identity_make(ec, "file.test", &e), 0);
+    assert_int_equal(tls_identity_make_rsa(rsa, "FILE.test", &e), 0);
+    struct tls_files more = {(char *)(uintptr_t)rsa, (char *)(uintptr_t)rsa};
+    c.certificate = c.key = ec;
+    c.more = &more;
+    c.more_n = 1;
+    assert_int_equal(tls_reload(t, &c, &e), 0);
+    assert_string_equal(negotiated(tls_context_legacy(t), NULL, "AES128-SHA", NULL), "AES128-SHA FILE.test");
+    assert_string_equal(negotiated(tls_context_legacy(t), "file.test", NULL, NULL), "TLS_AES_256_GCM_SHA384 file.test");
+    for (int i = 0; i < 2; i++) {
+        buf_close(&chains[i]);
+        buf_close(&keys[i]);
+    }
+    tls_free(&t);
+}
+
 /* What is wrong with those that clients see, in words for an operator. */
 static void problems(void **state)
 {
@@ -359,9 +445,9 @@ static void problems(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(self_signed), cmocka_unit_test(long_and_numeric_names),
-                                       cmocka_unit_test(errors),      cmocka_unit_test(reload),
-                                       cmocka_unit_test(tickets),     cmocka_unit_test(names),
-                                       cmocka_unit_test(problems)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(self_signed),    cmocka_unit_test(long_and_numeric_names),
+                                       cmocka_unit_test(errors),         cmocka_unit_test(reload),
+                                       cmocka_unit_test(tickets),        cmocka_unit_test(names),
+                                       cmocka_unit_test(legacy_clients), cmocka_unit_test(problems)};
     return cmocka_run_group_tests(tests, setup, NULL);
 }
