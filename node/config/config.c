@@ -67,6 +67,7 @@ static const struct key keys[] = {
     KEY("limits", "write_wait_ms", NUMBER, write_wait_ms, 100, 600000),
     KEY("limits", "connections", NUMBER, connections, 1, 1000000),
     KEY("limits", "connections_per_address", NUMBER, connections_per_address, 1, 1000000),
+    KEY("limits", "connections_per_user", NUMBER, connections_per_user, 1, 1000000),
     KEY("limits", "workers", NUMBER, workers, 1, 64),
     KEY("limits", "recipients", NUMBER, recipients_max, 1, RECIPIENTS_MAX),
     KEY("limits", "command_cpu_s", NUMBER, command_cpu_s, 1, 86400),
@@ -237,6 +238,10 @@ static int listener_set(struct parse *p, struct config_listener *l, const char *
         return listener_tls_parse(text, &l->listener.tls)
                    ? FAIL(p, "tls = %s: expected starttls, implicit or none", value)
                    : 0;
+    if (strcmp(name, "tls_legacy") == 0) {
+        l->has_tls_legacy = true;
+        return bool_parse(p, name, value, &l->listener.tls_legacy);
+    }
     if (strcmp(name, "listen") == 0) {
         l->has_listen = true;
         return listener_address_parse(text, &l->listener) || l->listener.port == 0
@@ -247,8 +252,9 @@ static int listener_set(struct parse *p, struct config_listener *l, const char *
         return bool_parse(p, name, value, &l->listener.proxy);
     if (strcmp(name, "proxy_trusted") == 0)
         return trusted_set(p, &l->listener, value);
-    return FAIL(p, "unknown key %s in [listener]: expected protocol, listen, tls, proxy_protocol or proxy_trusted",
-                name);
+    return FAIL(
+        p, "unknown key %s in [listener]: expected protocol, listen, tls, tls_legacy, proxy_protocol or proxy_trusted",
+        name);
 }
 
 /* ---- [tls NAME] ---- */
@@ -491,9 +497,13 @@ static int complete(struct parse *p)
                        p->path, c->heartbeat_ms);
     if (quorum_timeout_complete(p))
         return ERR_INVALID;
+    if (!c->connections_per_user)
+        c->connections_per_user = c->connections_per_address;
     for (unsigned i = 0; i < c->listener_n; i++) {
-        const struct config_listener *l = &c->listeners[i];
+        struct config_listener *l = &c->listeners[i];
         p->line = l->line;
+        if (!l->has_tls_legacy) /* other servers would fall back to plaintext (RFC 7435) */
+            l->listener.tls_legacy = l->listener.protocol == LISTENER_RELAY;
         if (!l->has_protocol || !l->has_listen)
             return FAIL(p, "[listener %s] requires protocol and listen", l->name);
         if (l->listener.protocol == LISTENER_WEB && l->listener.tls == LISTENER_TLS_STARTTLS)

@@ -15,7 +15,7 @@ struct config_listener {
     char name[64];
     unsigned line; /* of its section, for errors */
     struct listener_config listener;
-    bool has_protocol, has_listen;
+    bool has_protocol, has_listen, has_tls_legacy;
 };
 
 struct config {
@@ -42,8 +42,9 @@ struct config {
     unsigned scrub_interval_s;                      /* between scrub passes; 0: no scrub */
     uint64_t scrub_rate;                            /* bytes per second */
     uint64_t message_size_max, memory;              /* memory 0: what the machine has decides */
-    unsigned write_wait_ms, connections, connections_per_address, workers, recipients_max, command_cpu_s, notify_kb,
-        search_updates, search_keys, set_ranges, imap_idle_s, password_cost, login_s, login_tries, bad_commands;
+    unsigned write_wait_ms, connections, connections_per_address, connections_per_user, workers, recipients_max,
+        command_cpu_s, notify_kb, search_updates, search_keys, set_ranges, imap_idle_s, password_cost, login_s,
+        login_tries, bad_commands;
     uint64_t command_line, literal;        /* octets */
     char *queue_resolvers, *queue_ca_file; /* NULL: the system's */
     bool queue_dnssec;                     /* the resolvers validate */

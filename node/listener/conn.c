@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/task.h"
 #include "node/listener/compress.h"
+#include "node/runtime/client.h"
 #include "protocol/backend_auth.h"
 
 #include <stdio.h>
@@ -44,6 +45,16 @@ static void conn_account(struct conn *c)
     c->seen_out = out;
 }
 
+static void uncount(struct conn *c)
+{
+    if (c->counted)
+        conn_counts_remove(c->all->addresses, client_number(slice_str(c->address)));
+    if (c->counted_account)
+        conn_counts_remove(c->all->users, c->counted_account);
+    c->counted = false;
+    c->counted_account = 0;
+}
+
 static void conn_free(struct conn *c)
 {
     struct listeners *all = c->all;
@@ -54,8 +65,7 @@ static void conn_free(struct conn *c)
     if (c->session)
         c->session->ops->free(c->session);
     unpacker_free(&c->unpacker);
-    if (c->counted)
-        address_counts_remove(all->addresses, c->address);
+    uncount(c);
     mem_free(c);
     atomic_fetch_sub(&all->open_by[p], 1);
     atomic_fetch_sub(&w->assigned, 1);
@@ -279,7 +289,7 @@ static void session_tick(struct conn *c)
 
 void conn_tick(struct conn *c)
 {
-    if (c->state == CONN_CLOSED || conn_quorum_check(c))
+    if (c->state == CONN_CLOSED || conn_quorum_check(c) || conn_login_check(c))
         return;
     if (c->limit_ms && now(c) >= c->limit_ms)
         conn_close(c, 0, "timed out");
@@ -295,25 +305,72 @@ static void address_refuse(struct conn *c)
         "* BYE [UNAVAILABLE] Too many connections from this address (limits.connections_per_address)\r\n";
     enum listener_protocol p = c->listener->config.protocol;
     counter_add(c->all->refused_address, 1);
-    if (c->listener->config.tls != LISTENER_TLS_IMPLICIT)
-        stream_write(c->stream, p == LISTENER_IMAP ? slice_str(imap) : refusal_text(p));
+    if (c->session || c->listener->config.tls != LISTENER_TLS_IMPLICIT)
+        host_write(c, p == LISTENER_IMAP ? slice_str(imap) : refusal_text(p));
     conn_close(c, CUT_LINGER_MS, "too many connections from this address");
+}
+
+/* True when it is within the limit; otherwise it was closed. */
+static bool address_count(struct conn *c)
+{
+    c->counted = conn_counts_add(c->all->addresses, client_number(slice_str(c->address)),
+                                 c->all->options.connections_per_address_max);
+    if (!c->counted)
+        address_refuse(c);
+    return c->counted;
+}
+
+static struct slice user_refusal_text(enum listener_protocol p)
+{
+    switch (p) {
+    case LISTENER_IMAP:
+        return SLICE_LITERAL(
+            "* BYE [UNAVAILABLE] Too many connections for this user (limits.connections_per_user)\r\n");
+    case LISTENER_POP3:
+        return SLICE_LITERAL("-ERR [SYS/TEMP] Too many connections for this user (limits.connections_per_user)\r\n");
+    default:
+        return SLICE_LITERAL("421 4.7.0 Too many connections for this user (limits.connections_per_user)\r\n");
+    }
+}
+
+bool conn_login_check(struct conn *c)
+{
+    if (c->state != CONN_SESSION)
+        return false;
+    uint64_t account = c->session->user[0] ? c->session->client.account : 0;
+    if (account == c->counted_account)
+        return false;
+    uncount(c);
+    if (account == 0)
+        return !address_count(c);
+    if (conn_counts_add(c->all->users, account, c->all->options.connections_per_user_max)) {
+        c->counted_account = account;
+        return false;
+    }
+    counter_add(c->all->refused_user, 1);
+    host_write(c,
+               user_refusal_text(c->listener->config.protocol)); /* in place of the login's reply, which is dropped */
+    conn_close(c, CUT_LINGER_MS, "too many connections for this user");
+    return true;
+}
+
+SSL_CTX *conn_tls_context(const struct conn *c)
+{
+    struct tls *tls = c->all->options.tls;
+    return c->listener->config.tls_legacy ? tls_context_legacy(tls) : tls_context(tls);
 }
 
 /* The client's address is known: limits, then TLS or the session. */
 static void conn_begin(struct conn *c)
 {
-    if (!address_counts_add(c->all->addresses, c->address, c->all->options.connections_per_address_max)) {
-        address_refuse(c);
+    if (!address_count(c))
         return;
-    }
-    c->counted = true;
     counter_add(c->all->total[c->listener->config.protocol], 1);
     if (c->listener->config.tls != LISTENER_TLS_IMPLICIT) {
         host_session_start(c);
         return;
     }
-    SSL_CTX *ctx = tls_context(c->all->options.tls);
+    SSL_CTX *ctx = conn_tls_context(c);
     c->state = CONN_TLS;
     conn_limit(c, HANDSHAKE_MS);
     int rc = stream_tls_accept_rest(c->stream, ctx);
@@ -349,7 +406,8 @@ static size_t on_read(void *arg, struct slice in)
     struct conn *c = arg;
     if (c->state == CONN_PROXY)
         return proxy_read(c, in);
-    return conn_quorum_check(c) ? in.n : host_read(c, in); /* after a pause, input may come before the next tick */
+    /* After a pause, input may come before the next tick. */
+    return conn_quorum_check(c) || conn_login_check(c) ? in.n : host_read(c, in);
 }
 
 static void on_drained(void *arg)

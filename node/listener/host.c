@@ -184,7 +184,7 @@ static void start_tls(struct conn *c)
     }
     c->state = CONN_STARTTLS;
     conn_limit(c, HANDSHAKE_MS);
-    SSL_CTX *ctx = tls_context(c->all->options.tls);
+    SSL_CTX *ctx = conn_tls_context(c);
     int rc = stream_tls_accept(c->stream, ctx);
     SSL_CTX_free(ctx);
     if (rc < 0)
@@ -276,6 +276,8 @@ size_t host_read(struct conn *c, struct slice in)
 
 void host_pump(struct conn *c)
 {
+    if (conn_login_check(c))
+        return;
     turn_begin(c);
     if (c->session->more)
         go_on(c);

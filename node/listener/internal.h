@@ -24,10 +24,10 @@ struct listeners {
     struct workers *workers;
     struct listeners_options options;
     char *host_name;
-    struct metrics *own_metrics; /* when none was given */
-    struct list all;             /* struct listener; the accepting loop's */
-    struct address_counts *addresses;
-    _Atomic unsigned open; /* connections accepted and not yet freed */
+    struct metrics *own_metrics;           /* when none was given */
+    struct list all;                       /* struct listener; the accepting loop's */
+    struct conn_counts *addresses, *users; /* connections without a login, and with one */
+    _Atomic unsigned open;                 /* connections accepted and not yet freed */
     _Atomic bool draining;
     _Atomic unsigned drain_quiet_ms;
     _Atomic uint64_t next_id;
@@ -36,7 +36,7 @@ struct listeners {
     _Atomic unsigned open_by[LISTENER_PROTOCOLS];
     struct counter *total[LISTENER_PROTOCOLS], *bytes_in[LISTENER_PROTOCOLS], *bytes_out[LISTENER_PROTOCOLS];
     struct counter *events[LISTENER_PROTOCOLS][SESSION_EVENTS];
-    struct counter *refused_total, *refused_address, *refused_proxy, *tls_failed, *timeouts;
+    struct counter *refused_total, *refused_address, *refused_user, *refused_proxy, *tls_failed, *timeouts;
 };
 
 struct acceptor;
@@ -70,6 +70,7 @@ struct conn {
     int64_t ending_ms;                      /* since when it is to end, as the node drains; 0: it is not */
     uint64_t seen_in, seen_out;             /* traffic accounted for */
     uint64_t contact_epoch;                 /* listeners_options.contact_epoch when the session began */
+    uint64_t counted_account;               /* whose limit it counts against; 0: nobody's */
     char address[64];
     uint16_t port;
     bool counted;   /* in the address counts */
@@ -89,8 +90,12 @@ void conn_cut(struct conn *c, const char *why);
 void conn_bar(struct conn *c, const char *why); /* ended by an operator's word: its client hears it where it can */
 /* Closes the session if the node has lost contact with the quorum since it began. True when it was closed. */
 bool conn_quorum_check(struct conn *c);
+/* After a login or logout, moves the connection between the limits of its address and of its user. True when it was closed,
+ * because the new limit is reached. */
+bool conn_login_check(struct conn *c);
 void conn_close(struct conn *c, unsigned linger_ms, const char *why);
-void conn_limit(struct conn *c, int64_t ms); /* cut in so many ms */
+void conn_limit(struct conn *c, int64_t ms);     /* cut in so many ms */
+SSL_CTX *conn_tls_context(const struct conn *c); /* of its listener; the caller frees it */
 /* What a client over the limits is told in plaintext. */
 struct slice refusal_text(enum listener_protocol p);
 

@@ -1,7 +1,6 @@
 #include "node/listener/limit.h"
 
 #include "base/mem.h"
-#include "node/runtime/client.h"
 
 #include <pthread.h>
 
@@ -13,19 +12,19 @@ struct entry {
     unsigned count;
 };
 
-struct address_counts {
+struct conn_counts {
     pthread_mutex_t lock;
     struct entry *buckets[BUCKETS];
 };
 
-struct address_counts *address_counts_new(void)
+struct conn_counts *conn_counts_new(void)
 {
-    struct address_counts *a = mem_zalloc(sizeof *a);
+    struct conn_counts *a = mem_zalloc(sizeof *a);
     pthread_mutex_init(&a->lock, NULL);
     return a;
 }
 
-void address_counts_free(struct address_counts **a)
+void conn_counts_free(struct conn_counts **a)
 {
     if (!*a)
         return;
@@ -39,8 +38,8 @@ void address_counts_free(struct address_counts **a)
     *a = NULL;
 }
 
-/* The place that points to the address's entry, or to the end of its chain. */
-static struct entry **place(struct address_counts *a, uint64_t client)
+/* The place that points to the client's entry, or to the end of its chain. */
+static struct entry **place(struct conn_counts *a, uint64_t client)
 {
     struct entry **e = &a->buckets[client % BUCKETS];
     while (*e && (*e)->client != client)
@@ -48,9 +47,8 @@ static struct entry **place(struct address_counts *a, uint64_t client)
     return e;
 }
 
-bool address_counts_add(struct address_counts *a, const char *address, unsigned max)
+bool conn_counts_add(struct conn_counts *a, uint64_t client, unsigned max)
 {
-    uint64_t client = client_number(slice_str(address));
     pthread_mutex_lock(&a->lock);
     struct entry **e = place(a, client);
     bool ok = max == 0 || !*e || (*e)->count < max;
@@ -64,10 +62,10 @@ bool address_counts_add(struct address_counts *a, const char *address, unsigned 
     return ok;
 }
 
-void address_counts_remove(struct address_counts *a, const char *address)
+void conn_counts_remove(struct conn_counts *a, uint64_t client)
 {
     pthread_mutex_lock(&a->lock);
-    struct entry **e = place(a, client_number(slice_str(address)));
+    struct entry **e = place(a, client);
     if (*e && --(*e)->count == 0) {
         struct entry *gone = *e;
         *e = gone->next;

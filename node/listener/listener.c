@@ -131,6 +131,7 @@ static void metrics_register(struct listeners *l, struct metrics *m)
     static const char refused[] = "merlion_connections_refused_total", help[] = "Client connections refused.";
     l->refused_total = metrics_counter(m, refused, help, "reason=\"total\"");
     l->refused_address = metrics_counter(m, refused, help, "reason=\"address\"");
+    l->refused_user = metrics_counter(m, refused, help, "reason=\"user\"");
     l->refused_proxy = metrics_counter(m, refused, help, "reason=\"proxy\"");
     l->tls_failed = metrics_counter(m, "merlion_tls_handshake_failures_total", "TLS handshakes that failed.", NULL);
     l->timeouts =
@@ -154,7 +155,8 @@ struct listeners *listeners_new(struct loop *loop, struct workers *workers, cons
     l->host_name = mem_strdup(o->host_name);
     random_bytes(&l->boot, sizeof l->boot);
     list_init(&l->all);
-    l->addresses = address_counts_new();
+    l->addresses = conn_counts_new();
+    l->users = conn_counts_new();
     if (!o->metrics)
         l->own_metrics = metrics_new();
     metrics_register(l, o->metrics ? o->metrics : l->own_metrics);
@@ -362,7 +364,8 @@ void listeners_free(struct listeners **l)
         acceptor_stop(container_of(it, struct listener, link));
         mem_free(container_of(it, struct listener, link));
     }
-    address_counts_free(&(*l)->addresses);
+    conn_counts_free(&(*l)->addresses);
+    conn_counts_free(&(*l)->users);
     metrics_free(&(*l)->own_metrics);
     mem_free((*l)->host_name);
     mem_free(*l);

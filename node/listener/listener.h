@@ -28,7 +28,8 @@ struct listener_config {
     uint16_t port;    /* 0: any free one */
     enum listener_protocol protocol;
     enum listener_tls tls;
-    bool proxy; /* every connection starts with a PROXY header, and comes from one of `trusted` or is cut */
+    bool tls_legacy; /* also offers what old TLS 1.2 clients need (tls_context_legacy) */
+    bool proxy;      /* every connection starts with a PROXY header, and comes from one of `trusted` or is cut */
     struct network trusted[PROXY_NETWORKS_MAX];
     unsigned trusted_n;
 };
@@ -49,7 +50,8 @@ struct listeners_options {
     struct tls *tls;                      /* needed when any listener has TLS */
     struct metrics *metrics;              /* may be NULL */
     unsigned connections_max;             /* 0: no limit */
-    unsigned connections_per_address_max; /* 0: no limit */
+    unsigned connections_per_address_max; /* that are not logged in; 0: no limit */
+    unsigned connections_per_user_max;    /* 0: no limit */
     unsigned login_ms;                    /* from connecting to being logged in; 0: 2 minutes */
     unsigned stall_ms;                    /* a client that takes no output for so long is cut; 0: 5 minutes */
     unsigned lives_ms;                    /* how often the backend hears of a session that lives; 0: 20 minutes */

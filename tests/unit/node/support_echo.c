@@ -98,6 +98,13 @@ static void command(struct echo *e, const char *line)
         spin(e);
     } else if (strncmp(line, "IDLE ", 5) == 0) {
         e->idle_ms = strtol(line + 5, NULL, 10);
+    } else if (strncmp(line, "LOGIN ", 6) == 0) {
+        s->client.account = strtoul(line + 6, NULL, 10);
+        snprintf(s->user, sizeof s->user, "%s", line + 6);
+        wait_start(e);
+    } else if (strcmp(line, "LOGOUT") == 0) {
+        session_logged_out(s);
+        wait_start(e);
     } else if (strcmp(line, "STUBBORN") == 0) {
         e->stubborn = true;
     } else if (strcmp(line, "QUIT") == 0) {

@@ -1,6 +1,6 @@
 /* A session for listener tests. Lines:
  *   ECHO text | WHO | BIG n | STARTTLS | COMPRESS | WAIT (an operation of 100 ms, blocks) | IDLE ms | STUBBORN | QUIT
- *   SPIN (works whenever it is let, until echo_rest) */
+ *   LOGIN account | LOGOUT | SPIN (works whenever it is let, until echo_rest) */
 #ifndef TEST_SUPPORT_ECHO_H
 #define TEST_SUPPORT_ECHO_H
 

@@ -89,6 +89,18 @@ static void test_good(void **state)
     assert_int_equal(c->listeners[0].listener.protocol, LISTENER_IMAP);
     assert_true(c->listeners[1].listener.proxy);
     assert_int_equal(c->listeners[1].listener.tls, LISTENER_TLS_STARTTLS); /* nothing is in the clear unasked */
+    assert_false(c->listeners[0].listener.tls_legacy);
+    assert_true(c->listeners[1].listener.tls_legacy);
+    assert_int_equal(c->connections_per_user, 100);
+    config_free(&c);
+    assert_int_equal(load(MINIMAL "[limits]\nconnections_per_address = 500\n"
+                                  "[listener scanners]\ntls_legacy = yes\nprotocol = submission\nlisten = [::]:587\n"
+                                  "[listener mx]\ntls_legacy = no\nprotocol = smtp\nlisten = [::]:25\n",
+                          &c, &e),
+                     0);
+    assert_true(c->listeners[0].listener.tls_legacy);
+    assert_false(c->listeners[1].listener.tls_legacy);
+    assert_int_equal(c->connections_per_user, 500);
     config_free(&c);
 }
 

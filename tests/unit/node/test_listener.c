@@ -198,6 +198,43 @@ static void connection_limits(void **state)
     server_close(&s);
 }
 
+static struct client logged_in(const struct server *s, const char *login, const char *reply)
+{
+    struct client c = dial(s->plain);
+    hear(&c, "hello");
+    say(&c, login);
+    hear(&c, reply);
+    return c;
+}
+
+/* An office behind one address: a login moves a connection from the limit of its address to that of its user. */
+static void user_limits(void **state)
+{
+    (void)state;
+    struct server s;
+    server_open_with(&s, (struct listeners_options){.connections_per_address_max = 1, .connections_per_user_max = 2},
+                     "127.0.0.0/8");
+    struct client a = logged_in(&s, "LOGIN 1\r\n", "waited"), b = logged_in(&s, "LOGIN 1\r\n", "waited");
+    struct client other = logged_in(&s, "LOGIN 2\r\n", "waited");
+    struct client c = logged_in(&s, "LOGIN 1\r\nECHO pipelined\r\n",
+                                "* BYE [UNAVAILABLE] Too many connections for this user (limits.connections_per_user)");
+    hear_end(&c);
+    hang_up(&c);
+    assert_int_equal(metric(&s, "merlion_connections_refused_total{reason=\"user\"} "), 1);
+    hang_up(&a);
+    wait_for(listeners_connections(s.listeners) == 2);
+    a = logged_in(&s, "LOGIN 1\r\n", "waited");
+    say(&a, "LOGOUT\r\n");
+    hear(&a, "waited");
+    say(&b, "LOGOUT\r\n");
+    hear(&b, "* BYE [UNAVAILABLE] Too many connections from this address (limits.connections_per_address)");
+    hear_end(&b);
+    hang_up(&a);
+    hang_up(&b);
+    hang_up(&other);
+    server_close(&s);
+}
+
 static void spread(void **state)
 {
     (void)state;
@@ -249,6 +286,7 @@ int main(void)
         cmocka_unit_test(idle),
         cmocka_unit_test(blocked),
         cmocka_unit_test(connection_limits),
+        cmocka_unit_test(user_limits),
         cmocka_unit_test(spread),
         cmocka_unit_test(in_use),
         cmocka_unit_test(ids_are_the_nodes_own),
