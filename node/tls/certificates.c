@@ -1,5 +1,6 @@
 #include "node/tls/certificates.h"
 
+#include "base/base64.h"
 #include "base/hash.h"
 
 #include <stdio.h>
@@ -122,7 +123,63 @@ int certificates_wish_get(struct store_view *v, struct certificates_wish *w)
 {
     struct slice text;
     int r = store_setting_get(v, SLICE_LITERAL("certificates"), &text);
-    return r || certificates_wish_parse(text, w, NULL) ? ERR_NOTFOUND : 0;
+    if (r || certificates_wish_parse(text, w, NULL))
+        return ERR_NOTFOUND;
+    w->mark = certificates_wish_mark(v);
+    w->rsa =
+        store_setting_get(v, SLICE_LITERAL("certificates.key"), &text) == 0 && slice_eq(text, SLICE_LITERAL("rsa"));
+    return 0;
+}
+
+/* New credentials end the backoff after failures, as new names do. */
+uint64_t certificates_wish_mark(struct store_view *v)
+{
+    struct slice text;
+    uint64_t mark = store_setting_get(v, SLICE_LITERAL("certificates"), &text) ? 0 : checksum64(text);
+    return store_setting_get(v, SLICE_LITERAL("certificates.eab"), &text) ? mark : mark ^ checksum64(text);
+}
+
+/* ---- external account binding ---- */
+
+/* CAs show the key as base64url, or as base64, with or without padding. */
+int certificates_eab_key(struct slice password, struct buf *out)
+{
+    enum { KEY_MAX = 1024 };
+    struct buf text = {0};
+    while (password.n && password.p[password.n - 1] == '=')
+        password.n--;
+    for (size_t i = 0; i < password.n; i++)
+        buf_append_byte(&text, password.p[i] == '+' ? '-' : password.p[i] == '/' ? '_' : password.p[i]);
+    int r = password.n == 0 || base64url_decode(buf_slice(&text), KEY_MAX, out) ? ERR_INVALID : 0;
+    buf_wipe(&text);
+    return r;
+}
+
+static bool eab_password_is_valid(struct slice password)
+{
+    struct buf key = {0};
+    bool valid = slice_istarts(password, SLICE_LITERAL("sealed:")) || certificates_eab_key(password, &key) == 0;
+    buf_wipe(&key);
+    return valid;
+}
+
+int certificates_eab_parse(struct slice text, struct certificates_eab *b, struct err_detail *e)
+{
+    bool valid = true;
+    *b = (struct certificates_eab){0};
+    for (struct slice word; valid && (word = word_take(&text)).n > 0;) {
+        size_t equals = slice_find(word, '=');
+        struct slice key = slice_first(word, equals), value = slice_from(word, equals + 1);
+        if (slice_eq(key, SLICE_LITERAL("password")))
+            b->password = value;
+        else
+            valid = slice_eq(key, SLICE_LITERAL("id")) && text_take(value, "\"\\", b->id, sizeof b->id);
+    }
+    if (valid && b->id[0] && eab_password_is_valid(b->password))
+        return 0;
+    return err_set(e, ERR_INVALID,
+                   "certificates.eab: expected the key identifier and the base64url HMAC key from the CA, as id=KEY_ID "
+                   "password=HMAC_KEY");
 }
 
 /* ---- the account ---- */
@@ -194,6 +251,11 @@ void certificate_rekey_setting(const char *name, char out[CERTIFICATE_SETTING_MA
     snprintf(out, CERTIFICATE_SETTING_MAX, "acme.rekey.%s", name);
 }
 
+void certificate_renewal_setting(const char *name, char out[CERTIFICATE_SETTING_MAX])
+{
+    snprintf(out, CERTIFICATE_SETTING_MAX, "acme.renewal.%s", name);
+}
+
 static bool number_take(struct slice *rest, uint64_t *n_r)
 {
     return slice_u64(word_take(rest), UINT64_MAX, n_r) == 0;
@@ -203,7 +265,7 @@ bool certificate_get(struct store_view *v, const char *name, struct certificate_
 {
     char setting[CERTIFICATE_SETTING_MAX];
     struct slice text;
-    uint64_t due, ends;
+    uint64_t due, ends, chain_mark;
     certificate_setting(name, setting);
     if (store_setting_get(v, slice_str(setting), &text) || !number_take(&text, &due) || !number_take(&text, &ends))
         return false;
@@ -211,7 +273,16 @@ bool certificate_get(struct store_view *v, const char *name, struct certificate_
     c->ends_ms = (int64_t)ends;
     c->key = word_take(&text);
     c->chain = text;
+    certificate_renewal_setting(name, setting);
+    if (store_setting_get(v, slice_str(setting), &text) == 0 && number_take(&text, &chain_mark) &&
+        chain_mark == checksum64(c->chain) && number_take(&text, &due))
+        c->due_ms = (int64_t)due;
     return c->chain.n > 0;
+}
+
+void certificate_renewal_write(uint64_t chain_mark, int64_t due_ms, struct buf *out)
+{
+    buf_printf(out, "%llu %llu", (unsigned long long)chain_mark, (unsigned long long)due_ms);
 }
 
 void certificate_write(const struct certificate_kept *c, struct buf *out)

@@ -1,13 +1,17 @@
 /* The certificates that the cluster gets by itself (node/tls/acme), as its settings have them:
  *
  *   certificates            the operator's wish: host names, terms=agreed, and maybe contact=ADDRESS directory=URL
+ *   certificates.key        ecdsa or rsa: the type of new keys
+ *   certificates.eab        id=KEY_ID password=MAC_KEY: external account binding. These two are not words of the first, because
+ *                           a node of an older release takes a word that it does not know for no wish at all
  *   acme.account            DIRECTORY THUMBPRINT KEY: who the cluster is there
  *   acme.certificate.NAME   DUE ENDS KEY, times in ms; from the next line on the chain as PEM
  *   acme.trouble.NAME       FAILURES NEXT WISH WHY…; of "*" when no name can be had at all
  *   acme.rekey.NAME         set: the next certificate is due, with a new key. Else the key stays, as TLSA records name it
+ *   acme.renewal.NAME       CHAIN DUE: replaces DUE while the chain has that checksum (renewal information, RFC 9773)
  *   acme.names              the names that have one of these
  *
- * KEY is sealed (sealed.h). All but the first are no settings for people. Any thread; slices are of the view. */
+ * KEY is sealed (sealed.h). Those that begin with "acme." are no settings for people. Any thread; slices are of the view. */
 #ifndef NODE_TLS_CERTIFICATES_H
 #define NODE_TLS_CERTIFICATES_H
 
@@ -25,12 +29,25 @@ struct certificates_wish {
     unsigned n;
     uint64_t mark;                                          /* of the whole text: trouble with another wish is none */
     char names[CERTIFICATES_MAX][CERTIFICATE_NAME_MAX + 1]; /* lower case */
+    bool rsa;                                               /* new keys are */
     char contact[320], directory[CERTIFICATE_URL_MAX];
 };
 /* 0, or ERR_INVALID with what is wrong. */
 int certificates_wish_parse(struct slice text, struct certificates_wish *w_r, struct err_detail *e);
 /* ERR_NOTFOUND: the operator wants none. */
 int certificates_wish_get(struct store_view *v, struct certificates_wish *w_r);
+
+/* The mark of the wish that the view has. */
+uint64_t certificates_wish_mark(struct store_view *v);
+
+struct certificates_eab {
+    char id[256];
+    struct slice password; /* the MAC key as base64url, or sealed; of the text */
+};
+/* 0, or ERR_INVALID with what is wrong. */
+int certificates_eab_parse(struct slice text, struct certificates_eab *b_r, struct err_detail *e);
+/* Appends the MAC key of a password that is not sealed: buf_wipe it. ERR_INVALID. */
+int certificates_eab_key(struct slice password, struct buf *out);
 
 struct certificates_account {
     struct slice directory, thumbprint, key;
@@ -47,6 +64,8 @@ struct certificate_kept {
 };
 bool certificate_get(struct store_view *v, const char *name, struct certificate_kept *c_r);
 void certificate_write(const struct certificate_kept *c, struct buf *out);
+/* The value of acme.renewal.NAME. chain_mark: checksum64 of the chain. */
+void certificate_renewal_write(uint64_t chain_mark, int64_t due_ms, struct buf *out);
 
 struct certificate_trouble {
     uint64_t failures;
@@ -70,5 +89,6 @@ struct slice certificates_name_next(struct slice *names);
 void certificate_setting(const char *name, char out[CERTIFICATE_SETTING_MAX]);
 void certificate_trouble_setting(const char *name, char out[CERTIFICATE_SETTING_MAX]);
 void certificate_rekey_setting(const char *name, char out[CERTIFICATE_SETTING_MAX]);
+void certificate_renewal_setting(const char *name, char out[CERTIFICATE_SETTING_MAX]);
 
 #endif

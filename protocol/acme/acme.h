@@ -12,17 +12,20 @@ enum {
     ACME_URL_MAX = 512,
     ACME_NONCE_MAX = 256,
     ACME_ANSWER_MAX = 256 * 1024, /* octets of an answer */
-    ACME_CHAIN_MAX = 10,          /* certificates */
+    ACME_RENEWAL_ID_MAX = 192,
+    ACME_CHAIN_MAX = 10, /* certificates */
 };
 
-/* ---- keys: EC P-256, for the account and for certificates ---- */
+/* ---- keys: EC P-256 for the account; that or RSA for certificates ---- */
 
 struct acme_key; /* immutable: any thread */
 struct acme_key *acme_key_make(void);
-void acme_key_write(const struct acme_key *k, struct buf *out);      /* DER; a secret: buf_wipe it */
-int acme_key_read(struct slice der, struct acme_key **k_r);          /* ERR_INVALID: no such key */
-void acme_key_thumbprint(const struct acme_key *k, struct buf *out); /* RFC 7638, as base64url */
-void acme_key_free(struct acme_key **k);                             /* NULL is fine */
+struct acme_key *acme_key_make_rsa(void);                               /* 2048 bits; only for certificates */
+void acme_key_write(const struct acme_key *k, struct buf *out);         /* DER; a secret: buf_wipe it */
+int acme_key_read(struct slice der, struct acme_key **k_r);             /* ERR_INVALID: no such key */
+int acme_certificate_key_read(struct slice der, struct acme_key **k_r); /* the same; may also be RSA */
+void acme_key_thumbprint(const struct acme_key *k, struct buf *out);    /* RFC 7638, as base64url */
+void acme_key_free(struct acme_key **k);                                /* NULL is fine */
 
 /* ---- requests ---- */
 
@@ -30,8 +33,17 @@ void acme_key_free(struct acme_key **k);                             /* NULL is 
  * there (6.3). nonce and url: acme_nonce_take, acme_path. */
 void acme_request_write(const struct acme_key *k, const char *account, const char *nonce, const char *url,
                         struct slice payload, struct buf *out);
-void acme_account_write(const char *contact, struct buf *out); /* payload of newAccount; contact: an address, or "" */
-void acme_order_write(const char *name, struct buf *out);      /* of newOrder: for one host name */
+/* External account binding (7.3.4): credentials that the CA issued outside ACME. */
+struct acme_binding {
+    const char *id; /* needs no escaping in JSON */
+    struct slice mac_key;
+    const struct acme_key *account_key;
+    const char *url; /* of newAccount */
+};
+/* The payload of newAccount. contact: an address, or "". binding may be NULL. */
+void acme_account_write(const char *contact, const struct acme_binding *binding, struct buf *out);
+/* Of newOrder, for one host name. replaces: the renewal id of the certificate that it succeeds (RFC 9773 5), or "". */
+void acme_order_write(const char *name, const char *replaces, struct buf *out);
 /* Of finalize: the certificate request for that name and key. */
 void acme_finalize_write(const struct acme_key *k, const char *name, struct buf *out);
 
@@ -44,7 +56,8 @@ bool acme_nonce_take(struct slice field, char nonce_r[ACME_NONCE_MAX]);
 
 struct acme_directory {
     char nonce[ACME_URL_MAX], account[ACME_URL_MAX], order[ACME_URL_MAX]; /* newNonce … */
-    bool bound; /* accounts are made elsewhere first (externalAccountRequired) */
+    char renewal[ACME_URL_MAX]; /* renewalInfo (RFC 9773 3); "": not offered on this server */
+    bool bound;                 /* accounts are made elsewhere first (externalAccountRequired) */
 };
 
 enum acme_state { ACME_PENDING, ACME_READY, ACME_PROCESSING, ACME_VALID, ACME_INVALID };
@@ -79,5 +92,15 @@ int acme_chain_read(const struct acme_key *k, const char *name, struct slice pem
                     struct buf *out, struct err_detail *e);
 /* Is it good now, give or take an hour that clocks differ? Else ERR_PROTOCOL: clients would refuse it. */
 int acme_certificate_check(const struct acme_certificate *c, int64_t now_ms, struct err_detail *e);
+
+/* ---- renewal information (RFC 9773) ---- */
+
+/* The id of a chain's first certificate (4.1), and its validity. False: it has no authority key identifier, or is no certificate. */
+bool acme_renewal_id(struct slice pem, char id_r[ACME_RENEWAL_ID_MAX], struct acme_certificate *c_r);
+struct acme_window {
+    int64_t start_ms, end_ms; /* since the epoch; start < end */
+};
+/* The suggested window of a RenewalInfo object (4.2). 0 or ERR_PROTOCOL. */
+int acme_window_read(struct slice json, struct acme_window *w_r);
 
 #endif

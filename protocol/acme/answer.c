@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <time.h>
 
 /* Of what URLs have (RFC 3986), nothing that ends a line, a header or a JSON string. */
 static bool url_sane(const char *url)
@@ -59,6 +60,7 @@ int acme_directory_read(const char *directory, struct slice json, struct acme_di
     bool good = url_take(directory, json_object_get(all, "newNonce"), d->nonce) &&
                 url_take(directory, json_object_get(all, "newAccount"), d->account) &&
                 url_take(directory, json_object_get(all, "newOrder"), d->order);
+    url_take(directory, json_object_get(all, "renewalInfo"), d->renewal);
     d->bound = json_is_true(json_object_get(json_object_get(all, "meta"), "externalAccountRequired"));
     json_decref(all);
     return good ? 0 : ERR_PROTOCOL;
@@ -135,4 +137,32 @@ int acme_authorization_read(const char *directory, struct slice json, struct acm
     }
     json_decref(all);
     return good ? 0 : ERR_PROTOCOL;
+}
+
+/* RFC 3339 5.6. Fractions of a second are dropped. */
+static bool time_take(const json_t *value, int64_t *ms_r)
+{
+    struct tm tm = {0};
+    const char *text = json_string_value(value), *rest = text ? strptime(text, "%Y-%m-%d", &tm) : NULL;
+    if (!rest || (*rest != 'T' && *rest != 't'))
+        return false;
+    rest = strptime(rest + 1, "%H:%M:%S", &tm);
+    if (rest && *rest == '.')
+        rest += 1 + strspn(rest + 1, "0123456789");
+    if (rest)
+        rest = *rest == 'z' ? rest + 1 : strptime(rest, "%z", &tm);
+    if (!rest || *rest)
+        return false;
+    int64_t offset_s = tm.tm_gmtoff; /* timegm clears it */
+    *ms_r = ((int64_t)timegm(&tm) - offset_s) * 1000;
+    return true;
+}
+
+int acme_window_read(struct slice json, struct acme_window *w)
+{
+    json_t *all = document(json), *window = json_object_get(all, "suggestedWindow");
+    bool good = time_take(json_object_get(window, "start"), &w->start_ms) &&
+                time_take(json_object_get(window, "end"), &w->end_ms);
+    json_decref(all);
+    return good && w->start_ms < w->end_ms ? 0 : ERR_PROTOCOL;
 }

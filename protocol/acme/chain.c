@@ -1,5 +1,7 @@
 #include "protocol/acme/internal.h"
 
+#include "base/base64.h"
+
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -62,4 +64,40 @@ int acme_certificate_check(const struct acme_certificate *c, int64_t now_ms, str
     strftime(day, sizeof day, "%Y-%m-%d", gmtime_r(&at, &tm));
     return err_set(e, ERR_PROTOCOL, "the issued certificate %s %s: check the clocks of this node and of the CA",
                    over ? "expired on" : "is not valid before", day);
+}
+
+/* Appends nothing if the certificate has no id. */
+static void renewal_id_put(X509 *x, struct buf *out)
+{
+    enum { HEADER = 2, SHORT_FORM_MAX = 127 }; /* of DER: tag and length */
+    const ASN1_OCTET_STRING *issuer = X509_get0_authority_key_id(x);
+    unsigned char *serial = NULL;
+    int n = i2d_ASN1_INTEGER(X509_get0_serialNumber(x), &serial);
+    if (issuer && n > HEADER && n <= HEADER + SHORT_FORM_MAX) {
+        base64url_encode(slice_make(ASN1_STRING_get0_data(issuer), (size_t)ASN1_STRING_length(issuer)), out);
+        buf_append_byte(out, '.');
+        base64url_encode(slice_make(serial + HEADER, (size_t)n - HEADER), out);
+    }
+    OPENSSL_free(serial);
+}
+
+bool acme_renewal_id(struct slice pem, char id_r[ACME_RENEWAL_ID_MAX], struct acme_certificate *c)
+{
+    struct buf id = {0};
+    BIO *in = BIO_new_mem_buf(pem.p, (int)pem.n);
+    X509 *x = in ? PEM_read_bio_X509(in, NULL, NULL, NULL) : NULL;
+    if (x) {
+        c->from_ms = time_of(X509_get0_notBefore(x));
+        c->ends_ms = time_of(X509_get0_notAfter(x));
+        renewal_id_put(x, &id);
+    }
+    size_t n = buf_len(&id) < ACME_RENEWAL_ID_MAX ? buf_len(&id) : 0;
+    if (n)
+        memcpy(id_r, buf_slice(&id).p, n);
+    id_r[n] = 0;
+    buf_close(&id);
+    X509_free(x);
+    BIO_free(in);
+    ERR_clear_error();
+    return n > 0;
 }

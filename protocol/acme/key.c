@@ -5,6 +5,7 @@
 
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
+#include <openssl/rsa.h>
 #include <openssl/x509.h>
 
 enum { SIDE = 32, HASH = 32 };
@@ -13,6 +14,14 @@ struct acme_key *acme_key_make(void)
 {
     struct acme_key *k = mem_alloc(sizeof *k);
     k->pkey = EVP_EC_gen("P-256");
+    ENSURE(k->pkey);
+    return k;
+}
+
+struct acme_key *acme_key_make_rsa(void)
+{
+    struct acme_key *k = mem_alloc(sizeof *k);
+    k->pkey = EVP_RSA_gen(2048);
     ENSURE(k->pkey);
     return k;
 }
@@ -34,18 +43,30 @@ void acme_key_write(const struct acme_key *k, struct buf *out)
     OPENSSL_clear_free(der, (size_t)n);
 }
 
-int acme_key_read(struct slice der, struct acme_key **k_r)
+static int key_read(struct slice der, bool rsa_allowed, struct acme_key **k_r)
 {
     const unsigned char *p = der.p;
     EVP_PKEY *pkey = d2i_AutoPrivateKey(NULL, &p, (long)der.n);
     char group[32] = "";
-    if (!pkey || EVP_PKEY_get_group_name(pkey, group, sizeof group, NULL) != 1 || strcmp(group, "prime256v1") != 0) {
+    bool p256 =
+        pkey && EVP_PKEY_get_group_name(pkey, group, sizeof group, NULL) == 1 && strcmp(group, "prime256v1") == 0;
+    if (!p256 && !(pkey && rsa_allowed && EVP_PKEY_get_base_id(pkey) == EVP_PKEY_RSA)) {
         EVP_PKEY_free(pkey);
         return ERR_INVALID;
     }
     *k_r = mem_alloc(sizeof **k_r);
     (*k_r)->pkey = pkey;
     return 0;
+}
+
+int acme_key_read(struct slice der, struct acme_key **k_r)
+{
+    return key_read(der, false, k_r);
+}
+
+int acme_certificate_key_read(struct slice der, struct acme_key **k_r)
+{
+    return key_read(der, true, k_r);
 }
 
 /* "x" or "y" of the public point. */

@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 
+#include <openssl/hmac.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
@@ -10,6 +11,25 @@ static void member_put(struct buf *out, const char *name, struct slice octets)
     buf_printf(out, "\"%s\":\"", name);
     base64url_encode(octets, out);
     buf_append_byte(out, '"');
+}
+
+/* JWS (RFC 7515): what is signed, and the flattened serialization. */
+static void signing_input_put(struct buf *out, struct slice head, struct slice payload)
+{
+    base64url_encode(head, out);
+    buf_append_byte(out, '.');
+    base64url_encode(payload, out);
+}
+
+static void jws_put(struct buf *out, struct slice head, struct slice payload, struct slice signature)
+{
+    buf_append_byte(out, '{');
+    member_put(out, "protected", head);
+    buf_append_byte(out, ',');
+    member_put(out, "payload", payload);
+    buf_append_byte(out, ',');
+    member_put(out, "signature", signature);
+    buf_append_byte(out, '}');
 }
 
 void acme_request_write(const struct acme_key *k, const char *account, const char *nonce, const char *url,
@@ -24,33 +44,46 @@ void acme_request_write(const struct acme_key *k, const char *account, const cha
         acme_key_public(k, &head);
     }
     buf_printf(&head, ",\"nonce\":\"%s\",\"url\":\"%s\"}", nonce, url);
-    base64url_encode(buf_slice(&head), &text);
-    buf_append_byte(&text, '.');
-    base64url_encode(payload, &text);
+    signing_input_put(&text, buf_slice(&head), payload);
     acme_key_sign(k, buf_slice(&text), &signature);
-    buf_append_byte(out, '{');
-    member_put(out, "protected", buf_slice(&head));
-    buf_append_byte(out, ',');
-    member_put(out, "payload", payload);
-    buf_append_byte(out, ',');
-    member_put(out, "signature", buf_slice(&signature));
-    buf_append_byte(out, '}');
+    jws_put(out, buf_slice(&head), payload, buf_slice(&signature));
     buf_close(&head);
     buf_close(&text);
     buf_close(&signature);
 }
 
-void acme_account_write(const char *contact, struct buf *out)
+static void binding_put(struct buf *out, const struct acme_binding *b)
+{
+    struct buf head = {0}, key = {0}, text = {0};
+    uint8_t mac[EVP_MAX_MD_SIZE];
+    unsigned n = 0;
+    buf_printf(&head, "{\"alg\":\"HS256\",\"kid\":\"%s\",\"url\":\"%s\"}", b->id, b->url);
+    acme_key_public(b->account_key, &key);
+    signing_input_put(&text, buf_slice(&head), buf_slice(&key));
+    ENSURE(HMAC(EVP_sha256(), b->mac_key.p, (int)b->mac_key.n, buf_slice(&text).p, buf_len(&text), mac, &n));
+    buf_append_str(out, ",\"externalAccountBinding\":");
+    jws_put(out, buf_slice(&head), buf_slice(&key), slice_make(mac, n));
+    buf_close(&head);
+    buf_close(&key);
+    buf_close(&text);
+}
+
+void acme_account_write(const char *contact, const struct acme_binding *binding, struct buf *out)
 {
     buf_append_str(out, "{\"termsOfServiceAgreed\":true");
     if (contact[0])
         buf_printf(out, ",\"contact\":[\"mailto:%s\"]", contact);
+    if (binding)
+        binding_put(out, binding);
     buf_append_byte(out, '}');
 }
 
-void acme_order_write(const char *name, struct buf *out)
+void acme_order_write(const char *name, const char *replaces, struct buf *out)
 {
-    buf_printf(out, "{\"identifiers\":[{\"type\":\"dns\",\"value\":\"%s\"}]}", name);
+    buf_printf(out, "{\"identifiers\":[{\"type\":\"dns\",\"value\":\"%s\"}]", name);
+    if (replaces[0])
+        buf_printf(out, ",\"replaces\":\"%s\"", replaces);
+    buf_append_byte(out, '}');
 }
 
 /* PKCS #10 without a subject: the name is where clients look for it. */

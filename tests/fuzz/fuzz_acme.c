@@ -28,13 +28,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct acme_refusal r;
     struct acme_certificate c;
     struct buf out = {0};
-    char nonce[ACME_NONCE_MAX];
+    struct acme_window w;
+    char nonce[ACME_NONCE_MAX], id[ACME_RENEWAL_ID_MAX];
     if (!key)
         key = acme_key_make();
     if (acme_directory_read(directory, in, &d) == 0) {
         url_check(d.nonce);
         url_check(d.account);
         url_check(d.order);
+        url_check(d.renewal);
     }
     if (acme_order_read(directory, in, &o) == 0) {
         url_check(o.authorization);
@@ -46,6 +48,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         url_check(a.challenge);
         refusal_check(&a.refusal);
     }
+    ENSURE(acme_window_read(in, &w) || w.start_ms < w.end_ms);
+    ENSURE(acme_renewal_id(in, id, &c) == (id[0] != 0));
     acme_refusal_read(in, &r);
     refusal_check(&r);
     ENSURE(acme_chain_read(key, "mail.test", in, &c, &out, NULL) == ERR_PROTOCOL); /* nobody has that key */

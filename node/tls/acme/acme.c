@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "node/tls/acme/keep.h"
 #include "node/tls/acme/order.h"
+#include "node/tls/acme/renewal.h"
 #include "node/tls/tls.h"
 #include "node/runtime/rounds.h"
 
@@ -14,6 +15,7 @@ enum { REST_S = 1, MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS };
 struct acme {
     struct rounds rounds;
     struct keep keep;
+    struct renewals renewals;
     const char *resolvers, *ca_file;
     int64_t rests_until_ms; /* steady; after trouble of which the cluster has no note */
     const char *name;       /* whose certificate is being got */
@@ -55,6 +57,20 @@ static int making(void *arg, struct err_detail *e)
     return r ? ERR_CANCELED : 0;
 }
 
+static int account_get(struct acme *a, struct acme_client *c, struct err_detail *e)
+{
+    struct certificates_eab eab;
+    struct buf mac_key = {0};
+    int r = keep_eab(&a->keep, &eab, &mac_key);
+    const struct acme_binding binding = {eab.id, buf_slice(&mac_key), c->key, c->at.account};
+    if (r == 0 || r == ERR_NOTFOUND)
+        r = order_account(c, a->keep.wish.contact, r ? NULL : &binding, e);
+    else
+        err_set(e, r, "cannot decrypt certificates.eab on this node: if this persists, set it again");
+    buf_wipe(&mac_key);
+    return r;
+}
+
 /* Its key is kept before anybody is asked: all nodes answer for it. An account that is there is found again by its key. */
 static int account_open(struct acme *a, struct acme_client *c, struct acme_key **key_r, struct err_detail *e)
 {
@@ -68,7 +84,7 @@ static int account_open(struct acme *a, struct acme_client *c, struct acme_key *
                 "certificate renew --new-account");
     }
     c->key = *key_r;
-    return r ? r : order_account(c, a->keep.wish.contact, e);
+    return r ? r : account_get(a, c, e);
 }
 
 /* What came is tried to be kept until a majority has it: it cost the authority something. */
@@ -124,7 +140,9 @@ static int certificate_get_new(struct acme *a, struct acme_client *c, const char
     }
     log_event(LOG_INFO, "getting a certificate", LOG_S("name", name), LOG_S("from", c->host));
     a->name = name;
-    int r = order_certificate(c, name, key, &made, &chain, &e);
+    char replaces[ACME_RENEWAL_ID_MAX];
+    renewal_id_get(&a->keep, name, replaces);
+    int r = order_certificate(c, name, replaces, key, &made, &chain, &e);
     if (r == 0)
         r = certificate_check(a, key, &made, buf_slice(&chain), &e);
     if (r == 0) {
@@ -144,17 +162,30 @@ static int certificate_get_new(struct acme *a, struct acme_client *c, const char
     return r;
 }
 
+static void client_init(struct acme *a, struct acme_client *c)
+{
+    *c = (struct acme_client){.stopped = stopped,
+                              .making = making,
+                              .arg = a,
+                              .directory = a->keep.wish.directory,
+                              .resolvers = a->resolvers,
+                              .ca_file = a->ca_file};
+}
+
+static void renewals_ask(struct acme *a)
+{
+    struct acme_client c;
+    client_init(a, &c);
+    renewals_poll(&a->renewals, &a->keep, &c);
+}
+
 static void due_get(struct acme *a)
 {
-    struct acme_client c = {.stopped = stopped,
-                            .making = making,
-                            .arg = a,
-                            .directory = a->keep.wish.directory,
-                            .resolvers = a->resolvers,
-                            .ca_file = a->ca_file};
+    struct acme_client c;
     struct acme_key *key = NULL;
     struct err_detail e = {{0}};
     char name[CERTIFICATE_NAME_MAX + 1], account[ACME_URL_MAX];
+    client_init(a, &c);
     int r = client_open(&c, &e);
     if (r == 0)
         r = account_open(a, &c, &key, &e);
@@ -176,13 +207,17 @@ static void look(void *arg)
         return;
     keep_wish_read(&a->keep);
     /* A new leader may not have seen yet what the one before it did. */
-    if ((!keep_due_find(&a->keep, name) && !keep_has_unwished(&a->keep)) || !keep_is_current(&a->keep))
+    bool has_work =
+        keep_due_find(&a->keep, name) || keep_has_unwished(&a->keep) || renewals_are_due(&a->renewals, &a->keep);
+    if (!has_work || !keep_is_current(&a->keep))
         return;
     keep_wish_read(&a->keep);
     if (keep_has_unwished(&a->keep))
         keep_unwished_drop(&a->keep);
     if (keep_due_find(&a->keep, name))
         due_get(a);
+    else if (renewals_are_due(&a->renewals, &a->keep))
+        renewals_ask(a);
 }
 
 struct acme *acme_start(struct services *s, const char *resolvers, const char *ca_file)

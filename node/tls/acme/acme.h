@@ -1,5 +1,5 @@
-/* The cluster gets the certificates that its setting "certificates" names, and renews them when a third of their life is left
- * (node/tls/certificates.h has what is kept). The leader's node does it, a name after the other, on a thread of its own;
+/* The cluster gets the certificates that its setting "certificates" names, and renews them when the CA suggests it (renewal.h) or
+ * a third of their life is left (node/tls/certificates.h has what is kept). The leader's node does it, a name after the other, on a thread of its own;
  * all nodes answer the authority, and show what came (served.h). What fails is tried again later and later, three times in
  * the first hour. */
 #ifndef NODE_TLS_ACME_ACME_H

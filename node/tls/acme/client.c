@@ -5,12 +5,13 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 enum {
     ANSWER_MS = 30000,
     TICK_MS = 200, /* how soon the end of the thread is noticed */
     ADDRESSES_TRIED = 4,
-    NONCES_TRIED = 3, /* a nonce may be too old when it comes (6.5) */
+    NONCES_TRIED = 20, /* a CA may reject several in a row (6.5), as when its front ends restart */
     REST_MIN_S = 1,
     REST_MAX_S = 30,
     RETRY_MAX_S = 7 * 86400,
@@ -43,10 +44,34 @@ int client_rest(struct acme_client *c)
 
 /* ---- one exchange ---- */
 
-/* Seconds, a week at most; the other form, a date, is left to our own patience. */
-unsigned client_retry_read(struct slice field)
+/* The three forms of RFC 9110 5.6.7. */
+static bool http_date_read(struct slice field, int64_t *s_r)
+{
+    static const char *const forms[] = {"%a, %d %b %Y %H:%M:%S GMT", "%a, %d-%b-%y %H:%M:%S GMT",
+                                        "%a %b %d %H:%M:%S %Y"};
+    char text[64];
+    if (field.n == 0 || field.n >= sizeof text)
+        return false;
+    memcpy(text, field.p, field.n);
+    text[field.n] = 0;
+    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
+        struct tm tm = {0};
+        if (strptime(text, forms[i], &tm) == text + field.n) {
+            *s_r = timegm(&tm);
+            return true;
+        }
+    }
+    return false;
+}
+
+unsigned client_retry_read(struct slice field, struct slice date, int64_t now_s)
 {
     uint64_t s;
+    int64_t at_s;
+    if (http_date_read(field, &at_s)) {
+        http_date_read(date, &now_s);
+        return at_s <= now_s ? 0 : at_s - now_s < RETRY_MAX_S ? (unsigned)(at_s - now_s) : RETRY_MAX_S;
+    }
     for (size_t i = 0; i < field.n; i++)
         if (field.p[i] < '0' || field.p[i] > '9')
             return 0;
@@ -69,7 +94,8 @@ static void answered(struct fetch *f, const struct http_answer *a, const char *w
     }
     struct slice location = http_answer_field(a, "Location");
     c->status = a->status;
-    c->retry_s = client_retry_read(http_answer_field(a, "Retry-After"));
+    c->retry_s =
+        client_retry_read(http_answer_field(a, "Retry-After"), http_answer_field(a, "Date"), clock_wall_ms() / 1000);
     buf_append_slice(&c->body, buf_slice(&a->body));
     snprintf(c->location, sizeof c->location, "%.*s", (int)slice_first(location, ACME_URL_MAX - 1).n,
              location.n ? (const char *)location.p : "");
@@ -107,6 +133,13 @@ static int exchange(struct acme_client *c, const char *url, const struct buf *po
 }
 
 /* ---- requests ---- */
+
+int client_get(struct acme_client *c, const char *url, struct err_detail *e)
+{
+    if (!acme_path(c->directory, url))
+        return err_set(e, ERR_PROTOCOL, "invalid response from %s", c->host);
+    return exchange(c, url, NULL, e);
+}
 
 static int nonce_get(struct acme_client *c, struct err_detail *e)
 {
@@ -196,9 +229,6 @@ static int directory_read(struct acme_client *c, struct err_detail *e)
         return r;
     if (c->status != 200 || acme_directory_read(c->directory, buf_slice(&c->body), &c->at))
         return err_set(e, ERR_PROTOCOL, "%s is not an ACME directory (status %d)", c->directory, c->status);
-    if (c->at.bound)
-        return err_set(e, ERR_DENIED, "%s requires external account binding, which is not supported: use another CA",
-                       c->host);
     return 0;
 }
 

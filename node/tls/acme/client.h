@@ -51,7 +51,11 @@ void client_close(struct acme_client *c);
 /* A signed request; url: of an answer. 0 with status, body and the rest for any answer below 400, else why not:
  * ERR_DENIED when the directory refused (retry_s as it says). */
 int client_post(struct acme_client *c, const char *url, struct slice payload, struct err_detail *e);
-unsigned client_retry_read(struct slice field); /* Retry-After; 0: it does not say */
+/* An unsigned GET of a URL on the directory's server. 0 for any answer. */
+int client_get(struct acme_client *c, const char *url, struct err_detail *e);
+/* Retry-After in seconds, a week at most; 0: it does not say. If it is a date, it counts from the response's Date field, or
+ * without one from now_s. */
+unsigned client_retry_read(struct slice field, struct slice date, int64_t now_s);
 /* Before asking again how far something is: as long as the last answer said, within reason. */
 int client_rest(struct acme_client *c);
 

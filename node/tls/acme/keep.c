@@ -99,8 +99,7 @@ void keep_wish_read(struct keep *k)
 /* The operator has not changed it since the round began. */
 static bool wish_holds(struct keep *k, struct store_view *v)
 {
-    struct slice text;
-    return store_setting_get(v, SLICE_LITERAL("certificates"), &text) == 0 && checksum64(text) == k->wish.mark;
+    return certificates_wish_mark(v) == k->wish.mark;
 }
 
 bool keep_due_find(struct keep *k, char name_r[CERTIFICATE_NAME_MAX + 1])
@@ -186,7 +185,7 @@ void keep_unwished_drop(struct keep *k)
     setting_copy(k, "acme.names", &names);
     rest = buf_slice(&names);
     while ((one = certificates_name_next(&rest)).n > 0) {
-        if (wished(&k->wish, one) || c->n + 6 > CHANGES_MAX) { /* the others go in the next round */
+        if (wished(&k->wish, one) || c->n + 7 > CHANGES_MAX) { /* the others go in the next round */
             buf_append_slice(&left, one);
             buf_append_byte(&left, ' ');
             continue;
@@ -196,6 +195,8 @@ void keep_unwished_drop(struct keep *k)
         change(c, setting, (struct slice){0});
         trouble_drop(c, name);
         rekey_drop(c, name);
+        certificate_renewal_setting(name, setting);
+        change(c, setting, (struct slice){0});
     }
     change(c, "acme.names", buf_slice(&left));
     if (k->wish.n == 0) {
@@ -251,7 +252,54 @@ int keep_account(struct keep *k, const struct acme_key *key, struct err_detail *
     return r;
 }
 
+int keep_eab(struct keep *k, struct certificates_eab *eab_r, struct buf *mac_key)
+{
+    static const char setting[] = "certificates.eab";
+    struct buf text = {0}, opened = {0};
+    int r = setting_copy(k, setting, &text) ? 0 : ERR_NOTFOUND;
+    if (r == 0)
+        r = secret_open_words(k->services->replication, setting, "password=", buf_slice(&text), &opened);
+    if (r == 0)
+        r = certificates_eab_parse(buf_slice(&opened), eab_r, NULL);
+    if (r == 0)
+        r = certificates_eab_key(eab_r->password, mac_key);
+    eab_r->password = (struct slice){0};
+    buf_wipe(&text);
+    buf_wipe(&opened);
+    return r;
+}
+
 /* ---- what became of a name ---- */
+
+bool keep_chain(struct keep *k, const char *name, struct buf *out, int64_t *due_ms_r)
+{
+    struct certificate_kept kept;
+    struct store_view *v;
+    if (store_view_open(k->services->store, &v))
+        return false;
+    bool there = certificate_get(v, name, &kept);
+    if (there) {
+        buf_append_slice(out, kept.chain);
+        *due_ms_r = kept.due_ms;
+    }
+    store_view_close(&v);
+    return there;
+}
+
+int keep_renewal(struct keep *k, const char *name, uint64_t chain_mark, int64_t due_ms)
+{
+    struct changes *c = mem_zalloc(sizeof *c);
+    struct buf value = {0};
+    struct err_detail e;
+    char setting[CERTIFICATE_SETTING_MAX];
+    certificate_renewal_setting(name, setting);
+    certificate_renewal_write(chain_mark, due_ms, &value);
+    change(c, setting, buf_slice(&value));
+    int r = changes_write(k, c, &e);
+    buf_close(&value);
+    mem_free(c);
+    return r;
+}
 
 int keep_key(struct keep *k, const char *name, struct acme_key **key_r)
 {
@@ -266,13 +314,13 @@ int keep_key(struct keep *k, const char *name, struct acme_key **key_r)
     int r = stays ? secret_open(k->services->replication, setting, kept.key, &der) : ERR_NOTFOUND;
     store_view_close(&v);
     if (r == 0)
-        r = acme_key_read(buf_slice(&der), key_r);
+        r = acme_certificate_key_read(buf_slice(&der), key_r);
     buf_wipe(&der);
     if (r == ERR_UNAVAILABLE)
         return r;
     k->new_key = r != 0;
     if (k->new_key)
-        *key_r = acme_key_make();
+        *key_r = k->wish.rsa ? acme_key_make_rsa() : acme_key_make();
     return 0;
 }
 

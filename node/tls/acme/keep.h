@@ -26,10 +26,17 @@ bool keep_is_current(struct keep *k);
 /* The account's key at the wish's directory. ERR_NOTFOUND: there is none; ERR_UNAVAILABLE: it cannot be opened yet. */
 int keep_account_read(struct keep *k, struct acme_key **key_r);
 int keep_account(struct keep *k, const struct acme_key *key, struct err_detail *e);
+/* The external account binding, with its MAC key appended to mac_key: buf_wipe it. ERR_NOTFOUND: there is none. Another error:
+ * it cannot be decrypted. */
+int keep_eab(struct keep *k, struct certificates_eab *eab_r, struct buf *mac_key);
 /* For the name's next certificate: the one that it has, unless the operator wants another. ERR_UNAVAILABLE: it cannot be opened yet. */
 int keep_key(struct keep *k, const char *name, struct acme_key **key_r);
 int keep_certificate(struct keep *k, const char *name, const struct acme_key *key, const struct acme_certificate *made,
                      struct slice chain, struct err_detail *e);
+/* Appends the name's current chain. False: it has none. */
+bool keep_chain(struct keep *k, const char *name, struct buf *out, int64_t *due_ms_r);
+/* Sets when the certificate with that chain (checksum64) is renewed. */
+int keep_renewal(struct keep *k, const char *name, uint64_t chain_mark, int64_t due_ms);
 /* The authority is about to make one: whoever leads next leaves it a minute. Not 0: nobody has a note of it. */
 int keep_making(struct keep *k, const char *name, struct err_detail *e);
 /* name "*": none can be had. retry_s: when the authority wants to be asked again, at the earliest. Not 0: nobody has a note of it,

@@ -33,11 +33,27 @@ static int payload_post(struct acme_client *c, const char *url, struct buf *payl
     return r;
 }
 
-int order_account(struct acme_client *c, const char *contact, struct err_detail *e)
+static int account_register(struct acme_client *c, const char *contact, const struct acme_binding *binding,
+                            struct err_detail *e)
 {
     struct buf payload = {0};
-    acme_account_write(contact, &payload);
-    int r = payload_post(c, c->at.account, &payload, e);
+    if (c->at.bound && !binding)
+        return err_set(e, ERR_DENIED,
+                       "%s requires external account binding: set certificates.eab to the credentials from this CA",
+                       c->host);
+    acme_account_write(contact, binding, &payload);
+    return payload_post(c, c->at.account, &payload, e);
+}
+
+/* A binding may be valid only once, so look for the account first (RFC 8555 7.3.1). */
+int order_account(struct acme_client *c, const char *contact, const struct acme_binding *binding, struct err_detail *e)
+{
+    int r = ERR_DENIED;
+    if (binding || c->at.bound)
+        r = client_post(c, c->at.account, SLICE_LITERAL("{\"onlyReturnExisting\":true,\"termsOfServiceAgreed\":true}"),
+                        e);
+    if (r == ERR_DENIED && !c->limited && c->status < 500)
+        r = account_register(c, contact, binding, e);
     return r || c->location[0] ? r : err_set(e, ERR_PROTOCOL, "%s returned no account URL", c->host);
 }
 
@@ -109,14 +125,26 @@ static int finalize(struct acme_client *c, const char *url, const char *name, co
     return r ? r : order_await(c, url, o, ACME_VALID, e);
 }
 
-int order_certificate(struct acme_client *c, const char *name, const struct acme_key *key,
-                      struct acme_certificate *made, struct buf *out, struct err_detail *e)
+/* A CA refuses `replaces` for a certificate that is replaced already, or is of another account or CA (RFC 9773 5). */
+static int order_new(struct acme_client *c, const char *name, const char *replaces, struct err_detail *e)
 {
     struct buf payload = {0};
+    if (replaces[0] && c->at.renewal[0]) {
+        acme_order_write(name, replaces, &payload);
+        int r = payload_post(c, c->at.order, &payload, e);
+        if (r != ERR_DENIED || c->limited || c->retry_s)
+            return r;
+    }
+    acme_order_write(name, "", &payload);
+    return payload_post(c, c->at.order, &payload, e);
+}
+
+int order_certificate(struct acme_client *c, const char *name, const char *replaces, const struct acme_key *key,
+                      struct acme_certificate *made, struct buf *out, struct err_detail *e)
+{
     struct acme_order o;
     char url[ACME_URL_MAX];
-    acme_order_write(name, &payload);
-    int r = payload_post(c, c->at.order, &payload, e);
+    int r = order_new(c, name, replaces, e);
     if (r == 0)
         r = c->location[0] ? order_take(c, &o, e) : nonsense(c, e);
     if (r)

@@ -5,7 +5,7 @@ import ssl
 import subprocess
 import threading
 
-from support.acme import Authority, Problem
+from support.acme import Authority, Problem, b64
 from support.clock import Clock
 from support.cluster import check, free_base, wait_for
 
@@ -53,7 +53,11 @@ def run(t):
 
     r = first.ctl("settings", "set", "certificates", MAIL, ok=False)
     check(r.returncode and "terms=agreed" in r.stderr, f"nobody agreed to terms, and mailctl says {r.stdout}{r.stderr}")
+    authority.binding = "kid-1", bytes(range(224, 256))
     wish(MAIL, IMAP)
+    wait_for(lambda: "certificates.eab" in rows(first)[MAIL]["why"], 30, lambda: f"nobody asks for the binding: {rows(first)}")
+    first.ctl("settings", "set", "certificates.eab", f"id=kid-1 password={b64(authority.binding[1])}")
+    check("password=sealed:" in first.ctl("settings", "get", "certificates.eab").stdout, "the MAC key is stored in the clear")
     all_show(cluster, authority, MAIL, IMAP)
     check(shown(first, "mail.example", cluster.ca) == own, "the certificate of the configuration is gone")
     check(shown(first, "other.example", authority.ca) is None, "a name that nobody wished for has a certificate")
@@ -120,11 +124,25 @@ def run(t):
     check(len({o["who"] for o in authority.orders}) == 2, "a new account is the old one")
     t.say(f"renewed after two months, and when asked: {made}")
 
-    # A new key is asked for while an order with the old one is under way.
+    check(len(authority.registered) == 2, f"the binding was used for {authority.registered}")
+
+    # The authority is about to revoke a certificate, and says so in its renewal information.
+    old = shown(first, LATER, authority.ca)
+    authority.revoked.add(int(old, 16))
+    clock.advance(7 * 3600)
+    wait_for(lambda: shown(first, LATER, authority.ca) not in (None, old), 30, lambda: f"no early renewal: {rows(first)}", every=0.2)
+    check(int(old, 16) in authority.replaced, "the order does not say which certificate it replaces")
+    t.say("renewed early, as the authority suggested")
+
+    # A new key is asked for while an order with the old one is under way. The authority knows the certificate as replaced.
     key = key_shown(first, IMAP, authority.ca)
+    authority.replaced.append(int(shown(first, IMAP, authority.ca), 16))
+    first.ctl("settings", "set", "certificates.key", "rsa")
     authority.made = lambda: first.ctl("certificate", "renew", IMAP, "--new-key")
     first.ctl("certificate", "renew", IMAP)
     wait_for(lambda: key_shown(first, IMAP, authority.ca) != key, 30, "the wish for a new key is lost", every=0.2)
+    key = key_shown(first, IMAP, authority.ca)
+    check(b"Modulus" in authority.openssl("pkey", "-pubin", "-text", text=key), f"the new key is not RSA: {key}")
 
     # The operator changes his mind amid an order, and takes an authority that takes connections and never answers: it is asked all the
     # same, and nobody waits for it, not even the end of the node.

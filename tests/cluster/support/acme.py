@@ -2,6 +2,7 @@
 asked for where a test says."""
 import base64
 import hashlib
+import hmac
 import http.server
 import json
 import os
@@ -31,6 +32,10 @@ def integer(data):
     return b"\x02" + bytes([len(data)]) + data
 
 
+def serial_of(renewal_id):
+    return int.from_bytes(unb64(renewal_id.rpartition(".")[2]), "big", signed=True)
+
+
 class Problem(Exception):
     def __init__(self, kind, detail, status=403):
         super().__init__(detail)
@@ -40,7 +45,8 @@ class Problem(Exception):
 class Authority(threading.Thread):
     """hosts: a function that names the (address, port) pairs that are asked whether a name leads here. refused: {name: Problem}, as a
     name's challenge ends. held: {name: Event}, before one is looked at; asked: {name: Event}, when it is. weak: names whose chain has an old
-    root behind it, with a key that TLS does not take any more. made: called once, when the next certificate is made and not fetched yet."""
+    root behind it, with a key that TLS does not take any more. made: called once, when the next certificate is made and not fetched yet.
+    binding: (key id, MAC key) that new accounts need. revoked: serial numbers whose renewal window (RFC 9773) is over."""
 
     def __init__(self, folder, port, hosts):
         super().__init__(daemon=True)
@@ -49,7 +55,8 @@ class Authority(threading.Thread):
         self.weak, self.made = set(), None
         self.refused, self.held, self.asked, self.issued, self.orders, self.keys = {}, {}, {}, [], [], {}
         self.nonces, self.lock = set(), threading.Lock()
-        self.bad_nonces, self.busy = 1, 1  # good ones that are refused, and certificates that take a moment
+        self.binding, self.registered, self.revoked, self.replaced = None, [], set(), []
+        self.bad_nonces, self.busy = 8, 1  # good ones that are refused, and certificates that take a moment
         self.ca = os.path.join(folder, "ca.pem")
         new = ["req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
         self.openssl(*new, "-x509", "-days", "3650", "-subj", "/CN=authority", "-keyout", "ca.key", "-out", "ca.pem",
@@ -78,7 +85,7 @@ class Authority(threading.Thread):
 
     def sign(self, csr, to, names):
         with open(os.path.join(self.folder, to + ".ext"), "w") as f:
-            f.write(f"subjectAltName={names}\nextendedKeyUsage=serverAuth\nbasicConstraints=CA:FALSE\n")
+            f.write(f"subjectAltName={names}\nextendedKeyUsage=serverAuth\nbasicConstraints=CA:FALSE\nauthorityKeyIdentifier=keyid\n")
         self.openssl("x509", "-req", "-in", csr, "-CA", "ca.pem", "-CAkey", "ca.key", "-set_serial", str(secrets.randbits(63)), "-days", "90",
                      "-extfile", to + ".ext", "-out", to)
 
@@ -100,9 +107,14 @@ class Authority(threading.Thread):
             def do_GET(self):
                 if self.path == "/nonce":
                     self.answer(204)
+                elif self.path.startswith("/renewal/"):
+                    window = {"suggestedWindow": {"start": "2020-01-01T00:00:00Z", "end": "2020-01-02T00:00:00Z"}}
+                    known = serial_of(self.path) in outer.revoked
+                    self.answer(200 if known else 404, json.dumps(window if known else {}).encode(), Retry_After="21600")
                 else:
-                    names = {"newNonce": "nonce", "newAccount": "account", "newOrder": "order"}
-                    self.answer(200, json.dumps({k: f"{outer.url}/{v}" for k, v in names.items()}).encode())
+                    names = {"newNonce": "nonce", "newAccount": "account", "newOrder": "order", "renewalInfo": "renewal"}
+                    meta = {"externalAccountRequired": bool(outer.binding)}
+                    self.answer(200, json.dumps({"meta": meta, **{k: f"{outer.url}/{v}" for k, v in names.items()}}).encode())
 
             def do_POST(self):
                 try:
@@ -158,9 +170,23 @@ class Authority(threading.Thread):
 
     # ---- what is asked ----
 
+    def is_bound(self, who, jws):
+        """RFC 8555 7.3.4."""
+        kid, key = self.binding
+        mac = hmac.digest(key, f"{jws['protected']}.{jws['payload']}".encode(), "sha256")
+        return (json.loads(unb64(jws["protected"])) == {"alg": "HS256", "kid": kid, "url": self.url + "/account"}
+                and json.loads(unb64(jws["payload"])) == self.keys[f"{self.url}/account/{who}"] and unb64(jws["signature"]) == mac)
+
     def do_account(self, number, who, payload):
+        jws = payload.get("externalAccountBinding")
+        if payload.get("onlyReturnExisting") and who not in self.registered:
+            raise Problem("accountDoesNotExist", who, 400)
         if not payload["termsOfServiceAgreed"]:
             raise Problem("userActionRequired", "the terms")
+        if self.binding and (jws or who not in self.registered) and not (jws and self.is_bound(who, jws)):
+            raise Problem("externalAccountRequired", "no valid binding")
+        if jws or who not in self.registered:
+            self.registered.append(who)
         return 201, {"status": "valid"}, {"Location": f"{self.url}/account/{who}"}
 
     def shown(self, number):
@@ -174,6 +200,10 @@ class Authority(threading.Thread):
     def do_order(self, number, who, payload):
         if number:
             return 200, self.shown(number), {}
+        if "replaces" in payload:
+            if serial_of(payload["replaces"]) in self.replaced:
+                raise Problem("alreadyReplaced", payload["replaces"], 409)
+            self.replaced.append(serial_of(payload["replaces"]))
         with self.lock:
             self.orders.append({"name": payload["identifiers"][0]["value"], "who": who, "status": "pending", "token": b64(secrets.token_bytes(24))})
             number = len(self.orders) - 1

@@ -1,6 +1,7 @@
 /* Certificates that the cluster gets by itself: what the operator may wish, what is kept, and when the next one is due. */
 #include "node/tls/acme/acme.h"
 #include "node/tls/acme/client.h"
+#include "node/tls/acme/renewal.h"
 #include "node/tls/certificates.h"
 #include "tests/unit/store/support_state.h"
 
@@ -98,6 +99,13 @@ static void kept(void **state)
     set(&f, name, buf_slice(&out));
     assert_false(due(&f, w, 999));
     assert_true(due(&f, w, 1000));
+    certificate_renewal_setting("mail.example.org", name);
+    for (uint64_t other_chain = 0; other_chain < 2; other_chain++) {
+        buf_clear(&out);
+        certificate_renewal_write(checksum64(c.chain) + other_chain, 700, &out);
+        set(&f, name, buf_slice(&out));
+        assert_int_equal(due(&f, w, 700), !other_chain);
+    }
     assert_int_equal(store_view_open(f.s, &v), 0);
     assert_true(certificate_get(v, "mail.example.org", &back));
     assert_int_equal(back.ends_ms, 3000);
@@ -149,16 +157,77 @@ static void times(void **state)
     assert_int_equal(acme_rest_ms(1), 10 * minute);
     assert_int_equal(acme_rest_ms(6), 8 * hour);
     assert_int_equal(acme_rest_ms(1000), 8 * hour);
-    assert_int_equal(client_retry_read(SLICE_LITERAL("3600")), 3600);
-    assert_int_equal(client_retry_read(SLICE_LITERAL("2592000")), 7 * 86400); /* thirty days: a week is believed */
-    assert_int_equal(client_retry_read(SLICE_LITERAL("99999999999999999999999")), 7 * 86400);
-    assert_int_equal(client_retry_read(SLICE_LITERAL("Wed, 21 Oct 2026 07:28:00 GMT")), 0);
-    assert_int_equal(client_retry_read(SLICE_LITERAL("")), 0);
+}
+
+static void retry_after(void **state)
+{
+    static const struct {
+        const char *field, *date;
+        unsigned seconds;
+    } rows[] = {
+        {"3600", "", 3600},
+        {"2592000", "", 7 * 86400},
+        {"99999999999999999999999", "", 7 * 86400},
+        {"Sun, 06 Nov 1994 08:49:37 GMT", "", 777},
+        {"Sunday, 06-Nov-94 08:49:37 GMT", "nonsense", 777},
+        {"Sun Nov  6 08:49:37 1994", "", 777},
+        {"Wed, 21 Oct 2026 07:28:00 GMT", "Wed, 21 Oct 2026 07:26:00 GMT", 120},
+        {"Wed, 21 Oct 2026 07:28:00 GMT", "", 7 * 86400},
+        {"Sat, 05 Nov 1994 08:49:37 GMT", "", 0},
+        {"Sun, 06 Nov 1994", "", 0},
+        {"-5", "", 0},
+        {"", "", 0},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        assert_int_equal(client_retry_read(slice_str(rows[i].field), slice_str(rows[i].date), 784111000),
+                         rows[i].seconds);
+}
+
+static void renewal_times(void **state)
+{
+    const int64_t day = 86400000;
+    const struct acme_certificate validity = {0, 100 * day};
+    const struct acme_window usual = {60 * day, 62 * day}, late = {200 * day, 201 * day}, past = {0, 1};
+    struct renewal r = {.chain_mark = (uint64_t)(7 * day)};
+    (void)state;
+    assert_int_equal(renewal_time(&r, &usual, &validity, day), 61 * day);
+    assert_int_equal(renewal_time(&r, &usual, &validity, 2 * day), 61 * day);
+    assert_int_equal(renewal_time(&r, &late, &validity, 3 * day), 95 * day);
+    assert_true(renewal_time(&r, &past, &validity, 4 * day) <= 4 * day);
+    /* A CA that wants every new certificate replaced at once gets the backoff of failures. */
+    for (unsigned i = 0; i < 4; i++) {
+        r.has_window = false;
+        int64_t expected = 5 * day + (i ? acme_rest_ms(i) : 0);
+        assert_int_equal(renewal_time(&r, &past, &validity, 5 * day), expected);
+        assert_int_equal(renewal_time(&r, &past, &validity, 5 * day + 1), expected);
+    }
+}
+
+static void bindings(void **state)
+{
+    static const char *const good[] = {"id=kid-1 password=-_8", " password=+/8=\nid=kid-1"};
+    static const char *const bad[] = {"id=kid-1", "password=-_8", "id=k\" password=-_8", "id=k password=!",
+                                      "id=k password=-_8 more"};
+    struct certificates_eab eab;
+    (void)state;
+    for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
+        struct buf key = {0};
+        assert_int_equal(certificates_eab_parse(slice_str(good[i]), &eab, NULL), 0);
+        assert_string_equal(eab.id, "kid-1");
+        assert_int_equal(certificates_eab_key(eab.password, &key), 0);
+        assert_true(slice_eq(buf_slice(&key), SLICE_LITERAL("\xfb\xff")));
+        buf_close(&key);
+    }
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
+        assert_int_equal(certificates_eab_parse(slice_str(bad[i]), &eab, NULL), ERR_INVALID);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(wishes), cmocka_unit_test(kept), cmocka_unit_test(proofs),
-                                       cmocka_unit_test(times)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(wishes),      cmocka_unit_test(kept),
+                                       cmocka_unit_test(proofs),      cmocka_unit_test(times),
+                                       cmocka_unit_test(retry_after), cmocka_unit_test(renewal_times),
+                                       cmocka_unit_test(bindings)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

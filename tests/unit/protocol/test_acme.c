@@ -290,6 +290,64 @@ static void certificate_put(const struct acme_key *k, const char *name, struct b
     EVP_PKEY_free(pkey);
 }
 
+/* The example of RFC 9773 4.1. */
+static void renewal_ids(void **state)
+{
+    (void)state;
+    struct acme_key *k = acme_key_make();
+    struct acme_certificate c;
+    struct buf plain = {0};
+    char id[ACME_RENEWAL_ID_MAX], *text;
+    certificate_put(k, "mail.test", &plain);
+    assert_false(acme_renewal_id(buf_slice(&plain), id, &c));
+    assert_false(acme_renewal_id(SLICE_LITERAL("no certificate"), id, &c));
+    BIO *in = BIO_new_mem_buf(buf_slice(&plain).p, (int)buf_len(&plain)), *out = BIO_new(BIO_s_mem());
+    X509 *x = PEM_read_bio_X509(in, NULL, NULL, NULL);
+    EVP_PKEY *pkey = pkey_of(k);
+    X509_EXTENSION *issuer =
+        X509V3_EXT_conf(NULL, NULL, "authorityKeyIdentifier", "DER:3016801469885B6B87464041E1B37B847BA0AE2CDE01C8D4");
+    X509_add_ext(x, issuer, -1);
+    ASN1_INTEGER_set_uint64(X509_get_serialNumber(x), 0x87654321);
+    assert_true(X509_sign(x, pkey, EVP_sha256()) > 0 && PEM_write_bio_X509(out, x));
+    long n = BIO_get_mem_data(out, &text);
+    assert_true(acme_renewal_id(slice_make(text, (size_t)n), id, &c));
+    assert_string_equal(id, "aYhba4dGQEHhs3uEe6CuLN4ByNQ.AIdlQyE");
+    X509_EXTENSION_free(issuer);
+    X509_free(x);
+    EVP_PKEY_free(pkey);
+    BIO_free(in);
+    BIO_free(out);
+    buf_close(&plain);
+    acme_key_free(&k);
+}
+
+static void windows(void **state)
+{
+    static const struct {
+        const char *start;
+        int64_t ms; /* 0: invalid */
+    } rows[] = {
+        {"2025-01-02T04:00:00Z", 1735790400000},
+        {"2025-01-02t04:00:00.123456789z", 1735790400000},
+        {"2025-01-02T06:30:00+02:30", 1735790400000},
+        {"2025-01-01T23:00:00-05:00", 1735790400000},
+        {"2025-01-03T04:00:00Z", 0}, /* an empty window */
+        {"2025-01-02T04:00:00", 0},
+        {"2025-13-02T04:00:00Z", 0},
+        {"2025-01-02", 0},
+    };
+    struct acme_window w;
+    char json[200];
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        snprintf(json, sizeof json, "{\"suggestedWindow\":{\"start\":\"%s\",\"end\":\"2025-01-03T04:00:00Z\"}}",
+                 rows[i].start);
+        assert_int_equal(acme_window_read(slice_str(json), &w), rows[i].ms ? 0 : ERR_PROTOCOL);
+        assert_true(!rows[i].ms || (w.start_ms == rows[i].ms && w.end_ms == rows[i].ms + 86400000));
+    }
+    assert_int_equal(acme_window_read(SLICE_LITERAL("{}"), &w), ERR_PROTOCOL);
+}
+
 static void chains(void **state)
 {
     struct acme_key *k = acme_key_make(), *other = acme_key_make();
@@ -361,6 +419,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys),           cmocka_unit_test(requests),    cmocka_unit_test(short_numbers),
         cmocka_unit_test(paths),          cmocka_unit_test(directories), cmocka_unit_test(orders),
-        cmocka_unit_test(authorizations), cmocka_unit_test(chains),      cmocka_unit_test(certificate_requests)};
+        cmocka_unit_test(authorizations), cmocka_unit_test(chains),      cmocka_unit_test(certificate_requests),
+        cmocka_unit_test(renewal_ids),    cmocka_unit_test(windows)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
