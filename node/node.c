@@ -6,6 +6,7 @@
 #include "node/tls/acme/served.h"
 #include "node/admin/socket/socket.h"
 #include "node/domain/access.h"
+#include "node/domain/topology.h"
 #include "node/delivery/answers.h"
 #include "node/auth/auth.h"
 #include "node/backend.h"
@@ -525,6 +526,34 @@ static void chains_asked(void *arg, struct asked *a)
     admin_chains_answer(n->tls, n->config->hostname, a);
 }
 
+/* Other servers connect to port 25. Without an SMTP listener on it, the port is forwarded to the first one. */
+static bool smtp_is_proxied(const struct config *c)
+{
+    const struct listener_config *chosen = NULL;
+    for (unsigned i = 0; i < c->listener_n; i++) {
+        const struct listener_config *l = &c->listeners[i].listener;
+        bool is_better =
+            !chosen || (l->port == 25 && (chosen->port != 25 || domain_address_is_loopback(chosen->address)));
+        if (l->protocol == LISTENER_RELAY && is_better)
+            chosen = l;
+    }
+    return chosen && chosen->proxy;
+}
+
+static void topology_asked(void *arg, struct asked *a)
+{
+    const struct node *n = arg;
+    domain_topology_answer(smtp_is_proxied(n->config), a);
+}
+
+static bool has_legacy_listener(const struct config *c)
+{
+    for (unsigned i = 0; i < c->listener_n; i++)
+        if (c->listeners[i].listener.tls_legacy && c->listeners[i].listener.tls != LISTENER_TLS_NONE)
+            return true;
+    return false;
+}
+
 static struct tls_config tls_files(const struct node *n, const struct config *c)
 {
     return (struct tls_config){.certificate = c->tls_certificate,
@@ -533,6 +562,7 @@ static struct tls_config tls_files(const struct node *n, const struct config *c)
                                .more_n = c->tls_more_n,
                                .data = n->config->data,
                                .host_name = n->config->hostname,
+                               .legacy = has_legacy_listener(n->config),
                                .secrets = n->services.secrets};
 }
 
@@ -679,12 +709,14 @@ static int workers_open(struct node *n)
                                          .contact_epoch = contact_epoch,
                                          .arg = &n->services,
                                          .login_ms = n->config->login_s * 1000,
-                                         .connections_per_address_max = n->config->connections_per_address};
+                                         .connections_per_address_max = n->config->connections_per_address,
+                                         .connections_per_user_max = n->config->connections_per_user};
     n->listeners = listeners_new(&n->loop, n->workers, &lo);
     n->replicas = replicas_new(&n->services, &n->loop, n->metrics);
     n->questions = questions_new(&n->services, &n->loop.queue);
     sessions_answer(n->workers, n->questions);
     questions_answerer_set(n->questions, QUESTION_CHAINS, chains_asked, n);
+    questions_answerer_set(n->questions, QUESTION_TOPOLOGY, topology_asked, n);
     trace_answer(n->services.trace, n->questions);
     return 0;
 }

@@ -32,6 +32,8 @@ static void check_end(struct domain_check *c)
         fetch_cancel(&p->fetch);
         spf_free(&p->spf);
     }
+    for (unsigned i = 0; i < c->probe_n; i++)
+        greeting_cancel(&c->probes[i].greeting);
     dns_free(&c->dns);
     SSL_CTX_free(c->tls);
     uv_close((uv_handle_t *)&c->tick, tick_closed);
@@ -41,7 +43,10 @@ static void check_end(struct domain_check *c)
 static void tick(uv_timer_t *t)
 {
     struct domain_check *c = t->data;
-    if (c->open == 0 || clock_steady_ms() >= c->until_ms || !c->config.services->replication)
+    int64_t now = clock_steady_ms();
+    for (unsigned i = 0; i < c->probe_n && (now >= c->probes_until_ms || now >= c->until_ms); i++)
+        greeting_expire(&c->probes[i].greeting);
+    if (c->open == 0 || now >= c->until_ms || !c->config.services->replication)
         check_end(c);
 }
 
@@ -134,6 +139,7 @@ static void host_done(struct domain_check *c)
 {
     if (c->open > 1)
         return;
+    senders_find(c);
     reverse_judge(c);
     records_judge(c);
 }

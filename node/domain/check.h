@@ -4,6 +4,8 @@
  *   domain_check_begin ─► addresses of all nodes ─► all records, and the names of those addresses, side by side ─► done
  *                                └──────────────── DOMAIN_CHECK_MS at most ────────────────────────────┘
  *
+ * It also connects to port 25 of each MX host and reads the greeting.
+ *
  * On one loop and its thread, which it never holds up. Nothing is cached from one check to the next. */
 #ifndef NODE_DOMAIN_CHECK_H
 #define NODE_DOMAIN_CHECK_H
@@ -17,7 +19,7 @@ enum finding_state {
     FINDING_RIGHT,
     FINDING_MISSING,
     FINDING_WRONG,
-    FINDING_UNKNOWN, /* DNS did not say */
+    FINDING_UNKNOWN, /* DNS did not say, or this node cannot connect */
     FINDING_NOTE,    /* a note of the records */
 };
 extern const char *const finding_state_names[];

@@ -4,6 +4,7 @@
 
 #include "io/dns.h"
 #include "node/domain/check.h"
+#include "node/domain/greeting.h"
 #include "node/runtime/fetch.h"
 #include "protocol/dmarc/dmarc.h"
 #include "protocol/spf/spf.h"
@@ -21,6 +22,20 @@ bool host_has(const struct host *h, const char *address);
 /* What DNS said of its addresses. */
 void host_take(struct host *h, struct arena *a, const struct dns_answer *answer);
 
+/* One address of an MX host, and what answers there. */
+struct mx_probe {
+    struct greeting greeting;
+    struct part *part;
+    const struct host *mx;
+    const char *address;
+};
+
+/* An address that remote servers see our mail come from. */
+struct sender {
+    const char *address;
+    const char *host; /* the node's name; NULL: not known */
+};
+
 struct domain_check {
     struct domain_check_config config;
     struct domain_records records;
@@ -33,6 +48,11 @@ struct domain_check {
     struct host hosts[REPLICATION_MEMBERS_MAX + 1]; /* nodes, and where mail programs connect to */
     unsigned host_n;
     struct host *clients; /* in hosts; NULL: nobody has said it */
+    struct mx_probe *probes;
+    unsigned probe_n, probes_open;
+    int64_t probes_until_ms;
+    struct sender *senders;
+    unsigned sender_n;
 };
 
 /* A question about one thing, over as many steps as it needs. */
@@ -78,6 +98,7 @@ void part_end_without(struct part *p, const struct dns_answer *a);
 void records_judge(struct domain_check *c); /* judge.c */
 void keys_settle(struct domain_check *c);   /* the same, when all is known */
 void mx_judge(struct domain_check *c);      /* mx.c: all MX records together */
+void senders_find(struct domain_check *c);  /* senders.c: fills `senders`, before the next two */
 void senders_judge(struct domain_check *c,
                    struct domain_finding *f);                        /* senders.c: may our hosts send for the domain, */
 void reverse_judge(struct domain_check *c);                          /* and do their addresses lead back to them? */

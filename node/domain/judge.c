@@ -307,5 +307,6 @@ void records_judge(struct domain_check *c)
 {
     for (unsigned i = 0; i < c->records.n; i++)
         record_judge(c, &c->records.list[i]);
-    mx_judge(c);
+    if (!c->records.keys_only)
+        mx_judge(c);
 }

@@ -1,8 +1,11 @@
 /* Where the domain's mail goes: to nodes, by their names or by others that lead to their addresses, or to the host that mail
- * programs connect to, which may be a balancer. */
+ * programs connect to, which may be a balancer. The greeting on port 25 shows whether it arrives. */
 #include "node/domain/internal.h"
 
+#include "base/clock.h"
 #include "protocol/smtp/sts.h"
+
+enum { GREETING_MS = 10000 };
 
 static bool same_name(const struct host *a, const char *name)
 {
@@ -27,12 +30,42 @@ static struct host *host_known(struct domain_check *c, const char *name)
     return NULL;
 }
 
+/* The name in a 220 greeting; empty if there is none. */
+static struct slice greeted_as(const struct greeting *g)
+{
+    struct slice line = slice_str(g->text);
+    if (g->result != GREETING_READ || !slice_istarts(line, SLICE_LITERAL("220")))
+        return (struct slice){0};
+    line = slice_from(line, 4);
+    return slice_word(&line);
+}
+
+static bool greets_as_node(const struct domain_check *c, const struct greeting *g)
+{
+    for (unsigned i = 0; i < c->records.host_n; i++)
+        if (slice_ieq(greeted_as(g), slice_str(c->records.hosts[i])))
+            return true;
+    return false;
+}
+
+/* A host that is no node, and through which a node answers. */
+static bool is_balancer(const struct domain_check *c, const struct host *mx)
+{
+    for (unsigned i = 0; i < c->host_n; i++)
+        if (c->hosts[i].is_node && same_place(mx, &c->hosts[i]))
+            return false;
+    for (unsigned i = 0; i < c->probe_n; i++)
+        if (c->probes[i].mx == mx && greets_as_node(c, &c->probes[i].greeting))
+            return true;
+    return false;
+}
+
 static bool is_ours(const struct domain_check *c, const struct host *mx)
 {
     for (unsigned i = 0; i < c->host_n; i++)
         if (same_place(mx, &c->hosts[i]))
             return true;
-    return false;
+    return is_balancer(c, mx);
 }
 
 /* The MX host by which mail comes to that node, or NULL. */
@@ -43,7 +76,7 @@ static const struct host *way_to(const struct part *p, const struct host *node)
         if (same_place(&p->mx[i], node))
             return &p->mx[i];
     for (unsigned i = 0; i < p->mx_n; i++)
-        if (clients && !clients->is_node && same_place(&p->mx[i], clients))
+        if ((clients && !clients->is_node && same_place(&p->mx[i], clients)) || is_balancer(p->check, &p->mx[i]))
             return &p->mx[i];
     return NULL;
 }
@@ -86,6 +119,56 @@ static void stranger_judge(struct domain_check *c, const struct host *mx)
                     mx->name);
 }
 
+static bool is_proxied_node(struct domain_check *c, const char *address)
+{
+    for (unsigned i = 0; i < c->records.host_n; i++)
+        if (c->records.proxied[i] && host_has(host_known(c, c->records.hosts[i]), address))
+            return true;
+    return false;
+}
+
+static void greeting_judge(struct domain_check *c, const struct mx_probe *probe)
+{
+    const struct greeting *g = &probe->greeting;
+    const char *address = probe->address;
+    struct domain_finding *f = finding_new(c, probe->mx->name, "SMTP", NULL);
+    struct slice name = greeted_as(g);
+    if (greets_as_node(c, g) || slice_istarts(name, SLICE_LITERAL("*"))) /* some firewalls mask the greeting */
+        finding_set(f, FINDING_RIGHT, "%s answers: %s", address, g->text);
+    else if (name.n)
+        finding_set(f, FINDING_WRONG, "%s is answered by a server that is not a node of this cluster: %s", address,
+                    g->text);
+    else if (g->result == GREETING_READ)
+        finding_set(f, g->text[0] == '4' ? FINDING_UNKNOWN : FINDING_WRONG, "%s does not accept mail: %s", address,
+                    g->text);
+    else if (g->result == GREETING_UNREACHABLE)
+        finding_set(f, FINDING_UNKNOWN, "this node cannot reach port 25 of %s (%s): test it from another network",
+                    address, g->text);
+    else if (is_proxied_node(c, address))
+        finding_set(f, FINDING_WRONG,
+                    "%s sends no greeting, because this node accepts mail only through the load balancer: remove this "
+                    "MX record",
+                    address);
+    else if (g->result == GREETING_REFUSED)
+        finding_set(f, FINDING_WRONG, "port 25 of %s is closed (%s)", address, g->text);
+    else
+        finding_set(
+            f, FINDING_WRONG,
+            "%s accepts the connection but sends no greeting: check that nodes are ready, and that they and the load "
+            "balancer agree on the PROXY protocol",
+            address);
+}
+
+/* The records cannot name the balancer, but one that is published shows itself by its greeting. */
+static void unnamed_balancer_judge(const struct part *p)
+{
+    struct domain_finding *f = finding_new(p->check, p->check->records.domain, "MX", NULL);
+    finding_set(f, FINDING_MISSING, "%s", DOMAIN_BALANCER_HINT);
+    for (unsigned i = 0; i < p->check->probe_n; i++)
+        if (greets_as_node(p->check, &p->check->probes[i].greeting))
+            finding_set(f, FINDING_RIGHT, "points to %s", p->check->probes[i].mx->name);
+}
+
 static bool is_way(const struct domain_finding *f)
 {
     return f->write && f->write->kind == RECORD_MX;
@@ -102,7 +185,39 @@ static void all_judge(struct part *p)
     for (unsigned i = 0; i < p->mx_n; i++)
         if (!is_ours(c, &p->mx[i]))
             stranger_judge(c, &p->mx[i]);
+    if (c->records.lacks_balancer)
+        unnamed_balancer_judge(p);
+    for (unsigned i = 0; i < c->probe_n; i++)
+        if (is_ours(c, c->probes[i].mx))
+            greeting_judge(c, &c->probes[i]);
     part_over(p);
+}
+
+static void probe_done(struct greeting *g)
+{
+    struct part *p = container_of(g, struct mx_probe, greeting)->part;
+    if (--p->check->probes_open == 0)
+        all_judge(p);
+}
+
+static void probes_begin(struct part *p)
+{
+    struct domain_check *c = p->check;
+    for (unsigned i = 0; i < p->mx_n; i++)
+        c->probes_open += p->mx[i].n;
+    if (c->probes_open == 0) {
+        all_judge(p);
+        return;
+    }
+    c->probes = arena_alloc(&c->records.arena, c->probes_open * sizeof c->probes[0]);
+    c->probes_until_ms = clock_steady_ms() + GREETING_MS;
+    for (unsigned i = 0; i < p->mx_n; i++)
+        for (unsigned k = 0; k < p->mx[i].n; k++) {
+            struct mx_probe *probe = &c->probes[c->probe_n++];
+            *probe = (struct mx_probe){
+                .greeting.done = probe_done, .part = p, .mx = &p->mx[i], .address = p->mx[i].addresses[k]};
+            greeting_begin(&probe->greeting, &c->config.loop->uv, probe->address);
+        }
 }
 
 static void mx_next(struct part *p);
@@ -119,7 +234,7 @@ static void mx_next(struct part *p)
     if (p->at < p->mx_n)
         part_ask(p, dns_addresses, p->mx[p->at].name, address_got);
     else
-        all_judge(p);
+        probes_begin(p);
 }
 
 static void mx_got(struct dns_lookup *l, const struct dns_answer *a)
@@ -140,6 +255,10 @@ static void mx_got(struct dns_lookup *l, const struct dns_answer *a)
         else if (is_way(f))
             finding_set_without(f, a);
     }
+    if (c->records.lacks_balancer && a->result == DNS_TEMPORARY)
+        finding_set_without(finding_new(c, c->records.domain, "MX", NULL), a);
+    else if (c->records.lacks_balancer)
+        unnamed_balancer_judge(p);
     part_over(p);
 }
 

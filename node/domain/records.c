@@ -12,7 +12,7 @@ enum { STRING_MAX = 255 /* octets of a string of a TXT record */ };
 
 /* ---- the list ---- */
 
-static struct domain_record *record_add(struct domain_records *r, enum record_kind kind, const char *prefix,
+struct domain_record *domain_record_add(struct domain_records *r, enum record_kind kind, const char *prefix,
                                         struct slice text)
 {
     struct buf name = {0};
@@ -25,9 +25,9 @@ static struct domain_record *record_add(struct domain_records *r, enum record_ki
     return one;
 }
 
-static void note_add(struct domain_records *r, const char *text)
+void domain_note_add(struct domain_records *r, const char *text)
 {
-    record_add(r, RECORD_NOTE, "", slice_str(text));
+    domain_record_add(r, RECORD_NOTE, "", slice_str(text));
 }
 
 static int by_name(const void *a, const void *b)
@@ -35,7 +35,6 @@ static int by_name(const void *a, const void *b)
     return strcmp(((const struct member_status *)a)->name, ((const struct member_status *)b)->name);
 }
 
-/* All nodes take mail, and send it. */
 static void hosts_add(struct domain_records *r, struct replication_status *s)
 {
     char note[200];
@@ -45,12 +44,11 @@ static void hosts_add(struct domain_records *r, struct replication_status *s)
         if (!m->name[0] || m->role < 0)
             continue;
         if (m->hostname[0]) {
-            struct domain_record *one = record_add(r, RECORD_MX, "", slice_str(m->hostname));
-            one->priority = 10;
-            r->hosts[r->host_n++] = one->text;
+            r->host_ids[r->host_n] = m->id;
+            r->hosts[r->host_n++] = arena_str(&r->arena, slice_str(m->hostname));
         } else {
             snprintf(note, sizeof note, "%s is not responding: add its host name to these records too", m->name);
-            note_add(r, note);
+            domain_note_add(r, note);
         }
     }
 }
@@ -65,11 +63,12 @@ static void keys_add(struct domain_records *r, struct slice text)
         snprintf(name, sizeof name, "%.*s._domainkey.", (int)slice_first(k.key[i].selector, 60).n,
                  (const char *)k.key[i].selector.p);
         dkim_key_record(&k.key[i], &record);
-        record_add(r, RECORD_KEY, name, buf_slice(&record));
+        domain_record_add(r, RECORD_KEY, name, buf_slice(&record));
         buf_close(&record);
     }
     if (k.n == 0)
-        note_add(r, "outbound mail is not DKIM-signed, so receivers may treat it as spam: mailctl domain sign DOMAIN");
+        domain_note_add(
+            r, "outbound mail is not DKIM-signed, so receivers may treat it as spam: mailctl domain sign DOMAIN");
 }
 
 /* Who is told what happens to mail in the domain's name. */
@@ -77,7 +76,7 @@ static void postmaster_add(struct domain_records *r, enum record_kind kind, cons
 {
     struct buf line = {0};
     buf_printf(&line, "%spostmaster@%s", text, r->domain);
-    record_add(r, kind, prefix, buf_slice(&line));
+    domain_record_add(r, kind, prefix, buf_slice(&line));
     buf_close(&line);
 }
 
@@ -87,13 +86,13 @@ static void transport_add(struct domain_records *r, const struct services *s)
     struct buf line = {0}, policy = {0};
     struct mail_access a;
     if (access_sts_policy(s, slice_str(r->domain), &policy) || access_of_domain(s, slice_str(r->domain), &a)) {
-        note_add(r,
-                 "to enable MTA-STS, list the hosts of the MX records: mailctl settings set mta_sts \"testing HOST…\"");
+        domain_note_add(
+            r, "to enable MTA-STS, list the hosts of the MX records: mailctl settings set mta_sts \"testing HOST…\"");
     } else {
         r->policy = arena_copy(&r->arena, buf_slice(&policy));
         sts_record_write(r->policy, &line);
-        record_add(r, RECORD_STS, "_mta-sts.", buf_slice(&line));
-        record_add(r, RECORD_STS_HOST, "mta-sts.", slice_str(a.host));
+        domain_record_add(r, RECORD_STS, "_mta-sts.", buf_slice(&line));
+        domain_record_add(r, RECORD_STS_HOST, "mta-sts.", slice_str(a.host));
     }
     postmaster_add(r, RECORD_REPORTS, "_smtp._tls.", "v=TLSRPTv1; rua=mailto:");
     buf_close(&line);
@@ -110,18 +109,18 @@ static void access_add(struct domain_records *r, const struct mail_access *a, in
                  status ? "records for mail clients are omitted. Set the host name that they connect to:"
                         : "mail clients are directed to this node only. To use a host name that covers all nodes:",
                  say);
-        note_add(r, text);
+        domain_note_add(r, text);
     }
     for (unsigned i = 0; status == 0 && i <= MAIL_HTTPS; i++) {
         snprintf(text, sizeof text, "_%s._tcp.", i == MAIL_HTTPS ? "autodiscover" : access_service_name(i));
         if (a->port[i] == 0)
             continue;
-        struct domain_record *one = record_add(r, RECORD_SERVICE, text, slice_str(a->host));
+        struct domain_record *one = domain_record_add(r, RECORD_SERVICE, text, slice_str(a->host));
         one->priority = i % 2 ? 10 : 0;
         one->port = a->port[i];
     }
     if (status == 0 && (a->port[MAIL_HTTPS] || a->port[MAIL_HTTP]))
-        record_add(r, RECORD_SETUP, "autoconfig.", slice_str(a->host));
+        domain_record_add(r, RECORD_SETUP, "autoconfig.", slice_str(a->host));
 }
 
 int domain_records_open(struct domain_records *r, struct services *s, const char *domain,
@@ -150,7 +149,6 @@ int domain_records_open(struct domain_records *r, struct services *s, const char
     r->clients = rc == 0 ? arena_str(&r->arena, slice_str(a.host)) : NULL;
     r->own = !said;
     hosts_add(r, status);
-    record_add(r, RECORD_SPF, "", SLICE_LITERAL("v=spf1 mx -all"));
     keys_add(r, keys);
     postmaster_add(r, RECORD_DMARC, "_dmarc.", "v=DMARC1; p=none; rua=mailto:");
     transport_add(r, s);
@@ -163,7 +161,7 @@ static void tlsa_add(struct domain_records *r, const char *host, const char *nod
     struct buf text = {0};
     if (!tlsa_text_write(chain, &text))
         return;
-    struct domain_record *one = record_add(r, RECORD_TLSA, "", buf_slice(&text));
+    struct domain_record *one = domain_record_add(r, RECORD_TLSA, "", buf_slice(&text));
     buf_clear(&text);
     buf_printf(&text, "_25._tcp.%s", host);
     one->name = arena_str(&r->arena, buf_slice(&text));
@@ -174,8 +172,7 @@ static void tlsa_add(struct domain_records *r, const char *host, const char *nod
     buf_close(&text);
 }
 
-/* MX may name it instead of the nodes, and any of them answers then. */
-static bool clients_is_balancer(const struct domain_records *r)
+bool domain_clients_is_balancer(const struct domain_records *r)
 {
     for (unsigned i = 0; r->clients && i < r->host_n; i++)
         if (slice_ieq(slice_str(r->clients), slice_str(r->hosts[i])))
@@ -183,18 +180,40 @@ static bool clients_is_balancer(const struct domain_records *r)
     return r->clients && !r->own;
 }
 
+static bool is_proxied(const struct domain_records *r, const struct member_status *node)
+{
+    for (unsigned i = 0; i < r->host_n; i++)
+        if (r->host_ids[i] == node->id)
+            return r->proxied[i];
+    return false;
+}
+
+/* Nodes usually share the balancer's certificate, and its record is printed once. */
+static bool is_printed(const struct domain_records *r, const char *host, struct slice chain)
+{
+    for (unsigned i = 0; i < r->n; i++) {
+        const struct domain_record *one = &r->list[i];
+        if (one->kind == RECORD_TLSA && !one->unasked && strcmp(one->host, host) == 0 && slice_eq(one->chain, chain))
+            return true;
+    }
+    return false;
+}
+
 void domain_records_tlsa_add(struct domain_records *r, const struct domain_shown *shown, unsigned n)
 {
     char note[400];
-    note_add(r, "TLSA records require DNSSEC, and block inbound mail if the key changes: run certbot with --reuse-key");
+    domain_note_add(
+        r, "TLSA records require DNSSEC, and block inbound mail if the key changes: run certbot with --reuse-key");
     for (const struct domain_shown *s = shown; s < shown + n; s++) {
         snprintf(note, sizeof note, "no TLSA for %s: %s %s", s->node->hostname, s->node->name,
                  s->own.n ? "needs a certificate for that name first" : "did not report its certificate");
-        if (!s->lasts)
-            note_add(r, note);
-        tlsa_add(r, s->node->hostname, s->node->name, s->own, !s->lasts);
-        if (clients_is_balancer(r))
-            tlsa_add(r, r->clients, s->node->name, s->clients, true);
+        bool proxied = is_proxied(r, s->node);
+        if (!s->lasts && !proxied)
+            domain_note_add(r, note);
+        tlsa_add(r, s->node->hostname, s->node->name, s->own, !s->lasts || proxied);
+        if (domain_clients_is_balancer(r))
+            tlsa_add(r, r->clients, s->node->name, s->clients,
+                     !proxied || !tlsa_chain_is_for(s->clients, r->clients) || is_printed(r, r->clients, s->clients));
     }
 }
 
@@ -205,6 +224,7 @@ void domain_records_keys_only(struct domain_records *r)
         if (r->list[i].kind == RECORD_KEY)
             r->list[n++] = r->list[i];
     r->n = n;
+    r->keys_only = true;
     r->host_n = 0;
     r->clients = NULL;
 }

@@ -30,21 +30,49 @@ struct domain_record {
     bool unasked;            /* it is not printed, but judged if DNS has one */
 };
 
-enum { DOMAIN_RECORDS_MAX = 64 + 3 * REPLICATION_MEMBERS_MAX };
+/* A local address from which mail is sent. */
+struct domain_source {
+    const char *address;
+    const char *host; /* in domain_records.hosts: the node whose default it is; NULL: a setting names it */
+};
+
+#define DOMAIN_BALANCER_HINT                                                                                           \
+    "nodes accept mail only through the load balancer. Set its host name: mailctl settings set clients.server NAME"
+
+enum {
+    DOMAIN_SOURCES_MAX = 2 * REPLICATION_MEMBERS_MAX + 32,
+    DOMAIN_RECORDS_MAX = 72 + 4 * REPLICATION_MEMBERS_MAX + DOMAIN_SOURCES_MAX,
+};
 struct domain_records {
     struct arena arena; /* has all texts */
     const char *domain;
     struct domain_record list[DOMAIN_RECORDS_MAX];
     unsigned n;
     const char *hosts[REPLICATION_MEMBERS_MAX]; /* of nodes that answer: they say these names in EHLO */
+    uint64_t host_ids[REPLICATION_MEMBERS_MAX];
     unsigned host_n;
     const char *clients; /* where mail programs connect to; NULL: nobody has said it */
     bool own;            /* that is this node, as the operator names no other host: any node will do */
     struct slice policy; /* MTA-STS; empty: there is none */
+    bool keys_only;
+    /* Set by domain_topology_add. */
+    bool proxied[REPLICATION_MEMBERS_MAX]; /* of hosts: it takes mail only from a load balancer */
+    bool lacks_balancer;                   /* some do, and its name is not known */
+    struct domain_source sources[DOMAIN_SOURCES_MAX];
+    unsigned source_n;
+    bool more_sources;     /* than fit here */
+    bool fixed_source;     /* the default route names the source address */
+    const char *smarthost; /* of the default route, or NULL */
 };
-/* status: of all members, sorted here. 0, or an error; ERR_NOTFOUND: it is no domain of ours. */
+/* All records but MX and SPF (topology.h) and TLSA. status: of all members, sorted here. 0, or an error; ERR_NOTFOUND: it is no domain of ours. */
 int domain_records_open(struct domain_records *r, struct services *s, const char *domain,
                         struct replication_status *status);
+/* The record's name is the prefix followed by the domain. */
+struct domain_record *domain_record_add(struct domain_records *r, enum record_kind kind, const char *prefix,
+                                        struct slice text);
+void domain_note_add(struct domain_records *r, const char *text);
+/* Is `clients` another host than the nodes? MX may name it instead of them, and any of them answers then. */
+bool domain_clients_is_balancer(const struct domain_records *r);
 /* What a node shows to who asks for its own name, and for that of `clients`; empty: it does not say. */
 struct domain_shown {
     const struct member_status *node;

@@ -47,6 +47,14 @@ bool tlsa_text_write(struct slice chain, struct buf *out)
     return true;
 }
 
+bool tlsa_chain_is_for(struct slice chain, const char *host)
+{
+    X509 *x = chain_next(&chain);
+    bool named = x && X509_check_host(x, host, 0, 0, NULL) == 1;
+    X509_free(x);
+    return named;
+}
+
 static bool names(struct slice record, X509 *x)
 {
     struct buf data = {0};

@@ -9,5 +9,7 @@ bool tlsa_text_write(struct slice chain, struct buf *out);
 /* Does that record, as dns_tlsa_next gives it, name the certificate, or an authority in its chain that vouches for the host or
  * the domain (3.2.2)? */
 bool tlsa_matches(struct slice record, struct slice chain, const char *host, const char *domain);
+/* Does the chain's first certificate have that name? */
+bool tlsa_chain_is_for(struct slice chain, const char *host);
 
 #endif

@@ -16,9 +16,10 @@ static bool same_policy(const struct domain_check *c, struct slice text)
     struct sts_policy ours, theirs;
     if (!sts_policy_parse(text, &theirs) || !sts_policy_parse(c->records.policy, &ours) || ours.mode != theirs.mode)
         return false;
-    for (unsigned i = 0; i < c->records.host_n; i++) {
-        struct slice host = slice_str(c->records.hosts[i]);
-        if (sts_policy_permits(&ours, host) != sts_policy_permits(&theirs, host))
+    for (unsigned i = 0; i < c->records.n; i++) {
+        struct slice host = slice_str(c->records.list[i].text);
+        if (c->records.list[i].kind == RECORD_MX &&
+            sts_policy_permits(&ours, host) != sts_policy_permits(&theirs, host))
             return false;
     }
     return true;

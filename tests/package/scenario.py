@@ -15,6 +15,7 @@ import urllib.request
 
 from machine import Failure, Machine, check
 from manual import TOP, Operator, chapter, recipe
+from zone import Zone
 
 NETWORK, OWN, PASSWORD = "192.0.2.0/24", "192.0.2.10", "correct-horse-battery"
 NAMES = {"mail1": "192.0.2.11", "mail2": "192.0.2.12", "mail3": "192.0.2.13",  # as deploy/haproxy.cfg has them
@@ -65,6 +66,10 @@ class Owner(Operator):
             f.write("127.0.0.1 localhost\n" + "".join(f"{a} {n}.example.org {n}\n" for n, a in NAMES.items()))
         with open(os.path.join(m.root, "etc/hostname"), "w") as f:
             f.write(f"{name}\n")
+        with contextlib.suppress(FileNotFoundError):
+            os.remove(os.path.join(m.root, "etc/resolv.conf"))  # it may be a link
+        with open(os.path.join(m.root, "etc/resolv.conf"), "w") as f:
+            f.write(f"nameserver {OWN}\n")
         if self.below == "/":
             lighten(m.root)
         m.boot()
@@ -102,8 +107,7 @@ def send(port, subject):
         try:
             with smtplib.SMTP(OWN, port, timeout=20) as s:
                 s.starttls(context=trust_all())
-                if port == 587:
-                    s.login("ann@example.org", PASSWORD)
+                s.login("ann@example.org", PASSWORD)
                 s.sendmail("ann@example.org", ["ann@example.org"], message)
             return
         except (OSError, smtplib.SMTPServerDisconnected):  # the balancer has not seen yet that nodes are ready
@@ -111,8 +115,8 @@ def send(port, subject):
             time.sleep(0.2)
 
 
-def subjects(address):
-    with ThroughProxy(address, 993, ssl_context=trust_all()) as c:
+def subjects(address, client=ThroughProxy):
+    with client(address, 993, ssl_context=trust_all()) as c:
         c.login("ann@example.org", PASSWORD)
         c.select("INBOX", readonly=True)
         _, parts = c.fetch("1:*", "(BODY.PEEK[HEADER.FIELDS (SUBJECT)])")
@@ -126,15 +130,43 @@ def http(address, path):
 
 # ---- what is looked at ----
 
-def first_cluster(operator, folder):
+def records_behind_balancer(operator, zone):
+    """mail3 sends from another address than the one that its name has."""
+    m, mail3, source = operator.machines["mail1"], operator.machines["mail3"], "192.0.2.33"
+    shell(f"nsenter -t {mail3.first} -n ip addr add {source}/32 dev host0",
+          f"nsenter -t {mail3.first} -n ip route add default via {OWN} src {source}")
+    printed = zone.publish(m)
+    check(zone.mx_hosts() == ["mail.example.org"] and f" ip4:{source} " in printed, f"records behind a balancer:\n{printed}")
+    zone.send("mail.example.org", "from a server")
+    faults = zone.faults(m)
+    check(faults == [("PTR", source)], f"domain check objects to {faults}")
+    zone.host_add("out.example.org", source)
+    faults = zone.faults(m)
+    check(not faults, f"domain check objects to {faults}")
+    shell(f"nsenter -t {mail3.first} -n ip route del default")
+
+
+def records_without_balancer(operator, zone):
+    m = operator.machines["mail1"]
+    m.feed("mailctl settings set clients.server '' && systemctl stop maild && rm /etc/merlion/maild.conf &&"
+           " merlion-setup --host mail1.example.org", "")
+    printed = zone.publish(m)
+    check(zone.mx_hosts() == ["mail1.example.org"], f"records without a balancer:\n{printed}")
+    zone.send("mail1.example.org", "directly")
+    faults, seen = zone.faults(m), subjects(m.address, imaplib.IMAP4_SSL)
+    check(not faults and "directly" in seen, f"domain check objects to {faults}, and mail1 shows {seen}")
+    say("without a balancer: mail arrives by the printed records")
+
+
+def first_cluster(operator, folder, zone):
     for title in "First cluster", "Current disk usage", "Bulk provisioning", "Create a shared mailbox":
         operator.follow(recipe(title))
     balancer_start(folder)
     send(587, "by submission")
-    send(25, "from a server")
+    records_behind_balancer(operator, zone)
     seen = subjects(NAMES["mail3"])
     check(sorted(seen) == ["by submission", "from a server"], f"mail3 shows {seen}")
-    say("sent through the balancer by submission and SMTP, read on mail3 by IMAP")
+    say("sent through the balancer by submission and by the printed records, read on mail3 by IMAP")
     for address in (m.address for m in operator.machines.values()):
         check(http(address, "/readyz") == "ready\n" and "merlion_leader" in http(address, "/metrics"), f"{address} is not ready")
 
@@ -294,11 +326,12 @@ def main(below, folder, much, *debs):
     os.mkdir(folder)
     shell(f"mount -t tmpfs tmpfs {folder}", "mkdir -p /run/systemd/nspawn", "mount -t tmpfs tmpfs /run/systemd/nspawn", "ip link set lo up",
           "ip link add lan type bridge", f"ip addr add {OWN}/24 dev lan", "ip link set lan up")
+    zone = Zone(OWN, {"mail.example.org": OWN, **{f"{name}.example.org": address for name, address in NAMES.items()}})
     operator = Owner(below, folder, debs)
     for name in ("mail1", "mail2", "mail3"):
         operator.buy(name)
     say("three machines run")
-    first_cluster(operator, folder)
+    first_cluster(operator, folder, zone)
     twice(operator.machines)
     certificate(operator.machines["mail1"])
     undelete(operator)
@@ -312,6 +345,7 @@ def main(below, folder, much, *debs):
     majority_lost(operator)
     nightly_backup(operator)
     cluster_lost(operator)
+    records_without_balancer(operator, zone)
     for m in operator.machines.values():
         m.end()
 

@@ -1,6 +1,8 @@
 """Behind HAProxy, as deploy/haproxy.cfg has it: every node is restarted, and whoever comes is served, whoever is amid
 something ends it. With all disks full, readers are still served."""
+import json
 import os
+import random
 import re
 import shutil
 import socket
@@ -9,7 +11,10 @@ import threading
 import time
 
 from support.cluster import TOP, check, free_base, wait_for
+from support.dns import Dns, zone_line
+from support.forward import Forward
 from support.mail import Imap, Refused, Smtp, until
+from support.sink import Sink
 
 AMID = 6       # clients in the middle of DATA: some on every node
 SLOW_S = 4     # longer than the balancer takes to see that a node is not ready
@@ -158,12 +163,53 @@ def readers_outlast_full_disks(t, cluster, balancer, user):
     t.say("all disks are full: HAProxy passes IMAP and no SMTP")
 
 
+def records_fit(t, dns, node, balancer):
+    """domain dns names the balancer, and domain check finds out where mail arrives and which addresses it leaves from."""
+    domain, net = "example.sg", f"127.{random.randrange(1, 255)}.7."
+
+    def publish():
+        dns.records[domain] = [record for line in node.ctl("domain", "dns", domain).stdout.splitlines()
+                               for name, record in zone_line(line).items() if name == domain]
+        return [record[2] for record in dns.records[domain] if record[0] == "MX"]
+
+    def expect(kind, state, like):
+        rows = [r for r in json.loads(node.ctl("domain", "check", domain, "--json", ok=False).stdout)["records"] if r["type"] == kind]
+        check(any(r["state"] == state and like in r["name"] + r["what"] for r in rows), f"{kind} is not {state} with {like}: {rows}")
+
+    for i, name in enumerate(["node1.example", "node2.example", "node3.example", "lb.example"]):
+        dns.records[name] = [("A", f"{net}{i + 1}")]
+    check(publish() == [], "MX records name nodes that only the balancer may connect to")
+    expect("MX", "missing", "clients.server")
+    node.ctl("settings", "set", "clients.server", "lb.example")
+    check(publish() == ["lb.example"], f"MX records: {dns.records[domain]}")
+    expect("SPF", "right", "")
+    expect("SMTP", "wrong", "is closed")
+    t.cleanups.append(Forward((f"{net}4", 25), [(balancer.host, balancer.port["smtp"])]).end)
+    expect("SMTP", "right", "220 node")
+    t.cleanups.append(Sink("other.example", address=f"{net}5", port=25).end)
+    dns.records["lb.example"].append(("A", f"{net}5"))
+    expect("SMTP", "wrong", "not a node of this cluster")
+    dns.records[domain].append(("MX", 10, "node2.example"))
+    expect("SMTP", "wrong", "only through the load balancer")
+    node.ctl("settings", "set", "queue.sources", f"@{domain} 192.0.2.77")
+    expect("SPF", "wrong", "192.0.2.77")
+    expect("PTR", "missing", "192.0.2.77")
+    publish()
+    expect("SPF", "right", "")
+    node.ctl("settings", "set", "queue.routes", "* host=[smarthost.example]")
+    expect("SPF", "note", "smarthost.example")
+    t.say("the printed records fit the balancer, and domain check finds those that do not")
+
+
 def run(t):
     settings = [f"listener {name}.{line}" for name in NAMES
                 for line in ("proxy_protocol=yes", "proxy_trusted=127.0.0.0/8")]
-    cluster = t.cluster(settings=settings)
+    dns = Dns()
+    t.cleanups.append(dns.end)
+    cluster = t.cluster(settings=settings + [f"queue.resolvers={dns.address}"])
     users = cluster.add_users(4)
     balancer = Balancer(t, cluster)
+    records_fit(t, dns, cluster.nodes[0], balancer)
     clients = [Sender(balancer, users[i % 2], i) for i in range(4)] + [Reader(balancer, users[2], i) for i in range(4)]
     for c in clients:
         c.start()
