@@ -1,6 +1,7 @@
 /* What a domain publishes in DNS, and whether it does. */
 #include "node/admin/admin.h"
 #include "node/domain/check.h"
+#include "node/domain/topology.h"
 #include "node/tls/tls.h"
 
 enum { WAIT_MS = 2000 };
@@ -86,6 +87,19 @@ static void chains_got(struct task *t)
     mem_free(f);
 }
 
+static void topology_got(struct task *t)
+{
+    struct records_flow *f = container_of(t, struct records_flow, question.task);
+    struct question *q = &f->question;
+    domain_topology_add(&f->records, f->call->host->services, &f->call->status, q);
+    question_close(q);
+    q->task.run = chains_got;
+    q->kind = QUESTION_CHAINS;
+    if (f->records.clients)
+        buf_append_str(&q->ask, f->records.clients);
+    questions_ask(f->call->host->questions, q);
+}
+
 /* With the members' status in the call. */
 static void records_get(struct admin_call *c, records_taker *then)
 {
@@ -98,12 +112,10 @@ static void records_get(struct admin_call *c, records_taker *then)
     f->call = c;
     f->then = then;
     *q = (struct question){
-        .task.run = chains_got, .home = &c->host->loop->queue, .kind = QUESTION_CHAINS, .wait_ms = WAIT_MS};
+        .task.run = topology_got, .home = &c->host->loop->queue, .kind = QUESTION_TOPOLOGY, .wait_ms = WAIT_MS};
     for (unsigned i = 0; i < c->status.n; i++)
         if (!c->status.members[i].hostname[0] && !c->status.members[i].self)
             q->without[q->without_n++] = c->status.members[i].id;
-    if (f->records.clients)
-        buf_append_str(&q->ask, f->records.clients);
     questions_ask(c->host->questions, q);
 }
 

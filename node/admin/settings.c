@@ -110,6 +110,14 @@ static int certificates_check(struct store_view *v, const char *name, struct sli
     return r;
 }
 
+static int eab_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct certificates_eab eab;
+    (void)v;
+    (void)name;
+    return certificates_eab_parse(value, &eab, e);
+}
+
 static int srs_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     (void)name;
@@ -203,7 +211,8 @@ unsigned setting_password_length(struct store_view *v)
 
 static bool has_secrets(const struct setting *known)
 {
-    return known == &settings[SETTING_QUEUE_ROUTES] || known == &settings[SETTING_QUEUE_SRS];
+    return known == &settings[SETTING_QUEUE_ROUTES] || known == &settings[SETTING_QUEUE_SRS] ||
+           known == &settings[SETTING_CERTIFICATES_EAB];
 }
 
 void setting_keep(struct replication *r, const struct setting *known, struct slice value, struct buf *out)

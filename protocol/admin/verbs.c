@@ -197,6 +197,7 @@ const struct admin_verb admin_verbs[] = {
               "encrypted with a new key, as with `mailctl cluster renew`. Afterwards, replace the exposed secrets:\n\n"
               "  Smarthosts  set their passwords again: `mailctl settings set queue.routes`\n"
               "  SRS         set `queue.srs` again, to `auto` or its domain\n"
+              "  ACME EAB    set `certificates.eab` again\n"
               "  DKIM        `mailctl domain sign --rotate`\n"
               "  TLS         `mailctl certificate renew --new-account`",
      .manual = "runbooks/replace-a-node.md",
@@ -319,9 +320,10 @@ const struct admin_verb admin_verbs[] = {
      .summary = "Check a domain's published DNS records",
      .about = "Looks up every record that `mailctl domain dns` prints, reports whether it is right, missing or wrong, "
               "and shows what to publish. An equivalent record counts as right even if its text differs.\n\n"
-              "It also checks each node's host name: that it has an address, that the address has forward-confirmed "
-              "reverse DNS (PTR), and that SPF allows it to send for the domain.\n\n"
-              "The exit status is 1 if a record is missing or wrong, and 4 if some DNS queries got no answer.",
+              "It also connects to port 25 of each MX host and reads the greeting. For each address that a node sends "
+              "from, it checks forward-confirmed reverse DNS (PTR), and that SPF allows it to send for the domain.\n\n"
+              "The exit status is 1 if a record is missing or wrong, and 4 if some DNS queries or connections got no "
+              "answer.",
      .manual = "guide/dns.md",
      .examples = "mailctl domain check example.org\n",
      .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the domain"}},

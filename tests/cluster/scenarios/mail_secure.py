@@ -16,6 +16,7 @@ from support import unbound
 from support.clock import Clock
 from support.cluster import check, needs, wait_for
 from support.dns import Dns, zone_line
+from support.forward import Forward
 from support.https import Https
 from support.mail import Imap, Refused, Smtp
 from support.sink import Sink, certificate
@@ -231,6 +232,7 @@ def published(w, first):
     for i, name in enumerate(["node1.example", "node2.example", "node3.example", f"mail.{domain}"]):
         dns[name] = [("A", f"{here}{i + 1}")]
         dns[f"{i + 1}.6.{'.'.join(reversed(w.net.split('.')))}.in-addr.arpa"] = [("PTR", name)]
+        w.t.cleanups.append(Forward((f"{here}{i + 1}", 25), [(first.host, first.port["smtp"])]).end)
     policy = "version: STSv1\r\nmode: enforce\r\nmx: node1.example\r\nmx: node2.example\r\nmx: node3.example\r\nmax_age: 1209600\r\n"
     web = Https(f"{here}4", w.certificate(f"mta-sts.{domain}", True), policy, "/.well-known/mta-sts.txt")
     w.t.cleanups.append(web.end)

@@ -449,6 +449,22 @@ bool route_by_sender(const struct routes *r)
     return r->sources.n > 0;
 }
 
+void route_sources_each(const struct routes *r, const char *domain, void (*each)(void *arg, const char *address),
+                        void *arg)
+{
+    for (unsigned i = 0; i < r->sources.n; i++) {
+        const struct source *s = row_at(&r->sources, i);
+        const char *at = strrchr(s->pattern, '@');
+        if (at && strcmp(at + 1, domain) == 0)
+            each(arg, s->address);
+    }
+    for (unsigned i = 0; i < r->routes.n; i++) {
+        const struct route *t = row_at(&r->routes, i);
+        if (t->source && !t->host)
+            each(arg, t->source);
+    }
+}
+
 unsigned route_host(const struct routes *r, struct slice name, const char *const **addresses_r)
 {
     if (name.n == 0 || name.n > ROUTE_TEXT_MAX || r->hosts.n == 0)

@@ -54,6 +54,9 @@ const struct route *route_find(const struct routes *r, struct slice destination)
 /* The local address for a sender, or NULL. */
 const char *route_source(const struct routes *r, struct slice sender);
 bool route_by_sender(const struct routes *r); /* some senders have an address of their own */
+/* Each local address that the settings name for direct deliveries of a domain's mail. The domain is in lower case. */
+void route_sources_each(const struct routes *r, const char *domain, void (*each)(void *arg, const char *address),
+                        void *arg);
 /* Addresses of a host in queue.hosts: texts "ADDRESS" or "ADDRESS:PORT" / "[V6]:PORT". Returns how many; 0: not listed.
  */
 unsigned route_host(const struct routes *r, struct slice name, const char *const **addresses_r);
