@@ -20,6 +20,7 @@ struct handing {
     json_t *told;
     struct buf octets;
     uint32_t uids[IMPORT_MESSAGES_MAX];
+    unsigned keywords; /* of all those messages */
 
     /* Messages, by their places in the source, that should have come in an earlier run, and did not. */
     size_t *late;
@@ -103,18 +104,25 @@ static int batch_send(struct handing *x)
         admin_answer_close(&a);
     }
     json_array_clear(x->told);
+    x->keywords = 0;
     buf_clear(&x->octets);
     if (rc == 0 && atomic_load(x->h->stop))
         rc = err_set(&x->h->e, ERR_CANCELED, "interrupted: run the import again to resume");
     return rc;
 }
 
-static json_t *keywords_json(const struct source *s, uint64_t bits)
+static const struct keyword_set *keywords_of(const struct source_message *m)
+{
+    static const struct keyword_set none;
+    return m->keywords ? m->keywords : &none;
+}
+
+static json_t *keywords_json(const struct source *s, const struct keyword_set *slots)
 {
     json_t *names = json_array();
-    for (unsigned k = 0; k < s->keyword_n; k++)
-        if (bits >> k & 1)
-            json_array_append_new(names, json_string(s->keyword[k]));
+    KEYWORD_SET_EACH(slot, slots) {
+        json_array_append_new(names, json_string(s->keyword[slot]));
+    }
     return names;
 }
 
@@ -135,37 +143,66 @@ static int message_take(void *arg, const struct source_message *m, const struct 
         return 0;
     }
     size_t n = json_array_size(x->told);
-    if (n == IMPORT_MESSAGES_MAX || (n && buf_len(&x->octets) + text->octets.n > IMPORT_BATCH_BYTES)) {
+    unsigned keywords = keyword_set_count(keywords_of(m));
+    if (n == IMPORT_MESSAGES_MAX || x->keywords + keywords > IMPORT_BATCH_KEYWORDS ||
+        (n && buf_len(&x->octets) + text->octets.n > IMPORT_BATCH_BYTES)) {
         int rc = batch_send(x);
         if (rc)
             return rc;
         n = 0;
     }
     x->uids[n] = m->uid;
+    x->keywords += keywords;
     buf_append_slice(&x->octets, text->octets);
     json_array_append_new(x->told, json_pack("{s:I, s:I, s:I, s:o, s:I, s:s}", "size", (json_int_t)text->octets.n,
                                              "uid", (json_int_t)m->uid, "flags", (json_int_t)m->flags, "keywords",
-                                             keywords_json(x->source, m->keywords), "time_ms",
+                                             keywords_json(x->source, keywords_of(m)), "time_ms",
                                              (json_int_t)text->time_ms, "uidl", uidl_of(m)));
     return 0;
 }
 
 /* ---- what changed since ---- */
 
+/* How many messages from `first` on fit into one line; at most `most`. */
+static size_t follow_count(const struct source *s, size_t first, size_t most)
+{
+    size_t n = 0;
+    for (unsigned more = 0; n < most && n < IMPORT_FOLLOW_MAX; n++) {
+        struct keyword_set slots = *keywords_of(&s->message[first + n]);
+        slots.word[0] = 0;
+        more += keyword_set_count(&slots);
+        if (more > IMPORT_BATCH_KEYWORDS)
+            break;
+    }
+    return n;
+}
+
+static void more_add(json_t *more, size_t position, const struct keyword_set *slots)
+{
+    unsigned slot = keyword_set_next(slots, IMPORT_KEYWORD_BITS);
+    if (slot == KEYWORDS_MAX)
+        return;
+    json_t *entry = json_pack("[I]", (json_int_t)position);
+    for (; slot < KEYWORDS_MAX; slot = keyword_set_next(slots, slot + 1))
+        json_array_append_new(entry, json_integer(slot));
+    json_array_append_new(more, entry);
+}
+
 static json_t *follow_json(const struct source *s, size_t first, size_t n, uint32_t from, uint32_t to, bool follows)
 {
-    json_t *told = json_array(), *names = json_array();
+    json_t *told = json_array(), *names = json_array(), *more = json_array();
     for (size_t i = first; i < first + n; i++) {
         json_array_append_new(told, json_integer(s->message[i].uid));
         json_array_append_new(told, json_integer(s->message[i].flags));
-        json_array_append_new(told, json_integer((json_int_t)s->message[i].keywords));
+        json_array_append_new(told, json_integer((json_int_t)keywords_of(&s->message[i])->word[0]));
+        more_add(more, i - first, keywords_of(&s->message[i]));
     }
     for (unsigned k = 0; k < s->keyword_n; k++) {
         json_t *name = json_string(s->keyword[k]);
         json_array_append_new(names, name ? name : json_null());
     }
-    return json_pack("{s:o, s:I, s:I, s:o, s:b}", "follow", told, "from", (json_int_t)from, "to", (json_int_t)to,
-                     "keywords", names, "follows", follows);
+    return json_pack("{s:o, s:I, s:I, s:o, s:o, s:b}", "follow", told, "from", (json_int_t)from, "to", (json_int_t)to,
+                     "keywords", names, "more", more, "follows", follows);
 }
 
 static size_t first_from(const struct source *s, uint32_t next)
@@ -206,7 +243,7 @@ static int follow(struct handing *x, size_t known, uint32_t next, bool follows)
     uint32_t from = 1;
     for (size_t at = 0; at < known;) {
         struct admin_answer a;
-        size_t n = known - at < IMPORT_FOLLOW_MAX ? known - at : IMPORT_FOLLOW_MAX;
+        size_t n = follow_count(s, at, known - at);
         uint32_t to = at + n == known ? next - 1 : s->message[at + n - 1].uid;
         int rc = ask(x, follow_json(s, at, n, from, to, follows), slice_make(NULL, 0), &a);
         if (rc)

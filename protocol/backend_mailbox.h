@@ -3,6 +3,8 @@
 #ifndef PROTOCOL_BACKEND_MAILBOX_H
 #define PROTOCOL_BACKEND_MAILBOX_H
 
+#include "base/keywords.h"
+#include "base/name_range.h"
 #include "protocol/backend.h"
 
 struct backend_memory;
@@ -10,7 +12,7 @@ struct backend_view;
 
 /* ---- data ---- */
 
-enum { KEYWORDS_MAX = 64, KEYWORD_NAME_MAX = 100 };
+enum { KEYWORD_NAME_MAX = 100 };
 /* The backend judges these, the same on all nodes: sessions know them to tell a client why it is refused. */
 enum {
     ACCOUNT_MAILBOXES_MAX = 10000,     /* subscribed names that do not exist too */
@@ -20,7 +22,9 @@ enum {
     MAILBOX_NOTES_MAX = 100,             /* private ones, and as many shared ones; */
     MAILBOX_NOTE_OCTETS_MAX = 16 * 1024, /* the same, with their names */
     NOTE_NAME_MAX = 255,
-    NAME_OCTETS_MAX = 255, /* of a mailbox, in UTF-8 */
+    NAME_OCTETS_MAX = 1000,       /* of a mailbox, in UTF-8 */
+    NARROW_NAME_OCTETS_MAX = 255, /* while backend_view_ops.narrow_limits is true */
+    NARROW_KEYWORDS_MAX = 64,     /* the same, instead of KEYWORDS_MAX */
     NAME_LEVELS_MAX = 20,
     RENAME_MAILBOXES_MAX = 1000,       /* the one that is named, and those below it */
     APPEND_SUMMARIES_MAX = 256 * 1024, /* octets. One APPEND is one step, however many messages it has */
@@ -30,8 +34,8 @@ enum {
 
 struct message_info {
     uint32_t uid;
-    uint32_t flags;    /* FLAG_* */
-    uint64_t keywords; /* bit i: mailbox keyword i */
+    uint32_t flags;              /* FLAG_* */
+    struct keyword_set keywords; /* slots of mailbox_info.keywords */
     uint64_t modseq;
     int64_t internal_ms; /* INTERNALDATE, ms since the epoch, UTC */
     int64_t save_ms;     /* SAVEDATE */
@@ -72,8 +76,7 @@ struct mailbox_info {
     bool subscribed;
     bool has_children;
     bool selectable; /* false: a name that only exists as a parent (\NonExistent or \Noselect) */
-    unsigned keyword_n;
-    struct slice keyword[KEYWORDS_MAX];
+    struct keyword_table keywords;
 };
 
 /* What an account has and may have; max 0: no limit. */
@@ -91,9 +94,14 @@ struct backend_view_ops {
     int (*mailbox_get)(struct backend_view *v, uint64_t mailbox, struct mailbox_info *info_r);
     /* How many messages the viewer has not read, in small steps: *from and *n begin with 0, and *n is whole when it returns false. */
     bool (*unseen)(struct backend_view *v, uint64_t mailbox, uint32_t *from, uint32_t *n);
-    /* All mailboxes and subscribed names of the viewer in name order (INBOX first), including subscribed names that do not exist (selectable
+    /* All mailboxes and subscribed names of the viewer (INBOX first, parents before children), including subscribed names that do not exist (selectable
      * false, id 0); then those that are shared with him, and the levels above them. Stops when each returns false. info is valid during the call. */
     void (*mailbox_each)(struct backend_view *v, bool (*each)(void *arg, const struct mailbox_info *info), void *arg);
+    /* The same for the names in a range, without reading the others. */
+    void (*mailbox_range)(struct backend_view *v, struct name_range range,
+                          bool (*each)(void *arg, const struct mailbox_info *info), void *arg);
+    /* Does the cluster still run a format with the lower limits on names and keywords? */
+    bool (*narrow_limits)(struct backend_view *v);
     /* Accounts that share something with the viewer. Stops when each returns false. */
     void (*sharer_each)(struct backend_view *v, bool (*each)(void *arg, uint64_t account), void *arg);
     /* Who has rights in a mailbox, its owner first. Stops when each returns false. */

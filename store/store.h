@@ -15,7 +15,9 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/hash.h"
+#include "base/keywords.h"
 #include "base/mem.h"
+#include "base/name_range.h"
 #include "base/slice.h"
 #include "base/uidset.h"
 #include "store/watch.h"
@@ -31,6 +33,7 @@ enum {
     STORE_FORMAT_WEIGHED = 2,     /* keywords count in a step */
     STORE_FORMAT_EQUAL_MAILS = 2, /* retries are told from equal mails and from refused ones (store/apply/retry.c) */
     STORE_FORMAT_DURABLE = 3,     /* the durability rules that docs/internals/formats.md lists for format 3 */
+    STORE_FORMAT_WIDE = 3,        /* more keywords in a mailbox, and longer mailbox names */
 };
 extern const uint32_t store_format_newest;
 /* DIR/format has the highest one that anything in the folder may be of, so that an earlier build touches nothing which it
@@ -231,6 +234,7 @@ int store_import_swap(struct store *s, struct store_import **i, struct err_detai
 int store_view_open(struct store *s, struct store_view **v_r);
 void store_view_close(struct store_view **v);
 uint64_t store_view_index(const struct store_view *v); /* applied index it shows */
+uint32_t store_view_format(struct store_view *v);      /* the active format at that index */
 
 enum account_state {
     ACCOUNT_ACTIVE,
@@ -359,7 +363,6 @@ enum store_right {
 enum { STORE_SHARES_MAX = 500 }; /* members of an account, and accounts that one is a member of */
 
 /* Mailboxes and messages: the meaning of the fields is protocol/backend.h's (node/mailstore copies them over). */
-enum { STORE_KEYWORDS_MAX = 64 };
 struct store_mailbox {
     uint64_t id, account;
     struct slice name;
@@ -370,12 +373,12 @@ struct store_mailbox {
     uint32_t use;
     uint32_t rights; /* of store_visible_*: the viewer's */
     bool subscribed, has_children, selectable;
-    unsigned keyword_n;
-    struct slice keyword[STORE_KEYWORDS_MAX];
+    struct keyword_table keywords;
 };
 struct store_message {
     uint32_t uid, flags;
-    uint64_t keywords, modseq;
+    struct keyword_set keywords;
+    uint64_t modseq;
     uint64_t added; /* MODSEQ at which it came; the same as modseq: it never changed */
     int64_t internal_ms, save_ms;
     uint64_t size, email_id;
@@ -420,8 +423,9 @@ struct slice store_shared_name(struct arena *a, struct slice address, struct sli
 int store_visible_find(struct store_view *v, struct arena *a, struct slice name, struct store_mailbox *m_r);
 /* One that it may read. */
 int store_visible_get(struct store_view *v, struct arena *a, uint64_t mailbox, struct store_mailbox *m_r);
-void store_visible_each(struct store_view *v, struct arena *a, bool (*each)(void *arg, const struct store_mailbox *m),
-                        void *arg);
+/* Reads only the names in the range. */
+void store_visible_each(struct store_view *v, struct arena *a, struct name_range range,
+                        bool (*each)(void *arg, const struct store_mailbox *m), void *arg);
 
 /* How many messages are not \Seen for the viewer, in steps that are small however many there are: *from and *n begin with 0, and
  * *n is whole when it returns false. */

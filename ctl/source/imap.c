@@ -325,7 +325,7 @@ static void flags_take(struct imap *im, struct reply *r, struct source_message *
             if (slice_ieq(word, slice_str(flags[i].name)))
                 m->flags |= flags[i].flag;
         if (word.p[0] != '\\')
-            m->keywords |= source_keyword(&im->s, word);
+            source_keyword(&im->s, m, word);
     }
     reply_char(r, ')');
 }

@@ -150,7 +150,7 @@ static void message_add(struct maildir *m, struct file *f, uint32_t uid, const s
     f->numbered = true;
     for (unsigned k = 0; k < UIDLIST_KEYWORDS; k++)
         if (f->name.keywords >> k & 1)
-            msg->keywords |= source_keyword(&m->s, keywords[k]);
+            source_keyword(&m->s, msg, keywords[k]);
 }
 
 /* As POP3 told it, where that is not what we tell by ourselves. */

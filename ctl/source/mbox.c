@@ -102,7 +102,7 @@ static bool field_take(struct source *s, struct source_message *m, struct slice 
     if (!field_is(line, "X-Keywords", &value))
         return false;
     for (struct slice word; (word = slice_word(&value)).n;)
-        m->keywords |= source_keyword(s, word);
+        source_keyword(s, m, word);
     return true;
 }
 

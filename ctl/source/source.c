@@ -166,15 +166,18 @@ struct source_message *source_message_add(struct source *s, uint32_t uid)
     return m;
 }
 
-uint64_t source_keyword(struct source *s, struct slice name)
+void source_keyword(struct source *s, struct source_message *m, struct slice name)
 {
-    for (unsigned i = 0; i < s->keyword_n; i++)
-        if (slice_ieq(slice_str(s->keyword[i]), name))
-            return (uint64_t)1 << i;
-    if (s->keyword_n == SOURCE_KEYWORDS_MAX || name.n == 0)
-        return 0;
-    s->keyword[s->keyword_n] = arena_str(&s->texts, name);
-    return (uint64_t)1 << s->keyword_n++;
+    unsigned slot = 0;
+    while (slot < s->keyword_n && !slice_ieq(slice_str(s->keyword[slot]), name))
+        slot++;
+    if (slot == KEYWORDS_MAX || name.n == 0)
+        return;
+    if (slot == s->keyword_n)
+        s->keyword[s->keyword_n++] = arena_str(&s->texts, name);
+    if (!m->keywords)
+        m->keywords = arena_alloc(&s->texts, sizeof *m->keywords);
+    keyword_set_add(m->keywords, slot);
 }
 
 void source_lines(struct slice in, struct buf *out)

@@ -10,9 +10,10 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/keywords.h"
 #include "base/mem.h"
 
-enum { SOURCE_KEYWORDS_MAX = 64, SOURCE_MAILBOXES_MAX = 10000 };
+enum { SOURCE_MAILBOXES_MAX = 10000 };
 
 struct source_mailbox {
     const char *name;  /* UTF-8, '/' between levels */
@@ -23,8 +24,8 @@ struct source_mailbox {
 struct source_message {
     uint32_t uid; /* 0: messages have none there */
     uint32_t flags;
-    uint64_t keywords; /* bits: source.keyword */
-    const char *uidl;  /* "": its UID says it */
+    struct keyword_set *keywords; /* slots of source.keyword; NULL: none */
+    const char *uidl;             /* "": its UID says it */
     const char *where;
 };
 /* A message as it is stored: CRLF ends lines. error: why it cannot be read; octets are empty then. */
@@ -65,7 +66,7 @@ struct source {
     uint32_t uidvalidity, uidnext; /* 0: it has none */
     struct source_message *message;
     size_t message_n, message_cap;
-    const char *keyword[SOURCE_KEYWORDS_MAX];
+    const char *keyword[KEYWORDS_MAX];
     unsigned keyword_n;
     size_t waiting; /* messages that the old server has not numbered: they are left out */
 };
@@ -86,8 +87,8 @@ int source_link_refuse(const struct source_config *c, struct err_detail *e);
 /* where and name are copied. NULL: there are too many. Valid until the next one. */
 struct source_mailbox *source_mailbox_add(struct source *s, const char *where, struct slice name);
 struct source_message *source_message_add(struct source *s, uint32_t uid); /* the same */
-/* The bit of a keyword, 0: there is no room for it. */
-uint64_t source_keyword(struct source *s, struct slice name);
+/* Adds a keyword to a message, unless the mailbox has KEYWORDS_MAX others. */
+void source_keyword(struct source *s, struct source_message *m, struct slice name);
 /* LF to CRLF where there is no CR. */
 void source_lines(struct slice in, struct buf *out);
 

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-enum { BATCH_MAX = 32, BATCH_BYTES = 8 << 20 };
+enum { BATCH_MAX = 32, BATCH_BYTES = 8 << 20, BATCH_KEYWORDS = 2048 };
 
 struct copied {
     struct store_message message;
@@ -44,7 +44,7 @@ struct restoring {
     struct copied batch[BATCH_MAX];
     const struct message_entry
         *undelete[BATCH_MAX]; /* for each of the batch: its retained copy, or NULL to append it */
-    unsigned n;
+    unsigned n, keywords;
     uint64_t bytes;
 };
 
@@ -154,10 +154,11 @@ static void message_pack(const struct restoring *r, const struct copied *m, stru
     (*out)->body = b;
     (*out)->flags = m->message.flags & ~(uint32_t)FLAG_DELETED;
     (*out)->internal_ms = m->message.internal_ms;
-    (*out)->keywords = arena_alloc(a, STORE_KEYWORDS_MAX * sizeof(char *));
-    for (unsigned k = 0; k < r->from->keyword_n; k++)
-        if (m->message.keywords >> k & 1)
-            (*out)->keywords[(*out)->n_keywords++] = arena_str(a, r->from->keyword[k]);
+    (*out)->keywords = arena_alloc(a, (keyword_set_count(&m->message.keywords) + 1) * sizeof(char *));
+    KEYWORD_SET_EACH(slot, &m->message.keywords) {
+        if (slot < r->from->keywords.n)
+            (*out)->keywords[(*out)->n_keywords++] = arena_str(a, keyword_table_name(&r->from->keywords, slot));
+    }
 }
 
 static int batch_append(struct restoring *r, uint64_t *voters_r)
@@ -183,7 +184,7 @@ static void batch_drop(struct restoring *r)
 {
     for (unsigned i = 0; i < r->n; i++)
         bytes_unref(&r->batch[i].body.record);
-    r->n = 0;
+    r->n = r->keywords = 0;
     r->bytes = 0;
 }
 
@@ -237,9 +238,10 @@ static int message_take(struct restoring *r, const struct store_message *m)
     }
     r->undelete[r->n] = retained_take(&r->retained, r->name, email_id);
     r->bytes += c->body.record->n;
+    r->keywords += keyword_set_count(&m->keywords);
     r->progress.bodies++;
     r->progress.bytes += c->body.record->n;
-    return ++r->n == BATCH_MAX || r->bytes >= BATCH_BYTES ? batch_flush(r) : 0;
+    return ++r->n == BATCH_MAX || r->bytes >= BATCH_BYTES || r->keywords >= BATCH_KEYWORDS ? batch_flush(r) : 0;
 }
 
 static bool message_next(void *arg, const struct store_message *m)
@@ -295,6 +297,8 @@ static int mailbox_name(struct restoring *r, struct slice from)
     if (!r->o->to || !one)
         buf_append_slice(&b, from);
     int rc = imap_name_read(&a, true, buf_slice(&b), &name);
+    if (rc == 0 && name.n >= sizeof r->name)
+        rc = ERR_INVALID;
     if (rc == 0)
         snprintf(r->name, sizeof r->name, "%.*s", (int)name.n, (const char *)name.p);
     else

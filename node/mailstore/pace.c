@@ -30,7 +30,7 @@ static uint64_t keywords_of(struct services *s, const struct write *w, uint64_t 
         n += w->messages[i].keyword_n;
     if (!steps_write(w) || messages < 2 || store_view_open(s->store, &v))
         return n;
-    n += store_mailbox_get(v, w->mailbox, &m) == 0 ? m.keyword_n * messages : 0;
+    n += store_mailbox_get(v, w->mailbox, &m) == 0 ? m.keywords.n * messages : 0;
     store_view_close(&v);
     return n;
 }

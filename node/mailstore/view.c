@@ -3,7 +3,6 @@
 #include "base/log.h"
 #include "node/mailstore/mailstore.h"
 
-_Static_assert((int)KEYWORDS_MAX == (int)STORE_KEYWORDS_MAX, "one keyword table");
 _Static_assert((int)RIGHTS_ALL == (int)STORE_RIGHTS_ALL && (int)RIGHT_ADMIN == (int)STORE_RIGHT_ADMIN &&
                    (int)RIGHT_READ == (int)STORE_RIGHT_READ,
                "the same rights");
@@ -54,9 +53,8 @@ static void mailbox_convert(const struct store_mailbox *m, struct mailbox_info *
         .subscribed = m->subscribed,
         .has_children = m->has_children,
         .selectable = m->selectable,
-        .keyword_n = m->keyword_n,
+        .keywords = m->keywords,
     };
-    memcpy(info->keyword, m->keyword, m->keyword_n * sizeof m->keyword[0]);
 }
 
 static void message_convert(const struct store_message *m, struct message_info *info)
@@ -111,10 +109,21 @@ static bool mailbox_each_one(void *arg, const struct store_mailbox *m)
     return e->each(e->arg, &info);
 }
 
+static void view_mailbox_range(struct backend_view *v, struct name_range range,
+                               bool (*each)(void *arg, const struct mailbox_info *info), void *arg)
+{
+    store_visible_each(store_of(v), names_of(v), range, mailbox_each_one, &(struct mailbox_each){each, arg});
+}
+
 static void view_mailbox_each(struct backend_view *v, bool (*each)(void *arg, const struct mailbox_info *info),
                               void *arg)
 {
-    store_visible_each(store_of(v), names_of(v), mailbox_each_one, &(struct mailbox_each){each, arg});
+    view_mailbox_range(v, (struct name_range){0}, each, arg);
+}
+
+static bool view_narrow_limits(struct backend_view *v)
+{
+    return store_view_format(store_of(v)) < STORE_FORMAT_WIDE;
 }
 
 struct rights_each {
@@ -271,6 +280,8 @@ static const struct backend_view_ops view_ops = {
     .mailbox_get = view_mailbox_get,
     .unseen = view_unseen,
     .mailbox_each = view_mailbox_each,
+    .mailbox_range = view_mailbox_range,
+    .narrow_limits = view_narrow_limits,
     .sharer_each = view_sharer_each,
     .rights_each = view_rights_each,
     .message_each = view_message_each,

@@ -11,7 +11,9 @@
  *       at most IMPORT_MESSAGES_MAX, by ascending UID, in CRLF lines. flags: enum message_flag
  *       ► {"added":1,"present":0,"refused":[{"at":0,"error":"…"}]}   durable on a majority, or refused
  *   {"follow":[17,1,0,…],"from":1,"to":4000,"keywords":["$Forwarded"],"follows":true}
- *       what is there of the UIDs from `from` to `to`: UID, flags, bits of keywords in turn. follows: as it was answered
+ *       what is there of the UIDs from `from` to `to`: UID, flags, bits of keywords in turn. follows: as it was answered.
+ *       The bits stand for the first IMPORT_KEYWORD_BITS keywords. An optional "more":[[0,64,70],…] lists the others: the
+ *       position of a message in this line, then positions in "keywords"
  *       ► {"changed":1,"expunged":0,"follows":true,"lacks":[18]}   lacks: those that never came
  *   {"late":true}
  *       the messages from here on are such ones: they get UIDs of the mailbox's own
@@ -25,8 +27,9 @@ enum {
     IMPORT_MESSAGES_MAX = 64,
     IMPORT_BATCH_BYTES = 4 << 20, /* of more than one message */
     IMPORT_FOLLOW_MAX = 4000,     /* UIDs in one line */
-    IMPORT_KEYWORDS_MAX = 64,
-    IMPORT_UIDL_MAX = 200, /* octets, printable; RFC 1939 7 has 70, and others have more */
+    IMPORT_KEYWORD_BITS = 64,
+    IMPORT_BATCH_KEYWORDS = 4096, /* of all messages in one line, or in its "more" */
+    IMPORT_UIDL_MAX = 200,        /* octets, printable; RFC 1939 7 has 70, and others have more */
 };
 
 #endif

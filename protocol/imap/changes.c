@@ -27,7 +27,7 @@ static bool take(void *arg, const struct message_info *m)
         c->at = mem_realloc(c->at, t->cap * sizeof *c->at);
     }
     c->at[c->n++] = (struct imap_change){m->uid, m->flags, m->keywords, m->modseq};
-    t->weight += (size_t)__builtin_popcountll(m->keywords) / 4;
+    t->weight += keyword_set_count(&m->keywords) / 4;
     return true;
 }
 

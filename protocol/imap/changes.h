@@ -13,7 +13,8 @@ struct imap_sweep {
 
 struct imap_change {
     uint32_t uid, flags;
-    uint64_t keywords, modseq;
+    struct keyword_set keywords;
+    uint64_t modseq;
 };
 
 struct imap_changes {

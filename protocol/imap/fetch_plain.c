@@ -8,7 +8,7 @@ static void item_write(struct imap *im, struct buf *out, enum fetch_kind kind, c
 {
     switch (kind) {
     case FETCH_FLAGS:
-        imap_flags_write(out, box, m->flags, m->keywords);
+        imap_flags_write(out, box, m->flags, &m->keywords);
         break;
     case FETCH_UID:
         buf_append_str(out, "UID ");

@@ -37,6 +37,14 @@ static bool is(const struct imap *im, const char *command)
     return im->command != NULL && strcmp(im->command->name, command) == 0;
 }
 
+static bool is_narrow(struct imap *im)
+{
+    struct backend_view *v = imap_view(im);
+    bool narrow = v->ops->narrow_limits(v);
+    v->ops->close(v);
+    return narrow;
+}
+
 /* The backend says that it is too much, not of what: where a command can meet two limits, both are named. */
 static const char *too_much(struct imap *im)
 {
@@ -48,11 +56,12 @@ static const char *too_much(struct imap *im)
     if (is(im, "RENAME"))
         return imap_limit_text(im, "%sMore than %d mailboxes to rename, or %d in an account", head,
                                RENAME_MAILBOXES_MAX, ACCOUNT_MAILBOXES_MAX);
+    unsigned keywords = is_narrow(im) ? NARROW_KEYWORDS_MAX : KEYWORDS_MAX;
     if (is(im, "STORE"))
-        return imap_over(im, head, KEYWORDS_MAX, "keywords in a mailbox, remove a keyword from all messages first");
+        return imap_over(im, head, keywords, "keywords in a mailbox, remove a keyword from all messages first");
     if (is(im, "SETACL"))
         return imap_over(im, head, ACCOUNT_SHARES_MAX, "users to share with, or accounts shared with that user");
-    return imap_limit_text(im, "%sMore than %d keywords or %d messages in a mailbox", head, KEYWORDS_MAX,
+    return imap_limit_text(im, "%sMore than %u keywords or %d messages in a mailbox", head, keywords,
                            MESSAGES_IN_MAILBOX_MAX);
 }
 
@@ -60,7 +69,7 @@ const char *imap_stored_limit(struct imap *im, int status)
 {
     if (status == ERR_INVALID)
         return imap_limit_text(im, "NO [CANNOT] Mailbox name is invalid, or has more than %d bytes or %d levels",
-                               NAME_OCTETS_MAX, NAME_LEVELS_MAX);
+                               is_narrow(im) ? NARROW_NAME_OCTETS_MAX : NAME_OCTETS_MAX, NAME_LEVELS_MAX);
     if (status == ERR_QUOTA && (is(im, "CREATE") || is(im, "RENAME") || is(im, "SETACL")))
         return imap_over(im, "NO [OVERQUOTA] ", ACCOUNT_NOTE_OCTETS_MAX, "bytes of annotations and ACLs in an account");
     return status == ERR_TOOBIG ? too_much(im) : NULL;

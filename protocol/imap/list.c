@@ -48,7 +48,8 @@ static bool boxes_read(struct list *l, size_t limit)
     struct backend_view *v = l->backend->mailbox->view_open(l->backend, l->account);
     l->box_n = 0;
     l->box_limit = limit;
-    v->ops->mailbox_each(v, each_read, l);
+    for (unsigned i = 0; i < l->range_n && l->box_n < limit; i++)
+        v->ops->mailbox_range(v, l->ranges[i], each_read, l);
     v->ops->close(v);
     l->prefix = l->box_n > 0 ? l->boxes[0].name.n : 0;
     l->all_read = l->box_n < limit;
@@ -282,6 +283,7 @@ void imap_list_run(struct imap *im)
     l->parents.arena = &l->memory;
     l->backend = im->s.backend;
     l->account = im->account;
+    imap_list_ranges(l);
     if (boxes_read(l, BOXES_ON_LOOP_MAX))
         match_go_on(im);
     else

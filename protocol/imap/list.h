@@ -29,6 +29,8 @@ struct list {
     struct arena memory; /* of the rest: filled on the pool, when it is much */
     struct backend *backend;
     uint64_t account;
+    struct name_range *ranges; /* disjoint; only their names are read */
+    unsigned range_n;
     struct list_box *boxes;
     size_t box_n, box_cap, box_limit;
     bool all_read;
@@ -40,5 +42,8 @@ struct list {
     unsigned pieces;           /* done on the pool */
     struct backend_compute compute;
 };
+
+/* Sets l->ranges from the patterns and options. */
+void imap_list_ranges(struct list *l);
 
 #endif

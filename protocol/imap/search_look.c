@@ -234,7 +234,7 @@ static bool match_info(const struct search_key *k, const struct search_look *l)
     case SEARCH_FLAG:
         return (m->flags & k->flag) != 0;
     case SEARCH_KEYWORD:
-        return (m->keywords & k->number) != 0;
+        return keyword_set_has(&m->keywords, (unsigned)k->number);
     case SEARCH_BEFORE:
         return day < k->day;
     case SEARCH_ON:

@@ -51,8 +51,8 @@ static bool twin_find(struct imap *im, uint64_t mailbox, uint32_t uid, struct me
     v->ops->close(v);
     buf_close(&filed);
     buf_close(&name);
-    return found && m->internal_ms >= since && (m->flags | FLAG_SEEN) == FLAG_SEEN && m->keywords == 0 &&
-           m->size >= strlen(delivered);
+    return found && m->internal_ms >= since && (m->flags | FLAG_SEEN) == FLAG_SEEN &&
+           keyword_set_count(&m->keywords) == 0 && m->size >= strlen(delivered);
 }
 
 static void expunged(struct imap *im, struct imap_write *w)

@@ -17,7 +17,8 @@ static const struct {
     {FLAG_SEEN, "\\Seen"},         {FLAG_DRAFT, "\\Draft"},
 };
 
-void imap_flags_write(struct buf *out, const struct mailbox_info *info, uint32_t flags, uint64_t keywords)
+void imap_flags_write(struct buf *out, const struct mailbox_info *info, uint32_t flags,
+                      const struct keyword_set *keywords)
 {
     const char *space = "";
     buf_append_str(out, "FLAGS (");
@@ -27,12 +28,12 @@ void imap_flags_write(struct buf *out, const struct mailbox_info *info, uint32_t
             buf_append_str(out, flag_names[i].name);
             space = " ";
         }
-    for (unsigned i = 0; i < info->keyword_n; i++)
-        if (keywords >> i & 1) {
-            buf_append_str(out, space);
-            buf_append_slice(out, info->keyword[i]);
-            space = " ";
-        }
+    for (unsigned slot = keyword_set_next(keywords, 0); slot < info->keywords.n;
+         slot = keyword_set_next(keywords, slot + 1)) {
+        buf_append_str(out, space);
+        buf_append_slice(out, keyword_table_name(&info->keywords, slot));
+        space = " ";
+    }
     buf_append_byte(out, ')');
 }
 
@@ -45,10 +46,8 @@ void imap_fetch_begin(const struct imap *im, struct buf *out, uint32_t seq, uint
 
 static uint64_t keywords_sum(const struct mailbox_info *info)
 {
-    uint64_t sum = info->keyword_n | (uint64_t)info->rights << 32; /* these say which flags may change */
-    for (unsigned i = 0; i < info->keyword_n; i++)
-        sum = sum * 31 + checksum64(info->keyword[i]);
-    return sum;
+    uint64_t sum = (uint64_t)info->rights << 32; /* these say which flags may change */
+    return info->keywords.n > 0 ? sum ^ checksum64(info->keywords.packed) : sum;
 }
 
 /* RFC 4314 4 */
@@ -62,10 +61,12 @@ void imap_flags_announce(struct imap *im, const struct mailbox_info *info)
 {
     struct buf *out = &im->s.out;
     uint32_t permanent = im->box->read_only ? 0 : flags_changeable(info->rights);
+    struct keyword_set all, none = {0};
+    memset(&all, 0xff, sizeof all);
     buf_append_str(out, "* ");
-    imap_flags_write(out, info, flags_changeable(RIGHTS_ALL), UINT64_MAX);
+    imap_flags_write(out, info, flags_changeable(RIGHTS_ALL), &all);
     buf_append_str(out, "\r\n* OK [PERMANENT");
-    imap_flags_write(out, info, permanent, permanent & FLAG_FLAGGED ? UINT64_MAX : 0);
+    imap_flags_write(out, info, permanent, permanent & FLAG_FLAGGED ? &all : &none);
     if (permanent & FLAG_FLAGGED) { /* places of keywords that no message has are free */
         buf_truncate(out, buf_len(out) - 1);
         buf_append_str(out, " \\*)");
@@ -214,7 +215,7 @@ static void tell_flags(struct imap *im, const struct imap_changes *all, const st
         imap_fetch_begin(im, &im->s.out, c.seq, c.uid);
         if (!im->uidonly)
             buf_printf(&im->s.out, "UID %u ", c.uid);
-        imap_flags_write(&im->s.out, info, m->flags, m->keywords);
+        imap_flags_write(&im->s.out, info, m->flags, &m->keywords);
         if (im->condstore)
             buf_printf(&im->s.out, " MODSEQ (%llu)", (unsigned long long)m->modseq);
         buf_append_str(&im->s.out, ")\r\n");

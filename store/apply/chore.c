@@ -61,7 +61,7 @@ static void part_purge(struct store *s, uint64_t part)
             batch_fail(s, ERR_CORRUPT, "message", 0);
             return;
         }
-        step_take(s, &left, msg.keywords, 0);
+        step_take(s, &left, &msg.keywords, 0);
         part_message_del(s, part, number, &msg);
         batch_content_unref(s, msg.email_id, 1);
     }
@@ -101,7 +101,7 @@ static void part_keep(struct store *s, const struct left_record *l, const struct
     struct store_message msg;
     bool kept = kept_wanted(s, a);
     for (; *left > 0 && batch_seek(s, TABLE_MESSAGE, key_u64(&k, p->id), &key, &v) && get_be64(key.p) == p->id;
-         step_take(s, left, msg.keywords, 0)) {
+         step_take(s, left, &msg.keywords, 0)) {
         uint32_t number = get_be32(key.p + 8);
         if (!record_message_read(v, &msg)) {
             batch_fail(s, ERR_CORRUPT, "message", 0);
@@ -238,7 +238,7 @@ static uint32_t messages_join(struct store *s, const struct mailbox_part *a, con
     uint32_t first = 0, last = 0;
     for (unsigned left = s->step;
          batch_seek(s, TABLE_MESSAGE, key_u64(&k, b->id), &key, &v) && get_be64(key.p) == b->id;
-         step_take(s, &left, msg.keywords, 0)) {
+         step_take(s, &left, &msg.keywords, 0)) {
         uint32_t number = get_be32(key.p + 8), uid = number + b->shift;
         if (left == 0)
             return last + 1;

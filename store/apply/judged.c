@@ -13,13 +13,20 @@ void judged_moved(struct store *s, const struct mailbox *from, const struct mail
         s->events.judged(s->events.arg, to->r.account, &list->at[i].hash, is);
 }
 
-void judged_marked(struct store *s, const struct mailbox *m, const struct store_message *msg, uint64_t keywords)
+static bool gains(const struct mailbox *m, const struct store_message *msg, const struct keyword_set *keywords,
+                  struct slice name)
 {
-    const struct slice junk = SLICE_LITERAL("$Junk"), not_junk = SLICE_LITERAL("$NotJunk");
-    uint64_t set = keywords & ~msg->keywords;
-    if (!set || !s->events.judged)
+    unsigned slot = keyword_table_find(&m->r.keywords, name);
+    return keyword_set_has(keywords, slot) && !keyword_set_has(&msg->keywords, slot);
+}
+
+void judged_marked(struct store *s, const struct mailbox *m, const struct store_message *msg,
+                   const struct keyword_set *keywords)
+{
+    if (!s->events.judged || keyword_set_eq(keywords, &msg->keywords))
         return;
-    bool is = set & batch_keywords_known(m, &junk, 1), is_not = set & batch_keywords_known(m, &not_junk, 1);
+    bool is = gains(m, msg, keywords, SLICE_LITERAL("$Junk")),
+         is_not = gains(m, msg, keywords, SLICE_LITERAL("$NotJunk"));
     if (is != is_not)
         s->events.judged(s->events.arg, m->r.account, &msg->hash, is);
 }

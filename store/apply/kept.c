@@ -92,17 +92,20 @@ bool kept_wanted(struct store *s, const struct account *a)
 
 /* ---- in ---- */
 
-static struct slice keyword_names(struct store *s, const struct mailbox_record *m, uint64_t bits)
+static struct slice keyword_names(struct store *s, const struct mailbox_record *m, const struct keyword_set *slots)
 {
     struct slice out = {0};
-    size_t most = (size_t)__builtin_popcountll(bits) * (1 + KEYWORD_BYTES_MAX);
-    uint8_t *p = most ? arena_alloc(&s->command_arena, most) : NULL;
-    for (unsigned i = 0; i < m->keyword_n; i++) {
-        if (!(bits >> i & 1) || m->keyword[i].n > KEYWORD_BYTES_MAX || out.n + m->keyword[i].n >= KEPT_KEYWORDS)
+    uint8_t *p = NULL;
+    KEYWORD_SET_EACH(slot, slots) {
+        ENSURE(slot < m->keywords.n);
+        struct slice name = keyword_table_name(&m->keywords, slot);
+        if (name.n > KEYWORD_BYTES_MAX || out.n + name.n >= KEPT_KEYWORDS)
             continue;
-        p[out.n++] = (uint8_t)m->keyword[i].n;
-        memcpy(p + out.n, m->keyword[i].p, m->keyword[i].n);
-        out.n += m->keyword[i].n;
+        if (!p)
+            p = arena_alloc(&s->command_arena, KEPT_KEYWORDS);
+        p[out.n++] = (uint8_t)name.n;
+        memcpy(p + out.n, name.p, name.n);
+        out.n += name.n;
     }
     out.p = p;
     return out;
@@ -119,7 +122,7 @@ void kept_add(struct store *s, struct account *a, const struct leaving *from, co
                                   .size = msg->size,
                                   .email_id = msg->email_id,
                                   .name = from->r->name,
-                                  .keywords = keyword_names(s, from->r, msg->keywords)};
+                                  .keywords = keyword_names(s, from->r, &msg->keywords)};
     struct buf *b = batch_value(s);
     record_kept_write(b, &r);
     batch_insert(s, TABLE_KEPT, key_kept(&k, a->r.inbox, from->modseq, msg->uid), buf_slice(b));

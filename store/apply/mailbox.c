@@ -9,8 +9,8 @@ static void mailbox_keep(struct store *s, struct mailbox *m)
 {
     struct mailbox_record *r = &m->r;
     r->name = arena_copy(&s->batch_arena, r->name);
-    for (unsigned i = 0; i < r->keyword_n; i++)
-        r->keyword[i] = arena_copy(&s->batch_arena, r->keyword[i]);
+    if (r->keywords.n > 0)
+        r->keywords.packed = arena_copy(&s->batch_arena, r->keywords.packed);
     m->next = s->mailbox_slot[slot(m->id)];
     s->mailbox_slot[slot(m->id)] = m;
     list_append(&s->mailboxes, &m->order);
@@ -163,6 +163,7 @@ void batch_name_set(struct store *s, struct account *a, struct slice name, struc
     }
     if (keep) {
         struct buf *b = batch_value(s);
+        r.name = name;
         record_name_write(b, &r);
         batch_put(s, TABLE_NAME, key_name(&k, a->id, name), buf_slice(b));
     } else if (had) {
@@ -226,6 +227,7 @@ void batch_mailbox_drop(struct store *s, struct mailbox *m)
     readers_drop(s, m);
     rights_drop(s, m);
     notes_drop(s, m);
+    keyword_budget_change(s, m, record_mailbox_keyword_bytes(&m->r), 0);
     record_drop(s, TABLE_MAILBOX, m->id);
     m->gone = m->changed = true;
     m->dirty = false;

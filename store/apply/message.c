@@ -24,24 +24,24 @@ static void message_put(struct store *s, uint64_t part, uint32_t number, const s
         batch_put(s, TABLE_MESSAGE, key, buf_slice(b));
 }
 
-static void index_set(struct store *s, enum table t, struct slice key, bool on)
+void batch_mark_set(struct store *s, struct slice key, bool on)
 {
     struct buf *b = batch_value(s);
     record_empty_write(b);
     if (on)
-        batch_insert(s, t, key, buf_slice(b));
+        batch_insert(s, TABLE_MARK, key, buf_slice(b));
     else
-        batch_del(s, t, key);
+        batch_del(s, TABLE_MARK, key);
 }
 
-/* Which messages have a keyword: by that it is known that none has (keyword_unused). */
-static void keyword_marks_move(struct store *s, uint64_t part, uint32_t number, uint64_t was, uint64_t is)
+static void keyword_marks_move(struct store *s, uint64_t part, uint32_t number, const struct keyword_set *was,
+                               const struct keyword_set *is)
 {
-    struct key k;
-    for (uint64_t left = was ^ is; left != 0; left &= left - 1) {
-        unsigned place = (unsigned)__builtin_ctzll(left);
-        index_set(s, TABLE_MARK, key_mark(&k, part, MARK_KEYWORD + place, number), is >> place & 1);
-    }
+    struct keyword_set lost = *was, gained = *is;
+    keyword_set_subtract(&lost, is);
+    keyword_set_subtract(&gained, was);
+    keyword_index_change(s, part, number, &lost, false);
+    keyword_index_change(s, part, number, &gained, true);
 }
 
 /* The indexes that hang on flags, from those of `was` to those of `is`. No message: FLAG_BIT_SEEN alone. */
@@ -49,9 +49,9 @@ static void marks_move(struct store *s, uint64_t part, uint32_t number, uint32_t
 {
     struct key k;
     if ((was ^ is) & FLAG_BIT_SEEN)
-        index_set(s, TABLE_MARK, key_mark(&k, part, MARK_UNSEEN, number), !(is & FLAG_BIT_SEEN));
+        batch_mark_set(s, key_mark(&k, part, MARK_UNSEEN, number), !(is & FLAG_BIT_SEEN));
     if ((was ^ is) & FLAG_BIT_DELETED)
-        index_set(s, TABLE_MARK, key_mark(&k, part, MARK_DELETED, number), is & FLAG_BIT_DELETED);
+        batch_mark_set(s, key_mark(&k, part, MARK_DELETED, number), is & FLAG_BIT_DELETED);
 }
 
 /* Only of messages that changed since they came: the others are found by their numbers, which ascend with the MODSEQs at
@@ -110,7 +110,7 @@ void batch_message_add(struct store *s, struct mailbox *m, struct store_message 
     uint32_t number = msg->uid - p->shift;
     message_put(s, p->id, number, msg, true);
     marks_move(s, p->id, number, FLAG_BIT_SEEN, msg->flags);
-    keyword_marks_move(s, p->id, number, 0, msg->keywords);
+    keyword_index_change(s, p->id, number, &msg->keywords, true);
     counts_move(m, msg->size, FLAG_BIT_SEEN, msg->flags);
     m->r.exists++;
     m->r.bytes += msg->size;
@@ -121,7 +121,7 @@ void batch_message_add(struct store *s, struct mailbox *m, struct store_message 
 }
 
 void batch_message_flag(struct store *s, struct mailbox *m, struct store_message *msg, uint32_t flags,
-                        uint64_t keywords)
+                        const struct keyword_set *keywords)
 {
     const struct mailbox_part *p = part_of(s, m, msg->uid);
     if (!p)
@@ -130,13 +130,13 @@ void batch_message_flag(struct store *s, struct mailbox *m, struct store_message
     struct store_message stored = *msg;
     stored.modseq = modseq_stored(s, p, number, msg->modseq);
     uint64_t common = change_del(s, p->id, number, &stored);
-    if (msg->flags != flags || msg->keywords != keywords)
+    if (msg->flags != flags || !keyword_set_eq(&msg->keywords, keywords))
         common = s->modseq;
     marks_move(s, p->id, number, msg->flags, flags);
-    keyword_marks_move(s, p->id, number, msg->keywords, keywords);
+    keyword_marks_move(s, p->id, number, &msg->keywords, keywords);
     counts_move(m, msg->size, msg->flags, flags);
     msg->flags = flags;
-    msg->keywords = keywords;
+    msg->keywords = *keywords;
     msg->modseq = s->modseq;
     message_put(s, p->id, number, msg, false);
     change_set(s, p->id, number, msg, common);
@@ -150,7 +150,7 @@ void part_message_del(struct store *s, uint64_t part, uint32_t number, const str
     batch_del(s, TABLE_MESSAGE, key_uid(&k, part, number));
     (void)change_del(s, part, number, msg);
     marks_move(s, part, number, msg->flags, FLAG_BIT_SEEN);
-    keyword_marks_move(s, part, number, msg->keywords, 0);
+    keyword_index_change(s, part, number, &msg->keywords, false);
     s->st.messages--;
 }
 
@@ -159,7 +159,7 @@ void part_message_add(struct store *s, uint64_t part, uint32_t number, const str
     message_put(s, part, number, msg, true);
     change_set(s, part, number, msg, msg->modseq);
     marks_move(s, part, number, FLAG_BIT_SEEN, msg->flags);
-    keyword_marks_move(s, part, number, 0, msg->keywords);
+    keyword_index_change(s, part, number, &msg->keywords, true);
     s->st.messages++;
 }
 
@@ -234,9 +234,9 @@ void batch_expunged(struct store *s, struct mailbox *m, const struct uid_set *ui
 
 /* ---- reading many ---- */
 
-void step_take(const struct store *s, unsigned *left, uint64_t keywords, size_t more)
+void step_take(const struct store *s, unsigned *left, const struct keyword_set *keywords, size_t more)
 {
-    size_t n = s->st.format >= STORE_FORMAT_WEIGHED ? (size_t)__builtin_popcountll(keywords) + more : 0;
+    size_t n = s->st.format >= STORE_FORMAT_WEIGHED ? keyword_set_count(keywords) + more : 0;
     size_t share = 1 + n / STORE_STEP_KEYWORDS;
     *left = share < *left ? *left - (unsigned)share : 0;
 }
@@ -262,7 +262,7 @@ static bool list_add(struct store *s, struct message_list *list, const struct ma
     if (msg->modseq < p->modseq)
         msg->modseq = p->modseq;
     list->n++;
-    step_take(s, &list->left, msg->keywords, list->gets);
+    step_take(s, &list->left, &msg->keywords, list->gets);
     return true;
 }
 
@@ -306,84 +306,4 @@ void batch_messages(struct store *s, struct mailbox *m, const struct uid_set *ui
             if (!(deleted_only ? piece_deleted(s, &p, list) : piece_messages(s, &p, list)))
                 return;
     }
-}
-
-/* ---- keywords ---- */
-
-static int keyword_find(const struct mailbox_record *r, struct slice name)
-{
-    for (unsigned i = 0; i < r->keyword_n; i++)
-        if (slice_ieq(r->keyword[i], name))
-            return (int)i;
-    return -1;
-}
-
-/* Is a copy on its way into the mailbox? Its messages have keywords already, and no part of the mailbox shows them. */
-static bool copy_under_way(struct store *s, const struct mailbox *m)
-{
-    enum { LOOKED_AT_MAX = 100 };
-    struct key k;
-    struct slice key, v;
-    struct staged_record r;
-    unsigned n = 0;
-    for (bool has = batch_seek(s, TABLE_CHORE, key_chore(&k, CHORE_STAGED, 0), &key, &v);
-         has && key.p[0] == k.b[0] && n < LOOKED_AT_MAX; has = batch_next(s, TABLE_CHORE, &key, &v), n++)
-        if (!record_staged_read(v, &r) || r.mailbox == m->id)
-            return true;
-    return n == LOOKED_AT_MAX;
-}
-
-static bool keyword_used(struct store *s, const struct mailbox *m, unsigned place)
-{
-    struct key k;
-    struct slice key, v;
-    for (unsigned i = 0; i < m->r.part_n; i++) {
-        uint64_t part = m->r.part[i].id;
-        if (batch_seek(s, TABLE_MARK, key_mark(&k, part, MARK_KEYWORD + place, 0), &key, &v) &&
-            get_be64(key.p) == part && key.p[8] == MARK_KEYWORD + place)
-            return true;
-    }
-    return false;
-}
-
-/* A place for a new keyword: behind the others, or that of one that no message has any more. -1: there is none. */
-static int keyword_place(struct store *s, struct mailbox *m, uint64_t taken)
-{
-    if (m->r.keyword_n < STORE_KEYWORDS_MAX)
-        return (int)m->r.keyword_n++;
-    if (copy_under_way(s, m))
-        return -1;
-    for (unsigned i = 0; i < STORE_KEYWORDS_MAX; i++)
-        if (!(taken >> i & 1) && !keyword_used(s, m, i))
-            return (int)i;
-    return -1;
-}
-
-int batch_keywords(struct store *s, struct mailbox *m, const struct slice *names, size_t n, uint64_t *taken,
-                   uint64_t *bits_r)
-{
-    *bits_r = 0;
-    for (size_t i = 0; i < n; i++) {
-        int at = keyword_find(&m->r, names[i]);
-        if (at < 0) {
-            at = keyword_place(s, m, *taken);
-            if (at < 0)
-                return ERR_TOOBIG;
-            m->r.keyword[at] = arena_copy(&s->batch_arena, names[i]);
-            m->dirty = m->changed = true;
-        }
-        *taken |= (uint64_t)1 << at;
-        *bits_r |= (uint64_t)1 << at;
-    }
-    return 0;
-}
-
-uint64_t batch_keywords_known(const struct mailbox *m, const struct slice *names, size_t n)
-{
-    uint64_t bits = 0;
-    for (size_t i = 0; i < n; i++) {
-        int at = keyword_find(&m->r, names[i]);
-        bits |= at < 0 ? 0 : (uint64_t)1 << at;
-    }
-    return bits;
 }

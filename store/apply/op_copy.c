@@ -6,28 +6,31 @@
 
 enum { FLAG_BIT_SEEN = 1, FLAG_BIT_FLAGGED = 4 }; /* protocol/backend.h enum message_flag */
 
-/* The target's bit for each keyword of the source that one of the messages has. 0, or ERR_TOOBIG. */
+/* The target's slot for each keyword of the source that one of the messages has. 0, or ERR_TOOBIG. */
 static int keyword_map(struct store *s, const struct mailbox *from, struct mailbox *to, const struct message_list *list,
-                       uint64_t map[STORE_KEYWORDS_MAX])
+                       uint16_t **map_r)
 {
-    uint64_t used = 0, taken = 0;
-    int rc = 0;
+    struct keyword_set used = {0}, taken = {0};
+    uint16_t *map = *map_r = arena_alloc(&s->command_arena, (from->r.keywords.n + 1) * sizeof *map);
     for (size_t i = 0; i < list->n; i++)
-        used |= list->at[i].keywords;
-    if (from == to)
-        taken = used;
-    for (unsigned i = 0; i < from->r.keyword_n && rc == 0; i++)
-        if (used >> i & 1)
-            rc = batch_keywords(s, to, &from->r.keyword[i], 1, &taken, &map[i]);
-    return rc;
+        keyword_set_union(&used, &list->at[i].keywords);
+    KEYWORD_SET_EACH(slot, &used) {
+        ENSURE(slot < from->r.keywords.n);
+        map[slot] = (uint16_t)batch_keyword(s, to, keyword_table_name(&from->r.keywords, slot), &taken);
+        if (map[slot] == KEYWORDS_MAX)
+            return ERR_TOOBIG;
+    }
+    return 0;
 }
 
-static uint64_t keywords_mapped(const uint64_t map[STORE_KEYWORDS_MAX], uint64_t bits)
+static struct keyword_set keywords_mapped(const uint16_t *map, const struct keyword_set *slots)
 {
-    uint64_t out = 0;
-    for (unsigned i = 0; i < STORE_KEYWORDS_MAX; i++)
-        if (bits >> i & 1)
-            out |= map[i];
+    struct keyword_set out = {0};
+    if (!map)
+        return out;
+    KEYWORD_SET_EACH(slot, slots) {
+        keyword_set_add(&out, map[slot]);
+    }
     return out;
 }
 
@@ -55,9 +58,9 @@ struct copy {
     struct mailbox *from, *to;
     struct mailbox staged; /* what is gathered so far; id 0: nothing */
     struct message_list list;
-    uint64_t map[STORE_KEYWORDS_MAX]; /* the target's keywords by the source's */
-    struct access reader;             /* of the source, by the actor */
-    uint32_t allowed;                 /* flags that he may set in the target */
+    uint16_t *map;        /* the target's keywords by the source's; NULL: the actor may set none */
+    struct access reader; /* of the source, by the actor */
+    uint32_t allowed;     /* flags that he may set in the target */
 };
 
 /* ---- a copy that is gathered ---- */
@@ -188,7 +191,7 @@ static void list_copy(struct store *s, struct copy *c, struct mailbox *into, str
     uint32_t first = into->r.uidnext;
     for (size_t i = 0; i < c->list.n && !s->failed; i++) {
         struct store_message msg = c->list.at[i];
-        msg.keywords = keywords_mapped(c->map, msg.keywords);
+        msg.keywords = keywords_mapped(c->map, &msg.keywords);
         msg.flags = flags_copied(s, c, &msg);
         msg.save_ms = s->st.time_ms;
         batch_message_add(s, into, &msg);
@@ -279,7 +282,7 @@ void op_copy(struct store *s, const Merlion__Command *command, Merlion__Result *
         batch_messages(s, c.from, &uids, false, &c.list);
         rc = copy_check(s, &c, &why);
     }
-    if (rc == 0 && c.allowed & FLAG_BIT_FLAGGED && (rc = keyword_map(s, c.from, c.to, &c.list, c.map)))
+    if (rc == 0 && c.allowed & FLAG_BIT_FLAGGED && (rc = keyword_map(s, c.from, c.to, &c.list, &c.map)))
         why = "the target has no place for more keywords";
     if (rc)
         op_refuse(r, rc, why);

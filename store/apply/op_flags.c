@@ -7,46 +7,47 @@ enum { FLAGS_KNOWN = 0x1f, FLAG_BIT_SEEN = 1, FLAG_BIT_FLAGGED = 4 }; /* protoco
 struct change {
     Merlion__StoreFlags__Mode mode;
     uint32_t flags;
-    uint64_t keywords;
+    struct keyword_set keywords;
     struct access access;
     uint32_t allowed;    /* flags that the actor may change */
     struct uid_set seen; /* those whose \Seen changes for the actor alone */
 };
 
 /* What the message has afterwards, as the actor sees it. */
-static void change_apply(const struct change *ch, uint32_t was, uint64_t words_were, uint32_t *flags_r,
-                         uint64_t *keywords_r)
+static void change_apply(const struct change *ch, uint32_t was, const struct keyword_set *words_were, uint32_t *flags_r,
+                         struct keyword_set *keywords_r)
 {
     *flags_r = ch->flags;
     *keywords_r = ch->keywords;
     if (ch->mode == MERLION__STORE_FLAGS__MODE__ADD) {
         *flags_r |= was;
-        *keywords_r |= words_were;
+        keyword_set_union(keywords_r, words_were);
     } else if (ch->mode == MERLION__STORE_FLAGS__MODE__REMOVE) {
         *flags_r = was & ~ch->flags;
-        *keywords_r = words_were & ~ch->keywords;
+        *keywords_r = *words_were;
+        keyword_set_subtract(keywords_r, &ch->keywords);
     }
     *flags_r = (*flags_r & ch->allowed) | (was & ~ch->allowed);
     if (!(ch->allowed & FLAG_BIT_FLAGGED))
-        *keywords_r = words_were;
+        *keywords_r = *words_were;
 }
 
 /* A message whose \Seen changes for the actor alone gets a new MODSEQ, too, by which his other clients find it. */
 static void message_change(struct store *s, struct mailbox *m, struct change *ch, struct store_message *msg)
 {
     uint32_t was = msg->flags, flags;
-    uint64_t keywords;
+    struct keyword_set keywords;
     if (ch->access.own_seen)
         was = (was & ~(uint32_t)FLAG_BIT_SEEN) | (seen_is(s, m, &ch->access, msg) ? FLAG_BIT_SEEN : 0);
-    change_apply(ch, was, msg->keywords, &flags, &keywords);
-    if (flags == was && keywords == msg->keywords)
+    change_apply(ch, was, &msg->keywords, &flags, &keywords);
+    if (flags == was && keyword_set_eq(&keywords, &msg->keywords))
         return;
     if (ch->access.own_seen && (flags ^ was) & FLAG_BIT_SEEN)
         uid_set_add(&ch->seen, msg->uid, msg->uid);
     if (ch->access.own_seen)
         flags = (flags & ~(uint32_t)FLAG_BIT_SEEN) | (msg->flags & FLAG_BIT_SEEN);
-    judged_marked(s, m, msg, keywords);
-    batch_message_flag(s, m, msg, flags, keywords);
+    judged_marked(s, m, msg, &keywords);
+    batch_message_flag(s, m, msg, flags, &keywords);
 }
 
 /* RFC 4314 4: refused only when nothing of it may be done. */
@@ -58,8 +59,7 @@ static int change_allowed(const struct change *ch, const Merlion__StoreFlags *f)
     return asked == 0 || asked & ch->allowed ? 0 : ERR_DENIED;
 }
 
-static int flags_check(struct store *s, const Merlion__StoreFlags *f, struct mailbox **m_r, struct slice **names_r,
-                       const char **why_r)
+static int flags_check(struct store *s, const Merlion__StoreFlags *f, struct mailbox **m_r, const char **why_r)
 {
     *why_r = "no such mailbox";
     *m_r = batch_mailbox(s, f->mailbox);
@@ -73,12 +73,9 @@ static int flags_check(struct store *s, const Merlion__StoreFlags *f, struct mai
         f->mode > MERLION__STORE_FLAGS__MODE__REMOVE)
         return ERR_INVALID;
     *why_r = "a keyword that may not be";
-    *names_r = arena_alloc(&s->command_arena, (f->n_keywords + 1) * sizeof **names_r);
-    for (size_t i = 0; i < f->n_keywords; i++) {
-        (*names_r)[i] = slice_str(f->keywords[i]);
-        if (!keyword_check((*names_r)[i]))
+    for (size_t i = 0; i < f->n_keywords; i++)
+        if (!keyword_check(slice_str(f->keywords[i])))
             return ERR_INVALID;
-    }
     return 0;
 }
 
@@ -95,20 +92,24 @@ static size_t keep_unchanged(const Merlion__StoreFlags *f, struct message_list *
     return n;
 }
 
-static int change_keywords(struct store *s, const Merlion__StoreFlags *f, struct mailbox *m, const struct slice *names,
-                           size_t messages, struct change *ch)
+static int change_keywords(struct store *s, const Merlion__StoreFlags *f, struct mailbox *m, size_t messages,
+                           struct change *ch)
 {
-    uint64_t taken = 0;
+    struct keyword_set taken = {0};
     if (messages == 0 || !(ch->allowed & FLAG_BIT_FLAGGED))
         return 0;
     if (f->mode != MERLION__STORE_FLAGS__MODE__REMOVE)
-        return batch_keywords(s, m, names, f->n_keywords, &taken, &ch->keywords);
-    ch->keywords = batch_keywords_known(m, names, f->n_keywords);
+        return batch_keywords(s, m, f->keywords, f->n_keywords, &taken, &ch->keywords);
+    for (size_t i = 0; i < f->n_keywords; i++) {
+        unsigned slot = keyword_table_find(&m->r.keywords, slice_str(f->keywords[i]));
+        if (slot < KEYWORDS_MAX)
+            keyword_set_add(&ch->keywords, slot);
+    }
     return 0;
 }
 
-static void flags_store(struct store *s, const Merlion__StoreFlags *f, struct mailbox *m, const struct slice *names,
-                        const struct uid_set *uids, Merlion__Result *r)
+static void flags_store(struct store *s, const Merlion__StoreFlags *f, struct mailbox *m, const struct uid_set *uids,
+                        Merlion__Result *r)
 {
     struct message_list list = {.gets = f->mode == MERLION__STORE_FLAGS__MODE__REMOVE ? 0 : f->n_keywords};
     struct uid_set modified = {0};
@@ -121,7 +122,7 @@ static void flags_store(struct store *s, const Merlion__StoreFlags *f, struct ma
     }
     batch_messages(s, m, uids, false, &list);
     list.n = keep_unchanged(f, &list, &modified);
-    if (change_keywords(s, f, m, names, list.n, &ch)) {
+    if (change_keywords(s, f, m, list.n, &ch)) {
         op_refuse(r, ERR_TOOBIG, "more keywords than a mailbox has places for");
         list.n = 0;
         list.next = 0;
@@ -144,10 +145,9 @@ void op_store_flags(struct store *s, const Merlion__Command *c, Merlion__Result 
 {
     const Merlion__StoreFlags *f = c->store_flags;
     struct mailbox *m;
-    struct slice *names;
     const char *why;
     struct uid_set uids = {0};
-    int rc = flags_check(s, f, &m, &names, &why);
+    int rc = flags_check(s, f, &m, &why);
     if (rc)
         op_refuse(r, rc, why);
     else if (op_uids((const Merlion__UidRange *const *)f->uids, f->n_uids, &uids))
@@ -155,6 +155,6 @@ void op_store_flags(struct store *s, const Merlion__Command *c, Merlion__Result 
     else if (origin_change_check(s, m, f->origin))
         op_refuse(r, ERR_CONFLICT, "the mailbox has been used here");
     else
-        flags_store(s, f, m, names, &uids, r);
+        flags_store(s, f, m, &uids, r);
     uid_set_close(&uids);
 }

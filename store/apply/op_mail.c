@@ -285,26 +285,23 @@ static int append_check(struct store *s, struct append *p, const char **why_r)
 }
 
 /* Of all messages, before the first one is stored: all or none. */
-static int append_keywords(struct store *s, const struct append *p, uint64_t *bits)
+static int append_keywords(struct store *s, const struct append *p, struct keyword_set *slots)
 {
     const Merlion__Append *ap = p->command;
     struct mailbox *m = p->to;
-    uint64_t taken = 0;
+    struct keyword_set taken = {0};
     int rc = 0;
     if (!(p->allowed & FLAG_BIT_FLAGGED))
         return 0;
     for (size_t i = 0; i < ap->n_messages && rc == 0; i++) {
         const Merlion__AppendMessage *am = ap->messages[i];
-        struct slice *names = arena_alloc(&s->command_arena, (am->n_keywords + 1) * sizeof *names);
-        for (size_t j = 0; j < am->n_keywords; j++)
-            names[j] = slice_str(am->keywords[j]);
-        rc = batch_keywords(s, m, names, am->n_keywords, &taken, &bits[i]);
+        rc = batch_keywords(s, m, am->keywords, am->n_keywords, &taken, &slots[i]);
     }
     return rc;
 }
 
-static void append_run(struct store *s, struct append *p, struct store_origin *origin, const uint64_t *keywords,
-                       Merlion__Result *r)
+static void append_run(struct store *s, struct append *p, struct store_origin *origin,
+                       const struct keyword_set *keywords, Merlion__Result *r)
 {
     const Merlion__Append *ap = p->command;
     struct mailbox *m = p->to;
@@ -347,7 +344,7 @@ void op_append(struct store *s, const Merlion__Command *c, Merlion__Result *r)
     int rc = append_check(s, &p, &why);
     if (rc == 0 && p.command->origin)
         rc = origin_append_check(s, p.to, p.command, &origin, &why);
-    uint64_t *keywords = arena_alloc(&s->command_arena, (p.command->n_messages + 1) * sizeof *keywords);
+    struct keyword_set *keywords = rc ? NULL : arena_alloc(&s->command_arena, p.command->n_messages * sizeof *keywords);
     if (rc == 0 && (rc = append_keywords(s, &p, keywords)))
         why = "more keywords than a mailbox has places for";
     if (rc)

@@ -76,7 +76,7 @@ struct mailbox *mailbox_place(struct store *s, struct account *a, const Merlion_
     struct slice name;
     struct name_record r = {0};
     const char *why;
-    if (p->mailbox[0] && mailbox_name_check(&s->command_arena, slice_str(p->mailbox), &name)) {
+    if (p->mailbox[0] && mailbox_name_check(&s->command_arena, s->st.format, slice_str(p->mailbox), &name)) {
         if (create_check(s, a, name, p->use, &why) == 0)
             return mailbox_make(s, a, name, (uint8_t)p->use, true);
         batch_name_get(s, a->id, name, &r);
@@ -113,8 +113,7 @@ static bool has_children(struct store *s, uint64_t account, struct slice name)
     struct key k;
     struct slice key, v;
     struct name_record r;
-    struct slice prefix = key_name(&k, account, name);
-    k.b[prefix.n++] = '/';
+    struct slice prefix = key_name_children(&k, account, name);
     for (bool has = batch_seek(s, TABLE_NAME, prefix, &key, &v); has && key_starts(key, prefix);
          has = batch_next(s, TABLE_NAME, &key, &v))
         if (record_name_read(v, &r) && r.mailbox)

@@ -29,17 +29,26 @@ static void renames_add(struct store *s, struct renames *list, struct slice name
     list->from[list->n++] = arena_copy(&s->command_arena, name);
 }
 
+static bool is_below(struct slice name, struct slice top)
+{
+    return name.n > top.n && name.p[top.n] == '/' && slice_eq(slice_first(name, top.n), top);
+}
+
 /* The name itself and all below it, subscribed names that do not exist too. */
 static void renames_collect(struct store *s, uint64_t account, struct slice from, struct renames *list)
 {
     struct key k;
     struct slice key, v;
+    struct name_record r;
     renames_add(s, list, from);
-    struct slice prefix = key_name(&k, account, from);
-    k.b[prefix.n++] = '/';
+    struct slice prefix = key_name_children(&k, account, from);
     for (bool has = batch_seek(s, TABLE_NAME, prefix, &key, &v);
-         has && key_starts(key, prefix) && list->n <= RENAMES_MAX; has = batch_next(s, TABLE_NAME, &key, &v))
-        renames_add(s, list, slice_from(key, 8));
+         has && key_starts(key, prefix) && list->n <= RENAMES_MAX; has = batch_next(s, TABLE_NAME, &key, &v)) {
+        if (!record_name_read_row(key, v, &r))
+            batch_fail(s, ERR_CORRUPT, "name", 0);
+        else if (is_below(r.name, from)) /* the key of a long name has only digests */
+            renames_add(s, list, r.name);
+    }
 }
 
 static int renames_check(struct store *s, const struct renames *list, size_t from_n, struct slice to,
@@ -51,7 +60,7 @@ static int renames_check(struct store *s, const struct renames *list, size_t fro
         return ERR_TOOBIG;
     *why_r = "an inferior name would be too long or too deep";
     for (size_t i = 0; i < list->n; i++)
-        if (!mailbox_name_check(&s->command_arena, renamed(s, list->from[i], from_n, to), &canonical))
+        if (!mailbox_name_check(&s->command_arena, s->st.format, renamed(s, list->from[i], from_n, to), &canonical))
             return ERR_INVALID;
     return 0;
 }
@@ -99,6 +108,8 @@ static void rename_inbox(struct store *s, struct account *a, struct mailbox *inb
     m->r.name = own.name;
     m->r.use = 0;
     m->r.expunged = 0;
+    m->r.keywords.packed = arena_copy(&s->batch_arena, from->keywords.packed);
+    keyword_budget_change(s, m, 0, record_mailbox_keyword_bytes(&m->r));
     mailbox_touch(s, m);
     if (from->exists)
         batch_expunge_note(s, inbox, from->part[0].first, from->uidnext - 1);
@@ -112,11 +123,6 @@ static void rename_inbox(struct store *s, struct account *a, struct mailbox *inb
     mailbox_touch(s, inbox);
     news_name(s, m, inbox->r.name);
     r->id = m->id;
-}
-
-static bool is_below(struct slice name, struct slice top)
-{
-    return name.n > top.n && name.p[top.n] == '/' && slice_eq(slice_first(name, top.n), top);
 }
 
 /* A mailbox stays with its account; INBOX's messages are its owner's to move. */
@@ -157,6 +163,9 @@ static int rename_check(struct store *s, const Merlion__MailboxRename *mr, struc
         return ERR_INVALID;
     *why_r = "too many mailboxes";
     if (!names_room(a, names_missing(s, a->id, *to_r)))
+        return ERR_TOOBIG;
+    *why_r = "the account has too many keywords";
+    if ((*m_r)->id == a->r.inbox && !keyword_budget_has(a, record_mailbox_keyword_bytes(&(*m_r)->r)))
         return ERR_TOOBIG;
     *why_r = "more annotations and rights than an account may have";
     uint64_t extra = rights_inherited(s, a->id, *to_r);

@@ -32,16 +32,15 @@ static struct mailbox *home_of(struct store *s, struct account *a, const char *w
 }
 
 /* One for which the mailbox has no place any more stays behind. */
-static uint64_t keywords_back(struct store *s, struct mailbox *m, struct slice names)
+static struct keyword_set keywords_back(struct store *s, struct mailbox *m, struct slice names)
 {
-    uint64_t bits = 0, taken = 0, bit;
+    struct keyword_set taken = {0};
     while (names.n > 0 && names.n > names.p[0]) {
         struct slice name = slice_make(names.p + 1, names.p[0]);
-        if (batch_keywords(s, m, &name, 1, &taken, &bit) == 0)
-            bits |= bit;
+        (void)batch_keyword(s, m, name, &taken);
         names = slice_from(names, 1 + name.n);
     }
-    return bits;
+    return taken;
 }
 
 static int message_back(struct store *s, struct account *a, const Merlion__Undelete *u, const Merlion__Kept *which,
@@ -87,7 +86,7 @@ static int undelete_check(struct store *s, const Merlion__Undelete *u, struct ac
     if (u->n_kept > s->step)
         return ERR_TOOBIG;
     *why_r = "not a mailbox name";
-    if (u->mailbox[0] && !mailbox_name_check(&s->command_arena, slice_str(u->mailbox), &name))
+    if (u->mailbox[0] && !mailbox_name_check(&s->command_arena, s->st.format, slice_str(u->mailbox), &name))
         return ERR_INVALID;
     for (size_t i = 0; i < u->n_kept; i++)
         bytes += kept_get(s, key_of(&k, a, u->kept[i]), &r) ? r.size : 0;

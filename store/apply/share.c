@@ -228,14 +228,14 @@ int name_place(struct store *s, uint64_t account, const char *given, struct acco
     *a_r = batch_account(s, account);
     if (!*a_r)
         return ERR_NOTFOUND;
-    bool good = mailbox_name_check(&s->command_arena, whole, name_r);
+    bool good = mailbox_name_check(&s->command_arena, s->st.format, whole, name_r);
     if (s->actor == 0 || !shared_name_split(whole, &address, &inner) ||
         (good && batch_name_get(s, account, *name_r, &own) && own.mailbox))
         return good ? 0 : ERR_INVALID;
     *a_r = address_check(&s->command_arena, address, &address) ? batch_account_find(s, address) : NULL;
     if (!*a_r || !share_get(s, (*a_r)->id, account, &share))
         return ERR_NOTFOUND;
-    return mailbox_name_check(&s->command_arena, inner, name_r) ? 0 : ERR_INVALID;
+    return mailbox_name_check(&s->command_arena, s->st.format, inner, name_r) ? 0 : ERR_INVALID;
 }
 
 /* RFC 4314 4: by the nearest parent that there is. */

@@ -19,9 +19,10 @@
 #include "store/tables/text.h"
 
 enum {
-    MAILBOX_NAMES_MAX = 10000,        /* an account, subscribed names that do not exist too */
-    EXPUNGE_RECORDS_MAX = 100 * 1000, /* an account; older ones are forgotten */
-    ACCOUNT_EXTRA_MAX = 1 << 20,      /* octets of annotations and of rights in single mailboxes, an account */
+    MAILBOX_NAMES_MAX = 10000,            /* an account, subscribed names that do not exist too */
+    EXPUNGE_RECORDS_MAX = 100 * 1000,     /* an account; older ones are forgotten */
+    ACCOUNT_EXTRA_MAX = 1 << 20,          /* octets of annotations and of rights in single mailboxes, an account */
+    ACCOUNT_KEYWORD_BYTES_MAX = 16 << 20, /* usage_record.keyword_bytes */
     BODY_SUMMARY_MAX = 1 << 20,
     BODY_RECORD_MAX = 1 << 20,
     ALIAS_TARGETS_MAX = 1000,
@@ -46,6 +47,10 @@ struct mailbox {
     uint32_t uidnext;
     struct request_id by;    /* who touched it; all 0: several commands */
     struct mailbox_record r; /* name and keywords in batch_arena */
+    uint8_t *keyword_buffer; /* holds r.keywords once the batch has changed them */
+    size_t keyword_capacity;
+    uint64_t search_modseq; /* that command has found all keyword slots below search_slot in use */
+    unsigned search_slot;
 };
 struct account {
     uint64_t id;
@@ -154,7 +159,9 @@ void batch_mailbox_name(struct store *s, struct mailbox *m, struct slice name);
 void batch_message_add(struct store *s, struct mailbox *m, struct store_message *msg);
 /* With what it has already: only somebody's own \Seen has changed. */
 void batch_message_flag(struct store *s, struct mailbox *m, struct store_message *msg, uint32_t flags,
-                        uint64_t keywords);
+                        const struct keyword_set *keywords);
+/* Adds or removes a row of table mark that has no value. */
+void batch_mark_set(struct store *s, struct slice key, bool on);
 /* After messages were added: the UIDs from `first` on are there. */
 void batch_uids_given(struct store *s, const struct mailbox *m, uint32_t first);
 void batch_uids_there(struct store *s, const struct mailbox *m, uint32_t first, uint32_t last);
@@ -168,7 +175,7 @@ void batch_expunged(struct store *s, struct mailbox *m, const struct uid_set *ui
 /* The record alone. */
 void batch_expunge_note(struct store *s, struct mailbox *m, uint32_t first, uint32_t last);
 /* A message with these keywords, and so many more, takes its share of what is left of a step: each keyword is a record of its own. */
-void step_take(const struct store *s, unsigned *left, uint64_t keywords, size_t more);
+void step_take(const struct store *s, unsigned *left, const struct keyword_set *keywords, size_t more);
 /* Messages in uids, ascending, from the map or (deleted_only) by the index of \Deleted ones: as many as one step may
  * touch. next: the UID of the first one that is left out, 0: none is. */
 struct message_list {
@@ -185,12 +192,19 @@ static inline void message_list_close(struct message_list *list)
     mem_free(list->at);
     *list = (struct message_list){0};
 }
-/* Bits for names (ASCII case does not matter); new ones are added, in places that no message uses any more when all are
- * taken. 0, or ERR_TOOBIG: more keywords are in use than a mailbox has. taken: places that the command has given to messages that
- * are not written yet; grows. */
-int batch_keywords(struct store *s, struct mailbox *m, const struct slice *names, size_t n, uint64_t *taken,
-                   uint64_t *bits_r);
-uint64_t batch_keywords_known(const struct mailbox *m, const struct slice *names, size_t n); /* only those that exist */
+
+/* ---- keywords.c ---- */
+/* The slot of a name, which is added to the mailbox if it is new. KEYWORDS_MAX: no slot is left. taken: slots that the command
+ * has given to messages that are not written yet; grows. */
+unsigned batch_keyword(struct store *s, struct mailbox *m, struct slice name, struct keyword_set *taken);
+/* The same for a list, whose slots are added to `slots`. 0 or ERR_TOOBIG. */
+int batch_keywords(struct store *s, struct mailbox *m, char *const *names, size_t n, struct keyword_set *taken,
+                   struct keyword_set *slots);
+/* A message gains (on) or loses these keywords. */
+void keyword_index_change(struct store *s, uint64_t part, uint32_t number, const struct keyword_set *slots, bool on);
+/* The account's budget for keyword names. was, is: record_mailbox_keyword_bytes before and after a change. */
+bool keyword_budget_has(const struct account *a, size_t bytes);
+void keyword_budget_change(struct store *s, const struct mailbox *m, size_t was, size_t is);
 
 /* ---- runs.c ---- */
 void batch_runs_append(struct store *s, uint64_t part, uint32_t first, uint32_t last); /* above all there are */
@@ -387,7 +401,8 @@ void kept_account_gone(struct store *s, struct account *a);
 void judged_moved(struct store *s, const struct mailbox *from, const struct mailbox *to,
                   const struct message_list *list);
 /* A message is about to have these keywords. */
-void judged_marked(struct store *s, const struct mailbox *m, const struct store_message *msg, uint64_t keywords);
+void judged_marked(struct store *s, const struct mailbox *m, const struct store_message *msg,
+                   const struct keyword_set *keywords);
 /* chore.c */
 void chore_add(struct store *s, enum chore kind, uint64_t id);
 void chore_done(struct store *s, enum chore kind, uint64_t id);

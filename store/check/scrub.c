@@ -8,7 +8,7 @@
 enum { FLAG_BIT_SEEN = 1, FLAG_BIT_DELETED = 8, FINDINGS_MAX = 20 };
 
 struct tally {
-    uint64_t exists, unseen, deleted, bytes, deleted_bytes;
+    uint64_t exists, unseen, deleted, bytes, deleted_bytes, keyword_bytes;
 };
 
 static void finding(struct scrub *c, const char *what, uint64_t id)
@@ -25,6 +25,21 @@ void scrub_expect(struct scrub *c, bool holds, const char *what, uint64_t id)
 
 /* ---- every record: its form, the digest ---- */
 
+/* One use of a keyword in a part, as a number to add up. */
+static uint64_t keyword_use(uint64_t part, uint32_t slot)
+{
+    struct key k;
+    return checksum64(key_uid(&k, part, slot));
+}
+
+static void keyword_counter_sum(struct scrub *c, struct slice key, struct slice value)
+{
+    uint32_t count = 0;
+    (void)record_u32_read(value, &count);
+    c->keyword_uses -= count * keyword_use(get_be64(key.p), get_be32(key.p + 9));
+    c->expected_marks++;
+}
+
 static void records_sum(struct scrub *c)
 {
     struct record_walk w;
@@ -35,6 +50,8 @@ static void records_sum(struct scrub *c)
         c->count[t]++;
         if (!record_valid(t, key, value))
             finding(c, table_name(t), key.n >= 8 ? get_be64(key.p) : 0);
+        else if (t == TABLE_MARK && key.p[8] == MARK_KEYWORD_COUNT)
+            keyword_counter_sum(c, key, value);
         if (t != TABLE_POSITION)
             sum128_add(&c->digest, record_sum(&c->scratch, t, key, value));
     }
@@ -77,14 +94,16 @@ static void indexes_check(struct scrub *c, uint64_t part, uint32_t number)
                  "unseen index", part);
     scrub_expect(c, view_get(c->v, TABLE_MARK, key_mark(&k, part, MARK_DELETED, number), &value) == deleted,
                  "deleted index", part);
-    for (uint64_t left = m.keywords; left != 0; left &= left - 1)
-        scrub_expect(c,
-                     view_get(c->v, TABLE_MARK,
-                              key_mark(&k, part, MARK_KEYWORD + (unsigned)__builtin_ctzll(left), number), &value),
-                     "keyword index", part);
+    KEYWORD_SET_EACH(slot, &m.keywords) {
+        if (slot < KEYWORDS_NARROW)
+            scrub_expect(c, view_get(c->v, TABLE_MARK, key_mark(&k, part, MARK_KEYWORD + slot, number), &value),
+                         "keyword index", part);
+        else
+            c->keyword_uses += keyword_use(part, slot);
+    }
     c->references += scrub_reference(c, &m.hash, m.size);
     c->messages++;
-    c->expected_marks += unseen + deleted + (unsigned)__builtin_popcountll(m.keywords);
+    c->expected_marks += unseen + deleted + (unsigned)__builtin_popcountll(m.keywords.word[0]);
     c->expected_changes += m.modseq != m.added;
 }
 
@@ -104,6 +123,8 @@ static bool message_check(void *arg, const struct store_message *m)
     scrub_expect(c, added >= w->added, "messages out of order", w->mailbox);
     w->added = added;
     scrub_expect(c, m->uid < w->r->uidnext && m->modseq <= w->r->highest_modseq, "uid or modseq too high", w->mailbox);
+    scrub_expect(c, keyword_set_next(&m->keywords, w->r->keywords.n) == KEYWORDS_MAX, "keyword without name",
+                 w->mailbox);
     indexes_check(c, p->id, m->uid - p->shift);
     return true;
 }
@@ -143,6 +164,7 @@ static void name_check(struct scrub *c, uint64_t account, struct slice name, uin
     mailbox_check(c, id, &r);
     t->bytes += r.bytes;
     t->exists += r.exists;
+    t->keyword_bytes += record_mailbox_keyword_bytes(&r);
     c->named++;
 }
 
@@ -158,8 +180,8 @@ static void account_check(struct scrub *c, uint64_t id, const struct account_rec
     for (bool has = cursor_seek(cursor, key_u64(&k, id), &key, &value); has && get_be64(key.p) == id;
          has = cursor_next(cursor, &key, &value)) {
         names++;
-        if (record_name_read(value, &n) && n.mailbox)
-            name_check(c, id, slice_from(key, 8), n.mailbox, &t);
+        if (record_name_read_row(key, value, &n) && n.mailbox)
+            name_check(c, id, n.name, n.mailbox, &t);
     }
     view_cursor_close(cursor);
     scrub_expect(c, names == a->names, "number of names", id);
@@ -167,6 +189,7 @@ static void account_check(struct scrub *c, uint64_t id, const struct account_rec
     bool found = view_get(c->v, TABLE_USAGE, key_u64(&k, a->inbox), &value) && record_usage_read(value, &usage);
     scrub_expect(c, found && t.bytes == usage.bytes && t.exists == usage.messages, "account counts", id);
     scrub_expect(c, c->extra - extra == usage.extra, "annotations and rights of an account", id);
+    scrub_expect(c, t.keyword_bytes == usage.keyword_bytes, "keyword names of an account", id);
     c->expected_expunges += usage.expunges;
     scrub_kept(c, a, &usage);
     struct address_record ar;
@@ -222,8 +245,8 @@ static void names_check(struct scrub *c, uint64_t account)
     struct table_cursor *cursor = view_cursor(c->v, TABLE_NAME);
     for (bool has = cursor_seek(cursor, key_u64(&k, account), &key, &value); has && get_be64(key.p) == account;
          has = cursor_next(cursor, &key, &value))
-        if (record_name_read(value, &n) && n.mailbox)
-            name_check(c, account, slice_from(key, 8), n.mailbox, &t);
+        if (record_name_read_row(key, value, &n) && n.mailbox)
+            name_check(c, account, n.name, n.mailbox, &t);
     view_cursor_close(cursor);
 }
 
@@ -311,6 +334,7 @@ static void totals_check(struct scrub *c)
     scrub_expect(c, c->count[TABLE_MESSAGE] == c->messages, "message without mailbox", 0);
     scrub_expect(c, c->count[TABLE_CHANGE] == c->expected_changes, "stray change index", 0);
     scrub_expect(c, c->count[TABLE_MARK] == c->expected_marks, "stray mark", 0);
+    scrub_expect(c, c->keyword_uses == 0, "keyword counters", 0);
     scrub_expect(c, c->count[TABLE_EXPUNGED] == c->expected_expunges, "expunge records", 0);
     scrub_expect(c, c->count[TABLE_SUMMARY] == c->bodies, "summary without content", 0);
     scrub_expect(c, c->count[TABLE_RECENT] == st.recent, "recent deliveries", 0);

@@ -15,6 +15,7 @@ struct scrub {
     uint64_t readers;        /* and by their shares */
     uint64_t notes, rights;  /* and by their mailboxes */
     uint64_t extra;          /* octets of the latter */
+    uint64_t keyword_uses;   /* sum over messages minus sum over keyword counters: must be 0 */
     uint64_t count[TABLE_N]; /* records */
     unsigned findings;
 };

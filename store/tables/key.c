@@ -1,6 +1,7 @@
 #include "store/tables/schema.h"
 
 #include "base/err.h"
+#include "store/tables/text.h"
 
 static const char *const names[TABLE_N] = {
     [TABLE_POSITION] = "position",
@@ -85,13 +86,33 @@ struct slice key_address(struct key *k, struct slice address)
     return slice_make(k->b, address.n);
 }
 
+/* A level in a key: a marker and the start of its SHA-256. The marker is '/', or LEVEL_REST for the rest of the level
+ * in which the verbatim bytes end. */
+enum { LEVEL_DIGEST = 11, LEVEL_REST = 0xff };
+_Static_assert(8 + NAME_VERBATIM + MAILBOX_DEPTH_MAX * (1 + LEVEL_DIGEST) < KEY_MAX, "the deepest name and a '/' fit");
+
 struct slice key_name(struct key *k, uint64_t account, struct slice name)
 {
-    ENSURE(name.n <= KEY_MAX - 8);
+    struct slice head = slice_first(name, NAME_VERBATIM), rest = slice_from(name, head.n);
+    size_t n = 8 + head.n;
     put_be64(k->b, account);
-    if (name.n)
-        memcpy(k->b + 8, name.p, name.n);
-    return slice_make(k->b, 8 + name.n);
+    if (head.n)
+        memcpy(k->b + 8, head.p, head.n);
+    for (unsigned depth = 1; rest.n > 0; depth++, n += 1 + LEVEL_DIGEST) {
+        size_t length = depth == MAILBOX_DEPTH_MAX ? rest.n : 1 + slice_find(slice_from(rest, 1), '/');
+        struct body_hash digest = body_hash_of(slice_first(rest, length));
+        k->b[n] = rest.p[0] == '/' ? '/' : LEVEL_REST;
+        memcpy(k->b + n + 1, digest.b, LEVEL_DIGEST);
+        rest = slice_from(rest, length);
+    }
+    return slice_make(k->b, n);
+}
+
+struct slice key_name_children(struct key *k, uint64_t account, struct slice name)
+{
+    struct slice key = key_name(k, account, name);
+    k->b[key.n++] = '/';
+    return key;
 }
 
 struct slice key_uid(struct key *k, uint64_t part, uint32_t number)

@@ -62,7 +62,11 @@ struct slice key_queue_lease(struct key *k, uint64_t node, uint64_t boot, uint64
 
 struct slice key_queue_next(struct key *k, int64_t due_ms, struct slice destination)
 {
-    return key_name(k, (uint64_t)due_ms, destination);
+    ENSURE(destination.n <= KEY_MAX - 8);
+    put_be64(k->b, (uint64_t)due_ms);
+    if (destination.n)
+        memcpy(k->b + 8, destination.p, destination.n);
+    return slice_make(k->b, 8 + destination.n);
 }
 
 /* ---- values: the fixed part as fields (store/tables/fields.h), then a list where there is one ---- */

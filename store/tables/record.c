@@ -1,5 +1,6 @@
 #include "store/tables/fields.h"
 #include "store/tables/schema.h"
+#include "store/tables/text.h"
 
 /* Results with very many UID ranges are the longest. */
 enum { BYTES_MAX = 1 << 28 };
@@ -39,8 +40,24 @@ bool record_account_read(struct slice v, struct account_record *r)
 }
 
 #define H struct usage_record
-PLAIN_RECORD(usage, H, U64(H, bytes), U64(H, messages), U64(H, kept_bytes), U64(H, kept_messages),
-             U64(H, kept_since_ms), U32(H, extra), U32(H, expunges), U64(H, expunge_floor), U8(H, warned))
+static const struct field usage_fields[] = {
+    U64(H, bytes), U64(H, messages), U64(H, kept_bytes),    U64(H, kept_messages), U64(H, kept_since_ms),
+    U32(H, extra), U32(H, expunges), U64(H, expunge_floor), U8(H, warned),         FIELDS_END};
+
+void record_usage_write(struct buf *b, const struct usage_record *r)
+{
+    fields_write(b, usage_fields, r);
+    if (r->keyword_bytes)
+        buf_put_u32(b, r->keyword_bytes);
+}
+
+bool record_usage_read(struct slice v, struct usage_record *r)
+{
+    struct reader in = {.in = v};
+    fields_read(&in, usage_fields, r);
+    r->keyword_bytes = in.in.n > 0 ? read_u32(&in) : 0;
+    return !in.failed && in.in.n == 0;
+}
 
 #define D struct address_record
 RECORD(address, D, U8(D, kind), U64(D, account), BYTES(D, targets, BYTES_MAX))
@@ -59,7 +76,32 @@ PLAIN_RECORD(member, M, U64(M, instance), U64(M, invited_until_ms), U32(M, forma
 PLAIN_RECORD(origin, O, U32(O, uidvalidity), U32(O, next), U64(O, modseq), BOOL(O, keeps), BOOL(O, uidls))
 
 #define N struct name_record
-PLAIN_RECORD(name, N, U64(N, mailbox), BOOL(N, subscribed))
+static const struct field name_fields[] = {U64(N, mailbox), BOOL(N, subscribed), FIELDS_END};
+
+void record_name_write(struct buf *b, const struct name_record *r)
+{
+    fields_write(b, name_fields, r);
+    if (r->name.n > NAME_VERBATIM)
+        buf_append_slice(b, r->name);
+}
+
+bool record_name_read(struct slice v, struct name_record *r)
+{
+    struct reader in = {.in = v};
+    fields_read(&in, name_fields, r);
+    r->name = in.in;
+    return !in.failed && (r->name.n == 0 || (r->name.n > NAME_VERBATIM && r->name.n <= MAILBOX_NAME_MAX));
+}
+
+bool record_name_read_row(struct slice key, struct slice v, struct name_record *r)
+{
+    bool is_long = key.n > 8 + NAME_VERBATIM;
+    if (!record_name_read(v, r) || is_long != (r->name.n > 0))
+        return false;
+    if (!is_long)
+        r->name = slice_from(key, 8);
+    return true;
+}
 
 #define J struct share_record
 PLAIN_RECORD(share, J, U64(J, id), U32(J, rights), U64(J, since), BOOL(J, send_as), BOOL(J, common_seen),
@@ -82,19 +124,36 @@ PLAIN_RECORD(staged, G, U64(G, mailbox), U64(G, touched_ms), U32(G, exists), U32
 
 #define K struct kept_record
 PLAIN_RECORD(kept, K, U64(K, time_ms), U64(K, mailbox), U8(K, use), U32(K, flags), U64(K, internal_ms), U64(K, size),
-             U64(K, email_id), BYTES(K, name, KEY_MAX - 8), BYTES(K, keywords, BYTES_MAX))
+             U64(K, email_id), BYTES(K, name, MAILBOX_NAME_MAX), BYTES(K, keywords, BYTES_MAX))
 
 #define L struct left_record
 PLAIN_RECORD(left, L, U64(L, mailbox), U64(L, modseq), U64(L, time_ms), BYTES(L, record, BYTES_MAX))
 
 #define E struct store_message
-RECORD(message, E, U32(E, flags), U64(E, keywords), U64(E, modseq), U64(E, added), U64(E, internal_ms), U64(E, save_ms),
-       U64(E, size), U64(E, email_id), HASH(E, hash))
+static const struct field message_fields[] = {
+    U32(E, flags), U64(E, keywords.word[0]), U64(E, modseq), U64(E, added), U64(E, internal_ms), U64(E, save_ms),
+    U64(E, size),  U64(E, email_id),         HASH(E, hash),  FIELDS_END};
+
+/* The other words of the keyword set follow the fields, up to the last one that is not 0. */
+void record_message_write(struct buf *b, const struct store_message *r)
+{
+    unsigned words = KEYWORD_WORDS;
+    while (words > 1 && r->keywords.word[words - 1] == 0)
+        words--;
+    fields_write(b, message_fields, r);
+    for (unsigned i = 1; i < words; i++)
+        buf_put_u64(b, r->keywords.word[i]);
+}
 
 bool record_message_read(struct slice v, struct store_message *r)
 {
+    struct reader in = {.in = v};
     r->uid = 0;
-    return message_read(v, r);
+    r->keywords = (struct keyword_set){0};
+    fields_read(&in, message_fields, r);
+    for (unsigned i = 1; i < KEYWORD_WORDS && in.in.n > 0; i++)
+        r->keywords.word[i] = read_u64(&in);
+    return !in.failed && in.in.n == 0;
 }
 
 #define C struct store_content
@@ -121,8 +180,14 @@ static const struct field mailbox_fields[] = {U64(X, account),
                                               U64(X, expunged),
                                               U8(X, use),
                                               BOOL(X, selectable),
-                                              BYTES(X, name, KEY_MAX - 8),
+                                              BYTES(X, name, MAILBOX_NAME_MAX),
                                               FIELDS_END};
+
+/* The stored number of keywords stops at KEYWORDS_NARROW; their names run to the end of the record. */
+static uint8_t narrow_count(const struct keyword_table *t)
+{
+    return (uint8_t)(t->n < KEYWORDS_NARROW ? t->n : KEYWORDS_NARROW);
+}
 
 void record_mailbox_write(struct buf *b, const struct mailbox_record *r)
 {
@@ -134,11 +199,8 @@ void record_mailbox_write(struct buf *b, const struct mailbox_record *r)
         buf_put_u32(b, r->part[i].first);
         buf_put_u32(b, r->part[i].shift);
     }
-    buf_put_u8(b, (uint8_t)r->keyword_n);
-    for (unsigned i = 0; i < r->keyword_n; i++) {
-        buf_put_u8(b, (uint8_t)r->keyword[i].n);
-        buf_append_slice(b, r->keyword[i]);
-    }
+    buf_put_u8(b, narrow_count(&r->keywords));
+    buf_append_slice(b, r->keywords.packed);
 }
 
 /* Parts follow each other, each with numbers from 1 on. */
@@ -162,12 +224,17 @@ bool record_mailbox_read(struct slice v, struct mailbox_record *r)
     for (unsigned i = 0; i < r->part_n; i++)
         if (!part_read(&in, r, i))
             return false;
-    r->keyword_n = read_u8(&in);
-    if (r->keyword_n > STORE_KEYWORDS_MAX)
-        return false;
-    for (unsigned i = 0; i < r->keyword_n; i++)
-        r->keyword[i] = read_exact(&in, read_u8(&in));
-    return !in.failed && in.in.n == 0;
+    uint8_t narrow = read_u8(&in);
+    return !in.failed && keyword_table_init(&r->keywords, in.in) && narrow == narrow_count(&r->keywords);
+}
+
+size_t record_mailbox_keyword_bytes(const struct mailbox_record *r)
+{
+    const struct keyword_table *t = &r->keywords;
+    if (t->n <= KEYWORDS_NARROW)
+        return 0;
+    size_t first = (size_t)(keyword_table_name(t, KEYWORDS_NARROW).p - t->packed.p) - 1, slots = t->n - KEYWORDS_NARROW;
+    return t->packed.n - first + slots * (KEYWORD_OVERHEAD - 1); /* the length byte is part of the overhead */
 }
 
 void record_runs_write(struct buf *b, const struct uid_range *ranges, size_t n)

@@ -17,11 +17,12 @@
  *   setting   name                              its value
  *   member    member                            a node of the cluster
  *   mailbox   mailbox                           a mailbox, its parts, its keywords
- *   name      account, name                     a mailbox's name, or only a subscription
+ *   name      account, name                     a mailbox's name, or only a subscription. See key_name
  *   message   part, number                      a message
  *   change    part, modseq, number              each message that changed since it came, at its MODSEQ: the u64 MODSEQ of its
  *                                               last change that is not one member's own \Seen alone
  *   mark      part, kind u8, number             -  kind 1: not \Seen, 2: \Deleted, 64 + n: keyword n
+ *             part, 3, keyword slot             u32: messages of the part with that keyword, from KEYWORDS_NARROW on
  *   runs      part, first number                n × (first u32, last u32): numbers that exist, n in 1 … RUNS_MAX
  *   expunged  its INBOX, modseq, mailbox, first UID  last UID: expunged there by that command, in one of the account's
  *   content   email                             a body: hash, size, references
@@ -107,7 +108,11 @@ enum {
     RUNS_MAX = 64, /* runs a record: small enough to rewrite for each append */
     MARK_UNSEEN = 1,
     MARK_DELETED = 2,
-    MARK_KEYWORD = 64, /* and the keyword's place in its mailbox */
+    MARK_KEYWORD_COUNT = 3,
+    MARK_KEYWORD = 64,     /* and the keyword's place in its mailbox */
+    KEYWORDS_NARROW = 64,  /* slots of a mailbox before STORE_FORMAT_WIDE */
+    KEYWORD_OVERHEAD = 32, /* bytes that each further slot counts in addition to its name */
+    NAME_VERBATIM = 255,   /* bytes of a mailbox name that its key has unchanged */
     ADDRESS_USER = 1,
     ADDRESS_ALIAS = 2,
     KEYWORD_BYTES_MAX = 100,
@@ -146,9 +151,13 @@ struct key {
 struct slice key_position(void);
 struct slice key_state(void);
 struct slice key_u64(struct key *k, uint64_t a);
-struct slice key_pair(struct key *k, uint64_t a, uint64_t b);              /* share, shared, reader and rights */
-struct slice key_address(struct key *k, struct slice address);             /* a valid address: local@domain */
-struct slice key_name(struct key *k, uint64_t account, struct slice name); /* name.n <= 255 */
+struct slice key_pair(struct key *k, uint64_t a, uint64_t b);  /* share, shared, reader and rights */
+struct slice key_address(struct key *k, struct slice address); /* a valid address: local@domain */
+/* LMDB's keys are too short for a long name. After NAME_VERBATIM bytes, each level is replaced with a digest, and the record
+ * has the whole name. Such names are in no useful order among their siblings. Accepts any text. */
+struct slice key_name(struct key *k, uint64_t account, struct slice name);
+/* The prefix of the keys of all names below that one. */
+struct slice key_name_children(struct key *k, uint64_t account, struct slice name);
 struct slice key_note(struct key *k, uint64_t mailbox, enum annotation kind);
 struct slice key_uid(struct key *k, uint64_t part, uint32_t number);                     /* message and runs */
 struct slice key_modseq(struct key *k, uint64_t part, uint64_t modseq, uint32_t number); /* change */
@@ -216,6 +225,7 @@ struct usage_record {
     uint32_t expunges;                  /* records in table expunged */
     uint64_t expunge_floor;             /* those at or before this MODSEQ are forgotten */
     uint8_t warned;                     /* how full it was last: store/apply/quota.c */
+    uint32_t keyword_bytes;             /* record_mailbox_keyword_bytes of all its mailboxes. Stored only if not 0 */
 };
 void record_usage_write(struct buf *b, const struct usage_record *r);
 bool record_usage_read(struct slice v, struct usage_record *r);
@@ -261,12 +271,14 @@ struct mailbox_record {
     uint8_t use;
     bool selectable;
     struct slice name;
-    unsigned part_n, keyword_n;
+    unsigned part_n;
     struct mailbox_part part[MAILBOX_PARTS_MAX];
-    struct slice keyword[STORE_KEYWORDS_MAX];
+    struct keyword_table keywords;
 };
 void record_mailbox_write(struct buf *b, const struct mailbox_record *r);
 bool record_mailbox_read(struct slice v, struct mailbox_record *r);
+/* What the keyword slots from KEYWORDS_NARROW on take: their names, and KEYWORD_OVERHEAD each for the counter. */
+size_t record_mailbox_keyword_bytes(const struct mailbox_record *r);
 enum { MAILBOX_MESSAGES_MAX = 1 << 24 }; /* bounds the UID ranges of a result */
 /* For so many more. */
 static inline bool record_mailbox_full(const struct mailbox_record *r, uint64_t n)
@@ -316,9 +328,12 @@ bool record_note_next(struct slice *notes, struct slice *name_r, struct slice *v
 struct name_record {
     uint64_t mailbox;
     bool subscribed;
+    struct slice name; /* stored only if it is longer than NAME_VERBATIM */
 };
 void record_name_write(struct buf *b, const struct name_record *r);
 bool record_name_read(struct slice v, struct name_record *r);
+/* The same, and takes a short name from the key. */
+bool record_name_read_row(struct slice key, struct slice v, struct name_record *r);
 
 /* A message that was expunged. Keywords by name, as its mailbox may be gone; the hash is its content's. */
 struct kept_record {
@@ -350,7 +365,7 @@ bool record_message_read(struct slice v, struct store_message *r);
 void record_origin_write(struct buf *b, const struct store_origin *r);
 bool record_origin_read(struct slice v, struct store_origin *r);
 
-void record_u32_write(struct buf *b, uint32_t value); /* expunged */
+void record_u32_write(struct buf *b, uint32_t value); /* expunged, keyword counters */
 bool record_u32_read(struct slice v, uint32_t *value_r);
 void record_u64_write(struct buf *b, uint64_t value); /* hash, boot, change */
 bool record_u64_read(struct slice v, uint64_t *value_r);

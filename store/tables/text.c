@@ -128,9 +128,10 @@ static void inbox_capitals(uint8_t *p, size_t n)
 
 /* All but NFC, which is the proposer's to make: Unicode's tables differ between builds of utf8proc, and replicas must
  * never disagree. */
-bool mailbox_name_check(struct arena *a, struct slice in, struct slice *out_r)
+bool mailbox_name_check(struct arena *a, uint32_t format, struct slice in, struct slice *out_r)
 {
-    if (in.n == 0 || in.n > MAILBOX_NAME_MAX || !text_valid(in) || !levels_valid(in))
+    size_t max = format >= STORE_FORMAT_WIDE ? MAILBOX_NAME_MAX : MAILBOX_NAME_NARROW;
+    if (in.n == 0 || in.n > max || !text_valid(in) || !levels_valid(in))
         return false;
     uint8_t *p = arena_alloc(a, in.n);
     memcpy(p, in.p, in.n);

@@ -6,14 +6,18 @@
 #include "base/mem.h"
 #include "base/slice.h"
 
-enum { MAILBOX_NAME_MAX = 255 /* bytes */, MAILBOX_DEPTH_MAX = 20 };
+enum {
+    MAILBOX_NAME_MAX = 1000,   /* bytes */
+    MAILBOX_NAME_NARROW = 255, /* before STORE_FORMAT_WIDE */
+    MAILBOX_DEPTH_MAX = 20
+};
 
 /* Canonical form (ASCII lower case) in the arena; false when it is no address or domain. */
 bool address_check(struct arena *a, struct slice in, struct slice *out_r);
 bool domain_check(struct arena *a, struct slice in, struct slice *out_r);
 struct slice address_domain(struct slice address);
-/* INBOX in capitals (also as the first level); false for a name that may not be. */
-bool mailbox_name_check(struct arena *a, struct slice in, struct slice *out_r);
+/* INBOX in capitals (also as the first level); false for a name that may not be in that format. */
+bool mailbox_name_check(struct arena *a, uint32_t format, struct slice in, struct slice *out_r);
 bool keyword_check(struct slice name);
 /* Is it a name under which a member sees another account's mailbox: "Shared/info@example.org/Sent"? The address and what
  * follows it (empty: the account itself) point into the name; neither is checked. */

@@ -50,6 +50,15 @@ static bool chore_valid(struct slice key, struct slice value)
     return key.p[0] && key.p[0] <= CHORE_WARN && value.n == 1 && record_opaque_read(value, &rest);
 }
 
+static bool mark_valid(struct slice key, struct slice value)
+{
+    struct slice rest;
+    uint32_t count, slot = get_be32(key.p + 9);
+    if (key.p[8] == MARK_KEYWORD_COUNT)
+        return record_u32_read(value, &count) && count > 0 && slot >= KEYWORDS_NARROW && slot < KEYWORDS_MAX;
+    return record_opaque_read(value, &rest) && rest.n == 0;
+}
+
 static bool notes_valid(struct slice value)
 {
     struct slice rest, name, text;
@@ -116,7 +125,7 @@ bool record_valid(enum table t, struct slice key, struct slice value)
     case TABLE_MAILBOX:
         return record_mailbox_read(value, &r.mailbox);
     case TABLE_NAME:
-        return record_name_read(value, &r.name);
+        return record_name_read_row(key, value, &r.name);
     case TABLE_MESSAGE:
         return record_message_read(value, &r.message);
     case TABLE_KEPT:
@@ -129,8 +138,9 @@ bool record_valid(enum table t, struct slice key, struct slice value)
         return notes_valid(value);
     case TABLE_RIGHTS:
         return rights_valid(value);
-    case TABLE_SHARED:
     case TABLE_MARK:
+        return mark_valid(key, value);
+    case TABLE_SHARED:
     case TABLE_OLDEST:
         return record_opaque_read(value, &r.slice) && r.slice.n == 0;
     case TABLE_EXPUNGED:

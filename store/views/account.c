@@ -240,3 +240,12 @@ void store_member_each(struct store_view *v, bool (*each)(void *arg, const struc
             break;
     view_cursor_close(c);
 }
+
+uint32_t store_view_format(struct store_view *v)
+{
+    struct slice value;
+    struct state_record st = {.format = STORE_FORMAT_FIRST};
+    if (view_get(v, TABLE_STATE, key_state(), &value))
+        view_whole(v, TABLE_STATE, record_state_read(value, &st));
+    return st.format;
+}

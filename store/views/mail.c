@@ -1,5 +1,6 @@
 #include "store/tables/env.h"
 #include "store/tables/parts.h"
+#include "store/views/names.h"
 #include "store/views/shared.h"
 
 /* Reads of mailboxes and messages. What a read meets of damage ends the process (store_options.damaged); until then it
@@ -12,10 +13,7 @@ static bool children_exist(struct store_view *v, uint64_t account, struct slice 
     struct key k;
     struct slice key, value;
     struct name_record r;
-    if (name.n > KEY_MAX - 9)
-        return false;
-    struct slice prefix = key_name(&k, account, name);
-    k.b[prefix.n++] = '/';
+    struct slice prefix = key_name_children(&k, account, name);
     bool found = false;
     struct table_cursor *c = view_cursor(v, TABLE_NAME);
     for (bool has = cursor_seek(c, prefix, &key, &value); has && !found && key_starts(key, prefix);
@@ -88,9 +86,8 @@ static int mailbox_read(struct store_view *v, uint64_t id, struct store_mailbox 
         .subscribed = named && name.subscribed,
         .has_children = children_exist(v, r.account, r.name),
         .selectable = r.selectable,
-        .keyword_n = r.keyword_n,
+        .keywords = r.keywords,
     };
-    memcpy(m_r->keyword, r.keyword, r.keyword_n * sizeof *r.keyword);
     return 0;
 }
 
@@ -126,8 +123,6 @@ int store_mailbox_find(struct store_view *v, uint64_t account, struct slice name
     struct key k;
     struct slice value;
     struct name_record r;
-    if (name.n > KEY_MAX - 8)
-        return ERR_NOTFOUND;
     struct slice key = key_name(&k, account, name);
     if (slice_istarts(name, inbox) && (name.n == inbox.n || name.p[inbox.n] == '/'))
         memcpy(k.b + 8, inbox.p, inbox.n);
@@ -137,36 +132,35 @@ int store_mailbox_find(struct store_view *v, uint64_t account, struct slice name
 }
 
 /* What a name record stands for: a mailbox, or only a subscription. */
-static bool name_resolve(struct store_view *v, struct slice key, struct slice value, struct store_mailbox *m_r)
+static bool name_resolve(struct store_view *v, uint64_t account, const struct name_record *r, struct store_mailbox *m_r)
 {
-    struct name_record r;
-    if (!view_whole(v, TABLE_NAME, record_name_read(value, &r)))
-        return false;
-    if (r.mailbox)
-        return mailbox_read(v, r.mailbox, m_r) == 0;
-    struct slice name = slice_from(key, 8);
-    uint64_t account = get_be64(key.p);
-    *m_r = (struct store_mailbox){.account = account, .name = name, .subscribed = r.subscribed};
-    m_r->has_children = children_exist(v, account, name);
+    if (r->mailbox)
+        return mailbox_read(v, r->mailbox, m_r) == 0;
+    *m_r = (struct store_mailbox){.account = account, .name = r->name, .subscribed = r->subscribed};
+    m_r->has_children = children_exist(v, account, r->name);
     return true;
+}
+
+void view_names_each(struct store_view *v, uint64_t account, struct name_range range,
+                     bool (*each)(void *arg, const struct store_mailbox *m), void *arg)
+{
+    struct store_mailbox m;
+    struct name_record r;
+    struct name_walk w;
+    bool more = true;
+    if (name_range_has(range, inbox) && store_mailbox_find(v, account, inbox, &m) == 0)
+        more = each(arg, &m);
+    name_walk_begin(&w, v, account, range);
+    while (more && name_walk_next(&w, &r))
+        if (!slice_eq(r.name, inbox) && name_resolve(v, account, &r, &m))
+            more = each(arg, &m);
+    name_walk_end(&w);
 }
 
 void store_mailbox_each(struct store_view *v, uint64_t account, bool (*each)(void *arg, const struct store_mailbox *m),
                         void *arg)
 {
-    struct key k;
-    struct slice key, value;
-    struct store_mailbox m;
-    struct slice first = key_name(&k, account, inbox);
-    bool more = true;
-    if (view_get(v, TABLE_NAME, first, &value) && name_resolve(v, first, value, &m))
-        more = each(arg, &m);
-    struct table_cursor *c = view_cursor(v, TABLE_NAME);
-    for (bool has = cursor_seek(c, slice_first(first, 8), &key, &value); has && more && get_be64(key.p) == account;
-         has = cursor_next(c, &key, &value))
-        if (!slice_eq(key, first) && name_resolve(v, key, value, &m))
-            more = each(arg, &m);
-    view_cursor_close(c);
+    view_names_each(v, account, (struct name_range){0}, each, arg);
 }
 
 static bool message_read(struct store_view *v, const struct mailbox_part *p, uint32_t number, struct slice value,

@@ -1,6 +1,7 @@
 #include "store/views/shared.h"
 
 #include "store/tables/text.h"
+#include "store/views/names.h"
 
 #include <stdlib.h>
 
@@ -78,8 +79,7 @@ static bool children_seen(struct store_view *v, const struct store_mailbox *m)
     bool seen = false;
     if (!m->has_children)
         return false;
-    struct slice prefix = key_name(&k, m->account, m->name);
-    k.b[prefix.n++] = '/';
+    struct slice prefix = key_name_children(&k, m->account, m->name);
     struct table_cursor *c = view_cursor(v, TABLE_NAME);
     bool has = cursor_seek(c, prefix, &key, &value);
     for (unsigned n = 0; has && !seen && n < CHILDREN_LOOKED_AT && key_starts(key, prefix); n++) {
@@ -150,6 +150,7 @@ struct visible {
 struct listing {
     struct store_view *v;
     struct arena *a;
+    struct name_range range;
     bool (*each)(void *arg, const struct store_mailbox *m);
     void *arg;
     bool more, own_top; /* own_top: an own mailbox is called "Shared" */
@@ -191,23 +192,24 @@ static void visible_add(struct listing *l, uint64_t id, struct slice name)
     l->at[l->n++] = (struct visible){id, arena_copy(l->a, name)};
 }
 
-/* All names of the account, but for those that are kept from this member. */
-static void names_collect(struct listing *l, uint64_t account, const struct share_record *share)
+/* Adds up to `most` names in a range of the account's, without those that this member may not see. */
+static void names_collect(struct listing *l, uint64_t account, const struct share_record *share,
+                          struct name_range range, size_t most)
 {
-    struct key k;
-    struct slice key, value;
+    struct name_walk w;
     struct name_record r;
     struct view_access access;
-    struct table_cursor *c = view_cursor(l->v, TABLE_NAME);
-    for (bool has = cursor_seek(c, key_u64(&k, account), &key, &value); has && get_be64(key.p) == account;
-         has = cursor_next(c, &key, &value)) {
-        if (!view_whole(l->v, TABLE_NAME, record_name_read(value, &r)) || !r.mailbox)
+    name_walk_begin(&w, l->v, account, range);
+    while (most > 0 && name_walk_next(&w, &r)) {
+        if (!r.mailbox)
             continue;
         access_make(l->v, account, l->v->viewer, share, r.mailbox, &access);
-        if (access.rights & STORE_RIGHT_LOOKUP)
-            visible_add(l, r.mailbox, slice_from(key, 8));
+        if (access.rights & STORE_RIGHT_LOOKUP) {
+            visible_add(l, r.mailbox, r.name);
+            most--;
+        }
     }
-    view_cursor_close(c);
+    name_walk_end(&w);
 }
 
 /* Some mailboxes of an account that may have very many others. */
@@ -227,6 +229,37 @@ static void single_collect(struct listing *l, uint64_t account, const struct sha
             visible_add(l, mailbox, m.name);
     }
     view_cursor_close(c);
+}
+
+/* text + "/", in the listing's arena. */
+static struct slice with_slash(struct listing *l, struct slice text)
+{
+    uint8_t *p = arena_alloc(l->a, text.n + 1);
+    memcpy(p, text.p, text.n);
+    p[text.n] = '/';
+    return slice_make(p, text.n + 1);
+}
+
+/* Collects the account's mailboxes in the listing's range, and as many others as it takes to know which of the listed
+ * names have children. top: the level above all of them. */
+static void account_collect(struct listing *l, uint64_t account, const struct share_record *share, struct slice top)
+{
+    struct name_range inner = l->range;
+    if (key_starts(inner.text, with_slash(l, top)))
+        inner.text = slice_from(inner.text, top.n + 1);
+    else if (name_range_has(inner, top) || name_range_has(inner, top_name()))
+        inner.text.n = 0;
+    else
+        return;
+    if (inner.text.n > 0) {
+        names_collect(l, account, share, inner, SIZE_MAX);
+        if (inner.exact && l->n > 0)
+            names_collect(l, account, share, (struct name_range){with_slash(l, inner.text), false}, 1);
+    } else if (share->rights & STORE_RIGHT_LOOKUP) {
+        names_collect(l, account, share, (struct name_range){0}, inner.exact ? 1 : SIZE_MAX);
+    } else {
+        single_collect(l, account, share);
+    }
 }
 
 static int name_order(const void *x, const void *y)
@@ -260,7 +293,8 @@ static bool has_child(const struct listing *l, struct slice name)
 static void level_tell(struct listing *l, struct slice name)
 {
     struct store_mailbox m = {.name = name, .has_children = true};
-    l->more = l->more && l->each(l->arg, &m);
+    if (name_range_has(l->range, name))
+        l->more = l->more && l->each(l->arg, &m);
 }
 
 static void account_tell(struct listing *l, uint64_t account, const struct share_record *share)
@@ -270,33 +304,34 @@ static void account_tell(struct listing *l, uint64_t account, const struct share
     l->n = 0;
     if (store_account_get(l->v, account, &owner))
         return; /* removed */
-    if (share->rights & STORE_RIGHT_LOOKUP)
-        names_collect(l, account, share);
-    else
-        single_collect(l, account, share);
+    struct slice top = store_shared_name(l->a, owner.address, slice_make(NULL, 0));
+    account_collect(l, account, share, top);
     if (l->n == 0)
         return;
     qsort(l->at, l->n, sizeof *l->at, name_order);
     if (!l->own_top)
         level_tell(l, top_name());
     l->own_top = true;
-    level_tell(l, store_shared_name(l->a, owner.address, slice_make(NULL, 0)));
+    level_tell(l, top);
     for (size_t i = 0; i < l->n && l->more; i++) {
-        if (store_mailbox_get(l->v, l->at[i].id, &m) || !shown(l->v, l->a, owner.address, &m))
+        if (store_mailbox_get(l->v, l->at[i].id, &m) || !shown(l->v, l->a, owner.address, &m) ||
+            !name_range_has(l->range, m.name))
             continue;
         m.has_children = has_child(l, l->at[i].name);
         l->more = l->each(l->arg, &m);
     }
 }
 
-void store_visible_each(struct store_view *v, struct arena *a, bool (*each)(void *arg, const struct store_mailbox *m),
-                        void *arg)
+void store_visible_each(struct store_view *v, struct arena *a, struct name_range range,
+                        bool (*each)(void *arg, const struct store_mailbox *m), void *arg)
 {
     struct key k;
     struct slice key, value;
     struct share_record share;
-    struct listing l = {.v = v, .a = a, .each = each, .arg = arg, .more = true};
-    store_mailbox_each(v, v->viewer, own_one, &l);
+    struct listing l = {.v = v, .a = a, .range = range, .each = each, .arg = arg, .more = true};
+    view_names_each(v, v->viewer, range, own_one, &l);
+    if (!name_range_has(range, top_name()) && !key_starts(range.text, SLICE_LITERAL(SHARED_PREFIX)))
+        return;
     struct table_cursor *c = view_cursor(v, TABLE_SHARED);
     for (bool has = cursor_seek(c, key_u64(&k, v->viewer), &key, &value); has && l.more && get_be64(key.p) == v->viewer;
          has = cursor_next(c, &key, &value))

@@ -13,6 +13,9 @@ void view_seen_set(struct store_view *v, const struct mailbox_part *p, struct st
 /* mail.c. Reads the mailbox's parts into the view, unless they are there; false: there is none that the viewer may read. All
  * that is read of messages comes this way. */
 bool view_parts_load(struct store_view *v, uint64_t mailbox);
+/* store_mailbox_each for the names in a range. */
+void view_names_each(struct store_view *v, uint64_t account, struct name_range range,
+                     bool (*each)(void *arg, const struct store_mailbox *m), void *arg);
 /* Numbers of a part that came after `since` begin there. */
 uint32_t part_new_from(struct store_view *v, uint64_t part, uint64_t since);
 

@@ -133,7 +133,7 @@ static int note(void *arg, const struct source_message *m, const struct source_t
     else
         buf_printf(&seen->text, "=%.*s", (int)slice_find(t->octets, '\r'), (const char *)t->octets.p);
     for (unsigned k = 0; k < seen->s->keyword_n; k++)
-        if (m->keywords >> k & 1)
+        if (m->keywords && keyword_set_has(m->keywords, k))
             buf_printf(&seen->text, " %s", seen->s->keyword[k]);
     buf_append_str(&seen->text, m->uidl[0] ? " u; " : "; ");
     return 0;

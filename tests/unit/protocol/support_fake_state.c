@@ -86,8 +86,7 @@ struct fake_mailbox *fake_mailbox_make(struct fake_backend *fb, uint64_t account
 
 static void mailbox_free(struct fake_mailbox *m)
 {
-    for (unsigned i = 0; i < m->keyword_n; i++)
-        mem_free(m->keyword[i]);
+    buf_close(&m->keyword_names);
     mem_free(m->name);
     mem_free(m->messages);
     mem_free(m->gone);
@@ -136,7 +135,7 @@ static struct fake_content *content_put(struct fake_backend *fb, struct bytes *b
 }
 
 uint32_t fake_mailbox_add(struct fake_backend *fb, struct fake_mailbox *m, struct bytes *body, uint32_t flags,
-                          uint64_t keywords, int64_t internal_ms)
+                          const struct keyword_set *keywords, int64_t internal_ms)
 {
     if (m->n == m->cap) {
         m->cap = m->cap ? m->cap * 2 : 16;
@@ -146,7 +145,7 @@ uint32_t fake_mailbox_add(struct fake_backend *fb, struct fake_mailbox *m, struc
     m->messages[m->n++] = (struct message_info){
         .uid = m->uidnext++,
         .flags = flags,
-        .keywords = keywords,
+        .keywords = keywords ? *keywords : (struct keyword_set){{0}},
         .modseq = fb->modseq,
         .internal_ms = internal_ms,
         .save_ms = fb->now_ms,
@@ -170,15 +169,17 @@ void fake_mailbox_remove(struct fake_backend *fb, struct fake_mailbox *m, size_t
     m->dirty = true;
 }
 
-uint64_t fake_mailbox_keyword(struct fake_mailbox *m, struct slice name)
+void fake_mailbox_keyword(struct fake_mailbox *m, struct slice name, struct keyword_set *slots)
 {
-    for (unsigned i = 0; i < m->keyword_n; i++)
-        if (slice_ieq(slice_str(m->keyword[i]), name))
-            return (uint64_t)1 << i;
-    if (m->keyword_n == KEYWORDS_MAX)
-        return 0;
-    m->keyword[m->keyword_n] = mem_strndup(name);
-    return (uint64_t)1 << m->keyword_n++;
+    unsigned slot = keyword_table_find(&m->keywords, name);
+    if (slot == KEYWORDS_MAX && m->keywords.n < KEYWORDS_MAX) {
+        slot = m->keywords.n;
+        buf_put_u8(&m->keyword_names, (uint8_t)name.n);
+        buf_append_slice(&m->keyword_names, name);
+        (void)keyword_table_init(&m->keywords, buf_slice(&m->keyword_names));
+    }
+    if (slot < KEYWORDS_MAX)
+        keyword_set_add(slots, slot);
 }
 
 struct quota_info fake_account_quota(struct fake_backend *fb, const struct fake_account *a)
@@ -274,7 +275,7 @@ uint32_t fake_backend_message(struct fake_backend *fb, uint64_t mailbox, struct 
 {
     struct bytes *body = bytes_copy(text);
     fb->modseq++;
-    uint32_t uid = fake_mailbox_add(fb, fake_mailbox_get(fb, mailbox), body, flags, 0, internal_ms);
+    uint32_t uid = fake_mailbox_add(fb, fake_mailbox_get(fb, mailbox), body, flags, NULL, internal_ms);
     bytes_unref(&body);
     return uid;
 }

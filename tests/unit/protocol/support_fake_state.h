@@ -36,10 +36,10 @@ struct fake_mailbox {
     size_t n, cap;
     struct fake_gone *gone;
     size_t gone_n;
-    char *keyword[KEYWORDS_MAX];
-    unsigned keyword_n;
-    bool dirty;               /* watchers are to be told */
-    uint64_t told_modseq, by; /* as of when they were told last, and the write that did the rest */
+    struct buf keyword_names;
+    struct keyword_table keywords; /* over keyword_names */
+    bool dirty;                    /* watchers are to be told */
+    uint64_t told_modseq, by;      /* as of when they were told last, and the write that did the rest */
     uint32_t told_uidnext;
     bool was_dirty;
     bool dropped;
@@ -83,10 +83,10 @@ struct fake_mailbox *fake_mailbox_make(struct fake_backend *fb, uint64_t account
 void fake_mailbox_drop(struct fake_mailbox *m);
 bool fake_mailbox_has_children(struct fake_backend *fb, const struct fake_mailbox *m);
 uint32_t fake_mailbox_add(struct fake_backend *fb, struct fake_mailbox *m, struct bytes *body, uint32_t flags,
-                          uint64_t keywords, int64_t internal_ms);
+                          const struct keyword_set *keywords, int64_t internal_ms);
 void fake_mailbox_remove(struct fake_backend *fb, struct fake_mailbox *m, size_t at);
-/* The bit of a keyword, made when it is new; 0 when the table is full. */
-uint64_t fake_mailbox_keyword(struct fake_mailbox *m, struct slice name);
+/* Adds the slot of a keyword to the set, unless the keyword is new and the table is full. */
+void fake_mailbox_keyword(struct fake_mailbox *m, struct slice name, struct keyword_set *slots);
 struct quota_info fake_account_quota(struct fake_backend *fb, const struct fake_account *a);
 void fake_state_free(struct fake_backend *fb);
 

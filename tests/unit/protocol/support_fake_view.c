@@ -63,7 +63,7 @@ static void info_fill(struct fake_view *v, struct fake_mailbox *m, struct mailbo
         .subscribed = is_subscribed(v->fb, m->account, m->name),
         .has_children = fake_mailbox_has_children(v->fb, m),
         .selectable = true,
-        .keyword_n = m->keyword_n,
+        .keywords = m->keywords,
     };
     for (size_t i = 0; i < m->n; i++) {
         const struct message_info *msg = &m->messages[i];
@@ -73,8 +73,7 @@ static void info_fill(struct fake_view *v, struct fake_mailbox *m, struct mailbo
         if (!(msg->flags & FLAG_SEEN) && info->unseen++ == 0)
             info->first_unseen_uid = msg->uid;
     }
-    for (unsigned i = 0; i < m->keyword_n; i++)
-        info->keyword[i] = arena_copy(&v->arena, slice_str(m->keyword[i]));
+    info->keywords.packed = arena_copy(&v->arena, m->keywords.packed);
 }
 
 static int mailbox_find(struct backend_view *v, struct slice name, struct mailbox_info *info_r)
@@ -187,6 +186,29 @@ static void mailbox_each(struct backend_view *v, bool (*each)(void *arg, const s
     mem_free(names);
 }
 
+struct range_filter {
+    struct name_range range;
+    bool (*each)(void *arg, const struct mailbox_info *info);
+    void *arg;
+};
+
+static bool range_filter_pass(void *arg, const struct mailbox_info *info)
+{
+    const struct range_filter *f = arg;
+    return !name_range_has(f->range, info->name) || f->each(f->arg, info);
+}
+
+static void mailbox_range(struct backend_view *v, struct name_range range,
+                          bool (*each)(void *arg, const struct mailbox_info *info), void *arg)
+{
+    mailbox_each(v, range_filter_pass, &(struct range_filter){range, each, arg});
+}
+
+static bool narrow_limits(struct backend_view *v)
+{
+    return of(v)->fb->narrow_limits;
+}
+
 static void message_each(struct backend_view *v, uint64_t mailbox, uint32_t first, uint32_t last,
                          bool (*each)(void *arg, const struct message_info *info), void *arg)
 {
@@ -272,6 +294,8 @@ static const struct backend_view_ops view_ops = {
     .mailbox_get = mailbox_get,
     .unseen = unseen,
     .mailbox_each = mailbox_each,
+    .mailbox_range = mailbox_range,
+    .narrow_limits = narrow_limits,
     .sharer_each = sharer_each,
     .rights_each = rights_each,
     .note_each = note_each,

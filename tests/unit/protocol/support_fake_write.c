@@ -8,11 +8,11 @@ static int quota_check(struct fake_backend *fb, uint64_t account, uint64_t bytes
                                                                    : 0;
 }
 
-static uint64_t keyword_bits(struct fake_mailbox *m, const struct slice *names, unsigned n)
+static struct keyword_set keyword_bits(struct fake_mailbox *m, const struct slice *names, unsigned n)
 {
-    uint64_t bits = 0;
+    struct keyword_set bits = {0};
     for (unsigned i = 0; i < n; i++)
-        bits |= fake_mailbox_keyword(m, names[i]);
+        fake_mailbox_keyword(m, names[i], &bits);
     return bits;
 }
 
@@ -56,9 +56,10 @@ static int write_deliver(struct fake_backend *fb, struct write *w)
     for (unsigned i = 0; i < w->account_n; i++) {
         struct fake_mailbox *m = fake_mailbox_named(fb, w->accounts[i], SLICE_LITERAL("INBOX"));
         int status = m == NULL ? ERR_NOTFOUND : quota_check(fb, w->accounts[i], fake_body_whole(msg->in)->n, 1);
-        if (status == 0)
-            fake_mailbox_add(fb, m, fake_body_whole(msg->in), msg->flags,
-                             keyword_bits(m, msg->keywords, msg->keyword_n), msg->internal_ms);
+        if (status == 0) {
+            struct keyword_set bits = keyword_bits(m, msg->keywords, msg->keyword_n);
+            fake_mailbox_add(fb, m, fake_body_whole(msg->in), msg->flags, &bits, msg->internal_ms);
+        }
         w->account_status[i] = status;
     }
     return 0;
@@ -85,8 +86,8 @@ static int write_append(struct fake_backend *fb, struct write *w)
     buf_printf(&fb->trace, "append %s %u\n", m->name, w->message_n);
     for (unsigned i = 0; i < w->message_n; i++) {
         struct write_message *msg = &w->messages[i];
-        uint64_t bits = keyword_bits(m, msg->keywords, msg->keyword_n);
-        uint32_t uid = fake_mailbox_add(fb, m, fake_body_whole(msg->in), msg->flags, bits, msg->internal_ms);
+        struct keyword_set bits = keyword_bits(m, msg->keywords, msg->keyword_n);
+        uint32_t uid = fake_mailbox_add(fb, m, fake_body_whole(msg->in), msg->flags, &bits, msg->internal_ms);
         uid_set_add(&w->uids_r, uid, uid);
     }
     if (w->replaces)
@@ -100,7 +101,7 @@ static int write_store(struct fake_backend *fb, struct write *w)
     struct fake_mailbox *m = fake_mailbox_get(fb, w->mailbox);
     if (m == NULL)
         return ERR_NOTFOUND;
-    uint64_t bits = keyword_bits(m, w->keywords, w->keyword_n);
+    struct keyword_set bits = keyword_bits(m, w->keywords, w->keyword_n);
     buf_printf(&fb->trace, "store %s\n", m->name);
     for (size_t i = 0; i < m->n; i++) {
         struct message_info *msg = &m->messages[i];
@@ -113,10 +114,12 @@ static int write_store(struct fake_backend *fb, struct write *w)
         uint32_t flags = w->mode == STORE_REPLACE ? w->flags
                          : w->mode == STORE_ADD   ? msg->flags | w->flags
                                                   : msg->flags & ~w->flags;
-        uint64_t keywords = w->mode == STORE_REPLACE ? bits
-                            : w->mode == STORE_ADD   ? msg->keywords | bits
-                                                     : msg->keywords & ~bits;
-        if (flags == msg->flags && keywords == msg->keywords)
+        struct keyword_set keywords = w->mode == STORE_REPLACE ? bits : msg->keywords;
+        if (w->mode == STORE_REMOVE)
+            keyword_set_subtract(&keywords, &bits);
+        else
+            keyword_set_union(&keywords, &bits);
+        if (flags == msg->flags && keyword_set_eq(&keywords, &msg->keywords))
             continue;
         msg->flags = flags;
         msg->keywords = keywords;
@@ -147,12 +150,11 @@ static int write_copy(struct fake_backend *fb, struct write *w)
         struct message_info msg = from->messages[i];
         if (!uid_set_has(w->uids, msg.uid))
             continue;
-        uint64_t bits = 0;
-        for (unsigned k = 0; k < from->keyword_n; k++)
-            if (msg.keywords >> k & 1)
-                bits |= fake_mailbox_keyword(to, slice_str(from->keyword[k]));
+        struct keyword_set bits = {0};
+        KEYWORD_SET_EACH(slot, &msg.keywords)
+            fake_mailbox_keyword(to, keyword_table_name(&from->keywords, slot), &bits);
         struct bytes *body = fake_content_find(fb, &msg.hash)->body;
-        uint32_t uid = fake_mailbox_add(fb, to, body, msg.flags, bits, msg.internal_ms);
+        uint32_t uid = fake_mailbox_add(fb, to, body, msg.flags, &bits, msg.internal_ms);
         uid_set_add(&w->uids_r, msg.uid, msg.uid);
         uid_set_add(&w->uids_to_r, uid, uid);
     }
@@ -227,7 +229,7 @@ static int write_rename(struct fake_backend *fb, struct write *w)
     if (strcmp(m->name, "INBOX") == 0) { /* RFC 9051 6.3.6: the messages move, INBOX stays */
         struct fake_mailbox *to = fake_mailbox_make(fb, w->account, w->name_to);
         for (size_t i = 0; i < m->n; i++)
-            fake_mailbox_add(fb, to, fake_content_find(fb, &m->messages[i].hash)->body, m->messages[i].flags, 0,
+            fake_mailbox_add(fb, to, fake_content_find(fb, &m->messages[i].hash)->body, m->messages[i].flags, NULL,
                              m->messages[i].internal_ms);
         while (m->n > 0)
             fake_mailbox_remove(fb, m, m->n - 1);

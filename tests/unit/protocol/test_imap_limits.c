@@ -98,7 +98,7 @@ static void test_defaults(void **state)
         {"a GETMETADATA INBOX (/shared/a", " /shared/e#", ")", 99, OVER "100 entries in a command"},
         {"a ID (\"a\" NIL", " \"f#\" NIL", ")", 29, OVER "30 ID fields"},
         {"a STORE 1 -FLAGS ", "k", "", 100, OVER "100 bytes in a keyword"},
-        {"a STORE 1 -FLAGS", " k#", "", 64, OVER "64 keywords"},
+        {"a STORE 1 -FLAGS", " k#", "", 1024, OVER "1024 keywords"},
         {"a APPEND INBOX", " {1+}\r\nx", "", 64, OVER "64 messages in a command"},
         {"a APPEND INBOX CATENATE (TEXT {1+}\r\nx", " TEXT {1+}\r\nx", ")", 63,
          "NO [LIMIT] More than 64 message literals in a command"},

@@ -173,7 +173,7 @@ int fx_keywords(struct fx *f, uint64_t mailbox, const char *uids, unsigned n)
 {
     Merlion__StoreFlags m = MERLION__STORE_FLAGS__INIT;
     struct ranges r;
-    char names[STORE_KEYWORDS_MAX][12], *keywords[STORE_KEYWORDS_MAX];
+    char names[KEYWORDS_MAX][12], *keywords[KEYWORDS_MAX];
     for (unsigned i = 0; i < n; i++)
         snprintf(keywords[i] = names[i], sizeof names[i], "k%u", i);
     ranges_parse(&r, uids);

@@ -78,7 +78,8 @@ static void test_comes_back(void **state)
     assert_true(b.f.result->n_account_status == 2 && b.f.result->account_status[1] == 0);
     assert_string_equal(fx_uids(&b.f, b.inbox), "1,4:5");
     struct store_message is = fx_message(&b.f, b.inbox, 4);
-    assert_true(is.flags == (SEEN | FLAGGED) && is.keywords == was.keywords && is.internal_ms == was.internal_ms);
+    assert_true(is.flags == (SEEN | FLAGGED) && keyword_set_eq(&is.keywords, &was.keywords) &&
+                is.internal_ms == was.internal_ms);
     assert_true(body_hash_eq(&is.hash, &was.hash) && is.size == was.size && is.modseq > was.modseq);
     assert_int_equal(fx_used(&b.f, b.a), used);
     assert_string_equal(fx_kept(&b.f, b.a), "");
@@ -134,7 +135,7 @@ static void test_where(void **state)
     uint64_t made = fx_mailbox(&b.f, b.a, "p/old"), trash = fx_mailbox(&b.f, b.a, "Trash");
     assert_true(made && made != old && trash && b.f.result->id && b.f.result->id <= made);
     assert_int_equal(fx_info(&b.f, made).exists, 1);
-    assert_int_equal(fx_info(&b.f, made).keyword_n, 1);
+    assert_int_equal(fx_info(&b.f, made).keywords.n, 1);
     assert_int_equal(fx_info(&b.f, trash).use, 6);
     assert_int_equal(fx_undelete(&b.f, b.a, "1", "Found/again"), 0);
     assert_int_equal(b.f.result->n_account_uid, 1);
@@ -352,7 +353,7 @@ static void test_keywords(void **state)
     }
     fx_expunge(&b.f, b.inbox, "1", true);
     assert_int_equal(fx_undelete(&b.f, b.a, "1", NULL), 0);
-    assert_int_equal(__builtin_popcountll(fx_message(&b.f, b.inbox, 2).keywords), 6);
+    assert_int_equal(__builtin_popcountll(fx_message(&b.f, b.inbox, 2).keywords.word[0]), 6);
     fx_close(&b.f);
 }
 

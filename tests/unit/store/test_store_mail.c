@@ -150,10 +150,10 @@ static void test_append(void **state)
     assert_int_equal(fx_append(f, m.sent, 1, 3, SEEN | DELETED, "$Label1"), 0);
     assert_string_equal(fx_text(f, f->result->uids, f->result->n_uids), "1:3");
     assert_int_equal(f->result->uidvalidity, fx_info(f, m.sent).uidvalidity);
-    assert_int_equal(fx_message(f, m.sent, 2).keywords, 1);
+    assert_int_equal(fx_message(f, m.sent, 2).keywords.word[0], 1);
     assert_int_equal(fx_message(f, m.sent, 3).modseq, f->result->modseq);
     struct store_mailbox info = fx_info(f, m.sent);
-    assert_true(info.unseen == 0 && info.deleted == 3 && info.first_unseen_uid == 0 && info.keyword_n == 1);
+    assert_true(info.unseen == 0 && info.deleted == 3 && info.first_unseen_uid == 0 && info.keywords.n == 1);
     assert_int_equal(fx_append(f, b_sent, 1, 3, 0, NULL), ERR_QUOTA); /* all or none */
     assert_int_equal(fx_info(f, b_sent).exists, 0);
     assert_int_equal(fx_append(f, b_sent, 1, 2, 0, NULL), 0);
@@ -259,10 +259,10 @@ static void test_flags(void **state)
     assert_int_equal(fx_flags(f, m.inbox, "2:3", REMOVE, DELETED, "none", ANY), 0);
     assert_int_equal(f->changed, changed + 1);
     assert_int_equal(f->changed_mailbox, m.inbox);
-    assert_int_equal(fx_info(f, m.inbox).keyword_n, 1); /* removing makes no keyword */
+    assert_int_equal(fx_info(f, m.inbox).keywords.n, 1); /* removing makes no keyword */
     assert_int_equal(fx_flags(f, m.inbox, "3", REPLACE, FLAGGED, NULL, ANY), 0);
     struct store_message msg = fx_message(f, m.inbox, 3);
-    assert_true(msg.flags == FLAGGED && msg.keywords == 0);
+    assert_true(msg.flags == FLAGGED && msg.keywords.word[0] == 0);
     assert_int_equal(fx_flags(f, m.inbox, "1", ADD, SEEN, NULL, ANY), 0);
     assert_int_equal(fx_info(f, m.inbox).first_unseen_uid, 3);
     assert_int_equal(fx_flags(f, m.inbox, "1", 3, SEEN, NULL, ANY), ERR_INVALID);
@@ -294,7 +294,7 @@ static void test_unchanged_since(void **state)
     fx_close(f);
 }
 
-/* 64 keywords at once; a 65th is refused, whole command and all, until no message has one of the others any more. */
+/* Before format 3: 64 keywords at once; a 65th is refused, whole command and all, until no message has one of the others any more. */
 static void test_keywords_limit(void **state)
 {
     struct mail m;
@@ -307,7 +307,7 @@ static void test_keywords_limit(void **state)
         snprintf(name, sizeof name, "k%d", i);
         assert_int_equal(fx_flags(f, m.inbox, "1", ADD, 0, name, ANY), 0);
     }
-    assert_true(fx_message(f, m.inbox, 1).keywords == UINT64_MAX);
+    assert_true(fx_message(f, m.inbox, 1).keywords.word[0] == UINT64_MAX);
     uint64_t modseq = fx_message(f, m.inbox, 1).modseq;
     fx_append(f, m.sent, 5, 1, 0, "more");
     assert_int_equal(fx_flags(f, m.inbox, "1", ADD, SEEN, "more", ANY), ERR_TOOBIG);
@@ -319,15 +319,16 @@ static void test_keywords_limit(void **state)
     /* Its place is free once the last message is without it. */
     assert_int_equal(fx_flags(f, m.inbox, "1", REMOVE, 0, "K63", ANY), 0);
     assert_int_equal(fx_copy(f, m.sent, "1", m.inbox, false), 0);
-    assert_true(fx_message(f, m.inbox, 2).keywords == (uint64_t)1 << 63);
-    assert_true(fx_message(f, m.inbox, 1).keywords == UINT64_MAX >> 1);
-    assert_true(slice_eq(fx_info(f, m.inbox).keyword[63], slice_str("more")));
+    assert_true(fx_message(f, m.inbox, 2).keywords.word[0] == (uint64_t)1 << 63);
+    assert_true(fx_message(f, m.inbox, 1).keywords.word[0] == UINT64_MAX >> 1);
+    struct store_mailbox info = fx_info(f, m.inbox);
+    assert_int_equal(keyword_table_find(&info.keywords, slice_str("more")), 63);
     assert_int_equal(fx_flags(f, m.inbox, "1", ADD, 0, "k63", ANY), ERR_TOOBIG);
     assert_int_equal(fx_expunge(f, m.inbox, "2", true), 0);
     assert_int_equal(fx_flags(f, m.inbox, "1", ADD, 0, "k63", ANY), 0);
     assert_int_equal(fx_expunge(f, m.inbox, "1", true), 0);
     assert_int_equal(fx_append(f, m.inbox, 9, 2, 0, "fresh"), 0);
-    assert_int_equal(fx_info(f, m.inbox).keyword_n, 64);
+    assert_int_equal(fx_info(f, m.inbox).keywords.n, 64);
     fx_close(f);
 }
 
@@ -347,7 +348,7 @@ static void test_copy(void **state)
     assert_int_equal(f->result->uidvalidity, fx_info(f, m.sent).uidvalidity);
     struct store_message from = fx_message(f, m.inbox, 2), to = fx_message(f, m.sent, 2);
     assert_true(from.email_id == to.email_id && body_hash_eq(&from.hash, &to.hash) && to.flags == SEEN);
-    assert_true(from.keywords == 1 && to.keywords == 2 && to.save_ms == f->time_ms &&
+    assert_true(from.keywords.word[0] == 1 && to.keywords.word[0] == 2 && to.save_ms == f->time_ms &&
                 to.internal_ms == from.internal_ms);
     assert_true(to.modseq > from.modseq && from.save_ms < to.save_ms);
     assert_int_equal(fx_used(f, m.a), used + 102 + 103);

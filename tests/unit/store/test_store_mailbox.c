@@ -197,7 +197,7 @@ static void test_rename_inbox(void **state)
     assert_int_equal(fx_mailbox(&f, a, "INBOX"), inbox);
     assert_string_equal(fx_uids(&f, inbox), "");
     assert_string_equal(fx_uids(&f, old), "1,3");
-    assert_int_equal(fx_message(&f, old, 3).keywords, 1);
+    assert_int_equal(fx_message(&f, old, 3).keywords.word[0], 1);
     assert_int_equal(fx_used(&f, a), 101 + 103);
     fx_append(&f, inbox, 9, 1, 0, NULL);
     assert_string_equal(fx_uids(&f, inbox), "4");

@@ -174,9 +174,9 @@ static void do_expunge(struct model *m)
 static unsigned keywords_of(const struct store_mailbox *info, uint64_t bits)
 {
     unsigned out = 0;
-    for (unsigned i = 0; i < info->keyword_n; i++)
+    for (unsigned i = 0; i < info->keywords.n; i++)
         for (unsigned k = 0; k < KEYWORDS; k++)
-            if (bits >> i & 1 && slice_ieq(info->keyword[i], slice_str(keyword_name[k])))
+            if (bits >> i & 1 && slice_ieq(keyword_table_name(&info->keywords, i), slice_str(keyword_name[k])))
                 out |= 1u << k;
     return out;
 }
@@ -191,7 +191,7 @@ static void learn(struct model *m, unsigned box)
     assert_int_equal(store_mailbox_get(v, box, &info), 0);
     assert_int_equal(store_message_get(v, box, m->box[box].uidnext, &x), 0);
     struct model_message msg = {
-        .flags = x.flags, .keywords = keywords_of(&info, x.keywords), .body = (unsigned)x.size - 100};
+        .flags = x.flags, .keywords = keywords_of(&info, x.keywords.word[0]), .body = (unsigned)x.size - 100};
     store_view_close(&v);
     add(m, box, msg);
 }
@@ -287,7 +287,7 @@ static bool message_compare(void *arg, const struct store_message *x)
     assert_true(c->at < c->b->n);
     const struct model_message *y = &c->b->at[c->at++];
     assert_true(x->uid == y->uid && x->flags == y->flags && x->modseq == y->modseq && x->size == body_size(y->body));
-    assert_int_equal(keywords_of(c->info, x->keywords), y->keywords);
+    assert_int_equal(keywords_of(c->info, x->keywords.word[0]), y->keywords);
     return true;
 }
 

@@ -10,6 +10,11 @@ static void test_keys(void **state)
     expect_key(key_u64(&k, 0x0102), "0000000000000102");
     expect_key(key_address(&k, slice_str("a@b.c")), "622e630061");
     expect_key(key_name(&k, 1, slice_str("in")), "0000000000000001696e");
+    char name[NAME_VERBATIM + 6];
+    memset(name, 'n', NAME_VERBATIM);
+    memcpy(name + NAME_VERBATIM, "ab/cd", 6);
+    expect_key(slice_from(key_name(&k, 1, slice_str(name)), 8 + NAME_VERBATIM - 1),
+               "6efffb8e20fc2e4c3f248c60c32f43db7dda519ad2c65fb199");
     expect_key(key_uid(&k, 1, 2), "000000000000000100000002");
     expect_key(key_modseq(&k, 1, 2, 3), "0000000000000001000000000000000200000003");
     expect_key(key_expunged(&k, 1, 2, 3, 4), "00000000000000010000000000000002000000000000000300000004");
@@ -52,10 +57,14 @@ static void test_small_records(void **state)
     expect_hex(&b, "01010000000000000002000000000000000300000000000000ffffffffffffffff05000000"
                    "06000000000000000700000000000000080000000000000009000000000000000a00000000000000"
                    "0b000000000000000c00000000000000");
-    struct usage_record usage = {1, 2, 3, 4, 5, 6, 7, 8, 9};
+    struct usage_record usage = {1, 2, 3, 4, 5, 6, 7, 8, 9, 0};
     record_usage_write(&b, &usage);
     expect_hex(&b, "01010000000000000002000000000000000300000000000000"
                    "040000000000000005000000000000000600000007000000080000000000000009");
+    usage.keyword_bytes = 10;
+    record_usage_write(&b, &usage);
+    expect_hex(&b, "01010000000000000002000000000000000300000000000000"
+                   "0400000000000000050000000000000006000000070000000800000000000000090a000000");
     struct address_record ar = {ADDRESS_ALIAS, 0, SLICE_LITERAL("x@y")};
     record_address_write(&b, &ar);
     expect_hex(&b, "0102000000000000000003000000784079");
@@ -73,7 +82,7 @@ static void test_small_records(void **state)
     record_notes_write(&b);
     record_note_add(&b, SLICE_LITERAL("/a"), SLICE_LITERAL("v"));
     expect_hex(&b, "01022f610100000076");
-    struct name_record n = {7, true};
+    struct name_record n = {.mailbox = 7, .subscribed = true};
     record_name_write(&b, &n);
     expect_hex(&b, "01070000000000000001");
     record_u32_write(&b, 5);
@@ -116,8 +125,7 @@ static struct mailbox_record mailbox_sample(void)
                                    .name = SLICE_LITERAL("Sent"),
                                    .part_n = 2,
                                    .part = {{.id = 11, .first = 1}, {12, 13, 15, 14}},
-                                   .keyword_n = 2,
-                                   .keyword = {SLICE_LITERAL("$A"), SLICE_LITERAL("b")}};
+                                   .keywords = {.packed = SLICE_LITERAL("\2$A\1b"), .n = 2}};
 }
 
 static void test_large_records(void **state)
@@ -145,7 +153,7 @@ static void test_large_records(void **state)
                    "020224410162");
     struct store_message msg = {.uid = 99,
                                 .flags = 9,
-                                .keywords = 2,
+                                .keywords = {{2}},
                                 .modseq = 3,
                                 .added = 2,
                                 .internal_ms = 4,
@@ -158,6 +166,13 @@ static void test_large_records(void **state)
                    "0200000000000000040000000000000005000000000000000600000000000000"
                    "0700000000000000"
                    "abababababababababababababababababababababababababababababababab");
+    keyword_set_add(&msg.keywords, 129);
+    record_message_write(&b, &msg);
+    expect_hex(&b, "010900000002000000000000000300000000000000"
+                   "0200000000000000040000000000000005000000000000000600000000000000"
+                   "0700000000000000"
+                   "abababababababababababababababababababababababababababababababab"
+                   "00000000000000000200000000000000");
     struct kept_record kept = {1, 2, 3, 4, 5, 6, 7, SLICE_LITERAL("Sent"), SLICE_LITERAL("\2$A")};
     record_kept_write(&b, &kept);
     expect_hex(&b, "010100000000000000020000000000000003040000000500000000000000"
@@ -175,8 +190,9 @@ static void test_read_back(void **state)
     struct mailbox_record in = mailbox_sample(), out;
     record_mailbox_write(&b, &in);
     assert_true(record_mailbox_read(buf_slice(&b), &out));
-    assert_true(out.account == 1 && out.expunged == 10 && out.selectable && out.keyword_n == 2 && out.use == 5);
-    assert_true(slice_eq(out.keyword[1], slice_str("b")) && slice_eq(out.name, slice_str("Sent")));
+    assert_true(out.account == 1 && out.expunged == 10 && out.selectable && out.keywords.n == 2 && out.use == 5);
+    assert_true(slice_eq(keyword_table_name(&out.keywords, 1), slice_str("b")) &&
+                slice_eq(out.name, slice_str("Sent")));
     /* Every cut, a byte too many and another version are refused. */
     struct slice whole = buf_slice(&b);
     for (size_t n = 0; n < whole.n; n++)

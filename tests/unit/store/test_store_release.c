@@ -329,7 +329,7 @@ static void keywords(struct fx *f)
     assert_int_equal(fx_create(f, 1, "Marked, too"), 0);
     uint64_t box = fx_mailbox(f, 1, "Marked");
     assert_int_equal(fx_append(f, box, 80, 20, 0, NULL), 0);
-    assert_int_equal(fx_keywords(f, box, "1:20", STORE_KEYWORDS_MAX), 0);
+    assert_int_equal(fx_keywords(f, box, "1:20", 64), 0);
     assert_int_equal(fx_copy(f, box, "1:20", fx_mailbox(f, 1, "Marked, too"), true), 0);
     assert_int_equal(fx_delete(f, 1, "Marked, too"), 0);
     fx_upkeep(f);
@@ -361,6 +361,22 @@ static void durability(struct qx *q)
     f->actor = 0;
 }
 
+/* Format 3: more than 64 keywords in a mailbox, and names of more than 255 bytes. */
+static void wide(struct fx *f)
+{
+    char name[601] = {0};
+    memset(name, 'w', sizeof name - 1);
+    name[300] = '/';
+    assert_int_equal(fx_create(f, 1, name), 0);
+    assert_int_equal(fx_create(f, 1, "Wide"), 0);
+    uint64_t box = fx_mailbox(f, 1, "Wide");
+    assert_int_equal(fx_append(f, box, 95, 2, 0, NULL), 0);
+    assert_int_equal(fx_keywords(f, box, "1:2", 130), 0);
+    assert_int_equal(fx_copy(f, box, "1", fx_mailbox(f, 1, name), true), 0);
+    assert_int_equal(fx_delete(f, 1, name), 0);
+    fx_upkeep(f);
+}
+
 static void log_make(struct buf *log)
 {
     struct qx q;
@@ -376,6 +392,7 @@ static void log_make(struct buf *log)
     keywords(&q.f);
     durability(&q);
     refusals(&q);
+    wide(&q.f);
     qx_close(&q);
 }
 

@@ -81,10 +81,44 @@ static const char *shared(struct team *t, uint64_t account)
     struct arena a = {0};
     struct store_view *v = view_as(t, account);
     t->f.text[0] = 0;
-    store_visible_each(v, &a, name_add, &t->f);
+    store_visible_each(v, &a, (struct name_range){0}, name_add, &t->f);
     store_view_close(&v);
     arena_close(&a);
     return t->f.text;
+}
+
+struct listed {
+    struct name_range range;
+    bool filter;
+    struct buf text;
+};
+
+static bool listed_add(void *arg, const struct store_mailbox *m)
+{
+    struct listed *l = arg;
+    if (!l->filter || name_range_has(l->range, m->name))
+        buf_printf(&l->text, "%.*s %llu %d %d\n", (int)m->name.n, (const char *)m->name.p, (unsigned long long)m->id,
+                   m->has_children, m->subscribed);
+    return true;
+}
+
+/* Each start of the name, as a prefix and as an exact name, lists what a filter leaves of all mailboxes. */
+static void ranges_check(struct team *t, uint64_t account, const char *name)
+{
+    struct arena a = {0};
+    struct store_view *v = view_as(t, account);
+    for (size_t i = 0; i <= 2 * strlen(name) + 1; i++) {
+        struct name_range range = {slice_make(name, i / 2), i % 2};
+        struct listed all = {.range = range, .filter = true}, some = {0};
+        store_visible_each(v, &a, (struct name_range){0}, listed_add, &all);
+        store_visible_each(v, &a, range, listed_add, &some);
+        assert_true(slice_eq(buf_slice(&some.text), buf_slice(&all.text)));
+        buf_close(&all.text);
+        buf_close(&some.text);
+        arena_reset(&a);
+    }
+    store_view_close(&v);
+    arena_close(&a);
 }
 
 /* 0, or what it is refused with. */
@@ -228,7 +262,7 @@ static void test_rights(void **state)
     t.f.actor = t.ann;
     assert_int_equal(fx_copy(&t.f, own, "1", archive, false), 0);
     assert_int_equal(fx_message(&t.f, archive, 1).flags, DELETED | SEEN);
-    assert_int_equal(fx_message(&t.f, archive, 1).keywords, 0);
+    assert_int_equal(fx_message(&t.f, archive, 1).keywords.word[0], 0);
     share(&t, "ann@x.org", MEMBER);
     t.f.actor = t.ann;
     assert_int_equal(fx_copy(&t.f, t.inbox, "2:3", own, true), 0);
@@ -773,13 +807,41 @@ static void test_random(void **state)
     fx_close(&t.f);
 }
 
+static void test_name_ranges(void **state)
+{
+    struct team t;
+    char deep[400] = "Shared/info@x.org/a/", *inner = deep + strlen("Shared/info@x.org/");
+    (void)state;
+    start(&t, 0);
+    fx_format(&t.f, STORE_FORMAT_WIDE);
+    memset(deep + strlen(deep), 'x', 300);
+    inner[270] = inner[290] = '/';
+    assert_int_equal(fx_create(&t.f, t.info, inner), 0);
+    assert_int_equal(fx_create(&t.f, t.info, "a/b/c"), 0);
+    assert_int_equal(fx_create(&t.f, t.info, "a b"), 0);
+    assert_int_equal(fx_create(&t.f, t.info, "INBOX/old"), 0);
+    assert_int_equal(fx_create(&t.f, t.bob, "Shared/mine"), 0);
+    assert_int_equal(fx_subscribe(&t.f, t.info, "a/gone", true), 0);
+    assert_int_equal(share(&t, "ann@x.org", MEMBER), 0);
+    assert_int_equal(rights(&t, 0, fx_mailbox(&t.f, t.info, "a/b/c"), "ann@x.org", REPLACE, STORE_RIGHT_POST), 0);
+    assert_int_equal(rights(&t, 0, fx_mailbox(&t.f, t.info, inner), "bob@x.org", REPLACE, READER), 0);
+    assert_int_equal(rights(&t, 0, fx_mailbox(&t.f, t.info, "a"), "bob@x.org", REPLACE, READER), 0);
+    const uint64_t viewers[] = {t.info, t.ann, t.bob, t.eve};
+    const char *const names[] = {deep, inner, "Shared/info@x.org/a/b/c", "Shared/mine", "INBOX/old", "a/gone"};
+    for (size_t i = 0; i < sizeof viewers / sizeof *viewers; i++)
+        for (size_t k = 0; k < sizeof names / sizeof *names; k++)
+            ranges_check(&t, viewers[i], names[k]);
+    fx_close(&t.f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_names), cmocka_unit_test(test_rights),  cmocka_unit_test(test_one_mailbox),
         cmocka_unit_test(test_seen),  cmocka_unit_test(test_end),     cmocka_unit_test(test_random),
         cmocka_unit_test(test_notes), cmocka_unit_test(test_members), cmocka_unit_test(test_refused),
-        cmocka_unit_test(test_news),  cmocka_unit_test(test_count),   cmocka_unit_test(test_aside),
+        cmocka_unit_test(test_news),  cmocka_unit_test(test_count),   cmocka_unit_test(test_name_ranges),
+        cmocka_unit_test(test_aside),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

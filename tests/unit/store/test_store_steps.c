@@ -318,7 +318,7 @@ static void test_rename_inbox(void **state)
     uint64_t to = fx_mailbox(&b.f, b.a, "2025");
     assert_string_equal(fx_uids(&b.f, b.inbox), "");
     assert_string_equal(fx_uids(&b.f, to), "1:10");
-    assert_int_equal(fx_message(&b.f, to, 2).keywords, 1);
+    assert_int_equal(fx_message(&b.f, to, 2).keywords.word[0], 1);
     assert_int_equal(store_view_open(b.f.s, &v), 0);
     assert_int_equal(store_changes(v, b.inbox, before, NULL, NULL, &gone), 0);
     store_view_close(&v);
