@@ -42,8 +42,24 @@ void check_read(uint64_t acknowledged_before, const struct store_view *v);
 
 /* ---- the model (check_model.c) ---- */
 
-enum { MODEL_KEYWORDS = 3, MODEL_NAME_MAX = 64 };
+enum { MODEL_KEYWORDS = 3, MODEL_NAME_MAX = 64, MODEL_MAILBOX_NAME_MAX = 1001 };
 extern const char *const model_keywords[MODEL_KEYWORDS];
+
+/* check_wide.c: the limits that format 3 raises. The filler is a group of keywords that are always set and removed
+ * together, so the model has one bit for all of them. With the others, they do not fit into a mailbox of format 2. */
+enum { MODEL_FILLERS = 64, MODEL_FILLER_BIT = 1 << MODEL_KEYWORDS };
+char *model_filler(unsigned i);
+/* Converts names to the model's bits, one by one. All zero: no names yet. */
+struct model_keyword_sum {
+    uint32_t bits;
+    unsigned fillers;
+};
+void model_keyword_add(struct model_keyword_sum *sum, struct slice name);
+uint32_t
+model_keyword_bits(const struct model_keyword_sum *sum); /* with part of the filler: bits that no message has */
+unsigned model_keyword_count(uint32_t bits);
+char *model_long_name(unsigned i);          /* i < 4 */
+bool model_name_too_long(const char *name); /* for the active format */
 
 struct model_message {
     uint32_t uid, flags, keywords; /* bits: places in model_keywords */
@@ -53,7 +69,7 @@ struct model_message {
 };
 struct model_mailbox {
     uint64_t id, account;
-    char name[MODEL_NAME_MAX];
+    char name[MODEL_MAILBOX_NAME_MAX];
     uint32_t uidvalidity, uidnext; /* uidvalidity 0: not seen yet */
     uint64_t highest_modseq;
     struct model_message *at; /* ascending by uid */

@@ -61,9 +61,9 @@ struct model_mailbox *model_mailbox_named(uint64_t account, const char *name)
 void model_mailbox_create(const struct run *run)
 {
     const Merlion__MailboxCreate *c = run->c->mailbox_create;
-    bool there = model_mailbox_named(c->account, c->name) != NULL;
-    model_expect(run, there ? ERR_EXISTS : 0, "create");
-    if (!there)
+    int status = model_name_too_long(c->name) ? ERR_INVALID : model_mailbox_named(c->account, c->name) ? ERR_EXISTS : 0;
+    model_expect(run, status, "create");
+    if (status == 0)
         model_touch(run, model_mailbox_add(run->r->id, c->account, c->name, run->r->uidvalidity));
 }
 
@@ -102,7 +102,10 @@ void model_mailbox_rename(const struct run *run)
 {
     const Merlion__MailboxRename *r = run->c->mailbox_rename;
     struct model_mailbox *m = model_mailbox_named(r->account, r->from);
-    int status = !m ? ERR_NOTFOUND : model_mailbox_named(r->account, r->to) ? ERR_EXISTS : 0;
+    int status = !m                                       ? ERR_NOTFOUND
+                 : model_name_too_long(r->to)             ? ERR_INVALID
+                 : model_mailbox_named(r->account, r->to) ? ERR_EXISTS
+                                                          : 0;
     model_expect(run, status, "rename");
     if (status)
         return;

@@ -8,7 +8,7 @@ enum { FLAG_DELETED = 8 };
 
 struct kept {
     uint64_t account, mailbox, modseq;
-    char name[MODEL_NAME_MAX];
+    char name[MODEL_MAILBOX_NAME_MAX];
     struct model_message msg; /* its uid is the one that it had */
     int64_t time_ms;
     bool left;   /* its mailbox was deleted: it is there when upkeep has been through */
@@ -144,7 +144,11 @@ void model_undelete(const struct run *run)
     int status = run->r->status; /* what is gone has no octets, and then the other quota may speak first */
     if (status && (status == model_quota(a, least, u->n_kept) || status == model_quota(a, most, u->n_kept)))
         return;
-    model_expect(run, u->n_kept > plan.step ? ERR_TOOBIG : 0, "undelete");
+    model_expect(run,
+                 u->n_kept > plan.step             ? ERR_TOOBIG
+                 : model_name_too_long(u->mailbox) ? ERR_INVALID
+                                                   : 0,
+                 "undelete");
     if (run->r->status)
         return;
     if (run->r->n_account_status != u->n_kept)
@@ -196,13 +200,12 @@ static void skip(struct walk *w, size_t to)
 
 static uint32_t keywords_of(struct slice names)
 {
-    uint32_t bits = 0;
+    struct model_keyword_sum sum = {0};
     while (names.n > 0 && names.n > names.p[0]) {
-        for (unsigned i = 0; i < MODEL_KEYWORDS; i++)
-            bits |= slice_ieq(slice_make(names.p + 1, names.p[0]), slice_str(model_keywords[i])) ? 1u << i : 0;
+        model_keyword_add(&sum, slice_make(names.p + 1, names.p[0]));
         names = slice_from(names, 1u + names.p[0]);
     }
-    return bits;
+    return model_keyword_bits(&sum);
 }
 
 static bool kept_same(void *arg, const struct store_kept *have)

@@ -67,12 +67,10 @@ int model_quota(const struct model_account *a, uint64_t bytes, uint64_t n)
 
 static uint32_t keyword_bits(char **names, size_t n)
 {
-    uint32_t bits = 0;
+    struct model_keyword_sum sum = {0};
     for (size_t i = 0; i < n; i++)
-        for (unsigned k = 0; k < MODEL_KEYWORDS; k++)
-            if (strcmp(names[i], model_keywords[k]) == 0)
-                bits |= 1u << k;
-    return bits;
+        model_keyword_add(&sum, slice_str(names[i]));
+    return model_keyword_bits(&sum);
 }
 
 static bool in_ranges(Merlion__UidRange **ranges, size_t n, uint32_t uid)
@@ -95,6 +93,11 @@ static void expect_uids(const struct run *run, Merlion__UidRange **ranges, size_
  * keywords that one has or gets count as another. */
 typedef bool match_fn(const struct run *run, const struct model_message *msg);
 
+static unsigned step_share(const struct model_message *msg, unsigned gets)
+{
+    return check_format() == 1 ? 1 : 1 + (model_keyword_count(msg->keywords) + gets) / 3;
+}
+
 static void expect_step(const struct run *run, const struct model_mailbox *m, match_fn *matches, unsigned gets)
 {
     unsigned n = 0;
@@ -103,7 +106,7 @@ static void expect_step(const struct run *run, const struct model_mailbox *m, ma
         if (!matches(run, &m->at[i]))
             continue;
         next = n >= plan.step ? m->at[i].uid : 0;
-        n += check_format() == 1 ? 1 : 1 + ((unsigned)__builtin_popcount(m->at[i].keywords) + gets) / 3;
+        n += step_share(&m->at[i], gets);
     }
     if (run->r->next != next)
         sim_fail(&sim_counts.other, "a step at %llu goes on from UID %u, by the log from %u",
@@ -303,11 +306,29 @@ static bool flagged(const struct run *run, const struct model_message *msg)
     return in_ranges(run->c->store_flags->uids, run->c->store_flags->n_uids, msg->uid);
 }
 
+/* Before format 3, a step that would give a message more than 64 keywords is refused. */
+static bool too_many_keywords(const struct run *run, const struct model_mailbox *m)
+{
+    const Merlion__StoreFlags *f = run->c->store_flags;
+    if (check_format() >= STORE_FORMAT_WIDE || f->n_keywords <= 64 || f->mode == MERLION__STORE_FLAGS__MODE__REMOVE)
+        return false;
+    for (unsigned i = 0, shares = 0; i < m->n && shares < plan.step; i++) {
+        if (!flagged(run, &m->at[i]))
+            continue;
+        if (!f->has_unchanged_since || m->at[i].modseq <= f->unchanged_since)
+            return true;
+        shares += step_share(&m->at[i], (unsigned)f->n_keywords);
+    }
+    return false;
+}
+
 static void store_flags(const struct run *run)
 {
     const Merlion__StoreFlags *f = run->c->store_flags;
     struct model_mailbox *m = model_mailbox(f->mailbox);
     int status = m ? model_origin_change(m, f->origin) : ERR_NOTFOUND;
+    if (status == 0 && too_many_keywords(run, m))
+        status = ERR_TOOBIG;
     model_expect(run, status, "store");
     if (status)
         return;
@@ -394,9 +415,10 @@ static int copy_status(const struct run *run, const struct model_mailbox *from, 
     if (cp->staged && s->to != to->id)
         return ERR_INVALID;
     unsigned n = 0;
-    for (unsigned i = 0; i < from->n && n < plan.step; i++)
+    for (unsigned i = 0, shares = 0; i < from->n && shares < plan.step; i++)
         if (copied(run, &from->at[i])) {
             bytes += from->at[i].size;
+            shares += step_share(&from->at[i], 0);
             n++;
         }
     bool within = cp->move && from->account == to->account;

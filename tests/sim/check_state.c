@@ -30,14 +30,13 @@ static void same(const struct walk *w, const char *what, uint64_t have, uint64_t
 
 /* ---- one message ---- */
 
-static uint32_t keywords_of(const struct store_mailbox *m, uint64_t bits)
+static uint32_t keywords_of(const struct store_mailbox *m, const struct keyword_set *slots)
 {
-    uint32_t out = 0;
-    for (unsigned i = 0; i < m->keyword_n; i++)
-        for (unsigned k = 0; k < MODEL_KEYWORDS; k++)
-            if (bits >> i & 1 && slice_ieq(m->keyword[i], slice_str(model_keywords[k])))
-                out |= 1u << k;
-    return out;
+    struct model_keyword_sum sum = {0};
+    KEYWORD_SET_EACH(slot, slots)
+        if (slot < m->keywords.n)
+            model_keyword_add(&sum, keyword_table_name(&m->keywords, slot));
+    return model_keyword_bits(&sum);
 }
 
 static void message_same(const struct walk *w, const struct store_message *have, const struct model_message *want)
@@ -47,7 +46,7 @@ static void message_same(const struct walk *w, const struct store_message *have,
                  sim_host_index(sim_host_now()), (unsigned long long)store_view_index(w->v), have->uid,
                  (unsigned long long)w->m->id);
     same(w, "a message's flags", have->flags, want->flags);
-    same(w, "a message's keywords", keywords_of(&w->have, have->keywords), want->keywords);
+    same(w, "a message's keywords", keywords_of(&w->have, &have->keywords), want->keywords);
     same(w, "a message's MODSEQ", have->modseq, want->modseq);
     same(w, "a message's size", have->size, want->size);
     same(w, "a message's date", (uint64_t)have->internal_ms, (uint64_t)want->internal_ms);

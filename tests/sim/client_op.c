@@ -270,12 +270,22 @@ static uint32_t flags_any(void)
     return (uint32_t)(sim_random() & sim_random() & 0x1f);
 }
 
-static size_t keywords_any(char **out)
+enum { KEYWORDS_MOST = MODEL_KEYWORDS + MODEL_FILLERS };
+
+/* Before format 3 the filler only comes in a STORE, after all other keywords. That STORE is refused, and the slots that
+ * it has taken by then keep no other keyword out. */
+static size_t keywords_any(char **out, bool storing)
 {
     size_t n = 0;
+    bool narrow = plan.wide && check_format() < STORE_FORMAT_WIDE;
+    bool filler = plan.wide && (storing || !narrow) && sim_chance(300000);
+    for (unsigned i = 0; filler && !narrow && i < MODEL_FILLERS; i++)
+        out[n++] = model_filler(i);
     for (unsigned i = 0; i < MODEL_KEYWORDS; i++)
-        if (sim_chance(200000))
+        if ((filler && narrow) || sim_chance(200000))
             out[n++] = (char *)(uintptr_t)model_keywords[i];
+    for (unsigned i = 0; filler && narrow && i < MODEL_FILLERS; i++)
+        out[n++] = model_filler(i);
     return n;
 }
 
@@ -293,7 +303,7 @@ static void append_to(struct client *c, uint64_t mailbox, const struct store_ori
     enum { MOST = 3 };
     Merlion__AppendMessage at[MOST], *list[MOST];
     struct client_body bodies[MOST];
-    char *keywords[MOST][MODEL_KEYWORDS];
+    char *keywords[MOST][KEYWORDS_MOST];
     size_t made = 0, n = sim_chance(700000) ? 1 : sim_between(2, MOST);
     int status = 0;
     uint32_t uid = from ? from->next - (from->next > 1 && sim_chance(200000)) : 0;
@@ -313,7 +323,7 @@ static void append_to(struct client *c, uint64_t mailbox, const struct store_ori
         at[made].body = &bodies[made].body;
         at[made].flags = flags_any();
         at[made].keywords = keywords[made];
-        at[made].n_keywords = keywords_any(keywords[made]);
+        at[made].n_keywords = keywords_any(keywords[made], false);
         at[made].internal_ms = clock_wall_ms();
         at[made].uid = uid;
         uid += from ? 1 + (uint32_t)sim_below(3) : 0;
@@ -395,7 +405,7 @@ static void store_flags(struct client *c)
     COMMAND(StoreFlags, store_flags, STORE_FLAGS);
     struct box_pick box = box_any(c, account_any().id);
     struct uid_pick uids;
-    char *keywords[MODEL_KEYWORDS];
+    char *keywords[KEYWORDS_MOST];
     uids_any(c, box.id, &uids);
     op.mailbox = box.id;
     op.uids = uids.list;
@@ -403,7 +413,7 @@ static void store_flags(struct client *c)
     op.mode = (Merlion__StoreFlags__Mode)sim_below(3);
     op.flags = flags_any();
     op.keywords = keywords;
-    op.n_keywords = keywords_any(keywords);
+    op.n_keywords = keywords_any(keywords, true);
     op.has_unchanged_since = sim_chance(300000);
     op.origin = sim_chance(200000) ? origin_of(c, box.id).uidvalidity : 0;
     op.unchanged_since = box.highest_modseq;
@@ -453,7 +463,8 @@ static void expunge(struct client *c)
 static char *name_any(void)
 {
     static char *const names[NAMES] = {"Alpha", "Beta", "Gamma", "Delta"};
-    return names[sim_below(NAMES)];
+    unsigned i = (unsigned)sim_below(NAMES);
+    return plan.wide ? model_long_name(i) : names[i];
 }
 
 /* Now and then twice, or amid what somebody else brings back. */

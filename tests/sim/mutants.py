@@ -159,6 +159,13 @@ MUTANTS = {
     "move-defeats-hold": [("store/apply/op_copy.c", "s->st.format < STORE_FORMAT_DURABLE)", "true)")],
     "move-retains-too-early": [("store/apply/op_copy.c", "s->st.format < STORE_FORMAT_DURABLE)", "false)")],
     "hold-is-unbounded": [("store/apply/quota.c", "return room ? 0 : ERR_QUOTA;", "return 0;")],
+    # Format 3: many keywords and long names (plan.wide).
+    "high-keywords-not-stored": [("store/tables/record.c", "unsigned words = KEYWORD_WORDS;", "unsigned words = 1;")],
+    "used-keyword-slot-reused": [("store/apply/keywords.c", "if (slot_used_in(s, m->r.part[i].id, slot))",
+                                  "if (slot < KEYWORDS_NARROW && slot_used_in(s, m->r.part[i].id, slot))")],
+    "many-keywords-too-early": [("store/apply/keywords.c", "s->st.format >= STORE_FORMAT_WIDE", "true")],
+    "long-names-too-early": [("store/tables/text.c", "format >= STORE_FORMAT_WIDE", "format >= STORE_FORMAT_FIRST")],
+    "long-names-share-a-key": [("store/tables/key.c", "body_hash_of(slice_first(rest, length))", "body_hash_of(slice_first(rest, 1))")],
     # Recovery and restore.
     "uidvalidity-not-renewed": [("store/apply/renew.c", "    m->r.uidvalidity = uidvalidity;\n", "")],
     "emailid-not-renewed": [("store/apply/renew.c", "    s->st.next_email = id_renewed(&r, s->st.next_email);\n", "")],
