@@ -4,9 +4,9 @@
 
 struct seen {
     uint32_t uid, flags;
-    uint64_t keywords; /* the mailbox's places */
-    bool new_keyword;  /* and one that it has no place for yet */
-    uint64_t named;    /* as they were told */
+    struct keyword_set keywords; /* the mailbox's places */
+    bool new_keyword;            /* and one that it has no place for yet */
+    struct keyword_set named;    /* as they were told */
     bool changed;
     bool here;
 };
@@ -19,27 +19,44 @@ struct following {
     unsigned changed, expunged;
 };
 
-static bool keyword_place(const struct store_mailbox *m, const char *name, uint64_t *bits)
+static struct seen seen_of(const json_t *told, size_t at)
 {
-    for (unsigned k = 0; k < m->keyword_n; k++)
-        if (slice_ieq(m->keyword[k], slice_str(name))) {
-            *bits |= (uint64_t)1 << k;
-            return true;
-        }
-    return false;
+    return (struct seen){.uid = (uint32_t)json_integer_value(json_array_get(told, at)),
+                         .flags = (uint32_t)json_integer_value(json_array_get(told, at + 1)),
+                         .named = {{(uint64_t)json_integer_value(json_array_get(told, at + 2))}}};
 }
 
-static struct seen seen_of(const struct following *f, const struct store_mailbox *m, const json_t *told, size_t at)
+static void more_read(struct following *f, const json_t *more)
 {
-    struct seen s = {.uid = (uint32_t)json_integer_value(json_array_get(told, at)),
-                     .flags = (uint32_t)json_integer_value(json_array_get(told, at + 1)),
-                     .named = (uint64_t)json_integer_value(json_array_get(told, at + 2))};
-    for (size_t k = 0; k < json_array_size(f->names) && k < IMPORT_KEYWORDS_MAX; k++) {
-        const char *name = json_string_value(json_array_get(f->names, k));
-        if (name && s.named >> k & 1)
-            s.new_keyword |= !keyword_place(m, name, &s.keywords);
+    for (size_t i = 0; i < json_array_size(more); i++) {
+        const json_t *entry = json_array_get(more, i);
+        uint64_t at = (uint64_t)json_integer_value(json_array_get(entry, 0));
+        for (size_t k = 1; at < f->n && k < json_array_size(entry); k++) {
+            uint64_t name = (uint64_t)json_integer_value(json_array_get(entry, k));
+            if (name < KEYWORDS_MAX)
+                keyword_set_add(&f->at[at].named, (unsigned)name);
+        }
     }
-    return s;
+}
+
+static void keywords_resolve(struct following *f, const struct store_mailbox *m)
+{
+    unsigned slots[KEYWORDS_MAX];
+    struct keyword_set valid = {0};
+    for (unsigned k = 0; k < KEYWORDS_MAX; k++) {
+        const char *name = json_string_value(json_array_get(f->names, k));
+        slots[k] = name ? keyword_table_find(&m->keywords, slice_str(name)) : KEYWORDS_MAX;
+        if (name)
+            keyword_set_add(&valid, k);
+    }
+    for (struct seen *s = f->at; s < f->at + f->n; s++) {
+        KEYWORD_SET_EACH(k, &s->named) {
+            if (slots[k] < KEYWORDS_MAX)
+                keyword_set_add(&s->keywords, slots[k]);
+            else
+                s->new_keyword |= keyword_set_has(&valid, k);
+        }
+    }
 }
 
 static bool compare(void *arg, const struct store_message *m)
@@ -53,7 +70,7 @@ static bool compare(void *arg, const struct store_message *m)
         return true;
     }
     s->here = true;
-    s->changed = s->flags != m->flags || s->keywords != m->keywords || s->new_keyword;
+    s->changed = s->flags != m->flags || !keyword_set_eq(&s->keywords, &m->keywords) || s->new_keyword;
     return true;
 }
 
@@ -147,7 +164,7 @@ static int flags_store(struct following *f, size_t first)
     const struct seen like = f->at[first];
     for (size_t k = first; k < f->n; k++) {
         struct seen *m = &f->at[k];
-        if (!m->changed || m->flags != like.flags || m->named != like.named)
+        if (!m->changed || m->flags != like.flags || !keyword_set_eq(&m->named, &like.named))
             continue;
         uid_set_add(&uids, m->uid, m->uid);
         m->changed = false;
@@ -157,10 +174,10 @@ static int flags_store(struct following *f, size_t first)
     s.mode = MERLION__STORE_FLAGS__MODE__REPLACE;
     s.flags = like.flags;
     s.origin = f->i->origin;
-    s.keywords = arena_alloc(&a, IMPORT_KEYWORDS_MAX * sizeof(char *));
-    for (size_t k = 0; k < json_array_size(f->names) && k < IMPORT_KEYWORDS_MAX; k++) {
+    s.keywords = arena_alloc(&a, (keyword_set_count(&like.named) + 1) * sizeof(char *));
+    KEYWORD_SET_EACH(k, &like.named) {
         const char *name = json_string_value(json_array_get(f->names, k));
-        if (name && like.named >> k & 1)
+        if (name)
             s.keywords[s.n_keywords++] = arena_str(&a, slice_str(name));
     }
     c.op_case = MERLION__COMMAND__OP_STORE_FLAGS;
@@ -202,7 +219,9 @@ static int mailbox_compare(struct following *f, const json_t *line, json_t *lack
     if (rc == 0 && (rc = store_mailbox_get(v, f->i->mailbox, &m)) == 0) {
         f->at = mem_zalloc((json_array_size(told) / 3 + 1) * sizeof *f->at);
         for (; 3 * f->n + 2 < json_array_size(told); f->n++)
-            f->at[f->n] = seen_of(f, &m, told, 3 * f->n);
+            f->at[f->n] = seen_of(told, 3 * f->n);
+        more_read(f, json_object_get(line, "more"));
+        keywords_resolve(f, &m);
         store_message_each(v, f->i->mailbox, (uint32_t)from, (uint32_t)to, compare, f);
         lacks_tell(f, v, json_is_true(json_object_get(line, "follows")), lacks);
     }

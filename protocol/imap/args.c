@@ -275,6 +275,8 @@ static uint32_t system_flag(struct slice name)
     return 0;
 }
 
+enum { FEW_KEYWORDS = 64 }; /* a flag list gets space for more only when it needs it */
+
 static bool take_flag(struct imap_args *a, struct imap_flags *f)
 {
     bool system = imap_args_try(a, '\\');
@@ -293,13 +295,16 @@ static bool take_flag(struct imap_args *a, struct imap_flags *f)
             return true;
     if (f->keyword_n == KEYWORDS_MAX)
         return imap_args_over(a, KEYWORDS_MAX, "keywords");
+    if (f->keyword_n == FEW_KEYWORDS)
+        f->keywords =
+            memcpy(arena_alloc(a->arena, KEYWORDS_MAX * sizeof name), f->keywords, FEW_KEYWORDS * sizeof name);
     f->keywords[f->keyword_n++] = name;
     return true;
 }
 
 bool imap_args_flags(struct imap_args *a, bool bare, struct imap_flags *flags_r)
 {
-    *flags_r = (struct imap_flags){.keywords = arena_alloc(a->arena, KEYWORDS_MAX * sizeof(struct slice))};
+    *flags_r = (struct imap_flags){.keywords = arena_alloc(a->arena, FEW_KEYWORDS * sizeof(struct slice))};
     bool list = imap_args_try(a, '(');
     if (!list && !bare)
         return imap_args_fail(a, "Missing (");

@@ -205,7 +205,8 @@ void imap_notify_drop(struct imap *im); /* as if there had been no NOTIFY */
 bool imap_updates_leave(struct imap *im);
 void imap_updates_close(struct imap_box *box);
 /* "FLAGS (\Seen …)" of a message; info gives the keyword names. */
-void imap_flags_write(struct buf *out, const struct mailbox_info *info, uint32_t flags, uint64_t keywords);
+void imap_flags_write(struct buf *out, const struct mailbox_info *info, uint32_t flags,
+                      const struct keyword_set *keywords);
 /* "* n FETCH (", by UID after ENABLE UIDONLY. */
 void imap_fetch_begin(const struct imap *im, struct buf *out, uint32_t seq, uint32_t uid);
 /* The untagged FLAGS and PERMANENTFLAGS. */

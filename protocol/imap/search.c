@@ -290,10 +290,7 @@ static void keywords_resolve(struct search_key *k, const struct mailbox_info *bo
         keywords_resolve(k->child, box);
         if (k->kind != SEARCH_KEYWORD)
             continue;
-        k->number = 0;
-        for (unsigned i = 0; i < box->keyword_n; i++)
-            if (slice_ieq(box->keyword[i], k->name))
-                k->number = (uint64_t)1 << i;
+        k->number = keyword_table_find(&box->keywords, k->name);
     }
 }
 

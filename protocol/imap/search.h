@@ -38,7 +38,7 @@ struct search_key {
     enum search_kind kind;
     struct search_key *child, *next; /* next: of the same parent */
     uint32_t flag;
-    uint64_t number; /* octets, MODSEQ, EMAILID, seconds; the keyword's bit once resolved */
+    uint64_t number; /* octets, MODSEQ, EMAILID, seconds; the keyword's slot once resolved */
     int32_t day;
     int field;         /* enum mime_field */
     struct slice name; /* keyword, header field */

@@ -11,10 +11,11 @@
 void imap_utf7_encode(struct slice utf8, struct buf *out);
 int imap_utf7_decode(struct slice in, struct buf *out);
 
-enum { IMAP_NAME_MAX = 1000 }; /* octets of a mailbox name in UTF-8 */
+enum { IMAP_NAME_MAX = 1000 };         /* octets of a mailbox name in UTF-8 */
+enum { IMAP_SHARED_PREFIX_MAX = 262 }; /* "Shared/", an address and "/" before another account's name */
 /* A mailbox name as the client wrote it to the form that the backend wants: UTF-8, NFC, INBOX in capitals. utf8:
  * IMAP4rev2 was enabled (names are UTF-8), else modified UTF-7. 0, or ERR_INVALID (malformed, controls, over
- * IMAP_NAME_MAX). *name_r is in the arena. */
+ * IMAP_NAME_MAX, plus the prefix of a shared mailbox). *name_r is in the arena. */
 int imap_name_read(struct arena *a, bool utf8, struct slice in, struct slice *name_r);
 /* Same without the rules for a whole name: for LIST patterns and references. */
 int imap_pattern_read(struct arena *a, bool utf8, struct slice in, struct slice *pattern_r);

@@ -6,7 +6,7 @@ from support.mail import Imap, ImapNo
 
 SETTINGS = ["limits.search_keys=150", "limits.set_ranges=1500"]
 USERS = 503
-NAME = "NO [CANNOT] Mailbox name is invalid, or has more than 255 bytes or 20 levels"
+NAME = "NO [CANNOT] Mailbox name is invalid, or has more than 1000 bytes or 20 levels"
 MAILBOXES = "NO [LIMIT] More than {} mailboxes and subscriptions in an account"
 NOTES = "NO [METADATA TOOMANY] More than 100 annotations or 16384 bytes of annotations per mailbox or server, or 1048576 bytes per account"
 
@@ -22,14 +22,14 @@ def note(mailbox, name, octets):
 
 def rows(others):
     """(commands that reach the limit, one that is beyond it, its answer)"""
-    keywords = " ".join(f"k{i}" for i in range(64))
+    keywords = " ".join(f"k{i}" for i in range(1024))
     return [
         (["SELECT INBOX", "SEARCH" + " ALL" * 150], "SEARCH" + " ALL" * 151, "BAD [LIMIT] More than 150 search keys (limits.search_keys)"),
         (["SEARCH 1" + ",1" * 1499], "SEARCH 1" + ",1" * 1500, "BAD [LIMIT] More than 1500 ranges in a sequence set (limits.set_ranges)"),
-        (["CREATE " + "n" * 255], "CREATE " + "n" * 256, NAME),
+        (["CREATE " + "n" * 1000], "CREATE " + "n" * 1001, "NO [CANNOT] Mailbox name is malformed, or has more than 1000 bytes"),
         (["CREATE d" + "/d" * 19], "CREATE d" + "/d" * 20, NAME),
-        ([f"STORE 1 +FLAGS ({keywords})"], "STORE 1 +FLAGS (more)", "NO [LIMIT] More than 64 keywords in a mailbox, remove a keyword from all messages first"),
-        ([], "APPEND INBOX (more) {}", "NO [LIMIT] More than 64 keywords or 16777216 messages in a mailbox"),
+        ([f"STORE 1 +FLAGS ({keywords})"], "STORE 1 +FLAGS (more)", "NO [LIMIT] More than 1024 keywords in a mailbox, remove a keyword from all messages first"),
+        ([], "APPEND INBOX (more) {}", "NO [LIMIT] More than 1024 keywords or 16777216 messages in a mailbox"),
         ([note("d", "a", 8192)], note("d", "a", 8193), "NO [METADATA MAXSIZE 8192] More than 8192 bytes in a value"),
         ([note("d", "b", 8192 - 18)], note("d", "b", 8192 - 17), NOTES),
         ([note("d/d", i, 1) for i in range(100)], note("d/d", "more", 1), NOTES),

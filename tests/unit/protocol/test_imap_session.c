@@ -499,6 +499,10 @@ static void test_list(void **state)
         {"j LIST (SUBSCRIBED RECURSIVEMATCH) \"\" %\r\n",
          "* LIST (\\HasChildren) \"/\" \"a\" (\"CHILDINFO\" (\"SUBSCRIBED\"))\r\n"
          "* LIST (\\NonExistent \\Subscribed \\HasNoChildren) \"/\" \"gone\"\r\nj OK LIST completed\r\n"},
+        {"j1 LSUB \"\" a\r\n", "* LSUB (\\Noselect) \"/\" \"a\"\r\nj1 OK LSUB completed\r\n"},
+        {"j2 LIST \"\" (a/b a a* inb% INBOX)\r\n",
+         "* LIST (\\HasNoChildren) \"/\" \"INBOX\"\r\n* LIST (\\HasChildren) \"/\" \"a\"\r\n"
+         "* LIST (\\HasNoChildren \\Archive) \"/\" \"a/b\"\r\nj2 OK LIST completed\r\n"},
         {"k LIST (RECURSIVEMATCH) \"\" %\r\n", "k BAD RECURSIVEMATCH requires another selection option\r\n"},
         {"l CREATE inbox\r\n", "l NO [ALREADYEXISTS] Mailbox already exists\r\n"},
         {"m CREATE x (USE (\\Archive))\r\n",
@@ -508,8 +512,8 @@ static void test_list(void **state)
         {"p RENAME a &AOQ-/\r\n", "p OK RENAME completed\r\n"},
         {"q LIST \"\" &AOQ-*\r\n", "* LIST (\\HasChildren) \"/\" \"&AOQ-\"\r\n* LIST (\\HasNoChildren \\Archive) \"/\" "
                                    "\"&AOQ-/b\"\r\nq OK LIST completed\r\n"},
-        {"r CREATE &x\r\n", "r NO [CANNOT] Mailbox name is malformed, or has more than 255 bytes\r\n"},
-        {"r1 STATUS &x (MESSAGES)\r\n", "r1 NO [CANNOT] Mailbox name is malformed, or has more than 255 bytes\r\n"},
+        {"r CREATE &x\r\n", "r NO [CANNOT] Mailbox name is malformed, or has more than 1000 bytes\r\n"},
+        {"r1 STATUS &x (MESSAGES)\r\n", "r1 NO [CANNOT] Mailbox name is malformed, or has more than 1000 bytes\r\n"},
         {"r2 LIST \"\" &x\r\n", "r2 OK LIST completed\r\n"},
         {"r3 LIST &x *\r\n", "r3 OK LIST completed\r\n"},
         {"r4 CREATE x (USE (\\All))\r\n",
@@ -568,11 +572,11 @@ static void test_limits_named(void **state)
         {"a RENAME Sent Other\r\n", "a NO [LIMIT] More than 1000 mailboxes to rename, or 10000 in an account\r\n"},
         {"a SUBSCRIBE One\r\n", "a NO [LIMIT] More than 10000 mailboxes and subscriptions in an account\r\n"},
         {"a STORE 1 +FLAGS (one)\r\n",
-         "a NO [LIMIT] More than 64 keywords in a mailbox, remove a keyword from all messages first\r\n"},
+         "a NO [LIMIT] More than 1024 keywords in a mailbox, remove a keyword from all messages first\r\n"},
         {"a SETACL Sent ann@example.org lr\r\n",
          "a NO [LIMIT] More than 500 users to share with, or accounts shared with that user\r\n"},
-        {"a APPEND Sent {1+}\r\nx\r\n", "a NO [LIMIT] More than 64 keywords or 16777216 messages in a mailbox\r\n"},
-        {"a COPY 1 Sent\r\n", "a NO [LIMIT] More than 64 keywords or 16777216 messages in a mailbox\r\n"},
+        {"a APPEND Sent {1+}\r\nx\r\n", "a NO [LIMIT] More than 1024 keywords or 16777216 messages in a mailbox\r\n"},
+        {"a COPY 1 Sent\r\n", "a NO [LIMIT] More than 1024 keywords or 16777216 messages in a mailbox\r\n"},
     };
     struct imap_client c;
     (void)state;
@@ -586,6 +590,15 @@ static void test_limits_named(void **state)
     fb->fail_n[FAKE_WRITE] = 1;
     imap_client_talk(&c, "a SETACL Sent ann@example.org lr\r\n",
                      "a NO [OVERQUOTA] More than 1048576 bytes of annotations and ACLs in an account\r\n");
+    fb->narrow_limits = true;
+    fb->fail_status[FAKE_WRITE] = ERR_TOOBIG;
+    fb->fail_n[FAKE_WRITE] = 1;
+    imap_client_talk(&c, "a COPY 1 Sent\r\n",
+                     "a NO [LIMIT] More than 64 keywords or 16777216 messages in a mailbox\r\n");
+    fb->fail_status[FAKE_WRITE] = ERR_INVALID;
+    fb->fail_n[FAKE_WRITE] = 1;
+    imap_client_talk(&c, "a CREATE One\r\n",
+                     "a NO [CANNOT] Mailbox name is invalid, or has more than 255 bytes or 20 levels\r\n");
     imap_client_close(&c);
 }
 
