@@ -18,7 +18,7 @@
 #include "protocol/mime/match.h"
 
 /* To be raised when the same message gives other grams: also when its text is decoded or folded otherwise. */
-enum { GRAMS_VERSION = 3 };
+enum { GRAMS_VERSION = 4 };
 enum {
     GRAM_SPACE = 1 << 17, /* bits of a place at most: texts of many hundred kilobytes are read more often */
     GRAMS_ENTRY_HEAD = 16,

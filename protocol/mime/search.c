@@ -178,6 +178,14 @@ static void names_feed(struct text_scan *s, struct slice params, uint64_t n)
     }
 }
 
+/* Leaves of type message are text too: delivery-status (RFC 3464), disposition-notification (RFC 8098), feedback-report
+ * (RFC 5965), their global- forms (RFC 6533), and others. */
+static bool is_searched(const struct mime_record *p)
+{
+    return p->kind == MIME_LEAF &&
+           (slice_eq(p->type, SLICE_LITERAL("text")) || slice_eq(p->type, SLICE_LITERAL("message")));
+}
+
 /* Headers of parts that are no messages are not searched, but for the names of attachments. */
 static size_t part_next(struct text_scan *s)
 {
@@ -199,7 +207,7 @@ static size_t part_next(struct text_scan *s)
         names_feed(s, p.params, p.param_n);
         names_feed(s, p.disposition_params, p.disposition_param_n);
     }
-    s->is_text = p.kind == MIME_LEAF && slice_eq(p.type, SLICE_LITERAL("text"));
+    s->is_text = is_searched(&p);
     s->body = range(s, p.body_at, s->wanted.all || s->wanted.body ? p.body_n : 0);
     if (s->is_text)
         readable_init(&s->readable, &p);

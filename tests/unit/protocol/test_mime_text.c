@@ -401,6 +401,35 @@ static void test_search_message(void **state)
     buf_close(&summary);
 }
 
+/* A bounce or report is found by what it reports. */
+static void test_search_reports(void **state)
+{
+    (void)state;
+    static const char *const types[] = {"message/delivery-status",
+                                        "message/global-delivery-status",
+                                        "message/disposition-notification",
+                                        "message/global-disposition-notification",
+                                        "message/feedback-report",
+                                        "message/global-headers",
+                                        "text/rfc822-headers"};
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
+        struct buf text = {0}, summary = {0};
+        buf_printf(&text,
+                   "Content-Type: multipart/report; boundary=b\r\n\r\n--b\r\nContent-Type: %s\r\n"
+                   "Content-Transfer-Encoding: quoted-printable\r\n\r\n"
+                   "Reporting-MTA: dns; mx.test\r\n\r\nFinal-Recipient: utf-8; j=C3=BCrgen@x.test\r\n--b--\r\n",
+                   types[i]);
+        mime_summary_build(buf_slice(&text), &summary);
+        for (int header = 0; header < 2; header++) {
+            assert_true(
+                search_message(buf_slice(&text), buf_slice(&summary), SLICE_LITERAL("j\xc3\xbcrgen@x"), header));
+            assert_false(search_message(buf_slice(&text), buf_slice(&summary), SLICE_LITERAL("=C3"), header));
+        }
+        buf_close(&text);
+        buf_close(&summary);
+    }
+}
+
 /* HTML as people read it, however it is cut. */
 static void test_html(void **state)
 {
@@ -521,6 +550,7 @@ int main(void)
         cmocka_unit_test(test_matches_many),   cmocka_unit_test(test_search_message),
         cmocka_unit_test(test_html),           cmocka_unit_test(test_search_portions),
         cmocka_unit_test(test_search_header),  cmocka_unit_test(test_utf8),
+        cmocka_unit_test(test_search_reports),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
