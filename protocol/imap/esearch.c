@@ -82,18 +82,39 @@ static bool is_meant(const struct search_among *e, const struct mailbox_info *m)
     return false;
 }
 
-static bool each_mailbox(void *arg, const struct mailbox_info *m)
+static void place_add(struct search_among *e, const struct mailbox_info *m)
 {
-    struct search_among *e = arg;
-    if (!is_meant(e, m) || m->id == 0 || !m->selectable || !(m->rights & RIGHT_READ) ||
-        (m->exists == 0 && m->id != e->selected))
-        return true;
+    if (m->id == 0 || !m->selectable || !(m->rights & RIGHT_READ) || (m->exists == 0 && m->id != e->selected))
+        return;
     if (e->place_n == e->cap) {
         e->cap = e->cap ? 2 * e->cap : 16;
         e->places = mem_realloc(e->places, e->cap * sizeof *e->places);
     }
     e->places[e->place_n++] = (struct place){m->id, m->uidvalidity, arena_copy(&e->memory, m->name)};
+}
+
+static bool each_mailbox(void *arg, const struct mailbox_info *m)
+{
+    if (is_meant(arg, m))
+        place_add(arg, m);
     return true;
+}
+
+/* A mailbox that is selected or named needs no lookup right (RFC 7377 2.2), and without it is not listed. */
+static void unlisted_add(struct search_among *e, struct backend_view *v)
+{
+    size_t first = e->place_n;
+    for (const struct source *s = e->sources; s != NULL; s = s->next) {
+        struct mailbox_info m;
+        int status = s->kind == SOURCE_SELECTED    ? v->ops->mailbox_get(v, e->selected, &m)
+                     : s->kind >= SOURCE_MAILBOXES ? v->ops->mailbox_find(v, s->name, &m)
+                                                   : ERR_NOTFOUND;
+        bool add = status == 0 && !(m.rights & RIGHT_LOOKUP);
+        for (size_t i = first; add && i < e->place_n; i++)
+            add = e->places[i].id != m.id;
+        if (add)
+            place_add(e, &m);
+    }
 }
 
 static bool places_find(void *arg)
@@ -101,6 +122,7 @@ static bool places_find(void *arg)
     struct search_among *e = arg;
     struct backend_view *v = e->backend->mailbox->view_open(e->backend, e->account);
     v->ops->mailbox_each(v, each_mailbox, e);
+    unlisted_add(e, v);
     v->ops->close(v);
     return false;
 }
@@ -169,7 +191,7 @@ void imap_esearch_run(struct imap *im)
             return;
         }
     if (s->bad_charset) {
-        imap_finish(im, "NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset");
+        imap_end(im, s->bad_charset);
         return;
     }
     struct search_answer *r = im->data = arena_alloc(&im->arena, sizeof *r);

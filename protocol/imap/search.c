@@ -365,7 +365,7 @@ void imap_search_run(struct imap *im)
     if (s->returns & RETURN_SAVE && s->bad_charset)
         uid_set_close(&im->box->saved);
     if (s->bad_charset)
-        imap_finish(im, "NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset");
+        imap_end(im, s->bad_charset);
     else
         search_begin(im, s, im->box);
 }

@@ -38,10 +38,10 @@ struct search_key {
     enum search_kind kind;
     struct search_key *child, *next; /* next: of the same parent */
     uint32_t flag;
-    uint64_t number; /* octets, MODSEQ, EMAILID, seconds; the keyword's bit once resolved */
+    uint64_t number; /* octets, MODSEQ, seconds; the keyword's bit once resolved */
     int32_t day;
     int field;         /* enum mime_field */
-    struct slice name; /* keyword, header field */
+    struct slice name; /* keyword, header field, EMAILID */
     struct slice text; /* to be found */
     struct search_key *text_next;
     struct search_group *group; /* with those that look for a text in the same place */
@@ -90,7 +90,8 @@ struct search {
     struct search_hint *hints;
     unsigned hint_n;
     unsigned keys;
-    bool has_return, has_modseq, bad_charset;
+    bool has_return, has_modseq;
+    const char *bad_charset; /* the response if the strings cannot be decoded, else NULL */
     bool ages;               /* what it finds changes with time */
     struct slice text, atts; /* the keys as written; UPDATE: what is fetched */
     unsigned returns;

@@ -1,7 +1,7 @@
 #include "protocol/imap/fetch.h"
 #include "protocol/imap/search.h"
 
-#include "base/utf8.h"
+#include "protocol/imap/search_charset.h"
 #include "protocol/mime/keys.h"
 #include "protocol/mime/summary.h"
 
@@ -20,6 +20,7 @@ void search_close(struct search *s)
 struct parse {
     struct imap_args *a;
     struct search *s;
+    struct charset *charset; /* of the strings; NULL: the command names none */
     unsigned depth;
     unsigned written, written_max; /* keys as the client counts them: one may become two in the tree */
     size_t folded;                 /* octets of all texts, as they are compared: a character may become eighteen */
@@ -37,8 +38,11 @@ static void take_text(struct parse *p, struct search_key *k)
 {
     imap_args_space(p->a);
     struct slice text = imap_args_astring(p->a);
-    if (p->a->error == NULL && !utf8_valid(text))
-        imap_args_fail(p->a, "Search string is not valid UTF-8");
+    if (p->a->error == NULL && !search_charset_convert(p->charset, p->a->arena, &text)) {
+        /* NO rather than BAD: JavaMail then searches by itself. */
+        p->s->bad_charset = "NO [BADCHARSET (UTF-8 US-ASCII)] Search string is not valid UTF-8";
+        text = SLICE_LITERAL("");
+    }
     struct buf folded = {0};
     text_fold(text, &folded);
     p->folded += buf_len(&folded);
@@ -175,21 +179,11 @@ static struct search_key *take_modseq(struct parse *p)
     return k;
 }
 
-/* An object id as FETCH writes it: "E" and hexadecimal digits. Others are nobody's. */
 static struct search_key *take_emailid(struct parse *p)
 {
     struct search_key *k = key_new(p, SEARCH_EMAILID);
     imap_args_space(p->a);
-    struct slice id = imap_args_astring(p->a);
-    if (id.n < 2 || id.n > 17 || id.p[0] != 'E')
-        k->kind = SEARCH_NONE;
-    for (size_t i = 1; i < id.n && k->kind == SEARCH_EMAILID; i++) {
-        const char *digits = "0123456789abcdef", *at = id.p[i] ? strchr(digits, id.p[i]) : NULL;
-        if (at == NULL)
-            k->kind = SEARCH_NONE;
-        else
-            k->number = k->number << 4 | (uint64_t)(at - digits);
-    }
+    k->name = imap_args_astring(p->a);
     return k;
 }
 
@@ -394,9 +388,9 @@ struct search *search_new(struct imap *im)
     return s;
 }
 
-static bool take_keys(struct imap *im, struct search *s, struct imap_args *a)
+static bool take_keys(struct imap *im, struct search *s, struct imap_args *a, struct charset *charset)
 {
-    struct parse p = {.a = a, .s = s, .written_max = im->limits->search_keys_max};
+    struct parse p = {.a = a, .s = s, .charset = charset, .written_max = im->limits->search_keys_max};
     s->root = take_list(&p);
     for (const struct search_key *k = s->sets; k != NULL && im->uidonly; k = k->set_next)
         if (!k->uid && !k->set.saved)
@@ -409,12 +403,18 @@ static bool take_keys(struct imap *im, struct search *s, struct imap_args *a)
 
 bool search_criteria_take(struct imap *im, struct search *s, struct imap_args *a)
 {
-    struct slice charset = imap_args_astring(a);
-    s->bad_charset = !slice_ieq(charset, SLICE_LITERAL("UTF-8")) && !slice_ieq(charset, SLICE_LITERAL("US-ASCII"));
-    if (!imap_args_space(a) || !s->bad_charset)
-        return a->error == NULL && take_keys(im, s, a);
-    a->at = a->in.n; /* the keys cannot be read then */
-    return true;
+    struct charset charset;
+    struct slice name = imap_args_astring(a);
+    if (!imap_args_space(a))
+        return false;
+    if (charset_open(&charset, name) != 0) {
+        s->bad_charset = "NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset";
+        a->at = a->in.n; /* the keys cannot be read then */
+        return true;
+    }
+    bool taken = take_keys(im, s, a, &charset);
+    charset_close(&charset);
+    return taken;
 }
 
 /* ["RETURN" … SP] ["CHARSET" SP charset SP] search-key *(SP search-key) */
@@ -424,7 +424,7 @@ bool search_program_take(struct imap *im, struct search *s, struct imap_args *a)
         return false;
     s->text = slice_from(a->in, a->at);
     if (!imap_args_word(a, "CHARSET"))
-        return take_keys(im, s, a);
+        return take_keys(im, s, a, NULL);
     if (im->utf8_accept) /* RFC 9755 3 */
         return imap_args_fail(a, "CHARSET is not allowed after ENABLE UTF8=ACCEPT");
     return imap_args_space(a) && search_criteria_take(im, s, a);
@@ -434,8 +434,8 @@ struct search *search_again(struct imap *im, struct slice text)
 {
     struct search *s = search_new(im);
     struct imap_args a = {.in = text, .arena = &im->arena, .ranges_max = im->limits->ranges_max};
-    bool ok =
-        imap_args_word(&a, "CHARSET") ? imap_args_space(&a) && search_criteria_take(im, s, &a) : take_keys(im, s, &a);
+    bool ok = imap_args_word(&a, "CHARSET") ? imap_args_space(&a) && search_criteria_take(im, s, &a)
+                                            : take_keys(im, s, &a, NULL);
     return ok && !s->bad_charset ? s : NULL;
 }
 

@@ -608,7 +608,7 @@ static void test_multisearch(void **state)
         {"h ESEARCH IN (personal) RETURN (SAVE) ALL\r\n", "h BAD SAVE is allowed only for the selected mailbox\r\n"},
         {"i ESEARCH IN (selected-delayed) ALL\r\n", "i BAD Unknown mailbox filter\r\n"},
         {"j ESEARCH IN () ALL\r\n", "j BAD Unknown mailbox filter\r\n"},
-        {"k ESEARCH IN (personal) CHARSET koi8-r SUBJECT x\r\n",
+        {"k ESEARCH IN (personal) CHARSET x-none SUBJECT x\r\n",
          "k NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset\r\n"},
     };
     static const struct row selected[] = {

@@ -153,7 +153,7 @@ static void test_sort(void **state)
         {"a SORT (REVERSE CC) UTF-8 ALL\r\n", "* SORT 1 3 2 4\r\na OK SORT completed\r\n"},
         {"a SORT (CC) UTF-8 SUBJECT eta\r\n", "* SORT 3 1\r\na OK SORT completed\r\n"},
         {"a SORT (SUBJECT) UTF-8 TEXT nowhere\r\n", "* SORT\r\na OK SORT completed\r\n"},
-        {"a SORT (SUBJECT) KOI8-R TEXT nowhere\r\n", "a NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset\r\n"},
+        {"a SORT (SUBJECT) X-NONE TEXT nowhere\r\n", "a NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset\r\n"},
         /* RFC 5957 */
         {"a SORT (DISPLAYFROM) UTF-8 ALL\r\n", "* SORT 4 2 3 1\r\na OK SORT completed\r\n"},
         {"a SORT (DISPLAYTO) UTF-8 ALL\r\n", "* SORT 4 2 1 3\r\na OK SORT completed\r\n"},
@@ -372,7 +372,7 @@ static void test_thread(void **state)
         /* 5 */
         {"a THREAD REFS UTF-8 ALL\r\n", "a BAD Unknown threading algorithm\r\n"},
         {"a THREAD REFERENCES ALL\r\n", "a BAD Missing space or argument\r\n"},
-        {"a THREAD REFERENCES KOI8-R ALL\r\n", "a NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset\r\n"},
+        {"a THREAD REFERENCES X-NONE ALL\r\n", "a NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset\r\n"},
     };
     static const char *const subjects[] = {"", "one", "two", "Re: one", "RE: One", "[l] two", ""};
     for (size_t i = 0; i < 7; i++) {
