@@ -1,7 +1,7 @@
 /* FETCH: metadata straight from short views; bodies in pieces, as the client takes them (protocol/body.h), with the first
  * piece of a few messages asked for ahead. What has to be made from a body first is made on the pool, unless it is little. */
 #include "protocol/body.h"
-#include "protocol/imap/fetch.h"
+#include "protocol/imap/fetch_seen.h"
 #include "protocol/imap/resync.h"
 
 enum {
@@ -14,10 +14,10 @@ enum {
 
 struct slot {
     struct body_reader body; /* owner: the fetch_run */
-    uint32_t uid;
+    uint32_t uid, seq;
     uint64_t size;
-    bool unseen;
-    struct buf head; /* "* n FETCH (…" up to the sections */
+    bool unseen, marked; /* marked: it was made \Seen, and head says so */
+    struct buf head;     /* "* n FETCH (…" up to the sections */
     struct bytes *summary;
 };
 
@@ -45,9 +45,9 @@ struct fetch_run {
     struct bytes *marks; /* of the long part of this message that was decoded last */
     uint64_t marks_at;   /* where that begins */
 
-    struct uid_set seen; /* messages that FETCH made \Seen */
-    struct imap_write *write;
-    void *before; /* data and cleanup of the command that FETCH answers for */
+    struct fetch_seen seen;
+    bool gathering; /* waits for the first piece of every slot's body */
+    void *before;   /* data and cleanup of the command that FETCH answers for */
     void (*before_cleanup)(struct imap *im);
 };
 
@@ -65,9 +65,7 @@ static void run_cleanup(struct imap *im)
     section_close(&r->section);
     bytes_unref(&r->marks);
     uid_set_close(&r->want);
-    uid_set_close(&r->seen);
-    if (r->write != NULL)
-        imap_write_close(r->write);
+    fetch_seen_close(&r->seen, im);
     im->data = r->before;
     if (r->before_cleanup != NULL)
         r->before_cleanup(im);
@@ -177,7 +175,7 @@ static void produce(struct fetch_run *r)
 static void body_ready(struct body_reader *body)
 {
     struct fetch_run *r = body->owner;
-    if (body == &r->slots[r->first].body)
+    if (r->gathering || body == &r->slots[r->first].body)
         imap_pause(r->im, pump);
 }
 
@@ -204,7 +202,7 @@ static void slot_start(struct fetch_run *r, const struct mailbox_info *box, cons
                        struct slice summary)
 {
     struct slot *s = &r->slots[(r->first + r->n++) % r->slot_n];
-    *s = (struct slot){.uid = m->uid, .size = m->size, .unseen = !(m->flags & FLAG_SEEN)};
+    *s = (struct slot){.uid = m->uid, .seq = r->cursor.seq, .size = m->size, .unseen = !(m->flags & FLAG_SEEN)};
     fetch_plain_write(r->im, r->f, r->cursor.seq, box, m, summary, &s->head);
     r->octets += s->size;
     s->summary = bytes_copy(summary);
@@ -255,7 +253,7 @@ static void emit_begin(struct fetch_run *r)
         r->any_gone = true;
     else if (s->body.status != 0)
         r->failed = s->body.status;
-    if (s->body.status != 0 || r->spent) {
+    if (s->body.status != 0 || (r->spent && !s->marked)) {
         slot_end(r);
         return;
     }
@@ -269,9 +267,51 @@ static void emit_end(struct fetch_run *r)
 {
     struct slot *s = &r->slots[r->first];
     buf_append_str(&r->im->s.out, ")\r\n");
-    if (s->unseen && r->f->sets_seen && !r->im->box->read_only && r->im->box->rights & RIGHT_SEEN)
-        uid_set_add(&r->seen, s->uid, s->uid);
+    if (s->marked)
+        fetch_seen_reported(&r->seen, r->im, s->uid);
     slot_end(r);
+}
+
+/* The window's messages are marked: their responses get the flags as they are now. */
+static void window_marked(struct imap *im)
+{
+    struct fetch_run *r = im->data;
+    struct mailbox_info box;
+    struct message_info m;
+    struct backend_view *v = imap_view(im);
+    bool readable = !r->seen.failed && v->ops->mailbox_get(v, im->box->id, &box) == 0;
+    if (readable)
+        imap_keywords_tell(im, &box);
+    for (unsigned i = 0; i < r->n; i++) {
+        struct slot *s = &r->slots[(r->first + i) % r->slot_n];
+        s->unseen = false;
+        if (!readable || !uid_set_has(&r->seen.uids, s->uid) || v->ops->message_get(v, box.id, s->uid, &m) != 0)
+            continue;
+        s->marked = true;
+        buf_clear(&s->head);
+        fetch_plain_write(im, r->seen.items, s->seq, &box, &m, bytes_slice(s->summary), &s->head);
+    }
+    v->ops->close(v);
+    uid_set_close(&r->seen.uids);
+    imap_pause(im, pump);
+}
+
+/* Marks the window's unseen messages with one write, except those whose bodies cannot be read. Then pump is called. */
+static void window_mark(struct fetch_run *r)
+{
+    r->gathering = false;
+    for (unsigned i = 0; i < r->n; i++) {
+        const struct slot *s = &r->slots[(r->first + i) % r->slot_n];
+        r->gathering |= s->body.wanted && s->body.asking;
+    }
+    if (r->gathering)
+        return;
+    for (unsigned i = 0; i < r->n; i++) {
+        const struct slot *s = &r->slots[(r->first + i) % r->slot_n];
+        if (s->unseen && s->body.status == 0)
+            uid_set_add(&r->seen.uids, s->uid, s->uid);
+    }
+    fetch_seen_write(&r->seen, r->im, r->f, window_marked);
 }
 
 /* ---- one section of the first slot's message ---- */
@@ -359,19 +399,6 @@ static bool section_make(struct fetch_run *r)
     return true;
 }
 
-/* Octets that may have a NUL among them want a literal8 (RFC 9051 9); for what was not looked at it is right, too. */
-static bool wants_literal8(struct fetch_run *r, const struct fetch_item *item)
-{
-    const struct section *s = &r->section;
-    if (item->kind != FETCH_BINARY || s->owed == 0)
-        return false;
-    if (s->made)
-        return s->nul;
-    const struct body_piece *here = &r->slots[r->first].body.here;
-    bool looked = s->at >= here->at && s->until <= here->at + here->octets.n;
-    return !looked || memchr(here->octets.p + (s->at - here->at), 0, (size_t)s->owed) != NULL;
-}
-
 /* The item's name and the start of its literal; what follows is what the section owes. */
 static void section_write(struct fetch_run *r, const struct fetch_item *item)
 {
@@ -393,7 +420,7 @@ static void section_write(struct fetch_run *r, const struct fetch_item *item)
         buf_printf(out, " %llu", n);
         r->section.owed = 0;
     } else {
-        buf_append_str(out, wants_literal8(r, item) ? " ~{" : " {");
+        buf_append_str(out, section_wants_literal8(&r->section, &r->slots[r->first].body) ? " ~{" : " {");
         buf_append_u64(out, n);
         buf_append_str(out, "}\r\n");
     }
@@ -456,32 +483,12 @@ static void answer(struct imap *im)
         imap_finish(im, "%s", r->text);
 }
 
-/* Marking as \Seen is a courtesy: reading goes on when no quorum is there to write. */
-static void seen_done(struct imap *im, struct imap_write *w)
-{
-    (void)w;
-    answer(im);
-}
-
-static void run_end(struct fetch_run *r)
-{
-    struct imap *im = r->im;
-    if (r->seen.n == 0) {
-        answer(im);
-        return;
-    }
-    struct imap_write *w = r->write = imap_write_new(im, WRITE_STORE);
-    w->w.mailbox = im->box->id;
-    w->w.uids = &r->seen;
-    w->w.mode = STORE_ADD;
-    w->w.flags = FLAG_SEEN;
-    imap_write_start(w, seen_done);
-}
-
 enum next { NEXT_STEP, NEXT_WAIT, NEXT_END };
 
 static enum next step(struct fetch_run *r)
 {
+    if (r->seen.writing)
+        return NEXT_WAIT;
     if (r->emitting)
         return emit(r) ? NEXT_STEP : NEXT_WAIT;
     /* STORE answers for flags this way: it took effect, and says so. */
@@ -493,8 +500,14 @@ static enum next step(struct fetch_run *r)
         window_fill(r);
     if (r->n == 0)
         return r->ended ? NEXT_END : NEXT_STEP;
-    if (r->slots[r->first].body.wanted && r->slots[r->first].body.asking)
+    const struct slot *s = &r->slots[r->first];
+    if (s->body.wanted && s->body.asking)
         return NEXT_WAIT;
+    if (s->unseen && s->body.status == 0 && !r->spent && fetch_seen_applies(&r->seen, r->im, r->f)) {
+        window_mark(r);
+        return NEXT_WAIT;
+    }
+    r->gathering = false;
     emit_begin(r);
     return NEXT_STEP;
 }
@@ -507,7 +520,7 @@ static void pump(struct imap *im)
         next = step(r);
     while (next == NEXT_STEP && !imap_must_pause(im));
     if (next == NEXT_END)
-        run_end(r);
+        answer(im);
     else if (next == NEXT_STEP)
         imap_pause(im, pump);
     else

@@ -104,6 +104,8 @@ void section_counted(struct section *s, struct bytes *marks);
 void section_range(const struct section *s, uint64_t *at_r, uint64_t *end_r);
 /* When it is ready: sets `owed`, with regard to <partial>. */
 void section_start(struct section *s);
+/* After section_start: whether the octets may include a NUL, and thus need a literal8 (RFC 9051 9). */
+bool section_wants_literal8(const struct section *s, const struct body_reader *body);
 /* Up to `most` of the octets that are owed, maybe none yet; valid until the next call. False: the reader does not have what is
  * needed, and calls when it has, or has a status. */
 bool section_give(struct section *s, struct body_reader *body, size_t most, struct slice *octets_r);

@@ -297,6 +297,17 @@ bool section_give(struct section *s, struct body_reader *body, size_t most, stru
     return s->made || all.n > 0;
 }
 
+bool section_wants_literal8(const struct section *s, const struct body_reader *body)
+{
+    if (s->item->kind != FETCH_BINARY || s->owed == 0)
+        return false;
+    if (s->made)
+        return s->nul;
+    const struct body_piece *here = &body->here;
+    bool looked = s->at >= here->at && s->until <= here->at + here->octets.n;
+    return !looked || memchr(here->octets.p + (s->at - here->at), 0, (size_t)s->owed) != NULL;
+}
+
 void section_close(struct section *s)
 {
     bytes_unref(&s->marks);

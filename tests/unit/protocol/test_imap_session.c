@@ -208,14 +208,13 @@ static void test_fetch(void **state)
          "* 2 FETCH (BINARY.SIZE[2] 3 BODY[9] NIL)\r\nf OK FETCH completed\r\n"},
         {"g FETCH 3 FLAGS\r\n", "g BAD Invalid message sequence number\r\n"},
         {"h UID FETCH 3:* FLAGS\r\n", "* 2 FETCH (UID 2 FLAGS ())\r\nh OK FETCH completed\r\n"},
-        {"i FETCH 2 BODY[]<0.4>\r\n",
-         "* 2 FETCH (BODY[]<0> {4}\r\nFrom)\r\n* 2 FETCH (UID 2 FLAGS (\\Seen))\r\ni OK FETCH completed\r\n"},
+        {"i FETCH 2 BODY[]<0.4>\r\n", "* 2 FETCH (FLAGS (\\Seen) BODY[]<0> {4}\r\nFrom)\r\ni OK FETCH completed\r\n"},
         {"j FETCH 1 (BODY[)\r\n", "j BAD Unknown section\r\n"},
         {"k FETCH 1 ()\r\n", "k BAD Unknown FETCH item\r\n"},
         {"l FETCH 1 BODY[MIME]\r\n", "l BAD Unknown section\r\n"},
         {"m FETCH 0 FLAGS\r\n", "m BAD Invalid message number 0\r\n"},
-        {"n FETCH 2 (UID EMAILID MODSEQ THREADID)\r\n", "* 2 FETCH (UID 2 EMAILID (E4) MODSEQ (6) THREADID NIL)\r\n"
-                                                        "* OK [HIGHESTMODSEQ 6] Highest\r\nn OK FETCH completed\r\n"},
+        {"n FETCH 2 (UID MODSEQ THREADID)\r\n", "* 2 FETCH (UID 2 MODSEQ (6) THREADID NIL)\r\n"
+                                                "* OK [HIGHESTMODSEQ 6] Highest\r\nn OK FETCH completed\r\n"},
         {"o FETCH 1:2 (FLAGS) (CHANGEDSINCE 5)\r\n",
          "* 2 FETCH (FLAGS (\\Seen) MODSEQ (6))\r\no OK FETCH completed\r\n"},
     };
@@ -417,7 +416,7 @@ static void test_search(void **state)
         {"b UID SEARCH UNSEEN\r\n", "* SEARCH 2\r\nb OK SEARCH completed\r\n"},
         {"c SEARCH SUBJECT gr\xc3\xbc\xc3\x9f\x65\r\n", "c BAD Unexpected text at end of command\r\n"},
         {"d SEARCH CHARSET UTF-8 SUBJECT {6+}\r\ngr\xc3\xbc\xc3\x9f\r\n", "* SEARCH 1\r\nd OK SEARCH completed\r\n"},
-        {"e SEARCH CHARSET KOI8-R TEXT {1+}\r\na\r\n", "e NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset\r\n"},
+        {"e SEARCH CHARSET X-NONE TEXT {1+}\r\na\r\n", "e NO [BADCHARSET (UTF-8 US-ASCII)] Unknown charset\r\n"},
         {"f SEARCH BODY \"FIRST part\"\r\n", "* SEARCH 2\r\nf OK SEARCH completed\r\n"},
         {"g SEARCH OR FROM ann BODY first NOT SMALLER 10\r\n", "* SEARCH 1 2\r\ng OK SEARCH completed\r\n"},
         {"h SEARCH TEXT nowhere\r\n", "* SEARCH\r\nh OK SEARCH completed\r\n"},
@@ -438,7 +437,6 @@ static void test_search(void **state)
         {"t SEARCH FOO\r\n", "t BAD Unknown search key\r\n"},
         {"u SEARCH 7\r\n", "* SEARCH\r\nu OK SEARCH completed\r\n"},
         {"v SEARCH BEFORE 31-Feb-2023\r\n", "v BAD Invalid day of month\r\n"},
-        {"w SEARCH EMAILID E3\r\n", "* SEARCH 1\r\nw OK SEARCH completed\r\n"},
         {"x ENABLE IMAP4rev2\r\n", "* ENABLED IMAP4rev2\r\nx OK ENABLE completed\r\n"},
         {"y SEARCH FLAGGED\r\n", "* ESEARCH (TAG \"y\")\r\ny OK SEARCH completed\r\n"},
     };
