@@ -40,18 +40,18 @@ static bool is_over_limit(const char *text)
     return false;
 }
 
-static void tagged(struct imap *im, const char *text)
+static void tagged(struct imap *im, const char *text, struct buf *out)
 {
     if (is_over_limit(text))
         session_count(&im->s, SESSION_OVER_LIMIT);
-    buf_append_str(&im->s.out, im->tag);
-    buf_append_byte(&im->s.out, ' ');
+    buf_append_str(out, im->tag);
+    buf_append_byte(out, ' ');
     if (im->expunged && im->qresync && im->box != NULL && strncmp(text, "OK ", 3) == 0) {
-        buf_printf(&im->s.out, "OK [HIGHESTMODSEQ %llu] ", (unsigned long long)im->box->modseq);
+        buf_printf(out, "OK [HIGHESTMODSEQ %llu] ", (unsigned long long)im->box->modseq);
         text += 3;
     }
-    buf_append_str(&im->s.out, text);
-    buf_append_str(&im->s.out, "\r\n");
+    buf_append_str(out, text);
+    buf_append_str(out, "\r\n");
 }
 
 /* What is selected when a command enables CONDSTORE was announced before anybody wanted its HIGHESTMODSEQ. */
@@ -74,23 +74,8 @@ static void withheld_tell(struct imap *im)
                    (unsigned long long)(box->expunges < box->modseq ? box->expunges : box->modseq));
 }
 
-static void command_end(struct imap *im)
+static void input_resume(struct imap *im)
 {
-    const char *text = im->ending;
-    if (imap_is_push(im)) {
-        if (im->box != NULL && im->command->options & COMMAND_NO_EXPUNGE)
-            withheld_tell(im);
-        imap_push_ended(im);
-        return;
-    }
-    condstore_tell(im);
-    withheld_tell(im);
-    if (im->account != 0 && strncmp(text, "BAD ", 4) != 0)
-        im->bad_n = 0; /* one that talks IMAP is allowed slips */
-    if (im->state != IMAP_LOGOUT || im->command == NULL || im->command->run == imap_logout_run)
-        tagged(im, text);
-    im->s.compress = im->command != NULL && im->command->run == imap_compress_run && strncmp(text, "OK ", 3) == 0;
-    imap_command_clear(im);
     im->s.blocked = false;
     if (im->draining)
         imap_bye(im, "Server is shutting down");
@@ -98,11 +83,54 @@ static void command_end(struct imap *im)
     imap_push_later(im);
 }
 
+void imap_held_send(struct imap *im)
+{
+    withheld_tell(im);
+    if (im->state != IMAP_LOGOUT)
+        buf_append_slice(&im->s.out, buf_slice(&im->held));
+    buf_close(&im->held);
+    im->command = NULL;
+    input_resume(im);
+}
+
+/* The response to COMPRESS cannot wait: compression begins right after it. */
+static bool searches_come_first(const struct imap *im)
+{
+    return im->state == IMAP_SELECTED && im->command != NULL && im->command->run != imap_compress_run &&
+           strncmp(im->ending, "BAD ", 4) != 0 && imap_updates_wait(im);
+}
+
+static void command_end(struct imap *im)
+{
+    const char *text = im->ending;
+    if (imap_is_push(im)) {
+        if (im->box != NULL && im->command->options & COMMAND_NO_EXPUNGE && buf_len(&im->held) == 0)
+            withheld_tell(im);
+        imap_push_ended(im);
+        return;
+    }
+    condstore_tell(im);
+    if (im->account != 0 && strncmp(text, "BAD ", 4) != 0)
+        im->bad_n = 0; /* one that talks IMAP is allowed slips */
+    if (searches_come_first(im)) {
+        tagged(im, text, &im->held);
+        imap_command_clear(im);
+        imap_push_searches(im);
+        return;
+    }
+    withheld_tell(im);
+    if (im->state != IMAP_LOGOUT || im->command == NULL || im->command->run == imap_logout_run)
+        tagged(im, text, &im->s.out);
+    im->s.compress = im->command != NULL && im->command->run == imap_compress_run && strncmp(text, "OK ", 3) == 0;
+    imap_command_clear(im);
+    input_resume(im);
+}
+
 /* What changed in the mailbox comes before the tagged line, in as many turns as it takes. */
 static void finish(struct imap *im)
 {
-    bool telling =
-        im->box != NULL && im->command != NULL && im->state != IMAP_LOGOUT && (im->box->dirty || im->qresync);
+    bool telling = im->box != NULL && im->command != NULL && im->state != IMAP_LOGOUT && buf_len(&im->held) == 0 &&
+                   (im->box->dirty || im->qresync);
     if (telling && !imap_updates_send(im, !im->numbered && !(im->command->options & COMMAND_NO_EXPUNGE)))
         imap_pause(im, finish);
     else

@@ -117,6 +117,7 @@ struct imap {
     const struct imap_command *under;   /* the IDLE amid which something is pushed (push.h) */
     char tag[IMAP_TAG_MAX + 1];
     const char *ending;                               /* of the command: updates come first */
+    struct buf held;                                  /* a tagged response that waits for search updates (push.h) */
     void *data;                                       /* what its parser made */
     bool bad_name;                                    /* it names a mailbox that can't be */
     struct slice said;                                /* the name as the client wrote it, if it is stored otherwise */
@@ -151,6 +152,7 @@ const char *imap_over(struct imap *im, const char *head, size_t max, const char 
 const char *imap_stored_limit(struct imap *im, int status);
 /* imap_bye with "why: figure what", when a limit is reached. */
 void imap_bye_at(struct imap *im, const char *why, size_t figure, const char *what);
+void imap_held_send(struct imap *im);            /* sends im->held, and takes commands again */
 void imap_command_clear(struct imap *im);        /* forgets the command; nothing of it may be under way */
 const char *imap_error_text(int status);         /* a response after the tag; static */
 void imap_bye(struct imap *im, const char *why); /* untagged BYE and close */
@@ -222,6 +224,11 @@ static inline bool imap_uid_command(const struct imap *im)
 static inline int imap_rights_check(const struct mailbox_info *info, uint32_t need)
 {
     return (info->rights & need) == need ? 0 : info->rights & RIGHT_LOOKUP ? ERR_DENIED : ERR_NOTFOUND;
+}
+/* RFC 5464 3.3 */
+static inline bool imap_rights_allow_metadata(uint32_t rights)
+{
+    return rights & RIGHT_LOOKUP && rights & (RIGHT_READ | RIGHT_SEEN | RIGHT_WRITE | RIGHT_INSERT | RIGHT_POST);
 }
 /* acl.c: as a string, with "c" and "d" for clients of RFC 2086. */
 void imap_rights_write(struct buf *out, uint32_t rights);

@@ -101,6 +101,22 @@ void imap_push_later(struct imap *im)
     session_again(&im->s);
 }
 
+static void searches_go_on(struct imap *im)
+{
+    im->s.client.used_us = 0;
+    if (!imap_updates_go_on(im))
+        imap_end(im, "");
+}
+
+void imap_push_searches(struct imap *im)
+{
+    im->command = &delayed;
+    if (im->state == IMAP_SELECTED && imap_updates_wait(im))
+        imap_pause(im, searches_go_on);
+    else
+        imap_held_send(im);
+}
+
 void imap_push_ended(struct imap *im)
 {
     if (im->cleanup != NULL)
@@ -110,6 +126,10 @@ void imap_push_ended(struct imap *im)
     im->resume = NULL;
     im->amid = im->numbered = false;
     arena_close(&im->arena); /* there may be very many that wait for nothing else */
+    if (buf_len(&im->held) > 0) {
+        imap_push_searches(im);
+        return;
+    }
     im->command = im->under;
     im->under = NULL;
     im->watching = im->command != NULL;

@@ -14,6 +14,9 @@ void imap_push_soon(struct imap *im);  /* at the next turn */
 void imap_push_later(struct imap *im); /* at the next but one: what the client has sent meanwhile comes first */
 bool imap_is_push(const struct imap *im);
 void imap_push_ended(struct imap *im);
+/* Between a command and its tagged response, which is in im->held: brings updating searches up to date with what the client
+ * was told, then calls imap_held_send. Later changes of the mailbox wait, so that they cannot delay the response for ever. */
+void imap_push_searches(struct imap *im);
 
 /* ---- notify_tell.c ---- */
 bool imap_notify_waits(const struct imap *im);

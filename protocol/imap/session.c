@@ -456,6 +456,7 @@ static void op_free(struct session *s)
     imap_command_clear(im);
     imap_box_close(im);
     imap_input_close(&im->in);
+    buf_close(&im->held);
     arena_close(&im->arena);
     buf_close(&s->out);
     mem_free(im);

@@ -111,18 +111,20 @@ static void test_changes(void **state)
         {OTHER, "x STORE 2 +FLAGS (\\Seen)\r\n", ""},
         {OTHER, "x STORE 1 -FLAGS (\\Seen)\r\n", ""},
         {CLIENT, "a NOOP\r\n",
-         "* 1 FETCH (UID 1 FLAGS ())\r\n* 2 FETCH (UID 2 FLAGS (\\Seen))\r\na OK NOOP completed\r\n"
-         "* ESEARCH (TAG \"u\") UID REMOVEFROM (0 2)\r\n* ESEARCH (TAG \"u\") UID ADDTO (0 1)\r\n"},
+         "* 1 FETCH (UID 1 FLAGS ())\r\n* 2 FETCH (UID 2 FLAGS (\\Seen))\r\n"
+         "* ESEARCH (TAG \"u\") UID REMOVEFROM (0 2)\r\n* ESEARCH (TAG \"u\") UID ADDTO (0 1)\r\n"
+         "a OK NOOP completed\r\n"},
         /* one's own, too */
-        {CLIENT, "b STORE 3 +FLAGS.SILENT (\\Seen)\r\n", "b OK STORE completed\r\n"},
-        {CLIENT, "b NOOP\r\n", "b OK NOOP completed\r\n* ESEARCH (TAG \"u\") UID REMOVEFROM (0 3)\r\n"},
+        {CLIENT, "b STORE 3 +FLAGS.SILENT (\\Seen)\r\n",
+         "* ESEARCH (TAG \"u\") UID REMOVEFROM (0 3)\r\nb OK STORE completed\r\n"},
+        {CLIENT, "b NOOP\r\n", "b OK NOOP completed\r\n"},
         /* what it does not depend on */
         {CLIENT, "c STORE 1 +FLAGS.SILENT (\\Flagged)\r\n", "c OK STORE completed\r\n"},
         /* new ones */
         {OTHER, "x APPEND INBOX {16+}\r\nSubject: odd\r\n\r\n\r\n", ""},
         {CLIENT, "d NOOP\r\n",
-         "* 5 EXISTS\r\nd OK NOOP completed\r\n* ESEARCH (TAG \"n\") ADDTO (0 5)\r\n"
-         "* ESEARCH (TAG \"u\") UID ADDTO (0 5)\r\n"},
+         "* 5 EXISTS\r\n* ESEARCH (TAG \"n\") ADDTO (0 5)\r\n"
+         "* ESEARCH (TAG \"u\") UID ADDTO (0 5)\r\nd OK NOOP completed\r\n"},
         /* expunged ones leave first, while they have their number */
         {OTHER, "x STORE 2,3 +FLAGS.SILENT (\\Deleted)\r\n", ""},
         {OTHER, "x EXPUNGE\r\n", ""},
@@ -154,10 +156,8 @@ static void test_frozen(void **state)
         {OTHER, "x EXPUNGE\r\n", ""},
         {OTHER, "x APPEND INBOX (\\Flagged) {1+}\r\nx\r\n", ""},
         {CLIENT, "c NOOP\r\n", "* 1 EXPUNGE\r\n* 4 EXISTS\r\nc OK NOOP completed\r\n"},
-        {CLIENT, "d STORE 1:4 +FLAGS.SILENT (\\Flagged)\r\n", "d OK STORE completed\r\n"},
-        {CLIENT, "d NOOP\r\n",
-         "d OK NOOP completed\r\n"
-         "* ESEARCH (TAG \"s\") UID ADDTO (0 4)\r\n* ESEARCH (TAG \"n\") ADDTO (0 2:3)\r\n"},
+        {CLIENT, "d STORE 1:4 +FLAGS.SILENT (\\Flagged)\r\n",
+         "* ESEARCH (TAG \"s\") UID ADDTO (0 4)\r\n* ESEARCH (TAG \"n\") ADDTO (0 2:3)\r\nd OK STORE completed\r\n"},
     };
     TABLE(rows);
 }
@@ -261,32 +261,31 @@ static void test_slow(void **state)
         bring("more", 0);
     fake_backend_run(fb);
     imap_client_talk(&c, "a NOOP\r\n",
-                     "* 2504 EXISTS\r\na OK NOOP completed\r\n"
+                     "* 2504 EXISTS\r\n"
                      "* ESEARCH (TAG \"u\") UID ADDTO (0 5:1004)\r\n"
                      "* ESEARCH (TAG \"u\") UID ADDTO (0 1005:2004)\r\n"
-                     "* ESEARCH (TAG \"u\") UID ADDTO (0 2005:2504)\r\n");
+                     "* ESEARCH (TAG \"u\") UID ADDTO (0 2005:2504)\r\na OK NOOP completed\r\n");
     imap_client_talk(&c, "b CANCELUPDATE \"u\"\r\n", "b OK CANCELUPDATE completed\r\n");
     imap_client_talk(&c, "v UID SEARCH RETURN (UPDATE COUNT) 1:4 BODY even\r\n",
                      "* ESEARCH (TAG \"v\") UID COUNT 2\r\nv OK SEARCH completed\r\n");
     fb->held[FAKE_BODY] = true;
-    imap_client_talk(&c, "c STORE 1 +FLAGS.SILENT (\\Flagged)\r\n", "c OK STORE completed\r\n");
-    imap_client_talk(&c, "d NOOP\r\n", "d OK NOOP completed\r\n");
-    imap_client_talk(&c, "e NOOP\r\n", ""); /* it looks */
+    imap_client_talk(&c, "c STORE 1 +FLAGS.SILENT (\\Flagged)\r\n", ""); /* it searches */
+    imap_client_talk(&c, "d NOOP\r\n", "");
+    /* A change meanwhile does not prolong the wait. */
+    fake_backend_expunge(fb, inbox, 2504);
     fb->held[FAKE_BODY] = false;
     imap_client_pump(&c);
-    imap_client_expect(&c, "e OK NOOP completed\r\n");
+    imap_client_expect(&c, "c OK STORE completed\r\n* 2504 EXPUNGE\r\nd OK NOOP completed\r\n");
     fb->fail_status[FAKE_BODY] = ERR_UNAVAILABLE;
     fb->fail_n[FAKE_BODY] = 1000;
-    imap_client_talk(&c, "f STORE 1 -FLAGS.SILENT (\\Flagged)\r\n", "f OK STORE completed\r\n");
-    imap_client_talk(&c, "g NOOP\r\n",
-                     "g OK NOOP completed\r\n"
-                     "* NO [NOUPDATE \"v\"] Some messages are temporarily unavailable for searching\r\n");
+    imap_client_talk(&c, "f STORE 1 -FLAGS.SILENT (\\Flagged)\r\n",
+                     "* NO [NOUPDATE \"v\"] Some messages are temporarily unavailable for searching\r\n"
+                     "f OK STORE completed\r\n");
     fb->fail_n[FAKE_BODY] = 0;
     imap_client_talk(&c, "v UID SEARCH RETURN (UPDATE COUNT) 1:4 BODY even\r\n",
                      "* ESEARCH (TAG \"v\") UID COUNT 2\r\nv OK SEARCH completed\r\n");
     fb->held[FAKE_BODY] = true;
-    imap_client_talk(&c, "h STORE 1 +FLAGS.SILENT (\\Flagged)\r\n", "h OK STORE completed\r\n");
-    imap_client_talk(&c, "i NOOP\r\n", "i OK NOOP completed\r\n");
+    imap_client_talk(&c, "h STORE 1 +FLAGS.SILENT (\\Flagged)\r\n", "");
     fb->held[FAKE_BODY] = false;
     imap_client_close(&c);
 }
