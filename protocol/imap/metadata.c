@@ -1,7 +1,10 @@
-/* METADATA (RFC 5464): annotations of mailboxes and of the server. */
+/* METADATA (RFC 5464): annotations of mailboxes and of the server, and a mailbox's special use as one (RFC 6154 4). */
 #include "protocol/imap/internal.h"
 
+#include "protocol/imap/use.h"
+
 enum { SCOPE_ALL = UINT8_MAX };
+#define SPECIAL_USE_ENTRY SLICE_LITERAL("/private/specialuse")
 
 struct metadata {
     struct slice mailbox; /* empty: the server */
@@ -141,15 +144,13 @@ static void value_write(struct buf *out, struct slice value)
     }
 }
 
-static bool each_note(void *arg, struct slice name, struct slice value)
+/* value NULL: NIL */
+static void entry_write(struct metadata *m, struct slice name, const struct slice *value)
 {
-    struct metadata *m = arg;
     struct buf *out = &m->im->s.out;
-    if (!is_wanted(m, name))
-        return true;
-    if (value.n > m->size_max) {
-        m->longest = value.n > m->longest ? value.n : m->longest;
-        return true;
+    if (value != NULL && value->n > m->size_max) {
+        m->longest = value->n > m->longest ? value->n : m->longest;
+        return;
     }
     if (!m->any) {
         buf_append_str(out, "* METADATA ");
@@ -158,8 +159,34 @@ static bool each_note(void *arg, struct slice name, struct slice value)
     buf_append_str(out, m->any ? " " : " (");
     imap_write_astring(out, name);
     buf_append_byte(out, ' ');
-    value_write(out, value);
-    return m->any = true;
+    if (value != NULL)
+        value_write(out, *value);
+    else
+        buf_append_str(out, "NIL");
+    m->any = true;
+}
+
+/* Earlier releases stored /private/specialuse as an ordinary annotation, without effect. */
+static bool each_note(void *arg, struct slice name, struct slice value)
+{
+    struct metadata *m = arg;
+    if (is_wanted(m, name) && !(m->mailbox.n > 0 && slice_eq(name, SPECIAL_USE_ENTRY)))
+        entry_write(m, name, &value);
+    return true;
+}
+
+/* NIL only for a client that names the entry itself. */
+static void special_use_write(struct metadata *m, enum special_use use)
+{
+    bool named = false;
+    for (unsigned i = 0; i < m->n; i++)
+        named |= slice_eq(m->entries[i].name, SPECIAL_USE_ENTRY);
+    if (use == USE_NONE && named) {
+        entry_write(m, SPECIAL_USE_ENTRY, NULL);
+    } else if (use != USE_NONE && is_wanted(m, SPECIAL_USE_ENTRY)) {
+        struct slice value = slice_str(imap_limit_text(m->im, "\\%s", imap_use_name(use)));
+        entry_write(m, SPECIAL_USE_ENTRY, &value);
+    }
 }
 
 /* 0, or as if there were no such mailbox. info_r NULL: the server is meant. */
@@ -170,8 +197,7 @@ static int find(struct backend_view *v, struct metadata *m, struct mailbox_info 
         status = imap_rights_check(info, RIGHT_LOOKUP);
         m->mailbox = info->name;
     }
-    if (status == 0 && m->mailbox.n > 0 &&
-        !(info->rights & (RIGHT_READ | RIGHT_SEEN | RIGHT_WRITE | RIGHT_INSERT | RIGHT_POST)))
+    if (status == 0 && m->mailbox.n > 0 && !imap_rights_allow_metadata(info->rights))
         status = ERR_DENIED;
     return status;
 }
@@ -185,6 +211,8 @@ void imap_getmetadata_run(struct imap *im)
     m->im = im;
     if (status == 0)
         v->ops->note_each(v, m->mailbox.n > 0 ? &info : NULL, each_note, m);
+    if (status == 0 && m->mailbox.n > 0)
+        special_use_write(m, info.use);
     v->ops->close(v);
     if (m->any)
         buf_append_str(&im->s.out, ")\r\n");
@@ -197,6 +225,36 @@ void imap_getmetadata_run(struct imap *im)
 }
 
 /* ---- SETMETADATA ---- */
+
+/* Turns /private/specialuse into the backend's NOTE_SPECIAL_USE. Returns the response that refuses it, or NULL. */
+static const char *special_use_convert(struct imap *im, struct write_note *note, bool inbox)
+{
+    struct slice value = slice_trim(note->value);
+    uint8_t use = USE_NONE;
+    if (value.n > 0 && value.p[0] == '\\')
+        use = (uint8_t)imap_use_parse(slice_from(value, 1));
+    if (value.n > 0 && use == USE_NONE)
+        return "NO [USEATTR] Unsupported special-use attribute, or more than one given";
+    if (inbox && use != USE_NONE)
+        return "NO [USEATTR] INBOX cannot have a special-use attribute";
+    *note = (struct write_note){.name = SLICE_LITERAL(NOTE_SPECIAL_USE),
+                                .value = arena_copy(&im->arena, slice_make(&use, 1))};
+    return NULL;
+}
+
+/* Whether ERR_INVALID is about the special use, as all other names are valid. */
+static bool only_special_use_invalid(const struct metadata *m)
+{
+    bool any = false;
+    for (unsigned i = 0; i < m->n; i++) {
+        struct slice name = m->entries[i].name;
+        if (slice_eq(name, SLICE_LITERAL(NOTE_SPECIAL_USE)))
+            any = true;
+        else if (name.n > NOTE_NAME_MAX || slice_find(slice_from(name, 1), '/') == name.n - 1)
+            return false;
+    }
+    return any;
+}
 
 static void set_done(struct imap *im, struct imap_write *w)
 {
@@ -215,7 +273,10 @@ static void set_done(struct imap *im, struct imap_write *w)
                     MAILBOX_NOTES_MAX, MAILBOX_NOTE_OCTETS_MAX, ACCOUNT_NOTE_OCTETS_MAX);
         break;
     case ERR_INVALID:
-        imap_finish(im, "NO [CANNOT] Entry name is invalid, or has more than %d bytes", NOTE_NAME_MAX);
+        if (only_special_use_invalid(im->data))
+            imap_finish(im, "NO [USEATTR] Special use cannot be changed until the server's upgrade is finalized");
+        else
+            imap_finish(im, "NO [CANNOT] Entry name is invalid, or has more than %d bytes", NOTE_NAME_MAX);
         break;
     case ERR_CONFLICT:
         imap_finish(im, "NO [METADATA NOPRIVATE] Private annotations are not supported on other users' mailboxes");
@@ -231,10 +292,20 @@ void imap_setmetadata_run(struct imap *im)
     struct mailbox_info info = {0};
     struct backend_view *v = imap_view(im);
     int status = find(v, m, &info);
+    bool inbox = slice_eq(m->mailbox, SLICE_LITERAL("INBOX"));
     v->ops->close(v);
     if (status != 0) {
         imap_finish_error(im, status);
         return;
+    }
+    for (unsigned i = 0; i < m->n && info.id != 0; i++) {
+        const char *refusal = NULL;
+        if (slice_eq(m->entries[i].name, SPECIAL_USE_ENTRY))
+            refusal = special_use_convert(im, &m->entries[i], inbox);
+        if (refusal != NULL) {
+            imap_end(im, refusal);
+            return;
+        }
     }
     struct imap_write *w = imap_write_new(im, WRITE_NOTES);
     w->w.mailbox = info.id;
