@@ -1,6 +1,7 @@
 #include "store/apply/state.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 /* Share, an operator's; and SetRights, SETACL and DELETEACL of RFC 4314. */
 
@@ -115,6 +116,38 @@ static void share_set(struct store *s, const Merlion__Share *c, uint64_t account
     share_put(s, account, member, &share);
 }
 
+static int id_order(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return (x > y) - (x < y);
+}
+
+/* Removes all but the allowed rights from the members' entries in the ACLs of the account's mailboxes. The entries stay,
+ * so a mailbox that the owner hid from a member stays hidden. The records of an account total at most a megabyte. */
+static void acls_limit(struct store *s, uint64_t account, uint64_t *members, size_t n, uint32_t allowed)
+{
+    struct key k;
+    struct slice key, v, rest;
+    struct mailbox_right r;
+    qsort(members, n, sizeof *members, id_order);
+    for (uint64_t mailbox = 0;
+         batch_seek(s, TABLE_RIGHTS, key_pair(&k, account, mailbox + 1), &key, &v) && get_be64(key.p) == account;) {
+        struct buf *b = batch_value(s);
+        bool changed = false;
+        mailbox = get_be64(key.p + 8);
+        record_rights_write(b);
+        for (bool valid = record_rights_read(v, &rest); valid && record_right_next(&rest, &r);) {
+            if (r.rights & ~allowed && bsearch(&r.member, members, n, sizeof *members, id_order)) {
+                r.rights &= allowed;
+                changed = true;
+            }
+            record_right_add(b, &r);
+        }
+        if (changed)
+            extra_put(s, account, TABLE_RIGHTS, key_pair(&k, account, mailbox), b);
+    }
+}
+
 /* Is the member to hear of each name? Who has seen the mailboxes sees no others from now on, and who has rights of his own in
  * some is told to look anew: one that was kept from him is nothing to tell. */
 static bool hears_names(struct store *s, const Merlion__Share *sh, uint64_t account, uint64_t member)
@@ -151,6 +184,8 @@ void op_share(struct store *s, const Merlion__Command *c, Merlion__Result *r)
     }
     if (sh->n_members == 0)
         members_end(s, a->id);
+    if (!sh->end && !(sh->rights & STORE_RIGHT_WRITE) && s->st.format >= STORE_FORMAT_DURABLE) /* read-only */
+        acls_limit(s, a->id, members, sh->n_members, sh->rights);
     readers_wake(s, a->id, hear, hear_n);
     r->id = a->id;
 }
