@@ -4,6 +4,7 @@
 struct copy {
     struct imap_set set;
     struct slice name; /* not of EXPUNGE */
+    bool readable;     /* that mailbox is; else its UIDs are not disclosed (RFC 4315 3) */
     struct uid_set uids;
     struct imap_write *write;
 };
@@ -40,6 +41,9 @@ static void copyuid_write(struct buf *out, const struct write *w)
 /* The code comes before the EXPUNGE responses (RFC 6851 4.3). */
 static void moved_tell(struct imap *im, const struct imap_write *w)
 {
+    const struct copy *c = im->data;
+    if (!c->readable)
+        return;
     buf_append_str(&im->s.out, "* OK ");
     copyuid_write(&im->s.out, &w->w);
     buf_append_str(&im->s.out, "Moved\r\n");
@@ -47,6 +51,7 @@ static void moved_tell(struct imap *im, const struct imap_write *w)
 
 static void copy_done(struct imap *im, struct imap_write *w)
 {
+    const struct copy *c = im->data;
     if (w->w.op.status == ERR_NOTFOUND) {
         imap_finish(im, "NO [TRYCREATE] Mailbox doesn't exist");
         return;
@@ -66,7 +71,7 @@ static void copy_done(struct imap *im, struct imap_write *w)
     im->expunged = w->w.move;
     if (w->w.move)
         moved_tell(im, w);
-    else
+    else if (c->readable)
         copyuid_write(&code, &w->w);
     imap_finish(im, "OK %.*s%s completed", (int)buf_len(&code), (const char *)buf_slice(&code).p, im->command->name);
     buf_close(&code);
@@ -84,6 +89,7 @@ static void copy_start(struct imap *im, bool move)
             imap_finish(im, "NO [TRYCREATE] Mailbox doesn't exist");
         return;
     }
+    c->readable = to.rights & RIGHT_READ;
     im->cleanup = copy_cleanup;
     if (!imap_resolve(im, &c->set, &c->uids))
         return;

@@ -54,9 +54,27 @@ static struct imap_write *name_write(struct imap *im, enum write_kind kind)
     return w;
 }
 
+/* The user's rights in a mailbox; 0 if it does not exist for them. */
+static uint32_t rights_in(struct imap *im, struct slice name)
+{
+    struct mailbox_info info;
+    struct backend_view *v = imap_view(im);
+    uint32_t rights = v->ops->mailbox_find(v, name, &info) == 0 ? info.rights : 0;
+    v->ops->close(v);
+    return rights;
+}
+
+/* A refusal must not reveal a mailbox that the user may not know of (RFC 4314 6). */
+static bool denied_and_hidden(struct imap *im, const struct imap_write *w)
+{
+    return w->w.op.status == ERR_DENIED && rights_in(im, w->w.name) == 0;
+}
+
 static void simple_done(struct imap *im, struct imap_write *w)
 {
-    if (w->w.op.status != 0)
+    if (denied_and_hidden(im, w))
+        imap_finish_error(im, ERR_NOTFOUND);
+    else if (w->w.op.status != 0)
         imap_finish_error(im, w->w.op.status);
     else
         imap_finish(im, "OK %s completed", im->command->name);
@@ -169,7 +187,8 @@ static struct slice owner_of(struct slice name)
 
 static void rename_done(struct imap *im, struct imap_write *w)
 {
-    if (w->w.op.status == ERR_DENIED && !slice_ieq(owner_of(w->w.name), owner_of(w->w.name_to))) {
+    if (w->w.op.status == ERR_DENIED && !denied_and_hidden(im, w) &&
+        !slice_ieq(owner_of(w->w.name), owner_of(w->w.name_to))) {
         imap_finish(im, "NO [CANNOT] Cannot rename across accounts, create a new mailbox and move the messages");
         return;
     }
@@ -196,9 +215,14 @@ static void subscribe(struct imap *im, bool on)
     imap_write_start(w, simple_done);
 }
 
+/* Another user's mailbox must exist to be subscribed to, so that needs the lookup right (RFC 4314 4). */
 void imap_subscribe_run(struct imap *im)
 {
-    subscribe(im, true);
+    struct slice name = *(struct slice *)im->data;
+    if (!is_anothers(name) || rights_in(im, name) & RIGHT_LOOKUP)
+        subscribe(im, true);
+    else if (!imap_rerun_synced(im))
+        imap_finish_error(im, ERR_NOTFOUND);
 }
 
 void imap_unsubscribe_run(struct imap *im)

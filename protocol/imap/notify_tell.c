@@ -155,7 +155,7 @@ static void notes_tell(struct imap *im, struct backend_view *v, const struct not
     if (w->name.n == 0)
         for (const struct notify_group *g = im->notify->groups; g != NULL; g = g->next)
             events |= g->events & NOTIFY_SERVER_METADATA;
-    else if (is_there(v, w, &m))
+    else if (is_there(v, w, &m) && imap_rights_allow_metadata(m.rights))
         events = notify_events_of(im->notify, &m, w->own) & NOTIFY_METADATA;
     if (!events)
         return;
