@@ -121,6 +121,9 @@ enum write_kind {
     WRITE_NOTES,
 };
 enum { NOTE_VALUE_MAX = 8 * 1024 };
+/* The name of a note that sets the mailbox's special use instead: its value is one byte, an enum special_use.
+ * ERR_INVALID until format 3 is active. */
+#define NOTE_SPECIAL_USE "specialuse"
 struct write_note {
     struct slice name, value;
     bool gone;

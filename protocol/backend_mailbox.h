@@ -41,7 +41,8 @@ struct message_info {
     int64_t save_ms;     /* SAVEDATE */
     uint64_t size;       /* RFC822.SIZE */
     struct body_hash hash;
-    uint64_t email_id; /* RFC 8474 EMAILID: the same for copies */
+    uint64_t email_id; /* of its content: the same for equal messages in all accounts */
+    bool numeric_id;   /* its EMAILID is email_id (protocol/imap/emailid.h) */
     bool aside;        /* of `changed` */
 };
 
@@ -88,7 +89,7 @@ struct quota_info {
 
 struct backend_view_ops {
     void (*close)(struct backend_view *v);
-    /* 0 or ERR_NOTFOUND. INBOX is found in any case. One that is shared with the viewer is there if he has any right in it. */
+    /* 0 or ERR_NOTFOUND. INBOX is found in any case. One that is shared with the viewer needs one of the rights lrikxa. */
     int (*mailbox_find)(struct backend_view *v, struct slice name, struct mailbox_info *info_r);
     /* One that the viewer may read. Others' say nothing of unseen and first_unseen_uid. */
     int (*mailbox_get)(struct backend_view *v, uint64_t mailbox, struct mailbox_info *info_r);

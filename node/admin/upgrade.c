@@ -1,5 +1,6 @@
 /* Upgrades: who has which version, and when the newer format begins (docs/internals/formats.md). */
 #include "node/admin/admin.h"
+#include "node/cluster/emailid.h"
 #include "node/cluster/upgrade.h"
 #include "store/command.pb-c.h"
 
@@ -68,6 +69,34 @@ static void raise_to(struct admin_call *c, uint32_t format)
     admin_propose(c, &command, "format", "see: mailctl upgrade");
 }
 
+static void emailids_kept(struct admin_call *c)
+{
+    json_decref(c->answer);
+    mem_free(c->command);
+    c->answer = NULL;
+    c->command = NULL;
+    c->finish = NULL;
+    raise_to(c, upgrade_look(&c->status).last->format);
+}
+
+/* Precedes the activation of format 3: the messages that are stored by then keep their EMAILID. */
+static void emailids_keep(struct admin_call *c)
+{
+    char until[24];
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__Settings settings = MERLION__SETTINGS__INIT;
+    Merlion__Setting setting = MERLION__SETTING__INIT, *list[] = {&setting};
+    snprintf(until, sizeof until, "%lld", (long long)emailid_numeric_until_propose(c->host->services->store));
+    setting.name = (char *)(uintptr_t)EMAILID_NUMERIC_UNTIL;
+    setting.value = (ProtobufCBinaryData){strlen(until), (uint8_t *)until};
+    settings.set = list;
+    settings.n_set = 1;
+    command.op_case = MERLION__COMMAND__OP_SETTINGS;
+    command.settings = &settings;
+    c->finish = emailids_kept;
+    admin_propose(c, &command, "format", "see: mailctl upgrade");
+}
+
 static bool record_knows(void *arg, const struct store_member *m)
 {
     uint32_t *least = arg;
@@ -105,15 +134,23 @@ static void finalize_looked(struct task *t)
         admin_fail(c, ERR_CONFLICT, "install the new version on that node and restart maild",
                    "%s is running version %s, which does not support format %u", u.last->name, u.last->version,
                    u.newest);
-    else if (is_recorded(c, format) || ++c->tries > TRIES)
-        raise_to(c, format);
-    else
+    else if (!is_recorded(c, format) && ++c->tries <= TRIES)
         admin_later(c, AGAIN_MS, finalize);
+    else if (s->format < STORE_FORMAT_DURABLE && format >= STORE_FORMAT_DURABLE)
+        emailids_keep(c);
+    else
+        raise_to(c, format);
 }
 
-static void finalize(struct admin_call *c)
+static void finalize_synced(struct admin_call *c)
 {
     admin_status(c, false, LOOK_MS, finalize_looked);
+}
+
+/* A node that lags must not take an active format for one that is still to come. */
+static void finalize(struct admin_call *c)
+{
+    admin_synced(c, finalize_synced);
 }
 
 const struct admin_handler_entry admin_upgrade_handlers[] = {

@@ -1,6 +1,7 @@
 /* Views: the store's structs copied over to the protocol's. The two sides do not know each other, so that
  * sessions run in tests without a store, and the store's records change without them. */
 #include "base/log.h"
+#include "node/cluster/emailid.h"
 #include "node/mailstore/mailstore.h"
 
 _Static_assert((int)RIGHTS_ALL == (int)STORE_RIGHTS_ALL && (int)RIGHT_ADMIN == (int)STORE_RIGHT_ADMIN &&
@@ -12,7 +13,8 @@ struct view {
     struct backend_view view;
     struct store_view *store;
     uint64_t viewer;
-    struct arena names; /* of mailboxes that are shared with the viewer */
+    int64_t numeric_until_ms; /* node/cluster/emailid.h */
+    struct arena names;       /* of mailboxes that are shared with the viewer */
 };
 
 static struct arena *names_of(struct backend_view *v)
@@ -57,7 +59,7 @@ static void mailbox_convert(const struct store_mailbox *m, struct mailbox_info *
     };
 }
 
-static void message_convert(const struct store_message *m, struct message_info *info)
+static void message_convert(struct backend_view *v, const struct store_message *m, struct message_info *info)
 {
     *info = (struct message_info){
         .uid = m->uid,
@@ -69,6 +71,7 @@ static void message_convert(const struct store_message *m, struct message_info *
         .size = m->size,
         .hash = m->hash,
         .email_id = m->email_id,
+        .numeric_id = m->save_ms < container_of(v, struct view, view)->numeric_until_ms,
         .aside = m->aside,
     };
 }
@@ -169,20 +172,21 @@ static void view_sharer_each(struct backend_view *v, bool (*each)(void *arg, uin
 struct message_each {
     bool (*each)(void *arg, const struct message_info *info);
     void *arg;
+    struct backend_view *view;
 };
 
 static bool message_each_one(void *arg, const struct store_message *m)
 {
     struct message_each *e = arg;
     struct message_info info;
-    message_convert(m, &info);
+    message_convert(e->view, m, &info);
     return e->each(e->arg, &info);
 }
 
 static void view_message_each(struct backend_view *v, uint64_t mailbox, uint32_t first, uint32_t last,
                               bool (*each)(void *arg, const struct message_info *info), void *arg)
 {
-    store_message_each(store_of(v), mailbox, first, last, message_each_one, &(struct message_each){each, arg});
+    store_message_each(store_of(v), mailbox, first, last, message_each_one, &(struct message_each){each, arg, v});
 }
 
 static int view_message_get(struct backend_view *v, uint64_t mailbox, uint32_t uid, struct message_info *info_r)
@@ -190,7 +194,7 @@ static int view_message_get(struct backend_view *v, uint64_t mailbox, uint32_t u
     struct store_message m;
     int r = store_message_get(store_of(v), mailbox, uid, &m);
     if (r == 0)
-        message_convert(&m, info_r);
+        message_convert(v, &m, info_r);
     return r;
 }
 
@@ -207,7 +211,7 @@ static void view_uids_deleted(struct backend_view *v, uint64_t mailbox, struct u
 static void view_changed(struct backend_view *v, uint64_t mailbox, uint64_t since,
                          bool (*each)(void *arg, const struct message_info *info), void *arg)
 {
-    (void)store_changes(store_of(v), mailbox, since, message_each_one, &(struct message_each){each, arg}, NULL);
+    (void)store_changes(store_of(v), mailbox, since, message_each_one, &(struct message_each){each, arg, v}, NULL);
 }
 
 static int view_expunged(struct backend_view *v, uint64_t mailbox, uint64_t since, struct uid_set *set)
@@ -301,12 +305,15 @@ static const struct backend_view_ops view_ops = {
 struct backend_view *backend_view_open(struct backend *b, uint64_t account)
 {
     struct view *v = mem_zalloc(sizeof *v);
+    struct store_position position;
     v->view.ops = &view_ops;
+    store_position(worker_of(b)->services->store, &position);
     int r = store_view_open(worker_of(b)->services->store, &v->store);
     if (r)
         log_event(LOG_ERROR, "the store cannot be read", LOG_E("code", r));
     ENSURE(r == 0);
     v->viewer = account;
+    v->numeric_until_ms = emailid_numeric_until(v->store, position.format);
     store_view_as(v->store, account);
     return &v->view;
 }

@@ -108,9 +108,12 @@ static void append_answer(struct imap *im)
     const struct append *p = im->data;
     const struct imap_write *w = p->write;
     struct buf code = {0};
-    buf_printf(&code, "OK [APPENDUID %u ", w->w.uidvalidity);
-    imap_write_set(&code, &w->w.uids_r);
-    buf_append_str(&code, "] ");
+    buf_append_str(&code, "OK ");
+    if (p->readable) {
+        buf_printf(&code, "[APPENDUID %u ", w->w.uidvalidity);
+        imap_write_set(&code, &w->w.uids_r);
+        buf_append_str(&code, "] ");
+    }
     if (p->replaced != 0) { /* the client hears of the new one before the old one goes (RFC 8508 4.3) */
         buf_printf(&im->s.out, "* %.*sReplaced\r\n", (int)buf_len(&code), (const char *)buf_slice(&code).p);
         im->expunged = true;
@@ -201,6 +204,7 @@ void imap_append_run(struct imap *im)
     int status = v->ops->mailbox_find(v, p->name, &box);
     v->ops->close(v);
     p->shared = status == 0 && box.account != im->account;
+    p->readable = status == 0 && box.rights & RIGHT_READ;
     const struct incoming_url *urls = catenate_unread(im, p->urls);
     if (status == 0 && box.selectable && urls != NULL)
         catenate_begin(im, urls, urls_read);

@@ -1,6 +1,7 @@
 /* The beginning of a FETCH response: what needs no body. */
 #include "protocol/imap/fetch.h"
 
+#include "protocol/imap/emailid.h"
 #include "protocol/mime/summary.h"
 
 static void item_write(struct imap *im, struct buf *out, enum fetch_kind kind, const struct mailbox_info *box,
@@ -26,7 +27,7 @@ static void item_write(struct imap *im, struct buf *out, enum fetch_kind kind, c
         buf_printf(out, "MODSEQ (%llu)", (unsigned long long)m->modseq);
         break;
     case FETCH_EMAILID:
-        buf_printf(out, "EMAILID (E%llx)", (unsigned long long)m->email_id);
+        buf_printf(out, "EMAILID (%s)", imap_emailid(m, (char[EMAILID_SIZE]){0}));
         break;
     case FETCH_THREADID:
         buf_append_str(out, "THREADID NIL");

@@ -25,6 +25,7 @@ struct append {
     struct imap_span replaces; /* REPLACE: one number */
     uint32_t replaced;         /* its UID */
     bool shared;               /* the mailbox is another's */
+    bool readable;             /* the mailbox is; else its UIDs are not disclosed (RFC 4315 3) */
     struct sent_twin *twin;
 };
 

@@ -1,5 +1,6 @@
 /* Whether a message matches. Keys that look for a text in the same place are one group, with one automaton: the place is
  * read once. */
+#include "protocol/imap/emailid.h"
 #include "protocol/imap/search.h"
 
 #include "protocol/mime/match.h"
@@ -252,7 +253,7 @@ static bool match_info(const struct search_key *k, const struct search_look *l)
     case SEARCH_MODSEQ:
         return m->modseq >= k->number;
     case SEARCH_EMAILID:
-        return m->email_id == k->number;
+        return imap_emailid_is(m, k->name);
     default:
         return false;
     }

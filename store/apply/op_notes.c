@@ -5,6 +5,7 @@
 /* Annotations (SETMETADATA, RFC 5464 4.3). A kind of a mailbox's is one record, which is short: changing one writes all. */
 
 enum { NOTES_N_MAX = 100, NOTES_AT_ONCE = 100 };
+enum { USE_LAST = 6 }; /* protocol/backend.h enum special_use */
 
 struct note {
     struct slice name, value;
@@ -28,6 +29,32 @@ static bool name_check(struct slice name, bool server, enum annotation *kind_r)
     bool is_shared = slice_eq(slice_first(name, shared.n), shared);
     *kind_r = is_shared ? ANNOTATION_SHARED : server ? ANNOTATION_SERVER : ANNOTATION_PRIVATE;
     return is_shared || slice_eq(slice_first(name, private.n), private);
+}
+
+/* Not an annotation, but the mailbox's special use (NOTE_SPECIAL_USE of protocol/backend.h). Earlier formats reject its name. */
+static bool is_special_use(const struct store *s, const Merlion__Note *note)
+{
+    return s->st.format >= STORE_FORMAT_DURABLE && strcmp(note->name, "specialuse") == 0;
+}
+
+static int special_use_check(const struct store *s, const struct mailbox *m, const Merlion__Note *note,
+                             const char **why_r)
+{
+    *why_r = "only the owner can set a special use";
+    if (s->actor && s->actor != m->r.account)
+        return ERR_CONFLICT;
+    *why_r = "unknown special use";
+    if (note->value.len != 1 || note->value.data[0] > USE_LAST)
+        return ERR_INVALID;
+    *why_r = "no such mailbox";
+    return m->r.selectable ? 0 : ERR_NOTFOUND;
+}
+
+static void special_use_set(struct store *s, struct mailbox *m, const Merlion__Note *note)
+{
+    m->r.use = note->value.data[0];
+    m->dirty = true;
+    news_notes(s, m, ANNOTATION_PRIVATE, SLICE_LITERAL("/private/specialuse"));
 }
 
 /* Copied: what is there may change meanwhile. */
@@ -136,9 +163,12 @@ static int notes_change(struct store *s, const Merlion__SetNotes *c, const struc
 {
     enum annotation kind;
     for (size_t i = 0; i < c->n_notes; i++) {
-        int rc = note_check(s, c, m, c->notes[i], &kind, why_r);
+        bool use = is_special_use(s, c->notes[i]);
+        int rc = use ? special_use_check(s, m, c->notes[i], why_r) : note_check(s, c, m, c->notes[i], &kind, why_r);
         if (rc)
             return rc;
+        if (use)
+            continue;
         notes_set(&lists[kind], c->notes[i]);
         *why_r = "more annotations than a mailbox may have";
         if (lists[kind].n > NOTES_N_MAX || list_octets(&lists[kind]) > STORE_NOTES_MAX)
@@ -190,6 +220,9 @@ void op_set_notes(struct store *s, const Merlion__Command *command, Merlion__Res
             notes_put(s, m, (enum annotation)kind, &lists[kind]);
             notes_tell(s, c, m, (enum annotation)kind);
         }
+    for (size_t i = 0; i < c->n_notes; i++)
+        if (is_special_use(s, c->notes[i]))
+            special_use_set(s, m, c->notes[i]);
 }
 
 void notes_drop(struct store *s, const struct mailbox *m)

@@ -9,6 +9,11 @@
  * not there for it. */
 
 enum { CHILDREN_LOOKED_AT = 100 };
+/* Without one of these a user may not learn that a mailbox exists (RFC 4314 4, MYRIGHTS). */
+enum {
+    RIGHTS_REVEALING = STORE_RIGHT_LOOKUP | STORE_RIGHT_READ | STORE_RIGHT_INSERT | STORE_RIGHT_CREATE |
+                       STORE_RIGHT_REMOVE | STORE_RIGHT_ADMIN
+};
 
 static bool share_read(struct store_view *v, uint64_t account, uint64_t member, struct share_record *r)
 {
@@ -124,7 +129,7 @@ int store_visible_find(struct store_view *v, struct arena *a, struct slice name,
     if (rc)
         return rc;
     bool children = children_seen(v, m_r);
-    if (!shown(v, a, owner.address, m_r))
+    if (!shown(v, a, owner.address, m_r) || !(m_r->rights & RIGHTS_REVEALING))
         return ERR_NOTFOUND;
     m_r->has_children = children;
     return 0;

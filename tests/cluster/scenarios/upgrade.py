@@ -110,6 +110,8 @@ def releases_live_on(t):
         backup.same(was["mail"], now, f"a node of {version}")
         for then, today in zip(was["settings"], backup.settings(node)):
             check(has(json.loads(today), json.loads(then)), f"a node of {version} had {then} and has {today}")
+        node.ctl("upgrade", "finalize", "--yes")
+        backup.same(was["mail"], json.loads(json.dumps(backup.everything(node, users))), f"a finalized node of {version}")  # with EMAILIDs
         said = backup.verify(node, os.path.join(folder, "backup"))
         check(said["damaged"] == 0 and said["lost"] == 0, f"a backup of {version}: {said}")
         node.ctl("restore", os.path.join(folder, "backup"), "--user", users[0], "--to", "Restored")

@@ -834,14 +834,66 @@ static void test_name_ranges(void **state)
     fx_close(&t.f);
 }
 
+/* From format 3 on, a read-only share also limits the member's rights in single mailboxes, and nobody else's. */
+static void test_read_only_share(void **state)
+{
+    (void)state;
+    for (uint32_t format = STORE_FORMAT_DURABLE - 1; format <= STORE_FORMAT_DURABLE; format++) {
+        struct team t;
+        struct store_mailbox m;
+        start(&t, 0);
+        fx_format(&t.f, format);
+        uint64_t sent = fx_mailbox(&t.f, t.info, "Sent");
+        assert_int_equal(rights(&t, t.info, t.inbox, "ann@x.org", REPLACE, STORE_RIGHTS_ALL), 0);
+        assert_int_equal(rights(&t, t.info, t.inbox, "bob@x.org", REPLACE, MEMBER), 0);
+        assert_int_equal(rights(&t, t.info, sent, "ann@x.org", REPLACE, STORE_RIGHT_INSERT), 0);
+        assert_int_equal(share(&t, "ann@x.org", MEMBER), 0);
+        assert_int_equal(find(&t, t.ann, "Shared/info@x.org/INBOX", &m), 0);
+        assert_int_equal(m.rights, STORE_RIGHTS_ALL);
+
+        bool limits = format == STORE_FORMAT_DURABLE;
+        assert_int_equal(share(&t, "ann@x.org", READER), 0);
+        assert_int_equal(find(&t, t.ann, "Shared/info@x.org/INBOX", &m), 0);
+        assert_int_equal(m.rights, limits ? READER : STORE_RIGHTS_ALL);
+        assert_int_equal(find(&t, t.ann, "Shared/info@x.org/Sent", &m), limits ? ERR_NOTFOUND : 0);
+        assert_int_equal(find(&t, t.bob, "Shared/info@x.org/INBOX", &m), 0);
+        assert_int_equal(m.rights, MEMBER);
+        fx_close(&t.f);
+    }
+}
+
+/* The helper's values are zero bytes: no special use. */
+static void test_special_use(void **state)
+{
+    (void)state;
+    for (uint32_t format = STORE_FORMAT_DURABLE - 1; format <= STORE_FORMAT_DURABLE; format++) {
+        struct team t;
+        struct store_mailbox m;
+        bool known = format == STORE_FORMAT_DURABLE;
+        start(&t, 0);
+        fx_format(&t.f, format);
+        share(&t, "ann@x.org", MEMBER);
+        uint64_t sent = fx_mailbox(&t.f, t.info, "Sent");
+        assert_int_equal(note(&t, t.ann, sent, "specialuse", 1), known ? ERR_CONFLICT : ERR_INVALID);
+        assert_int_equal(note(&t, t.info, sent, "specialuse", 2), ERR_INVALID);
+        assert_int_equal(note(&t, t.info, sent, "specialuse", 1), known ? 0 : ERR_INVALID);
+        assert_int_equal(find(&t, t.info, "Sent", &m), 0);
+        assert_int_equal(m.use == 0, known);
+        fx_close(&t.f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_names), cmocka_unit_test(test_rights),  cmocka_unit_test(test_one_mailbox),
-        cmocka_unit_test(test_seen),  cmocka_unit_test(test_end),     cmocka_unit_test(test_random),
-        cmocka_unit_test(test_notes), cmocka_unit_test(test_members), cmocka_unit_test(test_refused),
-        cmocka_unit_test(test_news),  cmocka_unit_test(test_count),   cmocka_unit_test(test_name_ranges),
-        cmocka_unit_test(test_aside),
+        cmocka_unit_test(test_names),       cmocka_unit_test(test_rights),
+        cmocka_unit_test(test_one_mailbox), cmocka_unit_test(test_seen),
+        cmocka_unit_test(test_end),         cmocka_unit_test(test_random),
+        cmocka_unit_test(test_notes),       cmocka_unit_test(test_members),
+        cmocka_unit_test(test_refused),     cmocka_unit_test(test_news),
+        cmocka_unit_test(test_count),       cmocka_unit_test(test_aside),
+        cmocka_unit_test(test_name_ranges), cmocka_unit_test(test_read_only_share),
+        cmocka_unit_test(test_special_use),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
