@@ -1,0 +1,252 @@
+/* The first stage of message repair (repair.h): line ends and NUL. Well-formed input passes in one piece; the scanner is consulted
+ * only where a byte is out of place. */
+#include "protocol/mime/repair.h"
+
+#include "protocol/mime/build.h"
+
+#include <endian.h>
+
+/* LF "--" boundary "--" padding CR LF */
+enum { DELIMITER_MAX = 1 + 2 + MIME_BOUNDARY_MAX + 2 + MIME_BINARY_PADDING_MAX + 2 };
+
+/* ---- output ---- */
+
+/* `out` has grown from `before` bytes. */
+static void output_note(struct mime_repair *r, const struct buf *out, size_t before)
+{
+    struct slice added = slice_from(buf_slice(out), before);
+
+    r->size += added.n;
+    if (r->scanner)
+        mime_binary_scanner_feed(r->scanner, added);
+}
+
+static void put(struct mime_repair *r, struct slice bytes, struct buf *out)
+{
+    size_t before = buf_len(out);
+
+    if (!bytes.p || bytes.n == 0)
+        return;
+    r->last = bytes.p[bytes.n - 1];
+    header_repair_feed(&r->header, bytes, out);
+    output_note(r, out, before);
+}
+
+/* ---- binary parts ---- */
+
+static bool leaf_get(const struct mime_repair *r, struct mime_binary_leaf *leaf_r)
+{
+    return r->scanner && header_repair_is_done(&r->header) && mime_binary_scanner_leaf(r->scanner, leaf_r);
+}
+
+/* Is the next byte in a binary part? Without the label, LF is taken for a line end if the part's header used it as one. */
+static bool is_binary(const struct mime_repair *r)
+{
+    struct mime_binary_leaf leaf;
+    bool is_declared = r->flags & MIME_REPAIR_BINARYMIME;
+
+    if (!leaf_get(r, &leaf))
+        return false;
+    if (leaf.body_at == r->lf_body_at)
+        return leaf.is_labeled || (is_declared && leaf.is_file);
+    return leaf.is_labeled || is_declared || leaf.is_file || leaf.has_nul;
+}
+
+static void line_end_repair(struct mime_repair *r, struct buf *out)
+{
+    struct mime_binary_leaf leaf;
+
+    put(r, SLICE_LITERAL("\r\n"), out);
+    if (leaf_get(r, &leaf) && leaf.body_at == r->size) {
+        r->lf_body_at = leaf.body_at;
+        r->in_lf_binary = r->at_line_start = is_binary(r);
+    }
+}
+
+static void held_line_put(struct mime_repair *r, struct slice bytes, struct buf *out)
+{
+    put(r, bytes, out);
+    buf_clear(&r->line);
+    r->at_line_start = false;
+}
+
+/* Writes the held line, which is complete. True: it is a delimiter, and the line end before it has been repaired. */
+static bool held_line_end(struct mime_repair *r, struct buf *out)
+{
+    struct slice held = r->line.base ? buf_slice(&r->line) : SLICE_LITERAL("");
+    bool has_lf = held.n > 0 && held.p[0] == '\n';
+    struct slice line = slice_from(held, has_lf ? 1 : 0);
+
+    while (line.n > 0 && line.p[line.n - 1] == '\r')
+        line.n--;
+    if (line.n == 0 || !mime_binary_scanner_is_delimiter(r->scanner, line)) {
+        held_line_put(r, held, out);
+        return false;
+    }
+    bool is_crlf = r->last == '\r' && held.p[held.n - 1] == '\r'; /* otherwise a CR before the LF is data */
+    if (has_lf)
+        put(r, is_crlf ? SLICE_LITERAL("\n") : SLICE_LITERAL("\r\n"), out);
+    held_line_put(r, line, out);
+    r->in_lf_binary = false;
+    return true;
+}
+
+/* A binary part whose delimiter has LF line ends, which the scanner would miss. Returns the bytes consumed. */
+static size_t lf_binary_feed(struct mime_repair *r, struct slice in, struct buf *out)
+{
+    if (!r->at_line_start) {
+        size_t n = slice_find(in, '\n');
+        put(r, slice_first(in, n), out);
+        if (n == in.n)
+            return n;
+        buf_append_byte(&r->line, '\n');
+        r->at_line_start = true;
+        return n + 1;
+    }
+    struct slice piece = slice_first(in, DELIMITER_MAX - buf_len(&r->line));
+    size_t n = slice_find(piece, '\n');
+    buf_append(&r->line, piece.p, n);
+    if (buf_len(&r->line) == DELIMITER_MAX) {
+        held_line_put(r, buf_slice(&r->line), out);
+    } else if (n < piece.n && held_line_end(r, out)) {
+        put(r, SLICE_LITERAL("\r\n"), out);
+        return n + 1;
+    }
+    return n;
+}
+
+/* ---- lines ---- */
+
+/* The first byte from p on that has the value of CR or less, or `end`. Tests eight bytes at a time. */
+static const uint8_t *control_find(const uint8_t *p, const uint8_t *end)
+{
+    const uint64_t ones = 0x0101010101010101;
+
+    for (size_t words = (size_t)(end - p) / sizeof ones; words > 0; words--, p += sizeof ones) {
+        uint64_t word;
+        memcpy(&word, p, sizeof word);
+        word = le64toh(word);
+        uint64_t found = (word - ones * ('\r' + 1)) & ~word & ones * 0x80; /* its lowest bit is exact */
+        if (found != 0)
+            return p + __builtin_ctzll(found) / 8;
+    }
+    while (p<end && * p> '\r')
+        p++;
+    return p;
+}
+
+/* The bytes before the first NUL, or the first CR or LF that is not part of a CRLF within `in`. */
+static size_t clean_length(struct slice in)
+{
+    const uint8_t *p = in.p, *end = in.p + in.n;
+
+    while ((p = control_find(p, end)) < end) {
+        if (*p == '\r' && end - p > 1 && p[1] == '\n')
+            p += 2;
+        else if (*p == '\r' || *p == '\n' || *p == 0)
+            break;
+        else
+            p++;
+    }
+    return (size_t)(p - in.p);
+}
+
+static void bare_cr_put(struct mime_repair *r, struct buf *out)
+{
+    put(r, SLICE_LITERAL(" "), out);
+    r->pending_crs--;
+}
+
+/* An LF, with the CRs before it. */
+static void lf_put(struct mime_repair *r, struct buf *out)
+{
+    if (r->pending_crs == 1)
+        put(r, SLICE_LITERAL("\r\n"), out);
+    else
+        line_end_repair(r, out);
+    r->pending_crs = 0;
+}
+
+/* `in` starts with NUL. Returns the bytes consumed. */
+static size_t nuls_put(struct mime_repair *r, struct slice in, struct buf *out)
+{
+    struct mime_binary_leaf leaf;
+    bool is_first = r->last == '\n' || r->only_nuls;
+    size_t n = 1;
+
+    if (!header_repair_is_done(&r->header)) {
+        put(r, SLICE_LITERAL(" "), out);
+        return n;
+    }
+    while (n < in.n && in.p[n] == 0)
+        n++;
+    put(r, slice_first(in, n), out);
+    /* An unencoded leaf with NUL is converted to base64, which hides its lines. */
+    r->only_nuls = is_first && (r->flags & MIME_REPAIR_TRANSIT) && !leaf_get(r, &leaf);
+    return n;
+}
+
+/* Returns the bytes consumed. That may be none, after a change of state. */
+static size_t lines_feed(struct mime_repair *r, struct slice in, struct buf *out)
+{
+    uint8_t c = in.p[0];
+    size_t n = 1;
+
+    if (r->only_nuls && c != 0) {
+        if (c == '.') /* a server that strips NULs could take the line for the end of DATA */
+            put(r, SLICE_LITERAL(" "), out);
+        r->only_nuls = false;
+    }
+    if (r->pending_crs == 0 && c <= '\r' && is_binary(r)) { /* the part cannot end before the next LF */
+        n = slice_first(in, slice_find(in, '\n') + 1).n;
+        put(r, slice_first(in, n), out);
+    } else if (c == '\n') {
+        lf_put(r, out);
+    } else if (c == '\r' && r->pending_crs < 2) {
+        r->pending_crs++;
+    } else if (r->pending_crs > 0) {
+        bare_cr_put(r, out);
+        n = 0;
+    } else if (c == 0) {
+        n = nuls_put(r, in, out);
+    } else {
+        n = clean_length(in);
+        put(r, slice_first(in, n), out);
+    }
+    return n;
+}
+
+/* ---- a message ---- */
+
+void mime_repair_init(struct mime_repair *r, unsigned flags, struct mime_binary_scanner *scanner)
+{
+    *r = (struct mime_repair){.flags = flags, .scanner = scanner, .last = '\n'};
+    header_repair_init(&r->header, (flags & MIME_REPAIR_TRANSIT) == 0);
+}
+
+void mime_repair_feed(struct mime_repair *r, struct slice in, struct buf *out)
+{
+    for (size_t at = 0; in.p && at < in.n;) {
+        struct slice rest = slice_make(in.p + at, in.n - at);
+        at += r->in_lf_binary ? lf_binary_feed(r, rest, out) : lines_feed(r, rest, out);
+    }
+}
+
+void mime_repair_end(struct mime_repair *r, struct buf *out)
+{
+    if (r->at_line_start)
+        (void)held_line_end(r, out);
+    while (r->pending_crs > 0)
+        bare_cr_put(r, out);
+    if ((r->flags & MIME_REPAIR_TRANSIT) && r->last != '\n' && !is_binary(r))
+        put(r, SLICE_LITERAL("\r\n"), out);
+    size_t before = buf_len(out);
+    header_repair_end(&r->header, out);
+    output_note(r, out, before);
+}
+
+void mime_repair_close(struct mime_repair *r)
+{
+    header_repair_close(&r->header);
+    buf_close(&r->line);
+}
