@@ -15,11 +15,15 @@ static void held_wipe(struct line_reader *r)
     r->taken = false;
 }
 
-/* Where in `in` the line's CRLF ends; 0: it does not. */
+/* Where in `in` the line ends, after its LF; 0: it does not. */
 static size_t end_find(const struct line_reader *r, struct slice in)
 {
     struct slice held = buf_slice(&r->held);
 
+    if (r->accepts_lf) {
+        size_t lf = slice_find(in, '\n');
+        return lf < in.n ? lf + 1 : 0;
+    }
     if (held.n > 0 && held.p[held.n - 1] == '\r' && in.p[0] == '\n')
         return 1;
     const uint8_t *crlf = memmem(in.p, in.n, "\r\n", 2);
@@ -52,18 +56,20 @@ enum line_status line_read(struct line_reader *r, struct slice in, struct slice 
     }
     *used_r = end;
     size_t held = buf_len(&r->held);
-    if (r->overflow || held + end - 2 > r->max) {
+    bool has_cr = end > 1 ? in.p[end - 2] == '\r' : held > 0 && buf_slice(&r->held).p[held - 1] == '\r';
+    size_t length = held + end - (has_cr ? 2 : 1);
+    if (r->overflow || length > r->max) {
         r->overflow = false;
         held_wipe(r);
         return LINE_TOO_LONG;
     }
     if (held == 0) {
-        *line_r = slice_make(in.p, end - 2);
+        *line_r = slice_make(in.p, length);
         return LINE_READY;
     }
     buf_append(&r->held, in.p, end);
     r->taken = true;
-    *line_r = slice_first(buf_slice(&r->held), held + end - 2);
+    *line_r = slice_first(buf_slice(&r->held), length);
     return LINE_READY;
 }
 

@@ -1,4 +1,4 @@
-/* Command lines for protocols whose lines end with CRLF and nothing else (SMTP, POP3). Whatever the splits of the
+/* Command lines for protocols whose lines end with CRLF (SMTP, POP3). Whatever the splits of the
  * input, at most max octets are kept; of a longer line only its end is looked for. One owner, one thread. */
 #ifndef PROTOCOL_LINE_H
 #define PROTOCOL_LINE_H
@@ -8,6 +8,7 @@
 struct line_reader { /* all zero, then max set, is an empty one */
     struct buf held; /* a line that is not complete yet */
     size_t max;      /* octets of a line, CRLF not counted */
+    bool accepts_lf; /* a bare LF ends a line too */
     bool overflow;   /* the line under way is too long: dropped */
     bool taken;      /* held is the line that was handed out last */
 };

@@ -1,7 +1,8 @@
 #include "protocol/smtp/content.h"
 
-static void scanner_drop(struct smtp_content *c)
+static void readers_close(struct smtp_content *c)
 {
+    mime_repair_close(&c->repair);
     mime_binary_scanner_free(&c->scanner);
     c->plan = NULL;
 }
@@ -9,20 +10,15 @@ static void scanner_drop(struct smtp_content *c)
 void smtp_content_begin(struct smtp_content *c, size_t max, bool binary)
 {
     buf_clear(&c->body);
-    scanner_drop(c);
-    c->size = 0;
-    c->max = max;
-    c->binary = binary;
-    c->eight = false;
-    c->stays_binary = false;
-    c->faults = 0;
-    c->state = CONTENT_LINE_START;
+    readers_close(c);
+    *c = (struct smtp_content){.body = c->body, .max = max, .binary = binary};
+    mime_repair_init(&c->repair, MIME_REPAIR_TRANSIT, NULL);
 }
 
 void smtp_content_close(struct smtp_content *c)
 {
     buf_close(&c->body);
-    scanner_drop(c);
+    readers_close(c);
 }
 
 static void fault(struct smtp_content *c, enum smtp_fault f)
@@ -46,66 +42,47 @@ static bool has_eight(const uint8_t *p, size_t n)
     return bits & 0x80;
 }
 
-static void put(struct smtp_content *c, const uint8_t *p, size_t n)
+static void put(struct smtp_content *c, struct slice in)
 {
-    if (c->faults != 0 || n == 0)
+    if (c->faults != 0)
         return;
-    if (n > c->max - c->size) {
+    if (in.n > c->max - c->size) {
         fault(c, SMTP_FAULT_TOOBIG);
-    } else if (!c->scanner && memchr(p, 0, n)) {
-        fault(c, SMTP_FAULT_NUL);
-    } else {
-        c->eight = c->eight || has_eight(p, n);
-        buf_append(&c->body, p, n);
-        c->size += n;
+        return;
     }
+    c->eight = c->eight || has_eight(in.p, in.n);
+    c->size += in.n;
+    mime_repair_feed(&c->repair, in, &c->body);
 }
 
-/* Lines from p on, as many as need no look at their first octet. Returns the octets taken. */
-static size_t lines_take(struct smtp_content *c, const uint8_t *p, size_t n)
+/* Takes lines up to the next one that starts with a dot. Returns the bytes taken. */
+static size_t lines_take(struct smtp_content *c, struct slice in)
 {
-    size_t i = 0;
+    size_t n = 0;
 
-    for (;;) {
-        const uint8_t *cr = memchr(p + i, '\r', n - i);
-        size_t end = cr ? (size_t)(cr - p) : n;
-        if (memchr(p + i, '\n', end - i))
-            fault(c, SMTP_FAULT_BARE);
-        if (!cr) {
-            put(c, p, n);
-            c->state = CONTENT_LINE;
-            return n;
-        }
-        if (end + 1 == n) {
-            put(c, p, end);
-            c->state = CONTENT_CR;
-            return n;
-        }
-        i = end + 1;
-        if (p[i] != '\n') {
-            fault(c, SMTP_FAULT_BARE);
-            continue;
-        }
-        i++;
-        if (i == n || p[i] == '.') {
-            put(c, p, i);
-            c->state = CONTENT_LINE_START;
-            return i;
-        }
-    }
+    do {
+        const uint8_t *lf = memchr(in.p + n, '\n', in.n - n);
+        n = lf ? (size_t)(lf - in.p) + 1 : in.n;
+    } while (n < in.n && in.p[n] != '.');
+    put(c, slice_first(in, n));
+    c->state = in.p[n - 1] == '\n' ? CONTENT_LINE_START : CONTENT_LINE;
+    if (c->state == CONTENT_LINE_START)
+        c->after_bare_lf = n > 1 ? in.p[n - 2] != '\r' : !c->after_cr;
+    c->after_cr = in.p[n - 1] == '\r';
+    return n;
 }
 
-/* The octet after a CR that came last. Returns the octets taken: none when it belongs to what follows. */
-static size_t after_cr(struct smtp_content *c, uint8_t octet)
+/* The LF of a line that has only a dot. True: it ends the message. */
+static bool dot_line_end(struct smtp_content *c)
 {
-    if (octet == '\n') {
-        put(c, (const uint8_t *)"\r\n", 2);
-        c->state = CONTENT_LINE_START;
-        return 1;
-    }
-    fault(c, SMTP_FAULT_BARE);
-    c->state = CONTENT_LINE;
-    return 0;
+    bool is_bare = c->state == CONTENT_DOT;
+
+    if (!is_bare && !c->after_bare_lf)
+        return true;
+    c->has_false_end = true;
+    c->after_bare_lf = is_bare;
+    c->state = CONTENT_LINE_START;
+    return false;
 }
 
 size_t smtp_content_data(struct smtp_content *c, struct slice in, bool *end_r)
@@ -113,33 +90,26 @@ size_t smtp_content_data(struct smtp_content *c, struct slice in, bool *end_r)
     size_t i = 0;
 
     *end_r = false;
-    while (i < in.n) {
-        switch (c->state) {
-        case CONTENT_LINE_START:
-            if (in.p[i] == '.') {
-                c->state = CONTENT_DOT;
-                i++;
-                break;
-            }
-            /* fall through */
-        case CONTENT_LINE:
-            i += lines_take(c, in.p + i, in.n - i);
-            break;
-        case CONTENT_DOT: /* a dot that is not the end was put there by the sender's stuffing */
-            c->state = in.p[i] == '\r' ? CONTENT_DOT_CR : CONTENT_LINE;
-            i += in.p[i] == '\r';
-            break;
-        case CONTENT_DOT_CR:
-            if (in.p[i] == '\n') {
-                *end_r = true;
-                return i + 1;
-            }
-            /* fall through */
-        case CONTENT_CR:
-            i += after_cr(c, in.p[i]);
-            break;
+    while (i < in.n && !*end_r) {
+        if (c->state == CONTENT_LINE_START && in.p[i] == '.') {
+            c->state = CONTENT_DOT;
+            i++;
+        } else if (c->state == CONTENT_LINE_START || c->state == CONTENT_LINE) {
+            i += lines_take(c, slice_from(in, i));
+        } else if (in.p[i] == '\n') {
+            *end_r = dot_line_end(c);
+            i++;
+        } else if (c->state == CONTENT_DOT_CR) {
+            lines_take(c, SLICE_LITERAL("\r"));
+        } else if (in.p[i] == '\r') {
+            c->state = CONTENT_DOT_CR;
+            i++;
+        } else { /* a dot that is not the end was put there by the sender's stuffing */
+            c->state = CONTENT_LINE;
         }
     }
+    if (*end_r && c->faults == 0)
+        mime_repair_end(&c->repair, &c->body);
     return i;
 }
 
@@ -147,24 +117,22 @@ void smtp_content_chunk(struct smtp_content *c, struct slice in)
 {
     if (c->faults != 0)
         return;
-    if (!c->scanner)
+    if (!c->scanner) {
         c->scanner = mime_binary_scanner_new(MIME_BYTES_BINARY);
-    mime_binary_scanner_feed(c->scanner, in);
-    put(c, in.p, in.n);
+        mime_repair_init(&c->repair, MIME_REPAIR_TRANSIT | (c->binary ? MIME_REPAIR_BINARYMIME : 0), c->scanner);
+    }
+    put(c, in);
 }
 
 void smtp_content_chunk_end(struct smtp_content *c)
 {
     if (c->faults != 0 || !c->scanner)
         return;
+    mime_repair_end(&c->repair, &c->body);
     const struct mime_binary_plan *plan = mime_binary_scanner_end(c->scanner);
-    if (!c->binary && (plan->undeclared & MIME_BYTES_BARE))
-        fault(c, SMTP_FAULT_BARE);
-    if (!c->binary && (plan->undeclared & MIME_BYTES_NUL))
-        fault(c, SMTP_FAULT_NUL);
     if (plan->incomplete)
         fault(c, SMTP_FAULT_UNCONVERTIBLE);
     c->plan = plan->n > 0 ? plan : NULL;
     c->eight = plan->remaining & MIME_BYTES_8BIT;
-    c->stays_binary = plan->remaining & MIME_BYTES_BINARY;
+    c->stays_binary = plan->remaining & (c->binary ? MIME_BYTES_BINARY : MIME_BYTES_BARE);
 }

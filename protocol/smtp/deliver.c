@@ -67,11 +67,7 @@ static bool content_accepted(struct smtp *m)
 {
     unsigned faults = m->content.faults;
 
-    if (faults & SMTP_FAULT_BARE)
-        message_refuse(m, 550, "5.6.0", "Message contains a bare CR or LF");
-    else if (faults & SMTP_FAULT_NUL)
-        message_refuse(m, 550, "5.6.0", "Message contains a NUL byte");
-    else if (faults & SMTP_FAULT_TOOBIG)
+    if (faults & SMTP_FAULT_TOOBIG)
         message_refuse(m, 552, "5.3.4", "Message is too big");
     else if (faults & SMTP_FAULT_UNCONVERTIBLE)
         message_refuse(m, 554, "5.6.3", "Binary content is malformed or too complex to convert, send it as base64");
@@ -309,7 +305,8 @@ static void message_log(const struct smtp *m, int status)
     log_event(status == 0 ? LOG_INFO : LOG_WARN, "message in", LOG_S("session", m->session.peer.id),
               LOG_S("id", m->tx.id), LOG_S("from", m->tx.sender), LOG_S("to", m->tx.recipients[0].address),
               LOG_U("recipients", m->tx.recipient_n), LOG_U("foreign", m->tx.foreign_n),
-              LOG_U("size", m->ours + m->content.size), LOG_E("status", status), LOG_S("message_id", facts.logged_id));
+              LOG_U("size", m->ours + m->content.repair.size), LOG_E("status", status),
+              LOG_S("message_id", facts.logged_id));
 }
 
 static void deliver_done(struct backend_op *op)
@@ -505,8 +502,6 @@ static void deliver(struct smtp *m)
         message_refuse(m, 552, "5.3.4", "Message header is too large");
     else if (m->kind == SMTP_SUBMISSION)
         author_decide(m, false, 0);
-    else if (m->passage.checked && smtp_header_is_odd(m))
-        message_refuse(m, 550, "5.6.0", "Message header contains a NUL byte or a bare CR or LF");
     else if (m->passage.checked)
         smtp_check(m);
     else

@@ -217,7 +217,10 @@ static void smtp_timed_out(struct session *s)
 {
     struct smtp *m = smtp_of(s);
 
-    if (m->mode != SMTP_MODE_WAIT && m->mode != SMTP_MODE_CLOSING)
+    if (m->mode == SMTP_MODE_DATA && m->content.has_false_end)
+        smtp_close_with(m, "4.4.2",
+                        "Timeout exceeded: a message must end with <CR><LF>.<CR><LF>, not with a bare <LF>");
+    else if (m->mode != SMTP_MODE_WAIT && m->mode != SMTP_MODE_CLOSING)
         smtp_close_with(m, "4.4.2", "Timeout exceeded, closing connection");
 }
 
@@ -285,6 +288,7 @@ struct session *smtp_session_new(struct session_host *h, struct backend *b, cons
     m->kind = kind;
     if (kind == SMTP_LMTP)
         m->session.client.account = 0; /* a relay of ours, with everybody's mail */
+    m->line.accepts_lf = true;
     m->line.max = kind == SMTP_SUBMISSION ? SMTP_AUTH_LINE_MAX : SMTP_LINE_MAX;
     if (m->line.max > limits->line_max)
         m->line.max = limits->line_max;

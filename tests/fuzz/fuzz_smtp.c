@@ -1,4 +1,6 @@
 /* Relay, submission and LMTP, as the input's first octet says. */
+#include "protocol/smtp/content.h"
+#include "protocol/smtp/trace.h"
 #include "tests/fuzz/fuzz_session.h"
 
 static enum smtp_kind kind;
@@ -7,6 +9,26 @@ static struct session *make(struct session_host *h, struct backend *b, const str
                             const struct session_limits *limits)
 {
     return smtp_session_new(h, b, peer, limits, kind);
+}
+
+/* DATA ends at the first CRLF.CRLF and nowhere else, and its repaired content has only CRLF line ends. */
+static void data_check(struct slice in)
+{
+    struct smtp_content c = {0};
+    struct buf sent = {0};
+    bool end;
+
+    buf_append_str(&sent, "\r\n"); /* of the DATA command */
+    buf_append_slice(&sent, in);
+    buf_append_str(&sent, "\r\n.\r\n");
+    struct slice all = buf_slice(&sent);
+    const uint8_t *marker = memmem(all.p, all.n, "\r\n.\r\n", 5);
+    smtp_content_begin(&c, SIZE_MAX, false);
+    size_t used = smtp_content_data(&c, slice_from(all, 2), &end);
+    ENSURE(end && all.p + 2 + used == marker + 5);
+    ENSURE(!smtp_header_has_bare(buf_slice(&c.body)));
+    smtp_content_close(&c);
+    buf_close(&sent);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
@@ -22,6 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
                                              "EHLO c.test\r\nAUTH PLAIN AHVAeC50ZXN0AHB3\r\nMAIL FROM:<>\r\n"};
     if (n == 0)
         return 0;
+    data_check(slice_make(data + 1, n - 1));
     kind = (enum smtp_kind)(data[0] % 3);
     fuzz_session_run(slice_make(data + 1, n - 1), make,
                      kind == SMTP_RELAY  ? relay

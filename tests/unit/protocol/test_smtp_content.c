@@ -8,35 +8,41 @@
 
 struct data_case {
     const char *in, *out; /* out NULL: not ended */
-    unsigned faults;
-    size_t left; /* octets after the end */
+    size_t left;          /* octets after the end */
 };
 
+#define HEADER "A: b\r\n\r\n"
+
 static const struct data_case data_cases[] = {
-    {".\r\n", "", 0, 0},
-    {"a\r\n.\r\n", "a\r\n", 0, 0},
-    {"a\r\nb\r\n.\r\nQUIT\r\n", "a\r\nb\r\n", 0, 6},
-    {"..\r\n.\r\n", ".\r\n", 0, 0},
-    {"a\r\n..b\r\n...\r\n.\r\n", "a\r\n.b\r\n..\r\n", 0, 0},
-    {".a\r\n.\r\n", "a\r\n", 0, 0},
-    {"\r\n\r\n.\r\n", "\r\n\r\n", 0, 0},
-    {"a.\r\n.\r\n", "a.\r\n", 0, 0},
-    {"a\r\n.", NULL, 0, 0},
-    {"a\r\n.\r", NULL, 0, 0},
-    {"a.\r\n", NULL, 0, 0},
-    /* CVE-2023-51764 and kin: none of these ends a message, all of them spoil it. */
-    {"a\n.\n.\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
-    {"a\n.\r\nMAIL FROM:<x>\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
-    {"a\r.\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
-    {"a\r\n.\nMAIL\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
-    {"a\r\n.\rMAIL\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
-    {"a\r\n.\r\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
-    {"a\r.\rMAIL\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
-    {"a\n\n.\n\nMAIL\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
-    {"a\r\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
-    {"a\n\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
-    {"\n.\r\n\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
-    {"\r.\r\n\r\n.\r\n", "", SMTP_FAULT_BARE, 0},
+    {".\r\n", "", 0},
+    {HEADER "a\r\n.\r\n", HEADER "a\r\n", 0},
+    {HEADER "a\r\nb\r\n.\r\nQUIT\r\n", HEADER "a\r\nb\r\n", 6},
+    {"..\r\n.\r\n", "\r\n.\r\n", 0},
+    {HEADER "a\r\n..b\r\n...\r\n.\r\n", HEADER "a\r\n.b\r\n..\r\n", 0},
+    {HEADER ".a\r\n.\r\n", HEADER "a\r\n", 0},
+    {"\r\n\r\n.\r\n", "\r\n\r\n", 0},
+    {HEADER "a.\r\n.\r\n", HEADER "a.\r\n", 0},
+    {"a\r\n.", NULL, 0},
+    {"a\r\n.\r", NULL, 0},
+    {"a.\r\n", NULL, 0},
+    {"a\n.\n", NULL, 0},
+    {"a\n.\r\n", NULL, 0},
+    {"a\r\n.\n", NULL, 0},
+    {HEADER "a\n..\n..b\r\n.\r\n", HEADER "a\r\n.\r\n.b\r\n", 0},
+    /* CVE-2023-51764 and its variants: only the last dot ends the message. */
+    {HEADER "a\n.\n.\r\n.\r\n", HEADER "a\r\n", 0},
+    {HEADER "a\r\n.\n.\r\nMAIL\r\n.\r\n", HEADER "a\r\nMAIL\r\n", 0},
+    {HEADER "a\n.\r\nMAIL\r\n.\r\n", HEADER "a\r\nMAIL\r\n", 0},
+    {HEADER "a\r.\r\n.\r\n", HEADER "a .\r\n", 0},
+    {HEADER "a\r\n.\nMAIL\r\n.\r\n", HEADER "a\r\nMAIL\r\n", 0},
+    {HEADER "a\r\n.\rMAIL\r\n.\r\n", HEADER "a\r\n MAIL\r\n", 0},
+    {HEADER "a\r\n.\r\r\n.\r\n", HEADER "a\r\n\r\n", 0},
+    {HEADER "a\r.\rMAIL\r\n.\r\n", HEADER "a . MAIL\r\n", 0},
+    {HEADER "a\n\n.\n\nMAIL\r\n.\r\n", HEADER "a\r\n\r\n\r\nMAIL\r\n", 0},
+    {HEADER "a\r\r\n.\r\n", HEADER "a\r\n", 0},
+    {HEADER "a\n\r\n.\r\n", HEADER "a\r\n\r\n", 0},
+    {"\n.\r\n\r\n.\r\n", "\r\n\r\n", 0},
+    {"\r.\r\n\r\n.\r\n", "\r\n .\r\n\r\n", 0},
 };
 
 static void data_check(const struct data_case *k, size_t split)
@@ -54,7 +60,7 @@ static void data_check(const struct data_case *k, size_t split)
     }
     assert_int_equal(end, k->out != NULL);
     if (k->out) {
-        assert_int_equal(c.faults, k->faults);
+        assert_int_equal(c.faults, 0);
         assert_int_equal(used, in.n - k->left);
         assert_true(slice_eq(buf_slice(&c.body), slice_str(k->out)));
     }
@@ -82,44 +88,39 @@ static void data_octet_by_octet(void **state)
             assert_int_equal(smtp_content_data(&c, slice_make(k->in + at, 1), &end), 1);
         assert_int_equal(end, k->out != NULL);
         if (k->out)
-            assert_true(c.faults == k->faults && slice_eq(buf_slice(&c.body), slice_str(k->out)));
+            assert_true(c.faults == 0 && slice_eq(buf_slice(&c.body), slice_str(k->out)));
         smtp_content_close(&c);
     }
 }
 
+/* The limit applies to the message as it is sent. */
 static void data_limits(void **state)
 {
-    static const uint8_t nul[] = "a\0b\r\n.\r\n";
     struct smtp_content c = {0};
     bool end;
 
     (void)state;
     smtp_content_begin(&c, 6, false);
-    smtp_content_data(&c, slice_str("abcd\r\n.\r\n"), &end);
-    assert_true(end && c.faults == 0 && buf_len(&c.body) == 6);
+    smtp_content_data(&c, slice_str("a\nb\n\r\n.\r\n"), &end);
+    assert_true(end && c.faults == 0 && slice_eq(buf_slice(&c.body), slice_str("\r\na\r\nb\r\n\r\n")));
     smtp_content_begin(&c, 6, false);
     smtp_content_data(&c, slice_str("abcde\r\n.\r\n"), &end);
     assert_true(end && c.faults == SMTP_FAULT_TOOBIG && buf_len(&c.body) == 0);
-    smtp_content_begin(&c, 100, false);
-    smtp_content_data(&c, slice_make(nul, sizeof(nul) - 1), &end);
-    assert_true(end && c.faults == SMTP_FAULT_NUL);
     smtp_content_close(&c);
 }
 
 static void chunks(void **state)
 {
     static const struct {
-        const char *in;
-        unsigned faults;
+        const char *in, *repaired; /* with BINARYMIME, `in` stays */
     } cases[] = {
-        {"", 0},
-        {"a\r\n", 0},
-        {".\r\n..\r\n.\r\n", 0},
-        {"a", 0},
-        {"a\n", SMTP_FAULT_BARE},
-        {"a\r", SMTP_FAULT_BARE},
-        {"\r\r\n", SMTP_FAULT_BARE},
-        {"\n\r\n", SMTP_FAULT_BARE},
+        {"", ""},
+        {HEADER ".\r\n..\r\n.\r\n", HEADER ".\r\n..\r\n.\r\n"},
+        {HEADER "a", HEADER "a\r\n"},
+        {HEADER "a\n.\n", HEADER "a\r\n.\r\n"},
+        {HEADER "a\r", HEADER "a \r\n"},
+        {HEADER "\r\r\n", HEADER "\r\n"},
+        {HEADER "\n\r\n", HEADER "\r\n\r\n"},
     };
 
     (void)state;
@@ -132,9 +133,8 @@ static void chunks(void **state)
                 smtp_content_chunk(&c, slice_first(in, split));
                 smtp_content_chunk(&c, slice_from(in, split));
                 smtp_content_chunk_end(&c);
-                assert_int_equal(c.faults, binary ? 0 : cases[i].faults);
-                if (c.faults == 0)
-                    assert_true(slice_eq(buf_slice(&c.body), in));
+                assert_true(c.faults == 0 && !c.stays_binary && (binary || !c.plan));
+                assert_true(slice_eq(buf_slice(&c.body), binary ? in : slice_str(cases[i].repaired)));
                 smtp_content_close(&c);
             }
         }

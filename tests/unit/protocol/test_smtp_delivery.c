@@ -191,19 +191,38 @@ static void smuggling(void **state)
             f.c.step = step;
             client_say(&f.c, "MAIL FROM:<a@b.c>\r\nRCPT TO:<ann@example.org>\r\nDATA\r\n");
             client_take(&f.c);
-            bool real = strcmp(ends[i], "\r\r\n.\r\n ") == 0; /* refused, but this one does end it */
+            bool real = strcmp(ends[i], "\r\r\n.\r\n ") == 0; /* this one does end it */
             snprintf(data, sizeof(data),
                      "Subject: x\r\n\r\nhi%sMAIL FROM:<evil@b.c>\r\nRCPT TO:<bob@example.org>\r\n%s", ends[i],
                      real ? "" : ".\r\n");
             client_say(&f.c, data);
             const char *got = client_take(&f.c);
-            assert_int_equal(strncmp(got, "550 5.6.0 ", 10), 0);
+            assert_int_equal(strncmp(got, "250 2.0.0 ", 10), 0);
             if (!real)
                 assert_string_equal(strchr(got, '\n'), "\n"); /* one reply and no more */
-            assert_int_equal(inbox_count(&f, f.ann) + inbox_count(&f, f.bob), 0);
-            assert_int_equal(f.c.fb->calls[FAKE_WRITE], 0);
+            assert_int_equal(inbox_count(&f, f.bob), 0);
+            assert_int_equal(f.c.fb->calls[FAKE_WRITE], 1);
+            assert_int_equal(has(inbox(&f, f.ann, 1), "MAIL FROM:<evil@b.c>\r\n"), !real);
             smtp_end(&f);
         }
+    }
+}
+
+/* Commands may end with LF, a message may not. The reply to a client that tries says so. */
+static void lf_client(void **state)
+{
+    (void)state;
+    for (size_t step = 0; step < 3; step++) {
+        struct fixture f;
+        smtp_begin(&f, SMTP_RELAY);
+        f.c.step = step;
+        client_expect(&f.c, "MAIL FROM:<a@b.c>\nRCPT TO:<ann@example.org>\r\nDATA\n", OK_MAIL OK_RCPT GO);
+        client_expect(&f.c, "text\n.\nQUIT\n", "");
+        f.c.session->ops->timed_out(f.c.session);
+        client_expect(&f.c, "",
+                      "421 4.4.2 mx.example.org Timeout exceeded: a message must end with <CR><LF>.<CR><LF>…");
+        assert_int_equal(inbox_count(&f, f.ann), 0);
+        smtp_end(&f);
     }
 }
 
@@ -218,8 +237,10 @@ static void nul_size_and_loop(void **state)
     f.limits.received_max = 5;
 #define ENVELOPE "MAIL FROM:<a@b.c>\r\nRCPT TO:<ann@example.org>\r\n"
     client_expect(&f.c, ENVELOPE "DATA\r\n", OK_MAIL OK_RCPT GO);
-    client_send(&f.c, "a\0b\r\n.\r\n", 8);
-    client_expect(&f.c, "", "550 5.6.0 Message contains a NUL byte\r\n");
+    client_send(&f.c, "\r\na\0b\r\n.\r\n", 10);
+    client_expect(&f.c, "", "250 2.0.0 …");
+    struct slice stored = inbox(&f, f.ann, 1);
+    assert_true(slice_eq(slice_from(stored, stored.n - 9), SLICE_LITERAL("\r\n\r\na\0b\r\n")));
     client_expect(&f.c, ENVELOPE "DATA\r\n", OK_MAIL OK_RCPT GO);
     for (int i = 0; i < 50; i++)
         client_say(&f.c, "0123456789012345678901234567890123456789012345678901234567890123456789\r\n");
@@ -255,9 +276,9 @@ static void chunking(void **state)
             OK_MAIL OK_RCPT
             "250 2.0.0 Ok\r\n503 5.5.1 Use BDAT for this message\r\n503 5.5.1 RCPT is not allowed after BDAT\r\n"
             "250 2.0.0 Ok: queued as s1.2\r\n");
-        /* Bare LF: only in binary mail. */
         client_expect(&f.c, ENVELOPE "BDAT 3 LAST\r\na\nbNOOP\r\n",
-                      OK_MAIL OK_RCPT "550 5.6.0 Message contains a bare CR or LF\r\n250 2.0.0 Ok\r\n");
+                      OK_MAIL OK_RCPT "250 2.0.0 Ok: queued as s1.3\r\n250 2.0.0 Ok\r\n");
+        assert_true(has(inbox(&f, f.ann, 3), "\r\n\r\na\r\nb\r\n"));
         client_expect(&f.c,
                       "MAIL FROM:<a@b.c> BODY=BINARYMIME\r\nRCPT TO:<ann@example.org>\r\nDATA\r\nBDAT 3 LAST\r\na\nb",
                       OK_MAIL OK_RCPT "503 5.5.1 Use BDAT for this message\r\n250 2.0.0 Ok: queued as s1.4\r\n");
@@ -270,7 +291,7 @@ static void chunking(void **state)
                       "552 5.3.4 Message is too big\r\n503 5.5.1 Need MAIL command first\r\n250 2.0.0 Ok\r\n");
         client_expect(&f.c, "BDAT x\r\nNOOP\r\n", "501 5.5.4 Syntax: BDAT size [LAST]\r\n");
         assert_true(f.c.session->closing);
-        assert_int_equal(inbox_count(&f, f.ann), 3);
+        assert_int_equal(inbox_count(&f, f.ann), 4);
         smtp_end(&f);
     }
 }
@@ -343,9 +364,10 @@ static void lmtp(void **state)
                   "250 2.1.5 <all@example.org> delivered, id s1.2\r\n");
     assert_int_equal(inbox_count(&f, f.bob), 1);
     /* Refusals are said once for each recipient too. */
-    client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<ann@example.org>\r\nRCPT TO:<bob@example.org>\r\nBDAT 1 LAST\r\n\n",
-                  OK_MAIL OK_RCPT OK_RCPT "550 5.6.0 Message contains a bare CR or LF\r\n"
-                                          "550 5.6.0 Message contains a bare CR or LF\r\n");
+    f.limits.message_max = 1;
+    client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<ann@example.org>\r\nRCPT TO:<bob@example.org>\r\nBDAT 2 LAST\r\nab",
+                  OK_MAIL OK_RCPT OK_RCPT "552 5.3.4 Message is too big\r\n"
+                                          "552 5.3.4 Message is too big\r\n");
     smtp_end(&f);
 }
 
@@ -398,6 +420,7 @@ int main(void)
         cmocka_unit_test(mail_parameters),
         cmocka_unit_test(network_limits),
         cmocka_unit_test(smuggling),
+        cmocka_unit_test(lf_client),
         cmocka_unit_test(nul_size_and_loop),
         cmocka_unit_test(chunking),
         cmocka_unit_test(failed_writes),

@@ -121,13 +121,14 @@ static void ends_early(void **state)
     const char *large = (const char *)buf_slice(&text).p;
 
     begin(&f, SMTP_RELAY);
+    f.limits.message_max = buf_len(&text);
     client_expect(&f.c, "DATA\r\n", GO);
     client_say(&f.c, large);
     assert_int_equal(f.c.fb->bodies, 1);
-    client_say(&f.c, "a\nb\r\n"); /* a fault: the rest is for nobody */
+    client_say(&f.c, "ab\r\n"); /* a fault: the rest is for nobody */
     assert_int_equal(f.c.fb->bodies, 0);
     client_say(&f.c, large);
-    client_expect(&f.c, ".\r\n", "550 5.6.0 Message contains a bare CR or LF\r\n");
+    client_expect(&f.c, ".\r\n", "552 5.3.4 Message is too big\r\n");
     client_say(&f.c, ENVELOPE "BDAT 300000\r\n");
     client_take(&f.c);
     client_send(&f.c, large, 300000 < buf_len(&text) ? 300000 : buf_len(&text) - 1);
