@@ -3,6 +3,7 @@
 
 #include "node/delivery/notes.h"
 #include "node/delivery/stage.h"
+#include "protocol/mime/repair.h"
 #include "store/bodies.h"
 
 #include <stdlib.h>
@@ -14,8 +15,9 @@ struct incoming {
     json_t *told; /* what mailctl said of it; the line's */
     struct stage_result stage;
     struct write_body body;
-    uint64_t size;
-    bool taken; /* it is to be stored */
+    uint64_t size;             /* as announced; once it is read, as stored */
+    struct body_hash original; /* before any repair; only where the mailbox is searched for it */
+    bool taken;                /* it is to be stored */
 };
 struct batch {
     struct importing *i;
@@ -44,20 +46,50 @@ static int memory_take(struct importing *i, uint64_t octets)
     return 0;
 }
 
+/* Feeds the stage all full blocks, and at the end of the message the rest too. */
+static void blocks_feed(struct stage *stage, struct buf *bytes, bool is_end)
+{
+    while (buf_len(bytes) >= (is_end ? 1 : BLOB_BLOCK)) {
+        struct slice block = slice_first(buf_slice(bytes), BLOB_BLOCK);
+        stage_feed(stage, block);
+        buf_consume(bytes, block.n);
+    }
+}
+
 static int message_read(struct importing *i, struct incoming *m)
 {
     struct stage *stage = stage_new(false, 0, &(struct body_hasher){0});
+    struct mime_binary_scanner *scanner = mime_binary_scanner_new(0);
+    struct body_hasher original = {0};
+    struct mime_repair repair;
+    struct buf repaired = {0};
     struct slice octets;
+    bool is_searched = i->by_body && i->present_n > 0;
     int rc = 0;
+    mime_repair_init(&repair, 0, scanner);
     for (uint64_t left = m->size; left && rc == 0; left -= octets.n) {
         rc = stream_octets(&i->stream, left < BLOB_BLOCK ? (size_t)left : BLOB_BLOCK, &octets);
         if (rc)
             break;
-        stage_feed(stage, octets);
+        if (is_searched)
+            body_hasher_feed(&original, octets);
+        mime_repair_feed(&repair, octets, &repaired);
+        if (repair.size > BLOB_BODY_MAX)
+            buf_clear(&repaired);
+        blocks_feed(stage, &repaired, false);
         buf_consume(&i->stream.in, octets.n);
     }
-    if (rc == 0)
+    mime_repair_end(&repair, &repaired);
+    m->size = repair.size;
+    if (rc == 0 && m->size <= BLOB_BODY_MAX) {
+        blocks_feed(stage, &repaired, true);
         stage_end(stage, &m->stage);
+    }
+    if (is_searched)
+        m->original = body_hasher_end(&original);
+    buf_close(&repaired);
+    mime_repair_close(&repair);
+    mime_binary_scanner_free(&scanner);
     stage_free(&stage);
     m->body.record = m->stage.record;
     return rc;
@@ -111,7 +143,12 @@ static int message_take(struct batch *b, unsigned at)
         rc = message_read(i, m);
     if (rc)
         return rc;
-    m->taken = !i->by_body || !is_present(i, &m->stage.name);
+    if (m->size > BLOB_BODY_MAX) {
+        refuse(b, at, "the message is too large to store once its line ends are repaired", false);
+        return 0;
+    }
+    /* Earlier releases imported messages without repair. */
+    m->taken = !i->by_body || !(is_present(i, &m->stage.name) || is_present(i, &m->original));
     b->present += !m->taken;
     return 0;
 }

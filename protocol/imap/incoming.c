@@ -11,24 +11,42 @@ static void room(void *arg)
     im->s.host->wake(im->s.host);
 }
 
-void incoming_feed(struct imap *im, struct slice bytes)
+/* Hands repaired bytes of the last message to the backend, and frees them. False: the backend is full. */
+static bool repaired_feed(struct imap *im, struct buf *bytes)
 {
     struct incoming *all = im->incoming;
-    if (all->scanner != NULL)
-        mime_binary_scanner_feed(all->scanner, bytes);
-    im->full = !im->s.backend->ops->body_feed(all->at[all->n - 1].in, bytes);
+    bool has_room = buf_len(bytes) == 0 || im->s.backend->ops->body_feed(all->at[all->n - 1].in, buf_slice(bytes));
+    buf_close(bytes);
+    return has_room;
+}
+
+void incoming_feed(struct imap *im, struct slice bytes)
+{
+    struct buf repaired = {0};
+    buf_reserve(&repaired, bytes.n);
+    mime_repair_feed(&im->incoming->repair, bytes, &repaired);
+    im->full = !repaired_feed(im, &repaired);
+}
+
+static void readers_close(struct incoming *all)
+{
+    mime_repair_close(&all->repair);
+    mime_binary_scanner_free(&all->scanner);
 }
 
 void incoming_message_end(struct imap *im)
 {
     struct incoming *all = im->incoming;
+    struct buf rest = {0};
     if (all->scanner == NULL)
         return;
+    mime_repair_end(&all->repair, &rest);
+    (void)repaired_feed(im, &rest); /* nothing follows that could wait for room */
     const struct mime_binary_plan *plan = mime_binary_scanner_end(all->scanner);
-    all->unconvertible |= plan->incomplete;
-    if (plan->n > 0)
+    all->unconvertible |= all->converts && plan->incomplete;
+    if (all->converts && plan->n > 0)
         im->s.backend->ops->body_convert(all->at[all->n - 1].in, mime_binary_encoder_new(plan, 0, plan->header_n));
-    mime_binary_scanner_free(&all->scanner);
+    readers_close(all);
 }
 
 static void octets(struct imap_input *in, struct slice s)
@@ -54,8 +72,10 @@ struct incoming_message *incoming_message(struct imap *im, unsigned i, bool bina
     if (i == all->n) {
         incoming_message_end(im);
         all->at[all->n++].in = b->ops->body_begin(b, &c);
-        /* An ordinary literal may have a bare CR or LF too, so those alone are no reason to convert. */
-        all->scanner = binary ? mime_binary_scanner_new(MIME_BYTES_NUL) : NULL;
+        /* IMAP can return a bare CR or LF, so those alone are no reason to convert a part. */
+        all->scanner = mime_binary_scanner_new(MIME_BYTES_NUL);
+        all->converts = binary;
+        mime_repair_init(&all->repair, 0, all->scanner);
     }
     return &all->at[i];
 }
@@ -75,7 +95,7 @@ void imap_messages_drop(struct imap *im)
     for (unsigned i = 0; im->incoming != NULL && i < im->incoming->n; i++)
         im->s.backend->ops->body_abandon(&im->incoming->at[i].in);
     if (im->incoming != NULL)
-        mime_binary_scanner_free(&im->incoming->scanner);
+        readers_close(im->incoming);
     im->full = false;
 }
 

@@ -6,7 +6,7 @@
 #define PROTOCOL_IMAP_INCOMING_H
 
 #include "protocol/imap/sent.h"
-#include "protocol/mime/binary.h"
+#include "protocol/mime/repair.h"
 
 struct incoming_url {
     struct incoming_url *next;
@@ -30,7 +30,7 @@ struct append {
 
 struct incoming_message {
     struct body_in *in;
-    uint64_t size;
+    uint64_t size; /* as announced, before any repair */
 };
 struct catenate;
 struct incoming {
@@ -39,7 +39,9 @@ struct incoming {
     unsigned next;                       /* the message that the announced literal is for */
     struct catenate *catenate;           /* NULL: no URLs so far */
     bool next_catenated;                 /* message `next` is made by CATENATE */
-    struct mime_binary_scanner *scanner; /* of the last message; NULL: it cannot have binary parts */
+    struct mime_binary_scanner *scanner; /* of the last message; NULL: it has ended */
+    struct mime_repair repair;           /* of that message */
+    bool converts;                       /* its binary parts are stored as base64 */
     bool unconvertible;                  /* mime_binary_plan.incomplete, of any message */
     /* Known from the first literal on: */
     struct slice mailbox; /* where they go; empty: the name is malformed */
@@ -52,11 +54,11 @@ struct incoming *incoming_of(struct imap *im); /* the command's; made when there
  * to be read. */
 bool incoming_expects(struct imap *im, const struct imap_command *c, struct imap_args *a,
                       const struct incoming_url **urls_r);
-/* The command's message number i. It is begun when it is the next one; binary: it may have binary parts. */
+/* The command's message number i. It is begun when it is the next one; binary: its binary parts are to be converted. */
 struct incoming_message *incoming_message(struct imap *im, unsigned i, bool binary);
-/* More bytes of the last message. Sets im->full. */
+/* More bytes of the last message, which are repaired on the way. Sets im->full. */
 void incoming_feed(struct imap *im, struct slice bytes);
-/* The last message is complete: has its binary parts converted (RFC 3516 4.4). */
+/* The last message is complete: ends its repair, and has its binary parts converted (RFC 3516 4.4). */
 void incoming_message_end(struct imap *im);
 /* Why so many octets more may not come: a response after the tag, valid until the command ends. NULL: they may. */
 const char *incoming_refusal(struct imap *im, uint64_t more);
