@@ -43,7 +43,7 @@ static double memory_growth(const struct cost *c, unsigned i)
     return cbrt(ratio(c[i].memory, before > MEMORY_FLOOR ? before : MEMORY_FLOOR));
 }
 
-static bool shape_check(const struct shape *s, bool verbose)
+static bool shape_check(const struct shape *s, uint64_t memory_max, bool verbose)
 {
     struct cost c[DOUBLINGS_MAX];
     double worst = 0, worst_memory = 0, begun = seconds();
@@ -57,7 +57,7 @@ static bool shape_check(const struct shape *s, bool verbose)
             printf("    %8u  %12llu steps %5.2f  %12llu octets %5.2f\n", n, (unsigned long long)c[i].steps, r,
                    (unsigned long long)c[i].memory, m);
     }
-    bool good = i > 1 && worst <= growth_max && worst_memory <= growth_max;
+    bool good = i > 1 && worst <= growth_max && worst_memory <= growth_max && c[i - 1].memory <= memory_max;
     printf("%-7s %-34s %6u..%-6u  cost %.2f  memory %.2f  %5.2f s\n", good ? "ok" : "FAILED", s->name, s->from, s->to,
            worst, worst_memory, seconds() - begun);
     fflush(stdout);
@@ -81,7 +81,8 @@ static const struct shape planted = {"planted", 4000, 32000, planted_make, plant
 
 int main(int argc, char **argv)
 {
-    static const struct shape *const all[] = {shapes_mime, shapes_text, shapes_imap, shapes_lines, shapes_checks};
+    static const struct shape *const all[] = {shapes_mime,   shapes_text,   shapes_imap,    shapes_lines,
+                                              shapes_checks, shapes_repair, shapes_streamed};
     bool verbose = argc > 1 && strcmp(argv[1], "-v") == 0;
     const char *only = argc > 1 + verbose ? argv[1 + verbose] : NULL;
     unsigned n = 0, failed = 0;
@@ -95,7 +96,7 @@ int main(int argc, char **argv)
         for (const struct shape *s = all[i]; s->name; s++)
             if (!only || strstr(s->name, only)) {
                 n++;
-                failed += !shape_check(s, verbose);
+                failed += !shape_check(s, all[i] == shapes_streamed ? STREAMED_MEMORY_MAX : UINT64_MAX, verbose);
             }
     printf("COST shapes=%u failed=%u growth_max=%.1f %s\n", n, failed, growth_max, failed || n == 0 ? "FAIL" : "PASS");
     return failed || n == 0;

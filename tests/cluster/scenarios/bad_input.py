@@ -1,4 +1,5 @@
-"""Garbage, oversize input, smuggled mail and strangers at the peer port: refused, with every node alive and small."""
+"""Malformed mail is repaired; garbage, oversize input, smuggling and strangers at the peer port are refused. Nodes stay small."""
+import json
 import os
 import random
 import re
@@ -7,17 +8,26 @@ import ssl
 import subprocess
 import time
 
+from scenarios.binary_mime import Reader, bdat
+from scenarios.mail_auth import publish, verified
 from support.cluster import check, wait_for
+from support.dkim_keys import dkim_keys, dkim_sign
+from support.dns import Dns
 from support.ledger import make_message
 from support.mail import Imap, ImapNo, Pop3, Smtp, Wire
+from support.sink import Sink
+from support.submit import Submit
 
 MESSAGE_MB = 4
 GROWTH_KB = 200 * 1024  # what a node may grow by in all of this; sanitizers multiply it
 
 
 def run(t):
-    cluster = t.cluster(settings=[f"limits.message_size_mb={MESSAGE_MB}"])
-    users = cluster.add_users(9)
+    keys = dkim_keys()
+    dns = Dns({f"{k.selector}._domainkey.good.example": [k.record] for k in keys})
+    t.cleanups.append(dns.end)
+    cluster = t.cluster(settings=[f"limits.message_size_mb={MESSAGE_MB}", f"queue.resolvers={dns.address}"])
+    users = cluster.add_users(10)
     pids = [n.pid() for n in cluster.nodes]
     base = [n.rss_kb() for n in cluster.nodes]
     steps = (configuration, smuggling, smtp_limits, strange_mail, imap_limits, pop3_limits, garbage_everywhere, peer_port)
@@ -29,6 +39,11 @@ def run(t):
         grown = max(n.rss_kb() - b for n, b in zip(cluster.nodes, base))
         t.say(f"{step.__name__.replace('_', ' ')}: all nodes alive, grown by at most {grown // 1024} MiB")
         check(grown < GROWTH_KB * (5 if t.preset == "asan" else 1), f"{step.__name__}: a node grew by {grown} KiB")
+    repaired_on_every_path(cluster, users[9])
+    repaired_by_import(t, cluster, users[9])
+    repaired_and_signed(cluster, users[9], keys)
+    repaired_and_relayed(t, cluster, users[9], dns)
+    t.say("malformed mail is repaired on every path; signatures verify, and nothing is smuggled to the next host")
     cluster.wait_well()
     cluster.verify()
 
@@ -127,7 +142,7 @@ ENDS = [b"\n.\n", b"\r\n.\n", b"\n.\r\n", b"\r.\r", b"\r\n.\r", b"\r.\r\n", b"\r
 
 
 def smuggling(t, cluster, user):
-    """However the first message continues, it is one message or none, and what it hides is never a second."""
+    """However the first message continues, it is one message, and what it hides is never a second."""
     before = Imap(cluster.nodes[0], user)
     for i, end in enumerate(ENDS):
         for service in ("smtp", "lmtp"):
@@ -139,7 +154,7 @@ def smuggling(t, cluster, user):
             check([c.reply()[0] for _ in range(3)] == [250, 250, 354], "smuggling: before the data")
             c.wire.send(b"Subject: outer\r\n\r\nfirst" + end + hidden + b".\r\nQUIT\r\n")
             code, text = c.reply()
-            check(code == 250 or 500 <= code < 600, f"{end!r} by {service}: {text}")
+            check(code == 250, f"{end!r} by {service}: {text}")
             rest, last = [], None
             try:
                 while last != 221:
@@ -150,7 +165,7 @@ def smuggling(t, cluster, user):
             check(not any(line.startswith(("250", "354")) for line in rest), f"{end!r} by {service}: {text}, then {rest}")
             c.close()
             now = before.status("INBOX")["MESSAGES"]
-            check(now - have == (1 if code == 250 else 0), f"{end!r} by {service}: {now - have} messages of one with {text}")
+            check(now - have == 1, f"{end!r} by {service}: {now - have} messages of one with {text}")
     before.select("INBOX")
     found = before.do('SEARCH HEADER SUBJECT "smuggled"')
     check(not re.search(rb"\d", found[0][0].split(b"SEARCH")[1]), f"smuggled mail is a message: {found}")
@@ -243,6 +258,101 @@ def strange_mail(t, cluster, user):
                  "BODY.PEEK[1.1.1.1.1.MIME] BODY.PEEK[TEXT]<10.20>)")
         c.do('SEARCH OR TEXT "zzzz" OR BODY "deep" OR SUBJECT "x" HEADER X-59999 "y"')
         c.logout()
+
+
+# ---- repairs
+
+LARGE_LINES = 1500000  # over the size limit once repaired, and large enough for a spool file
+MALFORMED = [  # (as sent, as stored)
+    (b"Subject: lf\n\none\ntwo\r\n", b"Subject: lf\r\n\r\none\r\ntwo\r\n"),
+    (b"Subject: c\rr\0\r\r\n\r\r\n10%\r99%\x1b\r\n", b"Subject: c r \r\n\r\n10% 99%\x1b\r\n"),
+    (b"Subject: nul\r\n\r\nend\r\n\0\r\n", b"Subject: nul\r\n\r\nend\r\n\x80\r\n"),
+    (b"From cron Mon\nSubject: \xe4\nDisk 2 has failed\r\n",
+     b"X-Mailbox-Line: From cron Mon\r\nSubject: \xe4\r\n\r\nDisk 2 has failed\r\n"),
+    (b"Disk 2 has failed\r\n", b"\r\nDisk 2 has failed\r\n"),
+    (b"Subject: large\n\n" + b"x\n" * LARGE_LINES + b"\r\n", b"Subject: large\r\n\r\n" + b"x\r\n" * LARGE_LINES + b"\r\n"),
+]
+
+
+def data_raw(session, sender, recipient, content):
+    """Sends the content as it is, without dot-stuffing."""
+    for line, code in ((f"MAIL FROM:<{sender}>", 250), (f"RCPT TO:<{recipient}>", 250), ("DATA", 354)):
+        session.command(line.encode())
+        session.expect(code)
+    session.wire.send(content + b".\r\n")
+    session.expect(250)
+
+
+def repaired_on_every_path(cluster, user):
+    node, reader = cluster.nodes[0], Reader(cluster.nodes[1], user)
+    smtp, lmtp, submission = Smtp(node, "smtp"), Smtp(node, "lmtp"), Submit(node, user)
+    paths = {"SMTP": lambda m: data_raw(smtp, "a@good.example", user, m),
+             "LMTP": lambda m: data_raw(lmtp, "a@good.example", user, m),
+             "submission": lambda m: data_raw(submission, user, user, m),
+             "BDAT": lambda m: bdat(smtp, "a@good.example", [user], m, ""),
+             "APPEND": lambda m: reader.imap.do("APPEND INBOX {}", m)}
+    for sent, wanted in MALFORMED:
+        for name, send in paths.items():
+            if len(sent) > LARGE_LINES and name not in ("SMTP", "APPEND"):
+                continue
+            send(sent)
+            stored = reader.newest()
+            if name == "BDAT" and b"\x80" in wanted:
+                check(stored.endswith(b"base64\r\n\r\nZW5kDQoADQo=\r\n"), f"BDAT does not convert NUL: {stored}")
+            else:
+                check(stored == wanted or (name != "APPEND" and stored.endswith(b"\r\n" + wanted)), f"{name}: {stored[:900]}")
+    for session in (smtp, lmtp, submission):
+        session.quit()
+    reader.imap.logout()
+
+
+def repaired_by_import(t, cluster, user):
+    maildir = t.folder("maildir")
+    for part in ("cur", "new", ".Old/cur", ".Old/new"):
+        os.makedirs(os.path.join(maildir, part))
+    for i, (sent, _) in enumerate(MALFORMED[:-1] + [(b"x\r\r\n" * 50000, b"")]):
+        with open(os.path.join(maildir, ".Old/cur", f"{1700000000 + i}.x:2,"), "wb") as f:
+            f.write(sent)
+    for _ in range(2):  # the second run recognizes what it has repaired
+        cluster.nodes[0].ctl("import", maildir, "--user", user)
+    imap = Imap(cluster.nodes[1], user)
+    stored = sorted(body for _, body in imap.fetch_all("Old")[1])
+    check(stored == sorted([wanted for _, wanted in MALFORMED[:-1]] + [b"\r\n" + b"x\r\n" * 50000]), f"import: {str(stored)[:900]}")
+    imap.logout()
+
+
+def repaired_and_signed(cluster, user, keys):
+    """python3-dkim signs a message, and a script then sends it with LF line ends."""
+    cluster.nodes[0].ctl("settings", "set", "check.trusted", "none")
+    signed = dkim_sign(b"From: <a@good.example>\r\nSubject: signed\r\n\r\none\0\r\ntwo\r\n", "good.example", keys, (b"simple", b"simple"))
+    session, reader = Smtp(cluster.nodes[0], "smtp"), Reader(cluster.nodes[0], user)
+    data_raw(session, "a@good.example", user, signed.replace(b"\r\n", b"\n")[:-1] + b"\r\n")
+    stored = reader.newest()
+    check(stored.count(b"dkim=pass") == len(keys), f"DKIM fails after the repair: {stored[:900]}")
+    session.quit()
+    reader.imap.logout()
+
+
+def repaired_and_relayed(t, cluster, user, dns):
+    """The next host offers neither CHUNKING nor BINARYMIME, so it gets DATA."""
+    node, domain = cluster.nodes[0], user.split("@")[1]
+    sink = Sink("sink.example", keep=True, extensions=[])
+    t.cleanups.append(sink.end)
+    node.ctl("settings", "set", "queue.hosts", f"sink.example 127.0.0.1:{sink.port}")
+    node.ctl("domain", "sign", domain)
+    publish(dns, json.loads(node.ctl("domain", "dns", domain, "--json").stdout)["records"])
+    text = b"".join(b"text" + end + b"MAIL FROM:<boss@elsewhere.example>\r\n" for end in ENDS)
+    head = "From: <{0}>\nSubject: {1}\nMessage-ID: <{1}@repair>\n\n"
+    session = Submit(node, user)
+    data_raw(session, user, "a@sink.example", head.format(user, "by-data").encode() + text)
+    bdat(session, user, ["a@sink.example"], head.format(user, "by-bdat").encode() + text.replace(b"\0", b""), "")
+    session.quit()
+    for name in ("by-data", "by-bdat"):
+        wait_for(lambda: name in sink.by_name, 60, f"{name} is not relayed")
+        data = sink.by_name[name][0].data
+        check(data.count(b"MAIL FROM:<boss") == len(ENDS), f"{name} ends early: {data}")
+        check(not re.search(rb"\r(?!\n)|(?<!\r)\n|\n\x00+\.", data), f"{name} has a false end: {data}")
+        check(verified(lambda n: "".join(dns.records[n][0][1:]).encode(), data) == (2, 2), f"{name}: DKIM fails")
 
 
 # ---- IMAP and POP3
