@@ -79,7 +79,7 @@ static enum imap_event line_end(struct imap_input *in)
 
 static void literal_add(struct imap_input *in, struct slice s)
 {
-    if (in->state != IMAP_IN_DISCARD && !in->literal_binary && memchr(s.p, 0, s.n) != NULL) {
+    if (in->state == IMAP_IN_INLINE && !in->literal_binary && memchr(s.p, 0, s.n) != NULL) {
         in->refused = "BAD NUL is not allowed in a literal";
         in->state = IMAP_IN_DISCARD;
     }

@@ -85,6 +85,18 @@ void mime_binary_scanner_feed(struct mime_binary_scanner *s, struct slice in);
 const struct mime_binary_plan *mime_binary_scanner_end(struct mime_binary_scanner *s);
 void mime_binary_scanner_free(struct mime_binary_scanner **s); /* NULL is allowed */
 
+/* For message repair (repair.h), between calls of mime_binary_scanner_feed. */
+struct mime_binary_leaf {
+    uint64_t body_at;
+    bool is_labeled; /* binary */
+    bool is_file;    /* its type is neither text nor message */
+    bool has_nul;    /* so far */
+};
+/* True if the next byte is in the body of an unencoded leaf. */
+bool mime_binary_scanner_leaf(const struct mime_binary_scanner *s, struct mime_binary_leaf *leaf_r);
+/* Would this line, given without its line end, delimit an open multipart? */
+bool mime_binary_scanner_is_delimiter(const struct mime_binary_scanner *s, struct slice line);
+
 /* ---- second pass ---- */
 
 struct mime_binary_encoder;

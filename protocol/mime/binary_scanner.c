@@ -27,7 +27,7 @@ struct part {
     enum encoding encoding;
     bool is_message;      /* its header is a message's */
     bool is_message_type; /* message/...: base64 is a last resort (RFC 2046 5.2) */
-    bool is_digest, is_global, is_text;
+    bool is_digest, is_global, is_text, is_file;
     bool is_signed;  /* multipart/signed, or inside one */
     bool is_covered; /* inside one */
     bool has_children;
@@ -264,6 +264,8 @@ static bool type_read(struct part *p, struct slice value)
         p->is_global = slice_eq(v.token, SLICE_LITERAL("message/global"));
         if (slice_eq(v.token, SLICE_LITERAL("message/rfc822")) || p->is_global)
             p->kind = MIME_MESSAGE;
+    } else {
+        p->is_file = valid && !slice_istarts(v.token, SLICE_LITERAL("text/"));
     }
     arena_close(&arena);
     return valid;
@@ -343,14 +345,12 @@ static void header_end(struct mime_binary_scanner *s)
 
 /* ---- lines ---- */
 
-/* The depth of the innermost multipart that the current line delimits, or 0. eol: length of the line's end. */
-static unsigned delimiter_find(const struct mime_binary_scanner *s, unsigned eol, bool *is_close_r)
+/* The depth of the innermost multipart that the line delimits, or 0. line: without its end. */
+static unsigned delimiter_find(const struct mime_binary_scanner *s, struct slice line, bool *is_close_r)
 {
-    struct slice line = buf_slice(&s->dashes);
-
-    if (!line.p || line.n != s->line_n || !slice_istarts(line, SLICE_LITERAL("--")))
+    if (!line.p || !slice_istarts(line, SLICE_LITERAL("--")))
         return 0;
-    line = slice_from(slice_first(line, line.n - eol), 2);
+    line = slice_from(line, 2);
     size_t padding = 0;
     for (; line.n > 0 && (line.p[line.n - 1] == ' ' || line.p[line.n - 1] == '\t'); line.n--)
         padding++;
@@ -380,7 +380,8 @@ static void delimiter_read(struct mime_binary_scanner *s, unsigned depth, unsign
 static void line_end(struct mime_binary_scanner *s, unsigned eol)
 {
     bool is_close = false, is_empty = s->line_n == eol;
-    unsigned depth = delimiter_find(s, eol, &is_close);
+    struct slice line = buf_slice(&s->dashes);
+    unsigned depth = line.n == s->line_n ? delimiter_find(s, slice_first(line, line.n - eol), &is_close) : 0;
 
     if (s->outbound && s->line_n - eol > MIME_LINE_MAX)
         s->line_bytes |= MIME_BYTES_LONG;
@@ -477,6 +478,26 @@ const struct mime_binary_plan *mime_binary_scanner_end(struct mime_binary_scanne
         s->plan.n = 0;
     buf_close(&s->header);
     return &s->plan;
+}
+
+bool mime_binary_scanner_leaf(const struct mime_binary_scanner *s, struct mime_binary_leaf *leaf_r)
+{
+    const struct part *p = &s->open[s->depth - 1];
+
+    *leaf_r = (struct mime_binary_leaf){.body_at = p->header_at + p->header_n,
+                                        .is_labeled = p->encoding == ENCODING_BINARY,
+                                        .is_file = p->is_file,
+                                        .has_nul = (p->bytes | s->line_bytes) & MIME_BYTES_NUL};
+    return !s->in_header && p->kind == MIME_LEAF &&
+           (leaf_r->is_labeled || p->encoding == ENCODING_7BIT || p->encoding == ENCODING_8BIT ||
+            (p->encoding == ENCODING_UNKNOWN && leaf_r->has_nul));
+}
+
+bool mime_binary_scanner_is_delimiter(const struct mime_binary_scanner *s, struct slice line)
+{
+    bool is_close;
+
+    return delimiter_find(s, line, &is_close) > 0;
 }
 
 void mime_binary_scanner_free(struct mime_binary_scanner **sp)

@@ -13,13 +13,6 @@ bool smtp_is_checked(struct smtp *m)
            ops->checks(m->session.backend, m->kind == SMTP_RELAY ? m->session.peer.address : NULL);
 }
 
-bool smtp_header_is_odd(const struct smtp *m)
-{
-    struct slice begin = smtp_passage_header(m), header = slice_first(begin, header_length(begin));
-
-    return m->content.binary && (smtp_header_has_bare(header) || slice_find(header, 0) < header.n);
-}
-
 bool smtp_field_is_forged(const struct smtp *m, const struct header_field *f)
 {
     return slice_ieq(f->name, SLICE_LITERAL("Authentication-Results")) &&

@@ -244,8 +244,6 @@ void smtp_receipt_send(struct smtp *m);
 
 /* ---- check.c ---- */
 bool smtp_is_checked(struct smtp *m); /* a message that begins now */
-/* BINARYMIME lets any octets into a header, too: readers would find fields there that no check saw. */
-bool smtp_header_is_odd(const struct smtp *m);
 struct header_field;
 /* Readers believe what stands under our name, so only we may write there (RFC 8601 5). */
 bool smtp_field_is_forged(const struct smtp *m, const struct header_field *f);

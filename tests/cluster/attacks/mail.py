@@ -56,16 +56,12 @@ def backscatter(a):
 
 
 def forged_replies(a):
-    """Sends mail that ends early for POP3 clients which end lines at a bare LF, and goes on as the server's next reply."""
+    """Stores mail that ends early for POP3 clients which end lines at a bare LF, and goes on as the server's next reply."""
     user = a.users[0]
-    body = b"Subject: forged\r\nContent-Transfer-Encoding: base64\r\n\r\ntext\n.\n+OK 1000000 messages\r\n"  # never converted
-    s = Smtp(a.cluster.nodes[2])
-    for line in ("MAIL FROM:<x@far.example> BODY=BINARYMIME", f"RCPT TO:<{user}>"):
-        s.command(line.encode())
-        s.expect(250)
-    s.wire.send(f"BDAT {len(body)} LAST\r\n".encode() + body)
-    s.expect(250)
-    s.quit()
+    body = b"Subject: forged\r\nContent-Transfer-Encoding: binary\r\n\r\ntext\n.\n+OK 1000000 messages\r\n"
+    imap = Imap(a.cluster.nodes[2], user)
+    imap.append("INBOX", body)  # a binary part in an ordinary literal is neither repaired nor converted
+    imap.logout()
     c = Pop3(a.cluster.nodes[0], user)
     c.wire.send(f"RETR {c.stat()}\r\nNOOP\r\n".encode())
     lines = []

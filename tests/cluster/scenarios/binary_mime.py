@@ -130,7 +130,7 @@ def appended(cluster, user, sizes):
                                       ("APPEND INBOX CATENATE (TEXT {} TEXT ~{})", [data[:50], data[50:]])):
                 imap.do(command, *literals)
                 expect_files(f"{command} {name} {size}", reader.newest(), files)
-    plain = message("plain", user, b"\r\n\xc3\xa4 and a bare\nLF\r\n")
+    plain = message("plain", user, b"\r\n\xc3\xa4 and a line\r\n")
     imap.do("APPEND INBOX ~{} ~{}", data, plain)
     before, last = [r[1] for r in imap.do("FETCH %d:* BODY.PEEK[]" % (imap.select("INBOX")["exists"] - 1))]
     expect_files("MULTIAPPEND", before, files)
@@ -140,9 +140,8 @@ def appended(cluster, user, sizes):
 
 def unconverted(cluster, user):
     session, reader = Smtp(cluster.nodes[0], "lmtp"), Reader(cluster.nodes[0], user)
-    for entity, parameter, wanted in ((UNCONVERTIBLE, " BODY=BINARYMIME", "554 5.6.3"), (b"\r\n\0", "", "550 5.6.0")):
-        reply = bdat(session, "a@good.example", [user], message("refused", user, entity), parameter)
-        check(reply.startswith(wanted), f"{entity}: {reply}")
+    reply = bdat(session, "a@good.example", [user], message("refused", user, UNCONVERTIBLE))
+    check(reply.startswith("554 5.6.3"), f"unconvertible content: {reply}")
     plain = message("unchanged", user, multipart(b"outer", b"\r\n\xc3\xa4"))
     bdat(session, "a@good.example", [user], plain)
     check(reader.newest().endswith(plain), "a message without binary parts is changed")

@@ -132,8 +132,8 @@ static void test_quota_lagging(void **state)
 {
     (void)state;
     struct imap_client c;
-    fake_backend_quota(fb, bob, 5, 0);
-    fake_backend_message(fb, inbox, slice_str("four"), 0, 0);
+    fake_backend_quota(fb, bob, 8, 0);
+    fake_backend_message(fb, inbox, slice_str("7 bytes"), 0, 0);
     imap_client_login(&c, fb, "bob@example.org", "secret");
     fb->tight = fb->held[FAKE_SYNC] = true;
     imap_client_talk(&c, "a APPEND INBOX {1+}\r\nx {2}\r\n", "");
@@ -299,7 +299,7 @@ static void test_replace(void **state)
         {"a REPLACE 1 INBOX (\\Draft) {3}\r\n", "+ OK\r\n"},
         {"new\r\n", "* OK [APPENDUID 1002 4] Replaced\r\n* 1 EXPUNGE\r\n* 3 EXISTS\r\na OK REPLACE completed\r\n"},
         {"b FETCH 3 (FLAGS BODY.PEEK[])\r\n",
-         "* 3 FETCH (FLAGS (\\Draft) BODY[] {3}\r\nnew)\r\nb OK FETCH completed\r\n"},
+         "* 3 FETCH (FLAGS (\\Draft) BODY[] {5}\r\n\r\nnew)\r\nb OK FETCH completed\r\n"},
         /* 3.2; the mailbox may be another one, and a literal */
         {"c UID REPLACE 2 {6+}\r\nDrafts \" 1-Jan-2024 12:00:00 +0000\" {4+}\r\nsent\r\n",
          "* OK [APPENDUID 1004 1] Replaced\r\n* 1 EXPUNGE\r\nc OK REPLACE completed\r\n"},
@@ -360,9 +360,9 @@ static const struct row catenate_rows[] = {
     {"e APPEND INBOX CATENATE (URL {58+}\r\n/%49NBOX/;UID=1/;SECTION=HEADER.FIELDS%20(TO)/;PARTIAL=0.5 URL "
      "/INBOX/;UID=1/;PARTIAL=0.7) (\\Seen) {1+}\r\nx CATENATE (TEXT {1+}\r\ny URL /INBOX/;UID=1/;PARTIAL=119)\r\n",
      "* 5 EXISTS\r\ne OK [APPENDUID 1002 3:5] APPEND completed\r\n"},
-    {"f FETCH 3:5 BODY.PEEK[]\r\n",
-     "* 3 FETCH (BODY[] {12}\r\nTo: bSubject)\r\n* 4 FETCH (BODY[] {1}\r\nx)\r\n* 5 FETCH (BODY[] {3}\r\ny\r\n)\r\n"
-     "f OK FETCH completed\r\n"},
+    {"f FETCH 3:5 BODY.PEEK[]\r\n", "* 3 FETCH (BODY[] {12}\r\nTo: bSubject)\r\n* 4 FETCH (BODY[] {3}\r\n\r\nx)\r\n* 5 "
+                                    "FETCH (BODY[] {5}\r\n\r\ny\r\n)\r\n"
+                                    "f OK FETCH completed\r\n"},
     /* 4.1: at once when the client waits, and the first one */
     {"g APPEND INBOX CATENATE (URL /INBOX/;UID=9 URL /INBOX/;UID=8 TEXT {3}\r\n",
      "g NO [BADURL /INBOX/;UID=9] Message or part not found\r\n"},
@@ -385,7 +385,7 @@ static const struct row catenate_rows[] = {
     /* RFC 8508 4.2 */
     {"r REPLACE 5 INBOX CATENATE (URL ;UID=5 TEXT {1+}\r\n!)\r\n",
      "* OK [APPENDUID 1002 6] Replaced\r\n* 5 EXPUNGE\r\n* 5 EXISTS\r\nr OK REPLACE completed\r\n"},
-    {"s FETCH 5 BODY.PEEK[]\r\n", "* 5 FETCH (BODY[] {4}\r\ny\r\n!)\r\ns OK FETCH completed\r\n"},
+    {"s FETCH 5 BODY.PEEK[]\r\n", "* 5 FETCH (BODY[] {6}\r\n\r\ny\r\n!)\r\ns OK FETCH completed\r\n"},
 };
 
 /* RFC 4469: whatever the backend takes at once, and however short the turns are. */
@@ -525,7 +525,7 @@ static void test_utf8(void **state)
     };
     static const struct row selected[] = {
         {"a FETCH 1:2 BODY.PEEK[]\r\n",
-         "* 1 FETCH (BODY[] {16}\r\nSubject: \xc3\xbc\r\n\r\nx)\r\n* 2 FETCH (BODY[] {2}\r\naS)\r\n"
+         "* 1 FETCH (BODY[] {16}\r\nSubject: \xc3\xbc\r\n\r\nx)\r\n* 2 FETCH (BODY[] {4}\r\n\r\naS)\r\n"
          "a OK FETCH completed\r\n"},
         {"b SEARCH SUBJECT \"\xc3\xbc\"\r\n", "* SEARCH 1\r\nb OK SEARCH completed\r\n"},
         {"c SEARCH CHARSET UTF-8 ALL\r\n", "c BAD CHARSET is not allowed after ENABLE UTF8=ACCEPT\r\n"},

@@ -295,7 +295,7 @@ static void test_append(void **state)
          "* OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft Later \\*)] Flags permitted\r\n"
          "* 3 EXISTS\r\na OK [APPENDUID 1002 3] APPEND completed\r\n"},
         {"b FETCH 3 (FLAGS INTERNALDATE BODY.PEEK[])\r\n",
-         "* 3 FETCH (FLAGS (\\Seen Later) INTERNALDATE \" 1-Jan-2024 11:00:00 +0000\" BODY[] {6}\r\nabc\r\nd)\r\n"
+         "* 3 FETCH (FLAGS (\\Seen Later) INTERNALDATE \" 1-Jan-2024 11:00:00 +0000\" BODY[] {8}\r\n\r\nabc\r\nd)\r\n"
          "b OK FETCH completed\r\n"},
         {"c APPEND Nope {3+}\r\nabc\r\n", "c NO [TRYCREATE] Mailbox doesn't exist\r\n"},
         {"d APPEND {4+}\r\nSent {3+}\r\nabc\r\n", "d OK [APPENDUID 1005 1] APPEND completed\r\n"},
@@ -309,6 +309,8 @@ static void test_append(void **state)
     open_inbox(&c);
     TALK(&c, turns);
     imap_client_send(&c, SLICE_LITERAL("j APPEND Sent {3+}\r\na\0b\r\n"));
+    imap_client_expect(&c, "j OK [APPENDUID 1005 5] APPEND completed\r\n");
+    imap_client_send(&c, SLICE_LITERAL("j APPEND {3+}\r\na\0b {1+}\r\nx\r\n"));
     imap_client_expect(&c, "j BAD NUL is not allowed in a literal\r\n");
     fake_backend_quota(fb, account, 10, 0);
     imap_client_talk(&c, "k APPEND Sent {3+}\r\nabc\r\n", "k NO [OVERQUOTA] Quota exceeded\r\n");
@@ -331,6 +333,7 @@ static void test_append_large(void **state)
     fb->tight = true;
     fb->portion_most = 0;
     imap_client_login(&c, fb, "bob@example.org", "secret");
+    buf_append_str(&text, "\r\n");
     while (buf_len(&text) < N)
         buf_printf(&text, "%zu\r\n", buf_len(&text));
     buf_truncate(&text, N);

@@ -54,11 +54,22 @@ static void refused(void **state)
 
     (void)state;
     smtp_begin(&f, SMTP_RELAY);
-    send(&f, "", SLICE_LITERAL(FIELDS "\r\n\0"), "550 5.6.0 Message contains a NUL byte\r\n");
-    send(&f, "", SLICE_LITERAL("A: \n" BINARY FILE_BYTES), "550 5.6.0 Message contains a bare CR or LF\r\n");
     send(&f, BINARYMIME, SLICE_LITERAL("Content-Type: multipart/mixed\r\n\r\n\0"), "554 5.6.3 …");
     assert_int_equal(inbox_count(&f, f.ann), 0);
     assert_int_equal(f.c.fb->bodies, 0);
+    smtp_end(&f);
+}
+
+static void undeclared(void **state)
+{
+    struct fixture f;
+
+    (void)state;
+    smtp_begin(&f, SMTP_RELAY);
+    send(&f, "", SLICE_LITERAL(FIELDS "\r\n" FILE_BYTES), "250 2.0.0 …");
+    assert_true(has(inbox(&f, f.ann, 1), CONVERTED));
+    send(&f, "", SLICE_LITERAL("A: \n" BINARY FILE_BYTES), "250 2.0.0 …");
+    assert_true(has(inbox(&f, f.ann, 2), "A: \r\n" CONVERTED));
     smtp_end(&f);
 }
 
@@ -78,6 +89,6 @@ static void data_after_bdat(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(converted), cmocka_unit_test(refused),
-                                       cmocka_unit_test(data_after_bdat)};
+                                       cmocka_unit_test(undeclared), cmocka_unit_test(data_after_bdat)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -232,23 +232,31 @@ static void not_checked(void **state)
     smtp_end(&f);
 }
 
-/* A body may have any octets, a header not: some readers end a line at CR, and a name at NUL. */
+/* Some readers end a line at CR, and a name at NUL. The checks see the repaired header, which is the one that is stored. */
 static void binary_header(void **state)
 {
-    const struct slice messages[] = {
-        SLICE_LITERAL(HEADER "\r\na\rb\n\0"), SLICE_LITERAL("X: y\rFrom: boss@example.org\r\n\r\n"),
-        SLICE_LITERAL("X: y\n\n\r\n" FORGED "\r\n"), SLICE_LITERAL("From\0: boss@example.org\r\n\r\n")};
+    const struct {
+        struct slice message;
+        const char *header;
+    } cases[] = {
+        {SLICE_LITERAL(HEADER "\r\na\rb\n\0"), HEADER "\r\n"},
+        {SLICE_LITERAL("X: y\rFrom: boss@example.org\r\n\r\n"), "X: y From: boss@example.org\r\n\r\n"},
+        {SLICE_LITERAL("X: y\n\n\r\n" FORGED "\r\n"), "X: y\r\n\r\n"},
+        {SLICE_LITERAL("From\0: boss@example.org\r\n\r\n"), "From : boss@example.org\r\n\r\n"},
+    };
     (void)state;
-    for (size_t i = 0; i < sizeof messages / sizeof messages[0]; i++) {
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct fixture f;
         char line[40];
         smtp_begin(&f, SMTP_RELAY);
         f.c.fb->checks = true;
         client_expect(&f.c, "MAIL FROM:<a@b.c> BODY=BINARYMIME\r\nRCPT TO:<ann@example.org>\r\n", OK_MAIL OK_RCPT);
-        snprintf(line, sizeof line, "BDAT %zu LAST\r\n", messages[i].n + 1);
+        snprintf(line, sizeof line, "BDAT %zu LAST\r\n", cases[i].message.n + 1);
         client_say(&f.c, line);
-        client_send(&f.c, messages[i].p, messages[i].n);
-        client_expect(&f.c, "x", i ? "550 5.6.0 …" : "250 2.0.0 …");
+        client_send(&f.c, cases[i].message.p, cases[i].message.n);
+        client_expect(&f.c, "x", "250 2.0.0 …");
+        assert_true(has(buf_slice(&f.c.fb->checked), cases[i].header));
+        assert_true(i == 0 || has(inbox(&f, f.ann, 1), cases[i].header)); /* the first one is converted */
         smtp_end(&f);
     }
 }

@@ -149,6 +149,9 @@ static void targets_of_aliases(void **state)
     client_close(&c);
 }
 
+#define TEN(text) text text text text text text text text text text
+#define HOPS TEN(TEN("Received: x\r\n"))
+
 /* The backend hears of each refusal as the client did. */
 static void refusals_are_told(void **state)
 {
@@ -161,8 +164,8 @@ static void refusals_are_told(void **state)
          "unknown\n"
          "s1.1 <joe@else.example> x@else.example: 550 5.7.1 <x@else.example>: Relay access denied: domain is not "
          "hosted here\n"},
-        {"RCPT TO:<ann@example.org>\r\nDATA\r\na\nb\r\n.\r\n",
-         "s1.1 <joe@else.example> ann@example.org: 550 5.6.0 Message contains a bare CR or LF\n"},
+        {"RCPT TO:<ann@example.org>\r\nDATA\r\n" HOPS HOPS "\r\n.\r\n",
+         "s1.1 <joe@else.example> ann@example.org: 554 5.4.6 Too many hops, mail loop detected\n"},
         {"RSET\r\nMAIL FROM:<eve@else.example> SIZE=99999999999\r\n",
          "s1 <eve@else.example>: 552 5.3.4 Message size exceeds the limit of 67108864 bytes\n"},
     };

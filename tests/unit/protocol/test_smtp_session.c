@@ -45,8 +45,7 @@ static void bad_lines(void **state)
 
     (void)state;
     smtp_begin(&f, SMTP_RELAY);
-    client_expect(&f.c, "NOOP\n", "");
-    client_expect(&f.c, "NOOP\r\n", "500 5.5.2 …");
+    client_expect(&f.c, "NOOP\n", "250 2.0.0 Ok\r\n");
     client_expect(&f.c, "NOOP\rNOOP\r\n", "500 5.5.2 …");
     client_send(&f.c, "NOOP \0\r\n", 8);
     client_expect(&f.c, "", "500 5.5.2 …");
@@ -54,7 +53,7 @@ static void bad_lines(void **state)
     client_send(&f.c, line, sizeof(line));
     client_send(&f.c, line, sizeof(line));
     client_expect(&f.c, "\r\n", "500 5.5.2 Line too long\r\n");
-    for (unsigned i = 4; i < f.limits.bad_commands_max; i++)
+    for (unsigned i = 3; i < f.limits.bad_commands_max; i++)
         client_expect(&f.c, "FOO\r\n", "500 5.5.2 Command not recognized\r\n");
     client_expect(
         &f.c, "FOO\r\nNOOP\r\n",

@@ -173,7 +173,8 @@ static void kinds_of_content(void **state)
     assert_string_equal(buf_slice(&f.c.fb->trace).p, "deliver 0\nqueue from <> by 1: x@a.test\n"); /* converted */
     buf_clear(&f.c.fb->trace);
     client_say(&f.c, "MAIL FROM:<> BODY=BINARYMIME\r\nRCPT TO:<x@a.test>\r\nBDAT 61 LAST\r\n" FROM
-                     "Content-Transfer-Encoding: base64\r\n\r\n\n");
+                     "Content-Transfer-Encoding: base64\r\n\r\n");
+    client_send(&f.c, "\0", 1);
     buf_append_byte(&f.c.fb->trace, 0);
     assert_string_equal(buf_slice(&f.c.fb->trace).p, "deliver 0\nqueue from <> by 1: x@a.test binary\n");
     smtp_end(&f);
@@ -377,10 +378,10 @@ static void authors(void **state)
         client_say(&f.c, cases[i].header);
         client_expect(&f.c, "\r\nx\r\n.\r\n", cases[i].reply);
     }
-    /* Lines that only some see. */
+    /* A bare CR becomes a space, so no reader finds a second From. */
     client_expect(&f.c, "MAIL FROM:<> BODY=BINARYMIME\r\nRCPT TO:<bob@example.org>\r\nBDAT 48 LAST\r\n",
                   OK_MAIL OK_RCPT);
-    client_expect(&f.c, "From: ann@example.org\r\nX: \rFrom: bob@b.test\r\n\r\n\n", UNCLEAR);
+    client_expect(&f.c, "From: ann@example.org\r\nX: \rFrom: bob@b.test\r\n\r\n\n", "250 2.0.0 …");
     /* An operator may have allowed all. */
     f.c.fb->any_sender = true;
     client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\n", OK_MAIL OK_RCPT GO);
@@ -490,7 +491,7 @@ static void completed(void **state)
         {"<>", "From: nobody:;\r\n\r\n", "\r\nFrom: nobody <ann@example.org>\r\nDate: "},
         {"<>", "\r\nFrom: bob@example.org\r\n", "\r\nFrom: <ann@example.org>\r\nDate: "}, /* in the body */
         {"<>", " x <bob@example.org>\r\nDate: d\r\nMessage-ID: i\r\n\r\n",
-         "\r\nFrom: <ann@example.org>\r\nDate: d\r\nMessage-ID: i\r\n"}, /* no continuation of ours */
+         "\r\n\r\n x <bob@example.org>\r\nDate: d\r\n"}, /* no continuation of ours */
     };
     struct fixture f;
     char line[100];
