@@ -4,7 +4,7 @@
 #include <ctype.h>
 
 enum command_flag {
-    WANTS_HELLO = 1, /* 503 before EHLO */
+    WANTS_HELLO = 1, /* LMTP: 503 before LHLO, as an SMTP client would misread the replies to DATA */
     WANTS_LOGIN = 2, /* submission: 530 before AUTH */
     NO_ARGUMENT = 4, /* 501 with one */
     ONLY_LMTP = 8,
@@ -35,34 +35,25 @@ static void ehlo_lines(struct smtp *m)
     buf_append_str(out, "250 HELP\r\n");
 }
 
-/* Anything a host may call itself: a wrong name is no reason to refuse (RFC 5321 4.1.4), unprintable bytes are. */
-static bool helo_take(struct smtp *m, struct slice arg)
+/* A wrong name is no reason to refuse (RFC 5321 4.1.4). Devices send none, or one with blanks. */
+static void helo_take(struct smtp *m, struct slice arg)
 {
-    if (arg.n == 0 || arg.n >= sizeof(m->helo))
-        return false;
-    for (size_t i = 0; i < arg.n; i++)
-        if (arg.p[i] <= ' ' || arg.p[i] == 0x7f)
-            return false;
     smtp_greeting_forget(m);
-    memcpy(m->helo, arg.p, arg.n);
+    arg = slice_first(arg, sizeof(m->helo) - 1);
+    for (size_t i = 0; i < arg.n; i++)
+        m->helo[i] = (char)(arg.p[i] <= ' ' || arg.p[i] == 0x7f ? '?' : arg.p[i]);
     m->helo[arg.n] = '\0';
-    return true;
 }
 
 static void helo_run(struct smtp *m, struct slice arg)
 {
-    if (helo_take(m, arg))
-        smtp_reply(m, 250, NULL, "%s", m->session.peer.local_name);
-    else
-        smtp_reply(m, 501, "5.5.4", "Syntax: HELO hostname");
+    helo_take(m, arg);
+    smtp_reply(m, 250, NULL, "%s", m->session.peer.local_name);
 }
 
 static void ehlo_run(struct smtp *m, struct slice arg)
 {
-    if (!helo_take(m, arg)) {
-        smtp_reply(m, 501, "5.5.4", "Syntax: %s hostname", m->kind == SMTP_LMTP ? "LHLO" : "EHLO");
-        return;
-    }
+    helo_take(m, arg);
     m->extended = true;
     ehlo_lines(m);
 }
@@ -133,7 +124,7 @@ static const struct command commands[] = {
     {"EXPN", 0, expn_run},
     {"AUTH", WANTS_HELLO | SECRET, smtp_auth_run},
     {"STARTTLS", NO_ARGUMENT, starttls_run},
-    {"QUIT", NO_ARGUMENT, quit_run},
+    {"QUIT", 0, quit_run},
 };
 enum { COMMAND_N = sizeof(commands) / sizeof(commands[0]) };
 
@@ -165,14 +156,12 @@ static const struct command *command_find(const struct smtp *m, struct slice ver
 /* Replies and returns false when the command may not run now. */
 static bool command_allowed(struct smtp *m, const struct command *c, struct slice arg)
 {
-    const char *hello = m->kind == SMTP_LMTP ? "LHLO" : "EHLO";
-
     if ((c->flags & NO_ARGUMENT) && arg.n > 0) {
         smtp_reply(m, 501, "5.5.4", "%s takes no argument", c->verb);
         return false;
     }
-    if ((c->flags & WANTS_HELLO) && m->helo[0] == '\0') {
-        smtp_reply(m, 503, "5.5.1", "Send %s first", hello);
+    if ((c->flags & WANTS_HELLO) && m->kind == SMTP_LMTP && !m->extended) {
+        smtp_reply(m, 503, "5.5.1", "Send LHLO first");
         return false;
     }
     if ((c->flags & WANTS_LOGIN) && m->kind == SMTP_SUBMISSION && !m->authenticated) {
@@ -187,8 +176,8 @@ static bool command_allowed(struct smtp *m, const struct command *c, struct slic
 
 void smtp_command_run(struct smtp *m, struct slice line)
 {
-    struct slice verb = slice_first(line, slice_find(line, ' '));
-    struct slice arg = slice_trim(slice_from(line, verb.n));
+    struct slice verb = smtp_first_word(slice_trim(line));
+    struct slice arg = slice_trim(slice_from(slice_trim(line), verb.n));
     const struct command *c = command_find(m, verb);
 
     if (line.n > SMTP_LINE_MAX && !(c && (c->flags & SECRET))) {

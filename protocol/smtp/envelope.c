@@ -2,17 +2,18 @@
 #include "protocol/smtp/internal.h"
 
 #include "base/log.h"
+#include "protocol/smtp/path_repair.h"
 
 #include <stdio.h>
 
-/* After "FROM:" or "TO:", with a space there forgiven. 0 or ERR_INVALID. */
+/* Skips "FROM:" or "TO:", with blanks around the colon. 0 or ERR_INVALID. */
 static int keyword_take(struct slice *arg, const char *keyword)
 {
-    struct slice k = slice_str(keyword);
+    size_t colon = slice_find(*arg, ':');
 
-    if (!slice_istarts(*arg, k))
+    if (colon == arg->n || !slice_ieq(slice_trim(slice_first(*arg, colon)), slice_str(keyword)))
         return ERR_INVALID;
-    *arg = slice_trim(slice_from(*arg, k.n));
+    *arg = slice_trim(slice_from(*arg, colon + 1));
     return 0;
 }
 
@@ -52,14 +53,29 @@ static bool message_admitted(struct smtp *m)
     return false;
 }
 
+/* The domain of an address that has none. A user means their own domain. Any other sender is on the client's host, not
+ * on ours. Any other recipient could be in each of our domains, so it gets none. */
+static struct slice default_domain(const struct smtp *m, enum smtp_path_kind kind)
+{
+    if (m->authenticated) {
+        struct slice user = slice_str(m->session.user);
+        return slice_from(user, slice_find(user, '@') + 1);
+    }
+    if (kind == SMTP_PATH_FORWARD)
+        return slice_make(NULL, 0);
+    return smtp_domain_valid(slice_str(m->helo)) ? slice_str(m->helo) : SLICE_LITERAL("unknown.invalid");
+}
+
 static bool path_take(struct smtp *m, struct slice *arg, enum smtp_path_kind kind, struct smtp_path *path)
 {
     size_t used = 0;
-    enum smtp_path_status status = smtp_path_parse(*arg, kind, path, &used);
+    enum smtp_path_status status = smtp_path_repair(*arg, kind, default_domain(m, kind), path, &used);
     const char *enhanced = kind == SMTP_PATH_RETURN ? "5.1.7" : "5.1.3";
 
     if (status == SMTP_PATH_TOO_LONG)
         smtp_reply(m, 501, enhanced, "Address too long");
+    else if (status == SMTP_PATH_NO_DOMAIN)
+        smtp_reply(m, 501, enhanced, "Address needs a domain");
     else if (status != SMTP_PATH_OK)
         smtp_reply(m, 501, enhanced, "Malformed address");
     *arg = slice_from(*arg, used);
@@ -106,11 +122,8 @@ static bool mail_take(struct smtp *m, struct slice arg)
 
     if (!path_take(m, &arg, SMTP_PATH_RETURN, &path) || !smtp_mail_params_take(m, arg))
         return false;
-    if (path.utf8 && !m->tx.params.utf8) {
-        smtp_reply(m, 553, "5.6.7", "Non-ASCII address requires SMTPUTF8");
-        return false;
-    }
-    if (!smtp_submits(m)) /* as with NOTIFY */
+    m->tx.params.utf8 |= path.utf8; /* a UTF-8 address implies SMTPUTF8 */
+    if (!smtp_submits(m))           /* as with NOTIFY */
         m->tx.params.ret_full = m->tx.params.ret_headers = false;
     m->tx.sender = arena_str(&m->tx.arena, slice_make(path.address, path.n));
     return size_taken(m, m->tx.params.size) && message_admitted(m);
@@ -120,7 +133,7 @@ void smtp_mail_run(struct smtp *m, struct slice arg)
 {
     if (m->tx.open)
         smtp_reply(m, 503, "5.5.1", "Nested MAIL command, send RSET first");
-    else if (keyword_take(&arg, "FROM:") != 0)
+    else if (keyword_take(&arg, "FROM") != 0)
         smtp_reply(m, 501, "5.5.4", "Syntax: MAIL FROM:<address>");
     else if (!mail_take(m, arg))
         smtp_transaction_reset(m);
@@ -193,6 +206,7 @@ static void recipient_add(struct smtp_transaction *t, const struct candidate *c,
     size_t foreign_first = t->foreign_n;
     accounts_add(t, r->accounts, r->n);
     t->journaled = t->journaled || r->journaled;
+    t->params.utf8 |= c->path.utf8;
     if (r->kind == RECIPIENT_FOREIGN)
         foreign_add(t, address, orcpt, c->params.notify);
     for (unsigned i = 0; i < r->foreign_n && rest.n > 0; i++) {
@@ -417,7 +431,7 @@ void smtp_rcpt_run(struct smtp *m, struct slice arg)
         smtp_reply(m, 503, "5.5.1", m->tx.open ? "RCPT is not allowed after BDAT" : "Need MAIL command first");
         return;
     }
-    if (keyword_take(&arg, "TO:") != 0) {
+    if (keyword_take(&arg, "TO") != 0) {
         smtp_reply(m, 501, "5.5.4", "Syntax: RCPT TO:<address>");
         return;
     }
@@ -427,12 +441,8 @@ void smtp_rcpt_run(struct smtp *m, struct slice arg)
         return;
     }
     named = slice_make(c.path.address, c.path.n);
-    if (c.path.utf8 && !m->tx.params.utf8) {
-        smtp_reply(m, 553, "5.6.7", "Non-ASCII address requires SMTPUTF8");
-        smtp_refusal_tell(m, said, &named, 1);
-    } else if (m->tx.recipient_n >= m->limits->recipients_max) {
+    if (m->tx.recipient_n >= m->limits->recipients_max)
         recipient_defer(m, named);
-    } else if (smtp_admitted(m, m->tx.params.size, &named, 1)) {
+    else if (smtp_admitted(m, m->tx.params.size, &named, 1))
         recipient_decide(m, &c);
-    }
 }

@@ -1,4 +1,4 @@
-/* Parameters of MAIL and RCPT: strict, each once, those that we announced and no others. */
+/* Parameters of MAIL and RCPT: each once, and only those that we implement. */
 #include "protocol/smtp/internal.h"
 
 static bool body_take(struct slice value, struct smtp_mail_params *r)
@@ -41,7 +41,7 @@ static int mail_param_take(struct smtp *m, const struct smtp_param *p)
         ok = ret_take(p->value, r);
     else if (slice_ieq(p->name, SLICE_LITERAL("ENVID"))) /* RFC 3461 4.4 */
         ok = envid_take(m, p->value, r);
-    else if (slice_ieq(p->name, SLICE_LITERAL("AUTH")) && smtp_knows_auth(m)) /* RFC 4954 5: taken, not believed */
+    else if (slice_ieq(p->name, SLICE_LITERAL("AUTH"))) /* RFC 4954 5: taken, not believed */
         ok = p->value.p;
     else
         return ERR_NOTFOUND;

@@ -68,6 +68,11 @@ static bool domain_valid(struct slice s, bool utf8)
     return !utf8 || utf8_valid(s);
 }
 
+bool smtp_domain_valid(struct slice s)
+{
+    return domain_valid(s, true);
+}
+
 /* DQUOTE *( qtext / quoted-pair ) DQUOTE. Writes the content without quotes and backslashes to text. Returns the octets
  * taken, 0 when it is none. */
 static size_t quoted_take(struct slice in, char *text, size_t max, size_t *n_r)
@@ -102,7 +107,7 @@ static size_t local_take(struct slice in, struct smtp_path *p)
     size_t n = 0, used = 0;
 
     if (in.n > 0 && in.p[0] == '"') {
-        used = quoted_take(in, text, sizeof(text) / 2 - 1, &n);
+        used = quoted_take(in, text, sizeof(text), &n);
         if (used == 0)
             return 0;
     } else {
@@ -120,7 +125,10 @@ static size_t local_take(struct slice in, struct smtp_path *p)
         buf_append(&local, text, n);
     else
         quote_write(&local, slice_make(text, n));
-    path_add(p, buf_slice(&local));
+    if (buf_len(&local) <= SMTP_LOCAL_MAX)
+        path_add(p, buf_slice(&local));
+    else
+        used = 0;
     buf_close(&local);
     return used;
 }
@@ -211,19 +219,26 @@ static bool keyword_valid(struct slice s)
 static bool value_valid(struct slice s)
 {
     for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] <= ' ' || s.p[i] == '=' || s.p[i] == 0x7f)
+        if (s.p[i] <= ' ' || s.p[i] == 0x7f)
             return false;
     return s.n > 0;
+}
+
+struct slice smtp_first_word(struct slice s)
+{
+    size_t n = 0;
+
+    while (n < s.n && s.p[n] != ' ' && s.p[n] != '\t')
+        n++;
+    return slice_first(s, n);
 }
 
 int smtp_params_parse(struct slice in, struct smtp_param *params, size_t max, size_t *n_r)
 {
     size_t n = 0;
 
-    if (in.n > 0 && in.p[0] != ' ')
-        return ERR_INVALID;
     for (in = slice_trim(in); in.n > 0; in = slice_trim(in)) {
-        struct slice word = slice_first(in, slice_find(in, ' '));
+        struct slice word = smtp_first_word(in);
         size_t equals = slice_find(word, '=');
         struct smtp_param p = {slice_first(word, equals), {NULL, 0}};
 

@@ -12,22 +12,27 @@ enum {
 };
 
 enum smtp_path_kind { SMTP_PATH_RETURN, SMTP_PATH_FORWARD };
-enum smtp_path_status { SMTP_PATH_OK, SMTP_PATH_SYNTAX, SMTP_PATH_TOO_LONG };
+enum smtp_path_status { SMTP_PATH_OK, SMTP_PATH_SYNTAX, SMTP_PATH_TOO_LONG, SMTP_PATH_NO_DOMAIN };
 
 struct smtp_path {
     char address[SMTP_ADDRESS_MAX + 1]; /* "" is the null sender; quotes that are not needed are gone */
     size_t n;
-    bool utf8; /* has octets above 127: allowed only with SMTPUTF8 */
+    bool utf8; /* has octets above 127 (RFC 6531) */
 };
 
 /* in: what follows "FROM:" or "TO:". "<>" is a return path only, "<postmaster>" a forward path only; source routes are
  * skipped (RFC 5321 appendix C). used_r: the octets taken. */
 enum smtp_path_status smtp_path_parse(struct slice in, enum smtp_path_kind kind, struct smtp_path *p_r, size_t *used_r);
+/* Whether s may follow the "@" of a path: a domain or an address literal. */
+bool smtp_domain_valid(struct slice s);
 
 struct smtp_param {
     struct slice name, value; /* value.p NULL: there was no "=" */
 };
-/* *( SP esmtp-keyword ["=" esmtp-value] ). 0 and *n_r, or ERR_INVALID. */
+/* *( SP esmtp-keyword ["=" esmtp-value] ). The first SP may be missing, a tab counts as SP, and a value may contain "=".
+ * 0 and *n_r, or ERR_INVALID. */
 int smtp_params_parse(struct slice in, struct smtp_param *params, size_t max, size_t *n_r);
+/* The text before the first space or tab. */
+struct slice smtp_first_word(struct slice s);
 
 #endif

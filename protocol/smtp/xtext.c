@@ -48,12 +48,7 @@ void smtp_notify_write(uint32_t notify, struct buf *out)
         buf_printf(out, "%sDELAY", comma);
 }
 
-/* ---- xtext = *( xchar / "+" 2HEXDIG ), capitals ---- */
-
-static int hex(uint8_t c)
-{
-    return c < 'a' ? hex_value(c) : -1;
-}
+/* ---- xtext = *( xchar / "+" 2HEXDIG ); lower-case digits and an unencoded "=" are accepted too ---- */
 
 static bool is_xchar(uint8_t c)
 {
@@ -66,13 +61,13 @@ static int xtext_decode(struct slice in, struct buf *out)
     for (size_t i = 0; i < in.n; i++) {
         int c = in.p[i];
         if (c == '+') {
-            if (in.n - i < 3 || hex(in.p[i + 1]) < 0 || hex(in.p[i + 2]) < 0)
+            if (in.n - i < 3 || hex_value(in.p[i + 1]) < 0 || hex_value(in.p[i + 2]) < 0)
                 return ERR_INVALID;
-            c = hex(in.p[i + 1]) * 16 + hex(in.p[i + 2]);
+            c = hex_value(in.p[i + 1]) * 16 + hex_value(in.p[i + 2]);
             if (c < ' ' || c >= 0x7f)
                 return ERR_INVALID;
             i += 2;
-        } else if (!is_xchar(in.p[i])) {
+        } else if (!is_xchar(in.p[i]) && c != '=') {
             return ERR_INVALID;
         }
         buf_append_byte(out, (uint8_t)c);
@@ -135,8 +130,8 @@ static size_t embedded_take(struct slice in, struct buf *out)
 
     if (in.n < 6 || memcmp(in.p, "\\x{", 3) != 0)
         return 0;
-    for (; i < in.n && i < 9 && hex(in.p[i]) >= 0; i++)
-        c = c * 16 + (uint32_t)hex(in.p[i]);
+    for (; i < in.n && i < 9 && hex_value(in.p[i]) >= 0; i++)
+        c = c * 16 + (uint32_t)hex_value(in.p[i]);
     if (i < 5 || i >= in.n || in.p[i] != '}')
         return 0;
     if (c < ' ' || (c >= 0x7f && c < 0xa0) || c > 0x10ffff || (c >= 0xd800 && c < 0xe000))

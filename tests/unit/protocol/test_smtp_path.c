@@ -1,5 +1,5 @@
 #include "protocol/line.h"
-#include "protocol/smtp/path.h"
+#include "protocol/smtp/path_repair.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -108,6 +108,95 @@ static void long_paths(void **state)
     }
 }
 
+/* The address that `in` gives, or "!" if it is refused. Parameters begin with " P". */
+static void expect_repaired(const char *in, enum smtp_path_kind kind, const char *expected)
+{
+    struct smtp_path path, again;
+    struct buf strict = {0};
+    size_t used = 0;
+    const char *params = strstr(in, " P");
+    bool ok = smtp_path_repair(slice_str(in), kind, SLICE_LITERAL("host.test"), &path, &used) == SMTP_PATH_OK;
+
+    if (strcmp(ok ? path.address : "!", expected) != 0)
+        fail_msg("%s gives %s, not %s", in, ok ? path.address : "!", expected);
+    if (!ok)
+        return;
+    assert_int_equal(used, params ? (size_t)(params - in) : strlen(in));
+    buf_printf(&strict, "<%s>", path.address);
+    assert_int_equal(smtp_path_parse(buf_slice(&strict), kind, &again, &used), SMTP_PATH_OK);
+    assert_string_equal(again.address, path.address);
+    buf_close(&strict);
+}
+
+static void repaired_paths(void **state)
+{
+    static const struct {
+        const char *in, *sender, *recipient; /* recipient NULL: the same */
+    } cases[] = {
+        {"a@b", "a@b", NULL},
+        {"a@b P=<>", "a@b", NULL},
+        {"< a@b > P", "a@b", NULL},
+        {"<<a@b>> P", "a@b", NULL},
+        {"<Front Office <a@b>>", "a@b", NULL},
+        {"<\"c@d, \\\">\" <a@b>>", "a@b", NULL},
+        {"<a@b <a@b>>", "a@b", NULL},
+        {"<a@b (Scanner)>", "a@b", NULL},
+        {"<a@b;>", "a@b", NULL},
+        {"<a@b.>", "a@b", NULL},
+        {"<.a..b.@c>", "\".a..b.\"@c", NULL},
+        {"\"a b\"@c P", "\"a b\"@c", NULL},
+        {"<\"a\".b@c>", "a.b@c", NULL},
+        {"<app[bot]@c>", "\"app[bot]\"@c", NULL},
+        {"a@[IPv6:2001:db8::1]", "a@[IPv6:2001:db8::1]", NULL},
+        {"ü@c", "ü@c", NULL},
+        {"<root>", "root@host.test", NULL},
+        {"root P", "root@host.test", NULL},
+        {"Postmaster", "Postmaster@host.test", "Postmaster"},
+        {"<root@>", "root@host.test", "!"},
+        {"<root@(none)>", "root@host.test", "!"},
+        {"<@c>", "\"\"@c", "!"},
+        {"<a b@c>", "\"a b\"@c", "!"},
+        {"<a@b@c>", "\"a@b\"@c", "!"},
+        {"< >", "", "!"},
+        {"<<>>", "", "!"},
+        {"", "!", NULL},
+        {"SIZE=1", "!", NULL},
+        {"<a@b", "!", NULL},
+        {"a@b>", "!", NULL},
+        {"a<b@c>", "!", NULL},
+        {"<\"a@b>", "!", NULL},
+        {"<a@b, c@d>", "!", NULL},
+        {"<a@b c@d>", "!", NULL},
+        {"<c@d <a@b>>", "!", NULL},
+        {"<<a@b> <c@d>>", "!", NULL},
+        {"<list:a@b;>", "!", NULL},
+        {"<a@b..>", "!", NULL},
+        {"<a@.>", "!", NULL},
+        {"<a\x01@b>", "!", NULL},
+        {"<\"a\tb\"@c>", "!", NULL},
+        {"\xfc@c", "!", NULL},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        expect_repaired(cases[i].in, SMTP_PATH_RETURN, cases[i].sender);
+        expect_repaired(cases[i].in, SMTP_PATH_FORWARD, cases[i].recipient ? cases[i].recipient : cases[i].sender);
+    }
+}
+
+static void paths_without_domain(void **state)
+{
+    static const char *const unusable[] = {"", "a b", "a>"};
+    struct smtp_path path;
+    size_t used = 0;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(unusable) / sizeof(unusable[0]); i++)
+        assert_int_equal(
+            smtp_path_repair(SLICE_LITERAL("<ann>"), SMTP_PATH_FORWARD, slice_str(unusable[i]), &path, &used),
+            SMTP_PATH_NO_DOMAIN);
+}
+
 static void params(void **state)
 {
     static const struct {
@@ -115,9 +204,9 @@ static void params(void **state)
         int n; /* -1: malformed */
     } cases[] = {
         {"", 0},        {" ", 0},           {" SIZE=1", 1}, {" SIZE=1 BODY=7BIT SMTPUTF8", 3},
-        {"SIZE=1", -1}, {" SIZE=", -1},     {" =1", -1},    {" SIZE=1 size=2", -1},
-        {" A=b=c", -1}, {" -A", -1},        {" A-B=c", 1},  {" A_B", -1},
-        {" A B C", 3},  {" A B C D E", -1},
+        {"SIZE=1", 1},  {" SIZE=", -1},     {" =1", -1},    {" SIZE=1 size=2", -1},
+        {" A=b=c", 1},  {" -A", -1},        {" A-B=c", 1},  {" A_B", -1},
+        {" A\tB C", 3}, {" A B C D E", -1},
     };
 
     (void)state;
@@ -161,10 +250,9 @@ static void lines(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(paths),
-        cmocka_unit_test(long_paths),
-        cmocka_unit_test(params),
-        cmocka_unit_test(lines),
+        cmocka_unit_test(paths),          cmocka_unit_test(long_paths),
+        cmocka_unit_test(repaired_paths), cmocka_unit_test(paths_without_domain),
+        cmocka_unit_test(params),         cmocka_unit_test(lines),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

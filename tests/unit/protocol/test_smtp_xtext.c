@@ -57,8 +57,6 @@ static void envid(void **state)
         {"", NULL},
         {"a+2", NULL},
         {"a+", NULL},
-        {"a+2b", NULL}, /* capitals (RFC 3461 4) */
-        {"a=b", NULL},
         {"a+0D+0Ab", NULL}, /* printable inside */
         {"a+7F", NULL},
         {"a+C3", NULL},
@@ -82,6 +80,8 @@ static void envid(void **state)
     }
     memset(longest, 'x', sizeof(longest));
     struct buf out = {0};
+    assert_int_equal(smtp_envid_parse(SLICE_LITERAL("a+2b=c"), &out), 0); /* against RFC 3461 4, but unambiguous */
+    assert_true(slice_eq(buf_slice(&out), SLICE_LITERAL("a+=c")));
     assert_int_equal(smtp_envid_parse(slice_make(longest, SMTP_ENVID_MAX), &out), 0);
     assert_int_not_equal(smtp_envid_parse(slice_make(longest, SMTP_ENVID_MAX + 1), &out), 0);
     buf_close(&out);
