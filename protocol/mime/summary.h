@@ -73,7 +73,7 @@ enum mime_field {
     MIME_IN_REPLY_TO
 };
 /* The decoded (RFC 2047) UTF-8 text of a field, appended to out; false when the message has no such field. Address
- * fields come as "Name <mailbox@host>, other@host"; 8-bit text without a charset is handed through as it is. */
+ * fields come as "Name <mailbox@host>, other@host"; 8-bit text that is not UTF-8 is read as windows-1252. */
 bool mime_summary_field(struct slice summary, enum mime_field field, struct buf *out);
 /* Has it this Message-ID? With <> or without. The bytes may be no summary. */
 bool mime_message_id_is(struct slice summary, struct slice id);

@@ -102,12 +102,22 @@ static bool word_decode(struct decoder *d, const struct word *w)
     return true;
 }
 
+/* Unencoded 8-bit text is UTF-8 (RFC 6532) or, from older software, mostly windows-1252. */
+static void raw_write(struct slice text, struct buf *out)
+{
+    struct charset c;
+    charset_open(&c, slice_make(NULL, 0));
+    charset_feed(&c, text, out);
+    charset_end(&c, out);
+    charset_close(&c);
+}
+
 /* What is not encoded. ISO-2022-JP says by itself what it is, and old programs send it so. */
 static void plain_write(struct decoder *d, struct slice text)
 {
     size_t at = slice_find(text, 0x1b);
     struct charset *c = at + 1 < text.n && text.p[at + 1] == '$' ? charset_of(d, SLICE_LITERAL("iso-2022-jp")) : NULL;
-    buf_append_slice(d->out, c ? slice_first(text, at) : text);
+    raw_write(c ? slice_first(text, at) : text, d->out);
     if (!c)
         return;
     charset_feed(c, slice_from(text, at), d->out);

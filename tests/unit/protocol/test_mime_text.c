@@ -102,6 +102,7 @@ static const struct {
     {"=?utf-8?q?a?= =?x-none?q?b?= =?utf-8?q?c?=", "a =?x-none?q?b?= c"},
     {"=?utf-8//IGNORE?q?a?=", "=?utf-8//IGNORE?q?a?="},
     {"=?../x?q?a?=", "=?../x?q?a?="},
+    {"B\xfcro =?utf-8?q?a?= \xe9", "Büro a é"},
     {"plain \xc3\xb6 = ?", "plain \xc3\xb6 = ?"},
     {"", ""},
 };
@@ -214,6 +215,22 @@ static const struct {
     {"iso-2022-jp", "\x1b$B$3\x1b(B!", "\xe3\x81\x93!"},
     {"ks_c_5601-1987", "\xb0\xa1", "\xea\xb0\x80"},
     {"big5", "\xa7\xda", "\xe6\x88\x91"},
+    /* supersets, and other spellings */
+    {"us-ascii", "\x80 \xfc \xc3\xbc \x81\xe2\x82", "€ ü ü \xef\xbf\xbdâ‚"},
+    {"", "\xe9", "é"},
+    {"Latin-1", "\x80\x8a", "€Š"},
+    {"'ISO_8859-1:1987'", "\x93", "“"},
+    {"iso-8859-9", "\x80\xfd", "€ı"},
+    {"iso-8859-8-i", "\xf9", "ש"},
+    {"tis-620", "\x80\xa1", "€ก"},
+    {"x-mac-cyrillic", "\x80", "А"},
+    {"gbk", "\x81\x30\x8a\x31", "ä"},
+    {"ks_c_5601-1989", "\x8c\x63", "똠"},
+    {"big5", "\x9d\xef", "嘅"},
+    {"x-euc-jp", "\xad\xa1", "①"},
+    {"csISO2022JP", "\x1b$B-!\x1b(B", "①"},
+    {"unicode", "\xfe\xff\x20\xac", "€"},
+    {"cp850", "\x81", "ü"},
 };
 
 static void test_charsets(void **state)
@@ -232,7 +249,8 @@ static void test_charsets(void **state)
             expect_buf(&out, charsets[i].expected);
         }
     }
-    static const char *const unknown[] = {"",
+    static const char *const unknown[] = {"-",
+                                          "utf",
                                           "x-none",
                                           "char",
                                           "wchar_t",
