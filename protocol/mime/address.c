@@ -1,4 +1,4 @@
-/* address-list of RFC 5322 3.4 by one pass without going back.
+/* address-list of RFC 5322 3.4 in one pass. Repairs look ahead, each over any byte only once.
  *
  *   phrase ─┬─ '<' angle '>' ──► mailbox with a name
  *           ├─ '@' domain ─────► mailbox (and a '<' after it: all of that was the name)
@@ -15,6 +15,9 @@ struct address_parser {
     unsigned words;
     bool after_dot, in_group, stopped;
     bool unclear; /* others may read other addresses */
+    bool repair;
+    bool quote_open, comment_open; /* repair: one was not closed, so '"' or '(' is skipped from here on */
+    size_t lookahead;              /* repair: where comma_is_in_name stopped */
     bool (*each)(void *arg, const struct mime_address *a);
     void *arg;
 };
@@ -34,7 +37,8 @@ static void comment_skip(struct address_parser *p)
 {
     buf_clear(&p->comment);
     unsigned depth = 0;
-    for (; p->at < p->in.n; p->at++) {
+    size_t from = p->at;
+    for (; p->at < p->in.n && !p->comment_open; p->at++) {
         uint8_t c = p->in.p[p->at];
         if (c == '\\' && p->at + 1 < p->in.n) {
             c = p->in.p[++p->at];
@@ -48,6 +52,11 @@ static void comment_skip(struct address_parser *p)
         buf_append_byte(&p->comment, c);
     }
     p->unclear = true;
+    if (p->repair) {
+        p->comment_open = true;
+        p->at = from + 1;
+        buf_clear(&p->comment);
+    }
 }
 
 static bool space_skip(struct address_parser *p)
@@ -66,8 +75,8 @@ static bool space_skip(struct address_parser *p)
 
 static void quoted_read(struct address_parser *p, struct buf *out)
 {
-    p->at++;
-    while (p->at < p->in.n) {
+    size_t from = ++p->at, before = buf_len(out);
+    while (p->at < p->in.n && !p->quote_open) {
         uint8_t c = p->in.p[p->at++];
         if (c == '"')
             return;
@@ -77,6 +86,11 @@ static void quoted_read(struct address_parser *p, struct buf *out)
             buf_append_byte(out, c);
     }
     p->unclear = true;
+    if (p->repair) {
+        p->quote_open = true;
+        p->at = from;
+        buf_truncate(out, before);
+    }
 }
 
 /* More than atext: brackets and backslashes happen in names. */
@@ -91,6 +105,33 @@ static void atom_read(struct address_parser *p, struct buf *out)
     while (is_atom(peek(p)))
         p->at++;
     buf_append(out, p->in.p + from, p->at - from);
+}
+
+/* The position of the next of these characters, or the end. */
+static size_t find_any(const struct address_parser *p, const char *set)
+{
+    size_t at = p->at;
+    while (at < p->in.n && (p->in.p[at] == 0 || !strchr(set, p->in.p[at])))
+        at++;
+    return at;
+}
+
+/* Whether the comma at p->at is one of `Doe, Jo <a@b>`: plain words follow it, and then an address in brackets. */
+static bool comma_is_in_name(struct address_parser *p)
+{
+    if (!p->repair || p->words == 0)
+        return false;
+    if (p->lookahead > p->at)
+        return p->lookahead < p->in.n && p->in.p[p->lookahead] == '<';
+    size_t end = p->lookahead = find_any(p, "<@:;\"(");
+    if (end == p->in.n || p->in.p[end] != '<')
+        return false;
+    while (is_space(p->in.p[end - 1]))
+        end--;
+    if (p->in.p[end - 1] != ',')
+        return true;
+    p->lookahead = end - 1; /* `root, <a@b>` is a list */
+    return false;
 }
 
 /* phrase / local-part, obsolete forms too, up to one of , ; : < @ or the end; stray ')' and '>' are dropped. */
@@ -111,7 +152,7 @@ static void words_read(struct address_parser *p)
             quoted_read(p, &word);
         else if (is_atom(c))
             atom_read(p, &word);
-        else if (dot)
+        else if (dot || (c == ',' && comma_is_in_name(p)))
             buf_append_byte(&word, p->in.p[p->at++]);
         else
             break;
@@ -265,8 +306,21 @@ static void addr_spec_read(struct address_parser *p)
     p->unclear |= !name_is_address(p);
 }
 
+/* `Jo @ Home Office <a@b>`: all text from `from` to the bracket is the name. */
+static void name_with_at_read(struct address_parser *p, size_t from)
+{
+    size_t end = find_any(p, "<,;");
+    if (end == p->in.n || p->in.p[end] != '<')
+        return;
+    buf_append(&p->name, p->in.p + from, end - from);
+    buf_clear(&p->mailbox);
+    p->at = end;
+    angle_read(p);
+}
+
 static void address_read(struct address_parser *p)
 {
+    size_t from = p->at;
     words_read(p);
     int c = peek(p);
     if (c == '<') {
@@ -274,6 +328,8 @@ static void address_read(struct address_parser *p)
         angle_read(p);
     } else if (c == '@') {
         addr_spec_read(p);
+        if (p->repair && buf_len(&p->name) == 0)
+            name_with_at_read(p, from);
     } else if (c == ':') {
         p->at++;
         if (!p->in_group) {
@@ -296,9 +352,9 @@ static void address_read(struct address_parser *p)
         p->at++;
 }
 
-bool mime_address_each(struct slice value, bool (*each)(void *arg, const struct mime_address *a), void *arg)
+static bool list_read(struct slice value, bool repair, bool (*each)(void *arg, const struct mime_address *a), void *arg)
 {
-    struct address_parser p = {.in = value, .each = each, .arg = arg};
+    struct address_parser p = {.in = value, .repair = repair, .each = each, .arg = arg};
     while (p.at < value.n && !p.stopped) {
         words_clear(&p);
         buf_clear(&p.name);
@@ -317,4 +373,14 @@ bool mime_address_each(struct slice value, bool (*each)(void *arg, const struct 
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
         buf_close(all[i]);
     return !p.unclear;
+}
+
+bool mime_address_each(struct slice value, bool (*each)(void *arg, const struct mime_address *a), void *arg)
+{
+    return list_read(value, false, each, arg);
+}
+
+void mime_address_each_repaired(struct slice value, bool (*each)(void *arg, const struct mime_address *a), void *arg)
+{
+    list_read(value, true, each, arg);
 }

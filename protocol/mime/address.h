@@ -20,5 +20,9 @@ struct mime_address {
  * will find the same addresses: no text is left over after one, quotes, comments and brackets end, and what stands before
  * "<a@b>" is no other address. */
 bool mime_address_each(struct slice value, bool (*each)(void *arg, const struct mime_address *a), void *arg);
+/* The same for display (ENVELOPE), never for authorization. Also finds the address behind a display name that lacks its
+ * quotes or leaves one open: `Doe, Jo <a@b>`, `Jo @ Home Office <a@b>`, `"Jo <a@b>`, `Jo (Sales <a@b>`. Where
+ * mime_address_each returns true, both find the same addresses with a domain. */
+void mime_address_each_repaired(struct slice value, bool (*each)(void *arg, const struct mime_address *a), void *arg);
 
 #endif

@@ -3,8 +3,8 @@
 #include "protocol/mime/quote.h"
 
 /* date-time = [ day-of-week "," ] day month year hour ":" minute [ ":" second ] zone, with comments and blanks between.
- * The value is cut into words first, so that commas and order matter little. */
-enum { WORDS_MAX = 8 };
+ * The value is cut into words first, and each is recognized by its form, so that commas and order matter little. */
+enum { WORDS_MAX = 10 };
 
 struct words {
     struct slice w[WORDS_MAX];
@@ -60,39 +60,150 @@ static bool year_of(struct slice w, int32_t *year_r)
     return true;
 }
 
-/* hour ":" minute [ ":" second ]; seconds of the day, a leap second counts as the one before. */
-static bool time_of(struct slice w, int32_t *seconds_r)
+static bool is_digit(uint8_t c)
 {
-    unsigned v[3] = {0, 0, 0};
-    static const unsigned max[3] = {23, 59, 60};
-    for (size_t i = 0; i < 3 && w.n > 0; i++) {
-        size_t colon = slice_find(w, ':');
-        if (colon > 2 || !number_of(slice_first(w, colon), max[i], &v[i]))
-            return false;
-        if (i == 0 && colon == w.n)
-            return false;
-        w = slice_from(w, colon + 1);
-    }
-    *seconds_r = (int32_t)(v[0] * 3600 + v[1] * 60 + (v[2] > 59 ? 59 : v[2]));
-    return w.n == 0;
+    return c >= '0' && c <= '9';
 }
 
-/* Seconds east of UTC. Unknown names and single letters (used with both signs) say nothing: 0 (RFC 5322 4.3). */
-static int32_t zone_of(struct slice w)
+/* Removes the leading digits from w and returns them. */
+static struct slice digits_take(struct slice *w)
+{
+    size_t n = 0;
+    while (n < w->n && is_digit(w->p[n]))
+        n++;
+    struct slice digits = slice_first(*w, n);
+    *w = slice_from(*w, n);
+    return digits;
+}
+
+/* Removes the first character from w if it is one of `set`. */
+static bool separator_take(struct slice *w, const char *set)
+{
+    bool found = w->n > 0 && w->p[0] != 0 && strchr(set, w->p[0]);
+    *w = slice_from(*w, found);
+    return found;
+}
+
+/* "+hhmm", "+hh:mm" or "+h", possibly after "GMT" or "UTC"; seconds east of UTC. */
+static bool offset_of(struct slice w, int32_t *seconds_r)
+{
+    unsigned hours, minutes = 0;
+    if (slice_istarts(w, SLICE_LITERAL("GMT")) || slice_istarts(w, SLICE_LITERAL("UTC")))
+        w = slice_from(w, 3);
+    bool west = separator_take(&w, "-");
+    if (!west && !separator_take(&w, "+"))
+        return false;
+    struct slice digits = digits_take(&w);
+    if (digits.n > 4 || !number_of(digits, 9999, &hours))
+        return false;
+    if (digits.n > 2) {
+        minutes = hours % 100;
+        hours /= 100;
+    } else if (separator_take(&w, ":") && !number_of(w, 59, &minutes)) {
+        return false;
+    }
+    *seconds_r = (west ? -1 : 1) * (int32_t)(hours * 3600 + minutes * 60);
+    return true;
+}
+
+/* Names with several meanings (IST, BST) and single letters (used with both signs) say nothing (RFC 5322 4.3). */
+static bool zone_name_of(struct slice w, int32_t *seconds_r)
 {
     static const struct {
         const char *name;
         int32_t hours;
-    } zones[] = {{"EST", -5}, {"EDT", -4}, {"CST", -6}, {"CDT", -5},
-                 {"MST", -7}, {"MDT", -6}, {"PST", -8}, {"PDT", -7}};
-    for (size_t i = 0; i < sizeof(zones) / sizeof(zones[0]); i++)
-        if (slice_ieq(w, slice_str(zones[i].name)))
-            return zones[i].hours * 3600;
-    unsigned hhmm;
-    if (w.n != 5 || (w.p[0] != '+' && w.p[0] != '-') || !number_of(slice_from(w, 1), 9999, &hhmm))
-        return 0;
-    int32_t seconds = (int32_t)((hhmm / 100) * 3600 + (hhmm % 100) * 60);
-    return w.p[0] == '-' ? -seconds : seconds;
+    } zones[] = {{"EST", -5}, {"EDT", -4}, {"CST", -6}, {"CDT", -5}, {"MST", -7}, {"MDT", -6}, {"PST", -8},
+                 {"PDT", -7}, {"WEST", 1}, {"CET", 1},  {"CEST", 2}, {"MET", 1},  {"MEST", 2}, {"EET", 2},
+                 {"EEST", 3}, {"MSK", 3},  {"HKT", 8},  {"SGT", 8},  {"JST", 9},  {"KST", 9}};
+    for (size_t i = 0; i < sizeof(zones) / sizeof(zones[0]); i++) {
+        if (slice_ieq(w, slice_str(zones[i].name))) {
+            *seconds_r = zones[i].hours * 3600;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What the words have said so far. */
+struct fields {
+    struct slice day, year;
+    unsigned month;
+    unsigned clock[3]; /* hour, minute, second */
+    int32_t zone;
+    bool has_time, has_offset;
+};
+
+static bool date_complete(const struct fields *f)
+{
+    return f->day.n > 0 && f->month != 0 && f->year.n > 0;
+}
+
+/* AM, PM or a zone. A numeric offset overrides a name, and other words are ignored. */
+static void suffix_read(struct fields *f, struct slice w)
+{
+    if (slice_ieq(w, SLICE_LITERAL("PM")) && f->clock[0] < 12)
+        f->clock[0] += 12;
+    else if (slice_ieq(w, SLICE_LITERAL("AM")) && f->clock[0] == 12)
+        f->clock[0] = 0;
+    else if (!f->has_offset && !zone_name_of(w, &f->zone))
+        f->has_offset = offset_of(w, &f->zone);
+}
+
+/* hour ":" minute [ ":" second [ "." fraction ] ], also with dots for the colons, and with a suffix attached. */
+static bool time_read(struct fields *f, struct slice w)
+{
+    static const unsigned max[3] = {23, 59, 60};
+    size_t n = 0;
+    do {
+        struct slice digits = digits_take(&w);
+        if (digits.n > 2 || !number_of(digits, max[n], &f->clock[n]))
+            return false;
+    } while (++n < 3 && separator_take(&w, ":."));
+    if (separator_take(&w, "."))
+        digits_take(&w);
+    f->has_time = true;
+    suffix_read(f, w);
+    return n > 1;
+}
+
+/* A date in one word: "2024-03-05", "2024/03/05", "5-Mar-2024" or "05.03.2024", possibly with "T" and the time. */
+static bool joined_date_read(struct fields *f, struct slice first, struct slice w)
+{
+    uint8_t separator = w.p[0];
+    w = slice_from(w, 1);
+    struct slice month = slice_first(w, slice_find(w, separator));
+    w = slice_from(w, month.n + 1);
+    struct slice last = digits_take(&w);
+    bool year_first = first.n == 4, day_first = separator == '.' && last.n == 4;
+    f->day = year_first ? last : first;
+    f->year = year_first ? first : last;
+    f->month = month_of(month);
+    if (f->month == 0 && (!(year_first || day_first) || !number_of(month, 12, &f->month)))
+        return false;
+    return date_complete(f) && (w.n == 0 || (separator_take(&w, "T") && time_read(f, w)));
+}
+
+static bool word_read(struct fields *f, struct slice w)
+{
+    struct slice rest = w, digits = digits_take(&rest);
+    if (digits.n == 0) {
+        unsigned month = date_complete(f) ? 0 : month_of(w);
+        if (month != 0)
+            f->month = month; /* the last one: "mar" is also a day of the week in French and Spanish */
+        else if (f->has_time)
+            suffix_read(f, w);
+        return true;
+    }
+    bool compound = rest.n > 1 && rest.p[0] != 0 && strchr(":.-/", rest.p[0]);
+    if (date_complete(f))
+        return f->has_time || !compound || time_read(f, w);
+    if (compound)
+        return rest.p[0] == ':' ? time_read(f, w) : joined_date_read(f, digits, rest);
+    if (digits.n <= 2 && f->day.n == 0)
+        f->day = digits; /* also "5." and "5th" */
+    else
+        f->year = digits;
+    return true;
 }
 
 int32_t mime_day_of(int32_t year, unsigned month, unsigned day)
@@ -117,27 +228,18 @@ bool mime_date_parse(struct slice value, struct mime_date *date_r)
 {
     struct words words = {.n = 0};
     words_cut(value, &words);
-    const struct slice *w = words.w, *end = w + words.n;
-    unsigned day = 0, month = 0;
-    int32_t year = 0, seconds = 0, zone = 0;
-    if (w < end && !number_of(*w, 31, &day) && month_of(*w) == 0)
-        w++; /* the day of the week, right or wrong */
-    if (end - w < 4)
-        return false;
-    if ((month = month_of(w[0])) != 0) { /* asctime: month day time [zone] year */
-        bool zoned = end - w > 4;
-        if (!number_of(w[1], 31, &day) || !time_of(w[2], &seconds) || !year_of(w[zoned ? 4 : 3], &year))
+    struct fields f = {.month = 0};
+    for (size_t i = 0; i < words.n; i++)
+        if (!word_read(&f, words.w[i]))
             return false;
-        zone = zoned ? zone_of(w[3]) : 0;
-    } else {
-        if (!number_of(w[0], 31, &day) || (month = month_of(w[1])) == 0 || !year_of(w[2], &year) ||
-            !time_of(w[3], &seconds))
-            return false;
-        zone = end - w > 4 ? zone_of(w[4]) : 0;
-    }
-    if (day == 0 || day > days_in(year, month))
+    unsigned day = 0;
+    int32_t year = 0;
+    if (f.month == 0 || !number_of(f.day, 31, &day) || !year_of(f.year, &year) || day == 0 ||
+        day > days_in(year, f.month))
         return false;
-    date_r->local_day = mime_day_of(year, month, day);
-    date_r->ms = ((int64_t)date_r->local_day * 86400 + seconds - zone) * 1000;
+    /* A leap second counts as the one before. */
+    int64_t seconds = f.clock[0] * 3600 + f.clock[1] * 60 + (f.clock[2] > 59 ? 59 : f.clock[2]);
+    date_r->local_day = mime_day_of(year, f.month, day);
+    date_r->ms = ((int64_t)date_r->local_day * 86400 + seconds - f.zone) * 1000;
     return true;
 }

@@ -8,7 +8,9 @@ struct mime_date {
     int64_t ms;        /* since the epoch, UTC */
     int32_t local_day; /* calendar day as written, days since 1970-01-01 */
 };
-/* Unfolded value of Date:. Obsolete years, zones and comments, and asctime's order are understood. false: no date. */
+/* Unfolded value of Date:. Also understands obsolete syntax and what scripts write: the formats of asctime, JavaScript and
+ * ISO 8601, "5-Mar-2024", "05.03.2024", AM and PM, and a date without a time. false: no date, or an ambiguous one such as
+ * "03/05/2024". */
 bool mime_date_parse(struct slice value, struct mime_date *date_r);
 /* Days since 1970-01-01 of a proleptic Gregorian date. */
 int32_t mime_day_of(int32_t year, unsigned month, unsigned day);

@@ -9,6 +9,7 @@
 struct count {
     size_t addresses, octets;
     int groups;
+    struct buf qualified; /* the addresses that have a domain */
 };
 
 static bool address(void *arg, const struct mime_address *a)
@@ -18,14 +19,31 @@ static bool address(void *arg, const struct mime_address *a)
     c->octets += a->mailbox.n + a->host.n + a->route.n;
     c->groups += a->kind == MIME_ADDRESS_GROUP ? 1 : a->kind == MIME_ADDRESS_GROUP_END ? -1 : 0;
     ENSURE(c->groups == 0 || c->groups == 1);
+    if (a->host.n > 0) {
+        buf_append_slice(&c->qualified, a->mailbox);
+        buf_append_byte(&c->qualified, '@');
+        buf_append_slice(&c->qualified, a->host);
+        buf_append_byte(&c->qualified, ',');
+    }
     return true;
+}
+
+/* ENVELOPE must show the addresses that the sender rules and DMARC have judged. */
+static void addresses_try(struct slice value)
+{
+    struct count c[2] = {0};
+    bool clear = mime_address_each(value, address, &c[0]);
+    mime_address_each_repaired(value, address, &c[1]);
+    ENSURE(!clear || slice_eq(buf_slice(&c[0].qualified), buf_slice(&c[1].qualified)));
+    for (size_t i = 0; i < 2; i++) {
+        ENSURE(c[i].groups == 0 && c[i].octets <= value.n && c[i].addresses <= value.n * 2 + 1);
+        buf_close(&c[i].qualified);
+    }
 }
 
 static void value_try(struct slice value)
 {
-    struct count c = {0};
-    mime_address_each(value, address, &c);
-    ENSURE(c.groups == 0 && c.octets <= value.n && c.addresses <= value.n * 2 + 1);
+    addresses_try(value);
     struct arena arena = {0};
     struct mime_value v;
     mime_value_parse(value, &arena, &v);

@@ -1,5 +1,6 @@
 /* Header fields to ENVELOPE (RFC 9051 7.5.2): addresses, dates, defaults, quoting. */
 #include "base/err.h"
+#include "protocol/mime/address.h"
 #include "protocol/mime/date.h"
 #include "protocol/mime/summary.h"
 #include "protocol/mime/text.h"
@@ -74,8 +75,15 @@ static const struct {
     {"@host.test", "((NIL NIL \"MISSING_MAILBOX\" \"host.test\"))"},
     {"Open <a@b.test", "((\"Open\" NIL \"a\" \"b.test\"))"},
     {"Open <a@b.test, c@d.test", "((\"Open\" NIL \"a\" \"b.test\")(NIL NIL \"c\" \"d.test\"))"},
-    {"\"never closed <a@b.test>", "((NIL NIL \"never closed <a@b.test>\" \"MISSING_DOMAIN\"))"},
-    {"(never closed a@b.test", "NIL"},
+    {"\"never closed <a@b.test>", "((\"never closed\" NIL \"a\" \"b.test\"))"},
+    {"Jo (never (closed <a@b.test>", "((\"Jo never closed\" NIL \"a\" \"b.test\"))"},
+    {"\"x <a@b.test>\" <c@d.test>", "((\"x <a@b.test>\" NIL \"c\" \"d.test\"))"},
+    {"Doe, Jo, Jr. <a@b.test>, c@d.test", "((\"Doe, Jo, Jr.\" NIL \"a\" \"b.test\")(NIL NIL \"c\" \"d.test\"))"},
+    {"c@d.test, Jo <a@b.test>", "((NIL NIL \"c\" \"d.test\")(\"Jo\" NIL \"a\" \"b.test\"))"},
+    {"root, <a@b.test>", "((NIL NIL \"root\" \"MISSING_DOMAIN\")(NIL NIL \"a\" \"b.test\"))"},
+    {"root, a@b.test", "((NIL NIL \"root\" \"MISSING_DOMAIN\")(NIL NIL \"a\" \"b.test\"))"},
+    {"Jo @ Home Office <a@b.test>", "((\"Jo @ Home Office\" NIL \"a\" \"b.test\"))"},
+    {"<.a..b.@c.test>", "((NIL NIL \".a..b.\" \"c.test\"))"},
     {"a@b.test; c@d.test", "((NIL NIL \"a\" \"b.test\")(NIL NIL \"c\" \"d.test\"))"},
     {"G: a@b.test", "((NIL NIL \"G\" NIL)(NIL NIL \"a\" \"b.test\")(NIL NIL NIL NIL))"},
     {"G: H: a@b.test;", "((NIL NIL \"G\" NIL)(NIL NIL \"a\" \"b.test\")(NIL NIL NIL NIL))"},
@@ -98,6 +106,55 @@ static void test_addresses(void **state)
         expect_envelope((const char *)text_of(&header).p, false, (const char *)text_of(&expected).p);
         buf_close(&header);
         buf_close(&expected);
+    }
+}
+
+static bool bare_count(void *arg, const struct mime_address *a)
+{
+    *(unsigned *)arg += a->kind == MIME_ADDRESS_MAILBOX && a->host.n == 0;
+    return true;
+}
+
+/* The sender rules and DMARC must still see that other readers may find another author. */
+static void test_repairs_are_for_display_only(void **state)
+{
+    (void)state;
+    static const char *const unclear[] = {"\"Jo <a@b.test>", "Jo (x <a@b.test>", "ceo@bank.test via <a@b.test>"};
+    unsigned bare = 0;
+    assert_true(mime_address_each(SLICE_LITERAL("ceo, Jo <a@b.test>"), bare_count, &bare));
+    assert_int_equal(bare, 1);
+    for (size_t i = 0; i < sizeof(unclear) / sizeof(unclear[0]); i++)
+        assert_false(mime_address_each(slice_str(unclear[i]), bare_count, &bare));
+}
+
+static bool qualified_append(void *arg, const struct mime_address *a)
+{
+    if (a->host.n > 0) {
+        buf_append_slice(arg, a->mailbox);
+        buf_append_byte(arg, '@');
+        buf_append_slice(arg, a->host);
+        buf_append_byte(arg, ',');
+    }
+    return true;
+}
+
+/* For every sequence of five pieces that counts as unambiguous, ENVELOPE shows the addresses that were checked. */
+static void test_repairs_keep_checked_addresses(void **state)
+{
+    (void)state;
+    static const char *const pieces[] = {"x", "a@b", "<c@d>", "<", ">", ",", "\"", "(", ")", " ", ":", "."};
+    const unsigned n = sizeof(pieces) / sizeof(pieces[0]);
+    for (unsigned i = 0; i < n * n * n * n * n; i++) {
+        struct buf value = {0}, strict = {0}, repaired = {0};
+        for (unsigned k = 0, rest = i; k < 5; k++, rest /= n)
+            buf_append_str(&value, pieces[rest % n]);
+        bool clear = mime_address_each(buf_slice(&value), qualified_append, &strict);
+        mime_address_each_repaired(buf_slice(&value), qualified_append, &repaired);
+        if (clear && !slice_eq(buf_slice(&strict), buf_slice(&repaired)))
+            fail_msg("%s", (const char *)text_of(&value).p);
+        buf_close(&value);
+        buf_close(&strict);
+        buf_close(&repaired);
     }
 }
 
@@ -185,7 +242,22 @@ static void test_dates(void **state)
         {"0 Jan 2000 00:00:00 +0000", -1, 0},
         {"1 Foo 2000 00:00:00 +0000", -1, 0},
         {"1 Jan 2000 24:00:00 +0000", -1, 0},
-        {"1 Jan 2000", -1, 0},
+        {"1 Jan 2000", 946684800, 10957},
+        {"Sat Jan  1 00:00:00 2000 +0100", 946681200, 10957},
+        {"Sat Jan 01 2000 00:00:00 GMT+0100 (CET)", 946681200, 10957},
+        {"2000-01-01T00:00:00.123+01:00", 946681200, 10957},
+        {"2000-01-01T00:00:00Z", 946684800, 10957},
+        {"2000/01/02 00:00 UTC+1", 946767600, 10958},
+        {"02.01.2000 00:00:00 CET", 946767600, 10958},
+        {"Sunday, 02-Jan-00 00.00.00 +0100 EST", 946767600, 10958},
+        {"1 Jan 2000 00:00:00-0530", 946704600, 10957},
+        {"January 1st, 2000 12:00 AM", 946684800, 10957},
+        {"January 1, 2000 1:00pm -0100", 946735200, 10957},
+        {"mar, 4 jan 2000 00:00:00 +0000", 946944000, 10960},
+        {"01/02/2000 00:00:00", -1, 0},
+        {"01.02.00 00:00:00", -1, 0},
+        {"2000-13-01", -1, 0},
+        {"Jan 1 00:00:00", -1, 0},
         {"1 Jan 99999 00:00:00 +0000", -1, 0},
         {"Mon,", -1, 0},
         {"(open", -1, 0},
@@ -261,8 +333,14 @@ static void test_fields(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_addresses), cmocka_unit_test(test_envelope), cmocka_unit_test(test_strings),
-        cmocka_unit_test(test_dates),     cmocka_unit_test(test_day_of),   cmocka_unit_test(test_fields),
+        cmocka_unit_test(test_addresses),
+        cmocka_unit_test(test_envelope),
+        cmocka_unit_test(test_strings),
+        cmocka_unit_test(test_dates),
+        cmocka_unit_test(test_day_of),
+        cmocka_unit_test(test_fields),
+        cmocka_unit_test(test_repairs_are_for_display_only),
+        cmocka_unit_test(test_repairs_keep_checked_addresses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
