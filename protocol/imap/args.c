@@ -20,23 +20,48 @@ bool imap_args_over(struct imap_args *a, size_t max, const char *what)
     return imap_args_fail(a, a->over);
 }
 
+static size_t spaces_end(const struct imap_args *a)
+{
+    size_t at = a->at;
+    while (at < a->in.n && a->in.p[at] == ' ')
+        at++;
+    return at;
+}
+
+/* The position of the next octet that counts: spaces before ")" and at the end separate nothing. */
+static size_t next_at(const struct imap_args *a)
+{
+    size_t at = spaces_end(a);
+    return at == a->in.n || a->in.p[at] == ')' ? at : a->at;
+}
+
 int imap_args_peek(const struct imap_args *a)
 {
-    return a->error == NULL && a->at < a->in.n ? a->in.p[a->at] : -1;
+    size_t at = next_at(a);
+    return a->error == NULL && at < a->in.n ? a->in.p[at] : -1;
 }
 
 bool imap_args_end(struct imap_args *a)
 {
-    if (a->error == NULL && a->at < a->in.n)
+    if (imap_args_peek(a) >= 0)
         imap_args_fail(a, "Unexpected text at end of command");
     return a->error == NULL;
+}
+
+/* A list or a quoted string ends by itself, so the next argument needs no space before it. */
+static bool space_is_implied(const struct imap_args *a)
+{
+    int next = imap_args_peek(a), last = a->at > 0 && next >= 0 ? a->in.p[a->at - 1] : -1;
+    return (last == ')' || last == '"') && next != ')';
 }
 
 bool imap_args_try(struct imap_args *a, char c)
 {
     if (imap_args_peek(a) != (uint8_t)c)
-        return false;
-    a->at++;
+        return c == ' ' && space_is_implied(a);
+    a->at = next_at(a) + 1;
+    if (c == ' ' || c == '(')
+        a->at = spaces_end(a);
     return true;
 }
 
@@ -97,9 +122,10 @@ static bool is_astring_char(uint8_t c)
 {
     return is_atom_char(c) || c == ']';
 }
-static bool is_list_char(uint8_t c)
+/* Scripts do not quote passwords and search words. */
+static bool is_unquoted_char(uint8_t c)
 {
-    return is_astring_char(c) || c == '%' || c == '*';
+    return is_astring_char(c) || c == '%' || c == '*' || c == '\\';
 }
 
 struct slice imap_args_tag(struct imap_args *a)
@@ -118,8 +144,6 @@ static struct slice take_quoted(struct imap_args *a)
             end++;
         }
         if (end >= a->in.n || a->in.p[end] == '\r' || a->in.p[end] == '\n')
-            break;
-        if (c == '\\' && a->in.p[end] != '"' && a->in.p[end] != '\\')
             break;
     }
     if (end >= a->in.n || a->in.p[end] != '"') {
@@ -195,7 +219,7 @@ struct slice imap_args_astring(struct imap_args *a)
     int c = imap_args_peek(a);
     if (c == '"' || c == '{')
         return imap_args_string(a);
-    return take_while(a, is_astring_char, "Expected a string or an atom");
+    return take_while(a, is_unquoted_char, "Expected a string or an atom");
 }
 
 struct slice imap_args_list_mailbox(struct imap_args *a)
@@ -203,7 +227,7 @@ struct slice imap_args_list_mailbox(struct imap_args *a)
     int c = imap_args_peek(a);
     if (c == '"' || c == '{')
         return imap_args_string(a);
-    return take_while(a, is_list_char, "Expected a mailbox pattern");
+    return take_while(a, is_unquoted_char, "Expected a mailbox pattern");
 }
 
 bool imap_args_nil(struct imap_args *a)
@@ -256,7 +280,7 @@ bool imap_args_set(struct imap_args *a, struct imap_set *set_r)
         if (imap_args_try(a, ':') && !imap_args_seq_number(a, &s->last))
             return false;
         set_r->n++;
-    } while (imap_args_try(a, ','));
+    } while (imap_args_try(a, ',') && imap_args_peek(a) != ' '); /* scripts leave a comma after the last one */
     return a->error == NULL;
 }
 
@@ -315,8 +339,7 @@ bool imap_args_flags(struct imap_args *a, bool bare, struct imap_flags *flags_r)
 void imap_write_astring(struct buf *b, struct slice name)
 {
     struct imap_args probe = {.in = name};
-    imap_args_astring(&probe);
-    if (name.n > 0 && name.p[0] != '"' && name.p[0] != '{' && imap_args_end(&probe))
+    if (name.n > 0 && take_while(&probe, is_astring_char, "").n == name.n)
         buf_append_slice(b, name);
     else
         imap_write_string(b, false, name);

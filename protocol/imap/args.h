@@ -1,6 +1,9 @@
 /* A cursor over one whole command (input.h): takes the pieces of RFC 9051 section 9's grammar. Every taker returns
  * false, or an empty slice, and sets `error` (valid as long as the cursor) once something is wrong; from then on all fail. Strings are
- * slices of the command or of the arena, valid as long as both. */
+ * slices of the command or of the arena, valid as long as both.
+ *
+ * Like Dovecot, it ignores repeated spaces and spaces after "(", before ")" and at the end. It needs no space
+ * after ")" or a quoted string, and accepts "%", "*" and "\" in an unquoted string. */
 #ifndef PROTOCOL_IMAP_ARGS_H
 #define PROTOCOL_IMAP_ARGS_H
 
@@ -61,7 +64,7 @@ struct imap_flags {
 /* flag-list, or (bare) flags without parentheses up to the end (STORE). */
 bool imap_args_flags(struct imap_args *a, bool bare, struct imap_flags *flags_r);
 
-/* As it is, where imap_args_astring reads it back so; else as a string. */
+/* As it is if it consists of ASTRING-CHAR; else as a string. */
 void imap_write_astring(struct buf *b, struct slice name);
 
 #endif

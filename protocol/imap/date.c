@@ -72,8 +72,11 @@ bool imap_args_date_time(struct imap_args *a, int64_t *ms_r)
     int64_t day = 0, h, m, s, zone;
     int32_t days = 0;
     *ms_r = 0;
-    if (!imap_args_char(a, '"') || !digits(a, imap_args_try(a, ' ') ? 1 : 2, &day) || !imap_args_char(a, '-') ||
-        !month_year(a, day, &days))
+    if (!imap_args_char(a, '"'))
+        return false;
+    imap_args_try(a, ' '); /* clients also leave a day of one digit unpadded */
+    unsigned day_n = slice_find(slice_first(slice_from(a->in, a->at), 2), '-') == 1 ? 1 : 2;
+    if (!digits(a, day_n, &day) || !imap_args_char(a, '-') || !month_year(a, day, &days))
         return false;
     if (!imap_args_space(a) || !digits(a, 2, &h) || !imap_args_char(a, ':') || !digits(a, 2, &m) ||
         !imap_args_char(a, ':') || !digits(a, 2, &s) || !imap_args_space(a))

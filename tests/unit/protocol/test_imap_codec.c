@@ -99,7 +99,7 @@ static void test_dates(void **state)
         {"\"29-Feb-2023 00:00:00 +0000\"", false, 0},
         {"\"01-Foo-2023 00:00:00 +0000\"", false, 0},
         {"\"01-Jan-2023 24:00:00 +0000\"", false, 0},
-        {"\"1-Jan-2023 00:00:00 +0000\"", false, 0},
+        {"\"2-Jan-1970 00:00:00 +0000\"", true, 86400000},
         {"\"01-Jan-2023 00:00:00 +0000", false, 0},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -258,7 +258,7 @@ static void test_quoting(void **state)
         assert_true(slice_eq(buf_slice(&b), slice_str(rows[i].out)));
         buf_close(&b);
     }
-    static const char *const bad[] = {"\"", "\"a", "\"a\\", "\"a\\b\"", "\"a\r\nb\"", "{3}\r\nab", "{3", "(", ""};
+    static const char *const bad[] = {"\"", "\"a", "\"a\\", "\"a\r\nb\"", "{3}\r\nab", "{3", "(", ""};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         struct arena arena = {0};
         struct imap_args a = {.in = slice_str(bad[i]), .arena = &arena};
