@@ -1,4 +1,4 @@
-"""A Dovecot of a scenario's own, on loopback, with IMAP and POP3 and users in Maildirs."""
+"""A Dovecot of a scenario's own, on loopback, with IMAP, POP3 and LMTP, and users in Maildirs."""
 import os
 import shutil
 import socket
@@ -12,7 +12,7 @@ state_dir = {dir}/state
 instance_name = migrate
 log_path = {dir}/log
 listen = 127.0.0.1
-protocols = imap pop3
+protocols = imap pop3 lmtp
 first_valid_uid = 1
 first_valid_gid = 1
 ssl = no
@@ -48,6 +48,11 @@ service imap-login {{
     port = 0
   }}
 }}
+service lmtp {{
+  inet_listener lmtp {{
+    port = {lmtp}
+  }}
+}}
 service pop3-login {{
   inet_listener pop3 {{
     port = {pop3}
@@ -67,7 +72,7 @@ class Dovecot:
     def __init__(self, directory, users):
         self.dir, self.users, self.process = directory, users, None
         base = free_base(4)
-        self.port = {"imap": base + 1, "pop3": base + 2}
+        self.port = {"imap": base + 1, "pop3": base + 2, "lmtp": base + 3}
         for part in ("run", "state", "mail"):
             os.makedirs(os.path.join(directory, part), exist_ok=True)
         os.chmod(os.path.dirname(directory), 0o755)

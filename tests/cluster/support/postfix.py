@@ -63,6 +63,7 @@ flush unix n - n 1000? 0 flush
 proxymap unix - - n - - proxymap
 proxywrite unix - - n - 1 proxymap
 smtp unix - - n - {processes} smtp
+lmtp unix - - n - {processes} lmtp
 relay unix - - n - {processes} smtp
 showq unix n - n - - showq
 error unix - - n - - error
