@@ -59,7 +59,7 @@ static bool address_add(void *arg, const struct mime_address *a)
 static void list_read(struct mime_content *c, unsigned list, struct slice value)
 {
     c->filling = list;
-    mime_address_each(value, address_add, c);
+    mime_address_each_repaired(value, address_add, c);
 }
 
 static void text_read(struct mime_content *c, unsigned text, struct slice value)

@@ -54,7 +54,8 @@ static struct slice meta_charset(struct slice html)
     size_t n = 0;
     while (n < html.n && !strchr("\"'>; /\r\n", html.p[n]))
         n++;
-    return slice_first(html, slice_istarts(html, SLICE_LITERAL("utf-")) ? 0 : n);
+    bool wide = charset_label_is_wide(slice_first(html, n));
+    return slice_first(html, wide || slice_istarts(html, SLICE_LITERAL("utf-")) ? 0 : n);
 }
 
 /* ---- format=flowed (RFC 3676 4.1 to 4.5): a line that ends with a space goes on in the next one ---- */

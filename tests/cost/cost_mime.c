@@ -94,6 +94,7 @@ SHAPE_REPEAT(quote_open, "To: ", "\"a\\", "\r\n\r\n")
 SHAPE_REPEAT(ats, "To: ", "@", "\r\n\r\n")
 SHAPE_REPEAT(routes, "To: <", "@a,", ":b@c>\r\n\r\n")
 SHAPE_REPEAT(commas, "To: ", ",", "\r\n\r\n")
+SHAPE_REPEAT(words_and_commas, "To: ", "a, ", "<a@b>\r\n\r\n")
 SHAPE_REPEAT(dots, "To: ", "a.", "@b\r\n\r\n")
 SHAPE_REPEAT(phrase, "To: ", "word ", "<a@b>\r\n\r\n")
 SHAPE_REPEAT(brackets, "To: a@", "[", "\r\n\r\n")
@@ -194,6 +195,7 @@ static void value(struct slice in, unsigned n)
     (void)mime_tokens_parse(in, tokens, 16);
     (void)mime_date_parse(in, &date);
     mime_address_each(in, address_count, &total);
+    mime_address_each_repaired(in, address_count, &total);
     header_unfold(in, &out);
     buf_close(&out);
     arena_close(&arena);
@@ -229,6 +231,7 @@ const struct shape shapes_mime[] = {
     {"ats", 1000, SOME, ats, value},
     {"routes", 1000, SOME, routes, questions},
     {"commas", 1000, SOME, commas, value},
+    {"words and commas", 1000, SOME, words_and_commas, value},
     {"dots", 1000, SOME, dots, questions},
     {"phrase", 1000, SOME, phrase, questions},
     {"brackets", 1000, SOME, brackets, value},

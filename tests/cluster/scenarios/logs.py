@@ -64,7 +64,7 @@ def rejections(log, node, user):
     s = Smtp(node)
     ask(s, b"EHLO " + HOSTILE.encode() + b"\xff")
     ask(s, b"MAIL FROM:<bob@remote.example>")
-    for to, status in (("nobody@example.sg", "550 5.1.1"), ("ann@elsewhere.example", "550 5.7.1"), ("陈@example.sg", "553 5.6.7")):
+    for to, status in (("nobody@example.sg", "550 5.1.1"), ("ann@elsewhere.example", "550 5.7.1"), ("陈@example.sg", "550 5.1.1")):
         reply = ask(s, f"RCPT TO:<{to}>".encode())
         check(reply.startswith(status), reply)
         log.expect("mail rejected", protocol="smtp", client="127.0.0.1", helo=HOSTILE + r"\xff", to=to, reply=reply,

@@ -688,7 +688,7 @@ static void test_preview(void **state)
     imap_client_send(&c, slice_str("s SELECT INBOX\r\n"));
     imap_client_forget(&c);
     imap_client_talk(&c, "a FETCH 1:3 PREVIEW\r\n",
-                     "* 1 FETCH (PREVIEW {25}\r\nGood morning, Bob \xc3\x84 \xef\xbf\xbd!)\r\n"
+                     "* 1 FETCH (PREVIEW {24}\r\nGood morning, Bob \xc3\x84 \xc3\xbf!)\r\n"
                      "* 2 FETCH (PREVIEW {9}\r\nG\xc3\xbcnter a)\r\n* 3 FETCH (PREVIEW {8}\r\nthis one)\r\n"
                      "a OK FETCH completed\r\n");
     imap_client_talk(&c, "b FETCH 4:6 (FLAGS PREVIEW (LAZY) UID)\r\n",

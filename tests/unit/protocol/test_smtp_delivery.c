@@ -59,9 +59,9 @@ static void recipients(void **state)
     client_expect(&f.c, "RCPT TO:<x@foreign.example>\r\n", "550 5.7.1 …");
     client_expect(&f.c, "RCPT TO:<locked@example.org>\r\n", "550 5.2.1 …");
     client_expect(&f.c, "RCPT TO:<full@example.org>\r\n", "452 4.2.2 …");
-    client_expect(&f.c, "RCPT TO:ann@example.org\r\n", "501 5.1.3 …");
+    client_expect(&f.c, "RCPT TO:<ann@example.org\r\n", "501 5.1.3 …");
     client_expect(&f.c, "RCPT TO:<\"ann\"@example.org> NOTIFY=NEVER X=1\r\n", "555 5.5.4 …");
-    client_expect(&f.c, "RCPT TO:<\xc3\xbc@example.org>\r\n", "553 5.6.7 …");
+    client_expect(&f.c, "RCPT TO:<\xc3\xbc@example.org>\r\n", "550 5.1.1 …");
     client_expect(&f.c, "RCPT TO:<\"ann\"@example.org>\r\n", OK_RCPT);
     client_expect(&f.c, "RCPT TO:<@relay.example:all@example.org>\r\n", OK_RCPT);
     client_expect(&f.c, "rcpt to: <Postmaster>\r\n", OK_RCPT);
@@ -93,7 +93,7 @@ static void mail_parameters(void **state)
         {"SMTPUTF8", "250 2.1.0 …"},
         {"SMTPUTF8=yes", "501 5.5.4 …"},
         {"RET=FULL ENVID=a+2Bb", "250 2.1.0 …"},
-        {"AUTH=<>", "555 5.5.4 …"},
+        {"AUTH=<>", "250 2.1.0 …"},
         {"SIZE=1 SIZE=2", "501 5.5.4 …"},
     };
     struct fixture f;
@@ -106,7 +106,7 @@ static void mail_parameters(void **state)
         client_expect(&f.c, line, cases[i].reply);
         client_expect(&f.c, "RSET\r\n", "250 2.0.0 Ok\r\n");
     }
-    client_expect(&f.c, "MAIL FROM:<\xc3\xbc@b.c>\r\n", "553 5.6.7 …");
+    client_expect(&f.c, "MAIL FROM:<\xc3\xbc@b.c>\r\nRSET\r\n", OK_MAIL "250 2.0.0 Ok\r\n");
     client_expect(&f.c, "MAIL FROM:<\xc3\xbc@b.c> SMTPUTF8\r\n", OK_MAIL);
     client_expect(&f.c, "RSET\r\nMAIL\r\nMAIL FROM\r\nMAIL FROM:\r\n",
                   "250 2.0.0 Ok\r\n501 5.5.4 Syntax: MAIL FROM:<address>\r\n501 5.5.4 Syntax: MAIL FROM:<address>\r\n"

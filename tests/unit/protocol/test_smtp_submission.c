@@ -128,7 +128,7 @@ static void parameters_of_mail(void **state)
         {"RET=ALL", "501 5.5.4 Invalid value for parameter RET\r\n"},
         {"RET", "501 5.5.4 …"},
         {"RET=FULL RET=HDRS", "501 5.5.4 Malformed parameters\r\n"},
-        {"ENVID=a+2b", "501 5.5.4 Invalid value for parameter ENVID\r\n"},
+        {"ENVID=a+2x", "501 5.5.4 Invalid value for parameter ENVID\r\n"},
         {"ENVID=a+0D+0Ab", "501 5.5.4 …"},
         {"ENVID", "501 5.5.4 …"},
         {"ENVID=a ENVID=b", "501 5.5.4 Malformed parameters\r\n"},
