@@ -77,6 +77,14 @@ def recipient_limit(r):
     check(received(r.four[0]) == users, f"received: {received(r.four[0])}")
 
 
+def closed_after_delivery(r):
+    r.destination([r.four[0]])
+    r.four[0].behaviour = Behaviour(rcpt_max=1, data="250 2.0.0 ok\r\n421 4.7.0 too many messages")
+    r.send("first", "second")
+    wait_for(lambda: not r.listed(), 60, lambda: f"the second recipient does not follow on a new connection: {r.listed()}")
+    check(r.asked() == [3, 0, 0, 0], f"RCPT commands: {r.asked()}")
+
+
 def next_host(r):
     first, second, third = r.four
     r.destination([first], [second], [third])
@@ -141,6 +149,6 @@ def throttled(r):
 
 def run(t):
     r = Rig(t)
-    for part in (odd_dns, recipient_limit, next_host, refused_connection, families, throttled):
+    for part in (odd_dns, recipient_limit, closed_after_delivery, next_host, refused_connection, families, throttled):
         part(r)
         t.say(f"{part.__name__}: passed")

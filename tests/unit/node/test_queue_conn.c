@@ -558,6 +558,42 @@ static void test_idle_closed(void **state)
     rig_close(&r);
 }
 
+/* A 421 in the same read as the reply to EHLO: the connection is never reported as ready. */
+static void test_closed_with_ehlo(void **state)
+{
+    (void)state;
+    static const struct step script[] = {{NULL, "220 mx\r\n"}, {"EHLO", "250 mx\r\n421 4.3.2 closing\r\n"}, {0}};
+    struct rig r;
+    rig_open(&r, script);
+    dial(&r, (struct queue_conn_config){0});
+    until(&r, r.failed == 1);
+    assert_int_equal(r.ready, 0);
+    assert_int_equal(r.outcome.code, 421);
+    rig_close(&r);
+}
+
+/* A 421 in the same read as the reply to the final dot: the message is delivered, and the connection is not reusable. */
+static void test_closed_with_delivery(void **state)
+{
+    (void)state;
+    static const struct step script[] = {{NULL, "220 mx\r\n"},
+                                         EHLO,
+                                         {"MAIL", "250 ok\r\n"},
+                                         {"RCPT", "250 ok\r\n"},
+                                         {"DATA", "354 go\r\n"},
+                                         {until_dot, "250 ok\r\n421 4.7.0 too many messages\r\n"},
+                                         {0}};
+    struct rig r;
+    rig_open(&r, script);
+    dial(&r, (struct queue_conn_config){0});
+    until(&r, r.done == 1);
+    assert_false(r.again);
+    assert_int_equal(r.outcome.kind, SMTP_DELIVERED);
+    until(&r, !r.server);
+    assert_int_equal(r.failed, 0);
+    rig_close(&r);
+}
+
 /* It ends in every state, by our hand, and frees itself. */
 static void test_cut(void **state)
 {
@@ -587,13 +623,22 @@ int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_two_mails),   cmocka_unit_test(test_large),
-        cmocka_unit_test(test_starttls),    cmocka_unit_test(test_not_verified),
-        cmocka_unit_test(test_dane),        cmocka_unit_test(test_refused),
-        cmocka_unit_test(test_broken_tls),  cmocka_unit_test(test_unreachable),
-        cmocka_unit_test(test_source),      cmocka_unit_test(test_unsure),
-        cmocka_unit_test(test_withheld),    cmocka_unit_test(test_cut),
-        cmocka_unit_test(test_idle_closed), cmocka_unit_test(test_confirmed_later),
+        cmocka_unit_test(test_two_mails),
+        cmocka_unit_test(test_large),
+        cmocka_unit_test(test_starttls),
+        cmocka_unit_test(test_not_verified),
+        cmocka_unit_test(test_dane),
+        cmocka_unit_test(test_refused),
+        cmocka_unit_test(test_broken_tls),
+        cmocka_unit_test(test_unreachable),
+        cmocka_unit_test(test_source),
+        cmocka_unit_test(test_unsure),
+        cmocka_unit_test(test_withheld),
+        cmocka_unit_test(test_cut),
+        cmocka_unit_test(test_idle_closed),
+        cmocka_unit_test(test_confirmed_later),
+        cmocka_unit_test(test_closed_with_ehlo),
+        cmocka_unit_test(test_closed_with_delivery),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -52,6 +52,7 @@ static void client_failed(void *arg, const struct smtp_outcome *o)
 {
     struct queue_conn *c = arg;
     c->failed = true;
+    c->ready = c->again = false; /* events from the same read must not offer a closed connection for use */
     c->outcome = *o;
     if (c->tls_failed)
         snprintf(c->outcome.enhanced, sizeof c->outcome.enhanced, "4.7.5");
