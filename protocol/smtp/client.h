@@ -50,6 +50,7 @@ struct smtp_client_recipient {
     struct slice orcpt;   /* RFC 3461 "rfc822;…", empty: none is sent, or one is made when NOTIFY is sent on */
     uint32_t notify;      /* bits as in RFC 3461: NEVER 1, SUCCESS 2, FAILURE 4, DELAY 8; 0: not given */
     struct smtp_outcome outcome; /* result */
+    bool at_rcpt;                /* result: the outcome is a refusal of its own RCPT, not of the whole mail */
     bool relayed; /* result, delivered: to a server without DSN while SUCCESS was asked for: "relayed" notice is ours to
                      send */
 };

@@ -89,7 +89,7 @@ void smtp_client_send(struct smtp_client *c, struct smtp_client_mail *m)
     t->rcpts = mem_alloc((m->n + 1) * sizeof(*t->rcpts));
     t->accepted = mem_zalloc((m->n + 1) * sizeof(*t->accepted));
     for (size_t i = 0; i < m->n; i++) {
-        m->recipients[i].relayed = false;
+        m->recipients[i].relayed = m->recipients[i].at_rcpt = false;
         client_outcome_local(&m->recipients[i].outcome, SMTP_DEFERRED, "4.4.0", "delivery not attempted");
     }
     client_phase_set(c, CLIENT_ENVELOPE);
@@ -141,6 +141,7 @@ static void rcpt_answered(struct smtp_client *c, const struct client_reply *r, s
         return;
     }
     client_outcome_reply(o, r);
+    rcpt(c, at)->at_rcpt = true;
     if (means_too_many(r)) {
         o->kind = SMTP_DEFERRED;
         memcpy(o->enhanced, "4.5.3", sizeof("4.5.3"));

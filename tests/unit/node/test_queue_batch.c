@@ -93,8 +93,10 @@ static enum rcpt_batch_step transact(struct rig *r, size_t expected, size_t n, c
 {
     struct smtp_client_mail *m = rcpt_batch_next(&r->b);
     assert_int_equal(m->n, expected);
-    for (size_t i = 0; i < m->n; i++)
+    for (size_t i = 0; i < m->n; i++) {
         m->recipients[i].outcome = reply(i < n ? first : rest);
+        m->recipients[i].at_rcpt = m->recipients[i].outcome.code >= 400;
+    }
     int last = m->recipients[m->n - 1].outcome.code;
     return rcpt_batch_answered(&r->b, last != 0 && last != 421, reused);
 }
@@ -144,6 +146,23 @@ static void test_limit_without_progress(void **state)
     rig_open(&r, 1);
     assert_int_equal(transact(&r, 1, 0, NULL, "552 mailbox full", false), BATCH_DONE);
     expect(&r, 0, 1, SMTP_FAILED, 552, "mx1");
+    attempt_close(&r.a);
+}
+
+/* One recipient is unknown, and the final dot gets a 452: the message is not sent to this host again. */
+static void test_message_deferred(void **state)
+{
+    struct rig r;
+    (void)state;
+    rig_open(&r, BATCH_MAX);
+    struct smtp_client_mail *m = rcpt_batch_next(&r.b);
+    for (size_t i = 0; i < m->n; i++) {
+        m->recipients[i].outcome = reply(i == 0 ? "550 5.1.1 no" : "452 4.3.1 Insufficient system storage");
+        m->recipients[i].at_rcpt = i == 0;
+    }
+    assert_int_equal(rcpt_batch_answered(&r.b, true, false), BATCH_NEXT_HOST);
+    expect(&r, 0, 1, SMTP_FAILED, 550, "mx1");
+    expect(&r, 1, BATCH_MAX, SMTP_DEFERRED, 452, "mx1");
     attempt_close(&r.a);
 }
 
@@ -259,6 +278,7 @@ int main(void)
         cmocka_unit_test(test_classify),
         cmocka_unit_test(test_recipient_limit),
         cmocka_unit_test(test_limit_without_progress),
+        cmocka_unit_test(test_message_deferred),
         cmocka_unit_test(test_next_host),
         cmocka_unit_test(test_not_offered),
         cmocka_unit_test(test_unsure),

@@ -120,6 +120,22 @@ static void step_by_step(void **state)
     RUN(TEXT, cases);
 }
 
+/* The same reply to one recipient's RCPT and to the final dot. */
+static void refused_command(void **state)
+{
+    struct fixture f;
+
+    (void)state;
+    prepare(&f, TEXT);
+    f.r[1].at_rcpt = true; /* left from an earlier transaction */
+    smtp_script_run(&f.script, EHLO("") "M: 1\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 452 4.3.1 full\nC: " BOB
+                                        "\nS: 250 ok\nC: DATA\nS: 354 go\n" LINES "S: 452 4.3.1 full\nE: done again\n"
+                                        "O: 0 1 452 4.3.1 4.3.1 full\nO: 1 1 452 4.3.1 4.3.1 full\n");
+    assert_true(f.r[0].at_rcpt);
+    assert_false(f.r[1].at_rcpt);
+    finish(&f);
+}
+
 static void pipelined(void **state)
 {
     static const char *const cases[] = {
@@ -565,7 +581,7 @@ int main(void)
         cmocka_unit_test(step_by_step), cmocka_unit_test(pipelined),      cmocka_unit_test(chunked),
         cmocka_unit_test(contents),     cmocka_unit_test(front),          cmocka_unit_test(confirmation),
         cmocka_unit_test(offers),       cmocka_unit_test(settled_before), cmocka_unit_test(offers_before_tls),
-        cmocka_unit_test(large),        cmocka_unit_test(timeouts),
+        cmocka_unit_test(large),        cmocka_unit_test(timeouts),       cmocka_unit_test(refused_command),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

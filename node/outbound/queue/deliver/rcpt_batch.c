@@ -51,9 +51,11 @@ static bool has_state(const struct rcpt_batch *b, enum state state)
     return memchr(b->states, (int)state, b->attempt->mail.n) != NULL;
 }
 
-static bool is_over_limit(enum refusal kind)
+/* A 452 to MAIL or to the message means a lack of storage, unless it says otherwise. */
+static bool is_over_limit(const struct smtp_client_recipient *r)
 {
-    return kind == REFUSAL_TOO_MANY || kind == REFUSAL_MAYBE_TOO_MANY;
+    enum refusal kind = refusal_classify(&r->outcome);
+    return kind == REFUSAL_TOO_MANY || (kind == REFUSAL_MAYBE_TOO_MANY && r->at_rcpt);
 }
 
 static void defer(struct smtp_outcome *o)
@@ -77,10 +79,11 @@ static bool connection_is_spent(const struct rcpt_batch *b, bool open)
 }
 
 /* progress: the server dealt with some recipient, so that another transaction may get further. */
-static enum state state_decide(struct rcpt_batch *b, struct smtp_outcome *o, bool progress)
+static enum state state_decide(struct rcpt_batch *b, struct smtp_client_recipient *r, bool progress)
 {
+    struct smtp_outcome *o = &r->outcome;
     enum refusal kind = refusal_classify(o);
-    if (is_over_limit(kind) && progress) {
+    if (is_over_limit(r) && progress) {
         defer(o);
         return PENDING;
     }
@@ -142,10 +145,10 @@ enum rcpt_batch_step rcpt_batch_answered(struct rcpt_batch *b, bool open, bool r
     if (b->repeated)
         return BATCH_RECONNECT;
     for (size_t i = 0; i < b->mail.n; i++)
-        within_limit += !is_over_limit(refusal_classify(&b->recipients[i].outcome));
+        within_limit += !is_over_limit(&b->recipients[i]);
     for (size_t i = 0; i < b->mail.n; i++) {
         struct smtp_client_recipient *r = &b->recipients[i];
-        outcome_record(b, b->members[i], &r->outcome, state_decide(b, &r->outcome, within_limit > 0), hop);
+        outcome_record(b, b->members[i], &r->outcome, state_decide(b, r, within_limit > 0), hop);
         a->mail.recipients[b->members[i]].relayed = r->relayed;
         delivered |= r->outcome.kind == SMTP_DELIVERED;
     }
