@@ -85,6 +85,26 @@ def closed_after_delivery(r):
     check(r.asked() == [3, 0, 0, 0], f"RCPT commands: {r.asked()}")
 
 
+def spent_connection(r):
+    """The host accepts one connection, and one recipient on it. A 552 on that connection must not bounce the other recipient."""
+    sink = r.four[0]
+    r.destination([sink])
+
+    def rcpt(address):
+        sink.behaviour.greeting = "421 4.7.0 too many connections"
+        return "552 Limit exceeded" if sink.asked else None
+    sink.behaviour.rcpt = rcpt
+    rows = r.send("first", "second")
+    check(len(rows) == 1 and received(sink) == ["first"], f"the second recipient is not deferred: {rows}, {received(sink)}")
+    sink.behaviour = Behaviour()
+
+    def delivered():
+        r.node.ctl("queue", "flush", r.domain)
+        return not r.listed()
+    wait_for(delivered, 60, lambda: f"the second recipient waits: {r.listed()}", every=0.2)
+    check(received(sink) == ["first", "second"], f"received: {received(sink)}")
+
+
 def next_host(r):
     first, second, third = r.four
     r.destination([first], [second], [third])
@@ -149,6 +169,6 @@ def throttled(r):
 
 def run(t):
     r = Rig(t)
-    for part in (odd_dns, recipient_limit, closed_after_delivery, next_host, refused_connection, families, throttled):
+    for part in (odd_dns, recipient_limit, closed_after_delivery, spent_connection, next_host, refused_connection, families, throttled):
         part(r)
         t.say(f"{part.__name__}: passed")

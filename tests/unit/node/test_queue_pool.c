@@ -197,6 +197,47 @@ static void test_fresh_among_idle(void **state)
     rig_close(&r);
 }
 
+/* A user that needs a new connection does not get the one that it waited for. */
+static void test_fresh_after_parking(void **state)
+{
+    (void)state;
+    struct rig r;
+    struct user a, b;
+    rig_open(&r);
+    use(&r, &a, r.address, false);
+    until(&r, a.connected);
+    use(&r, &b, r.address, true);
+    assert_true(pool_is_parked(&b.pool));
+    pool_release(&a.pool);
+    until(&r, b.connected);
+    assert_int_equal(b.reused, 0);
+    assert_int_equal(r.accepted, 2);
+    pool_release(&b.pool);
+    rig_close(&r);
+}
+
+/* The host refuses a second connection: the idle one is replaced, not reused. */
+static void test_fresh_after_refusal(void **state)
+{
+    (void)state;
+    struct rig r;
+    struct user a, b;
+    rig_open(&r);
+    r.ground.plan.deliveries_max = 10;
+    use(&r, &a, r.address, false);
+    until(&r, a.connected);
+    pool_release(&a.pool);
+    r.greeting = "421 4.7.0 too many connections\r\n";
+    use(&r, &b, r.address, true);
+    until(&r, r.accepted == 2);
+    r.greeting = "220 mx.example\r\n";
+    until(&r, b.connected);
+    assert_int_equal(b.reused, 0);
+    assert_int_equal(r.accepted, 3);
+    pool_release(&b.pool);
+    rig_close(&r);
+}
+
 /* A host that cannot be reached rests: those who wait for it are told at once, as are all that come, until a flush. */
 static void test_rests(void **state)
 {
@@ -269,6 +310,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_shared),
         cmocka_unit_test(test_fresh_among_idle),
+        cmocka_unit_test(test_fresh_after_parking),
+        cmocka_unit_test(test_fresh_after_refusal),
         cmocka_unit_test(test_rests),
         cmocka_unit_test(test_connection_limit),
         cmocka_unit_test(test_rests_after_refusals),

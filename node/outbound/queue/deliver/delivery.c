@@ -402,7 +402,9 @@ static void done(struct pool_user *u, bool again)
         send_now(d);
         return;
     }
-    if (again)
+    if (again && step == BATCH_RECONNECT) /* the host accepts no more recipients on this connection */
+        pool_abandon(u);
+    else if (again)
         pool_release(u);
     if (d->withheld) {
         withheld(d);

@@ -136,7 +136,7 @@ static bool host_is_full(const struct pool_host *h)
 
 /* ---- links ---- */
 
-static void host_use(struct pool_host *h, struct pool_user *u, bool fresh);
+static void host_use(struct pool_host *h, struct pool_user *u);
 
 /* Those who wait for this host go on, as far as it has room, or is of no use. */
 static void parked_next(struct pool_host *h)
@@ -147,7 +147,7 @@ static void parked_next(struct pool_host *h)
     while (!list_empty(&h->parked) && (!list_empty(&h->idle) || host_rests(h) || !host_is_full(h))) {
         struct pool_user *u = container_of(h->parked.next, struct pool_user, parked);
         list_remove(&u->parked);
-        host_use(h, u, false);
+        host_use(h, u);
     }
     h->serving = false;
 }
@@ -226,7 +226,7 @@ static void conn_failed(struct queue_conn *c, enum queue_conn_trouble t, const s
     bool waits = u && !l->was_ready && o->code != 0 && refusal_take(h, o);
     link_gone(l);
     if (waits)
-        host_use(h, u, false);
+        host_use(h, u);
     else if (u)
         events->failed(u, t, &copied);
 }
@@ -274,10 +274,10 @@ static void idle_quit(struct pool_link *l)
     link_quit(l);
 }
 
-static void host_use(struct pool_host *h, struct pool_user *u, bool fresh)
+static void host_use(struct pool_host *h, struct pool_user *u)
 {
     const struct pool_events *events = h->pool->events;
-    if (!fresh && !list_empty(&h->idle)) {
+    if (!u->fresh && !list_empty(&h->idle)) {
         struct pool_link *l = container_of(h->idle.prev, struct pool_link, host_link);
         idle_leave(l);
         l->user = u;
@@ -308,7 +308,8 @@ void pool_user_init(struct pool_user *u)
 
 void pool_use(struct pool *p, struct pool_user *u, const struct pool_key *k, bool fresh)
 {
-    host_use(host_get(p, k), u, fresh);
+    u->fresh = fresh;
+    host_use(host_get(p, k), u);
 }
 
 void pool_release(struct pool_user *u)

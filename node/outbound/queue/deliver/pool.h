@@ -17,6 +17,7 @@ enum { POOL_TABLE = 1024 };
 struct pool_user {
     struct pool_link *link; /* the pool's */
     struct list parked;
+    bool fresh;                    /* as given to pool_use; it still applies after a wait */
     const char *fault, *fault_why; /* when `failed` is called: queue_conn_fault */
 };
 
@@ -62,6 +63,6 @@ void pool_release(struct pool_user *u);                  /* its mail is done: th
 struct queue_conn *pool_conn(const struct pool_user *u); /* NULL: it has none */
 bool pool_is_parked(const struct pool_user *u);
 void pool_unpark(struct pool_user *u);  /* wants none any more; harmless when it is not parked */
-void pool_abandon(struct pool_user *u); /* the same, and closes a connection that is not ready yet, without an event */
+void pool_abandon(struct pool_user *u); /* the same, and closes its connection, without an event */
 
 #endif
