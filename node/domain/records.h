@@ -62,6 +62,7 @@ struct domain_records {
     unsigned source_n;
     bool more_sources;     /* than fit here */
     bool fixed_source;     /* the default route names the source address */
+    bool excluded[2];      /* IPv4, IPv6: routes exclude the nodes' default addresses of this family */
     const char *smarthost; /* of the default route, or NULL */
 };
 /* All records but MX and SPF (topology.h) and TLSA. status: of all members, sorted here. 0, or an error; ERR_NOTFOUND: it is no domain of ours. */

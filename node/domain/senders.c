@@ -57,7 +57,7 @@ static void node_senders_add(struct domain_check *c, const struct host *h)
         }
     }
     for (unsigned i = 0; i < h->n; i++)
-        if (!known[is_six(h->addresses[i])])
+        if (!known[is_six(h->addresses[i])] && !c->records.excluded[is_six(h->addresses[i])])
             sender_add(c, h->addresses[i], h->name);
 }
 

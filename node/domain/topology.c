@@ -98,6 +98,17 @@ static void configured_source_add(void *records, const char *address)
     source_add(records, address, NULL);
 }
 
+static void excluded_sources_drop(struct domain_records *r, const struct routes *routes)
+{
+    unsigned kept = 0;
+    r->excluded[ROUTE_IPV4] = route_family_is_excluded(routes, ROUTE_IPV4);
+    r->excluded[ROUTE_IPV6] = route_family_is_excluded(routes, ROUTE_IPV6);
+    for (unsigned i = 0; i < r->source_n; i++)
+        if (!r->excluded[route_family_of(r->sources[i].address)])
+            r->sources[kept++] = r->sources[i];
+    r->source_n = kept;
+}
+
 static void routes_read(struct domain_records *r, struct services *s)
 {
     struct store_view *v;
@@ -110,6 +121,7 @@ static void routes_read(struct domain_records *r, struct services *s)
         const struct route *usual = route_find(routes, SLICE_LITERAL("unlisted.invalid"));
         if (usual->host || usual->source)
             r->source_n = 0; /* the nodes' default addresses are not used */
+        excluded_sources_drop(r, routes);
         r->fixed_source = usual->source != NULL;
         if (usual->host)
             r->smarthost = arena_str(&r->arena, slice_str(usual->host));

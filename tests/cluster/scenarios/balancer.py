@@ -172,8 +172,11 @@ def records_fit(t, dns, node, balancer):
                                for name, record in zone_line(line).items() if name == domain]
         return [record[2] for record in dns.records[domain] if record[0] == "MX"]
 
+    def findings(kind):
+        return [r for r in json.loads(node.ctl("domain", "check", domain, "--json", ok=False).stdout)["records"] if r["type"] == kind]
+
     def expect(kind, state, like):
-        rows = [r for r in json.loads(node.ctl("domain", "check", domain, "--json", ok=False).stdout)["records"] if r["type"] == kind]
+        rows = findings(kind)
         check(any(r["state"] == state and like in r["name"] + r["what"] for r in rows), f"{kind} is not {state} with {like}: {rows}")
 
     for i, name in enumerate(["node1.example", "node2.example", "node3.example", "lb.example"]):
@@ -196,6 +199,11 @@ def records_fit(t, dns, node, balancer):
     expect("PTR", "missing", "192.0.2.77")
     publish()
     expect("SPF", "right", "")
+    dns.records["node1.example"].append(("AAAA", "::1"))
+    for family, wanted in (("any", {f"{net}1", "::1"}), ("ipv4", {f"{net}1"}), ("ipv6", {"::1"})):
+        node.ctl("settings", "set", "queue.routes", f"* family={family}")
+        checked = {r["name"] for r in findings("PTR")}
+        check(checked & {f"{net}1", "::1"} == wanted and "192.0.2.77" in checked, f"family={family}: PTR is checked for {checked}")
     node.ctl("settings", "set", "queue.routes", "* host=[smarthost.example]")
     expect("SPF", "note", "smarthost.example")
     t.say("the printed records fit the balancer, and domain check finds those that do not")

@@ -94,6 +94,30 @@ static void test_keys(void **state)
     routes_free(&r);
 }
 
+static void test_family_excluded(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *routes;
+        bool ipv4, ipv6;
+    } table[] = {
+        {"", false, false},
+        {"* family=any", false, false},
+        {"a family=ipv4", false, false},
+        {"* family=ipv4", false, true},
+        {"* family=ipv6", true, false},
+        {"* family=ipv4; a tls=verify", false, false},
+        {"* family=ipv4; a family=ipv6", false, false},
+        {"* family=ipv4; a tls=verify family=ipv4; b host=relay; c source=2001:db8::1; d hold=yes", false, true},
+    };
+    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
+        struct routes *r = make(table[i].routes, "", "");
+        assert_int_equal(route_family_is_excluded(r, ROUTE_IPV4), table[i].ipv4);
+        assert_int_equal(route_family_is_excluded(r, ROUTE_IPV6), table[i].ipv6);
+        routes_free(&r);
+    }
+}
+
 static void test_refused(void **state)
 {
     (void)state;
@@ -206,9 +230,10 @@ static void test_prefixes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_default),  cmocka_unit_test(test_match),   cmocka_unit_test(test_keys),
-        cmocka_unit_test(test_refused),  cmocka_unit_test(test_address), cmocka_unit_test(test_sources_and_hosts),
-        cmocka_unit_test(test_prefixes),
+        cmocka_unit_test(test_default),  cmocka_unit_test(test_match),
+        cmocka_unit_test(test_keys),     cmocka_unit_test(test_refused),
+        cmocka_unit_test(test_address),  cmocka_unit_test(test_sources_and_hosts),
+        cmocka_unit_test(test_prefixes), cmocka_unit_test(test_family_excluded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

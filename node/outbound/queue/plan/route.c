@@ -465,6 +465,19 @@ void route_sources_each(const struct routes *r, const char *domain, void (*each)
     }
 }
 
+bool route_family_is_excluded(const struct routes *r, enum route_family family)
+{
+    const struct route *usual = row_find(&r->routes, "");
+    if (!usual || !usual->unused[family])
+        return false;
+    for (unsigned i = 0; i < r->routes.n; i++) {
+        const struct route *t = row_at(&r->routes, i);
+        if (!t->host && !t->source && !t->hold && !t->unused[family])
+            return false;
+    }
+    return true;
+}
+
 unsigned route_host(const struct routes *r, struct slice name, const char *const **addresses_r)
 {
     if (name.n == 0 || name.n > ROUTE_TEXT_MAX || r->hosts.n == 0)

@@ -57,6 +57,8 @@ bool route_by_sender(const struct routes *r); /* some senders have an address of
 /* Each local address that the settings name for direct deliveries of a domain's mail. The domain is in lower case. */
 void route_sources_each(const struct routes *r, const char *domain, void (*each)(void *arg, const char *address),
                         void *arg);
+/* Does family= exclude this family from all direct deliveries that use a node's default source address? */
+bool route_family_is_excluded(const struct routes *r, enum route_family family);
 /* Addresses of a host in queue.hosts: texts "ADDRESS" or "ADDRESS:PORT" / "[V6]:PORT". Returns how many; 0: not listed.
  */
 unsigned route_host(const struct routes *r, struct slice name, const char *const **addresses_r);
