@@ -126,10 +126,34 @@ def forwarded(w):
     session.quit()
 
 
+def signed_too_late(t, w):
+    """One recipient is delivered, and signing again for a 7-bit host ends over 10 s later: the other one gets a new attempt."""
+    first, second = Sink(), Sink(behaviour=Behaviour(tarpit=2), extensions=[])  # 4 s until it is ready
+    t.cleanups += [first.end, second.end]
+    first.behaviour.rcpt = lambda address: "451 4.3.0 later" if len(first.asked) == 1 else None
+    first.behaviour.stalls = True
+    w.node.ctl("settings", "set", "queue.hosts", f"late.example 127.0.0.1:{first.port},127.0.0.1:{second.port}")
+    session = Submit(w.node, w.user)
+    session.send(w.user, ["x@late.example", "y@late.example"], message("late", w.user, TEXT + EIGHT_BIT))
+    session.quit()
+    wait_for(lambda: first.asked, 60, "the first host is not tried")
+
+    # A new key is not in the node's DNS cache, and its lookup takes 9 s to time out.
+    known = set(w.dns.records)
+    w.node.ctl("domain", "sign", DOMAIN, "--rotate")
+    publish(w.dns, json.loads(w.node.ctl("domain", "dns", DOMAIN, "--json").stdout)["records"], "._domainkey.")
+    w.dns.silent.add(min(set(w.dns.records) - known))
+    first.behaviour.stalls = False
+    wait_for(lambda: len(first.arrivals) == 2 or second.asked, 60, "the deferred recipient is not tried again")
+    check(not second.asked, "a transaction begins more than 10 s after an uncommitted delivery")
+
+
 def run(t):
     w = World(t)
     submitted(w)
     t.say("submitted mail is converted, then signed")
     forwarded(w)
     t.say("forwarded mail keeps its signatures, unless the host needs 7-bit content")
+    signed_too_late(t, w)
+    t.say("slow signing for a second host ends the attempt")
     wait_for(lambda: not w.node.metric("merlion_queue_body_bytes"), 30, "pieces of messages are still held")

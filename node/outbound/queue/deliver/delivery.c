@@ -252,13 +252,13 @@ static bool prepare_first(struct delivery *d)
 static void message_ready(struct delivery *d, int status)
 {
     struct smtp_outcome o;
-    bool connected = pool_conn(&d->user) != NULL;
-    if (connected && (status || d->all->ground->draining))
+    bool connected = pool_conn(&d->user) != NULL, stop = must_stop(d);
+    if (connected && (status || stop))
         pool_release(&d->user);
     if (status) {
         outcome_set(&o, SMTP_DEFERRED, "4.3.0", "the message is temporarily unreadable: %s", err_text(status));
         settle_all(d, &o);
-    } else if (d->all->ground->draining) {
+    } else if (stop) {
         interrupt(d);
     } else if (!connected) { /* the host did not wait for it */
         connect_host(d, true);
