@@ -43,9 +43,23 @@ static int domain_check(struct store_view *v, const char *name, struct slice val
     return err_set(e, ERR_INVALID, "%s must be a local domain: see mailctl domain list", name);
 }
 
+/* A node of an earlier release ignores all routes if one has a key that it does not know, and with them holds and TLS policies. */
+static int old_routes_check(struct slice value, struct err_detail *e)
+{
+    struct routes *routes;
+    int r = routes_new(value, slice_str(""), slice_str(""), &routes, e);
+    if (r == 0 && route_any_has_family(routes))
+        r = err_set(e, ERR_INVALID,
+                    "queue.routes: family= requires a finalized upgrade, because earlier releases would ignore all "
+                    "routes: see mailctl upgrade");
+    routes_free(&routes);
+    return r;
+}
+
 static int queue_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
-    (void)v;
+    if (strcmp(name, setting_name(SETTING_QUEUE_ROUTES)) == 0 && store_view_format(v) < STORE_FORMAT_DURABLE)
+        return old_routes_check(value, e);
     return queue_setting_check(slice_str(name), value, e);
 }
 

@@ -110,6 +110,9 @@ def releases_live_on(t):
         backup.same(was["mail"], now, f"a node of {version}")
         for then, today in zip(was["settings"], backup.settings(node)):
             check(has(json.loads(today), json.loads(then)), f"a node of {version} had {then} and has {today}")
+        if upgrade(node)["format"] < 3:
+            r = node.ctl("settings", "set", "queue.routes", "held.example hold=yes; * family=ipv4", ok=False)
+            check(r.returncode and "requires a finalized upgrade" in r.stderr, f"family= while {version} may return: {r.stdout}{r.stderr}")
         node.ctl("upgrade", "finalize", "--yes")
         backup.same(was["mail"], json.loads(json.dumps(backup.everything(node, users))), f"a finalized node of {version}")  # with EMAILIDs
         said = backup.verify(node, os.path.join(folder, "backup"))

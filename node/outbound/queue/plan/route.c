@@ -219,6 +219,7 @@ static int route_host_set(struct lines *l, struct route *r, struct slice v)
 
 static int route_family_set(struct lines *l, struct route *r, struct slice v)
 {
+    r->has_family = true;
     r->unused[ROUTE_IPV4] = slice_ieq(v, SLICE_LITERAL("ipv6"));
     r->unused[ROUTE_IPV6] = slice_ieq(v, SLICE_LITERAL("ipv4"));
     if (r->unused[ROUTE_IPV4] || r->unused[ROUTE_IPV6] || slice_ieq(v, SLICE_LITERAL("any")))
@@ -463,6 +464,16 @@ void route_sources_each(const struct routes *r, const char *domain, void (*each)
         if (t->source && !t->host)
             each(arg, t->source);
     }
+}
+
+bool route_any_has_family(const struct routes *r)
+{
+    for (unsigned i = 0; i < r->routes.n; i++) {
+        const struct route *t = row_at(&r->routes, i);
+        if (t->has_family)
+            return true;
+    }
+    return false;
 }
 
 bool route_family_is_excluded(const struct routes *r, enum route_family family)

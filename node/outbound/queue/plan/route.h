@@ -37,6 +37,7 @@ struct route {
     char *user, *password; /* NULL: none */
     char *source;          /* numeric address; NULL: any */
     bool unused[ROUTE_FAMILIES];
+    bool has_family;
     bool hold;
     unsigned rate; /* messages an hour over the whole cluster, all by this line; 0: no limit */
 };
@@ -57,6 +58,7 @@ bool route_by_sender(const struct routes *r); /* some senders have an address of
 /* Each local address that the settings name for direct deliveries of a domain's mail. The domain is in lower case. */
 void route_sources_each(const struct routes *r, const char *domain, void (*each)(void *arg, const char *address),
                         void *arg);
+bool route_any_has_family(const struct routes *r); /* some route has family=, even family=any */
 /* Does family= exclude this family from all direct deliveries that use a node's default source address? */
 bool route_family_is_excluded(const struct routes *r, enum route_family family);
 /* Addresses of a host in queue.hosts: texts "ADDRESS" or "ADDRESS:PORT" / "[V6]:PORT". Returns how many; 0: not listed.
