@@ -1,5 +1,6 @@
 #include "protocol/mime/fold.h"
 
+#include "protocol/mime/address.h"
 #include "protocol/mime/text.h"
 
 /* Places to fold, best first. Not every parser unfolds a quoted string. */
@@ -15,7 +16,7 @@ static enum place place_of(const uint8_t *p, bool quoted)
 {
     if (is_blank(p[0]))
         return quoted ? AT_QUOTED_BLANK : AT_BLANK;
-    if (!quoted && (p[-1] == ',' || p[-1] == ';' || (p[-1] == '>' && p[0] == '<')))
+    if (!quoted && (p[-1] == ',' || p[-1] == ';' || ((p[-1] == '>' || p[-1] == '"') && p[0] == '<')))
         return AT_SEPARATOR;
     return (p[0] & 0xc0) != 0x80 ? AT_CHARACTER : AT_BYTE;
 }
@@ -31,7 +32,7 @@ static size_t place_find(struct slice text, size_t room, bool *quoted)
         uint8_t before = text.p[i - 1];
         *quoted ^= before == '"' && !escaped;
         escaped = before == '\\' && !escaped;
-        if (is_blank(before))
+        if (is_blank(before) || (escaped && !is_blank(text.p[i]))) /* an inserted space would take the backslash */
             continue;
         enum place place = place_of(text.p + i, *quoted);
         last[place] = i;
@@ -81,6 +82,48 @@ static void field_fold(struct slice field, struct buf *out)
     }
 }
 
+static bool names_author(struct slice name)
+{
+    if (slice_istarts(name, SLICE_LITERAL("Resent-")))
+        name = slice_from(name, strlen("Resent-"));
+    return slice_ieq(name, SLICE_LITERAL("From")) || slice_ieq(name, SLICE_LITERAL("Sender"));
+}
+
+static bool address_append(void *arg, const struct mime_address *a)
+{
+    struct buf *out = arg;
+
+    buf_printf(out, "%d %zu %zu ", (int)a->kind, a->mailbox.n, a->host.n);
+    buf_append_slice(out, a->mailbox);
+    buf_append_slice(out, a->host);
+    return true;
+}
+
+/* Appends a form for comparison: the field's addresses without display names, and whether they are unambiguous. */
+static void addresses_describe(struct slice field, struct buf *out)
+{
+    struct buf value = {0};
+
+    header_unfold(slice_from(field, slice_find(field, ':') + 1), &value);
+    bool is_clear = mime_address_each(buf_slice(&value), address_append, out);
+    buf_append_byte(out, is_clear);
+    buf_close(&value);
+}
+
+/* The sender rules have checked these addresses and DKIM will sign them, so the field stays long if folding changes them. */
+static void author_field_fold(struct slice field, struct buf *out)
+{
+    struct buf folded = {0}, before = {0}, after = {0};
+
+    field_fold(field, &folded);
+    addresses_describe(field, &before);
+    addresses_describe(buf_slice(&folded), &after);
+    buf_append_slice(out, slice_eq(buf_slice(&before), buf_slice(&after)) ? buf_slice(&folded) : field);
+    buf_close(&folded);
+    buf_close(&before);
+    buf_close(&after);
+}
+
 void header_fold(struct slice header, struct buf *out)
 {
     struct header_field field;
@@ -91,7 +134,10 @@ void header_fold(struct slice header, struct buf *out)
         if (field.line.n <= MIME_LINE_MAX || value_at > MIME_LINE_MAX || slice_istarts(field.name, SLICE_LITERAL("--")))
             continue;
         buf_append(out, header.p + done, at - field.line.n - done);
-        field_fold(field.line, out);
+        if (names_author(field.name))
+            author_field_fold(field.line, out);
+        else
+            field_fold(field.line, out);
         done = at;
     }
     buf_append_slice(out, slice_from(header, done));
