@@ -92,8 +92,7 @@ struct smtp_transaction {
 struct smtp_behalf {
     char address[SMTP_ADDRESS_MAX + 1]; /* the user's, from Sender or Resent-From; "": From is the user's own */
     bool resent;                        /* the header has the user's Resent-From */
-    bool local;                         /* there are local recipients: the author is checked */
-    bool needs_sender;                  /* for them, Sender must be added or replaced */
+    bool local;                         /* there are local recipients: the author is checked, and Sender is ours */
 };
 
 /* The message's way from the client to the backend (passage.c). */

@@ -157,14 +157,13 @@ static bool names_user(const struct authors *sender)
     return are_own(sender) && sender->field_n == 1 && sender->n == 1;
 }
 
-static void behalf_set(struct smtp *m, const struct authors *user, bool resent, bool has_sender)
+static void behalf_set(struct smtp *m, const struct authors *user, bool resent)
 {
     struct smtp_behalf *b = &m->behalf;
 
     memcpy(b->address, user->path.address, sizeof(b->address));
     b->resent = resent;
     b->local = m->tx.account_n > 0;
-    b->needs_sender = b->local && !has_sender;
     if (b->local && !m->passage.in && m->session.backend->delivery->check)
         m->passage.checked = true;
 }
@@ -175,7 +174,7 @@ static void resent_judge(struct smtp *m, struct slice header, const struct autho
     struct authors from = authors_read(m, header, "From", false), sender = authors_read(m, header, "Sender", false);
 
     if (!(from.n > 0 && are_own(&from) && are_own(&sender)) && !anybody_allowed(m))
-        behalf_set(m, user, true, names_user(&sender));
+        behalf_set(m, user, true);
 }
 
 /* For From and Sender, or Resent-From and Resent-Sender. */
@@ -210,7 +209,7 @@ enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char ad
         from = authors_read(m, header, "From", true);
         sender = authors_read(m, header, "Sender", true);
         if (from.foreign && names_user(&sender))
-            behalf_set(m, &sender, false, true);
+            behalf_set(m, &sender, false);
     }
     m->complete_from = from.n == 0;
     /* As on port 25: a NUL could hide a field from the checks. */

@@ -63,14 +63,14 @@ static void from_write(const struct smtp *m, struct slice message, struct buf *o
 }
 
 /* Resent-From keeps the queue from signing the message, on nodes of every release (node/outbound/queue/deliver/sign.c). Sender shows
- * the user in IMAP's ENVELOPE. */
+ * the user in IMAP's ENVELOPE. The client's own Sender is not enough: ENVELOPE omits an address that is too long or comes too late. */
 static void behalf_write(const struct smtp_behalf *b, int64_t now, struct buf *out)
 {
     if (!b->resent) {
         buf_printf(out, "Resent-From: <%s>\r\nResent-", b->address);
         smtp_date_field_write(now, out);
     }
-    if (b->needs_sender)
+    if (b->local)
         buf_printf(out, "Sender: <%s>\r\n", b->address);
 }
 
@@ -113,7 +113,7 @@ size_t smtp_submission_header(const struct smtp *m, struct slice message, struct
 
     while (header_next(header, &at, &field)) {
         size_t from = (size_t)(field.line.p - header.p);
-        if (m->behalf.needs_sender && slice_ieq(field.name, SLICE_LITERAL("Sender"))) {
+        if (m->behalf.local && slice_ieq(field.name, SLICE_LITERAL("Sender"))) {
             buf_append(out, header.p + done, from - done);
             buf_append_str(out, "X-Original-");
             done = from;

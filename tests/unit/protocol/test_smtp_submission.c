@@ -411,7 +411,8 @@ static void on_behalf(void **state)
     } cases[] = {
         {"bob@example.org", "From: x@b.test\r\nSender: Ann <ann@example.org>\r\n", true,
          "\r\nResent-From: <ann@example.org>\r\nResent-Date: ",
-         " +0000\r\n" DATED "From: x@b.test\r\nSender: Ann <ann@example.org>\r\n"},
+         " +0000\r\nSender: <ann@example.org>\r\n" DATED
+         "From: x@b.test\r\nX-Original-Sender: Ann <ann@example.org>\r\n"},
         {"bob@example.org", "Resent-From: list@example.org\r\nFrom: x@b.test\r\n", true, "",
          "\r\nSender: <list@example.org>\r\n" DATED "Resent-From: list@example.org\r\nFrom: x@b.test\r\n"},
         {"bob@example.org", "Resent-From: ann@example.org\r\n" FROM "sender: y@b.test\r\n", true, "",
@@ -451,6 +452,38 @@ static void on_behalf(void **state)
                 fail_msg("case %zu: %.600s", i, (const char *)got.p);
             smtp_end(&f);
         }
+}
+
+/* The user's Sender is beyond the limits of ENVELOPE, so ours must come before all of the client's fields. */
+static void on_behalf_oversized(void **state)
+{
+    static const struct {
+        const char *before, *unit, *after;
+        unsigned times;
+    } cases[] = {
+        {"Sender: \"", "xxxxxxxxxx", "\" <ann@example.org>\r\n", 7000},
+        {"Reply-To: ", "a,", "\r\nSender: ann@example.org\r\n", 5000},
+        {"Resent-From: ann@example.org\r\nReply-To: ", "a,", "\r\nSender: ann@example.org\r\n", 5000},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        struct buf text = {0};
+        begin(&f);
+        buf_printf(&text, DATED "From: Boss <boss@example.org>\r\n%s", cases[i].before);
+        for (unsigned n = 0; n < cases[i].times; n++)
+            buf_append_str(&text, cases[i].unit);
+        buf_printf(&text, "%s\r\nx\r\n", cases[i].after);
+        client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\n", OK_MAIL OK_RCPT GO);
+        client_send(&f.c, buf_slice(&text).p, buf_len(&text));
+        client_expect(&f.c, ".\r\n", "250 2.0.0 …");
+        struct slice got = inbox(&f, f.bob, 1);
+        assert_true(has(got, "\r\nSender: <ann@example.org>\r\n" DATED "From: Boss"));
+        assert_true(has(got, "\r\nX-Original-Sender: "));
+        buf_close(&text);
+        smtp_end(&f);
+    }
 }
 
 /* Junk is for the local recipients only. */
@@ -601,11 +634,22 @@ static void sent_as(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(foreign),          cmocka_unit_test(parameters),       cmocka_unit_test(parameters_of_mail),
-        cmocka_unit_test(kinds_of_content), cmocka_unit_test(only_after_login), cmocka_unit_test(forwarding),
-        cmocka_unit_test(mixed_outcomes),   cmocka_unit_test(mail_from),        cmocka_unit_test(authors),
-        cmocka_unit_test(author_recheck),   cmocka_unit_test(completed),        cmocka_unit_test(receipts),
-        cmocka_unit_test(sent_as),          cmocka_unit_test(on_behalf),        cmocka_unit_test(on_behalf_junk),
+        cmocka_unit_test(foreign),
+        cmocka_unit_test(parameters),
+        cmocka_unit_test(parameters_of_mail),
+        cmocka_unit_test(kinds_of_content),
+        cmocka_unit_test(only_after_login),
+        cmocka_unit_test(forwarding),
+        cmocka_unit_test(mixed_outcomes),
+        cmocka_unit_test(mail_from),
+        cmocka_unit_test(authors),
+        cmocka_unit_test(author_recheck),
+        cmocka_unit_test(completed),
+        cmocka_unit_test(receipts),
+        cmocka_unit_test(sent_as),
+        cmocka_unit_test(on_behalf),
+        cmocka_unit_test(on_behalf_junk),
+        cmocka_unit_test(on_behalf_oversized),
     };
     log_set_level(LOG_ERROR);
     return cmocka_run_group_tests(tests, NULL, NULL);
