@@ -90,6 +90,7 @@ struct mime_binary_leaf {
     uint64_t body_at;
     bool is_labeled; /* binary */
     bool is_file;    /* its type is neither text nor message */
+    bool is_wide;    /* text in UTF-16 or UTF-32, where a CR or LF byte may be part of any character */
     bool has_nul;    /* so far */
 };
 /* True if the next byte is in the body of an unencoded leaf. */

@@ -7,6 +7,7 @@
 #include "protocol/mime/binary.h"
 
 #include "protocol/mime/build.h"
+#include "protocol/mime/charset_label.h"
 #include "protocol/mime/fold.h"
 #include "protocol/mime/text.h"
 
@@ -27,7 +28,7 @@ struct part {
     enum encoding encoding;
     bool is_message;      /* its header is a message's */
     bool is_message_type; /* message/...: base64 is a last resort (RFC 2046 5.2) */
-    bool is_digest, is_global, is_text, is_file;
+    bool is_digest, is_global, is_text, is_file, is_wide;
     bool is_signed;  /* multipart/signed, or inside one */
     bool is_covered; /* inside one */
     bool has_children;
@@ -265,7 +266,8 @@ static bool type_read(struct part *p, struct slice value)
         if (slice_eq(v.token, SLICE_LITERAL("message/rfc822")) || p->is_global)
             p->kind = MIME_MESSAGE;
     } else {
-        p->is_file = valid && !slice_istarts(v.token, SLICE_LITERAL("text/"));
+        p->is_file = !p->is_text;
+        p->is_wide = valid && p->is_text && charset_label_is_wide(mime_value_param(&v, "charset"));
     }
     arena_close(&arena);
     return valid;
@@ -487,6 +489,7 @@ bool mime_binary_scanner_leaf(const struct mime_binary_scanner *s, struct mime_b
     *leaf_r = (struct mime_binary_leaf){.body_at = p->header_at + p->header_n,
                                         .is_labeled = p->encoding == ENCODING_BINARY,
                                         .is_file = p->is_file,
+                                        .is_wide = p->is_wide,
                                         .has_nul = (p->bytes | s->line_bytes) & MIME_BYTES_NUL};
     return !s->in_header && p->kind == MIME_LEAF &&
            (leaf_r->is_labeled || p->encoding == ENCODING_7BIT || p->encoding == ENCODING_8BIT ||

@@ -39,7 +39,7 @@ static bool leaf_get(const struct mime_repair *r, struct mime_binary_leaf *leaf_
     return r->scanner && header_repair_is_done(&r->header) && mime_binary_scanner_leaf(r->scanner, leaf_r);
 }
 
-/* Is the next byte in a binary part? Without the label, LF is taken for a line end if the part's header used it as one. */
+/* Is the next byte in a binary part? If the part's header has LF line ends, its type alone does not make it one. */
 static bool is_binary(const struct mime_repair *r)
 {
     struct mime_binary_leaf leaf;
@@ -47,9 +47,11 @@ static bool is_binary(const struct mime_repair *r)
 
     if (!leaf_get(r, &leaf))
         return false;
+    if (leaf.is_labeled || leaf.is_wide)
+        return true;
     if (leaf.body_at == r->lf_body_at)
-        return leaf.is_labeled || (is_declared && leaf.is_file);
-    return leaf.is_labeled || is_declared || leaf.is_file || leaf.has_nul;
+        return leaf.is_file && (is_declared || (r->flags & MIME_REPAIR_LITERAL8) || leaf.has_nul);
+    return is_declared || leaf.is_file || leaf.has_nul;
 }
 
 static void line_end_repair(struct mime_repair *r, struct buf *out)
@@ -181,8 +183,10 @@ static size_t nuls_put(struct mime_repair *r, struct slice in, struct buf *out)
     while (n < in.n && in.p[n] == 0)
         n++;
     put(r, slice_first(in, n), out);
+    bool is_in_leaf = leaf_get(r, &leaf);
+    r->in_lf_binary = is_in_leaf && leaf.body_at == r->lf_body_at && is_binary(r);
     /* An unencoded leaf with NUL is converted to base64, which hides its lines. */
-    r->only_nuls = is_first && (r->flags & MIME_REPAIR_TRANSIT) && !leaf_get(r, &leaf);
+    r->only_nuls = is_first && (r->flags & MIME_REPAIR_TRANSIT) && !is_in_leaf;
     return n;
 }
 

@@ -22,6 +22,7 @@ enum mime_repair_flags {
      * exception; the last line gets its CRLF; and a dot cannot hide from dot-stuffing behind NULs. */
     MIME_REPAIR_TRANSIT = 1,
     MIME_REPAIR_BINARYMIME = 2, /* unencoded text parts are binary too (RFC 3030 3) */
+    MIME_REPAIR_LITERAL8 = 4,   /* unencoded files are binary whatever line ends their header has (RFC 3516 4.4) */
 };
 
 struct mime_repair {

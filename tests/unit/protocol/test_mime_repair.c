@@ -18,15 +18,16 @@
 #define BINARY "Content-Transfer-Encoding: binary"
 #define BASE64 "Content-Transfer-Encoding: base64"
 #define PNG "Content-Type: image/png"
+#define UTF16 "Content-Type: text/plain; charset=UTF-16"
 #define DATA_BYTES "\r\r\n\n--bx\r.\n\0\r"
 
 /* The ways in. */
-enum way { DATA = 1, BDAT = 2, BINARYMIME = 4, STORED = 8 };
+enum way { DATA = 1, BDAT = 2, BINARYMIME = 4, STORED = 8, LITERAL8 = 16 };
 enum {
     TRANSIT = DATA | BDAT | BINARYMIME,
     TEXT = DATA | BDAT | STORED,
-    SCANNED = BDAT | BINARYMIME | STORED,
-    ALL = 15
+    SCANNED = BDAT | BINARYMIME | STORED | LITERAL8,
+    ALL = DATA | SCANNED
 };
 
 static const struct row {
@@ -72,13 +73,18 @@ static const struct row {
     {"labeled binary by DATA", DATA, S(BINARY "\r\n\r\na\n"), S(BINARY "\r\n\r\na\r\n")},
     {"unlabeled file", SCANNED, .in = S(PNG "\r\n\r\n" DATA_BYTES)},
     {"UTF-16", SCANNED, .in = S(H "a\0\r\0\n\0")},
+    {"UTF-16, LF byte before the first NUL", SCANNED, .in = S(UTF16 "\r\n\r\n\xff\xfe\x0a\x4e!\0")},
+    {"UTF-16, empty line first", SCANNED, .in = S(UTF16 "\r\n\r\n\xff\xfe\r\0\n\0")},
+    {"UTF-16, LF in the header", SCANNED, S(UTF16 "\n\n\xff\xfe\x0a\x4e\r\0"), S(UTF16 "\r\n\r\n\xff\xfe\x0a\x4e\r\0")},
     {"encoded file", ALL, S(PNG "\r\n" BASE64 "\r\n\r\neA\n==\n"), S(PNG "\r\n" BASE64 "\r\n\r\neA\r\n==\r\n")},
     {"text around a binary part", BDAT | STORED,
      S(MIXED "\r\n\r\n--b\n\r\na\n--b\r\n" BINARY "\r\n\r\n" DATA_BYTES "\r\n--b\r\n\r\nb\n--b--\n"),
      S(MIXED "\r\n\r\n--b\r\n\r\na\r\n--b\r\n" BINARY "\r\n\r\n" DATA_BYTES "\r\n--b\r\n\r\nb\r\n--b--\r\n")},
     {"LF everywhere, unlabeled file", TEXT, S(MIXED "\n\n--b\n" PNG "\n\na\nb\n--b--\n"),
      S(MIXED "\r\n\r\n--b\r\n" PNG "\r\n\r\na\r\nb\r\n--b--\r\n")},
-    {"LF everywhere, declared file", BINARYMIME, S(PNG "\n\n" DATA_BYTES), S(PNG "\r\n\r\n" DATA_BYTES)},
+    {"LF everywhere, declared file", BINARYMIME | LITERAL8, S(PNG "\n\n" DATA_BYTES), S(PNG "\r\n\r\n" DATA_BYTES)},
+    {"LF everywhere, file with NUL", SCANNED, S(MIXED "\n\n--b\n" PNG "\n\n\0\r\x01\n\n--b\n\na\n--b--\n"),
+     S(MIXED "\r\n\r\n--b\r\n" PNG "\r\n\r\n\0\r\x01\n\r\n--b\r\n\r\na\r\n--b--\r\n")},
     {"LF everywhere, binary part", SCANNED, S(MIXED "\n\n--b\n" BINARY "\n\n" DATA_BYTES "\n--b \n\na\n--b--\n"),
      S(MIXED "\r\n\r\n--b\r\n" BINARY "\r\n\r\n" DATA_BYTES "\r\n--b \r\n\r\na\r\n--b--\r\n")},
     {"LF everywhere, empty binary part", SCANNED, S(MIXED "\n\n--b\n" BINARY "\n\n--b--\n"),
@@ -95,9 +101,9 @@ static struct buf repaired(enum way way, struct slice in, size_t first, size_t s
     struct mime_binary_scanner *scanner = way == DATA ? NULL : mime_binary_scanner_new(MIME_BYTES_BINARY);
     struct mime_repair r;
     struct buf out = {0};
+    unsigned flags = way == LITERAL8 ? MIME_REPAIR_LITERAL8 : way == STORED ? 0u : MIME_REPAIR_TRANSIT;
 
-    mime_repair_init(&r, (way == STORED ? 0 : MIME_REPAIR_TRANSIT) | (way == BINARYMIME ? MIME_REPAIR_BINARYMIME : 0),
-                     scanner);
+    mime_repair_init(&r, flags | (way == BINARYMIME ? MIME_REPAIR_BINARYMIME : 0u), scanner);
     mime_repair_feed(&r, slice_first(in, first), &out);
     for (struct slice left = slice_from(in, first); left.n > 0; left = slice_from(left, step))
         mime_repair_feed(&r, slice_first(left, step), &out);
@@ -127,7 +133,7 @@ static void table(void **state)
 {
     (void)state;
     for (const struct row *row = rows; row < rows + sizeof rows / sizeof rows[0]; row++) {
-        for (unsigned way = DATA; way <= STORED; way *= 2) {
+        for (unsigned way = DATA; way <= LITERAL8; way *= 2) {
             if (!(row->ways & way))
                 continue;
             expect(row, (enum way)way, 0, 1);
@@ -192,7 +198,7 @@ static void random_messages(void **state)
 
     (void)state;
     for (unsigned round = 0; round < 40000; round++) {
-        enum way way = (enum way)(1 << round % 4);
+        enum way way = (enum way)(1 << round % 5);
         struct buf in = {0};
         for (unsigned n = 1 + round % 23; n > 0; n--)
             buf_append_slice(&in, words[dice(&seed, sizeof words / sizeof words[0])]);
