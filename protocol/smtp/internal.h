@@ -28,6 +28,7 @@ enum {
     SMTP_IDLE_MS = 5 * 60 * 1000, /* RFC 5321 4.5.3.2.7 */
     SMTP_REFUSED_MAX = 20,        /* recipients of a session that are refused for good: more is guessing */
     SMTP_AUTHORS_MAX = 100,       /* addresses in From and Sender of a submission */
+    SMTP_AUTHOR_LOOKUPS_MAX = 20, /* different ones that are looked up: each may expand thousands of alias targets */
     SMTP_BOUNDARY_MAX = 40,
     SMTP_REPORTS_MAX = 5, /* for the journal, each of the one before: more is a loop */
 };

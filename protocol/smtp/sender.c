@@ -38,9 +38,20 @@ void smtp_sync(struct smtp *m, void (*done)(struct backend_op *op))
 
 /* ---- From and Sender ---- */
 
+/* The addresses that were looked up for one header. All its fields share the results and the limit. */
+struct lookups {
+    struct smtp *session;
+    struct {
+        char address[SMTP_ADDRESS_MAX + 1];
+        bool allowed;
+    } done[SMTP_AUTHOR_LOOKUPS_MAX];
+    unsigned n;
+    bool exceeded; /* a limit was reached, and some addresses were not checked */
+};
+
 /* The addresses in the fields of one name. */
 struct authors {
-    struct smtp *session;
+    struct lookups *lookups;
     bool noted;            /* they count for the journal and for the Sent mailbox of a shared address */
     struct smtp_path path; /* the first one that is not the user's, else the last one */
     unsigned field_n;
@@ -72,16 +83,39 @@ static void author_path(const struct mime_address *a, struct smtp_path *path)
 }
 
 /* Readers see the header alone: it is sent as that address, whatever MAIL said. */
-static void author_note(struct smtp *m, struct slice address)
+static void author_note(struct smtp *m, struct slice address, bool allowed)
 {
     struct backend *b = m->session.backend;
 
     if (!smtp_submits(m))
         return;
-    if (m->tx.lent == 0 && b->delivery->sender_lent)
+    if (allowed && m->tx.lent == 0 && b->delivery->sender_lent)
         m->tx.lent = b->delivery->sender_lent(b, m->account, address);
     if (!m->tx.journaled && b->delivery->journaled)
         m->tx.journaled = b->delivery->journaled(b, m->account, address);
+}
+
+/* Sets as->foreign for as->path. Fields that are noted are read first, so a repeated address needs no second note. */
+static void author_judge(struct authors *as)
+{
+    struct lookups *l = as->lookups;
+    struct slice address = slice_make(as->path.address, as->path.n);
+    unsigned i = 0;
+
+    while (i < l->n && !slice_eq(slice_str(l->done[i].address), address))
+        i++;
+    if (i == SMTP_AUTHOR_LOOKUPS_MAX) {
+        l->exceeded = true;
+        return;
+    }
+    if (i == l->n) {
+        l->n++;
+        memcpy(l->done[i].address, as->path.address, sizeof(l->done[i].address));
+        l->done[i].allowed = smtp_sender_allowed(l->session, address);
+        if (as->noted)
+            author_note(l->session, address, l->done[i].allowed);
+    }
+    as->foreign = !l->done[i].allowed;
 }
 
 static bool author_look(void *arg, const struct mime_address *a)
@@ -93,25 +127,22 @@ static bool author_look(void *arg, const struct mime_address *a)
     as->bare |= a->host.n == 0;
     if (a->host.n == 0)
         return true;
-    if (++as->n > SMTP_AUTHORS_MAX)
-        return false;
-    if (as->foreign)
-        return true;
-    author_path(a, &as->path);
-    struct slice address = slice_make(as->path.address, as->path.n);
-    if (as->noted)
-        author_note(as->session, address);
-    as->foreign = !smtp_sender_allowed(as->session, address);
-    return true;
+    if (++as->n > SMTP_AUTHORS_MAX) {
+        as->lookups->exceeded = true;
+    } else if (!as->foreign) {
+        author_path(a, &as->path);
+        author_judge(as);
+    }
+    return !as->lookups->exceeded;
 }
 
-static struct authors authors_read(struct smtp *m, struct slice header, const char *name, bool noted)
+static struct authors authors_read(struct lookups *l, struct slice header, const char *name, bool noted)
 {
-    struct authors as = {.session = m, .noted = noted};
+    struct authors as = {.lookups = l, .noted = noted};
     struct header_field field;
     struct buf text = {0};
 
-    for (size_t at = 0; as.n <= SMTP_AUTHORS_MAX && header_next(header, &at, &field);) {
+    for (size_t at = 0; !l->exceeded && header_next(header, &at, &field);) {
         if (!slice_ieq(field.name, slice_str(name)))
             continue;
         as.field_n++;
@@ -148,7 +179,7 @@ static bool anybody_allowed(struct smtp *m)
 
 static bool are_own(const struct authors *as)
 {
-    return !as->foreign && !as->unclear && !as->bare && as->n <= SMTP_AUTHORS_MAX;
+    return !as->foreign && !as->unclear && !as->bare && !as->lookups->exceeded;
 }
 
 /* Every mail client shows the user as the sender. */
@@ -171,7 +202,8 @@ static void behalf_set(struct smtp *m, const struct authors *user, bool resent)
 /* The original From and Sender of a resent message may be anything. */
 static void resent_judge(struct smtp *m, struct slice header, const struct authors *user)
 {
-    struct authors from = authors_read(m, header, "From", false), sender = authors_read(m, header, "Sender", false);
+    struct authors from = authors_read(user->lookups, header, "From", false);
+    struct authors sender = authors_read(user->lookups, header, "Sender", false);
 
     if (!(from.n > 0 && are_own(&from) && are_own(&sender)) && !anybody_allowed(m))
         behalf_set(m, user, true);
@@ -185,10 +217,10 @@ static enum smtp_author pair_judge(struct smtp *m, const struct authors *from, c
     bool unclear = from->unclear || sender->unclear || ((from->bare || sender->bare) && !m->complete_from);
 
     memcpy(address_r, (is_foreign ? from : sender)->path.address, SMTP_ADDRESS_MAX + 1);
+    if (from->lookups->exceeded || from->n + sender->n > SMTP_AUTHORS_MAX)
+        return SMTP_AUTHOR_MANY;
     if (is_foreign || sender->foreign)
         return SMTP_AUTHOR_FOREIGN;
-    if (from->n + sender->n > SMTP_AUTHORS_MAX)
-        return SMTP_AUTHOR_MANY;
     return unclear && !anybody_allowed(m) ? SMTP_AUTHOR_UNCLEAR : SMTP_AUTHOR_OK;
 }
 
@@ -200,14 +232,15 @@ bool smtp_is_on_behalf(const struct smtp *m)
 enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char address_r[SMTP_ADDRESS_MAX + 1])
 {
     struct slice header = slice_first(message, header_length(message)), block = resent_block(header);
-    struct authors from = authors_read(m, block, "Resent-From", true);
-    struct authors sender = authors_read(m, block, "Resent-Sender", true);
+    struct lookups lookups = {.session = m};
+    struct authors from = authors_read(&lookups, block, "Resent-From", true);
+    struct authors sender = authors_read(&lookups, block, "Resent-Sender", true);
     bool resent = from.n > 0;
 
     m->behalf = (struct smtp_behalf){0};
     if (!resent && !sender.foreign) {
-        from = authors_read(m, header, "From", true);
-        sender = authors_read(m, header, "Sender", true);
+        from = authors_read(&lookups, header, "From", true);
+        sender = authors_read(&lookups, header, "Sender", true);
         if (from.foreign && names_user(&sender))
             behalf_set(m, &sender, false);
     }

@@ -394,9 +394,45 @@ static void authors(void **state)
     unsigned asked = f.c.fb->asked_senders;
     client_send(&f.c, buf_slice(&many).p, buf_len(&many));
     client_expect(&f.c, "", "550 5.6.0 Message has too many addresses in From and Sender\r\n");
-    assert_int_equal(f.c.fb->asked_senders - asked, 100);
+    assert_int_equal(f.c.fb->asked_senders - asked, 1);
     buf_close(&many);
     smtp_end(&f);
+}
+
+/* Resent-Sender, From and Sender share one limit on lookups, and an address is looked up once. */
+static void author_lookups(void **state)
+{
+    static const char *const names[] = {"Resent-Sender", "From", "Sender"};
+    static const struct {
+        unsigned per_field, different, lookups;
+        const char *reply;
+    } cases[] = {
+        {100, 1, 1, "550 5.6.0 Message has too many addresses…"},
+        {50, 20, 20, "250 2.0.0 …"},
+        {7, 21, 20, "550 5.6.0 Message has too many addresses…"},
+        {100, 300, 20, "550 5.6.0 Message has too many addresses…"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        struct buf text = {0};
+        begin(&f);
+        f.c.fb->any_sender = true;
+        for (unsigned field = 0, n = 0; field < 3; field++) {
+            buf_printf(&text, "%s:", names[field]);
+            for (unsigned k = 0; k < cases[i].per_field; k++)
+                buf_printf(&text, "%s all+%u@example.org\r\n", k > 0 ? " ," : "", n++ % cases[i].different);
+        }
+        buf_append_str(&text, "\r\nx\r\n.\r\n");
+        client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\n", OK_MAIL OK_RCPT GO);
+        unsigned asked = f.c.fb->asked_senders;
+        client_send(&f.c, buf_slice(&text).p, buf_len(&text));
+        client_expect(&f.c, "", cases[i].reply);
+        assert_int_equal(f.c.fb->asked_senders - asked, cases[i].lookups);
+        buf_close(&text);
+        smtp_end(&f);
+    }
 }
 
 #define DATED "Date: d\r\nMessage-ID: i\r\n"
@@ -650,6 +686,7 @@ int main(void)
         cmocka_unit_test(on_behalf),
         cmocka_unit_test(on_behalf_junk),
         cmocka_unit_test(on_behalf_oversized),
+        cmocka_unit_test(author_lookups),
     };
     log_set_level(LOG_ERROR);
     return cmocka_run_group_tests(tests, NULL, NULL);
