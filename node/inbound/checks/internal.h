@@ -94,6 +94,7 @@ struct run {
     enum check_verdict milters;          /* what those so far want, the strictest, */
     char milter_words[FILTER_WORDS_MAX]; /* and why */
     bool milters_asked, milter_silent;   /* one had no answer */
+    bool milter_objects;                 /* one asked to quarantine or reject it */
     struct sum_hasher seen;              /* the body of a user's mail, as filters read it */
 };
 

@@ -126,6 +126,7 @@ static void answered(struct milter_call *m)
     if (silent && !r->check->user && setting_filter_defers(r->all->services))
         wants = CHECK_DEFER;
     r->milter_silent = r->milter_silent || silent;
+    r->milter_objects |= wants == CHECK_REFUSE || (wants == CHECK_JUNK && !m->unreplaced);
     if (wants > r->milters) {
         r->milters = wants;
         memcpy(r->milter_words, m->words, sizeof r->milter_words);

@@ -86,7 +86,9 @@ void step_decide_outgoing(struct run *r)
     struct check *k = r->check;
     const struct filter_answer *a = &r->filter.answer;
     verdict_find(r);
-    if (k->verdict == CHECK_REFUSE)
+    /* A body that could not be replaced is no sign of spam. */
+    bool is_blameless = r->milters == CHECK_REFUSE && !r->milter_objects;
+    if (k->verdict == CHECK_REFUSE && !is_blameless)
         k->refused_n = offence_note(r);
     if (r->author_checked)
         author_judge(r);

@@ -75,9 +75,14 @@ static void decide(struct milter_call *c, const struct milter_answer *a)
 {
     if (a->advice > c->advice) /* what was put into quarantine stays there */
         c->advice = a->advice;
-    if (c->replaces && c->unfit && c->advice == FILTER_TAKE) /* the milter may have meant to remove something harmful */
+    const char *words = a->words;
+    c->unreplaced = c->replaces && c->unfit && c->advice == FILTER_TAKE;
+    if (c->unreplaced) { /* the milter may have meant to remove something harmful */
         c->advice = FILTER_JUNK;
-    snprintf(c->words, sizeof c->words, "%s", a->words);
+        words = c->new_body ? "cannot apply its changes to the message"
+                            : "cannot replace the body of a message with binary parts, send them as base64";
+    }
+    snprintf(c->words, sizeof c->words, "%s", words);
     c->changes = c->unfit ? 0 : c->changes;
     call_end(c, 0);
 }

@@ -39,6 +39,7 @@ struct milter_call {
     unsigned changes;             /* of the header; 0, too, when one of them could not be made: half of them are none */
     bool unfit;                   /* a change could not be made */
     bool replaces;                /* it asked to replace the body */
+    bool unreplaced;              /* advice is FILTER_JUNK only because that failed */
     /* ours */
     struct milter *milter;
     struct list link;

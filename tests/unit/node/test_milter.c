@@ -459,6 +459,9 @@ static void replaced_body(void **state)
         assert_int_equal(ask(&a), 0);
         assert_true(a.call.advice == table[i].advice && a.call.unfit == table[i].unfit);
         assert_int_equal(a.call.changes, !table[i].unfit);
+        assert_int_equal(a.call.unreplaced, table[i].advice == FILTER_JUNK);
+        if (a.call.unreplaced)
+            assert_non_null(strstr(a.call.words, table[i].keeps_body ? "binary parts" : "cannot apply"));
         assert_true(table[i].unfit || slice_eq(buf_slice(&rig.new_body), SLICE_LITERAL("new")));
         buf_close(&a.header);
     }
