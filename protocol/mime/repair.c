@@ -220,16 +220,43 @@ static size_t lines_feed(struct mime_repair *r, struct slice in, struct buf *out
     return n;
 }
 
+/* ---- byte order mark ---- */
+
+#define BOM SLICE_LITERAL("\xef\xbb\xbf")
+
+/* The held bytes are not a byte order mark. */
+static void bom_release(struct mime_repair *r, struct buf *out)
+{
+    r->at_start = false;
+    put(r, slice_first(BOM, r->bom_n), out);
+}
+
+/* A byte order mark would make the first field a stray line, and the whole header text. Returns the rest of `in`. */
+static struct slice bom_skip(struct mime_repair *r, struct slice in, struct buf *out)
+{
+    while (r->at_start && in.p && in.n > 0) {
+        if (in.p[0] == BOM.p[r->bom_n]) {
+            r->at_start = ++r->bom_n < BOM.n;
+            in = slice_from(in, 1);
+        } else {
+            bom_release(r, out);
+        }
+    }
+    return in;
+}
+
 /* ---- a message ---- */
 
 void mime_repair_init(struct mime_repair *r, unsigned flags, struct mime_binary_scanner *scanner)
 {
-    *r = (struct mime_repair){.flags = flags, .scanner = scanner, .last = '\n'};
+    *r = (struct mime_repair){
+        .flags = flags, .scanner = scanner, .at_start = (flags & MIME_REPAIR_TRANSIT) != 0, .last = '\n'};
     header_repair_init(&r->header, (flags & MIME_REPAIR_TRANSIT) == 0);
 }
 
 void mime_repair_feed(struct mime_repair *r, struct slice in, struct buf *out)
 {
+    in = bom_skip(r, in, out);
     for (size_t at = 0; in.p && at < in.n;) {
         struct slice rest = slice_make(in.p + at, in.n - at);
         at += r->in_lf_binary ? lf_binary_feed(r, rest, out) : lines_feed(r, rest, out);
@@ -238,6 +265,8 @@ void mime_repair_feed(struct mime_repair *r, struct slice in, struct buf *out)
 
 void mime_repair_end(struct mime_repair *r, struct buf *out)
 {
+    if (r->at_start)
+        bom_release(r, out);
     if (r->at_line_start)
         (void)held_line_end(r, out);
     while (r->pending_crs > 0)

@@ -19,7 +19,8 @@
 
 enum mime_repair_flags {
     /* Mail in transit, which is checked and may be relayed. The header ends at the first line that is not a field, without
-     * exception; the last line gets its CRLF; and a dot cannot hide from dot-stuffing behind NULs. */
+     * exception; a byte order mark before it is dropped; the last line gets its CRLF; and a dot cannot hide from dot-stuffing
+     * behind NULs. */
     MIME_REPAIR_TRANSIT = 1,
     MIME_REPAIR_BINARYMIME = 2, /* unencoded text parts are binary too (RFC 3030 3) */
     MIME_REPAIR_LITERAL8 = 4,   /* unencoded files are binary whatever line ends their header has (RFC 3516 4.4) */
@@ -29,6 +30,8 @@ struct mime_repair {
     unsigned flags;
     struct mime_binary_scanner *scanner;
     struct header_repair header;
+    bool at_start;        /* the input so far is the start of a UTF-8 byte order mark: */
+    unsigned bom_n;       /* its bytes, which are held back */
     uint64_t size;        /* bytes of output so far */
     uint8_t last;         /* byte that went to the header stage; LF at the start */
     unsigned pending_crs; /* 0 to 2, until the byte after them is known */

@@ -37,6 +37,31 @@ static bool is_mbox_separator(struct slice line)
     return slice_eq(slice_first(slice_from(line, at), 5), SLICE_LITERAL("From "));
 }
 
+static bool is_bcc(struct slice line)
+{
+    size_t colon = slice_find(line, ':');
+    struct slice name = slice_trim(slice_first(line, colon));
+
+    return colon < line.n && !is_blank(line.p[0]) &&
+           (slice_ieq(name, SLICE_LITERAL("Bcc")) || slice_ieq(name, SLICE_LITERAL("Resent-Bcc")));
+}
+
+static void moved_scan(struct header_repair *h, struct slice in)
+{
+    while (h->in_moved && in.n > 0) {
+        struct slice piece = slice_first(in, slice_find(in, '\n') + 1);
+        struct slice kept = slice_first(piece, sizeof h->moved_start - h->moved_n);
+        memcpy(h->moved_start + h->moved_n, kept.p, kept.n);
+        h->moved_n += kept.n;
+        struct slice start = slice_make(h->moved_start, h->moved_n);
+        h->has_moved_bcc |= is_bcc(start);
+        h->in_moved = !slice_eq(start, SLICE_LITERAL("\r\n"));
+        if (piece.p[piece.n - 1] == '\n')
+            h->moved_n = 0;
+        in = slice_from(in, piece.n);
+    }
+}
+
 static void stray_found(struct header_repair *h, struct buf *out)
 {
     if (!h->has_lines && is_mbox_separator(buf_slice(&h->name))) {
@@ -44,6 +69,8 @@ static void stray_found(struct header_repair *h, struct buf *out)
     } else if (h->keeps_strays) {
         h->has_stray = true;
     } else {
+        h->in_moved = true;
+        moved_scan(h, buf_slice(&h->name));
         body_begin(h, true, out);
         return;
     }
@@ -115,6 +142,7 @@ void header_repair_feed(struct header_repair *h, struct slice in, struct buf *ou
         else
             in = slice_from(in, h->state == HEADER_NAME ? name_feed(h, in, out) : rest_feed(h, in, out));
     }
+    moved_scan(h, in);
     buf_append_slice(out, in);
 }
 

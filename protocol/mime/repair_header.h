@@ -22,6 +22,11 @@ struct header_repair {
     bool has_stray;  /* a line that is not a field was found: */
     struct buf held; /* the bytes from there on */
     bool is_intact;  /* the stray line belongs to the header, if an empty line follows */
+    /* The lines from a stray line up to the sender's own empty line, after they were moved to the body: */
+    bool in_moved;
+    uint8_t moved_start[32]; /* of the current one */
+    size_t moved_n;
+    bool has_moved_bcc; /* result: one is a Bcc or Resent-Bcc field */
 };
 
 /* keeps_strays: a line that is not a field stays in the header if an empty line follows, and if moving it to the body would hide a

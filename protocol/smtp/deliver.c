@@ -503,6 +503,10 @@ static void deliver(struct smtp *m)
         message_refuse(m, 554, "5.4.6", "Too many hops, mail loop detected");
     else if (!known && (m->passage.checked || m->kind == SMTP_SUBMISSION))
         message_refuse(m, 552, "5.3.4", "Message header is too large");
+    else if (m->kind == SMTP_SUBMISSION && m->content.repair.header.has_moved_bcc)
+        message_refuse(m, 550, "5.6.0",
+                       "Bcc follows a line that is not a header field, so all recipients would see it: indent or "
+                       "remove that line");
     else if (m->kind == SMTP_SUBMISSION)
         author_decide(m, false, 0);
     else if (m->passage.checked)

@@ -63,6 +63,12 @@ static const struct row {
     {"stray line", TRANSIT, S("A: b\r\nx\r\nC: d\r\n\r\n"), S(H "x\r\nC: d\r\n\r\n")},
     {"stray line before a field", STORED, .in = S("A: b\r\nx\r\n y\r\nC: d\r\n\r\n")},
     {"stray line before an encoded body", STORED, .in = S(BASE64 "\r\nx\r\n\r\neA==\r\n")},
+    {"byte order mark", TRANSIT, S("\xef\xbb\xbf" H), S(H)},
+    {"byte order mark, kept", STORED,
+     .in = S("\xef\xbb\xbf"
+             "C: d\r\n" H)},
+    {"almost a byte order mark", TRANSIT, S("\xef\xbb\xbe\r\n"), S("\r\n\xef\xbb\xbe\r\n")},
+    {"part of a byte order mark", DATA | BDAT, S("\xef\xbb"), S("\r\n\xef\xbb\r\n")},
     {"mbox separator", ALL, S("From a@b 10:00\n" H), S("X-Mailbox-Line: From a@b 10:00\r\n" H)},
     {"quoted mbox separator", ALL, S(">>From a\r\n" H), S("X-Mailbox-Line: >>From a\r\n" H)},
     {"mbox separator, not first", ALL, S("A: b\r\nFrom a\r\n"), S(H "From a\r\n")},

@@ -582,6 +582,37 @@ static void completed(void **state)
     smtp_end(&f);
 }
 
+#define BCC_SHOWN "550 5.6.0 Bcc follows a line that is not a header field…"
+
+/* Repair must not turn a Bcc field into text. */
+static void bcc_after_stray_line(void **state)
+{
+    static const struct {
+        const char *text, *reply;
+    } cases[] = {
+        {FROM "Subject: one\r\ntwo\r\nBcc: secret@x.test\r\n\r\ntext\r\n", BCC_SHOWN},
+        {FROM "Subject: one\ntwo words\nTo: a@b\nresent-bcc : secret@x.test\n\ntext\r\n", BCC_SHOWN},
+        {" x\r\n" FROM "Bcc: secret@x.test\r\n", BCC_SHOWN},
+        {"\xef\xbb\xbf" FROM "Bcc: secret@x.test\r\n\r\ntext\r\n", "250 2.0.0 …"},
+        {FROM "two Bcc: text\r\nStatus: ok\r\n Bcc: text\r\n\r\nBcc: text\r\n", "250 2.0.0 …"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        for (unsigned step = 0; step < 4; step++) {
+            struct fixture f;
+            begin(&f);
+            client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\n", OK_MAIL OK_RCPT GO);
+            f.c.step = step;
+            client_say(&f.c, cases[i].text);
+            client_expect(&f.c, ".\r\n", cases[i].reply);
+            assert_int_equal(inbox_count(&f, f.bob), cases[i].reply[0] == '2');
+            if (cases[i].reply[0] == '2')
+                assert_false(has(inbox(&f, f.bob, 1), "secret@"));
+            smtp_end(&f);
+        }
+}
+
 /* NOTIFY=SUCCESS: of mailboxes here, to whoever submitted it. */
 static void receipts(void **state)
 {
@@ -687,6 +718,7 @@ int main(void)
         cmocka_unit_test(on_behalf_junk),
         cmocka_unit_test(on_behalf_oversized),
         cmocka_unit_test(author_lookups),
+        cmocka_unit_test(bcc_after_stray_line),
     };
     log_set_level(LOG_ERROR);
     return cmocka_run_group_tests(tests, NULL, NULL);
