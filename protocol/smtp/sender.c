@@ -118,13 +118,22 @@ static void author_judge(struct authors *as)
     as->foreign = !l->done[i].allowed;
 }
 
+static bool bare_find(void *arg, const struct mime_address *a)
+{
+    bool *found = arg;
+
+    *found |= a->kind == MIME_ADDRESS_MAILBOX && a->host.n == 0;
+    return !*found;
+}
+
 static bool author_look(void *arg, const struct mime_address *a)
 {
     struct authors *as = arg;
 
     if (a->kind != MIME_ADDRESS_MAILBOX)
         return true;
-    as->bare |= a->host.n == 0;
+    /* Quoted text that a reader could take for an address. */
+    as->bare |= a->host.n == 0 && (slice_find(a->mailbox, '@') < a->mailbox.n || slice_find(a->name, '@') < a->name.n);
     if (a->host.n == 0)
         return true;
     if (++as->n > SMTP_AUTHORS_MAX) {
@@ -149,6 +158,8 @@ static struct authors authors_read(struct lookups *l, struct slice header, const
         buf_clear(&text);
         header_unfold(field.value, &text);
         as.unclear |= !mime_address_each(buf_slice(&text), author_look, &as);
+        /* In `Doe, Jo <a@b>`, "Doe" is part of the name. Both readings of a clear field have the same addresses with a domain. */
+        mime_address_each_repaired(buf_slice(&text), bare_find, &as.bare);
     }
     buf_close(&text);
     return as;

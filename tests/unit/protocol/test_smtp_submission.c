@@ -329,7 +329,12 @@ static void authors(void **state)
         {"From: \"a b\"@example.org\r\n", NOT_HERS("\"a b\"@example.org")},
         {"From: ann@example.org <ann@example.org>\r\n", "250 2.0.0 …"},
         {"From: =?utf-8?q?A=2E?= <ann@example.org>\r\n", "250 2.0.0 …"},
+        {"From: Doe, Jo <ann@example.org>\r\n", "250 2.0.0 …"},
+        {"From: x@b.test\r\nSender: Doe, Jo <ann@example.org>\r\n", "250 2.0.0 …"},
         /* What is checked must be what is shown. */
+        {"From: Doe, Jo <bob@example.org>\r\n", NOT_HERS("bob@example.org")},
+        {"From: bob, <ann@example.org>\r\n", UNCLEAR},
+        {"From: \"bob@example.org\", Jo <ann@example.org>\r\n", UNCLEAR},
         {"From: ann@example.org x <bob@example.org>\r\n", UNCLEAR},
         {"From: ann@example.org <bob@example.org>\r\n", NOT_HERS("bob@example.org")},
         {"From: bob@example.org <ann@example.org>\r\n", UNCLEAR},
