@@ -65,7 +65,6 @@ struct mime_binary_plan {
     size_t n;                       /* 0: the message stays as it is */
     uint64_t header_n;              /* of the message's own header */
     unsigned remaining;             /* MIME_BYTES_* that the converted message may still have */
-    unsigned undeclared;            /* MIME_BYTES_* outside the converted parts that are labeled binary */
     /* Content with NUL, or with 8-bit bytes for a 7-bit host, cannot be converted: beyond a limit, or a multipart without parts. */
     bool incomplete;
 };

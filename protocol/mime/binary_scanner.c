@@ -69,7 +69,6 @@ static struct part *innermost(struct mime_binary_scanner *s)
 static void bytes_remain(struct mime_binary_scanner *s, unsigned bytes)
 {
     s->plan.remaining |= bytes;
-    s->plan.undeclared |= bytes;
 }
 
 /* The MIME_BYTES_* that must not remain in content. */
@@ -150,7 +149,6 @@ static void leaf_end(struct mime_binary_scanner *s, const struct part *p, uint64
     } else {
         s->leaf_edits++;
         s->has_8bit_edits |= (p->bytes & s->triggers & MIME_BYTES_8BIT) != 0;
-        s->plan.undeclared |= p->encoding != ENCODING_BINARY ? p->bytes : 0;
     }
 }
 

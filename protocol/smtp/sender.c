@@ -256,9 +256,6 @@ enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char ad
             behalf_set(m, &sender, false);
     }
     m->complete_from = from.n == 0;
-    /* As on port 25: a NUL could hide a field from the checks. */
-    bool has_nul = (resent || smtp_is_on_behalf(m)) && slice_find(header, 0) < header.n;
-    from.unclear |= smtp_header_has_bare(header) || has_nul;
     enum smtp_author result = pair_judge(m, &from, &sender, address_r);
     if (resent && result == SMTP_AUTHOR_OK)
         resent_judge(m, header, &from);

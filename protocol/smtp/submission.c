@@ -95,21 +95,11 @@ static bool stays(const struct smtp *m, struct slice name)
     return !m->complete_from || !slice_ieq(name, SLICE_LITERAL("From"));
 }
 
-/* Behind lines at the very front that continue no field: after ours they would. */
-static size_t front_skip(struct slice header)
-{
-    size_t at = 0;
-
-    while (at < header.n && (header.p[at] == ' ' || header.p[at] == '\t'))
-        at += slice_find(slice_from(header, at), '\n') + 1;
-    return at < header.n ? at : header.n;
-}
-
 size_t smtp_submission_header(const struct smtp *m, struct slice message, struct buf *out)
 {
     struct slice header = slice_first(message, header_length(message));
     struct header_field field;
-    size_t done = front_skip(header), at = done;
+    size_t done = 0, at = 0;
 
     while (header_next(header, &at, &field)) {
         size_t from = (size_t)(field.line.p - header.p);

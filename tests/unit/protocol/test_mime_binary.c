@@ -30,16 +30,16 @@ enum { NUL = MIME_BYTES_NUL, BARE = MIME_BYTES_BARE, EIGHT = MIME_BYTES_8BIT };
 static const struct row {
     const char *what;
     struct slice in, out; /* out is empty: unchanged */
-    unsigned remaining, undeclared;
+    unsigned remaining;
     bool incomplete;
 } rows[] = {
     {.what = "empty"},
-    {"plain", S("A: b\r\n\r\ntext \xe4\r\n"), .remaining = EIGHT, .undeclared = EIGHT},
+    {"plain", S("A: b\r\n\r\ntext \xe4\r\n"), .remaining = EIGHT},
     {"single part", S(VERSION BINARY "A: b\r\n\r\n\0\xff\n"), .out = S(VERSION BASE64 "A: b\r\n\r\nAP8K\r\n")},
-    {"no MIME fields", S("A: b\r\n\r\n\0"), S("A: b\r\n" VERSION BASE64 "\r\nAA==\r\n"), .undeclared = NUL},
-    {"no header fields", S("\r\n\0"), S(VERSION BASE64 "\r\nAA==\r\n"), .undeclared = NUL},
-    {"only a header", S("A: \0\r\n" BINARY), .remaining = NUL, .undeclared = NUL},
-    {"CR at the end", S(VERSION "\r\nx\r"), S(VERSION BASE64 "\r\neA0=\r\n"), .undeclared = BARE},
+    {"no MIME fields", S("A: b\r\n\r\n\0"), .out = S("A: b\r\n" VERSION BASE64 "\r\nAA==\r\n")},
+    {"no header fields", S("\r\n\0"), .out = S(VERSION BASE64 "\r\nAA==\r\n")},
+    {"only a header", S("A: \0\r\n" BINARY), .remaining = NUL},
+    {"CR at the end", S(VERSION "\r\nx\r"), .out = S(VERSION BASE64 "\r\neA0=\r\n")},
     {"labeled, clean", S(ONE_PART(BINARY "\r\nx")), .out = S(ONE_PART(BASE64 "\r\neA=="))},
     {"empty body", S(ONE_PART(BINARY "\r\n")), .out = S(ONE_PART(BASE64 "\r\n"))},
     {"no body", S(ONE_PART(BINARY)), .out = S(ONE_PART(BASE64))},
@@ -48,16 +48,15 @@ static const struct row {
     {"folded and repeated label",
      S(ONE_PART("content-transfer-encoding:\r\n BINARY (c)\r\nA: b\r\n" CTE("7bit") "\r\nx")),
      .out = S(ONE_PART(BASE64 "A: b\r\n\r\neA=="))},
-    {"wrong label", S(ONE_PART(CTE("8bit") "\r\n\0\xff")), S(ONE_PART(BASE64 "\r\nAP8=")), .undeclared = NUL | EIGHT},
-    {"unknown label", S(ONE_PART(CTE("8-bit") "\r\n\0")), S(ONE_PART(BASE64 "\r\nAA==")), .undeclared = NUL},
-    {"bare LF", S(ONE_PART("\r\n\n")), S(ONE_PART(BASE64 "\r\nCg==")), .undeclared = BARE},
-    {"data ends with CR", S(ONE_PART("\r\n\r")), S(ONE_PART(BASE64 "\r\nDQ==")), .undeclared = BARE},
+    {"wrong label", S(ONE_PART(CTE("8bit") "\r\n\0\xff")), .out = S(ONE_PART(BASE64 "\r\nAP8="))},
+    {"unknown label", S(ONE_PART(CTE("8-bit") "\r\n\0")), .out = S(ONE_PART(BASE64 "\r\nAA=="))},
+    {"bare LF", S(ONE_PART("\r\n\n")), .out = S(ONE_PART(BASE64 "\r\nCg=="))},
+    {"data ends with CR", S(ONE_PART("\r\n\r")), .out = S(ONE_PART(BASE64 "\r\nDQ=="))},
     {"data ends with CRLF", S(ONE_PART(BINARY "\r\n\r\n")), .out = S(ONE_PART(BASE64 "\r\nDQo="))},
     {"quoted-printable",
      S(ONE_PART(CTE("quoted-printable") "\r\n=41=\r\n\0\r\n--b\r\n" CTE("quoted-printable") "\r\n\0=4")),
-     S(ONE_PART(BASE64 "\r\nQQA=\r\n--b\r\n" BASE64 "\r\nAD00")), .undeclared = NUL},
-    {"base64 is not encoded twice", S(ONE_PART(BASE64 "\r\neA\n\0==")), .remaining = NUL | BARE,
-     .undeclared = NUL | BARE},
+     .out = S(ONE_PART(BASE64 "\r\nQQA=\r\n--b\r\n" BASE64 "\r\nAD00"))},
+    {"base64 is not encoded twice", S(ONE_PART(BASE64 "\r\neA\n\0==")), .remaining = NUL | BARE},
     {"boundary after bare LF", S(ONE_PART(BINARY "\r\n\n--b\r\n")), .out = S(ONE_PART(BASE64 "\r\nCi0tYg0K"))},
     {"boundary before bare LF", S(ONE_PART(BINARY "\r\n--b\nx")), .out = S(ONE_PART(BASE64 "\r\nLS1iCng="))},
     {"boundary as a prefix", S(ONE_PART(BINARY "\r\n--bx\r\n--b--x")),
@@ -67,11 +66,11 @@ static const struct row {
     {"no close delimiter", S(MIXED "--b\r\n" BINARY "\r\n\0\r\n--"),
      .out = S(MIXED "--b\r\n" BASE64 "\r\nAA0KLS0=\r\n")},
     {"preamble and epilogue", S(MIXED "\0\r\n--b\r\n" BINARY "\r\nx\r\n--b--\r\n--b\r\n\r\n\n"),
-     S(MIXED "\0\r\n--b\r\n" BASE64 "\r\neA==\r\n--b--\r\n--b\r\n\r\n\n"), NUL | BARE, .undeclared = NUL | BARE},
+     S(MIXED "\0\r\n--b\r\n" BASE64 "\r\neA==\r\n--b--\r\n--b\r\n\r\n\n"), .remaining = NUL | BARE},
     {"nested, inner one not closed",
      S(ONE_PART(MULTIPART("related", "bb") BINARY "\r\n--bb\r\n" BINARY "\r\n\0\r\n--b\r\n\r\n--bb\r\n\xe4")),
      S(ONE_PART(MULTIPART("related", "bb") CTE("8bit") "\r\n--bb\r\n" BASE64 "\r\nAA==\r\n--b\r\n\r\n--bb\r\n\xe4")),
-     EIGHT, .undeclared = EIGHT},
+     .remaining = EIGHT},
     {"attached message", S(ONE_PART(RFC822 BINARY "\r\n" BINARY "\r\n\0")),
      .out = S(ONE_PART(RFC822 CTE("8bit") "\r\n" BASE64 VERSION "\r\nAA=="))},
     {"digest", S(MULTIPART("digest", "d") "\r\n--d\r\n\r\n" VERSION BINARY "\r\n\0\r\n--d--"),
@@ -84,9 +83,8 @@ static const struct row {
      .out = S(ONE_PART(SIGNED(RFC822 BINARY "\r\n" BINARY "\r\nx") "\r\n--b\r\n" BASE64 "\r\neA=="))},
     {"signed, binary", S(SIGNED(BINARY "\r\n\0")), .out = S(SIGNED(BASE64 "\r\nAA=="))},
     {"LF line ends", S("Content-Type: multipart/mixed; boundary=b\n\n--b\n\na\nb\n--b\n\n\0\r\n--b--\n"),
-     S("Content-Type: multipart/mixed; boundary=b\n\n--b\n\na\nb\n--b\n" BASE64 "\nAA0=\n--b--\n"), BARE,
-     .undeclared = NUL | BARE},
-    {"multipart without parts", S(MIXED "--c\r\n\r\n\0"), .remaining = NUL, .undeclared = NUL, .incomplete = true},
+     S("Content-Type: multipart/mixed; boundary=b\n\n--b\n\na\nb\n--b\n" BASE64 "\nAA0=\n--b--\n"), .remaining = BARE},
+    {"multipart without parts", S(MIXED "--c\r\n\r\n\0"), .remaining = NUL, .incomplete = true},
 };
 
 /* Both passes get `first` bytes, then `step` at a time. Returns the plan without its edits. */
@@ -116,10 +114,9 @@ static void row_check(const struct row *r, size_t first, size_t step)
     struct mime_binary_plan plan = convert(r->in, first, step, &out);
     bool same = out.base ? slice_eq(buf_slice(&out), r->out) : r->out.n == 0;
 
-    if (!same || plan.remaining != r->remaining || plan.undeclared != r->undeclared || plan.incomplete != r->incomplete)
-        fail_msg("%s, split at %zu then every %zu: remaining %u, undeclared %u, incomplete %d\n%.*s", r->what, first,
-                 step, plan.remaining, plan.undeclared, plan.incomplete, (int)buf_len(&out),
-                 (const char *)buf_slice(&out).p);
+    if (!same || plan.remaining != r->remaining || plan.incomplete != r->incomplete)
+        fail_msg("%s, split at %zu then every %zu: remaining %u, incomplete %d\n%.*s", r->what, first, step,
+                 plan.remaining, plan.incomplete, (int)buf_len(&out), (const char *)buf_slice(&out).p);
     buf_close(&out);
 }
 

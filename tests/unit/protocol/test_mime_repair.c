@@ -1,8 +1,8 @@
 /* Message repair: each case at every split and byte by byte, the bounds, and the path through IMAP. */
 #include "protocol/mime/repair.h"
-#include "protocol/smtp/trace.h"
 #include "tests/unit/protocol/support_imap_client.h"
 #include "tests/unit/support_dice.h"
+#include "tests/unit/support_line_ends.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -213,7 +213,7 @@ static void random_messages(void **state)
         struct buf again = repaired(way, buf_slice(&whole), SIZE_MAX, 1);
         assert_true(is_same(&whole, buf_slice(&split)));
         assert_true(buf_len(&whole) <= 2 * buf_len(&in) + 20);
-        assert_true(way != DATA || (!smtp_header_has_bare(buf_slice(&whole)) && is_same(&whole, buf_slice(&again))));
+        assert_true(way != DATA || (!has_bare_line_end(buf_slice(&whole)) && is_same(&whole, buf_slice(&again))));
         buf_close(&in);
         buf_close(&whole);
         buf_close(&split);
