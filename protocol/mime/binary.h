@@ -65,7 +65,6 @@ struct mime_binary_plan {
     size_t n;                       /* 0: the message stays as it is */
     uint64_t header_n;              /* of the message's own header */
     unsigned remaining;             /* MIME_BYTES_* that the converted message may still have */
-    unsigned undeclared;            /* MIME_BYTES_* outside the converted parts that are labeled binary */
     /* Content with NUL, or with 8-bit bytes for a 7-bit host, cannot be converted: beyond a limit, or a multipart without parts. */
     bool incomplete;
 };
@@ -90,6 +89,7 @@ struct mime_binary_leaf {
     uint64_t body_at;
     bool is_labeled; /* binary */
     bool is_file;    /* its type is neither text nor message */
+    bool is_wide;    /* text in UTF-16 or UTF-32, where a CR or LF byte may be part of any character */
     bool has_nul;    /* so far */
 };
 /* True if the next byte is in the body of an unencoded leaf. */

@@ -63,14 +63,14 @@ static void from_write(const struct smtp *m, struct slice message, struct buf *o
 }
 
 /* Resent-From keeps the queue from signing the message, on nodes of every release (node/outbound/queue/deliver/sign.c). Sender shows
- * the user in IMAP's ENVELOPE. */
+ * the user in IMAP's ENVELOPE. The client's own Sender is not enough: ENVELOPE omits an address that is too long or comes too late. */
 static void behalf_write(const struct smtp_behalf *b, int64_t now, struct buf *out)
 {
     if (!b->resent) {
         buf_printf(out, "Resent-From: <%s>\r\nResent-", b->address);
         smtp_date_field_write(now, out);
     }
-    if (b->needs_sender)
+    if (b->local)
         buf_printf(out, "Sender: <%s>\r\n", b->address);
 }
 
@@ -95,25 +95,15 @@ static bool stays(const struct smtp *m, struct slice name)
     return !m->complete_from || !slice_ieq(name, SLICE_LITERAL("From"));
 }
 
-/* Behind lines at the very front that continue no field: after ours they would. */
-static size_t front_skip(struct slice header)
-{
-    size_t at = 0;
-
-    while (at < header.n && (header.p[at] == ' ' || header.p[at] == '\t'))
-        at += slice_find(slice_from(header, at), '\n') + 1;
-    return at < header.n ? at : header.n;
-}
-
 size_t smtp_submission_header(const struct smtp *m, struct slice message, struct buf *out)
 {
     struct slice header = slice_first(message, header_length(message));
     struct header_field field;
-    size_t done = front_skip(header), at = done;
+    size_t done = 0, at = 0;
 
     while (header_next(header, &at, &field)) {
         size_t from = (size_t)(field.line.p - header.p);
-        if (m->behalf.needs_sender && slice_ieq(field.name, SLICE_LITERAL("Sender"))) {
+        if (m->behalf.local && slice_ieq(field.name, SLICE_LITERAL("Sender"))) {
             buf_append(out, header.p + done, from - done);
             buf_append_str(out, "X-Original-");
             done = from;

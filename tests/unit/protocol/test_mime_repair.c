@@ -1,8 +1,8 @@
 /* Message repair: each case at every split and byte by byte, the bounds, and the path through IMAP. */
 #include "protocol/mime/repair.h"
-#include "protocol/smtp/trace.h"
 #include "tests/unit/protocol/support_imap_client.h"
 #include "tests/unit/support_dice.h"
+#include "tests/unit/support_line_ends.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,15 +18,16 @@
 #define BINARY "Content-Transfer-Encoding: binary"
 #define BASE64 "Content-Transfer-Encoding: base64"
 #define PNG "Content-Type: image/png"
+#define UTF16 "Content-Type: text/plain; charset=UTF-16"
 #define DATA_BYTES "\r\r\n\n--bx\r.\n\0\r"
 
 /* The ways in. */
-enum way { DATA = 1, BDAT = 2, BINARYMIME = 4, STORED = 8 };
+enum way { DATA = 1, BDAT = 2, BINARYMIME = 4, STORED = 8, LITERAL8 = 16 };
 enum {
     TRANSIT = DATA | BDAT | BINARYMIME,
     TEXT = DATA | BDAT | STORED,
-    SCANNED = BDAT | BINARYMIME | STORED,
-    ALL = 15
+    SCANNED = BDAT | BINARYMIME | STORED | LITERAL8,
+    ALL = DATA | SCANNED
 };
 
 static const struct row {
@@ -62,6 +63,12 @@ static const struct row {
     {"stray line", TRANSIT, S("A: b\r\nx\r\nC: d\r\n\r\n"), S(H "x\r\nC: d\r\n\r\n")},
     {"stray line before a field", STORED, .in = S("A: b\r\nx\r\n y\r\nC: d\r\n\r\n")},
     {"stray line before an encoded body", STORED, .in = S(BASE64 "\r\nx\r\n\r\neA==\r\n")},
+    {"byte order mark", TRANSIT, S("\xef\xbb\xbf" H), S(H)},
+    {"byte order mark, kept", STORED,
+     .in = S("\xef\xbb\xbf"
+             "C: d\r\n" H)},
+    {"almost a byte order mark", TRANSIT, S("\xef\xbb\xbe\r\n"), S("\r\n\xef\xbb\xbe\r\n")},
+    {"part of a byte order mark", DATA | BDAT, S("\xef\xbb"), S("\r\n\xef\xbb\r\n")},
     {"mbox separator", ALL, S("From a@b 10:00\n" H), S("X-Mailbox-Line: From a@b 10:00\r\n" H)},
     {"quoted mbox separator", ALL, S(">>From a\r\n" H), S("X-Mailbox-Line: >>From a\r\n" H)},
     {"mbox separator, not first", ALL, S("A: b\r\nFrom a\r\n"), S(H "From a\r\n")},
@@ -72,13 +79,18 @@ static const struct row {
     {"labeled binary by DATA", DATA, S(BINARY "\r\n\r\na\n"), S(BINARY "\r\n\r\na\r\n")},
     {"unlabeled file", SCANNED, .in = S(PNG "\r\n\r\n" DATA_BYTES)},
     {"UTF-16", SCANNED, .in = S(H "a\0\r\0\n\0")},
+    {"UTF-16, LF byte before the first NUL", SCANNED, .in = S(UTF16 "\r\n\r\n\xff\xfe\x0a\x4e!\0")},
+    {"UTF-16, empty line first", SCANNED, .in = S(UTF16 "\r\n\r\n\xff\xfe\r\0\n\0")},
+    {"UTF-16, LF in the header", SCANNED, S(UTF16 "\n\n\xff\xfe\x0a\x4e\r\0"), S(UTF16 "\r\n\r\n\xff\xfe\x0a\x4e\r\0")},
     {"encoded file", ALL, S(PNG "\r\n" BASE64 "\r\n\r\neA\n==\n"), S(PNG "\r\n" BASE64 "\r\n\r\neA\r\n==\r\n")},
     {"text around a binary part", BDAT | STORED,
      S(MIXED "\r\n\r\n--b\n\r\na\n--b\r\n" BINARY "\r\n\r\n" DATA_BYTES "\r\n--b\r\n\r\nb\n--b--\n"),
      S(MIXED "\r\n\r\n--b\r\n\r\na\r\n--b\r\n" BINARY "\r\n\r\n" DATA_BYTES "\r\n--b\r\n\r\nb\r\n--b--\r\n")},
     {"LF everywhere, unlabeled file", TEXT, S(MIXED "\n\n--b\n" PNG "\n\na\nb\n--b--\n"),
      S(MIXED "\r\n\r\n--b\r\n" PNG "\r\n\r\na\r\nb\r\n--b--\r\n")},
-    {"LF everywhere, declared file", BINARYMIME, S(PNG "\n\n" DATA_BYTES), S(PNG "\r\n\r\n" DATA_BYTES)},
+    {"LF everywhere, declared file", BINARYMIME | LITERAL8, S(PNG "\n\n" DATA_BYTES), S(PNG "\r\n\r\n" DATA_BYTES)},
+    {"LF everywhere, file with NUL", SCANNED, S(MIXED "\n\n--b\n" PNG "\n\n\0\r\x01\n\n--b\n\na\n--b--\n"),
+     S(MIXED "\r\n\r\n--b\r\n" PNG "\r\n\r\n\0\r\x01\n\r\n--b\r\n\r\na\r\n--b--\r\n")},
     {"LF everywhere, binary part", SCANNED, S(MIXED "\n\n--b\n" BINARY "\n\n" DATA_BYTES "\n--b \n\na\n--b--\n"),
      S(MIXED "\r\n\r\n--b\r\n" BINARY "\r\n\r\n" DATA_BYTES "\r\n--b \r\n\r\na\r\n--b--\r\n")},
     {"LF everywhere, empty binary part", SCANNED, S(MIXED "\n\n--b\n" BINARY "\n\n--b--\n"),
@@ -95,9 +107,9 @@ static struct buf repaired(enum way way, struct slice in, size_t first, size_t s
     struct mime_binary_scanner *scanner = way == DATA ? NULL : mime_binary_scanner_new(MIME_BYTES_BINARY);
     struct mime_repair r;
     struct buf out = {0};
+    unsigned flags = way == LITERAL8 ? MIME_REPAIR_LITERAL8 : way == STORED ? 0u : MIME_REPAIR_TRANSIT;
 
-    mime_repair_init(&r, (way == STORED ? 0 : MIME_REPAIR_TRANSIT) | (way == BINARYMIME ? MIME_REPAIR_BINARYMIME : 0),
-                     scanner);
+    mime_repair_init(&r, flags | (way == BINARYMIME ? MIME_REPAIR_BINARYMIME : 0u), scanner);
     mime_repair_feed(&r, slice_first(in, first), &out);
     for (struct slice left = slice_from(in, first); left.n > 0; left = slice_from(left, step))
         mime_repair_feed(&r, slice_first(left, step), &out);
@@ -127,7 +139,7 @@ static void table(void **state)
 {
     (void)state;
     for (const struct row *row = rows; row < rows + sizeof rows / sizeof rows[0]; row++) {
-        for (unsigned way = DATA; way <= STORED; way *= 2) {
+        for (unsigned way = DATA; way <= LITERAL8; way *= 2) {
             if (!(row->ways & way))
                 continue;
             expect(row, (enum way)way, 0, 1);
@@ -192,7 +204,7 @@ static void random_messages(void **state)
 
     (void)state;
     for (unsigned round = 0; round < 40000; round++) {
-        enum way way = (enum way)(1 << round % 4);
+        enum way way = (enum way)(1 << round % 5);
         struct buf in = {0};
         for (unsigned n = 1 + round % 23; n > 0; n--)
             buf_append_slice(&in, words[dice(&seed, sizeof words / sizeof words[0])]);
@@ -201,7 +213,7 @@ static void random_messages(void **state)
         struct buf again = repaired(way, buf_slice(&whole), SIZE_MAX, 1);
         assert_true(is_same(&whole, buf_slice(&split)));
         assert_true(buf_len(&whole) <= 2 * buf_len(&in) + 20);
-        assert_true(way != DATA || (!smtp_header_has_bare(buf_slice(&whole)) && is_same(&whole, buf_slice(&again))));
+        assert_true(way != DATA || (!has_bare_line_end(buf_slice(&whole)) && is_same(&whole, buf_slice(&again))));
         buf_close(&in);
         buf_close(&whole);
         buf_close(&split);

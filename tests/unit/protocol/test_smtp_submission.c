@@ -329,7 +329,12 @@ static void authors(void **state)
         {"From: \"a b\"@example.org\r\n", NOT_HERS("\"a b\"@example.org")},
         {"From: ann@example.org <ann@example.org>\r\n", "250 2.0.0 …"},
         {"From: =?utf-8?q?A=2E?= <ann@example.org>\r\n", "250 2.0.0 …"},
+        {"From: Doe, Jo <ann@example.org>\r\n", "250 2.0.0 …"},
+        {"From: x@b.test\r\nSender: Doe, Jo <ann@example.org>\r\n", "250 2.0.0 …"},
         /* What is checked must be what is shown. */
+        {"From: Doe, Jo <bob@example.org>\r\n", NOT_HERS("bob@example.org")},
+        {"From: bob, <ann@example.org>\r\n", UNCLEAR},
+        {"From: \"bob@example.org\", Jo <ann@example.org>\r\n", UNCLEAR},
         {"From: ann@example.org x <bob@example.org>\r\n", UNCLEAR},
         {"From: ann@example.org <bob@example.org>\r\n", NOT_HERS("bob@example.org")},
         {"From: bob@example.org <ann@example.org>\r\n", UNCLEAR},
@@ -394,9 +399,45 @@ static void authors(void **state)
     unsigned asked = f.c.fb->asked_senders;
     client_send(&f.c, buf_slice(&many).p, buf_len(&many));
     client_expect(&f.c, "", "550 5.6.0 Message has too many addresses in From and Sender\r\n");
-    assert_int_equal(f.c.fb->asked_senders - asked, 100);
+    assert_int_equal(f.c.fb->asked_senders - asked, 1);
     buf_close(&many);
     smtp_end(&f);
+}
+
+/* Resent-Sender, From and Sender share one limit on lookups, and an address is looked up once. */
+static void author_lookups(void **state)
+{
+    static const char *const names[] = {"Resent-Sender", "From", "Sender"};
+    static const struct {
+        unsigned per_field, different, lookups;
+        const char *reply;
+    } cases[] = {
+        {100, 1, 1, "550 5.6.0 Message has too many addresses…"},
+        {50, 20, 20, "250 2.0.0 …"},
+        {7, 21, 20, "550 5.6.0 Message has too many addresses…"},
+        {100, 300, 20, "550 5.6.0 Message has too many addresses…"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        struct buf text = {0};
+        begin(&f);
+        f.c.fb->any_sender = true;
+        for (unsigned field = 0, n = 0; field < 3; field++) {
+            buf_printf(&text, "%s:", names[field]);
+            for (unsigned k = 0; k < cases[i].per_field; k++)
+                buf_printf(&text, "%s all+%u@example.org\r\n", k > 0 ? " ," : "", n++ % cases[i].different);
+        }
+        buf_append_str(&text, "\r\nx\r\n.\r\n");
+        client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\n", OK_MAIL OK_RCPT GO);
+        unsigned asked = f.c.fb->asked_senders;
+        client_send(&f.c, buf_slice(&text).p, buf_len(&text));
+        client_expect(&f.c, "", cases[i].reply);
+        assert_int_equal(f.c.fb->asked_senders - asked, cases[i].lookups);
+        buf_close(&text);
+        smtp_end(&f);
+    }
 }
 
 #define DATED "Date: d\r\nMessage-ID: i\r\n"
@@ -411,7 +452,8 @@ static void on_behalf(void **state)
     } cases[] = {
         {"bob@example.org", "From: x@b.test\r\nSender: Ann <ann@example.org>\r\n", true,
          "\r\nResent-From: <ann@example.org>\r\nResent-Date: ",
-         " +0000\r\n" DATED "From: x@b.test\r\nSender: Ann <ann@example.org>\r\n"},
+         " +0000\r\nSender: <ann@example.org>\r\n" DATED
+         "From: x@b.test\r\nX-Original-Sender: Ann <ann@example.org>\r\n"},
         {"bob@example.org", "Resent-From: list@example.org\r\nFrom: x@b.test\r\n", true, "",
          "\r\nSender: <list@example.org>\r\n" DATED "Resent-From: list@example.org\r\nFrom: x@b.test\r\n"},
         {"bob@example.org", "Resent-From: ann@example.org\r\n" FROM "sender: y@b.test\r\n", true, "",
@@ -451,6 +493,38 @@ static void on_behalf(void **state)
                 fail_msg("case %zu: %.600s", i, (const char *)got.p);
             smtp_end(&f);
         }
+}
+
+/* The user's Sender is beyond the limits of ENVELOPE, so ours must come before all of the client's fields. */
+static void on_behalf_oversized(void **state)
+{
+    static const struct {
+        const char *before, *unit, *after;
+        unsigned times;
+    } cases[] = {
+        {"Sender: \"", "xxxxxxxxxx", "\" <ann@example.org>\r\n", 7000},
+        {"Reply-To: ", "a,", "\r\nSender: ann@example.org\r\n", 5000},
+        {"Resent-From: ann@example.org\r\nReply-To: ", "a,", "\r\nSender: ann@example.org\r\n", 5000},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        struct buf text = {0};
+        begin(&f);
+        buf_printf(&text, DATED "From: Boss <boss@example.org>\r\n%s", cases[i].before);
+        for (unsigned n = 0; n < cases[i].times; n++)
+            buf_append_str(&text, cases[i].unit);
+        buf_printf(&text, "%s\r\nx\r\n", cases[i].after);
+        client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\n", OK_MAIL OK_RCPT GO);
+        client_send(&f.c, buf_slice(&text).p, buf_len(&text));
+        client_expect(&f.c, ".\r\n", "250 2.0.0 …");
+        struct slice got = inbox(&f, f.bob, 1);
+        assert_true(has(got, "\r\nSender: <ann@example.org>\r\n" DATED "From: Boss"));
+        assert_true(has(got, "\r\nX-Original-Sender: "));
+        buf_close(&text);
+        smtp_end(&f);
+    }
 }
 
 /* Junk is for the local recipients only. */
@@ -511,6 +585,37 @@ static void completed(void **state)
         assert_int_equal(memmem(from + 8, (size_t)(body.p + body.n - from) - 8, "\r\nFrom: ", 8) != NULL, in_body);
     }
     smtp_end(&f);
+}
+
+#define BCC_SHOWN "550 5.6.0 Bcc follows a line that is not a header field…"
+
+/* Repair must not turn a Bcc field into text. */
+static void bcc_after_stray_line(void **state)
+{
+    static const struct {
+        const char *text, *reply;
+    } cases[] = {
+        {FROM "Subject: one\r\ntwo\r\nBcc: secret@x.test\r\n\r\ntext\r\n", BCC_SHOWN},
+        {FROM "Subject: one\ntwo words\nTo: a@b\nresent-bcc : secret@x.test\n\ntext\r\n", BCC_SHOWN},
+        {" x\r\n" FROM "Bcc: secret@x.test\r\n", BCC_SHOWN},
+        {"\xef\xbb\xbf" FROM "Bcc: secret@x.test\r\n\r\ntext\r\n", "250 2.0.0 …"},
+        {FROM "two Bcc: text\r\nStatus: ok\r\n Bcc: text\r\n\r\nBcc: text\r\n", "250 2.0.0 …"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        for (unsigned step = 0; step < 4; step++) {
+            struct fixture f;
+            begin(&f);
+            client_expect(&f.c, "MAIL FROM:<>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\n", OK_MAIL OK_RCPT GO);
+            f.c.step = step;
+            client_say(&f.c, cases[i].text);
+            client_expect(&f.c, ".\r\n", cases[i].reply);
+            assert_int_equal(inbox_count(&f, f.bob), cases[i].reply[0] == '2');
+            if (cases[i].reply[0] == '2')
+                assert_false(has(inbox(&f, f.bob, 1), "secret@"));
+            smtp_end(&f);
+        }
 }
 
 /* NOTIFY=SUCCESS: of mailboxes here, to whoever submitted it. */
@@ -601,11 +706,24 @@ static void sent_as(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(foreign),          cmocka_unit_test(parameters),       cmocka_unit_test(parameters_of_mail),
-        cmocka_unit_test(kinds_of_content), cmocka_unit_test(only_after_login), cmocka_unit_test(forwarding),
-        cmocka_unit_test(mixed_outcomes),   cmocka_unit_test(mail_from),        cmocka_unit_test(authors),
-        cmocka_unit_test(author_recheck),   cmocka_unit_test(completed),        cmocka_unit_test(receipts),
-        cmocka_unit_test(sent_as),          cmocka_unit_test(on_behalf),        cmocka_unit_test(on_behalf_junk),
+        cmocka_unit_test(foreign),
+        cmocka_unit_test(parameters),
+        cmocka_unit_test(parameters_of_mail),
+        cmocka_unit_test(kinds_of_content),
+        cmocka_unit_test(only_after_login),
+        cmocka_unit_test(forwarding),
+        cmocka_unit_test(mixed_outcomes),
+        cmocka_unit_test(mail_from),
+        cmocka_unit_test(authors),
+        cmocka_unit_test(author_recheck),
+        cmocka_unit_test(completed),
+        cmocka_unit_test(receipts),
+        cmocka_unit_test(sent_as),
+        cmocka_unit_test(on_behalf),
+        cmocka_unit_test(on_behalf_junk),
+        cmocka_unit_test(on_behalf_oversized),
+        cmocka_unit_test(author_lookups),
+        cmocka_unit_test(bcc_after_stray_line),
     };
     log_set_level(LOG_ERROR);
     return cmocka_run_group_tests(tests, NULL, NULL);
