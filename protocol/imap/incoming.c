@@ -75,7 +75,7 @@ struct incoming_message *incoming_message(struct imap *im, unsigned i, bool bina
         /* IMAP can return a bare CR or LF, so those alone are no reason to convert a part. */
         all->scanner = mime_binary_scanner_new(MIME_BYTES_NUL);
         all->converts = binary;
-        mime_repair_init(&all->repair, 0, all->scanner);
+        mime_repair_init(&all->repair, binary ? MIME_REPAIR_LITERAL8 : 0, all->scanner);
     }
     return &all->at[i];
 }

@@ -95,17 +95,6 @@ void smtp_message_id_write(int64_t now_ms, const char *host, struct buf *out)
     buf_printf(out, "Message-ID: <%" PRIx64 ".%016" PRIx64 "@%s>\r\n", (uint64_t)now_ms, random, host);
 }
 
-bool smtp_header_has_bare(struct slice header)
-{
-    for (size_t i = 0; i < header.n; i++) {
-        bool crlf = header.p[i] == '\r' && i + 1 < header.n && header.p[i + 1] == '\n';
-        if (!crlf && (header.p[i] == '\r' || header.p[i] == '\n'))
-            return true;
-        i += crlf;
-    }
-    return false;
-}
-
 static bool has_identifier(struct slice value)
 {
     for (size_t i = 0; i < value.n; i++)

@@ -32,9 +32,6 @@ void smtp_message_id_write(int64_t now_ms, const char *host, struct buf *out);
 /* RFC 5322 3.3 date-time, in UTC. */
 void smtp_date_write(int64_t ms, struct buf *out);
 
-/* Lines that end with CR or LF alone: where they end, not all readers agree. */
-bool smtp_header_has_bare(struct slice header);
-
 struct smtp_header_facts {
     unsigned received; /* Received: fields */
     bool date, message_id;

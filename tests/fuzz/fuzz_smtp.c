@@ -1,7 +1,7 @@
 /* Relay, submission and LMTP, as the input's first octet says. */
 #include "protocol/smtp/content.h"
-#include "protocol/smtp/trace.h"
 #include "tests/fuzz/fuzz_session.h"
+#include "tests/unit/support_line_ends.h"
 
 static enum smtp_kind kind;
 
@@ -26,7 +26,7 @@ static void data_check(struct slice in)
     smtp_content_begin(&c, SIZE_MAX, false);
     size_t used = smtp_content_data(&c, slice_from(all, 2), &end);
     ENSURE(end && all.p + 2 + used == marker + 5);
-    ENSURE(!smtp_header_has_bare(buf_slice(&c.body)));
+    ENSURE(!has_bare_line_end(buf_slice(&c.body)));
     smtp_content_close(&c);
     buf_close(&sent);
 }

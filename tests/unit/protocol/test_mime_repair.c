@@ -233,8 +233,9 @@ static void imap(void **state)
         {S("APPEND INBOX {1+}\r\nx {2+}\r\ny\n"), S("\r\ny\r\n")},
         {S("REPLACE 1 INBOX {7+}\r\nA: b\nc\n"), S(H "c\r\n")},
         {S("APPEND INBOX {39+}\r\n" BINARY "\r\n\r\n\n\r"), S(BINARY "\r\n\r\n\n\r")},
+        {S("APPEND INBOX ~{28+}\r\n" PNG "\n\n\rx\n"), S(PNG "\r\n\r\n\rx\n")},
     };
-    static const uint32_t uids[] = {1, 2, 3, 4, 6, 7, 8};
+    static const uint32_t uids[] = {1, 2, 3, 4, 6, 7, 8, 9};
 
     (void)state;
     for (int tight = 0; tight < 2; tight++) {
