@@ -43,7 +43,7 @@ struct keyword_table {
 bool keyword_table_init(struct keyword_table *t, struct slice packed);
 /* slot < t->n. Points into t->packed. */
 struct slice keyword_table_name(const struct keyword_table *t, unsigned slot);
-/* Ignores ASCII case. KEYWORDS_MAX: the table has no such name. */
+/* Ignores ASCII case. KEYWORDS_MAX: the table has no such name. Linear: for many names use base/keyword_lookup.h. */
 unsigned keyword_table_find(const struct keyword_table *t, struct slice name);
 
 #endif

@@ -6,6 +6,7 @@
 
 enum {
     FEW = 8,                /* messages */
+    READ_MAX = 16,          /* messages whose records are read to count their keywords */
     FEW_OCTETS = 48 * 1024, /* of a command: a body that rides, and its summary */
     HANDLINGS = 4           /* of a message by upkeep: joined, kept, trimmed; and one to catch up */
 };
@@ -20,27 +21,44 @@ static uint64_t messages_of(const struct write *w)
     return steps_write(w) && w->uids ? uid_set_count(w->uids) : STORE_STEP;
 }
 
-/* That its messages have or get, all together, at most. Of a single one that is there they are not looked up. */
+/* The keywords that the write's messages already have, all together. For more than a few messages, an upper bound. */
+static uint64_t keywords_stored(struct store_view *v, const struct write *w, uint64_t messages)
+{
+    struct store_mailbox m;
+    struct store_message msg;
+    uint64_t n = 0;
+    if (store_mailbox_get(v, w->mailbox, &m) || m.keywords.n == 0)
+        return 0;
+    if (messages > READ_MAX)
+        return m.keywords.n * messages;
+    for (size_t i = 0; i < w->uids->n; i++)
+        for (uint64_t uid = w->uids->ranges[i].first; uid <= w->uids->ranges[i].last; uid++)
+            if (store_message_get(v, w->mailbox, (uint32_t)uid, &msg) == 0)
+                n += keyword_set_count(&msg.keywords);
+    return n;
+}
+
+/* The keywords that its messages have or get, all together. A STORE or EXPUNGE of one message needs no view for this: it does
+ * not resolve the names of the keywords that the message has. */
 static uint64_t keywords_of(struct services *s, const struct write *w, uint64_t messages)
 {
     struct store_view *v;
-    struct store_mailbox m;
     uint64_t n = w->keyword_n * messages;
     for (unsigned i = 0; i < w->message_n; i++)
         n += w->messages[i].keyword_n;
-    if (!steps_write(w) || messages < 2 || store_view_open(s->store, &v))
+    if (!steps_write(w) || (messages < 2 && w->kind != WRITE_COPY) || store_view_open(s->store, &v))
         return n;
-    n += store_mailbox_get(v, w->mailbox, &m) == 0 ? m.keywords.n * messages : 0;
+    n += keywords_stored(v, w, messages);
     store_view_close(&v);
     return n;
 }
 
 void pace_init(struct pace *p, struct services *s, const struct write *w)
 {
-    uint64_t n = messages_of(w);
-    n += keywords_of(s, w, n) / STORE_STEP_KEYWORDS;
+    uint64_t messages = messages_of(w), n = messages + keywords_of(s, w, messages) / STORE_STEP_KEYWORDS;
     bool copies = w->kind == WRITE_COPY && !w->move;
-    *p = (struct pace){.services = s, .account = w->account, .gathers = copies && n > STORE_STEP, .large = n > FEW};
+    *p = (struct pace){
+        .services = s, .account = w->account, .gathers = copies && messages > 1 && n > STORE_STEP, .large = n > FEW};
     if (copies || w->kind == WRITE_APPEND || w->kind == WRITE_MAILBOX_DELETE)
         p->leaves = HANDLINGS * (n < STORE_STEP ? (unsigned)n : STORE_STEP);
 }

@@ -2,6 +2,7 @@
 #include "protocol/imap/text.h"
 
 #include "base/err.h"
+#include "base/keyword_lookup.h"
 #include "protocol/backend_mailbox.h"
 
 #include <stdio.h>
@@ -301,7 +302,7 @@ static uint32_t system_flag(struct slice name)
 
 enum { FEW_KEYWORDS = 64 }; /* a flag list gets space for more only when it needs it */
 
-static bool take_flag(struct imap_args *a, struct imap_flags *f)
+static bool take_flag(struct imap_args *a, struct imap_flags *f, struct keyword_lookup *taken)
 {
     bool system = imap_args_try(a, '\\');
     struct slice name = imap_args_atom(a);
@@ -314,14 +315,14 @@ static bool take_flag(struct imap_args *a, struct imap_flags *f)
     }
     if (name.n > KEYWORD_NAME_MAX)
         return imap_args_over(a, KEYWORD_NAME_MAX, "bytes in a keyword");
-    for (unsigned i = 0; i < f->keyword_n; i++)
-        if (slice_ieq(f->keywords[i], name))
-            return true;
+    if (keyword_lookup_find(taken, name) < KEYWORDS_MAX)
+        return true;
     if (f->keyword_n == KEYWORDS_MAX)
         return imap_args_over(a, KEYWORDS_MAX, "keywords");
     if (f->keyword_n == FEW_KEYWORDS)
         f->keywords =
             memcpy(arena_alloc(a->arena, KEYWORDS_MAX * sizeof name), f->keywords, FEW_KEYWORDS * sizeof name);
+    keyword_lookup_put(taken, f->keyword_n, name);
     f->keywords[f->keyword_n++] = name;
     return true;
 }
@@ -334,11 +335,12 @@ bool imap_args_flags(struct imap_args *a, bool bare, struct imap_flags *flags_r)
         return imap_args_fail(a, "Missing (");
     if (list && imap_args_try(a, ')'))
         return true;
-    do {
-        if (!take_flag(a, flags_r))
-            return false;
-    } while (imap_args_try(a, ' '));
-    return !list || imap_args_char(a, ')');
+    struct arena scratch = {0};
+    struct keyword_lookup taken = {.arena = &scratch};
+    while (take_flag(a, flags_r, &taken) && imap_args_try(a, ' '))
+        ;
+    arena_close(&scratch);
+    return a->error == NULL && (!list || imap_args_char(a, ')'));
 }
 
 void imap_write_astring(struct buf *b, struct slice name)

@@ -71,6 +71,20 @@ void keyword_budget_change(struct store *s, const struct mailbox *m, size_t was,
 
 /* ---- slots ---- */
 
+static struct keyword_lookup *lookup_of(struct store *s, struct mailbox *m)
+{
+    if (!m->lookup.arena || m->lookup_modseq != s->modseq) {
+        m->lookup_modseq = s->modseq;
+        keyword_lookup_init(&m->lookup, &s->command_arena, &m->r.keywords);
+    }
+    return &m->lookup;
+}
+
+unsigned batch_keyword_find(struct store *s, struct mailbox *m, struct slice name)
+{
+    return keyword_lookup_find(lookup_of(s, m), name);
+}
+
 /* Is a copy on its way into the mailbox? Its messages have keywords already, and no part of the mailbox shows them. */
 static bool copy_under_way(struct store *s, const struct mailbox *m)
 {
@@ -105,6 +119,7 @@ static unsigned slot_unused(struct store *s, struct mailbox *m, const struct key
 /* Replaces the name in a slot, or appends it if the slot is the next one. */
 static void table_put(struct store *s, struct mailbox *m, unsigned slot, struct slice name)
 {
+    keyword_lookup_put(lookup_of(s, m), slot, name);
     struct keyword_table *t = &m->r.keywords;
     struct slice old = t->packed;
     size_t at = old.n, end = old.n;
@@ -144,7 +159,7 @@ static unsigned slot_allocate(struct store *s, struct mailbox *m, struct slice n
 
 unsigned batch_keyword(struct store *s, struct mailbox *m, struct slice name, struct keyword_set *taken)
 {
-    unsigned slot = keyword_table_find(&m->r.keywords, name);
+    unsigned slot = batch_keyword_find(s, m, name);
     if (slot == KEYWORDS_MAX)
         slot = slot_allocate(s, m, name, taken);
     if (slot < KEYWORDS_MAX)

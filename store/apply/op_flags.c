@@ -101,7 +101,7 @@ static int change_keywords(struct store *s, const Merlion__StoreFlags *f, struct
     if (f->mode != MERLION__STORE_FLAGS__MODE__REMOVE)
         return batch_keywords(s, m, f->keywords, f->n_keywords, &taken, &ch->keywords);
     for (size_t i = 0; i < f->n_keywords; i++) {
-        unsigned slot = keyword_table_find(&m->r.keywords, slice_str(f->keywords[i]));
+        unsigned slot = batch_keyword_find(s, m, slice_str(f->keywords[i]));
         if (slot < KEYWORDS_MAX)
             keyword_set_add(&ch->keywords, slot);
     }

@@ -9,6 +9,7 @@
 #ifndef STORE_APPLY_STATE_H
 #define STORE_APPLY_STATE_H
 
+#include "base/keyword_lookup.h"
 #include "base/limits.h"
 #include "base/list.h"
 #include "base/task.h" /* container_of */
@@ -51,6 +52,8 @@ struct mailbox {
     size_t keyword_capacity;
     uint64_t search_modseq; /* that command has found all keyword slots below search_slot in use */
     unsigned search_slot;
+    uint64_t lookup_modseq;       /* of the command that `lookup` is valid for */
+    struct keyword_lookup lookup; /* of r.keywords; in command_arena */
 };
 struct account {
     uint64_t id;
@@ -194,6 +197,8 @@ static inline void message_list_close(struct message_list *list)
 }
 
 /* ---- keywords.c ---- */
+/* The slot of a name. KEYWORDS_MAX: the mailbox has no such name. */
+unsigned batch_keyword_find(struct store *s, struct mailbox *m, struct slice name);
 /* The slot of a name, which is added to the mailbox if it is new. KEYWORDS_MAX: no slot is left. taken: slots that the command
  * has given to messages that are not written yet; grows. */
 unsigned batch_keyword(struct store *s, struct mailbox *m, struct slice name, struct keyword_set *taken);

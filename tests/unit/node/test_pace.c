@@ -52,9 +52,31 @@ static void keywords_that_messages_have_count(void **state)
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         assert_false(is_large(b, kinds[i], plain, 8));
         assert_true(is_large(b, kinds[i], plain, 9));
-        assert_false(is_large(b, kinds[i], marked, 1));
+        assert_int_equal(is_large(b, kinds[i], marked, 1), kinds[i] == WRITE_COPY);
         assert_true(is_large(b, kinds[i], marked, 2));
     }
+}
+
+static struct pace copy_pace(struct bench *b, uint64_t mailbox, uint32_t first, uint32_t last)
+{
+    struct uid_set uids = {.ranges = &(struct uid_range){first, last}, .n = 1};
+    struct pace p;
+    pace_init(&p, &b->services, &(struct write){.kind = WRITE_COPY, .mailbox = mailbox, .uids = &uids});
+    return p;
+}
+
+static void a_small_copy_counts_its_own_keywords(void **state)
+{
+    struct bench *b = *state;
+    fx_format(&b->f, STORE_FORMAT_WIDE);
+    uint64_t inbox = fx_mailbox(&b->f, fx_user(&b->f, "a@x.org", 0), "INBOX");
+    assert_int_equal(fx_append(&b->f, inbox, 1, 20, 0, NULL), 0);
+    assert_int_equal(fx_keywords(&b->f, inbox, "1", KEYWORDS_MAX), 0);
+    struct pace heavy = copy_pace(b, inbox, 1, 1), light = copy_pace(b, inbox, 2, 3);
+    assert_true(heavy.large && !heavy.gathers);
+    assert_false(light.large || light.gathers);
+    assert_int_equal(light.leaves, 8);
+    assert_true(copy_pace(b, inbox, 1, 2).gathers && copy_pace(b, inbox, 1, 20).gathers);
 }
 
 static unsigned megabytes_saved(struct bench *b, uint64_t account, uint64_t mailbox)
@@ -81,6 +103,7 @@ static void a_user_saves_twice_the_quota(void **state)
 #define TEST(f) cmocka_unit_test_setup_teardown(f, bench_open, bench_close)
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(keywords_that_messages_have_count), TEST(a_user_saves_twice_the_quota)};
+    const struct CMUnitTest tests[] = {TEST(keywords_that_messages_have_count),
+                                       TEST(a_small_copy_counts_its_own_keywords), TEST(a_user_saves_twice_the_quota)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
