@@ -46,7 +46,7 @@ struct fetch_run {
     uint64_t marks_at;   /* where that begins */
 
     struct fetch_seen seen;
-    bool gathering; /* waits for the first piece of every slot's body */
+    bool gathering; /* waits for the first piece of every markable slot's body */
     void *before;   /* data and cleanup of the command that FETCH answers for */
     void (*before_cleanup)(struct imap *im);
 };
@@ -272,7 +272,21 @@ static void emit_end(struct fetch_run *r)
     slot_end(r);
 }
 
-/* The window's messages are marked: their responses get the flags as they are now. */
+/* How many slots one write marks: the first, and more while all of them together are small. They are marked before they are
+ * sent, so this bounds what a broken connection leaves marked but never received. */
+static unsigned window_markable(const struct fetch_run *r)
+{
+    uint64_t octets = r->slots[r->first].size;
+    unsigned n = 1;
+    for (; n < r->n; n++) {
+        octets += r->slots[(r->first + n) % r->slot_n].size;
+        if (octets > WINDOW_OCTETS)
+            break;
+    }
+    return n;
+}
+
+/* The markable messages are marked: their responses get the flags as they are now. */
 static void window_marked(struct imap *im)
 {
     struct fetch_run *r = im->data;
@@ -282,7 +296,7 @@ static void window_marked(struct imap *im)
     bool readable = !r->seen.failed && v->ops->mailbox_get(v, im->box->id, &box) == 0;
     if (readable)
         imap_keywords_tell(im, &box);
-    for (unsigned i = 0; i < r->n; i++) {
+    for (unsigned i = 0, n = window_markable(r); i < n; i++) {
         struct slot *s = &r->slots[(r->first + i) % r->slot_n];
         s->unseen = false;
         if (!readable || !uid_set_has(&r->seen.uids, s->uid) || v->ops->message_get(v, box.id, s->uid, &m) != 0)
@@ -296,17 +310,18 @@ static void window_marked(struct imap *im)
     imap_pause(im, pump);
 }
 
-/* Marks the window's unseen messages with one write, except those whose bodies cannot be read. Then pump is called. */
+/* Marks the markable unseen messages with one write, except those whose bodies cannot be read. Then pump is called. */
 static void window_mark(struct fetch_run *r)
 {
+    unsigned n = window_markable(r);
     r->gathering = false;
-    for (unsigned i = 0; i < r->n; i++) {
+    for (unsigned i = 0; i < n; i++) {
         const struct slot *s = &r->slots[(r->first + i) % r->slot_n];
         r->gathering |= s->body.wanted && s->body.asking;
     }
     if (r->gathering)
         return;
-    for (unsigned i = 0; i < r->n; i++) {
+    for (unsigned i = 0; i < n; i++) {
         const struct slot *s = &r->slots[(r->first + i) % r->slot_n];
         if (s->unseen && s->body.status == 0)
             uid_set_add(&r->seen.uids, s->uid, s->uid);

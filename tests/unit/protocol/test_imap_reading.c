@@ -108,6 +108,36 @@ static void test_seen_failures(void **state)
     fb->held[FAKE_WRITE] = false;
 }
 
+/* The connection breaks during the first of four large messages. */
+static void test_seen_of_large_messages(void **state)
+{
+    (void)state;
+    struct buf text = {0};
+    buf_append_str(&text, "\r\n");
+    while (buf_len(&text) < 300000)
+        buf_append_str(&text, "a line of a large message\r\n");
+    buf_append_byte(&text, 0);
+    select_with(4, (const char *)buf_slice(&text).p);
+    buf_close(&text);
+    fb->piece_max = 4096;
+    c.manual = true;
+    imap_client_send(&c, SLICE_LITERAL("a FETCH 1:4 RFC822\r\n"));
+    while (!imap_client_saw(&c, "* 1 FETCH (FLAGS (\\Seen) ")) {
+        assert_true(fake_backend_run_one(fb));
+        imap_client_pump(&c);
+    }
+    imap_client_close(&c);
+    fb->piece_max = 0;
+    imap_client_login(&c, fb, "bob@example.org", "secret");
+    unchecked("s SELECT INBOX\r\n");
+    imap_client_talk(&c, "b SEARCH UNSEEN\r\n", "* SEARCH 2 3 4\r\nb OK SEARCH completed\r\n");
+    /* Each of the others is marked when its turn comes. */
+    fb->calls[FAKE_WRITE] = 0;
+    unchecked("c FETCH 1:4 RFC822\r\n");
+    assert_int_equal(fb->calls[FAKE_WRITE], 3);
+    imap_client_talk(&c, "d SEARCH SEEN\r\n", "* SEARCH 1 2 3 4\r\nd OK SEARCH completed\r\n");
+}
+
 /* printf abc | sha256sum */
 #define ABC_ID "Eba7816bf8f01cfea414140de5dae2223b00361a3"
 
@@ -147,6 +177,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_seen_in_same_response, setup, teardown),
         cmocka_unit_test_setup_teardown(test_seen_in_batches, setup, teardown),
         cmocka_unit_test_setup_teardown(test_seen_failures, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_seen_of_large_messages, setup, teardown),
         cmocka_unit_test_setup_teardown(test_emailid, setup, teardown),
         cmocka_unit_test_setup_teardown(test_search_charsets, setup, teardown),
     };
