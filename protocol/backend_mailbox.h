@@ -98,8 +98,9 @@ struct backend_view_ops {
     /* All mailboxes and subscribed names of the viewer (INBOX first, parents before children), including subscribed names that do not exist (selectable
      * false, id 0); then those that are shared with him, and the levels above them. Stops when each returns false. info is valid during the call. */
     void (*mailbox_each)(struct backend_view *v, bool (*each)(void *arg, const struct mailbox_info *info), void *arg);
-    /* The same for the names in a range, without reading the others. */
-    void (*mailbox_range)(struct backend_view *v, struct name_range range,
+    /* The same for the names in a range. Each row that is read, listed or not, is subtracted from *rows_left (NULL: no limit). If
+     * that is 0 afterwards, the listing may be incomplete or inexact, and must be discarded. */
+    void (*mailbox_range)(struct backend_view *v, struct name_range range, size_t *rows_left,
                           bool (*each)(void *arg, const struct mailbox_info *info), void *arg);
     /* Does the cluster still run a format with the lower limits on names and keywords? */
     bool (*narrow_limits)(struct backend_view *v);

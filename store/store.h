@@ -423,8 +423,9 @@ struct slice store_shared_name(struct arena *a, struct slice address, struct sli
 int store_visible_find(struct store_view *v, struct arena *a, struct slice name, struct store_mailbox *m_r);
 /* One that it may read. */
 int store_visible_get(struct store_view *v, struct arena *a, uint64_t mailbox, struct store_mailbox *m_r);
-/* Reads only the names in the range. */
-void store_visible_each(struct store_view *v, struct arena *a, struct name_range range,
+/* The names in the range. Each row that is read, listed or not, is subtracted from *rows_left (NULL: no limit). If that is 0
+ * afterwards, the listing may be incomplete or inexact, and must be discarded. */
+void store_visible_each(struct store_view *v, struct arena *a, struct name_range range, size_t *rows_left,
                         bool (*each)(void *arg, const struct store_mailbox *m), void *arg);
 
 /* How many messages are not \Seen for the viewer, in steps that are small however many there are: *from and *n begin with 0, and

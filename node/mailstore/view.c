@@ -112,16 +112,16 @@ static bool mailbox_each_one(void *arg, const struct store_mailbox *m)
     return e->each(e->arg, &info);
 }
 
-static void view_mailbox_range(struct backend_view *v, struct name_range range,
+static void view_mailbox_range(struct backend_view *v, struct name_range range, size_t *rows_left,
                                bool (*each)(void *arg, const struct mailbox_info *info), void *arg)
 {
-    store_visible_each(store_of(v), names_of(v), range, mailbox_each_one, &(struct mailbox_each){each, arg});
+    store_visible_each(store_of(v), names_of(v), range, rows_left, mailbox_each_one, &(struct mailbox_each){each, arg});
 }
 
 static void view_mailbox_each(struct backend_view *v, bool (*each)(void *arg, const struct mailbox_info *info),
                               void *arg)
 {
-    view_mailbox_range(v, (struct name_range){0}, each, arg);
+    view_mailbox_range(v, (struct name_range){0}, NULL, each, arg);
 }
 
 static bool view_narrow_limits(struct backend_view *v)

@@ -8,6 +8,7 @@
 
 enum {
     BOXES_ON_LOOP_MAX = 300,
+    ROWS_ON_LOOP_MAX = 1000, /* that the backend reads to find them */
     PIECE = 4 * 1000 * 1000, /* steps of comparing: some milliseconds */
     PIECES = 50,             /* before it is looked at whether the command may go on */
 };
@@ -43,16 +44,16 @@ static bool each_read(void *arg, const struct mailbox_info *m)
 }
 
 /* Returns whether that was all. */
-static bool boxes_read(struct list *l, size_t limit)
+static bool boxes_read(struct list *l, size_t limit, size_t rows)
 {
     struct backend_view *v = l->backend->mailbox->view_open(l->backend, l->account);
     l->box_n = 0;
     l->box_limit = limit;
-    for (unsigned i = 0; i < l->range_n && l->box_n < limit; i++)
-        v->ops->mailbox_range(v, l->ranges[i], each_read, l);
+    for (unsigned i = 0; i < l->range_n && l->box_n < limit && rows > 0; i++)
+        v->ops->mailbox_range(v, l->ranges[i], &rows, each_read, l);
     v->ops->close(v);
     l->prefix = l->box_n > 0 ? l->boxes[0].name.n : 0;
-    l->all_read = l->box_n < limit;
+    l->all_read = l->box_n < limit && rows > 0;
     return l->all_read;
 }
 
@@ -102,7 +103,7 @@ static bool match_work(void *arg)
 {
     struct list *l = arg;
     if (!l->all_read)
-        (void)boxes_read(l, SIZE_MAX);
+        (void)boxes_read(l, SIZE_MAX, SIZE_MAX);
     for (size_t steps = 0; l->at < l->box_n && steps < PIECE; match_step(l))
         steps += 100 + l->prefix * l->patterns[l->pattern].n;
     return l->at < l->box_n && ++l->pieces % PIECES != 0;
@@ -284,7 +285,7 @@ void imap_list_run(struct imap *im)
     l->backend = im->s.backend;
     l->account = im->account;
     imap_list_ranges(l);
-    if (boxes_read(l, BOXES_ON_LOOP_MAX))
+    if (boxes_read(l, BOXES_ON_LOOP_MAX, ROWS_ON_LOOP_MAX))
         match_go_on(im);
     else
         match_on_pool(im);

@@ -16,7 +16,7 @@ static bool children_exist(struct store_view *v, uint64_t account, struct slice 
     struct slice prefix = key_name_children(&k, account, name);
     bool found = false;
     struct table_cursor *c = view_cursor(v, TABLE_NAME);
-    for (bool has = cursor_seek(c, prefix, &key, &value); has && !found && key_starts(key, prefix);
+    for (bool has = cursor_seek(c, prefix, &key, &value); has && !found && key_starts(key, prefix) && view_row_take(v);
          has = cursor_next(c, &key, &value))
         found = view_whole(v, TABLE_NAME, record_name_read(value, &r)) && r.mailbox;
     view_cursor_close(c);

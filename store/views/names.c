@@ -26,7 +26,7 @@ bool name_walk_next(struct name_walk *w, struct name_record *r)
     while (!w->begun || !w->range.exact) {
         bool has = w->begun ? cursor_next(w->cursor, &key, &value) : cursor_seek(w->cursor, w->prefix, &key, &value);
         w->begun = true;
-        if (!has || !key_starts(key, w->prefix))
+        if (!has || !key_starts(key, w->prefix) || !view_row_take(w->v))
             break;
         if (view_whole(w->v, TABLE_NAME, record_name_read_row(key, value, r)) && name_range_has(w->range, r->name))
             return true;

@@ -217,20 +217,20 @@ static void names_collect(struct listing *l, uint64_t account, const struct shar
     name_walk_end(&w);
 }
 
-/* Some mailboxes of an account that may have very many others. */
-static void single_collect(struct listing *l, uint64_t account, const struct share_record *share)
+/* Some mailboxes of an account that may have very many others. Adds those whose names have the prefix. */
+static void single_collect(struct listing *l, uint64_t account, const struct share_record *share, struct slice prefix)
 {
     struct key k, id;
     struct slice key, value, box;
     struct mailbox_right r;
     struct mailbox_record m;
     struct table_cursor *c = view_cursor(l->v, TABLE_RIGHTS);
-    for (bool has = cursor_seek(c, key_u64(&k, account), &key, &value); has && get_be64(key.p) == account;
-         has = cursor_next(c, &key, &value)) {
+    for (bool has = cursor_seek(c, key_u64(&k, account), &key, &value);
+         has && get_be64(key.p) == account && view_row_take(l->v); has = cursor_next(c, &key, &value)) {
         uint64_t mailbox = get_be64(key.p + 8);
         if (record_right_find(value, l->v->viewer, share->id, &r) && r.rights & STORE_RIGHT_LOOKUP &&
             view_get(l->v, TABLE_MAILBOX, key_u64(&id, mailbox), &box) &&
-            view_whole(l->v, TABLE_MAILBOX, record_mailbox_read(box, &m)))
+            view_whole(l->v, TABLE_MAILBOX, record_mailbox_read(box, &m)) && key_starts(m.name, prefix))
             visible_add(l, mailbox, m.name);
     }
     view_cursor_close(c);
@@ -256,14 +256,14 @@ static void account_collect(struct listing *l, uint64_t account, const struct sh
         inner.text.n = 0;
     else
         return;
-    if (inner.text.n > 0) {
+    if (inner.exact && inner.text.n > 0) {
         names_collect(l, account, share, inner, SIZE_MAX);
-        if (inner.exact && l->n > 0)
+        if (l->n > 0)
             names_collect(l, account, share, (struct name_range){with_slash(l, inner.text), false}, 1);
     } else if (share->rights & STORE_RIGHT_LOOKUP) {
-        names_collect(l, account, share, (struct name_range){0}, inner.exact ? 1 : SIZE_MAX);
+        names_collect(l, account, share, (struct name_range){inner.text, false}, inner.exact ? 1 : SIZE_MAX);
     } else {
-        single_collect(l, account, share);
+        single_collect(l, account, share, inner.text);
     }
 }
 
@@ -327,22 +327,29 @@ static void account_tell(struct listing *l, uint64_t account, const struct share
     }
 }
 
-void store_visible_each(struct store_view *v, struct arena *a, struct name_range range,
-                        bool (*each)(void *arg, const struct store_mailbox *m), void *arg)
+static void shares_tell(struct listing *l)
 {
+    struct store_view *v = l->v;
     struct key k;
     struct slice key, value;
     struct share_record share;
-    struct listing l = {.v = v, .a = a, .range = range, .each = each, .arg = arg, .more = true};
-    view_names_each(v, v->viewer, range, own_one, &l);
-    if (!name_range_has(range, top_name()) && !key_starts(range.text, SLICE_LITERAL(SHARED_PREFIX)))
-        return;
     struct table_cursor *c = view_cursor(v, TABLE_SHARED);
-    for (bool has = cursor_seek(c, key_u64(&k, v->viewer), &key, &value); has && l.more && get_be64(key.p) == v->viewer;
-         has = cursor_next(c, &key, &value))
+    for (bool has = cursor_seek(c, key_u64(&k, v->viewer), &key, &value);
+         has && l->more && get_be64(key.p) == v->viewer && view_row_take(v); has = cursor_next(c, &key, &value))
         if (share_read(v, get_be64(key.p + 8), v->viewer, &share))
-            account_tell(&l, get_be64(key.p + 8), &share);
+            account_tell(l, get_be64(key.p + 8), &share);
     view_cursor_close(c);
+}
+
+void store_visible_each(struct store_view *v, struct arena *a, struct name_range range, size_t *rows_left,
+                        bool (*each)(void *arg, const struct store_mailbox *m), void *arg)
+{
+    struct listing l = {.v = v, .a = a, .range = range, .each = each, .arg = arg, .more = true};
+    v->rows_left = rows_left;
+    view_names_each(v, v->viewer, range, own_one, &l);
+    if (name_range_has(range, top_name()) || key_starts(range.text, SLICE_LITERAL(SHARED_PREFIX)))
+        shares_tell(&l);
+    v->rows_left = NULL;
     mem_free(l.at);
 }
 

@@ -188,6 +188,7 @@ static void mailbox_each(struct backend_view *v, bool (*each)(void *arg, const s
 
 struct range_filter {
     struct name_range range;
+    size_t *rows_left;
     bool (*each)(void *arg, const struct mailbox_info *info);
     void *arg;
 };
@@ -195,13 +196,18 @@ struct range_filter {
 static bool range_filter_pass(void *arg, const struct mailbox_info *info)
 {
     const struct range_filter *f = arg;
+    if (f->rows_left != NULL) {
+        if (*f->rows_left == 0)
+            return false;
+        --*f->rows_left;
+    }
     return !name_range_has(f->range, info->name) || f->each(f->arg, info);
 }
 
-static void mailbox_range(struct backend_view *v, struct name_range range,
+static void mailbox_range(struct backend_view *v, struct name_range range, size_t *rows_left,
                           bool (*each)(void *arg, const struct mailbox_info *info), void *arg)
 {
-    mailbox_each(v, range_filter_pass, &(struct range_filter){range, each, arg});
+    mailbox_each(v, range_filter_pass, &(struct range_filter){range, rows_left, each, arg});
 }
 
 static bool narrow_limits(struct backend_view *v)

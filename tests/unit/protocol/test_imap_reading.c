@@ -1,4 +1,4 @@
-/* What reading a mailbox reports: the \Seen that FETCH sets, EMAILID, and search strings in other charsets. */
+/* What reading a mailbox reports: the \Seen that FETCH sets, EMAILID, search strings in other charsets, and LIST. */
 #include "tests/unit/protocol/support_imap_client.h"
 
 #include "base/log.h"
@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -171,6 +172,33 @@ static void test_search_charsets(void **state)
     imap_client_talk(&c, "A5 SEARCH BODY \"\x1a\xae\" ALL\r\n", refused);
 }
 
+/* The fake backend reads every name for every pattern, as the store does for names that share their first 255 bytes. */
+static void test_list_with_few_matches(void **state)
+{
+    (void)state;
+    static const char found[] = "* LIST (\\HasNoChildren) \"/\" \"x99\"\r\na OK LIST completed\r\n";
+    uint64_t ann = fake_backend_account(fb, "ann@example.org", "secret");
+    struct buf line = {0};
+    char name[16];
+    for (unsigned i = 0; i < 100; i++) {
+        snprintf(name, sizeof name, "x%u", i);
+        fake_backend_mailbox(fb, ann, name);
+    }
+    imap_client_close(&c);
+    imap_client_login(&c, fb, "ann@example.org", "secret");
+    fb->calls[FAKE_COMPUTE] = 0;
+    imap_client_talk(&c, "a LIST \"\" x99*\r\n", found);
+    assert_int_equal(fb->calls[FAKE_COMPUTE], 0);
+    buf_append_str(&line, "a LIST \"\" (");
+    for (unsigned i = 0; i < 63; i++)
+        buf_printf(&line, "z%u-* ", i);
+    buf_append_str(&line, "x99*)\r\n");
+    imap_client_send(&c, buf_slice(&line));
+    imap_client_expect(&c, found);
+    assert_int_equal(fb->calls[FAKE_COMPUTE], 1);
+    buf_close(&line);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +208,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_seen_of_large_messages, setup, teardown),
         cmocka_unit_test_setup_teardown(test_emailid, setup, teardown),
         cmocka_unit_test_setup_teardown(test_search_charsets, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_list_with_few_matches, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -81,7 +81,7 @@ static const char *shared(struct team *t, uint64_t account)
     struct arena a = {0};
     struct store_view *v = view_as(t, account);
     t->f.text[0] = 0;
-    store_visible_each(v, &a, (struct name_range){0}, name_add, &t->f);
+    store_visible_each(v, &a, (struct name_range){0}, NULL, name_add, &t->f);
     store_view_close(&v);
     arena_close(&a);
     return t->f.text;
@@ -110,8 +110,8 @@ static void ranges_check(struct team *t, uint64_t account, const char *name)
     for (size_t i = 0; i <= 2 * strlen(name) + 1; i++) {
         struct name_range range = {slice_make(name, i / 2), i % 2};
         struct listed all = {.range = range, .filter = true}, some = {0};
-        store_visible_each(v, &a, (struct name_range){0}, listed_add, &all);
-        store_visible_each(v, &a, range, listed_add, &some);
+        store_visible_each(v, &a, (struct name_range){0}, NULL, listed_add, &all);
+        store_visible_each(v, &a, range, NULL, listed_add, &some);
         assert_true(slice_eq(buf_slice(&some.text), buf_slice(&all.text)));
         buf_close(&all.text);
         buf_close(&some.text);
@@ -834,6 +834,44 @@ static void test_name_ranges(void **state)
     fx_close(&t.f);
 }
 
+/* The rows that it takes to list a prefix, up to the limit. Fails unless `found` says whether anything is listed. */
+static size_t rows_read(struct team *t, uint64_t account, const char *prefix, size_t limit, bool found)
+{
+    struct arena a = {0};
+    struct listed l = {0};
+    size_t left = limit;
+    struct store_view *v = view_as(t, account);
+    store_visible_each(v, &a, (struct name_range){slice_str(prefix), false}, &left, listed_add, &l);
+    assert_int_equal(buf_len(&l.text) > 0, found);
+    buf_close(&l.text);
+    store_view_close(&v);
+    arena_close(&a);
+    return limit - left;
+}
+
+static void test_rows_of_a_listing(void **state)
+{
+    struct team t;
+    char name[300];
+    (void)state;
+    start(&t, 0);
+    fx_format(&t.f, STORE_FORMAT_WIDE);
+    memset(name, 'x', NAME_VERBATIM);
+    for (unsigned i = 0; i < 50; i++) {
+        snprintf(name + NAME_VERBATIM, sizeof name - NAME_VERBATIM, "%04u", i);
+        assert_int_equal(fx_create(&t.f, t.info, name), 0);
+    }
+    assert_int_equal(rights(&t, 0, fx_mailbox(&t.f, t.info, name), "bob@x.org", REPLACE, READER), 0);
+    /* Rows count although none is in the range. */
+    name[NAME_VERBATIM] = 'z';
+    assert_int_equal(rows_read(&t, t.info, name, 1000, false), 50);
+    assert_int_equal(rows_read(&t, t.info, name, 10, false), 10);
+    /* A member with one mailbox does not read the owner's other names. */
+    assert_in_range(rows_read(&t, t.bob, "Shared/info@x.org/x", 1000, true), 1, 5);
+    assert_in_range(rows_read(&t, t.bob, "Shared/info@x.org/y", 1000, false), 1, 5);
+    fx_close(&t.f);
+}
+
 /* From format 3 on, a read-only share also limits the member's rights in single mailboxes, and nobody else's. */
 static void test_read_only_share(void **state)
 {
@@ -893,7 +931,7 @@ int main(void)
         cmocka_unit_test(test_refused),     cmocka_unit_test(test_news),
         cmocka_unit_test(test_count),       cmocka_unit_test(test_aside),
         cmocka_unit_test(test_name_ranges), cmocka_unit_test(test_read_only_share),
-        cmocka_unit_test(test_special_use),
+        cmocka_unit_test(test_special_use), cmocka_unit_test(test_rows_of_a_listing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
