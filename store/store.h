@@ -375,6 +375,9 @@ struct store_mailbox {
     bool subscribed, has_children, selectable;
     struct keyword_table keywords;
 };
+/* An internal setting: messages saved before this time, in milliseconds since the epoch, have the numeric EMAILID of releases
+ * before 0.4.0. Clusters that began with format 3 do not have it. */
+#define EMAILID_NUMERIC_UNTIL "emailid.numeric_until"
 struct store_message {
     uint32_t uid, flags;
     struct keyword_set keywords;
@@ -383,7 +386,8 @@ struct store_message {
     int64_t internal_ms, save_ms;
     uint64_t size, email_id;
     struct body_hash hash;
-    bool aside; /* store_changes: it has changed for somebody else alone; only uid and modseq are there */
+    bool numeric_id; /* inherited by a copy, move or undelete: its EMAILID is numeric whatever save_ms is */
+    bool aside;      /* store_changes: it has changed for somebody else alone; only uid and modseq are there */
 };
 /* Where an import takes a mailbox's mail from (store/apply/op_origin.c). */
 struct store_origin {

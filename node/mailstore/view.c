@@ -71,7 +71,7 @@ static void message_convert(struct backend_view *v, const struct store_message *
         .size = m->size,
         .hash = m->hash,
         .email_id = m->email_id,
-        .numeric_id = m->save_ms < container_of(v, struct view, view)->numeric_until_ms,
+        .numeric_id = m->numeric_id || m->save_ms < container_of(v, struct view, view)->numeric_until_ms,
         .aside = m->aside,
     };
 }

@@ -122,7 +122,8 @@ void kept_add(struct store *s, struct account *a, const struct leaving *from, co
                                   .size = msg->size,
                                   .email_id = msg->email_id,
                                   .name = from->r->name,
-                                  .keywords = keyword_names(s, from->r, &msg->keywords)};
+                                  .keywords = keyword_names(s, from->r, &msg->keywords),
+                                  .numeric_id = msg->numeric_id || msg->save_ms < batch_numeric_until(s)};
     struct buf *b = batch_value(s);
     record_kept_write(b, &r);
     batch_insert(s, TABLE_KEPT, key_kept(&k, a->r.inbox, from->modseq, msg->uid), buf_slice(b));

@@ -102,6 +102,16 @@ static uint64_t modseq_stored(struct store *s, const struct mailbox_part *p, uin
     return raw.modseq;
 }
 
+int64_t batch_numeric_until(struct store *s)
+{
+    struct slice value;
+    uint64_t until_ms;
+    if (s->st.format < STORE_FORMAT_DURABLE || !batch_setting(s, EMAILID_NUMERIC_UNTIL, &value) ||
+        slice_u64(value, INT64_MAX, &until_ms))
+        return INT64_MIN;
+    return (int64_t)until_ms;
+}
+
 void batch_message_add(struct store *s, struct mailbox *m, struct store_message *msg)
 {
     const struct mailbox_part *p = &m->r.part[m->r.part_n - 1];

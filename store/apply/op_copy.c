@@ -189,10 +189,12 @@ static uint32_t flags_copied(struct store *s, const struct copy *c, const struct
 static void list_copy(struct store *s, struct copy *c, struct mailbox *into, struct uid_set *source)
 {
     uint32_t first = into->r.uidnext;
+    int64_t numeric_until_ms = batch_numeric_until(s);
     for (size_t i = 0; i < c->list.n && !s->failed; i++) {
         struct store_message msg = c->list.at[i];
         msg.keywords = keywords_mapped(c->map, &msg.keywords);
         msg.flags = flags_copied(s, c, &msg);
+        msg.numeric_id |= msg.save_ms < numeric_until_ms;
         msg.save_ms = s->st.time_ms;
         batch_message_add(s, into, &msg);
         if (!takes_references(s, c))

@@ -56,13 +56,16 @@ static int message_back(struct store *s, struct account *a, const Merlion__Undel
         return ERR_TOOBIG;
     if (!batch_content_get(s, r.email_id, &c))
         return ERR_CORRUPT;
+    /* A row from before format 3 has no numeric_id, but its message was saved before it was deleted. */
+    bool numeric_id = r.numeric_id || r.time_ms < batch_numeric_until(s);
     struct store_message msg = {.flags = r.flags & ~(uint32_t)FLAG_BIT_DELETED,
                                 .keywords = keywords_back(s, m, r.keywords),
                                 .internal_ms = r.internal_ms,
                                 .save_ms = s->st.time_ms,
                                 .size = r.size,
                                 .email_id = r.email_id,
-                                .hash = c.hash};
+                                .hash = c.hash,
+                                .numeric_id = numeric_id};
     origin_leave(s, m);
     batch_message_add(s, m, &msg);
     batch_uids_given(s, m, msg.uid);

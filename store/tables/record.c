@@ -122,9 +122,41 @@ bool record_recent_read(struct slice v, struct recent_record *r)
 PLAIN_RECORD(staged, G, U64(G, mailbox), U64(G, touched_ms), U32(G, exists), U32(G, unseen), U32(G, deleted),
              U64(G, bytes), U64(G, deleted_bytes))
 
+/* Messages and kept messages store numeric_id as the highest bit of their flags. */
+static const uint32_t FLAG_NUMERIC_ID = (uint32_t)1 << 31;
+
+static bool numeric_id_take(uint32_t *flags)
+{
+    bool is = *flags & FLAG_NUMERIC_ID;
+    *flags &= ~FLAG_NUMERIC_ID;
+    return is;
+}
+
 #define K struct kept_record
-PLAIN_RECORD(kept, K, U64(K, time_ms), U64(K, mailbox), U8(K, use), U32(K, flags), U64(K, internal_ms), U64(K, size),
-             U64(K, email_id), BYTES(K, name, MAILBOX_NAME_MAX), BYTES(K, keywords, BYTES_MAX))
+static const struct field kept_fields[] = {U64(K, time_ms),
+                                           U64(K, mailbox),
+                                           U8(K, use),
+                                           U32(K, flags),
+                                           U64(K, internal_ms),
+                                           U64(K, size),
+                                           U64(K, email_id),
+                                           BYTES(K, name, MAILBOX_NAME_MAX),
+                                           BYTES(K, keywords, BYTES_MAX),
+                                           FIELDS_END};
+
+void record_kept_write(struct buf *b, const struct kept_record *r)
+{
+    struct kept_record stored = *r;
+    stored.flags |= r->numeric_id ? FLAG_NUMERIC_ID : 0;
+    fields_write(b, kept_fields, &stored);
+}
+
+bool record_kept_read(struct slice v, struct kept_record *r)
+{
+    bool is = fields_read_all(v, kept_fields, r);
+    r->numeric_id = numeric_id_take(&r->flags);
+    return is;
+}
 
 #define L struct left_record
 PLAIN_RECORD(left, L, U64(L, mailbox), U64(L, modseq), U64(L, time_ms), BYTES(L, record, BYTES_MAX))
@@ -140,7 +172,9 @@ void record_message_write(struct buf *b, const struct store_message *r)
     unsigned words = KEYWORD_WORDS;
     while (words > 1 && r->keywords.word[words - 1] == 0)
         words--;
-    fields_write(b, message_fields, r);
+    struct store_message stored = *r;
+    stored.flags |= r->numeric_id ? FLAG_NUMERIC_ID : 0;
+    fields_write(b, message_fields, &stored);
     for (unsigned i = 1; i < words; i++)
         buf_put_u64(b, r->keywords.word[i]);
 }
@@ -151,6 +185,7 @@ bool record_message_read(struct slice v, struct store_message *r)
     r->uid = 0;
     r->keywords = (struct keyword_set){0};
     fields_read(&in, message_fields, r);
+    r->numeric_id = numeric_id_take(&r->flags);
     for (unsigned i = 1; i < KEYWORD_WORDS && in.in.n > 0; i++)
         r->keywords.word[i] = read_u64(&in);
     return !in.failed && in.in.n == 0;

@@ -345,6 +345,7 @@ struct kept_record {
     uint64_t size, email_id;
     struct slice name;     /* the mailbox's, at that time */
     struct slice keywords; /* n × (length u8, name) */
+    bool numeric_id;       /* it had a numeric EMAILID; not recorded before format 3 */
 };
 void record_kept_write(struct buf *b, const struct kept_record *r);
 bool record_kept_read(struct slice v, struct kept_record *r);

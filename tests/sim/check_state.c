@@ -51,6 +51,7 @@ static void message_same(const struct walk *w, const struct store_message *have,
     same(w, "a message's size", have->size, want->size);
     same(w, "a message's date", (uint64_t)have->internal_ms, (uint64_t)want->internal_ms);
     same(w, "a message's save date", (uint64_t)have->save_ms, (uint64_t)want->save_ms);
+    same(w, "a message's numeric EMAILID", have->numeric_id, 0); /* no script sets EMAILID_NUMERIC_UNTIL */
 }
 
 static bool message_walk(void *arg, const struct store_message *have)

@@ -159,6 +159,7 @@ MUTANTS = {
     "move-defeats-hold": [("store/apply/op_copy.c", "s->st.format < STORE_FORMAT_DURABLE)", "true)")],
     "move-retains-too-early": [("store/apply/op_copy.c", "s->st.format < STORE_FORMAT_DURABLE)", "false)")],
     "hold-is-unbounded": [("store/apply/quota.c", "return room ? 0 : ERR_QUOTA;", "return 0;")],
+    "new-mail-gets-numeric-emailid": [("store/apply/message.c", "return INT64_MIN;", "return INT64_MAX;")],
     # Format 3: many keywords and long names (plan.wide).
     "high-keywords-not-stored": [("store/tables/record.c", "unsigned words = KEYWORD_WORDS;", "unsigned words = 1;")],
     "used-keyword-slot-reused": [("store/apply/keywords.c", "if (slot_used_in(s, m->r.part[i].id, slot))",

@@ -173,10 +173,20 @@ static void test_large_records(void **state)
                    "0700000000000000"
                    "abababababababababababababababababababababababababababababababab"
                    "00000000000000000200000000000000");
-    struct kept_record kept = {1, 2, 3, 4, 5, 6, 7, SLICE_LITERAL("Sent"), SLICE_LITERAL("\2$A")};
+    struct kept_record kept = {1, 2, 3, 4, 5, 6, 7, SLICE_LITERAL("Sent"), SLICE_LITERAL("\2$A"), false};
     record_kept_write(&b, &kept);
     expect_hex(&b, "010100000000000000020000000000000003040000000500000000000000"
                    "060000000000000007000000000000000400000053656e7403000000022441");
+    kept.numeric_id = msg.numeric_id = true;
+    record_kept_write(&b, &kept);
+    expect_hex(&b, "010100000000000000020000000000000003040000800500000000000000"
+                   "060000000000000007000000000000000400000053656e7403000000022441");
+    record_message_write(&b, &msg);
+    expect_hex(&b, "010900008002000000000000000300000000000000"
+                   "0200000000000000040000000000000005000000000000000600000000000000"
+                   "0700000000000000"
+                   "abababababababababababababababababababababababababababababababab"
+                   "00000000000000000200000000000000");
     struct left_record left = {1, 2, 3, SLICE_LITERAL("m")};
     record_left_write(&b, &left);
     expect_hex(&b, "01010000000000000002000000000000000300000000000000010000006d");
