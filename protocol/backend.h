@@ -129,6 +129,8 @@ struct write_note {
     bool gone;
 };
 enum store_mode { STORE_REPLACE, STORE_ADD, STORE_REMOVE };
+/* A STORE that only adds \Seen to at most this many messages, as FETCH does, does not wait behind large writes. */
+enum { SEEN_BATCH_MAX = 16 };
 
 struct write_message {
     struct body_in *in; /* the write takes it over, whatever comes of it */

@@ -53,9 +53,17 @@ static uint64_t keywords_of(struct services *s, const struct write *w, uint64_t 
     return n;
 }
 
+/* Such a write counts as one message: it touches no keyword, and reading mail must not wait for other accounts' bulk writes. */
+static bool is_seen_batch(const struct write *w, uint64_t messages)
+{
+    return w->kind == WRITE_STORE && w->mode == STORE_ADD && w->flags == FLAG_SEEN && w->keyword_n == 0 &&
+           messages <= SEEN_BATCH_MAX;
+}
+
 void pace_init(struct pace *p, struct services *s, const struct write *w)
 {
-    uint64_t messages = messages_of(w), n = messages + keywords_of(s, w, messages) / STORE_STEP_KEYWORDS;
+    uint64_t messages = messages_of(w);
+    uint64_t n = is_seen_batch(w, messages) ? 1 : messages + keywords_of(s, w, messages) / STORE_STEP_KEYWORDS;
     bool copies = w->kind == WRITE_COPY && !w->move;
     *p = (struct pace){
         .services = s, .account = w->account, .gathers = copies && messages > 1 && n > STORE_STEP, .large = n > FEW};

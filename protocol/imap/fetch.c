@@ -5,8 +5,8 @@
 #include "protocol/imap/resync.h"
 
 enum {
-    WINDOW = 16,      /* messages begun; */
-    WINDOW_LARGE = 4, /* so many, when together they have */
+    WINDOW = SEEN_BATCH_MAX, /* messages begun; */
+    WINDOW_LARGE = 4,        /* so many, when together they have */
     WINDOW_OCTETS = 256 * 1024,
     SUMMARY_AHEAD_MAX = 64 * 1024, /* none is begun behind one with a longer summary */
     MAKE_ON_LOOP_MAX = 32 * 1024,  /* octets to read for a section */

@@ -79,6 +79,25 @@ static void a_small_copy_counts_its_own_keywords(void **state)
     assert_true(copy_pace(b, inbox, 1, 2).gathers && copy_pace(b, inbox, 1, 20).gathers);
 }
 
+static bool adding_is_large(struct bench *b, uint64_t mailbox, uint32_t messages, uint32_t flags)
+{
+    struct uid_set uids = {.ranges = &(struct uid_range){1, messages}, .n = 1};
+    struct write w = {.kind = WRITE_STORE, .mailbox = mailbox, .uids = &uids, .mode = STORE_ADD, .flags = flags};
+    struct pace p;
+    pace_init(&p, &b->services, &w);
+    return p.large;
+}
+
+static void what_fetch_marks_as_seen_is_small(void **state)
+{
+    struct bench *b = *state;
+    uint64_t inbox = fx_mailbox(&b->f, fx_user(&b->f, "a@x.org", 0), "INBOX");
+    assert_int_equal(fx_append(&b->f, inbox, 1, 20, 0, "tag"), 0);
+    assert_false(adding_is_large(b, inbox, SEEN_BATCH_MAX, FLAG_SEEN));
+    assert_true(adding_is_large(b, inbox, SEEN_BATCH_MAX + 1, FLAG_SEEN));
+    assert_true(adding_is_large(b, inbox, SEEN_BATCH_MAX, FLAG_SEEN | FLAG_DELETED));
+}
+
 static unsigned megabytes_saved(struct bench *b, uint64_t account, uint64_t mailbox)
 {
     unsigned n = 0;
@@ -104,6 +123,7 @@ static void a_user_saves_twice_the_quota(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(keywords_that_messages_have_count),
-                                       TEST(a_small_copy_counts_its_own_keywords), TEST(a_user_saves_twice_the_quota)};
+                                       TEST(a_small_copy_counts_its_own_keywords),
+                                       TEST(what_fetch_marks_as_seen_is_small), TEST(a_user_saves_twice_the_quota)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
