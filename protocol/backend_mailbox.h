@@ -18,6 +18,7 @@ enum {
     ACCOUNT_MAILBOXES_MAX = 10000,     /* subscribed names that do not exist too */
     ACCOUNT_SHARES_MAX = 500,          /* members of an account, and accounts that one is a member of */
     ACCOUNT_NOTE_OCTETS_MAX = 1 << 20, /* annotations, and rights in single mailboxes */
+    ACCOUNT_KEYWORD_MB_MAX = 16,       /* keywords beyond the first NARROW_KEYWORDS_MAX of each mailbox */
     MESSAGES_IN_MAILBOX_MAX = 1 << 24,
     MAILBOX_NOTES_MAX = 100,             /* private ones, and as many shared ones; */
     MAILBOX_NOTE_OCTETS_MAX = 16 * 1024, /* the same, with their names */

@@ -45,6 +45,12 @@ static bool is_narrow(struct imap *im)
     return narrow;
 }
 
+/* The end of a response to a command that can also reach the account's limit on keywords. Narrow formats have no such limit. */
+static const char *or_keyword_budget(struct imap *im)
+{
+    return is_narrow(im) ? "" : imap_limit_text(im, ", or %d MB of keywords in an account", ACCOUNT_KEYWORD_MB_MAX);
+}
+
 /* The backend says that it is too much, not of what: where a command can meet two limits, both are named. */
 static const char *too_much(struct imap *im)
 {
@@ -54,15 +60,16 @@ static const char *too_much(struct imap *im)
     if (is(im, "SUBSCRIBE"))
         return imap_over(im, head, ACCOUNT_MAILBOXES_MAX, "mailboxes and subscriptions in an account");
     if (is(im, "RENAME"))
-        return imap_limit_text(im, "%sMore than %d mailboxes to rename, or %d in an account", head,
-                               RENAME_MAILBOXES_MAX, ACCOUNT_MAILBOXES_MAX);
+        return imap_limit_text(im, "%sMore than %d mailboxes to rename, or %d in an account%s", head,
+                               RENAME_MAILBOXES_MAX, ACCOUNT_MAILBOXES_MAX, or_keyword_budget(im));
     unsigned keywords = is_narrow(im) ? NARROW_KEYWORDS_MAX : KEYWORDS_MAX;
     if (is(im, "STORE"))
-        return imap_over(im, head, keywords, "keywords in a mailbox, remove a keyword from all messages first");
+        return imap_limit_text(im, "%sMore than %u keywords in a mailbox%s, remove a keyword from all messages first",
+                               head, keywords, or_keyword_budget(im));
     if (is(im, "SETACL"))
         return imap_over(im, head, ACCOUNT_SHARES_MAX, "users to share with, or accounts shared with that user");
-    return imap_limit_text(im, "%sMore than %u keywords or %d messages in a mailbox", head, keywords,
-                           MESSAGES_IN_MAILBOX_MAX);
+    return imap_limit_text(im, "%sMore than %u keywords or %d messages in a mailbox%s", head, keywords,
+                           MESSAGES_IN_MAILBOX_MAX, or_keyword_budget(im));
 }
 
 const char *imap_stored_limit(struct imap *im, int status)

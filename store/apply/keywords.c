@@ -143,13 +143,22 @@ static void table_put(struct store *s, struct mailbox *m, unsigned slot, struct 
     m->dirty = m->changed = true;
 }
 
+/* What putting the name into that slot adds to the account's budget. The name that it replaces is credited. */
+static size_t slot_growth(const struct keyword_table *t, unsigned slot, struct slice name)
+{
+    if (slot == t->n)
+        return KEYWORD_OVERHEAD + name.n;
+    size_t replaced = keyword_table_name(t, slot).n;
+    return name.n > replaced ? name.n - replaced : 0;
+}
+
 /* Gives a slot to a name that has none. Unused slots come first, so the table stays small. KEYWORDS_MAX: none is left. */
 static unsigned slot_allocate(struct store *s, struct mailbox *m, struct slice name, const struct keyword_set *taken)
 {
     unsigned max = s->st.format >= STORE_FORMAT_WIDE ? KEYWORDS_MAX : KEYWORDS_NARROW;
     unsigned slot = m->r.keywords.n < KEYWORDS_NARROW ? m->r.keywords.n : slot_unused(s, m, taken);
-    if (slot >= max ||
-        (slot >= KEYWORDS_NARROW && !keyword_budget_has(batch_account(s, m->r.account), KEYWORD_OVERHEAD + name.n)))
+    if (slot >= max || (slot >= KEYWORDS_NARROW &&
+                        !keyword_budget_has(batch_account(s, m->r.account), slot_growth(&m->r.keywords, slot, name))))
         return KEYWORDS_MAX;
     size_t was = record_mailbox_keyword_bytes(&m->r);
     table_put(s, m, slot, name);

@@ -570,14 +570,17 @@ static void test_limits_named(void **state)
         const char *say, *expect;
     } rows[] = {
         {"a CREATE One\r\n", "a NO [LIMIT] More than 9999 mailboxes and subscriptions in an account\r\n"},
-        {"a RENAME Sent Other\r\n", "a NO [LIMIT] More than 1000 mailboxes to rename, or 10000 in an account\r\n"},
+        {"a RENAME Sent Other\r\n", "a NO [LIMIT] More than 1000 mailboxes to rename, or 10000 in an account, or 16 MB "
+                                    "of keywords in an account\r\n"},
         {"a SUBSCRIBE One\r\n", "a NO [LIMIT] More than 10000 mailboxes and subscriptions in an account\r\n"},
-        {"a STORE 1 +FLAGS (one)\r\n",
-         "a NO [LIMIT] More than 1024 keywords in a mailbox, remove a keyword from all messages first\r\n"},
+        {"a STORE 1 +FLAGS (one)\r\n", "a NO [LIMIT] More than 1024 keywords in a mailbox, or 16 MB of keywords in an "
+                                       "account, remove a keyword from all messages first\r\n"},
         {"a SETACL Sent ann@example.org lr\r\n",
          "a NO [LIMIT] More than 500 users to share with, or accounts shared with that user\r\n"},
-        {"a APPEND Sent {1+}\r\nx\r\n", "a NO [LIMIT] More than 1024 keywords or 16777216 messages in a mailbox\r\n"},
-        {"a COPY 1 Sent\r\n", "a NO [LIMIT] More than 1024 keywords or 16777216 messages in a mailbox\r\n"},
+        {"a APPEND Sent {1+}\r\nx\r\n", "a NO [LIMIT] More than 1024 keywords or 16777216 messages in a mailbox, or 16 "
+                                        "MB of keywords in an account\r\n"},
+        {"a COPY 1 Sent\r\n", "a NO [LIMIT] More than 1024 keywords or 16777216 messages in a mailbox, or 16 MB of "
+                              "keywords in an account\r\n"},
     };
     struct imap_client c;
     (void)state;

@@ -155,6 +155,13 @@ static void an_account_has_a_budget_for_names(void **state)
     assert_int_equal(fx_rename(&u.f, u.id, "INBOX", "more"), ERR_TOOBIG);
     uint64_t source = fx_mailbox(&u.f, u.id, "m1");
     assert_int_equal(fx_copy(&u.f, source, "1", u.sent, false), ERR_TOOBIG);
+    /* That attempt has used up the budget. A free slot can still be given to a name of the same length. */
+    char other[KEYWORD_BYTES_MAX + 1];
+    name_make(other, 'z', KEYWORD_BYTES_MAX, KEYWORD_BYTES_MAX);
+    assert_int_equal(fx_flags(&u.f, source, "1", ADD, 0, other, ANY), ERR_TOOBIG);
+    assert_int_equal(fx_flags(&u.f, source, "1", REMOVE, 0, names[700], ANY), 0);
+    assert_int_equal(fx_flags(&u.f, source, "1", ADD, 0, other, ANY), 0);
+    assert_true(has(&u, source, 1, other) && count(&u, source, 1) == KEYWORDS_MAX);
     assert_int_equal(fx_delete(&u.f, u.id, "m2"), 0);
     assert_int_equal(fx_copy(&u.f, source, "1", u.sent, false), 0);
     fx_close(&u.f);
