@@ -262,6 +262,17 @@ bool imap_args_seq_number(struct imap_args *a, uint32_t *n_r)
     return n > 0 || imap_args_fail(a, "Invalid message number 0");
 }
 
+/* Scripts leave a comma after the last range. Before another number that is ambiguous: in SEARCH, "5, 6" could be one set or two keys. */
+static bool comma_ends_set(struct imap_args *a)
+{
+    if (imap_args_peek(a) != ' ')
+        return false;
+    uint8_t next = a->in.p[spaces_end(a)];
+    if (next == '*' || (next >= '0' && next <= '9'))
+        imap_args_fail(a, "Space after a comma in a sequence set");
+    return true;
+}
+
 bool imap_args_set(struct imap_args *a, struct imap_set *set_r)
 {
     *set_r = (struct imap_set){0};
@@ -281,7 +292,7 @@ bool imap_args_set(struct imap_args *a, struct imap_set *set_r)
         if (imap_args_try(a, ':') && !imap_args_seq_number(a, &s->last))
             return false;
         set_r->n++;
-    } while (imap_args_try(a, ',') && imap_args_peek(a) != ' '); /* scripts leave a comma after the last one */
+    } while (imap_args_try(a, ',') && !comma_ends_set(a));
     return a->error == NULL;
 }
 

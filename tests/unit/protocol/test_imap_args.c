@@ -67,8 +67,24 @@ static void comma_after_set(void **state)
     arena_close(&arena);
 }
 
+static void space_inside_set(void **state)
+{
+    static const char *const cases[] = {"5, 6, 7", "5,6,  7:9 SEEN", "5, *"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct arena arena = {0};
+        struct imap_args a = {.in = slice_str(cases[i]), .arena = &arena, .ranges_max = 9};
+        struct imap_set set;
+        assert_false(imap_args_set(&a, &set));
+        assert_string_equal(a.error, "Space after a comma in a sequence set");
+        arena_close(&arena);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(spaces_and_strings), cmocka_unit_test(comma_after_set)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(spaces_and_strings), cmocka_unit_test(comma_after_set),
+                                       cmocka_unit_test(space_inside_set)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
