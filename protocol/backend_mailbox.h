@@ -18,6 +18,7 @@ enum {
     ACCOUNT_MAILBOXES_MAX = 10000,     /* subscribed names that do not exist too */
     ACCOUNT_SHARES_MAX = 500,          /* members of an account, and accounts that one is a member of */
     ACCOUNT_NOTE_OCTETS_MAX = 1 << 20, /* annotations, and rights in single mailboxes */
+    ACCOUNT_KEYWORD_MB_MAX = 16,       /* keywords beyond the first NARROW_KEYWORDS_MAX of each mailbox */
     MESSAGES_IN_MAILBOX_MAX = 1 << 24,
     MAILBOX_NOTES_MAX = 100,             /* private ones, and as many shared ones; */
     MAILBOX_NOTE_OCTETS_MAX = 16 * 1024, /* the same, with their names */
@@ -98,8 +99,9 @@ struct backend_view_ops {
     /* All mailboxes and subscribed names of the viewer (INBOX first, parents before children), including subscribed names that do not exist (selectable
      * false, id 0); then those that are shared with him, and the levels above them. Stops when each returns false. info is valid during the call. */
     void (*mailbox_each)(struct backend_view *v, bool (*each)(void *arg, const struct mailbox_info *info), void *arg);
-    /* The same for the names in a range, without reading the others. */
-    void (*mailbox_range)(struct backend_view *v, struct name_range range,
+    /* The same for the names in a range. Each row that is read, listed or not, is subtracted from *rows_left (NULL: no limit). If
+     * that is 0 afterwards, the listing may be incomplete or inexact, and must be discarded. */
+    void (*mailbox_range)(struct backend_view *v, struct name_range range, size_t *rows_left,
                           bool (*each)(void *arg, const struct mailbox_info *info), void *arg);
     /* Does the cluster still run a format with the lower limits on names and keywords? */
     bool (*narrow_limits)(struct backend_view *v);

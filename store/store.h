@@ -375,6 +375,9 @@ struct store_mailbox {
     bool subscribed, has_children, selectable;
     struct keyword_table keywords;
 };
+/* An internal setting: messages saved before this time, in milliseconds since the epoch, have the numeric EMAILID of releases
+ * before 0.4.0. Clusters that began with format 3 do not have it. */
+#define EMAILID_NUMERIC_UNTIL "emailid.numeric_until"
 struct store_message {
     uint32_t uid, flags;
     struct keyword_set keywords;
@@ -383,7 +386,8 @@ struct store_message {
     int64_t internal_ms, save_ms;
     uint64_t size, email_id;
     struct body_hash hash;
-    bool aside; /* store_changes: it has changed for somebody else alone; only uid and modseq are there */
+    bool numeric_id; /* inherited by a copy, move or undelete: its EMAILID is numeric whatever save_ms is */
+    bool aside;      /* store_changes: it has changed for somebody else alone; only uid and modseq are there */
 };
 /* Where an import takes a mailbox's mail from (store/apply/op_origin.c). */
 struct store_origin {
@@ -423,8 +427,9 @@ struct slice store_shared_name(struct arena *a, struct slice address, struct sli
 int store_visible_find(struct store_view *v, struct arena *a, struct slice name, struct store_mailbox *m_r);
 /* One that it may read. */
 int store_visible_get(struct store_view *v, struct arena *a, uint64_t mailbox, struct store_mailbox *m_r);
-/* Reads only the names in the range. */
-void store_visible_each(struct store_view *v, struct arena *a, struct name_range range,
+/* The names in the range. Each row that is read, listed or not, is subtracted from *rows_left (NULL: no limit). If that is 0
+ * afterwards, the listing may be incomplete or inexact, and must be discarded. */
+void store_visible_each(struct store_view *v, struct arena *a, struct name_range range, size_t *rows_left,
                         bool (*each)(void *arg, const struct store_mailbox *m), void *arg);
 
 /* How many messages are not \Seen for the viewer, in steps that are small however many there are: *from and *n begin with 0, and

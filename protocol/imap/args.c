@@ -2,6 +2,7 @@
 #include "protocol/imap/text.h"
 
 #include "base/err.h"
+#include "base/keyword_lookup.h"
 #include "protocol/backend_mailbox.h"
 
 #include <stdio.h>
@@ -261,6 +262,17 @@ bool imap_args_seq_number(struct imap_args *a, uint32_t *n_r)
     return n > 0 || imap_args_fail(a, "Invalid message number 0");
 }
 
+/* Scripts leave a comma after the last range. Before another number that is ambiguous: in SEARCH, "5, 6" could be one set or two keys. */
+static bool comma_ends_set(struct imap_args *a)
+{
+    if (imap_args_peek(a) != ' ')
+        return false;
+    uint8_t next = a->in.p[spaces_end(a)];
+    if (next == '*' || (next >= '0' && next <= '9'))
+        imap_args_fail(a, "Space after a comma in a sequence set");
+    return true;
+}
+
 bool imap_args_set(struct imap_args *a, struct imap_set *set_r)
 {
     *set_r = (struct imap_set){0};
@@ -280,7 +292,7 @@ bool imap_args_set(struct imap_args *a, struct imap_set *set_r)
         if (imap_args_try(a, ':') && !imap_args_seq_number(a, &s->last))
             return false;
         set_r->n++;
-    } while (imap_args_try(a, ',') && imap_args_peek(a) != ' '); /* scripts leave a comma after the last one */
+    } while (imap_args_try(a, ',') && !comma_ends_set(a));
     return a->error == NULL;
 }
 
@@ -301,7 +313,7 @@ static uint32_t system_flag(struct slice name)
 
 enum { FEW_KEYWORDS = 64 }; /* a flag list gets space for more only when it needs it */
 
-static bool take_flag(struct imap_args *a, struct imap_flags *f)
+static bool take_flag(struct imap_args *a, struct imap_flags *f, struct keyword_lookup *taken)
 {
     bool system = imap_args_try(a, '\\');
     struct slice name = imap_args_atom(a);
@@ -314,14 +326,14 @@ static bool take_flag(struct imap_args *a, struct imap_flags *f)
     }
     if (name.n > KEYWORD_NAME_MAX)
         return imap_args_over(a, KEYWORD_NAME_MAX, "bytes in a keyword");
-    for (unsigned i = 0; i < f->keyword_n; i++)
-        if (slice_ieq(f->keywords[i], name))
-            return true;
+    if (keyword_lookup_find(taken, name) < KEYWORDS_MAX)
+        return true;
     if (f->keyword_n == KEYWORDS_MAX)
         return imap_args_over(a, KEYWORDS_MAX, "keywords");
     if (f->keyword_n == FEW_KEYWORDS)
         f->keywords =
             memcpy(arena_alloc(a->arena, KEYWORDS_MAX * sizeof name), f->keywords, FEW_KEYWORDS * sizeof name);
+    keyword_lookup_put(taken, f->keyword_n, name);
     f->keywords[f->keyword_n++] = name;
     return true;
 }
@@ -334,11 +346,12 @@ bool imap_args_flags(struct imap_args *a, bool bare, struct imap_flags *flags_r)
         return imap_args_fail(a, "Missing (");
     if (list && imap_args_try(a, ')'))
         return true;
-    do {
-        if (!take_flag(a, flags_r))
-            return false;
-    } while (imap_args_try(a, ' '));
-    return !list || imap_args_char(a, ')');
+    struct arena scratch = {0};
+    struct keyword_lookup taken = {.arena = &scratch};
+    while (take_flag(a, flags_r, &taken) && imap_args_try(a, ' '))
+        ;
+    arena_close(&scratch);
+    return a->error == NULL && (!list || imap_args_char(a, ')'));
 }
 
 void imap_write_astring(struct buf *b, struct slice name)

@@ -9,6 +9,7 @@
 #ifndef STORE_APPLY_STATE_H
 #define STORE_APPLY_STATE_H
 
+#include "base/keyword_lookup.h"
 #include "base/limits.h"
 #include "base/list.h"
 #include "base/task.h" /* container_of */
@@ -51,6 +52,8 @@ struct mailbox {
     size_t keyword_capacity;
     uint64_t search_modseq; /* that command has found all keyword slots below search_slot in use */
     unsigned search_slot;
+    uint64_t lookup_modseq;       /* of the command that `lookup` is valid for */
+    struct keyword_lookup lookup; /* of r.keywords; in command_arena */
 };
 struct account {
     uint64_t id;
@@ -160,6 +163,9 @@ void batch_message_add(struct store *s, struct mailbox *m, struct store_message 
 /* With what it has already: only somebody's own \Seen has changed. */
 void batch_message_flag(struct store *s, struct mailbox *m, struct store_message *msg, uint32_t flags,
                         const struct keyword_set *keywords);
+/* Messages saved before this time have a numeric EMAILID, and pass it on as store_message.numeric_id. INT64_MIN if there are none,
+ * and before format 3, whose records are the first to have that field. */
+int64_t batch_numeric_until(struct store *s);
 /* Adds or removes a row of table mark that has no value. */
 void batch_mark_set(struct store *s, struct slice key, bool on);
 /* After messages were added: the UIDs from `first` on are there. */
@@ -194,6 +200,8 @@ static inline void message_list_close(struct message_list *list)
 }
 
 /* ---- keywords.c ---- */
+/* The slot of a name. KEYWORDS_MAX: the mailbox has no such name. */
+unsigned batch_keyword_find(struct store *s, struct mailbox *m, struct slice name);
 /* The slot of a name, which is added to the mailbox if it is new. KEYWORDS_MAX: no slot is left. taken: slots that the command
  * has given to messages that are not written yet; grows. */
 unsigned batch_keyword(struct store *s, struct mailbox *m, struct slice name, struct keyword_set *taken);

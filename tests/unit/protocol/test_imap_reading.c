@@ -1,4 +1,4 @@
-/* What reading a mailbox reports: the \Seen that FETCH sets, EMAILID, and search strings in other charsets. */
+/* What reading a mailbox reports: the \Seen that FETCH sets, EMAILID, search strings in other charsets, and LIST. */
 #include "tests/unit/protocol/support_imap_client.h"
 
 #include "base/log.h"
@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -108,6 +109,36 @@ static void test_seen_failures(void **state)
     fb->held[FAKE_WRITE] = false;
 }
 
+/* The connection breaks during the first of four large messages. */
+static void test_seen_of_large_messages(void **state)
+{
+    (void)state;
+    struct buf text = {0};
+    buf_append_str(&text, "\r\n");
+    while (buf_len(&text) < 300000)
+        buf_append_str(&text, "a line of a large message\r\n");
+    buf_append_byte(&text, 0);
+    select_with(4, (const char *)buf_slice(&text).p);
+    buf_close(&text);
+    fb->piece_max = 4096;
+    c.manual = true;
+    imap_client_send(&c, SLICE_LITERAL("a FETCH 1:4 RFC822\r\n"));
+    while (!imap_client_saw(&c, "* 1 FETCH (FLAGS (\\Seen) ")) {
+        assert_true(fake_backend_run_one(fb));
+        imap_client_pump(&c);
+    }
+    imap_client_close(&c);
+    fb->piece_max = 0;
+    imap_client_login(&c, fb, "bob@example.org", "secret");
+    unchecked("s SELECT INBOX\r\n");
+    imap_client_talk(&c, "b SEARCH UNSEEN\r\n", "* SEARCH 2 3 4\r\nb OK SEARCH completed\r\n");
+    /* Each of the others is marked when its turn comes. */
+    fb->calls[FAKE_WRITE] = 0;
+    unchecked("c FETCH 1:4 RFC822\r\n");
+    assert_int_equal(fb->calls[FAKE_WRITE], 3);
+    imap_client_talk(&c, "d SEARCH SEEN\r\n", "* SEARCH 1 2 3 4\r\nd OK SEARCH completed\r\n");
+}
+
 /* printf abc | sha256sum */
 #define ABC_ID "Eba7816bf8f01cfea414140de5dae2223b00361a3"
 
@@ -141,14 +172,43 @@ static void test_search_charsets(void **state)
     imap_client_talk(&c, "A5 SEARCH BODY \"\x1a\xae\" ALL\r\n", refused);
 }
 
+/* The fake backend reads every name for every pattern, as the store does for names that share their first 255 bytes. */
+static void test_list_with_few_matches(void **state)
+{
+    (void)state;
+    static const char found[] = "* LIST (\\HasNoChildren) \"/\" \"x99\"\r\na OK LIST completed\r\n";
+    uint64_t ann = fake_backend_account(fb, "ann@example.org", "secret");
+    struct buf line = {0};
+    char name[16];
+    for (unsigned i = 0; i < 100; i++) {
+        snprintf(name, sizeof name, "x%u", i);
+        fake_backend_mailbox(fb, ann, name);
+    }
+    imap_client_close(&c);
+    imap_client_login(&c, fb, "ann@example.org", "secret");
+    fb->calls[FAKE_COMPUTE] = 0;
+    imap_client_talk(&c, "a LIST \"\" x99*\r\n", found);
+    assert_int_equal(fb->calls[FAKE_COMPUTE], 0);
+    buf_append_str(&line, "a LIST \"\" (");
+    for (unsigned i = 0; i < 63; i++)
+        buf_printf(&line, "z%u-* ", i);
+    buf_append_str(&line, "x99*)\r\n");
+    imap_client_send(&c, buf_slice(&line));
+    imap_client_expect(&c, found);
+    assert_int_equal(fb->calls[FAKE_COMPUTE], 1);
+    buf_close(&line);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_seen_in_same_response, setup, teardown),
         cmocka_unit_test_setup_teardown(test_seen_in_batches, setup, teardown),
         cmocka_unit_test_setup_teardown(test_seen_failures, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_seen_of_large_messages, setup, teardown),
         cmocka_unit_test_setup_teardown(test_emailid, setup, teardown),
         cmocka_unit_test_setup_teardown(test_search_charsets, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_list_with_few_matches, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
