@@ -1,12 +1,10 @@
 /* Which messages keep the numeric EMAILID of releases before 0.4.0 (protocol/imap/emailid.h): those saved before a time
- * that `mailctl upgrade finalize` records just before it activates format 3. Any thread. */
+ * that `mailctl upgrade finalize` records just before it activates format 3 (EMAILID_NUMERIC_UNTIL), and their copies.
+ * Any thread. */
 #ifndef NODE_CLUSTER_EMAILID_H
 #define NODE_CLUSTER_EMAILID_H
 
 #include "store/store.h"
-
-/* An internal setting: that time, in milliseconds since the epoch. Clusters that began with format 3 do not have it. */
-#define EMAILID_NUMERIC_UNTIL "emailid.numeric_until"
 
 /* The time to record now. It lies ahead, so that no message changes its EMAILID when the format becomes active. */
 int64_t emailid_numeric_until_propose(struct store *s);

@@ -2,11 +2,14 @@
  * that should have come before, and did not. */
 #include "node/import/internal.h"
 
+#include "node/import/keywords.h"
+
 struct seen {
     uint32_t uid, flags;
     struct keyword_set keywords; /* the mailbox's places */
     bool new_keyword;            /* and one that it has no place for yet */
     struct keyword_set named;    /* as they were told */
+    bool differs;                /* in its flags, or in keywords that the mailbox has */
     bool changed;
     bool here;
 };
@@ -70,7 +73,8 @@ static bool compare(void *arg, const struct store_message *m)
         return true;
     }
     s->here = true;
-    s->changed = s->flags != m->flags || !keyword_set_eq(&s->keywords, &m->keywords) || s->new_keyword;
+    s->differs = s->flags != m->flags || !keyword_set_eq(&s->keywords, &m->keywords);
+    s->changed = s->differs || s->new_keyword;
     return true;
 }
 
@@ -162,12 +166,14 @@ static int flags_store(struct following *f, size_t first)
     Merlion__StoreFlags s = MERLION__STORE_FLAGS__INIT;
     Merlion__Command c = MERLION__COMMAND__INIT;
     const struct seen like = f->at[first];
+    unsigned differing = 0;
     for (size_t k = first; k < f->n; k++) {
         struct seen *m = &f->at[k];
         if (!m->changed || m->flags != like.flags || !keyword_set_eq(&m->named, &like.named))
             continue;
         uid_set_add(&uids, m->uid, m->uid);
         m->changed = false;
+        differing += m->differs;
     }
     unsigned n = (unsigned)uid_set_count(&uids);
     s.mailbox = f->i->mailbox;
@@ -183,6 +189,11 @@ static int flags_store(struct following *f, size_t first)
     c.op_case = MERLION__COMMAND__OP_STORE_FLAGS;
     c.store_flags = &s;
     int rc = in_steps(f, &uids, &c, &a, flags_fill);
+    if (rc == ERR_TOOBIG) { /* the flags are followed even if some keywords do not fit */
+        s.n_keywords = import_keywords_known(f->i->services->store, f->i->mailbox, s.keywords, s.n_keywords);
+        n = differing;
+        rc = in_steps(f, &uids, &c, &a, flags_fill);
+    }
     f->changed += rc ? 0 : n;
     uid_set_close(&uids);
     arena_close(&a);

@@ -3,6 +3,7 @@
 
 #include "node/delivery/notes.h"
 #include "node/delivery/stage.h"
+#include "node/import/keywords.h"
 #include "protocol/mime/repair.h"
 #include "store/bodies.h"
 
@@ -10,6 +11,9 @@
 #include <unistd.h>
 
 enum { MEMORY_WAIT_US = 50 * 1000, MEMORY_WAITS = 600 };
+
+/* Which of a message's keywords are stored. KEEP_KNOWN: those that the mailbox already has. */
+enum keep { KEEP_ALL, KEEP_KNOWN, KEEP_NONE };
 
 struct incoming {
     json_t *told; /* what mailctl said of it; the line's */
@@ -174,7 +178,7 @@ static const char *text_of(const json_t *told, const char *name)
 }
 
 static Merlion__AppendMessage *message_pack(const struct importing *i, const struct incoming *m, struct arena *a,
-                                            bool keywords)
+                                            enum keep keywords)
 {
     Merlion__Body *b = arena_alloc(a, sizeof *b);
     Merlion__AppendMessage *out = arena_alloc(a, sizeof *out);
@@ -190,9 +194,11 @@ static Merlion__AppendMessage *message_pack(const struct importing *i, const str
     out->flags = (uint32_t)json_integer_value(json_object_get(m->told, "flags"));
     out->internal_ms = json_integer_value(json_object_get(m->told, "time_ms"));
     out->keywords = arena_alloc(a, (json_array_size(names) + 1) * sizeof(char *));
-    for (size_t k = 0; keywords && k < json_array_size(names); k++)
+    for (size_t k = 0; keywords != KEEP_NONE && k < json_array_size(names); k++)
         if (json_is_string(json_array_get(names, k)))
             out->keywords[out->n_keywords++] = arena_str(a, slice_str(json_string_value(json_array_get(names, k))));
+    if (keywords == KEEP_KNOWN)
+        out->n_keywords = import_keywords_known(i->services->store, i->mailbox, out->keywords, out->n_keywords);
     if (i->origin && !i->late) {
         out->uid = (uint32_t)json_integer_value(json_object_get(m->told, "uid"));
         out->uidl = arena_str(a, slice_str(text_of(m->told, "uidl")));
@@ -216,7 +222,7 @@ static void stored_note(const struct batch *b, unsigned first, unsigned n, const
     }
 }
 
-static int append(struct batch *b, unsigned first, unsigned n, bool keywords)
+static int append(struct batch *b, unsigned first, unsigned n, enum keep keywords)
 {
     struct importing *i = b->i;
     struct arena a = {0};
@@ -254,12 +260,16 @@ static bool is_its_own(int rc)
 /* One bad message keeps no other one out, and bad keywords not even itself. */
 static int append_one(struct batch *b, unsigned at)
 {
-    char why[sizeof b->i->e.text + 40];
-    int rc = append(b, at, 1, true);
+    char why[sizeof b->i->e.text + 64];
+    int rc = append(b, at, 1, KEEP_ALL);
     if (!is_its_own(rc))
         return rc;
     snprintf(why, sizeof why, "%s", b->i->refusal_text(b->i->e.text));
-    if (json_array_size(json_object_get(b->at[at].told, "keywords")) && (rc = append(b, at, 1, false)) == 0)
+    bool has_keywords = json_array_size(json_object_get(b->at[at].told, "keywords")) > 0;
+    if (has_keywords && rc == ERR_TOOBIG && (rc = append(b, at, 1, KEEP_KNOWN)) == 0)
+        snprintf(why, sizeof why, "imported without the keywords that do not fit: %s",
+                 b->i->refusal_text(b->i->e.text));
+    if (has_keywords && is_its_own(rc) && (rc = append(b, at, 1, KEEP_NONE)) == 0)
         snprintf(why, sizeof why, "imported without its keywords: %s", b->i->refusal_text(b->i->e.text));
     if (rc && !is_its_own(rc))
         return rc;
@@ -271,7 +281,7 @@ static int batch_store(struct batch *b)
 {
     int rc = bodies_put(b, 0, b->n, 0);
     if (rc == 0)
-        rc = append(b, 0, b->n, true);
+        rc = append(b, 0, b->n, KEEP_ALL);
     if (!is_its_own(rc))
         return rc;
     rc = 0;

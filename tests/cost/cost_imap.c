@@ -1,4 +1,5 @@
 /* What an IMAP client can ask for. Limits of a command are raised where they would hide how a cost grows. */
+#include "protocol/imap/args.h"
 #include "protocol/imap/names.h"
 #include "protocol/imap/set.h"
 #include "protocol/imap/text.h"
@@ -345,6 +346,26 @@ static void resolve_uids_mixed(struct slice in, unsigned n)
     resolve(n, true, 2);
 }
 
+/* Distinct keywords of 100 bytes that differ only at the end. */
+static void similar_keywords(unsigned n, struct buf *out)
+{
+    for (unsigned i = 0; i < n; i++) {
+        repeat(out, "a", 96);
+        buf_printf(out, "%04u ", i * 7919 % n);
+    }
+}
+
+/* Without a session, whose fake backend searches keywords linearly. The store uses the same lookup as this parser. */
+static void flags_parse(struct slice in, unsigned n)
+{
+    struct arena arena = {0};
+    struct imap_args a = {.in = in, .arena = &arena};
+    struct imap_flags flags;
+    if (!imap_args_flags(&a, true, &flags) || flags.keyword_n != n)
+        abort();
+    arena_close(&arena);
+}
+
 enum { MANY = 512000, SOME = 16000, KEYS = 1900, SETS = 19000, MAILS = 4000 };
 
 const struct shape shapes_imap[] = {
@@ -375,6 +396,7 @@ const struct shape shapes_imap[] = {
     {"header fields asked for", 100, 900, fields, with_one},
     {"header fields, over the limit", 2000, 32000, fields, with_one},
     {"keywords", 1000, SOME, store_flags, with_one},
+    {"keywords, long and similar", 128, 1024, similar_keywords, flags_parse},
     {"patterns", 50, 400, patterns, with_one},
     {"UTF-7 name", 100, SOME, utf7_names, with_one},
     {"levels", 100, SOME, levels, with_one},
