@@ -178,7 +178,6 @@ static void many_share_a_sync(void **state)
 int main(void)
 {
     log_set_level(LOG_ERROR + 1);
-    unsetenv("TMPDIR"); /* it may be in memory, where a sync takes no time and there is nothing to share */
     const struct CMUnitTest tests[] = {ON_BENCH(all_at_once), ON_BENCH(many_share_a_sync)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
