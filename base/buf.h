@@ -20,7 +20,7 @@ static inline size_t buf_len(const struct buf *b)
 /* The live bytes; valid until the next call that changes b. */
 static inline struct slice buf_slice(const struct buf *b)
 {
-    return (struct slice){b->base ? b->base + b->start : NULL, b->end - b->start};
+    return b->base ? (struct slice){b->base + b->start, b->end - b->start} : (struct slice){NULL, 0};
 }
 
 /* Room for n more bytes at the end, never NULL; write there, then buf_commit what was written. */
@@ -126,14 +126,5 @@ static inline struct slice read_bytes(struct reader *r, size_t max)
         r->failed = true;
     return read_exact(r, n);
 }
-
-#ifdef __clang_analyzer__
-/* The static analyzer cannot infer that a buffer without storage is empty. */
-static inline struct slice buf_slice_analyzed(const struct buf *b)
-{
-    return b->base ? buf_slice(b) : (struct slice){NULL, 0};
-}
-#define buf_slice buf_slice_analyzed
-#endif
 
 #endif
