@@ -166,6 +166,24 @@ static void conditions(void **state)
         condition_check(slice_str(mail), cases[i].test, cases[i].expected);
 }
 
+/* RFC 5228 5.4 and RFC 5231 4.2: every part of the null sender is the empty string, but it is not counted. */
+static void null_sender(void **state)
+{
+    struct sieve_stage stage = {.script = compile("if allof(envelope \"from\" \"\", envelope :domain \"from\" \"\","
+                                                  " envelope :count \"eq\" \"from\" \"0\") { discard; }")};
+    struct sieve_env env = environment();
+    struct rig rig;
+    struct buf out = {0};
+    (void)state;
+    env.from = SLICE_LITERAL("");
+    rig_run(&rig, &stage, 1, &env, slice_str(mail), UINT64_MAX, SIZE_MAX);
+    rig_describe(rig.result, &out);
+    assert_true(slice_eq(buf_slice(&out), SLICE_LITERAL("discard")));
+    buf_close(&out);
+    rig_close(&rig);
+    sieve_script_unref(&stage.script);
+}
+
 static void actions(void **state)
 {
     static const char *const cases[][2] = {
@@ -389,6 +407,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(conditions),
+        cmocka_unit_test(null_sender),
         cmocka_unit_test(actions),
         cmocka_unit_test(sequences),
         cmocka_unit_test(compile_errors),
