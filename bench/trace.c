@@ -76,7 +76,7 @@ static void deliver(struct trace *t, unsigned i)
                             .checked = "spf=pass dkim=pass dmarc=pass"};
     struct command_place place = {0, i + 1};
     const struct command_outcome o = {.places = &place, .place_n = 1};
-    const struct notes_delivery d = {&w, buf_slice(&summary), 4096};
+    const struct notes_delivery d = {.w = &w, .summary = buf_slice(&summary), .size = 4096};
     notes_delivered(t, &d, &w, true, &o);
     buf_close(&summary);
 }
