@@ -28,7 +28,7 @@ const struct sieve_command *sieve_command_find(struct slice name)
 {
     for (size_t i = 0; i < COUNT_OF(command_tables); i++)
         for (const struct sieve_command *command = command_tables[i]; command->name; command++)
-            if (command->name[0] == ascii_lower(name.p[0]) && slice_ieq(name, slice_str(command->name)))
+            if ((uint8_t)command->name[0] == ascii_lower(name.p[0]) && slice_ieq(name, slice_str(command->name)))
                 return command;
     return NULL;
 }

@@ -28,6 +28,8 @@ static struct sieve_script *included_find(struct sieve_run *run, struct slice na
 {
     const struct sieve_included *included = (const struct sieve_included *)buf_slice(&run->included).p;
     *count_r = 0;
+    if (!included)
+        return NULL;
     for (size_t i = buf_len(&run->included) / sizeof *included; i > 0 && included[i - 1].stage == run->stage.index;
          i--) {
         sieve_charge(run, 1);
@@ -80,6 +82,7 @@ static enum sieve_outcome include_run(struct sieve_run *run, const struct sieve_
                           SHOWN(included.name));
     if (outcome != SIEVE_TRUE)
         return outcome == SIEVE_FALSE ? SIEVE_TRUE : outcome;
+    ENSURE(included.script != NULL);
     if (is_running(run, included.script, included.name))
         return once ? SIEVE_TRUE : sieve_fail(run, "the script \"%.*s\" includes itself", SHOWN(included.name));
     if (run->depth == COUNT_OF(run->frames))

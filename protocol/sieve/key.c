@@ -154,15 +154,14 @@ static enum sieve_found segment_scan(const struct segment *seg, const struct sie
     enum { COMPARED_PER_STEP = 16 };
     uint64_t compared = 0;
     enum sieve_found found = FOUND_NEEDS_TIME;
+    bool can_match = !seg->final || w->last;
     while (found == FOUND_NEEDS_TIME && compared < (uint64_t)SIEVE_QUANTUM * COMPARED_PER_STEP) {
         size_t at = search->at - w->base;
         if (!w->last && w->text.n - at <= seg->reach)
             found = FOUND_NEEDS_TEXT;
-        else if (seg->final && !w->last)
-            found = FOUND_NO;
-        else if (segment_match(seg, w->text, at, &compared) != NO_MATCH)
+        else if (can_match && segment_match(seg, w->text, at, &compared) != NO_MATCH)
             found = FOUND_YES;
-        else if (seg->first || w->text.n - at <= seg->text.n)
+        else if (!can_match || seg->first || w->text.n - at <= seg->text.n)
             found = FOUND_NO;
         else
             search->at++;

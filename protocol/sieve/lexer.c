@@ -55,7 +55,7 @@ static void rule_name_read(struct slice comment, struct slice *name_r)
     if (!slice_istarts(comment, prefix))
         return;
     comment = slice_from(comment, prefix.n);
-    const uint8_t *end = memrchr(comment.p, ']', comment.n);
+    const uint8_t *end = comment.n ? memrchr(comment.p, ']', comment.n) : NULL;
     if (end)
         *name_r = slice_first(comment, (size_t)(end - comment.p));
 }

@@ -29,8 +29,8 @@ static void header_index(struct sieve_header *h, struct sieve_cache *cache, stru
     }
     h->fields = arena_alloc(&cache->arena, buf_len(&fields));
     h->by_name = arena_alloc(&cache->arena, h->n * sizeof(const struct sieve_field *));
-    if (h->n > 0)
-        memcpy(h->fields, buf_slice(&fields).p, buf_len(&fields));
+    if (fields.base)
+        memcpy(h->fields, fields.base, buf_len(&fields));
     for (size_t i = 0; i < h->n; i++)
         h->by_name[i] = &h->fields[i];
     qsort(h->by_name, h->n, sizeof(const struct sieve_field *), field_cmp);
@@ -118,6 +118,7 @@ static void parts_load(struct sieve_message *m, struct slice summary, uint64_t h
         m->part_n = 1;
     }
     m->parts = arena_alloc(&m->cache->arena, buf_len(&parts));
+    ENSURE(parts.base != NULL);
     memcpy(m->parts, buf_slice(&parts).p, buf_len(&parts));
     buf_close(&parts);
     m->parts[0].header = &m->header;

@@ -136,7 +136,9 @@ struct sieve_body *sieve_body_new_part(struct sieve_view *v, uint32_t part)
 
 static void segment_open(struct sieve_body *b)
 {
-    memcpy(&b->current, buf_slice(&b->segments).p, sizeof(b->current));
+    struct slice segments = buf_slice(&b->segments);
+    ENSURE(segments.n >= sizeof(b->current));
+    memcpy(&b->current, segments.p, sizeof(b->current));
     buf_consume(&b->segments, sizeof(b->current));
     b->is_open = true;
     b->given = 0;

@@ -136,7 +136,8 @@ static void added_write(const struct sieve_view *v, bool last, uint32_t edits, s
 {
     const struct sieve_field *f;
     for (size_t at = 0; (f = added_next(v, last, edits, &at));) {
-        if (buf_len(out) > from && buf_slice(out).p[buf_len(out) - 1] != '\n')
+        struct slice written = buf_slice(out);
+        if (written.n > from && written.p[written.n - 1] != '\n')
             buf_append_str(out, "\r\n");
         buf_append_slice(out, f->source.line);
     }

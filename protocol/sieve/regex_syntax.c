@@ -39,6 +39,7 @@ static bool at_any(const struct translator *t, const char *set)
 /* Copies one character, which must exist, so that it means itself both inside and outside brackets. */
 static void literal_translate(struct translator *t)
 {
+    ENSURE(t->rest.n > 0);
     uint8_t c = t->rest.p[0];
     size_t n = 1;
     while (t->utf8 && c >= 0x80 && n < t->rest.n && utf8_is_continuation(t->rest.p[n]))

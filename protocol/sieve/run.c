@@ -4,6 +4,14 @@
 /* Of run->arena. Only a loop that builds actions from variables comes near it. */
 enum { RESULT_MEMORY_MAX = 16 * 1024 * 1024 };
 
+struct sieve_strings sieve_strings(const struct sieve_run *run, unsigned slot)
+{
+    const struct sieve_arg *arg = sieve_op_arg(run->op, slot);
+    if (!arg)
+        return (struct sieve_strings){0};
+    return (struct sieve_strings){arg->fragments ? run->expanded[slot] : arg->items, arg->count};
+}
+
 struct slice sieve_string_keep(struct sieve_run *run, unsigned slot)
 {
     const struct sieve_arg *arg = sieve_op_arg(run->op, slot);

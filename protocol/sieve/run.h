@@ -124,13 +124,7 @@ static inline struct sieve_frame *sieve_frame(struct sieve_run *run)
 }
 
 /* An argument of the current operation with its variables expanded; empty if it is absent. Valid until the operation ends. */
-static inline struct sieve_strings sieve_strings(const struct sieve_run *run, unsigned slot)
-{
-    const struct sieve_arg *arg = sieve_op_arg(run->op, slot);
-    if (!arg)
-        return (struct sieve_strings){0};
-    return (struct sieve_strings){arg->fragments ? run->expanded[slot] : arg->items, arg->count};
-}
+struct sieve_strings sieve_strings(const struct sieve_run *run, unsigned slot);
 
 static inline struct slice sieve_string(const struct sieve_run *run, unsigned slot)
 {

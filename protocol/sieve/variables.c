@@ -153,7 +153,7 @@ enum sieve_outcome sieve_arguments_expand(struct sieve_run *run)
 
 static void case_change(uint8_t *text, size_t n, unsigned change)
 {
-    for (size_t i = 0; change && i < n; i++)
+    for (size_t i = 0; change && text && i < n; i++)
         text[i] = change == CASE_LOWER ? ascii_lower(text[i]) : ascii_upper(text[i]);
 }
 

@@ -38,7 +38,7 @@ static void compose_close(struct sieve_compose *c)
 
 static void assert_has(const struct buf *b, const char *text)
 {
-    if (!memmem(buf_slice(b).p, buf_len(b), text, strlen(text)))
+    if (!b->base || !memmem(buf_slice(b).p, buf_len(b), text, strlen(text)))
         fail_msg("no \"%s\" in:\n%.*s", text, (int)buf_len(b), (const char *)buf_slice(b).p);
 }
 
