@@ -9,6 +9,7 @@
 #include "ctl/import.h"
 #include "ctl/prompt.h"
 #include "ctl/show.h"
+#include "ctl/sieve.h"
 #include "ctl/text_file.h"
 #include "ctl/wait.h"
 
@@ -31,6 +32,26 @@ void ctl_print_escaped(FILE *to, struct slice text)
     escape_text(text, ESCAPE_LINES, &escaped);
     if (buf_len(&escaped) > 0)
         print(to, &escaped);
+}
+
+void ctl_print_lines(FILE *to, struct slice text)
+{
+    struct buf out = {0};
+
+    while (text.n > 0) {
+        struct slice line = slice_first(text, slice_find(text, '\n'));
+        text = slice_from(text, line.n + 1);
+        if (line.n > 0 && line.p[line.n - 1] == '\r')
+            line.n--;
+        for (size_t tab; (tab = slice_find(line, '\t')) < line.n; line = slice_from(line, tab + 1)) {
+            escape_text(slice_first(line, tab), ESCAPE_LINE, &out);
+            buf_append_byte(&out, '\t');
+        }
+        escape_text(line, ESCAPE_LINE, &out);
+        buf_append_byte(&out, '\n');
+    }
+    if (buf_len(&out) > 0)
+        print(to, &out);
 }
 
 /* ---- errors ---- */
@@ -228,7 +249,7 @@ static int secret_take(struct options *o, struct err_detail *detail)
     return rv;
 }
 
-static void data_print(const struct options *o, const json_t *data)
+void ctl_data_print(const struct options *o, const json_t *data)
 {
     struct buf out = {0};
 
@@ -244,6 +265,10 @@ static void data_print(const struct options *o, const json_t *data)
     }
     ctl_print_escaped(stdout, buf_slice(&out));
     buf_close(&out);
+    if (!o->json && strcmp(o->verb->name, "user vacation") == 0 && json_is_string(json_object_get(data, "text"))) {
+        putchar('\n');
+        ctl_print_lines(stdout, slice_str(json_string_value(json_object_get(data, "text"))));
+    }
 }
 
 /* What was shown may be bad news, which a script is to see from the exit code. */
@@ -283,7 +308,7 @@ static enum ctl_exit answer_take(const struct options *o, const struct admin_ans
     if (a->kind == ADMIN_ERROR)
         return fail(o, a->code, a->text, a->hint ? a->hint : hint_of(o, a->code));
     if (!is_known_later(o))
-        data_print(o, a->data);
+        ctl_data_print(o, a->data);
     return exit_of_data(o, a->data);
 }
 
@@ -399,7 +424,7 @@ static void leader_print(const struct options *o)
     char *name = leader_now(o);
     json_t *data = json_pack("{s:s}", "leader", name ? name : "");
 
-    data_print(o, data);
+    ctl_data_print(o, data);
     json_decref(data);
     mem_free(name);
 }
@@ -427,11 +452,20 @@ static enum ctl_exit import(const struct options *o)
 
     if (rv != 0)
         return fail(o, rv, detail.text, rv == ERR_INVALID ? "See mailctl import --help" : NULL);
-    data_print(o, data);
+    ctl_data_print(o, data);
     enum ctl_exit code = exit_of_data(o, data);
     json_decref(data);
     return code;
 }
+
+/* Commands that are not a single request to the node. */
+static const struct {
+    const char *verb;
+    enum ctl_exit (*run)(const struct options *o);
+} own_work[] = {
+    {"import", import},           {"sieve check", ctl_sieve_check}, {"sieve get", ctl_sieve_get},
+    {"sieve put", ctl_sieve_put}, {"sieve test", ctl_sieve_test},
+};
 
 static enum ctl_exit verb_run(struct options *o)
 {
@@ -444,6 +478,8 @@ static enum ctl_exit verb_run(struct options *o)
         return apply_file(o);
     if (strcmp(o->verb->name, "export") == 0)
         return apply_export(o);
+    if (strcmp(o->verb->name, "user vacation") == 0 && (rv = vacation_file_take(o, &detail)) != 0)
+        return ctl_file_fail(o, rv, detail.text);
     rv = confirmed(o, &detail);
     if (rv == 0)
         rv = secret_take(o, &detail);
@@ -454,8 +490,9 @@ static enum ctl_exit verb_run(struct options *o)
     rv = admin_args_check(o->verb, o->args, &detail);
     if (rv != 0)
         return usage(o, detail.text);
-    if (strcmp(o->verb->name, "import") == 0)
-        return import(o);
+    for (size_t i = 0; i < sizeof own_work / sizeof own_work[0]; i++)
+        if (strcmp(o->verb->name, own_work[i].verb) == 0)
+            return own_work[i].run(o);
     if (o->watch)
         return watch(o);
     return o->wait ? ask_and_wait(o) : ask(o);

@@ -14,5 +14,9 @@ enum ctl_exit ctl_fail(const struct options *o, int code, const char *error, con
 enum ctl_exit ctl_fail_lines(const struct options *o, int code, const char *error, json_t *lines);
 /* Prints and flushes text or JSON that may come from clients, with unsafe characters escaped (base/escape.h). */
 void ctl_print_escaped(FILE *to, struct slice text);
+/* The same for text with CRLF line ends and tabs, which are kept. The last line is ended. */
+void ctl_print_lines(FILE *to, struct slice text);
+/* Prints a command's result: as JSON, or as the table of verbs describes it. */
+void ctl_data_print(const struct options *o, const json_t *data);
 
 #endif

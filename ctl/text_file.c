@@ -144,7 +144,7 @@ static int read_all(int fd, size_t max, struct buf *out, struct err_detail *e)
     }
 }
 
-int text_file_read(const char *path, size_t max, struct buf *out, struct err_detail *e)
+int raw_file_read(const char *path, size_t max, struct buf *out, struct err_detail *e)
 {
     /* Opening /dev/stdin fails for a socket, and for another user's pipe under sudo. */
     bool standard_input = strcmp(path, "-") == 0 || strcmp(path, "/dev/stdin") == 0;
@@ -155,5 +155,11 @@ int text_file_read(const char *path, size_t max, struct buf *out, struct err_det
     int rc = read_all(fd, max, out, e);
     if (!standard_input)
         close(fd);
+    return rc;
+}
+
+int text_file_read(const char *path, size_t max, struct buf *out, struct err_detail *e)
+{
+    int rc = raw_file_read(path, max, out, e);
     return rc ? rc : text_decode(out, e);
 }

@@ -16,6 +16,9 @@
  * The detail names the cause, but not the path. */
 int text_file_read(const char *path, size_t max, struct buf *out, struct err_detail *e);
 
+/* The same without decoding. */
+int raw_file_read(const char *path, size_t max, struct buf *out, struct err_detail *e);
+
 /* Converts UTF-16 and UTF-32 to UTF-8 in place, and drops a byte order mark. UTF-16 is recognized without one, too. Other
  * text is left as it is, so that a reader can skip a column in a legacy encoding: see text_utf8_check. Returns 0, or
  * ERR_INVALID for binary data, which is named where possible (a workbook, a compressed file). */

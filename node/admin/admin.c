@@ -4,6 +4,7 @@
 #include "base/escape.h"
 #include "base/utf8.h"
 #include "node/admin/refusal.h"
+#include "node/admin/sieve.h"
 #include "node/admin/transport.h"
 #include "node/runtime/address.h"
 #include "store/command.pb-c.h"
@@ -17,10 +18,11 @@
 static admin_handler *handler_find(const char *verb)
 {
     const struct admin_handler_entry *tables[] = {
-        admin_cluster_handlers, admin_mail_handlers,    admin_dkim_handlers,       admin_queue_handlers,
-        admin_session_handlers, admin_backup_handlers,  admin_import_handlers,     admin_trace_handlers,
-        admin_setting_handlers, admin_apply_handlers,   admin_deleted_handlers,    admin_upgrade_handlers,
-        admin_share_handlers,   admin_publish_handlers, admin_certificate_handlers};
+        admin_cluster_handlers,  admin_mail_handlers,    admin_dkim_handlers,        admin_queue_handlers,
+        admin_session_handlers,  admin_backup_handlers,  admin_import_handlers,      admin_trace_handlers,
+        admin_setting_handlers,  admin_apply_handlers,   admin_deleted_handlers,     admin_upgrade_handlers,
+        admin_share_handlers,    admin_publish_handlers, admin_certificate_handlers, admin_sieve_handlers,
+        admin_vacation_handlers, admin_forward_handlers, admin_forward_list_handlers};
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
         for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
             if (strcmp(e->verb, verb) == 0)
@@ -101,9 +103,8 @@ void admin_fail(struct admin_call *c, int code, const char *hint, const char *fo
 
 void admin_keep(struct admin_call *c, void *kept, void (*free)(void *kept))
 {
-    void *old = admin_kept_take(c);
-    if (old)
-        c->client->kept_free(old);
+    if (c->client && c->client->kept)
+        c->client->kept_free(c->client->kept);
     if (!c->client) {
         free(kept);
         return;
@@ -112,12 +113,17 @@ void admin_keep(struct admin_call *c, void *kept, void (*free)(void *kept))
     c->client->kept_free = free;
 }
 
-void *admin_kept_take(struct admin_call *c)
+void *admin_kept_take(struct admin_call *c, void (*free)(void *kept))
 {
-    void *kept = c->client ? c->client->kept : NULL;
+    void *kept = c->client && c->client->kept_free == free ? c->client->kept : NULL;
     if (kept)
         c->client->kept = NULL;
     return kept;
+}
+
+bool admin_request_only_looks(const struct admin_request *r)
+{
+    return r->verb->looks || (r->verb->looks_without_options && json_object_size(r->args) == 1);
 }
 
 void admin_client_close(struct admin_client *client)
@@ -194,7 +200,7 @@ static void args_ascii(const struct admin_request *r)
                  {"alias ", "address"}, {"alias ", "targets"},    {"alias ", "domain"}, {"mailbox ", "user"},
                  {"share ", "address"}, {"share ", "members"},    {"queue ", "sender"}, {"queue ", "domain"},
                  {"session ", "who"},   {"restore", "user"},      {"import", "user"},   {"trace", "what"},
-                 {"audit", "what"},     {"undelete", "user"}};
+                 {"audit", "what"},     {"undelete", "user"},     {"sieve ", "owner"}};
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
         json_t *value = json_object_get(r->args, table[i].arg);
         if (!value || !slice_istarts(slice_str(r->verb->name), slice_str(table[i].verbs)))

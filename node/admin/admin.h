@@ -100,7 +100,10 @@ void admin_audit_part(const struct admin_call *c, const char *command, const cha
                       const char *why);
 /* What a connection keeps between its requests, one thing: freed with it, or at once when mailctl went away. */
 void admin_keep(struct admin_call *c, void *kept, void (*free)(void *kept));
-void *admin_kept_take(struct admin_call *c); /* NULL: nothing */
+/* NULL: nothing was kept with that function. */
+void *admin_kept_take(struct admin_call *c, void (*free)(void *kept));
+/* Whether the request changes nothing, by the table of verbs. */
+bool admin_request_only_looks(const struct admin_request *r);
 
 /* An address or a domain in the form that the store knows (node/runtime/address.h); what is neither stays. A new reference. */
 json_t *admin_ascii(json_t *value);

@@ -128,7 +128,7 @@ static void plan_done(struct task *t)
 
 static void plan_now(struct admin_call *c)
 {
-    struct apply *a = incoming(c, admin_kept_take(c));
+    struct apply *a = incoming(c, admin_kept_take(c, kept_free));
     a->prune_users = admin_arg_given(&c->request, "prune_users");
     a->users_max = admin_arg_size(&c->request, "prune_users");
     a->prune = a->prune_users || admin_arg_bool(&c->request, "prune");
@@ -192,7 +192,7 @@ static void apply(struct admin_call *c)
         admin_synced(c, plan_now);
         return;
     }
-    struct apply *a = admin_kept_take(c);
+    struct apply *a = admin_kept_take(c, kept_free);
     if (strcmp(step, "text") == 0)
         text_take(c, a);
     else if (a)
@@ -229,7 +229,7 @@ static void export_now(struct admin_call *c)
 
 static void export(struct admin_call *c)
 {
-    struct apply *a = admin_arg_bool(&c->request, "more") ? admin_kept_take(c) : NULL;
+    struct apply *a = admin_arg_bool(&c->request, "more") ? admin_kept_take(c, kept_free) : NULL;
     if (a)
         lines_answer(c, a);
     else

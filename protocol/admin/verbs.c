@@ -88,6 +88,7 @@ const struct admin_verb admin_verbs[] = {
 #include "protocol/admin/verbs_cluster.def"
 #include "protocol/admin/verbs_domain.def"
 #include "protocol/admin/verbs_user.def"
+#include "protocol/admin/verbs_sieve.def"
 #include "protocol/admin/verbs_alias.def"
 #include "protocol/admin/verbs_share.def"
 #include "protocol/admin/verbs_session.def"

@@ -154,6 +154,7 @@ struct admin_arg {
     bool positional; /* on the command line: by place, otherwise --name VALUE */
     bool empty_ok;
     bool inner;          /* between mailctl and maild alone: neither an option nor in the help */
+    bool unaudited;      /* mail content: mailctl audit does not record it */
     const char *choices; /* space separated, NULL: anything */
     const char *help;
 };
@@ -175,6 +176,8 @@ struct admin_column {
     enum admin_format format;
 };
 
+enum { ADMIN_SCRIPT_CHUNK = 384 * 1024 }; /* bytes of a Sieve script in one request or answer */
+
 enum { ADMIN_ARGS_MAX = 12, ADMIN_COLUMNS_MAX = 12 };
 struct admin_verb {
     const char *name;    /* one or two words */
@@ -189,7 +192,8 @@ struct admin_verb {
     struct admin_column head[ADMIN_COLUMNS_MAX]; /* members of data that are shown above the rows */
     const char *rows; /* member of data that is an array of rows, shown as a table; NULL: data itself is one row */
     struct admin_column columns[ADMIN_COLUMNS_MAX];
-    bool looks;          /* changes nothing, and tells nothing of what people write: mailctl audit has no line of it */
+    bool looks; /* changes nothing, and tells nothing of what people write: mailctl audit has no line of it */
+    bool looks_without_options; /* the same if only the first argument is given */
     const char *confirm; /* what is asked before it is done unless --yes; %s is the first argument; NULL: nothing is */
     const char *unasked; /* an argument with which it is done without asking */
     const char *done;    /* said after success; %s is the first argument */

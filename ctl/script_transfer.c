@@ -1,0 +1,56 @@
+#include "ctl/script_transfer.h"
+
+#include "base/base64.h"
+
+int script_send(struct connection *c, json_t *args, struct slice text, struct admin_answer *answer_r,
+                struct err_detail *e)
+{
+    for (size_t offset = 0;; offset += ADMIN_SCRIPT_CHUNK) {
+        bool last = text.n - offset <= ADMIN_SCRIPT_CHUNK;
+        json_t *request = json_copy(args);
+        struct buf encoded = {0};
+
+        base64_encode(slice_first(slice_from(text, offset), ADMIN_SCRIPT_CHUNK), &encoded);
+        buf_append_byte(&encoded, '\0');
+        json_object_update_new(request, json_pack("{s:s, s:I, s:s*}", "base64", (const char *)buf_slice(&encoded).p,
+                                                  "offset", (json_int_t)offset, "step", last ? NULL : "text"));
+        int rc = connection_ask(c, "sieve put", request, answer_r, e);
+        json_decref(request);
+        buf_close(&encoded);
+        if (rc != 0 || last || answer_r->kind == ADMIN_ERROR)
+            return rc;
+        admin_answer_close(answer_r);
+    }
+}
+
+static json_int_t number(const struct admin_answer *a, const char *name)
+{
+    return json_integer_value(json_object_get(a->data, name));
+}
+
+int script_fetch(struct connection *c, json_t *args, struct buf *text, struct admin_answer *answer_r,
+                 struct err_detail *e)
+{
+    for (json_int_t version = 0;;) {
+        size_t offset = buf_len(text);
+        json_t *request = json_copy(args);
+
+        json_object_set_new(request, "offset", json_integer((json_int_t)offset));
+        int rc = connection_ask(c, "sieve get", request, answer_r, e);
+        json_decref(request);
+        if (rc != 0 || answer_r->kind == ADMIN_ERROR)
+            return rc;
+        struct slice encoded = slice_str(json_string_value(json_object_get(answer_r->data, "base64")));
+        if (offset > 0 && version != number(answer_r, "version"))
+            rc = err_set(e, ERR_BUSY, "the script was replaced while it was being read: try again");
+        else if (base64_decode(encoded, ADMIN_SCRIPT_CHUNK, text) == 0 &&
+                 (json_int_t)buf_len(text) == number(answer_r, "size"))
+            return 0;
+        else if (buf_len(text) == offset)
+            rc = err_set(e, ERR_PROTOCOL, "malformed response: a chunk of the script is missing");
+        version = number(answer_r, "version");
+        admin_answer_close(answer_r);
+        if (rc != 0)
+            return rc;
+    }
+}

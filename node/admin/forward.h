@@ -1,0 +1,22 @@
+/* The operator's forward as text and as a command, for `mailctl user forward`, `apply` and `export`. Any thread. */
+#ifndef NODE_ADMIN_FORWARD_H
+#define NODE_ADMIN_FORWARD_H
+
+#include "base/err.h"
+#include "store/command.pb-c.h"
+#include "store/sieve.h"
+
+#include <jansson.h>
+
+/* Converts a JSON array of addresses to store_forward.targets in the arena, without duplicates. Returns 0 or ERR_INVALID.
+ * It does not check that local targets exist. */
+int forward_targets_parse(struct arena *a, const char *user, const json_t *list, struct slice *targets_r,
+                          struct err_detail *e);
+/* Takes the next address from a copy of store_forward.targets. NULL: there is none. */
+const char *forward_target_next(struct slice *targets);
+/* Appends "bob@example.org, eve@example.com (keeps a copy)". */
+void forward_describe(const struct store_forward *forward, struct buf *out);
+/* Everything is allocated in the arena, except the targets. No targets remove the forward. */
+Merlion__Command *forward_command(struct arena *a, uint64_t account, const struct store_forward *forward);
+
+#endif
