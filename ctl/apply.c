@@ -99,10 +99,10 @@ static bool file_send(struct talk *t, struct slice rest)
         struct slice piece = slice_first(rest, PIECE_MAX);
         while (piece.n < rest.n && piece.n > 0 && piece.p[piece.n - 1] != '\n')
             piece.n--;
-        if (piece.n == 0) {
-            t->code = ctl_fail(t->o, ERR_TOOBIG, "a line is longer than 128 KB", NULL);
-            return false;
-        }
+        if (piece.n == 0) /* a longer line, such as a script, is split between characters */
+            piece = slice_first(rest, PIECE_MAX);
+        while (piece.n < rest.n && (rest.p[piece.n] & 0xc0) == 0x80)
+            piece.n--;
         if (!piece_send(t, piece))
             return false;
         rest = slice_from(rest, piece.n);
@@ -224,8 +224,9 @@ static enum ctl_exit run(struct talk *t)
         fputs("\r\033[K", stderr);
     if (!good)
         return t->code;
-    return number(t, "wrong") ? wrong(t, ERR_CONFLICT, "rejected because of concurrent changes: run the command again")
-                              : answer_show(t, "made", number(t, "made"));
+    return number(t, "wrong")
+               ? wrong(t, ERR_CONFLICT, "rejected because of a limit or of concurrent changes: run the command again")
+               : answer_show(t, "made", number(t, "made"));
 }
 
 static bool agreed(struct talk *t, const char *question)

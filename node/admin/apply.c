@@ -18,7 +18,7 @@ static void keep(struct admin_call *c, struct apply *a)
 /* The file that comes in; what was planned before is over. */
 static struct apply *incoming(struct admin_call *c, struct apply *a)
 {
-    if (a && !a->planned && a->items.n == 0)
+    if (a && !a->planned && a->items.n == 0 && buf_len(&a->lines) == 0)
         return a;
     apply_free(a);
     return apply_new(admin_arg_string(&c->request, "file"));
@@ -31,8 +31,10 @@ static void lines_answer(struct admin_call *c, struct apply *a)
     struct slice rest = buf_slice(&a->out), piece = slice_first(rest, PIECE_MAX);
     while (piece.n < rest.n && piece.n > 0 && piece.p[piece.n - 1] != '\n')
         piece.n--;
-    if (piece.n == 0) /* a line of its own length: a setting's value */
-        piece = slice_first(rest, slice_find(rest, '\n') + 1);
+    if (piece.n == 0) /* a longer line, such as a script, is split between characters */
+        piece = slice_first(rest, PIECE_MAX);
+    while (piece.n < rest.n && (rest.p[piece.n] & 0xc0) == 0x80)
+        piece.n--;
     json_t *data = json_pack("{s:o, s:b}", "text", json_stringn_nocheck(piece.n ? (const char *)piece.p : "", piece.n),
                              "more", piece.n < rest.n);
     buf_consume(&a->out, piece.n);
@@ -99,6 +101,11 @@ static json_t *question(const struct apply *a)
         buf_printf(&b, " %s", users);
     removal_add(&b, a->changes[APPLY_ALIAS_REMOVE].n, "alias", "aliases");
     removal_add(&b, a->changes[APPLY_DOMAIN_REMOVE].n, "domain", "domains");
+    for (void *at = json_object_iter(a->pruned); at; at = json_object_iter_next(a->pruned, at)) {
+        char plural[64];
+        snprintf(plural, sizeof plural, "%ss", json_object_iter_key(at));
+        removal_add(&b, (size_t)json_integer_value(json_object_iter_value(at)), json_object_iter_key(at), plural);
+    }
     if (a->released)
         buf_printf(&b, "%s the legal hold on %zu %s", buf_len(&b) ? ", and release" : "Release", a->released,
                    a->released == 1 ? "user" : "users");

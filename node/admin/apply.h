@@ -6,6 +6,8 @@
  *   {"share": "info@example.org", "members": {"bob@example.org": "all send-as"}}
  *   {"setting": "postmaster", "value": "ann@example.org"}
  *
+ * apply_type.h adds further types of lines, such as Sieve scripts.
+ *
  * What a line does not say stays as it is. The whole way, on which nothing is changed before all is known to be right:
  *
  *   text ──apply_read──► items ──apply_plan, against the state──► changes, by step ──apply_run──► commands */
@@ -45,6 +47,7 @@ struct apply_item {
     bool has_messages;
     int retention; /* days, or STORE_KEEP_AS_ALL */
     bool has_retention, has_held, held;
+    const struct apply_change *change; /* in the APPLY_TYPE steps; the fields above are unused, except line and name */
     /* apply_plan.c's: what is to be changed, and where a walk along aliases is. */
     bool set_quota, set_messages, set_state, set_kept, changed;
     bool twice; /* in two steps, and one change: a new domain with a catch-all, a new user whose deleted mail is kept */
@@ -60,6 +63,8 @@ enum apply_step {
     APPLY_CATCH_ALL,
     APPLY_SHARE_SET,
     APPLY_SETTING_SET,
+    APPLY_TYPE_FIRST, /* apply_type.h */
+    APPLY_TYPE_SECOND,
     APPLY_SHARE_END,
     APPLY_ALIAS_REMOVE,
     APPLY_USER_REMOVE,
@@ -82,6 +87,10 @@ struct apply {
     struct apply_list items;
     struct apply_item **slots; /* items by name: a hash table, half empty at least */
     size_t slot_n;
+    struct buf lines;     /* of apply_type.h: an array of struct apply_line */
+    json_t *line_objects; /* holds their objects */
+    json_t *declared;     /* apply_line_declare: the line number of each */
+    json_t *pruned;       /* counts by apply_change.pruned */
     struct apply_list changes[APPLY_STEPS];
     struct buf errors, shown; /* lines for people */
     struct buf out;           /* lines that mailctl fetches, in pieces: those, new passwords, or an export */

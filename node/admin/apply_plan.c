@@ -1,5 +1,5 @@
 /* What a declaration changes: each item against the state, and against the others, as what it leads to may be new as well. */
-#include "node/admin/apply.h"
+#include "node/admin/apply_type.h"
 #include "node/auth/policy.h"
 #include "node/admin/settings.h"
 #include "node/admin/text_check.h"
@@ -401,6 +401,14 @@ static bool somebody(struct planning *p, const char *address)
     return somebody_here(p, address) || is_elsewhere(p, address);
 }
 
+bool apply_address_accepts(struct apply *a, struct store_view *v, const char *address)
+{
+    struct planning p = {.a = a, .v = v};
+    bool accepts = somebody(&p, address);
+    arena_close(&p.scratch);
+    return accepts;
+}
+
 /* As settings.c has it: all mail is more than a quota is for. */
 static bool somebody_without_quota(struct planning *p, const char *address)
 {
@@ -548,6 +556,7 @@ static void prune(struct planning *p)
     store_alias_each(p->v, slice_make(NULL, 0), alias_prune, p);
     store_domain_each(p->v, slice_make(NULL, 0), domain_prune, p);
     apply_shares_prune(a, p->v);
+    apply_types_prune(a, p->v);
     if (a->changes[APPLY_USER_REMOVE].n > a->users_max)
         apply_wrong(a, 0,
                     "%zu users with %llu messages are not in the file, but --prune-users allows removing only %llu; "
@@ -579,6 +588,7 @@ void apply_plan(struct apply *a, struct store_view *v, struct replication *r)
                 arena_reset(&p.scratch);
             }
     aliases_order(&p);
+    apply_types_plan(a, v);
     if (a->prune)
         prune(&p);
     arena_close(&p.scratch);

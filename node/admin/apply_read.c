@@ -1,5 +1,5 @@
 /* Lines of a declaration into items: JSON, names in the state's form, values that make sense by themselves. */
-#include "node/admin/apply.h"
+#include "node/admin/apply_type.h"
 #include "node/runtime/address.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/admin/size.h"
@@ -324,11 +324,16 @@ static void object_take(struct apply *a, unsigned line, json_t *root)
     for (int k = 0; k < APPLY_KINDS; k++)
         if (json_object_get(root, apply_kind_names[k]))
             kind = kind == APPLY_KINDS ? k : -1;
-    if (kind >= 0 && kind < APPLY_KINDS)
+    if (kind >= 0 && kind < APPLY_KINDS) {
         item_take(a, line, (enum apply_kind)kind, root);
-    else
+    } else if (kind < 0 || !apply_types_read(a, line, root)) {
+        struct buf keys = {0};
+        apply_types_list(&keys);
         apply_wrong(a, line,
-                    "each line must have exactly one of \"domain\", \"user\", \"alias\", \"share\" and \"setting\"");
+                    "each line must have exactly one of \"domain\", \"user\", \"alias\", \"share\", \"setting\"%.*s",
+                    (int)buf_len(&keys), (const char *)buf_slice(&keys).p);
+        buf_close(&keys);
+    }
 }
 
 static void line_take(struct apply *a, unsigned line, struct slice text)
@@ -364,6 +369,9 @@ struct apply *apply_new(const char *file)
 {
     struct apply *a = mem_zalloc(sizeof *a);
     a->file = mem_strdup(file);
+    a->line_objects = json_array();
+    a->declared = json_object();
+    a->pruned = json_object();
     return a;
 }
 
@@ -377,6 +385,10 @@ void apply_free(struct apply *a)
         mem_free(a->changes[s].at);
     mem_free(a->items.at);
     mem_free(a->slots);
+    buf_close(&a->lines);
+    json_decref(a->line_objects);
+    json_decref(a->declared);
+    json_decref(a->pruned);
     buf_wipe(&a->text);
     buf_close(&a->errors);
     buf_close(&a->shown);

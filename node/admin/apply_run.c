@@ -3,14 +3,14 @@
  *
  *   change ──(a new user's password)──► hashed ──► proposed ──► done ──► the next one */
 #include "base/clock.h"
-#include "node/admin/apply.h"
+#include "node/admin/apply_type.h"
 #include "node/admin/refusal.h"
 #include "node/admin/settings.h"
 #include "node/auth/password.h"
 
 #include <stdio.h>
 
-enum { PROPOSED_MAX = 256, HASHED_MAX = 32, TELL_MS = 1000, TARGETS_NOTED = 50 };
+enum { PROPOSED_MAX = 256, PROPOSED_BYTES_MAX = 4 << 20, HASHED_MAX = 32, TELL_MS = 1000, TARGETS_NOTED = 50 };
 
 struct run {
     struct admin_call *call;
@@ -19,6 +19,7 @@ struct run {
     void (*end)(struct admin_call *c, struct apply *a, int stopped);
     size_t next, total;     /* next: of the step */
     unsigned hashing, away; /* away: with those that are being hashed */
+    size_t bytes;           /* of the commands that are under way */
     int64_t told_ms;
     int stopped; /* nothing more is begun: no majority, the node stops, mailctl is gone */
 };
@@ -34,9 +35,17 @@ struct change {
     int status; /* of hashing */
 };
 
-static const char *const step_names[] = {"domain add",   "user add",    "user set",     "alias set",
-                                         "catch-all",    "share add",   "settings set", "share remove",
-                                         "alias remove", "user remove", "domain remove"};
+static const char *change_name(const struct change *c)
+{
+    static const char *const names[APPLY_STEPS] = {
+        [APPLY_DOMAIN_ADD] = "domain add",      [APPLY_USER_ADD] = "user add",
+        [APPLY_USER_SET] = "user set",          [APPLY_ALIAS_SET] = "alias set",
+        [APPLY_CATCH_ALL] = "catch-all",        [APPLY_SHARE_SET] = "share add",
+        [APPLY_SETTING_SET] = "settings set",   [APPLY_SHARE_END] = "share remove",
+        [APPLY_ALIAS_REMOVE] = "alias remove",  [APPLY_USER_REMOVE] = "user remove",
+        [APPLY_DOMAIN_REMOVE] = "domain remove"};
+    return c->item->change ? c->item->change->verb : names[c->step];
+}
 
 static void go_on(struct run *r);
 
@@ -44,6 +53,7 @@ static void change_end(struct change *c)
 {
     struct run *r = c->run;
     r->away--;
+    r->bytes -= c->propose.command.n;
     mem_free(c->command);
     mem_free(c);
     go_on(r);
@@ -58,6 +68,8 @@ static void audit(const struct change *c, const char *why)
     size_t n = 1;
     for (unsigned t = 0; c->step == APPLY_ALIAS_SET && t < i->target_n && t < TARGETS_NOTED; t++)
         words[n++] = i->targets[t];
+    if (i->change && i->change->detail)
+        words[n++] = i->change->detail;
     if (i->kind == APPLY_SHARE)
         words[n++] = i->members[0].address;
     if (c->step == APPLY_CATCH_ALL)
@@ -82,7 +94,7 @@ static void audit(const struct change *c, const char *why)
     }
     if (c->step == APPLY_USER_SET && i->set_kept && i->has_held)
         words[n++] = i->held ? "held" : "not held";
-    snprintf(command, sizeof command, "apply: %s", step_names[c->step]);
+    snprintf(command, sizeof command, "apply: %s", change_name(c));
     admin_audit_part(c->run->call, command, words, n, why);
 }
 
@@ -90,7 +102,7 @@ static void audit(const struct change *c, const char *why)
 static bool is_done_already(const struct change *c, int status)
 {
     return (status == ERR_EXISTS && (c->step == APPLY_DOMAIN_ADD || c->step == APPLY_CATCH_ALL)) ||
-           (status == ERR_NOTFOUND && c->step >= APPLY_SHARE_END);
+           (status == ERR_NOTFOUND && (c->step >= APPLY_SHARE_END || (c->item->change && c->item->change->pruned)));
 }
 
 static void result_take(struct change *c, const Merlion__Result *result)
@@ -98,7 +110,7 @@ static void result_take(struct change *c, const Merlion__Result *result)
     struct run *r = c->run;
     if (result->status == 0 || is_done_already(c, result->status)) {
         r->a->made += !apply_is_second(c->item, c->step);
-        log_event(LOG_INFO, "admin", LOG_S("verb", "apply"), LOG_S("change", step_names[c->step]),
+        log_event(LOG_INFO, "admin", LOG_S("verb", "apply"), LOG_S("change", change_name(c)),
                   LOG_S("object", c->item->name));
         audit(c, NULL);
     } else {
@@ -122,6 +134,39 @@ static void proposed(struct task *t)
     change_end(c);
 }
 
+static void command_submit(struct change *c, const Merlion__Command *command)
+{
+    const struct admin_host *host = c->run->call->host;
+    size_t n = merlion__command__get_packed_size(command);
+    c->command = mem_alloc(n);
+    merlion__command__pack(command, c->command);
+    c->run->bytes += n;
+    c->propose = (struct propose){.task.run = proposed, .home = &host->loop->queue, .command = {c->command, n}};
+    replication_propose(host->services->replication, &c->propose);
+}
+
+/* False: nothing was proposed, and the error is recorded. */
+static bool typed_propose(struct change *c)
+{
+    const struct apply_change *change = c->item->change;
+    struct arena arena = {0};
+    struct store_view *v;
+    int rc = store_view_open(c->run->call->host->services->store, &v);
+    if (rc != 0) {
+        c->run->stopped = rc;
+        return false;
+    }
+    const Merlion__Command *command = change->command(change, v, &arena);
+    bool built = command != NULL;
+    if (built)
+        command_submit(c, command);
+    else
+        apply_wrong(c->run->a, change->line, "%s does not exist", change->subject);
+    store_view_close(&v);
+    arena_close(&arena);
+    return built;
+}
+
 static void propose(struct change *c)
 {
     struct replication *r = c->run->call->host->services->replication;
@@ -130,13 +175,8 @@ static void propose(struct change *c)
     if (c->step == APPLY_SETTING_SET)
         setting_keep(r, setting_find(c->item->name), slice_str(c->item->value), &value);
     apply_command(c->step, c->item, c->item->hash ? c->item->hash : c->hash, buf_slice(&value), &command);
-    size_t n = merlion__command__get_packed_size(&command.command);
-    c->command = mem_alloc(n);
-    merlion__command__pack(&command.command, c->command);
+    command_submit(c, &command.command);
     buf_wipe(&value);
-    c->propose =
-        (struct propose){.task.run = proposed, .home = &c->run->call->host->loop->queue, .command = {c->command, n}};
-    replication_propose(r, &c->propose);
 }
 
 static void hash_work(struct compute_job *job)
@@ -165,6 +205,13 @@ static void begin(struct run *r, struct apply_item *item)
     struct change *c = mem_zalloc(sizeof *c);
     *c = (struct change){.run = r, .item = item, .step = r->step};
     r->away++;
+    if (item->change) {
+        if (!typed_propose(c)) {
+            r->away--;
+            mem_free(c);
+        }
+        return;
+    }
     if (item->made)
         ENSURE(password_hash_random(slice_str(item->password), c->hash) == 0);
     if (r->step != APPLY_USER_ADD || item->hash || item->made) {
@@ -199,7 +246,7 @@ static void tell(struct run *r)
 
 static bool may_begin(const struct run *r)
 {
-    return r->away < PROPOSED_MAX && r->hashing < HASHED_MAX;
+    return !r->stopped && r->bytes < PROPOSED_BYTES_MAX && r->away < PROPOSED_MAX && r->hashing < HASHED_MAX;
 }
 
 static void go_on(struct run *r)
@@ -212,7 +259,7 @@ static void go_on(struct run *r)
         while (r->next < l->n && may_begin(r))
             begin(r, l->at[r->next++]);
         if (r->next < l->n || r->away)
-            return;
+            break;
         r->step++;
         r->next = 0;
     }

@@ -1,5 +1,5 @@
 /* The state as a declaration. */
-#include "node/admin/apply.h"
+#include "node/admin/apply_type.h"
 #include "node/admin/settings.h"
 #include "node/cluster/srs_setting.h"
 #include "protocol/admin/size.h"
@@ -72,4 +72,5 @@ void apply_write(struct apply *a, struct store_view *v, bool hashes)
             value = srs_setting_word(value);
         line_write(&w, json_pack("{s:s, s:o}", "setting", settings[i].name, "value", admin_text(value)));
     }
+    apply_types_write(a, v);
 }

@@ -172,7 +172,8 @@ static void test_wrong(void **state)
         {"\n[1]",
          "file:2: each line must be a JSON object, such as {\"user\": \"ann@example.org\", \"quota\": \"10G\"}\n"},
         {"{\"user\": \"a@x.org\", \"alias\": \"b@x.org\"}",
-         "file:1: each line must have exactly one of \"domain\", \"user\", \"alias\", \"share\" and \"setting\"\n"},
+         "file:1: each line must have exactly one of \"domain\", \"user\", \"alias\", \"share\", \"setting\", "
+         "\"script\", \"vacation\", \"forward\"\n"},
         {"{\"user\": 7}", "file:1: user: not a mail address\n"},
         {"{\"domain\": \"-x\"}", "file:1: -x: not a domain name\n"},
         {"{\"user\": \"a@x.org\", \"qouta\": 7}",
