@@ -60,12 +60,9 @@ void accounts_add(struct accounts *a, const struct moving *m)
         a->cap = a->cap ? 2 * a->cap : 64;
         a->at = mem_realloc(a->at, a->cap * sizeof *a->at);
     }
-    a->at[a->n++] = (struct moving){copy(a, m->account),
-                                    expand(a, m->from, account),
-                                    expand(a, m->login, account),
-                                    copy(a, m->password),
-                                    copy(a, m->hash),
-                                    copy(a, m->quota)};
+    a->at[a->n++] = (struct moving){
+        copy(a, m->account), expand(a, m->from, account), expand(a, m->login, account), copy(a, m->password),
+        copy(a, m->hash),    copy(a, m->quota),           expand(a, m->sieve, account)};
 }
 
 /* ---- the table ---- */
@@ -104,7 +101,8 @@ static int row_add(struct accounts *a, const struct csv_row *row, const char *ha
                              .login = value_or(row, CSV_LOGIN, otherwise->login),
                              .password = value_or(row, CSV_PASSWORD, otherwise->password),
                              .hash = hash ? hash : otherwise->hash,
-                             .quota = value_or(row, CSV_QUOTA, otherwise->quota)};
+                             .quota = value_or(row, CSV_QUOTA, otherwise->quota),
+                             .sieve = otherwise->sieve};
 
     if (!m.from)
         return err_set(e, ERR_INVALID, "line %u: the source is missing: give FROM, or a \"from\" column", row->line);

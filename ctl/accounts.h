@@ -9,6 +9,7 @@ struct moving {
     const char *account, *from, *login, *password; /* NULL: not said */
     const char *hash;                              /* of the user's password: he is added with it if he is not there */
     const char *quota;                             /* checked, and in a form that `user add --quota` accepts */
+    const char *sieve;                             /* the home directory with Sieve scripts, or "none" */
 };
 struct accounts {
     struct arena arena;
@@ -18,7 +19,7 @@ struct accounts {
     size_t n_notes;
 };
 void accounts_close(struct accounts *a); /* wipes passwords */
-/* Everything is copied. %u, %n and %d in from and login are those of the account. */
+/* Everything is copied. %u, %n and %d in from, login and sieve are those of the account. */
 void accounts_add(struct accounts *a, const struct moving *m);
 /* Reads the table of `import --users` (docs/reference/csv-files.md) from the output of text_file_read. `otherwise`: the
  * values for missing columns and empty fields. Returns 0, or ERR_INVALID with the line and the cause. */

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "ctl/hand_in_internal.h"
 #include "ctl/import_request.h"
+#include "ctl/import_sieve.h"
 #include "ctl/import_user.h"
 
 #include <stdio.h>
@@ -564,6 +565,8 @@ void hand_in(struct hand_in *h)
         h->status = mailboxes_hand_in(&x);
     source_close(&x.source);
     connection_close(&x.c);
+    if (h->status == 0 || is_over_quota(h->status))
+        import_sieve(h);
     json_decref(x.told);
     mem_free(x.late);
     buf_close(&x.octets);

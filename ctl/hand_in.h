@@ -31,9 +31,10 @@ struct hand_in {
     json_int_t discarded; /* deleted at the source */
 
     json_int_t mailboxes, added_bytes, changed, removed;
+    json_int_t scripts;         /* Sieve scripts that were added */
     json_int_t unnumbered;      /* waiting messages that the old server has not assigned a UID */
     json_int_t skipped_folders; /* folders and files that were left behind, wholly or partly */
-    json_int_t refused;         /* entries of the report for skipped messages, folders and keywords */
+    json_int_t refused;         /* entries of the report for skipped messages, folders, keywords and scripts */
     bool has_no_uids;           /* some folder with mail has no UIDs */
     bool has_begun, is_partial; /* is_partial: the report names something that was left behind */
     struct report_list list;    /* the caller creates and frees it */

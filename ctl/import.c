@@ -83,6 +83,7 @@ static int who_take(const struct options *o, struct accounts *a, struct err_deta
     const struct moving m = {.account = arg(o, "user"),
                              .from = arg(o, "from"),
                              .login = arg(o, "login"),
+                             .sieve = arg(o, "sieve"),
                              .password = buf_len(&password) ? (const char *)buf_slice(&password).p : NULL};
     if (rc == 0 && m.account)
         accounts_add(a, &m);
@@ -150,12 +151,13 @@ static bool is_dry(const struct options *o)
 static json_t *row_json(const struct hand_in *h)
 {
     bool is_unread = is_dry(h->o) && hand_in_is_imap(h->who);
-    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "user",
+    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "user",
                      report_string(h->who->account), "mailboxes", h->mailboxes, "found", h->found, "messages", h->added,
                      "bytes", is_unread ? json_null() : json_integer(h->added_bytes), "present", h->present,
                      "already_present", h->present + h->earlier, "changed", h->changed, "removed", h->removed,
                      "waiting", h->waiting, "discarded", h->discarded, "skipped", h->skipped, "skipped_folders",
-                     h->skipped_folders, "refused", h->refused, "error", report_string(h->status ? h->e.text : ""));
+                     h->skipped_folders, "refused", h->refused, "scripts", h->scripts, "error",
+                     report_string(h->status ? h->e.text : ""));
 }
 
 static bool is_plain(const char *hash)
@@ -199,15 +201,20 @@ static json_t *summary_json(const struct work *w, const json_t *rows, bool whole
 
 static void advice_add(const struct work *w, json_t *notes)
 {
-    bool plain = false, unnumbered = false, has_no_uids = false;
+    bool plain = false, unnumbered = false, has_no_uids = false, without_scripts = false;
     for (size_t i = 0; i < w->accounts.n; i++) {
         plain |= is_plain(w->of[i].who->hash);
         unnumbered |= w->of[i].unnumbered > 0;
         has_no_uids |= w->of[i].has_no_uids;
+        without_scripts |= hand_in_is_imap(w->of[i].who) && !w->of[i].who->sieve;
     }
     if (plain)
         json_array_append_new(notes, json_string("The --users file contains plaintext passwords. Only their hashes "
                                                  "are stored: delete the file when all users are migrated."));
+    if (without_scripts)
+        json_array_append_new(notes,
+                              json_string("Sieve scripts cannot be imported over IMAP. Copy the home directories "
+                                          "and name them with --sieve, or use mailctl sieve put."));
     if (unnumbered)
         json_array_append_new(notes, json_string("Some mail was not imported yet: the old server has not assigned it a "
                                                  "UID. After stopping the old server, copy the mail again and rerun "

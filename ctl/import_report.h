@@ -20,6 +20,7 @@ enum report_kind {
     REPORT_MESSAGE,  /* a message was skipped */
     REPORT_FOLDER,   /* a folder or file was skipped, or the rest of one */
     REPORT_KEYWORDS, /* keywords were lost */
+    REPORT_SCRIPT,   /* a Sieve script was skipped */
     REPORT_WAITING   /* a message has missed its UID, and needs --last */
 };
 

@@ -22,6 +22,10 @@ static int script_file_read(const char *path, struct buf *text, struct err_detai
         rc = text_decode(text, why);
     if (rc == ERR_TOOBIG || (rc == 0 && buf_len(text) > SIEVE_SCRIPT_SIZE_MAX))
         return err_set(why, ERR_INVALID, "the script is larger than 1 MiB");
+    struct slice all = buf_slice(text), comment = slice_from(all, slice_find(all, '#'));
+    if (rc == 0 && slice_find(all, '\n') == all.n && slice_find(comment, '\r') + 1 < comment.n)
+        return err_set(why, ERR_INVALID,
+                       "lines end with CR alone, so a comment would never end: save the file with LF or CRLF");
     return rc;
 }
 

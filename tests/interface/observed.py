@@ -257,6 +257,21 @@ def mail(s, node):
     s.ctl("audit", until=lambda data: data["commands"])
 
 
+def sieve(s):
+    (s.dir / "rules.sieve").write_text('require "fileinto";\nfileinto "Archive";\nredirect "far@remote.example";\n')
+    (s.dir / "message.eml").write_bytes(MESSAGE)
+    for line in ("sieve check rules.sieve", "sieve test rules.sieve message.eml", f"sieve put {BOB} rules rules.sieve",
+                 f"sieve activate {BOB} rules", "sieve list", f"sieve get {BOB}", "sieve forwards",
+                 f"user vacation {BOB} --text Away --subject Away --from 2099-01-04 --until 2099-01-08", f"user vacation {BOB} --off",
+                 f"user forward {BOB} {ANN} --keep", f"user forward {BOB} --off"):
+        s.ctl(line)
+    s.ctl("sieve check -", 2, "invalid script", "kepp;")
+    s.ctl(f"sieve get {BOB} missing", 3)
+    s.ctl(f"sieve delete {BOB} rules", 5, "active")
+    s.ctl(f"sieve deactivate {BOB}")
+    s.ctl(f"sieve delete {BOB} rules")
+
+
 def queue(s, node):
     s.ctl("settings set queue.hosts HOSTS", HOSTS=f"relay.example {node.closed}")
     s.ctl("settings set queue.routes ROUTES", ROUTES=f"* host=relay.example:{node.port['closed']}")
@@ -353,6 +368,7 @@ def one_node(s):
     first_node(s, node)
     accounts(s)
     mail(s, node)
+    sieve(s)
     queue(s, node)
     web(s, node)
     certificates(s, node)
