@@ -178,7 +178,7 @@ bool apply_line_format_check(struct apply *a, struct store_view *v, const struct
 void apply_types_plan(struct apply *a, struct store_view *v)
 {
     const struct apply_line *lines = (const struct apply_line *)buf_slice(&a->lines).p;
-    for (size_t t = 0; t < TYPE_N; t++)
+    for (size_t t = 0; lines && t < TYPE_N; t++)
         for (size_t i = 0; i < buf_len(&a->lines) / sizeof *lines; i++)
             if (lines[i].type == types[t])
                 types[t]->plan(a, v, &lines[i]);
