@@ -30,7 +30,7 @@ static void value_note(struct note *n, const json_t *value)
 static void arg_note(struct note *n, const struct admin_arg *a, const json_t *value)
 {
     char option[48];
-    if (!value || admin_is_secret(a->type) || a->inner || json_is_false(value))
+    if (!value || admin_is_secret(a->type) || a->inner || a->unaudited || json_is_false(value))
         return;
     snprintf(option, sizeof option, "--%s", a->name);
     for (char *p = option; (p = strchr(p, '_'));)
@@ -56,7 +56,7 @@ static void begin(const struct admin_call *c, const char *command, const char *w
 static bool only_looks(const struct admin_request *r)
 {
     const char *step = json_string_value(json_object_get(r->args, "step"));
-    return r->verb->looks || (step && strcmp(step, "run") != 0);
+    return admin_request_only_looks(r) || (step && strcmp(step, "run") != 0);
 }
 
 void admin_audit(const struct admin_call *c, const char *why)

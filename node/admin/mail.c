@@ -7,6 +7,7 @@
 #include "node/auth/policy.h"
 #include "node/admin/referrers.h"
 #include "node/admin/settings.h"
+#include "node/admin/sieve.h"
 #include "node/admin/text_check.h"
 #include "node/auth/foreign.h"
 #include "node/auth/password.h"
@@ -405,6 +406,7 @@ static void user_show_now(struct admin_call *c)
     json_t *data = user_json(&a);
     json_object_set_new(data, "quota_messages", number(a.quota_messages));
     deleted_show(v, &a, data);
+    admin_sieve_summarize(c, v, a.id, data);
     store_view_close(&v);
     admin_ok(c, data);
 }

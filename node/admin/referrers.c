@@ -1,12 +1,14 @@
 #include "node/admin/referrers.h"
 
-#include "node/admin/admin.h"
+#include "node/admin/forward.h"
+#include "node/admin/script_owner.h"
 
 #include <ctype.h>
 
 enum { NOTES_MAX = 20, NESTING_MAX = 10 };
 
 struct search {
+    struct store_view *v;
     json_t *found;
     json_t *addresses; /* as a set: the address, and the aliases that were found */
 };
@@ -62,6 +64,18 @@ static bool domain_check(void *arg, const struct store_domain *d)
     return !leads_there(arg, d->catch_all) || found_add(arg, "catch-all", d->name);
 }
 
+static bool forward_check(void *arg, const struct store_sieve *sieve)
+{
+    struct search *s = arg;
+    struct store_forward forward;
+    if (!sieve->forward || store_forward_get(s->v, sieve->forward, &forward) != 0)
+        return true;
+    while (forward.targets.n > 0)
+        if (leads_there(s, slice_str(forward_target_next(&forward.targets))))
+            return found_add(s, "forward", script_owner_name(s->v, &sieve->owner));
+    return true;
+}
+
 static void search_run(struct search *s, struct store_view *v)
 {
     static const char *const settings[] = {"postmaster", "journal.to"};
@@ -73,6 +87,8 @@ static void search_run(struct search *s, struct store_view *v)
             break;
     }
     store_domain_each(v, slice_make(NULL, 0), domain_check, s);
+    s->v = v;
+    store_sieve_each(v, NULL, forward_check, s);
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
         if (store_setting_get(v, slice_str(settings[i]), &value) == 0 && leads_there(s, value))
             found_add(s, "setting", slice_str(settings[i]));
@@ -81,7 +97,7 @@ static void search_run(struct search *s, struct store_view *v)
 json_t *referrers_find(struct store *store, const char *address)
 {
     char lower[ADMIN_ADDRESS_MAX];
-    struct search s = {json_array(), json_object()};
+    struct search s = {.found = json_array(), .addresses = json_object()};
     struct store_view *v;
     admin_lower(address, lower);
     json_object_set_new_nocheck(s.addresses, lower, json_true());
@@ -100,11 +116,12 @@ json_t *referrers_notes(const json_t *referrers, const char *predicate)
     for (size_t i = 0; i < n && i < NOTES_MAX; i++) {
         const json_t *r = json_array_get(referrers, i);
         const char *kind = json_string_value(json_object_get(r, "kind"));
-        json_array_append_new(notes, json_sprintf("The %s%s %s %s.", kind, strcmp(kind, "catch-all") == 0 ? " of" : "",
+        bool has_owner = strcmp(kind, "catch-all") == 0 || strcmp(kind, "forward") == 0;
+        json_array_append_new(notes, json_sprintf("The %s%s %s %s.", kind, has_owner ? " of" : "",
                                                   json_string_value(json_object_get(r, "name")), predicate));
     }
     if (n > NOTES_MAX)
-        json_array_append_new(notes,
-                              json_string("More references exist: see mailctl alias list and mailctl domain list."));
+        json_array_append_new(
+            notes, json_string("More references exist: see mailctl alias list, domain list and sieve forwards."));
     return notes;
 }
