@@ -9,6 +9,7 @@
 #include "node/delivery/answers.h"
 #include "node/delivery/delivery.h"
 #include "node/mailstore/mailstore.h"
+#include "node/mailstore/scripts.h"
 #include "node/delivery/notes.h"
 #include "node/delivery/parts.h"
 
@@ -299,6 +300,15 @@ static const struct backend_mailbox_ops mailbox_ops = {
     .setting_yes = backend_setting_yes,
 };
 
+static const struct backend_sieve_ops sieve_ops = {
+    .available = backend_scripts_available,
+    .list = backend_scripts_list,
+    .get = backend_script_get,
+    .room = backend_script_room,
+    .forward_denied = backend_script_forward_denied,
+    .write = backend_script_write,
+};
+
 static const struct backend_web_ops web_ops = {
     .access = backend_access,
     .sts_policy = backend_sts_policy,
@@ -314,6 +324,7 @@ struct backend *backend_new(struct services *s, struct loop *loop)
     w->backend.auth = &auth_ops;
     w->backend.delivery = &delivery_ops;
     w->backend.mailbox = &mailbox_ops;
+    w->backend.sieve = &sieve_ops;
     w->backend.web = &web_ops;
     w->backend.attached = s->attached != NULL;
     w->services = s;

@@ -530,31 +530,10 @@ static void chains_asked(void *arg, struct asked *a)
 }
 
 /* Other servers connect to port 25. Without an SMTP listener on it, the port is forwarded to the first one. */
-static bool smtp_is_proxied(const struct config *c)
-{
-    const struct listener_config *chosen = NULL;
-    for (unsigned i = 0; i < c->listener_n; i++) {
-        const struct listener_config *l = &c->listeners[i].listener;
-        bool is_better =
-            !chosen || (l->port == 25 && (chosen->port != 25 || domain_address_is_loopback(chosen->address)));
-        if (l->protocol == LISTENER_RELAY && is_better)
-            chosen = l;
-    }
-    return chosen && chosen->proxy;
-}
-
 static void topology_asked(void *arg, struct asked *a)
 {
     const struct node *n = arg;
-    domain_topology_answer(smtp_is_proxied(n->config), a);
-}
-
-static bool has_legacy_listener(const struct config *c)
-{
-    for (unsigned i = 0; i < c->listener_n; i++)
-        if (c->listeners[i].listener.tls_legacy && c->listeners[i].listener.tls != LISTENER_TLS_NONE)
-            return true;
-    return false;
+    domain_topology_answer(config_smtp_is_proxied(n->config), a);
 }
 
 static struct tls_config tls_files(const struct node *n, const struct config *c)
@@ -565,7 +544,7 @@ static struct tls_config tls_files(const struct node *n, const struct config *c)
                                .more_n = c->tls_more_n,
                                .data = n->config->data,
                                .host_name = n->config->hostname,
-                               .legacy = has_legacy_listener(n->config),
+                               .legacy = config_has_legacy_listener(n->config),
                                .secrets = n->services.secrets};
 }
 
@@ -669,6 +648,7 @@ static enum mail_service service_of(const struct listener_config *l)
         [LISTENER_SUBMISSION] = {MAIL_SERVICES, MAIL_SUBMISSION, MAIL_SUBMISSIONS},
         [LISTENER_LMTP] = {MAIL_SERVICES, MAIL_SERVICES, MAIL_SERVICES},
         [LISTENER_WEB] = {MAIL_HTTP, MAIL_SERVICES, MAIL_HTTPS},
+        [LISTENER_SIEVE] = {MAIL_SERVICES, MAIL_SERVICES, MAIL_SERVICES},
     };
     return table[l->protocol][l->tls];
 }

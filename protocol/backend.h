@@ -4,9 +4,10 @@
  * This header has the shared part: the conventions below, read barriers, incoming message bodies and writes. The rest is
  * split by consumer, each with its own table in struct backend:
  *
- *      backend_auth.h      authentication      IMAP, POP3, SMTP submission
+ *      backend_auth.h      authentication      IMAP, POP3, SMTP submission, ManageSieve
  *      backend_delivery.h  delivery            SMTP, LMTP
  *      backend_mailbox.h   mailbox access      IMAP, POP3
+ *      backend_sieve.h     Sieve scripts       ManageSieve
  *      backend_web.h       autoconfiguration   the web listener
  *
  * Threads: everything is called on the session's worker; completions come on the same thread.
@@ -229,6 +230,7 @@ struct backend {
     const struct backend_auth_ops *auth;         /* backend_auth.h */
     const struct backend_delivery_ops *delivery; /* backend_delivery.h */
     const struct backend_mailbox_ops *mailbox;   /* backend_mailbox.h */
+    const struct backend_sieve_ops *sieve;       /* backend_sieve.h */
     const struct backend_web_ops *web;           /* backend_web.h */
     bool attached;                               /* attachments are searched, too */
 };

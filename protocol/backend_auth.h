@@ -1,4 +1,4 @@
-/* The authentication part of the backend: password checks for IMAP, POP3 and SMTP submission.
+/* The authentication part of the backend: password checks for IMAP, POP3, SMTP submission and ManageSieve.
  * Threads and operations follow the conventions of protocol/backend.h. */
 #ifndef PROTOCOL_BACKEND_AUTH_H
 #define PROTOCOL_BACKEND_AUTH_H

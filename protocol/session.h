@@ -50,7 +50,7 @@ struct session_host {
 };
 
 struct session_ops {
-    const char *protocol; /* "imap", "pop3", "smtp", "submission", "lmtp", "web" */
+    const char *protocol; /* "imap", "pop3", "smtp", "submission", "lmtp", "web", "sieve" */
     /* Feeds bytes; returns how many were consumed (0 only when more is needed or the session blocked). Some may be left
      * because the turn is over. */
     size_t (*input)(struct session *s, struct slice in);
@@ -173,6 +173,8 @@ struct session *pop3_session_new(struct session_host *h, struct backend *b, cons
 enum smtp_kind { SMTP_RELAY, SMTP_SUBMISSION, SMTP_LMTP };
 struct session *smtp_session_new(struct session_host *h, struct backend *b, const struct session_peer *peer,
                                  const struct session_limits *limits, enum smtp_kind kind);
+struct session *managesieve_session_new(struct session_host *h, struct backend *b, const struct session_peer *peer,
+                                        const struct session_limits *limits);
 /* HTTP, for mail programs that set themselves up (protocol/autoconfig/setup.h). */
 struct session *web_session_new(struct session_host *h, struct backend *b, const struct session_peer *peer);
 

@@ -227,7 +227,7 @@ static int listener_set(struct parse *p, struct config_listener *l, const char *
     if (strcmp(name, "protocol") == 0) {
         l->has_protocol = true;
         return listener_protocol_parse(text, &l->listener.protocol)
-                   ? FAIL(p, "protocol = %s: expected imap, pop3, smtp, submission, lmtp or web", value)
+                   ? FAIL(p, "protocol = %s: expected imap, pop3, smtp, submission, lmtp, sieve or web", value)
                    : 0;
     }
     if (strcmp(name, "tls") == 0)

@@ -79,6 +79,11 @@ struct config {
 int config_load(const char *path, struct config **c_r, struct err_detail *e);
 void config_free(struct config **c);
 
+/* Does mail from other servers arrive through a load balancer? Decided by the SMTP listener on port 25, else the first. */
+bool config_smtp_is_proxied(const struct config *c);
+/* Does a listener with TLS have tls_legacy? */
+bool config_has_legacy_listener(const struct config *c);
+
 /* The line on which the key was last set, or 0. section: "node", "listener NAME". */
 unsigned config_line(const struct config *c, const char *section, const char *name);
 /* Adds a problem. A line keeps the text of its first mistake or error, and the highest severity. */

@@ -27,6 +27,8 @@ struct slice refusal_text(enum listener_protocol p)
         return SLICE_LITERAL("* BYE [UNAVAILABLE] Too many connections, try again later (limits.connections)\r\n");
     case LISTENER_POP3:
         return SLICE_LITERAL("-ERR [SYS/TEMP] Too many connections, try again later\r\n");
+    case LISTENER_SIEVE:
+        return SLICE_LITERAL("BYE (TRYLATER) \"Too many connections, try again later\"\r\n");
     case LISTENER_WEB:
         return SLICE_LITERAL("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
     default:
@@ -111,6 +113,8 @@ static struct slice barred_text(enum listener_protocol p)
     switch (p) {
     case LISTENER_IMAP:
         return SLICE_LITERAL("* BYE Session ended by the server\r\n");
+    case LISTENER_SIEVE:
+        return SLICE_LITERAL("BYE \"Session ended by the server\"\r\n");
     case LISTENER_POP3: /* it has no word for it */
     case LISTENER_WEB:
         return SLICE_LITERAL("");
@@ -145,6 +149,7 @@ static const char *const no_quorum_texts[LISTENER_PROTOCOLS] = {
     [LISTENER_IMAP] = "* BYE [UNAVAILABLE] Server lost contact with its cluster, please reconnect\r\n",
     [LISTENER_POP3] = "-ERR [SYS/TEMP] Server lost contact with its cluster, please reconnect\r\n",
     [LISTENER_SUBMISSION] = "421 4.4.0 Server lost contact with its cluster, please reconnect\r\n",
+    [LISTENER_SIEVE] = "BYE (TRYLATER) \"Server lost contact with its cluster, please reconnect\"\r\n",
 };
 
 bool conn_quorum_check(struct conn *c)
@@ -262,8 +267,8 @@ static bool login_is_late(const struct conn *c)
     enum listener_protocol p = c->listener->config.protocol;
     unsigned most = c->all->options.login_ms ? c->all->options.login_ms : LOGIN_MS;
     int64_t since = c->user_ms ? c->user_ms : c->opened_ms;
-    return (p == LISTENER_IMAP || p == LISTENER_POP3 || p == LISTENER_SUBMISSION || p == LISTENER_WEB) &&
-           !c->session->user[0] && c->session->pending == 0 && now(c) - since >= most;
+    return p != LISTENER_RELAY && p != LISTENER_LMTP && !c->session->user[0] && c->session->pending == 0 &&
+           now(c) - since >= most;
 }
 
 static void session_tick(struct conn *c)
@@ -328,6 +333,8 @@ static struct slice user_refusal_text(enum listener_protocol p)
             "* BYE [UNAVAILABLE] Too many connections for this user (limits.connections_per_user)\r\n");
     case LISTENER_POP3:
         return SLICE_LITERAL("-ERR [SYS/TEMP] Too many connections for this user (limits.connections_per_user)\r\n");
+    case LISTENER_SIEVE:
+        return SLICE_LITERAL("BYE (TRYLATER) \"Too many connections for this user (limits.connections_per_user)\"\r\n");
     default:
         return SLICE_LITERAL("421 4.7.0 Too many connections for this user (limits.connections_per_user)\r\n");
     }

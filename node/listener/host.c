@@ -60,6 +60,8 @@ static struct session *session_make(enum listener_protocol p, struct session_hos
         return smtp_session_new(h, b, peer, limits, SMTP_RELAY);
     case LISTENER_SUBMISSION:
         return smtp_session_new(h, b, peer, limits, SMTP_SUBMISSION);
+    case LISTENER_SIEVE:
+        return managesieve_session_new(h, b, peer, limits);
     case LISTENER_WEB:
         return web_session_new(h, b, peer);
     default:

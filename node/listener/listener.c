@@ -41,7 +41,8 @@ struct errand {
     bool cut;
 };
 
-static const char *const protocol_names[LISTENER_PROTOCOLS] = {"imap", "pop3", "smtp", "submission", "lmtp", "web"};
+static const char *const protocol_names[LISTENER_PROTOCOLS] = {"imap", "pop3", "smtp", "submission",
+                                                               "lmtp", "web",  "sieve"};
 static const char *const tls_names[] = {"none", "starttls", "implicit"};
 
 int listener_protocol_parse(struct slice name, enum listener_protocol *p_r)

@@ -18,7 +18,8 @@ enum listener_protocol {
     LISTENER_RELAY, /* SMTP from other servers */
     LISTENER_SUBMISSION,
     LISTENER_LMTP,
-    LISTENER_WEB, /* mail programs that set themselves up */
+    LISTENER_WEB,   /* mail programs that set themselves up */
+    LISTENER_SIEVE, /* ManageSieve */
     LISTENER_PROTOCOLS
 };
 enum listener_tls { LISTENER_TLS_NONE, LISTENER_TLS_STARTTLS, LISTENER_TLS_IMPLICIT };
@@ -34,7 +35,7 @@ struct listener_config {
     unsigned trusted_n;
 };
 
-/* "imap", "pop3", "smtp", "submission", "lmtp", "web"; ERR_INVALID. */
+/* "imap", "pop3", "smtp", "submission", "lmtp", "web", "sieve"; ERR_INVALID. */
 int listener_protocol_parse(struct slice name, enum listener_protocol *p_r);
 const char *listener_protocol_name(enum listener_protocol p);
 /* "none", "starttls", "implicit"; ERR_INVALID. */
@@ -55,7 +56,7 @@ struct listeners_options {
     unsigned login_ms;                    /* from connecting to being logged in; 0: 2 minutes */
     unsigned stall_ms;                    /* a client that takes no output for so long is cut; 0: 5 minutes */
     unsigned lives_ms;                    /* how often the backend hears of a session that lives; 0: 20 minutes */
-    /* As replication_contact_epoch, called on the workers. An IMAP, POP3 or submission connection is closed when the result is 0,
+    /* As replication_contact_epoch, called on the workers. A connection of a protocol with logins is closed when the result is 0,
      * or differs from the one at its start: the node may have missed that the account was locked. NULL: none is closed. */
     uint64_t (*contact_epoch)(void *arg);
     void *arg;

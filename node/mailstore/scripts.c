@@ -1,0 +1,189 @@
+/* A user's Sieve scripts, as ManageSieve sessions read and write them. Writes run on the worker's loop. */
+#include "node/mailstore/scripts.h"
+
+#include "node/delivery/sieve/operator.h"
+#include "node/mailstore/pace.h"
+#include "node/runtime/worker_backend.h"
+#include "store/command.pb-c.h"
+#include "store/sieve.h"
+
+#include <stdio.h>
+
+/* ---- reads ---- */
+
+/* On success the caller closes the view. */
+static int scripts_open(struct backend *b, uint64_t account, struct store_view **view_r, struct store_sieve *sieve_r)
+{
+    if (store_view_open(worker_of(b)->services->store, view_r))
+        return ERR_UNAVAILABLE;
+    const struct script_owner owner = {.kind = SCRIPT_OWNER_ACCOUNT, .account = account};
+    (void)store_sieve_get(*view_r, &owner, sieve_r); /* empty if the user has none */
+    return 0;
+}
+
+int backend_scripts_available(struct backend *b)
+{
+    struct store_view *v;
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return ERR_UNAVAILABLE;
+    uint32_t format = store_view_format(v);
+    store_view_close(&v);
+    return format >= STORE_FORMAT_SIEVE ? 0 : ERR_VERSION;
+}
+
+int backend_scripts_list(struct backend *b, uint64_t account, void (*each)(void *arg, struct slice name, bool active),
+                         void *arg)
+{
+    struct store_view *v;
+    struct store_sieve sieve;
+    struct store_script script;
+    int rc = scripts_open(b, account, &v, &sieve);
+    if (rc)
+        return rc;
+    while (store_script_next(&sieve.scripts, &script))
+        each(arg, script.name, script.role == SCRIPT_ACTIVE);
+    store_view_close(&v);
+    return 0;
+}
+
+int backend_script_get(struct backend *b, uint64_t account, struct slice name,
+                       void (*found)(void *arg, struct slice text), void *arg)
+{
+    struct store_view *v;
+    struct store_sieve sieve;
+    struct store_script script;
+    struct slice text;
+    int rc = scripts_open(b, account, &v, &sieve);
+    if (rc)
+        return rc;
+    rc = store_script_find(&sieve, name, &script);
+    if (rc == 0 && found) {
+        rc = store_script_text(v, script.version, &text);
+        if (rc == 0)
+            found(arg, text);
+    }
+    store_view_close(&v);
+    return rc;
+}
+
+int backend_script_room(struct backend *b, uint64_t account, struct slice name, uint64_t size, const char **reason_r)
+{
+    struct store_view *v;
+    struct store_sieve sieve;
+    int rc = scripts_open(b, account, &v, &sieve);
+    if (rc)
+        return rc;
+    rc = store_script_room(&sieve, name, size, reason_r);
+    store_view_close(&v);
+    return rc;
+}
+
+const char *backend_script_forward_denied(struct backend *b, struct slice address)
+{
+    struct store_view *v;
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return NULL; /* delivery checks again */
+    const char *reason = sieve_forward_denied(v, address);
+    store_view_close(&v);
+    return reason;
+}
+
+/* ---- writes ---- */
+
+struct proposal {
+    struct propose propose;
+    struct pace pace;
+    struct script_write *write;
+    struct buf command;
+};
+
+static void command_build(const struct script_write *w, struct buf *out)
+{
+    Merlion__Command c = MERLION__COMMAND__INIT;
+    Merlion__ScriptOwner owner = MERLION__SCRIPT_OWNER__INIT;
+    Merlion__ScriptPut put = MERLION__SCRIPT_PUT__INIT;
+    Merlion__ScriptActivate activate = MERLION__SCRIPT_ACTIVATE__INIT;
+    Merlion__ScriptDelete deletion = MERLION__SCRIPT_DELETE__INIT;
+    Merlion__ScriptRename renaming = MERLION__SCRIPT_RENAME__INIT;
+    char *name = mem_strndup(w->name);
+    char *new_name = mem_strndup(w->new_name);
+
+    c.actor = owner.account = w->op.client->account;
+    switch (w->kind) {
+    case SCRIPT_WRITE_PUT:
+        put.owner = &owner;
+        put.name = name;
+        put.text = (ProtobufCBinaryData){w->text.n, (uint8_t *)w->text.p};
+        c.op_case = MERLION__COMMAND__OP_SCRIPT_PUT;
+        c.script_put = &put;
+        break;
+    case SCRIPT_WRITE_ACTIVATE:
+        activate.owner = &owner;
+        activate.name = name;
+        activate.role = MERLION__SCRIPT_ROLE__SCRIPT_ACTIVE;
+        c.op_case = MERLION__COMMAND__OP_SCRIPT_ACTIVATE;
+        c.script_activate = &activate;
+        break;
+    case SCRIPT_WRITE_DELETE:
+        deletion.owner = &owner;
+        deletion.name = name;
+        c.op_case = MERLION__COMMAND__OP_SCRIPT_DELETE;
+        c.script_delete = &deletion;
+        break;
+    case SCRIPT_WRITE_RENAME:
+        renaming.owner = &owner;
+        renaming.from = name;
+        renaming.to = new_name;
+        c.op_case = MERLION__COMMAND__OP_SCRIPT_RENAME;
+        c.script_rename = &renaming;
+        break;
+    }
+    buf_commit(out, merlion__command__pack(&c, buf_reserve(out, merlion__command__get_packed_size(&c))));
+    mem_free(name);
+    mem_free(new_name);
+}
+
+static int result_read(const struct propose *p, struct script_write *w)
+{
+    if (p->status)
+        return p->status == ERR_TIMEOUT || p->status == ERR_NOSPACE ? p->status : ERR_UNAVAILABLE;
+    struct slice packed = bytes_slice(p->result);
+    Merlion__Result *result = merlion__result__unpack(NULL, packed.n, packed.p);
+    if (!result)
+        return ERR_TIMEOUT;
+    int status = result->status;
+    snprintf(w->reason, sizeof w->reason, "%s", result->text);
+    merlion__result__free_unpacked(result, NULL);
+    /* ERR_STALE: it was resent so late that the outcome of the first attempt is unknown. */
+    return status == ERR_STALE ? ERR_TIMEOUT : status;
+}
+
+static void proposed(struct task *t)
+{
+    struct proposal *p = container_of(t, struct proposal, propose.task);
+    struct script_write *w = p->write;
+
+    pace_step_end(&p->pace);
+    pace_close(&p->pace);
+    w->op.status = result_read(&p->propose, w);
+    bytes_unref(&p->propose.result);
+    buf_close(&p->command);
+    mem_free(p);
+    w->op.done(&w->op);
+}
+
+void backend_script_write(struct backend *b, struct script_write *op)
+{
+    struct worker_backend *worker = worker_of(b);
+    struct proposal *p = mem_zalloc(sizeof *p);
+
+    p->write = op;
+    command_build(op, &p->command);
+    p->propose = (struct propose){.task.run = proposed,
+                                  .home = home_of(worker),
+                                  .command = buf_slice(&p->command),
+                                  .deadline_ms = backend_deadline(worker)};
+    /* An account's large scripts enter the log one at a time, however many connections it has. */
+    p->pace = (struct pace){.services = worker->services, .account = op->op.client->account};
+    pace_propose(&p->pace, &p->propose);
+}

@@ -1,0 +1,16 @@
+/* The operations of protocol/backend_sieve.h, which documents them. */
+#ifndef NODE_MAILSTORE_SCRIPTS_H
+#define NODE_MAILSTORE_SCRIPTS_H
+
+#include "protocol/backend_sieve.h"
+
+int backend_scripts_available(struct backend *b);
+int backend_scripts_list(struct backend *b, uint64_t account, void (*each)(void *arg, struct slice name, bool active),
+                         void *arg);
+int backend_script_get(struct backend *b, uint64_t account, struct slice name,
+                       void (*found)(void *arg, struct slice text), void *arg);
+int backend_script_room(struct backend *b, uint64_t account, struct slice name, uint64_t size, const char **reason_r);
+const char *backend_script_forward_denied(struct backend *b, struct slice address);
+void backend_script_write(struct backend *b, struct script_write *op);
+
+#endif

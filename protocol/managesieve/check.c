@@ -1,0 +1,72 @@
+/* Compiles an uploaded script and words its error or warnings. This runs on the compute pool, while the session is blocked and
+ * leaves `source`, `compile_status` and `diagnostics` alone. */
+#include "protocol/managesieve/internal.h"
+
+#include "protocol/sieve/sieve.h"
+
+enum {
+    REFERENCES_CHECKED_MAX = 200, /* each costs a lookup in the state */
+    WARNINGS_MAX = 10,
+};
+
+/* Roundcube finds the line to mark with /line (\d+):(.*)/. */
+static void error_write(struct buf *out, const struct sieve_error *error)
+{
+    if (error->line)
+        buf_printf(out, "line %u: error: %s (column %u)\r\n", error->line, error->text, error->column);
+    else
+        buf_printf(out, "error: %s\r\n", error->text);
+}
+
+/* Why the command would fail at delivery as things are now, or NULL. A missing include is no error at upload (RFC 6609 3.1). */
+static const char *reference_warning(const struct managesieve *m, const struct sieve_reference *reference)
+{
+    struct backend *b = m->session.backend;
+
+    if (reference->variable)
+        return NULL;
+    if (reference->kind != SIEVE_REFERENCE_INCLUDE)
+        return b->sieve->forward_denied(b, reference->value);
+    if (reference->global || reference->optional)
+        return NULL;
+    int status = b->sieve->get(b, m->session.client.account, reference->value, NULL, NULL);
+    return status == ERR_NOTFOUND ? "the included script does not exist" : NULL;
+}
+
+static void warnings_write(struct managesieve *m, const struct sieve_script *script)
+{
+    size_t count = 0;
+    const struct sieve_reference *references = sieve_script_references(script, &count);
+    unsigned warnings = 0;
+
+    for (size_t i = 0; i < count && i < REFERENCES_CHECKED_MAX && warnings < WARNINGS_MAX; i++) {
+        const char *warning = reference_warning(m, &references[i]);
+        if (warning) {
+            buf_printf(&m->diagnostics, "line %u: warning: %s\r\n", references[i].line, warning);
+            warnings++;
+        }
+    }
+}
+
+static bool compile(void *arg)
+{
+    struct managesieve *m = arg;
+    struct sieve_script *script = NULL;
+    struct sieve_error error;
+
+    m->compile_status = sieve_compile(m->source, &script, &error);
+    if (m->compile_status)
+        error_write(&m->diagnostics, &error);
+    else
+        warnings_write(m, script);
+    sieve_script_unref(&script);
+    return false;
+}
+
+void managesieve_compile(struct managesieve *m, struct slice source, managesieve_step *next)
+{
+    m->source = source;
+    m->compute = (struct backend_compute){.work = compile, .arg = m};
+    managesieve_await(m, MANAGESIEVE_COMPILING, &m->compute.op, next);
+    m->session.backend->mailbox->compute(m->session.backend, &m->compute);
+}
