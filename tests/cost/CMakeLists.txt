@@ -7,7 +7,7 @@ add_library(counted STATIC EXCLUDE_FROM_ALL ${counted})
 target_link_libraries(counted PUBLIC options PkgConfig::SSL PkgConfig::XXH PkgConfig::UTF8 PkgConfig::IDN2 PkgConfig::JANSSON PkgConfig::PCRE2)
 target_compile_options(counted PRIVATE -O1 -fsanitize-coverage=trace-pc -U_FORTIFY_SOURCE)
 add_executable(cost EXCLUDE_FROM_ALL main.c count.c cost_mime.c cost_text.c cost_imap.c cost_lines.c cost_checks.c
-               cost_repair.c cost_conversion.c cost_sieve.c ${support})
+               cost_repair.c cost_conversion.c cost_sieve.c cost_managesieve.c ${support})
 target_compile_options(cost PRIVATE -O1 -fno-builtin -U_FORTIFY_SOURCE)
 target_link_libraries(cost PRIVATE counted PkgConfig::CMOCKA m)
 # The fake backend is simple, not fast: what it does with memory does not count.
