@@ -1,7 +1,6 @@
 /* The table of ManageSieve commands (RFC 5804 2), the checks of their arguments, and the commands that need no backend. */
 #include "protocol/managesieve/internal.h"
 
-#include <stdlib.h>
 #include <utf8proc.h>
 
 enum {
@@ -96,19 +95,22 @@ bool managesieve_expects_script(const struct managesieve *m)
 /* Converts a script name to NFC (RFC 5804 1.6). False if it cannot be a name. */
 static bool name_normalize(struct buf *name)
 {
+    const utf8proc_option_t nfc = UTF8PROC_STABLE | UTF8PROC_COMPOSE;
     struct slice text = buf_slice(name);
-    utf8proc_uint8_t *nfc = NULL;
+    utf8proc_int32_t codes[NAME_INPUT_MAX + 1]; /* utf8proc_reencode adds a NUL */
 
     if (text.n == 0)
         return true;
     if (text.n > NAME_INPUT_MAX || slice_find(text, 0) < text.n)
         return false;
-    utf8proc_ssize_t n = utf8proc_map(text.p, (utf8proc_ssize_t)text.n, &nfc, UTF8PROC_STABLE | UTF8PROC_COMPOSE);
+    utf8proc_ssize_t n = utf8proc_decompose(text.p, (utf8proc_ssize_t)text.n, codes, NAME_INPUT_MAX, nfc);
+    if (n < 0 || n > NAME_INPUT_MAX)
+        return false;
+    n = utf8proc_reencode(codes, n, nfc);
     if (n < 0)
         return false;
     buf_clear(name);
-    buf_append(name, nfc, (size_t)n);
-    free(nfc);
+    buf_append(name, codes, (size_t)n);
     return true;
 }
 

@@ -199,6 +199,7 @@ static void timed_out(struct session *s)
 
     if (!reads_input(m))
         return;
+    s->starttls = false; /* the client has not read the reply to STARTTLS */
     if (m->draining)
         managesieve_bye(m, "TRYLATER", "Server shutting down, please reconnect");
     else

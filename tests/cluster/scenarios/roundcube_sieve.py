@@ -78,7 +78,7 @@ def run(t):
         check(found == expected, f"{mailbox} of {user} has {found}, with this script:\n{client.script(b'roundcube').decode()}")
     t.say("all three act")
 
-    page.open(f"{settings}-action&_act=seteditraw&_set=roundcube&_framed=1")
+    page.open(f"{settings}-action&_seteditraw=1&_set=roundcube&_framed=1")
     page.until("!!window.cmeditor", "no script editor")
     page.run("cmeditor.setValue('keep;\\nnonesuch;\\n'); cmeditor.save(); rcmail.managesieve_save()")
     page.until("rcmail.env.sieve_errors[0].line == 2", "the editor does not mark the error")

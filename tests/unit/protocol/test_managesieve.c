@@ -39,8 +39,7 @@ static void start_logged_in(struct fixture *f)
 
 static void stop(struct fixture *f)
 {
-    struct fake_backend *fb = f->c.fb;
-    assert_null(fb->memory);
+    assert_null(f->c.fb->memory);
     client_close(&f->c);
     fake_scripts_close(&f->scripts);
 }
@@ -232,6 +231,13 @@ static void drain_and_timeout(void **state)
     assert_true(f.c.session->ops->idle_timeout_ms(f.c.session) >= (int64_t)30 * 60 * 1000);
     f.c.session->ops->timed_out(f.c.session);
     client_expect(&f.c, "", "BYE \"Disconnected for inactivity\"\r\n");
+    stop(&f);
+
+    start(&f, true);
+    f.c.stuck = true;
+    client_say(&f.c, "STARTTLS\r\n");
+    f.c.session->ops->timed_out(f.c.session);
+    assert_true(f.c.session->closing && !f.c.session->starttls);
     stop(&f);
 }
 
