@@ -1,4 +1,5 @@
 #include "base/log.h"
+#include "store/apply/attribute_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/queue.h"
 
@@ -49,6 +50,7 @@ static const struct {
     OP_SINCE(SCRIPT_ACTIVATE, op_script_activate, STORE_FORMAT_SIEVE),
     OP_SINCE(VACATION_SET, op_vacation_set, STORE_FORMAT_SIEVE),
     OP_SINCE(FORWARD_SET, op_forward_set, STORE_FORMAT_SIEVE),
+    OP_SINCE(ATTRIBUTES_SET, op_attributes_set, STORE_FORMAT_ATTRIBUTES),
 };
 
 static void *arena_allocate(void *arg, size_t n)

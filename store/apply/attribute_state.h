@@ -7,6 +7,7 @@
 
 op_function op_attributes_set;
 
+uint32_t batch_attribute_count(struct store *s, struct attribute_owner owner);
 /* False and empty: not set. The value lies in the map. */
 bool batch_attribute_get(struct store *s, struct attribute_owner owner, struct slice name, struct slice *value_r);
 /* An empty value removes. The owner must exist, and the caller has checked the format and the limits. Neither name nor value

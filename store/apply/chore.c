@@ -3,7 +3,8 @@
 /* What a small command left to do: Upkeep does a step of it, as long as there is any (node/maintenance/chores.c proposes it).
  * A step touches no more messages than any other command.
  *
- *   CHORE_PURGE    a part that no mailbox has any more: messages, indexes, references to bodies; a share that is over
+ *   CHORE_PURGE    a part that no mailbox has any more: messages, indexes, references to bodies; a share that is over;
+ *                  the attributes of an owner that is gone
  *   CHORE_EXPUNGED what an account that is gone had noted of expunges; UIDLs of a mailbox that is
  *   CHORE_ACCOUNT  the mailboxes of a removed account; each leaves its parts behind
  *   CHORE_JOIN     a mailbox that many copies were shown in: the second part's messages into the first
@@ -66,7 +67,7 @@ static void part_purge(struct store *s, uint64_t part)
         batch_content_unref(s, msg.email_id, 1);
     }
     if (prefix_drop(s, TABLE_RUNS, part, &left) && prefix_drop(s, TABLE_RUNS, PART_READ | part, &left) &&
-        share_forget(s, part, &left))
+        share_forget(s, part, &left) && prefix_drop(s, TABLE_ATTRIBUTE, part, &left))
         chore_done(s, CHORE_PURGE, part);
 }
 

@@ -1,3 +1,4 @@
+#include "store/apply/attribute_state.h"
 #include "store/apply/sieve_state.h"
 
 #include <stdio.h>
@@ -25,7 +26,9 @@ static int user_add_check(struct store *s, const Merlion__UserAdd *u, struct sli
     if (!domain_known(s, address_domain(*address_r)))
         return ERR_NOTFOUND;
     *why_r = "a user or alias of that address exists";
-    return batch_get(s, TABLE_ADDRESS, key_address(&k, *address_r), &v) ? ERR_EXISTS : 0;
+    if (batch_get(s, TABLE_ADDRESS, key_address(&k, *address_r), &v))
+        return ERR_EXISTS;
+    return attributes_given_check(s, owner_account(s->st.next_account), u->attributes, u->n_attributes, why_r);
 }
 
 static uint8_t state_of(bool locked, bool keep_mail, bool keep_login)
@@ -72,6 +75,7 @@ void op_user_add(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         if (i == 0)
             a->r.inbox = m->id;
     }
+    attributes_given_set(s, owner_account(a->id), u->attributes, u->n_attributes);
     r->id = a->id;
 }
 
@@ -140,7 +144,7 @@ void op_user_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
     r->id = a->id;
 }
 
-/* Address, record, scripts and others' rights go at once; mailboxes and mail follow (chore.c). */
+/* Address, record, scripts, attributes and others' rights go at once; mailboxes and mail follow (chore.c). */
 void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     struct account *a = account_named(s, c->user_remove->address, r);
@@ -164,6 +168,7 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
     kept_account_gone(s, a);
     scripts_drop(s, (struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = a->id});
     sieve_keys_abandon(s, a->id);
+    attributes_drop(s, owner_account(a->id));
     quota_weigh(s, a);
     batch_account_del(s, a);
 }

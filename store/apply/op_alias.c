@@ -1,4 +1,4 @@
-#include "store/apply/state.h"
+#include "store/apply/attribute_state.h"
 
 /* Aliases. Whoever adds or removes some targets says these alone, so that two operators at a time undo nothing of each other. */
 
@@ -105,7 +105,7 @@ static int add_check(struct store *s, const Merlion__AliasAdd *add, struct slice
         *why_r = "they get its mail already";
         return ERR_EXISTS;
     }
-    return rc;
+    return rc ? rc : attributes_given_check(s, owner_alias(*address_r), add->attributes, add->n_attributes, why_r);
 }
 
 static void alias_put(struct store *s, struct slice address, struct slice targets)
@@ -123,10 +123,12 @@ void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r
     struct buf targets = {0};
     const char *why;
     int rc = add_check(s, c->alias_add, &address, &targets, &why);
-    if (rc)
+    if (rc) {
         op_refuse(r, rc, why);
-    else
+    } else {
         alias_put(s, address, buf_slice(&targets));
+        attributes_given_set(s, owner_alias(address), c->alias_add->attributes, c->alias_add->n_attributes);
+    }
     buf_close(&targets);
 }
 
@@ -162,9 +164,15 @@ static int targets_drop(struct store *s, const Merlion__AliasRemove *m, struct s
     return rc;
 }
 
-void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
+static void alias_del(struct store *s, struct slice address)
 {
     struct key k;
+    batch_del(s, TABLE_ADDRESS, key_address(&k, address));
+    attributes_drop(s, owner_alias(address));
+}
+
+void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
+{
     struct slice address, old;
     struct buf left = {0};
     const char *why;
@@ -174,7 +182,7 @@ void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result
     else if (alias_find(s, address, &old) != 0)
         op_refuse(r, ERR_NOTFOUND, "no such alias");
     else if (c->alias_remove->n_targets == 0)
-        batch_del(s, TABLE_ADDRESS, key_address(&k, address));
+        alias_del(s, address);
     else if ((rc = targets_drop(s, c->alias_remove, old, &left, &why)) != 0)
         op_refuse(r, rc, why);
     else

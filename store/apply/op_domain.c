@@ -1,3 +1,4 @@
+#include "store/apply/attribute_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/queue.h"
 
@@ -29,7 +30,7 @@ static int domain_add_check(struct store *s, const Merlion__DomainAdd *d, struct
     if (batch_get(s, TABLE_DOMAIN, *name_r, &v) && record_bytes_read(v, &old) &&
         (!d->catch_all[0] || slice_eq(old, *catch_all_r)))
         return ERR_EXISTS;
-    return 0;
+    return attributes_given_check(s, owner_domain(*name_r), d->attributes, d->n_attributes, why_r);
 }
 
 /* Adding a domain again with another catch-all, or with none, changes that. */
@@ -45,6 +46,7 @@ void op_domain_add(struct store *s, const Merlion__Command *c, Merlion__Result *
     struct buf *b = batch_value(s);
     record_bytes_write(b, catch_all);
     batch_put(s, TABLE_DOMAIN, name, buf_slice(b));
+    attributes_given_set(s, owner_domain(name), c->domain_add->attributes, c->domain_add->n_attributes);
     s->cluster_changed = true;
 }
 
@@ -70,6 +72,7 @@ void op_domain_remove(struct store *s, const Merlion__Command *c, Merlion__Resul
     } else {
         batch_del(s, TABLE_DOMAIN, name);
         scripts_drop(s, (struct script_owner){.kind = SCRIPT_OWNER_DOMAIN, .domain = name});
+        attributes_drop(s, owner_domain(name));
         s->cluster_changed = true;
     }
 }

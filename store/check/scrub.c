@@ -280,8 +280,10 @@ static void chores_check(struct scrub *c)
     for (bool has = cursor_seek(cursor, slice_make(NULL, 0), &key, &value); has;
          has = cursor_next(cursor, &key, &value)) {
         uint64_t id = get_be64(key.p + 1);
-        if (key.p[0] == CHORE_PURGE)
+        if (key.p[0] == CHORE_PURGE) {
             scrub_readers(c, id, 0);
+            scrub_attribute_rows(c, id);
+        }
         if (key.p[0] == CHORE_PURGE || key.p[0] == CHORE_STAGED)
             part_check(c, id);
         else if (key.p[0] == CHORE_EXPUNGED)
@@ -363,6 +365,7 @@ int store_scrub(struct store *s, struct sum128 *digest_r)
     scrub_shares(&c);
     scrub_queue(&c);
     scrub_sieve(&c);
+    scrub_attributes(&c);
     store_content_each(c.v, 0, content_check, &c);
     totals_check(&c);
     *digest_r = c.digest;

@@ -14,6 +14,7 @@ struct scrub {
     uint64_t kept, oldest;   /* records found by their accounts */
     uint64_t readers;        /* and by their shares */
     uint64_t notes, rights;  /* and by their mailboxes */
+    uint64_t attributes;     /* found by their holders, or waiting to be purged */
     uint64_t extra;          /* octets of the latter */
     uint64_t keyword_uses;   /* sum over messages minus sum over keyword counters: must be 0 */
     uint64_t count[TABLE_N]; /* records */
@@ -32,6 +33,9 @@ void scrub_readers(struct scrub *c, uint64_t share, uint64_t account); /* accoun
 void scrub_extra(struct scrub *c, uint64_t account, uint64_t mailbox); /* annotations, rights */
 /* scrub_sieve.c */
 void scrub_sieve(struct scrub *c);
+/* scrub_attributes.c */
+uint64_t scrub_attribute_rows(struct scrub *c, uint64_t holder); /* returns their number */
+void scrub_attributes(struct scrub *c);                          /* after the chores */
 /* scrub_queue.c */
 void scrub_queue(struct scrub *c);
 

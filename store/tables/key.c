@@ -50,6 +50,8 @@ static const char *const names[TABLE_N] = {
     [TABLE_SIEVE_EXPIRY] = "sieve_expiry",
     [TABLE_SIEVE_COUNT] = "sieve_count",
     [TABLE_SIEVE_DUE] = "sieve_due",
+    [TABLE_HOLDER] = "holder",
+    [TABLE_ATTRIBUTE] = "attribute",
 };
 
 const char *table_name(enum table t)

@@ -41,7 +41,7 @@
  *   rights    account, mailbox                  members who have other rights there than their shares say
  *
  * Ids are u64, numbers and UIDs u32; times are ms since the epoch as two's complement. The queue's tables are in
- * queue_schema.h, those of Sieve in sieve_schema.h.
+ * queue_schema.h, those of Sieve in sieve_schema.h, those of attributes in attribute_schema.h.
  *
  * A mailbox's messages lie in parts, one behind the other (struct mailbox_part): mostly one, whose id is the mailbox's
  * and whose numbers are the UIDs. A copy of many messages is made as a part that no mailbox has, and then shown at once
@@ -105,6 +105,9 @@ enum table {
     TABLE_SIEVE_EXPIRY,
     TABLE_SIEVE_COUNT,
     TABLE_SIEVE_DUE,
+    /* store/tables/attribute_schema.h */
+    TABLE_HOLDER,
+    TABLE_ATTRIBUTE,
     TABLE_N
 };
 const char *table_name(enum table t);

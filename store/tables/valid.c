@@ -1,3 +1,4 @@
+#include "store/tables/attribute_schema.h"
 #include "store/tables/queue_schema.h"
 #include "store/tables/sieve_schema.h"
 
@@ -162,6 +163,9 @@ bool record_valid(enum table t, struct slice key, struct slice value)
         return record_recent_read(value, &r.recent);
     case TABLE_CHORE:
         return chore_valid(key, value);
+    case TABLE_HOLDER:
+    case TABLE_ATTRIBUTE:
+        return record_attribute_valid(t, key, value);
     case TABLE_N:
         return false;
     default:

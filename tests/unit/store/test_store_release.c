@@ -4,6 +4,7 @@
  * format brings comes into a file of its own; this one never changes again.
  *
  * `test_store_release --write` makes the file of the newest format, while that is not released yet. */
+#include "tests/unit/store/support_attributes.h"
 #include "tests/unit/store/support_queue.h"
 #include "tests/unit/store/support_sieve.h"
 
@@ -401,6 +402,23 @@ static void sieve(struct fx *f)
     assert_int_equal(fx_sieve_end(f, &x), ERR_EXISTS);
 }
 
+static void attributes(struct fx *f)
+{
+    Merlion__AliasRemove alias = MERLION__ALIAS_REMOVE__INIT;
+    COMMAND(no_alias, alias_remove, ALIAS_REMOVE, alias);
+    alias.address = text("list@x.org");
+    assert_int_equal(fx_alias(f, alias.address, "u@x.org", NULL), 0);
+    assert_int_equal(fx_attribute_set(f, "", "a", "cluster"), 0);
+    assert_int_equal(fx_attribute_set(f, "x.org", "a", "domain"), 0);
+    assert_int_equal(fx_attribute_set(f, "1", "a", "account"), 0);
+    assert_int_equal(fx_attribute_set(f, alias.address, "a", "alias"), 0);
+    assert_int_equal(fx_attribute_set(f, "1", "a", ""), 0);
+    assert_int_equal(fx_attribute_set(f, "99", "a", "v"), ERR_NOTFOUND);
+    assert_int_equal(fx_attribute_set(f, "1", "", "v"), ERR_INVALID);
+    assert_int_equal(fx_run(f, &no_alias), 0);
+    fx_upkeep(f);
+}
+
 static void log_make(struct buf *log)
 {
     struct qx q;
@@ -418,6 +436,7 @@ static void log_make(struct buf *log)
     refusals(&q);
     wide(&q.f);
     sieve(&q.f);
+    attributes(&q.f);
     qx_close(&q);
 }
 
