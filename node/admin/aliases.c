@@ -1,0 +1,128 @@
+/* mailctl alias. Main loop. */
+#include "node/admin/mail.h"
+#include "node/admin/text_check.h"
+#include "node/directory/directory.h"
+
+#include <stdio.h>
+
+enum { TARGETS_MAX = 1001 }; /* more than an alias may have: the state refuses them */
+
+/* 0, or the call has failed: nobody is there to get the mail, or it would go round. */
+static int target_check(struct admin_call *c, struct store_view *v, const char *target)
+{
+    uint64_t account;
+    unsigned n;
+    struct resolve_foreign elsewhere;
+    struct slice address = slice_str(target);
+    if (strpbrk(target, ", ") || !strchr(target, '@')) {
+        admin_fail(c, ERR_INVALID, "separate targets with spaces", "%s is not a mail address", target);
+        return ERR_INVALID;
+    }
+    if (directory_resolve(v, address, &account, 1, &n, &elsewhere) == RESOLVE_UNKNOWN) {
+        admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
+                   "no such user or alias: %s", target);
+        return ERR_NOTFOUND;
+    }
+    if (store_alias_loops(v, slice_str(arg(c, "address")), address)) {
+        admin_fail(c, ERR_DENIED, "see: mailctl alias list", "alias loop: %s expands to %s", target, arg(c, "address"));
+        return ERR_DENIED;
+    }
+    return 0;
+}
+
+/* What it is now: others may add and remove targets at the same time. */
+static void alias_changed(struct admin_call *c, json_t *data)
+{
+    struct store_view *v;
+    struct slice targets;
+    char address[ADMIN_ADDRESS_MAX];
+    struct slice lower = admin_lower(arg(c, "address"), address);
+    if (store_view_open(c->host->services->store, &v))
+        return;
+    if (store_alias_find(v, lower, &targets) == 0)
+        json_object_set_new(data, "targets", admin_texts(targets));
+    store_view_close(&v);
+}
+
+static void alias_propose(struct admin_call *c, const char **targets, size_t n)
+{
+    COMMAND(AliasAdd, alias_add, ALIAS_ADD);
+    c->after = alias_changed;
+    op.keep = strcmp(c->request.verb->name, "alias add") == 0;
+    op.address = arg(c, "address");
+    op.n_targets = n;
+    op.targets = (char **)targets;
+    admin_propose(c, &command, "address", "see: mailctl domain list, mailctl user list, mailctl alias list");
+}
+
+static void alias_add_now(struct admin_call *c)
+{
+    const char *targets[TARGETS_MAX];
+    size_t n = admin_arg_list(&c->request, "targets", targets, TARGETS_MAX);
+    struct store_view *v;
+    if (!text_check_argument(c, "address") || !text_check_argument(c, "targets"))
+        return;
+    int r = store_view_open(c->host->services->store, &v);
+    if (r) {
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+        return;
+    }
+    for (size_t i = 0; i < n && r == 0; i++)
+        r = target_check(c, v, targets[i]);
+    store_view_close(&v);
+    if (r == 0)
+        alias_propose(c, targets, n);
+}
+
+void admin_alias_add(struct admin_call *c)
+{
+    if (strncmp(arg(c, "address"), "*@", 2) == 0) {
+        admin_fail(c, ERR_INVALID, "see: mailctl domain add --help",
+                   "an alias is a single address; use --catch-all for all unknown addresses of a domain");
+        return;
+    }
+    admin_synced(c, alias_add_now);
+}
+
+static void alias_removed(struct admin_call *c, json_t *data)
+{
+    char note[ADMIN_ADDRESS_MAX + 20];
+    admin_orphans_find(c, data);
+    snprintf(note, sizeof note, "Removed alias %s.", arg(c, "address"));
+    json_array_insert_new(json_object_get(data, "notes"), 0, json_string(note));
+}
+
+void admin_alias_remove(struct admin_call *c)
+{
+    const char *targets[TARGETS_MAX];
+    COMMAND(AliasRemove, alias_remove, ALIAS_REMOVE);
+    op.address = arg(c, "address");
+    op.n_targets = admin_arg_list(&c->request, "targets", targets, TARGETS_MAX);
+    op.targets = (char **)targets;
+    c->after = op.n_targets ? alias_changed : alias_removed;
+    admin_propose(c, &command, "address", "see: mailctl alias list");
+}
+
+static bool alias_row(void *rows, struct slice address, struct slice targets)
+{
+    struct rows *r = rows;
+    if (r->domain.n && !slice_ieq(slice_from(address, slice_find(address, '@') + 1), r->domain))
+        return true;
+    json_t *row = json_pack("{s:o, s:o}", "address", admin_text(address), "targets", admin_texts(targets));
+    return admin_row_add(r, row, "address", address.n + 2 * targets.n);
+}
+
+static void alias_fill(struct store_view *v, struct rows *rows)
+{
+    store_alias_each(v, rows->after, alias_row, rows);
+}
+
+static void alias_list_now(struct admin_call *c)
+{
+    admin_list_answer(c, "aliases", alias_fill);
+}
+
+void admin_alias_list(struct admin_call *c)
+{
+    admin_synced(c, alias_list_now);
+}

@@ -1,0 +1,40 @@
+#include "node/admin/attribute_fields.h"
+
+#include "node/auth/protocols.h"
+#include "protocol/admin/display_name.h"
+
+static const char *display_name_read(const json_t *given, struct buf *out)
+{
+    struct slice name;
+    if (!json_is_string(given) || !display_name_parse(slice_str(json_string_value(given)), &name))
+        return DISPLAY_NAME_RULE;
+    buf_append_slice(out, name);
+    return NULL;
+}
+
+static const char *protocol_read(const char *given, struct buf *out)
+{
+    for (const struct login_protocol *p = login_protocols; p->name; p++)
+        if (strcmp(p->name, given) == 0) {
+            buf_append_str(out, given);
+            return NULL;
+        }
+    return "imap, pop3, submission or managesieve";
+}
+
+static const char *on_off_read(const json_t *given, struct buf *out)
+{
+    const char *text = json_is_string(given) ? json_string_value(given) : "";
+    if (strcmp(text, "on") == 0 || strcmp(text, "off") == 0)
+        buf_append_str(out, text);
+    else if (strcmp(text, "default") != 0)
+        return "\"on\", \"off\" or \"default\"";
+    return NULL;
+}
+
+const struct attribute_field attribute_fields[] = {
+    {"name", SCOPE_USER, DISPLAY_NAME_ATTRIBUTE, .value_read = display_name_read, .advisory = true},
+    {"protocols", SCOPE_USER | SCOPE_DOMAIN, PROTOCOL_ATTRIBUTE_PREFIX, .entry_read = protocol_read,
+     .value_read = on_off_read, .notify = true},
+    {NULL},
+};

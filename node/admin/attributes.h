@@ -1,0 +1,44 @@
+/* Helpers for commands that read and write attributes (store/attributes.h). Main loop. A typical handler:
+ *
+ *     static void thing_set_now(struct admin_call *c)       after admin_synced
+ *     {
+ *         struct admin_scope scope;
+ *         if (admin_attributes_available(c) && admin_scope_find(c, "scope", SCOPE_ANY, &scope))
+ *             admin_attribute_set(c, scope.owner, name, value, "scope");
+ *     }
+ */
+#ifndef NODE_ADMIN_ATTRIBUTES_H
+#define NODE_ADMIN_ATTRIBUTES_H
+
+#include "node/admin/admin.h"
+#include "store/attributes.h"
+
+/* Sets of owner kinds. */
+enum {
+    SCOPE_CLUSTER = 1 << OWNER_CLUSTER,
+    SCOPE_DOMAIN = 1 << OWNER_DOMAIN,
+    SCOPE_USER = 1 << OWNER_ACCOUNT,
+    SCOPE_ALIAS = 1 << OWNER_ALIAS,
+    SCOPE_ANY = SCOPE_CLUSTER | SCOPE_DOMAIN | SCOPE_USER
+};
+
+/* Not to be copied: owner.name points into it. */
+struct admin_scope {
+    struct attribute_owner owner;
+    char name[ADMIN_ADDRESS_MAX]; /* the canonical address or domain, or "cluster" */
+};
+/* Finds the owner that a text names, among the given kinds: an address, a domain, or the cluster as NULL or "cluster".
+ * Returns 0, or ERR_INVALID or ERR_NOTFOUND with the reason in e. Any thread. */
+int admin_scope_parse(struct store_view *v, const char *text, unsigned kinds, struct admin_scope *scope_r,
+                      struct err_detail *e);
+/* The same for an argument of the call. False: the call has failed. */
+bool admin_scope_find(struct admin_call *c, const char *argument, unsigned kinds, struct admin_scope *scope_r);
+
+/* False: the call has failed, because the upgrade to the format with attributes is not finalized. */
+bool admin_attributes_available(struct admin_call *c);
+/* Sets one attribute, or removes it if the value is empty, and ends the call as admin_propose does. For several changes
+ * or conditions, pass the result of attributes_command to admin_propose. */
+void admin_attribute_set(struct admin_call *c, struct attribute_owner owner, struct slice name, struct slice value,
+                         const char *name_key);
+
+#endif

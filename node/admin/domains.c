@@ -1,0 +1,61 @@
+/* mailctl domain add, list and remove. Main loop. */
+#include "node/admin/mail.h"
+#include "node/admin/text_check.h"
+#include "node/directory/directory.h"
+
+static void domain_add_now(struct admin_call *c)
+{
+    struct store_view *v;
+    uint64_t account;
+    unsigned n;
+    const char *to = arg(c, "catch_all");
+    if (!text_check_argument(c, "name") || !text_check_argument(c, "catch_all"))
+        return;
+    if (to[0] && strcmp(to, "none") != 0 && store_view_open(c->host->services->store, &v) == 0) {
+        struct resolve_foreign elsewhere;
+        enum resolve found = directory_resolve(v, slice_str(to), &account, 1, &n, &elsewhere);
+        store_view_close(&v);
+        if (found == RESOLVE_UNKNOWN) {
+            admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
+                       "no such user or alias: %s", to);
+            return;
+        }
+    }
+    COMMAND(DomainAdd, domain_add, DOMAIN_ADD);
+    op.name = arg(c, "name");
+    op.catch_all = arg(c, "catch_all");
+    admin_propose(c, &command, "name", NULL);
+}
+
+void admin_domain_add(struct admin_call *c)
+{
+    admin_synced(c, domain_add_now);
+}
+
+void admin_domain_remove(struct admin_call *c)
+{
+    COMMAND(DomainRemove, domain_remove, DOMAIN_REMOVE);
+    op.name = arg(c, "name");
+    admin_propose(c, &command, "name", "see: mailctl domain list, mailctl user list DOMAIN, mailctl alias list DOMAIN");
+}
+
+static bool domain_row(void *rows, const struct store_domain *d)
+{
+    json_t *row = json_pack("{s:o, s:o}", "name", admin_text(d->name), "catch_all", admin_text(d->catch_all));
+    return admin_row_add(rows, row, "name", d->name.n + d->catch_all.n);
+}
+
+static void domain_fill(struct store_view *v, struct rows *rows)
+{
+    store_domain_each(v, rows->after, domain_row, rows);
+}
+
+static void domain_list_now(struct admin_call *c)
+{
+    admin_list_answer(c, "domains", domain_fill);
+}
+
+void admin_domain_list(struct admin_call *c)
+{
+    admin_synced(c, domain_list_now);
+}

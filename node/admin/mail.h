@@ -1,0 +1,59 @@
+/* What the commands for domains, users, aliases and mailboxes share. Main loop. */
+#ifndef NODE_ADMIN_MAIL_H
+#define NODE_ADMIN_MAIL_H
+
+#include "node/admin/admin.h"
+#include "store/command.pb-c.h"
+
+/* Declares `command` and its message `op`. */
+#define COMMAND(type, field, case_name)                                                                                \
+    Merlion__Command command = MERLION__COMMAND__INIT;                                                                 \
+    Merlion__##type op;                                                                                                \
+    merlion__##field##__init(&op);                                                                                     \
+    command.field = &op;                                                                                               \
+    command.op_case = MERLION__COMMAND__OP_##case_name
+
+/* "" if it is not given. */
+static inline char *arg(struct admin_call *c, const char *name)
+{
+    const char *value = admin_arg_string(&c->request, name);
+    return (char *)(value ? value : "");
+}
+
+static inline json_t *number(uint64_t v)
+{
+    return json_integer((json_int_t)v);
+}
+
+/* ---- mail.c ---- */
+
+/* A piece of a list, which goes on behind its last row: mailctl asks until there is no more. */
+struct rows {
+    json_t *rows;
+    struct store_view *view;
+    struct slice domain, after; /* as asked for */
+    size_t octets;              /* about */
+    const char *last;
+};
+/* False: it is enough for one answer. Takes the reference. */
+bool admin_row_add(struct rows *r, json_t *row, const char *name, size_t octets);
+/* Runs after a read barrier: fill(view, rows) adds rows until one is refused. */
+void admin_list_answer(struct admin_call *c, const char *key, void (*fill)(struct store_view *v, struct rows *rows));
+/* Opens a view, and checks the argument "domain" if it is given. False: the call has failed. */
+bool admin_list_open(struct admin_call *c, struct store_view **v_r);
+/* Finds the account named by an argument, or fails the call. The view is open after 0. */
+int admin_account_open(struct admin_call *c, const char *argument, struct store_view **v_r, struct store_account *a_r);
+/* An admin_call.after for the removal of the argument "address": whoever gets it next would get all that points there. */
+void admin_orphans_find(struct admin_call *c, json_t *data);
+
+/* ---- the handlers, by file ---- */
+
+admin_handler admin_domain_add, admin_domain_list, admin_domain_remove;
+admin_handler admin_user_add, admin_user_passwd, admin_user_remove, admin_user_lock, admin_user_unlock,
+    admin_user_quota, admin_user_name;
+admin_handler admin_user_list, admin_user_show;
+admin_handler admin_protocols;
+admin_handler admin_alias_add, admin_alias_list, admin_alias_remove;
+admin_handler admin_mailbox_list, admin_mailbox_status;
+
+#endif

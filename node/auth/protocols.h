@@ -1,0 +1,30 @@
+/* Which protocols a user may log in with (mailctl user protocols, mailctl domain protocols). Any thread. */
+#ifndef NODE_AUTH_PROTOCOLS_H
+#define NODE_AUTH_PROTOCOLS_H
+
+#include "store/attributes.h"
+
+/* An attribute of an account or a domain for each protocol: "on" or "off". */
+#define PROTOCOL_ATTRIBUTE_PREFIX "protocol."
+
+struct login_protocol {
+    const char *name; /* for operators */
+    const char *attribute;
+    const char *session; /* session_ops.protocol */
+};
+/* Ends with name NULL. */
+extern const struct login_protocol login_protocols[];
+
+struct protocol_state {
+    bool off;
+    const char *set_by; /* "user", "domain" or "default" */
+};
+/* A user's own setting overrides the domain's. */
+struct protocol_state protocol_state_of_user(struct store_view *v, const struct store_account *a,
+                                             const struct login_protocol *p);
+struct protocol_state protocol_state_of_domain(struct store_view *v, struct slice domain,
+                                               const struct login_protocol *p);
+/* session: session_ops.protocol. False for an account that does not exist. */
+bool protocol_is_off(struct store_view *v, uint64_t account, const char *session);
+
+#endif
