@@ -67,7 +67,7 @@ struct model_message {
     int64_t internal_ms, save_ms;
     struct body_hash hash;
 };
-enum { MODEL_ACCOUNTS = 3, MODEL_SCRIPTS = 3, MODEL_SIEVE_KEYS = 3 };
+enum { MODEL_ACCOUNTS = 3, MODEL_SCRIPTS = 3, MODEL_SIEVE_KEYS = 3, MODEL_ATTRIBUTES = 6 };
 struct model_acl_entry {
     bool listed; /* otherwise the member has the rights of the share */
     uint32_t rights;

@@ -559,4 +559,6 @@ void model_run(const Merlion__Command *c, const Merlion__Result *r, uint64_t mod
     size_t op = (size_t)c->op_case;
     if (op < sizeof runs / sizeof *runs && runs[op])
         runs[op](&run);
+    if (plan.attributes)
+        model_attributes_run(&run);
 }

@@ -29,6 +29,9 @@ void client_body_free(struct client_body **b);
 /* ---- client_sieve.c: needs an account ---- */
 void client_sieve(struct client *c);
 
+/* ---- client_attributes.c: needs an account ---- */
+void client_attributes(struct client *c);
+
 /* ---- client_queue.c ---- */
 enum { QUEUE_ENTRY_LEGS = 2, QUEUE_ENTRY_RECIPIENTS = 2 };
 struct queue_entry {

@@ -184,6 +184,14 @@ MUTANTS = {
     "sieve-effects-too-early": [("store/apply/apply.c", "if (s->st.format < STORE_FORMAT_SIEVE)", "if (false)")],
     "scripts-too-early": [("store/apply/apply.c", "op_script_put, STORE_FORMAT_SIEVE)", "op_script_put, STORE_FORMAT_FIRST)")],
     "scripts-of-others-changed": [("store/apply/op_script.c", "s->actor != in->account || ", "")],
+    # Format 3: attributes (plan.attributes).
+    "attribute-condition-ignored": [("store/apply/op_attributes.c", "if (m->has_expected)", "if (false)")],
+    "attributes-too-early": [("store/apply/apply.c", "op_attributes_set, STORE_FORMAT_ATTRIBUTES)",
+                              "op_attributes_set, STORE_FORMAT_FIRST)")],
+    "given-attributes-too-early": [("store/apply/op_attributes.c", "if (s->st.format < STORE_FORMAT_ATTRIBUTES)", "if (false)")],
+    "attributes-of-alias-inherited": [("store/apply/op_alias.c", "    attributes_drop(s, owner_alias(address));\n", "")],
+    "attributes-of-domain-inherited": [("store/apply/op_domain.c", "        attributes_drop(s, owner_domain(name));\n", "")],
+    "attributes-not-purged": [("store/apply/chore.c", " && prefix_drop(s, TABLE_ATTRIBUTE, part, &left)", "")],
     # Recovery and restore.
     "uidvalidity-not-renewed": [("store/apply/renew.c", "    m->r.uidvalidity = uidvalidity;\n", "")],
     "emailid-not-renewed": [("store/apply/renew.c", "    s->st.next_email = id_renewed(&r, s->st.next_email);\n", "")],

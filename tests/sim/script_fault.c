@@ -412,6 +412,7 @@ void plan_draw(void)
     plan.wide = sim_seed % 100000 >= 950 && sim_seed % 100000 < 1000; /* the same */
     plan.rights = sim_seed % 100000 >= 900 && sim_seed % 100000 < 950;
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
+    plan.attributes = sim_seed % 100000 >= 825 && sim_seed % 100000 < 850;
     if (plan.collect) {
         plan.segment_bytes = (unsigned)sim_between(4, sim_chance(500000) ? 8 : 64) << 10;
         plan.collect_ms = sim_chance(500000) ? 150 : 1500;

@@ -1,0 +1,131 @@
+/* Attributes in the model (plan.attributes). Names are digits, and values one letter. */
+#include "tests/sim/check_model.h"
+
+#include "base/err.h"
+#include "store/attributes.h"
+
+enum { CLUSTER, DOMAINS, ALIASES = DOMAINS + 2, FIRST_ACCOUNT = ALIASES + 2, OWNERS = FIRST_ACCOUNT + MODEL_ACCOUNTS };
+static const char *const names[FIRST_ACCOUNT] = {"", "a0.test", "a1.test", "a0@sim.test", "a1@sim.test"};
+
+static struct owner {
+    bool exists;                      /* of domains and aliases */
+    uint8_t values[MODEL_ATTRIBUTES]; /* 0: not set */
+} owners[OWNERS];
+
+/* NULL: a domain or alias of another part of the simulation. */
+static struct owner *owner_named(const char *name)
+{
+    for (unsigned i = DOMAINS; i < FIRST_ACCOUNT; i++)
+        if (strcmp(names[i], name) == 0)
+            return &owners[i];
+    return NULL;
+}
+
+static struct owner *owner_of(const Merlion__AttributeOwner *m)
+{
+    if (m->account)
+        return &owners[FIRST_ACCOUNT + (model_account(m->account) - model.accounts)];
+    return m->cluster ? &owners[CLUSTER] : owner_named(m->domain[0] ? m->domain : m->alias);
+}
+
+static uint8_t letter(ProtobufCBinaryData value)
+{
+    return value.len ? value.data[0] : 0;
+}
+
+static uint8_t *value_of(const Merlion__AttributeChange *c)
+{
+    return &owner_of(c->owner)->values[c->name.data[0] - '0'];
+}
+
+static int change_status(const Merlion__AttributesSet *set, size_t i)
+{
+    const Merlion__AttributeChange *c = set->changes[i];
+    for (size_t k = 0; k < i; k++)
+        if (value_of(set->changes[k]) == value_of(c))
+            return ERR_INVALID;
+    if (!c->owner->cluster && !c->owner->account && !owner_of(c->owner)->exists)
+        return ERR_NOTFOUND;
+    return c->has_expected && *value_of(c) != letter(c->expected) ? ERR_CONFLICT : 0;
+}
+
+static void attributes_set(const struct run *run)
+{
+    const Merlion__AttributesSet *set = run->c->attributes_set;
+    int refusal = check_format() < STORE_FORMAT_ATTRIBUTES ? ERR_VERSION : 0;
+    for (size_t i = 0; i < set->n_changes && refusal == 0; i++) {
+        int status = change_status(set, i);
+        refusal = status == ERR_INVALID || !set->changes[i]->optional ? status : 0;
+    }
+    model_expect(run, refusal, "attributes");
+    for (size_t i = 0; i < set->n_changes && refusal == 0; i++) {
+        int status = change_status(set, i);
+        if (status != (run->r->n_account_status ? run->r->account_status[i] : 0))
+            sim_fail(&sim_counts.lost, "the status of an optional attribute change is not %d", status);
+        if (status == 0)
+            *value_of(set->changes[i]) = letter(set->changes[i]->value);
+    }
+}
+
+static void owner_add(const struct run *run, const char *name, Merlion__Attribute *const *given, size_t n)
+{
+    struct owner *o = owner_named(name);
+    if (!o || run->r->status)
+        return;
+    o->exists = true;
+    for (size_t i = 0; i < n && check_format() >= STORE_FORMAT_ATTRIBUTES; i++)
+        o->values[given[i]->name.data[0] - '0'] = letter(given[i]->value);
+}
+
+static void owner_remove(const struct run *run, const char *name)
+{
+    struct owner *o = owner_named(name);
+    if (!o)
+        return;
+    model_expect(run, o->exists ? 0 : ERR_NOTFOUND, "removing an owner of attributes");
+    *o = (struct owner){0};
+}
+
+void model_attributes_run(const struct run *run)
+{
+    const Merlion__Command *c = run->c;
+    if (c->op_case == MERLION__COMMAND__OP_ATTRIBUTES_SET)
+        attributes_set(run);
+    else if (c->op_case == MERLION__COMMAND__OP_DOMAIN_ADD)
+        owner_add(run, c->domain_add->name, c->domain_add->attributes, c->domain_add->n_attributes);
+    else if (c->op_case == MERLION__COMMAND__OP_ALIAS_ADD)
+        owner_add(run, c->alias_add->address, c->alias_add->attributes, c->alias_add->n_attributes);
+    else if (c->op_case == MERLION__COMMAND__OP_DOMAIN_REMOVE)
+        owner_remove(run, c->domain_remove->name);
+    else if (c->op_case == MERLION__COMMAND__OP_ALIAS_REMOVE)
+        owner_remove(run, c->alias_remove->address);
+}
+
+static struct attribute_owner owner_at(unsigned i)
+{
+    if (i >= FIRST_ACCOUNT)
+        return owner_account(model.accounts[i - FIRST_ACCOUNT].id);
+    if (i == CLUSTER)
+        return owner_cluster();
+    return i < ALIASES ? owner_domain(slice_str(names[i])) : owner_alias(slice_str(names[i]));
+}
+
+static bool value_note(void *values, struct slice name, struct slice value)
+{
+    ((uint8_t *)values)[name.p[0] - '0'] = value.p[0];
+    return true;
+}
+
+void check_attributes_same(struct store_view *v)
+{
+    for (unsigned i = 0; i < FIRST_ACCOUNT + model.account_n; i++) {
+        uint8_t have[MODEL_ATTRIBUTES] = {0};
+        uint32_t count = 0;
+        store_attribute_each(v, owner_at(i), SLICE_LITERAL(""), SLICE_LITERAL(""), value_note, have);
+        for (unsigned k = 0; k < MODEL_ATTRIBUTES; k++)
+            count += owners[i].values[k] != 0;
+        if (memcmp(have, owners[i].values, sizeof have) != 0 || store_attribute_count(v, owner_at(i)) != count)
+            sim_fail(&sim_counts.lost, "host %u: the attributes of owner %u are not those of the log",
+                     sim_host_index(sim_host_now()), i);
+    }
+}
