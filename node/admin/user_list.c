@@ -1,6 +1,7 @@
 /* mailctl user list and user show. Main loop; a sorted list scans the users on the compute pool. */
 #include "node/admin/apply.h"
 #include "node/admin/mail.h"
+#include "node/admin/sieve.h"
 #include "node/auth/protocols.h"
 #include "protocol/admin/display_name.h"
 
@@ -204,6 +205,7 @@ static void user_show_now(struct admin_call *c)
     json_object_set_new(data, "quota_messages", number(a.quota_messages));
     json_object_set_new(data, "protocols_off", protocols_off(v, &a));
     deleted_show(v, &a, data);
+    admin_sieve_summarize(c, v, a.id, data);
     store_view_close(&v);
     admin_ok(c, data);
 }
