@@ -101,6 +101,10 @@ static void user_write(const struct csv_row *row, struct buf *out)
             buf_printf(out, "%c\"%s\":", key == CSV_USER ? '{' : ',', csv_key_name(key));
             string_write(row->value[key], out);
         }
+    if (row->name) {
+        buf_append_str(out, ",\"name\":");
+        string_write(row->name, out);
+    }
     buf_append_byte(out, '}');
 }
 

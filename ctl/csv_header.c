@@ -70,6 +70,22 @@ static bool suffix_parse(struct slice suffix, enum csv_key key, char *unit_r)
     return false;
 }
 
+static enum csv_name_part name_part_parse(struct slice title)
+{
+    static const char *const titles[CSV_NAME_PARTS] = {
+        [CSV_DISPLAY_NAME] = "name displayname namedisplayname fullname realname anzeigename",
+        [CSV_FIRST_NAME] = "firstname givenname firstnamegivenname vorname",
+        [CSV_LAST_NAME] = "lastname surname lastnamesurname familyname nachname"};
+    char unit;
+    for (enum csv_name_part part = CSV_DISPLAY_NAME; part < CSV_NAME_PARTS; part++)
+        for (struct slice names = slice_str(titles[part]); names.n > 0;) {
+            struct slice name = slice_word(&names);
+            if (slice_istarts(title, name) && suffix_parse(slice_from(title, name.n), CSV_IGNORED, &unit))
+                return part;
+        }
+    return CSV_NOT_A_NAME;
+}
+
 static struct csv_column column_parse(const struct csv_field *f, enum csv_use use)
 {
     uint8_t buffer[TITLE_MAX];
@@ -90,6 +106,7 @@ static struct csv_column column_parse(const struct csv_field *f, enum csv_use us
             }
         }
     }
+    c.name_part = use == CSV_APPLY ? name_part_parse(title) : CSV_NOT_A_NAME;
     return c;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/escape.h"
 #include "base/utf8.h"
+#include "ctl/csv_name.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/admin/size.h"
 
@@ -30,6 +31,7 @@ enum remark {
     REMARK_MASKED,
     REMARK_ROUNDED,
     REMARK_DIGEST,
+    REMARK_NAME,
     REMARKS
 };
 static const char *const remark_texts[REMARKS] = {
@@ -47,6 +49,7 @@ static const char *const remark_texts[REMARKS] = {
     [REMARK_ROUNDED] = "the password looks like a number that a spreadsheet has rounded, and was used as written",
     [REMARK_DIGEST] = ("the password looks like a hexadecimal digest, but was read as plaintext. A digest belongs in a "
                        "\"hash\" column, after a scheme such as {SHA1}"),
+    [REMARK_NAME] = "the name was ignored: it is not UTF-8, is longer than 255 bytes, or has invisible characters",
 };
 
 struct reading {
@@ -103,7 +106,7 @@ static void notes_write(struct reading *r)
         buf_printf(&b, "The table starts on line %u: the text above it was ignored", h->line);
     note_add(r->table, &b);
     for (const struct csv_column *c = h->columns; c < h->columns + h->n; c++)
-        if (c->key == CSV_IGNORED && c->title.n > 0 && ignored++ < TITLES_NOTED)
+        if (c->key == CSV_IGNORED && !c->name_part && c->title.n > 0 && ignored++ < TITLES_NOTED)
             buf_printf(&b, "%s%s", ignored == 1 ? "Ignored columns: " : ", ", quoted(r, c->title));
     if (ignored > TITLES_NOTED)
         buf_printf(&b, " and %zu more", ignored - TITLES_NOTED);
@@ -437,6 +440,17 @@ static int fields_take(struct reading *r, struct csv_row *row)
     return 0;
 }
 
+static void name_take(struct reading *r, struct csv_row *row)
+{
+    struct buf name = {0};
+
+    if (!csv_name_read(&r->header, &r->record, &name))
+        remark(r, REMARK_NAME, r->line);
+    else if (buf_len(&name) > 0)
+        row->name = arena_str(&r->table->arena, buf_slice(&name));
+    buf_close(&name);
+}
+
 static int row_take(struct reading *r, struct csv_cursor *at)
 {
     struct csv_table *t = r->table;
@@ -451,6 +465,7 @@ static int row_take(struct reading *r, struct csv_cursor *at)
         row_wipe(&row);
         return rc;
     }
+    name_take(r, &row);
     if (t->n == t->cap) {
         t->cap = t->cap ? 2 * t->cap : 64;
         t->rows = mem_realloc(t->rows, t->cap * sizeof *t->rows);

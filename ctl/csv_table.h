@@ -11,6 +11,7 @@ struct csv_row {
      * from, login and password of CSV_IMPORT are passed to the old server as they are. The hash function is
      * always NULL: it has become the scheme of the hash. */
     const char *value[CSV_KEYS];
+    const char *name; /* the display name; NULL: none */
 };
 
 /* All zero is empty. The texts live until csv_table_close. */

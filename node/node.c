@@ -23,6 +23,7 @@
 #include "node/http/health.h"
 #include "node/listener/listener.h"
 #include "node/tls/tls.h"
+#include "node/listener/recheck.h"
 #include "node/listener/visit.h"
 #include "node/http/page/page.h"
 #include "node/outbound/queue/queue.h"
@@ -151,7 +152,9 @@ static void queue_changed(void *arg, bool retry)
 
 static void cluster_changed(void *arg)
 {
-    served_changed(((struct node *)arg)->served);
+    struct node *n = arg;
+    served_changed(n->served);
+    sessions_recheck(n->workers, n->services.store);
 }
 
 static void told(void *arg, uint64_t member, struct slice bytes)

@@ -15,6 +15,7 @@ struct backend_auth {
     uint64_t account;            /* result */
     char address[320];           /* result: canonical address */
     struct login_proof proof;    /* result */
+    bool protocol_off;           /* result, with ERR_DENIED: the password is right, but not for this protocol */
 };
 
 struct backend_auth_ops {

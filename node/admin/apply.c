@@ -18,7 +18,7 @@ static void keep(struct admin_call *c, struct apply *a)
 /* The file that comes in; what was planned before is over. */
 static struct apply *incoming(struct admin_call *c, struct apply *a)
 {
-    if (a && !a->planned && a->items.n == 0 && buf_len(&a->lines) == 0)
+    if (a && !a->planned && a->items.n == 0 && !a->cluster && buf_len(&a->lines) == 0)
         return a;
     apply_free(a);
     return apply_new(admin_arg_string(&c->request, "file"));

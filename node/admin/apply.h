@@ -6,7 +6,7 @@
  *   {"share": "info@example.org", "members": {"bob@example.org": "all send-as"}}
  *   {"setting": "postmaster", "value": "ann@example.org"}
  *
- * apply_type.h adds further types of lines, such as Sieve scripts.
+ * apply_type.h adds further types of lines, such as Sieve scripts, and attribute_fields.h further fields.
  *
  * What a line does not say stays as it is. The whole way, on which nothing is changed before all is known to be right:
  *
@@ -47,6 +47,7 @@ struct apply_item {
     bool has_messages;
     int retention; /* days, or STORE_KEEP_AS_ALL */
     bool has_retention, has_held, held;
+    json_t *attributes;                /* its fields of attribute_fields.h, held by apply.line_objects; NULL: none */
     const struct apply_change *change; /* in the APPLY_TYPE steps; the fields above are unused, except line and name */
     /* apply_plan.c's: what is to be changed, and where a walk along aliases is. */
     bool set_quota, set_messages, set_state, set_kept, changed;
@@ -87,10 +88,11 @@ struct apply {
     struct apply_list items;
     struct apply_item **slots; /* items by name: a hash table, half empty at least */
     size_t slot_n;
-    struct buf lines;     /* of apply_type.h: an array of struct apply_line */
-    json_t *line_objects; /* holds their objects */
-    json_t *declared;     /* apply_line_declare: the line number of each */
-    json_t *pruned;       /* counts by apply_change.pruned */
+    struct apply_item *cluster; /* the line {"cluster": true, ...}, which is not among the items */
+    struct buf lines;           /* of apply_type.h: an array of struct apply_line */
+    json_t *line_objects;       /* holds their objects */
+    json_t *declared;           /* apply_line_declare: the line number of each */
+    json_t *pruned;             /* counts by apply_change.pruned */
     struct apply_list changes[APPLY_STEPS];
     struct buf errors, shown; /* lines for people */
     struct buf out;           /* lines that mailctl fetches, in pieces: those, new passwords, or an export */

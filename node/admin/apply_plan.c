@@ -1,4 +1,5 @@
 /* What a declaration changes: each item against the state, and against the others, as what it leads to may be new as well. */
+#include "node/admin/apply_attributes.h"
 #include "node/admin/apply_type.h"
 #include "node/auth/policy.h"
 #include "node/admin/settings.h"
@@ -588,6 +589,7 @@ void apply_plan(struct apply *a, struct store_view *v, struct replication *r)
                 arena_reset(&p.scratch);
             }
     aliases_order(&p);
+    apply_attributes_plan(a, v);
     apply_types_plan(a, v);
     if (a->prune)
         prune(&p);

@@ -1,4 +1,5 @@
 /* Lines of a declaration into items: JSON, names in the state's form, values that make sense by themselves. */
+#include "node/admin/apply_attributes.h"
 #include "node/admin/apply_type.h"
 #include "node/runtime/address.h"
 #include "protocol/admin/invisible.h"
@@ -269,6 +270,10 @@ static bool field_take(struct apply *a, struct apply_item *i, const char *name, 
         }
         buf_printf(&known, "%s%s", buf_len(&known) ? ", " : "", fields[f].name);
     }
+    if (apply_attribute_take(a, i, name, value, &known)) {
+        buf_close(&known);
+        return true;
+    }
     buf_append_byte(&known, 0);
     apply_wrong(a, i->line, "%s: unknown %s field \"%s\"; valid fields: %s", i->name, apply_kind_names[i->kind], name,
                 (const char *)buf_slice(&known).p);
@@ -326,6 +331,8 @@ static void object_take(struct apply *a, unsigned line, json_t *root)
             kind = kind == APPLY_KINDS ? k : -1;
     if (kind >= 0 && kind < APPLY_KINDS) {
         item_take(a, line, (enum apply_kind)kind, root);
+    } else if (kind >= 0 && json_object_get(root, "cluster")) {
+        apply_cluster_take(a, line, root);
     } else if (kind < 0 || !apply_types_read(a, line, root)) {
         struct buf keys = {0};
         apply_types_list(&keys);

@@ -1,4 +1,5 @@
 /* The state as a declaration. */
+#include "node/admin/apply_attributes.h"
 #include "node/admin/apply_type.h"
 #include "node/admin/settings.h"
 #include "node/cluster/srs_setting.h"
@@ -8,6 +9,7 @@
 
 struct writing {
     struct buf *out;
+    struct store_view *v;
     bool hashes;
 };
 
@@ -24,8 +26,10 @@ static void line_write(struct writing *w, json_t *line)
 
 static bool domain_write(void *arg, const struct store_domain *d)
 {
-    line_write(arg, json_pack("{s:o, s:o}", "domain", admin_text(d->name), "catch_all",
-                              admin_text(d->catch_all.n ? d->catch_all : SLICE_LITERAL("none"))));
+    struct writing *w = arg;
+    json_t *line = json_pack("{s:o, s:o}", "domain", admin_text(d->name), "catch_all",
+                             admin_text(d->catch_all.n ? d->catch_all : SLICE_LITERAL("none")));
+    line_write(w, apply_attributes_write(w->v, owner_domain(d->name), line));
     return true;
 }
 
@@ -44,20 +48,31 @@ static bool user_write(void *arg, const struct store_account *a)
         json_object_set_new(line, "held", json_true());
     if (w->hashes)
         json_object_set_new(line, "hash", admin_text(a->password));
-    line_write(w, line);
+    line_write(w, apply_attributes_write(w->v, owner_account(a->id), line));
     buf_close(&quota);
     return true;
 }
 
 static bool alias_write(void *arg, struct slice address, struct slice targets)
 {
-    line_write(arg, json_pack("{s:o, s:o}", "alias", admin_text(address), "targets", admin_texts(targets)));
+    struct writing *w = arg;
+    json_t *line = json_pack("{s:o, s:o}", "alias", admin_text(address), "targets", admin_texts(targets));
+    line_write(w, apply_attributes_write(w->v, owner_alias(address), line));
     return true;
+}
+
+static void cluster_write(struct writing *w)
+{
+    json_t *line = apply_attributes_write(w->v, owner_cluster(), json_pack("{s:b}", "cluster", true));
+    if (json_object_size(line) > 1)
+        line_write(w, line);
+    else
+        json_decref(line);
 }
 
 void apply_write(struct apply *a, struct store_view *v, bool hashes)
 {
-    struct writing w = {&a->out, hashes};
+    struct writing w = {&a->out, v, hashes};
     struct slice value;
     store_domain_each(v, slice_make(NULL, 0), domain_write, &w);
     store_account_each(v, slice_make(NULL, 0), slice_make(NULL, 0), user_write, &w);
@@ -72,5 +87,6 @@ void apply_write(struct apply *a, struct store_view *v, bool hashes)
             value = srs_setting_word(value);
         line_write(&w, json_pack("{s:s, s:o}", "setting", settings[i].name, "value", admin_text(value)));
     }
+    cluster_write(&w);
     apply_types_write(a, v);
 }

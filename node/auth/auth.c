@@ -13,6 +13,7 @@
 #include "node/auth/known.h"
 #include "node/directory/directory.h"
 #include "node/auth/password.h"
+#include "node/auth/protocols.h"
 #include "node/runtime/address.h"
 #include "node/runtime/client.h"
 #include "protocol/session.h"
@@ -33,7 +34,7 @@ static const char *const reasons[] = {"no such user", "wrong password", "locked"
 enum { REASON_N = sizeof reasons / sizeof reasons[0] };
 
 struct login_counts {
-    struct counter *right, *unsure, *wrong[REASON_N];
+    struct counter *right, *unsure, *protocol_off, *wrong[REASON_N];
 };
 
 static struct login_counts *counts_new(struct metrics *m)
@@ -42,6 +43,7 @@ static struct login_counts *counts_new(struct metrics *m)
     struct login_counts *c = mem_zalloc(sizeof *c);
     c->right = metrics_counter(m, "merlion_logins_total", "Successful logins.", NULL);
     c->unsure = metrics_counter(m, failed, help, "reason=\"could not be checked\"");
+    c->protocol_off = metrics_counter(m, failed, help, "reason=\"protocol turned off\"");
     for (unsigned i = 0; i < REASON_N; i++) {
         char label[64];
         snprintf(label, sizeof label, "reason=\"%s\"", reasons[i]);
@@ -105,7 +107,10 @@ static struct slice password_of(const struct login *l)
 static void login_end(struct login *l, int status, const char *why)
 {
     struct backend_auth *op = l->op;
-    login_count(l->worker->services->login_counts, status, why);
+    if (op->protocol_off)
+        counter_add(l->worker->services->login_counts->protocol_off, 1);
+    else
+        login_count(l->worker->services->login_counts, status, why);
     const struct session *session = op->op.client->session;
     if (why) /* deploy/fail2ban/merlion.conf depends on the order of the fields */
         log_event(LOG_INFO, "login failed", LOG_S("account", l->user), LOG_B("client", op->client),
@@ -221,6 +226,8 @@ static bool login_still_holds(const struct login *l)
         return false;
     bool holds = store_account_get(v, l->op->account, &a) == 0 && account_logs_in(a.state) &&
                  slice_eq(a.password, slice_str(l->encoded));
+    const struct session *session = l->op->op.client->session;
+    l->op->protocol_off = holds && session && protocol_is_off(v, a.id, session->ops->protocol);
     store_view_close(&v);
     return holds;
 }
@@ -244,7 +251,10 @@ static void login_right(struct login *l)
         return;
     }
     known_add(s->known, &l->op->proof, clock_steady_ms());
-    login_end(l, 0, NULL);
+    if (l->op->protocol_off) /* not "login failed": fail2ban must not ban a user whose old device still polls */
+        log_event(LOG_INFO, "login refused", LOG_S("account", l->user), LOG_B("client", l->op->client),
+                  LOG_S("reason", "protocol turned off"), LOG_S("session", l->op->op.client->session->peer.id));
+    login_end(l, l->op->protocol_off ? ERR_DENIED : 0, NULL);
 }
 
 static uint32_t now_s(void)
@@ -372,6 +382,7 @@ void backend_auth(struct backend *b, struct backend_auth *op)
     struct login *l = mem_zalloc(sizeof *l);
     l->worker = worker_of(b);
     l->op = op;
+    op->protocol_off = false;
     l->begun_ms = clock_steady_ms();
     address_ascii(op->user, l->user);
     for (char *c = l->user; *c; c++)

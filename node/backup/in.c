@@ -1,6 +1,7 @@
 #include "node/backup/in.h"
 
 #include "node/backup/account_identity.h"
+#include "node/backup/attributes.h"
 #include "node/backup/repair.h"
 #include "node/backup/retained.h"
 #include "node/backup/scripts.h"
@@ -103,6 +104,7 @@ static int account_make(struct restoring *r, const struct store_account *a)
     struct shares_in shares = {r->s, &r->waiter, r->view, r->e};
     rc = rc ? rc : account_set(r, a);
     rc = rc ? rc : account_identity_inherit(r->s, &r->waiter, r->view, a, r->account, r->e);
+    rc = rc ? rc : attributes_restore(r->s, &r->waiter, r->view, a->id, r->account, r->e);
     rc = rc ? rc : shares_user(&shares, a->id);
     return rc ? rc
               : scripts_restore(&(struct scripts_restore){r->s, &r->waiter, r->view, r->e}, a->id, r->account, true);

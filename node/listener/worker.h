@@ -23,6 +23,7 @@ struct worker {
     int64_t turn_ends_us;  /* of the connection that works now (clock_steady_us) */
     uv_timer_t tick;       /* once a second: idle timers */
     struct packer *packer; /* for clients that compress; NULL: there was none yet */
+    unsigned recheck_left; /* connections that the pass of recheck.c has yet to look at */
     int64_t stop_ms;       /* stopping gives up then */
     bool stuck;            /* it gave up: the memory must stay */
 };

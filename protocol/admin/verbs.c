@@ -20,11 +20,6 @@
             {"missing", "MISSING", ADMIN_NUMBER}, {"lost", "LOST", ADMIN_NUMBER}, {"version", "VERSION", ADMIN_TEXT},  \
             {"uptime_ms", "UPTIME", ADMIN_DURATION},                                                                   \
     }
-#define USER_COLUMNS                                                                                                   \
-    {                                                                                                                  \
-        {"address", "ADDRESS", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, {"messages", "MESSAGES", ADMIN_NUMBER},    \
-            {"used", "USED", ADMIN_BYTES}, {"quota", "QUOTA", ADMIN_QUOTA}, {"created_ms", "CREATED", ADMIN_TIME},     \
-    }
 #define MAILBOX_COLUMNS                                                                                                \
     {                                                                                                                  \
         {"name", "MAILBOX", ADMIN_TEXT}, {"messages", "MESSAGES", ADMIN_NUMBER}, {"unseen", "UNSEEN", ADMIN_NUMBER},   \

@@ -38,9 +38,13 @@
  *                                                                    right, missing, wrong, unknown or note,"type",
  *                                                                    "name","what","write":record or null}]}
  *   user add          address*, password*, password_hash:bool,      {"address","id"}
- *                     quota:size, messages (a number, or default)
+ *                     quota:size, messages (a number, or default), name
  *   user passwd       address*, password*, password_hash:bool       {"address"}
- *   user list         domain, after                                 {"users":[{"address","state","messages","used",
+ *   user name         address*, name*                               {"address","name"}
+ *   user protocols    address*, imap, pop3, submission,             {"address","protocols":[{"protocol","state","set_by"}]}
+ *                     managesieve (on, off, default)
+ *   domain protocols  name*, and the same                           {"name","protocols":[…]}
+ *   user list         domain, sort, limit:count, after              {"total" (with sort),"users":[{"address","name","state","messages","used",
  *                                                                    "quota","created_ms"}],"after"}
  *   user show         address*                                      {"address","id","state","messages","used","quota",
  *                                                                    "quota_messages",
@@ -178,7 +182,7 @@ struct admin_column {
 
 enum { ADMIN_SCRIPT_CHUNK = 384 * 1024 }; /* bytes of a Sieve script in one request or answer */
 
-enum { ADMIN_ARGS_MAX = 12, ADMIN_COLUMNS_MAX = 12 };
+enum { ADMIN_ARGS_MAX = 12, ADMIN_COLUMNS_MAX = 20 };
 struct admin_verb {
     const char *name;    /* one or two words */
     const char *summary; /* one line */

@@ -56,6 +56,10 @@ static void auth_done(struct backend_op *op)
     struct auth_run *r = container_of(op, struct auth_run, auth.op);
     if (!session_op_end(&im->s))
         return;
+    if (r->auth.protocol_off) {
+        auth_failed(im, "[CONTACTADMIN] IMAP is disabled for this account");
+        return;
+    }
     if (op->status == ERR_DENIED) {
         auth_refused(im);
         return;

@@ -24,6 +24,8 @@ static void login_answer(struct managesieve *m)
 
     if (status == 0)
         managesieve_ok(m, "Logged in");
+    else if (m->auth.protocol_off)
+        login_refuse(m, NULL, "ManageSieve is disabled for this account");
     else if (status == ERR_DENIED)
         login_refuse(m, NULL, "Authentication failed");
     else if (status == ERR_BUSY)

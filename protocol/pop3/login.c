@@ -121,7 +121,9 @@ static void auth_done(struct backend_op *op)
         logged_in(p);
         return;
     }
-    if (op->status == ERR_DENIED) {
+    if (p->auth.protocol_off) {
+        auth_refused(p, "[SYS/PERM] ", "POP3 is disabled for this account");
+    } else if (op->status == ERR_DENIED) {
         auth_refused(p, "[AUTH] ", "Authentication failed");
     } else {
         auth_refused(p, "[SYS/TEMP] ",

@@ -32,6 +32,8 @@ static void auth_done(struct backend_op *op)
         return;
     if (op->status == 0) {
         auth_succeeded(m);
+    } else if (m->auth.protocol_off) {
+        auth_refused(m, 535, "5.7.13", "Mail submission is disabled for this account");
     } else if (op->status == ERR_DENIED) {
         auth_refused(m, 535, "5.7.8", "Authentication failed: invalid user name or password");
     } else {

@@ -67,12 +67,28 @@ static uint64_t number_make(struct maker *m, const char *name)
 
 static void message_fill(struct maker *m, ProtobufCMessage *message);
 
+/* An owner is valid only with exactly one field. */
+static void owner_fill(struct maker *m, Merlion__AttributeOwner *owner)
+{
+    uint32_t kind = choose(m, 4);
+    owner->cluster = kind == 0;
+    if (kind == 1)
+        owner->account = number_make(m, "account");
+    else if (kind == 2)
+        owner->domain = name_make(m, "destination");
+    else if (kind == 3)
+        owner->alias = name_make(m, "alias");
+}
+
 static ProtobufCMessage *message_make(struct maker *m, const ProtobufCMessageDescriptor *d)
 {
     ProtobufCMessage *message = arena_alloc(&m->arena, d->sizeof_message);
     protobuf_c_message_init(d, message);
     m->sieve_depth += d == &merlion__sieve_effects__descriptor;
-    message_fill(m, message);
+    if (d == &merlion__attribute_owner__descriptor && choose(m, 8))
+        owner_fill(m, (Merlion__AttributeOwner *)message);
+    else
+        message_fill(m, message);
     m->sieve_depth -= d == &merlion__sieve_effects__descriptor;
     return message;
 }
@@ -141,6 +157,8 @@ static size_t size_of(const ProtobufCFieldDescriptor *f)
 /* Sieve effects contain deliveries, so they must be rare and shallow. These mostly lack what would refuse the command. */
 static bool is_left_out(struct maker *m, const char *name)
 {
+    if (strcmp(name, "attributes") == 0) /* a bad one would refuse the domain, user or alias */
+        return choose(m, 4) != 0;
     if (strcmp(name, "sieve") == 0 || strcmp(name, "sieve_bodies") == 0)
         return m->sieve_depth > 1 || choose(m, 4) != 0;
     return m->sieve_depth > 0 && strstr("journal fingerprint submitter warns body", name) && choose(m, 16) != 0;

@@ -1,0 +1,66 @@
+/* Each worker takes connections from the front of its list and puts them at the end, so a pass needs no position that could
+ * be freed between its steps. A change during a pass only extends it. */
+#include "node/listener/recheck.h"
+
+#include "node/auth/protocols.h"
+#include "node/listener/internal.h"
+
+enum { STEP_CONNECTIONS = 256 };
+
+struct recheck {
+    struct task task;
+    struct worker *worker;
+    struct store *store;
+};
+
+static void first_recheck(struct worker *w, struct store_view *v)
+{
+    struct conn *c = container_of(w->connections.next, struct conn, link);
+    const struct session *s = c->session;
+    list_remove(&c->link);
+    list_append(&w->connections, &c->link);
+    if (s && s->user[0] && protocol_is_off(v, s->client.account, s->ops->protocol))
+        conn_bar(c, "the protocol was turned off for the user");
+}
+
+static void recheck_step(struct task *t)
+{
+    struct recheck *r = container_of(t, struct recheck, task);
+    struct worker *w = r->worker;
+    struct store_view *v;
+    int rc = store_view_open(r->store, &v);
+    if (rc == 0) {
+        for (unsigned n = 0; n < STEP_CONNECTIONS && w->recheck_left && !list_empty(&w->connections); n++) {
+            first_recheck(w, v);
+            w->recheck_left--;
+        }
+        store_view_close(&v);
+    }
+    if ((rc && rc != ERR_BUSY) || list_empty(&w->connections) || w->stop_ms)
+        w->recheck_left = 0;
+    if (w->recheck_left)
+        task_post(&w->loop.queue, t);
+    else
+        mem_free(r);
+}
+
+static void recheck_begin(struct task *t)
+{
+    struct recheck *r = container_of(t, struct recheck, task);
+    bool running = r->worker->recheck_left > 0;
+    r->worker->recheck_left = atomic_load(&r->worker->assigned) + 1; /* at least all, and never 0 during a pass */
+    t->run = recheck_step;
+    if (running)
+        mem_free(r);
+    else
+        recheck_step(t);
+}
+
+void sessions_recheck(struct workers *w, struct store *store)
+{
+    for (unsigned i = 0; i < workers_count(w); i++) {
+        struct recheck *r = mem_zalloc(sizeof *r);
+        *r = (struct recheck){.task.run = recheck_begin, .worker = workers_get(w, i), .store = store};
+        task_post(&r->worker->loop.queue, &r->task);
+    }
+}

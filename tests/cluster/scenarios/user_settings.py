@@ -1,0 +1,153 @@
+"""Display names, protocols that are turned off, and the largest accounts: the manual's recipes, apply, export and restore."""
+import base64
+import json
+import os
+import re
+import shlex
+
+from support.cluster import PASSWORD, TOP, Failure, check
+from support.mail import Imap, ImapNo, Pop3, Smtp, Wire
+from support.managesieve import ManageSieve, plain
+
+ANN, BOB, SCANNER = "ann@example.org", "bob@example.org", "scanner@example.org"
+with open(os.path.join(TOP, "docs", "guide", "users-and-quotas.md")) as manual:
+    MANUAL = manual.read()
+
+
+def ask(node, *words):
+    return json.loads(node.ctl(*words, "--json").stdout)
+
+
+def recipe(node, heading):
+    """Runs the commands of a section of the manual, and returns the last one's output."""
+    section = MANUAL.split(f"## {heading}\n")[1].split("\n#")[0]
+    for line in re.findall(r"^    mailctl (.*)", section, re.M):
+        words = shlex.split(line, comments=True)
+        said = node.ctl(*words, *["--password-stdin"] * (words[1] == "add"), text=PASSWORD + "\n").stdout
+    return said
+
+
+def imap_login(node, user, password):
+    try:
+        return Imap(node, user, password).wire, ""
+    except ImapNo as e:
+        return None, str(e)
+
+
+def pop3_login(node, user, password):
+    try:
+        return Pop3(node, user, password).wire, ""
+    except Failure as e:
+        return None, str(e)
+
+
+def submission_login(node, user, password):
+    wire = Wire(node.cluster.tls.wrap_socket(node.connect("submissions"), server_hostname="localhost"))
+    wire.line()
+    wire.send(b"EHLO client.example\r\nAUTH PLAIN %s\r\n" % base64.b64encode(f"\0{user}\0{password}".encode()))
+    while (line := wire.line()).startswith(b"250"):
+        pass
+    return (wire, "") if line.startswith(b"235") else (None, line.decode())
+
+
+def managesieve_login(node, user, password):
+    client = ManageSieve(node, tls=node.cluster.tls)
+    reply = client.do(plain(user, password))
+    return (client.wire, "") if reply.status == "OK" else (None, reply.text)
+
+
+LOGINS = {"imap": imap_login, "pop3": pop3_login, "submission": submission_login, "managesieve": managesieve_login}
+
+
+def is_closed(wire):
+    """Waits for it. A timeout raises."""
+    try:
+        while True:
+            wire.line()
+    except ConnectionError:
+        return True
+
+
+def protocols(cluster):
+    admin, node, other = cluster.nodes
+    sessions = {name: login(node, BOB, PASSWORD)[0] for name, login in LOGINS.items()}
+    check(all(sessions.values()), sessions)
+    anns = Pop3(other, ANN)
+    for name, login in LOGINS.items():
+        check(len(ask(admin, "session", "list", BOB)["sessions"]) >= len(sessions), f"a session was closed before {name} was off")
+        ask(admin, "user", "protocols", BOB, f"--{name}", "off")
+        check(is_closed(sessions.pop(name)), name)
+        for _ in range(3):  # the password is in the login cache, and is no guess
+            wire, said = login(node, BOB, PASSWORD)
+            check(not wire and "is disabled for this account" in said, f"{name}: {said}")
+    check('event="login failed"' not in node.log_text() and 'event="login refused"' in node.log_text(), node.log_tail())
+    wire, said = imap_login(node, BOB, "wrong")
+    check(not wire and "AUTHENTICATIONFAILED" in said, said)
+    check(ask(admin, "user", "show", BOB)["protocols_off"] == list(LOGINS), "user show")
+    anns.stat()
+
+    ask(admin, "user", "protocols", BOB, "--pop3", "default", "--imap", "on")
+    bobs = Pop3(other, BOB)
+    shown = recipe(admin, "Turning off a protocol")
+    check(re.search(r"pop3 +on +user", shown) and re.search(r"imap +on +default", shown), shown)
+    check(is_closed(bobs.wire) and not pop3_login(other, BOB, PASSWORD)[0], "the domain's setting does not apply")
+    Pop3(other, ANN).quit()
+
+
+def refusals(node):
+    before = node.ctl("export").stdout
+    for words, text in [(["user", "name", ANN, "two\nlines"], "one line"), (["user", "name", "nobody@example.org", "N"], "no such user"),
+                        (["user", "protocols", ANN, "--pop3", "no"], "off"), (["user", "list", "--limit", "1"], "requires --sort"),
+                        (["domain", "protocols", "example.net", "--pop3", "off"], "no such domain")]:
+        r = node.ctl(*words, ok=False)
+        check(r.returncode != 0 and text in r.stderr, f"{words}: {r.stderr}")
+    r = node.ctl("apply", "-", text=json.dumps({"user": ANN, "name": "N", "protocols": {"pop": "off"}}), ok=False)
+    check("expected imap, pop3" in r.stderr and node.ctl("export").stdout == before, r.stderr)
+
+
+def files(t, node):
+    lines = "".join(re.findall(r'^    (\{".*"protocols".*\n)', MANUAL, re.M))
+    node.ctl("apply", "-", "--passwords", os.path.join(t.folder("files"), "passwords"), text=lines)
+    shown = ask(node, "user", "show", SCANNER)
+    check(shown["name"] == "Scanner, 2nd floor" and shown["protocols_off"] == ["imap", "pop3", "managesieve"], shown)
+    node.ctl("apply", "-", text=f'First Name [Required],Last Name [Required],Email\n"Bob ""B""",Ng,{BOB}\n')
+    check(ask(node, "user", "show", BOB)["name"] == 'Bob "B" Ng', "the name from a CSV file")
+    exported = node.ctl("export").stdout
+    check('"name": "Ann Tan-Lee"' in exported and '"protocols": {"pop3": "off"}' in exported, exported)
+    backup = t.folder("backup")
+    node.ctl("backup", backup)
+
+    node.ctl("user", "name", ANN, "")
+    node.ctl("domain", "protocols", "example.org", "--pop3", "default")
+    check(json.loads(node.ctl("apply", "-", "--json", text=exported).stdout)["made"] == 2, "apply of an export")
+    node.ctl("user", "remove", SCANNER, "--yes")
+    node.ctl("restore", backup, "--user", SCANNER)
+    check(node.ctl("export").stdout == exported, "the restored user lacks its settings")
+
+
+def largest(node):
+    """More users than one step of the scan reads."""
+    users = "".join(json.dumps({"user": f"u{i}@example.org", "hash": "{SHA1}qUqP5cyxm6YcTAhz05Hph5gvu9M="}) + "\n" for i in range(2100))
+    node.ctl("apply", "-", text=users)
+    smtp = Smtp(node, "lmtp")
+    for user, size in (BOB, 100), ("u999@example.org", 500), ("u1@example.org", 10):
+        smtp.send("sender@example.net", [user], b"Subject: size\r\n\r\n" + b"0123456789\r\n" * size)
+    said = ask(node, "user", "list", "example.org", "--sort", "size", "--limit", "4")
+    check([row["address"] for row in said["users"]] == ["u999@example.org", BOB, "u1@example.org", ANN] and said["total"] == 2103, said)
+    shown = recipe(node, "Quotas")
+    check("Ann Tan-Lee" in shown and "first 20 of 2103" in shown, shown)
+
+
+def run(t):
+    cluster = t.cluster()
+    node = cluster.nodes[0]
+    node.ctl("domain", "add", "example.org")
+    recipe(node, "Display names")
+    node.ctl("user", "add", BOB, "--password-stdin", "--name", " Bob ", text=PASSWORD + "\n")
+    check([row["name"] for row in ask(node, "user", "list", "example.org")["users"]] == ["Ann Tan-Lee", "Bob"], "user list")
+    protocols(cluster)
+    refusals(node)
+    files(t, node)
+    largest(node)
+    check("--pop3" in node.ctl("audit", BOB).stdout, "no audit record")
+    cluster.verify()
