@@ -1,0 +1,72 @@
+/* A scan of many accounts for messages that match a query, in steps of a few milliseconds. Accounts and mailboxes are visited in
+ * the order of their ids, so that a rename does not disturb it. One thread at a time. */
+#ifndef NODE_ADMIN_MAIL_SCAN_H
+#define NODE_ADMIN_MAIL_SCAN_H
+
+#include "node/admin/mail_query.h"
+#include "node/runtime/services.h"
+#include "protocol/mime/grams.h"
+
+/* The last message that was examined. All zero: the start. */
+struct mail_position {
+    uint64_t account, mailbox;
+    uint64_t modseq; /* of retained mail: the command that deleted it */
+    uint32_t uid;
+};
+
+/* Its slices are valid until the next step. */
+struct mail_hit {
+    struct mail_position at;
+    struct store_account account; /* without the password; keep_days is never STORE_KEEP_AS_ALL */
+    struct slice mailbox, summary;
+    struct body_hash hash;
+    uint64_t size;
+    int64_t received_ms;
+};
+
+/* Deleted mail, by the log index and the time of its deletion. */
+struct retained_range {
+    uint64_t first_index, last_index;
+    int64_t since_ms;
+};
+
+struct mail_scan {
+    /* Set by the caller, in a zeroed struct. */
+    struct services *services;
+    struct mail_query query; /* prepared */
+    uint64_t *accounts;      /* ascending, on the heap, and the scan's from then on; NULL: all */
+    size_t account_n;
+    char *domain;  /* canonical, on the heap like accounts; NULL: all */
+    bool retained; /* scan `range` of the deleted mail instead of the mailboxes */
+    struct retained_range range;
+    struct mail_position position;
+
+    /* Results of the last step, in the order of their positions. */
+    struct mail_hit hit[STORE_STEP];
+    unsigned hit_n;
+    bool done;
+    /* Totals. */
+    uint64_t examined, examined_bytes;
+    uint64_t unreadable; /* bodies that no reachable node has */
+
+    /* Private. hit[next .. candidate_n) wait for the text search. */
+    unsigned next, candidate_n, kept_n;
+    struct arena arena;
+    bool account_done, walk_done;
+    struct mail_scan_mailboxes {
+        uint64_t account, *id;
+        size_t n, cap;
+    } mailboxes;
+    struct grams_key grams;
+    struct bytes *index_block, *body;
+    struct slice index_entries;
+    uint64_t index_mailbox;
+    struct text_scan *text;
+};
+
+/* Opens at most one view. Blocks on the disk, and on a peer for a body that this node lacks. Returns 0 or an error that ends the
+ * scan. */
+int mail_scan_step(struct mail_scan *s);
+void mail_scan_close(struct mail_scan *s);
+
+#endif
