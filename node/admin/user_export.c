@@ -1,0 +1,344 @@
+/* The node's side of mailctl user export: bounded reads, which mailctl (ctl/user_export.c) turns into files. The node keeps no state
+ * between them. Each runs on the low-priority pool with one view.
+ *
+ *   step       arguments                     result
+ *   run        address                       {"address","account","created_ms","ticket","messages","size",
+ *                                             "scripts":[{"name","version","size","active"}]}
+ *   mailboxes  after                         {"mailboxes":[{"id","name","selectable","subscribed","use","uidvalidity",
+ *                                             "uidnext"}],"more"}, sorted by name
+ *   messages   id, uid, end, offset          {"uidvalidity","keywords":[names],"messages":[{"uid","flags","keywords":[positions],
+ *                                             "received_ms","size","sha256","uidl","offset","data"}],"more"}
+ *   script     id (its version), offset      {"data"}
+ *
+ * `messages` starts at `offset` of the message `uid`, or at the next message if that one is gone, and stops before the UID `end`.
+ * "data" is base64, and null if the body is lost. Only the last message can be incomplete.
+ *
+ * Only `run` is audited. The other steps need its account and ticket, so that no mail is read without an audit record. */
+#include "base/base64.h"
+#include "node/admin/body_range.h"
+#include "node/admin/mail_tools.h"
+#include "store/sieve.h"
+
+#include <stdlib.h>
+
+enum {
+    DATA_MAX = 192 * 1024 /* bytes in one result */,
+    MESSAGES_MAX = 128,
+    MAILBOXES_MAX = 256,
+    KEYWORDS_IN_PAGE = 16384
+};
+
+struct export_step {
+    struct admin_call *call;
+    struct compute_job job;
+    int (*read)(struct export_step *x, struct store_view *v);
+    int status;
+    struct err_detail error;
+    json_t *data;
+    struct store_account account;
+    char ticket[2 * BODY_HASH_SIZE + 1];
+
+    /* messages */
+    struct body_hash hash[MESSAGES_MAX];
+    size_t planned_bytes, keyword_n;
+    uint64_t mailbox;
+    struct store_view *view;
+};
+
+static uint8_t ticket_key[32]; /* set once on the main loop, before the first step */
+
+static void ticket_make(struct export_step *x)
+{
+    uint8_t input[sizeof ticket_key + 8];
+    memcpy(input, ticket_key, sizeof ticket_key);
+    put_le64(input + sizeof ticket_key, x->account.id);
+    struct body_hash hash = body_hash_of(slice_make(input, sizeof input));
+    hex_encode(slice_make(hash.b, sizeof hash.b), x->ticket);
+}
+
+static uint64_t number(const struct export_step *x, const char *name)
+{
+    return admin_arg_size(&x->call->request, name);
+}
+
+static json_t *base64_text(struct slice bytes)
+{
+    struct buf b = {0};
+    base64_encode(bytes, &b);
+    json_t *text = json_stringn_nocheck(bytes.n ? (const char *)buf_slice(&b).p : "", buf_len(&b));
+    buf_close(&b);
+    return text;
+}
+
+/* ---- the account and its scripts ---- */
+
+static struct slice scripts_of(const struct export_step *x, struct store_view *v)
+{
+    struct store_sieve sieve;
+    store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = x->account.id}, &sieve);
+    return sieve.scripts;
+}
+
+static int account_read(struct export_step *x, struct store_view *v)
+{
+    const struct store_account *a = &x->account;
+    struct store_script s;
+    json_t *scripts = json_array();
+    for (struct slice rest = scripts_of(x, v); store_script_next(&rest, &s);)
+        json_array_append_new(scripts, json_pack("{s:o, s:I, s:I, s:b}", "name", admin_text(s.name), "version",
+                                                 (json_int_t)s.version, "size", (json_int_t)s.size, "active",
+                                                 s.role == SCRIPT_ACTIVE));
+    x->data = json_pack("{s:o, s:I, s:I, s:s, s:I, s:I, s:o}", "address", admin_text(a->address), "account",
+                        (json_int_t)a->id, "created_ms", (json_int_t)a->created_ms, "ticket", x->ticket, "messages",
+                        (json_int_t)a->messages, "size", (json_int_t)a->used_bytes, "scripts", scripts);
+    return 0;
+}
+
+static int script_read(struct export_step *x, struct store_view *v)
+{
+    struct store_script s;
+    struct slice text;
+    for (struct slice rest = scripts_of(x, v); store_script_next(&rest, &s);)
+        if (s.version == number(x, "id") && store_script_text(v, s.version, &text) == 0) {
+            x->data =
+                json_pack("{s:o}", "data", base64_text(slice_first(slice_from(text, number(x, "offset")), DATA_MAX)));
+            return 0;
+        }
+    return err_set(&x->error, ERR_BUSY, "a Sieve script changed during the export");
+}
+
+/* ---- mailboxes ---- */
+
+struct name_list {
+    struct slice after, *name;
+    size_t n, cap;
+    struct arena arena;
+};
+
+static bool name_collect(void *arg, const struct store_mailbox *m)
+{
+    struct name_list *l = arg;
+    if (slice_cmp(m->name, l->after) <= 0)
+        return true;
+    if (l->n == l->cap) {
+        l->cap = l->cap ? 2 * l->cap : 64;
+        l->name = mem_realloc(l->name, l->cap * sizeof *l->name);
+    }
+    l->name[l->n++] = arena_copy(&l->arena, m->name);
+    return true;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+struct mailbox_page {
+    const struct name_list *names;
+    size_t n; /* of the sorted names */
+    json_t *rows;
+};
+
+static bool mailbox_add(void *arg, const struct store_mailbox *m)
+{
+    struct mailbox_page *page = arg;
+    const struct slice *name = bsearch(&m->name, page->names->name, page->n, sizeof *name, by_name);
+    if (name)
+        json_array_set_new(page->rows, (size_t)(name - page->names->name),
+                           json_pack("{s:I, s:o, s:b, s:b, s:I, s:I, s:I}", "id", (json_int_t)m->id, "name",
+                                     admin_text(m->name), "selectable", m->selectable, "subscribed", m->subscribed,
+                                     "use", (json_int_t)m->use, "uidvalidity", (json_int_t)m->uidvalidity, "uidnext",
+                                     (json_int_t)m->uidnext));
+    return true;
+}
+
+static int mailboxes_read(struct export_step *x, struct store_view *v)
+{
+    struct name_list names = {.after = slice_str(admin_arg_string(&x->call->request, "after"))};
+    store_mailbox_each(v, x->account.id, name_collect, &names);
+    struct mailbox_page page = {&names, names.n < MAILBOXES_MAX ? names.n : MAILBOXES_MAX, json_array()};
+    for (size_t i = 0; i < page.n; i++)
+        json_array_append_new(page.rows, json_null());
+    if (names.n) {
+        qsort(names.name, names.n, sizeof *names.name, by_name);
+        store_mailbox_each(v, x->account.id, mailbox_add, &page);
+    }
+    x->data = json_pack("{s:o, s:b}", "mailboxes", page.rows, "more", page.n < names.n);
+    mem_free(names.name);
+    arena_close(&names.arena);
+    return 0;
+}
+
+/* ---- messages ---- */
+
+static bool uidl_add(void *row, uint32_t uid, struct slice uidl)
+{
+    (void)uid;
+    json_object_set_new(row, "uidl", admin_text(uidl));
+    return false;
+}
+
+static bool message_add(void *arg, const struct store_message *m)
+{
+    struct export_step *x = arg;
+    json_t *rows = json_object_get(x->data, "messages");
+    char sha256[2 * BODY_HASH_SIZE + 1];
+    size_t n = json_array_size(rows);
+    if (n == MESSAGES_MAX || x->planned_bytes >= DATA_MAX || x->keyword_n >= KEYWORDS_IN_PAGE) {
+        json_object_set_new(x->data, "more", json_true());
+        return false;
+    }
+    json_t *keywords = json_array();
+    KEYWORD_SET_EACH(slot, &m->keywords)
+        json_array_append_new(keywords, json_integer(slot));
+    uint64_t offset = m->uid == number(x, "uid") && number(x, "offset") < m->size ? number(x, "offset") : 0;
+    hex_encode(slice_make(m->hash.b, sizeof m->hash.b), sha256);
+    x->hash[n] = m->hash;
+    x->planned_bytes += m->size - offset;
+    x->keyword_n += json_array_size(keywords);
+    json_t *row = json_pack("{s:I, s:I, s:o, s:I, s:I, s:s, s:I}", "uid", (json_int_t)m->uid, "flags",
+                            (json_int_t)m->flags, "keywords", keywords, "received_ms", (json_int_t)m->internal_ms,
+                            "size", (json_int_t)m->size, "sha256", sha256, "offset", (json_int_t)offset);
+    store_uidl_each(x->view, x->mailbox, m->uid, m->uid, uidl_add, row);
+    json_array_append_new(rows, row);
+    return true;
+}
+
+/* A mailbox that is gone has UIDVALIDITY 0 and no messages. */
+static int messages_read(struct export_step *x, struct store_view *v)
+{
+    struct store_mailbox m;
+    uint64_t first = number(x, "uid"), end = number(x, "end");
+    if (first == 0 || end == 0 || first > UINT32_MAX || end > UINT32_MAX)
+        return err_set(&x->error, ERR_INVALID, "\"uid\" and \"end\" must be UIDs");
+    if (store_mailbox_get(v, number(x, "id"), &m) || m.account != x->account.id || !m.selectable)
+        m = (struct store_mailbox){0};
+    json_t *keywords = json_array();
+    for (unsigned slot = 0; slot < m.keywords.n; slot++)
+        json_array_append_new(keywords, admin_text(keyword_table_name(&m.keywords, slot)));
+    x->data = json_pack("{s:I, s:o, s:[], s:b}", "uidvalidity", (json_int_t)m.uidvalidity, "keywords", keywords,
+                        "messages", "more", false);
+    x->mailbox = m.id;
+    x->view = v;
+    if (m.id && first < end)
+        store_message_each(v, m.id, (uint32_t)first, (uint32_t)end - 1, message_add, x);
+    return 0;
+}
+
+static int body_copy(struct services *s, const struct body_hash *hash, uint64_t from, size_t count, struct buf *out)
+{
+    int rc = 0;
+    buf_clear(out);
+    while (rc == 0 && buf_len(out) < count) {
+        struct bytes *owner;
+        struct slice bytes;
+        rc = body_range_read(s, hash, from + buf_len(out), count - buf_len(out), &owner, &bytes);
+        if (rc == 0)
+            buf_append_slice(out, bytes);
+        bytes_unref(&owner);
+    }
+    return rc;
+}
+
+static int bodies_add(struct export_step *x)
+{
+    json_t *rows = json_object_get(x->data, "messages");
+    struct buf body = {0};
+    size_t room = DATA_MAX;
+    int rc = 0;
+    for (size_t i = 0; i < json_array_size(rows) && rc == 0; i++) {
+        json_t *row = json_array_get(rows, i);
+        uint64_t offset = (uint64_t)json_integer_value(json_object_get(row, "offset"));
+        uint64_t left = (uint64_t)json_integer_value(json_object_get(row, "size")) - offset;
+        size_t count = left < room ? (size_t)left : room;
+        room -= count;
+        rc = body_copy(x->call->host->services, &x->hash[i], offset, count, &body);
+        json_object_set_new(row, "data", rc ? json_null() : base64_text(buf_slice(&body)));
+        if (count < left)
+            json_object_set_new(x->data, "more", json_true());
+        rc = rc == ERR_NOTFOUND ? 0 : rc;
+    }
+    buf_close(&body);
+    return rc ? err_set(&x->error, ERR_UNAVAILABLE, "cannot fetch a message from another node: %s", err_text(rc)) : 0;
+}
+
+/* ---- steps ---- */
+
+static int account_find(struct export_step *x, struct store_view *v)
+{
+    const struct admin_request *r = &x->call->request;
+    char address[ADMIN_ADDRESS_MAX];
+    struct slice lower = admin_lower(admin_arg_string(r, "address"), address);
+    bool is_first = x->read == account_read;
+    if (is_first ? store_account_find(v, lower, &x->account) : store_account_get(v, number(x, "account"), &x->account))
+        return err_set(&x->error, ERR_NOTFOUND, "no such user: %s", address);
+    ticket_make(x);
+    if (!is_first && !slice_eq(slice_str(x->ticket), slice_str(admin_arg_string(r, "ticket"))))
+        return err_set(&x->error, ERR_DENIED, "the export was not started on this node");
+    return 0;
+}
+
+static void step_run(struct compute_job *job)
+{
+    struct export_step *x = container_of(job, struct export_step, job);
+    struct store_view *v;
+    x->status = store_view_open(x->call->host->services->store, &v);
+    if (x->status) {
+        err_set(&x->error, x->status, "cannot read the metadata store");
+        return;
+    }
+    x->status = account_find(x, v);
+    if (x->status == 0)
+        x->status = x->read(x, v);
+    store_view_close(&v);
+    if (x->status == 0 && x->read == messages_read)
+        x->status = bodies_add(x);
+}
+
+static void step_done(struct task *t)
+{
+    struct export_step *x = container_of(t, struct export_step, job.task);
+    if (x->status)
+        admin_fail(x->call, x->status, NULL, "%s", x->error.text);
+    else
+        admin_ok(x->call, json_incref(x->data));
+    json_decref(x->data);
+    mem_free(x);
+}
+
+static bool step_is(const struct admin_call *c, const char *name)
+{
+    return slice_eq(slice_str(admin_arg_string(&c->request, "step")), slice_str(name));
+}
+
+static void step_begin(struct admin_call *c)
+{
+    static bool has_key;
+    if (!c->client) { /* also at shutdown, when the pool is gone */
+        admin_fail(c, ERR_CANCELED, NULL, "stopped");
+        return;
+    }
+    if (!mail_tools_available(c))
+        return;
+    if (!has_key)
+        random_bytes(ticket_key, sizeof ticket_key);
+    has_key = true;
+    struct export_step *x = mem_zalloc(sizeof *x);
+    x->call = c;
+    x->read = step_is(c, "mailboxes")  ? mailboxes_read
+              : step_is(c, "messages") ? messages_read
+              : step_is(c, "script")   ? script_read
+                                       : account_read;
+    x->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
+    compute_submit(c->host->services->behind, &x->job);
+}
+
+static void user_export(struct admin_call *c)
+{
+    if (!step_is(c, "messages"))
+        admin_synced(c, step_begin);
+    else if (admin_needs_member(c))
+        step_begin(c);
+}
+
+const struct admin_handler_entry admin_user_export_handlers[] = {{"user export", user_export}, {NULL, NULL}};
