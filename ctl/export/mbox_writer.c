@@ -57,9 +57,9 @@ static void keywords_write(struct archive *a, const struct archive_message *m)
 static int mbox_begin(struct archive *a, const struct archive_message *m)
 {
     separator_write(m->received_ms, &a->out);
-    buf_printf(&a->out, "X-UID: %u\n", m->uid);
-    if (a->current->length == 0)
+    if (a->current->length == 0) /* first: Dovecot ignores an X-UID that precedes it */
         base_write(a, "X-IMAPbase", m->keyword_names);
+    buf_printf(&a->out, "X-UID: %u\n", m->uid);
     if (json_array_size(m->keywords))
         keywords_write(a, m);
     if (m->flags & (FLAG_ANSWERED | FLAG_FLAGGED | FLAG_DRAFT | FLAG_DELETED))

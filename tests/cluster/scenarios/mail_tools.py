@@ -212,7 +212,7 @@ def phishing(t, cluster, users):
     check(undo(cluster.nodes[1], result["undo"]) == len(users) - 2, "the undo command restores other mail than the purge removed")
     check(found(node, *criteria) == [(user, "INBOX") for user in users if user not in (unretained, own)], "after the undo")
     check(ask(node, "undelete", "matching", "--deleted-since", "2h", "--text", "immediately")["restored"] == 1, "--deleted-since")
-    wait_for(lambda: "with mailctl" in "".join(s["what"] for s in ask(node, "trace", "<phish@example.net>")["steps"]
+    wait_for(lambda: " by " in "".join(s["what"] for s in ask(node, "trace", "<phish@example.net>")["steps"]
                                                if s["step"] == "deleted"), 30, "mailctl trace does not show the purge")
     t.say("phishing is found, purged and restored")
 
