@@ -1,4 +1,4 @@
-/* mailctl mail purge, and its reverse, mailctl undelete matching. Main loop.
+/* mailctl mail purge, its reverse, mailctl undelete matching, and mailctl expire run. Main loop.
  *
  *   scan step (low-priority pool) ──► one Expunge or Undelete for each mailbox with hits ──► results
  *        ▲                                  │
@@ -21,6 +21,10 @@ enum {
     USERS_IN_NOTE_MAX = 5,
 };
 
+enum purge_kind { PURGE_MATCHING, PURGE_UNDO, PURGE_EXPIRED };
+static const char *const outcomes[] = {
+    [PURGE_MATCHING] = "purged", [PURGE_UNDO] = "restored", [PURGE_EXPIRED] = "expired"};
+
 /* Users whom a note is about. */
 struct user_group {
     json_t *named; /* the first USERS_NAMED_MAX */
@@ -30,7 +34,8 @@ struct user_group {
 struct purge {
     struct admin_call *call;
     struct compute_job job;
-    struct mail_scan scan; /* scan.retained: this is an undelete */
+    enum purge_kind kind;
+    struct mail_scan scan;
     bool dry_run, is_scanning;
     int scan_status, status;
     struct err_detail error;
@@ -131,7 +136,7 @@ static void change_begin(struct purge *p, const struct mail_hit *hits, unsigned 
     for (unsigned i = 0; i < n; i++)
         c->at[i] = hits[i].at;
     p->in_flight += n;
-    if (p->scan.retained)
+    if (p->kind == PURGE_UNDO)
         undelete_propose(c);
     else
         expunge_propose(c, 0);
@@ -326,16 +331,15 @@ static void succeed(const struct purge *p)
     json_t *notes = json_array();
     json_t *data = json_pack("{s:I, s:I, s:I, s:I, s:I, s:b, s:o}", "messages", (json_int_t)p->matched, "size",
                              (json_int_t)p->bytes, "mailboxes", (json_int_t)p->mailboxes, "users", (json_int_t)p->users,
-                             p->scan.retained ? "restored" : "purged", (json_int_t)p->changed, "dry_run", p->dry_run,
-                             "notes", notes);
+                             outcomes[p->kind], (json_int_t)p->changed, "dry_run", p->dry_run, "notes", notes);
     mail_scan_notes(&p->scan, notes);
     if (p->matched == 0)
         json_array_append_new(
             notes, json_string(p->scan.retained ? "No matching deleted mail is retained." : "No message matches."));
-    if (!p->dry_run && !p->scan.retained && p->changed < p->matched)
+    if (!p->dry_run && p->kind == PURGE_MATCHING && p->changed < p->matched)
         json_array_append_new(notes, json_string("Some messages were moved or deleted during the purge. Run it again "
                                                  "to find those that were moved."));
-    if (!p->scan.retained)
+    if (p->kind == PURGE_MATCHING)
         purge_report(p, data);
     admin_ok(p->call, data);
 }
@@ -344,13 +348,13 @@ static void fail(const struct purge *p)
 {
     struct buf hint = {0};
     buf_append_str(&hint, "run the command again to resume");
-    if (!p->scan.retained && (p->changed || p->is_uncertain)) {
+    if (p->kind == PURGE_MATCHING && (p->changed || p->is_uncertain)) {
         buf_append_str(&hint, ". To undo this run: ");
         undo_write(p, &hint);
     }
     buf_append_byte(&hint, '\0');
     admin_fail(p->call, p->status, (const char *)buf_slice(&hint).p, "%s; messages %s before that: %llu", p->error.text,
-               p->scan.retained ? "restored" : "purged", (unsigned long long)p->changed);
+               outcomes[p->kind], (unsigned long long)p->changed);
     buf_close(&hint);
 }
 
@@ -439,13 +443,15 @@ static bool criterion_check(struct purge *p)
     return false;
 }
 
-static void begin(struct admin_call *c, bool is_undelete)
+static void begin(struct admin_call *c, enum purge_kind kind)
 {
     struct store_position position;
     struct purge *p = mem_zalloc(sizeof *p);
     store_position(c->host->services->store, &position);
     p->call = c;
-    p->scan.retained = is_undelete;
+    p->kind = kind;
+    p->scan.retained = kind == PURGE_UNDO;
+    p->scan.expiry_ms = kind == PURGE_EXPIRED ? replication_clock_ms(c->host->services->replication) : 0;
     p->dry_run = admin_arg_bool(&c->request, "dry_run");
     p->first_index = position.index + 1;
     p->reported_ms = clock_steady_ms();
@@ -454,7 +460,8 @@ static void begin(struct admin_call *c, bool is_undelete)
     p->over_bound.named = json_array();
     p->full.named = json_array();
     p->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
-    if (mail_scan_from_call(c, &p->scan) && criterion_check(p) && (!is_undelete || range_take(p)))
+    if (mail_scan_from_call(c, &p->scan) && (kind == PURGE_EXPIRED || criterion_check(p)) &&
+        (kind != PURGE_UNDO || range_take(p)))
         purge_continue(p);
     else
         purge_free(p);
@@ -462,12 +469,17 @@ static void begin(struct admin_call *c, bool is_undelete)
 
 static void purge_begin(struct admin_call *c)
 {
-    begin(c, false);
+    begin(c, PURGE_MATCHING);
 }
 
 static void undelete_begin(struct admin_call *c)
 {
-    begin(c, true);
+    begin(c, PURGE_UNDO);
+}
+
+static void expire_begin(struct admin_call *c)
+{
+    begin(c, PURGE_EXPIRED);
 }
 
 static void purge(struct admin_call *c)
@@ -480,8 +492,14 @@ static void undelete(struct admin_call *c)
     admin_synced(c, undelete_begin);
 }
 
+static void expire(struct admin_call *c)
+{
+    admin_synced(c, expire_begin);
+}
+
 const struct admin_handler_entry admin_purge_handlers[] = {
     {"mail purge", purge},
     {"undelete matching", undelete},
+    {"expire run", expire},
     {NULL, NULL},
 };

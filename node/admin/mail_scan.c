@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "node/admin/body_range.h"
+#include "node/admin/expiry_rules.h"
 #include "node/search/texts/attached.h"
 #include "node/search/texts/texts.h"
 #include "protocol/mime/summary.h"
@@ -15,6 +16,7 @@ enum {
     VIEW_BYTES_MAX = 4 << 20, /* of summaries that are examined */
     BODY_PIECE = 256 * 1024,
     TEXT_STEP_MS = 10,
+    DAY_MS = 24 * 3600 * 1000,
 };
 
 /* ---- metadata ---- */
@@ -24,6 +26,7 @@ struct walk {
     struct store_view *view;
     struct store_account account;
     struct slice mailbox;
+    int64_t saved_until_ms; /* in this mailbox */
     size_t rows, bytes;
 };
 
@@ -63,6 +66,8 @@ static bool message_visit(void *arg, const struct store_message *m)
 {
     struct walk *w = arg;
     w->rows++;
+    if (m->save_ms > w->saved_until_ms) /* save dates ascend with UIDs */
+        return false;
     w->scan->position.uid = m->uid;
     struct mail_hit *h = examine(w, m->email_id, m->internal_ms, m->size);
     if (h)
@@ -96,6 +101,16 @@ static int by_id_descending(const void *a, const void *b)
     return (x < y) - (x > y);
 }
 
+static void messages_walk(struct walk *w, const struct store_mailbox *m)
+{
+    const struct mail_scan *s = w->scan;
+    unsigned days = s->expiry_ms ? expiry_days(w->view, &w->account, m) : 0;
+    w->mailbox = m->name;
+    w->saved_until_ms = days ? s->expiry_ms - (int64_t)days * DAY_MS : INT64_MAX;
+    if (days || !s->expiry_ms)
+        store_message_each(w->view, m->id, s->position.uid + 1, UINT32_MAX, message_visit, w);
+}
+
 /* Both kinds of walk return whether the account is finished. */
 static bool mailboxes_walk(struct walk *w)
 {
@@ -115,10 +130,8 @@ static bool mailboxes_walk(struct walk *w)
             continue;
         if (id > s->position.mailbox)
             s->position = (struct mail_position){.account = w->account.id, .mailbox = id};
-        if (!walk_is_full(w) && s->position.uid < UINT32_MAX && store_mailbox_get(w->view, id, &m) == 0) {
-            w->mailbox = m.name;
-            store_message_each(w->view, id, s->position.uid + 1, UINT32_MAX, message_visit, w);
-        }
+        if (!walk_is_full(w) && s->position.uid < UINT32_MAX && store_mailbox_get(w->view, id, &m) == 0)
+            messages_walk(w, &m);
         if (walk_is_full(w))
             return false;
     }

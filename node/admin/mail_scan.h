@@ -39,6 +39,7 @@ struct mail_scan {
     char *domain;  /* canonical, on the heap like accounts; NULL: all */
     bool retained; /* scan `range` of the deleted mail instead of the mailboxes */
     struct retained_range range;
+    int64_t expiry_ms; /* not 0: only mail that has expired at this time (expiry_rules.h) */
     struct mail_position position;
 
     /* Results of the last step, in the order of their positions. */

@@ -1,11 +1,12 @@
-/* What the handlers of `mail search`, `mail purge`, `undelete matching` and `user export` share. Main loop. */
+/* What the handlers of `mail search`, `mail purge`, `undelete matching`, `expire` and `user export` share. Main loop. */
 #ifndef NODE_ADMIN_MAIL_TOOLS_H
 #define NODE_ADMIN_MAIL_TOOLS_H
 
 #include "node/admin/admin.h"
 #include "node/admin/mail_scan.h"
 
-extern const struct admin_handler_entry admin_search_handlers[], admin_purge_handlers[], admin_user_export_handlers[];
+extern const struct admin_handler_entry admin_search_handlers[], admin_purge_handlers[], admin_user_export_handlers[],
+    admin_expiry_handlers[];
 
 /* Functions that return bool have ended the call with an error if they return false. */
 

@@ -1,0 +1,64 @@
+"""The rules of docs/guide/mailbox-expiry.md: the most specific one wins, and a new leader applies them by itself."""
+import json
+
+from support.clock import Clock
+from support.cluster import check, wait_for
+from support.mail import Imap
+
+DAY_S = 24 * 3600
+
+
+def ask(node, *words):
+    return json.loads(node.ctl(*words, "--json").stdout)
+
+
+def counts(node, user):
+    return {box["name"]: box["messages"] for box in ask(node, "mailbox", "list", user)["mailboxes"] if box["messages"]}
+
+
+def rules(node, *scope):
+    return [(rule["scope"], rule["mailbox"], rule["days"]) for rule in ask(node, "expire", "list", *scope)["rules"]]
+
+
+def run(t):
+    clock = Clock(t.folder("clock"), t.preset)
+    cluster = t.cluster(env=clock.env)
+    cluster.add_users(3)
+    plain, exempt, held, other = cluster.add_users(1, "example.org")
+    leader, node = cluster.leader(), cluster.follower()
+    for user in cluster.users:
+        c = Imap(node, user)
+        c.do("CREATE News")
+        c.do("RENAME Junk Spam")
+        for box in ("INBOX", "INBOX", "Trash", "Spam", "News"):
+            c.append(box, b"Subject: old\r\nMessage-ID: <%s@x>\r\n\r\n" % box.encode())
+        c.logout()
+    wanted = [("cluster", "Junk", 2), ("cluster", "Trash", 2), ("example.org", "News", 1), ("example.org", "Trash", 30),
+              (exempt, "Trash", "never")]
+    for scope, box, days in wanted:
+        node.ctl("expire", "set", scope, box, str(days))
+    node.ctl("user", "hold", held)
+    check(rules(node) == wanted and rules(node, exempt) == wanted[4:] + wanted[:2], f"expire list: {rules(node)}")
+    for status, words in ((2, "set cluster Trash 0"), (2, "set cluster * 5"), (3, "set example.net Trash 5"), (3, "remove cluster Sent")):
+        check(node.ctl("expire", *words.split(), ok=False).returncode == status, f"expire {words}")
+    check(ask(node, "expire", "run")["expired"] == 0, "new mail expires")
+
+    clock.advance(3 * DAY_S)
+    wait_for(lambda: ask(node, "expire", "run", "--dry-run")["messages"] == 5 or "Spam" not in counts(node, plain), 60, "nothing is due")
+    c = Imap(node, plain)
+    c.select("INBOX")
+    c.do("MOVE 1 Trash")
+    c.logout()
+    leader.kill()
+    expected = {plain: {"INBOX": 1, "Trash": 1, "News": 1}, exempt: {"INBOX": 2, "Trash": 1, "News": 1},
+                held: {"INBOX": 2, "Trash": 1, "Spam": 1, "News": 1}, other: {"INBOX": 2, "Trash": 1}}
+    wait_for(lambda: {user: counts(node, user) for user in expected} == expected, 60,
+             lambda: f"after the new leader's run: {[counts(node, user) for user in expected]}")
+    leader.start()
+    node.ctl("expire", "remove", exempt, "Trash")
+    check(ask(node, "expire", "run", "--user", exempt)["expired"] == 1, "the cluster's rule does not apply again")
+    node.ctl("undelete", exempt)
+    check(ask(node, "expire", "run")["expired"] == 0 and counts(node, exempt)["Spam"] == 1, "undeleted mail expires at once")
+    t.say("mail expires by the most specific rule")
+    cluster.wait_well()
+    cluster.verify()
