@@ -23,7 +23,7 @@ static size_t line_start_take(struct mbox_quoter *q, struct slice rest, struct b
         return strlen(EXPORT_FIELD_PREFIX);
     }
     bool is_start = q->state == MBOX_LINE_START;
-    bool has_bom = is_start && starts_with(rest, "\357\273\277From "); /* a separator in concatenated files */
+    bool has_bom = is_start && starts_with(rest, "\357\273\277From"); /* a separator in concatenated files */
     if (has_bom || (may_quote && starts_with(rest, "From ")))
         buf_append_byte(out, '>');
     else if (may_prefix && export_field_is_reserved(rest))

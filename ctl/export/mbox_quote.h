@@ -15,7 +15,7 @@ struct mbox_quoter {
 
 void mbox_quoter_feed(struct mbox_quoter *q, struct slice in, struct buf *out);
 /* Appends the rest and the empty line after a message. Returns false if the message could not be kept exactly: it lacks its last
- * line end, or has a byte order mark before "From ". q is all zero afterwards. */
+ * line end, or has a byte order mark before "From". q is all zero afterwards. */
 bool mbox_quoter_end(struct mbox_quoter *q, struct buf *out);
 
 #endif

@@ -41,6 +41,11 @@ def run(t):
     check(rules(node) == wanted and rules(node, exempt) == wanted[4:] + wanted[:2], f"expire list: {rules(node)}")
     for status, words in ((2, "set cluster Trash 0"), (2, "set cluster * 5"), (3, "set example.net Trash 5"), (3, "remove cluster Sent")):
         check(node.ctl("expire", *words.split(), ok=False).returncode == status, f"expire {words}")
+    accounts = node.ctl("export").stdout
+    node.ctl("expire", "remove", "cluster", "Junk")
+    node.ctl("expire", "set", exempt, "Trash", "5")
+    node.ctl("apply", "-", "--yes", text=accounts)
+    check(rules(node) == wanted, f"after export and apply: {rules(node)}")
     check(ask(node, "expire", "run")["expired"] == 0, "new mail expires")
 
     clock.advance(3 * DAY_S)

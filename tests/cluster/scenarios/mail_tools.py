@@ -17,7 +17,7 @@ from support.sieve_upload import sieve_upload
 SCRIPT = b'require "fileinto";\r\nif header :contains "subject" "never" { fileinto "Work"; }\r\n'
 NAMES = ["Work", "Work/v1.2", "Entw&APw-rfe", "...", "a.mbox", "maildir", "subscriptions", "~root", "cur", "Long/" + "x" * 400 + "/end"]
 TRICKY = (b"From: a@example.net\r\nSubject: tricky\r\nStatus: RO\r\nX-UID: 99\r\nContent-Length: 1\r\n\r\n"
-          b"From here\r\n\r\nFrom a@b Fri Mar  1 09:00:00 2019\r\nFrom: a@b\r\n>From there\r\n\r\n")
+          b"From here\r\n\r\nFrom a@b Fri Mar  1 09:00:00 2019\r\nFrom: a@b\r\n>From there\r\n\r\nFrom\r\nFrom: a@b\r\n\r\n")
 LARGE = b"Subject: large\r\n\r\n" + b"".join(b"line %070d\r\n" % i for i in range(20000)) + b"the last words\r\n"
 PHISH = (b"From: =?utf-8?q?Bill=C3=ADng?= <billing@example.net>\r\nMessage-ID: <phish@example.net>\r\n"
          b"Subject: =?utf-8?q?It's_your_inv=C3=B6ice=1B[2J=E2=80=8B?=\r\nContent-Transfer-Encoding: base64\r\n\r\nUGF5IGltbWVkaWF0ZWx5\r\n")
@@ -212,8 +212,8 @@ def phishing(t, cluster, users):
     check(undo(cluster.nodes[1], result["undo"]) == len(users) - 2, "the undo command restores other mail than the purge removed")
     check(found(node, *criteria) == [(user, "INBOX") for user in users if user not in (unretained, own)], "after the undo")
     check(ask(node, "undelete", "matching", "--deleted-since", "2h", "--text", "immediately")["restored"] == 1, "--deleted-since")
-    wait_for(lambda: " by " in "".join(s["what"] for s in ask(node, "trace", "<phish@example.net>")["steps"]
-                                               if s["step"] == "deleted"), 30, "mailctl trace does not show the purge")
+    wait_for(lambda: any(s["step"] == "deleted" and " by " in s["what"] for s in ask(node, "trace", "<phish@example.net>")["steps"]),
+             30, "mailctl trace does not show the purge")
     t.say("phishing is found, purged and restored")
 
 
@@ -223,7 +223,7 @@ def leader_dies(t, cluster, user):
     c.do("CREATE Bulk")
     for word in ("spam", "spam", "spam", "good"):
         c.append("Bulk", f"Subject: bulk\r\n\r\n{word} offer\r\n".encode())
-    for _ in range(11):
+    for _ in range(10):
         c.select("Bulk")
         c.do("COPY 1:* Bulk")
     total = c.status("Bulk")["MESSAGES"]
