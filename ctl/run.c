@@ -8,9 +8,11 @@
 #include "ctl/help.h"
 #include "ctl/import.h"
 #include "ctl/prompt.h"
+#include "ctl/purge.h"
 #include "ctl/show.h"
 #include "ctl/sieve.h"
 #include "ctl/text_file.h"
+#include "ctl/user_export.h"
 #include "ctl/wait.h"
 
 #include <ctype.h>
@@ -198,6 +200,8 @@ static int confirmed(const struct options *o, struct err_detail *detail)
     struct buf question = {0};
     const char *value, *text = question_of(o, &value);
 
+    if (strcmp(o->verb->name, "mail purge") == 0) /* it counts first: purge_confirm */
+        return 0;
     if (!text || o->yes || (o->verb->unasked && json_object_get(o->args, o->verb->unasked)))
         return 0;
     fill_in(text, value, &question);
@@ -284,6 +288,8 @@ static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
         return json_integer_value(json_object_get(data, "damaged")) || lost ? CTL_FAILED : CTL_OK;
     if (strcmp(o->verb->name, "verify") == 0 && lost)
         return CTL_FAILED;
+    if (strcmp(o->verb->name, "user export") == 0 && lost)
+        return CTL_FAILED;
     if (strcmp(o->verb->name, "domain check") == 0)
         return json_integer_value(json_object_get(data, "missing")) ||
                        json_integer_value(json_object_get(data, "wrong"))
@@ -346,6 +352,7 @@ static int rest_ask(struct connection *c, const struct admin_verb *verb, json_t 
             *first = next;
         } else if (rv == 0) {
             json_array_extend(json_object_get(first->data, verb->rows), json_object_get(next.data, verb->rows));
+            json_array_extend(json_object_get(first->data, "notes"), json_object_get(next.data, "notes"));
             if ((after = json_object_get(next.data, "after")))
                 json_object_set(first->data, "after", after);
             admin_answer_close(&next);
@@ -458,13 +465,27 @@ static enum ctl_exit import(const struct options *o)
     return code;
 }
 
+static enum ctl_exit user_export(const struct options *o)
+{
+    struct err_detail detail = {0};
+    json_t *data = NULL;
+    int rv = user_export_run(o, &data, &detail);
+
+    if (rv != 0)
+        return fail(o, rv, detail.text, NULL);
+    ctl_data_print(o, data);
+    enum ctl_exit code = exit_of_data(o, data);
+    json_decref(data);
+    return code;
+}
+
 /* Commands that are not a single request to the node. */
 static const struct {
     const char *verb;
     enum ctl_exit (*run)(const struct options *o);
 } own_work[] = {
     {"import", import},           {"sieve check", ctl_sieve_check}, {"sieve get", ctl_sieve_get},
-    {"sieve put", ctl_sieve_put}, {"sieve test", ctl_sieve_test},
+    {"sieve put", ctl_sieve_put}, {"sieve test", ctl_sieve_test},   {"user export", user_export},
 };
 
 static enum ctl_exit verb_run(struct options *o)
@@ -493,6 +514,8 @@ static enum ctl_exit verb_run(struct options *o)
     for (size_t i = 0; i < sizeof own_work / sizeof own_work[0]; i++)
         if (strcmp(o->verb->name, own_work[i].verb) == 0)
             return own_work[i].run(o);
+    if (strcmp(o->verb->name, "mail purge") == 0 && (rv = purge_confirm(o, &detail)) != 0)
+        return fail(o, rv, detail.text, NULL);
     if (o->watch)
         return watch(o);
     return o->wait ? ask_and_wait(o) : ask(o);

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "node/tls/acme/acme.h"
 #include "node/tls/acme/served.h"
+#include "node/admin/expiry_timer.h"
 #include "node/admin/socket/socket.h"
 #include "node/domain/access.h"
 #include "node/domain/topology.h"
@@ -92,6 +93,8 @@ struct node {
     struct listeners *listeners;
     struct questions *questions;
     struct admin *admin;
+    struct admin_host expiry_host;
+    struct expiry_timer *expiry;
     struct http *http;
     struct janitor *janitor;
     struct indexer *indexer;
@@ -305,6 +308,7 @@ static void node_end(struct node *n)
 {
     uv_timer_stop(&n->check);
     admin_close(&n->admin);
+    expiry_timer_stop(&n->expiry);
     jobs_stop(n->jobs);
     imports_stop(n->imports);
     chores_stop(&n->chores);
@@ -851,6 +855,8 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .undrain = undrain_asked,
                                     .questions = n->questions,
                                     .tls = n->tls};
+    n->expiry_host = host;
+    n->expiry = expiry_timer_start(&n->expiry_host);
     r = admin_listen(&host, c->admin_socket, &n->admin, e);
     if (r == 0)
         log_event(LOG_INFO, "started", LOG_S("version", MERLION_VERSION), LOG_S("data", c->data),

@@ -1,6 +1,7 @@
 #include "ctl/source/file_kind.h"
 
 #include "ctl/source/decompress.h"
+#include "ctl/source/export_marks.h"
 #include "ctl/source/mbox.h"
 #include "ctl/source/uidlist.h"
 
@@ -66,7 +67,7 @@ bool name_is_metadata(const char *name)
         "dovecot-acl*", "dovecot-attributes", "dovecot-shared", "dovecot-quota", "dovecot-virtual", "dovecot.sieve*",
         ".dovecot[-.]*", "subscriptions", ".subscriptions", ".imap", "maildirfolder", "maildirsize",
         "sieve", ".sieve", "*.sieve", "*.svbin", "*.lock", ".temp.*", "courierimap*", "courierpop3d*", "sqwebmail-*",
-        "xapian-indexes", "fts-flatcurve", "lucene-indexes", ".mailboxlist", ".customflags",
+        "xapian-indexes", "fts-flatcurve", "lucene-indexes", ".mailboxlist", ".customflags", EXPORT_NAMES_FILE,
         /* mbsync, offlineimap, notmuch */
         ".uidvalidity", ".mbsyncstate*", ".isyncuidmap.db", ".offlineimap*", ".notmuch",
         /* KMail, Evolution */

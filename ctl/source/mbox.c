@@ -5,6 +5,7 @@
  *       └─────────────┴──► mbox_text, status_fields, line_ends ──► the message */
 #include "ctl/source/mbox.h"
 
+#include "ctl/source/export_marks.h"
 #include "ctl/source/file_kind.h"
 #include "ctl/source/files.h"
 #include "ctl/source/line_ends.h"
@@ -164,6 +165,7 @@ static int message_read(struct mbox *m, size_t position, source_each *each, void
         if (!entry->is_counted)
             mbox_text_unquote(&message);
         status_fields_strip(&message, m->index.kinds);
+        export_fields_unescape(&message);
         line_ends_convert_in_place(&message);
     }
     if (!text.error && buf_len(&message) > m->s.config.message_max)

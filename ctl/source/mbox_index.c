@@ -99,6 +99,9 @@ static void line_pass(struct scan *s, struct buf *copy)
 static bool is_message_end(struct scan *s)
 {
     struct slice rest = peek(s);
+    /* An IMAP server's file has only full separators, and a bare "From" in a message is not quoted. */
+    if (s->x->kinds == IMAP_FILE_KINDS && rest.n > 4 && memcmp(rest.p, "From", 4) == 0 && rest.p[4] != ' ')
+        return false;
     enum mbox_separator kind = mbox_separator_check(rest, s->empty_n > 0);
     if (kind == MBOX_DOUBTFUL && !s->splits_at_doubtful)
         mbox_index_note(s->x, SOURCE_NOTE, s->line,

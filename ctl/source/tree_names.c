@@ -1,5 +1,6 @@
 /* From the folders of a tree to mailboxes: decoding of names, subscriptions, the top level, the inbox, and collisions. */
 #include "base/utf8.h"
+#include "ctl/source/export_marks.h"
 #include "ctl/source/file_kind.h"
 #include "ctl/source/special_use.h"
 #include "ctl/source/tree.h"
@@ -281,7 +282,9 @@ void tree_names_finish(struct tree *t)
         t->folder[i].name = normalized(&t->s.names, slice_str(t->folder[i].name));
     folders_sort(t);
     subscriptions_read(t);
-    if (!t->is_maildir && !t->has_dot_folders) {
+    if (export_names_apply(t)) {
+        folders_sort(t);
+    } else if (!t->is_maildir && !t->has_dot_folders) {
         wrappers_remove(t);
         inbox_translate(t);
         folders_sort(t);
@@ -292,6 +295,6 @@ void tree_names_finish(struct tree *t)
         const struct folder *f = &t->folder[i];
         struct source_mailbox *m = source_mailbox_add(&t->s, f->path, slice_str(f->name));
         m->subscribed = f->subscribed;
-        m->use = f->label && strcmp(f->label, f->name) == 0 ? f->use : USE_NONE;
+        m->use = !f->label || strcmp(f->label, f->name) == 0 ? f->use : USE_NONE;
     }
 }

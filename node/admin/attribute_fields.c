@@ -1,5 +1,6 @@
 #include "node/admin/attribute_fields.h"
 
+#include "node/admin/expiry_rules.h"
 #include "node/auth/protocols.h"
 #include "protocol/admin/display_name.h"
 
@@ -36,5 +37,7 @@ const struct attribute_field attribute_fields[] = {
     {"name", SCOPE_USER, DISPLAY_NAME_ATTRIBUTE, .value_read = display_name_read, .advisory = true},
     {"protocols", SCOPE_USER | SCOPE_DOMAIN, PROTOCOL_ATTRIBUTE_PREFIX, .entry_read = protocol_read,
      .value_read = on_off_read, .notify = true},
+    {"expire", SCOPE_ANY, EXPIRY_PREFIX, .entry_read = expiry_mailbox_read, .value_read = expiry_days_read,
+     .value_write = expiry_days_write, .entries_max = EXPIRY_RULES_MAX},
     {NULL},
 };

@@ -1,7 +1,8 @@
 /* --since and --until, alike wherever they are. */
-#include "node/admin/admin.h"
+#include "node/admin/mail_tools.h"
 #include "node/outbound/queue/plan/policy.h"
 
+#include <stdio.h>
 #include <time.h>
 
 /* How long ago, as 90s, 10m, 4h, 2d; or a day, or a time of day behind it, as tables show them: UTC. */
@@ -26,20 +27,24 @@ static int moment_parse(const char *text, int64_t now_ms, int64_t *ms_r)
     return ERR_INVALID;
 }
 
-static bool moment_take(struct admin_call *c, const char *name, int64_t *ms_r)
+bool admin_time(struct admin_call *c, const char *name, int64_t *ms_r)
 {
     const char *text = admin_arg_string(&c->request, name);
     if (!text || moment_parse(text, replication_clock_ms(c->host->services->replication), ms_r) == 0)
         return true;
+    char option[32];
+    snprintf(option, sizeof option, "%s", name);
+    for (char *p = option; (p = strchr(p, '_'));)
+        *p = '-';
     admin_fail(c, ERR_INVALID, NULL,
                "--%s: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" (UTC)",
-               name, text);
+               option, text);
     return false;
 }
 
 bool admin_times(struct admin_call *c, int64_t *since_ms, int64_t *until_ms)
 {
-    if (!moment_take(c, "since", since_ms) || !moment_take(c, "until", until_ms))
+    if (!admin_time(c, "since", since_ms) || !admin_time(c, "until", until_ms))
         return false;
     if (*since_ms < *until_ms)
         return true;

@@ -316,10 +316,10 @@ static void change_say(const struct rows *r, const struct note_view *v, enum not
         buf_append_str(out, " to ");
         mailbox_say(r, note_field_find(v, NOTE_TARGET).number, out);
     }
-    if (change == CHANGE_UNDELETED) {
+    if (change == CHANGE_UNDELETED || note_field_find(v, NOTE_BY).text.n) {
         buf_append_str(out, " by ");
         admin_text_append(out, note_field_find(v, NOTE_BY).text);
-        buf_append_str(out, " with mailctl");
+        buf_append_str(out, change == CHANGE_UNDELETED ? " with mailctl" : "");
     }
     client_say(v, out);
 }

@@ -61,6 +61,7 @@ fuzz(acme protocol)
 fuzz(dkim protocol)
 fuzz(source ctl)
 fuzz(csv ctl)
+fuzz(export ctl)
 fuzz(mbox ctl)
 
 get_property(targets GLOBAL PROPERTY FUZZ_TARGETS)

@@ -255,6 +255,11 @@ def mail(s, node):
     imap.sock.close()
     (s.dir / "old.mbox").write_bytes(b"From ann@example.org Fri Mar  1 09:00:00 2019\n" + MESSAGE.replace(b"\r", b""))
     s.ctl(f"import old.mbox --user {BOB}")
+    for line in (f"user export {BOB} exported", "mail search --since 2019-01-01", f"mail purge --user {BOB} --since 2019-01-01 --yes",
+                 "undelete matching --deleted-since 1h --since 2019-01-01", "expire set cluster Trash 30", "expire list", "expire run",
+                 "expire remove cluster Trash"):
+        s.ctl(line)
+    s.ctl("mail purge --yes", 2, "no criterion")
     s.ctl(f"trace {ANN}", until=lambda data: data["steps"])
     s.ctl("audit", until=lambda data: data["commands"])
 
