@@ -1,0 +1,32 @@
+/* Finds DMARC and TLS reports in stored mail, and tells who sent them. Pure; any thread. */
+#ifndef PROTOCOL_REPORT_MAIL_H
+#define PROTOCOL_REPORT_MAIL_H
+
+#include "protocol/report/report.h"
+
+enum { REPORT_PARTS_MAX = 4 }; /* of one message; further ones are ignored */
+
+/* Does a Subject field have the form of RFC 7489 7.2.1.1 and RFC 8460 5.3? Allows a prefix such as "[Preview]". */
+bool report_subject_matches(struct slice subject);
+
+/* A MIME part that should be a report. */
+struct report_part {
+    char name[REPORT_TEXT_MAX + 1]; /* its file name; may be empty */
+    struct slice encoding;          /* points into the summary */
+    uint64_t at, n;                 /* its encoded body within the message */
+};
+/* Decides from the message's summary (protocol/mime/summary.h), without reading the body. Leaves out files whose name
+ * says that they are about another domain. Returns the number of parts. */
+unsigned report_parts_find(struct slice summary, const char *domain, struct report_part parts_r[REPORT_PARTS_MAX]);
+/* report_read for such a part. */
+int report_part_read(struct slice message, const struct report_part *part, struct report *report_r,
+                     struct err_detail *e);
+
+struct report_sender {
+    char domain[REPORT_TEXT_MAX + 1]; /* of the From address, in lower case; empty unless there is exactly one */
+    bool authenticated;               /* DMARC or DKIM passed for that domain on arrival, or this cluster wrote it */
+};
+/* message: as stored, with the fields that this server put in front. */
+void report_sender_read(struct slice message, struct report_sender *sender_r);
+
+#endif
