@@ -19,6 +19,7 @@ struct dmarc_record {
     bool names_missing;                     /* np is there and is not the same as sp */
     bool dkim_strict, spf_strict;           /* adkim, aspf */
     bool testing;                           /* t */
+    bool wants_reports;                     /* it has a rua tag */
     char suffix;                            /* psd: 'y', 'n', 'u' */
 };
 /* Is this text a record that counts (4.7, 4.10.1)? */

@@ -60,5 +60,6 @@ bool dmarc_record_read(struct slice text, struct dmarc_record *r_r)
     r_r->testing = is_letter(value[TAG_T], 'y');
     if (is_letter(value[TAG_PSD], 'y') || is_letter(value[TAG_PSD], 'n'))
         r_r->suffix = (char)(value[TAG_PSD].p[0] | 0x20);
-    return good || slice_find(value[TAG_RUA], ':') < value[TAG_RUA].n;
+    r_r->wants_reports = slice_find(value[TAG_RUA], ':') < value[TAG_RUA].n;
+    return good || r_r->wants_reports;
 }

@@ -231,7 +231,7 @@ void tls_report_json(const struct tls_report *r, struct buf *out)
 
 /* ---- its message ---- */
 
-static void base64_lines(struct slice in, struct buf *out)
+void report_base64_write(struct slice in, struct buf *out)
 {
     struct buf text = {0};
     base64_encode(in, &text);
@@ -263,6 +263,6 @@ void tls_report_mail(const struct tls_report *r, const char *to, struct slice gz
     buf_printf(out, "--=_%s\r\nContent-Type: application/tlsrpt+gzip\r\nContent-Transfer-Encoding: base64\r\n", r->id);
     buf_printf(out, "Content-Disposition: attachment;\r\n\tfilename=\"%s!%.*s!%lld!%lld.json.gz\"\r\n\r\n",
                r->submitter, n, domain, begin, begin + DAY_S - 1);
-    base64_lines(gzip, out);
+    report_base64_write(gzip, out);
     buf_printf(out, "\r\n--=_%s--\r\n", r->id);
 }

@@ -70,5 +70,7 @@ void tls_report_identify(struct tls_report *r);
 void tls_report_json(const struct tls_report *r, struct buf *out);
 /* The message that carries it (5.3), with CRLF; gzip: the JSON, packed. */
 void tls_report_mail(const struct tls_report *r, const char *to, struct slice gzip, struct buf *out);
+/* Appends an attachment in base64, in lines that end with CRLF. */
+void report_base64_write(struct slice in, struct buf *out);
 
 #endif

@@ -122,6 +122,15 @@ void step_align(struct run *r)
     identity_next(r);
 }
 
+/* The search stops at the first aligned identity, and SPF's comes first. Signatures after it are judged without a tree walk. */
+void run_alignment(const struct run *r, bool *dkim_r, bool *spf_r)
+{
+    *spf_r = r->dmarc == DMARC_PASS && r->identity == 1;
+    *dkim_r = r->dmarc == DMARC_PASS && !*spf_r;
+    for (unsigned i = 1; *spf_r && i <= r->signature_n; i++)
+        *dkim_r = *dkim_r || (run_identity(r, i).p && may_answer(r, run_identity(r, i), r->policy->dkim_strict));
+}
+
 /* ---- nobody is proven, but somebody might have been ---- */
 
 static void probe_got(struct ask *q, const struct dns_answer *a)

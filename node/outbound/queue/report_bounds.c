@@ -36,3 +36,12 @@ bool report_bounds_take(struct report_bounds *b, struct slice about, struct slic
     ++*of;
     return true;
 }
+
+bool report_bounds_take_dmarc(struct report_bounds *b, struct slice about)
+{
+    uint8_t *of = &b->about[place(registered(about))];
+    if (*of >= REPORTS_DMARC_ABOUT_MAX)
+        return false;
+    ++*of;
+    return true;
+}

@@ -7,8 +7,9 @@
 #include "base/slice.h"
 
 enum {
-    REPORTS_TO_MAX = 50,    /* to one domain: some gather reports for many others */
-    REPORTS_ABOUT_MAX = 10, /* about names below one that was registered */
+    REPORTS_TO_MAX = 50,          /* to one domain: some gather reports for many others */
+    REPORTS_ABOUT_MAX = 10,       /* about names below one that was registered */
+    REPORTS_DMARC_ABOUT_MAX = 50, /* the same for DMARC reports */
     REPORT_BOUNDS_TABLE = 4096,
 };
 
@@ -18,5 +19,7 @@ struct report_bounds {
 };
 /* May the report about that domain go there, an address or a web server? It is counted then. */
 bool report_bounds_take(struct report_bounds *b, struct slice about, struct slice to);
+/* The same for a DMARC report. Its recipients have agreed in DNS, so they are not limited. */
+bool report_bounds_take_dmarc(struct report_bounds *b, struct slice about);
 
 #endif

@@ -1,51 +1,22 @@
 /* A day's reports, one domain after another. */
-#include "node/outbound/queue/report_bounds.h"
-#include "node/outbound/queue/reports.h"
+#include "node/outbound/queue/report_day.h"
 
 #include "base/log.h"
-#include "node/outbound/queue/deliver/letter.h"
-#include "node/outbound/queue/deliver/web.h"
 #include "node/outbound/dkim_keys.h"
 
 #include <stdio.h>
 #include <zlib.h>
 
 enum {
-    SPREAD_MS = 3 * 3600 * 1000, /* not all clusters begin at midnight (RFC 8460 4.1) */
-    GRACE_MS = 10 * 60 * 1000,   /* for what other nodes have still to tell */
-    REMOVED_MAX = 900,           /* settings in a command */
+    SPREAD_MS = 3 * 3600 * 1000,   /* not all clusters begin at midnight (RFC 8460 4.1) */
+    GRACE_MS = 10 * 60 * 1000,     /* for what other nodes have still to tell */
+    RETRY_MS = 30 * 60 * 1000,     /* between passes over a day with postponed domains, */
+    POSTPONE_MS = 6 * 3600 * 1000, /* for this long */
+    REMOVED_MAX = 900,             /* settings in a command */
     DAY_DIGITS = 6,
     FINGERPRINT = 16,
-    ANSWER_MAX = 64 * 1024, /* octets; nobody reads them */
-    POST_MS = 5000,
-    UNPOSTED_MAX =
-        100, /* web servers that take nothing: no more are tried that day, as others wait for their reports */
+    SETTING_NAME_MAX = 100,
 };
-
-struct report_day {
-    struct reports *all;
-    int64_t day;
-    struct report_bounds bounds;
-    char submitter[256]; /* a domain of ours that signs its mail; "": there is none */
-    struct buf names;    /* of the settings, a NUL after each */
-    struct buf text;     /* and what they say */
-    struct compute_job job;
-    struct tls_rows rows;
-    size_t at;                /* row */
-    struct tls_report report; /* of the present domain */
-    struct dns_lookup lookup;
-    struct buf boxes; /* addresses and URIs of who wants it, a NUL after each */
-    size_t box;       /* in boxes */
-    struct tls_report_web place;
-    struct web web;
-    struct buf packed; /* on its way there */
-    struct letter letter;
-    char id[100];
-    struct queue_command command;
-    unsigned sent, unposted;
-};
-
-static void domain_next(struct report_day *d);
 
 void report_day_free(struct report_day **dp)
 {
@@ -53,19 +24,14 @@ void report_day_free(struct report_day **dp)
     *dp = NULL;
     if (!d)
         return;
-    dns_cancel(&d->lookup);
-    web_cancel(&d->web);
-    buf_close(&d->packed);
     letter_close(&d->letter);
     buf_close(&d->names);
     buf_close(&d->text);
-    buf_close(&d->boxes);
     mem_free(d->rows.row);
-    mem_free(d);
+    d->all->kind->sender_free(d);
 }
 
-/* Another node leads by now, or this one stops: what is left is left to the next leader. True: d is gone. */
-static bool given_up(struct report_day *d)
+bool report_day_given_up(struct report_day *d)
 {
     struct replication_now now;
     replication_now(d->all->ground->services->replication, &now);
@@ -73,6 +39,21 @@ static bool given_up(struct report_day *d)
         return false;
     report_day_free(&d->all->sending);
     return true;
+}
+
+static struct slice closed_name(const struct report_day *d, char out[SETTING_NAME_MAX])
+{
+    snprintf(out, SETTING_NAME_MAX, "%s-closed", d->all->kind->name);
+    return slice_str(out);
+}
+
+static struct slice sent_name(const struct report_day *d, struct slice domain, char out[SETTING_NAME_MAX])
+{
+    char hex[2 * FINGERPRINT + 1];
+    struct body_hash hash = body_hash_of(domain);
+    hex_encode(slice_make(hash.b, FINGERPRINT), hex);
+    snprintf(out, SETTING_NAME_MAX, "%s.%06lld.sent.%s", d->all->kind->name, (long long)d->day, hex);
+    return slice_str(out);
 }
 
 /* ---- the end: its settings go ---- */
@@ -109,9 +90,21 @@ static void settings_remove(struct report_day *d)
     arena_close(&a);
 }
 
+static void day_end(struct report_day *d)
+{
+    char name[SETTING_NAME_MAX], day[24];
+    if (!d->all->kind->closes_days || d->closed) {
+        settings_remove(d);
+        return;
+    }
+    closed_name(d, name);
+    snprintf(day, sizeof day, "%lld", (long long)d->day);
+    queue_setting_send(&d->command, d->all->ground, name, slice_str(day), removed);
+}
+
 /* ---- one report ---- */
 
-static void gzip_write(struct slice in, struct buf *out)
+void report_gzip(struct slice in, struct buf *out)
 {
     z_stream z = {.next_in = (Bytef *)(uintptr_t)in.p, .avail_in = (uInt)in.n};
     ENSURE(deflateInit2(&z, Z_DEFAULT_COMPRESSION, Z_DEFLATED, MAX_WBITS + 16 /* gzip */, 8, Z_DEFAULT_STRATEGY) ==
@@ -124,188 +117,78 @@ static void gzip_write(struct slice in, struct buf *out)
     deflateEnd(&z);
 }
 
-static void box_next(struct report_day *d);
-
-static void delivered(struct queue_command *c, int status, const Merlion__Result *r)
+bool report_day_letter_begin(struct report_day *d, const char *to)
 {
-    struct report_day *d = container_of(c, struct report_day, command);
-    if (status)
-        log_event(LOG_WARN, "a report about TLS is not sent", LOG_B("domain", d->report.domain), LOG_E("code", status),
-                  LOG_S("why", r && r->text ? r->text : ""));
-    d->sent += status == 0;
-    if (!given_up(d))
-        box_next(d);
+    struct store_view *v;
+    if (store_view_open(d->all->ground->services->store, &v))
+        return false;
+    bool found = letter_to(&d->letter, v, slice_str(to));
+    store_view_close(&v);
+    letter_close(&d->letter);
+    letter_begin(&d->letter);
+    return found;
 }
 
-static void report_pack(const struct report_day *d, struct buf *gzip)
+void report_day_letter_send(struct report_day *d, const char *report_id, const struct body_hash *fingerprint,
+                            void (*done)(struct queue_command *c, int status, const Merlion__Result *r))
 {
-    struct buf json = {0};
-    tls_report_json(&d->report, &json);
-    gzip_write(buf_slice(&json), gzip);
-    buf_close(&json);
-}
-
-/* The same message, whichever leader writes it, and so the same fingerprint. */
-static void letter_write(struct report_day *d, const char *to)
-{
+    struct arena a = {0};
     struct letter *l = &d->letter;
-    struct buf gzip = {0};
-    letter_close(l);
-    letter_begin(l);
-    report_pack(d, &gzip);
-    tls_report_mail(&d->report, to, buf_slice(&gzip), &l->text);
+    Merlion__Command m = MERLION__COMMAND__INIT;
     letter_end(l);
-    buf_close(&gzip);
-    snprintf(d->id, sizeof d->id, "tls-report-%s", d->report.id);
+    snprintf(d->id, sizeof d->id, "%s-%s", d->all->kind->name, report_id);
     l->id = d->id;
     l->flags = QUEUE_REPORT;
     l->now_ms = ground_clock_ms(d->all->ground);
     l->lifetime_ms = REPORTS_DAY_MS;
-}
-
-static void box_deliver(struct report_day *d, const char *to)
-{
-    struct arena a = {0};
-    struct store_view *v;
-    Merlion__Command m = MERLION__COMMAND__INIT;
-    bool found = report_bounds_take(&d->bounds, d->report.domain, slice_str(to)) &&
-                 store_view_open(d->all->ground->services->store, &v) == 0;
-    if (found) {
-        found = letter_to(&d->letter, v, slice_str(to));
-        store_view_close(&v);
-    }
-    if (!found) {
-        box_next(d);
-        return;
-    }
-    letter_write(d, to);
+    struct body_hash hash = fingerprint ? *fingerprint : l->hash;
     m.op_case = MERLION__COMMAND__OP_DELIVER;
-    m.deliver = letter_pack(&d->letter, true, &a);
-    m.deliver->fingerprint = (ProtobufCBinaryData){FINGERPRINT, d->letter.hash.b};
+    m.deliver = letter_pack(l, true, &a);
+    m.deliver->fingerprint = (ProtobufCBinaryData){FINGERPRINT, hash.b};
     m.deliver->again = true;
-    queue_command_send(&d->command, d->all->ground, &m, delivered);
+    queue_command_send(&d->command, d->all->ground, &m, done);
     arena_close(&a);
 }
 
-/* ---- the same over HTTPS (RFC 8460 5.4) ---- */
-
-static const char *answered(struct web *w, const struct http_answer *a)
+void report_day_next(struct report_day *d)
 {
-    (void)w;
-    return a->status >= 200 && a->status < 300 ? NULL : "the web server rejected the report";
-}
-
-static void posted(struct web *w, const char *why)
-{
-    struct report_day *d = container_of(w, struct report_day, web);
-    if (why)
-        log_event(LOG_WARN, "a report about TLS is not sent", LOG_B("domain", d->report.domain),
-                  LOG_S("host", d->place.host), LOG_S("why", why));
-    d->sent += !why;
-    d->unposted += why != NULL;
-    if (!given_up(d))
-        box_next(d);
-}
-
-static void post(struct report_day *d)
-{
-    struct deliveries *all = d->all->deliveries;
-    buf_clear(&d->packed);
-    report_pack(d, &d->packed);
-    d->web = (struct web){.fetch = {.host = d->place.host,
-                                    .path = d->place.path,
-                                    .port = d->place.port,
-                                    .post = buf_slice(&d->packed),
-                                    .type = "application/tlsrpt+gzip",
-                                    .ms = POST_MS,
-                                    .any_status = true},
-                          .most = ANSWER_MAX,
-                          .got = answered,
-                          .done = posted};
-    web_ask(&d->web, d->all->ground, all->dns, all->policies.tls);
-}
-
-static void box_next(struct report_day *d)
-{
-    struct slice left = slice_from(buf_slice(&d->boxes), d->box);
-    if (left.n == 0) {
-        domain_next(d);
+    struct slice domain;
+    d->row_n = tls_rows_domain(&d->rows, d->at, &domain);
+    if (d->row_n) {
+        d->row = d->rows.row + d->at;
+        d->at += d->row_n;
+        snprintf(d->domain, sizeof d->domain, "%.*s", (int)domain.n, (const char *)domain.p);
+        d->all->kind->domain_send(d);
         return;
     }
-    const char *box = (const char *)left.p;
-    d->box += strlen(box) + 1;
-    if (!tls_report_web(slice_str(box), &d->place))
-        box_deliver(d, box);
-    else if (d->unposted < UNPOSTED_MAX && report_bounds_take(&d->bounds, d->report.domain, slice_str(d->place.host)))
-        post(d);
-    else
-        box_next(d);
-}
-
-static bool web_take(struct slice uri, struct buf *out)
-{
-    struct tls_report_web place;
-    bool good = tls_report_web(uri, &place);
-    if (good)
-        buf_append_slice(out, uri);
-    return good;
-}
-
-static void record_got(struct dns_lookup *l, const struct dns_answer *a)
-{
-    struct report_day *d = container_of(l, struct report_day, lookup);
-    struct slice uris[TLS_REPORT_URIS_MAX];
-    unsigned n = a->result == DNS_FOUND ? tls_report_uris(a->texts, a->n, uris) : 0;
-    buf_clear(&d->boxes);
-    d->box = 0;
-    for (unsigned i = 0; i < n; i++)
-        if (tls_report_mailbox(uris[i], &d->boxes) || web_take(uris[i], &d->boxes))
-            buf_append_byte(&d->boxes, 0);
-    if (!given_up(d))
-        box_next(d);
-}
-
-static void domain_next(struct report_day *d)
-{
-    char name[DNS_NAME_MAX + 16];
-    struct tls_report *r = &d->report;
-    size_t n = tls_rows_domain(&d->rows, d->at, &r->domain);
-    if (n == 0) {
-        log_event(LOG_INFO, "reports about TLS are sent", LOG_I("day", d->day), LOG_U("reports", d->sent));
-        settings_remove(d);
+    d->all->kind->sent_log(d);
+    if (!d->postponed) {
+        day_end(d);
         return;
     }
-    r->submitter = d->submitter;
-    r->day_ms = d->day * REPORTS_DAY_MS;
-    r->row = d->rows.row + d->at;
-    r->n = n;
-    tls_report_identify(r);
-    d->at += n;
-    snprintf(name, sizeof name, "_smtp._tls.%.*s", (int)slice_first(r->domain, DNS_NAME_MAX).n,
-             (const char *)r->domain.p);
-    d->lookup.done = record_got;
-    dns_texts(d->all->deliveries->dns, name, &d->lookup);
+    d->all->retry_ms = ground_clock_ms(d->all->ground) + RETRY_MS;
+    report_day_free(&d->all->sending);
 }
 
-/* ---- the begin ---- */
-
-static void rows_read(struct compute_job *job)
+static void marked(struct queue_command *c, int status, const Merlion__Result *r)
 {
-    struct report_day *d = container_of(job, struct report_day, job);
-    tls_rows_read(buf_slice(&d->text), &d->rows);
+    struct report_day *d = container_of(c, struct report_day, command);
+    (void)r;
+    if (status) /* the next tick starts another pass */
+        report_day_free(&d->all->sending);
+    else if (!report_day_given_up(d))
+        report_day_next(d);
 }
 
-static void rows_there(struct task *t)
+void report_day_mark_sent(struct report_day *d)
 {
-    struct report_day *d = container_of(t, struct report_day, job.task);
-    ground_job_end(d->all->ground);
-    if (given_up(d))
-        return;
-    if (d->submitter[0] && d->all->ground->plan.settings.reports)
-        domain_next(d);
-    else
-        settings_remove(d);
+    char name[SETTING_NAME_MAX];
+    buf_append_slice(&d->names, sent_name(d, slice_str(d->domain), name));
+    buf_append_byte(&d->names, 0);
+    queue_setting_send(&d->command, d->all->ground, name, slice_str(d->domain), marked);
 }
+
+/* ---- reading the day: the compute pool ---- */
 
 /* Reports that are not signed are not believed (RFC 8460 3). */
 struct submitter_look {
@@ -326,35 +209,85 @@ static bool submitter_is(void *arg, const struct store_domain *domain)
     return false;
 }
 
-/* All of the first day; false: that is enough. */
 static bool setting_take(void *arg, struct slice name, struct slice value)
 {
     struct report_day *d = arg;
-    uint64_t day;
-    if (slice_u64(slice_first(slice_from(name, strlen(REPORTS_PREFIX)), DAY_DIGITS), INT32_MAX, &day))
-        return true;
-    if (buf_len(&d->names) == 0)
-        d->day = (int64_t)day;
-    else if (d->day != (int64_t)day)
-        return false;
     buf_append_slice(&d->names, name);
     buf_append_byte(&d->names, 0);
     buf_append_slice(&d->text, value);
+    buf_append_byte(&d->text, '\n'); /* a marker's value is no row, and must not join the next one */
     return true;
 }
 
-/* Is that day over, and the cluster's turn come? */
-static bool is_due(const struct reports *r, int64_t day, uint64_t cluster)
+/* Drops the rows of domains that are marked as sent. These still count against the day's limits. */
+static void sent_skip(struct report_day *d, struct store_view *v)
 {
-    int64_t begins = (day + 1) * REPORTS_DAY_MS + GRACE_MS + (int64_t)(cluster % SPREAD_MS);
-    return ground_clock_ms(r->ground) >= begins;
+    char name[SETTING_NAME_MAX];
+    struct slice domain, value;
+    size_t kept = 0;
+    for (size_t at = 0, n; (n = tls_rows_domain(&d->rows, at, &domain)) > 0; at += n) {
+        if (store_setting_get(v, sent_name(d, domain, name), &value) == 0) {
+            report_bounds_take_dmarc(&d->bounds, domain);
+            continue;
+        }
+        memmove(d->rows.row + kept, d->rows.row + at, n * sizeof *d->rows.row);
+        kept += n;
+    }
+    d->rows.n = kept;
+}
+
+/* A closed day that is not over yet stems from a wrong clock, and must not suppress reports until then. */
+static bool is_closed(const struct report_day *d, struct store_view *v)
+{
+    char name[SETTING_NAME_MAX];
+    struct slice value;
+    uint64_t closed;
+    return store_setting_get(v, closed_name(d, name), &value) == 0 && slice_u64(value, INT32_MAX, &closed) == 0 &&
+           d->day <= (int64_t)closed && (int64_t)closed < ground_clock_ms(d->all->ground) / REPORTS_DAY_MS;
+}
+
+static void rows_read(struct compute_job *job)
+{
+    struct report_day *d = container_of(job, struct report_day, job);
+    struct store_view *v;
+    char prefix[SETTING_NAME_MAX];
+    d->status = store_view_open(d->all->ground->services->store, &v);
+    if (d->status)
+        return;
+    struct submitter_look look = {v, d->submitter, sizeof d->submitter};
+    store_domain_each(v, slice_make(NULL, 0), submitter_is, &look);
+    snprintf(prefix, sizeof prefix, "%s.%06lld.", d->all->kind->name, (long long)d->day);
+    store_setting_each(v, slice_str(prefix), setting_take, d);
+    tls_rows_read(buf_slice(&d->text), &d->rows);
+    sent_skip(d, v);
+    d->closed = is_closed(d, v);
+    store_view_close(&v);
+}
+
+/* ---- the begin ---- */
+
+static void rows_there(struct task *t)
+{
+    struct report_day *d = container_of(t, struct report_day, job.task);
+    ground_job_end(d->all->ground);
+    if (report_day_given_up(d))
+        return;
+    if (d->closed && buf_len(&d->names))
+        log_event(LOG_INFO, "late report data discarded", LOG_S("kind", d->all->kind->name), LOG_I("day", d->day));
+    if (d->status || buf_len(&d->names) == 0)
+        report_day_free(&d->all->sending);
+    else if (!d->closed && d->all->kind->is_enabled(d))
+        report_day_next(d);
+    else
+        day_end(d);
 }
 
 static bool first_day(void *arg, struct slice name, struct slice value)
 {
-    uint64_t day = 0;
+    uint64_t day;
     (void)value;
-    slice_u64(slice_first(slice_from(name, strlen(REPORTS_PREFIX)), DAY_DIGITS), INT32_MAX, &day);
+    if (slice_u64(slice_first(slice_from(name, slice_find(name, '.') + 1), DAY_DIGITS), INT32_MAX, &day))
+        return true;
     *(int64_t *)arg = (int64_t)day;
     return false;
 }
@@ -362,21 +295,23 @@ static bool first_day(void *arg, struct slice name, struct slice value)
 struct report_day *report_day_begin(struct reports *r, const struct replication_now *now)
 {
     struct store_view *v;
-    int64_t day = -1;
-    if (store_view_open(r->ground->services->store, &v))
+    char prefix[SETTING_NAME_MAX];
+    int64_t day = -1, now_ms = ground_clock_ms(r->ground);
+    if ((now_ms < r->retry_ms && r->retry_ms - now_ms <= RETRY_MS) || store_view_open(r->ground->services->store, &v))
         return NULL;
-    struct report_day *d = NULL;
-    store_setting_each(v, SLICE_LITERAL(REPORTS_PREFIX), first_day, &day);
-    if (day >= 0 && is_due(r, day, now->cluster_id)) {
-        d = mem_zalloc(sizeof *d);
-        d->all = r;
-        store_setting_each(v, SLICE_LITERAL(REPORTS_PREFIX), setting_take, d);
-        struct submitter_look look = {v, d->submitter, sizeof d->submitter};
-        store_domain_each(v, slice_make(NULL, 0), submitter_is, &look);
-        d->job = (struct compute_job){.task.run = rows_there, .home = ground_home(r->ground), .work = rows_read};
-        ground_job_begin(r->ground);
-        compute_submit(r->ground->services->compute, &d->job);
-    }
+    snprintf(prefix, sizeof prefix, "%s.", r->kind->name);
+    store_setting_each(v, slice_str(prefix), first_day, &day);
     store_view_close(&v);
+    int64_t due_ms = (day + 1) * REPORTS_DAY_MS + GRACE_MS + (int64_t)(now->cluster_id % SPREAD_MS);
+    if (day < 0 || now_ms < due_ms)
+        return NULL;
+    struct report_day *d = r->kind->sender_new();
+    d->all = r;
+    d->day = day;
+    d->cluster = now->cluster_id;
+    d->may_postpone = now_ms < due_ms + POSTPONE_MS;
+    d->job = (struct compute_job){.task.run = rows_there, .home = ground_home(r->ground), .work = rows_read};
+    ground_job_begin(r->ground);
+    compute_submit(r->ground->services->compute, &d->job);
     return d;
 }

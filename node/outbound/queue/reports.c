@@ -1,4 +1,4 @@
-#include "node/outbound/queue/reports.h"
+#include "node/outbound/queue/report_day.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -7,9 +7,7 @@
 
 enum {
     KEEP_MS = 10 * 60 * 1000,
-    AT_ONCE = 60 * 1024,               /* octets of a setting, more or less */
-    OCTETS_MAX = 8 * 1024 * 1024,      /* of a node in a day */
-    TALLY_MUCH = TALLY_OCTETS_MAX / 2, /* is not waited for */
+    AT_ONCE = 60 * 1024, /* octets of a setting, more or less */
 };
 
 /* ---- each node: what was counted goes into the state ---- */
@@ -24,6 +22,7 @@ static void kept(struct queue_command *c, int status, const Merlion__Result *res
     if (status)
         return; /* with the next tick */
     r->octets += buf_len(&r->rows);
+    log_event(LOG_INFO, "report data saved", LOG_S("name", r->name), LOG_U("bytes", buf_len(&r->rows)));
     buf_close(&r->rows);
     if (r->more)
         keep(r);
@@ -32,16 +31,16 @@ static void kept(struct queue_command *c, int status, const Merlion__Result *res
 static bool rows_take(struct reports *r)
 {
     struct ground *g = r->ground;
-    if (!tally_take(&r->deliveries->tally, AT_ONCE, g->draining, &r->rows)) {
+    if (!r->kind->rows_take(r, AT_ONCE, &r->rows)) {
         r->more = false;
         return false;
     }
     r->more = buf_len(&r->rows) >= AT_ONCE;
-    snprintf(r->name, sizeof r->name, REPORTS_PREFIX "%06lld.%llx.%llx.%u", (long long)r->day,
+    snprintf(r->name, sizeof r->name, "%s.%06lld.%llx.%llx.%u", r->kind->name, (long long)r->day,
              (unsigned long long)atomic_load(&g->node), (unsigned long long)atomic_load(&g->boot), r->serial++);
-    if (r->octets < OCTETS_MAX)
+    if (r->octets < r->kind->day_bytes_max)
         return true;
-    log_event(LOG_WARN, "reports about TLS lack something: there is too much for a day", LOG_U("octets", r->octets));
+    r->kind->overflow_log(r);
     buf_close(&r->rows);
     return false;
 }
@@ -56,8 +55,8 @@ static void keep(struct reports *r)
 static void keep_tick(struct reports *r)
 {
     int64_t now = clock_steady_ms(), day = ground_clock_ms(r->ground) / REPORTS_DAY_MS;
-    bool due = day != r->day || now - r->kept_ms >= KEEP_MS || r->ground->draining ||
-               r->deliveries->tally.octets > TALLY_MUCH || buf_len(&r->rows) > 0;
+    bool due = day != r->day || now - r->kept_ms >= KEEP_MS || r->ground->draining || r->kind->is_filling(r) ||
+               buf_len(&r->rows) > 0;
     if (!due)
         return;
     keep(r);
@@ -86,10 +85,13 @@ void reports_drain(struct reports *r)
         keep(r);
 }
 
-void reports_open(struct reports *r, struct ground *g, struct deliveries *d)
+void reports_open(struct reports *r, const struct report_kind *kind, struct ground *g, struct deliveries *d)
 {
-    *r = (struct reports){
-        .ground = g, .deliveries = d, .day = ground_clock_ms(g) / REPORTS_DAY_MS, .kept_ms = clock_steady_ms()};
+    *r = (struct reports){.kind = kind,
+                          .ground = g,
+                          .deliveries = d,
+                          .day = ground_clock_ms(g) / REPORTS_DAY_MS,
+                          .kept_ms = clock_steady_ms()};
 }
 
 void reports_close(struct reports *r)
