@@ -53,7 +53,8 @@ static void candidate_find(struct candidate *c)
     struct report_scan *s = c->scan;
     struct store_mailbox mailbox;
     struct store_account account;
-    if (s->last_uid < UINT32_MAX && store_mailbox_get(c->view, get_le64(buf_slice(&s->mailboxes).p), &mailbox) == 0 &&
+    struct reader ids = {.in = buf_slice(&s->mailboxes)};
+    if (s->last_uid < UINT32_MAX && store_mailbox_get(c->view, read_u64(&ids), &mailbox) == 0 &&
         store_account_get(c->view, mailbox.account, &account) == 0) {
         c->place.user = arena_copy(&c->arena, account.address);
         c->place.mailbox = arena_copy(&c->arena, mailbox.name);
@@ -69,9 +70,10 @@ static void candidate_find(struct candidate *c)
 
 static void unreadable_add(struct candidate *c, unsigned part, const char *why)
 {
-    c->place.file = c->parts[part].name;
-    c->place.why = why;
-    report_summary_add_unreadable(c->scan->summary, &c->place);
+    struct report_unreadable unreadable = c->place;
+    unreadable.file = c->parts[part].name;
+    unreadable.why = why;
+    report_summary_add_unreadable(c->scan->summary, &unreadable);
 }
 
 static void reports_read(struct candidate *c, struct slice message)

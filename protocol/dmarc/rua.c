@@ -50,7 +50,7 @@ static bool uri_read(struct slice uri, struct dmarc_destination *d_r)
     bool valid = (mark == uri.n || size_read(slice_from(uri, mark + 1), &d_r->size_max)) &&
                  tls_report_mailbox(slice_first(uri, mark), &address) && buf_len(&address) <= DMARC_ADDRESS_MAX;
     if (valid)
-        memcpy(d_r->address, buf_slice(&address).p, buf_len(&address));
+        memcpy(d_r->address, address.base, buf_len(&address));
     buf_close(&address);
     return valid && host_normalize(strchr(d_r->address, '@') + 1);
 }
