@@ -16,7 +16,8 @@ find_package(PkgConfig REQUIRED)
 # libraft before 0.22 loses and diverges: never build with it.
 pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft>=0.22)
 foreach(lib UV:libuv SSL:openssl LZ4:liblz4 CARES:libcares XXH:libxxhash PBC:libprotobuf-c JANSSON:jansson
-            UTF8:libutf8proc IDN2:libidn2 SYSTEMD:libsystemd ARGON2:libargon2 ZLIB:zlib ZSTD:libzstd PCRE2:libpcre2-8 CMOCKA:cmocka)
+            UTF8:libutf8proc IDN2:libidn2 SYSTEMD:libsystemd ARGON2:libargon2 ZLIB:zlib ZSTD:libzstd PCRE2:libpcre2-8
+            EXPAT:expat ZIP:libzip CMOCKA:cmocka)
   string(REPLACE ":" ";" pair ${lib})
   list(GET pair 0 name)
   list(GET pair 1 module)
@@ -83,7 +84,7 @@ endfunction()
 floor(base PkgConfig::SSL PkgConfig::XXH)
 floor(io base PkgConfig::UV PkgConfig::SSL PkgConfig::CARES)
 target_compile_definitions(io PUBLIC CARES_NO_DEPRECATED) # what replaces those calls is not in Debian 12
-floor(protocol base PkgConfig::UTF8 PkgConfig::IDN2 PkgConfig::JANSSON PkgConfig::PCRE2)
+floor(protocol base PkgConfig::UTF8 PkgConfig::IDN2 PkgConfig::JANSSON PkgConfig::PCRE2 PkgConfig::ZLIB PkgConfig::EXPAT PkgConfig::ZIP)
 floor(store base command ${LMDB_LIBRARY} PkgConfig::LZ4 PkgConfig::UTF8)
 floor(replication io store PkgConfig::RAFT)
 floor(node replication protocol PkgConfig::SYSTEMD PkgConfig::ARGON2 PkgConfig::ZLIB ${CRYPT_LIBRARY})

@@ -2,6 +2,7 @@
 
 #include "base/err.h"
 #include "base/escape.h"
+#include "ctl/show_reports.h"
 #include "ctl/table.h"
 
 #include <stdlib.h>
@@ -300,5 +301,7 @@ void show_data(const struct admin_verb *verb, const json_t *data, struct buf *ou
         verify_foot(data, out);
     if (strcmp(verb->name, "status") == 0)
         status_foot(data, out);
+    if (strcmp(verb->name, "domain reports") == 0)
+        show_reports(data, out);
     more_foot(data, out);
 }

@@ -224,6 +224,8 @@ def accounts(s):
                  f"alias add info@example.org {ANN} {BOB}", f"alias set info@example.org {ANN} {BOB}", "alias list",
                  f"share add {ANN} {BOB} --send-as", "share list", f"settings set postmaster {ANN}", "settings get postmaster"):
         s.ctl(line)
+    s.ctl("domain reports example.org")
+    s.ctl("domain reports example.net", 3)
     s.ctl("domain add example.org", 5, "exists")
     s.ctl("domain remove example.org --yes", 5, "has users")
     s.ctl("domain check example.org", 4, "DNS does not answer")

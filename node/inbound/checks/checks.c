@@ -207,6 +207,7 @@ void checks_free(struct checks **cp)
     loop_close(&c->loop);
     uv_sem_destroy(&c->drained);
     keyring_free(&c->keys);
+    dmarc_tally_free(&c->dmarc_tally);
     mem_free(c);
 }
 
@@ -271,6 +272,7 @@ int checks_start(struct services *s, const struct checks_config *config, struct 
     uv_timer_init(&c->loop.uv, &c->tick);
     c->tick.data = c;
     c->keys = keyring_new();
+    c->dmarc_tally = dmarc_tally_new();
     c->filter = config->filter ? filter_new(&c->loop, config->filter, hint, m) : NULL;
     c->teacher = config->controller ? teacher_new(s, &c->loop, config->controller, m) : NULL;
     milters_open(c, config->milters);

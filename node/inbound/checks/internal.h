@@ -5,6 +5,7 @@
 #include "io/dns.h"
 #include "io/loop.h"
 #include "node/inbound/checks/checks.h"
+#include "node/inbound/checks/dmarc_results.h"
 #include "node/inbound/checks/list_entry.h"
 #include "node/inbound/checks/offenders.h"
 #include "node/inbound/checks/spf_dns.h"
@@ -104,7 +105,8 @@ struct checks {
     struct loop loop;
     struct services *services;
     struct dns *dns;
-    struct keyring *keys;    /* of those who sign */
+    struct keyring *keys; /* of those who sign */
+    struct dmarc_tally *dmarc_tally;
     struct filter *filter;   /* NULL: none */
     struct teacher *teacher; /* the same */
     struct milter *milters[MILTERS_MAX];

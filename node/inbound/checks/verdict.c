@@ -99,6 +99,7 @@ void step_decide(struct run *r)
         k->verdict = CHECK_DEFER;
         grey_refusal(k->refusal);
     }
+    dmarc_result_count(r, author);
     summary_write(r);
     log_event(LOG_INFO, "mail checked", LOG_S("id", k->id), LOG_S("client", k->client), LOG_S("from", k->sender),
               LOG_S("author", r->author), LOG_S("spf", spf_result_names[r->spf_result]), LOG_S("dkim", report_dkim(r)),

@@ -24,7 +24,7 @@ struct queue {
     struct reserve reserve;
     struct leases leases;
     struct voids voids;
-    struct reports reports;
+    struct reports reports, dmarc_reports;
     struct pledges pledges;
     struct rotation rotation;
     struct warnings warnings;
@@ -55,6 +55,7 @@ static void drain_begin(struct queue *q)
     q->drain_ms = clock_steady_ms();
     dispatch_drain(&q->dispatch);
     reports_drain(&q->reports);
+    reports_drain(&q->dmarc_reports);
     pledges_drain(&q->pledges);
 }
 
@@ -68,6 +69,7 @@ static void finish(struct queue *q)
 {
     q->ground.stopped = true;
     reports_close(&q->reports);
+    reports_close(&q->dmarc_reports);
     rotation_close(&q->rotation);
     dispatch_close(&q->dispatch);
     reserve_close(&q->reserve);
@@ -114,8 +116,10 @@ static void tick(uv_timer_t *t)
     if (clock_steady_ms() >= q->slow_ms) {
         q->slow_ms = clock_beat_ms(clock_steady_ms(), SLOW_MS);
         dispatch_tick_slow(&q->dispatch);
-        if (!stops)
+        if (!stops) {
             reports_tick(&q->reports, &now);
+            reports_tick(&q->dmarc_reports, &now);
+        }
         pledges_tick(&q->pledges, &now);
         rotation_tick(&q->rotation, &now);
         warnings_tick(&q->warnings, &now);
@@ -211,7 +215,8 @@ static int parts_open(struct queue *q, const struct queue_config *c, struct err_
     reserve_open(&q->reserve, &q->dispatch);
     leases_open(&q->leases, &q->dispatch);
     voids_open(&q->voids, &q->leases);
-    reports_open(&q->reports, &q->ground, &q->dispatch.deliveries);
+    reports_open(&q->reports, &report_kind_tls, &q->ground, &q->dispatch.deliveries);
+    reports_open(&q->dmarc_reports, &report_kind_dmarc, &q->ground, &q->dispatch.deliveries);
     rotation_open(&q->rotation, &q->ground, q->dispatch.deliveries.dns);
     pledges_open(&q->pledges, &q->ground, &q->dispatch.deliveries.policies);
     q->warnings.ground = &q->ground;

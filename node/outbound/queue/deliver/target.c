@@ -112,10 +112,12 @@ static void addresses_failed(struct target *t, const struct dns_answer *a, const
     target_trouble(t, &o);
 }
 
-/* A report about delivering reports would be another one to deliver; and these go out whatever TLS is like (RFC 8460 5.3). */
+/* A report about delivering reports would be another one to deliver; and these go out whatever TLS is like (RFC 8460 5.3).
+ * DMARC reports have the same flag, but follow TLS policies like other mail. */
 static bool is_report(const struct target *t)
 {
-    return t->attempt->i.flags & QUEUE_REPORT;
+    const struct store_queue_item *i = &t->attempt->i;
+    return (i->flags & QUEUE_REPORT) && !slice_istarts(i->session, SLICE_LITERAL("dmarc-report-"));
 }
 
 /* May the domain say how its hosts are known? Where an operator asks for more, or for nothing, that stands. */
