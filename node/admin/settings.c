@@ -7,6 +7,7 @@
 #include "node/domain/access.h"
 #include "node/inbound/checks/checks.h"
 #include "node/outbound/queue/plan/settings.h"
+#include "node/relay/networks.h"
 #include "node/tls/certificates.h"
 #include "node/outbound/forward.h"
 #include "node/directory/directory.h"

@@ -10,7 +10,7 @@ bool smtp_is_checked(struct smtp *m)
     const struct backend_delivery_ops *ops = m->session.backend->delivery;
 
     return (m->kind == SMTP_RELAY || smtp_submits(m)) && ops->checks &&
-           ops->checks(m->session.backend, m->kind == SMTP_RELAY ? m->session.peer.address : NULL);
+           ops->checks(m->session.backend, smtp_submits(m) ? NULL : m->session.peer.address);
 }
 
 bool smtp_field_is_forged(const struct smtp *m, const struct header_field *f)
@@ -64,6 +64,14 @@ static void check_done(struct backend_op *op)
     m->session.host->wake(m->session.host);
 }
 
+/* Filters know outgoing mail by its user. A client in relay.networks has its address instead. */
+static const char *filter_user(const struct smtp *m)
+{
+    if (smtp_is_relayed(m))
+        return m->session.peer.address;
+    return smtp_submits(m) ? m->session.user : NULL;
+}
+
 void smtp_check(struct smtp *m)
 {
     struct body_in *in = smtp_passage_take(m);
@@ -77,7 +85,7 @@ void smtp_check(struct smtp *m)
                                .binary = m->content.plan || m->content.stays_binary,
                                .helo = m->helo,
                                .sender = m->tx.sender,
-                               .user = smtp_submits(m) ? m->session.user : NULL,
+                               .user = filter_user(m),
                                .recipients = smtp_recipients_named(m),
                                .recipient_n = (unsigned)m->tx.recipient_n,
                                .peer = &m->session.peer,

@@ -76,6 +76,7 @@ struct smtp_client_mail {
     bool utf8;           /* an address or header needs SMTPUTF8: without it in the server FAILED 5.6.7 */
     bool eight, binary;  /* 8BITMIME, BINARYMIME needed; eight without 8BITMIME offered: FAILED 5.6.3 */
     bool ret_full, ret_headers;
+    bool verify_only; /* ends after RCPT: a recipient that was accepted is DELIVERED, and no content is sent */
     struct slice envid;
     struct bytes *body; /* whole message, CRLF line ends; `skip` octets at its front do not go out. The client takes a
                            reference */

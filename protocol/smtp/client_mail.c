@@ -52,7 +52,7 @@ void client_mail_abort(struct smtp_client *c, const struct smtp_outcome *o)
 
 static size_t command_n(const struct client_mail *t)
 {
-    return (size_t)t->rset + 1 + t->n + (t->chunked ? 0 : 1);
+    return (size_t)t->rset + 1 + t->n + (t->chunked || t->mail->verify_only ? 0 : 1);
 }
 
 static void command_send(struct smtp_client *c)
@@ -173,6 +173,9 @@ static void envelope_end(struct smtp_client *c)
     struct client_mail *t = &c->mail;
 
     if (t->accepted_n == 0) {
+        finish(c, true);
+    } else if (t->mail->verify_only) {
+        open_settle(c, &(struct smtp_outcome){.kind = SMTP_DELIVERED, .code = 250});
         finish(c, true);
     } else if (t->chunked) {
         client_phase_set(c, CLIENT_CONTENT);

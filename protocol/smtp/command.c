@@ -5,7 +5,7 @@
 
 enum command_flag {
     WANTS_HELLO = 1, /* LMTP: 503 before LHLO, as an SMTP client would misread the replies to DATA */
-    WANTS_LOGIN = 2, /* submission: 530 before AUTH */
+    WANTS_LOGIN = 2, /* submission: 530 before AUTH, except for relay.networks */
     NO_ARGUMENT = 4, /* 501 with one */
     ONLY_LMTP = 8,
     NOT_LMTP = 16,
@@ -164,7 +164,7 @@ static bool command_allowed(struct smtp *m, const struct command *c, struct slic
         smtp_reply(m, 503, "5.5.1", "Send LHLO first");
         return false;
     }
-    if ((c->flags & WANTS_LOGIN) && m->kind == SMTP_SUBMISSION && !m->authenticated) {
+    if ((c->flags & WANTS_LOGIN) && smtp_needs_login(m)) {
         if (smtp_is_private(m))
             smtp_reply(m, 530, "5.7.0", "Authentication required");
         else

@@ -304,7 +304,7 @@ static void message_log(const struct smtp *m, int status)
 {
     struct smtp_header_facts facts = m->facts;
 
-    if (m->kind == SMTP_SUBMISSION && !facts.message_id) /* the completed header has one */
+    if (smtp_is_submission(m) && !facts.message_id) /* the completed header has one */
         smtp_header_look(buf_slice(&m->passage.begun), &facts);
     log_event(status == 0 ? LOG_INFO : LOG_WARN, "message in", LOG_S("session", m->session.peer.id),
               LOG_S("id", m->tx.id), LOG_S("from", m->tx.sender), LOG_S("to", m->tx.recipients[0].address),
@@ -352,7 +352,8 @@ static void targets_place(struct smtp *m, enum special_use use)
 static uint64_t sender_lent(const struct smtp *m)
 {
     struct backend *b = m->session.backend;
-    bool asked = m->tx.lent == 0 && smtp_submits(m) && b->delivery->sender_lent && m->tx.sender[0] != 0;
+    bool asked =
+        m->tx.lent == 0 && smtp_submits(m) && m->authenticated && b->delivery->sender_lent && m->tx.sender[0] != 0;
 
     return asked ? b->delivery->sender_lent(b, m->account, slice_str(m->tx.sender)) : m->tx.lent;
 }
@@ -368,6 +369,17 @@ static void sent_place(struct smtp *m, uint64_t lent)
     for (size_t i = 0; i < m->target_n; i++)
         if (m->targets[i] == lent)
             m->target_places[i] = USE_SENT;
+}
+
+/* What mailctl trace shows beside the client. In the transaction's arena. */
+static const char *trace_summary(struct smtp *m)
+{
+    char text[sizeof("relay=yes ") + CHECK_SUMMARY_MAX];
+
+    if (!smtp_is_relayed(m))
+        return m->check.summary;
+    snprintf(text, sizeof(text), "relay=yes%s%s", m->check.summary[0] ? " " : "", m->check.summary);
+    return arena_str(&m->tx.arena, slice_str(text));
 }
 
 static void deliver_start(struct smtp *m, enum special_use use)
@@ -407,7 +419,7 @@ static void deliver_start(struct smtp *m, enum special_use use)
                               .recipients = smtp_recipients_named(m),
                               .recipient_n = (unsigned)t->recipient_n,
                               .helo = m->helo,
-                              .checked = m->check.summary,
+                              .checked = trace_summary(m),
                               .envelope = &m->envelope};
     if (m->mode != SMTP_MODE_WAIT)
         smtp_mode_set(m, SMTP_MODE_WAIT);
@@ -419,7 +431,8 @@ static void deliver_start(struct smtp *m, enum special_use use)
 static const char *only_elsewhere(const struct smtp_transaction *t)
 {
     for (size_t i = 0; i < t->recipient_n; i++)
-        if (t->recipients[i].foreign && !t->recipients[i].remote && t->recipients[i].n == 0)
+        if (t->recipients[i].foreign && !t->recipients[i].remote && !t->recipients[i].at_old_server &&
+            t->recipients[i].n == 0)
             return t->recipients[i].address;
     return NULL;
 }
@@ -445,7 +458,7 @@ void smtp_checked(struct smtp *m, int status)
                        away);
     } else {
         if (stays)
-            smtp_forwards_drop(&m->tx);
+            smtp_forwards_drop(&m->tx, smtp_submits(m));
         smtp_passage_front(m, buf_slice(&m->check.results));
         deliver_start(m, m->check.verdict == CHECK_JUNK ? USE_JUNK : USE_NONE);
     }
@@ -484,6 +497,8 @@ static void author_decide(struct smtp *m, bool rechecked, int status)
             smtp_sync(m, author_rechecked);
         else if (status != 0)
             message_refuse(m, 451, "4.3.0", "<%s>: Temporary lookup failure, try again later", address);
+        else if (smtp_is_relayed(m))
+            message_refuse(m, 550, "5.7.1", "<%s>: From or Sender header rejected: " SMTP_RELAY_SENDER_DENIED, address);
         else
             message_refuse(m, 550, "5.7.1", "<%s>: From or Sender header rejected: not owned by user %s", address,
                            m->session.user);
@@ -507,13 +522,15 @@ static void deliver(struct smtp *m)
 
     if (m->facts.received > m->limits->received_max || m->facts.reports >= SMTP_REPORTS_MAX) /* RFC 5321 6.3 */
         message_refuse(m, 554, "5.4.6", "Too many hops, mail loop detected");
-    else if (!known && (m->passage.checked || m->kind == SMTP_SUBMISSION))
+    else if (m->tx.loops)
+        message_refuse(m, 554, "5.4.6", "Mail loop detected: the domain's previous server returned this message");
+    else if (!known && (m->passage.checked || smtp_is_submission(m)))
         message_refuse(m, 552, "5.3.4", "Message header is too large");
-    else if (m->kind == SMTP_SUBMISSION && m->content.repair.header.has_moved_bcc)
+    else if (smtp_is_submission(m) && m->content.repair.header.has_moved_bcc)
         message_refuse(m, 550, "5.6.0",
                        "Bcc follows a line that is not a header field, so all recipients would see it: indent or "
                        "remove that line");
-    else if (m->kind == SMTP_SUBMISSION)
+    else if (smtp_is_submission(m))
         author_decide(m, false, 0);
     else if (m->passage.checked)
         smtp_check(m);

@@ -2,7 +2,9 @@
 #include "protocol/smtp/internal.h"
 
 #include "base/log.h"
+#include "protocol/smtp/old_server.h"
 #include "protocol/smtp/path_repair.h"
+#include "protocol/smtp/recipient.h"
 
 #include <stdio.h>
 
@@ -123,9 +125,11 @@ static bool mail_take(struct smtp *m, struct slice arg)
     if (!path_take(m, &arg, SMTP_PATH_RETURN, &path) || !smtp_mail_params_take(m, arg))
         return false;
     m->tx.params.utf8 |= path.utf8; /* a UTF-8 address implies SMTPUTF8 */
-    if (!smtp_submits(m))           /* as with NOTIFY */
-        m->tx.params.ret_full = m->tx.params.ret_headers = false;
     m->tx.sender = arena_str(&m->tx.arena, slice_make(path.address, path.n));
+    if (!smtp_relay_begin(m))
+        return false;
+    if (!smtp_submits(m)) /* as with NOTIFY */
+        m->tx.params.ret_full = m->tx.params.ret_headers = false;
     return size_taken(m, m->tx.params.size) && message_admitted(m);
 }
 
@@ -137,7 +141,7 @@ void smtp_mail_run(struct smtp *m, struct slice arg)
         smtp_reply(m, 501, "5.5.4", "Syntax: MAIL FROM:<address>");
     else if (!mail_take(m, arg))
         smtp_transaction_reset(m);
-    else if (smtp_may_send(m) && smtp_sender_allowed(m, slice_str(m->tx.sender)))
+    else if (smtp_is_relayed(m) || (smtp_may_send(m) && smtp_sender_allowed(m, slice_str(m->tx.sender))))
         mail_accept(m);
     else /* this node may be a moment behind, as with recipients */
         smtp_sync(m, sender_rechecked);
@@ -181,12 +185,6 @@ static void accounts_add(struct smtp_transaction *t, const uint64_t *accounts, s
     t->account_n += n;
 }
 
-/* A recipient as RCPT named it, and what is known of it. */
-struct candidate {
-    struct smtp_path path;
-    struct smtp_rcpt_params params;
-};
-
 static void recipient_add(struct smtp_transaction *t, const struct candidate *c, const struct recipient *r)
 {
     struct slice address = slice_make(c->path.address, c->path.n), rest = slice_make(r->foreign, r->foreign_bytes);
@@ -202,6 +200,7 @@ static void recipient_add(struct smtp_transaction *t, const struct candidate *c,
                                 .n = r->n,
                                 .foreign = r->kind == RECIPIENT_FOREIGN || r->foreign_n > 0,
                                 .remote = r->kind == RECIPIENT_FOREIGN,
+                                .at_old_server = c->at_old_server,
                                 .notify = c->params.notify,
                                 .orcpt = orcpt};
     size_t foreign_first = t->foreign_n;
@@ -249,7 +248,7 @@ void smtp_forwards_allow_bounce(struct smtp_transaction *t)
     }
 }
 
-void smtp_forwards_drop(struct smtp_transaction *t)
+void smtp_forwards_drop(struct smtp_transaction *t, bool submitted)
 {
     t->foreign_n = 0;
     for (size_t i = 0; i < t->recipient_n; i++) {
@@ -257,7 +256,11 @@ void smtp_forwards_drop(struct smtp_transaction *t)
         r->foreign_first = t->foreign_n;
         if (r->remote)
             foreign_add(t, slice_str(r->address), r->orcpt, r->notify);
+        else if (r->at_old_server)
+            foreign_add(t, slice_str(r->at_old_server), r->orcpt, r->notify);
         r->foreign_n = t->foreign_n - r->foreign_first;
+        if (r->at_old_server && !submitted)
+            forwards_mark(t, r);
     }
 }
 
@@ -274,7 +277,8 @@ static void recipient_accept(struct smtp *m, const struct candidate *c, const st
     if (!smtp_traffic(m, TRAFFIC_RECIPIENT)) {
         const struct slice refused = slice_str(c->path.address);
         size_t said = buf_len(&m->session.out);
-        smtp_reply(m, 450, "4.7.1", SMTP_LIMITED);
+        smtp_reply(m, 450, "4.7.1", "%s",
+                   smtp_is_relayed(m) ? "Hourly relay limit exceeded (relay.rate), try again later" : SMTP_LIMITED);
         smtp_refusal_tell(m, said, &refused, 1);
     } else if (recipient_fits(&m->tx, r)) {
         recipient_add(&m->tx, c, r);
@@ -298,9 +302,18 @@ static void count_refused(struct smtp *m)
     smtp_close_with(m, "4.7.0", "Too many rejected recipients, closing connection");
 }
 
-static bool recipient_acceptable(const struct smtp *m, const struct recipient *r)
+static bool recipient_acceptable(const struct smtp *m, const struct candidate *c, const struct recipient *r)
 {
-    return r->kind == RECIPIENT_LOCAL || (r->kind == RECIPIENT_FOREIGN && smtp_submits(m));
+    if (r->kind != RECIPIENT_FOREIGN)
+        return r->kind == RECIPIENT_LOCAL;
+    return smtp_is_relayed(m) ? !smtp_address_routes(slice_str(c->path.address)) : smtp_submits(m);
+}
+
+static const char *relay_denial(const struct smtp *m)
+{
+    if (smtp_is_relayed(m))
+        return "routing in the local part is not allowed";
+    return m->tx.relay == RELAY_SENDER_DENIED ? "MAIL FROM is " SMTP_RELAY_SENDER_DENIED : "domain is not hosted here";
 }
 
 static void recipient_refuse(struct smtp *m, const char *address, enum recipient_kind kind)
@@ -315,7 +328,7 @@ static void recipient_refuse(struct smtp *m, const char *address, enum recipient
         count_refused(m);
         break;
     case RECIPIENT_FOREIGN:
-        smtp_reply(m, 550, "5.7.1", "<%s>: Relay access denied: domain is not hosted here", address);
+        smtp_reply(m, 550, "5.7.1", "<%s>: Relay access denied: %s", address, relay_denial(m));
         count_refused(m);
         break;
     case RECIPIENT_LOCKED:
@@ -341,7 +354,7 @@ static void recipient_refuse(struct smtp *m, const char *address, enum recipient
 
 static void recipient_answer(struct smtp *m, const struct candidate *c, struct recipient *r)
 {
-    if (recipient_acceptable(m, r))
+    if (recipient_acceptable(m, c, r))
         recipient_accept(m, c, r);
     else
         recipient_refuse(m, c->path.address, r->kind);
@@ -349,26 +362,18 @@ static void recipient_answer(struct smtp *m, const struct candidate *c, struct r
     r->accounts = NULL;
 }
 
-static void recipient_resolve(struct smtp *m, const struct smtp_path *path, struct recipient *r)
+void smtp_recipient_resolve(struct smtp *m, struct slice address, struct recipient *r)
 {
     r->kind = RECIPIENT_UNSURE;
     r->journaled = false;
     r->accounts = NULL;
     r->n = r->foreign_n = 0;
     r->foreign_bytes = 0;
-    m->session.backend->delivery->recipient(m->session.backend, slice_make(path->address, path->n), r);
+    m->session.backend->delivery->recipient(m->session.backend, address, r);
     ENSURE(r->n <= RECIPIENT_ACCOUNTS_MAX && r->foreign_bytes <= sizeof(r->foreign));
 }
 
-/* A refusal that waited for the cluster's latest state, or a long list. */
-struct recheck {
-    struct backend_sync sync;
-    struct backend_list list;
-    struct smtp *session;
-    struct candidate candidate;
-};
-
-static void recheck_answer(struct recheck *c, struct recipient *r, int status)
+void smtp_recheck_answer(struct recheck *c, struct recipient *r, int status)
 {
     struct smtp *m = c->session;
 
@@ -384,17 +389,17 @@ static void list_done(struct backend_op *op)
     struct recheck *c = op->owner;
 
     if (session_op_end(&c->session->session))
-        recheck_answer(c, &c->list.found, op->status);
+        smtp_recheck_answer(c, &c->list.found, op->status);
     mem_free(c->list.found.accounts);
     mem_free(c);
 }
 
-static void list_begin(struct recheck *c)
+void smtp_list_begin(struct recheck *c, struct slice address)
 {
     struct smtp *m = c->session;
 
     c->list.op = (struct backend_op){.done = list_done, .owner = c};
-    c->list.address = slice_make(c->candidate.path.address, c->candidate.path.n);
+    c->list.address = address;
     session_op_begin(&m->session, &c->list.op);
     m->session.backend->delivery->list(m->session.backend, &c->list);
 }
@@ -408,12 +413,16 @@ static void recheck_done(struct backend_op *op)
         mem_free(c);
         return;
     }
-    recipient_resolve(c->session, &c->candidate.path, &r);
+    smtp_recipient_resolve(c->session, slice_str(c->candidate.path.address), &r);
     if (r.kind == RECIPIENT_MANY && op->status == 0) {
-        list_begin(c);
+        smtp_list_begin(c, slice_str(c->candidate.path.address));
         return;
     }
-    recheck_answer(c, &r, op->status);
+    if (op->status == 0 && smtp_needs_verification(c->session, &r)) {
+        smtp_verify_begin(c, &r);
+        return;
+    }
+    smtp_recheck_answer(c, &r, op->status);
     mem_free(c);
 }
 
@@ -421,9 +430,12 @@ static void recheck_done(struct backend_op *op)
 static bool host_postmaster_shorten(const struct smtp *m, struct smtp_path *path)
 {
     struct slice address = slice_make(path->address, path->n), local = SLICE_LITERAL("postmaster@");
+    struct backend *b = m->session.backend;
+    struct slice host = slice_from(address, slice_istarts(address, local) ? local.n : address.n);
 
-    if (!slice_istarts(address, local) ||
-        !slice_ieq(slice_from(address, local.n), slice_str(m->session.peer.local_name)))
+    if (slice_istarts(address, SLICE_LITERAL("postmaster+"))) /* an old server may verify the sender of our probes */
+        host = smtp_probe_sender_host(b->delivery->cluster(b), address);
+    if (host.n == 0 || !slice_ieq(host, slice_str(m->session.peer.local_name)))
         return false;
     path->n = local.n - 1;
     path->address[path->n] = '\0';
@@ -431,17 +443,17 @@ static bool host_postmaster_shorten(const struct smtp *m, struct smtp_path *path
 }
 
 /* This node may be a moment behind, and a refusal sends mail back for good: it is given by the cluster's latest state, so
- * that a user made through another node has mail at once. Only refusals pay for the read barrier. */
+ * that a user made through another node has mail at once. Only refusals and mail for an old server pay for the read barrier. */
 static void recipient_decide(struct smtp *m, struct candidate *candidate)
 {
     struct recipient r;
 
-    recipient_resolve(m, &candidate->path, &r);
+    smtp_recipient_resolve(m, slice_str(candidate->path.address), &r);
     if (r.kind == RECIPIENT_FOREIGN && host_postmaster_shorten(m, &candidate->path)) {
         mem_free(r.accounts);
-        recipient_resolve(m, &candidate->path, &r);
+        smtp_recipient_resolve(m, slice_str(candidate->path.address), &r);
     }
-    if (recipient_acceptable(m, &r)) {
+    if (recipient_acceptable(m, candidate, &r) && !smtp_needs_verification(m, &r)) {
         recipient_answer(m, candidate, &r);
         return;
     }
@@ -454,7 +466,7 @@ static void recipient_decide(struct smtp *m, struct candidate *candidate)
 
 void smtp_rcpt_run(struct smtp *m, struct slice arg)
 {
-    struct candidate c;
+    struct candidate c = {0};
     size_t said = buf_len(&m->session.out);
 
     if (!m->tx.open || m->tx.chunked) {

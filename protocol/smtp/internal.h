@@ -38,6 +38,8 @@ enum {
     "password, "                                                                                                       \
     "which may be compromised, and contact your administrator"
 
+#define SMTP_RELAY_SENDER_DENIED "not a permitted sender for this client (relay.senders)"
+
 enum smtp_mode {
     SMTP_MODE_COMMAND,
     SMTP_MODE_DATA,
@@ -52,6 +54,7 @@ struct smtp_recipient {
     size_t first, n;                 /* its accounts in smtp_transaction.accounts */
     bool foreign;                    /* it leads elsewhere, too */
     bool remote;                     /* the address itself is not in a local domain */
+    const char *at_old_server;       /* the address itself, in canonical form, if it goes to an old server; else NULL */
     size_t foreign_first, foreign_n; /* in smtp_transaction.foreign: whom nobody before it led to */
     uint32_t notify;                 /* SMTP_NOTIFY_* */
     struct slice orcpt;
@@ -76,6 +79,8 @@ struct smtp_transaction {
     struct smtp_mail_params params;
     bool chunked; /* a BDAT was accepted */
     char *sender;
+    enum relay_permission relay;
+    bool loops; /* the message would go to an old server that it came back from */
     struct arena arena;
     struct smtp_recipient *recipients;
     size_t recipient_n, recipient_cap;
@@ -206,8 +211,8 @@ void smtp_mail_run(struct smtp *m, struct slice arg);
 void smtp_rcpt_run(struct smtp *m, struct slice arg);
 /* The envelope sender is authenticated: a failed forward bounces, unless the client's NOTIFY excludes that. */
 void smtp_forwards_allow_bounce(struct smtp_transaction *t);
-/* Drops the remote targets of aliases. Remote recipients that the client named stay. */
-void smtp_forwards_drop(struct smtp_transaction *t);
+/* Drops the remote targets of aliases. Remote recipients that the client named stay, also those at an old server. */
+void smtp_forwards_drop(struct smtp_transaction *t, bool submitted);
 void smtp_data_run(struct smtp *m, struct slice arg);
 void smtp_bdat_run(struct smtp *m, struct slice arg);
 void smtp_auth_run(struct smtp *m, struct slice arg);
@@ -218,8 +223,20 @@ void smtp_auth_line(struct smtp *m, struct slice line);
 bool smtp_mail_params_take(struct smtp *m, struct slice in);
 bool smtp_rcpt_params_take(struct smtp *m, struct slice in, struct smtp_rcpt_params *r);
 
+/* ---- verify.c ---- */
+void smtp_old_server_loop_check(struct smtp *m, struct slice header); /* sets tx.loops */
+
+/* ---- relay.c ---- */
+bool smtp_is_relayed(const struct smtp *m);    /* this transaction, by relay.networks */
+bool smtp_is_submission(const struct smtp *m); /* on the submission port, or relayed */
+bool smtp_needs_login(struct smtp *m);
+/* At MAIL, sets tx.relay. Replies and returns false if the transaction may not begin. */
+bool smtp_relay_begin(struct smtp *m);
+/* Does the local part ask the next host to route the mail on (user%domain, host!user, "user@domain")? */
+bool smtp_address_routes(struct slice address);
+
 /* ---- who may send as whom (sender.c): submissions only, all else may ---- */
-bool smtp_submits(const struct smtp *m); /* logged in on submission, and the backend has a queue */
+bool smtp_submits(const struct smtp *m); /* logged in on submission, and the backend has a queue; or relayed */
 bool smtp_sender_allowed(struct smtp *m, struct slice address);
 bool smtp_may_send(struct smtp *m); /* anything at all */
 /* What From and Sender of a message say, or Resent-From and Resent-Sender of one that is sent on. FOREIGN: address_r is not

@@ -78,7 +78,7 @@ static void room(void *arg)
 
 struct slice smtp_passage_shown(const struct smtp *m)
 {
-    return buf_slice(m->kind == SMTP_SUBMISSION ? &m->passage.begun : &m->passage.header);
+    return buf_slice(smtp_is_submission(m) ? &m->passage.begun : &m->passage.header);
 }
 
 void smtp_passage_convert(struct smtp *m, struct body_in *in, size_t header_at, size_t header_n)
@@ -96,14 +96,14 @@ void smtp_passage_front(struct smtp *m, struct slice results)
 
     trace_add(m, results, &front);
     m->ours = (unsigned)buf_len(&front) + m->passage.completed_n;
-    if (m->kind == SMTP_SUBMISSION)
+    if (smtp_is_submission(m))
         buf_append_slice(&front, header);
     else
         smtp_check_header(m, header, &front);
     m->eight = has_eight(slice_from(buf_slice(&front), m->skip)); /* a filter's fields may have some */
     m->session.backend->delivery->body_front(m->passage.in, buf_slice(&front), came);
     smtp_passage_convert(m, m->passage.in, 0, buf_len(&front));
-    if (m->kind == SMTP_SUBMISSION) {
+    if (smtp_is_submission(m)) {
         buf_close(&m->passage.begun);
         m->passage.begun = front;
     } else {
@@ -118,7 +118,7 @@ static void checked_begin(struct smtp *m)
     struct smtp_passage *p = &m->passage;
     struct slice content = buf_slice(&m->content.body), header = slice_first(content, header_length(content));
 
-    if (m->kind == SMTP_SUBMISSION) {
+    if (smtp_is_submission(m)) {
         smtp_submission_complete(m, content, &p->begun);
         p->completed_n = (unsigned)buf_len(&p->begun);
         smtp_submission_header(m, content, &p->begun);
@@ -129,8 +129,8 @@ static void checked_begin(struct smtp *m)
     /* A user's own mail needs no signature. */
     struct body_in_config c = {.client = &m->session.client,
                                .delivery = true,
-                               .checked_header = m->kind == SMTP_SUBMISSION && !m->behalf.local ? SLICE_LITERAL("\r\n")
-                                                                                                : buf_slice(&p->header),
+                               .checked_header = smtp_is_submission(m) && !m->behalf.local ? SLICE_LITERAL("\r\n")
+                                                                                           : buf_slice(&p->header),
                                .room = room,
                                .arg = m};
     p->in = ops->body_begin(m->session.backend, &c);
@@ -151,17 +151,17 @@ static void body_begin(struct smtp *m)
 
     trace_add(m, (struct slice){0}, &header);
     size_t trace = buf_len(&header);
-    if (m->kind == SMTP_SUBMISSION) /* RFC 6409 8: nobody else completes a message */
+    if (smtp_is_submission(m)) /* RFC 6409 8: nobody else completes a message */
         smtp_submission_complete(m, content, &header);
     m->eight = has_eight(slice_from(buf_slice(&header), m->skip));
     m->ours = (unsigned)buf_len(&header);
-    if (m->kind == SMTP_SUBMISSION)
+    if (smtp_is_submission(m))
         buf_consume(&m->content.body, smtp_submission_header(m, content, &header));
     struct body_in_config c = {.client = &m->session.client, .ours = m->ours, .delivery = true, .room = room, .arg = m};
     m->passage.in = ops->body_begin(m->session.backend, &c);
     ops->body_feed(m->passage.in, buf_slice(&header));
     m->passage.header_n = buf_len(&header);
-    if (m->kind == SMTP_SUBMISSION) {
+    if (smtp_is_submission(m)) {
         smtp_journal_begin(m, slice_from(buf_slice(&header), trace));
         smtp_journal_feed(m, slice_from(buf_slice(&header), trace));
         m->passage.begun = header;
@@ -188,7 +188,9 @@ static void hand_on(struct smtp *m)
 static void header_look(struct smtp *m, struct slice content)
 {
     smtp_header_look(content, &m->facts);
-    m->facts.reports = smtp_journal_reports(m, slice_first(content, header_length(content)));
+    struct slice header = slice_first(content, header_length(content));
+    m->facts.reports = smtp_journal_reports(m, header);
+    smtp_old_server_loop_check(m, header);
 }
 
 /* Whoever may be refused now is judged at the end: this node may be a moment behind. */
@@ -218,7 +220,7 @@ void smtp_passage_go_on(struct smtp *m)
         if (!p->known && content.n < HEADER_MAX)
             return;
         header_look(m, content);
-        if (m->kind == SMTP_SUBMISSION)
+        if (smtp_is_submission(m))
             authors_note(m, slice_first(content, header));
         body_begin(m);
         hand_on(m);

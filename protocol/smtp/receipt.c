@@ -95,7 +95,7 @@ static void receipt_deliver(struct smtp *m, struct buf *text)
 void smtp_receipt_send(struct smtp *m)
 {
     struct dsn_recipient *recipients = arena_alloc(&m->tx.arena, m->tx.recipient_n * sizeof(*recipients));
-    size_t n = m->kind == SMTP_SUBMISSION && m->tx.sender[0] ? recipients_fill(m, recipients) : 0;
+    size_t n = m->authenticated && m->tx.sender[0] ? recipients_fill(m, recipients) : 0;
     struct buf text = {0};
 
     if (n == 0)

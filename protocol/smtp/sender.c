@@ -10,13 +10,16 @@
 
 bool smtp_submits(const struct smtp *m)
 {
-    return m->kind == SMTP_SUBMISSION && m->authenticated && m->session.backend->delivery->sender_allowed;
+    return smtp_is_relayed(m) ||
+           (m->kind == SMTP_SUBMISSION && m->authenticated && m->session.backend->delivery->sender_allowed);
 }
 
 bool smtp_sender_allowed(struct smtp *m, struct slice address)
 {
     struct backend *b = m->session.backend;
 
+    if (smtp_is_relayed(m))
+        return b->delivery->relay_sender(b, m->session.peer.address, address);
     return !smtp_submits(m) || address.n == 0 || b->delivery->sender_allowed(b, m->account, address);
 }
 
@@ -24,7 +27,7 @@ bool smtp_may_send(struct smtp *m)
 {
     struct backend *b = m->session.backend;
 
-    return !smtp_submits(m) || !b->delivery->may_send || b->delivery->may_send(b, m->account);
+    return !smtp_submits(m) || !m->authenticated || !b->delivery->may_send || b->delivery->may_send(b, m->account);
 }
 
 void smtp_sync(struct smtp *m, void (*done)(struct backend_op *op))
@@ -90,7 +93,7 @@ static void author_note(struct smtp *m, struct slice address, bool allowed)
 
     if (!smtp_submits(m))
         return;
-    if (allowed && m->tx.lent == 0 && b->delivery->sender_lent)
+    if (allowed && m->authenticated && m->tx.lent == 0 && b->delivery->sender_lent)
         m->tx.lent = b->delivery->sender_lent(b, m->account, address);
     if (!m->tx.journaled && b->delivery->journaled)
         m->tx.journaled = b->delivery->journaled(b, m->account, address);
@@ -208,13 +211,17 @@ static bool has_local_recipient(const struct smtp_transaction *t)
     return false;
 }
 
-/* The login address names the user. The address in the header may be an alias or a mailbox that many users share. */
+/* The login address names the user. The address in the header may be an alias or a mailbox that many users share.
+ * Without a login, that address is all there is. */
 static void behalf_set(struct smtp *m, const struct authors *user, bool resent)
 {
     struct smtp_behalf *b = &m->behalf;
 
     _Static_assert(sizeof(m->session.user) <= sizeof(b->address), "the login address fits");
-    memcpy(b->address, m->session.user, sizeof(m->session.user));
+    if (smtp_is_relayed(m))
+        memcpy(b->address, user->path.address, sizeof(b->address));
+    else
+        memcpy(b->address, m->session.user, sizeof(m->session.user));
     b->resent = resent && slice_ieq(slice_str(user->path.address), slice_str(b->address));
     b->local = has_local_recipient(&m->tx);
     if (b->local && !m->passage.in && m->session.backend->delivery->check)

@@ -68,6 +68,8 @@ bool smtp_traffic(struct smtp *m, enum traffic what)
 {
     struct backend *b = m->session.backend;
 
+    if (smtp_is_relayed(m))
+        return what != TRAFFIC_RECIPIENT || b->delivery->relay_recipient(b, m->session.peer.address);
     if (m->kind != SMTP_RELAY || !b->delivery->traffic || b->delivery->traffic(b, m->session.peer.address, what))
         return true;
     if (!m->limited)

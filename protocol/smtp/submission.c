@@ -7,6 +7,8 @@
 #include "protocol/mime/quote.h"
 #include "protocol/mime/text.h"
 
+#include <stdio.h>
+
 enum { AUTHOR_NAME_MAX = 200 };
 
 /* "Cron Daemon" or "root" of a From without an address. */
@@ -57,9 +59,12 @@ static void from_field_write(struct slice name, const char *address, struct buf 
 static void from_write(const struct smtp *m, struct slice message, struct buf *out)
 {
     struct buf name = {0};
+    char daemon[sizeof("mailer-daemon@") + sizeof(m->session.peer.local_name)];
 
+    snprintf(daemon, sizeof(daemon), "mailer-daemon@%s", m->session.peer.local_name);
+    const char *without_sender = m->authenticated ? m->session.user : daemon;
     author_name(message, &name);
-    from_field_write(buf_slice(&name), m->tx.sender[0] ? m->tx.sender : m->session.user, out);
+    from_field_write(buf_slice(&name), m->tx.sender[0] ? m->tx.sender : without_sender, out);
     buf_close(&name);
 }
 

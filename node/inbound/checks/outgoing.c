@@ -90,7 +90,8 @@ void step_decide_outgoing(struct run *r)
     k->score = a->points;
     /* A body that could not be replaced is no sign of spam. */
     bool is_blameless = r->milters == CHECK_REFUSE && !r->milter_objects;
-    if (k->verdict == CHECK_REFUSE && !is_blameless)
+    bool has_account = !(k->account & BACKEND_STRANGER); /* a client in relay.networks has none to suspend */
+    if (k->verdict == CHECK_REFUSE && !is_blameless && has_account)
         k->refused_n = offence_note(r);
     if (r->author_checked)
         author_judge(r);

@@ -575,6 +575,25 @@ static void timeouts(void **state)
     bytes_unref(&body);
 }
 
+static void verify_only(void **state)
+{
+    static const char *const cases[] = {
+        EHLO("") "M: 0\nC: " MAIL "\nS: 250 ok\nC: " ANN "\nS: 250 ok\nE: done again\nC\nQ:\nC: QUIT\n",
+        EHLO(PIPE) "M: 0\nC: " MAIL "\nC: " ANN "\nC\nS: 250 ok\nS: 250 ok\nE: done again\nC\n",
+        EHLO(PIPE CHUNK) "M: 0\nC: " MAIL "\nC: " ANN "\nC\nS: 250 ok\nS: 250 ok\nE: done again\nC\n",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        prepare(&f, TEXT);
+        f.mails[0].verify_only = true;
+        smtp_script_run(&f.script, cases[i]);
+        assert_int_equal(f.r[0].outcome.kind, SMTP_DELIVERED);
+        finish(&f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -582,6 +601,7 @@ int main(void)
         cmocka_unit_test(contents),     cmocka_unit_test(front),          cmocka_unit_test(confirmation),
         cmocka_unit_test(offers),       cmocka_unit_test(settled_before), cmocka_unit_test(offers_before_tls),
         cmocka_unit_test(large),        cmocka_unit_test(timeouts),       cmocka_unit_test(refused_command),
+        cmocka_unit_test(verify_only),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,8 @@
 #include "base/clock.h"
 #include "node/outbound/forward.h"
 #include "protocol/sieve/compose.h"
+#include "protocol/smtp/old_server.h"
+#include "store/old_server.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -80,10 +82,32 @@ struct slice attempt_source_sender(const struct attempt *a)
     return is_from_sieve(a) ? a->aliases[0] : a->i.sender;
 }
 
+bool attempt_is_for_old_server(const struct attempt *a)
+{
+    return a->old_server.host[0] != '\0';
+}
+
+static void old_server_load(struct attempt *a, struct store_view *v)
+{
+    struct slice value = store_old_server(v, a->destination);
+    struct err_detail ignored;
+    struct replication_now now;
+    struct buf field = {0};
+    if (value.n == 0 || old_server_parse(value, &a->old_server, &ignored) != 0)
+        return;
+    replication_now(a->ground->services->replication, &now);
+    smtp_old_server_field_write(now.cluster_id, a->mail.n == 1 ? a->mail.recipients[0].address : SLICE_LITERAL(""),
+                                &field);
+    a->old_server_field = arena_copy(&a->arena, buf_slice(&field));
+    buf_close(&field);
+}
+
 /* What an alias sends on for a stranger: SPF would hold his address against us. */
 static void sender_rewrite(struct attempt *a, struct store_view *v)
 {
     char sender[SRS_ADDRESS_MAX];
+    if ((a->i.flags & QUEUE_RELAYED) || attempt_is_for_old_server(a))
+        return;
     if ((a->i.account == 0 || attempt_is_redirect(a)) && a->mail.n > 0 &&
         forward_sender(a->ground->services->replication, v, a->i.sender, a->aliases[0], sender))
         a->mail.sender = arena_copy(&a->arena, slice_str(sender));
@@ -117,6 +141,7 @@ enum attempt_lease attempt_load(struct attempt *a)
         queue_plan_refresh(&a->ground->plan, v);
         item_copy(a, &i);
         leg_copy(a, v, &l);
+        old_server_load(a, v);
         sender_rewrite(a, v);
         if (attempt_is_redirect(a))
             redirect_mark(a);

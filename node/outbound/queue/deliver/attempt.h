@@ -4,6 +4,7 @@
 #define NODE_OUTBOUND_QUEUE_DELIVER_ATTEMPT_H
 
 #include "node/outbound/queue/deliver/ground.h"
+#include "node/outbound/queue/plan/old_server.h"
 
 /* Where a recipient's outcome came from. */
 struct attempt_hop {
@@ -19,11 +20,13 @@ struct attempt {
     struct arena arena; /* all below, and what others add while it lives */
     struct store_queue_item i;
     struct slice destination;
-    bool warned;                  /* there was a notice of delay */
-    struct smtp_client_mail mail; /* each recipient has its outcome */
-    uint32_t *places;             /* of its recipients in the leg */
-    struct slice *aliases;        /* of its recipients: store_queue_recipient.alias */
-    struct slice redirect_field;  /* of a redirect: the header field that goes before the message */
+    bool warned;                   /* there was a notice of delay */
+    struct smtp_client_mail mail;  /* each recipient has its outcome */
+    uint32_t *places;              /* of its recipients in the leg */
+    struct slice *aliases;         /* of its recipients: store_queue_recipient.alias */
+    struct slice redirect_field;   /* of a redirect: the header field that goes before the message */
+    struct old_server old_server;  /* of the destination, which is then a local domain */
+    struct slice old_server_field; /* with one: the header field by which a loop is detected */
 
     const char *host, *address; /* the last one tried; "" before */
     char tls[128];              /* its connection's, as queue_conn_tls */
@@ -46,6 +49,7 @@ bool attempt_is_ours(const struct attempt *a); /* as a view shows it now */
  * signed and routed as mail from that address. Without, it is a redirect: it gets SRS and the loop detection field, is not signed,
  * and returns to the account if it fails. */
 bool attempt_is_redirect(const struct attempt *a);
+bool attempt_is_for_old_server(const struct attempt *a);
 /* The address that selects the local IP address (queue.sources). */
 struct slice attempt_source_sender(const struct attempt *a);
 bool attempt_is_overdue(const struct attempt *a);

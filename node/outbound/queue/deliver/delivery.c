@@ -39,6 +39,7 @@ struct delivery {
     int64_t commit_by_ms; /* steady; valid if batch.sent */
     struct queue_body body;
     struct signing signing;
+    struct buf front;       /* header fields that go before the message */
     bool is_signed;         /* or nobody signs for it */
     bool seven_bit;         /* the message is 8-bit, and the host lacks 8BITMIME */
     struct list confirming; /* in all->confirming */
@@ -204,8 +205,11 @@ static void send_now(struct delivery *d)
     d->attempt.mail.body = out->bytes;
     d->attempt.mail.rest = out->rest.n ? &out->rest : NULL;
     d->attempt.mail.eight = (d->attempt.i.flags & QUEUE_8BIT) && !queue_body_is_7bit(&d->body);
-    d->attempt.mail.front =
-        attempt_is_redirect(&d->attempt) ? d->attempt.redirect_field : buf_slice(&d->signing.fields);
+    buf_clear(&d->front);
+    buf_append_slice(&d->front, d->attempt.old_server_field);
+    buf_append_slice(&d->front,
+                     attempt_is_redirect(&d->attempt) ? d->attempt.redirect_field : buf_slice(&d->signing.fields));
+    d->attempt.mail.front = buf_slice(&d->front);
     queue_conn_send(pool_conn(&d->user), rcpt_batch_next(&d->batch));
 }
 
@@ -225,7 +229,7 @@ static bool may_sign(const struct delivery *d)
 {
     if (attempt_is_redirect(&d->attempt))
         return false;
-    return d->attempt.i.account != 0 || (d->attempt.i.flags & (QUEUE_NOTICE | QUEUE_REPORT));
+    return d->attempt.i.account != 0 || (d->attempt.i.flags & (QUEUE_NOTICE | QUEUE_REPORT | QUEUE_RELAYED));
 }
 
 /* True: it takes a while, and message_ready follows. */
@@ -547,6 +551,7 @@ void delivery_free(struct delivery **dp)
     list_remove(&d->confirming);
     notice_free(&d->notice);
     signing_close(&d->signing);
+    buf_close(&d->front);
     queue_body_close(&d->body);
     attempt_close(&d->attempt);
     mem_free(d);

@@ -92,6 +92,8 @@ static bool address_is_ours(const struct target *t, const char *address)
 {
     struct store_view *v;
     struct member_look look = {.found = false};
+    if (attempt_is_for_old_server(t->attempt)) /* it may share a node's machine; a loop is found at RCPT */
+        return false;
     if (!inside_parse(address, &look.address) || inside_loopback(&look.address) ||
         store_view_open(t->attempt->ground->services->store, &v))
         return false;
@@ -490,6 +492,11 @@ static void route_take(struct target *t)
     const struct routes *routes = t->attempt->ground->plan.settings.routes;
     const struct route *r = route_find(routes, t->attempt->destination);
     const char *source = route_source(routes, attempt_source_sender(t->attempt));
+    struct old_server *old = &t->attempt->old_server;
+    if (attempt_is_for_old_server(t->attempt)) { /* reached as by the probes, and never with a smarthost's password */
+        t->route = (struct route){.host = old->host, .port = old->port, .direct = true, .tls = old->tls};
+        return;
+    }
     t->route = *r;
     t->route.host = keep(t, r->host);
     t->route.user = keep(t, r->user);

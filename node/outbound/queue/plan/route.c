@@ -156,8 +156,7 @@ static int port_parse(struct slice text, uint16_t *port_r)
     return 0;
 }
 
-/* NAME, NAME:PORT, [NAME], [NAME]:PORT; a bare IPv6 address has no port. */
-static int host_port_split(struct slice text, struct slice *host_r, uint16_t *port, bool *brackets_r)
+int route_host_split(struct slice text, struct slice *host_r, uint16_t *port, bool *brackets_r)
 {
     *brackets_r = text.n && text.p[0] == '[';
     *host_r = text;
@@ -184,7 +183,7 @@ int route_address(struct slice text, uint16_t port, char *out, size_t n)
 {
     struct slice host;
     bool brackets;
-    if (text.n > 128 || host_port_split(text, &host, &port, &brackets) || !route_is_address(host))
+    if (text.n > 128 || route_host_split(text, &host, &port, &brackets) || !route_is_address(host))
         return ERR_INVALID;
     bool six = slice_find(host, ':') < host.n;
     int len = snprintf(out, n, six ? "[%.*s]:%u" : "%.*s:%u", (int)host.n, (const char *)host.p, port);
@@ -193,7 +192,7 @@ int route_address(struct slice text, uint16_t port, char *out, size_t n)
 
 /* ---- queue.routes ---- */
 
-static int route_tls_parse(struct slice v, enum smtp_tls_policy *tls_r)
+int route_tls_parse(struct slice v, enum smtp_tls_policy *tls_r)
 {
     static const char *const names[] = {"may", "none", "require", "verify", "wrapped"};
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++)
@@ -208,7 +207,7 @@ static int route_host_set(struct lines *l, struct route *r, struct slice v)
 {
     struct slice host;
     bool brackets;
-    if (host_port_split(v, &host, &r->port, &brackets))
+    if (route_host_split(v, &host, &r->port, &brackets))
         return fail(l, "host=%.*s: expected host=NAME, host=NAME:PORT or host=[NAME]:PORT", (int)v.n,
                     (const char *)v.p);
     mem_free(r->host);

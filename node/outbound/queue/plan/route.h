@@ -68,7 +68,10 @@ unsigned route_host(const struct routes *r, struct slice name, const char *const
 /* "192.0.2.1", "192.0.2.1:25", "::1", "[::1]", "[::1]:25" into "ADDRESS:PORT" / "[V6]:PORT" with that default port. 0
  * or ERR_INVALID. */
 int route_address(struct slice text, uint16_t port, char *out, size_t n);
-bool route_is_address(struct slice text);               /* numeric, no port, no brackets */
-enum route_family route_family_of(const char *address); /* numeric, in any form that route_address takes */
+/* NAME, NAME:PORT, [NAME], [NAME]:PORT; a bare IPv6 address has no port. *port stays if there is none. 0 or ERR_INVALID. */
+int route_host_split(struct slice text, struct slice *host_r, uint16_t *port, bool *brackets_r);
+int route_tls_parse(struct slice v, enum smtp_tls_policy *tls_r); /* the value of tls=; 0 or ERR_INVALID */
+bool route_is_address(struct slice text);                         /* numeric, no port, no brackets */
+enum route_family route_family_of(const char *address);           /* numeric, in any form that route_address takes */
 
 #endif

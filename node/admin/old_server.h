@@ -1,0 +1,13 @@
+/* mailctl domain old-server, and its field in apply and export. Main loop. */
+#ifndef NODE_ADMIN_OLD_SERVER_H
+#define NODE_ADMIN_OLD_SERVER_H
+
+#include "node/admin/admin.h"
+#include "store/old_server.h"
+
+extern const struct admin_handler_entry admin_old_server_handlers[];
+
+/* attribute_field.value_read. Any thread. */
+const char *old_server_field_read(const json_t *given, struct buf *out);
+
+#endif

@@ -1,0 +1,35 @@
+/* A recipient between RCPT and its reply: what envelope.c and verify.c share. The session's thread. */
+#ifndef SMTP_RECIPIENT_H
+#define SMTP_RECIPIENT_H
+
+#include "protocol/smtp/internal.h"
+
+/* A recipient as RCPT named it, and what is known of it. */
+struct candidate {
+    struct smtp_path path;
+    struct smtp_rcpt_params params;
+    const char *at_old_server; /* as in struct smtp_recipient */
+};
+
+/* A refusal that waited for the cluster's latest state, a long list, or a recipient that is verified at an old server. */
+struct recheck {
+    struct backend_sync sync;
+    struct backend_list list;
+    struct backend_verify verify;
+    struct smtp *session;
+    struct candidate candidate;
+};
+
+/* ---- envelope.c ---- */
+void smtp_recipient_resolve(struct smtp *m, struct slice address, struct recipient *r);
+/* Replies to RCPT, and resumes the session. The caller frees c. */
+void smtp_recheck_answer(struct recheck *c, struct recipient *r, int status);
+/* Expands a long list, then replies and frees c. The address must live as long as c. */
+void smtp_list_begin(struct recheck *c, struct slice address);
+
+/* ---- verify.c ---- */
+bool smtp_needs_verification(const struct smtp *m, const struct recipient *r);
+/* Asks the old server, then replies and frees c. */
+void smtp_verify_begin(struct recheck *c, const struct recipient *r);
+
+#endif
