@@ -212,25 +212,20 @@ bool relay_rule_find(struct slice networks, const char *client, struct relay_rul
 
 /* ---- validators ---- */
 
-/* Earlier releases know neither the settings nor the queue flag of relayed mail. */
-static int setting_check(struct store_view *v, const char *name, int status, const struct err_detail *why,
-                         struct err_detail *e)
+/* Earlier releases reject the queue flag of relayed mail. */
+int relay_networks_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
-    if (status != 0)
-        return err_set(e, status, "%s: %s", name, why->text);
+    struct err_detail why = {{0}};
+    if (relay_networks_validate(value, &why) != 0)
+        return err_set(e, ERR_INVALID, "%s: %s", name, why.text);
     if (store_view_format(v) < STORE_FORMAT_DURABLE)
         return err_set(e, ERR_INVALID, "%s requires a finalized upgrade: run mailctl upgrade finalize", name);
     return 0;
 }
 
-int relay_networks_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
-{
-    struct err_detail why = {{0}};
-    return setting_check(v, name, relay_networks_validate(value, &why), &why, e);
-}
-
 int relay_senders_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     struct err_detail why = {{0}};
-    return setting_check(v, name, relay_senders_validate(value, &why), &why, e);
+    (void)v;
+    return relay_senders_validate(value, &why) == 0 ? 0 : err_set(e, ERR_INVALID, "%s: %s", name, why.text);
 }

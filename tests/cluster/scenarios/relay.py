@@ -15,7 +15,7 @@ from support.dns import Dns, zone_line
 from support.mail import Imap
 from support.milters import Milter
 from support.postfix import Postfix
-from support.sink import Behaviour, Sink, certificate
+from support.sink import Sink, certificate
 from support.submit import Submit, message
 
 DOMAIN, ANN, ARCHIVE = "example.org", "ann@example.org", "archive@example.org"
@@ -257,6 +257,10 @@ def staged(w):
     w.ctl("user", "add", f"cy@{DOMAIN}", "--password-stdin", text=PASSWORD + "\n")
     expect(inbound("moved", f"cy@{DOMAIN}"), "250")
     check(len(w.inbox(f"cy@{DOMAIN}")) == 1, "a user who has moved gets no mail here")
+    w.ctl("user", "forward", f"cy@{DOMAIN}", bob)
+    expect(inbound("redirected", f"cy@{DOMAIN}"), "250")
+    text = delivered("redirected")
+    check(text.startswith(f"Return-Path: <{FAR}>".encode()) and w.verifies(text), f"a redirect is changed on the way: {text}")
     w.ctl("user", "lock", f"cy@{DOMAIN}", "--refuse-mail")
     expect(inbound("locked", f"cy@{DOMAIN}"), "550 5.2.1")
     w.ctl("domain", "add", DOMAIN, "--catch-all", ANN)
@@ -280,7 +284,7 @@ def probes(w):
     expect(w.client(STRANGER).attempt(FAR, f"bob@{DOMAIN}"), "451 4.4.1")
     wait_for(lambda: "loops back to this cluster" in second.log_text(), 30, "the loop is not logged")
     check(second.metric("merlion_old_server_probes_total") == 0, "a probe causes another")
-    slow = Sink("slow.example", behaviour=Behaviour(), address=OLD)
+    slow = Sink("slow.example", address=OLD)
     w.t.cleanups.append(slow.end)
     slow.behaviour.stalls = True
     w.ctl("domain", "old-server", DOMAIN, f"{OLD}:{slow.port}")
