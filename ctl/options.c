@@ -207,6 +207,21 @@ static int option_take(struct options *o, struct words *w, struct err_detail *de
 
 /* ---- words ---- */
 
+/* The remaining words are one value, separated by spaces. */
+static int words_join(struct options *o, const struct admin_arg *a, const struct words *w, unsigned at,
+                      struct err_detail *detail)
+{
+    struct buf text = {0};
+
+    for (; at < w->n; at++) {
+        buf_append_str(&text, w->word[at]);
+        buf_append_byte(&text, at + 1 < w->n ? ' ' : '\0');
+    }
+    int rv = arg_set(o, a, (const char *)buf_slice(&text).p, detail);
+    buf_wipe(&text);
+    return rv;
+}
+
 static int positionals_take(struct options *o, const struct words *w, unsigned at, struct err_detail *detail)
 {
     const struct admin_verb *v = o->verb;
@@ -221,6 +236,8 @@ static int positionals_take(struct options *o, const struct words *w, unsigned a
             if (rv != 0)
                 return rv;
         } while (a->type == ADMIN_LIST);
+        if (at < w->n && strcmp(v->name, "settings set") == 0 && strcmp(a->name, "value") == 0)
+            return words_join(o, a, w, at - 1, detail);
     }
     return at < w->n ? err_set(detail, ERR_INVALID, "unexpected argument: %s", w->word[at]) : 0;
 }

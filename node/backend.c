@@ -15,6 +15,8 @@
 
 #include "base/clock.h"
 #include "node/inbound/checks/checks.h"
+#include "node/relay/relay.h"
+#include "node/relay/verify.h"
 #include "node/runtime/address.h"
 #include "node/tls/certificates.h"
 #include "node/runtime/client.h"
@@ -276,6 +278,12 @@ static const struct backend_delivery_ops delivery_ops = {
     .sender_lent = backend_sender_lent,
     .traffic = backend_traffic,
     .probes_delay_ms = backend_probes_delay_ms,
+    .relay_client = backend_relay_client,
+    .relay_begin = backend_relay_begin,
+    .relay_sender = backend_relay_sender,
+    .relay_recipient = backend_relay_recipient,
+    .at_old_server = backend_at_old_server,
+    .verify = backend_verify,
 };
 
 static const struct backend_mailbox_ops mailbox_ops = {

@@ -28,6 +28,7 @@
 #include "node/listener/visit.h"
 #include "node/http/page/page.h"
 #include "node/outbound/queue/queue.h"
+#include "node/relay/relay.h"
 #include "node/cluster/debts.h"
 #include "node/runtime/memory.h"
 #include "node/cluster/names.h"
@@ -388,6 +389,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     if (code)
         member_problems_add(&found, code, "%s", certificate);
     checks_problem(n->services.checks, &found);
+    relay_problem(n->services.relay, &found);
     if (n->services.queue)
         member_problems_add(&found, PROBLEM_OUTBOUND_LIMITED, "%s", queue_problem(n->services.queue));
     if (now->is_leader && n->stopped_users)
@@ -768,6 +770,9 @@ static int services_open(struct node *n, struct err_detail *e)
     logins_open(&n->services, cores, n->metrics);
     n->services.greys = names_new(CHECK_GREYS_S, 0);
     n->services.limits = debts_new(LIMITS_MS);
+    n->services.relay = relay_new(n->metrics);
+    for (unsigned i = 0; i < c->listener_n; i++)
+        relay_exclude_proxies(n->services.relay, c->listeners[i].listener.trusted, c->listeners[i].listener.trusted_n);
     const struct mail_access access = own_access(c);
     access_open(&n->services, &access);
     n->limits = session_limits_default;
@@ -901,6 +906,7 @@ void node_free(struct node **np)
     logins_close(&n->services);
     names_free(&n->services.greys);
     debts_free(&n->services.limits);
+    relay_free(&n->services.relay);
     access_close(&n->services);
     blob_close(&n->services.blobs);
     store_close(&n->services.store);

@@ -44,6 +44,23 @@ struct backend_list {
     struct recipient found; /* result, as `recipient` gives it */
 };
 
+/* Verification of a recipient at its domain's old server. All texts are the session's until completion. */
+enum verify_result {
+    VERIFY_EXISTS,
+    VERIFY_UNKNOWN,  /* there too; or the old server itself sent the mail here */
+    VERIFY_DEFERRED, /* the old server gave no final answer */
+    VERIFY_LOOP,     /* the client is a probe of this cluster: the old server's address leads back to it */
+};
+struct backend_verify {
+    struct backend_op op;
+    const char *address; /* for which at_old_server is true */
+    const char *client, *helo, *sender;
+    bool by_alias; /* RCPT named an alias whose only target it is */
+    bool authenticated;
+    enum verify_result result;
+    char catch_all[512]; /* result: that of its domain, or "" */
+};
+
 /* ---- Sieve ---- */
 
 /* One of write.accounts. */
@@ -58,7 +75,8 @@ struct delivery_envelope {
     const char *host;
     struct slice client, user; /* the client's IP address; the authenticated submitter, if any */
     bool junk;
-    bool sender_verified; /* by a login, SPF or DKIM */
+    bool sender_verified; /* by a login, relay.networks, SPF or DKIM */
+    bool relayed;         /* from a client in relay.networks: what goes to the queue is signed */
     bool scored;
     double score; /* the spam filter's */
 };
@@ -112,6 +130,8 @@ struct backend_refusal {
 /* What strangers do that has a limit. */
 enum traffic { TRAFFIC_CONNECTION, TRAFFIC_MESSAGE, TRAFFIC_RECIPIENT, TRAFFIC_KINDS };
 
+enum relay_permission { RELAY_DENIED, RELAY_SENDER_DENIED /* the client may, as other senders */, RELAY_PERMITTED };
+
 struct backend_delivery_ops {
     /* Is mail from that address checked, or (NULL) that of users? Immediate. NULL: a backend that checks none. */
     bool (*checks)(struct backend *b, const char *client_address);
@@ -145,6 +165,17 @@ struct backend_delivery_ops {
     bool (*traffic)(struct backend *b, const char *client_address, enum traffic what);
     /* For the host: a client asked for n recipients that are none. Milliseconds that its answer is to wait. */
     int64_t (*probes_delay_ms)(struct backend *b, struct slice client_address, unsigned n);
+
+    /* Relaying without login. Immediate. All NULL: nobody may. */
+    bool (*relay_client)(struct backend *b, const char *client); /* as some sender */
+    /* Once for each MAIL without login. */
+    enum relay_permission (*relay_begin)(struct backend *b, const char *client, const char *helo, struct slice sender);
+    bool (*relay_sender)(struct backend *b, const char *client, struct slice sender); /* for header addresses */
+    bool (*relay_recipient)(struct backend *b, const char *client); /* within the rate limits? It counts then */
+
+    /* Is this address from recipient.foreign at an old server? Immediate. Both NULL: no domain has one. */
+    bool (*at_old_server)(struct backend *b, struct slice address);
+    void (*verify)(struct backend *b, struct backend_verify *op);
 };
 
 #endif

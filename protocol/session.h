@@ -111,6 +111,7 @@ struct session {
     bool closing;                    /* after out drained: close */
     bool more;                       /* has work that waits for nothing but its next turn */
     bool closed;                     /* close() was called */
+    bool relays;                     /* the client sent mail by relay.networks, and needs no login */
     bool hung_up;                    /* the host's: the client sends no more */
 };
 

@@ -1,6 +1,7 @@
 #include "node/admin/attribute_fields.h"
 
 #include "node/admin/expiry_rules.h"
+#include "node/admin/old_server.h"
 #include "node/auth/protocols.h"
 #include "protocol/admin/display_name.h"
 
@@ -39,5 +40,6 @@ const struct attribute_field attribute_fields[] = {
      .value_read = on_off_read, .notify = true},
     {"expire", SCOPE_ANY, EXPIRY_PREFIX, .entry_read = expiry_mailbox_read, .value_read = expiry_days_read,
      .value_write = expiry_days_write, .entries_max = EXPIRY_RULES_MAX},
+    {"old_server", SCOPE_DOMAIN, ATTRIBUTE_OLD_SERVER, .value_read = old_server_field_read},
     {NULL},
 };

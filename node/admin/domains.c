@@ -2,6 +2,7 @@
 #include "node/admin/mail.h"
 #include "node/admin/text_check.h"
 #include "node/directory/directory.h"
+#include "store/old_server.h"
 
 static void domain_add_now(struct admin_call *c)
 {
@@ -39,15 +40,23 @@ void admin_domain_remove(struct admin_call *c)
     admin_propose(c, &command, "name", "see: mailctl domain list, mailctl user list DOMAIN, mailctl alias list DOMAIN");
 }
 
+struct domain_rows {
+    struct store_view *v;
+    struct rows *rows;
+};
+
 static bool domain_row(void *rows, const struct store_domain *d)
 {
-    json_t *row = json_pack("{s:o, s:o}", "name", admin_text(d->name), "catch_all", admin_text(d->catch_all));
-    return admin_row_add(rows, row, "name", d->name.n + d->catch_all.n);
+    const struct domain_rows *r = rows;
+    struct slice old_server = store_old_server(r->v, d->name);
+    json_t *row = json_pack("{s:o, s:o, s:o}", "name", admin_text(d->name), "catch_all", admin_text(d->catch_all),
+                            "old_server", admin_text(old_server));
+    return admin_row_add(r->rows, row, "name", d->name.n + d->catch_all.n + old_server.n);
 }
 
 static void domain_fill(struct store_view *v, struct rows *rows)
 {
-    store_domain_each(v, rows->after, domain_row, rows);
+    store_domain_each(v, rows->after, domain_row, &(struct domain_rows){v, rows});
 }
 
 static void domain_list_now(struct admin_call *c)

@@ -147,6 +147,12 @@ static const struct remedy {
      .says = "has reached an outbound rate limit",
      .advice = "Outbound mail is delayed by a configured limit: IP warm-up (`queue.warmup`) or the `rate=` of a route.",
      .command = "mailctl settings list"},
+    {.code = PROBLEM_RELAY_BALANCER,
+     .says = "denies relaying to an address that looks like a load balancer",
+     .advice = "Everybody behind that address could relay. Enable `proxy_protocol` on the listener, and exclude the "
+               "address from `relay.networks` with `!ADDRESS`. If it is a single host and not in `proxy_trusted`, "
+               "list it as `ADDRESS direct=yes`.",
+     .command = "mailctl settings get relay.networks"},
     {.code = PROBLEM_SENDING_SUSPENDED,
      .old_prefix = "users who may send",
      .says = "reports users whose sending is suspended",

@@ -15,6 +15,7 @@
 #define PROBLEM_FILTER_CONTROLLER "filter-controller-unreachable"
 #define PROBLEM_BLOCKLIST "blocklist-unavailable"
 #define PROBLEM_OUTBOUND_LIMITED "outbound-rate-limited"
+#define PROBLEM_RELAY_BALANCER "relay-from-balancer"
 #define PROBLEM_SENDING_SUSPENDED "sending-suspended"
 
 /* The arguments are valid during the call. `what` is a member's state ("unreachable") or a text ("its clock is 75 s

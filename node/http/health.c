@@ -1,6 +1,7 @@
 #include "node/http/health.h"
 
 #include "base/clock.h"
+#include "node/relay/relay.h"
 
 enum { METRICS_MS = 25, METRICS_AT_ONCE = 4 }; /* made so often, and so many in a row */
 
@@ -13,6 +14,7 @@ static void healthz(void *arg, struct http_reply *reply)
 /* 404 tells balancers, as they have it, to let sessions end and to begin none; 503, to use another node. */
 static void readiness_reply(const struct health *h, const char *why_not, struct http_reply *reply)
 {
+    relay_note_health_check(h->services->relay, reply->client);
     reply->status = h->draining ? 404 : why_not ? 503 : 200;
     buf_printf(&reply->body, "%s\n", why_not ? why_not : "ready");
 }

@@ -85,7 +85,7 @@ static const struct http_route *route_find(const struct http *h, struct slice pa
 
 static void answer(struct connection *c, const struct http_head *r, const struct http_route *route, int status)
 {
-    struct http_reply reply = {.status = status, .content_type = "text/plain; charset=utf-8"};
+    struct http_reply reply = {.status = status, .content_type = "text/plain; charset=utf-8", .client = c->address};
     if (status == 200 && route)
         route->handle(route->arg, &reply);
     else if (status == 200)

@@ -13,6 +13,7 @@ struct http_reply {
     int status;               /* 200 when the handler is called */
     const char *content_type; /* "text/plain; charset=utf-8"; static */
     const char *fields;       /* more header fields, each with its CRLF; static; NULL: none */
+    const char *client;       /* its IP address, for the handler to read */
     struct buf body;
 };
 

@@ -267,8 +267,8 @@ static bool login_is_late(const struct conn *c)
     enum listener_protocol p = c->listener->config.protocol;
     unsigned most = c->all->options.login_ms ? c->all->options.login_ms : LOGIN_MS;
     int64_t since = c->user_ms ? c->user_ms : c->opened_ms;
-    return p != LISTENER_RELAY && p != LISTENER_LMTP && !c->session->user[0] && c->session->pending == 0 &&
-           now(c) - since >= most;
+    return p != LISTENER_RELAY && p != LISTENER_LMTP && !c->session->user[0] && !c->session->relays &&
+           c->session->pending == 0 && now(c) - since >= most;
 }
 
 static void session_tick(struct conn *c)

@@ -22,6 +22,7 @@ struct known;
 struct known_table;
 struct login_counts;
 struct queue;
+struct relay;
 struct secrets;
 struct sieve_service;
 struct texts;
@@ -34,6 +35,7 @@ enum {
     LIMIT_NETWORK = 16,
     LIMIT_SENDING = 32,
     LIMIT_INTAKE = 48,
+    LIMIT_RELAY = 56,
     LIMITS_MS = 24 * 3600 * 1000 /* the longest time that one is for */
 };
 
@@ -45,6 +47,7 @@ struct services {
     uint64_t given_up;               /* the cluster that goes on without this node (replication_given_up); 0: none */
     struct queue *queue;             /* NULL until the node is a member */
     struct checks *checks;           /* of mail from other servers */
+    struct relay *relay;             /* for clients in relay.networks */
     struct compute *compute;
     struct compute *behind; /* an operator's bulk work: what the processors have left */
     struct recent *recent, *fronts, *orders;

@@ -134,9 +134,10 @@ int enqueue_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
     int rc = legs_check(s, q, &recipients, why_r);
     if (rc)
         return rc;
+    uint32_t flags_known = FLAGS_KNOWN | (s->st.format >= STORE_FORMAT_DURABLE ? QUEUE_RELAYED : 0);
     *why_r = "not an envelope";
     if (!text_valid(d->sender, 0, QUEUE_ADDRESS_MAX) || !text_valid(q->envid, 0, QUEUE_TEXT_MAX) ||
-        !text_valid(q->id, 0, QUEUE_TEXT_MAX) || (q->flags & ~(uint32_t)FLAGS_KNOWN))
+        !text_valid(q->id, 0, QUEUE_TEXT_MAX) || (q->flags & ~flags_known))
         return ERR_INVALID;
     *why_r = "more is left out than the message has";
     if (q->skip > d->body->size)

@@ -1,3 +1,4 @@
+#include "store/old_server.h"
 #include "store/tables/text.h"
 #include "store/views/address.h"
 #include "store/views/journal.h"
@@ -5,7 +6,7 @@
 #include <stdlib.h>
 
 /* Who gets mail for an address. Looked up in this order: the address itself (user or alias), without its detail (RFC
- * 5233 user+detail), postmaster, the domain's catch-all. Who may send as the address is sender.c's alone.
+ * 5233 user+detail), postmaster, the domain's old server or else its catch-all. Who may send as the address is sender.c's alone.
  *
  * A list may lead to everybody in a company by way of others, so it is walked in steps, with what is still to be done on a
  * stack: what an alias leads to comes before what lies behind it. An address is looked up once, however many lists have it: that
@@ -231,7 +232,10 @@ static void look_up(struct store_list *l, struct store_view *v, struct slice add
         step_push(l, STEP_POSTMASTER, address);
         name_look_up(l, v, address);
     } else if (!name_look_up(l, v, address)) {
-        catch_all(l, v, address);
+        if (store_old_server_takes(v, address))
+            foreign_add(l, address);
+        else
+            catch_all(l, v, address);
     }
 }
 

@@ -226,6 +226,8 @@ def accounts(s):
         s.ctl(line)
     s.ctl("domain reports example.org")
     s.ctl("domain reports example.net", 3)
+    s.ctl("domain old-server example.org old.example.org --tls verify")
+    s.ctl("domain old-server example.org none")
     s.ctl("domain add example.org", 5, "exists")
     s.ctl("domain remove example.org --yes", 5, "has users")
     s.ctl("domain check example.org", 4, "DNS does not answer")

@@ -104,6 +104,8 @@ Merlion__Enqueue *command_enqueue_pack(struct arena *a, const struct write *w)
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
         if (*(const bool *)((const char *)w + flags[i].field))
             e->flags |= flags[i].flag;
+    if (w->envelope && w->envelope->relayed)
+        e->flags |= QUEUE_RELAYED;
     e->envid = arena_str(a, w->envid);
     e->account = w->submitter;
     e->skip = w->skip;

@@ -1,6 +1,7 @@
 #include "node/outbound/queue/queue.h"
 
 #include "base/clock.h"
+#include "node/outbound/queue/deliver/callout.h"
 #include "node/outbound/queue/deliver/caps.h"
 #include "node/outbound/queue/pledges.h"
 #include "node/outbound/queue/reports.h"
@@ -28,6 +29,7 @@ struct queue {
     struct pledges pledges;
     struct rotation rotation;
     struct warnings warnings;
+    struct callouts callouts;
 
     uv_timer_t tick;
     int64_t slow_ms;  /* steady; the next slow tick */
@@ -71,6 +73,7 @@ static void finish(struct queue *q)
     reports_close(&q->reports);
     reports_close(&q->dmarc_reports);
     rotation_close(&q->rotation);
+    callouts_close(&q->callouts);
     dispatch_close(&q->dispatch);
     reserve_close(&q->reserve);
     leases_close(&q->leases);
@@ -92,8 +95,10 @@ static void drain_step(struct queue *q)
 
 static void marks_flush(struct queue *q)
 {
-    if (atomic_exchange(&q->flush_wanted, false))
-        deliveries_flush(&q->dispatch.deliveries);
+    if (!atomic_exchange(&q->flush_wanted, false))
+        return;
+    deliveries_flush(&q->dispatch.deliveries);
+    callout_cache_clear(&q->callouts.cache);
 }
 
 static void tick(uv_timer_t *t)
@@ -180,6 +185,11 @@ void queue_flush_host_marks(struct queue *q)
     atomic_store(&q->flush_wanted, true);
 }
 
+void queue_callout(struct queue *q, struct callout *c)
+{
+    callouts_submit(&q->callouts, c);
+}
+
 int64_t queue_lifetime_ms(struct queue *q)
 {
     return atomic_load(&q->ground.plan.lifetime_ms);
@@ -219,6 +229,7 @@ static int parts_open(struct queue *q, const struct queue_config *c, struct err_
     reports_open(&q->dmarc_reports, &report_kind_dmarc, &q->ground, &q->dispatch.deliveries);
     rotation_open(&q->rotation, &q->ground, q->dispatch.deliveries.dns);
     pledges_open(&q->pledges, &q->ground, &q->dispatch.deliveries.policies);
+    callouts_open(&q->callouts, &q->ground, q->dispatch.deliveries.dns, &q->dispatch.deliveries.pool, c->metrics);
     q->warnings.ground = &q->ground;
     uv_timer_init(&q->ground.loop.uv, &q->tick);
     q->tick.data = q;
@@ -263,6 +274,7 @@ void queue_free(struct queue **qp)
     if (!q)
         return;
     task_queue_run(ground_home(&q->ground)); /* what came too late */
+    callouts_free(&q->callouts);
     dispatch_free(&q->dispatch);
     ground_close(&q->ground);
     mem_free(q);

@@ -74,6 +74,10 @@ void queue_unreserve(struct queue *q, struct queue_reservation **r);
  * which need not be read again then; a reference is taken if there is room. Any thread. */
 void queue_leased(struct queue *q, struct queue_reservation **r, uint64_t item, uint64_t index, struct bytes *body);
 
+struct callout;
+/* Verifies a recipient at an old server (deliver/callout.h). Any thread; also after queue_stop. */
+void queue_callout(struct queue *q, struct callout *c);
+
 /* How long mail is tried (setting queue.lifetime, as the queue's thread saw it last). Any thread. */
 int64_t queue_lifetime_ms(struct queue *q);
 
@@ -81,7 +85,7 @@ int64_t queue_lifetime_ms(struct queue *q);
 
 /* What is wrong, in words for mailctl status; "": nothing. Any thread. */
 const char *queue_problem(const struct queue *q);
-/* Hosts that did not answer are tried again at once, broken TLS is offered again, DNS is asked afresh. Any thread. */
+/* Hosts that did not answer are tried again at once, broken TLS is offered again, DNS and old servers are asked afresh. Any thread. */
 void queue_flush_host_marks(struct queue *q);
 
 #endif

@@ -146,6 +146,7 @@ static void command_lines(void **state)
         {"user --yes add a@b --quota=1k", "user add", "{\"address\":\"a@b\",\"quota\":1024}"},
         {"domain add x --catch-all a@x", "domain add", "{\"catch_all\":\"a@x\",\"name\":\"x\"}"},
         {"alias add a b c d", "alias add", "{\"address\":\"a\",\"targets\":[\"b\",\"c\",\"d\"]}"},
+        {"settings set a b c=d", "settings set", "{\"name\":\"a\",\"value\":\"b c=d\"}"},
         {"member remove n --force", "member remove", "{\"force\":true,\"name\":\"n\"}"},
         {"leader transfer", "leader transfer", "{}"},
         {"leader transfer n2", "leader transfer", "{\"to\":\"n2\"}"},

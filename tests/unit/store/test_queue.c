@@ -644,6 +644,19 @@ static void test_cancel_leased(void **state)
     qx_close(&q);
 }
 
+static void test_relayed_needs_format_3(void **state)
+{
+    (void)state;
+    for (uint32_t format = 2; format <= 3; format++) {
+        struct qx q;
+        struct qx_enqueue e = {.legs = "a.org:p", .flags = QUEUE_RELAYED};
+        qx_open(&q);
+        fx_format(&q.f, format);
+        assert_int_equal(qx_enqueue(&q, &e), format == 3 ? 0 : ERR_INVALID);
+        qx_close(&q);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -666,6 +679,7 @@ int main(void)
         cmocka_unit_test(test_late),
         cmocka_unit_test(test_failure_needs_notice),
         cmocka_unit_test(test_alias_needs_format_3),
+        cmocka_unit_test(test_relayed_needs_format_3),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
