@@ -1,19 +1,35 @@
 #include "node/admin/referrers.h"
 
 #include "node/admin/admin.h"
+#include "store/domains.h"
+#include "store/sieve.h"
 
 #include <ctype.h>
 
 enum { NOTES_MAX = 20, NESTING_MAX = 10 };
 
 struct search {
+    struct store_view *view;
     json_t *found;
     json_t *addresses; /* as a set: the address, and the aliases that were found */
 };
 
+/* The set has the spelling in the primary domain. */
 static bool is_found(const struct search *s, struct slice address)
 {
-    return json_object_getn(s->addresses, (const char *)address.p, address.n) != NULL;
+    struct arena a = {0};
+    address = store_address_primary(s->view, &a, address);
+    bool found = json_object_getn(s->addresses, (const char *)address.p, address.n) != NULL;
+    arena_close(&a);
+    return found;
+}
+
+static void address_add(struct search *s, struct slice address)
+{
+    struct arena a = {0};
+    address = store_address_primary(s->view, &a, address);
+    json_object_setn_new_nocheck(s->addresses, (const char *)address.p, address.n, json_true());
+    arena_close(&a);
 }
 
 static bool leads_there(const struct search *s, struct slice target)
@@ -41,19 +57,37 @@ static bool found_add(struct search *s, const char *kind, struct slice name)
     return true;
 }
 
+static bool any_leads_there(const struct search *s, struct slice targets)
+{
+    while (targets.n) {
+        size_t n = slice_find(targets, 0);
+        if (leads_there(s, slice_first(targets, n)))
+            return true;
+        targets = slice_from(targets, n + 1);
+    }
+    return false;
+}
+
 static bool alias_check(void *arg, struct slice address, struct slice targets)
 {
     struct search *s = arg;
-    if (is_found(s, address))
+    if (is_found(s, address) || !any_leads_there(s, targets))
         return true;
-    while (targets.n) {
-        size_t n = slice_find(targets, 0);
-        if (leads_there(s, slice_first(targets, n))) {
-            json_object_setn_new_nocheck(s->addresses, (const char *)address.p, address.n, json_true());
-            return found_add(s, "alias", address);
-        }
-        targets = slice_from(targets, n + 1);
-    }
+    address_add(s, address);
+    return found_add(s, "alias", address);
+}
+
+static bool forward_check(void *arg, const struct store_sieve *sieve)
+{
+    struct search *s = arg;
+    struct store_forward forward;
+    struct store_account a;
+    if (!sieve->forward || store_forward_get(s->view, sieve->forward, &forward) ||
+        !any_leads_there(s, forward.targets) || store_account_get(s->view, sieve->owner.account, &a))
+        return true;
+    if (!found_add(s, "forward", a.address))
+        return false;
+    json_object_set_new(json_array_get(s->found, json_array_size(s->found) - 1), "id", json_integer((json_int_t)a.id));
     return true;
 }
 
@@ -73,6 +107,7 @@ static void search_run(struct search *s, struct store_view *v)
             break;
     }
     store_domain_each(v, slice_make(NULL, 0), domain_check, s);
+    store_sieve_each(v, NULL, forward_check, s);
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
         if (store_setting_get(v, slice_str(settings[i]), &value) == 0 && leads_there(s, value))
             found_add(s, "setting", slice_str(settings[i]));
@@ -81,16 +116,28 @@ static void search_run(struct search *s, struct store_view *v)
 json_t *referrers_find(struct store *store, const char *address)
 {
     char lower[ADMIN_ADDRESS_MAX];
-    struct search s = {json_array(), json_object()};
-    struct store_view *v;
-    admin_lower(address, lower);
-    json_object_set_new_nocheck(s.addresses, lower, json_true());
-    if (store_view_open(store, &v) == 0) {
-        search_run(&s, v);
-        store_view_close(&v);
+    struct search s = {.found = json_array(), .addresses = json_object()};
+    if (store_view_open(store, &s.view) == 0) {
+        address_add(&s, admin_lower(address, lower));
+        search_run(&s, s.view);
+        store_view_close(&s.view);
     }
     json_decref(s.addresses);
     return s.found;
+}
+
+static const char *subject_of(const char *kind)
+{
+    static const char *const subjects[][2] = {
+        {"catch-all", "catch-all of"},
+        {"forward", "forward of"},
+        {"script", "Sieve script"},
+        {"options", "configuration of"},
+    };
+    for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++)
+        if (strcmp(kind, subjects[i][0]) == 0)
+            return subjects[i][1];
+    return kind;
 }
 
 json_t *referrers_notes(const json_t *referrers, const char *predicate)
@@ -100,7 +147,7 @@ json_t *referrers_notes(const json_t *referrers, const char *predicate)
     for (size_t i = 0; i < n && i < NOTES_MAX; i++) {
         const json_t *r = json_array_get(referrers, i);
         const char *kind = json_string_value(json_object_get(r, "kind"));
-        json_array_append_new(notes, json_sprintf("The %s%s %s %s.", kind, strcmp(kind, "catch-all") == 0 ? " of" : "",
+        json_array_append_new(notes, json_sprintf("The %s %s %s.", subject_of(kind),
                                                   json_string_value(json_object_get(r, "name")), predicate));
     }
     if (n > NOTES_MAX)

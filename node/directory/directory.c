@@ -2,6 +2,7 @@
 
 #include "node/runtime/address.h"
 #include "node/settings/settings.h"
+#include "store/domains.h"
 
 #include <stdio.h>
 
@@ -14,9 +15,20 @@ static void default_domain_append(struct store_view *v, char *name, size_t size)
     snprintf(name + n, size - n, "@%.*s", (int)domain.n, (const char *)domain.p);
 }
 
+/* Login throttling counts by name, so all spellings of an address must become one. */
+static void primary_domain_use(struct store_view *v, char *name, size_t size)
+{
+    struct arena a = {0};
+    struct slice primary = store_address_primary(v, &a, slice_str(name));
+    if (primary.n < size && !slice_eq(primary, slice_str(name)))
+        snprintf(name, size, "%.*s", (int)primary.n, (const char *)primary.p);
+    arena_close(&a);
+}
+
 int directory_login_find(struct store_view *v, char *name, size_t size, struct store_account *account_r)
 {
     default_domain_append(v, name, size);
+    primary_domain_use(v, name, size);
     return store_account_find(v, slice_str(name), account_r);
 }
 

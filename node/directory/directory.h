@@ -6,7 +6,8 @@
 #include "store/store.h"
 
 /* name: in lower case, with an A-label domain, in a buffer of `size` bytes. A name without a domain is completed in place
- * with the setting logins.domain, whether or not the account exists. Returns 0 or ERR_NOTFOUND. */
+ * with the setting logins.domain, and a domain alias is replaced with its primary domain, whether or not the account exists.
+ * Returns 0 or ERR_NOTFOUND. */
 int directory_login_find(struct store_view *v, char *name, size_t size, struct store_account *account_r);
 
 /* Expands a recipient, whose domain may be a U-label, to at most `max` accounts and to the remote addresses in remote_r,

@@ -4,10 +4,8 @@
 
 int address_get(struct store_view *v, struct slice address, struct address_record *r_r)
 {
-    struct key k;
     struct slice value;
-    if (address.n >= KEY_MAX || slice_find(address, '@') == address.n ||
-        !view_get(v, TABLE_ADDRESS, key_address(&k, address), &value))
+    if (!address_lookup(view_reader(v), address, &value))
         return ERR_NOTFOUND;
     return view_whole(v, TABLE_ADDRESS, record_address_read(value, r_r)) ? 0 : ERR_CORRUPT;
 }

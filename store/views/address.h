@@ -4,9 +4,12 @@
 #define STORE_VIEWS_ADDRESS_H
 
 #include "base/mem.h"
+#include "store/tables/domain_schema.h"
 #include "store/tables/env.h"
 
-/* The record of exactly this address in canonical form: 0, ERR_NOTFOUND or ERR_CORRUPT. */
+struct table_reader view_reader(struct store_view *v); /* domains.c */
+
+/* The record of this address in canonical form, also if its domain is an alias: 0, ERR_NOTFOUND or ERR_CORRUPT. */
 int address_get(struct store_view *v, struct slice address, struct address_record *r_r);
 /* The same in any case, and when nobody has the address, without its detail (RFC 5233: user+detail). a: for the other
  * spellings. */

@@ -1,10 +1,11 @@
 #include "store/views/journal.h"
 
+#include "store/domains.h"
 #include "store/tables/text.h"
 
 struct journal_scope journal_scope_get(struct store_view *v)
 {
-    struct journal_scope s = {0};
+    struct journal_scope s = {.view = v};
     struct slice to;
     s.on = store_setting_get(v, SLICE_LITERAL("journal.to"), &to) == 0 && to.n > 0;
     if (s.on && store_setting_get(v, SLICE_LITERAL("journal.of"), &s.of))
@@ -12,11 +13,8 @@ struct journal_scope journal_scope_get(struct store_view *v)
     return s;
 }
 
-bool journal_scope_has(const struct journal_scope *s, struct slice address)
+static bool is_listed(struct slice rest, struct slice address)
 {
-    struct slice rest = slice_trim(s->of);
-    if (!s->on || rest.n == 0)
-        return s->on;
     while (rest.n) {
         struct slice word = slice_first(rest, slice_find(rest, ' '));
         if (slice_ieq(word, address) || slice_ieq(word, address_domain(address)))
@@ -24,6 +22,21 @@ bool journal_scope_has(const struct journal_scope *s, struct slice address)
         rest = slice_trim(slice_from(rest, word.n));
     }
     return false;
+}
+
+bool journal_scope_has(const struct journal_scope *s, struct slice address)
+{
+    struct slice of = slice_trim(s->of);
+    struct arena a = {0};
+    if (!s->on || of.n == 0)
+        return s->on;
+    if (is_listed(of, address))
+        return true;
+    /* In a domain alias, or a user whom a domain rename has not moved yet. */
+    struct slice primary = store_address_primary(s->view, &a, ascii_lower(&a, address));
+    bool listed = !slice_ieq(primary, address) && is_listed(of, primary);
+    arena_close(&a);
+    return listed;
 }
 
 bool store_journal_has(struct store_view *v, uint64_t account, struct slice sender)

@@ -5,6 +5,7 @@
 #include "store/store.h"
 
 struct journal_scope {
+    struct store_view *view;
     bool on;
     struct slice of; /* domains and users; empty: everybody. Valid as long as the view */
 };

@@ -5,7 +5,8 @@
 #include <stdlib.h>
 
 /* Who gets mail for an address. Looked up in this order: the address itself (user or alias), without its detail (RFC
- * 5233 user+detail), postmaster, the domain's catch-all. Who may send as the address is sender.c's alone.
+ * 5233 user+detail), postmaster, the domain's catch-all. Who may send as the address is sender.c's alone. An address
+ * in a domain alias is first replaced with its spelling in the primary domain.
  *
  * A list may lead to everybody in a company by way of others, so it is walked in steps, with what is still to be done on a
  * stack: what an alias leads to comes before what lies behind it. An address is looked up once, however many lists have it: that
@@ -208,14 +209,14 @@ static bool is_postmaster(struct slice address)
 /* What nobody else of the domain gets. */
 static void catch_all(struct store_list *l, struct store_view *v, struct slice address)
 {
-    struct slice value, to;
-    if (view_get(v, TABLE_DOMAIN, address_domain(address), &value) &&
-        view_whole(v, TABLE_DOMAIN, record_bytes_read(value, &to)) && to.n && !slice_eq(to, address))
-        step_push(l, STEP_TARGETS, to);
+    struct store_domain d;
+    if (store_domain_find(v, address_domain(address), &d) == 0 && d.catch_all.n && !slice_eq(d.catch_all, address))
+        step_push(l, STEP_TARGETS, d.catch_all);
 }
 
 static void look_up(struct store_list *l, struct store_view *v, struct slice address)
 {
+    address = store_address_primary(v, &l->arena, address);
     if (l->watched.n && slice_eq(address, l->watched)) {
         l->met = true;
         return;
@@ -257,7 +258,10 @@ static bool anybody(struct store_list *l, struct store_view *v, struct slice dom
 {
     struct pick p = {.rank = 3};
     struct store_account a;
+    struct store_domain_rename rename;
     store_account_each(v, domain, slice_make(NULL, 0), pick_see, &p);
+    if (p.rank > 0 && store_domain_rename_get(v, &rename) && slice_eq(domain, rename.to))
+        store_account_each(v, rename.from, slice_make(NULL, 0), pick_see, &p);
     if (p.rank > 1 && domain.n) {
         p.seen = 0;
         store_account_each(v, slice_make(NULL, 0), slice_make(NULL, 0), pick_see, &p);
@@ -420,8 +424,10 @@ bool store_alias_loops(struct store_view *v, struct slice alias, struct slice ta
     struct store_list l;
     struct arena a = {0};
     list_init(&l, v, target, UINT32_MAX, &elsewhere);
-    if (address_check(&a, alias, &l.watched))
+    if (address_check(&a, alias, &l.watched)) {
+        l.watched = store_address_primary(v, &a, l.watched);
         steps_run(&l, v, UINT32_MAX / 2);
+    }
     bool met = l.met;
     arena_close(&a);
     list_close(&l);

@@ -1,0 +1,157 @@
+/* mailctl domain alias add, list and remove. Main loop. */
+#include "node/admin/mentions.h"
+#include "node/admin/rename.h"
+#include "node/outbound/dkim_keys.h"
+#include "store/command.pb-c.h"
+#include "store/domains.h"
+
+enum { PAGE_DOMAINS = 400 }; /* read for one answer */
+
+/* ---- add ---- */
+
+static bool has_keys(struct store_view *v, const char *domain)
+{
+    char setting[300];
+    struct slice text;
+    return dkim_keys_setting(slice_str(domain), setting, sizeof setting) &&
+           store_setting_get(v, slice_str(setting), &text) == 0;
+}
+
+static void added_describe(struct admin_call *c, json_t *data)
+{
+    json_object_set_new(data, "domain", json_string(rename_argument(c, "domain")));
+    rename_note(data,
+                json_sprintf("Publish the records that mailctl domain dns %s prints.", rename_argument(c, "name")));
+}
+
+static void added(struct admin_call *c)
+{
+    struct store_view *v;
+    bool needs_keys = false;
+    if (admin_is_member(c->host) && store_view_open(c->host->services->store, &v) == 0) {
+        needs_keys = has_keys(v, rename_argument(c, "domain")) && !has_keys(v, rename_argument(c, "name"));
+        store_view_close(&v);
+    }
+    if (!needs_keys) {
+        admin_ok(c, c->answer);
+        return;
+    }
+    /* The second command makes the same answer again. */
+    json_decref(c->answer);
+    mem_free(c->command);
+    c->command = NULL;
+    c->finish = NULL;
+    admin_dkim_generate(c);
+}
+
+static void add_now(struct admin_call *c)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__DomainAliasAdd op = MERLION__DOMAIN_ALIAS_ADD__INIT;
+    if (!rename_allowed(c, "name"))
+        return;
+    op.name = rename_argument(c, "name");
+    op.domain = rename_argument(c, "domain");
+    command.op_case = MERLION__COMMAND__OP_DOMAIN_ALIAS_ADD;
+    command.domain_alias_add = &op;
+    c->after = added_describe;
+    c->finish = added;
+    admin_propose(c, &command, "name", "the alias comes first, then the domain; see: mailctl domain list");
+}
+
+void admin_domain_alias_add(struct admin_call *c)
+{
+    rename_begin(c, add_now);
+}
+
+/* ---- list ---- */
+
+struct page {
+    struct store_view *v;
+    json_t *data, *rows;
+    unsigned read;
+};
+
+static void row_add(struct page *p, struct slice alias)
+{
+    struct store_domain_rename r;
+    bool renaming = store_domain_rename_get(p->v, &r) && slice_eq(r.from, alias);
+    json_array_append_new(p->rows, json_pack("{s:o, s:o, s:s}", "name", admin_text(alias), "domain",
+                                             admin_text(store_domain_primary(p->v, alias)), "state",
+                                             renaming ? "renaming" : "active"));
+}
+
+static bool domain_visit(void *arg, const struct store_domain *d)
+{
+    struct page *p = arg;
+    if (store_domain_is_alias(p->v, d->name))
+        row_add(p, d->name);
+    if (++p->read == PAGE_DOMAINS)
+        json_object_set_new(p->data, "after", admin_text(d->name));
+    return p->read < PAGE_DOMAINS;
+}
+
+static void list_now(struct admin_call *c)
+{
+    struct slice domain = slice_str(rename_argument(c, "domain"));
+    struct page p = {.v = rename_view(c)};
+    if (!p.v)
+        return;
+    if (domain.n && !store_domain_is_ours(p.v, domain)) {
+        store_view_close(&p.v);
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", rename_argument(c, "domain"));
+        return;
+    }
+    p.rows = json_array();
+    p.data = json_pack("{s:o}", "aliases", p.rows);
+    struct slice rest = store_domain_aliases(p.v, store_domain_primary(p.v, domain));
+    for (struct slice alias = slice_word(&rest); alias.n > 0; alias = slice_word(&rest))
+        row_add(&p, alias);
+    if (domain.n == 0)
+        store_domain_each(p.v, slice_first(slice_str(rename_argument(c, "after")), 253), domain_visit, &p);
+    store_view_close(&p.v);
+    admin_ok(c, p.data);
+}
+
+void admin_domain_alias_list(struct admin_call *c)
+{
+    rename_begin(c, list_now);
+}
+
+/* ---- remove ---- */
+
+static json_t *remaining_find(const struct admin_call *c)
+{
+    json_t *found = json_array();
+    mentions_find(c->host->services->store, rename_argument(c, "name"), found);
+    return found;
+}
+
+static void report(struct admin_call *c, json_t *remaining)
+{
+    rename_remaining(c, remaining, rename_argument(c, "name"));
+    admin_ok(c, c->answer);
+}
+
+static void removed(struct admin_call *c)
+{
+    rename_scan(c, remaining_find, report);
+}
+
+static void remove_now(struct admin_call *c)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__DomainAliasRemove op = MERLION__DOMAIN_ALIAS_REMOVE__INIT;
+    if (!rename_allowed(c, NULL))
+        return;
+    op.name = rename_argument(c, "name");
+    command.op_case = MERLION__COMMAND__OP_DOMAIN_ALIAS_REMOVE;
+    command.domain_alias_remove = &op;
+    c->finish = removed;
+    admin_propose(c, &command, "name", "see: mailctl domain alias list");
+}
+
+void admin_domain_alias_remove(struct admin_call *c)
+{
+    rename_begin(c, remove_now);
+}

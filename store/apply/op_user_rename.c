@@ -1,0 +1,133 @@
+/* The command that changes a user's address. Mail, rights and scripts belong to the account's id and are not touched.
+ * Applier thread. */
+#include "store/apply/attribute_state.h"
+#include "store/apply/rename_state.h"
+
+enum {
+    RETARGET_WORK_MAX = 50 * 1000
+}; /* addresses read: some milliseconds. The proposer reports the aliases left over */
+
+/* To its members, the account's mailboxes have other names now. */
+static size_t members_notify(struct store *s, uint64_t account)
+{
+    struct key k;
+    struct slice key;
+    struct slice value;
+    uint64_t members[STORE_SHARES_MAX];
+    size_t n = 0;
+    for (bool has = batch_seek(s, TABLE_SHARE, key_u64(&k, account), &key, &value);
+         has && get_be64(key.p) == account && n < STORE_SHARES_MAX; has = batch_next(s, TABLE_SHARE, &key, &value))
+        members[n++] = get_be64(key.p + 8);
+    news_many(s, account, members, n);
+    return n;
+}
+
+static void address_put(struct store *s, struct slice address, struct address_record record)
+{
+    struct key k;
+    struct buf *b = batch_value(s);
+    record_address_write(b, &record);
+    batch_insert(s, TABLE_ADDRESS, key_address(&k, address), buf_slice(b));
+}
+
+size_t account_readdress(struct store *s, struct account *a, struct slice address)
+{
+    struct key k;
+    batch_del(s, TABLE_ADDRESS, key_address(&k, a->r.address));
+    address_put(s, address, (struct address_record){.kind = ADDRESS_USER, .account = a->id});
+    a->r.address = arena_copy(&s->batch_arena, address);
+    a->dirty = true;
+    return members_notify(s, a->id);
+}
+
+/* The user may take over an alias that has no other target. */
+static bool is_own_alias(struct store *s, const struct account *a, struct slice value)
+{
+    struct address_record r;
+    struct slice target;
+    return record_address_read(value, &r) && r.kind == ADDRESS_ALIAS &&
+           address_check(&s->command_arena, r.targets, &target) && batch_account_find(s, target) == a;
+}
+
+static int rename_check(struct store *s, const Merlion__UserRename *u, struct account **a_r, struct slice *to_r,
+                        const char **why_r)
+{
+    struct key k;
+    struct slice from;
+    struct slice value;
+    *why_r = "not a mail address";
+    if (!address_check(&s->command_arena, slice_str(u->from), &from) ||
+        !address_check(&s->command_arena, slice_str(u->to), to_r))
+        return ERR_INVALID;
+    *why_r = "too many aliases and catch-alls for one command";
+    if (u->n_aliases + u->n_catch_alls > RENAME_REFERRERS_MAX)
+        return ERR_TOOBIG;
+    *why_r = "no such user";
+    *a_r = batch_account_find(s, from);
+    if (!*a_r)
+        return ERR_NOTFOUND;
+    *why_r = "the domain is being renamed: try again when that is complete";
+    if (domain_in_rename(s, address_domain((*a_r)->r.address)) || domain_in_rename(s, address_domain(*to_r)))
+        return ERR_CONFLICT;
+    int rc = address_primary_check(s, from, why_r);
+    if (rc == 0)
+        rc = domain_primary_check(s, address_domain(*to_r), why_r);
+    if (rc)
+        return rc;
+    *why_r = "the old and the new address are the same";
+    if (slice_eq(from, *to_r))
+        return ERR_INVALID;
+    *why_r = "the new address belongs to another user, or to an alias with other targets";
+    return batch_get(s, TABLE_ADDRESS, key_address(&k, *to_r), &value) && !is_own_alias(s, *a_r, value) ? ERR_EXISTS
+                                                                                                        : 0;
+}
+
+static void referrers_retarget(struct store *s, const Merlion__UserRename *u, const struct retarget *t)
+{
+    struct key k;
+    struct slice name;
+    size_t work = 0;
+    for (size_t i = 0; i < u->n_aliases && work < RETARGET_WORK_MAX; i++)
+        if (address_check(&s->command_arena, slice_str(u->aliases[i]), &name))
+            work += retarget_alias(s, t, key_address(&k, batch_address_stored(s, name)));
+    for (size_t i = 0; i < u->n_catch_alls; i++)
+        if (domain_check(&s->command_arena, slice_str(u->catch_alls[i]), &name))
+            retarget_catch_all(s, t, name);
+    retarget_settings(s, t);
+}
+
+void op_user_rename(struct store *s, const Merlion__Command *c, Merlion__Result *r)
+{
+    struct key k;
+    struct slice value;
+    struct account *a;
+    struct retarget t;
+    const char *why;
+    int rc = rename_check(s, c->user_rename, &a, &t.to, &why);
+    if (rc) {
+        op_refuse(r, rc, why);
+        return;
+    }
+    t.from = a->r.address;
+    if (batch_get(s, TABLE_ADDRESS, key_address(&k, t.to), &value)) {
+        attributes_drop(s, owner_alias(t.to));
+        batch_del(s, TABLE_ADDRESS, key_address(&k, t.to));
+    }
+    (void)account_readdress(s, a, t.to);
+    a->barred = true; /* sessions have the old address */
+    referrers_retarget(s, c->user_rename, &t);
+    if (!c->user_rename->no_alias)
+        address_put(s, t.from, (struct address_record){.kind = ADDRESS_ALIAS, .targets = t.to});
+    r->id = a->id;
+}
+
+void op_forward_retarget(struct store *s, const Merlion__Command *c, Merlion__Result *r)
+{
+    const Merlion__ForwardRetarget *f = c->forward_retarget;
+    struct retarget t;
+    if (!address_check(&s->command_arena, slice_str(f->from), &t.from) ||
+        !address_check(&s->command_arena, slice_str(f->to), &t.to))
+        op_refuse(r, ERR_INVALID, "not a mail address");
+    else if (!retarget_forward(s, &t, f->account))
+        op_refuse(r, ERR_NOTFOUND, "the user has no forward to this address");
+}

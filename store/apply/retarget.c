@@ -1,0 +1,227 @@
+/* Rewrites references to a renamed user or domain: alias targets, catch-alls and settings. Applier thread. */
+#include "store/apply/rename_state.h"
+
+enum { WRITE_WORK = 16 }; /* writing a record, in addresses read */
+
+static bool is_domain(const struct retarget *t)
+{
+    return slice_find(t->from, '@') == t->from.n;
+}
+
+static struct slice local_part(struct slice address)
+{
+    return slice_first(address, slice_find(address, '@'));
+}
+
+static struct slice concat(struct store *s, struct slice a, struct slice b)
+{
+    uint8_t *p = arena_alloc(&s->command_arena, a.n + b.n + 1);
+    memcpy(p, a.p, a.n);
+    if (b.n)
+        memcpy(p + a.n, b.p, b.n);
+    return slice_make(p, a.n + b.n);
+}
+
+/* "old+detail" becomes "new+detail", unless one of the two means someone else. */
+static bool detail_retarget(struct store *s, const struct retarget *t, struct slice address, struct slice *result_r)
+{
+    struct slice value;
+    struct slice canonical;
+    struct slice local = local_part(t->to);
+    struct slice detail = slice_from(local_part(address), local_part(t->from).n);
+    *result_r = concat(s, concat(s, local, detail), slice_from(t->to, local.n));
+    return slice_find(local, '+') == local.n && address_check(&s->command_arena, *result_r, &canonical) &&
+           !address_lookup(batch_reader(s), canonical, &value) &&
+           !address_lookup(batch_reader(s), ascii_lower(&s->command_arena, address), &value);
+}
+
+static bool user_retarget(struct store *s, const struct retarget *t, struct slice address, struct slice *result_r)
+{
+    struct slice local = local_part(address);
+    bool exact = slice_ieq(local, local_part(t->from));
+    if (!exact && !slice_ieq(slice_first(local, slice_find(local, '+')), local_part(t->from)))
+        return false;
+    struct slice domain = ascii_lower(&s->command_arena, address_domain(address));
+    if (!slice_eq(domain_primary(batch_reader(s), domain), address_domain(t->from)))
+        return false;
+    *result_r = t->to;
+    return exact || detail_retarget(s, t, address, result_r);
+}
+
+bool retarget_address(struct store *s, const struct retarget *t, struct slice address, struct slice *result_r)
+{
+    if (!is_domain(t))
+        return user_retarget(s, t, address, result_r);
+    if (!slice_ieq(address_domain(address), t->from))
+        return false;
+    *result_r = concat(s, slice_first(address, local_part(address).n + 1), t->to);
+    return true;
+}
+
+/* ---- lists of targets ---- */
+
+static struct slice item_next(struct slice *rest, uint8_t separator)
+{
+    struct slice item = slice_first(*rest, slice_find(*rest, separator));
+    *rest = slice_from(*rest, item.n + 1);
+    return item;
+}
+
+static bool list_has(struct slice list, struct slice address)
+{
+    while (list.n)
+        if (slice_ieq(item_next(&list, 0), address))
+            return true;
+    return false;
+}
+
+static bool list_has_domain(struct slice list, struct slice domain)
+{
+    while (list.n)
+        if (slice_ieq(address_domain(item_next(&list, 0)), domain))
+            return true;
+    return false;
+}
+
+bool retarget_list(struct store *s, const struct retarget *t, struct slice list, struct slice *result_r)
+{
+    struct buf out = {0};
+    bool changed = false;
+    bool may_repeat = !is_domain(t) || list_has_domain(list, t->to); /* spares most lists the quadratic search */
+    for (struct slice rest = list; rest.n > 0;) {
+        struct slice target = item_next(&rest, 0);
+        struct slice renamed;
+        bool affected = retarget_address(s, t, target, &renamed);
+        changed |= affected;
+        if (affected && may_repeat && list_has(list, renamed))
+            continue;
+        buf_append_slice(&out, affected ? renamed : target);
+        buf_append_byte(&out, 0);
+    }
+    if (changed)
+        *result_r = arena_copy(&s->command_arena, buf_slice(&out));
+    buf_close(&out);
+    return changed;
+}
+
+size_t retarget_alias(struct store *s, const struct retarget *t, struct slice key)
+{
+    struct address_record r;
+    struct slice value;
+    size_t work = 1;
+    if (!batch_get(s, TABLE_ADDRESS, key, &value) || !record_address_read(value, &r) || r.kind != ADDRESS_ALIAS)
+        return work;
+    for (struct slice rest = r.targets; rest.n > 0; work++)
+        (void)item_next(&rest, 0);
+    if (!retarget_list(s, t, r.targets, &r.targets) || r.targets.n == 0)
+        return work;
+    r.targets.n--; /* the last NUL */
+    struct buf *b = batch_value(s);
+    record_address_write(b, &r);
+    batch_put(s, TABLE_ADDRESS, key, buf_slice(b));
+    return work + WRITE_WORK;
+}
+
+/* A domain's record, or a setting, that is one address. */
+static void string_retarget(struct store *s, const struct retarget *t, enum table table, struct slice key)
+{
+    struct slice renamed;
+    struct slice address = slice_trim(batch_string(s, table, key));
+    if (local_part(address).n > 0 && retarget_address(s, t, address, &renamed)) {
+        batch_string_put(s, table, key, renamed);
+        s->cluster_changed = true;
+    }
+}
+
+void retarget_catch_all(struct store *s, const struct retarget *t, struct slice domain)
+{
+    string_retarget(s, t, TABLE_DOMAIN, domain);
+}
+
+/* ---- settings ---- */
+
+static void word_append(struct buf *out, struct slice word)
+{
+    buf_append_slice(out, word);
+    buf_append_byte(out, ' ');
+}
+
+/* A user who is journaled stays so, also after leaving a journaled domain. */
+static void journal_retarget(struct store *s, const struct retarget *t)
+{
+    const struct slice name = SLICE_LITERAL("journal.of");
+    struct buf out = {0};
+    bool changed = false;
+    bool by_old_domain = false;
+    bool covered = false;
+    struct slice rest = batch_string(s, TABLE_SETTING, name);
+    for (struct slice word = slice_word(&rest); word.n > 0; word = slice_word(&rest)) {
+        struct slice renamed = t->to;
+        bool affected = slice_ieq(word, t->from) || (is_domain(t) && retarget_address(s, t, word, &renamed));
+        word = affected ? renamed : word;
+        changed |= affected;
+        by_old_domain |= slice_ieq(word, address_domain(t->from));
+        covered |= slice_ieq(word, t->to) || slice_ieq(word, address_domain(t->to));
+        word_append(&out, word);
+    }
+    if (by_old_domain && !covered) {
+        word_append(&out, t->to);
+        changed = true;
+    }
+    if (changed)
+        batch_setting_put(s, name, slice_trim(buf_slice(&out)));
+    buf_close(&out);
+}
+
+static bool source_names(struct slice line, struct slice name)
+{
+    struct slice pattern = slice_word(&line);
+    return !slice_istarts(pattern, SLICE_LITERAL("#")) &&
+           (slice_ieq(pattern, name) || slice_ieq(address_domain(pattern), name));
+}
+
+/* The old lines stay, for queued mail and for the alias. If the new name has lines of its own, those apply. */
+static void sources_retarget(struct store *s, const struct retarget *t)
+{
+    const struct slice name = SLICE_LITERAL("queue.sources");
+    struct slice sources = batch_string(s, TABLE_SETTING, name);
+    struct buf added = {0};
+    bool configured = false;
+    for (struct slice rest = sources; rest.n > 0;) {
+        struct slice renamed;
+        struct slice line = item_next(&rest, '\n');
+        configured |= source_names(line, t->to);
+        if (source_names(line, t->from) && retarget_address(s, t, slice_word(&line), &renamed)) {
+            buf_append_byte(&added, '\n');
+            buf_append_slice(&added, renamed);
+            buf_append_slice(&added, line);
+        }
+    }
+    if (!configured && buf_len(&added) > 0 && sources.n + buf_len(&added) <= SETTING_VALUE_MAX)
+        batch_setting_put(s, name, concat(s, sources, buf_slice(&added)));
+    buf_close(&added);
+}
+
+/* A setting whose first word is a domain. */
+static void first_word_retarget(struct store *s, const struct retarget *t, struct slice name)
+{
+    struct slice value = slice_trim(batch_string(s, TABLE_SETTING, name));
+    struct slice word = slice_first(value, slice_find(value, ' '));
+    if (slice_ieq(word, t->from))
+        batch_setting_put(s, name, concat(s, t->to, slice_from(value, word.n)));
+}
+
+void retarget_settings(struct store *s, const struct retarget *t)
+{
+    string_retarget(s, t, TABLE_SETTING, SLICE_LITERAL("postmaster"));
+    string_retarget(s, t, TABLE_SETTING, SLICE_LITERAL("journal.to"));
+    journal_retarget(s, t);
+    sources_retarget(s, t);
+    first_word_retarget(s, t, SLICE_LITERAL("logins.domain"));
+    s->cluster_changed = true;
+}
+
+void retarget_srs(struct store *s, const struct retarget *t)
+{
+    first_word_retarget(s, t, SLICE_LITERAL("queue.srs"));
+}

@@ -1,0 +1,306 @@
+/* Renames and domain aliases in the model (plan.rename). Here a domain is renamed at once. The store does it in steps, which
+ * no lookup may reveal; only the spelling of stored addresses may be the old one until Upkeep reports the end. */
+#include "tests/sim/rename.h"
+
+#include "store/domains.h"
+
+/* Domains are numbered from 1: first the r*.test, then these two. */
+enum { SIM = RENAME_DOMAINS + 1, SIM2, NAMES, TEXT = 32 };
+
+struct place {
+    unsigned domain; /* 0: no address */
+    unsigned local;
+};
+struct entry {
+    uint64_t account;    /* of a user */
+    struct place target; /* of an alias */
+};
+static struct domain {
+    unsigned primary; /* 0: not local; its own number: not an alias */
+    struct place catch_all;
+    struct entry entries[RENAME_LOCALS];
+} domains[NAMES];
+static struct {
+    unsigned from, to; /* 0: none is running */
+    bool no_alias;
+} running;
+
+static const char *const names[NAMES] = {"", "r0.test", "r1.test", "r2.test", "sim.test", "sim2.test"};
+
+static unsigned domain_of(const char *name)
+{
+    for (unsigned d = 1; d < NAMES; d++)
+        if (strcmp(name, names[d]) == 0)
+            return d;
+    return 0;
+}
+
+static struct place place_of(const char *address)
+{
+    if (address[0] != 'p')
+        return (struct place){0};
+    return (struct place){domain_of(address + strlen("p0@")), (unsigned)(address[1] - '0')};
+}
+
+static struct slice text_of(struct place p, char out[TEXT])
+{
+    snprintf(out, TEXT, "p%u@%s", p.local, names[p.domain]);
+    return slice_str(p.domain ? out : "");
+}
+
+static bool is_primary(unsigned d)
+{
+    return domains[d].primary == d;
+}
+
+static struct entry *entry_at(struct place p)
+{
+    return &domains[domains[p.domain].primary].entries[p.local];
+}
+
+static bool is_used(const struct entry *e)
+{
+    return e->account || e->target.domain;
+}
+
+static bool is_running(unsigned d)
+{
+    return d == running.from || d == running.to;
+}
+
+static bool is_same(struct place a, struct place b)
+{
+    return a.domain == b.domain && a.local == b.local;
+}
+
+/* A new reference to the old name of a running rename gets the new one. */
+static struct place reference(const char *address)
+{
+    struct place p = place_of(address);
+    if (p.domain && p.domain == running.from)
+        p.domain = running.to;
+    return p;
+}
+
+static void references_each(void (*each)(struct place *p, struct place from, struct place to), struct place from,
+                            struct place to)
+{
+    for (unsigned d = 1; d < NAMES; d++) {
+        each(&domains[d].catch_all, from, to);
+        for (unsigned l = 0; l < RENAME_LOCALS; l++)
+            each(&domains[d].entries[l].target, from, to);
+    }
+}
+
+/* ---- commands: each returns whether it is accepted, and then has taken effect ---- */
+
+static bool domain_add(const Merlion__DomainAdd *c)
+{
+    unsigned d = domain_of(c->name);
+    struct place catch_all = reference(c->catch_all);
+    if (catch_all.domain && catch_all.domain != d && !domains[catch_all.domain].primary)
+        return false;
+    if (domains[d].primary && (!is_primary(d) || !catch_all.domain || is_same(catch_all, domains[d].catch_all)))
+        return false;
+    domains[d].primary = d;
+    domains[d].catch_all = catch_all;
+    return true;
+}
+
+static bool domain_alias_remove(unsigned d)
+{
+    if (!domains[d].primary || is_primary(d) || is_running(d))
+        return false;
+    domains[d].primary = 0;
+    return true;
+}
+
+static bool domain_remove(unsigned d)
+{
+    if (!is_primary(d))
+        return domain_alias_remove(d);
+    for (unsigned other = 1; other < NAMES; other++)
+        if (other != d && domains[other].primary == d)
+            return false;
+    for (unsigned l = 0; l < RENAME_LOCALS; l++)
+        if (is_used(&domains[d].entries[l]))
+            return false;
+    domains[d] = (struct domain){0};
+    return true;
+}
+
+static bool domain_alias_add(const Merlion__DomainAliasAdd *c)
+{
+    if (domains[domain_of(c->name)].primary || !is_primary(domain_of(c->domain)))
+        return false;
+    domains[domain_of(c->name)].primary = domain_of(c->domain);
+    return true;
+}
+
+static bool user_add(struct place p, uint64_t id)
+{
+    if (!is_primary(p.domain) || is_used(entry_at(p)))
+        return false;
+    entry_at(p)->account = id;
+    return true;
+}
+
+static bool alias_add(const Merlion__AliasAdd *c)
+{
+    struct place p = place_of(c->address);
+    if (!is_primary(p.domain) || entry_at(p)->account)
+        return false;
+    entry_at(p)->target = reference(c->targets[0]);
+    return true;
+}
+
+static bool entry_remove(struct place p, bool user)
+{
+    if (!is_primary(p.domain) || !is_used(entry_at(p)) || user != (entry_at(p)->account != 0))
+        return false;
+    *entry_at(p) = (struct entry){0};
+    return true;
+}
+
+static void user_follow(struct place *p, struct place from, struct place to)
+{
+    if (domains[p->domain].primary == from.domain && p->local == from.local)
+        *p = to;
+}
+
+static bool user_rename(const Merlion__UserRename *c)
+{
+    struct place from = place_of(c->from);
+    struct place to = place_of(c->to);
+    if (!is_primary(from.domain) || !is_primary(to.domain) || is_running(from.domain) || is_running(to.domain))
+        return false;
+    if (!entry_at(from)->account || (is_used(entry_at(to)) && entry_at(entry_at(to)->target) != entry_at(from)))
+        return false;
+    *entry_at(to) = *entry_at(from);
+    references_each(user_follow, from, to);
+    *entry_at(from) = c->no_alias ? (struct entry){0} : (struct entry){.target = to};
+    return true;
+}
+
+static void domain_follow(struct place *p, struct place from, struct place to)
+{
+    if (p->domain == from.domain)
+        p->domain = to.domain;
+}
+
+static bool domain_rename(const Merlion__DomainRename *c)
+{
+    unsigned from = domain_of(c->from);
+    unsigned to = domain_of(c->to);
+    if (running.from || from == to || !is_primary(from) || (domains[to].primary && domains[to].primary != from))
+        return false;
+    domains[to] = domains[from];
+    domains[from] = (struct domain){.primary = from};
+    for (unsigned d = 1; d < NAMES; d++)
+        if (domains[d].primary == from)
+            domains[d].primary = to;
+    references_each(domain_follow, (struct place){from, 0}, (struct place){to, 0});
+    running.from = from;
+    running.to = to;
+    running.no_alias = c->no_alias;
+    return true;
+}
+
+static void rename_end(void)
+{
+    if (!running.from)
+        sim_fail(&sim_counts.other, "Upkeep completes a domain rename that is not running");
+    if (running.no_alias)
+        domains[running.from].primary = 0;
+    running.from = running.to = 0;
+}
+
+/* -1: the command is not about these domains. */
+static int is_accepted(const struct run *run)
+{
+    const Merlion__Command *c = run->c;
+    bool active = check_format() >= STORE_FORMAT_RENAME;
+    switch (c->op_case) {
+    case MERLION__COMMAND__OP_DOMAIN_ADD:
+        return domain_of(c->domain_add->name) ? domain_add(c->domain_add) : -1;
+    case MERLION__COMMAND__OP_DOMAIN_REMOVE:
+        return domain_of(c->domain_remove->name) ? domain_remove(domain_of(c->domain_remove->name)) : -1;
+    case MERLION__COMMAND__OP_USER_ADD:
+        return place_of(c->user_add->address).domain ? user_add(place_of(c->user_add->address), run->r->id) : -1;
+    case MERLION__COMMAND__OP_USER_REMOVE:
+        return place_of(c->user_remove->address).domain ? entry_remove(place_of(c->user_remove->address), true) : -1;
+    case MERLION__COMMAND__OP_ALIAS_ADD:
+        return place_of(c->alias_add->address).domain ? alias_add(c->alias_add) : -1;
+    case MERLION__COMMAND__OP_ALIAS_REMOVE:
+        return place_of(c->alias_remove->address).domain ? entry_remove(place_of(c->alias_remove->address), false) : -1;
+    case MERLION__COMMAND__OP_USER_RENAME:
+        return active && user_rename(c->user_rename);
+    case MERLION__COMMAND__OP_DOMAIN_ALIAS_ADD:
+        return active && domain_alias_add(c->domain_alias_add);
+    case MERLION__COMMAND__OP_DOMAIN_ALIAS_REMOVE:
+        return active && domain_alias_remove(domain_of(c->domain_alias_remove->name));
+    case MERLION__COMMAND__OP_DOMAIN_RENAME:
+        return active && domain_rename(c->domain_rename);
+    default:
+        return -1;
+    }
+}
+
+bool model_rename_run(const struct run *run)
+{
+    if (run->r->renamed)
+        rename_end();
+    int accepted = is_accepted(run);
+    if (accepted >= 0 && accepted != (run->r->status == 0))
+        sim_fail(&sim_counts.other, "command %d at %llu must be %s: %s", (int)run->c->op_case,
+                 (unsigned long long)(run->modseq / ENTRY_COMMANDS_MAX), accepted ? "accepted" : "refused",
+                 run->r->text);
+    return accepted >= 0;
+}
+
+/* ---- a replica against the model ---- */
+
+static void expect(bool holds, struct store_view *v, const char *what, const char *name)
+{
+    if (!holds)
+        sim_fail(&sim_counts.other, "host %u at %llu: wrong %s of %s", sim_host_index(sim_host_now()),
+                 (unsigned long long)store_view_index(v), what, name);
+}
+
+static bool is_spelled(struct slice have, struct place want)
+{
+    char text[TEXT];
+    if (slice_eq(have, text_of(want, text)))
+        return true;
+    return running.from && want.domain == running.to &&
+           slice_eq(have, text_of((struct place){running.from, want.local}, text));
+}
+
+static void entry_same(struct store_view *v, struct place p)
+{
+    char text[TEXT];
+    struct store_account a = {0};
+    struct slice targets;
+    const struct entry *e = entry_at(p);
+    (void)store_account_find(v, text_of(p, text), &a);
+    expect(a.id == e->account, v, "account", text);
+    expect(!a.id || is_spelled(a.address, (struct place){domains[p.domain].primary, p.local}), v, "address", text);
+    (void)store_alias_find(v, slice_str(text), &targets);
+    expect(is_spelled(targets, e->target), v, "target", text);
+}
+
+void check_rename_same(struct store_view *v)
+{
+    struct store_domain_rename rename;
+    expect(store_domain_rename_get(v, &rename) == (running.from != 0), v, "state", "the domain rename");
+    for (unsigned d = 1; d < NAMES; d++) {
+        struct store_domain have;
+        struct slice name = slice_str(names[d]);
+        bool local = store_domain_find(v, name, &have) == 0;
+        expect(slice_eq(local ? store_domain_primary(v, name) : slice_str(""), slice_str(names[domains[d].primary])), v,
+               "primary domain", names[d]);
+        expect(is_spelled(have.catch_all, domains[d].catch_all), v, "catch-all", names[d]);
+        for (unsigned l = 0; l < RENAME_LOCALS; l++)
+            entry_same(v, (struct place){d, l});
+    }
+}

@@ -1,0 +1,135 @@
+/* Sessions that rename users and domains, and administer them meanwhile. Names are drawn blindly, so many are refused. */
+#include "tests/sim/client.h"
+#include "tests/sim/rename.h"
+
+#define COMMAND(type, field, case_name)                                                                                \
+    Merlion__Command command = MERLION__COMMAND__INIT;                                                                 \
+    Merlion__##type op;                                                                                                \
+    merlion__##field##__init(&op);                                                                                     \
+    command.field = &op;                                                                                               \
+    command.op_case = MERLION__COMMAND__OP_##case_name
+
+static char *domains[RENAME_DOMAINS] = {"r0.test", "r1.test", "r2.test"};
+static char *addresses[RENAME_DOMAINS * RENAME_LOCALS] = {"p0@r0.test", "p1@r0.test", "p2@r0.test",
+                                                          "p0@r1.test", "p1@r1.test", "p2@r1.test",
+                                                          "p0@r2.test", "p1@r2.test", "p2@r2.test"};
+
+static char *domain_any(void)
+{
+    return domains[sim_below(RENAME_DOMAINS)];
+}
+
+static char *address_any(void)
+{
+    return addresses[sim_below(sizeof addresses / sizeof *addresses)];
+}
+
+/* The last name stays free for renames and aliases, at first. */
+static void domain_add(struct client *c)
+{
+    COMMAND(DomainAdd, domain_add, DOMAIN_ADD);
+    op.name = domains[sim_below(RENAME_DOMAINS - 1)];
+    op.catch_all = sim_chance(500000) ? address_any() : "";
+    client_propose(c, &command, NULL);
+}
+
+static void domain_remove(struct client *c)
+{
+    COMMAND(DomainRemove, domain_remove, DOMAIN_REMOVE);
+    op.name = domain_any();
+    client_propose(c, &command, NULL);
+}
+
+static void user_add(struct client *c)
+{
+    COMMAND(UserAdd, user_add, USER_ADD);
+    op.address = address_any();
+    client_propose(c, &command, NULL);
+}
+
+static void user_remove(struct client *c)
+{
+    COMMAND(UserRemove, user_remove, USER_REMOVE);
+    op.address = address_any();
+    client_propose(c, &command, NULL);
+}
+
+static void alias_add(struct client *c)
+{
+    COMMAND(AliasAdd, alias_add, ALIAS_ADD);
+    char *target = address_any();
+    op.address = address_any();
+    op.targets = &target;
+    op.n_targets = 1;
+    if (strncmp(op.address, target, strlen("p0")) != 0) /* else it might be its own target */
+        client_propose(c, &command, NULL);
+}
+
+static void alias_remove(struct client *c)
+{
+    COMMAND(AliasRemove, alias_remove, ALIAS_REMOVE);
+    op.address = address_any();
+    client_propose(c, &command, NULL);
+}
+
+static void user_rename(struct client *c)
+{
+    COMMAND(UserRename, user_rename, USER_RENAME);
+    op.from = address_any();
+    op.to = address_any();
+    op.no_alias = sim_chance(500000);
+    op.aliases = addresses;
+    op.n_aliases = sizeof addresses / sizeof *addresses;
+    op.catch_alls = domains;
+    op.n_catch_alls = RENAME_DOMAINS;
+    client_propose(c, &command, NULL);
+}
+
+static void domain_alias_add(struct client *c)
+{
+    COMMAND(DomainAliasAdd, domain_alias_add, DOMAIN_ALIAS_ADD);
+    op.name = domain_any();
+    op.domain = domain_any();
+    client_propose(c, &command, NULL);
+}
+
+static void domain_alias_remove(struct client *c)
+{
+    COMMAND(DomainAliasRemove, domain_alias_remove, DOMAIN_ALIAS_REMOVE);
+    op.name = domain_any();
+    client_propose(c, &command, NULL);
+}
+
+static void domain_rename(struct client *c)
+{
+    COMMAND(DomainRename, domain_rename, DOMAIN_RENAME);
+    if (sim_chance(150000)) {
+        bool back = sim_chance(500000);
+        op.from = back ? "sim2.test" : "sim.test";
+        op.to = back ? "sim.test" : "sim2.test";
+    } else {
+        op.from = domain_any();
+        op.to = domain_any();
+        op.no_alias = sim_chance(500000);
+    }
+    client_propose(c, &command, NULL);
+}
+
+static void upkeep(struct client *c)
+{
+    COMMAND(Upkeep, upkeep, UPKEEP);
+    client_propose(c, &command, NULL);
+}
+
+void client_rename(struct client *c)
+{
+    static void (*const acts[])(struct client *) = {
+        domain_add,    domain_add,    domain_remove,    user_add,
+        user_add,      user_add,      user_remove,      alias_add,
+        alias_add,     alias_remove,  user_rename,      user_rename,
+        user_rename,   user_rename,   domain_alias_add, domain_alias_remove,
+        domain_rename, domain_rename, upkeep,           upkeep,
+        upkeep,        upkeep,        upkeep,           upkeep,
+    };
+    acts[sim_below(sizeof acts / sizeof *acts)](c);
+}
