@@ -47,7 +47,7 @@ struct store_view *rename_view(struct admin_call *c)
 }
 
 struct scan {
-    struct hashing_job job;
+    struct compute_job job;
     struct admin_call *call;
     json_t *(*run)(const struct admin_call *c);
     void (*then)(struct admin_call *c, json_t *found);
@@ -56,13 +56,13 @@ struct scan {
 
 static void scan_work(struct compute_job *job)
 {
-    struct scan *s = container_of(job, struct scan, job.job);
+    struct scan *s = container_of(job, struct scan, job);
     s->found = s->run(s->call);
 }
 
 static void scan_done(struct task *t)
 {
-    struct scan *s = container_of(t, struct scan, job.job.task);
+    struct scan *s = container_of(t, struct scan, job.task);
     s->then(s->call, s->found);
     mem_free(s);
 }
@@ -75,11 +75,11 @@ void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *
         return;
     }
     struct scan *s = mem_alloc(sizeof *s);
-    *s = (struct scan){.job.job = {.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work},
+    *s = (struct scan){.job = {.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work},
                        .call = c,
                        .run = scan,
                        .then = then};
-    hashing_submit(c->host->services->hashing, &s->job);
+    compute_submit(c->host->services->behind, &s->job);
 }
 
 static json_t *notes_of(json_t *answer)
@@ -102,7 +102,7 @@ void rename_remaining(struct admin_call *c, json_t *found, const char *name)
     json_array_extend(notes_of(c->answer), notes);
     json_decref(notes);
     if (!found)
-        rename_note(c->answer, json_sprintf("The node was too busy to check what still refers to %s.", name));
+        rename_note(c->answer, json_sprintf("The node is stopping and did not check what still refers to %s.", name));
     json_object_set_new(c->answer, "remaining", found ? found : json_null());
 }
 

@@ -19,7 +19,7 @@ bool rename_allowed(struct admin_call *c, const char *new_name);
 /* NULL: the call has failed. */
 struct store_view *rename_view(struct admin_call *c);
 
-/* Runs `scan` on another thread, then `then`, which owns the result. That is NULL if the node is too busy or is stopping. */
+/* Runs `scan` on another thread, then `then`, which owns the result. That is NULL if the node is stopping. */
 void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
                  void (*then)(struct admin_call *c, json_t *found));
 /* Appends a line to the notes of an answer. Takes the reference. */

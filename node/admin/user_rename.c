@@ -141,7 +141,7 @@ static void rename_propose(struct admin_call *c, json_t *referrers)
     Merlion__UserRename op = MERLION__USER_RENAME__INIT;
     struct arena a = {0};
     if (!referrers) {
-        admin_fail(c, ERR_BUSY, NULL, "the node is too busy: try again later");
+        admin_fail(c, ERR_UNAVAILABLE, "use another node", "this node is stopping");
         return;
     }
     json_object_set_new(c->request.args, REFERRERS, referrers);

@@ -26,6 +26,14 @@ struct slice address_renamed(struct store *s, struct slice address)
     return affected ? renamed : address;
 }
 
+struct slice targets_renamed(struct store *s, struct slice targets)
+{
+    struct store_domain_rename r;
+    if (domain_rename_get(batch_reader(s), &r))
+        (void)retarget_list(s, &(struct retarget){r.from, r.to}, targets, &targets);
+    return targets;
+}
+
 static void progress_save(struct store *s, const struct store_domain_rename *r)
 {
     struct buf text = {0};
@@ -206,7 +214,7 @@ static void rename_finish(struct step *st)
     batch_setting_put(st->s, RENAME_SETTING, slice_make(NULL, 0));
 }
 
-bool domain_rename_step(struct store *s)
+bool domain_rename_step(struct store *s, Merlion__Result *r)
 {
     struct step st = {.s = s, .work_max = (size_t)s->step * WORK_PER_MESSAGE};
     if (!rename_string_read(batch_string(s, TABLE_SETTING, RENAME_SETTING), &st.rename))
@@ -215,6 +223,7 @@ bool domain_rename_step(struct store *s)
     if (phase_run(&st)) {
         if (st.rename.phase == RENAME_FORWARDS) {
             rename_finish(&st);
+            r->renamed = true;
             return true;
         }
         st.rename.phase++;

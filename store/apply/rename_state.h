@@ -39,8 +39,10 @@ bool domain_in_rename(struct store *s, struct slice domain);
 /* For a new reference to an address in any letter case: the new spelling if its domain is being renamed, since the steps
  * may have passed that place already. Otherwise the address itself. */
 struct slice address_renamed(struct store *s, struct slice address);
-/* False: no domain is being renamed. */
-bool domain_rename_step(struct store *s);
+/* The same for addresses that are each followed by a NUL byte. */
+struct slice targets_renamed(struct store *s, struct slice targets);
+/* False: no domain is being renamed. The last step sets r->renamed. */
+bool domain_rename_step(struct store *s, Merlion__Result *r);
 
 /* ---- retarget.c: references to a renamed address or domain ---- */
 struct retarget {

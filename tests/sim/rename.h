@@ -7,7 +7,7 @@
 
 #include "tests/sim/check_model.h"
 
-enum { RENAME_DOMAINS = 3, RENAME_LOCALS = 3 };
+enum { RENAME_DOMAINS = 3, RENAME_LOCALS = 3, RENAME_PPM = 700000 };
 
 struct client;
 void client_rename(struct client *c);

@@ -1,0 +1,233 @@
+"""The recipes of docs/guide/renaming.md: renaming a user, a domain alias, and renaming a domain while the leader is killed.
+python3-dkim verifies the signatures."""
+import json
+import os
+import subprocess
+import threading
+
+from scenarios.mail_auth import publish
+from scenarios.sieve_delivery import DOMAIN, World
+from support.cluster import PASSWORD, check, wait_for
+from support.mail import Imap, ImapNo, Refused, Smtp, Uncertain, until
+from support.submit import Submit, message
+
+ALIAS, NEW, OTHER = "example.net", "example.com", "other.example"
+USERS, ALIASES = 300, 6000
+
+
+def answer(w, *words):
+    return json.loads(w.ctl(*words, "--json").stdout)
+
+
+def refused(w, code, part, *words):
+    r = w.ctl(*words, ok=False, text=PASSWORD + "\n")
+    check(r.returncode == code and part in r.stderr, f"{words}: exit {r.returncode}: {r.stderr}")
+
+
+def is_unknown(w, address):
+    try:
+        w.send("unknown", address)
+    except Refused as e:
+        return str(e).startswith("5")
+    return False
+
+
+def logs_in(node, user):
+    try:
+        Imap(node, user).logout()
+    except ImapNo:
+        return False
+    return True
+
+
+def keys_publish(w, domain):
+    publish(w.dns, answer(w, "domain", "dns", domain)["records"], "._domainkey.")
+
+
+def signer_of(w, login, sender):
+    recipient = f"for-{len(w.remote.arrivals)}@far.example"
+    s = Submit(w.node, login)
+    s.send(sender, [recipient], message("signed", sender, recipient))
+    s.quit()
+    arrival, = w.sent(recipient)
+    return w.signer(arrival.data)
+
+
+def user_rename(w):
+    ann, bob = w.user("ann", 'if header :is "subject" "filed" { fileinto "Archive"; }'), w.user("bob")
+    lee, journal = f"lee@{OTHER}", w.user("journal")
+    w.user("cy", f'if false {{ redirect "{ann}"; }}')
+    w.ctl("domain", "add", OTHER)
+    w.ctl("domain", "add", DOMAIN, "--catch-all", ann)
+    w.ctl("alias", "add", f"sales@{DOMAIN}", ann)
+    w.ctl("user", "forward", bob, ann, "--keep")
+    w.ctl("share", "add", ann, bob)
+    w.ctl("user", "hold", ann)
+    w.send("before", ann)
+    w.set("journal.to", journal)
+    w.set("journal.of", DOMAIN)
+    backup = os.path.join(w.cluster.dir, "backup")
+    w.ctl("backup", backup)
+    session = Imap(w.cluster.nodes[1], ann)
+    before = session.fetch_all("INBOX")
+
+    done = answer(w, "user", "rename", ann, lee, "--no-alias")
+    check(done["remaining"] == [{"kind": "script", "name": done["remaining"][0]["name"]}] and "cy@" in str(done["remaining"]), str(done))
+    wait_for(lambda: not answer(w, "session", "list", lee)["sessions"], 30, "the session with the old address stays open")
+    session.close()
+    session = Imap(w.node, lee)
+    check(session.fetch_all("INBOX") == before, "mail or UIDs have changed")
+    session.logout()
+    check(not logs_in(w.node, ann) and answer(w, "user", "show", lee)["held"], "the old name logs in, or the hold is gone")
+    member = Imap(w.node, bob)
+    check(member.select(f"Shared/{lee}/INBOX")["exists"] == 1, "the share is gone")
+    member.logout()
+    w.send("filed", lee)
+    check(len(w.messages(journal)) == 1, "the user has escaped the journal")
+    w.set("journal.to", "")
+    for name, to in ("list", "sales"), ("catch-all", "nobody"), ("forward", "bob"):
+        w.send(name, f"{to}@{DOMAIN}")
+    w.has(lee, ["before", "list", "catch-all", "forward"])
+    w.has(lee, ["filed"], "Archive")
+    restored = answer(w, "restore", backup, "--user", lee)
+    check(restored["present"] == 1 and not restored["account_made"], f"the backup does not know the renamed user: {restored}")
+
+    w.ctl("domain", "add", DOMAIN, "--catch-all", "none")
+    check(is_unknown(w, ann), "the declined alias exists")
+    refused(w, 5, "another user", "user", "rename", lee, bob)
+    refused(w, 3, "no such domain", "user", "rename", lee, "lee@far.example")
+    w.ctl("user", "rename", lee, ann)
+    w.ctl("user", "rename", ann, lee)
+    w.ctl("user", "rename", lee, ann)
+    w.send("back", lee)
+    check(len(w.messages(ann)) == 5, "mail to the old address is lost")
+    check("user rename" in w.ctl("audit", lee).stdout, "no audit record")
+
+
+def domain_alias(w):
+    dee = w.user("dee")
+    w.ctl("user", "vacation", dee, "--text", "Away.")
+    w.ctl("domain", "alias", "add", ALIAS.upper(), DOMAIN)
+    keys_publish(w, ALIAS)
+    check(answer(w, "domain", "alias", "list")["aliases"] == [{"name": ALIAS, "domain": DOMAIN, "state": "active"}], "not listed")
+    check({"name": ALIAS, "catch_all": "", "alias_of": DOMAIN} in answer(w, "domain", "list")["domains"], "not in domain list")
+    checked = json.loads(w.ctl("domain", "check", ALIAS, "--json", ok=False).stdout)["records"]
+    check([r["state"] for r in checked if "._domainkey." in r["name"]] == ["right"] * 2, f"domain check: {checked}")
+    w.send("second", f"dee+tag@{ALIAS}", signed=True)
+    w.has(f"dee@{ALIAS}", ["second"])
+    check(len(w.sent("sam@far.example")) == 1, "no vacation reply for the address at the alias")
+    check(signer_of(w, dee, f"dee@{ALIAS}") == ALIAS, "not signed for the alias")
+    refused(w, 5, "is an alias", "user", "add", f"new@{ALIAS}", "--password-stdin")
+    refused(w, 5, "is an alias", "user", "remove", f"dee@{ALIAS}", "--yes")
+    refused(w, 5, "is an alias", "domain", "alias", "add", "chain.example", ALIAS)
+    refused(w, 2, "domain alias", "settings", "set", "journal.of", ALIAS)
+    refused(w, 2, "requires a subcommand", "domain", "alias")
+
+    w.ctl("alias", "add", f"desk@{OTHER}", f"dee@{ALIAS}")
+    exported = w.ctl("export").stdout
+    removed = answer(w, "domain", "alias", "remove", ALIAS, "--yes")
+    check(removed["remaining"] == [{"kind": "alias", "name": f"desk@{OTHER}"}], str(removed))
+    check(is_unknown(w, f"dee@{ALIAS}"), "mail for the removed alias is accepted")
+    w.ctl("apply", "-", text=exported)
+    check(w.ctl("export").stdout == exported, "apply does not restore the alias")
+
+
+class Traffic(threading.Thread):
+    """Delivers to and logs in with both spellings. A permanent refusal is an error."""
+
+    def __init__(self, node, domains):
+        super().__init__(daemon=True)
+        self.node, self.domains, self.stop, self.error, self.sent = node, domains, threading.Event(), None, []
+
+    def deliver(self, name, to):
+        s = Smtp(self.node, "lmtp")
+        try:
+            s.send("sam@far.example", [to], message(name, "sam@far.example", to))
+        except Refused as e:
+            check(not str(e).startswith("5"), f"{to}: {e}")
+            raise
+        finally:
+            s.close()
+
+    def login(self, user):
+        try:
+            Imap(self.node, user).logout()
+        except ImapNo as e:
+            check("AUTHENTICATIONFAILED" not in str(e), f"{user}: {e}")
+            raise
+
+    def run(self):
+        try:
+            while not self.stop.is_set():
+                for domain in self.domains:
+                    name = f"during-{len(self.sent)}"
+                    until(lambda: self.deliver(name, f"u{USERS - 1}@{domain}"), 60, errors=(OSError, Refused, Uncertain))
+                    self.sent.append(name)
+                    until(lambda: self.login(f"u{USERS - 1}@{domain}"), 60)
+        except Exception as e:  # reported by the main thread
+            self.error = e
+
+
+def is_renaming(node):
+    return '"renaming"' in node.ctl("domain", "alias", "list", "--json").stdout
+
+
+def interrupted_rename(w, old, new):
+    """Returns whether the next leader had anything left to do, and what was delivered meanwhile."""
+    leader, survivor = w.cluster.leader(), w.cluster.follower()
+    others = [n for n in w.cluster.nodes if n is not leader]
+    completed = sum(n.log_text().count("domain rename complete") for n in others)
+    command = [os.path.join(w.cluster.build, "mailctl"), "--socket", leader.admin, "domain", "rename", old, new]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as mailctl:
+        wait_for(lambda: is_renaming(leader) or mailctl.poll() is not None, 60, "the rename does not begin", every=0.01)
+        traffic = Traffic(survivor, (old, new))
+        traffic.start()
+        leader.kill()
+    w.cluster.leader(asked=survivor)
+    wait_for(lambda: not is_renaming(survivor) and len(traffic.sent) > 3 or traffic.error, 60, "the rename is not completed")
+    traffic.stop.set()
+    traffic.join()
+    check(not traffic.error, str(traffic.error))
+    leader.start()
+    w.cluster.wait_well()
+    return sum(n.log_text().count("domain rename complete") for n in others) > completed, traffic.sent
+
+
+def domain_rename(w):
+    password_hash = next(line["hash"] for line in map(json.loads, w.ctl("export", "--hashes").stdout.splitlines()) if "hash" in line)
+    lines = [{"user": f"u{i}@{DOMAIN}", "hash": password_hash} for i in range(USERS)]
+    lines += [{"alias": f"a{i}@{DOMAIN}", "targets": [f"u{i % USERS}@{DOMAIN}"]} for i in range(ALIASES)]
+    lines.append({"script": "policy", "owner": DOMAIN, "role": "before",
+                  "text": 'require "fileinto"; if header :is "subject" "policy" { fileinto "Junk"; stop; }'})
+    w.ctl("apply", "-", text="".join(json.dumps(line) + "\n" for line in lines))
+    w.ctl("domain", "add", DOMAIN, "--catch-all", f"u0@{DOMAIN}")
+    sent = set()
+    for _ in range(3):
+        resumed, names = interrupted_rename(w, DOMAIN, NEW)
+        sent.update(names)
+        if resumed:
+            break
+        w.ctl("domain", "rename", NEW, DOMAIN)
+    check(resumed, "each rename was complete before the leader was killed")
+    check(len(w.messages(f"u{USERS - 1}@{NEW}")) >= len(sent), "mail is lost")
+    check(len(answer(w, "user", "list", NEW)["users"]) > USERS and not answer(w, "user", "list", DOMAIN)["users"], "users are left behind")
+    check(f"@{DOMAIN}\"]" not in w.ctl("export").stdout, "a target has the old name")
+    check({a["name"] for a in answer(w, "domain", "alias", "list", NEW)["aliases"]} == {ALIAS, DOMAIN}, "the domain aliases")
+    w.send("policy", f"nobody@{DOMAIN}")
+    w.has(f"u0@{NEW}", ["policy"], "Junk")
+    keys_publish(w, NEW)
+    for domain in NEW, DOMAIN:
+        check(signer_of(w, f"u1@{DOMAIN}", f"a1@{domain}") == domain, f"not signed for {domain}")
+
+    done = answer(w, "domain", "rename", NEW, ALIAS, "--no-alias")
+    check(not done["alias"] and is_unknown(w, f"u1@{NEW}") and logs_in(w.node, f"u1@{DOMAIN}"), str(done))
+    check(answer(w, "user", "show", f"u1@{ALIAS}")["address"] == f"u1@{ALIAS}", "mailctl did not wait")
+    refused(w, 5, "another domain", "domain", "rename", ALIAS, OTHER)
+    w.cluster.verify()
+
+
+def run(t):
+    w = World(t)
+    for part in (user_rename, domain_alias, domain_rename):
+        part(w)
+        t.say(part.__name__)
