@@ -53,10 +53,15 @@ def signer_of(w, login, sender):
     return w.signer(arrival.data)
 
 
+def script_put(w, owner, role, text):
+    w.ctl("apply", "-", text=json.dumps({"script": "rules", "owner": owner, "role": role, "text": 'require "fileinto"; ' + text}))
+
+
 def user_rename(w):
-    ann, bob = w.user("ann", 'if header :is "subject" "filed" { fileinto "Archive"; }'), w.user("bob")
+    ann, bob = w.user("ann"), w.user("bob")
+    script_put(w, ann, "active", 'if header :is "subject" "filed" { fileinto "Archive"; }')
     lee, journal = f"lee@{OTHER}", w.user("journal")
-    w.user("cy", f'if false {{ redirect "{ann}"; }}')
+    script_put(w, w.user("cy"), "active", f'if false {{ redirect "{ann}"; }}')
     w.ctl("domain", "add", OTHER)
     w.ctl("domain", "add", DOMAIN, "--catch-all", ann)
     w.ctl("alias", "add", f"sales@{DOMAIN}", ann)
@@ -72,7 +77,7 @@ def user_rename(w):
     before = session.fetch_all("INBOX")
 
     done = answer(w, "user", "rename", ann, lee, "--no-alias")
-    check(done["remaining"] == [{"kind": "script", "name": done["remaining"][0]["name"]}] and "cy@" in str(done["remaining"]), str(done))
+    check(done["remaining"] == [{"kind": "script", "name": f"rules of cy@{DOMAIN}"}], str(done))
     wait_for(lambda: not answer(w, "session", "list", lee)["sessions"], 30, "the session with the old address stays open")
     session.close()
     session = Imap(w.node, lee)
@@ -197,8 +202,7 @@ def domain_rename(w):
     password_hash = next(line["hash"] for line in map(json.loads, w.ctl("export", "--hashes").stdout.splitlines()) if "hash" in line)
     lines = [{"user": f"u{i}@{DOMAIN}", "hash": password_hash} for i in range(USERS)]
     lines += [{"alias": f"a{i}@{DOMAIN}", "targets": [f"u{i % USERS}@{DOMAIN}"]} for i in range(ALIASES)]
-    lines.append({"script": "policy", "owner": DOMAIN, "role": "before",
-                  "text": 'require "fileinto"; if header :is "subject" "policy" { fileinto "Junk"; stop; }'})
+    script_put(w, DOMAIN, "before", 'if header :is "subject" "policy" { fileinto "Junk"; stop; }')
     w.ctl("apply", "-", text="".join(json.dumps(line) + "\n" for line in lines))
     w.ctl("domain", "add", DOMAIN, "--catch-all", f"u0@{DOMAIN}")
     sent = set()
