@@ -151,7 +151,7 @@ json_t *referrers_notes(const json_t *referrers, const char *predicate)
                                                   json_string_value(json_object_get(r, "name")), predicate));
     }
     if (n > NOTES_MAX)
-        json_array_append_new(notes,
-                              json_string("More references exist: see mailctl alias list and mailctl domain list."));
+        json_array_append_new(
+            notes, json_string("More references exist: see mailctl alias list, domain list and sieve forwards."));
     return notes;
 }
