@@ -120,7 +120,8 @@ struct step {
 
 static struct slice address_of(struct store *s, struct slice key, struct slice domain)
 {
-    struct slice local = slice_from(key, slice_find(key, 0) + 1);
+    size_t start = slice_find(key, 0) + 1;
+    struct slice local = slice_make(key.p + start, key.n - start);
     uint8_t *p = arena_alloc(&s->command_arena, local.n + 1 + domain.n);
     memcpy(p, local.p, local.n);
     p[local.n] = '@';

@@ -16,8 +16,9 @@ static struct slice local_part(struct slice address)
 static struct slice concat(struct store *s, struct slice a, struct slice b)
 {
     uint8_t *p = arena_alloc(&s->command_arena, a.n + b.n + 1);
-    memcpy(p, a.p, a.n);
-    if (b.n)
+    if (a.p)
+        memcpy(p, a.p, a.n);
+    if (b.p)
         memcpy(p + a.n, b.p, b.n);
     return slice_make(p, a.n + b.n);
 }
