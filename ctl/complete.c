@@ -13,16 +13,16 @@ static void offer(struct slice word, const char *begun, struct buf *out)
     buf_append_byte(out, '\n');
 }
 
-/* group "": the first words of all verbs; else the second ones of a group's. */
+/* group "": the first words of all verbs; else the next ones of a group's. */
 static void verbs_offer(const char *group, const char *begun, struct buf *out)
 {
     struct slice before = {0};
     size_t n = strlen(group);
 
     for (size_t i = 0; i < admin_verb_n; i++) {
-        struct slice name = slice_str(admin_verbs[i].name), first = slice_first(name, slice_find(name, ' '));
-        struct slice word = n == 0 ? first : slice_from(name, first.n + 1);
-        if ((n > 0 && !slice_eq(first, slice_str(group))) || slice_eq(word, before))
+        const char *name = admin_verbs[i].name;
+        struct slice rest = slice_from(slice_str(name), n ? n + 1 : 0), word = slice_word(&rest);
+        if ((n > 0 && (strncmp(name, group, n) != 0 || name[n] != ' ')) || slice_eq(word, before))
             continue;
         offer(word, begun, out);
         before = word;

@@ -169,12 +169,22 @@ static void verb_look(struct options *o, const struct words *w)
 {
     char name[64];
 
-    for (unsigned n = 2; n >= 1 && !o->verb; n--) {
+    for (unsigned n = 3; n >= 1 && !o->verb; n--) {
         if (w->n < n)
             continue;
-        snprintf(name, sizeof(name), n == 2 ? "%s %s" : "%s", w->word[0], n == 2 ? w->word[1] : "");
+        snprintf(name, sizeof(name), "%s%s%s%s%s", w->word[0], n > 1 ? " " : "", n > 1 ? w->word[1] : "",
+                 n > 2 ? " " : "", n > 2 ? w->word[2] : "");
         o->verb = admin_verb_find(name);
     }
+}
+
+static unsigned words_count(const char *name)
+{
+    unsigned n = 1;
+
+    for (; *name; name++)
+        n += *name == ' ';
+    return n;
 }
 
 static int option_take(struct options *o, struct words *w, struct err_detail *detail)
@@ -278,7 +288,7 @@ int options_parse(int argc, char **argv, struct options *o, struct err_detail *d
                  w.n > 1 ? w.word[1] : "");
         return 0;
     }
-    return positionals_take(o, &w, strchr(o->verb->name, ' ') ? 2 : 1, detail);
+    return positionals_take(o, &w, words_count(o->verb->name), detail);
 }
 
 void options_close(struct options *o)

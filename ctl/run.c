@@ -151,9 +151,8 @@ static enum ctl_exit no_verb(const struct options *o)
         return CTL_USAGE;
     }
     snprintf(group, sizeof(group), "%.*s", (int)strcspn(o->verb_text, " "), o->verb_text);
-    bool is_group = help_group(group, &out);
-    snprintf(error, sizeof(error),
-             is_group && !strchr(o->verb_text, ' ') ? "%s requires a subcommand" : "no such command: %s", o->verb_text);
+    bool is_whole = help_group(o->verb_text, &out), is_group = is_whole || help_group(group, &out);
+    snprintf(error, sizeof(error), is_whole ? "%s requires a subcommand" : "no such command: %s", o->verb_text);
     if (!is_group || o->json)
         return usage(o, error);
     fail(o, ERR_INVALID, error, NULL);
@@ -330,8 +329,10 @@ static void progress_show(const json_t *progress)
         buf_printf(&line, ": %" JSON_INTEGER_FORMAT, bodies);
     if (bodies && total)
         buf_printf(&line, " of %" JSON_INTEGER_FORMAT, total);
-    buf_append_str(&line, ", ");
-    show_bytes((uint64_t)json_integer_value(json_object_get(progress, "bytes")), &line);
+    if (json_object_get(progress, "bytes")) {
+        buf_append_str(&line, ", ");
+        show_bytes((uint64_t)json_integer_value(json_object_get(progress, "bytes")), &line);
+    }
     print(stderr, &line);
 }
 

@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 
-enum { TABLE_COLUMNS_MAX = 12, TABLE_GAP = 2 };
+enum { TABLE_COLUMNS_MAX = 20, TABLE_GAP = 2 };
 
 struct table {
     unsigned columns;

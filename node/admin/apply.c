@@ -1,6 +1,8 @@
 /* mailctl apply and export. What a file declares comes in pieces over one connection, which keeps it until it is done. */
 #include "node/admin/apply.h"
 
+#include "store/domains.h"
+
 #include <stdio.h>
 
 enum { TEXT_MAX = 256 << 20 /* millions of users */, PIECE_MAX = 128 * 1024 };
@@ -64,7 +66,11 @@ static struct apply *flow_end(struct flow *f)
 {
     struct apply *a = f->a;
     if (f->status) {
-        admin_fail(f->call, f->status, NULL, "cannot read the metadata store: %s", err_text(f->status));
+        if (f->status == ERR_CONFLICT)
+            admin_fail(f->call, f->status, "see: mailctl domain alias list",
+                       "a domain is being renamed: try again when that is complete");
+        else
+            admin_fail(f->call, f->status, NULL, "cannot read the metadata store: %s", err_text(f->status));
         apply_free(a);
         a = NULL;
     }
@@ -72,12 +78,23 @@ static struct apply *flow_end(struct flow *f)
     return a;
 }
 
+/* ERR_CONFLICT during a domain rename, when addresses have mixed spellings. */
+static int view_open(const struct flow *f, struct store_view **v_r)
+{
+    struct store_domain_rename rename;
+    int rc = store_view_open(f->call->host->services->store, v_r);
+    if (rc || !store_domain_rename_get(*v_r, &rename))
+        return rc;
+    store_view_close(v_r);
+    return ERR_CONFLICT;
+}
+
 static void plan_work(struct compute_job *job)
 {
     struct flow *f = container_of(job, struct flow, job);
     struct store_view *v;
     apply_read(f->a);
-    if (f->a->error_n > 0 || (f->status = store_view_open(f->call->host->services->store, &v)) != 0)
+    if (f->a->error_n > 0 || (f->status = view_open(f, &v)) != 0)
         return;
     apply_plan(f->a, v, f->call->host->services->replication);
     store_view_close(&v);
@@ -100,6 +117,7 @@ static json_t *question(const struct apply *a)
     if (gone)
         buf_printf(&b, " %s", users);
     removal_add(&b, a->changes[APPLY_ALIAS_REMOVE].n, "alias", "aliases");
+    removal_add(&b, a->changes[APPLY_DOMAIN_ALIAS_REMOVE].n, "domain alias", "domain aliases");
     removal_add(&b, a->changes[APPLY_DOMAIN_REMOVE].n, "domain", "domains");
     for (void *at = json_object_iter(a->pruned); at; at = json_object_iter_next(a->pruned, at)) {
         char plural[64];
@@ -214,7 +232,7 @@ static void export_work(struct compute_job *job)
 {
     struct flow *f = container_of(job, struct flow, job);
     struct store_view *v;
-    if ((f->status = store_view_open(f->call->host->services->store, &v)) != 0)
+    if ((f->status = view_open(f, &v)) != 0)
         return;
     apply_write(f->a, v, admin_arg_bool(&f->call->request, "hashes"));
     store_view_close(&v);

@@ -1,6 +1,7 @@
 /* Domains, users, aliases and settings as a file (mailctl apply, mailctl export): a JSON object a line, as
  *
  *   {"domain": "example.org", "catch_all": "none"}
+ *   {"domain": "example.net", "alias_of": "example.org"}
  *   {"user": "ann@example.org", "quota": "10G", "messages": 50000, "state": "active", "retention": 90, "held": false}
  *   {"alias": "info@example.org", "targets": ["ann@example.org"]}
  *   {"share": "info@example.org", "members": {"bob@example.org": "all send-as"}}
@@ -34,6 +35,7 @@ struct apply_item {
     unsigned line;         /* 0: not of the file */
     const char *name;      /* in the state's form */
     const char *catch_all; /* "none": none */
+    const char *alias_of;
     const char *password, *hash;
     char *value;
     const char **targets; /* as written: only their own host knows what case means */
@@ -58,6 +60,7 @@ struct apply_item {
 /* What is done first, and what may build on it. */
 enum apply_step {
     APPLY_DOMAIN_ADD,
+    APPLY_DOMAIN_ALIAS_ADD,
     APPLY_USER_ADD,
     APPLY_USER_SET,
     APPLY_ALIAS_SET, /* targets before aliases that lead to them */
@@ -69,6 +72,7 @@ enum apply_step {
     APPLY_SHARE_END,
     APPLY_ALIAS_REMOVE,
     APPLY_USER_REMOVE,
+    APPLY_DOMAIN_ALIAS_REMOVE,
     APPLY_DOMAIN_REMOVE,
     APPLY_STEPS
 };
@@ -127,6 +131,11 @@ bool apply_names_check(struct apply *a, struct store_view *v, const struct apply
 bool apply_password_check(struct apply *a, struct store_view *v, struct apply_item *i, unsigned length);
 /* Whether an alias's stored targets, separated by NULs, include the address in any case. */
 bool apply_targets_have(struct slice list, struct slice address);
+/* apply_domain_alias.c. The primary domain of a name once the file is applied; the name itself if it is no alias. */
+struct slice apply_domain_primary(const struct apply *a, struct store_view *v, struct slice domain);
+const char *apply_alias_of_take(struct apply *a, struct apply_item *i, const json_t *value);
+/* False: the line is about a primary domain. */
+bool apply_domain_alias_plan(struct apply *a, struct store_view *v, struct apply_item *i);
 /* apply_share.c: reading and planning of shared mailboxes. NULL, or what is wanted instead. */
 const char *apply_members_take(struct apply *a, struct apply_item *i, const json_t *value);
 void apply_share_plan(struct apply *a, struct store_view *v, struct apply_item *i);
@@ -147,6 +156,8 @@ struct apply_command {
     union {
         Merlion__DomainAdd domain_add;
         Merlion__DomainRemove domain_remove;
+        Merlion__DomainAliasAdd domain_alias_add;
+        Merlion__DomainAliasRemove domain_alias_remove;
         Merlion__UserAdd user_add;
         Merlion__UserSet user_set;
         Merlion__UserRemove user_remove;

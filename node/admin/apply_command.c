@@ -18,6 +18,11 @@ void apply_command(enum apply_step step, const struct apply_item *i, const char 
         if (step == APPLY_CATCH_ALL)
             c->domain_add.catch_all = (char *)(uintptr_t)i->catch_all;
         break;
+    case APPLY_DOMAIN_ALIAS_ADD:
+        KIND(DomainAliasAdd, domain_alias_add, DOMAIN_ALIAS_ADD);
+        c->domain_alias_add.name = name;
+        c->domain_alias_add.domain = (char *)i->alias_of;
+        break;
     case APPLY_USER_ADD:
         KIND(UserAdd, user_add, USER_ADD);
         c->user_add.address = name;
@@ -81,6 +86,10 @@ void apply_command(enum apply_step step, const struct apply_item *i, const char 
     case APPLY_USER_REMOVE:
         KIND(UserRemove, user_remove, USER_REMOVE);
         c->user_remove.address = name;
+        break;
+    case APPLY_DOMAIN_ALIAS_REMOVE:
+        KIND(DomainAliasRemove, domain_alias_remove, DOMAIN_ALIAS_REMOVE);
+        c->domain_alias_remove.name = name;
         break;
     case APPLY_DOMAIN_REMOVE:
         KIND(DomainRemove, domain_remove, DOMAIN_REMOVE);

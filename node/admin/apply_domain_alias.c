@@ -47,6 +47,8 @@ bool apply_domain_alias_plan(struct apply *a, struct store_view *v, struct apply
         why = "a domain cannot be its own alias";
     else if (i->catch_all)
         why = "a domain alias has no catch-all; that of its primary domain applies";
+    else if (json_object_size(i->attributes) > 0)
+        why = "a domain alias has no options; those of its primary domain apply";
     else if (is_new)
         why = add_check(a, v, i);
     if (why) {

@@ -5,6 +5,7 @@
 #include "node/admin/settings.h"
 #include "node/admin/text_check.h"
 #include "protocol/admin/size.h"
+#include "store/domains.h"
 
 #include <stdio.h>
 
@@ -32,6 +33,26 @@ static struct slice domain_of(struct slice address)
 static bool is_ours(struct planning *p, struct slice domain)
 {
     return apply_find(p->a, APPLY_DOMAIN, domain) || store_domain_is_ours(p->v, domain);
+}
+
+static bool is_domain_alias(struct planning *p, struct slice domain)
+{
+    return !slice_eq(apply_domain_primary(p->a, p->v, domain), domain);
+}
+
+/* The spelling in the primary domain. False: it is no address, or in a domain alias that is pruned. */
+static bool primary_form(struct planning *p, const char *address, struct slice *full_r)
+{
+    struct slice full;
+    if (!store_address_form(&p->scratch, slice_str(address), &full))
+        return false;
+    struct slice domain = domain_of(full), primary = apply_domain_primary(p->a, p->v, domain);
+    size_t local_n = full.n - domain.n;
+    uint8_t *text = arena_alloc(&p->scratch, local_n + primary.n);
+    memcpy(text, full.p, local_n);
+    memcpy(text + local_n, primary.p, primary.n);
+    *full_r = slice_make(text, local_n + primary.n);
+    return slice_eq(primary, domain) || !p->a->prune || apply_find(p->a, APPLY_DOMAIN, domain);
 }
 
 static bool is_there(struct planning *p, struct slice address)
@@ -76,7 +97,7 @@ static bool is_known(struct planning *p, struct slice full)
 static bool is_delivered(struct planning *p, const char *address, bool by_catch_all)
 {
     struct slice full;
-    if (!store_address_form(&p->scratch, slice_str(address), &full) || !is_ours(p, domain_of(full)))
+    if (!primary_form(p, address, &full) || !is_ours(p, domain_of(full)))
         return false;
     return is_known(p, full) || (by_catch_all && has_catch_all(p, domain_of(full)));
 }
@@ -96,6 +117,10 @@ static bool is_elsewhere(struct planning *p, const char *address)
 static bool domain_checked(struct planning *p, const struct apply_item *i)
 {
     struct slice domain = domain_of(slice_str(i->name));
+    if (is_domain_alias(p, domain)) {
+        apply_wrong(p->a, i->line, "%s: the domain is an alias; use its primary domain", i->name);
+        return false;
+    }
     if (is_ours(p, domain))
         return true;
     apply_wrong(p->a, i->line,
@@ -109,6 +134,8 @@ static bool domain_checked(struct planning *p, const struct apply_item *i)
 static void domain_plan(struct planning *p, struct apply_item *i)
 {
     struct store_domain d = {0};
+    if (apply_domain_alias_plan(p->a, p->v, i))
+        return;
     bool known = store_domain_find(p->v, slice_str(i->name), &d) == 0;
     struct slice wanted = slice_str(i->catch_all && strcmp(i->catch_all, "none") != 0 ? i->catch_all : "");
     bool changed = i->catch_all && !slice_ieq(d.catch_all, wanted);
@@ -299,7 +326,7 @@ static void alias_plan(struct planning *p, struct apply_item *i)
 static struct apply_item *alias_at(struct planning *p, const char *address)
 {
     struct slice name, targets;
-    if (!store_address_form(&p->scratch, slice_str(address), &name))
+    if (!primary_form(p, address, &name))
         return NULL;
     struct apply_item *i = apply_find(p->a, APPLY_ALIAS, name);
     if (i)
@@ -415,7 +442,7 @@ static bool somebody_without_quota(struct planning *p, const char *address)
 {
     struct store_account is = {0};
     struct slice full;
-    if (!somebody(p, address) || !store_address_form(&p->scratch, slice_str(address), &full))
+    if (!somebody(p, address) || !primary_form(p, address, &full))
         return false;
     const struct apply_item *user = apply_find(p->a, APPLY_USER, full);
     (void)store_account_find(p->v, full, &is);
@@ -427,7 +454,8 @@ static bool users_and_domains(struct planning *p, const char *words)
 {
     for (struct slice rest = slice_trim(slice_str(words)); rest.n;) {
         struct slice word = slice_first(rest, slice_find(rest, ' '));
-        if (slice_find(word, '@') < word.n ? !is_known(p, word) : !is_ours(p, word))
+        bool is_user = slice_find(word, '@') < word.n;
+        if (is_domain_alias(p, is_user ? domain_of(word) : word) || !(is_user ? is_known(p, word) : is_ours(p, word)))
             return false;
         rest = slice_trim(slice_from(rest, word.n));
     }
@@ -538,8 +566,9 @@ static bool domain_prune(void *arg, const struct store_domain *d)
     struct planning *p = arg;
     if (apply_find(p->a, APPLY_DOMAIN, d->name))
         return true;
-    change_add(p, APPLY_DOMAIN_REMOVE, gone_new(p, APPLY_DOMAIN, d->name));
-    buf_printf(&p->a->shown, "- domain %.*s\n", (int)d->name.n, (const char *)d->name.p);
+    bool is_alias = store_domain_is_alias(p->v, d->name);
+    change_add(p, is_alias ? APPLY_DOMAIN_ALIAS_REMOVE : APPLY_DOMAIN_REMOVE, gone_new(p, APPLY_DOMAIN, d->name));
+    buf_printf(&p->a->shown, "- domain %s%.*s\n", is_alias ? "alias " : "", (int)d->name.n, (const char *)d->name.p);
     return true;
 }
 
@@ -553,6 +582,8 @@ static void prune(struct planning *p)
     for (size_t n = 0; n < p->declared; n++)
         if (a->items.at[n]->kind == APPLY_USER || a->items.at[n]->kind == APPLY_ALIAS)
             domain_keep(p, domain_of(slice_str(a->items.at[n]->name)));
+        else if (a->items.at[n]->kind == APPLY_DOMAIN)
+            domain_keep(p, apply_domain_primary(a, p->v, slice_str(a->items.at[n]->name)));
     store_account_each(p->v, slice_make(NULL, 0), slice_make(NULL, 0), user_prune, p);
     store_alias_each(p->v, slice_make(NULL, 0), alias_prune, p);
     store_domain_each(p->v, slice_make(NULL, 0), domain_prune, p);

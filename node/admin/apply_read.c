@@ -214,7 +214,7 @@ static const struct field {
     {APPLY_USER, "retention", retention_take, false},   {APPLY_USER, "held", held_take, false},
     {APPLY_USER, "password", password_take, false},     {APPLY_USER, "hash", hash_take, false},
     {APPLY_ALIAS, "targets", targets_take, true},       {APPLY_SHARE, "members", apply_members_take, true},
-    {APPLY_SETTING, "value", value_take, true},
+    {APPLY_SETTING, "value", value_take, true},         {APPLY_DOMAIN, "alias_of", apply_alias_of_take, false},
 };
 enum { FIELD_N = sizeof fields / sizeof fields[0] };
 

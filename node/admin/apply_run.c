@@ -37,13 +37,19 @@ struct change {
 
 static const char *change_name(const struct change *c)
 {
-    static const char *const names[APPLY_STEPS] = {
-        [APPLY_DOMAIN_ADD] = "domain add",      [APPLY_USER_ADD] = "user add",
-        [APPLY_USER_SET] = "user set",          [APPLY_ALIAS_SET] = "alias set",
-        [APPLY_CATCH_ALL] = "catch-all",        [APPLY_SHARE_SET] = "share add",
-        [APPLY_SETTING_SET] = "settings set",   [APPLY_SHARE_END] = "share remove",
-        [APPLY_ALIAS_REMOVE] = "alias remove",  [APPLY_USER_REMOVE] = "user remove",
-        [APPLY_DOMAIN_REMOVE] = "domain remove"};
+    static const char *const names[APPLY_STEPS] = {[APPLY_DOMAIN_ADD] = "domain add",
+                                                   [APPLY_USER_ADD] = "user add",
+                                                   [APPLY_USER_SET] = "user set",
+                                                   [APPLY_ALIAS_SET] = "alias set",
+                                                   [APPLY_CATCH_ALL] = "catch-all",
+                                                   [APPLY_SHARE_SET] = "share add",
+                                                   [APPLY_SETTING_SET] = "settings set",
+                                                   [APPLY_SHARE_END] = "share remove",
+                                                   [APPLY_ALIAS_REMOVE] = "alias remove",
+                                                   [APPLY_USER_REMOVE] = "user remove",
+                                                   [APPLY_DOMAIN_REMOVE] = "domain remove",
+                                                   [APPLY_DOMAIN_ALIAS_ADD] = "domain alias add",
+                                                   [APPLY_DOMAIN_ALIAS_REMOVE] = "domain alias remove"};
     return c->item->change ? c->item->change->verb : names[c->step];
 }
 
@@ -72,6 +78,8 @@ static void audit(const struct change *c, const char *why)
         words[n++] = i->change->detail;
     if (i->kind == APPLY_SHARE)
         words[n++] = i->members[0].address;
+    if (c->step == APPLY_DOMAIN_ALIAS_ADD)
+        words[n++] = i->alias_of;
     if (c->step == APPLY_CATCH_ALL)
         words[n++] = i->catch_all;
     if (c->step == APPLY_SETTING_SET)

@@ -4,6 +4,7 @@
 #include "node/admin/settings.h"
 #include "node/cluster/srs_setting.h"
 #include "protocol/admin/size.h"
+#include "store/domains.h"
 
 #include <stdlib.h>
 
@@ -27,6 +28,11 @@ static void line_write(struct writing *w, json_t *line)
 static bool domain_write(void *arg, const struct store_domain *d)
 {
     struct writing *w = arg;
+    if (store_domain_is_alias(w->v, d->name)) {
+        line_write(w, json_pack("{s:o, s:o}", "domain", admin_text(d->name), "alias_of",
+                                admin_text(store_domain_primary(w->v, d->name))));
+        return true;
+    }
     json_t *line = json_pack("{s:o, s:o}", "domain", admin_text(d->name), "catch_all",
                              admin_text(d->catch_all.n ? d->catch_all : SLICE_LITERAL("none")));
     line_write(w, apply_attributes_write(w->v, owner_domain(d->name), line));

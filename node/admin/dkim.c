@@ -1,5 +1,6 @@
 /* Keys that sign a domain's mail. */
 #include "base/clock.h"
+#include "node/admin/rename.h"
 #include "node/cluster/setting.h"
 #include "node/admin/admin.h"
 #include "node/domain/check.h"
@@ -72,7 +73,7 @@ static void keys_made(struct task *t)
     mem_free(m);
 }
 
-static void making_begin(struct admin_call *c)
+void admin_dkim_generate(struct admin_call *c)
 {
     struct making *m = mem_zalloc(sizeof *m);
     m->call = c;
@@ -113,7 +114,7 @@ static void published_found(void *arg, const struct list *findings)
                    "may still be in use",
                    domain_of(c), DKIM_KEYS_KEPT - 1);
     else
-        making_begin(c);
+        admin_dkim_generate(c);
 }
 
 /* The oldest keys have to go: only DNS knows whether they still sign. */
@@ -150,7 +151,7 @@ static void sign_now(struct admin_call *c)
     else if (n == DKIM_KEYS_MAX)
         published_ask(c);
     else
-        making_begin(c);
+        admin_dkim_generate(c);
 }
 
 static void domain_sign(struct admin_call *c)

@@ -3,6 +3,7 @@
 #include "node/admin/text_check.h"
 #include "node/directory/directory.h"
 #include "store/old_server.h"
+#include "store/domains.h"
 
 static void domain_add_now(struct admin_call *c)
 {
@@ -45,13 +46,15 @@ struct domain_rows {
     struct rows *rows;
 };
 
-static bool domain_row(void *rows, const struct store_domain *d)
+static bool domain_row(void *arg, const struct store_domain *d)
 {
-    const struct domain_rows *r = rows;
+    struct domain_rows *r = arg;
+    struct slice primary = store_domain_primary(r->v, d->name);
     struct slice old_server = store_old_server(r->v, d->name);
-    json_t *row = json_pack("{s:o, s:o, s:o}", "name", admin_text(d->name), "catch_all", admin_text(d->catch_all),
-                            "old_server", admin_text(old_server));
-    return admin_row_add(r->rows, row, "name", d->name.n + d->catch_all.n + old_server.n);
+    json_t *row = json_pack("{s:o, s:o, s:o, s:o}", "name", admin_text(d->name), "catch_all", admin_text(d->catch_all),
+                            "old_server", admin_text(old_server), "alias_of",
+                            admin_text(slice_eq(primary, d->name) ? SLICE_LITERAL("") : primary));
+    return admin_row_add(r->rows, row, "name", d->name.n + d->catch_all.n + primary.n + old_server.n);
 }
 
 static void domain_fill(struct store_view *v, struct rows *rows)

@@ -18,6 +18,7 @@
 #include "protocol/smtp/warning.h"
 #include "protocol/smtp/sts.h"
 #include "store/command.pb-c.h"
+#include "store/domains.h"
 
 static const char *arg(struct admin_call *c, const char *name)
 {
@@ -188,6 +189,8 @@ static int journal_to_check(struct store_view *v, const char *name, struct slice
 static bool is_user_or_domain(struct store_view *v, struct slice word)
 {
     struct store_account a;
+    if (store_domain_is_alias(v, slice_find(word, '@') < word.n ? slice_from(word, slice_find(word, '@') + 1) : word))
+        return false;
     return slice_find(word, '@') < word.n ? store_account_find(v, word, &a) == 0 : store_domain_is_ours(v, word);
 }
 
@@ -196,8 +199,8 @@ static int journal_of_check(struct store_view *v, const char *name, struct slice
     for (struct slice rest = slice_trim(value); rest.n;) {
         struct slice word = slice_first(rest, slice_find(rest, ' '));
         if (!is_user_or_domain(v, word))
-            return err_set(e, ERR_INVALID, "%s: %.*s is not a local user or domain", name, (int)word.n,
-                           (const char *)word.p);
+            return err_set(e, ERR_INVALID, "%s: %.*s is not a local user or domain, or is spelled with a domain alias",
+                           name, (int)word.n, (const char *)word.p);
         rest = slice_trim(slice_from(rest, word.n));
     }
     return 0;

@@ -89,7 +89,7 @@ static int account_make(struct restoring *r, const struct store_account *a)
     Merlion__UserAdd u = MERLION__USER_ADD__INIT;
     Merlion__Command c = MERLION__COMMAND__INIT;
     uint64_t voters;
-    u.address = mem_strndup(a->address);
+    u.address = account_identity_address(r->s->store, 0, a->address);
     u.password = mem_strndup(a->password);
     u.quota_bytes = a->quota_bytes;
     u.has_quota_messages = a->own_messages != STORE_AS_ALL;
@@ -374,7 +374,7 @@ static int one_restore(struct restoring *r)
     struct store_account was;
     struct store_mailbox m;
     const char *point = backup_point(r->backup)->name;
-    if (store_account_find(r->view, slice_str(r->o->account), &was) != 0)
+    if (account_identity_named(r->s->store, r->view, slice_str(r->o->account), &was) != 0)
         return err_set(r->e, ERR_NOTFOUND, "restore point %s has no user %s; see mailctl backup list", point,
                        r->o->account);
     if (r->o->mailbox && store_mailbox_find(r->view, was.id, slice_str(r->o->mailbox), &m) != 0)

@@ -38,10 +38,11 @@ static bool rights_give(void *arg, const struct store_sharing *s)
     struct walk *w = arg;
     Merlion__SetRights op = MERLION__SET_RIGHTS__INIT;
     Merlion__Command c = MERLION__COMMAND__INIT;
-    if (!s->apart || (w->member && s->member_id != w->member) || !live_account(w->x, s->member_id))
+    uint64_t member = s->apart && (!w->member || s->member_id == w->member) ? live_account(w->x, s->member_id) : 0;
+    if (!member)
         return true;
     op.mailbox = w->mailbox;
-    op.member = mem_strndup(s->member);
+    op.member = account_identity_address(w->x->services->store, member, s->member);
     op.mode = MERLION__STORE_FLAGS__MODE__REPLACE;
     op.rights = s->rights;
     c.op_case = MERLION__COMMAND__OP_SET_RIGHTS;
@@ -80,10 +81,11 @@ static bool share_give(void *arg, struct slice address, const struct store_shari
     Merlion__Share op = MERLION__SHARE__INIT;
     Merlion__Command c = MERLION__COMMAND__INIT;
     w->living = live_account(w->x, s->account);
-    if (!w->living || !live_account(w->x, s->member_id))
+    uint64_t member_id = live_account(w->x, s->member_id);
+    if (!w->living || !member_id)
         return true;
-    char *member = mem_strndup(s->member);
-    op.address = mem_strndup(address);
+    char *member = account_identity_address(w->x->services->store, member_id, s->member);
+    op.address = account_identity_address(w->x->services->store, w->living, address);
     op.members = &member;
     op.n_members = 1;
     op.rights = s->rights;

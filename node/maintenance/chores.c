@@ -47,6 +47,8 @@ static bool more_left(const struct propose *p)
     struct slice packed = bytes_slice(p->result);
     Merlion__Result *r = merlion__result__unpack(NULL, packed.n, packed.p);
     bool more = r && r->id;
+    if (r && r->renamed)
+        log_event(LOG_INFO, "domain rename complete");
     if (r)
         merlion__result__free_unpacked(r, NULL);
     return more;

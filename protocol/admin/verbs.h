@@ -184,7 +184,7 @@ enum { ADMIN_SCRIPT_CHUNK = 384 * 1024 }; /* bytes of a Sieve script in one requ
 
 enum { ADMIN_ARGS_MAX = 16, ADMIN_COLUMNS_MAX = 20 };
 struct admin_verb {
-    const char *name;    /* one or two words */
+    const char *name;    /* one to three words */
     const char *summary; /* one line */
     /* Blocks for --help and the generated reference (dev/reference), separated by empty lines. mailctl wraps long lines.
      * A block is a paragraph on one line, a list of "  TERM  text" lines, or literal lines indented by four spaces.

@@ -1,5 +1,6 @@
 #include "base/log.h"
 #include "store/apply/attribute_state.h"
+#include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/queue.h"
 
@@ -51,6 +52,11 @@ static const struct {
     OP_SINCE(VACATION_SET, op_vacation_set, STORE_FORMAT_SIEVE),
     OP_SINCE(FORWARD_SET, op_forward_set, STORE_FORMAT_SIEVE),
     OP_SINCE(ATTRIBUTES_SET, op_attributes_set, STORE_FORMAT_ATTRIBUTES),
+    OP_SINCE(USER_RENAME, op_user_rename, STORE_FORMAT_RENAME),
+    OP_SINCE(DOMAIN_ALIAS_ADD, op_domain_alias_add, STORE_FORMAT_RENAME),
+    OP_SINCE(DOMAIN_ALIAS_REMOVE, op_domain_alias_remove, STORE_FORMAT_RENAME),
+    OP_SINCE(DOMAIN_RENAME, op_domain_rename, STORE_FORMAT_RENAME),
+    OP_SINCE(FORWARD_RETARGET, op_forward_retarget, STORE_FORMAT_RENAME),
 };
 
 static void *arena_allocate(void *arg, size_t n)

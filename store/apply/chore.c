@@ -1,3 +1,4 @@
+#include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
 
 /* What a small command left to do: Upkeep does a step of it, as long as there is any (node/maintenance/chores.c proposes it).
@@ -15,7 +16,9 @@
  *   CHORE_TRIM     of an account that has expunged more than it may keep
  *   CHORE_FORGET   what a removed account had expunged
  *   CHORE_STAGED   a copy under way; one that nobody went on with for an hour is purged
- *   CHORE_WARN     none of these: a user is to be told something (quota.c) */
+ *   CHORE_WARN     none of these: a user is to be told something (quota.c)
+ *
+ * Upkeep also does the steps of a domain rename (op_domain_rename.c). */
 
 enum { PARTS_KEPT = 8 };
 
@@ -361,10 +364,12 @@ void op_upkeep(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         r->id = staged_drop(s, u->staged, 0);
     else if (u->keep)
         r->id = kept_named(s, u->keep);
+    else if (s->index % 3 == 0 && domain_rename_step(s, r))
+        r->id = 1;
     else if (s->index % 7 == 0 && sieve_keys_purge(s))
         r->id = 1;
     else if (s->index % 2) /* they take turns, so that neither keeps the other waiting for ever */
-        r->id = kept_purge(s, u->early) || chore_next(s) || sieve_keys_purge(s);
+        r->id = kept_purge(s, u->early) || chore_next(s) || sieve_keys_purge(s) || domain_rename_step(s, r);
     else
-        r->id = chore_next(s) || kept_purge(s, u->early) || sieve_keys_purge(s);
+        r->id = chore_next(s) || kept_purge(s, u->early) || sieve_keys_purge(s) || domain_rename_step(s, r);
 }

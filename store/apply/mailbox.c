@@ -1,4 +1,4 @@
-#include "store/apply/state.h"
+#include "store/apply/rename_state.h"
 
 static unsigned slot(uint64_t id)
 {
@@ -77,10 +77,9 @@ struct account *batch_account(struct store *s, uint64_t id)
 
 struct account *batch_account_find(struct store *s, struct slice address)
 {
-    struct key k;
     struct slice v;
     struct address_record r;
-    if (!batch_get(s, TABLE_ADDRESS, key_address(&k, address), &v))
+    if (!address_lookup(batch_reader(s), address, &v))
         return NULL;
     if (!record_address_read(v, &r)) {
         batch_fail(s, ERR_CORRUPT, "address", 0);

@@ -1,4 +1,5 @@
 #include "store/apply/attribute_state.h"
+#include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
 
 #include <stdio.h>
@@ -14,7 +15,6 @@ static const struct {
 
 static int user_add_check(struct store *s, const Merlion__UserAdd *u, struct slice *address_r, const char **why_r)
 {
-    struct key k;
     struct slice v;
     *why_r = "not a mail address";
     if (!address_check(&s->command_arena, slice_str(u->address), address_r))
@@ -22,11 +22,11 @@ static int user_add_check(struct store *s, const Merlion__UserAdd *u, struct sli
     *why_r = "the password's hash is too long";
     if (strlen(u->password) > PASSWORD_MAX)
         return ERR_TOOBIG;
-    *why_r = "no such domain";
-    if (!domain_known(s, address_domain(*address_r)))
-        return ERR_NOTFOUND;
+    int rc = domain_primary_check(s, address_domain(*address_r), why_r);
+    if (rc)
+        return rc;
     *why_r = "a user or alias of that address exists";
-    if (batch_get(s, TABLE_ADDRESS, key_address(&k, *address_r), &v))
+    if (address_lookup(batch_reader(s), *address_r, &v))
         return ERR_EXISTS;
     return attributes_given_check(s, owner_account(s->st.next_account), u->attributes, u->n_attributes, why_r);
 }
@@ -150,8 +150,13 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
     struct account *a = account_named(s, c->user_remove->address, r);
     struct key k;
     struct slice v;
+    const char *why;
     if (!a)
         return;
+    if (address_primary_check(s, ascii_lower(&s->command_arena, slice_str(c->user_remove->address)), &why)) {
+        op_refuse(r, ERR_CONFLICT, why);
+        return;
+    }
     if (a->r.held) {
         op_refuse(r, ERR_DENIED, "the user is on hold: nothing of theirs may go");
         return;

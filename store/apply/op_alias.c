@@ -1,4 +1,5 @@
 #include "store/apply/attribute_state.h"
+#include "store/apply/rename_state.h"
 
 /* Aliases. Whoever adds or removes some targets says these alone, so that two operators at a time undo nothing of each other. */
 
@@ -60,7 +61,8 @@ static int targets_take(struct store *s, const Merlion__AliasAdd *add, struct sl
         if (!address_check(&s->command_arena, slice_str(add->targets[i]), &target))
             return ERR_INVALID;
         *why_r = "an alias cannot be its own target";
-        if (slice_eq(target, address))
+        target = address_renamed(s, target);
+        if (slice_eq(target, address_renamed(s, address)))
             return ERR_INVALID;
         if (!domain_known(s, address_domain(target)))
             target = foreign_target(s, slice_str(add->targets[i]), target);
@@ -90,11 +92,12 @@ static int add_check(struct store *s, const Merlion__AliasAdd *add, struct slice
     *why_r = "not a mail address";
     if (!address_check(&s->command_arena, slice_str(add->address), address_r))
         return ERR_INVALID;
-    *why_r = "no such domain";
-    if (!domain_known(s, address_domain(*address_r)))
-        return ERR_NOTFOUND;
+    int rc = domain_primary_check(s, address_domain(*address_r), why_r);
+    if (rc)
+        return rc;
+    *address_r = batch_address_stored(s, *address_r);
     *why_r = "a user of that address exists";
-    int rc = alias_find(s, *address_r, &old);
+    rc = alias_find(s, *address_r, &old);
     if (rc == ERR_EXISTS)
         return rc;
     if (rc == 0 && add->keep)
@@ -179,7 +182,9 @@ void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result
     int rc;
     if (!address_check(&s->command_arena, slice_str(c->alias_remove->address), &address))
         op_refuse(r, ERR_INVALID, "not a mail address");
-    else if (alias_find(s, address, &old) != 0)
+    else if ((rc = address_primary_check(s, address, &why)) != 0)
+        op_refuse(r, rc, why);
+    else if (alias_find(s, address = batch_address_stored(s, address), &old) != 0)
         op_refuse(r, ERR_NOTFOUND, "no such alias");
     else if (c->alias_remove->n_targets == 0)
         alias_del(s, address);

@@ -1,5 +1,6 @@
 /* merlion.AttributesSet, and the attributes that come with a new owner. Applier thread; store/attributes.h has the rules. */
 #include "store/apply/attribute_state.h"
+#include "store/apply/rename_state.h"
 #include "store/tables/attribute_schema.h"
 
 struct change {
@@ -24,7 +25,9 @@ static bool owner_read(struct store *s, const Merlion__AttributeOwner *m, struct
     }
     if (m->alias[0]) {
         owner_r->kind = OWNER_ALIAS;
-        return address_check(&s->command_arena, slice_str(m->alias), &owner_r->name);
+        if (!address_check(&s->command_arena, slice_str(m->alias), &owner_r->name))
+            return false;
+        owner_r->name = batch_address_stored(s, owner_r->name);
     }
     return true;
 }
@@ -36,8 +39,7 @@ static bool owner_exists(struct store *s, struct attribute_owner owner, const ch
     struct address_record address;
     switch (owner.kind) {
     case OWNER_DOMAIN:
-        *why_r = "no such domain";
-        return domain_known(s, owner.name);
+        return domain_primary_check(s, owner.name, why_r) == 0;
     case OWNER_ACCOUNT:
         *why_r = "no such user";
         return batch_account(s, owner.account) != NULL;

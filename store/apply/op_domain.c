@@ -1,4 +1,5 @@
 #include "store/apply/attribute_state.h"
+#include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/queue.h"
 
@@ -22,6 +23,9 @@ static int domain_add_check(struct store *s, const Merlion__DomainAdd *d, struct
     bool none = slice_ieq(slice_str(d->catch_all), SLICE_LITERAL("none"));
     if (d->catch_all[0] && !none && !address_check(&s->command_arena, slice_str(d->catch_all), catch_all_r))
         return ERR_INVALID;
+    if (domain_primary_check(s, *name_r, why_r) == ERR_CONFLICT)
+        return ERR_CONFLICT;
+    *catch_all_r = address_renamed(s, *catch_all_r);
     *why_r = "the catch-all is not in a domain of ours";
     struct slice domain = catch_all_r->n ? address_domain(*catch_all_r) : *name_r;
     if (!slice_eq(domain, *name_r) && !domain_known(s, domain))
@@ -67,6 +71,10 @@ void op_domain_remove(struct store *s, const Merlion__Command *c, Merlion__Resul
         op_refuse(r, ERR_INVALID, "not a domain name");
     } else if (!domain_known(s, name)) {
         op_refuse(r, ERR_NOTFOUND, "no such domain");
+    } else if (domain_is_alias(s, name)) {
+        domain_alias_remove(s, name, r);
+    } else if (domain_aliases(s, name).n > 0) {
+        op_refuse(r, ERR_CONFLICT, "the domain still has domain aliases");
     } else if (domain_used(s, name)) {
         op_refuse(r, ERR_CONFLICT, "the domain still has users or aliases");
     } else {

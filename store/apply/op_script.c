@@ -1,4 +1,5 @@
 /* The commands that manage Sieve scripts (RFC 5804), and the operator's vacation and forward settings. Applier thread. */
+#include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
 
 #include <stdio.h>
@@ -131,6 +132,18 @@ void scripts_drop(struct store *s, struct script_owner owner)
     directory_save(s, &d);
 }
 
+void scripts_domain_move(struct store *s, struct slice from, struct slice to)
+{
+    struct key k;
+    struct directory d;
+    directory_load(s, (struct script_owner){.kind = SCRIPT_OWNER_DOMAIN, .domain = from}, &d);
+    if (d.stored)
+        batch_del(s, TABLE_SIEVE, key_sieve(&k, &d.sieve.owner));
+    d.stored = false;
+    d.sieve.owner.domain = to;
+    directory_save(s, &d);
+}
+
 /* ---- owners ---- */
 
 static int owner_check(struct store *s, const Merlion__ScriptOwner *in, struct script_owner *owner_r,
@@ -155,8 +168,7 @@ static int owner_check(struct store *s, const Merlion__ScriptOwner *in, struct s
     *why_r = "not a domain name";
     if (!domain_check(&s->command_arena, slice_str(in->domain), &owner_r->domain))
         return ERR_INVALID;
-    *why_r = "no such domain";
-    return domain_known(s, owner_r->domain) ? 0 : ERR_NOTFOUND;
+    return domain_primary_check(s, owner_r->domain, why_r);
 }
 
 /* False: the command has been refused. */
@@ -316,7 +328,7 @@ static bool targets_join(struct store *s, const Merlion__ForwardSet *p, struct s
         memcpy(out + n, target.p, target.n + 1);
         n += target.n + 1;
     }
-    *targets_r = slice_make(out, n);
+    *targets_r = targets_renamed(s, slice_make(out, n));
     return true;
 }
 
@@ -340,4 +352,21 @@ void op_forward_set(struct store *s, const Merlion__Command *c, Merlion__Result 
         r->id = d.sieve.forward;
         directory_save(s, &d);
     }
+}
+
+bool retarget_forward(struct store *s, const struct retarget *t, uint64_t account)
+{
+    struct key k;
+    struct slice v;
+    struct directory d;
+    struct store_forward f;
+    directory_load(s, (struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = account}, &d);
+    if (!d.sieve.forward || !batch_get(s, TABLE_SCRIPT, key_u64(&k, d.sieve.forward), &v) ||
+        !record_forward_read(v, &f) || !retarget_list(s, t, f.targets, &f.targets))
+        return false;
+    struct buf *b = batch_value(s);
+    record_forward_write(b, &f);
+    version_replace(s, &d.sieve.forward, b);
+    directory_save(s, &d);
+    return true;
 }

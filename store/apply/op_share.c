@@ -1,4 +1,4 @@
-#include "store/apply/state.h"
+#include "store/apply/rename_state.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -192,9 +192,9 @@ void op_share(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 
 /* ---- one mailbox ---- */
 
-static bool same_domain(const struct account *a, const struct account *b)
+static bool same_domain(struct store *s, const struct account *a, const struct account *b)
 {
-    return slice_eq(address_domain(a->r.address), address_domain(b->r.address));
+    return slice_eq(address_domain(address_renamed(s, a->r.address)), address_domain(address_renamed(s, b->r.address)));
 }
 
 static uint32_t rights_changed(const Merlion__SetRights *c, uint32_t now)
@@ -245,7 +245,7 @@ static int rights_check(struct store *s, const Merlion__SetRights *c, struct mai
     *member_r = user_named(s, c->member);
     if (*member_r && *member_r != owner)
         access_read(s, (*member_r)->id, *m_r, now);
-    if (!*member_r || (!now->share.id && !same_domain(owner, *member_r)))
+    if (!*member_r || (!now->share.id && !same_domain(s, owner, *member_r)))
         return ERR_CONFLICT;
     *why_r = "an owner has all rights";
     if (*member_r == owner)

@@ -1,5 +1,6 @@
 #include "base/log.h"
 #include "store/check/scrub.h"
+#include "store/check/scrub_domain.h"
 #include "store/tables/parts.h"
 
 /* Reads all records in one view and checks them against each other and against the incremental digest. Memory does not
@@ -364,6 +365,7 @@ int store_scrub(struct store *s, struct sum128 *digest_r)
     chores_check(&c);
     scrub_shares(&c);
     scrub_queue(&c);
+    scrub_domains(&c);
     scrub_sieve(&c);
     scrub_attributes(&c);
     store_content_each(c.v, 0, content_check, &c);

@@ -13,7 +13,7 @@
  *                                               (store/apply/kept.c)
  *   oldest    own u8, time ms, its INBOX        -  accounts that have such messages, by the time of the oldest one
  *   address   domain, NUL, local part           a user or an alias
- *   domain    name                              its catch-all
+ *   domain    name                              its catch-all, or whose alias it is (domain_schema.h)
  *   setting   name                              its value
  *   member    member                            a node of the cluster
  *   mailbox   mailbox                           a mailbox, its parts, its keywords

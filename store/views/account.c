@@ -131,13 +131,22 @@ int store_alias_find(struct store_view *v, struct slice address, struct slice *t
     return rc ? rc : r.kind == ADDRESS_ALIAS ? 0 : ERR_NOTFOUND;
 }
 
+/* A domain alias has none. */
+static bool catch_all_read(struct store_view *v, struct slice value, struct slice *catch_all_r)
+{
+    bool valid = view_whole(v, TABLE_DOMAIN, record_bytes_read(value, catch_all_r));
+    if (valid && domain_string_primary(*catch_all_r).n > 0)
+        catch_all_r->n = 0;
+    return valid;
+}
+
 int store_domain_find(struct store_view *v, struct slice name, struct store_domain *d_r)
 {
     struct slice value;
     *d_r = (struct store_domain){.name = name};
     if (name.n == 0 || name.n > KEY_MAX || !view_get(v, TABLE_DOMAIN, name, &value))
         return ERR_NOTFOUND;
-    return view_whole(v, TABLE_DOMAIN, record_bytes_read(value, &d_r->catch_all)) ? 0 : ERR_CORRUPT;
+    return catch_all_read(v, value, &d_r->catch_all) ? 0 : ERR_CORRUPT;
 }
 
 bool store_address_form(struct arena *a, struct slice in, struct slice *out_r)
@@ -168,8 +177,7 @@ void store_domain_each(struct store_view *v, struct slice after, bool (*each)(vo
     struct store_domain d;
     struct table_cursor *c = view_cursor(v, TABLE_DOMAIN);
     for (bool has = cursor_seek(c, after, &d.name, &value); has; has = cursor_next(c, &d.name, &value))
-        if (!slice_eq(d.name, after) && view_whole(v, TABLE_DOMAIN, record_bytes_read(value, &d.catch_all)) &&
-            !each(arg, &d))
+        if (!slice_eq(d.name, after) && catch_all_read(v, value, &d.catch_all) && !each(arg, &d))
             break;
     view_cursor_close(c);
 }

@@ -1,13 +1,27 @@
 /* Reads of attributes (store/attributes.h). Any thread. */
 #include "store/tables/attribute_schema.h"
-#include "store/tables/env.h"
+#include "store/views/address.h"
 
-static bool holder_get(struct store_view *v, struct attribute_owner owner, struct holder_record *r)
+static bool holder_read(struct store_view *v, struct attribute_owner owner, struct holder_record *r)
 {
     struct key k;
     struct slice value;
     return view_get(v, TABLE_HOLDER, key_holder(&k, owner), &value) &&
            view_whole(v, TABLE_HOLDER, record_holder_read(value, r));
+}
+
+/* A name in a domain alias has the attributes of its stored spelling. */
+static bool holder_get(struct store_view *v, struct attribute_owner owner, struct holder_record *r)
+{
+    struct key k;
+    struct slice given = owner.name;
+    if (holder_read(v, owner, r))
+        return true;
+    if (owner.kind == OWNER_DOMAIN)
+        owner.name = store_domain_primary(v, given);
+    else if (owner.kind == OWNER_ALIAS)
+        owner.name = address_stored(view_reader(v), &k, given);
+    return !slice_eq(owner.name, given) && holder_read(v, owner, r);
 }
 
 int store_attribute_get(struct store_view *v, struct attribute_owner owner, struct slice name, struct slice *value_r)

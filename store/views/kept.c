@@ -1,3 +1,4 @@
+#include "store/domains.h"
 #include "store/tables/env.h"
 
 /* Deleted mail that can be had back, and what Upkeep has to do. */
@@ -129,5 +130,7 @@ bool store_has_chores(struct store_view *v, bool early)
     else if (has && key.p[0] == CHORE_WARN)
         has = false;
     view_cursor_close(c);
-    return has || kept_over(v, st.time_ms, early) || sieve_keys_due(v, st.time_ms);
+    struct store_domain_rename rename;
+    return has || store_domain_rename_get(v, &rename) || kept_over(v, st.time_ms, early) ||
+           sieve_keys_due(v, st.time_ms);
 }

@@ -1,4 +1,5 @@
 /* Reads of Sieve scripts, settings and keys (store/sieve.h). Any thread. */
+#include "store/domains.h"
 #include "store/tables/env.h"
 #include "store/tables/sieve_schema.h"
 #include "store/tables/text.h"
@@ -27,6 +28,8 @@ int store_sieve_get(struct store_view *v, const struct script_owner *owner, stru
     struct key k;
     struct slice value;
     struct script_owner given = *owner; /* may lie in *s_r */
+    if (given.kind == SCRIPT_OWNER_DOMAIN)
+        given.domain = store_domain_primary(v, given.domain);
     s_r->owner = given;
     if (view_get(v, TABLE_SIEVE, key_sieve(&k, &given), &value) &&
         view_whole(v, TABLE_SIEVE, record_sieve_read(value, s_r)))

@@ -153,7 +153,7 @@ class Script:
         """Runs mailctl with --json, again while the cluster is unavailable or until(output) is false. Returns the output, or
         None if the command was skipped or had another status. `values` replace words that differ from run to run."""
         words = shlex.split(line)
-        verb = next((v for v in (" ".join(words[:2]), words[0]) if self.has(f"verb mailctl {v}")), None)
+        verb = next((v for v in (" ".join(words[:n]) for n in (3, 2, 1)) if self.has(f"verb mailctl {v}")), None)
         if not verb:
             return None
 
@@ -350,7 +350,20 @@ def certificates(s, node):
         s.ctl("certificate renew")
 
 
+def renames(s):
+    s.ctl("domain add old.example")
+    s.ctl("user add cy@old.example --password-stdin", text=PASSWORD)
+    s.ctl("settings set queue.sources -", text="cy@old.example 127.0.0.1")
+    for line in ("user rename cy@old.example di@old.example", "domain alias add second.example old.example", "domain alias list",
+                 "domain rename old.example new.example", "domain alias remove old.example --yes"):
+        s.ctl(line)
+    s.ctl("user rename cy@old.example di@new.example", 3)
+    s.ctl("domain rename new.example example.org", 5, "exists")
+
+
 def removal(s):
+    if s.has("verb mailctl user rename"):
+        renames(s)
     for line in (f"share remove {ANN} {BOB} --yes", "alias remove info@example.org --yes", f"user remove {BOB} --yes",
                  "domain unsign example.org --yes", "domain add example.com", "domain remove example.com --yes"):
         s.ctl(line)

@@ -2,6 +2,7 @@
 #include "tests/sim/check_model.h"
 
 #include "base/err.h"
+#include "tests/sim/rename.h"
 
 const char *const model_keywords[MODEL_KEYWORDS] = {"$Sim0", "$Sim1", "$Sim2"};
 struct model model = {.frontier = 0};
@@ -557,6 +558,8 @@ void model_run(const Merlion__Command *c, const Merlion__Result *r, uint64_t mod
 {
     struct run run = {c, r, modseq};
     size_t op = (size_t)c->op_case;
+    if (plan.rename && model_rename_run(&run))
+        return;
     if (op < sizeof runs / sizeof *runs && runs[op])
         runs[op](&run);
     if (plan.attributes)

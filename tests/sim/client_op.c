@@ -2,6 +2,7 @@
 #include "tests/sim/client.h"
 
 #include "base/clock.h"
+#include "tests/sim/rename.h"
 
 enum { NAMES = 4, UIDS_MAX = 256, INLINE_MAX = 6 * 1024, FINGERPRINT = 16, TIDY_PPM = 200000 };
 
@@ -709,6 +710,10 @@ void client_act(struct client *c)
     if (plan.tidy && sim_chance(TIDY_PPM)) {
         expunge(c);
         upkeep(c);
+        return;
+    }
+    if (plan.rename && model.account_n > 0 && sim_chance(RENAME_PPM)) {
+        client_rename(c);
         return;
     }
     if (plan.hold_loop && model.account_n > 0 && sim_chance(HOLD_LOOP_PPM)) {

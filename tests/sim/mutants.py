@@ -172,6 +172,14 @@ MUTANTS = {
     "read-only-share-limits-others": [("store/apply/op_share.c", " && bsearch(&r.member, members, n, sizeof *members, id_order)", "")],
     "special-use-not-stored": [("store/apply/op_notes.c", "m->r.use = note->value.data[0];\n    m->dirty = true;",
                                 "m->r.use = note->value.data[0];")],
+    # Format 3: renames and domain aliases (plan.rename).
+    "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",
+                                   "if (false && exact_get(t, unmoved, &value))")],
+    "domain-rename-keeps-old-targets": [("store/apply/op_domain_rename.c", "st->work += retarget_alias(st->s, &st->retarget, key);",
+                                         "st->work += key.n;")],
+    "domain-rename-chains-aliases": [("store/apply/op_domain_rename.c", "if (!slice_eq(alias, t->to))", "if (false)")],
+    "user-rename-keeps-declined-alias": [("store/apply/op_user_rename.c", "if (!c->user_rename->no_alias)", "if (true)")],
+    "rename-too-early": [("store/apply/apply.c", "op_domain_rename, STORE_FORMAT_RENAME)", "op_domain_rename, STORE_FORMAT_FIRST)")],
     # Format 3: Sieve (plan.sieve).
     "vacation-key-not-checked": [("store/apply/sieve_effects.c", "if (send->vacation && sieve_key_present(",
                                   "if (false && sieve_key_present(")],

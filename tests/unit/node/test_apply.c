@@ -239,6 +239,30 @@ static void refuses(struct fx *f, const char *text, const char *part)
     apply_free(a);
 }
 
+static void test_domain_aliases(void **state)
+{
+    struct fx f;
+    (void)state;
+    fx_open(&f);
+    fx_format(&f, store_format_newest);
+    applies(&f,
+            "{\"domain\": \"x.net\", \"alias_of\": \"X.org\"}\n{\"domain\": \"x.org\"}\n"
+            "{\"alias\": \"a@x.org\", \"targets\": \"postmaster@x.net\"}",
+            "+ domain alias x.net of x.org\n+ domain x.org\n+ alias a@x.org: postmaster@x.net\n");
+    refuses(&f, "{\"user\": \"u@x.net\"}", "the domain is an alias");
+    refuses(&f, "{\"domain\": \"x.com\", \"alias_of\": \"x.net\"}", "a domain alias itself");
+    refuses(&f, "{\"domain\": \"x.com\", \"alias_of\": \"x.com\"}", "its own alias");
+    refuses(&f, "{\"domain\": \"x.com\", \"alias_of\": \"y.org\"}", "no such domain");
+    refuses(&f, "{\"domain\": \"x.org\", \"alias_of\": \"x.net\"}", "remove it first");
+    refuses(&f, "{\"domain\": \"x.net\", \"catch_all\": \"none\"}", "has no catch-all");
+    refuses(&f, "{\"setting\": \"journal.of\", \"value\": \"x.net\"}", "journal.of");
+    struct apply *a = planned(&f, "{\"domain\": \"y.org\"}", true, -1);
+    expect(&a->shown, "+ domain y.org\n- alias a@x.org\n- domain alias x.net\n- domain x.org\n");
+    make(&f, a);
+    apply_free(a);
+    fx_close(&f);
+}
+
 static void test_kept_passwords(void **state)
 {
     struct fx f;
@@ -540,6 +564,7 @@ int main(void)
         cmocka_unit_test(test_apply),
         cmocka_unit_test(test_shares),
         cmocka_unit_test(test_order),
+        cmocka_unit_test(test_domain_aliases),
         cmocka_unit_test(test_written),
         cmocka_unit_test(test_wrong),
         cmocka_unit_test(test_prune),

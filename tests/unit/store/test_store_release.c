@@ -419,6 +419,36 @@ static void attributes(struct fx *f)
     fx_upkeep(f);
 }
 
+static void renames(struct fx *f)
+{
+    Merlion__UserRename user = MERLION__USER_RENAME__INIT;
+    Merlion__ForwardSet forward = MERLION__FORWARD_SET__INIT;
+    Merlion__ForwardRetarget retarget = MERLION__FORWARD_RETARGET__INIT;
+    Merlion__DomainAliasAdd alias = MERLION__DOMAIN_ALIAS_ADD__INIT;
+    Merlion__DomainRename domain = MERLION__DOMAIN_RENAME__INIT;
+    Merlion__DomainAliasRemove no_alias = MERLION__DOMAIN_ALIAS_REMOVE__INIT;
+    COMMAND(c1, forward_set, FORWARD_SET, forward);
+    COMMAND(c2, user_rename, USER_RENAME, user);
+    COMMAND(c3, forward_retarget, FORWARD_RETARGET, retarget);
+    COMMAND(c4, domain_alias_add, DOMAIN_ALIAS_ADD, alias);
+    COMMAND(c5, domain_rename, DOMAIN_RENAME, domain);
+    COMMAND(c6, domain_alias_remove, DOMAIN_ALIAS_REMOVE, no_alias);
+    Merlion__Command *commands[] = {&c1, &c2, &c3, &c4, &c5, &c6};
+    user.from = retarget.from = text("a@old.org");
+    user.to = retarget.to = text("b@old.org");
+    forward.account = retarget.account = 1;
+    forward.targets = &user.from;
+    forward.n_targets = 1;
+    alias.name = no_alias.name = text("second.org");
+    alias.domain = domain.from = text("old.org");
+    domain.to = text("new.org");
+    assert_int_equal(fx_domain(f, domain.from, NULL), 0);
+    assert_int_not_equal(fx_user(f, user.from, 0), 0);
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        assert_int_equal(fx_run(f, commands[i]), 0);
+    fx_upkeep(f);
+}
+
 static void log_make(struct buf *log)
 {
     struct qx q;
@@ -437,6 +467,7 @@ static void log_make(struct buf *log)
     wide(&q.f);
     sieve(&q.f);
     attributes(&q.f);
+    renames(&q.f);
     qx_close(&q);
 }
 
