@@ -1,0 +1,184 @@
+/* Domain limits and suspension in the model (plan.hosted). It keeps no counter of users: it counts them each time. */
+#include "base/err.h"
+#include "store/domain_limits.h"
+#include "tests/sim/hosted.h"
+
+enum { SIM = HOSTED_DOMAINS, HOUR_MS = 3600 * 1000 };
+static const char *const names[] = {"h0.test", "h1.test", "sim.test"};
+
+static struct domain {
+    bool exists, suspended;
+    uint64_t max_users, rate, quota, measured;
+    uint64_t sent;
+    int64_t hour;
+    uint64_t accounts[HOSTED_LOCALS];
+} domains[HOSTED_DOMAINS + 1];
+
+/* Of a name or an address; NULL: none of ours. */
+static struct domain *domain_of(const char *text)
+{
+    const char *name = strchr(text, '@') ? strchr(text, '@') + 1 : text;
+    for (unsigned d = 0; d < HOSTED_DOMAINS; d++)
+        if (strcmp(name, names[d]) == 0)
+            return &domains[d];
+    return NULL;
+}
+
+static uint64_t *account_at(const char *address)
+{
+    return &domain_of(address)->accounts[address[1] - '0'];
+}
+
+static uint64_t users_of(const struct domain *d)
+{
+    uint64_t n = 0;
+    for (unsigned l = 0; l < HOSTED_LOCALS; l++)
+        n += d->accounts[l] != 0;
+    return n;
+}
+
+static bool has_room(const struct domain *d)
+{
+    return d->max_users == 0 || users_of(d) < d->max_users;
+}
+
+uint64_t model_hosted_account(unsigned domain, unsigned local)
+{
+    return domains[domain].accounts[local];
+}
+
+bool model_hosted_full(void)
+{
+    return domains[SIM].quota && domains[SIM].measured >= domains[SIM].quota;
+}
+
+/* ---- commands: each returns its status, and has taken effect if that is 0 ---- */
+
+static int attribute_set(const Merlion__AttributeChange *c)
+{
+    struct domain *d = domain_of(c->owner->domain);
+    struct slice name = slice_make(c->name.data, c->name.len);
+    uint64_t n = domain_number_parse(slice_make(c->value.data, c->value.len));
+    if (check_format() < STORE_FORMAT_ATTRIBUTES)
+        return ERR_VERSION;
+    if (!d)
+        *(slice_eq(name, SLICE_LITERAL(DOMAIN_QUOTA)) ? &domains[SIM].quota : &domains[SIM].measured) = n;
+    else if (!d->exists)
+        return ERR_NOTFOUND;
+    else if (slice_eq(name, SLICE_LITERAL(DOMAIN_SUSPENDED)))
+        d->suspended = c->value.len > 0;
+    else
+        *(slice_eq(name, SLICE_LITERAL(DOMAIN_RATE)) ? &d->rate : &d->max_users) = n;
+    return 0;
+}
+
+static int domain_add(struct domain *d)
+{
+    int status = d->exists ? ERR_EXISTS : 0;
+    d->exists = true;
+    return status;
+}
+
+static int user_add(const char *address, uint64_t id)
+{
+    if (!domain_of(address)->exists)
+        return ERR_NOTFOUND;
+    if (*account_at(address))
+        return ERR_EXISTS;
+    if (!has_room(domain_of(address)))
+        return ERR_QUOTA;
+    *account_at(address) = id;
+    return 0;
+}
+
+static int user_remove(const char *address)
+{
+    int status = *account_at(address) ? 0 : ERR_NOTFOUND;
+    *account_at(address) = 0;
+    return status;
+}
+
+static int user_rename(const char *from, const char *to)
+{
+    if (check_format() < STORE_FORMAT_ATTRIBUTES)
+        return ERR_VERSION;
+    if (!*account_at(from) || !domain_of(to)->exists)
+        return ERR_NOTFOUND;
+    if (strcmp(from, to) == 0)
+        return ERR_INVALID;
+    if (domain_of(from) != domain_of(to) && !has_room(domain_of(to)))
+        return ERR_QUOTA;
+    if (*account_at(to))
+        return ERR_EXISTS;
+    *account_at(to) = *account_at(from);
+    *account_at(from) = 0;
+    return 0;
+}
+
+static struct domain *domain_of_account(uint64_t id)
+{
+    for (unsigned d = 0; d < HOSTED_DOMAINS; d++)
+        for (unsigned l = 0; l < HOSTED_LOCALS; l++)
+            if (domains[d].accounts[l] == id)
+                return &domains[d];
+    return NULL;
+}
+
+static uint64_t sent_of(const struct domain *d)
+{
+    return d->hour == model.time_ms / HOUR_MS ? d->sent : 0;
+}
+
+static int submit(const Merlion__Deliver *m)
+{
+    struct domain *d = domain_of_account(m->submitter);
+    if (!d || d->suspended)
+        return ERR_DENIED;
+    if (d->rate == 0)
+        return 0;
+    uint64_t sent = sent_of(d);
+    for (size_t i = 0; i < m->enqueue->n_legs; i++)
+        sent += m->enqueue->legs[i]->n_recipients;
+    if (sent > d->rate)
+        return ERR_BUSY;
+    d->sent = sent;
+    d->hour = model.time_ms / HOUR_MS;
+    return 0;
+}
+
+bool model_hosted_run(const struct run *run)
+{
+    const Merlion__Command *c = run->c;
+    int status;
+    if (c->op_case == MERLION__COMMAND__OP_ATTRIBUTES_SET)
+        status = attribute_set(c->attributes_set->changes[0]);
+    else if (c->op_case == MERLION__COMMAND__OP_DOMAIN_ADD && domain_of(c->domain_add->name))
+        status = domain_add(domain_of(c->domain_add->name));
+    else if (c->op_case == MERLION__COMMAND__OP_USER_ADD && domain_of(c->user_add->address))
+        status = user_add(c->user_add->address, run->r->id);
+    else if (c->op_case == MERLION__COMMAND__OP_USER_REMOVE && domain_of(c->user_remove->address))
+        status = user_remove(c->user_remove->address);
+    else if (c->op_case == MERLION__COMMAND__OP_USER_RENAME)
+        status = user_rename(c->user_rename->from, c->user_rename->to);
+    else if (c->op_case == MERLION__COMMAND__OP_DELIVER && c->deliver->submitter)
+        status = submit(c->deliver);
+    else
+        return false;
+    model_expect(run, status, "a command of a hosted domain");
+    return status || c->op_case != MERLION__COMMAND__OP_DELIVER;
+}
+
+void check_hosted_same(struct store_view *v)
+{
+    for (unsigned d = 0; d < HOSTED_DOMAINS; d++) {
+        struct store_domain_usage usage = {0};
+        struct slice name = slice_str(names[d]);
+        uint64_t counter = store_domain_number(v, name, DOMAIN_USER_COUNT);
+        while (store_domain_usage_step(v, name, &usage, 1))
+            continue;
+        if (usage.users != users_of(&domains[d]) || (counter && counter != usage.users) ||
+            store_domain_sent(v, name, model.time_ms) != sent_of(&domains[d]))
+            sim_fail(&sim_counts.lost, "host %u: the counters of %s are not those of the log",
+                     sim_host_index(sim_host_now()), names[d]);
+    }
+}

@@ -1,0 +1,91 @@
+/* Sessions that set the limits of domains, and add, remove and move their users. Names are drawn blindly, so many are refused. */
+#include "store/domain_limits.h"
+#include "tests/sim/client.h"
+#include "tests/sim/hosted.h"
+
+static char *domains[HOSTED_DOMAINS] = {"h0.test", "h1.test"};
+
+static char *address_draw(void)
+{
+    static char *addresses[HOSTED_DOMAINS * HOSTED_LOCALS] = {"p0@h0.test", "p1@h0.test", "p2@h0.test", "p3@h0.test",
+                                                              "p0@h1.test", "p1@h1.test", "p2@h1.test", "p3@h1.test"};
+    return addresses[sim_below(sizeof addresses / sizeof *addresses)];
+}
+
+static void attribute_set(struct client *c)
+{
+    static const struct {
+        const char *name;
+        bool storage;
+        const char *values[3];
+    } choices[] = {
+        {DOMAIN_MAX_USERS, false, {"", "2", "3"}},
+        {DOMAIN_RATE, false, {"", "3", "12"}},
+        {DOMAIN_SUSPENDED, false, {"", "", SUSPENDED_ACCEPT}},
+        {DOMAIN_QUOTA, true, {"", "100", "200"}},
+        {DOMAIN_MEASURED, true, {"", "100", "150"}},
+    };
+    struct arena arena = {0};
+    Merlion__Command command;
+    uint64_t i = sim_below(sizeof choices / sizeof *choices);
+    const char *domain = choices[i].storage ? "sim.test" : domains[sim_below(HOSTED_DOMAINS)];
+    attributes_command_add(&arena, attributes_command(&arena, &command), owner_domain(slice_str(domain)),
+                           slice_str(choices[i].name), slice_str(choices[i].values[sim_below(3)]));
+    client_propose(c, &command, NULL);
+    arena_close(&arena);
+}
+
+static void domain_add(struct client *c)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__DomainAdd op = MERLION__DOMAIN_ADD__INIT;
+    op.name = domains[sim_below(HOSTED_DOMAINS)];
+    command.op_case = MERLION__COMMAND__OP_DOMAIN_ADD;
+    command.domain_add = &op;
+    client_propose(c, &command, NULL);
+}
+
+static void user_add(struct client *c)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__UserAdd op = MERLION__USER_ADD__INIT;
+    op.address = address_draw();
+    command.op_case = MERLION__COMMAND__OP_USER_ADD;
+    command.user_add = &op;
+    client_propose(c, &command, NULL);
+}
+
+static void user_remove(struct client *c)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__UserRemove op = MERLION__USER_REMOVE__INIT;
+    op.address = address_draw();
+    command.op_case = MERLION__COMMAND__OP_USER_REMOVE;
+    command.user_remove = &op;
+    client_propose(c, &command, NULL);
+}
+
+static void user_rename(struct client *c)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__UserRename op = MERLION__USER_RENAME__INIT;
+    op.from = address_draw();
+    op.to = address_draw();
+    op.no_alias = true;
+    command.op_case = MERLION__COMMAND__OP_USER_RENAME;
+    command.user_rename = &op;
+    client_propose(c, &command, NULL);
+}
+
+void client_hosted(struct client *c)
+{
+    static void (*const acts[])(struct client *) = {attribute_set, attribute_set, attribute_set, domain_add, user_add,
+                                                    user_add,      user_add,      user_remove,   user_rename};
+    acts[sim_below(sizeof acts / sizeof *acts)](c);
+}
+
+void client_hosted_submit(Merlion__Deliver *d)
+{
+    unsigned domain = (unsigned)sim_below(HOSTED_DOMAINS);
+    d->submitter = d->enqueue->account = model_hosted_account(domain, (unsigned)sim_below(HOSTED_LOCALS));
+}
