@@ -143,6 +143,8 @@ void import_sieve(struct hand_in *h)
     int error = dovecot_scripts_read(home ? home : h->who->from, h->who->account, &scripts);
     if (error != 0 && home)
         report(h, REPORT_SCRIPT, home, "cannot look for Sieve scripts: %s", strerror(error));
+    else if (home && scripts.n == 0)
+        report(h, REPORT_NOTE, home, "no Sieve scripts found; --sieve takes the home directory that contains sieve/");
     if (scripts.n > 0)
         scripts_import(h, &scripts);
     dovecot_scripts_close(&scripts);

@@ -1,9 +1,12 @@
 /* mailctl domain add, list and remove. Main loop. */
 #include "node/admin/mail.h"
+#include "node/admin/referrers.h"
 #include "node/admin/text_check.h"
 #include "node/directory/directory.h"
 #include "store/old_server.h"
 #include "store/domains.h"
+
+#include <stdio.h>
 
 static void domain_add_now(struct admin_call *c)
 {
@@ -34,8 +37,18 @@ void admin_domain_add(struct admin_call *c)
     admin_synced(c, domain_add_now);
 }
 
+static void referrers_report(struct admin_call *c, json_t *data)
+{
+    char pattern[ADMIN_ADDRESS_MAX];
+    snprintf(pattern, sizeof pattern, "@%s", arg(c, "name"));
+    json_t *found = referrers_find(c->host->services->store, pattern);
+    json_object_set_new(data, "notes", referrers_notes(found, "still points into this domain, which is now remote"));
+    json_decref(found);
+}
+
 void admin_domain_remove(struct admin_call *c)
 {
+    c->after = referrers_report;
     COMMAND(DomainRemove, domain_remove, DOMAIN_REMOVE);
     op.name = arg(c, "name");
     admin_propose(c, &command, "name", "see: mailctl domain list, mailctl user list DOMAIN, mailctl alias list DOMAIN");

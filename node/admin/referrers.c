@@ -42,6 +42,8 @@ static bool leads_there(const struct search *s, struct slice target)
     if (is_found(s, slice_make(lower, target.n)))
         return true;
     size_t plus = slice_find(target, '+'), at = slice_find(target, '@');
+    if (json_object_getn(s->addresses, lower + at, target.n - at)) /* "@domain" */
+        return true;
     if (plus >= at)
         return false;
     memmove(lower + plus, lower + at, target.n - at);

@@ -346,6 +346,14 @@ static void activate(struct admin_call *c)
     admin_synced(c, activate_now);
 }
 
+static void global_deletion_report(struct admin_call *c, json_t *data)
+{
+    (void)c;
+    json_object_set_new(
+        data, "notes",
+        json_pack("[s]", "A script that includes it without :optional now fails, and later scripts do not run."));
+}
+
 static void delete_now(struct admin_call *c)
 {
     Merlion__ScriptDelete op = MERLION__SCRIPT_DELETE__INIT;
@@ -360,6 +368,7 @@ static void delete_now(struct admin_call *c)
     op.even_active = admin_arg_bool(&c->request, "force");
     command.op_case = MERLION__COMMAND__OP_SCRIPT_DELETE;
     command.script_delete = &op;
+    c->after = owner.cluster ? global_deletion_report : NULL;
     admin_propose(c, &command, "owner", LIST_HINT "; an active script requires --force");
 }
 
