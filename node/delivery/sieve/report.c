@@ -156,6 +156,18 @@ static const Merlion__SieveResult *result_of(const struct visit *v, const Merlio
     return result->status == 0 || result->fallback ? result : NULL;
 }
 
+/* A retry is rejected again, because the first reply was lost. It is not if the message was kept after all, or if a `duplicate`
+ * test may have seen the key of the first attempt, which was stored. */
+static bool is_rejected(const struct visit *v)
+{
+    if (v->rejection.n == 0 || v->result)
+        return v->rejection.n > 0 && v->result->status == 0;
+    for (size_t i = 0; i < v->effects->n_duplicates; i++)
+        if (v->effects->duplicates[i]->seen)
+            return false;
+    return true;
+}
+
 static void *arena_take(void *arena, size_t n)
 {
     return arena_alloc(arena, n);
@@ -175,8 +187,7 @@ struct notes_sieve sieve_delivery_committed(struct sieve_delivery *d, struct sli
     for (size_t i = 0; i < d->visit_n; i++) {
         struct visit *v = d->visits[i];
         v->result = result_of(v, result);
-        /* Also for a retry, whose first rejection was lost; but not if the message was kept after all. */
-        if (v->rejection.n && !(v->result && v->result->status))
+        if (is_rejected(v))
             d->config.write->envelope->targets[v->target].rejection = mem_strndup(v->rejection);
         if (v->result)
             visit_count(d, v);
