@@ -265,10 +265,13 @@ static void delivery_go_on(struct write_flow *f)
 {
     struct delivery *d = f->delivery;
     d->next = part_of(f->w, d->next, &d->part);
-    if (d->sieve)
-        sieve_delivery_plan(d->sieve, part_first(d), d->part.account_n, part_planned);
-    else
+    if (!d->sieve) {
         flow_propose(f);
+        return;
+    }
+    int status = sieve_delivery_plan(d->sieve, part_first(d), d->part.account_n, part_planned);
+    if (status != ERR_BUSY)
+        part_planned(f, status);
 }
 
 /* Looks for scripts in this node's state, which may lag. The command is refused if that made a difference. */

@@ -4,13 +4,18 @@
 
 enum { FLAGS_KNOWN = 0x1f }; /* protocol/backend.h */
 
+/* A list of the bodies that store_events.body_referenced has been called for. */
+struct announced {
+    const Merlion__Body *body;
+    struct announced *next;
+};
+
 /* One command. */
 struct run {
     struct store *s;
     const Merlion__Deliver *outermost;
     Merlion__Result *grants;
-    const Merlion__Body **announced; /* bodies that store_events.body_referenced has been called for */
-    size_t announced_n;
+    struct announced *announced;
 };
 
 /* One account within it. */
@@ -44,13 +49,14 @@ void sieve_results_init(struct store *s, Merlion__Result *r, size_t n)
 /* A body that many effects share is announced once: each announcement of an inline body would append it to the blob log. */
 static void body_reference(struct run *run, const Merlion__Body *body, uint64_t references)
 {
-    for (size_t i = 0; i < run->announced_n; i++)
-        if (run->announced[i] == body) {
+    for (const struct announced *a = run->announced; a; a = a->next)
+        if (a->body == body) {
             batch_content_refs(run->s, batch_email_id(run->s, body), references);
             return;
         }
-    ENSURE(run->announced_n <= SIEVE_WEIGHT_MAX);
-    run->announced[run->announced_n++] = body;
+    struct announced *added = arena_alloc(&run->s->command_arena, sizeof *added);
+    *added = (struct announced){body, run->announced};
+    run->announced = added;
     batch_content_add(run->s, body, references);
 }
 
@@ -259,6 +265,5 @@ static void level_deliver(struct run *run, Merlion__Deliver *d, Merlion__Result 
 void sieve_deliver(struct store *s, Merlion__Deliver *d, Merlion__Result *r)
 {
     struct run run = {.s = s, .outermost = d, .grants = r};
-    run.announced = (const Merlion__Body **)array_new(s, SIEVE_WEIGHT_MAX, sizeof(void *));
     level_deliver(&run, d, r);
 }

@@ -8,7 +8,8 @@
 
 enum {
     LOOP_LOOKUPS_MAX = 32, /* accounts that are checked for scripts on the event loop */
-    PIECE_US = 2000,
+    LOOP_PIECE_US = 500,
+    POOL_PIECE_US = 2000,
     /* A client that hangs up after the final dot still has its message delivered, as without scripts, unless they take longer. */
     UNATTENDED_US = 100 * 1000,
 };
@@ -100,10 +101,15 @@ void sieve_delivery_free(struct sieve_delivery **dp)
     mem_free(d);
 }
 
-static void finish(struct sieve_delivery *d)
+static int outcome(const struct sieve_delivery *d)
 {
     bool is_known = d->status == 0 || d->status == ERR_NOSPACE || d->status == ERR_CANCELED;
-    d->done(d->config.arg, is_known ? d->status : ERR_UNAVAILABLE);
+    return is_known ? d->status : ERR_UNAVAILABLE;
+}
+
+static void finish(struct sieve_delivery *d)
+{
+    d->done(d->config.arg, outcome(d));
 }
 
 /* ---- replicating new bodies ---- */
@@ -151,25 +157,50 @@ bool sieve_delivery_secure(struct sieve_delivery *d, uint64_t voters, sieve_deli
 
 /* ---- planning ---- */
 
+/* Returns whether it stopped only because the time was up. */
+static bool piece_run(struct sieve_delivery *d, bool on_loop)
+{
+    bool more;
+    d->status = store_view_open(d->services->store, &d->store);
+    if (d->status)
+        return false;
+    d->on_loop = on_loop;
+    d->needs_pool = false;
+    d->piece_end_us = clock_steady_us() + (on_loop ? LOOP_PIECE_US : POOL_PIECE_US);
+    do
+        more = plan_step(d);
+    while (more && clock_steady_us() < d->piece_end_us);
+    store_view_close(&d->store);
+    return more;
+}
+
 static void work(struct compute_job *job)
 {
     struct sieve_delivery *d = container_of(job, struct sieve_delivery, job);
-    d->status = store_view_open(d->services->store, &d->store);
-    if (d->status)
-        return;
-    d->piece_end_us = clock_steady_us() + PIECE_US;
-    do
-        job->more = plan_step(d);
-    while (job->more && clock_steady_us() < d->piece_end_us);
-    store_view_close(&d->store);
+    job->more = piece_run(d, false);
     if (job->used_us > UNATTENDED_US)
         job->gone = &d->config.write->op.client->gone;
 }
 
-static void turn_begin(struct sieve_delivery *d)
+static bool has_accounts_left(const struct sieve_delivery *d)
 {
-    d->job.account = d->config.write->accounts[d->next];
-    compute_submit(d->services->compute, &d->job);
+    return d->status == 0 && d->next < d->end;
+}
+
+/* A round trip to the pool costs more than a typical script. The loop therefore begins with a short piece, if the message is
+ * one that it has parsed anyway, and the pool finishes the account at which that piece stops. False: nothing is pending. */
+static bool plan_continue(struct sieve_delivery *d)
+{
+    if (has_accounts_left(d) && d->original.blob.record && d->original.blob.size <= BODY_IN_SMALL)
+        (void)piece_run(d, true);
+    if (has_accounts_left(d)) {
+        d->job.account = d->config.write->accounts[d->next];
+        compute_submit(d->services->compute, &d->job);
+        return true;
+    }
+    if (d->status == 0)
+        bodies_replicate(d);
+    return d->puts > 0;
 }
 
 static void turn_done(struct task *t)
@@ -177,17 +208,11 @@ static void turn_done(struct task *t)
     struct sieve_delivery *d = container_of(t, struct sieve_delivery, job.task);
     if (d->job.dropped)
         d->status = ERR_CANCELED;
-    if (d->status == 0 && d->next < d->end) {
-        turn_begin(d);
-        return;
-    }
-    if (d->status == 0)
-        bodies_replicate(d);
-    if (d->puts == 0)
+    if (!plan_continue(d))
         finish(d);
 }
 
-void sieve_delivery_plan(struct sieve_delivery *d, unsigned first, unsigned count, sieve_delivery_done *done)
+int sieve_delivery_plan(struct sieve_delivery *d, unsigned first, unsigned count, sieve_delivery_done *done)
 {
     d->done = done;
     plan_clear(d);
@@ -198,7 +223,7 @@ void sieve_delivery_plan(struct sieve_delivery *d, unsigned first, unsigned coun
     d->job.task.run = turn_done;
     d->job.home = home_of(d->config.worker);
     d->job.work = work;
-    turn_begin(d);
+    return plan_continue(d) ? ERR_BUSY : outcome(d);
 }
 
 unsigned sieve_delivery_planned(const struct sieve_delivery *d)

@@ -1,6 +1,6 @@
 /* Sieve for one incoming message: runs the recipients' scripts and turns their actions into the effects of a Deliver command.
  *
- *   sieve_delivery_plan ─► compute pool: the scripts of one account after the other, each in that account's turn
+ *   sieve_delivery_plan ─► the scripts of one account after the other: cheap ones at once, others on the compute pool
  *                       ─► new message bodies go to a majority ─► done
  *   sieve_delivery_pack ─► (the caller proposes the command) ─► sieve_delivery_committed ─► sieve_delivery_secure ─► done
  *
@@ -42,8 +42,8 @@ struct sieve_delivery *sieve_delivery_new(const struct sieve_delivery_config *c)
 void sieve_delivery_free(struct sieve_delivery **d); /* not while `done` is pending; NULL is fine */
 
 /* Drops the last plan and makes one for write->accounts[first] and at most count - 1 further accounts. Status: 0, ERR_NOSPACE,
- * ERR_CANCELED or ERR_UNAVAILABLE. */
-void sieve_delivery_plan(struct sieve_delivery *d, unsigned first, unsigned count, sieve_delivery_done *done);
+ * ERR_CANCELED or ERR_UNAVAILABLE. Returns that, or ERR_BUSY if `done` will be called with it. */
+int sieve_delivery_plan(struct sieve_delivery *d, unsigned first, unsigned count, sieve_delivery_done *done);
 /* How many accounts the plan covers; at least one. */
 unsigned sieve_delivery_planned(const struct sieve_delivery *d);
 /* Sets the effects and their bodies in the command. They are valid until the next plan. */

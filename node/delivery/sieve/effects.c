@@ -1,4 +1,4 @@
-/* Turns the actions of a run into merlion.SieveEffects. On the compute pool. */
+/* Turns the actions of a run into merlion.SieveEffects. On the compute pool, unless effects_are_cheap. */
 #include "node/delivery/sieve/internal.h"
 
 #include "protocol/backend_delivery.h"
@@ -225,6 +225,17 @@ static void error_set(struct sieve_delivery *d, struct visit *v, const struct si
         v->error = error_text(d, &r->error_origin, r->error.text);
     else if (s->broken.n)
         v->error = error_text(d, &(struct sieve_origin){.script = s->broken, .line = s->error.line}, s->error.text);
+}
+
+bool effects_are_cheap(const struct sieve_result *r)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        const struct sieve_action *a = &r->actions[i];
+        bool stores = a->kind == SIEVE_KEEP || a->kind == SIEVE_FILEINTO;
+        if (stores ? a->edits || a->store.special_use.n : a->kind != SIEVE_DISCARD && a->kind != SIEVE_DUPLICATE)
+            return false;
+    }
+    return true;
 }
 
 void effects_make(struct sieve_delivery *d, struct visit *v, const struct sieve_result *r)

@@ -1,4 +1,5 @@
-/* Runs the scripts of one visit, and answers their questions about the account. On the compute pool. */
+/* Runs the scripts of one visit, and answers their questions about the account. On the compute pool or the session's
+ * worker. */
 #include "node/delivery/sieve/internal.h"
 
 #include "base/clock.h"
@@ -9,6 +10,9 @@ enum {
     /* The recipients of a message share this many times the step limit of one script, which is a few minutes. Beyond that the
      * sender would give up waiting, and retry for ever. */
     FULL_RUNS_MAX = 200,
+    /* With these, a single step may decode a MIME part, compile a script, list all mailboxes, or backtrack. */
+    NEEDS_POOL =
+        SIEVE_NEEDS_BODY | SIEVE_NEEDS_PARTS | SIEVE_NEEDS_INCLUDES | SIEVE_NEEDS_MAILBOXES | SIEVE_NEEDS_REGEX,
 };
 
 static struct visit *current(const struct sieve_delivery *d)
@@ -97,6 +101,14 @@ static void run_begin(struct sieve_delivery *d, struct visit *v)
     e->run = sieve_run_new(e->sequence.stages, e->sequence.count, e->view, &env);
 }
 
+static unsigned sequence_needs(const struct sieve_sequence *s)
+{
+    unsigned needs = 0;
+    for (size_t i = 0; i < s->count; i++)
+        needs |= sieve_script_needs(s->stages[i].script);
+    return needs;
+}
+
 /* True: the visit is over without a run. */
 static bool prepare(struct sieve_delivery *d, struct visit *v)
 {
@@ -104,7 +116,10 @@ static bool prepare(struct sieve_delivery *d, struct visit *v)
     struct store_account account;
     if (store_account_get(d->store, v->account, &account) != 0)
         return true;
-    if (!sieve_sequence_load(s, d->services->sieve->cache, d->store, &d->arena, &account, d->now_ms))
+    bool loaded =
+        sieve_sequence_load(s, d->services->sieve->cache, d->store, &d->arena, &account, d->now_ms, !d->on_loop);
+    d->needs_pool = d->on_loop && (!loaded || (sequence_needs(s) & NEEDS_POOL));
+    if (!loaded || d->needs_pool)
         return false;
     if (s->count == 0 && s->broken.n == 0)
         return true;
@@ -124,18 +139,23 @@ void evaluation_close(struct evaluation *e)
     e->included_personal = false;
 }
 
+/* True: the visit is over. */
+static bool run_continue(struct sieve_delivery *d, struct visit *v)
+{
+    struct sieve_run *run = d->evaluation.run;
+    if (sieve_run_continue(run, STEPS_AT_ONCE) != SIEVE_RUN_DONE)
+        return false;
+    d->needs_pool = d->on_loop && !effects_are_cheap(sieve_run_result(run));
+    if (!d->needs_pool)
+        effects_make(d, v, sieve_run_result(run));
+    return !d->needs_pool;
+}
+
 bool evaluate_step(struct sieve_delivery *d, struct visit *v)
 {
     struct evaluation *e = &d->evaluation;
-    bool over;
     store_view_as(d->store, v->account);
-    if (e->run) {
-        over = sieve_run_continue(e->run, STEPS_AT_ONCE) == SIEVE_RUN_DONE;
-        if (over)
-            effects_make(d, v, sieve_run_result(e->run));
-    } else {
-        over = prepare(d, v);
-    }
+    bool over = e->run ? run_continue(d, v) : prepare(d, v);
     if (over)
         evaluation_close(e);
     return over;

@@ -1,5 +1,5 @@
 /* The state of a Sieve delivery, shared by the files of this module. It belongs to the compute pool while the job runs, and
- * otherwise to the session's worker.
+ * otherwise to the session's worker. The worker itself evaluates as long as every step is short (see `on_loop`).
  *
  * A *visit* is one run of one account's scripts on one message. Each recipient with scripts has a root visit. Mail that a visit
  * sends to another local account with scripts causes a further visit, whose effects are nested in that send:
@@ -78,8 +78,10 @@ struct sieve_delivery {
     sieve_delivery_done *done;
     struct services *services;
     struct compute_job job;
-    struct store_view *store; /* during a piece of the job */
+    struct store_view *store; /* during a piece */
     int64_t now_ms, piece_end_us;
+    bool on_loop;    /* this piece runs on the event loop. It stops before a step that could take long, */
+    bool needs_pool; /* and sets this */
     bool tracing;
     int status;
     struct plan_body original;
@@ -103,7 +105,7 @@ struct sieve_delivery {
     unsigned puts; /* in progress */
 };
 
-/* plan.c. False: the plan is complete, has failed, or continues in the turn of write->accounts[next]. */
+/* plan.c. False: the plan is complete, has failed, or continues on the pool in the turn of write->accounts[next]. */
 bool plan_step(struct sieve_delivery *d);
 /* Returns NULL if the recipient has used up its visits. */
 struct visit *plan_visit_add(struct sieve_delivery *d, struct visit *parent);
@@ -124,7 +126,8 @@ enum special_use mailbox_use_parse(struct slice attribute);
 /* Whether the account can file into the mailbox. use_r: its special use. */
 bool mailbox_accepts(struct store_view *v, struct slice name, enum special_use *use_r);
 
-/* effects.c */
+/* effects.c. Whether effects_make takes only a few lookups for this result. */
+bool effects_are_cheap(const struct sieve_result *result);
 void effects_make(struct sieve_delivery *d, struct visit *v, const struct sieve_result *result);
 /* Replaces all effects by a keep, because of this error. */
 void effects_fail(struct sieve_delivery *d, struct visit *v, const char *error);

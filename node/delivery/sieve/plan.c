@@ -1,5 +1,5 @@
 /* Builds a plan: goes through the accounts, and for each one through its visits and the messages that they create, until the
- * command is full. On the compute pool. */
+ * command is full. On the compute pool or the session's worker. */
 #include "node/delivery/sieve/internal.h"
 
 #include "protocol/backend_delivery.h"
@@ -7,7 +7,9 @@
 enum {
     /* The rest of COMMAND_MAX is for the summaries of the message and its journal report, and for its remote recipients. */
     COMMAND_BYTES_MAX = 1 << 20,
-    BODY_BYTES_MAX = 8 << 20, /* of new messages in a plan, unless they are all for one recipient */
+    /* These two limit a plan unless it is all for one recipient. */
+    BODY_BYTES_MAX = 8 << 20, /* of new messages */
+    WEIGHT_MAX = 250, /* other writes wait while the command is applied, which takes some 10 ms at this weight */
 };
 
 static void *array_grow(void *items, size_t n, size_t *cap)
@@ -154,8 +156,9 @@ static void root_end(struct sieve_delivery *d)
     const struct plan_size sum = {d->size.weight + own.weight, d->size.command_bytes + own.command_bytes,
                                   d->size.body_bytes + own.body_bytes};
     bool fits_memory = own.body_bytes == 0 || d->size.body_bytes == 0 || sum.body_bytes <= BODY_BYTES_MAX;
+    bool fits_time = own.weight == 0 || d->size.weight == 0 || sum.weight <= WEIGHT_MAX;
     d->in_root = false;
-    if (fits_command(&sum) && fits_memory) {
+    if (fits_command(&sum) && fits_memory && fits_time) {
         d->size = sum;
         d->next++;
         return;
@@ -189,9 +192,9 @@ bool plan_step(struct sieve_delivery *d)
         root_step(d);
     else if (!sieve_target_applies(d->store, w, d->next))
         d->next++;
-    else if (d->job.account == w->accounts[d->next])
+    else if (d->on_loop || d->job.account == w->accounts[d->next])
         root_begin(d);
     else
         return false;
-    return d->status == 0 && d->next < d->end;
+    return d->status == 0 && !d->needs_pool && d->next < d->end;
 }

@@ -109,19 +109,20 @@ static void stage_add(struct sieve_sequence *s, enum sieve_position position, st
 }
 
 bool sieve_sequence_load(struct sieve_sequence *s, struct sieve_cache *cache, struct store_view *v, struct arena *a,
-                         const struct store_account *account, int64_t now_ms)
+                         const struct store_account *account, int64_t now_ms, bool may_compile)
 {
     struct owners owners;
     owners_get(v, account, &owners);
-    for (bool compiled = false; s->next < SIEVE_POSITIONS; s->next++) {
+    for (; s->next < SIEVE_POSITIONS; s->next++) {
         struct source source = source_at(v, &owners, s->next, now_ms);
         if (source.version == 0)
             continue;
-        if (compiled)
+        struct sieve_stage stage = {.script = sieve_cache_get(cache, source.version)};
+        if (!stage.script && !may_compile)
             return false;
-        struct sieve_stage stage = {sieve_cache_get(cache, source.version), stage_name(a, &source)};
-        compiled = !stage.script;
-        if (compiled && compile(cache, v, s->next, source.version, &stage.script, &s->error) != 0) {
+        stage.name = stage_name(a, &source);
+        may_compile &= stage.script != NULL;
+        if (!stage.script && compile(cache, v, s->next, source.version, &stage.script, &s->error) != 0) {
             s->broken = stage.name;
             break;
         }

@@ -28,9 +28,10 @@ struct sieve_sequence {
     struct sieve_error error;
 };
 
-/* Compiles at most one script. False: call it again, with any view. Names are allocated in the arena. */
+/* Compiles at most one script, and none unless may_compile. False: another one is not cached; call it again, with any view.
+ * Names are allocated in the arena. */
 bool sieve_sequence_load(struct sieve_sequence *s, struct sieve_cache *cache, struct store_view *v, struct arena *a,
-                         const struct store_account *account, int64_t now_ms);
+                         const struct store_account *account, int64_t now_ms, bool may_compile);
 void sieve_sequence_close(struct sieve_sequence *s);
 
 /* For `include`: a script of the account, or of the cluster if account is 0. Returns 0 and a reference, ERR_NOTFOUND, or the
