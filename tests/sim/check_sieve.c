@@ -16,6 +16,8 @@ static struct owner {
     int64_t expires_ms[SIEVE_KEY_KINDS][MODEL_SIEVE_KEYS]; /* by the key's first byte */
 } owners[MODEL_ACCOUNTS + 1];
 
+static uint64_t changed_index; /* of the last command that changed a script or setting */
+
 static struct owner *owner_of(uint64_t account)
 {
     return &owners[account ? model_account(account) - model.accounts : CLUSTER];
@@ -33,6 +35,19 @@ static bool is_admitted(const struct run *run, uint64_t account)
     return status == 0;
 }
 
+static bool has_any(const struct owner *o)
+{
+    bool any = o->vacation || o->forward;
+    for (unsigned i = 0; i < MODEL_SCRIPTS; i++)
+        any |= o->scripts[i].version != 0;
+    return any;
+}
+
+static void change_note(const struct run *run)
+{
+    changed_index = run->modseq / ENTRY_COMMANDS_MAX;
+}
+
 static struct script *script_of(const Merlion__ScriptOwner *owner, const char *name)
 {
     return name[0] ? &owner_of(owner->account)->scripts[name[0] - '0'] : NULL;
@@ -44,6 +59,7 @@ void model_script_put(const struct run *run)
     if (!is_admitted(run, c->owner->account))
         return;
     model_expect(run, 0, "script put");
+    change_note(run);
     script_of(c->owner, c->name)->version = run->modseq;
     script_of(c->owner, c->name)->sum = checksum64(slice_make(c->text.data, c->text.len));
 }
@@ -58,6 +74,7 @@ void model_script_rename(const struct run *run)
     int taken = to->version ? ERR_EXISTS : 0;
     model_expect(run, from->version ? taken : ERR_NOTFOUND, "script rename");
     if (run->r->status == 0) {
+        change_note(run);
         *to = *from;
         *from = (struct script){0};
     }
@@ -71,8 +88,10 @@ void model_script_delete(const struct run *run)
         return;
     int active = script->role ? ERR_CONFLICT : 0;
     model_expect(run, script->version ? active : ERR_NOTFOUND, "script delete");
-    if (run->r->status == 0)
+    if (run->r->status == 0) {
+        change_note(run);
         *script = (struct script){0};
+    }
 }
 
 void model_script_activate(const struct run *run)
@@ -85,6 +104,8 @@ void model_script_activate(const struct run *run)
     model_expect(run, script && !script->version ? ERR_NOTFOUND : 0, "script activate");
     if (run->r->status)
         return;
+    if (has_any(owner_of(c->owner->account)))
+        change_note(run);
     for (unsigned i = 0; i < MODEL_SCRIPTS; i++)
         if (all[i].role == (enum script_role)c->role)
             all[i].role = SCRIPT_INACTIVE;
@@ -97,6 +118,8 @@ void model_vacation_set(const struct run *run)
     if (!is_admitted(run, 0))
         return;
     model_expect(run, 0, "vacation");
+    if (run->c->vacation_set->text[0] || has_any(owner_of(run->c->vacation_set->account)))
+        change_note(run);
     owner_of(run->c->vacation_set->account)->vacation = run->c->vacation_set->text[0] ? run->modseq : 0;
 }
 
@@ -105,6 +128,8 @@ void model_forward_set(const struct run *run)
     if (!is_admitted(run, 0))
         return;
     model_expect(run, 0, "forward");
+    if (run->c->forward_set->n_targets || has_any(owner_of(run->c->forward_set->account)))
+        change_note(run);
     owner_of(run->c->forward_set->account)->forward = run->c->forward_set->n_targets ? run->modseq : 0;
 }
 
@@ -218,6 +243,10 @@ bool model_sieve_deliver(const struct run *run)
 {
     const Merlion__Deliver *d = run->c->deliver;
     bool conflict = false;
+    if (d->sieve_as_of && d->sieve_as_of < changed_index) {
+        model_expect(run, ERR_EXISTS, "a delivery that was evaluated before a script changed");
+        return false;
+    }
     for (size_t i = 0; i < d->n_sieve && !d->sieve_final; i++)
         conflict |= !model_served(d, d->sieve[i]->account) && is_outdated(d->sieve[i]);
     model_expect(run, conflict ? ERR_EXISTS : 0, "a delivery with Sieve effects");
@@ -253,8 +282,21 @@ static bool owner_same(struct store_view *v, const struct script_owner *who, con
     return same;
 }
 
+/* The internal setting behind Deliver.sieve_as_of. 0: it is not set. */
+static uint64_t changed_index_of(struct store_view *v)
+{
+    struct slice text;
+    uint64_t index = 0;
+    if (store_setting_get(v, SLICE_LITERAL("sieve.changed"), &text) == 0 && slice_u64(text, UINT64_MAX, &index) != 0)
+        return UINT64_MAX;
+    return index;
+}
+
 void check_sieve_same(struct store_view *v)
 {
+    if (changed_index_of(v) != changed_index)
+        sim_fail(&sim_counts.other, "host %u: the index of the last script change differs from the log",
+                 sim_host_index(sim_host_now()));
     for (unsigned i = 0; i <= model.account_n; i++) {
         uint64_t account = i < model.account_n ? model.accounts[i].id : 0;
         struct script_owner who = {.kind = account ? SCRIPT_OWNER_ACCOUNT : SCRIPT_OWNER_CLUSTER, .account = account};

@@ -77,6 +77,14 @@ static void setting_change(struct client *c)
     client_propose(c, &command, NULL);
 }
 
+static void change(struct client *c)
+{
+    if (sim_chance(250000))
+        setting_change(c);
+    else
+        script_change(c);
+}
+
 /* ---- deliveries ---- */
 
 struct key_draw {
@@ -162,16 +170,18 @@ static void effects_draw(struct client *c, struct effects_draw *e, uint64_t acco
     e->effects.n_duplicates = sim_chance(400000);
 }
 
-/* From the node's own state, which may be behind. */
-static void duplicates_evaluate(struct client *c, struct effects_draw *e, size_t n)
+/* From the node's own state, which may be behind. Returns the log index of that state, or 0. */
+static uint64_t duplicates_evaluate(struct client *c, struct effects_draw *e, size_t n)
 {
     struct store_view *v;
     if (c->node->state != NODE_UP || store_view_open(c->node->store, &v))
-        return;
+        return 0;
     for (size_t i = 0; i < n; i++)
         e[i].duplicate.key.seen = store_sieve_key_present(v, e[i].effects.account, SIEVE_KEY_DUPLICATE,
                                                           e[i].duplicate.digest, clock_wall_ms());
+    uint64_t index = store_view_index(v);
     store_view_close(&v);
+    return index;
 }
 
 static void deliver(struct client *c)
@@ -203,7 +213,10 @@ static void deliver(struct client *c)
     int status;
     unsigned rounds = 0;
     do { /* evaluates again after a conflict, and retries as a sender does whose answer was lost */
-        duplicates_evaluate(c, draws, d.n_sieve);
+        uint64_t index = duplicates_evaluate(c, draws, d.n_sieve);
+        d.sieve_as_of = rounds == 0 ? index : 0;
+        if (rounds == 0 && sim_chance(200000)) /* between evaluation and commit */
+            change(c);
         d.sieve_final = ++rounds > ROUNDS_MAX || sim_chance(200000);
         status = client_propose(c, &command, NULL);
         d.again = true;
@@ -216,11 +229,8 @@ static void deliver(struct client *c)
 
 void client_sieve(struct client *c)
 {
-    uint64_t what = sim_below(10);
-    if (what == 0)
-        setting_change(c);
-    else if (what < 4)
-        script_change(c);
+    if (sim_chance(400000))
+        change(c);
     else
         deliver(c);
 }
