@@ -1,39 +1,42 @@
-"""Sieve at delivery: filing, rejection, vacation and redirects, each exactly once while the leader is killed. python3-dkim verifies
-the replies and the redirected mail."""
+"""Sieve at delivery: filing, rejection, vacation, redirects, junk and limits; each effect exactly once while the leader is killed.
+python3-dkim verifies the replies and the redirected mail."""
 import base64
 import collections
+import hashlib
+import itertools
 import json
 import os
 import re
 import threading
 
 from scenarios.mail_auth import publish
-from support.cluster import PASSWORD, Failure, check, wait_for
+from support.cluster import PASSWORD, Failure, check, free_base, wait_for
 from support.dkim_keys import dkim_keys, dkim_sign
 from support.dns import Dns
 from support.mail import Imap, Refused, Smtp, Uncertain, until
-from support.sieve_upload import sieve_upload
+from support.rspamd import Filter
 from support.sink import Behaviour, Sink
 from support.submit import Submit, message
 
 DOMAIN = "example.sg"
 REQUIRE = ('require ["fileinto", "mailbox", "imap4flags", "copy", "vacation", "reject", "editheader", "body", "duplicate", '
-           '"envelope", "subaddress"];\n')
-
-
-def script_activate(node, user, text):
-    sieve_upload(node.connect("sieve"), node.cluster.tls, user, PASSWORD, text)
+           '"envelope", "subaddress", "spamtestplus", "relational", "comparator-i;ascii-numeric", "special-use"];\n')
+HASH = "{SSHA512}" + base64.b64encode(hashlib.sha512(PASSWORD.encode() + b"salt").digest() + b"salt").decode()
+LIST_USERS, SHARES = 1000, 500  # shares: the most that one user can be a member of
 
 
 class World:
-    """The remote host far.example refuses gone@. It signs with `keys` and has no SPF record."""
+    """The remote host far.example refuses gone@. It signs with `keys` and has no SPF record. The spam filter gives 7.5 points to
+    a subject that starts with "spam", and 0.5 to others."""
 
     def __init__(self, t):
         self.keys = dkim_keys()[:1]
         self.dns = Dns({"rsa._domainkey.far.example": [self.keys[0].record]})
         self.remote = Sink("far.example", keep=True, behaviour=Behaviour(rcpt=lambda a: a.startswith("gone@") and "550 5.1.1 gone"))
-        t.cleanups += [self.dns.end, self.remote.end]
-        self.cluster = t.cluster(settings=[f"queue.resolvers={self.dns.address}"])
+        spam_filter = Filter(free_base(3) + 1)
+        t.cleanups += [self.dns.end, self.remote.end, spam_filter.end]
+        wait_for(spam_filter.answers, 30, "the spam filter does not answer")
+        self.cluster = t.cluster(settings=[f"queue.resolvers={self.dns.address}", f"filter.rspamd=127.0.0.1:{spam_filter.port}"])
         self.node = self.cluster.nodes[0]
         self.ctl = self.node.ctl
         self.ctl("domain", "add", DOMAIN)
@@ -48,13 +51,16 @@ class World:
 
     def user(self, name, script=None):
         address = f"{name}@{DOMAIN}"
-        self.ctl("user", "add", address, "--password-stdin", text=PASSWORD + "\n")
+        self.apply([{"user": address, "hash": HASH}])
         if script:
             self.script(address, script)
         return address
 
-    def script(self, user, script):
-        script_activate(self.node, user, (REQUIRE + script).encode())
+    def apply(self, lines):
+        self.ctl("apply", "-", text="".join(json.dumps(line) + "\n" for line in lines))
+
+    def script(self, owner, script, role="--activate"):
+        self.ctl("sieve", "put", owner, "main", "-", role, text=REQUIRE + script)
 
     def send(self, name, *to, sender="sam@far.example", signed=False, service="smtp", node=None, **options):
         text = message(name, sender, to[0], **options)
@@ -82,6 +88,17 @@ class World:
     def has(self, user, names, mailbox="INBOX"):
         found = [re.search(rb"^Subject: (.*)\r$", m, re.M).group(1).decode() for m in self.messages(user, mailbox)]
         check(sorted(found) == sorted(names), f"{user} has {found} in {mailbox}, not {names}")
+
+    def shared(self, *readers):
+        """{(owner, mailbox): number of messages} of all that is shared with these users, which saves a login for each owner."""
+        found = collections.Counter()
+        for reader in readers:
+            c = Imap(self.node, reader)
+            for response in c.do('LIST "" "Shared/*" RETURN (STATUS (MESSAGES))'):
+                if m := re.match(rb'\* STATUS "?Shared/([^/]+)/(.*?)"? \(MESSAGES ([1-9]\d*)\)', response[0]):
+                    found[m.group(1).decode(), m.group(2).decode()] = int(m.group(3))
+            c.logout()
+        return found
 
     def sent(self, recipient):
         """All that the remote address has got, once the queue is empty."""
@@ -191,6 +208,68 @@ def redirecting(w):
     w.set("sieve.redirect", "any")
 
 
+def junk(w):
+    jo = w.user("jo", '''
+        if spamtest :percent :value "eq" :comparator "i;ascii-numeric" "62" { addflag "scored"; }
+        if spamtest :percent :value "eq" :comparator "i;ascii-numeric" "4" { fileinto "Archive"; stop; }
+        if header :is "subject" "spam-rescued" { fileinto "INBOX"; stop; }
+        vacation "Away."; redirect "junk@far.example";''')
+    for name in ("ham", "spam-kept", "spam-rescued"):
+        w.send(name, jo, sender="spammer@far.example")
+    w.has(jo, ["ham"], "Archive")
+    w.has(jo, ["spam-rescued"])
+    check(not w.sent("junk@far.example") and not w.sent("spammer@far.example"), "junk was forwarded or answered")
+    c = Imap(w.node, jo)
+    c.select("INBOX")
+    check(b"scored" in c.do("FETCH 1 FLAGS")[0][0], "7.5 points are not 62 percent")
+    c.logout()
+    with open(os.path.join(os.path.dirname(__file__), "../../../docs/guide/sieve.md")) as guide:
+        recipe = re.search(r"```sieve\n(require \[\"spamtestplus.*?)```", guide.read(), re.S).group(1)
+    w.script(DOMAIN, recipe, "--before")
+    w.send("spam-rescued", jo, size=2000)
+    w.has(jo, ["spam-kept", "spam-rescued"], "Junk")
+    w.script(DOMAIN, "keep;", "--before")
+
+
+def large_list(w):
+    members = [f"m{i}@{DOMAIN}" for i in range(LIST_USERS)]
+    readers = [w.user(f"reader{i}") for i in range(LIST_USERS // SHARES)]
+    expected = {m: ("Archive", "Trash", "Lists/all")[i % 3] for i, m in enumerate(members)}
+    w.apply([line for i, m in enumerate(members) for line in (
+        {"user": m, "hash": HASH}, {"share": m, "members": {readers[i // SHARES]: "read"}},
+        {"script": "main", "owner": m, "role": "active", "text": f'require ["fileinto", "mailbox"]; fileinto :create "{expected[m]}";'})])
+    w.apply([{"alias": f"all@{DOMAIN}", "targets": members}, {"alias": f"crowd@{DOMAIN}", "targets": members[:120:3]}])
+    slow = members[-1]  # needs more than a fifth of the step limit, which is its share among 1,000 recipients
+    w.script(slow, 'if body :raw :contains "absent" { discard; }\n' * 600 + 'fileinto "Archive";')
+    w.send("all", f"all@{DOMAIN}", size=100000)
+    found, expected = w.shared(*readers), collections.Counter((expected | {slow: "INBOX"}).items())
+    check(found == expected, f"missing: {list(expected - found)[:5]}, unexpected: {list(found - expected)[:5]}")
+    w.send("one", slow, size=100000)
+    w.has(slow, ["one"], "Archive")
+
+    w.send("crowd", w.user("fan", f'redirect "crowd@{DOMAIN}";'))
+    added = collections.Counter(mailbox for _, mailbox in (w.shared(readers[0]) - found).elements())
+    check(added == {"Archive": 31, "INBOX": 9}, f"one recipient does not run 32 users' scripts: {added}")
+
+
+def limits(w):
+    chain = [w.user("link7", 'fileinto "Archive";')]
+    for i in range(6, -1, -1):
+        chain.insert(0, w.user(f"link{i}", f'redirect "{chain[0]}";'))
+    w.send("six", chain[1])
+    w.send("seven", chain[0])
+    w.has(chain[-1], ["six"], "Archive")
+    w.has(chain[-1], ["seven"])
+
+    edits = [f'addheader "X-Version" "{i}"; fileinto :create "V{i}";' for i in range(5)]
+    ed = w.user("ed", "".join(edits[:4]) + f'if header :is "subject" "five" {{ {edits[4]} }}')
+    w.send("four", ed)
+    w.send("five", ed)
+    w.has(ed, ["four"], "V3")
+    w.has(ed, ["five"])
+    w.traced("five", "more than 4 versions")
+
+
 def lagging_node(w):
     """A node that missed a script change gets the message before it has caught up."""
     lea = w.user("lea")
@@ -208,32 +287,38 @@ def lagging_node(w):
         s.expect(250)
         s.quit()
         w.has(lea, [mailbox], mailbox)
+    for command in (("settings", "list"), ("settings", "list", "--json"), ("export",)):
+        check("sieve.changed" not in w.ctl(*command).stdout, f"{command} shows the internal setting")
 
 
 def failover(w):
-    mia = w.user("mia", f'vacation "Away."; fileinto :copy "Archive"; redirect :copy "max@{DOMAIN}";')
+    """Remote senders are answered before the leader dies. Local ones, whose replies are stored exactly once, keep changing."""
+    mia = w.user("mia", f'''
+        if duplicate {{ reject "A retry is not a duplicate."; stop; }}
+        vacation "Away."; fileinto :copy "Archive"; redirect :copy "max@{DOMAIN}";''')
     max_ = w.user("max", 'fileinto "Archive";')
     hub = w.user("hub")
-    senders, done, stop = [hub] + [f"load{i}@far.example" for i in range(5)], [], threading.Event()
+    remote, done, stop, numbers = [f"load{i}@far.example" for i in range(3)], {}, threading.Event(), itertools.count()
 
     def load(worker):
         turn = worker
         while not stop.is_set():
-            name = f"m{worker}-{turn}"
+            number = next(numbers)
+            name = f"m{number}"
 
             def attempt():
                 nonlocal turn
                 turn += 1
                 w.send(name, mia, sender=sender, service="lmtp", node=w.cluster.nodes[turn % 3])
-            sender = senders[turn % len(senders)]
+            sender = remote[number // 4 % len(remote)] if number % 4 == 0 else f"hub+{number // 4}@{DOMAIN}"
             until(attempt, 60, errors=(OSError, Refused, Uncertain))
-            done.append(name)
+            done[name] = sender
     w.script(hub, 'vacation "Away, too.";')
     threads = [threading.Thread(target=load, args=(i,), daemon=True) for i in range(4)]
     for thread in threads:
         thread.start()
     wait_for(lambda: len(done) > 50, 60, "no mail is delivered")
-    for sender in senders[1:]:  # a node that dies while it sends may send twice
+    for sender in remote:  # a node that dies while it sends may send twice
         wait_for(lambda: w.sent(sender), 30, f"{sender} gets no reply")
     leader = w.cluster.leader()
     leader.kill()
@@ -246,13 +331,14 @@ def failover(w):
     w.cluster.wait_well()
     for user, mailbox in ((mia, "INBOX"), (mia, "Archive"), (max_, "Archive")):
         w.has(user, done, mailbox)
-    replies = collections.Counter({s: len(w.sent(s)) for s in senders[1:]}, hub=len(w.messages(hub)))
-    check(set(replies.values()) == {1}, f"replies: {replies}")
+    replies = collections.Counter(re.search(rb"^To: <?([^>\r]*)", m, re.M).group(1).decode() for m in w.messages(hub))
+    replies.update({s: len(w.sent(s)) for s in remote})
+    check(replies == collections.Counter(set(done.values())), f"not one reply for each sender: {replies}")
     w.cluster.verify()
 
 
 def run(t):
     w = World(t)
-    for part in (filing, rejecting, vacation, redirecting, lagging_node, failover):
+    for part in (filing, rejecting, vacation, redirecting, junk, lagging_node, failover, limits, large_list):
         part(w)
         t.say(part.__name__)
