@@ -3,11 +3,8 @@ import glob
 import json
 import os
 import socket
-import ssl
 import subprocess
 import time
-
-from support.sieve_upload import sieve_upload
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.path.join(TOP, "build", "release")
@@ -100,10 +97,11 @@ class Merlion(Server):
         for i in range(1, count + 1):
             self.ctl(0, "user", "add", f"{prefix}{i}@{DOMAIN}", "--password-stdin", text=PASSWORD)
 
-    def script(self, user, text):
-        tls = ssl.create_default_context()
-        tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
-        sieve_upload(socket.create_connection(("127.0.0.1", self.nodes[0]["sieve"])), tls, user, PASSWORD, text.encode())
+    def apply(self, lines):
+        self.ctl(0, "apply", "-", text="".join(json.dumps(line) + "\n" for line in lines))
+
+    def scripts(self, users, text):
+        self.apply({"script": "main", "owner": user, "role": "active", "text": text} for user in users)
 
     def leader(self):
         """Its place in self.nodes."""
@@ -252,12 +250,13 @@ class Dovecot(Server):
         with open(os.path.join(self.dir, "users"), "a") as f:
             f.writelines(f"{prefix}{i}@{DOMAIN}:{PASSWORD}\n" for i in range(1, count + 1))
 
-    def script(self, user, text):
-        home = os.path.join(self.dir, "mail", user)
-        os.makedirs(home, exist_ok=True)
-        with open(os.path.join(home, ".dovecot.sieve"), "w") as f:
-            f.write(text)
-        run(["chown", "-R", "mail:mail", home])
+    def scripts(self, users, text):
+        homes = [os.path.join(self.dir, "mail", user) for user in users]
+        for home in homes:
+            os.makedirs(home, exist_ok=True)
+            with open(os.path.join(home, ".dovecot.sieve"), "w") as f:
+                f.write(text)
+        run(["chown", "-R", "mail:mail", *homes])
 
     def target(self, port, nodes=None):
         return f"127.0.0.1:{self.port[port]}"
