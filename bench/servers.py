@@ -207,7 +207,7 @@ service anvil {{
 """
 
 
-PIGEONHOLE = "protocol lmtp {\n  mail_plugins = sieve\n}\n"
+PIGEONHOLE = "lda_mailbox_autocreate = yes\nprotocol lmtp {\n  mail_plugins = sieve\n}\n"
 
 
 class Dovecot(Server):

@@ -16,9 +16,9 @@ TESTS = ('address :is "from" "friend{}@example.org"', 'header :contains "subject
 
 def script(domain: str) -> str:
     """20 rules. Only the last one can match: if `domain` is example.org, which all messages are from."""
-    rules = [f'if {TESTS[i % 2].format(i)} {{ fileinto :create "Topic {i}"; stop; }}' for i in range(19)]
-    rules.append(f'if address :domain :is "from" "{domain}" {{ fileinto :create "Archive"; stop; }}')
-    return "\n".join(['require ["fileinto", "mailbox"];', *rules, ""])
+    rules = [f'if {TESTS[i % 2].format(i)} {{ fileinto "Topic {i}"; stop; }}' for i in range(19)]
+    rules.append(f'if address :domain :is "from" "{domain}" {{ fileinto "Archive"; stop; }}')
+    return "\n".join(['require "fileinto";', *rules, ""])
 
 
 class SieveBench:

@@ -94,7 +94,7 @@ static void origin_note(struct trace *t, struct note *n, const struct notes_deli
     }
 }
 
-/* Takes the events of one recipient off the list. False: there are none. */
+/* Takes the events of one recipient off the list. False: they do not tell what became of its copy. */
 static bool sieve_note(struct trace *t, struct note *n, const struct notes_delivery *d, unsigned target, size_t *at)
 {
     size_t first = *at;
@@ -108,7 +108,7 @@ static bool sieve_note(struct trace *t, struct note *n, const struct notes_deliv
         if (e->uid)
             note_number(n, NOTE_UID, e->uid);
     }
-    return *at > first;
+    return *at > first && !d->sieve.events[first].plain;
 }
 
 void notes_delivered(struct trace *t, const struct notes_delivery *d, const struct write *part, bool first,

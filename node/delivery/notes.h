@@ -16,6 +16,7 @@ struct notes_sieve_event {
     struct slice text; /* empty for a copy */
     uint64_t mailbox;  /* 0: INBOX */
     uint32_t uid;
+    bool plain; /* the recipient's copy was stored as without scripts, and has no event */
 };
 struct notes_sieve {
     const struct notes_sieve_event *events; /* ordered by target */

@@ -236,7 +236,7 @@ void sieve_delivery_pack(struct sieve_delivery *d, Merlion__Deliver *command)
     command->sieve = arena_alloc(&d->arena, d->visit_n * sizeof(Merlion__SieveEffects *));
     for (size_t i = 0; i < d->visit_n; i++) {
         struct visit *v = d->visits[i];
-        if (v->parent || !v->effects)
+        if (v->parent || !v->effects || v->plain)
             continue;
         v->position = command->n_sieve;
         command->sieve[command->n_sieve++] = v->effects;

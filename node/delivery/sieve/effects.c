@@ -110,11 +110,11 @@ static void flags_set(struct arena *a, Merlion__SieveStore *s, struct sieve_stri
     }
 }
 
-/* Returns the special use of the target, if it is known. */
+/* Returns the special use of the target, if that is wanted and known. */
 static enum special_use store_make(struct sieve_delivery *d, struct visit *v, const struct sieve_action *a,
-                                   struct visit_action *action)
+                                   struct visit_action *action, bool wants_use)
 {
-    enum special_use wanted = mailbox_use_parse(a->store.special_use), use;
+    enum special_use wanted = mailbox_use_parse(a->store.special_use), use = USE_NONE;
     struct slice name = mailbox_with_use(d->store, &d->arena, v->account, wanted);
     bool create = a->store.create && name.n == 0;
     if (a->kind == SIEVE_FILEINTO && name.n == 0)
@@ -124,7 +124,7 @@ static enum special_use store_make(struct sieve_delivery *d, struct visit *v, co
         return USE_NONE;
     }
     Merlion__SieveStore *s = store_add(d, v, action);
-    bool exists = mailbox_accepts(d->store, name, &use);
+    bool exists = (create || wants_use) && mailbox_accepts(d->store, name, &use);
     s->mailbox = arena_str(&d->arena, name);
     s->create = create && !exists;
     s->use = s->create ? wanted : USE_NONE;
@@ -205,12 +205,12 @@ static bool has_reject(const struct sieve_result *r)
 /* Stores come first, because what may be sent depends on where the message is filed. Returns whether that is Junk. */
 static bool stores_make(struct sieve_delivery *d, struct visit *v, const struct sieve_result *r, bool *failed_r)
 {
-    bool junk = false;
+    bool junk = false, may_send = !effects_are_cheap(r);
     for (size_t i = 0; i < r->count; i++) {
         const struct sieve_action *a = &r->actions[i];
         struct visit_action *action = action_add(v, a->kind, action_text(d, a));
         if (a->kind == SIEVE_KEEP || a->kind == SIEVE_FILEINTO)
-            junk |= store_make(d, v, a, action) == USE_JUNK;
+            junk |= store_make(d, v, a, action, may_send) == USE_JUNK;
         else if (a->kind == SIEVE_DUPLICATE)
             duplicate_make(d, v, &a->duplicate);
         *failed_r |= action->note != NULL;
@@ -225,6 +225,12 @@ static void error_set(struct sieve_delivery *d, struct visit *v, const struct si
         v->error = error_text(d, &r->error_origin, r->error.text);
     else if (s->broken.n)
         v->error = error_text(d, &(struct sieve_origin){.script = s->broken, .line = s->error.line}, s->error.text);
+}
+
+static bool is_plain_keep(const struct sieve_result *r)
+{
+    const struct sieve_action *a = &r->actions[0];
+    return r->count == 1 && a->kind == SIEVE_KEEP && a->edits == 0 && a->store.flags.count == 0;
 }
 
 bool effects_are_cheap(const struct sieve_result *r)
@@ -243,6 +249,7 @@ void effects_make(struct sieve_delivery *d, struct visit *v, const struct sieve_
     bool keep = false;
     effects_begin(d, v, r->count);
     error_set(d, v, r);
+    v->plain = !v->parent && is_plain_keep(r);
     bool junk = stores_make(d, v, r, &keep) || v->junk;
     for (size_t i = 0; i < r->count; i++) {
         const struct sieve_action *a = &r->actions[i];

@@ -59,6 +59,7 @@ struct visit {
 
     Merlion__SieveEffects *effects; /* NULL: it has not run, or no script applies */
     size_t position;                /* of the effects in their Deliver */
+    bool plain;                     /* they are those of a delivery without scripts, so the command omits them */
     struct visit_action *actions;
     size_t action_n;
     struct slice error, rejection; /* a runtime error with its origin; the text of the SMTP reply */

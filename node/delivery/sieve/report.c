@@ -14,6 +14,7 @@ struct report {
 static void event_add(struct report *r, const struct visit *v, struct notes_sieve_event event)
 {
     event.target = v->target - r->d->first;
+    event.plain = v->plain;
     buf_append(&r->events, &event, sizeof event);
 }
 
@@ -122,9 +123,13 @@ static void action_report(struct report *r, const struct visit *v, const struct 
 
 static void visit_trace(struct report *r, const struct visit *v)
 {
-    const Merlion__SieveStored *fallback = v->result->fallback;
     if (v->error.n)
         line_add(r, v, SLICE_LITERAL("error"), arena_str(&r->d->arena, v->error), NULL);
+    if (v->plain) {
+        line_add(r, v, v->actions[0].text, NULL, NULL);
+        return;
+    }
+    const Merlion__SieveStored *fallback = v->result->fallback;
     for (size_t i = 0; i < v->action_n; i++)
         action_report(r, v, &v->actions[i]);
     if (fallback && !is_listed(v->result, fallback, v->result->n_stores)) {
@@ -182,16 +187,19 @@ static void arena_leave(void *arena, void *p)
 struct notes_sieve sieve_delivery_committed(struct sieve_delivery *d, struct slice packed)
 {
     ProtobufCAllocator allocator = {arena_take, arena_leave, &d->arena};
-    const Merlion__Result *result = merlion__result__unpack(&allocator, packed.n, packed.p);
+    const Merlion__Result *result = NULL;
     struct report r = {.d = d};
     for (size_t i = 0; i < d->visit_n; i++) {
         struct visit *v = d->visits[i];
-        v->result = result_of(v, result);
+        if (!result && !v->plain)
+            result = merlion__result__unpack(&allocator, packed.n, packed.p);
+        v->result = v->plain ? NULL : result_of(v, result);
         if (is_rejected(v))
             d->config.write->envelope->targets[v->target].rejection = mem_strndup(v->rejection);
-        if (v->result)
-            visit_count(d, v);
-        if (v->result && d->tracing)
+        if (!v->result && !v->plain)
+            continue;
+        visit_count(d, v);
+        if (d->tracing)
             visit_trace(&r, v);
     }
     struct slice events = arena_copy(&d->arena, buf_slice(&r.events));

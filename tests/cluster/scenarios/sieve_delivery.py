@@ -148,6 +148,8 @@ def filing(w):
     edited, = w.messages(ann, "Trash")
     check(edited.startswith(b"Return-Path: <sam@far.example>\r\nX-Found: yes\r\n") and edited.endswith(large), "the edited copy differs")
     w.traced("list", 'rule "Lists"', "Lists/dev", "Archive")
+    w.send("plain", ann)
+    w.traced("plain", "keep", "INBOX")
     w.traced("missing", "no such mailbox", "INBOX")
     w.traced("error", "error: ", 'rule "Broken"')
 
