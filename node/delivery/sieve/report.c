@@ -14,6 +14,7 @@ struct report {
 static void event_add(struct report *r, const struct visit *v, struct notes_sieve_event event)
 {
     event.target = v->target - r->d->first;
+    event.plain = v->plain;
     buf_append(&r->events, &event, sizeof event);
 }
 
@@ -122,9 +123,13 @@ static void action_report(struct report *r, const struct visit *v, const struct 
 
 static void visit_trace(struct report *r, const struct visit *v)
 {
-    const Merlion__SieveStored *fallback = v->result->fallback;
     if (v->error.n)
         line_add(r, v, SLICE_LITERAL("error"), arena_str(&r->d->arena, v->error), NULL);
+    if (v->plain) {
+        line_add(r, v, v->actions[0].text, NULL, NULL);
+        return;
+    }
+    const Merlion__SieveStored *fallback = v->result->fallback;
     for (size_t i = 0; i < v->action_n; i++)
         action_report(r, v, &v->actions[i]);
     if (fallback && !is_listed(v->result, fallback, v->result->n_stores)) {
@@ -156,6 +161,18 @@ static const Merlion__SieveResult *result_of(const struct visit *v, const Merlio
     return result->status == 0 || result->fallback ? result : NULL;
 }
 
+/* A retry is rejected again, because the first reply was lost. It is not if the message was kept after all, or if a `duplicate`
+ * test may have seen the key of the first attempt, which was stored. */
+static bool is_rejected(const struct visit *v)
+{
+    if (v->rejection.n == 0 || v->result)
+        return v->rejection.n > 0 && v->result->status == 0;
+    for (size_t i = 0; i < v->effects->n_duplicates; i++)
+        if (v->effects->duplicates[i]->seen)
+            return false;
+    return true;
+}
+
 static void *arena_take(void *arena, size_t n)
 {
     return arena_alloc(arena, n);
@@ -170,17 +187,19 @@ static void arena_leave(void *arena, void *p)
 struct notes_sieve sieve_delivery_committed(struct sieve_delivery *d, struct slice packed)
 {
     ProtobufCAllocator allocator = {arena_take, arena_leave, &d->arena};
-    const Merlion__Result *result = merlion__result__unpack(&allocator, packed.n, packed.p);
+    const Merlion__Result *result = NULL;
     struct report r = {.d = d};
     for (size_t i = 0; i < d->visit_n; i++) {
         struct visit *v = d->visits[i];
-        v->result = result_of(v, result);
-        /* Also for a retry, whose first rejection was lost; but not if the message was kept after all. */
-        if (v->rejection.n && !(v->result && v->result->status))
+        if (!result && !v->plain)
+            result = merlion__result__unpack(&allocator, packed.n, packed.p);
+        v->result = v->plain ? NULL : result_of(v, result);
+        if (is_rejected(v))
             d->config.write->envelope->targets[v->target].rejection = mem_strndup(v->rejection);
-        if (v->result)
-            visit_count(d, v);
-        if (v->result && d->tracing)
+        if (!v->result && !v->plain)
+            continue;
+        visit_count(d, v);
+        if (d->tracing)
             visit_trace(&r, v);
     }
     struct slice events = arena_copy(&d->arena, buf_slice(&r.events));
