@@ -73,6 +73,8 @@ bool sieve_matching_compile_with(struct sieve_compiler *c, struct sieve_op *op, 
 {
     struct sieve_matching *m = op->matching = arena_alloc(&c->script->arena, sizeof *m);
     m->type = (uint8_t)sieve_op_tag(op, SLOT_MATCH);
+    if (m->type == MATCH_REGEX)
+        c->script->needs |= SIEVE_NEEDS_REGEX;
     m->relation = m->type == MATCH_IS ? RELATION_EQUAL : 0;
     m->captures = (m->type == MATCH_MATCHES || m->type == MATCH_REGEX) && sieve_enabled(c, EXT_VARIABLES) &&
                   !(options & MATCHING_NO_CAPTURES);

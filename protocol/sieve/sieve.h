@@ -60,6 +60,7 @@ enum sieve_need {
     SIEVE_NEEDS_VACATION = 1 << 7,
     SIEVE_NEEDS_REDIRECT = 1 << 8,
     SIEVE_NEEDS_NOTIFY = 1 << 9,
+    SIEVE_NEEDS_REGEX = 1 << 10, /* one match attempt can overrun the steps of a turn by tens of milliseconds */
 };
 unsigned sieve_script_needs(const struct sieve_script *script);
 
