@@ -234,8 +234,8 @@ static void helps(void **state)
 
     (void)state;
     help_usage(admin_verb_find("user add"), &out);
-    expect(&out,
-           "mailctl user add ADDRESS [--password-stdin] [--password-hash] [--quota QUOTA] [--messages MESSAGES]\n");
+    expect(&out, "mailctl user add ADDRESS [--password-stdin] [--password-hash] [--quota QUOTA] [--messages MESSAGES] "
+                 "[--name NAME]\n");
     help_usage(admin_verb_find("alias add"), &out);
     expect(&out, "mailctl alias add ADDRESS TARGETS…\n");
     help_usage(admin_verb_find("member remove"), &out);
