@@ -5,7 +5,7 @@ import re
 import shlex
 from concurrent.futures import ThreadPoolExecutor
 
-from scenarios.sieve_delivery import World, script_activate
+from scenarios.sieve_delivery import World
 from scenarios.user_settings import LOGINS, is_closed
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.mail import Imap, ImapNo, Refused, Uncertain, until
@@ -93,7 +93,7 @@ def submit(node, user, *names):
 
 
 def sending(w):
-    script_activate(w.node, BOB, b'if header :is "subject" "redirect" { redirect "bob@far.example"; }')
+    w.script(BOB, 'if header :is "subject" "redirect" { redirect "bob@far.example"; }')
     w.ctl("domain", "limit", DOMAIN, "--rate", "3")
 
     def reaches_limit():  # false if the hour ends in between
