@@ -39,6 +39,7 @@
 #include "node/trace/trace.h"
 #include "node/maintenance/check.h"
 #include "node/maintenance/chores.h"
+#include "node/maintenance/domain_meter.h"
 #include "node/search/converter.h"
 #include "node/search/indexer.h"
 #include "node/maintenance/janitor.h"
@@ -104,6 +105,7 @@ struct node {
     struct checker *checker;
     struct replicas *replicas;
     struct refresher *refresher;
+    struct domain_meter *domain_meter;
     struct acme *acme;
     struct served *served;
     struct jobs *jobs;
@@ -278,6 +280,7 @@ static int become_member(void *node, struct err_detail *e)
     int r = replication_start(&rc, n->services.store, n->services.blobs, &n->services.replication, e);
     if (r == 0 && replication_is_member(c->data)) {
         n->refresher = refresher_start(&n->services);
+        n->domain_meter = domain_meter_start(&n->services);
         n->acme = acme_start(&n->services, c->queue_resolvers, c->queue_ca_file);
     }
     return r ? r : queue_begin(n, e);
@@ -300,6 +303,7 @@ static void replication_end(struct node *n)
     if (n->services.queue)
         queue_stop(n->services.queue);
     refresher_stop(&n->refresher);
+    domain_meter_stop(&n->domain_meter);
     acme_stop(&n->acme);
     if (n->services.replication)
         replication_stop(&n->services.replication);

@@ -1,5 +1,5 @@
 /* Attributes: small named values that belong to the cluster, a domain, an account or an alias, and go when their owner goes.
- * The store does not interpret them. Reads work on any thread; slices are valid until the view closes.
+ * The store interprets only those of domain_limits.h. Reads work on any thread; slices are valid until the view closes.
  *
  * They are written with merlion.AttributesSet, or together with their owner (UserAdd, DomainAdd and AliasAdd.attributes).
  * All of it needs STORE_FORMAT_ATTRIBUTES. Below that, AttributesSet is refused with ERR_VERSION, the other commands ignore

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/escape.h"
 #include "base/utf8.h"
+#include "node/admin/hosted.h"
 #include "node/admin/mail_tools.h"
 #include "node/admin/refusal.h"
 #include "node/admin/rename.h"
@@ -28,7 +29,7 @@ static admin_handler *handler_find(const char *verb)
         admin_share_handlers,      admin_publish_handlers,     admin_certificate_handlers,  admin_sieve_handlers,
         admin_vacation_handlers,   admin_forward_handlers,     admin_forward_list_handlers, admin_search_handlers,
         admin_purge_handlers,      admin_user_export_handlers, admin_expiry_handlers,       admin_report_handlers,
-        admin_old_server_handlers, admin_rename_handlers};
+        admin_old_server_handlers, admin_rename_handlers,      admin_hosted_handlers};
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
         for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
             if (strcmp(e->verb, verb) == 0)
@@ -202,11 +203,12 @@ static void args_ascii(const struct admin_request *r)
 {
     static const struct {
         const char *verbs, *arg;
-    } table[] = {{"domain ", "name"},   {"domain ", "catch_all"}, {"user ", "address"}, {"user ", "domain"},
-                 {"alias ", "address"}, {"alias ", "targets"},    {"alias ", "domain"}, {"mailbox ", "user"},
-                 {"share ", "address"}, {"share ", "members"},    {"queue ", "sender"}, {"queue ", "domain"},
-                 {"session ", "who"},   {"restore", "user"},      {"import", "user"},   {"trace", "what"},
-                 {"audit", "what"},     {"undelete", "user"},     {"sieve ", "owner"}};
+    } table[] = {
+        {"domain ", "name"},   {"domain ", "catch_all"}, {"user ", "address"}, {"user ", "domain"},
+        {"alias ", "address"}, {"alias ", "targets"},    {"alias ", "domain"}, {"mailbox ", "user"},
+        {"share ", "address"}, {"share ", "members"},    {"queue ", "sender"}, {"queue ", "domain"},
+        {"session ", "who"},   {"restore", "user"},      {"import", "user"},   {"trace", "what"},
+        {"audit", "what"},     {"undelete", "user"},     {"sieve ", "owner"},  {"domain postmaster", "address"}};
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
         json_t *value = json_object_get(r->args, table[i].arg);
         if (!value || !slice_istarts(slice_str(r->verb->name), slice_str(table[i].verbs)))

@@ -61,6 +61,7 @@ struct apply_item {
 enum apply_step {
     APPLY_DOMAIN_ADD,
     APPLY_DOMAIN_ALIAS_ADD,
+    APPLY_TYPE_BEFORE_USERS, /* apply_type.h */
     APPLY_USER_ADD,
     APPLY_USER_SET,
     APPLY_ALIAS_SET, /* targets before aliases that lead to them */

@@ -235,6 +235,7 @@ static void chunk_add(struct field_plan *p, const struct edit *edits, size_t n)
                                         .detail = arena_str(arena, buf_slice(&text)),
                                         .line = p->item->line,
                                         .first = edits[0].value.n == 0, /* removals make room */
+                                        .before_users = p->field->before_users,
                                         .command = chunk_command,
                                         .data = chunk};
     apply_change_add(p->a, &change, "~ %s%s: %s", kinds[p->item->kind].word, change.subject, change.detail);

@@ -95,6 +95,7 @@ void apply_command(enum apply_step step, const struct apply_item *i, const char 
         KIND(DomainRemove, domain_remove, DOMAIN_REMOVE);
         c->domain_remove.name = name;
         break;
+    case APPLY_TYPE_BEFORE_USERS:
     case APPLY_TYPE_FIRST:
     case APPLY_TYPE_SECOND:
     case APPLY_STEPS:

@@ -1,5 +1,6 @@
 /* What a declaration changes: each item against the state, and against the others, as what it leads to may be new as well. */
 #include "node/admin/apply_attributes.h"
+#include "node/admin/apply_hosted.h"
 #include "node/admin/apply_type.h"
 #include "node/auth/policy.h"
 #include "node/admin/settings.h"
@@ -188,6 +189,10 @@ static void user_add_plan(struct planning *p, struct apply_item *i)
     if (!apply_password_check(p->a, p->v, i, p->password_length))
         return;
     change_add(p, APPLY_USER_ADD, i);
+    if (!i->has_quota) {
+        i->quota = apply_default_quota(p->a, p->v, i->name);
+        i->has_quota = true;
+    }
     int days = i->has_retention ? i->retention : STORE_KEEP_AS_ALL;
     i->set_kept = i->twice = i->held || days != STORE_KEEP_AS_ALL;
     if (i->set_kept)
@@ -620,6 +625,7 @@ void apply_plan(struct apply *a, struct store_view *v, struct replication *r)
                 arena_reset(&p.scratch);
             }
     aliases_order(&p);
+    apply_user_limits_check(a, v);
     apply_attributes_plan(a, v);
     apply_types_plan(a, v);
     if (a->prune)

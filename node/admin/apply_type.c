@@ -100,7 +100,8 @@ void apply_change_add(struct apply *a, const struct apply_change *change, const 
     *copy = *change;
     *item = (struct apply_item){
         .kind = APPLY_KINDS, .line = copy->line, .name = copy->subject, .state = -1, .change = copy};
-    apply_list_add(&a->changes[copy->first ? APPLY_TYPE_FIRST : APPLY_TYPE_SECOND], item);
+    enum apply_step step = copy->first ? APPLY_TYPE_FIRST : APPLY_TYPE_SECOND;
+    apply_list_add(&a->changes[copy->before_users ? APPLY_TYPE_BEFORE_USERS : step], item);
     if (copy->pruned)
         json_object_set_new(a->pruned, copy->pruned,
                             json_integer(json_integer_value(json_object_get(a->pruned, copy->pruned)) + 1));

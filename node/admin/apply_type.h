@@ -41,6 +41,7 @@ struct apply_change {
     const char *detail;  /* a further word for the audit log; may be NULL */
     unsigned line;       /* 0: not from the file */
     bool first;          /* made before all changes of these types that lack it; those run concurrently */
+    bool before_users;   /* made earlier still: when the domains exist, before users are added */
     const char *pruned;  /* "script": the change is a removal by --prune, to be confirmed as "2 scripts". May be NULL */
     /* Builds the command in the arena, when the file's users exist. NULL: the subject has been removed. Main loop. */
     Merlion__Command *(*command)(const struct apply_change *change, struct store_view *v, struct arena *arena);

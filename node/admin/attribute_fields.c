@@ -1,9 +1,11 @@
 #include "node/admin/attribute_fields.h"
 
+#include "node/admin/apply_hosted.h"
 #include "node/admin/expiry_rules.h"
 #include "node/admin/old_server.h"
 #include "node/auth/protocols.h"
 #include "protocol/admin/display_name.h"
+#include "store/domain_limits.h"
 
 static const char *display_name_read(const json_t *given, struct buf *out)
 {
@@ -41,5 +43,11 @@ const struct attribute_field attribute_fields[] = {
     {"expire", SCOPE_ANY, EXPIRY_PREFIX, .entry_read = expiry_mailbox_read, .value_read = expiry_days_read,
      .value_write = expiry_days_write, .entries_max = EXPIRY_RULES_MAX},
     {"old_server", SCOPE_DOMAIN, ATTRIBUTE_OLD_SERVER, .value_read = old_server_field_read},
+    {"quota", SCOPE_DOMAIN, DOMAIN_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
+    {"user_quota", SCOPE_DOMAIN, DOMAIN_USER_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
+    {"max_users", SCOPE_DOMAIN, DOMAIN_MAX_USERS, .value_read = hosted_max_users_read,
+     .value_write = hosted_count_write, .before_users = true},
+    {"rate", SCOPE_DOMAIN, DOMAIN_RATE, .value_read = hosted_rate_read, .value_write = hosted_count_write},
+    {"suspended", SCOPE_DOMAIN, DOMAIN_SUSPENDED, .value_read = hosted_suspended_read, .notify = true},
     {NULL},
 };

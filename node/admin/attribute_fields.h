@@ -28,6 +28,7 @@ struct attribute_field {
     json_t *(*value_write)(struct slice stored); /* a new reference; NULL: admin_text */
     uint32_t entries_max;                        /* of one owner; 0: only the store's limit */
     bool notify;                                 /* AttributesSet.notify */
+    bool before_users;                           /* apply_change.before_users */
     bool advisory; /* before the format with attributes, apply skips it instead of refusing the file */
 };
 #define ATTRIBUTE_LISTED "1"

@@ -2,6 +2,7 @@
 #include "base/hash.h"
 #include "node/admin/apply.h"
 #include "node/admin/attributes.h"
+#include "node/admin/hosted.h"
 #include "node/admin/mail.h"
 #include "node/admin/referrers.h"
 #include "node/admin/settings.h"
@@ -130,17 +131,24 @@ static void user_add_now(struct admin_call *c)
     op.n_attributes = name.n > 0;
     op.address = arg(c, "address");
     op.password = c->password;
-    op.quota_bytes = admin_arg_size(&c->request, "quota");
+    if (!admin_new_user_quota(c, &op.quota_bytes))
+        return;
     op.has_quota_messages = messages != STORE_AS_ALL;
     op.quota_messages = messages;
     c->after = inherited_find;
     admin_propose(c, &command, "address", "see: mailctl domain list, mailctl user list");
 }
 
+/* The domain's default quota may have been set on another node a moment ago. */
+static void user_add_sync(struct admin_call *c)
+{
+    admin_synced(c, user_add_now);
+}
+
 void admin_user_add(struct admin_call *c)
 {
     if (text_check_argument(c, "address"))
-        password_then(c, user_add_now);
+        password_then(c, user_add_sync);
 }
 
 static void name_changed(struct admin_call *c, json_t *data)

@@ -18,6 +18,7 @@
 #include "node/runtime/client.h"
 #include "protocol/session.h"
 #include "store/command.pb-c.h"
+#include "store/domain_limits.h"
 
 #include <stdio.h>
 
@@ -34,7 +35,7 @@ static const char *const reasons[] = {"no such user", "wrong password", "locked"
 enum { REASON_N = sizeof reasons / sizeof reasons[0] };
 
 struct login_counts {
-    struct counter *right, *unsure, *protocol_off, *wrong[REASON_N];
+    struct counter *right, *unsure, *protocol_off, *suspended, *wrong[REASON_N];
 };
 
 static struct login_counts *counts_new(struct metrics *m)
@@ -44,6 +45,7 @@ static struct login_counts *counts_new(struct metrics *m)
     c->right = metrics_counter(m, "merlion_logins_total", "Successful logins.", NULL);
     c->unsure = metrics_counter(m, failed, help, "reason=\"could not be checked\"");
     c->protocol_off = metrics_counter(m, failed, help, "reason=\"protocol turned off\"");
+    c->suspended = metrics_counter(m, failed, help, "reason=\"domain suspended\"");
     for (unsigned i = 0; i < REASON_N; i++) {
         char label[64];
         snprintf(label, sizeof label, "reason=\"%s\"", reasons[i]);
@@ -94,6 +96,7 @@ struct login {
     char user[ADDRESS_TEXT_MAX];
     const char *unusable; /* why nobody may log in; NULL: the account is there and active */
     bool right, repeated;
+    bool suspended; /* the user's domain is suspended */
     int64_t begun_ms;
     const char *refused; /* why, for the log */
 };
@@ -107,7 +110,9 @@ static struct slice password_of(const struct login *l)
 static void login_end(struct login *l, int status, const char *why)
 {
     struct backend_auth *op = l->op;
-    if (op->protocol_off)
+    if (op->protocol_off && l->suspended)
+        counter_add(l->worker->services->login_counts->suspended, 1);
+    else if (op->protocol_off)
         counter_add(l->worker->services->login_counts->protocol_off, 1);
     else
         login_count(l->worker->services->login_counts, status, why);
@@ -218,7 +223,7 @@ static void rehash(const struct login *l)
 
 /* Hashing and waiting take a while, in which the account may have been locked or have got another password. Who is barred
  * after this look is found among the sessions, as this is their thread (node/listener/visit.h). */
-static bool login_still_holds(const struct login *l)
+static bool login_still_holds(struct login *l)
 {
     struct store_view *v;
     struct store_account a;
@@ -227,7 +232,8 @@ static bool login_still_holds(const struct login *l)
     bool holds = store_account_get(v, l->op->account, &a) == 0 && account_logs_in(a.state) &&
                  slice_eq(a.password, slice_str(l->encoded));
     const struct session *session = l->op->op.client->session;
-    l->op->protocol_off = holds && session && protocol_is_off(v, a.id, session->ops->protocol);
+    l->suspended = holds && store_account_suspended(v, a.id);
+    l->op->protocol_off = l->suspended || (holds && session && protocol_is_off(v, a.id, session->ops->protocol));
     store_view_close(&v);
     return holds;
 }
@@ -251,9 +257,11 @@ static void login_right(struct login *l)
         return;
     }
     known_add(s->known, &l->op->proof, clock_steady_ms());
+    const struct session *session = l->op->op.client->session;
     if (l->op->protocol_off) /* not "login failed": fail2ban must not ban a user whose old device still polls */
         log_event(LOG_INFO, "login refused", LOG_S("account", l->user), LOG_B("client", l->op->client),
-                  LOG_S("reason", "protocol turned off"), LOG_S("session", l->op->op.client->session->peer.id));
+                  LOG_S("reason", l->suspended ? "domain suspended" : "protocol turned off"),
+                  LOG_S("session", session ? session->peer.id : ""));
     login_end(l, l->op->protocol_off ? ERR_DENIED : 0, NULL);
 }
 

@@ -4,7 +4,7 @@
 #include "node/runtime/address.h"
 #include "node/runtime/inside.h"
 #include "node/outbound/forward.h"
-#include "store/store.h"
+#include "store/domain_limits.h"
 
 #include <stdio.h>
 
@@ -57,6 +57,21 @@ static struct slice own_literal_strip(struct slice address)
     return inside_machine(text) ? SLICE_LITERAL("postmaster") : address;
 }
 
+/* mailctl domain suspend --defer-mail. RFC 5321 4.5.1: the postmaster stays reachable. */
+static bool is_deferred(struct store_view *v, struct slice address)
+{
+    struct arena arena = {0};
+    struct slice canonical;
+    bool deferred = false;
+    if (store_attributes_in_use(v, OWNER_DOMAIN) && store_address_form(&arena, address, &canonical)) {
+        size_t at = slice_find(canonical, '@');
+        deferred = !slice_eq(slice_first(canonical, at), SLICE_LITERAL("postmaster")) &&
+                   store_domain_suspension(v, slice_from(canonical, at + 1)) == DOMAIN_SUSPENDED_DEFER;
+    }
+    arena_close(&arena);
+    return deferred;
+}
+
 void backend_recipient(struct backend *b, struct slice address, struct recipient *r)
 {
     struct store_view *v;
@@ -73,6 +88,10 @@ void backend_recipient(struct backend *b, struct slice address, struct recipient
     }
     if (back == SRS_GOOD)
         address = slice_str(sender);
+    if (is_deferred(v, address)) {
+        store_view_close(&v);
+        return;
+    }
     struct store_list *l = directory_list_begin(v, own_literal_strip(address), RECIPIENT_ACCOUNTS_MAX, &elsewhere);
     bool more = store_list_go_on(l, v);
     found(&l, &elsewhere, r);

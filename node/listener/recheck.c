@@ -4,6 +4,7 @@
 
 #include "node/auth/protocols.h"
 #include "node/listener/internal.h"
+#include "store/domain_limits.h"
 
 enum { STEP_CONNECTIONS = 256 };
 
@@ -19,7 +20,11 @@ static void first_recheck(struct worker *w, struct store_view *v)
     const struct session *s = c->session;
     list_remove(&c->link);
     list_append(&w->connections, &c->link);
-    if (s && s->user[0] && protocol_is_off(v, s->client.account, s->ops->protocol))
+    if (!s || !s->user[0])
+        return;
+    if (store_account_suspended(v, s->client.account))
+        conn_bar(c, "the user's domain was suspended");
+    else if (protocol_is_off(v, s->client.account, s->ops->protocol))
         conn_bar(c, "the protocol was turned off for the user");
 }
 

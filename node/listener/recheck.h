@@ -1,4 +1,5 @@
-/* Closes the sessions whose protocol has been turned off for their user (node/auth/protocols.h). */
+/* Closes the sessions whose protocol has been turned off for their user (node/auth/protocols.h), or whose user's domain
+ * has been suspended. */
 #ifndef NODE_LISTENER_RECHECK_H
 #define NODE_LISTENER_RECHECK_H
 

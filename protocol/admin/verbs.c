@@ -82,6 +82,7 @@ const struct admin_verb admin_verbs[] = {
 // clang-format off
 #include "protocol/admin/verbs_cluster.def"
 #include "protocol/admin/verbs_domain.def"
+#include "protocol/admin/verbs_hosted.def"
 #include "protocol/admin/verbs_reports.def"
 #include "protocol/admin/verbs_old_server.def"
 #include "protocol/admin/verbs_rename.def"

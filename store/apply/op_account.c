@@ -1,4 +1,5 @@
 #include "store/apply/attribute_state.h"
+#include "store/apply/domain_limits.h"
 #include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
 
@@ -28,6 +29,8 @@ static int user_add_check(struct store *s, const Merlion__UserAdd *u, struct sli
     *why_r = "a user or alias of that address exists";
     if (address_lookup(batch_reader(s), *address_r, &v))
         return ERR_EXISTS;
+    if (domain_users_check(s, *address_r, why_r))
+        return ERR_QUOTA;
     return attributes_given_check(s, owner_account(s->st.next_account), u->attributes, u->n_attributes, why_r);
 }
 
@@ -64,6 +67,7 @@ void op_user_add(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         op_refuse(r, rc, why);
         return;
     }
+    domain_users_add(s, address);
     struct account *a = batch_account_new(s, address);
     a->r.password = arena_copy(&s->batch_arena, slice_str(u->password));
     a->r.quota = u->quota_bytes;
@@ -175,5 +179,6 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
     sieve_keys_abandon(s, a->id);
     attributes_drop(s, owner_account(a->id));
     quota_weigh(s, a);
+    domain_users_remove(s, a->r.address);
     batch_account_del(s, a);
 }

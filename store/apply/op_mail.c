@@ -1,3 +1,4 @@
+#include "store/apply/domain_limits.h"
 #include "store/apply/sieve_state.h"
 
 /* Mail that comes in: Deliver (SMTP, LMTP) and Append (IMAP). */
@@ -70,6 +71,15 @@ size_t account_mention(const Merlion__Deliver *d, uint64_t account)
     return at;
 }
 
+/* Users with a right to send as others, and relay clients, may send from a domain that is not their own. */
+static bool is_from_suspended_domain(struct store *s, const Merlion__Deliver *d, const struct account *submitter)
+{
+    if (submitter && domain_suspended(s, submitter->r.address))
+        return true;
+    bool relayed = d->enqueue && (d->enqueue->flags & QUEUE_RELAYED);
+    return (submitter || relayed) && domain_of_sender_suspended(s, slice_str(d->sender));
+}
+
 int deliver_check(struct store *s, const Merlion__Deliver *d, bool metered, const char **why_r)
 {
     int rc = body_check(s, d->body, why_r);
@@ -78,6 +88,9 @@ int deliver_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
     *why_r = "who sends it may not log in any more";
     const struct account *submitter = d->submitter ? batch_account(s, d->submitter) : NULL;
     if (d->submitter && (!submitter || submitter->r.state != ACCOUNT_ACTIVE))
+        return ERR_DENIED;
+    *why_r = "the domain is suspended";
+    if (is_from_suspended_domain(s, d, submitter))
         return ERR_DENIED;
     *why_r = "a delivery is to 1 to 1000 accounts";
     if (d->n_accounts > RECIPIENTS_MAX)

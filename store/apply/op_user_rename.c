@@ -1,6 +1,7 @@
 /* The command that changes a user's address. Mail, rights and scripts belong to the account's id and are not touched.
  * Applier thread. */
 #include "store/apply/attribute_state.h"
+#include "store/apply/domain_limits.h"
 #include "store/apply/rename_state.h"
 
 enum {
@@ -49,6 +50,11 @@ static bool is_own_alias(struct store *s, const struct account *a, struct slice 
            address_check(&s->command_arena, r.targets, &target) && batch_account_find(s, target) == a;
 }
 
+static bool changes_domain(const struct account *a, struct slice to)
+{
+    return !slice_eq(address_domain(a->r.address), address_domain(to));
+}
+
 static int rename_check(struct store *s, const Merlion__UserRename *u, struct account **a_r, struct slice *to_r,
                         const char **why_r)
 {
@@ -77,6 +83,8 @@ static int rename_check(struct store *s, const Merlion__UserRename *u, struct ac
     *why_r = "the old and the new address are the same";
     if (slice_eq(from, *to_r))
         return ERR_INVALID;
+    if (changes_domain(*a_r, *to_r) && domain_users_check(s, *to_r, why_r))
+        return ERR_QUOTA;
     *why_r = "the new address belongs to another user, or to an alias with other targets";
     return batch_get(s, TABLE_ADDRESS, key_address(&k, *to_r), &value) && !is_own_alias(s, *a_r, value) ? ERR_EXISTS
                                                                                                         : 0;
@@ -112,6 +120,10 @@ void op_user_rename(struct store *s, const Merlion__Command *c, Merlion__Result 
     if (batch_get(s, TABLE_ADDRESS, key_address(&k, t.to), &value)) {
         attributes_drop(s, owner_alias(t.to));
         batch_del(s, TABLE_ADDRESS, key_address(&k, t.to));
+    }
+    if (changes_domain(a, t.to)) {
+        domain_users_remove(s, t.from);
+        domain_users_add(s, t.to);
     }
     (void)account_readdress(s, a, t.to);
     a->barred = true; /* sessions have the old address */

@@ -1,3 +1,4 @@
+#include "store/apply/domain_limits.h"
 #include "store/apply/queue_state.h"
 
 #include <stdlib.h>
@@ -149,7 +150,10 @@ int enqueue_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
     if (q->account && !batch_account(s, q->account))
         return ERR_NOTFOUND;
     *why_r = "too many recipients in an hour";
-    return q->account ? rate_check(s, q->account, recipients) : 0;
+    if (!q->account)
+        return 0;
+    rc = rate_check(s, q->account, recipients);
+    return rc ? rc : domain_rate_check(s, batch_account(s, q->account)->r.address, recipients, why_r);
 }
 
 bool queue_holder_read(const Merlion__QueueHolder *in, struct queue_holder *h)
@@ -224,7 +228,9 @@ uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result
         recipients += in->n_recipients;
     }
     buf_close(&packed);
-    if (q->account)
+    if (q->account) {
         rate_count(s, q->account, recipients);
+        domain_rate_count(s, batch_account(s, q->account)->r.address, recipients);
+    }
     return i.id;
 }

@@ -1,3 +1,4 @@
+#include "store/apply/domain_limits.h"
 #include "store/apply/state.h"
 
 /* What an account may have, and that its user hears of it in time.
@@ -41,7 +42,9 @@ int quota_check(struct store *s, const struct account *a, uint64_t bytes, uint64
     if (!fits(a->usage.bytes, bytes, a->r.quota))
         return ERR_QUOTA;
     *why_r = "more messages than the account may have";
-    return fits(a->usage.messages, n, account_messages_max(s, a)) ? 0 : ERR_MESSAGES;
+    if (!fits(a->usage.messages, n, account_messages_max(s, a)))
+        return ERR_MESSAGES;
+    return bytes || n ? domain_storage_check(s, a->r.address, why_r) : 0;
 }
 
 int quota_hold_check(struct store *s, const struct account *a, const char **why_r)

@@ -1,5 +1,6 @@
 /* Applies the Sieve effects of a Deliver: fileinto, redirects, replies and the fallback. An effect that fails is reported in
  * the result and affects no other account. Applier thread. */
+#include "store/apply/domain_limits.h"
 #include "store/apply/sieve_state.h"
 
 enum { FLAGS_KNOWN = 0x1f }; /* protocol/backend.h */
@@ -151,7 +152,7 @@ static int send_check(struct store *s, const struct account *a, const Merlion__S
     if (send->vacation && sieve_key_present(s, a->id, SIEVE_KEY_VACATION, send->vacation))
         return ERR_EXISTS;
     *why_r = "the user is locked or suspended";
-    if (a->r.state != ACCOUNT_ACTIVE && !send->by_operator)
+    if (!send->by_operator && (a->r.state != ACCOUNT_ACTIVE || domain_suspended(s, a->r.address)))
         return ERR_DENIED;
     if (send->deliver->enqueue)
         send->deliver->enqueue->account = a->id;

@@ -1,3 +1,4 @@
+#include "store/domain_limits.h"
 #include "store/old_server.h"
 #include "store/tables/text.h"
 #include "store/views/address.h"
@@ -94,7 +95,8 @@ static bool has_room(struct store_view *v, const struct store_account *a)
     struct key k;
     struct slice value;
     struct mailbox_record inbox;
-    return !store_account_full(a) && view_get(v, TABLE_MAILBOX, key_u64(&k, a->inbox), &value) &&
+    return !store_account_full(a) && !store_domain_full(v, address_domain(a->address)) &&
+           view_get(v, TABLE_MAILBOX, key_u64(&k, a->inbox), &value) &&
            view_whole(v, TABLE_MAILBOX, record_mailbox_read(value, &inbox)) && !record_mailbox_full(&inbox, 1);
 }
 

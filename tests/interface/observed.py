@@ -361,7 +361,19 @@ def renames(s):
     s.ctl("domain rename new.example example.org", 5, "exists")
 
 
+def hosted(s):
+    s.ctl("domain add hosted.example")
+    s.ctl("user add cy@hosted.example --password-stdin", text=PASSWORD)
+    for line in ("domain limit hosted.example --quota 1G --user-quota 100M --max-users 1 --rate 10",
+                 "domain postmaster hosted.example cy@hosted.example", "domain suspend hosted.example --defer-mail",
+                 "domain resume hosted.example", "domain show hosted.example", "domain usage"):
+        s.ctl(line)
+    s.ctl("domain show nowhere.example", 3)
+
+
 def removal(s):
+    if s.has("verb mailctl domain limit"):
+        hosted(s)
     if s.has("verb mailctl user rename"):
         renames(s)
     for line in (f"share remove {ANN} {BOB} --yes", "alias remove info@example.org --yes", f"user remove {BOB} --yes",

@@ -2,6 +2,7 @@
 #include "tests/sim/check_model.h"
 
 #include "base/err.h"
+#include "tests/sim/hosted.h"
 #include "tests/sim/rename.h"
 
 const char *const model_keywords[MODEL_KEYWORDS] = {"$Sim0", "$Sim1", "$Sim2"};
@@ -63,6 +64,7 @@ int model_quota(const struct model_account *a, uint64_t bytes, uint64_t n)
 {
     return a->quota && a->used + bytes > a->quota                     ? ERR_QUOTA
            : a->quota_messages && a->messages + n > a->quota_messages ? ERR_MESSAGES
+           : (bytes || n) && model_hosted_full()                      ? ERR_QUOTA
                                                                       : 0;
 }
 
@@ -558,6 +560,8 @@ void model_run(const Merlion__Command *c, const Merlion__Result *r, uint64_t mod
 {
     struct run run = {c, r, modseq};
     size_t op = (size_t)c->op_case;
+    if (plan.hosted && model_hosted_run(&run))
+        return;
     if (plan.rename && model_rename_run(&run))
         return;
     if (op < sizeof runs / sizeof *runs && runs[op])

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "store/tables/env.h"
+#include "tests/sim/hosted.h"
 #include "tests/sim/rename.h"
 
 enum { FLAG_SEEN = 1, FLAG_DELETED = 8 };
@@ -287,6 +288,8 @@ void check_whole(struct store_view *v)
     if (have != want)
         sim_fail(&sim_counts.lost, "host %u: %u mailboxes have a name, by the log %u", sim_host_index(sim_host_now()),
                  have, want);
+    if (plan.hosted)
+        check_hosted_same(v);
     if (plan.rename)
         check_rename_same(v);
     contents_same(v);

@@ -2,6 +2,7 @@
 #include "tests/sim/client.h"
 
 #include "base/clock.h"
+#include "tests/sim/hosted.h"
 #include "tests/sim/rename.h"
 
 enum { NAMES = 4, UIDS_MAX = 256, INLINE_MAX = 6 * 1024, FINGERPRINT = 16, TIDY_PPM = 200000 };
@@ -246,6 +247,8 @@ static void deliver(struct client *c)
     uint64_t accounts[4];
     struct client_body b;
     struct queue_entry *elsewhere = sim_chance(250000) ? client_enqueue(c, &op) : NULL;
+    if (plan.hosted && elsewhere)
+        client_hosted_submit(&op);
     op.n_accounts = elsewhere && sim_chance(500000) ? 0 : sim_chance(700000) ? 1 : sim_between(2, 4);
     for (size_t i = 0; i < op.n_accounts; i++)
         accounts[i] = account_any().id;
@@ -710,6 +713,10 @@ void client_act(struct client *c)
     if (plan.tidy && sim_chance(TIDY_PPM)) {
         expunge(c);
         upkeep(c);
+        return;
+    }
+    if (plan.hosted && model.account_n > 0 && sim_chance(HOSTED_PPM)) {
+        client_hosted(c);
         return;
     }
     if (plan.rename && model.account_n > 0 && sim_chance(RENAME_PPM)) {

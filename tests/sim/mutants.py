@@ -172,6 +172,13 @@ MUTANTS = {
     "read-only-share-limits-others": [("store/apply/op_share.c", " && bsearch(&r.member, members, n, sizeof *members, id_order)", "")],
     "special-use-not-stored": [("store/apply/op_notes.c", "m->r.use = note->value.data[0];\n    m->dirty = true;",
                                 "m->r.use = note->value.data[0];")],
+    # Format 3: domain limits (plan.hosted).
+    "domain-has-a-user-too-many": [("store/apply/domain_limits.c", "users_count(s, domain, max) < max)",
+                                    "users_count(s, domain, max + 1) <= max)")],
+    "moved-user-still-counted": [("store/apply/op_user_rename.c", "        domain_users_remove(s, t.from);\n", "")],
+    "domain-rate-not-summed": [("store/apply/domain_limits.c", "sent_of(s, domain) + recipients <= max", "recipients <= max")],
+    "suspended-domain-sends": [("store/apply/op_mail.c", "if (submitter && domain_suspended(", "if (false && domain_suspended(")],
+    "full-domain-stores": [("store/apply/quota.c", "return bytes || n ? domain_storage_check(", "return false ? domain_storage_check(")],
     # Format 3: renames and domain aliases (plan.rename).
     "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",
                                    "if (false && exact_get(t, unmoved, &value))")],

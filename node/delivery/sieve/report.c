@@ -60,7 +60,7 @@ static const char *send_failure(int status)
     case ERR_EXISTS:
         return SIEVE_ALREADY_ANSWERED;
     case ERR_BUSY:
-        return "the user's hourly recipient limit is reached (queue.rate)";
+        return "the hourly recipient limit of the user (queue.rate) or of the domain is reached";
     case ERR_DENIED:
         return "the user may not send mail";
     case ERR_NOTFOUND:
