@@ -2,25 +2,37 @@
 #include "node/admin/apply.h"
 #include "node/admin/mail.h"
 #include "node/admin/sieve.h"
+#include "node/auth/activity.h"
 #include "node/auth/protocols.h"
 #include "protocol/admin/display_name.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 enum {
     SORTED_MAX = 1000, /* rows of a sorted list: they fit into one answer */
     SCAN_STEP = 2000   /* users that one piece of the scan reads */
 };
 
+/* In seconds; 0: none is recorded. */
+static uint64_t last_login_key(struct store_view *v, const struct store_account *a)
+{
+    struct activity activity;
+    activity_get(v, a->id, &activity);
+    return activity_last_login(&activity);
+}
+
 static json_t *user_json(struct store_view *v, const struct store_account *a)
 {
     struct slice name;
+    uint64_t last_login = last_login_key(v, a);
     (void)store_attribute_get(v, owner_account(a->id), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name);
-    return json_pack("{s:o, s:o, s:o, s:s, s:o, s:o, s:o, s:o}", "address", admin_text(a->address), "id", number(a->id),
-                     "name", admin_text(name), "state", apply_state_names[a->state], "messages", number(a->messages),
-                     "used", number(a->used_bytes), "quota", number(a->quota_bytes), "created_ms",
-                     json_integer(a->created_ms));
+    return json_pack("{s:o, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "address", admin_text(a->address), "id",
+                     number(a->id), "name", admin_text(name), "state", apply_state_names[a->state], "messages",
+                     number(a->messages), "used", number(a->used_bytes), "quota", number(a->quota_bytes), "created_ms",
+                     json_integer(a->created_ms), "last_login_ms",
+                     last_login ? number(last_login * 1000) : json_null());
 }
 
 /* ---- sorted: the users with the largest keys ---- */
@@ -37,6 +49,7 @@ static const struct order {
     uint64_t (*key)(struct store_view *v, const struct store_account *a);
 } orders[] = {
     {"size", size_key},
+    {"last-login", last_login_key},
 };
 
 struct candidate {
@@ -195,6 +208,36 @@ static void deleted_show(struct store_view *v, const struct store_account *a, js
                                        number(a->kept_bytes), "retention", days, "held", a->held));
 }
 
+static void login_note(json_t *data, const struct activity_login *login, const char *client)
+{
+    char when[32];
+    struct tm tm = {0};
+    gmtime_r(&(time_t){login->time}, &tm);
+    strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
+    if (!json_object_get(data, "notes"))
+        json_object_set_new(data, "notes", json_array());
+    json_array_append_new(json_object_get(data, "notes"),
+                          json_sprintf("Last %s login: %s%s%s", login_protocols[login->protocol].name, when,
+                                       client[0] ? " from " : "", client));
+}
+
+static void logins_show(struct store_view *v, const struct store_account *a, json_t *data)
+{
+    struct activity activity;
+    json_t *logins = json_array();
+    activity_get(v, a->id, &activity);
+    for (const struct activity_login *l = activity.logins; l < activity.logins + ACTIVITY_PROTOCOLS; l++) {
+        char client[ACTIVITY_ADDRESS_TEXT];
+        if (l->time == 0)
+            continue;
+        activity_login_address(l, client);
+        json_array_append_new(logins, json_pack("{s:s, s:o, s:s}", "protocol", login_protocols[l->protocol].name,
+                                                "time_ms", number((uint64_t)l->time * 1000), "client", client));
+        login_note(data, l, client);
+    }
+    json_object_set_new(data, "last_logins", logins);
+}
+
 static void user_show_now(struct admin_call *c)
 {
     struct store_view *v;
@@ -205,6 +248,7 @@ static void user_show_now(struct admin_call *c)
     json_object_set_new(data, "quota_messages", number(a.quota_messages));
     json_object_set_new(data, "protocols_off", protocols_off(v, &a));
     deleted_show(v, &a, data);
+    logins_show(v, &a, data);
     admin_sieve_summarize(c, v, a.id, data);
     store_view_close(&v);
     admin_ok(c, data);

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/log.h"
+#include "node/auth/activity_table.h"
 #include "node/auth/auth.h"
 #include "node/auth/guesses.h"
 #include "node/auth/hashing.h"
@@ -26,6 +27,7 @@ enum {
     GUESS_WAIT_MS = 20000, /* for a turn among guesses; then the client is told to come again */
     GUESS_POLL_MS = 200,
     WRONG_KEEP_S = 3600,
+    ACTIVE_ACCOUNTS_MAX = 128 * 1024, /* with activity that is not written yet: 36 MB */
 };
 
 /* Why a login failed: for the log, for metrics, and in maild(8). */
@@ -35,6 +37,7 @@ enum { REASON_N = sizeof reasons / sizeof reasons[0] };
 
 struct login_counts {
     struct counter *right, *unsure, *protocol_off, *wrong[REASON_N];
+    struct activity_table *activity;
 };
 
 static struct login_counts *counts_new(struct metrics *m)
@@ -66,6 +69,7 @@ void logins_open(struct services *s, unsigned cores, struct metrics *m)
     unsigned threads = cores > 1 ? cores - 1 : 1; /* whatever is guessed, a core is left for mail */
     s->hashing = hashing_new(threads, threads * WAITING, m);
     s->login_counts = counts_new(m);
+    s->login_counts->activity = activity_table_new(ACTIVE_ACCOUNTS_MAX);
     s->guesses = guesses_new();
     s->secrets = secrets_new();
     s->known = known_new(s->secrets);
@@ -78,7 +82,40 @@ void logins_close(struct services *s)
     known_free(&s->known);
     secrets_free(&s->secrets);
     guesses_free(&s->guesses);
+    activity_table_free(&s->login_counts->activity);
     mem_free(s->login_counts);
+}
+
+/* ---- activity ---- */
+
+struct activity_table *logins_activity(const struct services *s)
+{
+    return s->login_counts->activity;
+}
+
+static uint32_t cluster_now_s(const struct services *s)
+{
+    return (uint32_t)(replication_clock_ms(s->replication) / 1000);
+}
+
+void logins_count_sent(const struct services *s, uint64_t account, unsigned recipients)
+{
+    activity_table_volume(logins_activity(s), account, VOLUME_SENT, recipients, cluster_now_s(s));
+}
+
+void logins_count_download(void *services, uint64_t account, uint64_t bytes)
+{
+    activity_table_volume(logins_activity(services), account, VOLUME_DOWNLOADED, bytes, cluster_now_s(services));
+}
+
+static void login_record(const struct services *s, const struct backend_auth *op)
+{
+    const struct session *session = op->op.client->session;
+    for (unsigned i = 0; session && i < ACTIVITY_PROTOCOLS; i++)
+        if (strcmp(login_protocols[i].session, session->ops->protocol) == 0) {
+            struct activity_login login = activity_login_make(cluster_now_s(s), i, slice_str(session->peer.address));
+            activity_table_login(logins_activity(s), op->account, &login);
+        }
 }
 
 struct login {
@@ -254,6 +291,8 @@ static void login_right(struct login *l)
     if (l->op->protocol_off) /* not "login failed": fail2ban must not ban a user whose old device still polls */
         log_event(LOG_INFO, "login refused", LOG_S("account", l->user), LOG_B("client", l->op->client),
                   LOG_S("reason", "protocol turned off"), LOG_S("session", l->op->op.client->session->peer.id));
+    else
+        login_record(s, l->op);
     login_end(l, l->op->protocol_off ? ERR_DENIED : 0, NULL);
 }
 

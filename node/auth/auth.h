@@ -6,10 +6,19 @@
 #include "node/runtime/worker_backend.h"
 #include "protocol/backend_auth.h"
 
+struct activity_table;
+
 /* Creates the hashing pool, login throttling, the authentication cache and their secrets in s. Main thread. */
 void logins_open(struct services *s, unsigned cores, struct metrics *m);
 /* After the workers have stopped; the hashing pool must be freed before them (hashing_free). */
 void logins_close(struct services *s);
+
+/* The activity that logins and the two functions below collect. */
+struct activity_table *logins_activity(const struct services *s);
+/* A user has submitted a message to so many recipients. Any thread. */
+void logins_count_sent(const struct services *s, uint64_t account, unsigned recipients);
+/* For listeners_count_downloads, with the services as its argument. Any thread. */
+void logins_count_download(void *services, uint64_t account, uint64_t bytes);
 
 /* On the worker's loop. */
 void backend_auth(struct backend *b, struct backend_auth *op);

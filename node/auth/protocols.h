@@ -12,7 +12,7 @@ struct login_protocol {
     const char *attribute;
     const char *session; /* session_ops.protocol */
 };
-/* Ends with name NULL. */
+/* Ends with name NULL. The order is stored (activity.h). */
 extern const struct login_protocol login_protocols[];
 
 struct protocol_state {

@@ -49,6 +49,7 @@ static void conn_account(struct conn *c)
 
 static void uncount(struct conn *c)
 {
+    conn_download_flush(c);
     if (c->counted)
         conn_counts_remove(c->all->addresses, client_number(slice_str(c->address)));
     if (c->counted_account)
@@ -273,6 +274,7 @@ static bool login_is_late(const struct conn *c)
 
 static void session_tick(struct conn *c)
 {
+    conn_download_flush(c);
     if (c->held_ms) {
         if (now(c) >= c->held_ms)
             host_release(c);

@@ -139,6 +139,7 @@ void host_release(struct conn *c)
 void host_write(struct conn *c, struct slice text)
 {
     struct worker *w = c->worker;
+    c->unflushed += text.n;
     if (c->unpacker && !w->packer)
         w->packer = packer_new();
     stream_write(c->stream, c->unpacker ? packer_pack(w->packer, text) : text);

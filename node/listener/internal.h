@@ -37,6 +37,7 @@ struct listeners {
     struct counter *total[LISTENER_PROTOCOLS], *bytes_in[LISTENER_PROTOCOLS], *bytes_out[LISTENER_PROTOCOLS];
     struct counter *events[LISTENER_PROTOCOLS][SESSION_EVENTS];
     struct counter *refused_total, *refused_address, *refused_user, *refused_proxy, *tls_failed, *timeouts;
+    void (*count_download)(void *arg, uint64_t account, uint64_t bytes); /* may be NULL */
 };
 
 struct acceptor;
@@ -71,6 +72,7 @@ struct conn {
     uint64_t seen_in, seen_out;             /* traffic accounted for */
     uint64_t contact_epoch;                 /* listeners_options.contact_epoch when the session began */
     uint64_t counted_account;               /* whose limit it counts against; 0: nobody's */
+    uint64_t unflushed;                     /* bytes of output since conn_download_flush */
     char address[64];
     uint16_t port;
     bool counted;   /* in the address counts */
@@ -98,6 +100,9 @@ void conn_limit(struct conn *c, int64_t ms);     /* cut in so many ms */
 SSL_CTX *conn_tls_context(const struct conn *c); /* of its listener; the caller frees it */
 /* What a client over the limits is told in plaintext. */
 struct slice refusal_text(enum listener_protocol p);
+
+/* downloads.c: charges the output so far to counted_account. */
+void conn_download_flush(struct conn *c);
 
 /* host.c */
 void host_session_start(struct conn *c);
