@@ -82,7 +82,9 @@ const struct admin_verb admin_verbs[] = {
 // clang-format off
 #include "protocol/admin/verbs_cluster.def"
 #include "protocol/admin/verbs_domain.def"
+#include "protocol/admin/verbs_reports.def"
 #include "protocol/admin/verbs_user.def"
+#include "protocol/admin/verbs_user_export.def"
 #include "protocol/admin/verbs_sieve.def"
 #include "protocol/admin/verbs_alias.def"
 #include "protocol/admin/verbs_share.def"
@@ -95,6 +97,8 @@ const struct admin_verb admin_verbs[] = {
 #include "protocol/admin/verbs_backup.def"
 #include "protocol/admin/verbs_import.def"
 #include "protocol/admin/verbs_trace.def"
+#include "protocol/admin/verbs_mail.def"
+#include "protocol/admin/verbs_expire.def"
 #include "protocol/admin/verbs_undelete.def"
 #include "protocol/admin/verbs_node.def"
 #include "protocol/admin/verbs_apply.def"

@@ -224,6 +224,8 @@ def accounts(s):
                  f"alias add info@example.org {ANN} {BOB}", f"alias set info@example.org {ANN} {BOB}", "alias list",
                  f"share add {ANN} {BOB} --send-as", "share list", f"settings set postmaster {ANN}", "settings get postmaster"):
         s.ctl(line)
+    s.ctl("domain reports example.org")
+    s.ctl("domain reports example.net", 3)
     s.ctl("domain add example.org", 5, "exists")
     s.ctl("domain remove example.org --yes", 5, "has users")
     s.ctl("domain check example.org", 4, "DNS does not answer")
@@ -255,6 +257,11 @@ def mail(s, node):
     imap.sock.close()
     (s.dir / "old.mbox").write_bytes(b"From ann@example.org Fri Mar  1 09:00:00 2019\n" + MESSAGE.replace(b"\r", b""))
     s.ctl(f"import old.mbox --user {BOB}")
+    for line in (f"user export {BOB} exported", "mail search --since 2019-01-01", f"mail purge --user {BOB} --since 2019-01-01 --yes",
+                 "undelete matching --deleted-since 1h --since 2019-01-01", "expire set cluster Trash 30", "expire list", "expire run",
+                 "expire remove cluster Trash"):
+        s.ctl(line)
+    s.ctl("mail purge --yes", 2, "no criterion")
     s.ctl(f"trace {ANN}", until=lambda data: data["steps"])
     s.ctl("audit", until=lambda data: data["commands"])
 
