@@ -112,7 +112,6 @@ def run(t):
     check(sorted(r["command"] for r in rows) == sorted(f"unusual {kind} {ann}" for kind in KINDS), rows)
     shown = recipe(a, "unusual-use.md", "Finding events")
     check("9 recipients today" in shown and "127.0.9.1" in shown, shown)
-    t.say(shown)
     check(sum(len(re.findall("unusual use.*account=" + ann, n.log_text())) for n in cluster.nodes) == 3, "not one log line for each event")
     check(events(cluster) == [1, 1, 1], "an event was repeated")
     cluster.verify()
