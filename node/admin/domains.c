@@ -2,6 +2,8 @@
 #include "node/admin/mail.h"
 #include "node/admin/text_check.h"
 #include "node/directory/directory.h"
+#include "store/old_server.h"
+#include "store/domains.h"
 
 static void domain_add_now(struct admin_call *c)
 {
@@ -39,15 +41,25 @@ void admin_domain_remove(struct admin_call *c)
     admin_propose(c, &command, "name", "see: mailctl domain list, mailctl user list DOMAIN, mailctl alias list DOMAIN");
 }
 
-static bool domain_row(void *rows, const struct store_domain *d)
+struct domain_rows {
+    struct store_view *v;
+    struct rows *rows;
+};
+
+static bool domain_row(void *arg, const struct store_domain *d)
 {
-    json_t *row = json_pack("{s:o, s:o}", "name", admin_text(d->name), "catch_all", admin_text(d->catch_all));
-    return admin_row_add(rows, row, "name", d->name.n + d->catch_all.n);
+    struct domain_rows *r = arg;
+    struct slice primary = store_domain_primary(r->v, d->name);
+    struct slice old_server = store_old_server(r->v, d->name);
+    json_t *row = json_pack("{s:o, s:o, s:o, s:o}", "name", admin_text(d->name), "catch_all", admin_text(d->catch_all),
+                            "old_server", admin_text(old_server), "alias_of",
+                            admin_text(slice_eq(primary, d->name) ? SLICE_LITERAL("") : primary));
+    return admin_row_add(r->rows, row, "name", d->name.n + d->catch_all.n + primary.n + old_server.n);
 }
 
 static void domain_fill(struct store_view *v, struct rows *rows)
 {
-    store_domain_each(v, rows->after, domain_row, rows);
+    store_domain_each(v, rows->after, domain_row, &(struct domain_rows){v, rows});
 }
 
 static void domain_list_now(struct admin_call *c)
