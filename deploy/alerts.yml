@@ -166,6 +166,12 @@ groups:
         annotations:
           summary: "A user's sending was suspended"
           description: "The user sent spam, so the password may be compromised. The postmaster received a notification with instructions. mailctl user list marks the user as no-sending."
+      - alert: MerlionUnusualSending
+        expr: sum by (job) (increase(merlion_unusual_use_total{kind="sending"}[1h])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "A user is sending much more mail than usual"
+          description: "The password may be compromised. mailctl audit unusual sending names the user. See guide/unusual-use.md."
       - alert: MerlionPasswordsGuessed
         expr: sum by (job) (rate(merlion_logins_failed_total{reason=~"no such user|wrong password|too many tries"}[10m])) > 1
         for: 30m

@@ -22,6 +22,7 @@
 #include "node/backup/job.h"
 #include "node/inbound/checks/checks.h"
 #include "node/http/health.h"
+#include "node/listener/downloads.h"
 #include "node/listener/listener.h"
 #include "node/tls/tls.h"
 #include "node/listener/recheck.h"
@@ -37,6 +38,7 @@
 #include "node/search/texts/attached.h"
 #include "node/search/texts/texts.h"
 #include "node/trace/trace.h"
+#include "node/maintenance/activity_writer.h"
 #include "node/maintenance/check.h"
 #include "node/maintenance/chores.h"
 #include "node/maintenance/domain_meter.h"
@@ -102,6 +104,7 @@ struct node {
     struct indexer *indexer;
     struct converter *converter;
     struct chores *chores;
+    struct activity_writer *activity;
     struct checker *checker;
     struct replicas *replicas;
     struct refresher *refresher;
@@ -283,6 +286,8 @@ static int become_member(void *node, struct err_detail *e)
         n->domain_meter = domain_meter_start(&n->services);
         n->acme = acme_start(&n->services, c->queue_resolvers, c->queue_ca_file);
     }
+    if (r == 0)
+        n->activity = activity_writer_start(&n->services, c->hostname, n->metrics);
     return r ? r : queue_begin(n, e);
 }
 
@@ -302,6 +307,7 @@ static void replication_end(struct node *n)
 {
     if (n->services.queue)
         queue_stop(n->services.queue);
+    activity_writer_stop(&n->activity);
     refresher_stop(&n->refresher);
     domain_meter_stop(&n->domain_meter);
     acme_stop(&n->acme);
@@ -710,6 +716,7 @@ static int workers_open(struct node *n)
                                          .connections_per_address_max = n->config->connections_per_address,
                                          .connections_per_user_max = n->config->connections_per_user};
     n->listeners = listeners_new(&n->loop, n->workers, &lo);
+    listeners_count_downloads(n->listeners, logins_count_download);
     n->replicas = replicas_new(&n->services, &n->loop, n->metrics);
     n->questions = questions_new(&n->services, &n->loop.queue);
     sessions_answer(n->workers, n->questions);

@@ -139,6 +139,16 @@ tests:
       - { eval_time: 35h, expr: *firing, exp_samples: [] }
       - { eval_time: 37h, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionBackupMissing"}', value: 1 }] }
 
+  - name: a jump in sending, among logins from new networks
+    interval: 1m
+    input_series:
+      - { series: 'merlion_unusual_use_total{job="merlion",instance="n1",kind="network"}', values: 0+1x200 }
+      - { series: 'merlion_unusual_use_total{job="merlion",instance="n1",kind="sending"}', values: 0x70 1x130 }
+    promql_expr_test:
+      - { eval_time: 60m, expr: *firing, exp_samples: [] }
+      - { eval_time: 100m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionUnusualSending"}', value: 1 }] }
+      - { eval_time: 150m, expr: *firing, exp_samples: [] }
+
   - name: mail
     interval: 1m
     input_series:

@@ -4,6 +4,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/text_check.h"
 #include "node/auth/policy.h"
+#include "node/auth/unusual.h"
 #include "node/domain/access.h"
 #include "node/inbound/checks/checks.h"
 #include "node/outbound/queue/plan/settings.h"

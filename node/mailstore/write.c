@@ -8,6 +8,7 @@
  *
  * All steps of one write run on its worker's loop. */
 #include "base/clock.h"
+#include "node/auth/auth.h"
 #include "node/delivery/answers.h"
 #include "node/delivery/body_in.h"
 #include "node/mailstore/command/command.h"
@@ -111,6 +112,8 @@ static void flow_end(struct write_flow *f, int status)
     struct write *w = f->w;
     pace_close(&f->pace);
     end_note(f, status);
+    if (f->delivery && w->submitter && status == 0)
+        logins_count_sent(f->worker->services, w->submitter, w->recipient_n);
     if (f->delivery)
         sieve_delivery_free(&f->delivery->sieve);
     for (unsigned i = 0; i < w->message_n && f->prepared; i++) {

@@ -219,7 +219,8 @@ def accounts(s):
     for line in (f"domain add example.org --catch-all {ANN}", "domain list", "domain sign example.org", "domain dns example.org",
                  f"user quota {BOB} 2G", f"user lock {BOB}", f"user unlock {BOB}", f"user hold {BOB}", f"user release {BOB} --yes",
                  f"user retention {BOB} 30", "user list", "user list example.org", f"user show {ANN}",
-                 f"user name {BOB} Bob", "user list --sort size --limit 1", f"user protocols {BOB} --pop3 on",
+                 f"user name {BOB} Bob", "user list --sort size --limit 1", "user list --sort last-login",
+                 f"user protocols {BOB} --pop3 on",
                  "domain protocols example.org --pop3 default",
                  f"alias add info@example.org {ANN} {BOB}", f"alias set info@example.org {ANN} {BOB}", "alias list",
                  f"share add {ANN} {BOB} --send-as", "share list", f"settings set postmaster {ANN}", "settings get postmaster"):

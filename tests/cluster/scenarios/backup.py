@@ -117,9 +117,14 @@ def everything(node, users):
     return {user: mailboxes(node, user) for user in users}
 
 
+def without_logins(text):
+    """The test's own logins change these times."""
+    return re.sub(r'("last_login_ms": ?)\d+', r"\1null", text)
+
+
 def settings(node):
     """What operators see; of signatures what stands in DNS, which the sealed key must fit. TLSA is of each machine's own files."""
-    return [re.sub(r"TLSA 3 1 1 \w+", "TLSA", node.ctl(*words, "--json").stdout) for words in
+    return [re.sub(r"TLSA 3 1 1 \w+", "TLSA", without_logins(node.ctl(*words, "--json").stdout)) for words in
             (("user", "list"), ("alias", "list"), ("domain", "list"), ("domain", "dns", DOMAIN), ("settings", "get", "queue.routes"))]
 
 
