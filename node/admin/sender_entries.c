@@ -1,0 +1,248 @@
+/* mailctl sender block, allow, remove and list. Main loop. */
+#include "node/admin/sender_policy.h"
+
+#include "node/admin/attributes.h"
+#include "node/admin/mail.h"
+
+enum {
+    OTHER_ATTRIBUTES = 100, /* of an owner's limit, kept free for other features */
+    PAGE_WORK = 400,        /* entries and owners in one answer */
+};
+
+/* ---- apply and export ---- */
+
+const char *sender_entry_field_read(const json_t *given, struct buf *out)
+{
+    const char *action = json_string_value(given);
+    const char *comment = "";
+    if (!action && json_unpack((json_t *)given, "{s:s, s?s !}", "action", &action, "comment", &comment) != 0)
+        action = "";
+    if (strcmp(action, "block") != 0 && strcmp(action, "allow") != 0)
+        return "\"block\", \"allow\", or {\"action\": one of these, \"comment\": a string}";
+    struct sender_entry entry = {strcmp(action, "allow") == 0, slice_str(comment)};
+    return sender_entry_write(entry, out) ? NULL : SENDER_COMMENT_RULE;
+}
+
+json_t *sender_entry_field_write(struct slice stored)
+{
+    struct sender_entry entry = sender_entry_read(stored);
+    if (entry.comment.n == 0)
+        return json_string(sender_entry_action(entry));
+    return json_pack("{s:s, s:o}", "action", sender_entry_action(entry), "comment", admin_text(entry.comment));
+}
+
+/* ---- block, allow, remove ---- */
+
+struct edit {
+    struct admin_call *call;
+    struct store_view *view;
+    struct admin_scope scope;
+    struct arena arena;
+    Merlion__AttributesSet *set;
+    struct buf name, value; /* value is empty for a removal */
+    json_t *seen;           /* the canonical patterns */
+    size_t added;
+};
+
+/* False, here and below: the call has failed. */
+static bool pattern_add(struct edit *e, const char *given)
+{
+    struct slice old;
+    buf_clear(&e->name);
+    buf_append_str(&e->name, SENDER_ENTRY_PREFIX);
+    const char *expected = sender_pattern_read(given, &e->name);
+    if (expected) {
+        admin_fail(e->call, ERR_INVALID, "for example: eve@example.com, example.com or 192.0.2.0/24",
+                   "%.200s: expected %s", given, expected);
+        return false;
+    }
+    const char *name = arena_str(&e->arena, buf_slice(&e->name));
+    bool exists = store_attribute_get(e->view, e->scope.owner, slice_str(name), &old) == 0;
+    if (!exists && buf_len(&e->value) == 0) {
+        admin_fail(e->call, ERR_NOTFOUND, "see: mailctl sender list; name a user or domain with --for",
+                   "no entry %s for %s", given, e->scope.name);
+        return false;
+    }
+    if (json_object_get(e->seen, name))
+        return true;
+    json_object_set_new_nocheck(e->seen, name, json_true());
+    e->added += !exists;
+    attributes_command_add(&e->arena, e->set, e->scope.owner, slice_str(name), buf_slice(&e->value));
+    return true;
+}
+
+static bool changes_make(struct edit *e)
+{
+    struct admin_call *c = e->call;
+    const json_t *patterns = json_object_get(c->request.args, "senders");
+    struct sender_entry entry = {strcmp(c->request.verb->name, "sender allow") == 0, slice_str(arg(c, "comment"))};
+    uint32_t limit = store_attributes_max(e->scope.owner.kind) - OTHER_ATTRIBUTES;
+    if (json_array_size(patterns) > ATTRIBUTE_CHANGES_MAX) {
+        admin_fail(c, ERR_TOOBIG, "use mailctl apply for long lists", "at most %d senders at a time",
+                   ATTRIBUTE_CHANGES_MAX);
+        return false;
+    }
+    if (strcmp(c->request.verb->name, "sender remove") != 0 && !sender_entry_write(entry, &e->value)) {
+        admin_fail(c, ERR_INVALID, "use one short line", "--comment: expected " SENDER_COMMENT_RULE);
+        return false;
+    }
+    for (size_t i = 0; i < json_array_size(patterns); i++)
+        if (!pattern_add(e, json_string_value(json_array_get(patterns, i))))
+            return false;
+    if (e->added == 0 || store_attribute_count(e->view, e->scope.owner) + e->added <= limit)
+        return true;
+    admin_fail(c, ERR_QUOTA, "remove some, or block whole domains", "%s can have about %u entries", e->scope.name,
+               limit);
+    return false;
+}
+
+static json_t *row_new(struct slice scope, struct slice name, struct slice value)
+{
+    struct sender_entry entry = sender_entry_read(value);
+    return json_pack("{s:o, s:o, s:s, s:o}", "for", admin_text(scope), "sender",
+                     admin_text(slice_from(name, strlen(SENDER_ENTRY_PREFIX))), "action",
+                     value.n ? sender_entry_action(entry) : "removed", "comment", admin_text(entry.comment));
+}
+
+/* The answer shows the entries in their canonical form. */
+static void changes_show(struct admin_call *c, json_t *data)
+{
+    const json_t *patterns = json_object_get(c->request.args, "senders");
+    json_t *rows = json_array();
+    struct store_view *v;
+    struct admin_scope scope;
+    struct err_detail ignored;
+    struct buf name = {0};
+    json_object_clear(data);
+    json_object_set_new(data, "entries", rows);
+    if (store_view_open(c->host->services->store, &v) != 0)
+        return;
+    bool exists = admin_scope_parse(v, admin_arg_string(&c->request, "for"), SCOPE_ANY, &scope, &ignored) == 0;
+    for (size_t i = 0; exists && i < json_array_size(patterns); i++) {
+        struct slice value;
+        buf_clear(&name);
+        buf_append_str(&name, SENDER_ENTRY_PREFIX);
+        (void)sender_pattern_read(json_string_value(json_array_get(patterns, i)), &name);
+        (void)store_attribute_get(v, scope.owner, buf_slice(&name), &value);
+        json_array_append_new(rows, row_new(slice_str(scope.name), buf_slice(&name), value));
+    }
+    buf_close(&name);
+    store_view_close(&v);
+}
+
+static void change_now(struct admin_call *c)
+{
+    struct edit e = {.call = c};
+    Merlion__Command command;
+    if (!admin_attributes_available(c) || !admin_scope_find(c, "for", SCOPE_ANY, &e.scope) ||
+        !admin_list_open(c, &e.view))
+        return;
+    e.set = attributes_command(&e.arena, &command);
+    e.seen = json_object();
+    bool valid = changes_make(&e);
+    store_view_close(&e.view);
+    if (valid) {
+        c->after = changes_show;
+        admin_propose(c, &command, "for", NULL);
+    }
+    json_decref(e.seen);
+    buf_close(&e.name);
+    buf_close(&e.value);
+    arena_close(&e.arena);
+}
+
+static void change(struct admin_call *c)
+{
+    admin_synced(c, change_now);
+}
+
+/* ---- list ---- */
+
+/* The cursor of a page is [kind, account, domain, attribute name] as JSON text. */
+struct page {
+    struct store_view *view;
+    json_t *rows, *cursor;
+    struct attribute_owner owner;
+    struct slice scope;
+    unsigned work;
+};
+
+/* False: the page is full. */
+static bool page_advance(struct page *p, struct slice name)
+{
+    if (++p->work < PAGE_WORK)
+        return true;
+    p->cursor = json_pack("[i, I, o, o]", (int)p->owner.kind, (json_int_t)p->owner.account, admin_text(p->owner.name),
+                          admin_text(name));
+    return false;
+}
+
+static bool entry_list(void *arg, struct slice name, struct slice value)
+{
+    struct page *p = arg;
+    json_array_append_new(p->rows, row_new(p->scope, name, value));
+    return page_advance(p, name);
+}
+
+static void owner_continue(struct page *p, struct attribute_owner owner, struct slice after)
+{
+    struct store_account account;
+    p->owner = owner;
+    p->scope = owner.kind == OWNER_CLUSTER ? SLICE_LITERAL("cluster") : owner.name;
+    if (owner.kind == OWNER_ACCOUNT && store_account_get(p->view, owner.account, &account) == 0)
+        p->scope = account.address;
+    store_attribute_each(p->view, owner, SLICE_LITERAL(SENDER_ENTRY_PREFIX), after, entry_list, p);
+}
+
+static bool owner_list(void *arg, struct attribute_owner owner)
+{
+    struct page *p = arg;
+    p->owner = owner;
+    if (page_advance(p, SLICE_LITERAL("")))
+        owner_continue(p, owner, SLICE_LITERAL(""));
+    return !p->cursor;
+}
+
+static void page_fill(struct page *p, const struct admin_scope *scope, bool all, const json_t *cursor)
+{
+    struct attribute_owner owner = scope->owner;
+    json_int_t kind = json_integer_value(json_array_get(cursor, 0));
+    if (all && (kind == OWNER_DOMAIN || kind == OWNER_ACCOUNT))
+        owner = (struct attribute_owner){(enum attribute_owner_kind)kind,
+                                         (uint64_t)json_integer_value(json_array_get(cursor, 1)),
+                                         slice_str(json_string_value(json_array_get(cursor, 2)))};
+    owner_continue(p, owner, slice_str(json_string_value(json_array_get(cursor, 3))));
+    for (enum attribute_owner_kind next = OWNER_DOMAIN; all && !p->cursor && next <= OWNER_ACCOUNT; next++)
+        if (next >= owner.kind)
+            store_attribute_owner_each(p->view, next, next == owner.kind ? &owner : NULL, owner_list, p);
+}
+
+static void list_now(struct admin_call *c)
+{
+    struct admin_scope scope;
+    struct page page = {0};
+    if (!admin_scope_find(c, "for", SCOPE_ANY, &scope) || !admin_list_open(c, &page.view))
+        return;
+    json_t *cursor = json_loads(arg(c, "after"), 0, NULL);
+    page.rows = json_array();
+    page_fill(&page, &scope, !admin_arg_given(&c->request, "for"), cursor);
+    store_view_close(&page.view);
+    json_decref(cursor);
+    json_t *data = json_pack("{s:o}", "entries", page.rows);
+    if (page.cursor) {
+        char text[4 * ADMIN_ADDRESS_MAX];
+        size_t n = json_dumpb(page.cursor, text, sizeof text, JSON_COMPACT);
+        json_object_set_new(data, "after", admin_text(slice_first(slice_make(text, sizeof text), n)));
+        json_decref(page.cursor);
+    }
+    admin_ok(c, data);
+}
+
+static void list(struct admin_call *c)
+{
+    admin_synced(c, list_now);
+}
+
+const struct admin_handler_entry admin_sender_handlers[] = {
+    {"sender block", change}, {"sender allow", change}, {"sender remove", change}, {"sender list", list}, {NULL, NULL},
+};

@@ -1,0 +1,181 @@
+#include "node/senders/match.h"
+
+#include "node/runtime/address.h"
+#include "node/senders/entry.h"
+#include "store/attributes.h"
+#include "store/domains.h"
+
+#include <ctype.h>
+#include <stdio.h>
+
+/* A network's rank is its prefix length, and a domain's rises with its number of labels. */
+enum { RANK_DOMAIN = 200, RANK_ADDRESS = 1000, RANK_SUBADDRESS, DOMAIN_LABELS_MAX = 16 };
+
+/* The name of an attribute that would match the sender. */
+struct candidate {
+    struct slice name;
+    unsigned rank;
+    bool authenticated; /* it can match an allow entry */
+};
+
+struct slice sender_address_normalize(struct arena *a, struct slice address)
+{
+    char text[ADDRESS_TEXT_MAX];
+    size_t n = strlen(address_ascii(address, text));
+    while (n > 0 && text[n - 1] == '.')
+        n--;
+    for (size_t i = 0; i < n; i++)
+        text[i] = (char)tolower((unsigned char)text[i]);
+    return arena_copy(a, slice_make(text, n));
+}
+
+struct slice sender_address_domain(struct slice address)
+{
+    size_t at = address.n;
+    while (at > 0 && address.p[at - 1] != '@')
+        at--;
+    return slice_from(address, at > 0 ? at : address.n);
+}
+
+static void candidate_add(struct sender_matcher *m, struct slice pattern, unsigned rank, bool authenticated)
+{
+    struct buf name = {0};
+    buf_append_str(&name, SENDER_ENTRY_PREFIX);
+    buf_append_slice(&name, pattern);
+    struct candidate c = {arena_copy(&m->arena, buf_slice(&name)), rank, authenticated && !m->sender->forged};
+    if (c.name.n <= ATTRIBUTE_NAME_MAX)
+        buf_append(&m->candidates, &c, sizeof c);
+    buf_close(&name);
+}
+
+static void domains_add(struct sender_matcher *m, struct slice domain, bool authenticated)
+{
+    unsigned labels = 0;
+    for (size_t at = domain.n; at-- > 0 && labels < DOMAIN_LABELS_MAX;)
+        if (at == 0 || domain.p[at - 1] == '.')
+            candidate_add(m, slice_from(domain, at), RANK_DOMAIN + ++labels, authenticated);
+}
+
+static void address_add(struct sender_matcher *m, const char *given, bool authenticated)
+{
+    struct slice address = sender_address_normalize(&m->arena, slice_str(given));
+    struct slice domain = sender_address_domain(address);
+    if (domain.n == 0)
+        return;
+    size_t at = address.n - domain.n - 1;
+    size_t plus = slice_find(slice_first(address, at), '+');
+    candidate_add(m, address, plus < at ? RANK_SUBADDRESS : RANK_ADDRESS, authenticated);
+    if (plus < at) {
+        struct buf base = {0};
+        buf_append_slice(&base, slice_first(address, plus));
+        buf_append_slice(&base, slice_from(address, at));
+        candidate_add(m, buf_slice(&base), RANK_ADDRESS, authenticated);
+        buf_close(&base);
+    }
+    domains_add(m, domain, authenticated);
+}
+
+static void networks_add(struct sender_matcher *m)
+{
+    struct network client;
+    struct buf text = {0};
+    if (network_parse(slice_str(m->sender->client), &client) != 0)
+        return;
+    for (unsigned bits = sender_network_is_ipv4(&client) ? NETWORK_IPV4_BITS : 0; bits <= client.bits; bits++) {
+        buf_clear(&text);
+        sender_network_write(&client, bits, &text);
+        candidate_add(m, buf_slice(&text), bits + 1, true);
+    }
+    buf_close(&text);
+}
+
+/* A sender that may still be authenticated gets the benefit of the doubt, so that RCPT refuses only what is certain. */
+static void candidates_prepare(struct sender_matcher *m)
+{
+    const struct sender_identity *s = m->sender;
+    m->prepared = true;
+    address_add(m, s->envelope, s->envelope_authenticated || s->unverified);
+    for (unsigned i = 0; i < s->author_n; i++)
+        address_add(m, s->authors[i], s->author_authenticated);
+    networks_add(m);
+}
+
+static bool entry_see(void *found, struct slice name, struct slice value)
+{
+    (void)name;
+    (void)value;
+    *(bool *)found = true;
+    return false;
+}
+
+static struct sender_match scope_match(struct sender_matcher *m, struct attribute_owner owner, struct slice scope)
+{
+    struct sender_match best = {.scope = scope};
+    unsigned best_rank = 0;
+    bool has_entries = false;
+    store_attribute_each(m->view, owner, SLICE_LITERAL(SENDER_ENTRY_PREFIX), SLICE_LITERAL(""), entry_see,
+                         &has_entries);
+    if (!has_entries)
+        return best;
+    if (!m->prepared)
+        candidates_prepare(m);
+    const struct candidate *candidates = (const struct candidate *)buf_slice(&m->candidates).p;
+    for (size_t i = 0; i < buf_len(&m->candidates) / sizeof *candidates; i++) {
+        const struct candidate *c = &candidates[i];
+        struct slice value;
+        if (c->rank < best_rank || store_attribute_get(m->view, owner, c->name, &value) != 0)
+            continue;
+        bool allow = sender_entry_read(value).allow;
+        if (allow && (!c->authenticated || c->rank == best_rank))
+            continue;
+        best.outcome = allow ? SENDER_ALLOWED : SENDER_BLOCKED;
+        best.pattern = slice_from(c->name, strlen(SENDER_ENTRY_PREFIX));
+        best_rank = c->rank;
+    }
+    return best;
+}
+
+/* The members of a list mostly share these scopes. */
+static struct sender_match cached_match(struct sender_matcher *m, struct sender_scope_cache *cache,
+                                        enum attribute_owner_kind kind, struct slice name)
+{
+    if (name.n == 0)
+        return (struct sender_match){0};
+    if (!cache->valid || !slice_eq(cache->name, name)) {
+        struct slice normal = sender_address_normalize(&m->arena, name);
+        struct attribute_owner owner =
+            kind == OWNER_DOMAIN ? owner_domain(store_domain_primary(m->view, normal)) : owner_cluster();
+        cache->valid = true;
+        cache->name = arena_copy(&m->arena, name);
+        cache->match = scope_match(m, owner, kind == OWNER_DOMAIN ? owner.name : normal);
+    }
+    return cache->match;
+}
+
+struct sender_match sender_match_find(struct sender_matcher *m, struct slice recipient, uint64_t account)
+{
+    struct sender_match match = {0};
+    struct store_account user;
+    if (account != 0 && store_account_get(m->view, account, &user) == 0) {
+        match = scope_match(m, owner_account(account), user.address);
+        if (match.outcome == SENDER_NEUTRAL)
+            match = cached_match(m, &m->home, OWNER_DOMAIN, sender_address_domain(user.address));
+    }
+    if (match.outcome == SENDER_NEUTRAL)
+        match = cached_match(m, &m->addressed, OWNER_DOMAIN, sender_address_domain(recipient));
+    if (match.outcome == SENDER_NEUTRAL)
+        match = cached_match(m, &m->cluster, OWNER_CLUSTER, SLICE_LITERAL("cluster"));
+    return match;
+}
+
+void sender_match_describe(struct sender_match match, char *out, size_t size)
+{
+    snprintf(out, size, "sender %s %.*s for %.*s", match.outcome == SENDER_ALLOWED ? "allow" : "block",
+             (int)match.pattern.n, (const char *)match.pattern.p, (int)match.scope.n, (const char *)match.scope.p);
+}
+
+void sender_matcher_close(struct sender_matcher *m)
+{
+    buf_close(&m->candidates);
+    arena_close(&m->arena);
+}

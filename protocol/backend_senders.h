@@ -1,0 +1,51 @@
+/* Sender policy in the delivery backend: the senders of distribution lists, and block and allow entries. */
+#ifndef PROTOCOL_BACKEND_SENDERS_H
+#define PROTOCOL_BACKEND_SENDERS_H
+
+#include "base/slice.h"
+
+#include <stdint.h>
+
+enum {
+    SENDER_AUTHORS_MAX = 8, /* addresses in From that are compared with block entries */
+    SENDER_NOTE_MAX = 256,
+    SENDER_LIST_MAX = 640,
+};
+
+/* What a session knows about the sender. Texts are the session's. */
+struct sender_identity {
+    uint64_t account; /* who is logged in, or 0 */
+    bool relayed;     /* by relay.networks */
+    bool unverified;  /* the message will be checked, and has not been yet */
+    const char *client, *envelope;
+    const char *authors[SENDER_AUTHORS_MAX];
+    unsigned author_n;
+    bool envelope_authenticated;
+    bool author_authenticated; /* there is exactly one, and SPF or DKIM passed in alignment with it */
+    bool forged;               /* DMARC failed: no allow entry applies */
+};
+
+enum sender_outcome { SENDER_NEUTRAL, SENDER_ALLOWED, SENDER_BLOCKED, SENDER_RESTRICTED };
+
+/* An accepted recipient, and the targets that it was expanded to. */
+struct screened_recipient {
+    const char *address;
+    const char *list; /* recipient.list, or NULL */
+    const uint64_t *accounts;
+    size_t account_n;
+    const struct slice *remote;
+    size_t remote_n;
+    uint8_t *outcomes; /* result, initially zero: enum sender_outcome for each account, then each remote target */
+    char note[SENDER_NOTE_MAX]; /* result: the first list or entry that acted, for the trace */
+};
+
+/* Applies the policy to a complete message. */
+struct sender_screening {
+    struct sender_identity sender;
+    struct screened_recipient *recipients;
+    size_t recipient_n;
+    size_t recipient_at, account_at; /* the backend's position, initially zero */
+    int status;                      /* result */
+};
+
+#endif

@@ -1,0 +1,106 @@
+/* Who may send to a distribution list, and as it (store/lists.h). Any thread. */
+#include "store/views/list_policy.h"
+
+#include "store/attributes.h"
+#include "store/domains.h"
+#include "store/tables/text.h"
+
+#include <stdio.h>
+
+static bool word_next(struct slice *rest, struct slice *word_r)
+{
+    *word_r = slice_first(*rest, slice_find(*rest, 0));
+    *rest = slice_from(*rest, word_r->n + 1);
+    return word_r->n > 0;
+}
+
+static bool attribute_get(struct store_view *v, struct slice alias, const char *name, struct slice *value_r)
+{
+    return store_attribute_get(v, owner_alias(alias), slice_str(name), value_r) == 0;
+}
+
+struct slice store_list_senders(struct store_view *v, struct slice alias)
+{
+    struct slice value;
+    return attribute_get(v, alias, ATTRIBUTE_LIST_SENDERS, &value) ? value : SLICE_LITERAL("anyone");
+}
+
+struct slice store_list_send_as(struct store_view *v, struct slice alias)
+{
+    struct slice value;
+    if (attribute_get(v, alias, ATTRIBUTE_LIST_SEND_AS, &value))
+        return value;
+    return attribute_get(v, alias, ATTRIBUTE_LIST_SENDERS, &value) ? SLICE_LITERAL("none") : SLICE_LITERAL("members");
+}
+
+static struct slice alias_name(struct store_view *v, struct arena *a, struct slice address)
+{
+    struct address_record record;
+    struct slice lower = ascii_lower(a, address);
+    return address_get(v, lower, &record) == 0 ? lower : address_without_detail(a, lower);
+}
+
+struct slice list_send_as_targets(struct store_view *v, struct arena *a, struct slice address, struct slice targets)
+{
+    struct buf all = {0};
+    struct slice word;
+    struct slice rest = store_list_send_as(v, alias_name(v, a, address));
+    if (slice_eq(rest, SLICE_LITERAL("members")))
+        return targets;
+    while (word_next(&rest, &word)) {
+        if (slice_eq(word, SLICE_LITERAL("none")))
+            continue;
+        buf_append_slice(&all, slice_eq(word, SLICE_LITERAL("members")) ? targets : word);
+        buf_append_byte(&all, 0);
+    }
+    struct slice result = arena_copy(a, buf_slice(&all));
+    buf_close(&all);
+    return result;
+}
+
+static bool sender_is_in_domain(const struct list_gate *gate, struct store_view *v, struct slice alias)
+{
+    struct store_account account;
+    return gate->sender == LIST_SENDER_USER && store_account_get(v, gate->account, &account) == 0 &&
+           slice_eq(store_domain_primary(v, address_domain(account.address)),
+                    store_domain_primary(v, address_domain(alias)));
+}
+
+/* An application can claim any of its permitted senders, so it never passes for a user. */
+static bool relayed_matches(const struct list_gate *gate, struct store_view *v, struct arena *a, struct slice word)
+{
+    struct address_record record;
+    return slice_eq(store_address_primary(v, a, word), store_address_primary(v, a, gate->address)) &&
+           !(address_find(v, a, word, &record) && record.kind == ADDRESS_USER);
+}
+
+static bool word_admits(struct list_gate *gate, struct store_view *v, struct arena *a, struct slice alias,
+                        struct slice word)
+{
+    if (slice_eq(word, SLICE_LITERAL("domain")))
+        return sender_is_in_domain(gate, v, alias);
+    if (gate->sender == LIST_SENDER_RELAYED)
+        return address_domain(word).n > 0 && relayed_matches(gate, v, a, word);
+    if (slice_eq(word, SLICE_LITERAL("members")))
+        word = alias;
+    if (store_domain_is_ours(v, address_domain(word)))
+        return list_contains_sender(v, word, gate);
+    return gate->sender == LIST_SENDER_PENDING || (gate->sender == LIST_SENDER_REMOTE && slice_eq(word, gate->address));
+}
+
+bool list_gate_admits(struct list_gate *gate, struct store_view *v, struct arena *a, struct slice address)
+{
+    struct slice word;
+    struct slice alias = alias_name(v, a, address);
+    struct slice rest = store_list_senders(v, alias);
+    if (slice_eq(rest, SLICE_LITERAL("anyone")))
+        return true;
+    while (gate->sender != LIST_SENDER_ANONYMOUS && word_next(&rest, &word))
+        if (word_admits(gate, v, a, alias, word)) {
+            gate->pending |= gate->sender == LIST_SENDER_PENDING;
+            return true;
+        }
+    if (!gate->denied[0])
+        snprintf(gate->denied, sizeof gate->denied, "%.*s", (int)alias.n, (const char *)alias.p);
+    return false;
+}
