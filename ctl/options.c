@@ -160,7 +160,10 @@ static int verb_option(struct options *o, struct words *w, const char *name, con
             return after ? err_set(detail, ERR_INVALID, "%s takes no value", name) : 0;
         }
         int rv = value_take(w, name, after, &value, detail);
-        return rv != 0 ? rv : arg_set(o, a, value, detail);
+        rv = rv != 0 ? rv : arg_set(o, a, value, detail);
+        while (rv == 0 && a->variadic && !after && w->at + 1 < w->argc && w->argv[w->at + 1][0] != '-')
+            rv = arg_set(o, a, w->argv[++w->at], detail);
+        return rv;
     }
     return ERR_NOTFOUND;
 }

@@ -270,6 +270,7 @@ static const struct backend_delivery_ops delivery_ops = {
     .recipient = backend_recipient,
     .refused = backend_refused,
     .list = backend_list,
+    .screen = backend_screen,
     .sender_allowed = backend_sender_allowed,
     .journaled = backend_journaled,
     .cluster = backend_cluster,

@@ -4,24 +4,30 @@
 #define PROTOCOL_BACKEND_DELIVERY_H
 
 #include "protocol/backend.h"
+#include "protocol/backend_senders.h"
 
 struct session_peer;
 
 /* ---- recipients ---- */
 
 enum recipient_kind {
-    RECIPIENT_LOCAL,     /* accounts holds >= 1 */
-    RECIPIENT_UNKNOWN,   /* our domain, no such user: 550 5.1.1 */
-    RECIPIENT_FOREIGN,   /* not our domain */
-    RECIPIENT_LOCKED,    /* 550 5.2.1 */
-    RECIPIENT_OVERQUOTA, /* 452 4.2.2 */
-    RECIPIENT_MANY,      /* a list of many: backend_list knows them. From there, of too many: 451 4.2.4 */
-    RECIPIENT_UNSURE,    /* cannot be told now: 451 */
+    RECIPIENT_LOCAL,      /* accounts holds >= 1 */
+    RECIPIENT_UNKNOWN,    /* our domain, no such user: 550 5.1.1 */
+    RECIPIENT_FOREIGN,    /* not our domain */
+    RECIPIENT_LOCKED,     /* 550 5.2.1 */
+    RECIPIENT_OVERQUOTA,  /* 452 4.2.2 */
+    RECIPIENT_MANY,       /* a list of many: backend_list knows them. From there, of too many: 451 4.2.4 */
+    RECIPIENT_UNSURE,     /* cannot be told now: 451 */
+    RECIPIENT_BLOCKED,    /* all its targets block the sender: 550 5.7.1 */
+    RECIPIENT_RESTRICTED, /* a list that does not admit the sender: 550 5.7.1 */
 };
 enum { RECIPIENT_FOREIGN_BYTES = 96 * 1024 };
 struct recipient {
+    const struct sender_identity *sender; /* the caller sets it */
     enum recipient_kind kind;
-    bool journaled; /* mail for some of them is copied */
+    char list[SENDER_LIST_MAX]; /* not "": it leads to a restricted list, and `screen` expands this address again */
+    char note[SENDER_NOTE_MAX]; /* BLOCKED, RESTRICTED: why, for the trace */
+    bool journaled;             /* mail for some of them is copied */
     unsigned n;
     uint64_t *accounts; /* after aliases, catch-all, subaddress; no account twice. The session's to free */
     /* LOCAL: aliases may lead elsewhere too (then n may be 0): addresses, a NUL after each. */
@@ -67,6 +73,7 @@ struct backend_verify {
 struct delivery_target {
     const char *address; /* the RCPT address that led to it. NULL: the copy is not incoming mail, and no script runs */
     bool refusable;      /* the session can refuse the message for this account alone */
+    bool junk;           /* for this account, though not for all */
     char *rejection;     /* result, if refusable: a script rejected it with this reply text. The session frees it */
 };
 /* What scripts can know besides the message. */
@@ -89,7 +96,7 @@ enum check_verdict {
     CHECK_DEFER /* it is to come again later */,
     CHECK_REFUSE
 }; /* by strictness */
-enum { CHECK_TEXT_MAX = 400, CHECK_SUMMARY_MAX = 128, CHECK_REMOVED_MAX = 64 };
+enum { CHECK_TEXT_MAX = 400, CHECK_SUMMARY_MAX = 448, CHECK_REMOVED_MAX = 64 };
 
 /* Status 0, or what became of `in` (as in struct write): nothing is known then. All texts are the session's until completion. */
 struct backend_check {
@@ -110,12 +117,15 @@ struct backend_check {
     struct buf changed;                /* result: the header as it goes on; the session's to close. Empty: as it came */
     size_t removed[CHECK_REMOVED_MAX]; /* result: where in that header fields begin that are to go */
     unsigned removed_n;
-    char refusal[CHECK_TEXT_MAX];    /* result, of CHECK_DEFER and CHECK_REFUSE: for the sender's administrator */
-    char summary[CHECK_SUMMARY_MAX]; /* result: "spf=pass dkim=none dmarc=fail" */
-    bool eight;                      /* result: a milter replaced `in` by a body with bytes above 127 */
-    bool sender_authenticated;       /* result: SPF or DKIM passed for the domain of `sender` */
-    bool scored;                     /* result: the spam filter gave a score, */
-    double score;                    /* which is this */
+    char refusal[CHECK_TEXT_MAX];          /* result, of CHECK_DEFER and CHECK_REFUSE: for the sender's administrator */
+    char summary[CHECK_SUMMARY_MAX];       /* result: "spf=pass dkim=none dmarc=fail" */
+    bool eight;                            /* result: a milter replaced `in` by a body with bytes above 127 */
+    bool sender_authenticated;             /* result: SPF or DKIM passed for the domain of `sender` */
+    bool author_authenticated;             /* result: the same, aligned with the only address in From */
+    bool forged;                           /* result: DMARC failed, or From is ambiguous */
+    enum check_verdict verdict_if_allowed; /* result: for recipients with an allow entry for the sender */
+    bool scored;                           /* result: the spam filter gave a score, */
+    double score;                          /* which is this */
 };
 
 /* Mail that is not taken, or a recipient; the client has its answer. */
@@ -165,6 +175,9 @@ struct backend_delivery_ops {
     bool (*traffic)(struct backend *b, const char *client_address, enum traffic what);
     /* For the host: a client asked for n recipients that are none. Milliseconds that its answer is to wait. */
     int64_t (*probes_delay_ms)(struct backend *b, struct slice client_address, unsigned n);
+
+    /* Does a bounded part of the screening. True: there is more. Any thread. NULL: there is no sender policy. */
+    bool (*screen)(struct backend *b, struct sender_screening *s);
 
     /* Relaying without login. Immediate. All NULL: nobody may. */
     bool (*relay_client)(struct backend *b, const char *client); /* as some sender */

@@ -1,5 +1,6 @@
 /* mailctl alias. Main loop. */
 #include "node/admin/mail.h"
+#include "node/admin/sender_policy.h"
 #include "node/admin/text_check.h"
 #include "node/directory/directory.h"
 
@@ -39,8 +40,10 @@ static void alias_changed(struct admin_call *c, json_t *data)
     struct slice lower = admin_lower(arg(c, "address"), address);
     if (store_view_open(c->host->services->store, &v))
         return;
-    if (store_alias_find(v, lower, &targets) == 0)
+    if (store_alias_find(v, lower, &targets) == 0) {
         json_object_set_new(data, "targets", admin_texts(targets));
+        admin_list_options_show(v, lower, data);
+    }
     store_view_close(&v);
 }
 
@@ -52,7 +55,13 @@ static void alias_propose(struct admin_call *c, const char **targets, size_t n)
     op.address = arg(c, "address");
     op.n_targets = n;
     op.targets = (char **)targets;
-    admin_propose(c, &command, "address", "see: mailctl domain list, mailctl user list, mailctl alias list");
+    struct arena arena = {0};
+    bool valid = admin_list_options_take(c, &arena, &op);
+    if (valid && n == 0)
+        admin_list_options_propose(c, &arena, &op);
+    else if (valid)
+        admin_propose(c, &command, "address", "see: mailctl domain list, mailctl user list, mailctl alias list");
+    arena_close(&arena);
 }
 
 static void alias_add_now(struct admin_call *c)
@@ -109,7 +118,7 @@ static bool alias_row(void *rows, struct slice address, struct slice targets)
     if (r->domain.n && !slice_ieq(slice_from(address, slice_find(address, '@') + 1), r->domain))
         return true;
     json_t *row = json_pack("{s:o, s:o}", "address", admin_text(address), "targets", admin_texts(targets));
-    return admin_row_add(r, row, "address", address.n + 2 * targets.n);
+    return admin_row_add(r, row, "address", address.n + 2 * targets.n + admin_list_options_show(r->view, address, row));
 }
 
 static void alias_fill(struct store_view *v, struct rows *rows)

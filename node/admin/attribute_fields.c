@@ -3,6 +3,7 @@
 #include "node/admin/apply_hosted.h"
 #include "node/admin/expiry_rules.h"
 #include "node/admin/old_server.h"
+#include "node/admin/sender_policy.h"
 #include "node/auth/protocols.h"
 #include "protocol/admin/display_name.h"
 #include "store/domain_limits.h"
@@ -49,5 +50,9 @@ const struct attribute_field attribute_fields[] = {
      .value_write = hosted_count_write, .before_users = true},
     {"rate", SCOPE_DOMAIN, DOMAIN_RATE, .value_read = hosted_rate_read, .value_write = hosted_count_write},
     {"suspended", SCOPE_DOMAIN, DOMAIN_SUSPENDED, .value_read = hosted_suspended_read, .notify = true},
+    {"senders", SCOPE_ALIAS, ATTRIBUTE_LIST_SENDERS, .value_read = list_senders_field_read, .value_write = admin_texts},
+    {"send_as", SCOPE_ALIAS, ATTRIBUTE_LIST_SEND_AS, .value_read = list_send_as_field_read, .value_write = admin_texts},
+    {"sender_rules", SCOPE_ANY, SENDER_ENTRY_PREFIX, .entry_read = sender_pattern_read,
+     .value_read = sender_entry_field_read, .value_write = sender_entry_field_write},
     {NULL},
 };

@@ -23,6 +23,9 @@ static void flow_end(struct check_flow *f, int status)
     struct backend_check *op = f->op;
     op->verdict = f->check.verdict;
     op->sender_authenticated = f->check.sender_authenticated;
+    op->author_authenticated = f->check.author_authenticated;
+    op->forged = f->check.forged;
+    op->verdict_if_allowed = f->check.verdict_if_allowed;
     op->scored = f->check.scored;
     op->score = f->check.score;
     op->results = f->check.results;
@@ -38,7 +41,7 @@ static void flow_end(struct check_flow *f, int status)
     buf_close(&f->header);
     buf_close(&f->behalf_header);
     mem_free(f);
-    if (op->verdict >= CHECK_DEFER)
+    if (op->verdict >= CHECK_DEFER && (op->user || op->verdict_if_allowed >= CHECK_DEFER))
         new_body_free(&new_body);
     if (refused_n)
         stop_sending(w, op, refused_n);

@@ -4,6 +4,7 @@
 #include "node/runtime/address.h"
 #include "node/runtime/inside.h"
 #include "node/outbound/forward.h"
+#include "node/senders/policy.h"
 #include "store/domain_limits.h"
 
 #include <stdio.h>
@@ -13,6 +14,8 @@ struct list_job {
     struct backend_list *op;
     struct store *store;
     struct store_list *list;
+    struct list_gate gate;
+    struct arena arena;
     struct resolve_foreign elsewhere;
     char address[ADDRESS_TEXT_MAX];
     int status;
@@ -93,8 +96,15 @@ void backend_recipient(struct backend *b, struct slice address, struct recipient
         return;
     }
     struct store_list *l = directory_list_begin(v, own_literal_strip(address), RECIPIENT_ACCOUNTS_MAX, &elsewhere);
-    bool more = store_list_go_on(l, v);
+    struct list_gate gate;
+    struct arena arena = {0};
+    sender_gate_init(&gate, v, &arena, r->sender, GATE_LOOKUPS_LOOP);
+    store_list_gate_set(l, &gate);
+    bool more = store_list_go_on(l, v) || gate.exhausted;
     found(&l, &elsewhere, r);
+    if (!more)
+        sender_recipient_check(v, &gate, own_literal_strip(address), r);
+    arena_close(&arena);
     store_view_close(&v);
     if (more) {
         mem_free(r->accounts);
@@ -114,10 +124,17 @@ static void list_work(struct compute_job *job)
     job->more = false;
     if (j->status)
         return;
-    if (!j->list)
+    if (!j->list) {
         j->list =
             directory_list_begin(v, own_literal_strip(slice_str(j->address)), MESSAGE_ACCOUNTS_MAX, &j->elsewhere);
+        sender_gate_init(&j->gate, v, &j->arena, j->op->found.sender, GATE_LOOKUPS_POOL);
+        store_list_gate_set(j->list, &j->gate);
+    }
     job->more = store_list_go_on(j->list, v);
+    if (!job->more) {
+        found(&j->list, &j->elsewhere, &j->op->found);
+        sender_recipient_check(v, &j->gate, own_literal_strip(slice_str(j->address)), &j->op->found);
+    }
     store_view_close(&v);
 }
 
@@ -129,8 +146,21 @@ static void list_done(struct task *t)
         found(&j->list, &j->elsewhere, &op->found);
     op->op.status = j->job.dropped ? ERR_CANCELED : j->status ? ERR_UNAVAILABLE : 0;
     op->op.client->used_us += j->job.used_us;
+    arena_close(&j->arena);
     mem_free(j);
     op->op.done(&op->op);
+}
+
+bool backend_screen(struct backend *b, struct sender_screening *s)
+{
+    struct store_view *v;
+    if (store_view_open(worker_of(b)->services->store, &v)) {
+        s->status = ERR_UNAVAILABLE;
+        return false;
+    }
+    bool more = sender_screen_step(v, s);
+    store_view_close(&v);
+    return more;
 }
 
 void backend_list(struct backend *b, struct backend_list *op)

@@ -63,7 +63,8 @@
 
 #define ALIAS_COLUMNS                                                                                                  \
     {                                                                                                                  \
-        {"address", "ALIAS", ADMIN_TEXT}, {"targets", "TARGETS", ADMIN_JOINED},                                        \
+        {"address", "ALIAS", ADMIN_TEXT}, {"targets", "TARGETS", ADMIN_JOINED}, {"senders", "SENDERS", ADMIN_JOINED},  \
+            {"send_as", "SEND AS", ADMIN_JOINED},                                                                      \
     }
 
 #define SHARE_COLUMNS                                                                                                  \
@@ -90,6 +91,7 @@ const struct admin_verb admin_verbs[] = {
 #include "protocol/admin/verbs_user_export.def"
 #include "protocol/admin/verbs_sieve.def"
 #include "protocol/admin/verbs_alias.def"
+#include "protocol/admin/verbs_sender.def"
 #include "protocol/admin/verbs_share.def"
 #include "protocol/admin/verbs_session.def"
 #include "protocol/admin/verbs_mailbox.def"

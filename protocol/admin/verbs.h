@@ -157,6 +157,7 @@ struct admin_arg {
     bool required;
     bool positional; /* on the command line: by place, otherwise --name VALUE */
     bool empty_ok;
+    bool variadic;       /* an ADMIN_LIST option that takes all words up to the next option */
     bool inner;          /* between mailctl and maild alone: neither an option nor in the help */
     bool unaudited;      /* mail content: mailctl audit does not record it */
     const char *choices; /* space separated, NULL: anything */

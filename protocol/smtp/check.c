@@ -58,9 +58,10 @@ static void check_done(struct backend_op *op)
     m->content.eight |= c->eight;
     if (c->sender_authenticated)
         smtp_forwards_allow_bounce(&m->tx);
-    smtp_checked(m, op->status);
-    buf_close(&c->results);
-    buf_close(&c->changed);
+    if (op->status == 0)
+        smtp_screen(m);
+    else
+        smtp_screened(m, op->status);
     m->session.host->wake(m->session.host);
 }
 

@@ -295,7 +295,9 @@ static void outcomes_reply(struct smtp *m, int status)
     for (size_t i = 0; i < t->recipient_n; i++) {
         const struct smtp_recipient *r = &t->recipients[i];
         bool decided = status != 0 || r->foreign;
-        if (status != 0 || !smtp_sieve_refuse(m, r))
+        if (r->refusal)
+            smtp_reply(m, 550, "5.7.1", "<%s>: %s", r->address, r->refusal);
+        else if (status != 0 || !smtp_sieve_refuse(m, r))
             outcome_reply(m, decided ? status : smtp_recipient_status(m, r), r->address);
     }
 }
@@ -388,8 +390,11 @@ static void deliver_start(struct smtp *m, enum special_use use)
     uint64_t lent = sender_lent(m);
 
     targets_make(m, lent);
-    if (use != USE_NONE)
+    if (use != USE_NONE || t->allowed)
         targets_place(m, use);
+    for (size_t i = 0; t->allowed && i < m->target_n; i++)
+        if (smtp_screen_is_junk(m, m->targets[i]))
+            m->target_places[i] = USE_JUNK;
     if (lent != 0)
         sent_place(m, lent);
     smtp_sieve_begin(m, use == USE_JUNK);
@@ -439,7 +444,7 @@ static const char *only_elsewhere(const struct smtp_transaction *t)
 
 /* Other servers would hold junk against us, so aliases do not forward it. There is one reply for all recipients: it is taken
  * only if each local address has a Junk for it. */
-void smtp_checked(struct smtp *m, int status)
+static void verdict_follow(struct smtp *m, int status)
 {
     struct verdict v = verdict_of(status);
     bool stays = m->check.verdict == CHECK_JUNK;
@@ -464,6 +469,18 @@ void smtp_checked(struct smtp *m, int status)
     }
 }
 
+void smtp_screened(struct smtp *m, int status)
+{
+    if (m->tx.refusal)
+        message_refuse(m, 550, "5.7.1", "%s", m->tx.refusal);
+    else if (m->passage.checked || status != 0)
+        verdict_follow(m, status);
+    else
+        deliver_start(m, USE_NONE);
+    buf_close(&m->check.results);
+    buf_close(&m->check.changed);
+}
+
 /* ---- who wrote it ---- */
 
 static void author_rechecked(struct backend_op *op);
@@ -482,7 +499,7 @@ static void author_decide(struct smtp *m, bool rechecked, int status)
         else if (m->passage.checked)
             smtp_check(m);
         else
-            deliver_start(m, USE_NONE);
+            smtp_screen(m);
         break;
     case SMTP_AUTHOR_MANY:
         message_refuse(m, 550, "5.6.0", "Message has too many addresses in From and Sender");
@@ -535,5 +552,5 @@ static void deliver(struct smtp *m)
     else if (m->passage.checked)
         smtp_check(m);
     else
-        deliver_start(m, USE_NONE);
+        smtp_screen(m);
 }

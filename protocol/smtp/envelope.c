@@ -160,18 +160,19 @@ static bool address_same(struct slice a, struct slice b)
            slice_ieq(slice_from(a, at), slice_from(b, at));
 }
 
-/* One address twice is one recipient: the first one's parameters hold. */
-static void foreign_add(struct smtp_transaction *t, struct slice address, struct slice orcpt, uint32_t notify)
+/* One address twice is one recipient: the first one's parameters hold. Returns its index. */
+static uint16_t foreign_add(struct smtp_transaction *t, struct slice address, struct slice orcpt, uint32_t notify)
 {
     for (size_t i = 0; i < t->foreign_n; i++)
         if (address_same(t->foreign[i].address, address))
-            return;
+            return (uint16_t)i;
     if (t->foreign_n == t->foreign_cap) {
         t->foreign_cap = t->foreign_cap ? t->foreign_cap * 2 : 8;
         t->foreign = mem_realloc(t->foreign, t->foreign_cap * sizeof(*t->foreign));
     }
     t->foreign[t->foreign_n++] =
         (struct foreign_recipient){.address = arena_copy(&t->arena, address), .orcpt = orcpt, .notify = notify};
+    return (uint16_t)(t->foreign_n - 1);
 }
 
 static void accounts_add(struct smtp_transaction *t, const uint64_t *accounts, size_t n)
@@ -203,15 +204,18 @@ static void recipient_add(struct smtp_transaction *t, const struct candidate *c,
                                 .at_old_server = c->at_old_server,
                                 .notify = c->params.notify,
                                 .orcpt = orcpt};
+    struct smtp_recipient *added = &t->recipients[t->recipient_n - 1];
+    added->list = r->list[0] ? arena_str(&t->arena, slice_str(r->list)) : NULL;
+    added->foreign_all = arena_alloc(&t->arena, (r->foreign_n + 1) * sizeof(*added->foreign_all));
     size_t foreign_first = t->foreign_n;
     accounts_add(t, r->accounts, r->n);
     t->journaled = t->journaled || r->journaled;
     t->params.utf8 |= c->path.utf8;
     if (r->kind == RECIPIENT_FOREIGN)
-        foreign_add(t, address, orcpt, c->params.notify);
+        added->foreign_all[added->foreign_all_n++] = foreign_add(t, address, orcpt, c->params.notify);
     for (unsigned i = 0; i < r->foreign_n && rest.n > 0; i++) {
         struct slice target = slice_first(rest, slice_find(rest, 0));
-        foreign_add(t, target, orcpt, c->params.notify);
+        added->foreign_all[added->foreign_all_n++] = foreign_add(t, target, orcpt, c->params.notify);
         rest = slice_from(rest, target.n + 1);
     }
     t->recipients[t->recipient_n - 1].foreign_first = foreign_first;
@@ -345,6 +349,8 @@ static void recipient_refuse(struct smtp *m, const char *address, enum recipient
         smtp_reply(m, 452, "4.2.2", "<%s>: Recipient address rejected: Mailbox is full", address);
         break;
     case RECIPIENT_LOCAL:
+    case RECIPIENT_BLOCKED: /* sender_refuse */
+    case RECIPIENT_RESTRICTED:
     case RECIPIENT_UNSURE:
         smtp_reply(m, 451, "4.3.0", "<%s>: Temporary lookup failure, try again later", address);
         break;
@@ -352,10 +358,21 @@ static void recipient_refuse(struct smtp *m, const char *address, enum recipient
     smtp_refusal_tell(m, said, &refused, 1);
 }
 
+static void sender_refuse(struct smtp *m, const char *address, const struct recipient *r)
+{
+    size_t said = buf_len(&m->session.out);
+
+    smtp_reply(m, 550, "5.7.1", "<%s>: %s", address,
+               smtp_screen_refusal_text(r->kind == RECIPIENT_BLOCKED ? SENDER_BLOCKED : SENDER_RESTRICTED));
+    smtp_screen_trace(m, said, address, r->note);
+}
+
 static void recipient_answer(struct smtp *m, const struct candidate *c, struct recipient *r)
 {
     if (recipient_acceptable(m, c, r))
         recipient_accept(m, c, r);
+    else if (r->kind == RECIPIENT_BLOCKED || r->kind == RECIPIENT_RESTRICTED)
+        sender_refuse(m, c->path.address, r);
     else
         recipient_refuse(m, c->path.address, r->kind);
     mem_free(r->accounts);
@@ -365,6 +382,8 @@ static void recipient_answer(struct smtp *m, const struct candidate *c, struct r
 void smtp_recipient_resolve(struct smtp *m, struct slice address, struct recipient *r)
 {
     r->kind = RECIPIENT_UNSURE;
+    r->sender = smtp_sender_identity(m);
+    r->list[0] = r->note[0] = '\0';
     r->journaled = false;
     r->accounts = NULL;
     r->n = r->foreign_n = 0;
@@ -400,6 +419,7 @@ void smtp_list_begin(struct recheck *c, struct slice address)
 
     c->list.op = (struct backend_op){.done = list_done, .owner = c};
     c->list.address = address;
+    c->list.found.sender = smtp_sender_identity(m);
     session_op_begin(&m->session, &c->list.op);
     m->session.backend->delivery->list(m->session.backend, &c->list);
 }

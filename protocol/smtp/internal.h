@@ -58,6 +58,10 @@ struct smtp_recipient {
     size_t foreign_first, foreign_n; /* in smtp_transaction.foreign: whom nobody before it led to */
     uint32_t notify;                 /* SMTP_NOTIFY_* */
     struct slice orcpt;
+    uint16_t *foreign_all; /* until screening: where all its remote targets are in smtp_transaction.foreign */
+    size_t foreign_all_n;
+    const char *list;    /* recipient.list, or NULL */
+    const char *refusal; /* LMTP: screening has left it no target */
 };
 
 /* Parameters of MAIL and RCPT; texts in their plain form (xtext.h). */
@@ -93,6 +97,10 @@ struct smtp_transaction {
     bool journaled; /* mail of some of the recipients or authors is copied */
     uint64_t lent;  /* the first other account that the header names as an author, and that lets this one; 0: none */
     char id[SMTP_ID_MAX];
+    struct sender_identity identity;
+    const char *refusal; /* screening has refused the message */
+    uint64_t *allowed;   /* sorted. If not NULL, the message is junk for all other accounts */
+    size_t allowed_n;
 };
 
 /* A submission whose From is not the user's (sender.c). */
@@ -269,6 +277,17 @@ void smtp_receipt_send(struct smtp *m);
 
 size_t smtp_target_index(const struct smtp *m, uint64_t account); /* in smtp.targets, which has it */
 
+/* ---- screen.c ---- */
+const struct sender_identity *smtp_sender_identity(struct smtp *m); /* as far as RCPT knows it */
+void smtp_screen_authors_read(struct smtp *m, struct slice header);
+/* After the checks, if there are any. Ends with smtp_screened (deliver.c), at once or later. */
+void smtp_screen(struct smtp *m);
+void smtp_screened(struct smtp *m, int status);
+bool smtp_screen_is_junk(const struct smtp *m, uint64_t account);
+const char *smtp_screen_refusal_text(enum sender_outcome outcome);
+/* smtp_refusal_tell for one recipient, with the list or entry that refused it. */
+void smtp_screen_trace(struct smtp *m, size_t said, const char *address, const char *note);
+
 /* ---- sieve.c ---- */
 void smtp_sieve_begin(struct smtp *m, bool junk); /* fills smtp.envelope, after smtp.targets */
 void smtp_sieve_end(struct smtp *m);
@@ -285,7 +304,6 @@ bool smtp_field_is_forged(const struct smtp *m, const struct header_field *f);
 /* Appends a header without what speaks in our name. */
 void smtp_check_header(const struct smtp *m, struct slice header, struct buf *out);
 void smtp_check(struct smtp *m);
-void smtp_checked(struct smtp *m, int status); /* deliver.c: what follows. m->passage has the message again */
 
 /* ---- journal.c ---- */
 /* Of mail that is to be copied: smtp_header_facts.reports. */

@@ -39,6 +39,8 @@ void smtp_sieve_begin(struct smtp *m, bool junk)
         .scored = checked && m->check.scored,
         .score = checked ? m->check.score : 0,
     };
+    for (size_t i = 0; i < m->target_n; i++)
+        m->envelope.targets[i].junk = smtp_screen_is_junk(m, m->targets[i]);
     targets_fill(m, true);
     targets_fill(m, false);
 }

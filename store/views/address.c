@@ -10,8 +10,7 @@ int address_get(struct store_view *v, struct slice address, struct address_recor
     return view_whole(v, TABLE_ADDRESS, record_address_read(value, r_r)) ? 0 : ERR_CORRUPT;
 }
 
-/* "user+detail@domain" as "user@domain"; empty when there is no detail. */
-static struct slice without_detail(struct arena *a, struct slice address)
+struct slice address_without_detail(struct arena *a, struct slice address)
 {
     size_t at = slice_find(address, '@'), plus = slice_find(address, '+');
     if (plus == 0 || plus > at)
@@ -27,6 +26,6 @@ bool address_find(struct store_view *v, struct arena *a, struct slice address, s
     struct slice lower = ascii_lower(a, address);
     int rc = address_get(v, lower, r_r);
     if (rc == ERR_NOTFOUND)
-        rc = address_get(v, without_detail(a, lower), r_r);
+        rc = address_get(v, address_without_detail(a, lower), r_r);
     return rc == 0;
 }

@@ -14,5 +14,7 @@ int address_get(struct store_view *v, struct slice address, struct address_recor
 /* The same in any case, and when nobody has the address, without its detail (RFC 5233: user+detail). a: for the other
  * spellings. */
 bool address_find(struct store_view *v, struct arena *a, struct slice address, struct address_record *r_r);
+/* "user+detail@domain" as "user@domain"; empty when there is no detail. */
+struct slice address_without_detail(struct arena *a, struct slice address);
 
 #endif

@@ -3,6 +3,7 @@
 #include "store/tables/text.h"
 #include "store/views/address.h"
 #include "store/views/journal.h"
+#include "store/views/list_policy.h"
 
 #include <stdlib.h>
 
@@ -52,6 +53,8 @@ struct store_list {
     struct resolve_foreign *foreign;
     struct slice watched; /* is this address met? */
     bool met;
+    struct list_gate *gate;         /* NULL: every list is entered */
+    const struct list_gate *wanted; /* only its sender is looked for, and sets `met` */
 };
 
 /* ---- what was found ---- */
@@ -195,9 +198,11 @@ static bool name_look_up(struct store_list *l, struct store_view *v, struct slic
     struct address_record record;
     if (!address_find(v, &l->arena, address, &record))
         return false;
-    if (record.kind == ADDRESS_USER)
+    if (record.kind == ADDRESS_USER && l->wanted)
+        l->met = l->wanted->sender == LIST_SENDER_USER && record.account == l->wanted->account;
+    else if (record.kind == ADDRESS_USER)
         account_add(l, v, record.account);
-    else
+    else if (!l->gate || list_gate_admits(l->gate, v, &l->arena, address))
         step_push(l, STEP_TARGETS, record.targets);
     return true;
 }
@@ -231,7 +236,9 @@ static void look_up(struct store_list *l, struct store_view *v, struct slice add
         return;
     }
     l->journaled = l->journaled || journal_scope_has(&l->journal, address);
-    if (is_postmaster(address)) {
+    if (l->wanted) {
+        name_look_up(l, v, address);
+    } else if (is_postmaster(address)) {
         step_push(l, STEP_POSTMASTER, address);
         name_look_up(l, v, address);
     } else if (!name_look_up(l, v, address)) {
@@ -300,10 +307,13 @@ static void target_take(struct store_list *l, struct store_view *v, struct slice
 {
     if (store_domain_is_ours(v, address_domain(target)))
         look_up(l, v, target);
-    else if (l->lookups++ < l->lookups_max)
-        foreign_add(l, target);
-    else
+    else if (l->lookups++ >= l->lookups_max)
         l->truncated = true;
+    else if (l->wanted)
+        l->met = l->wanted->sender == LIST_SENDER_PENDING ||
+                 (l->wanted->sender == LIST_SENDER_REMOTE && slice_ieq(target, l->wanted->address));
+    else
+        foreign_add(l, target);
 }
 
 static void step_run(struct store_list *l, struct store_view *v)
@@ -380,8 +390,15 @@ static enum resolve verdict(struct store_list *l)
 enum resolve store_resolve(struct store_view *v, struct slice address, uint64_t *accounts, unsigned max, unsigned *n_r,
                            struct resolve_foreign *foreign)
 {
+    return store_resolve_gated(v, address, NULL, accounts, max, n_r, foreign);
+}
+
+enum resolve store_resolve_gated(struct store_view *v, struct slice address, struct list_gate *gate, uint64_t *accounts,
+                                 unsigned max, unsigned *n_r, struct resolve_foreign *foreign)
+{
     struct store_list l;
     list_init(&l, v, address, max, foreign);
+    l.gate = gate;
     steps_run(&l, v, UINT32_MAX / 2);
     enum resolve r = verdict(&l);
     if (l.n)
@@ -398,6 +415,25 @@ struct store_list *store_list_begin(struct store_view *v, struct slice address, 
     list_init(l, v, address, max, foreign);
     l->lookups_max = LOOKUPS_LIST_MAX;
     return l;
+}
+
+void store_list_gate_set(struct store_list *l, struct list_gate *gate)
+{
+    l->gate = gate;
+}
+
+bool list_contains_sender(struct store_view *v, struct slice address, struct list_gate *gate)
+{
+    struct store_list l;
+    list_init(&l, v, address, 0, NULL);
+    l.wanted = gate;
+    l.lookups_max = gate->lookups;
+    steps_run(&l, v, UINT32_MAX / 2);
+    gate->lookups = l.truncated ? 0 : gate->lookups - l.lookups;
+    gate->exhausted |= l.truncated;
+    bool met = l.met;
+    list_close(&l);
+    return met;
 }
 
 bool store_list_go_on(struct store_list *l, struct store_view *v)

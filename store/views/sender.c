@@ -1,5 +1,5 @@
 #include "store/tables/text.h"
-#include "store/views/address.h"
+#include "store/views/list_policy.h"
 
 /* Who may send as an address: the account whose own it is, those to whom it is lent (mailctl share --send-as), and those to whom an alias of that name leads. Nothing of who
  * gets its mail counts here: no catch-all, no postmaster.
@@ -20,6 +20,7 @@ struct claim {
     uint64_t lent;   /* whose address it is, if not the account's own; the lowest of several */
     struct buf next; /* the targets of the next level, each followed by a NUL */
     size_t target_n; /* including that level's */
+    bool nested;     /* past the claimed address, whose --send-as alone counts */
 };
 
 static void targets_add(struct claim *c, struct slice targets)
@@ -38,7 +39,7 @@ static void address_look(struct claim *c, struct slice address)
     if (!address_find(c->v, &c->arena, address, &r))
         return;
     if (r.kind != ADDRESS_USER)
-        targets_add(c, r.targets);
+        targets_add(c, c->nested ? r.targets : list_send_as_targets(c->v, &c->arena, address, r.targets));
     else if (r.account == c->account)
         c->own = true;
     else if ((c->lent == 0 || r.account < c->lent) && store_sends_as(c->v, r.account, c->account))
@@ -63,6 +64,7 @@ static bool claim_look(struct claim *c, struct slice address)
     struct slice canonical;
     if (address_check(&c->arena, address, &canonical))
         address_look(c, canonical);
+    c->nested = true;
     for (unsigned depth = 0; depth < ALIAS_DEPTH_MAX && !c->own && !c->lent && c->target_n <= TARGETS_MAX; depth++)
         level_look(c);
     buf_close(&c->next);

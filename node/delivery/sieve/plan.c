@@ -113,7 +113,7 @@ static void root_begin(struct sieve_delivery *d)
     v->body = &d->original;
     v->from = w->sender;
     v->to = slice_str(w->envelope->targets[d->next].address);
-    v->junk = w->envelope->junk;
+    v->junk = w->envelope->junk || w->envelope->targets[d->next].junk;
     v->sender_verified = w->envelope->sender_verified;
 }
 

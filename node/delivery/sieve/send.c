@@ -11,6 +11,7 @@
 #include "protocol/backend_delivery.h"
 #include "protocol/sieve/compose.h"
 #include "protocol/smtp/trace.h"
+#include "store/lists.h"
 
 /* ---- recipients ---- */
 
@@ -56,9 +57,12 @@ static const char *recipient_add(struct sieve_delivery *d, struct slice address)
     struct recipients *r = d->recipients;
     unsigned n = 0, earlier_n = r->account_n;
     r->found_remote.n = r->found_remote.count = 0;
-    switch (directory_resolve(d->store, address, r->found, RECIPIENT_ACCOUNTS_MAX, &n, &r->found_remote)) {
+    char text[ADDRESS_TEXT_MAX];
+    struct list_gate gate = {.sender = LIST_SENDER_ANONYMOUS}; /* else a member's script would open the list to all */
+    switch (store_resolve_gated(d->store, slice_str(address_ascii(address, text)), &gate, r->found,
+                                RECIPIENT_ACCOUNTS_MAX, &n, &r->found_remote)) {
     case RESOLVE_UNKNOWN:
-        return "no such user";
+        return gate.denied[0] ? "the recipient is a list with restricted senders" : "no such user";
     case RESOLVE_LOCKED:
         return "the recipient is locked";
     case RESOLVE_OVERQUOTA:

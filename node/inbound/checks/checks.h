@@ -52,7 +52,9 @@ struct check {
     bool body_again;                    /* then: from the front on. body_next sets it back */
     /* results */
     enum check_verdict verdict;
-    bool sender_authenticated;    /* SPF or DKIM passed for the domain of MAIL FROM: it may be sent a bounce */
+    bool sender_authenticated;         /* SPF or DKIM passed for the domain of MAIL FROM: it may be sent a bounce */
+    bool author_authenticated, forged; /* as in struct backend_check */
+    enum check_verdict verdict_if_allowed;
     bool scored;                  /* the spam filter gave a score, */
     double score;                 /* which is this */
     unsigned refused_n;           /* not 0: so many of the user's within an hour that he is to send nothing more */

@@ -31,6 +31,27 @@ static bool sender_is_authenticated(const struct run *r)
     return false;
 }
 
+/* Without a DMARC record there is no organizational domain, so only the author's own domain is aligned. */
+static bool author_is_authenticated(const struct run *r)
+{
+    if (r->author_n != 1 || r->authors_unclear)
+        return false;
+    for (unsigned i = 0; i <= r->signature_n; i++)
+        if (run_identity(r, i).p && slice_ieq(run_identity(r, i), slice_str(r->author)))
+            return true;
+    return r->dmarc == DMARC_PASS;
+}
+
+/* An allow entry lifts only the filter's opinion that the message is spam. Its other actions may be about a virus. */
+static enum check_verdict verdict_if_allowed(const struct run *r, enum check_verdict author, enum check_verdict filter)
+{
+    const char *action = companion_action(r);
+    if (strcmp(action, "add header") == 0 || strcmp(action, "rewrite subject") == 0)
+        filter = CHECK_TAKE;
+    enum check_verdict verdict = author > filter ? author : filter;
+    return r->milters > verdict ? r->milters : verdict;
+}
+
 /* A mailing list changes what its members write, which breaks their signatures. If the list itself is proven, a refusal would
  * cost the reader his subscription (RFC 9989 7.4). */
 static enum check_verdict wished(struct run *r)
@@ -81,6 +102,9 @@ void step_decide(struct run *r)
     if (listed && listed->entry.verdict > k->verdict)
         k->verdict = listed->entry.verdict;
     k->sender_authenticated = sender_is_authenticated(r);
+    k->author_authenticated = author_is_authenticated(r);
+    k->forged = r->dmarc == DMARC_FAIL || r->doubted || r->authors_unclear;
+    k->verdict_if_allowed = verdict_if_allowed(r, author, filter);
     k->scored = r->filter.answer.scored;
     k->score = r->filter.answer.points;
     report_results(r, &k->results);
