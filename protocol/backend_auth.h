@@ -11,6 +11,7 @@
 struct backend_auth {
     struct backend_op op;
     struct slice user, password; /* user: address as typed */
+    bool bearer;                 /* password is an OAuth 2 access token; user may then be empty */
     struct slice client;         /* peer's address text, counted against guessing */
     uint64_t account;            /* result */
     char address[320];           /* result: canonical address */

@@ -20,7 +20,9 @@ struct guesses;
 struct hashing;
 struct known;
 struct known_table;
+struct ldap_service;
 struct login_counts;
+struct oidc_service;
 struct queue;
 struct relay;
 struct secrets;
@@ -68,6 +70,8 @@ struct services {
     struct texts *texts;       /* the index that searches use; NULL: there is none */
     struct attached *attached; /* texts of attachments; NULL: there is no converter */
     struct login_counts *login_counts;
+    struct ldap_service *ldap; /* node/directory/credential.h */
+    struct oidc_service *oidc;
     unsigned write_wait_ms;
     bool maintenance_off;     /* this node proposes no background Upkeep */
     struct budget *budget;    /* of messages that come in */
