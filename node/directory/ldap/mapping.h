@@ -1,0 +1,42 @@
+/* The meaning of directory entries: attribute values as users and groups, and filters that find one user. Pure; any thread. */
+#ifndef NODE_DIRECTORY_LDAP_MAPPING_H
+#define NODE_DIRECTORY_LDAP_MAPPING_H
+
+#include "node/directory/ldap/client.h"
+
+/* The mapped attributes, indexed by enum ldap_field, and accountExpires for Active Directory. */
+enum { LDAP_QUERY_EXPIRES = LDAP_FIELD_COUNT, LDAP_QUERY_ATTRIBUTES };
+/* Queries for all users or all groups; set `each` and `arg`. They point into config and `attributes`. */
+struct ldap_query ldap_users_query(const struct ldap_config *config, const char *attributes[LDAP_QUERY_ATTRIBUTES]);
+struct ldap_query ldap_groups_query(const struct ldap_config *config, const char *attributes[LDAP_QUERY_ATTRIBUTES]);
+
+/* A user or a group. The slices point into the entry. Addresses are as the directory spells them: they are not validated, and
+ * may repeat or belong to any domain. */
+struct ldap_record {
+    struct slice id;      /* empty: missing, or not printable ASCII */
+    struct slice address; /* the first value of the address attribute; empty: none */
+    struct slice
+        *aliases; /* its other values, and those of the alias attribute without "smtp:"; other types are omitted */
+    size_t alias_n;
+    struct slice name;
+    struct slice password_stamp;
+    bool has_quota; /* false: not mapped, absent or not a size */
+    uint64_t quota; /* bytes; 0: unlimited */
+    bool disabled;
+    struct ldap_values members;
+};
+/* Reads an entry of one of the queries above. `aliases` is allocated in the arena. now_ms: wall time, for accountExpires. */
+void ldap_record_read(const struct ldap_config *config, const struct ldap_entry *entry, int64_t now_ms, struct arena *a,
+                      struct ldap_record *record_r);
+
+enum { LDAP_GUID_N = 16, LDAP_GUID_TEXT_N = 36 };
+bool ldap_attribute_is_guid(const char *attribute);
+void ldap_guid_format(const uint8_t guid[LDAP_GUID_N], char text_r[LDAP_GUID_TEXT_N + 1]);
+
+/* Appends an assertion value, escaped as in RFC 4515 section 3. */
+void ldap_filter_escape(struct slice value, struct buf *out);
+/* Append the user filter, narrowed to one id or one address, and a NUL. */
+void ldap_filter_by_id(const struct ldap_config *config, struct slice id, struct buf *out);
+void ldap_filter_by_address(const struct ldap_config *config, struct slice address, struct buf *out);
+
+#endif
