@@ -1,0 +1,359 @@
+#include "node/directory/sync/run.h"
+
+#include "base/clock.h"
+#include "base/escape.h"
+#include "base/log.h"
+#include "node/auth/password.h"
+#include "node/runtime/waiter.h"
+#include "node/trace/trace.h"
+#include "store/domains.h"
+
+#include <openssl/rand.h>
+#include <stdio.h>
+
+enum {
+    READ_MS = 15 * 60 * 1000, /* for all searches together */
+    BARRIER_MS = 10 * 1000,
+    /* Other writes wait for one batch at most. The weight of a change is 1, and 1 more for so many addresses in it. */
+    BATCH_WEIGHT = 128,
+    ADDRESSES_PER_WEIGHT = 16,
+};
+
+json_t *sync_text(const char *text)
+{
+    struct buf escaped = {0};
+    escape_text(slice_str(text), ESCAPE_LINE, &escaped);
+    buf_append_byte(&escaped, 0);
+    json_t *string = json_string((const char *)buf_slice(&escaped).p);
+    buf_close(&escaped);
+    return string;
+}
+
+/* ---- reading ---- */
+
+struct reading {
+    struct sync_run *run;
+    const struct ldap_config *config;
+    struct sync_snapshot *snapshot;
+    struct arena scratch;
+    int64_t now_ms;
+    bool groups, full;
+};
+
+static int entry_take(void *arg, const struct ldap_entry *entry)
+{
+    struct reading *r = arg;
+    struct ldap_record record;
+    ldap_record_read(r->config, entry, r->now_ms, &r->scratch, &record);
+    int rc = sync_snapshot_add(r->snapshot, entry->dn, r->groups, &record);
+    arena_reset(&r->scratch);
+    r->run->done = r->snapshot->n;
+    r->full = rc != 0;
+    return rc;
+}
+
+static int search(struct reading *r, struct ldap_client *client, bool groups)
+{
+    const char *attributes[LDAP_QUERY_ATTRIBUTES];
+    struct ldap_query query =
+        groups ? ldap_groups_query(r->config, attributes) : ldap_users_query(r->config, attributes);
+    query.each = entry_take;
+    query.arg = r;
+    r->groups = groups;
+    int rc = ldap_client_search(client, &query, &r->run->error);
+    if (r->full)
+        err_set(&r->run->error, rc, "the entries exceed %d MB: narrow the filters", SYNC_SNAPSHOT_BYTES_MAX >> 20);
+    return rc;
+}
+
+static int directory_read(struct sync_run *run, const struct ldap_config *config, struct sync_snapshot *snapshot)
+{
+    struct replication *replication = run->services->replication;
+    struct reading r = {.run = run, .config = config, .snapshot = snapshot, .now_ms = replication_clock_ms(replication)};
+    struct ldap_client *client = NULL;
+    struct buf password = {0};
+    run->stage = SYNC_READING;
+    int rc = ldap_config_password(config, replication, &password, &run->error);
+    if (rc == 0)
+        rc = ldap_client_open(config, buf_slice(&password), &run->cancel, &client, &run->error);
+    buf_wipe(&password);
+    if (rc == 0) {
+        ldap_client_set_deadline(client, clock_steady_ms() + READ_MS);
+        rc = search(&r, client, false);
+    }
+    if (rc == 0 && config->group_filter)
+        rc = search(&r, client, true);
+    ldap_client_free(&client);
+    arena_close(&r.scratch);
+    return rc;
+}
+
+/* ---- the store ---- */
+
+struct session {
+    struct sync_run *run;
+    struct waiter waiter;
+    struct buf config; /* as stored when the sync began */
+    struct sync_plan plan;
+};
+
+static void barrier_passed(struct task *t)
+{
+    container_of(container_of(t, struct read_barrier, task)->home, struct waiter, home)->away--;
+}
+
+/* A new leader may not have applied all of its predecessor's writes yet. */
+static int barrier_wait(struct session *s)
+{
+    struct read_barrier barrier = {
+        .task.run = barrier_passed, .home = &s->waiter.home, .deadline_ms = clock_steady_ms() + BARRIER_MS};
+    s->waiter.away = 1;
+    replication_read(s->run->services->replication, &barrier);
+    waiter_wait(&s->waiter);
+    return barrier.status ? err_set(&s->run->error, ERR_UNAVAILABLE, "the cluster has no quorum") : 0;
+}
+
+static int view_check(struct session *s, struct store_view *v)
+{
+    struct err_detail *e = &s->run->error;
+    struct slice domain = slice_str(s->run->options.domain);
+    struct slice config = sync_attribute(v, owner_domain(domain), ATTRIBUTE_LDAP);
+    struct store_domain_rename rename;
+    struct replication_now now;
+    replication_now(s->run->services->replication, &now);
+    if (!now.is_leader)
+        return err_set(e, ERR_NOTLEADER, "this node is no longer the leader");
+    if (s->run->cancel.requested || (buf_len(&s->config) && !slice_eq(config, buf_slice(&s->config))))
+        return err_set(e, ERR_CANCELED, "the sync was canceled");
+    if (config.n == 0)
+        return err_set(e, ERR_NOTFOUND, "the domain has no directory");
+    if (store_domain_rename_get(v, &rename) && slice_eq(rename.to, domain))
+        return err_set(e, ERR_BUSY, "the domain is being renamed");
+    if (buf_len(&s->config) == 0)
+        buf_append_slice(&s->config, config);
+    return 0;
+}
+
+/* Fails if the sync must not go on. */
+static int view_open(struct session *s, struct store_view **v_r)
+{
+    int rc = store_view_open(s->run->services->store, v_r);
+    if (rc)
+        return err_set(&s->run->error, rc, "cannot read the metadata store: %s", err_text(rc));
+    rc = view_check(s, *v_r);
+    if (rc)
+        store_view_close(v_r);
+    return rc;
+}
+
+/* ---- reporting ---- */
+
+static void row_add(struct sync_run *run, const char *action, const char *object, const char *detail)
+{
+    if (run->rows)
+        json_array_append_new(run->rows, json_pack("{s:s, s:o, s:o}", "action", action, "object", sync_text(object),
+                                                   "detail", sync_text(detail)));
+}
+
+static void skip_report(struct sync_run *run, const char *object, const char *reason)
+{
+    char line[1024];
+    row_add(run, "skip", object, reason);
+    snprintf(line, sizeof line, "%.400s: %s", object, reason);
+    if (run->skipped++ < SYNC_SKIPS_KEPT)
+        json_array_append_new(run->skips, sync_text(line));
+}
+
+static void change_audit(const struct sync_run *run, const struct sync_change *c)
+{
+    char command[48];
+    struct note n;
+    snprintf(command, sizeof command, "directory sync: %s", sync_change_name(c));
+    note_begin(&n, NOTE_ADMIN);
+    note_text(&n, NOTE_BY, slice_str(run->actor));
+    note_text(&n, NOTE_COMMAND, slice_str(command));
+    note_text(&n, NOTE_WORD, slice_str(c->address));
+    note_text(&n, NOTE_WORD, slice_str(c->detail));
+    trace_add(run->services->trace, &n);
+}
+
+static void change_report(struct sync_run *run, const struct sync_change *c)
+{
+    run->changes++;
+    row_add(run, sync_change_name(c), c->address, c->detail);
+    if (!run->options.preview)
+        change_audit(run, c);
+}
+
+/* ---- writing ---- */
+
+struct write {
+    struct propose propose;
+    const struct sync_change *change; /* NULL once it has ended */
+    enum sync_step step;
+};
+
+static void write_end(struct session *s, struct write *w, const char *refusal)
+{
+    char reason[400];
+    if (refusal) {
+        snprintf(reason, sizeof reason, "%s failed: %s", sync_change_name(w->change), refusal);
+        skip_report(s->run, w->change->address, reason);
+        sync_change_failed(&s->plan, w->change);
+    } else {
+        change_report(s->run, w->change);
+    }
+    s->run->done++;
+    w->change = NULL;
+}
+
+static void proposed(struct task *t)
+{
+    container_of(container_of(t, struct propose, task)->home, struct waiter, home)->away--;
+}
+
+static void step_begin(struct session *s, struct write *w, size_t step, struct store_view *v, struct arena *a)
+{
+    Merlion__Command command;
+    w->step = sync_change_step(&s->plan, w->change, step, v, a, &command);
+    if (w->step == SYNC_STEP_DONE || w->step == SYNC_STEP_STALE)
+        write_end(s, w, w->step == SYNC_STEP_STALE ? "it, or something that it needs, changed during the sync" : NULL);
+    if (w->step != SYNC_STEP_COMMAND && w->step != SYNC_STEP_OPTIONAL)
+        return;
+    uint8_t *packed = arena_alloc(a, merlion__command__get_packed_size(&command));
+    w->propose = (struct propose){.task.run = proposed,
+                                  .home = &s->waiter.home,
+                                  .command = slice_make(packed, merlion__command__pack(&command, packed))};
+    s->waiter.away++;
+    replication_propose(s->run->services->replication, &w->propose);
+}
+
+static int step_end(struct session *s, struct write *w)
+{
+    struct slice packed = bytes_slice(w->propose.result);
+    Merlion__Result *result = w->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
+    bytes_unref(&w->propose.result);
+    if (!result) {
+        int rc = w->propose.status ? w->propose.status : ERR_PROTOCOL;
+        return err_set(&s->run->error, rc, "cannot write to the cluster: %s", err_text(rc));
+    }
+    if (result->status && w->step != SYNC_STEP_OPTIONAL)
+        write_end(s, w, result->text[0] ? result->text : err_text(result->status));
+    merlion__result__free_unpacked(result, NULL);
+    return 0;
+}
+
+/* One step of every change in the batch that has not ended. */
+static int batch_step(struct session *s, struct write *writes, size_t n, size_t step)
+{
+    struct arena arena = {0};
+    struct store_view *v;
+    int rc = view_open(s, &v);
+    if (rc)
+        return rc;
+    for (size_t i = 0; i < n; i++)
+        if (writes[i].change)
+            step_begin(s, &writes[i], step, v, &arena);
+    store_view_close(&v);
+    waiter_wait(&s->waiter);
+    for (size_t i = 0; i < n; i++) {
+        int status = writes[i].change && writes[i].step != SYNC_STEP_NONE ? step_end(s, &writes[i]) : 0;
+        rc = status ? status : rc;
+    }
+    arena_close(&arena);
+    return rc;
+}
+
+static int phase_write(struct session *s, const struct sync_change *next)
+{
+    struct write writes[BATCH_WEIGHT];
+    int rc = 0;
+    while (next && rc == 0) {
+        size_t n = 0;
+        for (size_t weight = 0; next && weight < BATCH_WEIGHT; next = next->next) {
+            writes[n++] = (struct write){.change = next};
+            weight += 1 + next->address_n / ADDRESSES_PER_WEIGHT;
+        }
+        size_t end = s->run->done + n;
+        for (size_t step = 0; s->run->done < end && rc == 0; step++)
+            rc = batch_step(s, writes, n, step);
+    }
+    return rc;
+}
+
+static int plan_execute(struct session *s)
+{
+    struct sync_run *run = s->run;
+    int rc = 0;
+    run->done = 0;
+    run->total = s->plan.change_n;
+    run->stage = SYNC_WRITING;
+    for (size_t phase = 0; phase < SYNC_PHASES && rc == 0; phase++) {
+        if (!run->options.preview)
+            rc = phase_write(s, s->plan.changes[phase]);
+        for (const struct sync_change *c = s->plan.changes[phase]; c && run->options.preview; c = c->next)
+            change_report(run, c);
+    }
+    for (const struct sync_skip *skip = s->plan.skips; skip; skip = skip->next)
+        skip_report(run, skip->dn, skip->reason);
+    return rc;
+}
+
+/* ---- the whole ---- */
+
+/* New accounts get a valid hash of a password that nobody knows. */
+static int plan_make(struct session *s, const struct sync_snapshot *snapshot)
+{
+    struct sync_run *run = s->run;
+    struct sync_options options = run->options;
+    struct store_view *v;
+    uint8_t secret[32];
+    char hash[PASSWORD_HASH_MAX];
+    ENSURE(RAND_bytes(secret, sizeof secret) == 1 && password_hash_random(slice_make(secret, sizeof secret), hash) == 0);
+    mem_wipe(secret, sizeof secret);
+    options.password = hash;
+    int rc = barrier_wait(s);
+    if (rc || (rc = view_open(s, &v)))
+        return rc;
+    sync_plan_make(v, snapshot, &options, &s->plan);
+    store_view_close(&v);
+    run->users = s->plan.users;
+    run->groups = s->plan.groups;
+    run->ignored = s->plan.ignored;
+    run->held = s->plan.held;
+    run->removals = s->plan.removals;
+    run->managed = s->plan.managed;
+    return 0;
+}
+
+static int config_load(struct session *s, struct ldap_config *config_r)
+{
+    struct store_view *v;
+    int rc = barrier_wait(s);
+    if (rc || (rc = view_open(s, &v)))
+        return rc;
+    store_view_close(&v);
+    return ldap_config_parse(buf_slice(&s->config), config_r, &s->run->error);
+}
+
+int sync_run(struct sync_run *run)
+{
+    struct session s = {.run = run};
+    struct ldap_config config = {0};
+    struct sync_snapshot snapshot = {0};
+    run->skips = json_array();
+    waiter_init(&s.waiter);
+    int rc = config_load(&s, &config);
+    if (rc == 0)
+        rc = directory_read(run, &config, &snapshot);
+    if (rc == 0)
+        rc = plan_make(&s, &snapshot);
+    sync_snapshot_close(&snapshot);
+    ldap_config_close(&config);
+    if (rc == 0)
+        rc = plan_execute(&s);
+    sync_plan_close(&s.plan);
+    buf_close(&s.config);
+    waiter_close(&s.waiter);
+    return rc;
+}
