@@ -47,7 +47,7 @@ enum {
     QUEUE_RET_FULL = 8, /* RFC 3461 4.3; neither: our choice */
     QUEUE_RET_HEADERS = 16,
     QUEUE_NOTICE = 32, /* a DSN of ours: sender "", never answered by another */
-    QUEUE_REPORT = 64, /* about TLS (RFC 8460): goes out whatever TLS there is, and nobody hears what became of it */
+    QUEUE_REPORT = 64, /* a TLS (RFC 8460) or DMARC report: sent whatever TLS there is, and never bounced */
     QUEUE_JOURNAL =
         128, /* a copy for the journal: never given up; operators hear of it instead of a sender (totals.late) */
     QUEUE_OPERATOR =

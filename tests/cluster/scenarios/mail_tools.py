@@ -12,7 +12,6 @@ import threading
 
 from support.cluster import PASSWORD, check, needs, wait_for
 from support.mail import Imap, Smtp
-from support.sieve_upload import sieve_upload
 
 SCRIPT = b'require "fileinto";\r\nif header :contains "subject" "never" { fileinto "Work"; }\r\n'
 NAMES = ["Work", "Work/v1.2", "Entw&APw-rfe", "...", "a.mbox", "maildir", "subscriptions", "~root", "cur", "Long/" + "x" * 400 + "/end"]
@@ -62,7 +61,7 @@ def account_fill(node, user):
     c.select("INBOX")
     c.do("UID MOVE 1 Trash")
     c.logout()
-    sieve_upload(node.connect("sieve"), node.cluster.tls, user, PASSWORD, SCRIPT)
+    node.ctl("sieve", "put", user, "main", "-", "--activate", text=SCRIPT.decode())
 
 
 def export_until_killed(t, victim, user, *words):

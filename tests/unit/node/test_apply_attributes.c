@@ -126,7 +126,7 @@ static void bad_fields_are_refused(void **state)
         {"{'user': 'ann@a.org', 'note': 1}", "file:1: ann@a.org: note: expected a string"},
         {"{'user': 'ann@a.org', 'map': ['a']}", "map: expected an object"},
         {"{'user': 'ann@a.org', 'map': {'a b': 'v'}}", "map: a b: expected a word"},
-        {"{'domain': 'a.org', 'note': 'n'}", "unknown domain field \"note\"; valid fields: catch_all, map"},
+        {"{'domain': 'a.org', 'note': 'n'}", "unknown domain field \"note\"; valid fields: catch_all, alias_of, map"},
         {"{'cluster': true, 'list': [1]}", "list: expected a list of strings"},
         {"{'cluster': true, 'map': {}}", "unknown cluster field \"map\"; valid fields: list"},
         {"{'cluster': 'x'}", "cluster: expected true"},

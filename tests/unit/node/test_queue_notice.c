@@ -27,6 +27,12 @@ int64_t replication_time_ms(struct replication *r)
     return replication_clock_ms(r);
 }
 
+void replication_now(struct replication *r, struct replication_now *n_r)
+{
+    (void)r;
+    *n_r = (struct replication_now){.cluster_id = 1};
+}
+
 void replication_body_put(struct replication *r, struct body_put *p)
 {
     (void)r;
