@@ -1,0 +1,343 @@
+/* Password checks: bind as the service account, find the user's entry by its id, and bind as that entry. */
+#include "node/directory/ldap/service.h"
+
+#include "base/clock.h"
+#include "base/hash.h"
+#include "base/log.h"
+#include "node/directory/ldap/mapping.h"
+#include "store/attributes.h"
+
+#include <pthread.h>
+
+enum {
+    CHECK_TIMEOUTS = 3,         /* a check, with its time in the queue, takes at most this many times the timeout */
+    RETRY_MS = 2000,            /* until a failed server is tried again, if no other server works */
+    RETRY_PREFERRED_MS = 60000, /* the same while another server works */
+};
+
+struct ldap_service {
+    struct services *services;
+    struct ldap_pool *pool;
+    pthread_mutex_t lock; /* for every struct health */
+    struct counter *accepted, *denied, *unavailable;
+};
+
+/* ldap_worker.shared: which of a domain's servers are down. */
+struct health {
+    uint64_t config_hash;
+    struct server_health {
+        bool down, probing;
+        int64_t failed_ms;
+    } servers[LDAP_SERVERS_MAX];
+};
+
+/* ldap_worker.kept: a thread's connection, and the configuration that it was made with. */
+struct connection {
+    struct buf stored;
+    uint64_t config_hash;
+    struct ldap_config config;
+    struct ldap_client *client; /* may be NULL */
+    unsigned server;
+};
+
+struct login {
+    struct ldap_job job;
+    struct ldap_service *service;
+    struct credential_check *check;
+    struct ldap_worker *worker;
+    struct connection *connection;
+    int64_t queued_ms, deadline_ms;
+    struct buf service_password, filter;
+    struct arena arena;
+    /* What the search found. */
+    unsigned entry_n;
+    const char *dn;
+    bool disabled;
+};
+
+static int fail(struct credential_check *check, int status, const char *reason)
+{
+    check->reason = reason;
+    return check->status = status;
+}
+
+static void finish(struct ldap_service *s, struct credential_check *check)
+{
+    counter_add(check->status == 0 ? s->accepted : check->status == ERR_DENIED ? s->denied : s->unavailable, 1);
+    task_post(check->home, &check->task);
+}
+
+/* ---- which server to ask ---- */
+
+/* Takes the lock. What is known about the servers of an earlier configuration is dropped. */
+static struct health *health_lock(const struct login *l)
+{
+    struct health *h = l->worker->shared;
+    pthread_mutex_lock(&l->service->lock);
+    if (h->config_hash != l->connection->config_hash)
+        *h = (struct health){.config_hash = l->connection->config_hash};
+    return h;
+}
+
+/* A server that is down gets one check at a time, after a pause. All other checks pass it over without waiting. */
+static bool server_claim(const struct login *l, unsigned server, int64_t pause_ms)
+{
+    struct server_health *h = &health_lock(l)->servers[server];
+    bool claimed = !h->down || (!h->probing && clock_steady_ms() - h->failed_ms >= pause_ms);
+    if (claimed && h->down)
+        h->probing = true;
+    pthread_mutex_unlock(&l->service->lock);
+    return claimed;
+}
+
+static void server_report(const struct login *l, unsigned server, int status, const struct err_detail *e)
+{
+    const char *url = l->connection->config.servers[server].url;
+    int64_t now_ms = clock_steady_ms();
+    /* A check that ran out of time, perhaps in the queue, says nothing about the server. */
+    bool conclusive = status == 0 || (status != ERR_CANCELED && now_ms < l->deadline_ms);
+    struct server_health *h = &health_lock(l)->servers[server];
+    bool changed = conclusive && h->down != (status != 0);
+    *h = (struct server_health){.down = h->down != changed, .failed_ms = now_ms};
+    pthread_mutex_unlock(&l->service->lock);
+    if (changed && status)
+        log_event(LOG_WARN, "directory server failed", LOG_S("server", url), LOG_S("why", e->text));
+    else if (changed)
+        log_event(LOG_INFO, "directory server recovered", LOG_S("server", url));
+}
+
+/* ---- one check, on a thread of the pool ---- */
+
+static void connection_reset(struct connection *c)
+{
+    ldap_client_free(&c->client);
+    ldap_config_close(&c->config);
+    buf_close(&c->stored);
+}
+
+static void connection_free(void *kept)
+{
+    connection_reset(kept);
+    mem_free(kept);
+}
+
+static int connection_configure(struct connection *c, struct slice stored)
+{
+    if (slice_eq(stored, buf_slice(&c->stored)))
+        return 0;
+    connection_reset(c);
+    int rc = ldap_config_parse(stored, &c->config, NULL);
+    if (rc == 0)
+        buf_append_slice(&c->stored, stored);
+    c->config_hash = checksum64(stored);
+    return rc;
+}
+
+static struct slice account_domain(struct store_view *v, uint64_t id)
+{
+    struct store_account account;
+    if (store_account_get(v, id, &account) != 0)
+        return SLICE_LITERAL("");
+    const uint8_t *at = memrchr(account.address.p, '@', account.address.n);
+    return at ? slice_from(account.address, (size_t)(at - account.address.p) + 1) : SLICE_LITERAL("");
+}
+
+static int state_read(struct login *l, struct store_view *v)
+{
+    struct slice id, stored, domain = account_domain(v, l->check->account);
+    if (store_attribute_get(v, owner_account(l->check->account), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_ID), &id) != 0 ||
+        store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(ATTRIBUTE_LDAP), &stored) != 0)
+        return fail(l->check, ERR_DENIED, "the account is not managed by a directory");
+    if (connection_configure(l->connection, stored) != 0)
+        return fail(l->check, ERR_UNAVAILABLE, "the directory configuration is invalid");
+    ldap_filter_by_id(&l->connection->config, id, &l->filter);
+    return 0;
+}
+
+static int login_prepare(struct login *l)
+{
+    const struct services *services = l->service->services;
+    const struct ldap_config *config = &l->connection->config;
+    struct store_view *v;
+    if (atomic_load(&l->worker->cancel->requested) || store_view_open(services->store, &v) != 0)
+        return fail(l->check, ERR_UNAVAILABLE, "the node is not serving");
+    int rc = state_read(l, v);
+    store_view_close(&v);
+    if (rc)
+        return rc;
+    l->deadline_ms = l->queued_ms + config->timeout_s * (int64_t)1000 * CHECK_TIMEOUTS;
+    if (clock_steady_ms() >= l->deadline_ms)
+        return fail(l->check, ERR_BUSY, "too many logins are waiting for the directory");
+    if (ldap_config_password(config, services->replication, &l->service_password, NULL) != 0)
+        return fail(l->check, ERR_UNAVAILABLE, "cannot decrypt the directory's bind password");
+    return 0;
+}
+
+static int entry_found(void *arg, const struct ldap_entry *entry)
+{
+    struct login *l = arg;
+    struct ldap_record record;
+    if (l->entry_n++)
+        return 0;
+    ldap_record_read(&l->connection->config, entry, clock_wall_ms(), &l->arena, &record);
+    l->dn = arena_str(&l->arena, slice_str(entry->dn));
+    l->disabled = record.disabled;
+    return 0;
+}
+
+/* Closes the connection if it fails. */
+static int entry_search(struct login *l, struct err_detail *e)
+{
+    struct connection *c = l->connection;
+    const char *attributes[LDAP_QUERY_ATTRIBUTES];
+    struct ldap_query query = ldap_users_query(&c->config, attributes);
+    query.filter = (const char *)buf_slice(&l->filter).p;
+    query.unpaged = true;
+    query.each = entry_found;
+    query.arg = l;
+    l->entry_n = 0;
+    ldap_client_set_deadline(c->client, l->deadline_ms);
+    int rc = ldap_client_bind_service(c->client, buf_slice(&l->service_password), e);
+    if (rc || (rc = ldap_client_search(c->client, &query, e)))
+        ldap_client_free(&c->client);
+    return rc;
+}
+
+static int server_search(struct login *l, unsigned server)
+{
+    struct connection *c = l->connection;
+    struct err_detail e;
+    enum ldap_step step;
+    if (c->server != server)
+        ldap_client_free(&c->client);
+    c->server = server;
+    int rc = c->client ? entry_search(l, &e) : ERR_UNAVAILABLE;
+    if (rc == ERR_UNAVAILABLE) { /* there was no connection, or the server had closed it */
+        rc = ldap_client_connect(&c->config, server, l->worker->cancel, l->deadline_ms, &c->client, &step, &e);
+        if (rc == 0)
+            rc = entry_search(l, &e);
+    }
+    server_report(l, server, rc, &e);
+    return rc;
+}
+
+static int servers_search(struct login *l)
+{
+    static const int64_t pauses_ms[] = {RETRY_PREFERRED_MS, RETRY_MS};
+    bool tried[LDAP_SERVERS_MAX] = {false};
+    for (size_t pass = 0; pass < sizeof pauses_ms / sizeof *pauses_ms; pass++)
+        for (unsigned i = 0; i < l->connection->config.server_n && clock_steady_ms() < l->deadline_ms; i++) {
+            if (tried[i] || !server_claim(l, i, pauses_ms[pass]))
+                continue;
+            tried[i] = true;
+            if (server_search(l, i) == 0)
+                return 0;
+        }
+    return fail(l->check, ERR_UNAVAILABLE, "the directory is unavailable");
+}
+
+/* The password is sent once, to one server: a retry could count twice towards the directory's lockout. */
+static int user_bind(struct login *l)
+{
+    struct connection *c = l->connection;
+    struct err_detail e;
+    if (l->entry_n != 1)
+        return fail(l->check, ERR_DENIED,
+                    l->entry_n ? "several directory entries have this id" : "not in the directory");
+    if (l->disabled)
+        return fail(l->check, ERR_DENIED, "disabled in the directory");
+    int rc = ldap_client_bind(c->client, l->dn, l->check->secret, &e);
+    if (rc == 0) {
+        l->check->cache_s = c->config.cache_s;
+        return 0;
+    }
+    if (rc == ERR_DENIED)
+        return fail(l->check, ERR_DENIED, "the directory refused the password");
+    ldap_client_free(&c->client);
+    if (rc == ERR_PROTOCOL) /* it may concern this user alone */
+        log_event(LOG_WARN, "directory bind failed", LOG_S("dn", l->dn), LOG_S("why", e.text));
+    else
+        server_report(l, c->server, rc, &e);
+    return fail(l->check, ERR_UNAVAILABLE, "the directory did not check the password");
+}
+
+static void login_run(struct ldap_job *job, struct ldap_worker *worker)
+{
+    struct login *l = container_of(job, struct login, job);
+    if (!worker->kept) {
+        worker->kept = mem_zalloc(sizeof(struct connection));
+        worker->kept_free = connection_free;
+    }
+    l->worker = worker;
+    l->connection = worker->kept;
+    if (login_prepare(l) == 0 && servers_search(l) == 0)
+        user_bind(l);
+    finish(l->service, l->check);
+    buf_wipe(&l->service_password);
+    buf_close(&l->filter);
+    arena_close(&l->arena);
+    mem_free(l);
+}
+
+/* ---- the service ---- */
+
+static int login_submit(struct ldap_service *service, struct credential_check *check)
+{
+    struct store_view *v;
+    if (!ldap_password_is_usable(check->secret))
+        return fail(check, ERR_DENIED, "the password is empty, too long or contains a NUL");
+    if (store_view_open(service->services->store, &v) != 0)
+        return fail(check, ERR_UNAVAILABLE, "the node is not serving");
+    struct login *l = mem_alloc(sizeof *l);
+    *l = (struct login){.job.run = login_run, .service = service, .check = check, .queued_ms = clock_steady_ms()};
+    int rc = ldap_pool_submit(service->pool, account_domain(v, check->account), &l->job);
+    store_view_close(&v);
+    if (rc == 0)
+        return 0;
+    mem_free(l);
+    return fail(check, rc,
+                rc == ERR_BUSY ? "too many logins are waiting for the directory" : "the node is not serving");
+}
+
+void ldap_password_check(struct ldap_service *service, struct credential_check *check)
+{
+    check->status = 0;
+    check->reason = NULL;
+    check->cache_s = 0;
+    if (login_submit(service, check) != 0)
+        finish(service, check);
+}
+
+int ldap_service_submit(struct ldap_service *service, struct ldap_job *job)
+{
+    return ldap_pool_submit(service->pool, SLICE_LITERAL("@admin"), job); /* no domain has this name */
+}
+
+struct ldap_service *ldap_service_new(struct services *services, struct metrics *metrics)
+{
+    static const char name[] = "merlion_directory_password_checks_total";
+    static const char help[] = "Passwords of directory users that the login cache did not answer, by result";
+    struct ldap_service *s = mem_alloc(sizeof *s);
+    *s = (struct ldap_service){.services = services,
+                               .pool = ldap_pool_new(sizeof(struct health)),
+                               .accepted = metrics_counter(metrics, name, help, "result=\"accepted\""),
+                               .denied = metrics_counter(metrics, name, help, "result=\"denied\""),
+                               .unavailable = metrics_counter(metrics, name, help, "result=\"unavailable\"")};
+    pthread_mutex_init(&s->lock, NULL);
+    return s;
+}
+
+void ldap_service_stop(struct ldap_service *service)
+{
+    ldap_pool_stop(service->pool);
+}
+
+void ldap_service_free(struct ldap_service **service)
+{
+    if (!*service)
+        return;
+    ldap_pool_free(&(*service)->pool);
+    pthread_mutex_destroy(&(*service)->lock);
+    mem_free(*service);
+    *service = NULL;
+}

@@ -1,0 +1,18 @@
+/* The node's LDAP service, which checks directory users' passwords (ldap_password_check in node/directory/credential.h). */
+#ifndef NODE_DIRECTORY_LDAP_SERVICE_H
+#define NODE_DIRECTORY_LDAP_SERVICE_H
+
+#include "node/directory/ldap/pool.h"
+#include "node/runtime/metrics.h"
+#include "node/runtime/services.h"
+
+/* Main thread. It has no threads until they are needed. */
+struct ldap_service *ldap_service_new(struct services *services, struct metrics *metrics);
+/* Call before replication stops. Pending and later checks end with ERR_UNAVAILABLE. It does not wait for any server. */
+void ldap_service_stop(struct ldap_service *service);
+void ldap_service_free(struct ldap_service **service);
+
+/* Runs an administrator's job on threads that logins do not use. Results as ldap_pool_submit. */
+int ldap_service_submit(struct ldap_service *service, struct ldap_job *job);
+
+#endif
