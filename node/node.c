@@ -6,6 +6,7 @@
 #include "node/tls/acme/served.h"
 #include "node/admin/expiry_timer.h"
 #include "node/admin/socket/socket.h"
+#include "node/directory/ldap/service.h"
 #include "node/domain/access.h"
 #include "node/domain/topology.h"
 #include "node/delivery/answers.h"
@@ -328,6 +329,7 @@ static void node_end(struct node *n)
     uv_close((uv_handle_t *)&n->check, NULL);
     for (size_t i = 0; i < sizeof n->signals / sizeof n->signals[0]; i++)
         uv_close((uv_handle_t *)&n->signals[i], NULL);
+    ldap_service_stop(n->services.ldap);
     compute_free(&n->services.behind); /* it asks replication for secrets */
     /* Workers still run: what was pending comes home to them as canceled. */
     replication_end(n);
@@ -779,6 +781,7 @@ static int services_open(struct node *n, struct err_detail *e)
     n->services.sieve = sieve_service_new(memory_share(n, SCRIPTS), n->metrics);
     n->services.password_cost = c->password_cost;
     logins_open(&n->services, cores, n->metrics);
+    n->services.ldap = ldap_service_new(&n->services, n->metrics);
     n->services.greys = names_new(CHECK_GREYS_S, 0);
     n->services.limits = debts_new(LIMITS_MS);
     n->services.relay = relay_new(n->metrics);
@@ -915,6 +918,7 @@ void node_free(struct node **np)
     recent_free(&n->services.orders);
     budget_free(&n->services.budget);
     logins_close(&n->services);
+    ldap_service_free(&n->services.ldap);
     names_free(&n->services.greys);
     debts_free(&n->services.limits);
     relay_free(&n->services.relay);
