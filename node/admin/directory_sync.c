@@ -160,8 +160,8 @@ static bool adopt_take(struct admin_call *c, struct store_view *v, json_t *quest
         const char *at = strchr(name, '@');
         if (strcmp(at ? at + 1 : name, domain) != 0 || (at && store_account_find(v, slice_str(name), &account) != 0 &&
                                                         store_alias_find(v, slice_str(name), &targets) != 0)) {
-            admin_fail(c, ERR_NOTFOUND, "see: mailctl directory sync --help", "--adopt: %s is not a user or alias of %s",
-                       name, domain);
+            admin_fail(c, ERR_NOTFOUND, "see: mailctl directory sync --help",
+                       "--adopt: %s is not a user or alias of %s", name, domain);
             return false;
         }
     }
@@ -182,10 +182,9 @@ static void sync_now(struct admin_call *c)
     struct store_view *v = admin_attributes_available(c) ? view_open(c) : NULL;
     if (!v)
         return;
-    json_t *question =
-        json_pack("{s:s, s:o, s:o, s:b, s:I}", "op", "sync", "token", token_make(c), "actor",
-                  admin_text(slice_str(c->user)), "dry_run", admin_arg_bool(r, "dry_run"), "allow_removals",
-                  (json_int_t)admin_arg_size(r, "allow_removals"));
+    json_t *question = json_pack("{s:s, s:o, s:o, s:b, s:I}", "op", "sync", "token", token_make(c), "actor",
+                                 admin_text(slice_str(c->user)), "dry_run", admin_arg_bool(r, "dry_run"),
+                                 "allow_removals", (json_int_t)admin_arg_size(r, "allow_removals"));
     bool valid = domain_take(c, v, question) && adopt_take(c, v, question);
     store_view_close(&v);
     if (valid)
@@ -256,8 +255,9 @@ void admin_directory_user_show(struct store_view *v, const struct store_account 
     if (!json_object_get(data, "notes"))
         json_object_set_new(data, "notes", json_array());
     json_array_append_new(json_object_get(data, "notes"),
-                          json_sprintf("The directory entry %.*s is %.*s.%s", (int)id.n, (const char *)id.p, (int)state.n,
-                                       (const char *)state.p, locked ? " The sync has locked the user." : ""));
+                          json_sprintf("The directory entry %.*s is %.*s.%s", (int)id.n, (const char *)id.p,
+                                       (int)state.n, (const char *)state.p,
+                                       locked ? " The sync has locked the user." : ""));
 }
 
 static void lock_taken(struct admin_call *c)
@@ -286,5 +286,6 @@ void admin_directory_lock_take(struct admin_call *c, admin_handler *then)
     }
     c->then = then;
     c->finish = lock_taken;
-    admin_attribute_set(c, owner_account(account.id), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_LOCK), slice_str(""), "address");
+    admin_attribute_set(c, owner_account(account.id), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_LOCK), slice_str(""),
+                        "address");
 }

@@ -84,6 +84,15 @@ static void former_add(const struct step *s, const char *address)
         ->optional = true;
 }
 
+/* Sessions that logged in with the old password must end. */
+static bool ends_sessions(const struct sync_change *c)
+{
+    for (size_t i = 0; i < c->attribute_n; i++)
+        if (strcmp(c->attributes[i].name, ATTRIBUTE_DIRECTORY_PASSWORD_STAMP) == 0)
+            return true;
+    return c->phase == SYNC_ADOPT;
+}
+
 static enum sync_step attributes_set(const struct step *s)
 {
     const struct sync_change *c = s->change;
@@ -91,6 +100,7 @@ static enum sync_step attributes_set(const struct step *s)
     for (size_t i = 0; i < c->attribute_n; i++)
         attributes_command_add(s->arena, set, owner_account(s->account.id), slice_str(c->attributes[i].name),
                                c->attributes[i].value);
+    set->notify = ends_sessions(c);
     if (c->former)
         former_add(s, c->former);
     return c->attribute_n ? SYNC_STEP_COMMAND : SYNC_STEP_NONE;

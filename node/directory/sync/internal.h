@@ -14,9 +14,9 @@ struct user {
     struct user *next;
     struct store_account account;
     struct place *place;
-    const char *id;         /* NULL: local */
+    const char *id;          /* NULL: local */
     struct subject *subject; /* NULL: local, or absent from the directory */
-    const char *final;      /* its address after the plan */
+    const char *final;       /* its address after the plan */
 };
 
 /* An entry of the snapshot. */

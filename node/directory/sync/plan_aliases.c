@@ -50,9 +50,8 @@ static void set_sort(struct buf *set)
 
 static bool set_has(const struct buf *set, const char *address)
 {
-    return count_of(set) &&
-           bsearch((const void *)&address, (const void *)addresses_of(set), count_of(set), sizeof address,
-                   address_compare);
+    return count_of(set) && bsearch((const void *)&address, (const void *)addresses_of(set), count_of(set),
+                                    sizeof address, address_compare);
 }
 
 /* ---- one alias ---- */
@@ -88,7 +87,11 @@ static void alias_plan(struct planner *p, struct place *place, const char *kind,
     place->assigned = true;
     if (same_owner && place_is(place, kind) && !place->retargeted && targets_equal(place->targets, targets, n))
         return;
-    struct sync_change *c = planner_change(p, list ? SYNC_LIST_SET : part ? SYNC_PART_SET : SYNC_ALIAS_SET, place->address, id);
+    struct sync_change *c = planner_change(p,
+                                           list   ? SYNC_LIST_SET
+                                           : part ? SYNC_PART_SET
+                                                  : SYNC_ALIAS_SET,
+                                           place->address, id);
     const char **copy = arena_alloc(p->arena, n * sizeof *copy);
     memcpy((void *)copy, (const void *)targets, n * sizeof *copy);
     c->addresses = copy;
@@ -176,8 +179,8 @@ static void members_compare(struct planner *p, const struct place *list, struct 
 /* The name includes the number of parts, so that a list switches to a new division in one command. */
 static const char *part_address(struct planner *p, const struct subject *group, size_t part, size_t parts)
 {
-    return planner_format(p, RESERVED_PREFIX "%016" PRIx64 "-%zuof%zu@%s", checksum64(slice_str(group->id)), part, parts,
-                          p->options->domain);
+    return planner_format(p, RESERVED_PREFIX "%016" PRIx64 "-%zuof%zu@%s", checksum64(slice_str(group->id)), part,
+                          parts, p->options->domain);
 }
 
 /* Replaces the members with the addresses of parts. */
@@ -201,19 +204,36 @@ static void parts_plan(struct planner *p, const struct subject *group, struct bu
     mem_free(parts);
 }
 
-/* An alias needs a target. A list without members gets one that does not exist, and so keeps its restrictions. */
+static void group_withdraw(struct subject *group)
+{
+    group->final = NULL;
+    group->wanted->assigned = false;
+    while (group->extra_n)
+        group->extra[--group->extra_n]->assigned = false;
+}
+
+/* An alias needs a target, so a group without members has none. A list that restricts its senders gets a target that does not
+ * exist instead: otherwise it would come back unrestricted. */
+static void list_set(struct planner *p, struct subject *group, struct buf *members)
+{
+    if (count_of(members) > LIST_TARGETS_MAX)
+        parts_plan(p, group, members);
+    if (count_of(members) == 0 && group->list &&
+        sync_attribute(p->view, owner_alias(slice_str(group->list->address)), ATTRIBUTE_LIST_SENDERS).n)
+        set_add(members, planner_format(p, RESERVED_PREFIX "no-members@%s", p->options->domain));
+    if (count_of(members))
+        alias_plan(p, group->wanted, DIRECTORY_ALIAS_LIST, group->id, addresses_of(members), count_of(members));
+    else
+        group_withdraw(group);
+}
+
 static void list_plan(struct planner *p, struct subject *group)
 {
     struct buf members = {0};
     if (members_expand(p, group, &members)) {
         if (group->list)
             members_compare(p, group->list, &members);
-        if (count_of(&members) > LIST_TARGETS_MAX)
-            parts_plan(p, group, &members);
-        if (count_of(&members) == 0)
-            set_add(&members, planner_format(p, RESERVED_PREFIX "no-members@%s", p->options->domain));
-        alias_plan(p, planner_place(p, slice_str(group->final)), DIRECTORY_ALIAS_LIST, group->id,
-                   addresses_of(&members), count_of(&members));
+        list_set(p, group, &members);
     } else {
         planner_skip(p, group, "the groups have more than %d memberships in all", LIST_WORK_MAX);
         group->frozen = true;
@@ -278,7 +298,8 @@ static void leftover_plan(struct planner *p, struct place *place)
 static void lists_match(struct planner *p)
 {
     for (struct place *place = p->first_place; place; place = place->next) {
-        struct subject *s = place_is(place, DIRECTORY_ALIAS_LIST) ? sync_map_get(&p->subjects, slice_str(place->owner)) : NULL;
+        struct subject *s =
+            place_is(place, DIRECTORY_ALIAS_LIST) ? sync_map_get(&p->subjects, slice_str(place->owner)) : NULL;
         if (s && (!s->list || place == s->wanted))
             s->list = place;
         p->plan->managed.aliases += place->kind && !place_is(place, DIRECTORY_ALIAS_PART);

@@ -89,12 +89,14 @@ static void quota_plan(struct update *update, const struct ldap_record *r)
 static void profile_plan(struct update *update, const struct subject *s)
 {
     const struct ldap_record *r = &s->entry->record;
-    struct slice name;
-    if (!display_name_parse(r->name, &name))
+    struct slice name = {0};
+    if (r->name.n && !display_name_parse(r->name, &name))
         planner_skip(update->planner, s, "the display name must be " DISPLAY_NAME_RULE);
     else if (name.n)
         update_attribute(update, DISPLAY_NAME_ATTRIBUTE, name, "name");
-    update_attribute(update, ATTRIBUTE_DIRECTORY_PASSWORD_STAMP, slice_first(r->password_stamp, STAMP_MAX), "password");
+    if (r->password_stamp.n)
+        update_attribute(update, ATTRIBUTE_DIRECTORY_PASSWORD_STAMP, slice_first(r->password_stamp, STAMP_MAX),
+                         "password");
     quota_plan(update, r);
 }
 

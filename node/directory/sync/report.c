@@ -36,7 +36,8 @@ static bool is_stale(const struct sync_domain *domain)
 
 void sync_held_describe(const struct sync_run *run, char *text_r, size_t size)
 {
-    snprintf(text_r, size, "the directory's answer lacks %zu of %zu users, %zu of %zu aliases and %zu of %zu list members",
+    snprintf(text_r, size,
+             "the directory's answer lacks %zu of %zu users, %zu of %zu aliases and %zu of %zu list members",
              run->removals.users, run->managed.users, run->removals.aliases, run->managed.aliases,
              run->removals.members, run->managed.members);
 }
@@ -92,9 +93,10 @@ void sync_metrics_register(struct directory_sync *d, struct metrics *m)
                                            "Directory syncs that this node ran as the leader", labels[outcome]);
     d->changes = metrics_counter(m, "merlion_directory_sync_changes_total",
                                  "Changes to users and aliases that directory syncs on this node made", NULL);
-    metrics_gauge(m, "merlion_directory_sync_age_seconds",
-                  "Longest time since a domain's last complete directory sync, or since the election; 0 except on the leader",
-                  NULL, age_seconds, d);
+    metrics_gauge(
+        m, "merlion_directory_sync_age_seconds",
+        "Longest time since a domain's last complete directory sync, or since the election; 0 except on the leader",
+        NULL, age_seconds, d);
     metrics_gauge(m, "merlion_directory_sync_stale", "Domains whose directory sync is stale; 0 except on the leader",
                   NULL, stale_domains, d);
     metrics_gauge(m, "merlion_directory_sync_held",
@@ -149,8 +151,8 @@ static void domain_notes(const struct sync_domain *domain, bool detailed, json_t
     for (size_t i = 0; detailed && i < json_array_size(domain->skips); i++)
         json_array_append_new(notes, json_sprintf("Skipped %s", json_string_value(json_array_get(domain->skips, i))));
     if (domain->skipped > (detailed ? (size_t)SYNC_SKIPS_KEPT : 0))
-        json_array_append_new(notes, json_sprintf("To list all skipped entries, run mailctl directory sync %s --dry-run",
-                                                  domain->name));
+        json_array_append_new(
+            notes, json_sprintf("To list all skipped entries, run mailctl directory sync %s --dry-run", domain->name));
 }
 
 static json_t *progress_answer(const char *what, size_t done, size_t total)
@@ -219,7 +221,8 @@ static json_t *result_answer(const struct sync_job *job)
     if (job->status)
         return error_answer(ERR_UNAVAILABLE, run->error.text, "see: mailctl directory test, mailctl status");
     sync_held_describe(run, held, sizeof held);
-    snprintf(hint, sizeof hint, "the removals are held: " CONFIRM_HINT, domain, domain, sync_removals_total(&run->removals));
+    snprintf(hint, sizeof hint, "the removals are held: " CONFIRM_HINT, domain, domain,
+             sync_removals_total(&run->removals));
     if (run->held && !run->options.preview)
         return error_answer(ERR_CONFLICT, held, hint);
     json_t *data = page_make(job, 0);
@@ -229,14 +232,15 @@ static json_t *result_answer(const struct sync_job *job)
                                                   "directory sync %s --allow-removals %zu",
                                                   held, domain, sync_removals_total(&run->removals)));
     if (run->ignored)
-        json_array_append_new(notes, json_sprintf("Users without an address in %s were ignored: %zu.", domain, run->ignored));
+        json_array_append_new(notes,
+                              json_sprintf("Users without an address in %s were ignored: %zu.", domain, run->ignored));
     if (run->options.preview)
         json_array_append_new(notes, json_string("This was a dry run: nothing was changed."));
-    json_object_update_new(
-        data, json_pack("{s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "domain", domain, "dry_run",
-                        run->options.preview, "users", count(run->users), "groups", count(run->groups), "ignored",
-                        count(run->ignored), "changed", count(run->changes), "skipped", count(run->skipped),
-                        "held_removals", count(run->held ? sync_removals_total(&run->removals) : 0), "notes", notes));
+    json_object_update_new(data, json_pack("{s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "domain", domain, "dry_run",
+                                           run->options.preview, "users", count(run->users), "groups",
+                                           count(run->groups), "ignored", count(run->ignored), "changed",
+                                           count(run->changes), "skipped", count(run->skipped), "held_removals",
+                                           count(run->held ? sync_removals_total(&run->removals) : 0), "notes", notes));
     return json_pack("{s:o}", "data", data);
 }
 

@@ -69,7 +69,8 @@ static int search(struct reading *r, struct ldap_client *client, bool groups)
 static int directory_read(struct sync_run *run, const struct ldap_config *config, struct sync_snapshot *snapshot)
 {
     struct replication *replication = run->services->replication;
-    struct reading r = {.run = run, .config = config, .snapshot = snapshot, .now_ms = replication_clock_ms(replication)};
+    struct reading r = {
+        .run = run, .config = config, .snapshot = snapshot, .now_ms = replication_clock_ms(replication)};
     struct ldap_client *client = NULL;
     struct buf password = {0};
     run->stage = SYNC_READING;
@@ -309,7 +310,8 @@ static int plan_make(struct session *s, const struct sync_snapshot *snapshot)
     struct store_view *v;
     uint8_t secret[32];
     char hash[PASSWORD_HASH_MAX];
-    ENSURE(RAND_bytes(secret, sizeof secret) == 1 && password_hash_random(slice_make(secret, sizeof secret), hash) == 0);
+    ENSURE(RAND_bytes(secret, sizeof secret) == 1 &&
+           password_hash_random(slice_make(secret, sizeof secret), hash) == 0);
     mem_wipe(secret, sizeof secret);
     options.password = hash;
     int rc = barrier_wait(s);

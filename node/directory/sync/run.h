@@ -14,7 +14,7 @@ struct sync_run {
     struct services *services;
     struct sync_options options; /* but for password; `preview` makes it a dry run */
     const char *actor;           /* for the audit log */
-    json_t *rows;                /* if not NULL, gets {"action", "object", "detail"} for each change and skipped entry */
+    json_t *rows; /* if not NULL, gets {"action", "object", "detail"} for each change and skipped entry */
     /* Any thread, while it runs. */
     struct ldap_cancel cancel;
     _Atomic enum sync_stage stage;

@@ -8,8 +8,8 @@ static struct slice dn_key(struct arena *a, struct slice dn)
 {
     char *normal = NULL;
     char *key = arena_str(a, dn);
-    if (strpbrk(key, " \\\";") && ldap_dn_normalize(key, LDAP_DN_FORMAT_LDAP, &normal,
-                                                    LDAP_DN_FORMAT_LDAPV3 | LDAP_DN_PRETTY) == LDAP_SUCCESS) {
+    if (strpbrk(key, " \\\";") &&
+        ldap_dn_normalize(key, LDAP_DN_FORMAT_LDAP, &normal, LDAP_DN_FORMAT_LDAPV3 | LDAP_DN_PRETTY) == LDAP_SUCCESS) {
         struct slice text = slice_str(normal);
         if (normal && text.n <= dn.n)
             memcpy(key, normal, text.n + 1);

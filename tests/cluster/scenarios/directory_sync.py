@@ -1,0 +1,186 @@
+"""The recipes of docs/guide/directory-sync.md against slapd: changes to users and groups, a directory that is down, slow or
+lacks entries, and a leader that is killed during a sync."""
+import json
+import os
+from concurrent.futures import ThreadPoolExecutor
+
+from support.cluster import PASSWORD, check, wait_for
+from support.ldap import Proxy, Slapd
+from support.mail import Smtp
+
+DOMAIN = "example.org"
+USERS, MORE_USERS = 20, 3000
+
+
+def at(name):
+    return f"{name}@{DOMAIN}"
+
+
+class World:
+    def __init__(self, t, slapd):
+        self.cluster, self.slapd, self.proxy = t.cluster(), slapd, Proxy(slapd.tls_port)
+        t.cleanups.append(self.proxy.end)
+        self.node = self.cluster.follower()
+        self.ctl = self.node.ctl
+        self.sent = 0
+
+    def configure(self, interval):
+        self.slapd.configure(self.node, DOMAIN, "--sync-interval", str(interval), "--timeout", "30", servers=[self.proxy.url])
+
+    def answer(self, *words):
+        return json.loads(self.ctl(*words, "--json").stdout)
+
+    def sync(self, *options):
+        return self.answer("directory", "sync", DOMAIN, *options)
+
+    def sync_fails(self, code, part=""):
+        r = self.ctl("directory", "sync", DOMAIN, ok=False)
+        check(r.returncode == code and part in r.stderr, f"exit {r.returncode}: {r.stdout}{r.stderr}")
+
+    def status(self):
+        return self.answer("directory", "status", DOMAIN)["directories"][0]
+
+    def problems(self):
+        return self.cluster.status(self.node)["codes"]
+
+    def users(self):
+        return {u["address"]: u["state"] for u in self.answer("user", "list", DOMAIN)["users"]}
+
+    def user(self, name):
+        return self.answer("user", "show", at(name))
+
+    def send(self, name):
+        self.sent += 1
+        s = Smtp(self.node, "lmtp")
+        s.send("sam@far.example", [at(name)], f"Subject: message {self.sent}\r\n\r\ntext\r\n".encode())
+        s.quit()
+
+
+def first_sync(w):
+    w.ctl("domain", "add", DOMAIN)
+    w.sync_fails(3, "has no directory")
+    for name in "ann", "old":
+        w.ctl("user", "add", at(name), "--password-stdin", text=PASSWORD + "\n")
+    w.ctl("user", "lock", at("old"))
+    w.send("ann")
+    w.slapd.add_user("ann", at("ann"), cn="Ann Tan", mailLocalAddress=[at("a"), "a@far.example"])
+    w.slapd.add_user("old", at("old"))
+    w.slapd.add_user("bad", "not an address")
+    w.configure(3600)
+    wait_for(lambda: w.status()["state"] == "ok", 60, lambda: str(w.status()))
+    ann = w.user("ann")
+    check((ann["source"], ann["name"], ann["messages"]) == ("directory", "Ann Tan", 1), f"not adopted: {ann}")
+    check(ann["directory"]["id"] == w.slapd.values(w.slapd.dn("ann"), "entryUUID")[0], str(ann))
+    text = w.ctl("directory", "status", DOMAIN).stdout
+    check("not a valid address" in text and "locked local account" in text, text)
+    w.slapd.delete(w.slapd.dn("bad"))
+    check(w.sync("--adopt", at("old"))["skipped"] == 0 and w.user("old")["source"] == "directory", "--adopt")
+
+
+def changes(w):
+    s = w.slapd
+    s.add_user("bob", at("bob"))
+    s.add_group("inner", None, [s.dn("bob").upper(), s.group_dn("team")])
+    s.add_group("team", at("team"), [s.dn("ann"), s.group_dn("inner")])
+    planned = w.sync("--dry-run")["changes"]
+    check([c["object"] for c in planned] == [at("bob"), at("team")] and at("bob") not in w.users(), str(planned))
+    check(w.sync()["changes"] == planned, "the sync differs from the dry run")
+    w.send("team")
+    s.modify(s.dn("ann"), mail=at("bob"))
+    s.modify(s.dn("bob"), mail=at("ann"))
+    w.sync()
+    w.send("a")
+    check((w.user("bob")["messages"], w.user("ann")["messages"]) == (3, 1), "the mail did not follow a swap")
+    s.rename("ann", "lee", at("lee"))
+    for uid in "user1", "user2":
+        s.disable(uid)
+    w.sync()
+    check(w.user("lee")["messages"] == 3 and w.user("user1")["directory"]["locked_by_sync"], "rename and disable")
+    w.send("user1")
+    w.ctl("user", "lock", at("user2"))
+    for uid in "user1", "user2":
+        s.enable(uid)
+    w.sync()
+    check((w.user("user1")["state"], w.user("user2")["state"]) == ("active", "no-login"), "the wrong lock was lifted")
+    check("directory sync: user lock" in w.ctl("audit", at("user1")).stdout, "no audit record")
+
+    def leaves_the_log_alone():  # other background work may write meanwhile
+        before = w.cluster.status(w.node)["commit"]
+        return w.sync()["changed"] == 0 and w.cluster.status(w.node)["commit"] == before
+    wait_for(leaves_the_log_alone, 30, "an unchanged sync writes to the log")
+
+
+def missing_entries(w):
+    before = w.users()
+    w.slapd.tool("ldapdelete", *(w.slapd.dn(f"user{i}") for i in range(9, USERS + 1)))
+    w.sync_fails(5, "--allow-removals 13")
+    check(w.users() == before and w.status()["state"] == "held", "half an answer has locked users")
+    wait_for(lambda: "directory-sync-held" in w.problems(), 30, "mailctl status does not show the hold")
+    check(sum(c["action"] == "user lock" for c in w.sync("--dry-run")["changes"]) == 12, "the dry run hides the departures")
+    w.sync("--allow-removals", "13")
+    check(w.users() == {**before, **{at(f"user{i}"): "no-login" for i in range(9, USERS + 1)}}, "the departures")
+    w.send("user9")
+    w.slapd.add_user("newcomer", at("user9"))
+    w.sync()
+    check(w.user("user9")["messages"] == 0, "a newcomer has inherited a leaver's mail")
+
+
+def slow_directory(w):
+    w.slapd.add_user("late", at("late"))
+    w.proxy.flowing.clear()
+    connections = w.proxy.connections
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(w.sync)
+        wait_for(lambda: w.proxy.connections > connections, 30, "the sync does not connect")
+        w.send("lee")
+        check(w.status()["state"] == "ok" and not waiting.done(), "the sync did not wait")
+        w.proxy.flowing.set()
+        check(waiting.result()["changed"] == 1, "the slow answer was not used")
+
+
+def killed_leader(w):
+    before = w.users()
+    w.slapd.add_many_users(MORE_USERS, DOMAIN, "more")
+    w.proxy.cut_after = 200 * 1000
+    w.sync_fails(4)
+    check(w.users() == before, "a partial answer was applied")
+    w.proxy.cut_after = None
+    check(len(w.sync("--dry-run")["changes"]) == MORE_USERS, "the pages of a dry run")
+    leader = w.cluster.leader()
+    w.node = w.cluster.follower()
+    w.ctl = w.node.ctl
+    index = leader.metric("merlion_raft_commit_index")
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(w.sync)
+        wait_for(lambda: w.cluster.status(leader)["commit"] > index, 60, "the sync does not write", every=0.005)
+        leader.kill()
+        waiting.result()
+    leader.start()
+    check(w.users() == {**before, **{at(f"more{i + 1}"): "active" for i in range(MORE_USERS)}}, "the new leader did not finish")
+    w.cluster.wait_well()
+    w.cluster.verify()
+
+
+def outage(w):
+    before = w.users()
+    w.slapd.stop()
+    w.configure(1)
+    w.sync_fails(4)
+    w.send("team")
+    wait_for(lambda: "directory-sync-stale" in w.problems(), 60, "mailctl status does not show the stale sync")
+    check(w.status()["state"] == "stale" and w.cluster.leader().metric("merlion_directory_sync_stale") == 1, str(w.status()))
+    check(w.users() == before, "the outage has changed users")
+    w.slapd.start()
+    w.slapd.add_user("eve", at("eve"))
+    w.slapd.disable("lee")
+    wait_for(lambda: at("eve") in w.users() and w.user("lee")["state"] == "no-login", 60, "no periodic sync")
+    wait_for(lambda: "directory-sync-stale" not in w.problems(), 30, "the problem stays")
+
+
+def run(t):
+    with Slapd(os.path.join(t.dir, "slapd")) as slapd:
+        slapd.add_many_users(USERS, DOMAIN)
+        w = World(t, slapd)
+        for part in (first_sync, changes, missing_entries, slow_directory, killed_leader, outage):
+            part(w)
+            t.say(part.__name__)
