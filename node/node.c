@@ -7,6 +7,7 @@
 #include "node/admin/expiry_timer.h"
 #include "node/admin/socket/socket.h"
 #include "node/directory/ldap/service.h"
+#include "node/directory/sync/service.h"
 #include "node/domain/access.h"
 #include "node/domain/topology.h"
 #include "node/delivery/answers.h"
@@ -110,6 +111,7 @@ struct node {
     struct replicas *replicas;
     struct refresher *refresher;
     struct domain_meter *domain_meter;
+    struct directory_sync *directory_sync;
     struct acme *acme;
     struct served *served;
     struct jobs *jobs;
@@ -285,6 +287,7 @@ static int become_member(void *node, struct err_detail *e)
     if (r == 0 && replication_is_member(c->data)) {
         n->refresher = refresher_start(&n->services);
         n->domain_meter = domain_meter_start(&n->services);
+        directory_sync_start(n->directory_sync);
         n->acme = acme_start(&n->services, c->queue_resolvers, c->queue_ca_file);
     }
     if (r == 0)
@@ -311,6 +314,7 @@ static void replication_end(struct node *n)
     activity_writer_stop(&n->activity);
     refresher_stop(&n->refresher);
     domain_meter_stop(&n->domain_meter);
+    directory_sync_stop(n->directory_sync);
     acme_stop(&n->acme);
     if (n->services.replication)
         replication_stop(&n->services.replication);
@@ -402,6 +406,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
         member_problems_add(&found, code, "%s", certificate);
     checks_problem(n->services.checks, &found);
     relay_problem(n->services.relay, &found);
+    directory_sync_problems(n->directory_sync, &found);
     if (n->services.queue)
         member_problems_add(&found, PROBLEM_OUTBOUND_LIMITED, "%s", queue_problem(n->services.queue));
     if (now->is_leader && n->stopped_users)
@@ -724,6 +729,8 @@ static int workers_open(struct node *n)
     sessions_answer(n->workers, n->questions);
     questions_answerer_set(n->questions, QUESTION_CHAINS, chains_asked, n);
     questions_answerer_set(n->questions, QUESTION_TOPOLOGY, topology_asked, n);
+    n->directory_sync = directory_sync_new(&n->services, n->metrics);
+    questions_answerer_set(n->questions, QUESTION_DIRECTORY_SYNC, directory_sync_answer, n->directory_sync);
     trace_answer(n->services.trace, n->questions);
     return 0;
 }
@@ -904,6 +911,7 @@ void node_free(struct node **np)
     jobs_free(&n->jobs);
     imports_free(&n->imports);
     replicas_free(&n->replicas);
+    directory_sync_free(&n->directory_sync);
     page_free(&n->page);
     served_free(&n->served);
     health_close(&n->health);

@@ -159,6 +159,17 @@ static const struct remedy {
      .advice = "An operator suspended them, or they sent spam. In that case the postmaster received a notification "
                "with instructions for each.",
      .command = "mailctl user list"},
+    {.code = PROBLEM_DIRECTORY_STALE,
+     .says = "cannot sync a directory",
+     .advice = "Mail is still delivered, but users who were added or disabled in the directory are not updated. Check "
+               "the directory servers with `mailctl directory test`.",
+     .command = "mailctl directory status"},
+    {.code = PROBLEM_DIRECTORY_HELD,
+     .says = "holds the removals of a directory sync",
+     .advice =
+         "Suspiciously many entries are missing from a directory. Repair the directory or its filters, or confirm "
+         "the removals. Until then, the sync may lock nobody.",
+     .command = "mailctl directory status"},
 };
 
 static const struct remedy *remedy_of(const char *code)

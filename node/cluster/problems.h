@@ -17,6 +17,8 @@
 #define PROBLEM_OUTBOUND_LIMITED "outbound-rate-limited"
 #define PROBLEM_RELAY_BALANCER "relay-from-balancer"
 #define PROBLEM_SENDING_SUSPENDED "sending-suspended"
+#define PROBLEM_DIRECTORY_STALE "directory-sync-stale"
+#define PROBLEM_DIRECTORY_HELD "directory-sync-held"
 
 /* The arguments are valid during the call. `what` is a member's state ("unreachable") or a text ("its clock is 75 s
  * ahead: …"). `code` may come from a newer release. It is "unknown" if an older release sent a text that has no code. */

@@ -12,7 +12,14 @@
 #include "node/runtime/services.h"
 #include "node/cluster/tell.h"
 
-enum question_kind { QUESTION_SESSIONS, QUESTION_TRACE, QUESTION_CHAINS, QUESTION_TOPOLOGY, QUESTION_KINDS };
+enum question_kind {
+    QUESTION_SESSIONS,
+    QUESTION_TRACE,
+    QUESTION_CHAINS,
+    QUESTION_TOPOLOGY,
+    QUESTION_DIRECTORY_SYNC,
+    QUESTION_KINDS
+};
 enum { QUESTION_ANSWER_MAX = REPLICATION_TELL_MAX - 64 };
 
 struct questions;
