@@ -188,13 +188,13 @@ static void change_report(struct sync_run *run, const struct sync_change *c)
 
 /* ---- writing ---- */
 
-struct write {
+struct change_write {
     struct propose propose;
     const struct sync_change *change; /* NULL once it has ended */
     enum sync_step step;
 };
 
-static void write_end(struct session *s, struct write *w, const char *refusal)
+static void write_end(struct session *s, struct change_write *w, const char *refusal)
 {
     char reason[400];
     if (refusal) {
@@ -213,7 +213,7 @@ static void proposed(struct task *t)
     container_of(container_of(t, struct propose, task)->home, struct waiter, home)->away--;
 }
 
-static void step_begin(struct session *s, struct write *w, size_t step, struct store_view *v, struct arena *a)
+static void step_begin(struct session *s, struct change_write *w, size_t step, struct store_view *v, struct arena *a)
 {
     Merlion__Command command;
     w->step = sync_change_step(&s->plan, w->change, step, v, a, &command);
@@ -229,7 +229,7 @@ static void step_begin(struct session *s, struct write *w, size_t step, struct s
     replication_propose(s->run->services->replication, &w->propose);
 }
 
-static int step_end(struct session *s, struct write *w)
+static int step_end(struct session *s, struct change_write *w)
 {
     struct slice packed = bytes_slice(w->propose.result);
     Merlion__Result *result = w->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
@@ -245,7 +245,7 @@ static int step_end(struct session *s, struct write *w)
 }
 
 /* One step of every change in the batch that has not ended. */
-static int batch_step(struct session *s, struct write *writes, size_t n, size_t step)
+static int batch_step(struct session *s, struct change_write *writes, size_t n, size_t step)
 {
     struct arena arena = {0};
     struct store_view *v;
@@ -267,12 +267,12 @@ static int batch_step(struct session *s, struct write *writes, size_t n, size_t 
 
 static int phase_write(struct session *s, const struct sync_change *next)
 {
-    struct write writes[BATCH_WEIGHT];
+    struct change_write writes[BATCH_WEIGHT];
     int rc = 0;
     while (next && rc == 0) {
         size_t n = 0;
         for (size_t weight = 0; next && weight < BATCH_WEIGHT; next = next->next) {
-            writes[n++] = (struct write){.change = next};
+            writes[n++] = (struct change_write){.change = next};
             weight += 1 + next->address_n / ADDRESSES_PER_WEIGHT;
         }
         size_t end = s->run->done + n;

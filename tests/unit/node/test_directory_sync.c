@@ -68,7 +68,7 @@ static struct slice address_of(struct rig *r, struct slice word)
 
 /* "ID ADDRESS OPTION...". An ID that starts with "g" is a group's. "-": none. Options: +ALIAS, >MEMBER, =QUOTA, ~NAME, *STAMP,
  * /NAME for the DN (default: the id), and "!" for disabled. */
-static void entry_add(struct rig *r, struct slice line)
+static void line_add(struct rig *r, struct slice line)
 {
     static struct slice aliases[WORDS_MAX];
     static struct slice members[WORDS_MAX];
@@ -100,7 +100,7 @@ static void plan(struct rig *r, const char *directory)
 {
     struct store_view *v;
     for (struct slice rest = slice_str(directory); rest.n; rest = slice_from(rest, slice_find(rest, ';') + 1))
-        entry_add(r, slice_first(rest, slice_find(rest, ';')));
+        line_add(r, slice_first(rest, slice_find(rest, ';')));
     sync_plan_close(&r->plan);
     assert_int_equal(store_view_open(r->f.s, &v), 0);
     sync_plan_make(v, &r->snapshot, &r->options, &r->plan);
