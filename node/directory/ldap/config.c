@@ -2,7 +2,7 @@
  *
  *   {"preset": "ad", "servers": ["ldaps://dc1.example.org"], "base": "dc=example,dc=org", "bind_dn": "...",
  *    "bind_password": "sealed:...", "ca": "PEM", "plaintext": true, "user_filter": "(...)", "group_filter": "none",
- *    "group_base": "...", "map": {"quota": "mailQuota"}, "sync_interval": 20, "cache_time": 300, "timeout": 5}
+ *    "group_base": "...", "map": {"quota": "mailQuota"}, "sync_interval": 20, "cache_time": 300, "server_timeout": 5}
  *
  * Unknown members are ignored, so that a later release can add some. */
 #include "node/directory/ldap/config.h"
@@ -237,7 +237,7 @@ int ldap_config_from_json(const json_t *object, struct ldap_config *config_r, st
     if ((rc = preset_read(&r)) || (rc = servers_read(&r)) || (rc = account_read(&r)) || (rc = searches_read(&r)) ||
         (rc = seconds_read(&r, "sync_interval", 1, 86400, &config_r->sync_interval_s)) ||
         (rc = seconds_read(&r, "cache_time", 0, 86400, &config_r->cache_s)) ||
-        (rc = seconds_read(&r, "timeout", 1, 60, &config_r->timeout_s)))
+        (rc = seconds_read(&r, "server_timeout", 1, 60, &config_r->timeout_s)))
         ldap_config_close(config_r);
     return rc;
 }

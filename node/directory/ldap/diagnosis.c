@@ -1,0 +1,358 @@
+#include "node/directory/ldap/diagnosis.h"
+
+#include "base/clock.h"
+#include "base/escape.h"
+#include "node/directory/ldap/mapping.h"
+#include "node/runtime/address.h"
+#include "store/attributes.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { SAMPLE_MAX = 2000 }; /* entries to read; more than the default size limits of OpenLDAP and Active Directory */
+
+enum outcome { PASSED, WARNING, FAILED };
+
+struct run {
+    const struct ldap_diagnosis *d;
+    const struct ldap_cancel *cancel;
+    const char *url; /* of the server under test */
+    struct buf service_password;
+    json_t *steps, *notes;
+    int failed_n;
+    struct arena arena;
+    /* Of the present search. */
+    unsigned entry_n, with_id_n, in_domain_n;
+    const char *dn;
+    bool disabled;
+};
+
+static void note_add(struct run *r, const char *step, const char *hint)
+{
+    json_t *note = json_sprintf("Hint (%s): %s", step, hint);
+    for (size_t i = 0; note && i < json_array_size(r->notes); i++)
+        if (json_equal(json_array_get(r->notes, i), note)) {
+            json_decref(note);
+            return;
+        }
+    json_array_append_new(r->notes, note);
+}
+
+__attribute__((format(printf, 5, 6))) static void report(struct run *r, const char *step, enum outcome outcome,
+                                                         const char *hint, const char *format, ...)
+{
+    static const char *const results[] = {"ok", "warning", "failed"};
+    char text[1024];
+    struct buf detail = {0};
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(text, sizeof text, format, ap);
+    va_end(ap);
+    escape_text(slice_str(text), ESCAPE_LINE, &detail);
+    buf_append_byte(&detail, 0);
+    json_array_append_new(r->steps,
+                          json_pack("{s:s,s:s,s:s,s:s?,s:s?}", "step", step, "result", results[outcome], "detail",
+                                    (const char *)buf_slice(&detail).p, "server", r->url, "hint", hint));
+    buf_close(&detail);
+    r->failed_n += outcome == FAILED;
+    if (hint)
+        note_add(r, step, hint);
+}
+
+/* ---- hints ---- */
+
+struct hint {
+    const char *symptom, *advice; /* the last row has no symptom, and always applies */
+};
+
+static const struct hint connect_hints[] = {
+    {"name lookup", "the node's system resolver (/etc/resolv.conf, /etc/hosts) must know the server's name"},
+    {NULL, "check the port, that the server is running, and the firewalls between it and every node"},
+};
+static const struct hint tls_hints[] = {
+    {"mismatch", "use a name or address that is in the server's certificate"},
+    {"expired", "renew the server's certificate, and check this node's clock"},
+    {"verification failed", "pass the certificate of the CA that issued the server's certificate with --ca-file"},
+    {NULL, "the server needs a certificate; ldaps:// normally uses port 636, and ldap:// (StartTLS) port 389"},
+};
+/* Active Directory gives the reason for a refusal as "data" and a Windows error number. */
+static const struct hint bind_hints[] = {
+    {"data 530", "the account may not log in at this time of day"},
+    {"data 531", "the account may log in only from certain computers"},
+    {"data 532", "the password has expired"},
+    {"data 533", "the account is disabled"},
+    {"data 701", "the account has expired"},
+    {"data 773", "the password must be changed before it can be used"},
+    {"data 775", "the account is locked out after too many wrong passwords"},
+    {"(8)", "the server requires TLS: use --plaintext off"},
+    {"(13)", "the server requires TLS: use --plaintext off"},
+    {"(34)", "--bind-dn must be a distinguished name, or USER@DOMAIN for Active Directory"},
+    {"(48)", "the server refuses anonymous binds, or the entry has no password"},
+    {"(49)", "the name or the password is wrong, or the directory has locked the account"},
+    {NULL, "see the directory server's log"},
+};
+
+static const char *hint_find(const struct hint *hints, const struct err_detail *e)
+{
+    while (hints->symptom && !strstr(e->text, hints->symptom))
+        hints++;
+    return hints->advice;
+}
+
+static const char *search_hint(int status)
+{
+    switch (status) {
+    case ERR_TOOBIG:
+        return "raise the service account's limits; for OpenLDAP: size.prtotal=unlimited";
+    case ERR_NOTFOUND:
+    case ERR_INVALID:
+        return "check --base and --group-base, and that the service account may read them";
+    case ERR_DENIED:
+        return "give --bind-dn an account that may read the entries";
+    case ERR_TIMEOUT:
+        return "index the attributes in the filter, or raise --server-timeout";
+    default:
+        return "see the directory server's log";
+    }
+}
+
+/* ---- each server ---- */
+
+static int search(struct run *r, struct ldap_client *client, const char *step, struct ldap_query query,
+                  int (*each)(void *arg, const struct ldap_entry *entry))
+{
+    struct err_detail e;
+    query.each = each;
+    query.arg = r;
+    r->entry_n = r->with_id_n = r->in_domain_n = 0;
+    int rc = ldap_client_search(client, &query, &e);
+    if (rc && r->entry_n <= SAMPLE_MAX)
+        report(r, step, FAILED, search_hint(rc), "%s, after %u entries", e.text, r->entry_n);
+    return rc;
+}
+
+static bool is_in_domain(struct slice address, const char *domain)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+    const char *at = address.n < sizeof ascii ? strrchr(address_ascii(address, ascii), '@') : NULL;
+    return at && slice_ieq(slice_str(at + 1), slice_str(domain));
+}
+
+static int entry_count(void *arg, const struct ldap_entry *entry)
+{
+    struct run *r = arg;
+    struct ldap_record record;
+    if (++r->entry_n > SAMPLE_MAX)
+        return ERR_CANCELED;
+    ldap_record_read(r->d->config, entry, 0, &r->arena, &record);
+    r->with_id_n += record.id.n > 0;
+    r->in_domain_n += is_in_domain(record.address, r->d->domain);
+    arena_reset(&r->arena);
+    return 0;
+}
+
+/* Returns whether the search worked, and frees the client if it cannot be used again. */
+static bool entries_sample(struct run *r, struct ldap_client **client, bool groups)
+{
+    const struct ldap_config *config = r->d->config;
+    const char *attributes[LDAP_QUERY_ATTRIBUTES], *step = groups ? "groups" : "users";
+    struct ldap_query query = groups ? ldap_groups_query(config, attributes) : ldap_users_query(config, attributes);
+    attributes[LDAP_FIELD_MEMBERS] = NULL;
+    if (search(r, *client, step, query, entry_count) != 0)
+        ldap_client_free(client);
+    bool more = r->entry_n > SAMPLE_MAX;
+    unsigned n = more ? SAMPLE_MAX : r->entry_n;
+    if (!*client && !more)
+        return false;
+    if (n == 0 && !groups)
+        report(r, step, FAILED, "check --base and --user-filter, and that the service account may read the entries",
+               "no entry below %s matches %s", query.base, query.filter);
+    else if (r->with_id_n < n)
+        report(r, step, FAILED,
+               "let the service account read that attribute, or choose another with --map id=ATTRIBUTE",
+               "%u of %u entries have no usable %s", n - r->with_id_n, n, config->attributes[LDAP_FIELD_ID]);
+    else if (r->in_domain_n == 0 && !groups)
+        report(r, step, WARNING, "choose the attribute that has the mail address with --map address=ATTRIBUTE",
+               "none of %u entries has an address in %s", n, r->d->domain);
+    else
+        report(r, step, PASSED, NULL, "%s%u found, %u with an address in %s", more ? "stopped after the first " : "", n,
+               r->in_domain_n, r->d->domain);
+    return true;
+}
+
+/* NULL: it failed, which is reported. */
+static struct ldap_client *server_open(struct run *r, unsigned index, bool report_success)
+{
+    const struct ldap_config *config = r->d->config;
+    const struct ldap_server *server = &config->servers[index];
+    struct ldap_client *client;
+    struct err_detail e;
+    enum ldap_step step;
+    r->url = server->url;
+    int rc = ldap_client_connect(config, index, r->cancel, 0, &client, &step, &e);
+    if (rc && step == LDAP_STEP_CONNECT) {
+        report(r, "connect", FAILED, hint_find(connect_hints, &e), "%s: %s", r->url, e.text);
+        return NULL;
+    }
+    if (report_success)
+        report(r, "connect", PASSED, NULL, "%s", r->url);
+    if (rc)
+        report(r, "tls", FAILED, hint_find(tls_hints, &e), "%s", e.text);
+    else if (report_success && server->transport == LDAP_TRANSPORT_PLAIN)
+        report(r, "tls", WARNING, "use --plaintext off unless the network is trusted",
+               "passwords are sent unencrypted");
+    else if (report_success)
+        report(r, "tls", PASSED, NULL, "the certificate is valid for %s", server->host);
+    if (rc == 0 && ldap_client_bind_service(client, buf_slice(&r->service_password), &e) != 0) {
+        report(r, "service bind", FAILED, hint_find(bind_hints, &e), "%s", e.text);
+        ldap_client_free(&client);
+    }
+    if (client && report_success)
+        report(r, "service bind", PASSED, NULL, "%s", config->bind_dn ? config->bind_dn : "anonymous");
+    return client;
+}
+
+/* Returns whether it accepts the service account. */
+static bool server_test(struct run *r, unsigned index)
+{
+    struct ldap_client *client = server_open(r, index, true);
+    if (!client)
+        return false;
+    if (entries_sample(r, &client, false) && r->d->config->group_filter) {
+        if (!client)
+            client = server_open(r, index, false);
+        if (client)
+            entries_sample(r, &client, true);
+    }
+    ldap_client_free(&client);
+    return true;
+}
+
+/* ---- one user ---- */
+
+static void field_report(struct run *r, enum ldap_field field, enum outcome if_empty, struct slice value)
+{
+    const char *attribute = r->d->config->attributes[field], *name = ldap_field_names[field];
+    if (attribute && value.n)
+        report(r, "mapping", PASSED, NULL, "%s (%s): %.*s", name, attribute, (int)value.n, (const char *)value.p);
+    else if (attribute)
+        report(r, "mapping", if_empty, NULL, "%s (%s): no value", name, attribute);
+}
+
+static void mapping_report(struct run *r, const struct ldap_record *record)
+{
+    struct buf aliases = {0};
+    char quota[40] = "";
+    for (size_t i = 0; i < record->alias_n; i++) {
+        buf_append_str(&aliases, i ? ", " : "");
+        buf_append_slice(&aliases, record->aliases[i]);
+    }
+    if (record->has_quota)
+        snprintf(quota, sizeof quota, "%" PRIu64 " bytes", record->quota);
+    field_report(r, LDAP_FIELD_ID, FAILED, record->id);
+    field_report(r, LDAP_FIELD_ADDRESS, FAILED, record->address);
+    field_report(r, LDAP_FIELD_ALIASES, PASSED, buf_slice(&aliases));
+    field_report(r, LDAP_FIELD_NAME, PASSED, record->name);
+    field_report(r, LDAP_FIELD_QUOTA, PASSED, slice_str(quota));
+    field_report(r, LDAP_FIELD_DISABLED, PASSED, slice_str(record->disabled ? "yes" : "no"));
+    field_report(r, LDAP_FIELD_PASSWORD_STAMP, PASSED, record->password_stamp);
+    buf_close(&aliases);
+}
+
+static void account_report(struct run *r, const struct ldap_record *record)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+    struct store_view *v;
+    struct store_account account;
+    struct slice address, id;
+    if (!is_in_domain(record->address, r->d->domain)) {
+        report(r, "account", WARNING, NULL, "the entry's address is not in %s", r->d->domain);
+        return;
+    }
+    if (store_view_open(r->d->services->store, &v) != 0)
+        return;
+    if (!store_address_form(&r->arena, slice_str(address_ascii(record->address, ascii)), &address) ||
+        store_account_find(v, address, &account) != 0)
+        report(r, "account", WARNING, "see: mailctl directory sync DOMAIN --dry-run", "not synchronized yet");
+    else if (store_attribute_get(v, owner_account(account.id), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_ID), &id) != 0 ||
+             !slice_eq(id, record->id))
+        report(r, "account", WARNING, "see: mailctl directory sync DOMAIN --dry-run",
+               "the account with this address %s", id.n ? "belongs to another entry" : "is local");
+    else
+        report(r, "account", PASSED, NULL, "synchronized");
+    store_view_close(&v);
+}
+
+static int user_found(void *arg, const struct ldap_entry *entry)
+{
+    struct run *r = arg;
+    struct ldap_record record;
+    if (r->entry_n++)
+        return 0;
+    ldap_record_read(r->d->config, entry, clock_wall_ms(), &r->arena, &record);
+    r->dn = arena_str(&r->arena, slice_str(entry->dn));
+    r->disabled = record.disabled;
+    report(r, "lookup", PASSED, NULL, "%s", entry->dn);
+    mapping_report(r, &record);
+    account_report(r, &record);
+    return 0;
+}
+
+static void user_bind(struct run *r, struct ldap_client *client)
+{
+    struct err_detail e;
+    if (r->disabled)
+        report(r, "user bind", FAILED, "enable the account in the directory", "the account is disabled or has expired");
+    else if (ldap_client_bind(client, r->dn, slice_str(r->d->password), &e) != 0)
+        report(r, "user bind", FAILED, hint_find(bind_hints, &e), "%s", e.text);
+    else
+        report(r, "user bind", PASSED, NULL, "the password is correct");
+}
+
+static void user_test(struct run *r, unsigned server)
+{
+    const char *attributes[LDAP_QUERY_ATTRIBUTES];
+    struct ldap_query query = ldap_users_query(r->d->config, attributes);
+    struct buf filter = {0};
+    ldap_filter_by_address(r->d->config, slice_str(r->d->address), &filter);
+    query.filter = (const char *)buf_slice(&filter).p;
+    query.unpaged = true;
+    struct ldap_client *client = server_open(r, server, false);
+    if (client && search(r, client, "lookup", query, user_found) == 0) {
+        if (r->entry_n == 0)
+            report(r, "lookup", FAILED, "check the entry's address, --base and --user-filter", "no entry matches %s",
+                   query.filter);
+        else if (r->entry_n > 1)
+            report(r, "lookup", FAILED, "give each entry its own address", "%u entries have this address", r->entry_n);
+        else if (r->d->password)
+            user_bind(r, client);
+    }
+    ldap_client_free(&client);
+    buf_close(&filter);
+}
+
+static void servers_test(struct run *r)
+{
+    const unsigned n = r->d->config->server_n;
+    unsigned working = n;
+    for (unsigned i = 0; i < n; i++)
+        if (server_test(r, i) && working == n)
+            working = i;
+    if (r->d->address && working < n)
+        user_test(r, working);
+}
+
+json_t *ldap_diagnose(const struct ldap_diagnosis *diagnosis, const struct ldap_cancel *cancel)
+{
+    struct run r = {.d = diagnosis, .cancel = cancel, .steps = json_array(), .notes = json_array()};
+    struct err_detail e;
+    if (ldap_config_password(diagnosis->config, diagnosis->services->replication, &r.service_password, &e) == 0)
+        servers_test(&r);
+    else
+        report(&r, "configuration", FAILED, "set it again: mailctl directory set DOMAIN --password-stdin", "%s",
+               e.text);
+    buf_wipe(&r.service_password);
+    arena_close(&r.arena);
+    return json_pack("{s:o,s:i,s:o}", "steps", r.steps, "failed", r.failed_n, "notes", r.notes);
+}
