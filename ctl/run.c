@@ -5,6 +5,7 @@
 #include "ctl/apply.h"
 #include "ctl/complete.h"
 #include "ctl/connection.h"
+#include "ctl/directory.h"
 #include "ctl/help.h"
 #include "ctl/import.h"
 #include "ctl/prompt.h"
@@ -295,6 +296,8 @@ static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
                    ? CTL_FAILED
                : json_integer_value(json_object_get(data, "unknown")) ? CTL_UNAVAILABLE
                                                                       : CTL_OK;
+    if (strcmp(o->verb->name, "directory test") == 0)
+        return json_integer_value(json_object_get(data, "failed")) ? CTL_FAILED : CTL_OK;
     if (strcmp(o->verb->name, "import") == 0)
         return json_is_true(json_object_get(data, "whole")) ? CTL_OK : CTL_FAILED;
     if (strcmp(o->verb->name, "verify") != 0 || json_is_true(json_object_get(data, "same")))
@@ -504,7 +507,7 @@ static enum ctl_exit verb_run(struct options *o)
         return ctl_file_fail(o, rv, detail.text);
     rv = confirmed(o, &detail);
     if (rv == 0)
-        rv = secret_take(o, &detail);
+        rv = directory_takes_input(o->verb) ? directory_input_take(o, &detail) : secret_take(o, &detail);
     if (rv == 0)
         rv = value_take(o, &detail);
     if (rv != 0)

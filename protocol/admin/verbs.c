@@ -87,6 +87,7 @@ const struct admin_verb admin_verbs[] = {
 #include "protocol/admin/verbs_reports.def"
 #include "protocol/admin/verbs_old_server.def"
 #include "protocol/admin/verbs_rename.def"
+#include "protocol/admin/verbs_directory.def"
 #include "protocol/admin/verbs_user.def"
 #include "protocol/admin/verbs_user_export.def"
 #include "protocol/admin/verbs_sieve.def"
