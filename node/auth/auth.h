@@ -20,7 +20,13 @@ void logins_count_sent(const struct services *s, uint64_t account, unsigned reci
 /* For listeners_count_downloads, with the services as its argument. Any thread. */
 void logins_count_download(void *services, uint64_t account, uint64_t bytes);
 
-/* On the worker's loop. */
+/* A session's credential expires then (seconds since the epoch; 0: never). Only the earliest time is kept. Any thread. */
+void logins_expiry_watch(const struct services *s, uint32_t expires);
+/* True once when that time has come: call sessions_recheck, which watches the remaining sessions again. */
+bool logins_expiry_due(const struct services *s);
+
+/* backend_auth_ops. On the worker's loop. */
 void backend_auth(struct backend *b, struct backend_auth *op);
+void backend_login_lives(struct backend *b, const struct login_proof *p);
 
 #endif

@@ -80,6 +80,29 @@ void guesses_right(struct guesses *g, const struct guess *w, int64_t now_ms)
     guesses_back(g, w, now_ms);
 }
 
+static void password_name(uint64_t account, const uint8_t hint[GUESS_HINT_N], uint8_t name[KNOWN_NAME_N])
+{
+    uint8_t parts[8 + GUESS_HINT_N];
+    put_le64(parts, account);
+    memcpy(parts + 8, hint, GUESS_HINT_N);
+    struct sum128 sum = checksum128(slice_make(parts, sizeof parts));
+    memcpy(name, &sum, KNOWN_NAME_N);
+}
+
+void guesses_password_add(struct guesses *g, uint64_t account, const uint8_t hint[GUESS_HINT_N], int64_t now_ms)
+{
+    uint8_t name[KNOWN_NAME_N];
+    password_name(account, hint, name);
+    names_add(g->homes, name, now_ms);
+}
+
+bool guesses_password_has(struct guesses *g, uint64_t account, const uint8_t hint[GUESS_HINT_N], int64_t now_ms)
+{
+    uint8_t name[KNOWN_NAME_N];
+    password_name(account, hint, name);
+    return names_has(g->homes, name, now_ms);
+}
+
 /* ---- recipients ---- */
 
 int64_t guesses_answer_ms(int64_t begun_ms, int64_t now_ms)

@@ -36,6 +36,11 @@ bool guesses_begin(struct guesses *g, struct guess *w, int64_t now_ms);
 void guesses_back(struct guesses *g, const struct guess *w, int64_t now_ms);
 /* It was right: the same, and the account is at home there. */
 void guesses_right(struct guesses *g, const struct guess *w, int64_t now_ms);
+/* Remembers for 30 days that a directory accepted a password. Only GUESS_HINT_N bytes of its proof are kept: enough that a guess
+ * hardly ever matches, and too few to recover the password from. A match proves nothing. */
+enum { GUESS_HINT_N = 3 };
+void guesses_password_add(struct guesses *g, uint64_t account, const uint8_t hint[GUESS_HINT_N], int64_t now_ms);
+bool guesses_password_has(struct guesses *g, uint64_t account, const uint8_t hint[GUESS_HINT_N], int64_t now_ms);
 /* When something that began then, and was wrong at now_ms, is answered: in so many ms. Hashes of other servers take longer or shorter
  * to check than ours, and a stranger who measures that would learn who is a user; so all are answered at the same few moments. */
 int64_t guesses_answer_ms(int64_t begun_ms, int64_t now_ms);

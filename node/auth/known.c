@@ -60,6 +60,27 @@ void known_add(struct known *k, const struct login_proof *p, int64_t now_ms)
     names_add(k->names, name, now_ms);
 }
 
+void known_add_for(struct known *k, const struct login_proof *p, uint32_t keep_s, int64_t now_ms)
+{
+    struct secret secrets[SECRETS_MAX];
+    uint8_t name[KNOWN_NAME_N];
+    secrets_get(k->secrets, now_ms, secrets);
+    name_of(&secrets[0], p, name);
+    names_add_for(k->names, name, keep_s, now_ms);
+}
+
+unsigned known_fingerprints(struct known *k, const struct login_proof *p, int64_t now_ms, uint32_t out_r[SECRETS_MAX])
+{
+    struct secret secrets[SECRETS_MAX];
+    uint8_t name[KNOWN_NAME_N];
+    unsigned n = secrets_get(k->secrets, now_ms, secrets);
+    for (unsigned i = 0; i < n; i++) {
+        name_of(&secrets[i], p, name);
+        out_r[i] = get_le32(name);
+    }
+    return n;
+}
+
 /* ---- between nodes ---- */
 
 void known_told(struct known *k, struct slice bytes, int64_t now_ms)

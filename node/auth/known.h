@@ -24,6 +24,11 @@ void known_free(struct known **k);
 bool known_has(struct known *k, const struct login_proof *p, int64_t now_ms);
 /* Its password was verified, or its session lives. */
 void known_add(struct known *k, const struct login_proof *p, int64_t now_ms);
+/* An external service accepted it: it is known for keep_s, but at most for KNOWN_KEEP_MS. */
+void known_add_for(struct known *k, const struct login_proof *p, uint32_t keep_s, int64_t now_ms);
+/* Short names of a proof that are safe to store, as they tell nothing without the secrets: one for each secret, the current one
+ * first. Returns how many. */
+unsigned known_fingerprints(struct known *k, const struct login_proof *p, int64_t now_ms, uint32_t out_r[SECRETS_MAX]);
 
 /* ---- between nodes ---- */
 

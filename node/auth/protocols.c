@@ -8,6 +8,14 @@ const struct login_protocol login_protocols[] = {
     {NULL, NULL, NULL},
 };
 
+unsigned login_protocol_bit(const char *session)
+{
+    for (unsigned i = 0; login_protocols[i].name; i++)
+        if (strcmp(login_protocols[i].session, session) == 0)
+            return 1U << i;
+    return 0;
+}
+
 struct protocol_state protocol_state_of_domain(struct store_view *v, struct slice domain,
                                                const struct login_protocol *p)
 {

@@ -14,6 +14,8 @@ struct login_protocol {
 };
 /* Ends with name NULL. The order is stored (activity.h). */
 extern const struct login_protocol login_protocols[];
+/* For sets of protocols: bit i is login_protocols[i]. session: session_ops.protocol; 0 if it is none of them. */
+unsigned login_protocol_bit(const char *session);
 
 struct protocol_state {
     bool off;

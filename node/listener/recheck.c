@@ -2,7 +2,9 @@
  * be freed between its steps. A change during a pass only extends it. */
 #include "node/listener/recheck.h"
 
+#include "node/auth/auth.h"
 #include "node/auth/protocols.h"
+#include "node/auth/session_credential.h"
 #include "node/listener/internal.h"
 #include "store/domain_limits.h"
 
@@ -11,10 +13,10 @@ enum { STEP_CONNECTIONS = 256 };
 struct recheck {
     struct task task;
     struct worker *worker;
-    struct store *store;
+    const struct services *services;
 };
 
-static void first_recheck(struct worker *w, struct store_view *v)
+static void first_recheck(struct worker *w, const struct services *services, struct store_view *v, uint32_t now)
 {
     struct conn *c = container_of(w->connections.next, struct conn, link);
     const struct session *s = c->session;
@@ -22,10 +24,16 @@ static void first_recheck(struct worker *w, struct store_view *v)
     list_append(&w->connections, &c->link);
     if (!s || !s->user[0])
         return;
-    if (store_account_suspended(v, s->client.account))
+    struct session_credential credential = session_credential_unpack(&s->proof);
+    const char *revoked = session_credential_revoked(v, s->client.account, s->ops->protocol, &credential, now);
+    if (revoked)
+        conn_bar(c, revoked);
+    else if (store_account_suspended(v, s->client.account))
         conn_bar(c, "the user's domain was suspended");
     else if (protocol_is_off(v, s->client.account, s->ops->protocol))
         conn_bar(c, "the protocol was turned off for the user");
+    else
+        logins_expiry_watch(services, credential.expires);
 }
 
 static void recheck_step(struct task *t)
@@ -33,10 +41,11 @@ static void recheck_step(struct task *t)
     struct recheck *r = container_of(t, struct recheck, task);
     struct worker *w = r->worker;
     struct store_view *v;
-    int rc = store_view_open(r->store, &v);
+    int rc = store_view_open(r->services->store, &v);
     if (rc == 0) {
+        uint32_t now = (uint32_t)(replication_clock_ms(r->services->replication) / 1000);
         for (unsigned n = 0; n < STEP_CONNECTIONS && w->recheck_left && !list_empty(&w->connections); n++) {
-            first_recheck(w, v);
+            first_recheck(w, r->services, v, now);
             w->recheck_left--;
         }
         store_view_close(&v);
@@ -61,11 +70,11 @@ static void recheck_begin(struct task *t)
         recheck_step(t);
 }
 
-void sessions_recheck(struct workers *w, struct store *store)
+void sessions_recheck(struct workers *w, const struct services *s)
 {
     for (unsigned i = 0; i < workers_count(w); i++) {
         struct recheck *r = mem_zalloc(sizeof *r);
-        *r = (struct recheck){.task.run = recheck_begin, .worker = workers_get(w, i), .store = store};
+        *r = (struct recheck){.task.run = recheck_begin, .worker = workers_get(w, i), .services = s};
         task_post(&r->worker->loop.queue, &r->task);
     }
 }

@@ -1,13 +1,14 @@
-/* Closes the sessions whose protocol has been turned off for their user (node/auth/protocols.h), or whose user's domain
- * has been suspended. */
+/* Closes the sessions whose protocol has been turned off for their user (node/auth/protocols.h), whose user's domain has been
+ * suspended, or whose credential no longer admits them (node/auth/session_credential.h). */
 #ifndef NODE_LISTENER_RECHECK_H
 #define NODE_LISTENER_RECHECK_H
 
 #include "node/listener/worker.h"
-#include "store/store.h"
+#include "node/runtime/services.h"
 
-/* After a change of the replicated state that may have turned one off. Each worker looks at its sessions, in short steps. Any
+/* After a change of the replicated state that may have caused this, or when a credential has expired.
+ * Each worker looks at its sessions, in short steps. Any
  * thread, while the workers run. */
-void sessions_recheck(struct workers *w, struct store *store);
+void sessions_recheck(struct workers *w, const struct services *s);
 
 #endif

@@ -1,0 +1,311 @@
+/* Checks a directory user's password:
+ *
+ *   cached ─► the same bind is under way: share its result ─► lockout.h decides ─► reserve ─► bind ─► record the result
+ *
+ * A struct bind runs on the loop of the login that began it. Logins of any loop wait for it. */
+#include "base/clock.h"
+#include "base/mem.h"
+#include "node/auth/internal.h"
+#include "node/auth/known.h"
+#include "node/auth/lockout.h"
+#include "node/settings/settings.h"
+#include "store/attributes.h"
+#include "store/command.pb-c.h"
+
+#include <pthread.h>
+
+enum { BUCKETS = 1024, WAIT_MS = 15000, POLL_MS = 50, RECORD_TRIES = 5 };
+
+struct directory_binds {
+    pthread_mutex_t lock; /* of the buckets, and of each bind's logins */
+    struct list buckets[BUCKETS];
+};
+
+struct bind {
+    struct list link, logins;
+    struct login *first; /* waits like the others, so it outlives the bind */
+    struct services *services;
+    struct credential_check check;
+    struct propose propose;
+    struct arena arena; /* of the proposal */
+    void (*written)(struct bind *b, int status);
+    uv_timer_t timer;
+    int64_t give_up_ms;
+    uint32_t fingerprints[SECRETS_MAX];
+    unsigned fingerprint_n, record_tries;
+    uint32_t reserved; /* our lockout.pending; 0: none */
+    enum login_outcome outcome;
+};
+
+struct directory_binds *directory_binds_new(void)
+{
+    struct directory_binds *all = mem_alloc(sizeof *all);
+    pthread_mutex_init(&all->lock, NULL);
+    for (unsigned i = 0; i < BUCKETS; i++)
+        list_init(&all->buckets[i]);
+    return all;
+}
+
+void directory_binds_free(struct directory_binds **b)
+{
+    pthread_mutex_destroy(&(*b)->lock);
+    mem_free(*b);
+    *b = NULL;
+}
+
+/* ---- the result ---- */
+
+static void login_resume(struct task *t)
+{
+    struct login *l = container_of(t, struct login, external.task);
+    if (l->outcome == LOGIN_ACCEPTED)
+        login_accept(l);
+    else if (l->outcome == LOGIN_UNCHECKED)
+        login_defer(l, ERR_UNAVAILABLE);
+    else
+        login_reject(l, l->outcome);
+}
+
+static void bind_closed(uv_handle_t *h)
+{
+    struct bind *b = container_of((uv_timer_t *)h, struct bind, timer);
+    struct directory_binds *all = b->services->login_counts->binds;
+    pthread_mutex_lock(&all->lock);
+    list_remove(&b->link);
+    pthread_mutex_unlock(&all->lock);
+    LIST_EACH(it, tmp, &b->logins) {
+        struct login *l = container_of(it, struct login, waiting);
+        l->outcome = b->outcome;
+        l->detail = b->outcome == LOGIN_ACCEPTED ? NULL : b->check.reason;
+        l->external.task.run = login_resume;
+        task_post(login_home(l), &l->external.task);
+    }
+    arena_close(&b->arena);
+    mem_free(b);
+}
+
+static void bind_end(struct bind *b, enum login_outcome outcome, const char *reason)
+{
+    b->outcome = outcome;
+    b->check.reason = reason;
+    uv_close((uv_handle_t *)&b->timer, bind_closed);
+}
+
+/* ---- the lockout record ---- */
+
+struct record {
+    struct lockout_policy policy;
+    struct lockout lockout;
+    struct slice stored; /* in the bind's arena */
+    uint32_t now;
+};
+
+static bool record_read(struct bind *b, struct record *r)
+{
+    struct store_view *v;
+    struct slice value;
+    if (store_view_open(b->services->store, &v))
+        return false;
+    uint64_t threshold = setting_number(v, SETTING_LOGINS_LOCKOUT_THRESHOLD, LOCKOUT_THRESHOLD_MAX);
+    r->policy.threshold = threshold < LOCKOUT_THRESHOLD_MIN ? LOCKOUT_THRESHOLD_MIN : (uint32_t)threshold;
+    r->policy.window_s = (uint32_t)setting_number(v, SETTING_LOGINS_LOCKOUT_MINUTES, LOCKOUT_MINUTES_MAX) * 60;
+    r->now = cluster_now_s(b->services);
+    (void)store_attribute_get(v, owner_account(b->check.account), SLICE_LITERAL(LOCKOUT_ATTRIBUTE), &value);
+    arena_reset(&b->arena);
+    r->stored = arena_copy(&b->arena, value);
+    r->lockout = lockout_read(value, directory_password_version(v, b->check.account), &r->policy, r->now);
+    store_view_close(&v);
+    return true;
+}
+
+static void record_written(struct task *t)
+{
+    struct bind *b = container_of(t, struct bind, propose.task);
+    struct slice packed = bytes_slice(b->propose.result);
+    Merlion__Result *result = b->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
+    int status = result ? result->status : ERR_UNAVAILABLE;
+    if (result)
+        merlion__result__free_unpacked(result, NULL);
+    bytes_unref(&b->propose.result);
+    b->written(b, status);
+}
+
+/* written gets ERR_CONFLICT if the record has changed since it was read. */
+static void record_write(struct bind *b, const struct record *r, void (*written)(struct bind *b, int status))
+{
+    Merlion__Command command;
+    struct buf value = {0};
+    lockout_write(&r->lockout, &value);
+    Merlion__AttributeChange *change =
+        attributes_command_add(&b->arena, attributes_command(&b->arena, &command), owner_account(b->check.account),
+                               SLICE_LITERAL(LOCKOUT_ATTRIBUTE), buf_slice(&value));
+    attribute_change_expect(&b->arena, change, r->stored);
+    buf_close(&value);
+    uint8_t *packed = arena_alloc(&b->arena, merlion__command__get_packed_size(&command));
+    b->written = written;
+    b->propose = (struct propose){.task.run = record_written,
+                                  .home = b->check.home,
+                                  .command = slice_make(packed, merlion__command__pack(&command, packed))};
+    replication_propose(b->services->replication, &b->propose);
+}
+
+/* ---- after the bind ---- */
+
+static void result_record(struct bind *b);
+
+/* If the result cannot be recorded, a reservation stays and counts as a failure. */
+static void result_recorded(struct bind *b, int status)
+{
+    if (status == ERR_CONFLICT && ++b->record_tries < RECORD_TRIES)
+        result_record(b);
+    else
+        bind_end(b, b->outcome, b->check.reason);
+}
+
+static void result_record(struct bind *b)
+{
+    struct record r;
+    if (!record_read(b, &r)) {
+        result_recorded(b, ERR_UNAVAILABLE);
+        return;
+    }
+    bool reserved = b->reserved && r.lockout.pending == b->reserved;
+    if (reserved)
+        r.lockout.pending = 0;
+    if (b->outcome == LOGIN_ACCEPTED)
+        r.lockout = (struct lockout){.version = r.lockout.version, .pending = r.lockout.pending};
+    else if (b->outcome == LOGIN_WRONG_PASSWORD)
+        lockout_add_failure(&r.lockout, b->fingerprints[0], r.now);
+    if (reserved || b->outcome == LOGIN_WRONG_PASSWORD || (b->outcome == LOGIN_ACCEPTED && r.stored.n))
+        record_write(b, &r, result_recorded);
+    else
+        result_recorded(b, 0);
+}
+
+static void bind_answered(struct task *t)
+{
+    struct bind *b = container_of(t, struct bind, check.task);
+    int status = b->check.status;
+    b->outcome = status == 0 ? LOGIN_ACCEPTED : status == ERR_DENIED ? LOGIN_WRONG_PASSWORD : LOGIN_UNCHECKED;
+    if (status == 0) {
+        known_add_for(b->services->known, &b->first->proof, b->check.cache_s, clock_steady_ms());
+        guesses_password_add(b->services->guesses, b->check.account, b->first->proof.bytes, clock_steady_ms());
+    }
+    result_record(b);
+}
+
+/* ---- before the bind ---- */
+
+static void bind_decide(struct bind *b);
+
+static void bind_poll(uv_timer_t *t)
+{
+    bind_decide(container_of(t, struct bind, timer));
+}
+
+static void bind_wait(struct bind *b)
+{
+    if (clock_steady_ms() < b->give_up_ms)
+        uv_timer_start(&b->timer, bind_poll, POLL_MS, 0);
+    else
+        bind_end(b, LOGIN_UNCHECKED, "another bind of this user is still under way");
+}
+
+static void bind_reserved(struct bind *b, int status)
+{
+    if (status == 0) {
+        ldap_password_check(b->services->ldap, &b->check);
+        return;
+    }
+    b->reserved = 0;
+    if (status == ERR_CONFLICT)
+        bind_wait(b);
+    else
+        bind_end(b, LOGIN_UNCHECKED, "the cluster cannot record the attempt");
+}
+
+static enum lockout_decision decision_make(const struct bind *b, const struct record *r)
+{
+    const struct login *l = b->first;
+    enum lockout_trust trust = l->guess.at_home ? TRUST_NETWORK : TRUST_NONE;
+    bool repeated = false;
+    if (guesses_password_has(b->services->guesses, b->check.account, l->proof.bytes, clock_steady_ms()))
+        trust = TRUST_PASSWORD;
+    for (unsigned i = 0; i < b->fingerprint_n; i++)
+        repeated = repeated || lockout_has_password(&r->lockout, b->fingerprints[i]);
+    return lockout_decide(&r->lockout, &r->policy, trust, repeated, r->now);
+}
+
+static void bind_decide(struct bind *b)
+{
+    struct record r;
+    if (known_has(b->services->known, &b->first->proof, clock_steady_ms())) { /* another bind was faster */
+        bind_end(b, LOGIN_ACCEPTED, NULL);
+        return;
+    }
+    if (!record_read(b, &r)) {
+        bind_end(b, LOGIN_UNCHECKED, "the store cannot be read");
+        return;
+    }
+    switch (decision_make(b, &r)) {
+    case LOCKOUT_BIND:
+        ldap_password_check(b->services->ldap, &b->check);
+        break;
+    case LOCKOUT_RESERVE:
+        b->reserved = r.lockout.pending = r.now;
+        record_write(b, &r, bind_reserved);
+        break;
+    case LOCKOUT_WAIT:
+        bind_wait(b);
+        break;
+    case LOCKOUT_REPEATED:
+        bind_end(b, LOGIN_WRONG_PASSWORD, "the directory has already rejected this password");
+        break;
+    case LOCKOUT_EXHAUSTED:
+        bind_end(b, LOGIN_THROTTLED, "another failed bind could lock the directory account");
+        break;
+    }
+}
+
+/* Adds the login to the bind for its password. Returns that bind if it is new. */
+static struct bind *bind_join(struct login *l)
+{
+    struct directory_binds *all = l->services->login_counts->binds;
+    struct list *bucket = &all->buckets[get_le32(l->proof.bytes) % BUCKETS];
+    struct bind *b = NULL, *created = NULL;
+    pthread_mutex_lock(&all->lock);
+    LIST_EACH(it, tmp, bucket) {
+        struct bind *other = container_of(it, struct bind, link);
+        if (memcmp(&other->first->proof, &l->proof, sizeof l->proof) == 0 &&
+            other->first->guess.at_home == l->guess.at_home)
+            b = other;
+    }
+    if (!b) {
+        b = created = mem_zalloc(sizeof *b);
+        b->first = l;
+        list_init(&b->logins);
+        list_append(bucket, &b->link);
+    }
+    list_append(&b->logins, &l->waiting);
+    pthread_mutex_unlock(&all->lock);
+    return created;
+}
+
+void directory_password_check(struct login *l)
+{
+    int64_t now = clock_steady_ms();
+    if (known_has(l->services->known, &l->proof, now)) {
+        login_accept(l);
+        return;
+    }
+    struct bind *b = bind_join(l);
+    if (!b)
+        return;
+    b->services = l->services;
+    b->give_up_ms = now + WAIT_MS;
+    b->fingerprint_n = known_fingerprints(l->services->known, &l->proof, now, b->fingerprints);
+    b->check = (struct credential_check){
+        .task.run = bind_answered, .home = login_home(l), .account = l->request->account, .secret = login_secret(l)};
+    uv_timer_init(&l->request->loop->uv, &b->timer);
+    bind_decide(b);
+}

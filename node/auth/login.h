@@ -1,0 +1,36 @@
+/* Checks a user's credential: a local password, a directory password, an app password or an access token. Mail sessions come
+ * here through backend_auth (auth.h); other callers need only a loop. */
+#ifndef NODE_AUTH_LOGIN_H
+#define NODE_AUTH_LOGIN_H
+
+#include "io/loop.h"
+#include "node/runtime/address.h"
+#include "node/runtime/services.h"
+#include "protocol/backend.h"
+
+/* The caller's until done runs. `user` and `secret` are copied by login_check; the other pointers must stay valid. */
+struct login_request {
+    struct services *services;
+    struct loop *loop;
+    void (*done)(struct login_request *r); /* on the loop, once, never inside the call */
+    struct slice user, secret;             /* user: as typed; may be empty for a token */
+    bool bearer;                           /* the secret is an OAuth 2 access token */
+    /* session_ops.protocol. NULL: not a mail protocol, so app passwords are not accepted, and neither the protocol switches nor
+     * the app password policy apply. */
+    const char *protocol;
+    struct slice client;      /* the peer's address, as text */
+    const char *session;      /* for the log; may be NULL */
+    const _Atomic bool *gone; /* set once the client has hung up; may be NULL */
+    /* Results. status: 0, ERR_DENIED, ERR_BUSY (throttled) or ERR_UNAVAILABLE. */
+    int status;
+    bool
+        protocol_off; /* with ERR_DENIED: the credential is right, but not for this protocol, or the domain is suspended */
+    uint64_t account;
+    char address[ADDRESS_TEXT_MAX];
+    struct login_proof proof; /* see session_credential.h */
+};
+
+/* On the request's loop. Failures are logged and counted. */
+void login_check(struct login_request *r);
+
+#endif
