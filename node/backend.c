@@ -5,7 +5,6 @@
 #include "node/runtime/worker_backend.h"
 #include "node/auth/auth.h"
 #include "node/auth/guesses.h"
-#include "node/auth/known.h"
 #include "node/delivery/answers.h"
 #include "node/delivery/delivery.h"
 #include "node/mailstore/mailstore.h"
@@ -202,11 +201,6 @@ static int64_t backend_probes_delay_ms(struct backend *b, struct slice client_ad
 static bool backend_traffic(struct backend *b, const char *client_address, enum traffic what)
 {
     return checks_traffic(worker_of(b)->services, client_address, what);
-}
-
-static void backend_login_lives(struct backend *b, const struct login_proof *p)
-{
-    known_add(worker_of(b)->services->known, p, clock_steady_ms());
 }
 
 static void backend_answered(struct backend *b, const struct write *w)

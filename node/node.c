@@ -163,7 +163,7 @@ static void cluster_changed(void *arg)
 {
     struct node *n = arg;
     served_changed(n->served);
-    sessions_recheck(n->workers, n->services.store);
+    sessions_recheck(n->workers, &n->services);
 }
 
 static void told(void *arg, uint64_t member, struct slice bytes)
@@ -467,6 +467,8 @@ static void check(uv_timer_t *t)
         debts_tick(n->services.limits, TELL_LIMITS, tell, n);
         rides_tick(&n->services.rides, now.voters_reachable < now.voters, clock_steady_ms());
         questions_tick(n->questions);
+        if (logins_expiry_due(&n->services))
+            sessions_recheck(n->workers, &n->services);
         if (now.dead_n > 0 && n->services.queue) /* their leases are void */
             queue_wake(n->services.queue);
         trace_disk_full(n->services.trace, now.disk_full);

@@ -3,6 +3,7 @@
 
 #include "node/admin/admin.h"
 #include "node/admin/text_check.h"
+#include "node/auth/lockout.h"
 #include "node/auth/policy.h"
 #include "node/auth/unusual.h"
 #include "node/domain/access.h"

@@ -69,14 +69,21 @@ int64_t names_age_s(struct names *n, const uint8_t name[KNOWN_NAME_N], int64_t n
 
 void names_add(struct names *n, const uint8_t name[KNOWN_NAME_N], int64_t now_ms)
 {
+    names_add_for(n, name, n->keep_s, now_ms);
+}
+
+void names_add_for(struct names *n, const uint8_t name[KNOWN_NAME_N], uint32_t keep_s, int64_t now_ms)
+{
     uint32_t now = seconds(now_ms);
-    if (known_table_get(n->table, name, now) > now + n->fresh_s)
+    if (keep_s > n->keep_s)
+        keep_s = n->keep_s;
+    if (keep_s == 0 || known_table_get(n->table, name, now) > now + n->fresh_s)
         return;
-    known_table_put(n->table, name, now + n->keep_s, now);
+    known_table_put(n->table, name, now + keep_s, now);
     pthread_mutex_lock(&n->lock);
     if (buf_len(&n->news) + ENTRY_N <= NEWS_MAX) {
         buf_append(&n->news, name, KNOWN_NAME_N);
-        buf_put_u32(&n->news, n->keep_s);
+        buf_put_u32(&n->news, keep_s);
     }
     pthread_mutex_unlock(&n->lock);
 }

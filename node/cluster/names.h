@@ -20,6 +20,8 @@ bool names_has(struct names *n, const uint8_t name[KNOWN_NAME_N], int64_t now_ms
 /* How long ago it was added, seconds; -1: it is not there. */
 int64_t names_age_s(struct names *n, const uint8_t name[KNOWN_NAME_N], int64_t now_ms);
 void names_add(struct names *n, const uint8_t name[KNOWN_NAME_N], int64_t now_ms);
+/* For keep_s, if that is shorter than usual. */
+void names_add_for(struct names *n, const uint8_t name[KNOWN_NAME_N], uint32_t keep_s, int64_t now_ms);
 
 /* What another member told, behind its head. */
 void names_told(struct names *n, struct slice bytes, int64_t now_ms);
