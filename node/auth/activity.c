@@ -3,7 +3,8 @@
  *   u8 version, u32 since, u32 written, u32 network_reported
  *   for each protocol:  u32 time, and unless it is 0, 16 bytes of address
  *   for each volume:    u32 day, u8 reported, u64 total, u64 usual
- *   u8 count, and for each network: u64 prefix, u32 used */
+ *   u8 count, and for each network: u64 prefix, u32 used
+ *   only if app passwords were used, u8 count, and for each: u32 id, u32 time */
 #include "node/auth/activity.h"
 
 #include <arpa/inet.h>
@@ -75,6 +76,24 @@ void activity_encode(const struct activity *a, struct buf *out)
         buf_put_u64(out, a->networks[i].prefix);
         buf_put_u32(out, a->networks[i].used);
     }
+    if (a->use_n)
+        buf_put_u8(out, (uint8_t)a->use_n);
+    for (unsigned i = 0; i < a->use_n; i++) {
+        buf_put_u32(out, a->uses[i].id);
+        buf_put_u32(out, a->uses[i].time);
+    }
+}
+
+static bool uses_read(struct reader *r, struct activity *a)
+{
+    a->use_n = read_u8(r);
+    if (a->use_n == 0 || a->use_n > APP_PASSWORDS_MAX)
+        return false;
+    for (unsigned i = 0; i < a->use_n; i++) {
+        a->uses[i].id = read_u32(r);
+        a->uses[i].time = read_u32(r);
+    }
+    return !r->failed && r->in.n == 0;
 }
 
 static bool record_read(struct reader *r, struct activity *a)
@@ -105,7 +124,7 @@ static bool record_read(struct reader *r, struct activity *a)
         a->networks[i].prefix = read_u64(r);
         a->networks[i].used = read_u32(r);
     }
-    return !r->failed && r->in.n == 0;
+    return !r->failed && (r->in.n == 0 || uses_read(r, a));
 }
 
 bool activity_decode(struct slice value, struct activity *a_r)
@@ -131,4 +150,40 @@ uint32_t activity_last_login(const struct activity *a)
         if (a->logins[i].time > last)
             last = a->logins[i].time;
     return last;
+}
+
+uint32_t activity_use_time(const struct activity *a, uint64_t id)
+{
+    for (unsigned i = 0; i < a->use_n; i++)
+        if (a->uses[i].id == (uint32_t)id)
+            return a->uses[i].time;
+    return 0;
+}
+
+uint32_t activity_use_put(struct activity_use *uses, unsigned *n, unsigned max, const struct activity_use *use)
+{
+    unsigned at = 0;
+    while (at < *n && uses[at].id != use->id)
+        at++;
+    if (at == max)
+        return use->time;
+    if (at == *n)
+        uses[(*n)++] = (struct activity_use){.id = use->id};
+    uint32_t before = uses[at].time;
+    if (use->time > before)
+        uses[at].time = use->time;
+    return before;
+}
+
+void activity_uses_prune(struct activity *a, const struct app_passwords *list)
+{
+    unsigned kept = 0;
+    for (unsigned i = 0; i < a->use_n; i++) {
+        bool exists = false;
+        for (unsigned k = 0; k < list->n; k++)
+            exists = exists || (uint32_t)app_password_id(&list->all[k]) == a->uses[i].id;
+        if (exists)
+            a->uses[kept++] = a->uses[i];
+    }
+    a->use_n = kept;
 }

@@ -5,7 +5,7 @@
 #define NODE_AUTH_ACTIVITY_H
 
 #include "base/buf.h"
-#include "store/attributes.h"
+#include "node/auth/app_password.h"
 
 #define ACTIVITY_ATTRIBUTE "activity"
 
@@ -35,12 +35,20 @@ struct activity_volume {
     uint64_t usual; /* the highest total of earlier days, which decays */
 };
 
+/* The last login with an app password. */
+struct activity_use {
+    uint32_t id; /* the low half of app_password_id */
+    uint32_t time;
+};
+
 struct activity {
     uint32_t since, written, network_reported;
     struct activity_login logins[ACTIVITY_PROTOCOLS];
     struct activity_volume volumes[VOLUME_KINDS];
     unsigned network_n;
     struct activity_network networks[ACTIVITY_NETWORKS_MAX];
+    unsigned use_n;
+    struct activity_use uses[APP_PASSWORDS_MAX];
 };
 
 struct activity_login activity_login_make(uint32_t time, unsigned protocol, struct slice address);
@@ -56,5 +64,11 @@ bool activity_decode(struct slice value, struct activity *a_r);
 void activity_get(struct store_view *v, uint64_t account, struct activity *a_r);
 /* With any protocol. */
 uint32_t activity_last_login(const struct activity *a);
+/* id: app_password_id. */
+uint32_t activity_use_time(const struct activity *a, uint64_t id);
+/* Adds a use to an array of *n, or advances its time. Returns the time that it had, or use->time if there is no room. */
+uint32_t activity_use_put(struct activity_use *uses, unsigned *n, unsigned max, const struct activity_use *use);
+/* Forgets the uses of app passwords that are not in the list. */
+void activity_uses_prune(struct activity *a, const struct app_passwords *list);
 
 #endif

@@ -84,6 +84,8 @@ static void pending_add(struct activity_pending *to, const struct activity_pendi
             to->logins[i] = from->logins[i];
     for (unsigned i = 0; i < from->network_n; i++)
         network_add(to, &from->networks[i]);
+    for (unsigned i = 0; i < from->use_n; i++)
+        (void)activity_use_put(to->uses, &to->use_n, PENDING_USES_MAX, &from->uses[i]);
     volumes_add(to, from);
 }
 
@@ -124,6 +126,11 @@ void activity_table_login(struct activity_table *t, uint64_t account, const stru
     p.logins[login->protocol] = *login;
     network_add(&p, login);
     put(t, &p, 0);
+}
+
+void activity_table_use(struct activity_table *t, uint64_t account, uint64_t id, uint32_t now)
+{
+    put(t, &(struct activity_pending){.account = account, .use_n = 1, .uses = {{(uint32_t)id, now}}}, 0);
 }
 
 void activity_table_volume(struct activity_table *t, uint64_t account, enum volume_kind kind, uint64_t amount,

@@ -7,6 +7,7 @@
 
 enum {
     PENDING_NETWORKS_MAX = 4,
+    PENDING_USES_MAX = 6,
     ACTIVITY_HOLD_S = 300, /* after which a held entry is taken again */
 };
 
@@ -14,9 +15,10 @@ struct activity_pending {
     uint64_t account;
     uint64_t volumes[VOLUME_KINDS];
     uint32_t volumes_since;
-    unsigned network_n;
+    unsigned network_n, use_n;
     struct activity_login logins[ACTIVITY_PROTOCOLS];     /* the newest of each */
     struct activity_login networks[PENDING_NETWORKS_MAX]; /* the first from each */
+    struct activity_use uses[PENDING_USES_MAX];
 };
 
 struct activity_table;
@@ -25,6 +27,8 @@ struct activity_table *activity_table_new(size_t accounts_max);
 void activity_table_free(struct activity_table **t);
 
 void activity_table_login(struct activity_table *t, uint64_t account, const struct activity_login *login);
+/* id: app_password_id. */
+void activity_table_use(struct activity_table *t, uint64_t account, uint64_t id, uint32_t now);
 void activity_table_volume(struct activity_table *t, uint64_t account, enum volume_kind kind, uint64_t amount,
                            uint32_t now);
 

@@ -11,7 +11,7 @@
 
 enum {
     WAITING = 200,                    /* for each thread that hashes: five seconds */
-    ACTIVE_ACCOUNTS_MAX = 128 * 1024, /* with activity that is not written yet: 40 MB */
+    ACTIVE_ACCOUNTS_MAX = 128 * 1024, /* with activity that is not written yet: 43 MB */
 };
 
 const char *login_outcome_name(enum login_outcome outcome)

@@ -169,6 +169,8 @@ static void login_record(const struct login *l)
             struct activity_login login = activity_login_make(cluster_now_s(l->services), i, r->client);
             activity_table_login(logins_activity(l->services), r->account, &login);
         }
+    if (l->credential.kind == CREDENTIAL_APP_PASSWORD)
+        activity_table_use(logins_activity(l->services), r->account, l->credential.id, cluster_now_s(l->services));
 }
 
 static void login_start(struct login *l);

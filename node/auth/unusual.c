@@ -55,6 +55,16 @@ static void logins_merge(struct activity *a, const struct activity_pending *p, s
     }
 }
 
+/* A use that is not due is not held: it would take the room of one that is. */
+static void uses_merge(struct activity *a, const struct activity_pending *p, struct unusual_outcome *o)
+{
+    for (const struct activity_use *use = p->uses; use < p->uses + p->use_n; use++) {
+        uint32_t before = activity_use_put(a->uses, &a->use_n, APP_PASSWORDS_MAX, use);
+        o->due |= use->time > before && interval_passed(before, use->time);
+    }
+    o->rest.use_n = 0;
+}
+
 /* A network that cannot be reported yet is not learned, so that one new network does not hide the next. Adds those to
  * `postponed`, and all unknown ones to o->rest. */
 static void networks_merge(struct activity *a, const struct activity_pending *p, const struct unusual_policy *policy,
@@ -126,6 +136,7 @@ struct unusual_outcome unusual_merge(struct activity *a, const struct activity_p
         a->since = now;
     a->written = now;
     logins_merge(a, p, &o);
+    uses_merge(a, p, &o);
     networks_merge(a, p, policy, now, &o, &postponed);
     volumes_merge(a, p, policy, now, &o);
     if (o.due)

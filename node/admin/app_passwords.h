@@ -1,0 +1,24 @@
+/* App passwords (node/auth/app_password.h) in mailctl: the commands, and the fields of apply and export. */
+#ifndef NODE_ADMIN_APP_PASSWORDS_H
+#define NODE_ADMIN_APP_PASSWORDS_H
+
+#include "node/admin/admin.h"
+#include "node/auth/app_password.h"
+
+extern const struct admin_handler_entry admin_app_password_handlers[];
+
+/* ---- app_password_fields.c; any thread ---- */
+
+/* A JSON array of protocol names, in which one string may hold several with commas between, as app_password.protocols.
+ * NULL: all protocols. Returns 0 if it is not such an array, or is empty. */
+uint8_t app_password_protocols_read(const json_t *names);
+json_t *app_password_protocols_write(uint8_t protocols);
+/* Seconds as the milliseconds of JSON answers; null for 0. */
+json_t *app_password_time_write(uint32_t time);
+
+/* For attribute_fields.h. */
+const char *app_passwords_field_read(const json_t *given, struct buf *out);
+json_t *app_passwords_field_write(struct slice stored);
+const char *app_password_policy_field_read(const json_t *given, struct buf *out);
+
+#endif
