@@ -1,0 +1,237 @@
+"""Logins against slapd, and mailctl directory: password change, a server that is down, slow or untrusted, guessing, a dead node."""
+import base64
+import json
+import os
+import re
+import shlex
+from concurrent.futures import ThreadPoolExecutor
+
+from support.cluster import PASSWORD, TOP, check, wait_for
+from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Proxy, Slapd, certificates_make
+from support.mail import Imap, ImapNo, Smtp
+
+DOMAIN, OTHER = "example.org", "example.net"
+ANN, ZOE = "ann@example.org", "zoe@example.net"
+USERS = 40
+LOCKOUT_THRESHOLD = 5  # the default of logins.lockout_threshold
+
+
+def ask(node, *words):
+    return json.loads(node.ctl(*words, "--json").stdout)
+
+
+def steps(node, *words, text=None):
+    r = node.ctl("directory", "test", *words, "--json", text=text, ok=False)
+    found = json.loads(r.stdout)["steps"]
+    check(r.returncode == any(step["result"] == "failed" for step in found), f"exit status {r.returncode}: {found}")
+    return found
+
+
+def login(node, user, password=PASSWORD):
+    """OK, or the refusal."""
+    imap = Imap(node)
+    try:
+        imap.do("AUTHENTICATE PLAIN " + base64.b64encode(f"\0{user}\0{password}".encode()).decode())
+        return "OK"
+    except ImapNo as e:
+        return str(e)
+    finally:
+        imap.close()
+
+
+def accepted(node, user, password=PASSWORD):
+    return login(node, user, password) == "OK"
+
+
+def refused(node, user, password):
+    answer = login(node, user, password)
+    return answer != "OK" and "UNAVAILABLE" not in answer
+
+
+def deferred(node, user):
+    return "[UNAVAILABLE]" in login(node, user)
+
+
+class World:
+    def __init__(self, t, slapd):
+        launcher = os.path.join(TOP, "tests", "cluster", "support", "confined.py")
+        # Under the system call filter of the systemd unit, and with defaults for libldap that it must ignore.
+        self.cluster = t.cluster(env={"MERLION_LAUNCHER": f"/usr/bin/python3 {launcher} {os.path.join(TOP, 'deploy', 'maild.service')}",
+                                      "LDAPSIZELIMIT": "1", "LDAPTLS_REQCERT": "never"})
+        self.t, self.slapd, self.node = t, slapd, self.cluster.nodes[0]
+        self.proxy = Proxy(slapd.tls_port)
+        t.cleanups.append(self.proxy.end)
+        self.unused = (f"user{i}@{DOMAIN}" for i in range(1, USERS + 1))  # users whose password no node has cached
+
+    def set(self, *options, **how):
+        return self.node.ctl("directory", "set", DOMAIN, *options, **how)
+
+    def failure(self, *words, text=None):
+        return next((s for s in steps(self.node, DOMAIN, *words, text=text) if s["result"] == "failed"), {})
+
+    def recipe(self, heading):
+        """Runs the commands under a heading of the manual, against this server."""
+        with open(os.path.join(TOP, "docs", "guide", "directory.md")) as manual:
+            section = manual.read().split(f"## {heading}\n")[1].split("\n#")[0].replace("\\\n", "")
+        local = {"ldaps://ldap1.example.org": self.slapd.tls_url, "ldap://ldap2.example.org": self.slapd.url, "ca.pem": self.slapd.ca}
+        for line in re.findall(r"^    mailctl (.*)", section, re.M):
+            words = [local.get(word, word) for word in shlex.split(line.split(" < ")[0])]
+            self.node.ctl(*words, text=SERVICE_PASSWORD + "\n")
+
+
+def configuration(w):
+    node = w.node
+    for domain in DOMAIN, OTHER:
+        node.ctl("domain", "add", domain)
+    check(node.ctl("directory", "show", DOMAIN, ok=False).returncode == 3, "show without a directory")
+    w.recipe("OpenLDAP")
+    w.set("--server-timeout", "30")
+    w.slapd.configure(node, OTHER, "--server-timeout", "30", "--cache-time", "0", "--user-filter", f"(mail=*@{OTHER})")
+    for domain in DOMAIN, OTHER:
+        node.ctl("directory", "sync", domain)
+    shown = ask(node, "directory", "show", DOMAIN)
+    for options in (["--server", "https://x"], ["--user-filter", "(a=b"], ["--user-filter", "(a=b)(c=d)"], ["--base", "example.org"],
+                    ["--map", "colour=x"], ["--map", "id=none"], ["--sync-interval", "0"], ["--ca-file", w.slapd.dir + "/ca.key"]):
+        check(w.set(*options, ok=False).returncode == 2, f"{options} is accepted")
+    check(ask(node, "directory", "show", DOMAIN) == shown and shown["bind_dn"] == SERVICE, "refused options changed something")
+
+    exported = node.ctl("export").stdout
+    line = next(row for row in map(json.loads, exported.splitlines()) if row.get("domain") == DOMAIN)
+    w.set("--cache-time", "7")
+    node.ctl("apply", "-", "--yes", text=json.dumps(line) + "\n")
+    check(ask(node, "directory", "show", DOMAIN) == shown, "apply does not restore what export wrote")
+    line["directory"]["bind_password"] = SERVICE_PASSWORD
+    r = node.ctl("apply", "-", "--yes", text=json.dumps(line) + "\n", ok=False)
+    check(r.returncode != 0, "apply stores a bind password unencrypted")
+    for text in exported, str(shown), r.stdout + r.stderr, node.ctl("audit").stdout, node.log_text():
+        check(SERVICE_PASSWORD not in text, "the bind password is visible")
+
+    node.ctl("cluster", "renew", "--yes")
+    found = steps(node, DOMAIN, "ann", "--password-stdin", text=PASSWORD + "\n")
+    check(all(s["result"] == "ok" for s in found) and found[-1]["step"] == "user bind", str(found))
+    check(w.failure("*")["step"] == "lookup", "a wildcard finds a user")
+    check(w.failure("ann", "--password-stdin", text="wrong\n")["step"] == "user bind", "a wrong password passes the test")
+    w.set("--base", "ou=none," + BASE)
+    check("--base" in w.failure()["hint"], "a base that does not exist")
+    w.set("--base", BASE, "--password-stdin", text="wrong\n")
+    check(w.failure()["step"] == "service bind" and deferred(node, ANN), "a wrong bind password")
+    w.set("--password-stdin", text=SERVICE_PASSWORD + "\n")
+
+
+def passwords(w):
+    check(all(accepted(node, ANN) for node in w.cluster.nodes), "ann cannot log in")
+    binds = w.slapd.binds("ann")
+    check(refused(w.node, ANN, "") and w.slapd.binds("ann") == binds, "an empty password is sent to the directory")
+    w.slapd.set_password("ann", "changed")
+    check(accepted(w.node, ANN, "changed"), "the new password does not work at once")
+    w.node.ctl("directory", "sync", DOMAIN)
+    check(refused(w.cluster.nodes[1], ANN, PASSWORD), "the old password outlives the sync")
+    w.set("--sync-interval", "3600")
+    w.slapd.disable("user40")
+    check(refused(w.node, "user40@" + DOMAIN, PASSWORD), "a disabled user logs in before the sync")
+
+
+def certificates(w):
+    w.set("--ca-file", certificates_make(w.t.folder("other-ca")))
+    user, binds = next(w.unused), w.slapd.binds()
+    check("--ca-file" in w.failure()["hint"] and deferred(w.node, user), "an unknown CA")
+    w.set("--ca-file", w.slapd.ca, "--server", f"ldaps://localhost:{w.slapd.tls_port}", f"ldap://localhost:{w.slapd.port}")
+    check("mismatch" in w.failure()["detail"] and deferred(w.node, user), "a certificate for another name")
+    check(w.slapd.binds() == binds, "a password went to an unverified server")
+    w.set("--plaintext", "on")
+    check(accepted(w.node, user), "the second server, without TLS")
+    w.set("--plaintext", "off", "--server", w.slapd.url)
+    check(accepted(w.node, next(w.unused)), "StartTLS")
+
+
+def outage(w):
+    cached, user = next(w.unused), next(w.unused)
+    check(accepted(w.node, cached), "before the outage")
+    w.slapd.stop()
+    check(accepted(w.node, cached) and deferred(w.node, user), "logins during the outage")
+    smtp = Smtp(w.node, "lmtp")
+    smtp.send("sam@far.example", [user], b"Subject: outage\r\n\r\ntext\r\n")
+    smtp.quit()
+    w.slapd.start()
+    wait_for(lambda: accepted(w.node, user), 30, "no login after the outage", every=0.3)
+
+
+def slow_server(w):
+    """The proxy holds all replies."""
+    node = w.cluster.follower()  # the leader's sync would connect too
+    w.proxy.flowing.clear()
+    w.set("--server", w.proxy.url, "--server-timeout", "60")
+    ask(node, "directory", "show", DOMAIN)
+    with ThreadPoolExecutor(12) as pool:
+        waiting = [pool.submit(accepted, node, next(w.unused)) for _ in range(12)]
+        wait_for(lambda: w.proxy.connections >= 8, 30, "the logins do not reach the proxy")
+        check(accepted(node, ZOE) and not any(f.done() for f in waiting), "another domain's login waits")
+        w.proxy.flowing.set()
+        check(all(f.result() for f in waiting), "a slow directory refuses logins")
+    w.proxy.flowing.clear()
+    w.set("--server", w.proxy.url, w.slapd.tls_url, "--server-timeout", "2")
+    user = next(w.unused)
+    wait_for(lambda: accepted(node, user), 60, "the second server is not used")
+    check("timed out" in node.log_text(), "the failure is not logged")
+    w.proxy.flowing.set()
+    w.set("--server", w.slapd.tls_url, "--server-timeout", "30")
+
+
+def guessing(w):
+    user = next(w.unused)
+    uid = user.split("@")[0]
+    with ThreadPoolExecutor(9) as pool:
+        check(not any(pool.map(lambda i: accepted(w.cluster.nodes[i % 3], user, f"guess {i}"), range(9))), "a guess is accepted")
+    failures = len(w.slapd.values(w.slapd.dn(uid), "pwdFailureTime"))
+    check(0 < failures < LOCKOUT_THRESHOLD and w.slapd.binds(uid) == failures, f"{failures} failures reached the directory")
+
+
+def node_death(w):
+    victim = w.cluster.follower()
+    survivors = [node for node in w.cluster.nodes if node is not victim]
+    users = [next(w.unused) for _ in range(10)]
+    check(all(accepted(victim, user) for user in users), "before the kill")
+    survivors[0].ctl("session", "list")  # a round trip to the victim, behind what it has broadcast
+    survivors[1].ctl("session", "list")
+    binds = w.slapd.binds()
+    victim.kill()
+    check(all(accepted(node, user) for node in survivors for user in users), "after the kill")
+    check(w.slapd.binds() == binds, f"{w.slapd.binds() - binds} binds after the kill")
+    victim.start()
+    w.cluster.wait_well()
+
+
+def shutdown(w):
+    """The server's timeout is longer than dev/cluster waits for a node to stop."""
+    node, connections = w.cluster.follower(), w.proxy.connections
+    w.proxy.flowing.clear()
+    w.node.ctl("directory", "set", OTHER, "--server", w.proxy.url, "--server-timeout", "60")
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(node.ctl, "directory", "test", OTHER, ok=False)
+        wait_for(lambda: w.proxy.connections > connections, 30, "the test does not reach the proxy")
+        node.stop()
+    check(node.log_text().rstrip().splitlines()[-1].count("stopped"), "the node did not stop by itself" + node.log_tail())
+    w.proxy.flowing.set()
+    node.start()
+    w.cluster.wait_well()
+
+
+def removal(w):
+    user = next(w.unused)
+    check(accepted(w.node, user), "before the removal")
+    w.node.ctl("directory", "remove", DOMAIN, "--yes")
+    check(not accepted(w.node, user), "the directory's password outlives the removal")
+    w.node.ctl("user", "passwd", user, "--password-stdin", text="a local password\n")
+    wait_for(lambda: accepted(w.node, user, "a local password"), 30, "the local password does not work", every=0.5)
+
+
+def run(t):
+    with Slapd(t.folder("slapd")) as slapd:
+        slapd.add_many_users(USERS, DOMAIN)
+        slapd.add_user("ann", ANN)
+        slapd.add_user("zoe", ZOE)
+        w = World(t, slapd)
+        for part in configuration, passwords, certificates, outage, slow_server, node_death, shutdown, guessing, removal:
+            part(w)
+            t.say(part.__name__.replace("_", " "))
+        w.cluster.verify()

@@ -1,0 +1,288 @@
+/* LDAP configuration and mapping, and the client against a scripted server for replies that slapd and Samba never send. */
+#include "node/directory/ldap/mapping.h"
+
+#include <ldap.h>
+#include <netinet/in.h>
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#define COUNT(a) (sizeof(a) / sizeof *(a))
+
+/* `changes` is a JSON object that overrides a minimal configuration. */
+static int config_make(const char *changes, struct ldap_config *config_r)
+{
+    json_t *object =
+        json_pack("{s:s,s:[s],s:s}", "preset", "ad", "servers", "ldaps://dc.example", "base", "dc=example");
+    assert_int_equal(json_object_update_new(object, json_loads(changes, 0, NULL)), 0);
+    int rc = ldap_config_from_json(object, config_r, NULL);
+    json_decref(object);
+    return rc;
+}
+
+static void config_refuses_bad_input(void **state)
+{
+    static const char *const cases[] = {
+        "{\"preset\":\"x\"}",
+        "{\"servers\":[]}",
+        "{\"servers\":[1]}",
+        "{\"servers\":[\"dc.example\"]}",
+        "{\"servers\":[\"ldapi://x\"]}",
+        "{\"servers\":[\"ldap://\"]}",
+        "{\"servers\":[\"ldap://x:0\"]}",
+        "{\"servers\":[\"ldap://x:65536\"]}",
+        "{\"servers\":[\"ldap://x/dc=y\"]}",
+        "{\"servers\":[\"ldap://[::1\"]}",
+        "{\"base\":\"example.org\"}",
+        "{\"bind_dn\":\"cn=x\"}",
+        "{\"ca\":\"text\"}",
+        "{\"user_filter\":\"a=b\"}",
+        "{\"user_filter\":\"(a)\"}",
+        "{\"user_filter\":\"(a=b))(|(c=*)\"}",
+        "{\"user_filter\":\"none\"}",
+        "{\"map\":{\"id\":\"none\"}}",
+        "{\"map\":{\"name\":\"a)(b\"}}",
+        "{\"server_timeout\":0}",
+        "{\"plaintext\":\"yes\"}",
+    };
+    struct ldap_config config;
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++)
+        if (config_make(cases[i], &config) != ERR_INVALID)
+            fail_msg("accepted: %s", cases[i]);
+}
+
+static void config_reads_servers_and_overrides(void **state)
+{
+    struct ldap_config c;
+    (void)state;
+    assert_int_equal(config_make("{\"servers\":[\"ldaps://a\",\"LDAP://[::1]:1389/\"],\"group_filter\":\"none\","
+                                 "\"user_filter\":\"(!(x:1.2.840.113556.1.4.803:=2))\",\"map\":{\"name\":\"none\"}}",
+                                 &c),
+                     0);
+    assert_true(c.servers[0].port == 636 && c.servers[0].transport == LDAP_TRANSPORT_LDAPS);
+    assert_true(c.servers[1].port == 1389 && c.servers[1].transport == LDAP_TRANSPORT_STARTTLS);
+    assert_string_equal(c.servers[1].host, "::1");
+    assert_null(c.group_filter);
+    assert_null(c.attributes[LDAP_FIELD_NAME]);
+    assert_string_equal(c.group_base, "dc=example");
+    ldap_config_close(&c);
+}
+
+static void filters_are_escaped(void **state)
+{
+    struct ldap_config c;
+    struct buf out = {0};
+    char text[LDAP_GUID_TEXT_N + 1];
+    (void)state;
+    assert_int_equal(config_make("{\"user_filter\":\"(u=1)\",\"map\":{\"aliases\":\"none\"}}", &c), 0);
+    ldap_filter_by_address(&c, SLICE_LITERAL("*)(\\\0\xc3"), &out);
+    assert_string_equal(buf_slice(&out).p, "(&(|(mail=\\2a\\29\\28\\5c\\00\\c3))(u=1))");
+    buf_clear(&out);
+    ldap_guid_format((const uint8_t *)"ABCDEFGHIJKLMNO*", text);
+    assert_string_equal(text, "44434241-4645-4847-494a-4b4c4d4e4f2a");
+    ldap_filter_by_id(&c, slice_str(text), &out);
+    assert_string_equal(buf_slice(&out).p, "(&(objectGUID=ABCDEFGHIJKLMNO\\2a)(u=1))");
+    buf_close(&out);
+    ldap_config_close(&c);
+}
+
+static void values_are_interpreted(void **state)
+{
+    static const struct {
+        int field;
+        const char *attribute, *value;
+        bool disabled;
+        uint64_t quota;
+    } cases[] = {
+        {LDAP_FIELD_DISABLED, "userAccountControl", "66048", false, 0},
+        {LDAP_FIELD_DISABLED, "userAccountControl", "66050", true, 0},
+        {LDAP_FIELD_DISABLED, "pwdAccountLockedTime", "000001010000Z", true, 0},
+        {LDAP_FIELD_DISABLED, "pwdAccountLockedTime", "20260101000000Z", false, 0},
+        {LDAP_FIELD_DISABLED, "nsAccountLock", "TRUE", true, 0},
+        {LDAP_FIELD_DISABLED, "nsAccountLock", "FALSE", false, 0},
+        {LDAP_QUERY_EXPIRES, NULL, "0", false, 0},
+        {LDAP_QUERY_EXPIRES, NULL, "9223372036854775807", false, 0},
+        {LDAP_QUERY_EXPIRES, NULL, "116444736100000000", true, 0}, /* 10 s after 1970 */
+        {LDAP_QUERY_EXPIRES, NULL, "116444736110000000", false, 0},
+        {LDAP_FIELD_QUOTA, "mailQuota", "2G", false, 2ULL << 30},
+        {LDAP_FIELD_QUOTA, "mailQuota", "plenty", false, 0},
+        {LDAP_FIELD_QUOTA, "mDBOverHardQuotaLimit", "3", false, 3072},
+    };
+    struct arena a = {0};
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        struct ldap_config config = {0};
+        struct ldap_values values[LDAP_QUERY_ATTRIBUTES] = {{0}};
+        struct slice value = slice_str(cases[i].value);
+        struct ldap_record record;
+        if (cases[i].attribute)
+            config.attributes[cases[i].field] = cases[i].attribute;
+        values[cases[i].field] = (struct ldap_values){&value, 1};
+        ldap_record_read(&config, &(struct ldap_entry){"cn=x", values}, 10000, &a, &record);
+        assert_int_equal(record.disabled, cases[i].disabled);
+        assert_int_equal(record.has_quota ? record.quota : 0, cases[i].quota);
+    }
+    arena_close(&a);
+}
+
+/* ---- the scripted server ---- */
+
+/* The reply to one search request. The last one has no fields. */
+struct reply {
+    const char *expected;          /* text that the request must contain */
+    const char *attribute, *value; /* of one entry */
+    const char *cookie;            /* NULL: no paged results control */
+    int code;
+    enum { COMPLETE, CLOSE, CANCEL, DISCONNECTION_NOTICE } ending;
+};
+
+struct server {
+    int listener, fd;
+    const struct reply *replies;
+    struct ldap_cancel cancel;
+    unsigned unexpected_n;
+};
+
+static void message_send(const struct server *s, BerElement *ber)
+{
+    struct berval bytes;
+    ENSURE(ber_flatten2(ber, &bytes, 0) == 0);
+    send(s->fd, bytes.bv_val, bytes.bv_len, MSG_NOSIGNAL);
+    ber_free(ber, 1);
+}
+
+static void result_send(const struct server *s, int id, ber_tag_t type, int code, const char *cookie)
+{
+    BerElement *ber = ber_alloc_t(LBER_USE_DER), *page = ber_alloc_t(LBER_USE_DER);
+    struct berval value;
+    ber_printf(ber, "{it{ess}", id, type, code, "", "");
+    if (cookie && ber_printf(page, "{is}", 0, cookie) >= 0 && ber_flatten2(page, &value, 0) == 0)
+        ber_printf(ber, "t{{sO}}", LDAP_TAG_CONTROLS, LDAP_CONTROL_PAGEDRESULTS, &value);
+    ber_printf(ber, "}");
+    ber_free(page, 1);
+    message_send(s, ber);
+}
+
+/* Returns the message id. Requests here are shorter than 256 bytes, and their ids fit one. */
+static int request_read(struct server *s, const char *expected)
+{
+    uint8_t head[2], body[256];
+    if (recv(s->fd, head, 2, MSG_WAITALL) != 2 || (head[1] == 0x81 && recv(s->fd, &head[1], 1, 0) != 1) ||
+        recv(s->fd, body, head[1], MSG_WAITALL) != head[1])
+        return 0;
+    s->unexpected_n += !memmem(body, head[1], expected, strlen(expected));
+    return body[2];
+}
+
+static void *serve(void *arg)
+{
+    struct server *s = arg;
+    s->fd = accept(s->listener, NULL, NULL);
+    result_send(s, request_read(s, ""), LDAP_RES_BIND, LDAP_SUCCESS, NULL);
+    for (const struct reply *r = s->replies; r->expected; r++) {
+        int id = request_read(s, r->expected);
+        if (r->attribute) {
+            BerElement *ber = ber_alloc_t(LBER_USE_DER);
+            ber_printf(ber, "{it{s{{s[s]}}}}", id, LDAP_RES_SEARCH_ENTRY, "cn=g", r->attribute, r->value);
+            message_send(s, ber);
+        }
+        if (r->ending == COMPLETE)
+            result_send(s, id, LDAP_RES_SEARCH_RESULT, r->code, r->cookie);
+        else if (r->ending == CANCEL)
+            atomic_store(&s->cancel.requested, true);
+        else if (r->ending == DISCONNECTION_NOTICE)
+            result_send(s, 0, LDAP_RES_EXTENDED, LDAP_UNAVAILABLE, NULL);
+        if (r->ending == CLOSE || r->ending == DISCONNECTION_NOTICE)
+            shutdown(s->fd, SHUT_WR);
+    }
+    while (request_read(s, "\x42")) { /* only an unbind request may follow */
+    }
+    close(s->fd);
+    return NULL;
+}
+
+static int values_append(void *arg, const struct ldap_entry *entry)
+{
+    for (size_t i = 0; i < entry->attributes[0].n; i++)
+        buf_append_slice(arg, entry->attributes[0].values[i]);
+    buf_append_byte(arg, ';');
+    return 0;
+}
+
+static void search_check(const struct reply *replies, int status, const char *values)
+{
+    struct server s = {.listener = socket(AF_INET, SOCK_STREAM, 0), .replies = replies};
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct ldap_config config;
+    struct ldap_client *client;
+    struct buf seen = {0};
+    char changes[128];
+    pthread_t thread;
+    assert_int_equal(bind(s.listener, (struct sockaddr *)&address, sizeof address) || listen(s.listener, 1), 0);
+    assert_int_equal(getsockname(s.listener, (struct sockaddr *)&address, &(socklen_t){sizeof address}), 0);
+    snprintf(changes, sizeof changes,
+             "{\"servers\":[\"ldap://127.0.0.1:%u\"],\"plaintext\":true,\"server_timeout\":60}",
+             ntohs(address.sin_port));
+    assert_int_equal(config_make(changes, &config), 0);
+    assert_int_equal(pthread_create(&thread, NULL, serve, &s), 0);
+    assert_int_equal(ldap_client_open(&config, SLICE_LITERAL(""), &s.cancel, &client, NULL), 0);
+    assert_int_equal(ldap_client_bind(client, "cn=x", SLICE_LITERAL(""), NULL), ERR_DENIED);
+    assert_int_equal(ldap_client_bind(client, "cn=x", SLICE_LITERAL("a\0b"), NULL), ERR_DENIED);
+    const struct ldap_query query = {"dc=x",      "(a=b)", (const char *[]){"member"}, 1, .each = values_append,
+                                     .arg = &seen};
+    assert_int_equal(ldap_client_search(client, &query, NULL), status);
+    ldap_client_free(&client);
+    pthread_join(thread, NULL);
+    buf_append_byte(&seen, 0);
+    assert_string_equal(buf_slice(&seen).p, values);
+    assert_int_equal(s.unexpected_n, 0);
+    buf_close(&seen);
+    ldap_config_close(&config);
+    close(s.listener);
+}
+
+#define REPLIES(...) ((const struct reply[]){__VA_ARGS__, {0}})
+
+static void pages_and_ranges_are_joined(void **state)
+{
+    (void)state;
+    search_check(REPLIES({"dc=x", "member", "a", .cookie = "second"}, {"second", .cookie = "third"},
+                         {"third", "MEMBER", "b", .cookie = ""}),
+                 0, "a;b;");
+    search_check(REPLIES({"dc=x", "member;range=0-0", "a", .cookie = "second"},
+                         {"member;range=1-*", "member;range=1-1", .value = "b"},
+                         {"member;range=2-*", "member;range=2-*", .value = "c"},
+                         {"second", "member", "d", .cookie = ""}),
+                 0, "abc;d;");
+    search_check(REPLIES({"dc=x", "member", .value = "a"}), 0, "a;");
+}
+
+static void incomplete_results_are_errors(void **state)
+{
+    (void)state;
+    search_check(REPLIES({"dc=x", "member", "a", .code = LDAP_SIZELIMIT_EXCEEDED}), ERR_TOOBIG, "a;");
+    search_check(REPLIES({"dc=x", .code = LDAP_REFERRAL}), ERR_NOTFOUND, "");
+    search_check(REPLIES({"dc=x", "member", "a", .ending = CLOSE}), ERR_UNAVAILABLE, "a;");
+    search_check(REPLIES({"dc=x", .ending = DISCONNECTION_NOTICE}), ERR_UNAVAILABLE, "");
+    search_check(REPLIES({"dc=x", .ending = CANCEL}), ERR_CANCELED, "");
+    search_check(REPLIES({"dc=x", .cookie = "second"}, {.expected = "second"}), ERR_PROTOCOL, "");
+    search_check(REPLIES({"dc=x", "member;range=0-0", .value = "a"}, {.expected = "range=1-*"}), ERR_PROTOCOL, "");
+    search_check(REPLIES({"dc=x", "member;range=0-0", .value = "a"}, {"range=1-*", "member;range=5-*", .value = "b"}),
+                 ERR_PROTOCOL, "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(config_refuses_bad_input),    cmocka_unit_test(config_reads_servers_and_overrides),
+        cmocka_unit_test(filters_are_escaped),         cmocka_unit_test(values_are_interpreted),
+        cmocka_unit_test(pages_and_ranges_are_joined), cmocka_unit_test(incomplete_results_are_errors),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
