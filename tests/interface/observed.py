@@ -234,6 +234,12 @@ def accounts(s):
         s.ctl(line)
     s.ctl("domain old-server example.org old.example.org --tls verify")
     s.ctl("domain old-server example.org none")
+    s.ctl("directory set example.org --preset ad --server URL --base dc=example,dc=org --bind-dn merlion@example.org --password-stdin",
+          text="secret\n", URL=f"ldaps://{s.nodes[0].closed}")
+    s.ctl("directory show example.org")
+    s.ctl("directory test example.org", 1, "the server is down")
+    s.ctl("directory remove example.org --yes")
+    s.ctl("directory show example.org", 3, "no directory")
     s.ctl("domain add example.org", 5, "exists")
     s.ctl("domain remove example.org --yes", 5, "has users")
     s.ctl("domain check example.org", 4, "DNS does not answer")
