@@ -34,6 +34,7 @@ static void check_end(struct domain_check *c)
     }
     for (unsigned i = 0; i < c->probe_n; i++)
         greeting_cancel(&c->probes[i].greeting);
+    fetch_client_free(&c->http);
     dns_free(&c->dns);
     SSL_CTX_free(c->tls);
     uv_close((uv_handle_t *)&c->tick, tick_closed);

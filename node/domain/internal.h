@@ -41,7 +41,8 @@ struct domain_check {
     struct domain_check_config config;
     struct domain_records records;
     struct dns *dns;
-    SSL_CTX *tls; /* verifies; NULL until it is needed */
+    SSL_CTX *tls;              /* verifies; NULL until it is needed */
+    struct fetch_client *http; /* NULL until it is needed */
     uv_timer_t tick;
     int64_t until_ms;
     struct list parts, findings;

@@ -27,12 +27,12 @@ static bool same_policy(const struct domain_check *c, struct slice text)
 
 static void fetch_next(struct part *p, const char *why);
 
-static void fetched(struct fetch *f, const struct http_answer *a, const char *why)
+static void fetched(struct fetch *f, const struct fetch_response *a, const char *why)
 {
     struct part *p = container_of(f, struct part, fetch);
     if (!a)
         fetch_next(p, why);
-    else if (same_policy(p->check, buf_slice(&a->body)))
+    else if (same_policy(p->check, a->body))
         part_end(p, FINDING_RIGHT, "serves the current policy");
     else
         part_end(p, FINDING_WRONG, "serves a policy that differs from the setting mta_sts");
@@ -41,7 +41,7 @@ static void fetched(struct fetch *f, const struct http_answer *a, const char *wh
 static void fetch_next(struct part *p, const char *why)
 {
     struct domain_check *c = p->check;
-    char address[DNS_ADDRESS_TEXT_MAX + 8];
+    char url[DNS_NAME_MAX + 64];
     if (p->at == p->address_n || !tls_open(c)) {
         part_end(p, FINDING_WRONG, "senders cannot fetch the policy from this host: %s%s", why,
                  strstr(why, "certificate")
@@ -49,12 +49,12 @@ static void fetch_next(struct part *p, const char *why)
                      : "");
         return;
     }
-    const char *a = p->addresses[p->at++];
-    snprintf(address, sizeof address, strchr(a, ':') ? "[%s]:443" : "%s:443", a);
-    p->fetch.host = p->finding->name;
-    p->fetch.path = "/.well-known/mta-sts.txt";
-    p->fetch.done = fetched;
-    fetch_begin(&p->fetch, &c->config.loop->uv, c->tls, address, STS_TEXT_MAX);
+    if (!c->http)
+        c->http = fetch_client_new(&c->config.loop->uv);
+    snprintf(url, sizeof url, "https://%s/.well-known/mta-sts.txt", p->finding->name);
+    p->fetch = (struct fetch){
+        .url = url, .trust = c->tls, .address = p->addresses[p->at++], .body_max = STS_TEXT_MAX, .done = fetched};
+    fetch_begin(&p->fetch, c->http);
 }
 
 static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)

@@ -39,10 +39,9 @@ struct fetch {
 
     /* Where to connect: the first of these that is set. With none, the system's resolver (getaddrinfo, so also /etc/hosts)
      * finds the URL's host, on libuv's thread pool. A host that is an IP address is not looked up. */
-    const char *unix_socket; /* a path */
-    const char *address;     /* an IP address without brackets; the port is the URL's */
-    struct dns *dns;         /* a resolver on the same loop (io/dns.h); "localhost" is loopback without a query */
-    bool public_only;        /* never connect to a private address, or to one of this machine (inside.h) */
+    const char *address; /* an IP address without brackets; the port is the URL's */
+    struct dns *dns;     /* a resolver on the same loop (io/dns.h); "localhost" is loopback without a query */
+    bool public_only;    /* never connect to a private address, or to one of this machine (inside.h) */
 
     unsigned ms;     /* the deadline of the whole request, with the lookup; 0: FETCH_MS */
     size_t body_max; /* bytes; a longer response body is an error */

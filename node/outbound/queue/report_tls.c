@@ -62,7 +62,7 @@ static void box_deliver(struct tls_sender *d, const char *to)
 
 /* ---- the same over HTTPS (RFC 8460 5.4) ---- */
 
-static const char *answered(struct web *w, const struct http_answer *a)
+static const char *answered(struct web *w, const struct fetch_response *a)
 {
     (void)w;
     return a->status >= 200 && a->status < 300 ? NULL : "the web server rejected the report";
@@ -85,17 +85,17 @@ static void post(struct tls_sender *d)
     struct deliveries *all = d->day.all->deliveries;
     buf_clear(&d->packed);
     report_pack(d, &d->packed);
-    d->web = (struct web){.fetch = {.host = d->place.host,
-                                    .path = d->place.path,
-                                    .port = d->place.port,
-                                    .post = buf_slice(&d->packed),
+    d->web = (struct web){.host = d->place.host,
+                          .path = d->place.path,
+                          .port = d->place.port,
+                          .fetch = {.post = buf_slice(&d->packed),
                                     .type = "application/tlsrpt+gzip",
                                     .ms = POST_MS,
+                                    .body_max = ANSWER_MAX,
                                     .any_status = true},
-                          .most = ANSWER_MAX,
                           .got = answered,
                           .done = posted};
-    web_ask(&d->web, d->day.all->ground, all->dns, all->policies.tls);
+    web_ask(&d->web, d->day.all->ground, all->dns, all->policies.http, all->policies.tls);
 }
 
 static void box_next(struct tls_sender *d)

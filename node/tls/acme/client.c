@@ -80,7 +80,7 @@ unsigned client_retry_read(struct slice field, struct slice date, int64_t now_s)
     return slice_u64(field, RETRY_MAX_S, &s) == 0 ? (unsigned)s : RETRY_MAX_S;
 }
 
-static void answered(struct fetch *f, const struct http_answer *a, const char *why)
+static void answered(struct fetch *f, const struct fetch_response *a, const char *why)
 {
     struct acme_client *c = container_of(f, struct acme_client, fetch);
     c->done = true;
@@ -92,35 +92,32 @@ static void answered(struct fetch *f, const struct http_answer *a, const char *w
         err_set(&c->said, ERR_UNAVAILABLE, "%s", why);
         return;
     }
-    struct slice location = http_answer_field(a, "Location");
+    struct slice location = fetch_header(a, "Location");
     c->status = a->status;
-    c->retry_s =
-        client_retry_read(http_answer_field(a, "Retry-After"), http_answer_field(a, "Date"), clock_wall_ms() / 1000);
-    buf_append_slice(&c->body, buf_slice(&a->body));
+    c->retry_s = client_retry_read(fetch_header(a, "Retry-After"), fetch_header(a, "Date"), clock_wall_ms() / 1000);
+    buf_append_slice(&c->body, a->body);
     snprintf(c->location, sizeof c->location, "%.*s", (int)slice_first(location, ACME_URL_MAX - 1).n,
              location.n ? (const char *)location.p : "");
     if (!acme_path(c->directory, c->location))
         c->location[0] = 0;
-    acme_nonce_take(http_answer_field(a, "Replay-Nonce"), c->nonce);
+    acme_nonce_take(fetch_header(a, "Replay-Nonce"), c->nonce);
 }
 
 /* To the address that answered last, else the next ones. post: a whole body, or NULL. */
 static int exchange(struct acme_client *c, const char *url, const struct buf *post, struct err_detail *e)
 {
-    char address[DNS_ADDRESS_TEXT_MAX + 16];
     for (unsigned i = 0; i < c->address_n && i < ADDRESSES_TRIED; i++) {
-        const char *a = c->addresses[c->address];
-        snprintf(address, sizeof address, strchr(a, ':') ? "[%s]:%u" : "%s:%u", a, c->port);
         c->done = false;
-        c->fetch = (struct fetch){.host = c->host,
-                                  .path = acme_path(c->directory, url),
-                                  .port = c->port == 443 ? 0 : c->port,
+        c->fetch = (struct fetch){.url = url,
+                                  .trust = c->tls,
+                                  .address = c->addresses[c->address],
                                   .post = post ? buf_slice(post) : (struct slice){0},
                                   .type = post ? "application/jose+json" : NULL,
                                   .ms = ANSWER_MS,
+                                  .body_max = ACME_ANSWER_MAX,
                                   .any_status = true,
                                   .done = answered};
-        fetch_begin(&c->fetch, &c->loop, c->tls, address, ACME_ANSWER_MAX);
+        fetch_begin(&c->fetch, c->http);
         if (turn(c, 0)) {
             fetch_cancel(&c->fetch);
             return ERR_CANCELED;
@@ -200,7 +197,6 @@ static int server_find(struct acme_client *c, struct err_detail *e)
     struct sockaddr_in scratch;
     if (n == 0 || n >= sizeof c->host || port == 0 || port > 65535)
         return err_set(e, ERR_INVALID, "%s is not a valid ACME directory URL", c->directory);
-    c->port = (unsigned)port;
     snprintf(c->host, sizeof c->host, "%.*s", (int)n, from);
     if (uv_ip4_addr(c->host, 0, &scratch) == 0) {
         memcpy(c->addresses[c->address_n++], c->host, DNS_ADDRESS_TEXT_MAX); /* a short one */
@@ -236,6 +232,7 @@ int client_open(struct acme_client *c, struct err_detail *e)
 {
     const struct dns_config dc = {.servers = c->resolvers};
     ENSURE(uv_loop_init(&c->loop) == 0);
+    c->http = fetch_client_new(&c->loop);
     uv_timer_init(&c->loop, &c->tick);
     uv_timer_start(&c->tick, woken, TICK_MS, TICK_MS);
     int r = acme_path(c->directory, c->directory) ? 0 : err_set(e, ERR_INVALID, "%s is not a valid URL", c->directory);
@@ -246,6 +243,7 @@ int client_open(struct acme_client *c, struct err_detail *e)
 
 void client_close(struct acme_client *c)
 {
+    fetch_client_free(&c->http);
     if (c->dns)
         dns_free(&c->dns);
     SSL_CTX_free(c->tls);

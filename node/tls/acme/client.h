@@ -32,9 +32,9 @@ struct acme_client {
     struct dns *dns;
     struct dns_lookup lookup;
     SSL_CTX *tls;
+    struct fetch_client *http;
     struct fetch fetch;
     char host[DNS_NAME_MAX + 1];
-    unsigned port;
     char addresses[DNS_FAMILY_MAX][DNS_ADDRESS_TEXT_MAX];
     unsigned address_n, address;
     char nonce[ACME_NONCE_MAX]; /* "": there is none to use */

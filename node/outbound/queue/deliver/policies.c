@@ -121,13 +121,13 @@ static void settle(struct policy_domain *d)
 
 /* ---- fetching ---- */
 
-static const char *came(struct web *w, const struct http_answer *a)
+static const char *came(struct web *w, const struct fetch_response *a)
 {
     struct policy_domain *d = container_of(w, struct policy_domain, web);
     struct sts_policy p;
-    if (!sts_policy_parse(buf_slice(&a->body), &p))
+    if (!sts_policy_parse(a->body, &p))
         return no_policy;
-    policy_take(d, buf_slice(&a->body), (int64_t)p.max_age_s * 1000);
+    policy_take(d, a->body, (int64_t)p.max_age_s * 1000);
     memcpy(d->id, d->next_id, sizeof d->id);
     list_remove(&d->news);
     list_append(&d->all->news, &d->news);
@@ -167,11 +167,12 @@ static void record_got(struct dns_lookup *l, const struct dns_answer *a)
         return;
     }
     snprintf(d->next_id, sizeof d->next_id, "%.*s", (int)id.n, (const char *)id.p);
-    d->web = (struct web){.fetch = {.host = d->host, .path = "/.well-known/mta-sts.txt"},
-                          .most = STS_TEXT_MAX,
+    d->web = (struct web){.host = d->host,
+                          .path = "/.well-known/mta-sts.txt",
+                          .fetch.body_max = STS_TEXT_MAX,
                           .got = came,
                           .done = fetched};
-    web_ask(&d->web, d->all->ground, d->all->dns, d->all->tls);
+    web_ask(&d->web, d->all->ground, d->all->dns, d->all->http, d->all->tls);
 }
 
 void policy_lookup_init(struct policy_lookup *l, void (*done)(struct policy_lookup *l, const struct sts_policy *p))
@@ -202,7 +203,7 @@ void policy_cancel(struct policy_lookup *l)
 
 void policies_open(struct policies *all, struct ground *g)
 {
-    *all = (struct policies){.ground = g};
+    *all = (struct policies){.ground = g, .http = fetch_client_new(&g->loop.uv)};
     list_init(&all->age);
     list_init(&all->news);
     for (unsigned i = 0; i < POLICIES_TABLE; i++)
@@ -213,6 +214,7 @@ void policies_close(struct policies *all)
 {
     LIST_EACH(it, tmp, &all->age)
         domain_free(container_of(it, struct policy_domain, age));
+    fetch_client_free(&all->http);
 }
 
 bool policies_have_news(const struct policies *all)

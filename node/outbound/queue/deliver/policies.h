@@ -28,10 +28,13 @@ struct policy_memory {
     struct buf text;
 };
 
+struct fetch_client;
+
 struct policies {
     struct ground *ground;
     struct dns *dns;
-    SSL_CTX *tls; /* verifies */
+    struct fetch_client *http; /* also for TLS reports */
+    SSL_CTX *tls;              /* verifies */
     struct list domains[POLICIES_TABLE], age;
     struct list news; /* domains whose policy came since policies_news */
     size_t octets;

@@ -2,11 +2,9 @@
 
 #include "node/runtime/inside.h"
 
-#include <stdio.h>
-
 static void address_next(struct web *w, const char *why);
 
-static void fetched(struct fetch *f, const struct http_answer *a, const char *why)
+static void fetched(struct fetch *f, const struct fetch_response *a, const char *why)
 {
     struct web *w = container_of(f, struct web, fetch);
     if (a)
@@ -19,15 +17,19 @@ static void fetched(struct fetch *f, const struct http_answer *a, const char *wh
 
 static void address_next(struct web *w, const char *why)
 {
-    char address[DNS_ADDRESS_TEXT_MAX + 16];
     if (w->address == w->address_n) {
         w->done(w, why);
         return;
     }
-    const char *a = w->addresses[w->address++];
-    snprintf(address, sizeof address, strchr(a, ':') ? "[%s]:%u" : "%s:%u", a, w->fetch.port ? w->fetch.port : 443);
+    struct buf url = {0};
+    buf_printf(&url, "https://%s:%u%s", w->host, w->port ? w->port : 443, w->path);
+    buf_append_byte(&url, 0);
+    w->fetch.url = (const char *)buf_slice(&url).p;
+    w->fetch.address = w->addresses[w->address++];
+    w->fetch.public_only = !w->ground->plan.settings.private_hosts;
     w->fetch.done = fetched;
-    fetch_begin(&w->fetch, &w->ground->loop.uv, w->tls, address, w->most);
+    fetch_begin(&w->fetch, w->http);
+    buf_close(&url);
 }
 
 static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)
@@ -41,12 +43,13 @@ static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)
     address_next(w, a->result == DNS_TEMPORARY ? a->why : "the web server has no usable address");
 }
 
-void web_ask(struct web *w, struct ground *g, struct dns *dns, SSL_CTX *tls)
+void web_ask(struct web *w, struct ground *g, struct dns *dns, struct fetch_client *http, SSL_CTX *tls)
 {
     w->ground = g;
-    w->tls = tls;
+    w->http = http;
+    w->fetch.trust = tls;
     w->lookup.done = addresses_got;
-    dns_addresses(dns, w->fetch.host, &w->lookup);
+    dns_addresses(dns, w->host, &w->lookup);
 }
 
 void web_cancel(struct web *w)

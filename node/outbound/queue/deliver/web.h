@@ -14,20 +14,21 @@
 enum { WEB_ADDRESSES_MAX = 3 };
 
 struct web {
-    struct fetch fetch; /* the caller's: all but done */
-    size_t most;        /* octets of the answer's body */
+    const char *host, *path;
+    unsigned port;      /* 0: 443 */
+    struct fetch fetch; /* the caller sets the body, the limits and any_status */
     /* From the loop. got: NULL if the answer will do. done: once; why: NULL, or why there was none. */
-    const char *(*got)(struct web *w, const struct http_answer *a);
+    const char *(*got)(struct web *w, const struct fetch_response *a);
     void (*done)(struct web *w, const char *why);
     /* ours */
     struct ground *ground;
-    SSL_CTX *tls;
+    struct fetch_client *http;
     struct dns_lookup lookup;
     char addresses[WEB_ADDRESSES_MAX][DNS_ADDRESS_TEXT_MAX];
     unsigned address_n, address;
 };
 /* tls verifies. */
-void web_ask(struct web *w, struct ground *g, struct dns *dns, SSL_CTX *tls);
+void web_ask(struct web *w, struct ground *g, struct dns *dns, struct fetch_client *http, SSL_CTX *tls);
 void web_cancel(struct web *w); /* harmless when nothing is under way */
 
 #endif
