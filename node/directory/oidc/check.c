@@ -1,0 +1,262 @@
+#include "node/directory/oidc/check.h"
+
+#include "base/base64.h"
+#include "base/clock.h"
+#include "store/attributes.h"
+#include "store/domains.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    CACHE_S = 60,        /* how long a revoked token or a withdrawn key may go unnoticed by cached logins */
+    USER_NAME_MAX = 320, /* bytes of a user claim */
+    CANDIDATES_MAX = 8,  /* addresses in a token that are tried when the client has named no user */
+    OPAQUE_MAX = 8192,   /* bytes */
+};
+
+static const char unavailable[] = "the OIDC provider is unavailable";
+static const char busy[] = "too many logins are waiting for the OIDC provider";
+
+void token_check_open(struct token_check *c)
+{
+    c->is_jwt = jwt_parse(c->credential->secret, &c->jwt) == 0;
+}
+
+void token_check_end(struct token_check *c, int status, const char *reason)
+{
+    c->credential->status = status;
+    c->credential->reason = reason;
+    c->credential->cache_s = 0;
+    if (status == 0) {
+        int64_t remaining_s = c->expires_s - clock_wall_ms() / 1000 - 1;
+        c->credential->account = c->account;
+        c->credential->cache_s = (uint32_t)(remaining_s > CACHE_S ? CACHE_S : remaining_s > 0 ? remaining_s : 0);
+    }
+    jwt_close(&c->jwt);
+    c->done(c);
+}
+
+static void fail_temporarily(struct token_check *c, int status)
+{
+    token_check_end(c, status, status == ERR_BUSY ? busy : unavailable);
+}
+
+/* ---- users ---- */
+
+/* Only ASCII letters are folded: no other character may turn one user's name into another's. */
+static bool address_make(const char *name, const char *bare_domain, char out[ADDRESS_TEXT_MAX])
+{
+    char text[ADDRESS_TEXT_MAX];
+    bool bare = strchr(name, '@') == NULL;
+    if (strlen(name) > USER_NAME_MAX || (bare && !bare_domain))
+        return false;
+    snprintf(text, sizeof text, "%s%s%s", name, bare ? "@" : "", bare ? bare_domain : "");
+    address_ascii(slice_str(text), out);
+    for (char *p = out; *p; p++)
+        if (*p >= 'A' && *p <= 'Z')
+            *p = (char)(*p - 'A' + 'a');
+    return true;
+}
+
+static struct slice primary_domain_of(struct store_view *v, struct slice address)
+{
+    size_t start = address.n;
+    while (start > 0 && address.p[start - 1] != '@')
+        start--;
+    return store_domain_primary(v, slice_from(address, start));
+}
+
+static bool is_user_claim(struct store_view *v, struct slice domain, const char *claim)
+{
+    struct slice stored;
+    struct oidc_config config = {0};
+    bool matches = store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(ATTRIBUTE_OIDC), &stored) == 0 &&
+                   oidc_config_parse(stored, &config) == NULL && strcmp(config.policy.user_claim, claim) == 0;
+    oidc_config_close(&config);
+    return matches;
+}
+
+/* The claims are not verified yet. They only select the provider, which then checks everything. */
+static int account_guess(json_t *claims, struct store_view *v, struct store_account *account_r)
+{
+    char address[ADDRESS_TEXT_MAX];
+    unsigned tried = 0;
+    for (void *at = json_object_iter(claims); at && tried < CANDIDATES_MAX; at = json_object_iter_next(claims, at)) {
+        const char *value = json_string_value(json_object_iter_value(at));
+        if (!value || !address_make(value, NULL, address))
+            continue;
+        tried++;
+        if (store_account_find(v, slice_str(address), account_r) == 0 &&
+            is_user_claim(v, primary_domain_of(v, account_r->address), json_object_iter_key(at)))
+            return 0;
+    }
+    return ERR_NOTFOUND;
+}
+
+int token_check_domain(const struct token_check *c, struct store_view *v, char out[ADDRESS_TEXT_MAX])
+{
+    struct store_account account;
+    uint64_t claimed = c->credential->account;
+    if ((claimed ? store_account_get(v, claimed, &account) : account_guess(c->jwt.claims, v, &account)) != 0)
+        return ERR_NOTFOUND;
+    struct slice domain = primary_domain_of(v, account.address);
+    snprintf(out, ADDRESS_TEXT_MAX, "%.*s", (int)domain.n, (const char *)domain.p);
+    return 0;
+}
+
+/* An alias does not count: it may lead to several users. Returns NULL, or the reason for a refusal. */
+static const char *account_match(struct token_check *c, struct store_view *v, const char *name)
+{
+    const struct provider *p = c->provider;
+    struct store_account account;
+    if (!address_make(name, p->config.bare_names ? p->domain : NULL, c->address))
+        return "the token's user claim is not an email address";
+    if (!slice_eq(primary_domain_of(v, slice_str(c->address)), slice_str(p->domain)))
+        return "the token is for a user of another domain";
+    if (store_account_find(v, slice_str(c->address), &account) != 0)
+        return "the token is for an unknown user";
+    if (c->credential->account && c->credential->account != account.id)
+        return "the token is for another user";
+    c->account = account.id;
+    return NULL;
+}
+
+/* ---- claims ---- */
+
+static void evidence_set(struct token_check *c, const json_t *object, const char *name)
+{
+    char *value = json_dumps(json_object_get(object, name), JSON_ENCODE_ANY | JSON_COMPACT | JSON_ENSURE_ASCII);
+    snprintf(c->evidence, sizeof c->evidence, "%.60s is %.200s", name, value ? value : "missing");
+    free(value);
+}
+
+/* False: the check has ended. */
+static bool claims_accept(struct token_check *c, const json_t *claims, enum claims_source source)
+{
+    struct claims_result result;
+    struct store_view *v;
+    int64_t now_s = clock_wall_ms() / 1000;
+    const char *refusal = claims_check(claims, source, &c->provider->config.policy, now_s, &result);
+    if (!refusal) {
+        if (store_view_open(c->provider->context->services->store, &v) != 0) {
+            token_check_end(c, ERR_UNAVAILABLE, "cannot read the metadata store");
+            return false;
+        }
+        refusal = account_match(c, v, result.user);
+        store_view_close(&v);
+    }
+    c->expires_s = now_s + result.lifetime_s;
+    if (!refusal)
+        return true;
+    evidence_set(c, claims, result.claim);
+    token_check_end(c, ERR_DENIED, refusal);
+    return false;
+}
+
+static void refresh_await(struct token_check *c, void (*done)(struct refresh_wait *w, int status))
+{
+    c->wait.done = done;
+    int rc = provider_refresh_wait(c->provider, &c->wait);
+    if (rc != 0)
+        fail_temporarily(c, rc);
+}
+
+/* ---- JWTs ---- */
+
+static void keys_refreshed(struct refresh_wait *w, int status);
+
+static void signature_check(struct token_check *c, bool keys_are_fresh)
+{
+    int rc = jwt_verify(&c->jwt, c->provider->keys);
+    if (rc == ERR_NOTFOUND && !keys_are_fresh) {
+        refresh_await(c, keys_refreshed);
+    } else if (rc == ERR_NOTFOUND) {
+        evidence_set(c, c->jwt.header, "kid");
+        token_check_end(c, ERR_DENIED, "the token is not signed with a key of the provider");
+    } else {
+        token_check_end(c, rc, rc ? "the token's signature is invalid" : NULL);
+    }
+}
+
+static void keys_refreshed(struct refresh_wait *w, int status)
+{
+    struct token_check *c = container_of(w, struct token_check, wait);
+    if (status != 0)
+        fail_temporarily(c, status);
+    else
+        signature_check(c, !w->joined);
+}
+
+static void jwt_check(struct token_check *c)
+{
+    const char *refusal = jwt_header_check(&c->jwt);
+    if (refusal) {
+        evidence_set(c, c->jwt.header, c->jwt.algorithm ? "typ" : "alg");
+        token_check_end(c, ERR_DENIED, refusal);
+    } else if (claims_accept(c, c->jwt.claims, CLAIMS_JWT)) {
+        signature_check(c, false);
+    }
+}
+
+/* ---- opaque tokens ---- */
+
+static void introspected(struct introspection *i, int status, const json_t *claims)
+{
+    struct token_check *c = container_of(i, struct token_check, introspection);
+    enum claims_source source = oidc_config_is_google(&c->provider->config) ? CLAIMS_TOKENINFO : CLAIMS_INTROSPECTION;
+    if (status == ERR_DENIED)
+        token_check_end(c, status, "the provider reports that the token is not active");
+    else if (status != 0)
+        fail_temporarily(c, status);
+    else if (claims_accept(c, claims, source))
+        token_check_end(c, 0, NULL);
+}
+
+static void introspect(struct token_check *c)
+{
+    c->introspection = (struct introspection){.token = c->credential->secret, .done = introspected};
+    provider_introspect(c->provider, &c->introspection);
+}
+
+/* Introspection needs no keys, so a refresh that has failed only at the keys is good enough. */
+static void endpoints_refreshed(struct refresh_wait *w, int status)
+{
+    struct token_check *c = container_of(w, struct token_check, wait);
+    if (c->provider->discovered)
+        introspect(c);
+    else
+        fail_temporarily(c, status);
+}
+
+/* RFC 6750 2.1 */
+static bool is_b64token(struct slice token)
+{
+    for (size_t i = 0; i < token.n; i++)
+        if (base64_value(token.p[i]) < 0 && (token.p[i] == 0 || !strchr("-._~=", token.p[i])))
+            return false;
+    return token.n > 0;
+}
+
+static void opaque_check(struct token_check *c)
+{
+    const struct provider *p = c->provider;
+    bool google = oidc_config_is_google(&p->config);
+    if (c->credential->secret.n > OPAQUE_MAX || !is_b64token(c->credential->secret))
+        token_check_end(c, ERR_DENIED, "the token is malformed");
+    else if (!google && !p->config.client_id)
+        token_check_end(c, ERR_DENIED, "the token is not a JWT, and no client for introspection is configured");
+    else if (google || p->discovered)
+        introspect(c);
+    else
+        refresh_await(c, endpoints_refreshed);
+}
+
+void token_check_run(struct token_check *c, struct provider *p)
+{
+    c->provider = p;
+    if (c->is_jwt)
+        jwt_check(c);
+    else
+        opaque_check(c);
+}

@@ -1,0 +1,40 @@
+/* The check of one access token against one domain's provider. OIDC thread.
+ *
+ *   JWT      header ─► claims ─► user ─► signature, after a refresh of the keys if its key is unknown
+ *   opaque   discovery, if it is still needed ─► introspection ─► claims ─► user
+ *
+ * A JWT's claims come before its signature, so that a token for somebody else causes no request. */
+#ifndef NODE_DIRECTORY_OIDC_CHECK_H
+#define NODE_DIRECTORY_OIDC_CHECK_H
+
+#include "node/directory/credential.h"
+#include "node/directory/oidc/provider.h"
+#include "node/runtime/address.h"
+
+/* Start from all zero. */
+struct token_check {
+    struct credential_check *credential; /* gets the results; its task is the caller's to post */
+    void (*done)(struct token_check *c); /* once; may run inside token_check_run */
+    /* Further results, for an explanation. */
+    bool is_jwt;
+    char address[ADDRESS_TEXT_MAX]; /* whom the token names; "": not known */
+    char evidence[300];             /* the claim that caused a refusal, with its value; "": none */
+    /* Private. */
+    struct provider *provider;
+    struct jwt jwt;
+    uint64_t account;
+    int64_t expires_s;
+    struct refresh_wait wait;
+    struct introspection introspection;
+};
+
+/* The first step: parses credential->secret. */
+void token_check_open(struct token_check *c);
+/* The primary domain whose provider must check the token, in out; ERR_NOTFOUND if there is none. It is the domain of the claimed
+ * account. If the client has named none, it is the domain of the address in a JWT's user claim. */
+int token_check_domain(const struct token_check *c, struct store_view *v, char out[ADDRESS_TEXT_MAX]);
+void token_check_run(struct token_check *c, struct provider *p);
+/* Ends the check without running it. */
+void token_check_end(struct token_check *c, int status, const char *reason);
+
+#endif

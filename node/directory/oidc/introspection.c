@@ -1,0 +1,170 @@
+/* Token introspection (RFC 7662), and Google's tokeninfo endpoint. A provider gets a few requests at a time; the others wait
+ * in its queue for a limited time. OIDC thread. */
+#include "node/directory/oidc/provider.h"
+
+#include "base/clock.h"
+
+static const char google_tokeninfo[] = "https://oauth2.googleapis.com/tokeninfo";
+
+static void queue_run(struct provider *p);
+
+static void form_encode(struct slice text, struct buf *out)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        uint8_t c = text.p[i];
+        bool is_letter = (uint8_t)((c | 0x20) - 'a') < 26;
+        if (is_letter || (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_')
+            buf_append_byte(out, c);
+        else
+            buf_printf(out, "%%%02X", c);
+    }
+}
+
+static const char *text_finish(struct buf *text)
+{
+    buf_append_byte(text, 0);
+    return (const char *)buf_slice(text).p;
+}
+
+static const char *endpoint_url(const struct provider *p)
+{
+    return oidc_config_is_google(&p->config) ? google_tokeninfo : p->introspection_endpoint.url;
+}
+
+static int response_read(const struct provider *p, const struct fetch_response *response, json_t **claims_r,
+                         struct err_detail *e)
+{
+    bool google = oidc_config_is_google(&p->config);
+    if (google && response->status == 400)
+        return ERR_DENIED;
+    if (response->status != 200)
+        return err_set(e, ERR_UNAVAILABLE, "HTTP status %d%s", response->status,
+                       response->status == 401 || response->status == 403 ? "; check the client id and secret" : "");
+    *claims_r = jwt_object_parse(response->body);
+    if (google ? !*claims_r : !json_is_boolean(json_object_get(*claims_r, "active")))
+        return err_set(e, ERR_UNAVAILABLE, "the response is not an introspection result");
+    return 0;
+}
+
+static void request_done(struct fetch *f, const struct fetch_response *response, const char *why)
+{
+    struct introspection *i = container_of(f, struct introspection, fetch);
+    struct provider *p = i->provider;
+    struct err_detail e;
+    json_t *claims = NULL;
+    int rc = response ? response_read(p, response, &claims, &e) : err_set(&e, ERR_UNAVAILABLE, "%s", why);
+    provider_record(p, REQUEST_INTROSPECTION, endpoint_url(p), rc == ERR_UNAVAILABLE ? e.text : NULL);
+    list_remove(&i->link);
+    p->running_n--;
+    queue_run(p);
+    i->done(i, rc, claims);
+    json_decref(claims);
+}
+
+static void tokeninfo_send(struct provider *p, struct introspection *i)
+{
+    struct buf header = {0};
+    buf_printf(&header, "Authorization: Bearer %.*s\r\n", (int)i->token.n, (const char *)i->token.p);
+    i->fetch.headers = text_finish(&header);
+    i->fetch.public_only = true;
+    provider_fetch(p, &i->fetch);
+    buf_wipe(&header);
+}
+
+/* RFC 6749 2.3.1: the client id and the secret are form-encoded before Basic authentication. */
+static void introspection_send(struct provider *p, struct introspection *i, struct slice secret)
+{
+    struct buf user = {0};
+    struct buf password = {0};
+    struct buf body = {0};
+    form_encode(slice_str(p->config.client_id), &user);
+    form_encode(secret, &password);
+    buf_append_str(&body, "token_type_hint=access_token&token=");
+    form_encode(i->token, &body);
+    i->fetch.user = text_finish(&user);
+    i->fetch.password = text_finish(&password);
+    i->fetch.post = buf_slice(&body);
+    i->fetch.public_only = p->introspection_endpoint.public_only;
+    provider_fetch(p, &i->fetch);
+    buf_close(&user);
+    buf_wipe(&password);
+    buf_wipe(&body);
+}
+
+/* Returns NULL, or why no request can be made. */
+static const char *request_begin(struct provider *p, struct introspection *i)
+{
+    i->fetch = (struct fetch){.url = endpoint_url(p),
+                              .type = "application/x-www-form-urlencoded",
+                              .body_max = PROVIDER_INTROSPECTION_MAX,
+                              .any_status = true,
+                              .done = request_done};
+    if (oidc_config_is_google(&p->config)) {
+        tokeninfo_send(p, i);
+        return NULL;
+    }
+    if (!p->introspection_endpoint.allowed)
+        return i->fetch.url ? "not an https URL" : "the discovery document has no introspection_endpoint";
+    struct buf secret = {0};
+    int rc = oidc_secret_open(p->context->services->replication, &p->config, &secret);
+    if (rc == 0)
+        introspection_send(p, i, buf_slice(&secret));
+    buf_wipe(&secret);
+    return rc ? "cannot decrypt the client secret; set it again with mailctl oidc set" : NULL;
+}
+
+static struct introspection *queue_take(struct provider *p)
+{
+    struct introspection *i = container_of(p->queued.next, struct introspection, link);
+    list_remove(&i->link);
+    p->queued_n--;
+    return i;
+}
+
+/* It runs whenever a request ends, so nothing stays queued for longer than two request deadlines. */
+static void queue_run(struct provider *p)
+{
+    while (p->queued_n > 0 && p->running_n < PROVIDER_INTROSPECTIONS_MAX) {
+        struct introspection *i = queue_take(p);
+        if (clock_steady_ms() - i->queued_ms > PROVIDER_REQUEST_MS / 2) {
+            i->done(i, ERR_BUSY, NULL);
+            continue;
+        }
+        const char *why = request_begin(p, i);
+        if (why) {
+            provider_record(p, REQUEST_INTROSPECTION, endpoint_url(p), why);
+            i->done(i, ERR_UNAVAILABLE, NULL);
+            continue;
+        }
+        list_append(&p->running, &i->link);
+        p->running_n++;
+    }
+}
+
+void provider_introspect(struct provider *p, struct introspection *i)
+{
+    if (p->queued_n >= PROVIDER_WAITERS_MAX) {
+        i->done(i, ERR_BUSY, NULL);
+        return;
+    }
+    i->provider = p;
+    i->queued_ms = clock_steady_ms();
+    list_append(&p->queued, &i->link);
+    p->queued_n++;
+    queue_run(p);
+}
+
+void introspections_cancel(struct provider *p)
+{
+    while (p->queued_n > 0) {
+        struct introspection *i = queue_take(p);
+        i->done(i, ERR_UNAVAILABLE, NULL);
+    }
+    LIST_EACH(link, next, &p->running) {
+        struct introspection *i = container_of(link, struct introspection, link);
+        list_remove(link);
+        fetch_cancel(&i->fetch);
+        i->done(i, ERR_UNAVAILABLE, NULL);
+    }
+    p->running_n = 0;
+}
