@@ -6,6 +6,7 @@
 #include "node/tls/acme/served.h"
 #include "node/admin/expiry_timer.h"
 #include "node/admin/socket/socket.h"
+#include "node/directory/oidc/service.h"
 #include "node/domain/access.h"
 #include "node/domain/topology.h"
 #include "node/delivery/answers.h"
@@ -163,6 +164,7 @@ static void cluster_changed(void *arg)
 {
     struct node *n = arg;
     served_changed(n->served);
+    oidc_service_changed(n->services.oidc);
     sessions_recheck(n->workers, n->services.store);
 }
 
@@ -328,6 +330,7 @@ static void node_end(struct node *n)
     uv_close((uv_handle_t *)&n->check, NULL);
     for (size_t i = 0; i < sizeof n->signals / sizeof n->signals[0]; i++)
         uv_close((uv_handle_t *)&n->signals[i], NULL);
+    oidc_service_stop(n->services.oidc);
     compute_free(&n->services.behind); /* it asks replication for secrets */
     /* Workers still run: what was pending comes home to them as canceled. */
     replication_end(n);
@@ -808,6 +811,8 @@ static int services_open(struct node *n, struct err_detail *e)
     int r = trace_start(&n->services, c->data, c->trace, n->metrics, &n->services.trace);
     if (r)
         return err_set(e, r, "cannot start the trace thread: %s", err_text(r));
+    if ((r = oidc_service_start(&n->services, c->queue_resolvers, n->metrics, &n->services.oidc, e)))
+        return r;
     const struct tls_config files = tls_files(n, c);
     r = tls_new(&files, &n->tls, e);
     if (r == 0 && c->filter_milter && checks_milters_check(c->filter_milter))
@@ -905,6 +910,7 @@ void node_free(struct node **np)
     served_free(&n->served);
     health_close(&n->health);
     tls_free(&n->tls);
+    oidc_service_free(&n->services.oidc);
     metrics_free(&n->metrics);
     answers_free(&n->services.answers);
     sieve_service_free(&n->services.sieve);
