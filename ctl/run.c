@@ -5,6 +5,7 @@
 #include "ctl/apply.h"
 #include "ctl/complete.h"
 #include "ctl/connection.h"
+#include "ctl/file_arguments.h"
 #include "ctl/help.h"
 #include "ctl/import.h"
 #include "ctl/prompt.h"
@@ -295,6 +296,8 @@ static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
                    ? CTL_FAILED
                : json_integer_value(json_object_get(data, "unknown")) ? CTL_UNAVAILABLE
                                                                       : CTL_OK;
+    if (strcmp(o->verb->name, "oidc test") == 0)
+        return json_is_true(json_object_get(data, "passed")) ? CTL_OK : CTL_FAILED;
     if (strcmp(o->verb->name, "import") == 0)
         return json_is_true(json_object_get(data, "whole")) ? CTL_OK : CTL_FAILED;
     if (strcmp(o->verb->name, "verify") != 0 || json_is_true(json_object_get(data, "same")))
@@ -507,6 +510,8 @@ static enum ctl_exit verb_run(struct options *o)
         rv = secret_take(o, &detail);
     if (rv == 0)
         rv = value_take(o, &detail);
+    if (rv == 0)
+        rv = file_arguments_read(o->verb, o->args, &detail);
     if (rv != 0)
         return fail(o, rv, detail.text, NULL);
     rv = admin_args_check(o->verb, o->args, &detail);

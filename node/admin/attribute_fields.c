@@ -2,6 +2,7 @@
 
 #include "node/admin/apply_hosted.h"
 #include "node/admin/expiry_rules.h"
+#include "node/admin/oidc.h"
 #include "node/admin/old_server.h"
 #include "node/admin/sender_policy.h"
 #include "node/auth/protocols.h"
@@ -44,6 +45,8 @@ const struct attribute_field attribute_fields[] = {
     {"expire", SCOPE_ANY, EXPIRY_PREFIX, .entry_read = expiry_mailbox_read, .value_read = expiry_days_read,
      .value_write = expiry_days_write, .entries_max = EXPIRY_RULES_MAX},
     {"old_server", SCOPE_DOMAIN, ATTRIBUTE_OLD_SERVER, .value_read = old_server_field_read},
+    {"oidc", SCOPE_DOMAIN, ATTRIBUTE_OIDC, .value_read = oidc_field_read, .value_write = oidc_field_write,
+     .notify = true},
     {"quota", SCOPE_DOMAIN, DOMAIN_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
     {"user_quota", SCOPE_DOMAIN, DOMAIN_USER_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
     {"max_users", SCOPE_DOMAIN, DOMAIN_MAX_USERS, .value_read = hosted_max_users_read,

@@ -1,0 +1,38 @@
+#include "ctl/file_arguments.h"
+
+#include "ctl/text_file.h"
+
+#include <stdio.h>
+
+enum { FILE_ARGUMENT_MAX = 256 * 1024 };
+
+static int file_read(const char *path, const char *name, json_t *args, struct err_detail *e)
+{
+    struct buf text = {0};
+    struct err_detail why = {{0}};
+    int rc = text_file_read(path, FILE_ARGUMENT_MAX, &text, &why);
+    if (rc == 0)
+        rc = text_utf8_check(buf_slice(&text), &why);
+    struct slice all = buf_slice(&text);
+    while (all.n > 0 && (all.p[all.n - 1] == '\n' || all.p[all.n - 1] == '\r'))
+        all.n--;
+    if (rc == 0 && all.n == 0)
+        rc = err_set(&why, ERR_INVALID, "it is empty");
+    if (rc == 0)
+        json_object_set_new(args, name, json_stringn((const char *)all.p, all.n));
+    buf_wipe(&text);
+    return rc ? err_set(e, rc, "%s: %s", strcmp(path, "-") == 0 ? "standard input" : path, why.text) : 0;
+}
+
+int file_arguments_read(const struct admin_verb *verb, json_t *args, struct err_detail *e)
+{
+    int rc = 0;
+    for (const struct admin_arg *a = verb->args; rc == 0 && a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
+        char option[64];
+        snprintf(option, sizeof option, "%s_file", a->name);
+        const char *path = json_string_value(json_object_get(args, option));
+        if (a->inner && path && (admin_is_secret(a->type) || strcmp(path, "none") != 0))
+            rc = file_read(path, a->name, args, e);
+    }
+    return rc;
+}
