@@ -1,0 +1,192 @@
+"""The recipes of docs/guide/single-sign-on.md with a real OpenID provider: tokens on all protocols, key rotation and outages."""
+import base64
+import concurrent.futures
+import json
+
+from support.cluster import PASSWORD, check, wait_for
+from support.mail import Imap
+from support.oidc import CLIENT_SECRET, PROTOCOLS, package_folder, providers_start, token_login
+
+ANN, BOB, EVE = "ann@example.org", "bob@example.org", "eve@example.net"
+
+
+def expect(wanted, what, *login):
+    got = token_login(*login)
+    check(got == wanted, f"{what}: {got}, not {wanted}")
+
+
+def offers_tokens(node):
+    client = Imap(node)
+    offered = b"AUTH=OAUTHBEARER" in client.do("CAPABILITY")[0][0]
+    client.logout()
+    return offered
+
+
+def steps(node, domain="example.org", token=None, user=None):
+    """What mailctl oidc test says, as {step: "result: detail"}."""
+    options = (["--token-file", "-"] if token else []) + (["--user", user] if user else [])
+    r = node.ctl("oidc", "test", domain, "--json", *options, text=token and token + "\n", ok=False)
+    check(r.stdout, f"oidc test: {r.stderr}")
+    data = json.loads(r.stdout)
+    check(data["passed"] == (r.returncode == 0) == all(s["result"] == "ok" for s in data["steps"]), f"oidc test: {r.returncode} {data}")
+    return {s["step"]: f"{s['result']}: {s['detail']}" for s in data["steps"]}
+
+
+def configure(cluster, ours, theirs):
+    node = cluster.nodes[0]
+    check(not offers_tokens(node), "OAUTHBEARER is offered without a provider")
+    valid = ["--issuer", ours.issuer, "--audience", "mail"]
+    for words, error in ((["--issuer", ours.issuer], "--audience"), (["--issuer", "http://sso.example", "--audience", "mail"], "https"),
+                         (valid + ["--client-id", "merlion"], "--client-secret-file"), (valid + ["--ca-file", __file__], "PEM")):
+        r = node.ctl("oidc", "set", "example.org", *words, ok=False)
+        check(r.returncode == 2 and error in r.stderr, f"oidc set {words}: {r.returncode} {r.stderr}")
+    check(node.ctl("oidc", "show", "example.org", ok=False).returncode == 3, "a refused command has left a configuration")
+
+    node.ctl("oidc", "set", "example.org", *valid, "--scope", "mail")
+    check("certificate" in steps(node)["discovery"], "the provider's certificate is accepted without its CA")
+    node.ctl("oidc", "set", "example.org", "--ca-file", cluster.ca, "--client-id", "merlion", "--client-secret-file", "-", text="wrong\n")
+    check("client id and secret" in steps(node)["introspection"], "a wrong client secret is not explained")
+    node.ctl("oidc", "set", "example.org", "--client-secret-file", "-", text=CLIENT_SECRET + "\n")
+    found = steps(node, token=ours.token(ANN))
+    check(list(found) == ["discovery", "keys", "introspection", "token"] and all(s.startswith("ok") for s in found.values()), f"{found}")
+    r = node.ctl("oidc", "set", "example.org", "--issuer", theirs.issuer, ok=False)
+    check(r.returncode == 2, "the client secret follows the domain to another issuer")
+
+    line = {"domain": "example.net", "oidc": {"issuer": theirs.issuer, "audiences": ["mail"], "ca": open(cluster.ca).read()}}
+    node.ctl("apply", "-", "--yes", text=json.dumps(line) + "\n")
+    wait_for(lambda: all(map(offers_tokens, cluster.nodes)), 30, "OAUTHBEARER is not offered")
+
+
+def accepted_tokens(cluster, ours):
+    node = cluster.nodes[0]
+    before, tokens = ours.requests("/jwks"), [ours.token(ANN) for _ in range(8)]
+    with concurrent.futures.ThreadPoolExecutor(len(tokens)) as pool:
+        results = set(pool.map(lambda token: token_login(node, ANN, token), tokens))
+    check(results == {"accepted"} and ours.requests("/jwks") == before + 1, f"concurrent logins: {results}, {ours.call('log')}")
+    for i, protocol in enumerate(PROTOCOLS):
+        for mechanism in ("OAUTHBEARER", "XOAUTH2"):
+            for form in ("jwt", "opaque"):
+                expect("accepted", f"{form} with {mechanism} on {protocol}", cluster.nodes[i % 3], ANN, ours.token(ANN, format=form), protocol, mechanism)
+    expect("accepted", "a JWT without a user name", node, "", ours.token(BOB))
+    expect("accepted", "an address in upper case, in a domain alias", node, ANN, ours.token("Ann@Example.COM"))
+    Imap(node, ANN, PASSWORD).logout()
+
+
+def with_claims(token, **changes):
+    header, payload, signature = token.split(".")
+    claims = {**json.loads(base64.urlsafe_b64decode(payload + "==")), **changes}
+    return ".".join([header, base64.urlsafe_b64encode(json.dumps(claims).encode()).decode().rstrip("="), signature])
+
+
+def refused_tokens(cluster, ours, theirs):
+    node, revoked = cluster.nodes[0], ours.token(ANN, format="opaque")
+    ours.call("revoke", token=revoked)
+    cases = [(ANN, theirs.token(ANN), "another issuer"), (ANN, with_claims(ours.token(BOB), email=ANN), "signature is invalid"),
+             (ANN, revoked, "not active"), (ANN, "eyJhbGciOiJub25lIn0." + ours.token(ANN).split(".")[1] + ".", "algorithm")]
+    for form in ("jwt", "opaque"):
+        cases += [(BOB, ours.token(ANN, format=form), "another user"), (EVE, ours.token(EVE, format=form), "another domain"),
+                  (ANN, ours.token(ANN, format=form, audience="wiki"), "another audience"), (ANN, ours.token(ANN, format=form, scope="wiki"), "scope"),
+                  (ANN, ours.token(ANN, format=form, claims={"email_verified": False}), "not verified"),
+                  (ANN, ours.token("ann", format=form), "not an email address")]
+    for user, token, reason in cases:
+        explained = steps(node, token=token, user=user)["token"]
+        check(explained.startswith("refused") and reason in explained, f"expected '{reason}': {explained}")
+    # Failed logins are answered after a delay, so these run side by side.
+    logins = [(EVE, ours.token(EVE)), ("", ours.token(EVE)), (ANN, theirs.token(ANN), "pop3"), (BOB, ours.token(ANN), "submission", "XOAUTH2"),
+              (ANN, revoked, "managesieve"), (EVE, ours.token(EVE, format="opaque")), ("", ours.token(ANN, format="opaque"))]
+    before = ours.requests("/token/introspection")
+    with concurrent.futures.ThreadPoolExecutor(len(logins)) as pool:
+        results = list(pool.map(lambda login: token_login(cluster.nodes[2], *login), logins))
+    check(results == ["refused"] * len(logins), f"logins with bad tokens: {results}")
+    check(ours.requests("/token/introspection") == before + 1, "a token has been sent to the provider of another user's domain")
+
+
+def bare_names(node, ours):
+    node.ctl("oidc", "set", "example.org", "--claim", "preferred_username", "--bare-names", "on")
+    expect("accepted", "a bare user name", node, ANN, ours.token("7", claims={"preferred_username": "ann"}))
+    node.ctl("oidc", "set", "example.org", "--claim", "email", "--bare-names", "off")
+
+
+def discovery_guard(node, ours, theirs):
+    """`theirs` stands for any other server on a private address."""
+    before = theirs.requests()
+    ours.call("set", discovery={"jwks_uri": f"{theirs.issuer}/jwks", "introspection_endpoint": f"{theirs.issuer}/token/introspection"})
+    found = steps(node)
+    check(found["keys"].startswith("failed") and found["introspection"].startswith("failed") and theirs.requests() == before, f"{found}")
+    ours.call("set", discovery={"issuer": theirs.issuer})
+    check("issuer differs" in steps(node)["discovery"], "a discovery document of another issuer is accepted")
+    ours.call("set", discovery={})
+
+
+def rotation(node, ours):
+    withdrawn, algorithms = ours.token(ANN), ["RS256", "PS256", "EdDSA"]
+    ours.call("rotate", algorithms=algorithms)
+    for alg in algorithms:
+        expect("accepted", f"a new {alg} key", node, ANN, ours.token(ANN, alg=alg))
+    check("not signed with a key of the provider" in steps(node, token=withdrawn)["token"], "a withdrawn key is accepted")
+    return withdrawn
+
+
+def outage(node, ours, theirs):
+    """The node has the keys of `ours`, and none of `theirs`."""
+    before = ours.requests()
+    ours.call("set", mode="stalled")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        stalled = pool.submit(token_login, node, ANN, ours.token(ANN, format="opaque"))
+        wait_for(lambda: ours.requests() > before, 30, "the token is not introspected")
+        expect("accepted", "another domain during a stall", node, EVE, theirs.token(EVE))
+        ours.call("set", mode="down")
+        check(stalled.result() == "temporary", f"a stalled introspection: {stalled.result()}")
+    expect("accepted", "a cached key during an outage", node, ANN, ours.token(ANN))
+    for protocol in PROTOCOLS:
+        expect("temporary", f"an opaque token on {protocol} during an outage", node, ANN, ours.token(ANN, format="opaque"), protocol)
+    check(node.metric('merlion_oidc_requests_total{kind="introspection",result="failed"}') >= 5, "failed requests are not counted")
+    ours.call("set", mode="up")
+    expect("accepted", "an opaque token after the outage", node, ANN, ours.token(ANN, format="opaque"))
+
+
+def secret_is_kept(cluster, ours):
+    node = cluster.nodes[0]
+    exported = node.ctl("export").stdout
+    shown = [exported, node.ctl("oidc", "show", "example.org", "--json").stdout, node.ctl("audit").stdout, *(n.log_text() for n in cluster.nodes)]
+    check(not any(CLIENT_SECRET in text for text in shown), "the client secret is shown")
+    node.ctl("oidc", "remove", "example.org", "--yes")
+    expect("refused", "a token after oidc remove", node, ANN, ours.token(ANN))
+    node.ctl("apply", "-", "--yes", text=exported)
+    node.ctl("cluster", "renew")
+    node.ctl("domain", "rename", "example.org", "renamed.example", "--yes")
+    expect("accepted", "an opaque token after apply, renew and rename", node, "ann@renamed.example", ours.token(ANN, format="opaque"))
+    for domain in ("renamed.example", "example.net"):
+        node.ctl("oidc", "remove", domain, "--yes")
+    wait_for(lambda: not any(map(offers_tokens, cluster.nodes)), 30, "OAUTHBEARER is still offered")
+
+
+def run(t):
+    package = package_folder()
+    cluster = t.cluster(settings=["limits.password_cost=1"])
+    node = cluster.nodes[0]
+    ours, theirs = providers_start(t, package, 2, cluster)
+    for domain in ("example.org", "example.net"):
+        node.ctl("domain", "add", domain)
+    node.ctl("domain", "alias", "add", "example.com", "example.org")
+    for user in (ANN, BOB, EVE):
+        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    configure(cluster, ours, theirs)
+    t.say("configured")
+    expiring = ours.token(BOB, lifetime=2)
+    accepted_tokens(cluster, ours)
+    t.say("JWTs and opaque tokens are accepted on all protocols")
+    refused_tokens(cluster, ours, theirs)
+    discovery_guard(node, ours, theirs)
+    t.say("bad tokens and discovery documents are refused")
+    withdrawn = rotation(node, ours)
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        wait_for(lambda: "has expired" in steps(node, token=expiring)["token"], 30, "the token does not expire")
+        late = [pool.submit(token_login, node, ANN, withdrawn), pool.submit(token_login, node, BOB, expiring)]
+        check([login.result() for login in late] == ["refused"] * 2, "a withdrawn key or an expired token logs in")
+    t.say("keys rotated")
+    outage(node, ours, theirs)
+    t.say("outage")
+    bare_names(node, ours)
+    secret_is_kept(cluster, ours)
+    cluster.verify()

@@ -1,0 +1,112 @@
+// OpenID providers for tests, made of the npm package oidc-provider: one for each port. oidc.py starts and controls them.
+import { generateKeyPairSync, randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import http from "node:http";
+import https from "node:https";
+import { json } from "node:stream/consumers";
+import { pathToFileURL } from "node:url";
+
+const options = JSON.parse(process.argv[2]);
+const { default: Provider } = await import(pathToFileURL(`${options.package}/lib/index.js`));
+const RESOURCE = "urn:example:mail";
+
+function newKey(alg) {
+    const [type, parameters] = { RS256: ["rsa", { modulusLength: 2048 }], PS256: ["rsa", { modulusLength: 2048 }],
+        ES256: ["ec", { namedCurve: "P-256" }], EdDSA: ["ed25519"] }[alg];
+    return { ...generateKeyPairSync(type, parameters).privateKey.export({ format: "jwk" }), kid: randomUUID(), alg, use: "sig" };
+}
+
+class Realm {
+    constructor(port) {
+        this.issuer = `${options.cert ? "https" : "http"}://localhost:${port}`;
+        this.state = { mode: "up", discovery: {} };
+        this.requests = [];
+        this.held = [];
+        this.claims = new Map();
+        this.rotate({ algorithms: ["ES256"] });
+    }
+
+    // The new keys sign from now on. The old ones are withdrawn.
+    rotate({ algorithms }) {
+        this.keys = algorithms.map(newKey);
+        this.build();
+    }
+
+    build() {
+        const alg = this.keys[0].alg;
+        const client = { client_secret: options.secret, id_token_signed_response_alg: alg };
+        this.provider = new Provider(this.issuer, {
+            jwks: { keys: this.keys },
+            cookies: { keys: ["a cookie key for tests"] },
+            clients: [{ ...client, client_id: "webmail", redirect_uris: [options.redirect], token_endpoint_auth_method: "client_secret_post" },
+                { ...client, client_id: "merlion", redirect_uris: [], response_types: [], grant_types: [] }],
+            claims: { email: ["email", "email_verified"] },
+            findAccount: (_, id) => ({ accountId: id, claims: () => ({ sub: id, email: id, email_verified: true }) }),
+            extraTokenClaims: (_, token) => ({ email: token.accountId, email_verified: true, ...this.claims.get(token.grantId) }),
+            features: {
+                introspection: { enabled: true, allowedPolicy: () => true },
+                resourceIndicators: {
+                    defaultResource: () => RESOURCE,
+                    useGrantedResource: () => true,
+                    getResourceServerInfo: () => ({ scope: "mail", audience: "mail", accessTokenFormat: "jwt", jwt: { sign: { alg } } }),
+                },
+            },
+        });
+        this.provider.use(async (context, next) => {
+            await next();
+            if (context.path === "/.well-known/openid-configuration")
+                Object.assign(context.body, this.state.discovery);
+        });
+        this.handler = this.provider.callback();
+    }
+
+    // An access token as the token endpoint would issue it, without the login in a browser.
+    async token({ user, format = "jwt", audience = "mail", scope = "mail", lifetime = 600, alg = this.keys[0].alg, claims = {} }) {
+        const grant = new this.provider.Grant({ accountId: user, clientId: "webmail" });
+        grant.addResourceScope(RESOURCE, scope);
+        const grantId = await grant.save();
+        this.claims.set(grantId, claims);
+        const resourceServer = new this.provider.ResourceServer(RESOURCE, { scope, audience, accessTokenFormat: format, jwt: { sign: { alg } } });
+        const client = await this.provider.Client.find("webmail");
+        return new this.provider.AccessToken({ accountId: user, client, grantId, scope, resourceServer, expiresIn: lifetime }).save();
+    }
+
+    async revoke({ token }) {
+        await (await this.provider.AccessToken.find(token)).destroy();
+    }
+
+    // mode: "up"; "down" drops connections; "stalled" holds requests until the mode changes.
+    set(state) {
+        Object.assign(this.state, state);
+        for (const [request, response] of this.held.splice(0))
+            this.serve(request, response);
+    }
+
+    log() {
+        return this.requests;
+    }
+
+    serve(request, response) {
+        if (this.state.mode === "down")
+            request.socket.destroy();
+        else if (this.state.mode === "stalled")
+            this.held.push([request, response]);
+        else
+            this.handler(request, response);
+    }
+
+    async receive(request, response) {
+        const [, action] = request.url.match(/^\/test\/(rotate|token|revoke|set|log)$/) ?? [];
+        if (action)
+            return response.end(JSON.stringify(await this[action](await json(request)) ?? null));
+        this.requests.push(request.url);
+        this.serve(request, response);
+    }
+}
+
+for (const port of options.ports) {
+    const realm = new Realm(port);
+    const receive = (request, response) => realm.receive(request, response).catch(error => response.writeHead(500).end(error.stack));
+    const server = options.cert ? https.createServer({ cert: readFileSync(options.cert), key: readFileSync(options.key) }, receive) : http.createServer(receive);
+    server.listen(port, "127.0.0.1");
+}
