@@ -23,6 +23,14 @@ struct backend_auth_ops {
     void (*auth)(struct backend *b, struct backend_auth *op);
     /* For the host, a few times an hour: a session that began with this proof lives. */
     void (*login_lives)(struct backend *b, const struct login_proof *p);
+    /* Does any domain accept access tokens? NULL: none does. */
+    bool (*accepts_tokens)(struct backend *b);
 };
+
+/* Clients choose OAUTHBEARER or XOAUTH2 when they see it, so both are offered only if this is true. */
+static inline bool backend_accepts_tokens(struct backend *b)
+{
+    return b->auth->accepts_tokens && b->auth->accepts_tokens(b);
+}
 
 #endif

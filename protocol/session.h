@@ -149,7 +149,7 @@ static inline bool session_turn_over(struct session *s)
 }
 
 struct session_limits {
-    size_t line_max;         /* octets of a command line, literals aside (IMAP 64 KiB, SMTP 2048 incl. AUTH 12288) */
+    size_t line_max;         /* octets of a command line, literals aside (IMAP 64 KiB, SMTP 2048, more for AUTH) */
     size_t message_max;      /* octets of a message: SIZE, APPENDLIMIT */
     size_t held_max;         /* octets of a message that SMTP gathers before the backend hears of it */
     size_t literal_max;      /* octets of a non-APPEND literal */

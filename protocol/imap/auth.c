@@ -50,6 +50,19 @@ static void auth_refused(struct imap *im)
     auth_failed(im, "[AUTHENTICATIONFAILED] Authentication failed");
 }
 
+static void sasl_step(struct imap *im, enum sasl_result result, struct buf *challenge);
+
+/* Counted now: the client may cancel instead of answering the challenge. The last try gets no challenge. */
+static void token_reject(struct imap *im)
+{
+    struct auth_run *r = im->data;
+    struct buf challenge = {0};
+    im->auth_failed_n++;
+    sasl_step(im, sasl_token_reject(&r->sasl, &challenge), &challenge);
+    buf_close(&challenge);
+    imap_wake(im);
+}
+
 static void auth_done(struct backend_op *op)
 {
     struct imap *im = op->owner;
@@ -61,7 +74,10 @@ static void auth_done(struct backend_op *op)
         return;
     }
     if (op->status == ERR_DENIED) {
-        auth_refused(im);
+        if (r->auth.bearer && im->auth_failed_n + 1 < im->limits->auth_tries_max)
+            token_reject(im);
+        else
+            auth_refused(im);
         return;
     }
     if (op->status != 0) {
@@ -84,7 +100,8 @@ static void auth_done(struct backend_op *op)
 static void auth_start(struct imap *im, struct slice user, struct slice password)
 {
     struct auth_run *r = im->data;
-    if (user.n == 0 || user.n > SASL_USER_MAX || password.n > SASL_PASSWORD_MAX) {
+    r->auth.bearer = sasl_has_token(&r->sasl);
+    if (!r->auth.bearer && (user.n == 0 || user.n > SASL_USER_MAX || password.n > SASL_PASSWORD_MAX)) {
         /* The backend logs all other failures. */
         log_event(LOG_INFO, "login failed", LOG_S("session", im->s.peer.id), LOG_S("client", im->s.peer.address));
         auth_refused(im);
@@ -148,6 +165,10 @@ static void sasl_step(struct imap *im, enum sasl_result result, struct buf *chal
         break;
     case SASL_READY:
         auth_start(im, r->sasl.user, r->sasl.password);
+        sasl_wipe(&r->sasl);
+        break;
+    case SASL_REJECTED:
+        imap_finish(im, "NO [AUTHENTICATIONFAILED] Authentication failed");
         break;
     case SASL_CANCELED:
         imap_finish_bad(im, "Authentication aborted by client");
@@ -164,11 +185,18 @@ static void sasl_step(struct imap *im, enum sasl_result result, struct buf *chal
     }
 }
 
+/* The exchange has its own copy. The line is freed before the command ends, without being wiped. */
+static void line_wipe(struct imap *im)
+{
+    mem_wipe(im->in.line.base, im->in.line.cap);
+}
+
 static void sasl_line(struct imap *im, struct slice line)
 {
     struct auth_run *r = im->data;
     struct buf challenge = {0};
     enum sasl_result result = sasl_respond(&r->sasl, line, &challenge);
+    line_wipe(im);
     sasl_step(im, result, &challenge);
     buf_close(&challenge);
 }
@@ -179,7 +207,9 @@ void imap_authenticate_run(struct imap *im)
     if (plaintext_refused(im))
         return;
     struct buf challenge = {0};
-    enum sasl_result result = sasl_start(&r->sasl, r->mechanism, r->has_initial, r->initial, &challenge);
+    enum sasl_result result = sasl_start(&r->sasl, backend_accepts_tokens(im->s.backend), r->mechanism, r->has_initial,
+                                         r->initial, &challenge);
+    line_wipe(im);
     sasl_step(im, result, &challenge);
     buf_close(&challenge);
 }

@@ -1,6 +1,9 @@
 /* Commands that are about the session: CAPABILITY, NOOP, CHECK, ID, ENABLE, NAMESPACE, IDLE, LOGOUT. */
 #include "protocol/imap/push.h"
 
+#include "protocol/backend_auth.h"
+#include "protocol/sasl/sasl.h"
+
 bool imap_no_args(struct imap *im, struct imap_args *a)
 {
     (void)im;
@@ -11,8 +14,10 @@ void imap_capability_write(const struct imap *im, struct buf *out)
 {
     buf_append_str(out, "CAPABILITY IMAP4rev2 IMAP4rev1 LITERAL+ SASL-IR ID ENABLE IDLE");
     if (im->account == 0) {
-        bool plain = im->s.peer.tls || !im->s.peer.tls_available;
-        buf_append_str(out, plain ? " AUTH=PLAIN AUTH=LOGIN" : " STARTTLS LOGINDISABLED");
+        if (im->s.peer.tls || !im->s.peer.tls_available)
+            sasl_mechanisms_write(backend_accepts_tokens(im->s.backend), " AUTH=", "", out);
+        else
+            buf_append_str(out, " STARTTLS LOGINDISABLED");
         return;
     }
     buf_append_str(

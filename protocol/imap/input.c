@@ -17,6 +17,19 @@ static void tail_add(struct imap_input *in, struct slice s)
     in->tail_n = keep + s.n;
 }
 
+/* As buf_append_slice, but growing leaves no copy behind: an access token may arrive in several reads. */
+static void append_wiping(struct buf *line, struct slice s)
+{
+    if (buf_len(line) > 0 && s.n > line->cap - line->end) {
+        struct buf larger = {0};
+        buf_reserve(&larger, buf_len(line) + s.n);
+        buf_append_slice(&larger, buf_slice(line));
+        buf_wipe(line);
+        *line = larger;
+    }
+    buf_append_slice(line, s);
+}
+
 static void text_add(struct imap_input *in, struct slice s)
 {
     tail_add(in, s);
@@ -25,7 +38,7 @@ static void text_add(struct imap_input *in, struct slice s)
         in->refused = "BAD NUL is not allowed";
     if (s.n > room && in->refused == NULL)
         in->refused = imap_input_too_long;
-    buf_append_slice(&in->line, slice_first(s, room)); /* of a refused one the tag is wanted */
+    append_wiping(&in->line, slice_first(s, room)); /* of a refused one the tag is wanted */
     in->text_n += s.n;
 }
 

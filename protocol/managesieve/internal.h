@@ -1,6 +1,6 @@
 /* A ManageSieve session (RFC 5804). It belongs to the session's thread, except during COMPILING (see check.c).
  *
- *   COMMAND ─┬─► SASL ─► PASSWORD ──────────────┐
+ *   COMMAND ─┬─► SASL ◄► PASSWORD ──────────────┐
  *      ▲     └─► SYNCING ─► COMPILING ─► WRITING ┤       any state ─► CLOSING
  *      └─────────────────────────────────────────┘
  *
@@ -17,7 +17,7 @@
 #include "protocol/session.h"
 
 enum {
-    MANAGESIEVE_LINE_MAX = 16 * 1024,           /* bytes of a line, and of any literal but a script */
+    MANAGESIEVE_LINE_MAX = SASL_LINE_MAX,       /* bytes of a line, and of any literal but a script */
     MANAGESIEVE_DISCARD_MAX = 64 * 1024 * 1024, /* a larger literal closes the connection instead of being skipped */
     MANAGESIEVE_QUOTED_MAX = 1024,              /* bytes of a quoted string that the server sends (RFC 5804 4) */
     MANAGESIEVE_IDLE_MS = 31 * 60 * 1000,       /* RFC 5804 1.2: at least 30 minutes */

@@ -18,6 +18,17 @@ static void login_refuse(struct managesieve *m, const char *code, const char *te
         managesieve_bye(m, code, text);
 }
 
+static void exchange_continue(struct managesieve *m, enum sasl_result result, struct buf *challenge);
+
+/* Counted now: the client may cancel instead of answering the challenge. The last try gets no challenge. */
+static void token_reject(struct managesieve *m)
+{
+    struct buf challenge = {0};
+
+    m->auth_tries++;
+    exchange_continue(m, sasl_token_reject(&m->sasl, &challenge), &challenge);
+}
+
 static void login_answer(struct managesieve *m)
 {
     int status = m->auth.op.status;
@@ -26,6 +37,8 @@ static void login_answer(struct managesieve *m)
         managesieve_ok(m, "Logged in");
     else if (m->auth.protocol_off)
         login_refuse(m, NULL, "ManageSieve is disabled for this account");
+    else if (status == ERR_DENIED && m->auth.bearer && m->auth_tries + 1 < m->limits->auth_tries_max)
+        token_reject(m);
     else if (status == ERR_DENIED)
         login_refuse(m, NULL, "Authentication failed");
     else if (status == ERR_BUSY)
@@ -60,12 +73,22 @@ static void password_check(struct managesieve *m)
     m->auth = (struct backend_auth){.op = {.done = password_checked, .owner = m},
                                     .user = m->sasl.user,
                                     .password = m->sasl.password,
+                                    .bearer = sasl_has_token(&m->sasl),
                                     .client = slice_str(s->peer.address)};
     managesieve_move(m, MANAGESIEVE_PASSWORD);
     session_op_begin(s, &m->auth.op);
     s->backend->auth->auth(s->backend, &m->auth);
     m->auth.user = m->auth.password = (struct slice){0};
-    sasl_close(&m->sasl);
+    sasl_wipe(&m->sasl);
+}
+
+static void mechanism_refuse(struct managesieve *m)
+{
+    char text[128];
+
+    snprintf(text, sizeof text, "Unsupported authentication mechanism, use one of: %s",
+             sasl_mechanisms(backend_accepts_tokens(m->session.backend)));
+    managesieve_no(m, NULL, text);
 }
 
 /* Frees the challenge. */
@@ -85,7 +108,10 @@ static void exchange_continue(struct managesieve *m, enum sasl_result result, st
         managesieve_no(m, NULL, "Authentication aborted by client");
         break;
     case SASL_UNKNOWN:
-        managesieve_no(m, NULL, "Unsupported authentication mechanism, use one of: " SASL_MECHANISMS);
+        mechanism_refuse(m);
+        break;
+    case SASL_REJECTED:
+        managesieve_no(m, NULL, "Authentication failed");
         break;
     case SASL_REFUSED:
         login_refuse(m, NULL, "Logging in as another user is not supported");
@@ -106,7 +132,8 @@ void managesieve_authenticate(struct managesieve *m)
         managesieve_no(m, "ENCRYPT-NEEDED", "Plaintext authentication is disabled, use STARTTLS first");
         return;
     }
-    enum sasl_result result = sasl_start(&m->sasl, managesieve_argument(m, 0), initial.n > 0, initial, &challenge);
+    enum sasl_result result = sasl_start(&m->sasl, backend_accepts_tokens(m->session.backend),
+                                         managesieve_argument(m, 0), initial.n > 0, initial, &challenge);
     exchange_continue(m, result, &challenge);
 }
 

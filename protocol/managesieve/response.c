@@ -72,7 +72,8 @@ void managesieve_capabilities_write(struct managesieve *m)
     capability_write(&s->out, "SIEVE", sieve_capabilities());
     capability_write(&s->out, "NOTIFY", SIEVE_NOTIFY_METHODS);
     buf_printf(&s->out, "\"MAXREDIRECTS\" \"%d\"\r\n", SIEVE_REDIRECTS_DEFAULT);
-    capability_write(&s->out, "SASL", managesieve_password_allowed(m) ? SASL_MECHANISMS : "");
+    capability_write(&s->out, "SASL",
+                     managesieve_password_allowed(m) ? sasl_mechanisms(backend_accepts_tokens(s->backend)) : "");
     if (s->peer.tls_available && !s->peer.tls)
         buf_append_str(&s->out, "\"STARTTLS\"\r\n");
     if (managesieve_logged_in(m))

@@ -24,7 +24,7 @@ static void capa_run(struct pop3 *p, struct slice arg)
     buf_append_str(out, "+OK Capabilities\r\nTOP\r\nUIDL\r\nRESP-CODES\r\nAUTH-RESP-CODE\r\nPIPELINING\r\n"
                         "UTF8 USER\r\nLANG\r\n");
     if (pop3_password_allowed(p))
-        buf_append_str(out, "USER\r\nSASL " SASL_MECHANISMS "\r\n");
+        buf_printf(out, "USER\r\nSASL %s\r\n", sasl_mechanisms(backend_accepts_tokens(p->session.backend)));
     if (before && !p->session.peer.tls && p->session.peer.tls_available)
         buf_append_str(out, "STLS\r\n");
     buf_append_str(out, "EXPIRE NEVER\r\nIMPLEMENTATION Merlion-" MERLION_VERSION "\r\n.\r\n");

@@ -24,7 +24,6 @@
 
 enum {
     POP3_LINE_MAX = 512,           /* octets of a command (RFC 2449 4 wants at least 255) */
-    POP3_AUTH_LINE_MAX = 12288,    /* RFC 5034 4 */
     POP3_IDLE_MS = 10 * 60 * 1000, /* RFC 1939 3 */
 };
 

@@ -111,6 +111,18 @@ static void logged_in(struct pop3 *p)
     p->session.backend->ops->sync(p->session.backend, &p->sync);
 }
 
+static void exchange_step(struct pop3 *p, enum sasl_result result, struct buf *challenge);
+
+/* Counted now: the client may cancel instead of answering the challenge. The last try gets no challenge. */
+static void token_reject(struct pop3 *p)
+{
+    struct buf challenge = {0};
+
+    p->auth_tries++;
+    exchange_step(p, sasl_token_reject(&p->sasl, &challenge), &challenge);
+    buf_close(&challenge);
+}
+
 static void auth_done(struct backend_op *op)
 {
     struct pop3 *p = op->owner;
@@ -123,6 +135,8 @@ static void auth_done(struct backend_op *op)
     }
     if (p->auth.protocol_off) {
         auth_refused(p, "[SYS/PERM] ", "POP3 is disabled for this account");
+    } else if (op->status == ERR_DENIED && p->auth.bearer && p->auth_tries + 1 < p->limits->auth_tries_max) {
+        token_reject(p);
     } else if (op->status == ERR_DENIED) {
         auth_refused(p, "[AUTH] ", "Authentication failed");
     } else {
@@ -130,17 +144,19 @@ static void auth_done(struct backend_op *op)
                      op->status == ERR_BUSY ? "Too many login attempts, try again later"
                                             : "Temporary authentication failure, try again later");
     }
-    pop3_resume(p, POP3_AUTHORIZATION);
+    if (p->state != POP3_AUTH)
+        pop3_resume(p, POP3_AUTHORIZATION);
     p->session.host->wake(p->session.host);
 }
 
-static void password_check(struct pop3 *p, struct slice user, struct slice password)
+static void password_check(struct pop3 *p, struct slice user, struct slice password, bool bearer)
 {
     struct backend *b = p->session.backend;
 
     p->auth = (struct backend_auth){.op = {.done = auth_done, .owner = p},
                                     .user = user,
                                     .password = password,
+                                    .bearer = bearer,
                                     .client = slice_str(p->session.peer.address)};
     pop3_move(p, POP3_LOGIN);
     session_op_begin(&p->session, &p->auth.op);
@@ -183,7 +199,7 @@ void pop3_pass_run(struct pop3 *p, struct slice arg)
         auth_refused(p, "[AUTH] ", "Authentication failed");
         return;
     }
-    password_check(p, slice_str(p->name), arg);
+    password_check(p, slice_str(p->name), arg, false);
     p->name[0] = '\0';
 }
 
@@ -200,14 +216,17 @@ static void exchange_step(struct pop3 *p, enum sasl_result result, struct buf *c
         return;
     }
     if (result == SASL_READY) {
-        password_check(p, p->sasl.user, p->sasl.password);
-        sasl_close(&p->sasl);
+        password_check(p, p->sasl.user, p->sasl.password, sasl_has_token(&p->sasl));
+        sasl_wipe(&p->sasl);
         return;
     }
     if (result == SASL_CANCELED)
         pop3_err(p, "", "Authentication aborted by client");
     else if (result == SASL_UNKNOWN)
-        pop3_err(p, "", "Unsupported authentication mechanism, use one of: " SASL_MECHANISMS);
+        buf_printf(&p->session.out, "-ERR Unsupported authentication mechanism, use one of: %s\r\n",
+                   sasl_mechanisms(backend_accepts_tokens(p->session.backend)));
+    else if (result == SASL_REJECTED)
+        pop3_err(p, "[AUTH] ", "Authentication failed");
     else if (result == SASL_REFUSED)
         auth_refused(p, "[AUTH] ", "Logging in as another user is not supported");
     else
@@ -215,16 +234,25 @@ static void exchange_step(struct pop3 *p, enum sasl_result result, struct buf *c
     pop3_resume(p, POP3_AUTHORIZATION);
 }
 
+static void mechanisms_list(struct pop3 *p, bool tokens)
+{
+    buf_append_str(&p->session.out, "+OK\r\n");
+    if (pop3_password_allowed(p))
+        sasl_mechanisms_write(tokens, "", "\r\n", &p->session.out);
+    buf_append_str(&p->session.out, ".\r\n");
+}
+
 void pop3_auth_run(struct pop3 *p, struct slice arg)
 {
     struct slice mechanism = slice_first(arg, slice_find(arg, ' '));
     struct slice initial = slice_trim(slice_from(arg, mechanism.n));
+    bool tokens = backend_accepts_tokens(p->session.backend);
     struct buf challenge = {0};
 
     if (mechanism.n == 0) /* older than CAPA, and still asked */
-        buf_append_str(&p->session.out, pop3_password_allowed(p) ? "+OK\r\nPLAIN\r\nLOGIN\r\n.\r\n" : "+OK\r\n.\r\n");
+        mechanisms_list(p, tokens);
     else if (!clear_refused(p))
-        exchange_step(p, sasl_start(&p->sasl, mechanism, initial.n > 0, initial, &challenge), &challenge);
+        exchange_step(p, sasl_start(&p->sasl, tokens, mechanism, initial.n > 0, initial, &challenge), &challenge);
     buf_close(&challenge);
 }
 

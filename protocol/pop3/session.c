@@ -9,7 +9,7 @@
 static const unsigned moves[] = {
     [POP3_AUTHORIZATION] = BIT(AUTH) | BIT(LOGIN) | BIT(CLOSING),
     [POP3_AUTH] = BIT(AUTH) | BIT(AUTHORIZATION) | BIT(LOGIN) | BIT(CLOSING),
-    [POP3_LOGIN] = BIT(AUTHORIZATION) | BIT(TAKING) | BIT(CLOSING),
+    [POP3_LOGIN] = BIT(AUTHORIZATION) | BIT(AUTH) | BIT(TAKING) | BIT(CLOSING),
     [POP3_TAKING] = BIT(TRANSACTION) | BIT(CLOSING),
     [POP3_TRANSACTION] = BIT(FETCH) | BIT(SENDING) | BIT(UPDATE) | BIT(CLOSING),
     [POP3_FETCH] = BIT(TRANSACTION) | BIT(SENDING) | BIT(CLOSING),
@@ -197,7 +197,7 @@ struct session *pop3_session_new(struct session_host *h, struct backend *b, cons
 
     session_init(&p->session, &ops, h, b, peer);
     p->limits = limits;
-    p->line.max = limits->line_max < POP3_AUTH_LINE_MAX ? limits->line_max : POP3_AUTH_LINE_MAX;
+    p->line.max = limits->line_max < SASL_LINE_MAX ? limits->line_max : SASL_LINE_MAX;
     pop3_ok(p, "Merlion POP3 ready");
     return &p->session;
 }

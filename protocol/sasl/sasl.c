@@ -3,6 +3,21 @@
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "protocol/sasl/bearer.h"
+
+const char *sasl_mechanisms(bool tokens)
+{
+    return tokens ? "PLAIN LOGIN OAUTHBEARER XOAUTH2" : "PLAIN LOGIN";
+}
+
+void sasl_mechanisms_write(bool tokens, const char *prefix, const char *suffix, struct buf *out)
+{
+    for (struct slice rest = slice_str(sasl_mechanisms(tokens)); rest.n > 0; rest = slice_trim(rest)) {
+        buf_append_str(out, prefix);
+        buf_append_slice(out, slice_word(&rest));
+        buf_append_str(out, suffix);
+    }
+}
 
 int sasl_plain_parse(struct slice message, struct sasl_credentials *c_r)
 {
@@ -24,12 +39,44 @@ int sasl_plain_parse(struct slice message, struct sasl_credentials *c_r)
     return 0;
 }
 
+void sasl_wipe(struct sasl *s)
+{
+    buf_wipe(&s->message);
+    *s = (struct sasl){.mechanism = s->mechanism};
+}
+
 void sasl_close(struct sasl *s)
 {
-    if (s->message.base)
-        mem_wipe(s->message.base, s->message.cap);
-    buf_close(&s->message);
+    buf_wipe(&s->message);
     *s = (struct sasl){0};
+}
+
+/* The same for every cause, so that it does not reveal which users exist. */
+enum sasl_result sasl_token_reject(struct sasl *s, struct buf *challenge)
+{
+    ENSURE(sasl_has_token(s));
+    sasl_wipe(s);
+    s->step = SASL_STEP_REJECTED;
+    base64_encode(slice_str(s->mechanism == SASL_XOAUTH2 ? "{\"status\":\"401\",\"schemes\":\"bearer\"}"
+                                                         : "{\"status\":\"invalid_token\"}"),
+                  challenge);
+    return SASL_MORE;
+}
+
+static enum sasl_result token_take(struct sasl *s, struct buf *challenge)
+{
+    struct sasl_bearer bearer;
+    int rv = s->mechanism == SASL_XOAUTH2 ? sasl_xoauth2_parse(buf_slice(&s->message), &bearer)
+                                          : sasl_oauthbearer_parse(s->message.base, buf_len(&s->message), &bearer);
+
+    if (rv != 0)
+        return SASL_MALFORMED;
+    if (bearer.token.n == 0)
+        return sasl_token_reject(s, challenge);
+    s->user = bearer.user;
+    s->password = bearer.token;
+    s->step = SASL_STEP_READY;
+    return SASL_READY;
 }
 
 static enum sasl_result plain_take(struct sasl *s)
@@ -75,6 +122,9 @@ static enum sasl_result response_take(struct sasl *s, struct slice base64, struc
 {
     size_t before = buf_len(&s->message);
 
+    /* The dummy response is %x01 in OAUTHBEARER and empty in XOAUTH2. The login fails whatever the client sent. */
+    if (s->step == SASL_STEP_REJECTED)
+        return SASL_REJECTED;
     /* One allocation for the whole exchange: growing would leave an unwiped copy of a secret behind. */
     buf_reserve(&s->message, SASL_RESPONSE_MAX + SASL_USER_MAX + 8 - before);
     if (base64_decode(base64, SASL_RESPONSE_MAX - before, &s->message) != 0)
@@ -86,7 +136,10 @@ static enum sasl_result response_take(struct sasl *s, struct slice base64, struc
         return login_user_take(s, challenge);
     case SASL_STEP_LOGIN_PASSWORD:
         return login_password_take(s, before);
+    case SASL_STEP_TOKEN:
+        return token_take(s, challenge);
     case SASL_STEP_IDLE:
+    case SASL_STEP_REJECTED:
     case SASL_STEP_READY:
         break;
     }
@@ -100,14 +153,18 @@ static enum sasl_result ended(struct sasl *s, enum sasl_result result)
     return result;
 }
 
-enum sasl_result sasl_start(struct sasl *s, struct slice name, bool has_initial, struct slice initial,
+enum sasl_result sasl_start(struct sasl *s, bool tokens, struct slice name, bool has_initial, struct slice initial,
                             struct buf *challenge)
 {
     sasl_close(s);
     if (slice_ieq(name, SLICE_LITERAL("PLAIN")))
-        s->step = SASL_STEP_PLAIN;
+        *s = (struct sasl){.mechanism = SASL_PLAIN, .step = SASL_STEP_PLAIN};
     else if (slice_ieq(name, SLICE_LITERAL("LOGIN")))
-        s->step = SASL_STEP_LOGIN_USER;
+        *s = (struct sasl){.mechanism = SASL_LOGIN, .step = SASL_STEP_LOGIN_USER};
+    else if (tokens && slice_ieq(name, SLICE_LITERAL("OAUTHBEARER")))
+        *s = (struct sasl){.mechanism = SASL_OAUTHBEARER, .step = SASL_STEP_TOKEN};
+    else if (tokens && slice_ieq(name, SLICE_LITERAL("XOAUTH2")))
+        *s = (struct sasl){.mechanism = SASL_XOAUTH2, .step = SASL_STEP_TOKEN};
     else
         return SASL_UNKNOWN;
 

@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+static const char token_denied[] = "Authentication failed: invalid user name or access token";
+
 static void auth_refused(struct smtp *m, int code, const char *enhanced, const char *text)
 {
     smtp_reply(m, code, enhanced, "%s", text);
@@ -24,6 +26,18 @@ static void auth_succeeded(struct smtp *m)
     smtp_reply(m, 235, "2.7.0", "Authentication successful");
 }
 
+static void exchange_step(struct smtp *m, enum sasl_result result, struct buf *challenge);
+
+/* Counted now: the client may cancel instead of answering the challenge. The last try gets no challenge. */
+static void token_reject(struct smtp *m)
+{
+    struct buf challenge = {0};
+
+    m->auth_tries++;
+    exchange_step(m, sasl_token_reject(&m->sasl, &challenge), &challenge);
+    buf_close(&challenge);
+}
+
 static void auth_done(struct backend_op *op)
 {
     struct smtp *m = op->owner;
@@ -34,14 +48,18 @@ static void auth_done(struct backend_op *op)
         auth_succeeded(m);
     } else if (m->auth.protocol_off) {
         auth_refused(m, 535, "5.7.13", "Mail submission is disabled for this account");
+    } else if (op->status == ERR_DENIED && m->auth.bearer && m->auth_tries + 1 < m->limits->auth_tries_max) {
+        token_reject(m);
     } else if (op->status == ERR_DENIED) {
-        auth_refused(m, 535, "5.7.8", "Authentication failed: invalid user name or password");
+        auth_refused(m, 535, "5.7.8",
+                     m->auth.bearer ? token_denied : "Authentication failed: invalid user name or password");
     } else {
         auth_refused(m, 454, "4.7.0",
                      op->status == ERR_BUSY ? "Too many login attempts, try again later"
                                             : "Temporary authentication failure, try again later");
     }
-    smtp_resume(m);
+    if (m->mode != SMTP_MODE_AUTH)
+        smtp_resume(m);
     m->session.host->wake(m->session.host);
 }
 
@@ -52,12 +70,13 @@ static void password_check(struct smtp *m)
     m->auth = (struct backend_auth){.op = {.done = auth_done, .owner = m},
                                     .user = m->sasl.user,
                                     .password = m->sasl.password,
+                                    .bearer = sasl_has_token(&m->sasl),
                                     .client = slice_str(m->session.peer.address)};
     smtp_mode_set(m, SMTP_MODE_WAIT);
     session_op_begin(&m->session, &m->auth.op);
     b->auth->auth(b, &m->auth);
     m->auth.user = m->auth.password = (struct slice){NULL, 0};
-    sasl_close(&m->sasl);
+    sasl_wipe(&m->sasl);
 }
 
 static void exchange_step(struct smtp *m, enum sasl_result result, struct buf *challenge)
@@ -76,7 +95,10 @@ static void exchange_step(struct smtp *m, enum sasl_result result, struct buf *c
     if (result == SASL_CANCELED)
         smtp_reply(m, 501, "5.7.0", "Authentication canceled");
     else if (result == SASL_UNKNOWN)
-        smtp_reply(m, 504, "5.5.4", "Unsupported authentication mechanism, use one of: " SASL_MECHANISMS);
+        smtp_reply(m, 504, "5.5.4", "Unsupported authentication mechanism, use one of: %s",
+                   sasl_mechanisms(backend_accepts_tokens(m->session.backend)));
+    else if (result == SASL_REJECTED)
+        smtp_reply(m, 535, "5.7.8", "%s", token_denied);
     else if (result == SASL_REFUSED)
         auth_refused(m, 535, "5.7.8", "Authentication failed: logging in as another user is not supported");
     else
@@ -88,6 +110,7 @@ void smtp_auth_run(struct smtp *m, struct slice arg)
 {
     struct slice mechanism = slice_first(arg, slice_find(arg, ' '));
     struct slice initial = slice_trim(slice_from(arg, mechanism.n));
+    bool tokens = backend_accepts_tokens(m->session.backend);
     struct buf challenge = {0};
 
     if (!smtp_knows_auth(m))
@@ -99,9 +122,9 @@ void smtp_auth_run(struct smtp *m, struct slice arg)
     else if (m->tx.open)
         smtp_reply(m, 503, "5.5.1", "AUTH is not allowed during a mail transaction");
     else if (mechanism.n == 0)
-        smtp_reply(m, 501, "5.5.4", "Syntax: AUTH mechanism, one of: " SASL_MECHANISMS);
+        smtp_reply(m, 501, "5.5.4", "Syntax: AUTH mechanism, one of: %s", sasl_mechanisms(tokens));
     else
-        exchange_step(m, sasl_start(&m->sasl, mechanism, initial.n > 0, initial, &challenge), &challenge);
+        exchange_step(m, sasl_start(&m->sasl, tokens, mechanism, initial.n > 0, initial, &challenge), &challenge);
     buf_close(&challenge);
 }
 

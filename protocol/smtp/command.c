@@ -31,7 +31,7 @@ static void ehlo_lines(struct smtp *m)
     if (!m->session.peer.tls && m->session.peer.tls_available)
         buf_append_str(out, "250-STARTTLS\r\n");
     if (smtp_offers_auth(m))
-        buf_append_str(out, "250-AUTH " SASL_MECHANISMS "\r\n");
+        buf_printf(out, "250-AUTH %s\r\n", sasl_mechanisms(backend_accepts_tokens(m->session.backend)));
     buf_append_str(out, "250 HELP\r\n");
 }
 

@@ -24,7 +24,6 @@
 
 enum {
     SMTP_LINE_MAX = 2048,         /* octets of a command line (RFC 5321 4.5.3.1.4 and extensions) */
-    SMTP_AUTH_LINE_MAX = 12288,   /* RFC 4954 4 */
     SMTP_IDLE_MS = 5 * 60 * 1000, /* RFC 5321 4.5.3.2.7 */
     SMTP_REFUSED_MAX = 20,        /* recipients of a session that are refused for good: more is guessing */
     SMTP_AUTHORS_MAX = 100,       /* addresses in From and Sender of a submission */

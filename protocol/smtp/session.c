@@ -11,7 +11,7 @@ static const unsigned moves[] = {
     [SMTP_MODE_DATA] = BIT(COMMAND) | BIT(WAIT) | BIT(CLOSING),
     [SMTP_MODE_CHUNK] = BIT(COMMAND) | BIT(WAIT) | BIT(CLOSING),
     [SMTP_MODE_AUTH] = BIT(COMMAND) | BIT(WAIT) | BIT(CLOSING),
-    [SMTP_MODE_WAIT] = BIT(COMMAND) | BIT(CLOSING),
+    [SMTP_MODE_WAIT] = BIT(COMMAND) | BIT(AUTH) | BIT(CLOSING),
     [SMTP_MODE_CLOSING] = BIT(CLOSING),
 };
 
@@ -291,7 +291,7 @@ struct session *smtp_session_new(struct session_host *h, struct backend *b, cons
     if (kind == SMTP_LMTP)
         m->session.client.account = 0; /* a relay of ours, with everybody's mail */
     m->line.accepts_lf = true;
-    m->line.max = kind == SMTP_SUBMISSION ? SMTP_AUTH_LINE_MAX : SMTP_LINE_MAX;
+    m->line.max = kind == SMTP_SUBMISSION ? SASL_LINE_MAX : SMTP_LINE_MAX;
     if (m->line.max > limits->line_max)
         m->line.max = limits->line_max;
     if (smtp_traffic(m, TRAFFIC_CONNECTION))

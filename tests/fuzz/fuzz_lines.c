@@ -10,6 +10,8 @@ static void session_start(struct client *c, unsigned kind)
 {
     client_init(c);
     uint64_t ann = fake_backend_account(c->fb, "a@b", "p");
+    c->fb->token = "t";
+    c->fb->token_account = ann;
     fake_backend_message(c->fb, fake_backend_find(c->fb, ann, "INBOX"), slice_str("A: b\r\n\r\n.\r\nx"), 0, 0);
     c->peer.tls = kind == 1;
     c->peer.tls_available = kind == 0;

@@ -1,6 +1,7 @@
-/* Any lines as a client's part of a SASL exchange, and any bytes as base64 and as PLAIN's message. */
+/* Any lines as a client's part of a SASL exchange, and any bytes as base64 and as the message of PLAIN, OAUTHBEARER and XOAUTH2. */
 #include "base/base64.h"
 #include "base/err.h"
+#include "protocol/sasl/bearer.h"
 #include "protocol/sasl/sasl.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -38,6 +39,36 @@ static void plain_try(struct slice in)
         ensure_credentials(c.authcid, c.password);
 }
 
+static void ensure_bearer(struct slice user, struct slice token)
+{
+    ENSURE(user.n <= SASL_USER_MAX && slice_find(user, 0) == user.n && slice_find(user, '\n') == user.n);
+    ENSURE(token.n <= SASL_TOKEN_MAX);
+    for (size_t i = 0; i < token.n; i++)
+        ENSURE(token.p[i] > ' ' && token.p[i] <= '~');
+}
+
+static void bearer_try(struct slice in)
+{
+    struct sasl_bearer b;
+    struct buf copy = {0};
+    buf_append_slice(&copy, in);
+    if (sasl_xoauth2_parse(in, &b) == 0)
+        ensure_bearer(b.user, b.token);
+    if (sasl_oauthbearer_parse(copy.base, in.n, &b) == 0)
+        ensure_bearer(b.user, b.token);
+    buf_close(&copy);
+}
+
+/* Whatever the client answers to the error challenge, the login fails. */
+static void reject_try(struct sasl *s, struct slice line)
+{
+    struct buf challenge = {0};
+    ENSURE(sasl_token_reject(s, &challenge) == SASL_MORE && buf_len(&challenge) > 0 && buf_len(&s->message) == 0);
+    enum sasl_result r = sasl_respond(s, line, &challenge);
+    ENSURE(r == SASL_REJECTED || r == SASL_CANCELED);
+    buf_close(&challenge);
+}
+
 static struct slice line_take(struct slice *in)
 {
     size_t n = slice_find(*in, '\n');
@@ -48,13 +79,15 @@ static struct slice line_take(struct slice *in)
 
 static void exchange(struct slice in, struct fuzz_dice *dice)
 {
-    static const char *const names[] = {"PLAIN", "plain", "LOGIN", "LoGiN", "CRAM-MD5", ""};
+    static const char *const names[] = {"PLAIN", "plain", "LOGIN", "LoGiN", "CRAM-MD5", "", "OAUTHBEARER", "xoauth2"};
     struct sasl s = {0};
     struct buf challenge = {0};
-    uint32_t name = fuzz_roll(dice, 6);
+    uint32_t name = fuzz_roll(dice, 8);
     bool initial = fuzz_roll(dice, 2);
-    enum sasl_result r = sasl_start(&s, slice_str(names[name]), initial, initial ? line_take(&in) : in, &challenge);
-    ENSURE((r == SASL_UNKNOWN) == (name > 3));
+    bool tokens = fuzz_roll(dice, 4) < 3;
+    enum sasl_result r =
+        sasl_start(&s, tokens, slice_str(names[name]), initial, initial ? line_take(&in) : in, &challenge);
+    ENSURE((r == SASL_UNKNOWN) == (name > 3 && (name < 6 || !tokens)));
     unsigned lines = 0;
     for (; r == SASL_MORE; lines++) {
         ENSURE(lines < 3);
@@ -64,10 +97,15 @@ static void exchange(struct slice in, struct fuzz_dice *dice)
         buf_clear(&challenge);
         r = sasl_respond(&s, line_take(&in), &challenge);
     }
-    if (r == SASL_READY)
-        ensure_credentials(s.user, s.password);
-    else
+    if (r != SASL_READY) {
         ENSURE(s.step == SASL_STEP_IDLE && buf_len(&s.message) == 0);
+    } else if (sasl_has_token(&s)) {
+        ENSURE(name >= 6 && s.password.n > 0);
+        ensure_bearer(s.user, s.password);
+        reject_try(&s, line_take(&in));
+    } else {
+        ensure_credentials(s.user, s.password);
+    }
     sasl_close(&s);
     buf_close(&challenge);
 }
@@ -78,6 +116,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct fuzz_dice dice = fuzz_dice_take(&in);
     base64_try(in);
     plain_try(in);
+    bearer_try(in);
     exchange(in, &dice);
     /* The same bytes as messages that are base64 already. */
     struct buf lines = {0};

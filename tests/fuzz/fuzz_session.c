@@ -202,6 +202,8 @@ static void connection_open(struct connection *c, fuzz_session_new *make)
     c->fb = fake_backend_new();
     c->fb->now_ms = c->now_ms;
     c->account = fake_backend_account(c->fb, "u@x.test", "pw");
+    c->fb->token = "t";
+    c->fb->token_account = c->account;
     fake_backend_domain(c->fb, "x.test");
     fake_backend_mailbox(c->fb, c->account, "Other/Box");
     mail_add(c);

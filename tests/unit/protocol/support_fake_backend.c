@@ -272,8 +272,16 @@ static void op_auth(struct backend *b, struct backend_auth *op)
     struct fake_backend *fb = container_of(b, struct fake_backend, backend);
     struct fake_call *c = call_add(b, FAKE_AUTH, &op->op);
     struct fake_account *a = fake_account_by_address(fb, op->user);
-    if (a != NULL && slice_eq(op->password, slice_str(a->password)))
+    if (op->bearer && op->user.n == 0)
+        a = fake_account_get(fb, fb->token_account);
+    if (a == NULL || (op->bearer && a->id != fb->token_account))
+        return;
+    if (slice_eq(op->password, slice_str(op->bearer ? fb->token : a->password)))
         c->account = a;
+}
+static bool op_accepts_tokens(struct backend *b)
+{
+    return container_of(b, struct fake_backend, backend)->token != NULL;
 }
 static void op_body(struct backend *b, struct backend_body *op)
 {
@@ -567,6 +575,7 @@ static const struct backend_ops ops = {
 
 static const struct backend_auth_ops auth_ops = {
     .auth = op_auth,
+    .accepts_tokens = op_accepts_tokens,
 };
 
 static const struct backend_delivery_ops delivery_ops = {

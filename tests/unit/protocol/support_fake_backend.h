@@ -31,8 +31,10 @@ struct fake_backend {
     bool held[FAKE_OPS];       /* operations of the kind wait */
     int fail_status[FAKE_OPS]; /* with fail_n > 0: the next fail_n operations of the kind end so, without effect */
     unsigned fail_n[FAKE_OPS];
-    bool narrow_limits; /* the cluster runs an older format */
-    bool has_limits;    /* strangers may do what is left here */
+    const char *token;      /* the one valid access token; NULL: no domain accepts tokens */
+    uint64_t token_account; /* whose it is */
+    bool narrow_limits;     /* the cluster runs an older format */
+    bool has_limits;        /* strangers may do what is left here */
     unsigned traffic_left[TRAFFIC_KINDS];
     int admit_status;   /* what admit() answers */
     bool any_sender;    /* what sender_allowed() answers; else: only the account's own address and what was allowed */

@@ -146,7 +146,7 @@ static void limits_before_login(void **state)
 
     start(&f, false);
     client_take(&f.c);
-    blanks_send(&f, 20000);
+    blanks_send(&f, 30000);
     client_expect(&f.c, "\r\n", "BYE \"Line too long\"\r\n");
     stop(&f);
 
@@ -177,7 +177,7 @@ static void large_literals(void **state)
         {"CHECKSCRIPT", 1 << 20, 0, "OK …"},
         {"PUTSCRIPT \"a\"", (1 << 20) + 1, 1, "NO (QUOTA/MAXSIZE) …"},
         {"PUTSCRIPT \"a\"", 1 << 20, 1, "NO (TRYLATER) …"},
-        {"GETSCRIPT", 20000, 0, "NO \"Literal too large\"\r\n"},
+        {"GETSCRIPT", 30000, 0, "NO \"Literal too large\"\r\n"},
     };
     struct fixture f;
     char line[64];
@@ -190,9 +190,9 @@ static void large_literals(void **state)
         blanks_send(&f, cases[i].size);
         client_expect(&f.c, "\r\n", cases[i].reply);
     }
-    client_say(&f.c, "CHECKSCRIPT {20005+}\r\nkeep;");
+    client_say(&f.c, "CHECKSCRIPT {30005+}\r\nkeep;");
     fake_backend_revoke(f.c.fb);
-    blanks_send(&f, 20000);
+    blanks_send(&f, 30000);
     client_expect(&f.c, "\r\n", "NO (TRYLATER) …");
     client_expect(&f.c, "CHECKSCRIPT {99999999999999999999999+}\r\n", "BYE (QUOTA/MAXSIZE) …");
     stop(&f);

@@ -33,17 +33,19 @@ static void plain_exchange(void **state)
     struct buf challenge = {0};
 
     (void)state;
-    assert_int_equal(sasl_start(&s, slice_str("plain"), true, slice_str("AHRpbQB0YW4="), &challenge), SASL_READY);
+    assert_int_equal(sasl_start(&s, false, slice_str("plain"), true, slice_str("AHRpbQB0YW4="), &challenge),
+                     SASL_READY);
     assert_true(slice_eq(s.user, slice_str("tim")) && slice_eq(s.password, slice_str("tan")));
-    assert_int_equal(sasl_start(&s, slice_str("PLAIN"), false, slice_str(""), &challenge), SASL_MORE);
+    assert_int_equal(sasl_start(&s, false, slice_str("PLAIN"), false, slice_str(""), &challenge), SASL_MORE);
     assert_int_equal(buf_len(&challenge), 0);
     assert_int_equal(sasl_respond(&s, slice_str("AHRpbQB0YW4="), &challenge), SASL_READY);
-    assert_int_equal(sasl_start(&s, slice_str("PLAIN"), false, slice_str(""), &challenge), SASL_MORE);
+    assert_int_equal(sasl_start(&s, false, slice_str("PLAIN"), false, slice_str(""), &challenge), SASL_MORE);
     assert_int_equal(sasl_respond(&s, slice_str("*"), &challenge), SASL_CANCELED);
     assert_int_equal(sasl_respond(&s, slice_str("AHRpbQB0YW4="), &challenge), SASL_MALFORMED);
-    assert_int_equal(sasl_start(&s, slice_str("PLAIN"), true, slice_str("="), &challenge), SASL_MALFORMED);
-    assert_int_equal(sasl_start(&s, slice_str("PLAIN"), true, slice_str("YQB0aW0AdGFu"), &challenge), SASL_REFUSED);
-    assert_int_equal(sasl_start(&s, slice_str("CRAM-MD5"), false, slice_str(""), &challenge), SASL_UNKNOWN);
+    assert_int_equal(sasl_start(&s, false, slice_str("PLAIN"), true, slice_str("="), &challenge), SASL_MALFORMED);
+    assert_int_equal(sasl_start(&s, false, slice_str("PLAIN"), true, slice_str("YQB0aW0AdGFu"), &challenge),
+                     SASL_REFUSED);
+    assert_int_equal(sasl_start(&s, false, slice_str("CRAM-MD5"), false, slice_str(""), &challenge), SASL_UNKNOWN);
     sasl_close(&s);
     buf_close(&challenge);
 }
@@ -54,7 +56,7 @@ static void login_exchange(void **state)
     struct buf challenge = {0};
 
     (void)state;
-    assert_int_equal(sasl_start(&s, slice_str("LOGIN"), false, slice_str(""), &challenge), SASL_MORE);
+    assert_int_equal(sasl_start(&s, false, slice_str("LOGIN"), false, slice_str(""), &challenge), SASL_MORE);
     assert_true(slice_eq(buf_slice(&challenge), slice_str("VXNlcm5hbWU6")));
     buf_clear(&challenge);
     assert_int_equal(sasl_respond(&s, slice_str("dGlt"), &challenge), SASL_MORE);
@@ -62,7 +64,7 @@ static void login_exchange(void **state)
     assert_int_equal(sasl_respond(&s, slice_str("dGFu"), &challenge), SASL_READY);
     assert_true(slice_eq(s.user, slice_str("tim")) && slice_eq(s.password, slice_str("tan")));
     /* With an initial response the user name comes first at once. */
-    assert_int_equal(sasl_start(&s, slice_str("LOGIN"), true, slice_str("dGlt"), &challenge), SASL_MORE);
+    assert_int_equal(sasl_start(&s, false, slice_str("LOGIN"), true, slice_str("dGlt"), &challenge), SASL_MORE);
     assert_int_equal(sasl_respond(&s, slice_str(""), &challenge), SASL_MALFORMED);
     sasl_close(&s);
     buf_close(&challenge);
@@ -84,7 +86,7 @@ static void long_responses(void **state)
         for (size_t i = 0; i < n; i++)
             buf_append_byte(&in, 'p');
         base64_encode(buf_slice(&in), &line);
-        enum sasl_result r = sasl_start(&s, slice_str("PLAIN"), true, buf_slice(&line), &challenge);
+        enum sasl_result r = sasl_start(&s, false, slice_str("PLAIN"), true, buf_slice(&line), &challenge);
         assert_int_equal(r, n <= SASL_PASSWORD_MAX ? SASL_READY : SASL_MALFORMED);
     }
     sasl_close(&s);
