@@ -14,6 +14,7 @@
 #include "node/delivery/parts.h"
 
 #include "base/clock.h"
+#include "node/directory/credential.h"
 #include "node/inbound/checks/checks.h"
 #include "node/relay/relay.h"
 #include "node/relay/verify.h"
@@ -209,6 +210,12 @@ static void backend_login_lives(struct backend *b, const struct login_proof *p)
     known_add(worker_of(b)->services->known, p, clock_steady_ms());
 }
 
+static bool backend_oidc_in_use(struct backend *b)
+{
+    struct oidc_service *oidc = worker_of(b)->services->oidc;
+    return oidc && oidc_in_use(oidc);
+}
+
 static void backend_answered(struct backend *b, const struct write *w)
 {
     struct write part;
@@ -260,6 +267,7 @@ static const struct backend_ops worker_ops = {
 static const struct backend_auth_ops auth_ops = {
     .auth = backend_auth,
     .login_lives = backend_login_lives,
+    .accepts_tokens = backend_oidc_in_use,
 };
 
 static const struct backend_delivery_ops delivery_ops = {
