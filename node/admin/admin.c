@@ -11,6 +11,7 @@
 #include "node/admin/sender_policy.h"
 #include "node/admin/sieve.h"
 #include "node/admin/reports.h"
+#include "node/admin/totp.h"
 #include "node/admin/transport.h"
 #include "node/runtime/address.h"
 #include "store/command.pb-c.h"
@@ -30,7 +31,8 @@ static admin_handler *handler_find(const char *verb)
         admin_share_handlers,      admin_publish_handlers,     admin_certificate_handlers,  admin_sieve_handlers,
         admin_vacation_handlers,   admin_forward_handlers,     admin_forward_list_handlers, admin_search_handlers,
         admin_purge_handlers,      admin_user_export_handlers, admin_expiry_handlers,       admin_report_handlers,
-        admin_old_server_handlers, admin_rename_handlers,      admin_hosted_handlers,       admin_sender_handlers};
+        admin_old_server_handlers, admin_rename_handlers,      admin_hosted_handlers,       admin_sender_handlers,
+        admin_totp_handlers};
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
         for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
             if (strcmp(e->verb, verb) == 0)

@@ -89,6 +89,7 @@ const struct admin_verb admin_verbs[] = {
 #include "protocol/admin/verbs_rename.def"
 #include "protocol/admin/verbs_user.def"
 #include "protocol/admin/verbs_user_export.def"
+#include "protocol/admin/verbs_totp.def"
 #include "protocol/admin/verbs_sieve.def"
 #include "protocol/admin/verbs_alias.def"
 #include "protocol/admin/verbs_sender.def"

@@ -245,6 +245,22 @@ def accounts(s):
     for line in ("apply accounts --dry-run", "apply accounts --passwords generated", "export"):
         s.ctl(line)
     s.ctl("apply -", 2, "invalid line", '{"user": 1}\n')
+    second_factor(s)
+
+
+def second_factor(s):
+    secret = (s.ctl(f"user totp enroll {BOB}") or {}).get("secret")
+    if not secret:
+        return
+    code = subprocess.run(["oathtool", "--totp", "--base32", secret], check=True, capture_output=True, text=True).stdout.strip()
+    s.ctl(f"user totp verify {BOB} CODE", 3, "not confirmed", CODE=code)
+    s.ctl(f"user totp confirm {BOB} CODE", CODE=code)
+    s.ctl(f"user totp verify {BOB} CODE", 5, "used", CODE=code)
+    s.ctl(f"user totp verify {BOB} 1", 2, "malformed")
+    for row in (s.ctl(f"user totp recovery-codes {BOB} --yes") or {}).get("recovery_codes", [])[:1]:
+        s.ctl(f"user totp verify {BOB} CODE", CODE=row["code"])
+    s.ctl(f"user totp show {BOB}")
+    s.ctl(f"user totp remove {BOB} --yes")
 
 
 def mail(s, node):
