@@ -1,6 +1,7 @@
 #include "node/admin/attribute_fields.h"
 
 #include "node/admin/apply_hosted.h"
+#include "node/admin/directory.h"
 #include "node/admin/expiry_rules.h"
 #include "node/admin/oidc.h"
 #include "node/admin/old_server.h"
@@ -47,6 +48,8 @@ const struct attribute_field attribute_fields[] = {
     {"old_server", SCOPE_DOMAIN, ATTRIBUTE_OLD_SERVER, .value_read = old_server_field_read},
     {"oidc", SCOPE_DOMAIN, ATTRIBUTE_OIDC, .value_read = oidc_field_read, .value_write = oidc_field_write,
      .notify = true},
+    {"directory", SCOPE_DOMAIN, ATTRIBUTE_LDAP, .value_read = directory_field_read,
+     .value_write = directory_field_write, .notify = true},
     {"quota", SCOPE_DOMAIN, DOMAIN_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
     {"user_quota", SCOPE_DOMAIN, DOMAIN_USER_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
     {"max_users", SCOPE_DOMAIN, DOMAIN_MAX_USERS, .value_read = hosted_max_users_read,
