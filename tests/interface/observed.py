@@ -222,6 +222,8 @@ def accounts(s):
                  f"user name {BOB} Bob", "user list --sort size --limit 1", "user list --sort last-login",
                  f"user protocols {BOB} --pop3 on",
                  "domain protocols example.org --pop3 default",
+                 f"user app-password add {BOB} Phone --protocols imap --expires 90d", f"user app-password list {BOB}",
+                 f"user app-password remove {BOB} Phone", f"user app-password policy {BOB} optional",
                  f"alias add info@example.org {ANN} {BOB}", f"alias set info@example.org {ANN} {BOB}", "alias list",
                  f"share add {ANN} {BOB} --send-as", "share list", f"settings set postmaster {ANN}", "settings get postmaster"):
         s.ctl(line)
@@ -232,6 +234,12 @@ def accounts(s):
         s.ctl(line)
     s.ctl("domain old-server example.org old.example.org --tls verify")
     s.ctl("domain old-server example.org none")
+    s.ctl("directory set example.org --preset ad --server URL --base dc=example,dc=org --bind-dn merlion@example.org --password-stdin",
+          text="secret\n", URL=f"ldaps://{s.nodes[0].closed}")
+    s.ctl("directory show example.org")
+    s.ctl("directory test example.org", 1, "the server is down")
+    s.ctl("directory remove example.org --yes")
+    s.ctl("directory show example.org", 3, "no directory")
     s.ctl("domain add example.org", 5, "exists")
     s.ctl("domain remove example.org --yes", 5, "has users")
     s.ctl("domain check example.org", 4, "DNS does not answer")
@@ -245,6 +253,22 @@ def accounts(s):
     for line in ("apply accounts --dry-run", "apply accounts --passwords generated", "export"):
         s.ctl(line)
     s.ctl("apply -", 2, "invalid line", '{"user": 1}\n')
+    second_factor(s)
+
+
+def second_factor(s):
+    secret = (s.ctl(f"user totp enroll {BOB}") or {}).get("secret")
+    if not secret:
+        return
+    code = subprocess.run(["oathtool", "--totp", "--base32", secret], check=True, capture_output=True, text=True).stdout.strip()
+    s.ctl(f"user totp verify {BOB} CODE", 3, "not confirmed", CODE=code)
+    s.ctl(f"user totp confirm {BOB} CODE", CODE=code)
+    s.ctl(f"user totp verify {BOB} CODE", 5, "used", CODE=code)
+    s.ctl(f"user totp verify {BOB} 1", 2, "malformed")
+    for row in (s.ctl(f"user totp recovery-codes {BOB} --yes") or {}).get("recovery_codes", [])[:1]:
+        s.ctl(f"user totp verify {BOB} CODE", CODE=row["code"])
+    s.ctl(f"user totp show {BOB}")
+    s.ctl(f"user totp remove {BOB} --yes")
 
 
 def mail(s, node):
