@@ -26,11 +26,11 @@ static const struct preset {
 } presets[] = {
     {"ad",
      "(&(objectCategory=person)(objectClass=user)(mail=*))",
-     "(&(objectClass=group)(mail=*))",
+     "(objectClass=group)",
      {"objectGUID", "mail", "proxyAddresses", "displayName", NULL, "userAccountControl", "pwdLastSet", "member"}},
     {"openldap",
      "(&(objectClass=inetOrgPerson)(mail=*))",
-     "(&(objectClass=groupOfNames)(mail=*))",
+     "(objectClass=groupOfNames)",
      {"entryUUID", "mail", "mailLocalAddress", "cn", NULL, "pwdAccountLockedTime", "pwdChangedTime", "member"}},
 };
 
