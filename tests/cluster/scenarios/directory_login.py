@@ -191,14 +191,14 @@ def node_death(w):
     survivors = [node for node in w.cluster.nodes if node is not victim]
     users = [next(w.unused) for _ in range(10)]
     check(all(accepted(victim, user) for user in users), "before the kill")
-    survivors[0].ctl("session", "list")  # a round trip to the victim, behind what it has broadcast
-    survivors[1].ctl("session", "list")
-    binds = w.slapd.binds()
+    w.slapd.stop()  # so a login can succeed only without a bind
+    wait_for(lambda: all(accepted(node, users[-1]) for node in survivors), 30, "the nodes do not share accepted passwords")
     victim.kill()
-    check(all(accepted(node, user) for node in survivors for user in users), "after the kill")
-    check(w.slapd.binds() == binds, f"{w.slapd.binds() - binds} binds after the kill")
+    check(all(accepted(node, user) for node in survivors for user in users), "a login needs the directory after the kill")
+    w.slapd.start()
     victim.start()
     w.cluster.wait_well()
+    w.set("--cache-time", "600")  # a change makes the nodes forget that the server was down
 
 
 def shutdown(w):
@@ -208,11 +208,12 @@ def shutdown(w):
     w.node.ctl("directory", "set", OTHER, "--server", w.proxy.url, "--server-timeout", "60")
     with ThreadPoolExecutor(1) as pool:
         pool.submit(node.ctl, "directory", "test", OTHER, ok=False)
-        wait_for(lambda: w.proxy.connections > connections, 30, "the test does not reach the proxy")
+        wait_for(lambda: w.proxy.connections >= connections + 2, 30, "the test and the leader's sync do not reach the proxy")
         node.stop()
     check(node.log_text().rstrip().splitlines()[-1].count("stopped"), "the node did not stop by itself" + node.log_tail())
     w.proxy.flowing.set()
     node.start()
+    w.node.ctl("directory", "remove", OTHER, "--yes")
     w.cluster.wait_well()
 
 

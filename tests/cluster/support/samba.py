@@ -19,13 +19,13 @@ class Bridge(Forward):
     """A free port on loopback that leads to a port on loopback in the namespace of a process."""
 
     def __init__(self, pid, port):
-        self.pid = pid
+        self.namespace = open(f"/proc/{pid}/ns/net")
         super().__init__(("127.0.0.1", 0), [("127.0.0.1", port)])
         self.port = self.listener.getsockname()[1]
 
     def connect(self):
-        with open(f"/proc/{self.pid}/ns/net") as namespace:  # moves only this connection's thread
-            check(ctypes.CDLL(None).setns(namespace.fileno(), CLONE_NEWNET) == 0, "cannot enter Samba's network namespace")
+        # This moves only the connection's own thread.
+        check(ctypes.CDLL(None).setns(self.namespace.fileno(), CLONE_NEWNET) == 0, "cannot enter Samba's network namespace")
         return super().connect()
 
 
