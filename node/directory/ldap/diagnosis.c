@@ -176,7 +176,7 @@ static bool entries_sample(struct run *r, struct ldap_client **client, bool grou
         report(r, step, WARNING, "choose the attribute that has the mail address with --map address=ATTRIBUTE",
                "none of %u entries has an address in %s", n, r->d->domain);
     else
-        report(r, step, PASSED, NULL, "%s%u found, %u with an address in %s", more ? "stopped after the first " : "", n,
+        report(r, step, PASSED, NULL, "%s%u found, %u with an address in %s", more ? "at least " : "", n,
                r->in_domain_n, r->d->domain);
     return true;
 }
