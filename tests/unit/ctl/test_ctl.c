@@ -237,7 +237,7 @@ static void helps(void **state)
     expect(&out, "mailctl user add ADDRESS [--password-stdin] [--password-hash] [--quota QUOTA] [--messages MESSAGES] "
                  "[--name NAME]\n");
     help_usage(admin_verb_find("alias add"), &out);
-    expect(&out, "mailctl alias add ADDRESS TARGETS…\n");
+    expect(&out, "mailctl alias add ADDRESS TARGETS… [--senders SENDERS] [--send-as SEND-AS]\n");
     help_usage(admin_verb_find("member remove"), &out);
     expect(&out, "mailctl member remove NAME [--force] [--compromised] [--wait] [--yes]\n");
     assert_true(help_group("user", &out));
