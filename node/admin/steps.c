@@ -163,6 +163,18 @@ static void origin_rows(struct rows *r, const struct trail_step *s)
     }
 }
 
+/* A script may have filed the message into another user's mailbox. */
+static void delivery_mailbox_say(struct rows *r, uint64_t account, uint64_t mailbox, struct buf *out)
+{
+    struct store_mailbox m;
+    if (mailbox && store_mailbox_get(r->view, mailbox, &m) == 0 && m.account != account) {
+        buf_append_str(out, "Shared/");
+        account_say(r, m.account, out);
+        buf_append_byte(out, '/');
+    }
+    mailbox_say(r, mailbox, out);
+}
+
 /* end: UID, 0 for a retry; or STATUS. */
 static void delivered_row(struct rows *r, const struct trail_step *s, uint64_t account, uint64_t mailbox,
                           const struct note_field *end)
@@ -177,7 +189,7 @@ static void delivered_row(struct rows *r, const struct trail_step *s, uint64_t a
     else if (repeated)
         buf_append_str(&what, "duplicate suppressed: the sender got no reply and retried");
     else
-        mailbox_say(r, mailbox, &what);
+        delivery_mailbox_say(r, account, mailbox, &what);
     row_add(r, s, NULL, refused ? "not delivered" : repeated ? "repeated" : "delivered", &who, &what);
 }
 
