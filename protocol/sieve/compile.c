@@ -150,9 +150,10 @@ static bool require_parse(struct sieve_compiler *c)
     const struct sieve_arg *names = sieve_op_arg(op, SLOT_NAMES);
     for (size_t i = 0; i < names->count; i++) {
         enum sieve_extension extension = sieve_extension_find(names->items[i]);
+        bool is_obsolete = slice_ieq(names->items[i], SLICE_LITERAL("imapflags"));
         if (extension == EXT_BASE)
-            return sieve_compile_fail(c, names->positions[i], "the extension \"%.*s\" is not supported",
-                                      SHOWN(names->items[i]));
+            return sieve_compile_fail(c, names->positions[i], "the extension \"%.*s\" is not supported%s",
+                                      SHOWN(names->items[i]), is_obsolete ? "; use \"imap4flags\"" : "");
         extension_enable(c, extension);
     }
     return token_expect(c, ';', "\";\"");
