@@ -221,8 +221,8 @@ static enum ctl_exit trial_run(struct trial *t, struct sieve_script *script)
 {
     struct slice text = buf_slice(&t->text);
     struct sieve_view *view = sieve_view_new(t->message, sieve_reader_of(&text));
-    struct sieve_run *run =
-        sieve_run_new(&(struct sieve_stage){script, slice_str(arg(t->o, "script"))}, 1, view, &t->env);
+    struct sieve_run *run = sieve_run_new(
+        &(struct sieve_stage){.script = script, .name = slice_str(arg(t->o, "script"))}, 1, view, &t->env);
 
     while (sieve_run_continue(run, SIEVE_STEPS_MAX) != SIEVE_RUN_DONE)
         continue;

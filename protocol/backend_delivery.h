@@ -46,11 +46,22 @@ struct backend_list {
 
 /* ---- Sieve ---- */
 
+enum { DELIVERY_ADDRESSES_MAX = 8 };
+/* One of several RCPT addresses that lead to the same account. */
+struct delivery_address {
+    const char *text;
+    bool refusable;  /* the session can refuse the message for this address alone */
+    char *rejection; /* as in delivery_target */
+};
 /* One of write.accounts. */
 struct delivery_target {
     const char *address; /* the RCPT address that led to it. NULL: the copy is not incoming mail, and no script runs */
     bool refusable;      /* the session can refuse the message for this account alone */
     char *rejection;     /* result, if refusable: a script rejected it with this reply text. The session frees it */
+
+    struct delivery_address *addresses; /* NULL unless there are several. The first is `address` */
+    unsigned address_n;                 /* at most DELIVERY_ADDRESSES_MAX */
+    bool truncated;                     /* there are more than that */
 };
 /* What scripts can know besides the message. */
 struct delivery_envelope {

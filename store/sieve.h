@@ -16,9 +16,10 @@
  *   ERR_DENIED                      Command.actor is not the owner, or may not log in any more
  *
  * Deliver.sieve is applied account by account: duplicate keys, stores, sends, and then the fallback. If a store fails, or
- * a send with keep_on_failure, the original message is kept in the account's Place (INBOX, or Junk), without flags. A
- * mailbox gets one copy however often it is named. Result.account_uid and account_mailbox name the account's first copy in
- * one of its own mailboxes; account_mailbox is filled whenever Deliver.sieve is not empty.
+ * a send with keep_on_failure, the message is kept in the account's Place (INBOX, or Junk), with the body and flags of
+ * SieveEffects.fallback, or else as it arrived. A mailbox gets one copy however often it is named. Result.account_uid and
+ * account_mailbox name the account's first copy in one of its own mailboxes; account_mailbox is filled whenever
+ * Deliver.sieve is not empty.
  *
  *   SieveResult.status  ERR_EXISTS    a retry: the account has the message already, and nothing is repeated
  *                       ERR_NOTFOUND  the account is gone; as in Result.account_status, and nothing is done
@@ -42,6 +43,8 @@
  * - A duplicate key whose presence differs from SieveKey.seen. The command is refused with ERR_EXISTS and has no effect.
  *   Result.sieve has ERR_CONFLICT for each entry of Deliver.sieve that must be evaluated again (the key may be in an effect
  *   nested in it). After a few rounds set Deliver.sieve_final: such an account then gets the fallback and nothing else.
+ * - An account in SieveEffects.relies_on that is gone, or whose INBOX is full. The command is refused in the same way. With
+ *   Deliver.sieve_final the list is ignored.
  * - More than SIEVE_WEIGHT_MAX or SIEVE_DEPTH_MAX: ERR_TOOBIG. Split the accounts over several commands, also to stay below
  *   COMMAND_MAX. They may share one fingerprint, because retries are recognized per account. */
 #ifndef STORE_SIEVE_H

@@ -78,7 +78,7 @@ enum sieve_outcome sieve_store_add(struct sieve_run *run, struct sieve_action ac
     sieve_charge(run, ACTION_STEPS + count * (action.store.mailbox.n / SIEVE_BYTES_PER_STEP));
     for (size_t i = 0; i < count; i++) {
         struct sieve_action *other = &actions[i];
-        if (other->kind != action.kind || !slice_eq(other->store.mailbox, action.store.mailbox))
+        if (other->failure || other->kind != action.kind || !slice_eq(other->store.mailbox, action.store.mailbox))
             continue;
         if (i >= run->stage.first_action) {
             other->store.flags = action.store.flags;
@@ -133,7 +133,8 @@ static enum sieve_outcome redirect_run(struct sieve_run *run, const struct sieve
     size_t count;
     struct sieve_action *actions = sieve_actions(run, &count);
     for (size_t i = 0; i < count; i++) {
-        if (actions[i].kind != SIEVE_REDIRECT || !slice_eq(actions[i].redirect.address, target.address))
+        if (actions[i].failure || actions[i].kind != SIEVE_REDIRECT ||
+            !slice_eq(actions[i].redirect.address, target.address))
             continue;
         if (i >= run->stage.first_action)
             actions[i].copy &= action.copy;

@@ -204,6 +204,7 @@ static enum sieve_outcome envelope_next(struct sieve_run *run, const struct siev
         part++;
     if (part == COUNT_OF(values))
         return SIEVE_AGAIN;
+    run->result.read_recipient |= slice_ieq(name, SLICE_LITERAL("to"));
     struct sieve_address address = {.all = values[part]};
     /* The null sender is matched as the empty string (RFC 5228 5.4), but does not count (RFC 5231 4.2). */
     if (address.all.n == 0 && (part > 0 || op->matching->type == MATCH_COUNT))
@@ -284,7 +285,7 @@ const struct sieve_command sieve_header_commands[] = {
     {"address", .test = true, .tags = {sieve_match_tags, part_tags, sieve_index_tags, mime_tags},
      .parameters = {{"header list", SLOT_NAMES, ARG_LIST, false}, {"key list", SLOT_KEYS, ARG_LIST, false}},
      .compile = address_compile, .run = address_run},
-    {"envelope", EXT_ENVELOPE, .test = true, .tags = {sieve_match_tags, part_tags},
+    {"envelope", EXT_ENVELOPE, .needs = SIEVE_NEEDS_ENVELOPE, .test = true, .tags = {sieve_match_tags, part_tags},
      .parameters = {{"envelope part", SLOT_NAMES, ARG_LIST, false}, {"key list", SLOT_KEYS, ARG_LIST, false}},
      .compile = envelope_compile, .run = envelope_run},
     {"exists", .test = true, .tags = {mime_tags}, .parameters = {{"header list", SLOT_NAMES, ARG_LIST, false}},

@@ -115,6 +115,8 @@ static void run_finish(struct sieve_run *run)
 {
     run->result.actions = sieve_actions(run, &run->result.count);
     run->result.steps = run->searcher.steps;
+    if (run->fallback_flags.n > 0)
+        run->result.fallback.flags = sieve_flags_of_text(run, run->fallback_flags);
     run->done = true;
 }
 
@@ -153,13 +155,46 @@ static void keep_defer(struct sieve_run *run, struct sieve_action *keep)
     buf_truncate(&run->actions, (count - 1) * sizeof *keep);
 }
 
+/* A failed action restores the implicit keep. False: the callback cannot answer yet. */
+static bool stage_actions_check(struct sieve_run *run)
+{
+    size_t count;
+    struct sieve_action *actions = sieve_actions(run, &count);
+    if (!run->env.action_check || run->stage.index + 1 >= run->stage_count)
+        return true;
+    for (size_t i = run->stage.first_action; i < count; i++) {
+        struct sieve_action *a = &actions[i];
+        if (a->failure || (a->kind != SIEVE_FILEINTO && (a->kind != SIEVE_REDIRECT || a->copy)))
+            continue;
+        if (run->env.action_check(run->env.arg, a, &a->failure) == ERR_BUSY)
+            return false;
+        if (!a->failure || !run->stage.keep_canceled)
+            continue;
+        run->stage.keep_canceled = false;
+        if (!run->stages[run->stage.index].by_operator) { /* a flag such as \Seen was meant for the other mailbox */
+            buf_clear(&run->flags);
+            buf_append_slice(&run->flags, run->stage.flags);
+        }
+    }
+    return true;
+}
+
+static void fallback_record(struct sieve_run *run)
+{
+    run->result.fallback.edits = sieve_view_edits(run->view);
+    run->fallback_flags = buf_len(&run->flags) ? arena_copy(&run->arena, buf_slice(&run->flags)) : (struct slice){0};
+}
+
 static void stage_end(struct sieve_run *run)
 {
     stage_close(run);
     struct sieve_action *keep = sieve_action_find(run, run->stage.first_action, SIEVE_KEEP);
-    if (run->stage.index + 1 < run->stage_count && (keep || !run->stage.keep_canceled)) {
-        if (keep)
-            keep_defer(run, keep);
+    bool goes_on = run->stage.index + 1 < run->stage_count && (keep || !run->stage.keep_canceled);
+    if (goes_on && keep)
+        keep_defer(run, keep);
+    if (run->stage_count > 0 && run->stages[run->stage.index].by_operator)
+        fallback_record(run);
+    if (goes_on) {
         stage_start(run, run->stage.index + 1);
         return;
     }
@@ -173,7 +208,7 @@ static void stage_end(struct sieve_run *run)
 static enum sieve_outcome op_call(struct sieve_run *run, const struct sieve_op *op)
 {
     if (run->searcher.steps >= run->stage.steps_max)
-        return sieve_fail(run, "the script exceeds its limit on processing time");
+        return sieve_fail(run, "the script exceeds its limit on processing steps");
     if (run->arena.total > RESULT_MEMORY_MAX)
         return sieve_fail(run, "the script exceeds its limit on memory");
     if (!run->op_started && op->dynamic && sieve_arguments_expand(run) == SIEVE_FAILED)
@@ -191,8 +226,10 @@ enum sieve_run_status sieve_run_continue(struct sieve_run *run, uint64_t steps)
         if (!op) {
             if (run->depth > 1)
                 frame_pop(run);
-            else
+            else if (stage_actions_check(run))
                 stage_end(run);
+            else
+                return SIEVE_RUN_WAITING;
             continue;
         }
         enum sieve_outcome outcome = op_call(run, op);

@@ -79,6 +79,7 @@ struct sieve_run {
     struct sieve_searcher searcher; /* has the count of steps */
     bool done;
     struct sieve_origin kept_by; /* the latest explicit keep of an earlier stage; the line is 0 if there is none */
+    struct slice fallback_flags; /* become result.fallback.flags */
 
     struct {
         size_t index;

@@ -11,6 +11,7 @@
 #include "base/buf.h"
 
 struct json_t;
+struct sieve_action;
 struct sieve_view;
 
 enum {
@@ -61,6 +62,7 @@ enum sieve_need {
     SIEVE_NEEDS_REDIRECT = 1 << 8,
     SIEVE_NEEDS_NOTIFY = 1 << 9,
     SIEVE_NEEDS_REGEX = 1 << 10, /* one match attempt can overrun the steps of a turn by tens of milliseconds */
+    SIEVE_NEEDS_ENVELOPE = 1 << 11,
 };
 unsigned sieve_script_needs(const struct sieve_script *script);
 
@@ -118,6 +120,9 @@ struct sieve_env {
     /* NULL if the user may redirect or notify to the address. Otherwise the reason, which becomes a runtime error, so
      * that the message is kept. */
     const char *(*forward_denied)(void *arg, struct slice address);
+    /* Asked at the end of each stage but the last, for its fileinto actions and its redirects without :copy. Returns 0 or
+     * ERR_BUSY. If it sets *reason_r, to a static text, the action has failed and the next stage gets the message. */
+    int (*action_check)(void *arg, const struct sieve_action *action, const char **reason_r);
 };
 
 /* One script of a sequence. The next one runs only if this one keeps the message, explicitly or implicitly; that keep
@@ -125,6 +130,7 @@ struct sieve_env {
 struct sieve_stage {
     struct sieve_script *script; /* borrowed until the run is freed */
     struct slice name;           /* likewise; only for sieve_origin */
+    bool by_operator;            /* its flags and header edits also apply to a message that is kept after a failure */
 };
 
 struct sieve_origin {
@@ -192,8 +198,9 @@ struct sieve_duplicate {
 struct sieve_action {
     enum sieve_action_kind kind;
     struct sieve_origin origin;
-    uint32_t edits; /* the header edits that apply to this action, for sieve_view_header_write */
-    bool copy;      /* :copy */
+    uint32_t edits;      /* the header edits that apply to this action, for sieve_view_header_write */
+    bool copy;           /* :copy */
+    const char *failure; /* from sieve_env.action_check: the action is not to be carried out */
     union {
         struct sieve_store store;
         struct {
@@ -219,6 +226,11 @@ struct sieve_result {
     struct sieve_error error;
     struct sieve_origin error_origin;
     uint64_t steps;
+    bool read_recipient; /* another sieve_env.to might give another result */
+    struct {
+        struct sieve_strings flags;
+        uint32_t edits;
+    } fallback; /* for keeping the message if an action fails: as the last stage with by_operator left it */
 };
 
 enum sieve_run_status {

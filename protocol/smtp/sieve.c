@@ -11,13 +11,40 @@ static bool is_sole_subject(const struct smtp *m, const struct smtp_recipient *r
     return m->target_n == 1 && m->tx.foreign_n == 0;
 }
 
-/* An account that several recipients lead to gets the first address that is its alone, or else the first. */
+static struct delivery_address *address_find(const struct delivery_target *t, const char *text)
+{
+    for (unsigned i = 0; i < t->address_n; i++)
+        if (slice_ieq(slice_str(t->addresses[i].text), slice_str(text)))
+            return &t->addresses[i];
+    return NULL;
+}
+
+/* For a target that has an address already. Call it before t->refusable takes the new one into account. */
+static void address_add(const struct smtp *m, struct delivery_target *t, const struct smtp_recipient *r)
+{
+    bool per_address = m->kind == SMTP_LMTP;
+    if (slice_ieq(slice_str(t->address), slice_str(r->address)) || address_find(t, r->address))
+        return;
+    if (!t->addresses) {
+        t->addresses = mem_zalloc(DELIVERY_ADDRESSES_MAX * sizeof *t->addresses);
+        t->addresses[t->address_n++] = (struct delivery_address){t->address, per_address && t->refusable, NULL};
+    }
+    if (t->address_n == DELIVERY_ADDRESSES_MAX)
+        t->truncated = true;
+    else
+        t->addresses[t->address_n++] =
+            (struct delivery_address){r->address, per_address && is_sole_subject(m, r), NULL};
+}
+
+/* Of the addresses that lead to an account, those that are its alone come first. */
 static void targets_fill(struct smtp *m, bool only_direct)
 {
     for (size_t i = 0; i < m->tx.recipient_n; i++) {
         const struct smtp_recipient *r = &m->tx.recipients[i];
         for (size_t k = 0; k < r->n && (r->n == 1 || !only_direct); k++) {
             struct delivery_target *t = &m->envelope.targets[smtp_target_index(m, m->tx.accounts[r->first + k])];
+            if (t->address)
+                address_add(m, t, r);
             t->refusable = (t->refusable || !t->address) && is_sole_subject(m, r);
             if (!t->address)
                 t->address = r->address;
@@ -44,15 +71,24 @@ void smtp_sieve_begin(struct smtp *m, bool junk)
 
 void smtp_sieve_end(struct smtp *m)
 {
-    for (size_t i = 0; m->envelope.targets && i < m->target_n; i++)
-        mem_free(m->envelope.targets[i].rejection);
+    for (size_t i = 0; m->envelope.targets && i < m->target_n; i++) {
+        struct delivery_target *t = &m->envelope.targets[i];
+        for (unsigned k = 0; k < t->address_n; k++)
+            mem_free(t->addresses[k].rejection);
+        mem_free(t->addresses);
+        mem_free(t->rejection);
+    }
     mem_free(m->envelope.targets);
     m->envelope.targets = NULL;
 }
 
 const char *smtp_sieve_rejection(const struct smtp *m, const struct smtp_recipient *r)
 {
-    return r->n == 1 ? m->envelope.targets[smtp_target_index(m, m->tx.accounts[r->first])].rejection : NULL;
+    if (r->n != 1)
+        return NULL;
+    const struct delivery_target *t = &m->envelope.targets[smtp_target_index(m, m->tx.accounts[r->first])];
+    const struct delivery_address *address = address_find(t, r->address);
+    return address && address->rejection ? address->rejection : t->rejection;
 }
 
 bool smtp_sieve_refuse(struct smtp *m, const struct smtp_recipient *r)

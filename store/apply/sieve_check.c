@@ -43,7 +43,9 @@ static size_t send_weight(const Merlion__SieveSend *send)
 
 size_t store_sieve_weight(const Merlion__SieveEffects *effects)
 {
-    size_t weight = effects->n_duplicates;
+    size_t weight = effects->n_duplicates + effects->n_relies_on;
+    if (effects->fallback)
+        weight += effects->fallback->n_keywords / STORE_STEP_KEYWORDS;
     for (size_t i = 0; i < effects->n_stores; i++)
         weight += store_weight(effects->stores[i]);
     for (size_t i = 0; i < effects->n_sends; i++)
@@ -62,6 +64,8 @@ Merlion__Body *sieve_body(const Merlion__Deliver *outermost, const Merlion__Deli
 
 static bool effects_valid(const Merlion__Deliver *outermost, const Merlion__Deliver *d, const Merlion__SieveEffects *e)
 {
+    if (e->fallback && (e->fallback->mailbox[0] || !sieve_body(outermost, d, e->fallback->body)))
+        return false;
     for (size_t i = 0; i < e->n_stores; i++)
         if (!sieve_body(outermost, d, e->stores[i]->body))
             return false;
@@ -174,11 +178,20 @@ bool sieve_duplicates_changed(struct store *s, const Merlion__SieveEffects *e)
     return false;
 }
 
+static bool takes_any_effects(struct store *s, uint64_t account)
+{
+    const struct account *a = batch_account(s, account);
+    const struct mailbox *inbox = a ? batch_mailbox(s, a->r.inbox) : NULL;
+    return inbox && !mailbox_full(inbox, 1 + SIEVE_WEIGHT_MAX);
+}
+
 static bool is_outdated(struct store *s, const Merlion__SieveEffects *e)
 {
     if (!batch_account(s, e->account))
         return false;
     bool outdated = sieve_duplicates_changed(s, e);
+    for (size_t i = 0; i < e->n_relies_on && !outdated; i++)
+        outdated = !takes_any_effects(s, e->relies_on[i]);
     for (size_t i = 0; i < e->n_sends && !outdated; i++)
         for (size_t n = 0; n < e->sends[i]->deliver->n_sieve && !outdated; n++)
             outdated = is_outdated(s, e->sends[i]->deliver->sieve[n]);

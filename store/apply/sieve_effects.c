@@ -213,8 +213,9 @@ static int recipient_run(struct run *run, struct recipient *to, const Merlion__S
     } else {
         effects_run(run, to, e);
     }
+    const Merlion__SieveStore as_arrived = MERLION__SIEVE_STORE__INIT;
     if (to->needs_fallback)
-        to->result->fallback = store_run(run, to, &(Merlion__SieveStore)MERLION__SIEVE_STORE__INIT);
+        to->result->fallback = store_run(run, to, e->fallback ? e->fallback : &as_arrived);
     return 0;
 }
 

@@ -154,6 +154,14 @@ static bool is_outdated(const Merlion__SieveEffects *e)
     return false;
 }
 
+static bool relies_on_missing(const Merlion__SieveEffects *e)
+{
+    for (size_t i = 0; i < e->n_relies_on; i++)
+        if (!model_account(e->relies_on[i]))
+            return true;
+    return false;
+}
+
 /* The mailboxes of one account that have got the message. */
 struct copies {
     uint64_t mailbox[COPIES_MAX];
@@ -234,8 +242,9 @@ static void effects_run(const struct run *run, const Merlion__SieveEffects *e, c
     for (size_t i = 0; !outdated && i < e->n_sends; i++)
         keep |= send_run(run, e->account, e->sends[i], r->sends[i]);
     expect(run, keep == (r->fallback != NULL), "the fallback is missing or superfluous");
+    const Merlion__SieveStore as_arrived = MERLION__SIEVE_STORE__INIT;
     if (keep)
-        store_run(run, &copies, e->account, &(Merlion__SieveStore)MERLION__SIEVE_STORE__INIT, r->fallback);
+        store_run(run, &copies, e->account, e->fallback ? e->fallback : &as_arrived, r->fallback);
 }
 
 /* Sessions give every account of such a delivery effects. */
@@ -248,7 +257,8 @@ bool model_sieve_deliver(const struct run *run)
         return false;
     }
     for (size_t i = 0; i < d->n_sieve && !d->sieve_final; i++)
-        conflict |= !model_served(d, d->sieve[i]->account) && is_outdated(d->sieve[i]);
+        conflict |=
+            !model_served(d, d->sieve[i]->account) && (is_outdated(d->sieve[i]) || relies_on_missing(d->sieve[i]));
     model_expect(run, conflict ? ERR_EXISTS : 0, "a delivery with Sieve effects");
     expect(run, run->r->n_sieve == d->n_sieve, "results are missing");
     for (size_t i = 0; i < d->n_sieve && !conflict; i++) {

@@ -94,13 +94,13 @@ struct key_draw {
 
 struct effects_draw {
     Merlion__SieveEffects effects;
-    Merlion__SieveStore stores[STORES], *store_list[STORES];
+    Merlion__SieveStore stores[STORES], *store_list[STORES], fallback;
     Merlion__SieveSend send, *send_list;
     Merlion__SieveKey *duplicate_list;
     Merlion__Deliver inner;
     struct key_draw vacation, duplicate;
     struct queue_entry *remote;
-    uint64_t target;
+    uint64_t target, relied_on;
     char *keyword;
 };
 
@@ -133,6 +133,16 @@ static void stores_draw(struct effects_draw *e)
     }
 }
 
+static void fallback_draw(struct effects_draw *e)
+{
+    merlion__sieve_store__init(&e->fallback);
+    e->fallback.flags = (uint32_t)sim_below(8);
+    e->fallback.keywords = &e->keyword;
+    e->fallback.n_keywords = sim_chance(300000);
+    e->fallback.body = sim_chance(500000);
+    e->effects.fallback = &e->fallback;
+}
+
 static void send_draw(struct client *c, struct effects_draw *e)
 {
     merlion__sieve_send__init(&e->send);
@@ -163,8 +173,13 @@ static void effects_draw(struct client *c, struct effects_draw *e, uint64_t acco
     merlion__sieve_effects__init(&e->effects);
     e->effects.account = account;
     stores_draw(e);
+    if (sim_chance(500000))
+        fallback_draw(e);
     if (sim_chance(600000))
         send_draw(c, e);
+    e->relied_on = sim_chance(200000) ? UNKNOWN_ACCOUNT : account_draw();
+    e->effects.relies_on = &e->relied_on;
+    e->effects.n_relies_on = sim_chance(200000);
     e->duplicate_list = key_draw(&e->duplicate);
     e->effects.duplicates = &e->duplicate_list;
     e->effects.n_duplicates = sim_chance(400000);

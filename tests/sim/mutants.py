@@ -181,6 +181,8 @@ MUTANTS = {
                                          "if (false)")],
     "fileinto-has-no-fallback": [("store/apply/sieve_effects.c", "if (rc && !(rc == ERR_QUOTA && to->own))", "if (false)")],
     "redirect-has-no-fallback": [("store/apply/sieve_effects.c", "if (rc && send->keep_on_failure)", "if (false)")],
+    "fallback-drops-edits": [("store/apply/sieve_effects.c", "e->fallback ? e->fallback : &as_arrived", "&as_arrived")],
+    "relied-on-account-not-checked": [("store/apply/sieve_check.c", "i < e->n_relies_on && !outdated", "false")],
     "stale-script-not-noticed": [("store/apply/op_mail.c", "if (rc == 0 && d->sieve_as_of && ", "if (false && ")],
     "current-script-taken-for-stale": [("store/apply/op_script.c", "changed > index", "changed >= index")],
     "last-script-removal-not-recorded": [("store/apply/op_script.c", "if (d->stored || !empty)", "if (!empty)")],

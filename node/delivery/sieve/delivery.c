@@ -95,6 +95,7 @@ void sieve_delivery_free(struct sieve_delivery **dp)
     plan_clear(d);
     sieve_blob_close(&d->original.blob);
     arena_close(&d->arena);
+    overlap_close(&d->overlap);
     mem_free(d->visits);
     mem_free(d->bodies);
     mem_free(d->recipients);
@@ -216,6 +217,7 @@ int sieve_delivery_plan(struct sieve_delivery *d, unsigned first, unsigned count
 {
     d->done = done;
     plan_clear(d);
+    overlap_plan_begin(d, first);
     d->first = d->next = first;
     d->end = first + count;
     d->now_ms = replication_clock_ms(d->services->replication);

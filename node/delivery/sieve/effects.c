@@ -13,23 +13,27 @@ static struct slice buf_move(struct arena *a, struct buf *b)
     return copy;
 }
 
-/* Room for that many actions and one more keep. */
-static void effects_begin(struct sieve_delivery *d, struct visit *v, size_t count)
+/* Room for that many more actions, and one keep. */
+static void effects_reserve(struct sieve_delivery *d, struct visit *v, size_t count)
 {
-    Merlion__SieveEffects *e = v->effects = arena_alloc(&d->arena, sizeof *e);
-    merlion__sieve_effects__init(e);
-    e->account = v->account;
-    e->stores = arena_alloc(&d->arena, (count + 1) * sizeof(Merlion__SieveStore *));
-    e->sends = arena_alloc(&d->arena, count * sizeof(Merlion__SieveSend *));
-    e->duplicates = arena_alloc(&d->arena, count * sizeof(Merlion__SieveKey *));
-    v->actions = arena_alloc(&d->arena, (count + 1) * sizeof *v->actions);
-    v->action_n = 0;
+    if (!v->effects) {
+        v->effects = arena_alloc(&d->arena, sizeof *v->effects);
+        merlion__sieve_effects__init(v->effects);
+        v->effects->account = v->account;
+    }
+    Merlion__SieveEffects *e = v->effects;
+    e->stores = (Merlion__SieveStore **)plan_array_grow(d, (void *)e->stores, e->n_stores, count + 1, sizeof(void *));
+    /* one more for a rejection notice, which effects_end adds */
+    e->sends = (Merlion__SieveSend **)plan_array_grow(d, (void *)e->sends, e->n_sends, count + 1, sizeof(void *));
+    e->duplicates =
+        (Merlion__SieveKey **)plan_array_grow(d, (void *)e->duplicates, e->n_duplicates, count, sizeof(void *));
+    v->actions = plan_array_grow(d, v->actions, v->action_n, count + 1, sizeof *v->actions);
 }
 
 static struct visit_action *action_add(struct visit *v, enum sieve_action_kind kind, struct slice text)
 {
     struct visit_action *a = &v->actions[v->action_n++];
-    *a = (struct visit_action){.kind = kind, .text = text, .store = -1, .send = -1};
+    *a = (struct visit_action){.kind = kind, .text = text, .store = -1, .send = -1, .run = v->runs};
     return a;
 }
 
@@ -67,18 +71,23 @@ static Merlion__SieveStore *store_add(struct sieve_delivery *d, struct visit *v,
     return s;
 }
 
-void effects_keep(struct sieve_delivery *d, struct visit *v)
+void effects_keep(struct sieve_delivery *d, struct visit *v, const char *text)
 {
+    overlap_accept(v);
     for (size_t i = 0; i < v->effects->n_stores; i++)
         if (v->effects->stores[i]->mailbox[0] == 0)
             return;
-    store_add(d, v, action_add(v, SIEVE_KEEP, SLICE_LITERAL(SIEVE_KEPT_AFTER_FAILURE)));
+    Merlion__SieveStore *s = store_add(d, v, action_add(v, SIEVE_KEEP, slice_str(text)));
+    if (v->effects->fallback)
+        *s = *v->effects->fallback;
 }
 
 void effects_fail(struct sieve_delivery *d, struct visit *v, const char *error)
 {
-    effects_begin(d, v, 0);
-    effects_keep(d, v);
+    v->effects = NULL;
+    v->action_n = 0;
+    effects_reserve(d, v, 0);
+    effects_keep(d, v, SIEVE_KEPT_AFTER_FAILURE);
     v->error = slice_str(error);
     v->rejection = (struct slice){0};
 }
@@ -133,6 +142,40 @@ static enum special_use store_make(struct sieve_delivery *d, struct visit *v, co
     return s->create ? wanted : use;
 }
 
+const char *effects_store_refusal(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a)
+{
+    enum special_use use = mailbox_use_parse(a->store.special_use);
+    if (mailbox_with_use(d->store, &d->arena, v->account, use).n > 0)
+        return NULL;
+    struct slice name = mailbox_name_normalize(&d->arena, a->store.mailbox);
+    if (name.n == 0)
+        return "not a valid mailbox name";
+    return a->store.create || mailbox_accepts(d->store, name, &use)
+               ? NULL
+               : "no such mailbox, or no right to add messages to it";
+}
+
+static bool has_kind(const struct sieve_result *r, enum sieve_action_kind kind)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (r->actions[i].kind == kind)
+            return true;
+    return false;
+}
+
+/* Only if it differs from the message as it arrived, and an action can fail. */
+static void fallback_make(struct sieve_delivery *d, struct visit *v, const struct sieve_result *r)
+{
+    if (v->effects->fallback || (r->fallback.edits == 0 && r->fallback.flags.count == 0))
+        return;
+    if (!has_kind(r, SIEVE_FILEINTO) && !has_kind(r, SIEVE_REDIRECT) && !has_kind(r, SIEVE_DUPLICATE))
+        return;
+    Merlion__SieveStore *s = v->effects->fallback = arena_alloc(&d->arena, sizeof *s);
+    merlion__sieve_store__init(s);
+    s->body = r->fallback.edits ? plan_body_edited(d, v, r->fallback.edits)->number : 0;
+    flags_set(&d->arena, s, r->fallback.flags);
+}
+
 /* ---- the other actions ---- */
 
 Merlion__SieveKey *effects_key(struct arena *a, const uint8_t key[SIEVE_HASH_SIZE], uint32_t seconds)
@@ -148,6 +191,9 @@ Merlion__SieveKey *effects_key(struct arena *a, const uint8_t key[SIEVE_HASH_SIZ
 
 static void duplicate_make(struct sieve_delivery *d, struct visit *v, const struct sieve_duplicate *duplicate)
 {
+    for (size_t i = 0; v->runs > 0 && i < v->effects->n_duplicates; i++)
+        if (memcmp(v->effects->duplicates[i]->key.data, duplicate->key, SIEVE_KEY_SIZE) == 0)
+            return;
     Merlion__SieveKey *k = effects_key(&d->arena, duplicate->key, duplicate->seconds);
     k->seen = duplicate->seen;
     k->refresh = duplicate->last;
@@ -155,51 +201,82 @@ static void duplicate_make(struct sieve_delivery *d, struct visit *v, const stru
 }
 
 /* A user's script that an operator's script includes does not get the operator's privileges. */
-static bool is_by_operator(const struct evaluation *e, const struct sieve_origin *origin)
+bool effects_by_operator(const struct evaluation *e, const struct sieve_origin *origin)
 {
     return e->sequence.positions[origin->stage] != SIEVE_USER &&
            (!e->included_personal || slice_eq(origin->script, e->sequence.stages[origin->stage].name));
 }
 
-/* Returns the outcome, or NULL if a rejection notice is sent. */
-static const char *reject_make(struct sieve_delivery *d, struct visit *v, const struct sieve_action *a,
-                               bool by_operator)
+/* The same send of an earlier run, unless that sent nothing. An account sends one vacation reply and one rejection notice. */
+static const struct visit_action *send_find(const struct visit *v, const struct visit_action *action)
 {
-    struct buf text = {0};
-    if (v->redirected) {
-        effects_keep(d, v->parent);
-        return "the user who forwarded the message keeps it";
-    }
-    if (v->parent || !d->config.write->envelope->targets[v->target].refusable)
-        return send_generated(d, v, a, by_operator, v->junk);
-    sieve_reject_reply_write(a->reject.reason, REJECTION_MAX, &text);
-    v->rejection = buf_move(&d->arena, &text);
-    return "the sending server was told with 550";
+    for (const struct visit_action *a = v->actions; a->run < action->run; a++)
+        if (a->kind == action->kind && a->send >= 0 &&
+            (a->kind == SIEVE_REJECT || slice_eq(a->argument, action->argument)))
+            return a;
+    return NULL;
 }
 
 static void send_make(struct sieve_delivery *d, struct visit *v, const struct sieve_action *a,
-                      struct visit_action *action, bool junk)
+                      struct visit_action *action, bool junk, bool is_only_copy)
 {
-    bool by_operator = is_by_operator(&d->evaluation, &a->origin);
+    const struct visit_action *earlier = send_find(v, action);
     size_t sends = v->effects->n_sends;
-    if (a->kind == SIEVE_REDIRECT)
-        action->note = send_redirect(d, v, a, by_operator);
-    else if (a->kind == SIEVE_REJECT)
-        action->note = reject_make(d, v, a, by_operator);
-    else
-        action->note = send_generated(d, v, a, by_operator, junk);
+    if (!earlier)
+        action->note = a->kind == SIEVE_REDIRECT ? send_redirect(d, v, a, action->by_operator, is_only_copy)
+                                                 : send_generated(d, v, a, action->by_operator, junk);
     if (v->effects->n_sends > sends)
         action->send = (int)sends;
+    action->covered = action->send < 0 && !action->note;
+    int send = earlier ? earlier->send : action->send;
+    if (send >= 0 && is_only_copy)
+        v->effects->sends[send]->keep_on_failure = true;
+}
+
+/* ---- reject ---- */
+
+static struct slice reply_text(struct sieve_delivery *d, const struct visit_action *reject)
+{
+    struct buf text = {0};
+    sieve_reject_reply_write(reject->argument, REJECTION_MAX, &text);
+    return buf_move(&d->arena, &text);
+}
+
+/* is_total: the message is rejected for all addresses of the account. */
+static void reject_make(struct sieve_delivery *d, struct visit *v, struct visit_action *action, bool is_total)
+{
+    const struct delivery_target *t = &d->config.write->envelope->targets[v->target];
+    const struct delivery_address *address = v->runs > 1 ? &t->addresses[action->run] : NULL;
+    if (v->redirected) {
+        bool keeps = v->parent->effects->sends[v->send]->keep_on_failure;
+        if (keeps)
+            effects_keep(d, v->parent, SIEVE_KEPT_AFTER_REJECTION);
+        action->note =
+            keeps ? "the user who forwarded the message keeps it" : "the user who forwarded the message has a copy";
+        return;
+    }
+    if (address && address->refusable)
+        action->reply = reply_text(d, action);
+    if (!v->parent && t->refusable && is_total && v->rejection.n == 0)
+        v->rejection = reply_text(d, action);
+    if (action->reply.n || v->rejection.n) {
+        action->note = "the sending server was told with 550";
+        return;
+    }
+    if (address)
+        v->to = slice_str(address->text);
+    send_make(d, v, &(struct sieve_action){.kind = SIEVE_REJECT, .reject.reason = action->argument}, action, v->junk,
+              false);
 }
 
 /* ---- all of them ---- */
 
-static bool has_reject(const struct sieve_result *r)
+static struct slice action_argument(const struct sieve_action *a)
 {
-    for (size_t i = 0; i < r->count; i++)
-        if (r->actions[i].kind == SIEVE_REJECT)
-            return true;
-    return false;
+    return a->kind == SIEVE_REDIRECT ? a->redirect.address
+           : a->kind == SIEVE_NOTIFY ? a->notify.method
+           : a->kind == SIEVE_REJECT ? a->reject.reason
+                                     : (struct slice){0};
 }
 
 /* Stores come first, because what may be sent depends on where the message is filed. Returns whether that is Junk. */
@@ -209,6 +286,9 @@ static bool stores_make(struct sieve_delivery *d, struct visit *v, const struct 
     for (size_t i = 0; i < r->count; i++) {
         const struct sieve_action *a = &r->actions[i];
         struct visit_action *action = action_add(v, a->kind, action_text(d, a));
+        action->note = a->failure;
+        if (a->failure) /* the scripts after it got the message instead */
+            continue;
         if (a->kind == SIEVE_KEEP || a->kind == SIEVE_FILEINTO)
             junk |= store_make(d, v, a, action, may_send) == USE_JUNK;
         else if (a->kind == SIEVE_DUPLICATE)
@@ -241,31 +321,69 @@ bool effects_are_cheap(const struct sieve_result *r)
         if (stores ? a->edits || a->store.special_use.n : a->kind != SIEVE_DISCARD && a->kind != SIEVE_DUPLICATE)
             return false;
     }
-    return true;
+    return r->fallback.edits == 0;
 }
 
-void effects_make(struct sieve_delivery *d, struct visit *v, const struct sieve_result *r)
+void effects_add(struct sieve_delivery *d, struct visit *v, const struct sieve_result *r)
 {
-    bool keep = false;
-    effects_begin(d, v, r->count);
+    bool keep = false, redirects = false;
+    effects_reserve(d, v, r->count);
+    struct visit_action *actions = &v->actions[v->action_n];
+    size_t earlier_stores = v->effects->n_stores;
     error_set(d, v, r);
-    v->plain = !v->parent && is_plain_keep(r);
-    bool junk = stores_make(d, v, r, &keep) || v->junk;
+    v->plain = !v->parent && (v->runs == 0 || v->plain) && is_plain_keep(r);
+    bool junk = stores_make(d, v, r, &keep) || v->junk, stores = v->effects->n_stores > earlier_stores;
+    fallback_make(d, v, r);
     for (size_t i = 0; i < r->count; i++) {
         const struct sieve_action *a = &r->actions[i];
-        struct visit_action *action = &v->actions[i];
-        if (a->kind == SIEVE_VACATION && has_reject(r))
-            action->note = "the message is rejected";
-        else if (a->kind == SIEVE_REDIRECT || a->kind == SIEVE_REJECT || a->kind == SIEVE_VACATION ||
-                 a->kind == SIEVE_NOTIFY)
-            send_make(d, v, a, action, junk);
-        if (a->kind != SIEVE_REDIRECT)
+        struct visit_action *action = &actions[i];
+        bool sends = a->kind == SIEVE_REDIRECT || a->kind == SIEVE_VACATION || a->kind == SIEVE_NOTIFY;
+        bool is_only_copy = a->kind == SIEVE_REDIRECT && (!a->copy || !stores);
+        if (a->failure || (!sends && a->kind != SIEVE_REJECT))
             continue;
-        bool is_only_copy = !a->copy || v->effects->n_stores == 0;
-        if (action->send >= 0)
-            v->effects->sends[action->send]->keep_on_failure = is_only_copy;
+        action->by_operator = effects_by_operator(&d->evaluation, &a->origin);
+        action->argument = arena_copy(&d->arena, action_argument(a));
+        if (a->kind == SIEVE_VACATION && has_kind(r, SIEVE_REJECT))
+            action->note = "the message is rejected";
+        else if (sends)
+            send_make(d, v, a, action, junk, is_only_copy);
         keep |= action->note && is_only_copy;
+        redirects |= a->kind == SIEVE_REDIRECT;
     }
     if (keep)
-        effects_keep(d, v);
+        effects_keep(d, v, SIEVE_KEPT_AFTER_FAILURE);
+    v->passes_on |= redirects;
+    v->runs++;
+}
+
+/* For the trace: which address each action is for. */
+static void actions_label(struct sieve_delivery *d, struct visit *v)
+{
+    const struct delivery_address *addresses = d->config.write->envelope->targets[v->target].addresses;
+    for (size_t i = 0; i < v->action_n && v->actions[i].run < v->runs; i++) {
+        struct buf text = {0};
+        buf_printf(&text, "for %s: ", addresses[v->actions[i].run].text);
+        buf_append_slice(&text, v->actions[i].text);
+        v->actions[i].text = buf_move(&d->arena, &text);
+    }
+}
+
+void effects_end(struct sieve_delivery *d, struct visit *v, bool read_recipient)
+{
+    bool unexamined = read_recipient && d->config.write->envelope->targets[v->target].truncated;
+    unsigned rejects = 0;
+    if (unexamined)
+        effects_keep(d, v, "keep, because the message has too many addresses of this user");
+    for (size_t i = 0; i < v->action_n; i++)
+        rejects += v->actions[i].kind == SIEVE_REJECT;
+    for (size_t i = 0; i < v->action_n; i++)
+        if (v->actions[i].kind == SIEVE_REJECT)
+            reject_make(d, v, &v->actions[i], rejects == v->runs && !unexamined);
+    if (rejects > 0 && v->effects->n_stores == 0)
+        *v->fate = FATE_REJECTED;
+    else if (v->effects->n_stores > 0 || !v->passes_on)
+        overlap_accept(v);
+    v->plain &= !unexamined;
+    if (v->runs > 1 && !v->plain && d->tracing)
+        actions_label(d, v);
 }

@@ -59,6 +59,19 @@ static int include(void *arg, struct slice name, bool global, struct sieve_scrip
     return rc;
 }
 
+static int action_check(void *arg, const struct sieve_action *a, const char **reason_r)
+{
+    struct sieve_delivery *d = arg;
+    d->needs_pool = d->on_loop && (a->kind == SIEVE_REDIRECT || a->store.special_use.n > 0);
+    if (d->needs_pool)
+        return ERR_BUSY;
+    if (a->kind == SIEVE_REDIRECT)
+        *reason_r = send_redirect_refusal(d, current(d), a, effects_by_operator(&d->evaluation, &a->origin));
+    else
+        *reason_r = effects_store_refusal(d, current(d), a);
+    return 0;
+}
+
 /* rspamd's default threshold for spam, 6, becomes 50 percent. Exactly junk mail gets 50 or more. */
 static uint8_t spam_percent(const struct delivery_envelope *e)
 {
@@ -89,24 +102,19 @@ static void run_begin(struct sieve_delivery *d, struct visit *v)
                             .arg = d,
                             .mailbox_exists = mailbox_exists,
                             .duplicate_seen = duplicate_seen,
-                            .include = include};
+                            .include = include,
+                            .action_check = action_check};
     const struct visit *first = v;
     while (first->redirected)
         first = first->parent;
     if (!first->parent)
         origin_set(&env, w);
-    if (w->account_n > FULL_RUNS_MAX)
-        env.steps_max = (uint64_t)SIEVE_STEPS_MAX * FULL_RUNS_MAX / w->account_n;
+    unsigned address_n = w->envelope->targets[v->target].address_n;
+    uint64_t runs = (uint64_t)w->account_n * (address_n ? address_n : 1);
+    if (runs > FULL_RUNS_MAX)
+        env.steps_max = (uint64_t)SIEVE_STEPS_MAX * FULL_RUNS_MAX / runs;
     e->view = sieve_view_new(v->body->blob.message, sieve_blob_reader(&v->body->blob));
     e->run = sieve_run_new(e->sequence.stages, e->sequence.count, e->view, &env);
-}
-
-static unsigned sequence_needs(const struct sieve_sequence *s)
-{
-    unsigned needs = 0;
-    for (size_t i = 0; i < s->count; i++)
-        needs |= sieve_script_needs(s->stages[i].script);
-    return needs;
 }
 
 /* True: the visit is over without a run. */
@@ -118,7 +126,7 @@ static bool prepare(struct sieve_delivery *d, struct visit *v)
         return true;
     bool loaded =
         sieve_sequence_load(s, d->services->sieve->cache, d->store, &d->arena, &account, d->now_ms, !d->on_loop);
-    d->needs_pool = d->on_loop && (!loaded || (sequence_needs(s) & NEEDS_POOL));
+    d->needs_pool = d->on_loop && (!loaded || (sieve_sequence_needs(s) & NEEDS_POOL));
     if (!loaded || d->needs_pool)
         return false;
     if (s->count == 0 && s->broken.n == 0)
@@ -146,9 +154,20 @@ static bool run_continue(struct sieve_delivery *d, struct visit *v)
     if (sieve_run_continue(run, STEPS_AT_ONCE) != SIEVE_RUN_DONE)
         return false;
     d->needs_pool = d->on_loop && !effects_are_cheap(sieve_run_result(run));
-    if (!d->needs_pool)
-        effects_make(d, v, sieve_run_result(run));
-    return !d->needs_pool;
+    if (d->needs_pool)
+        return false;
+    const struct delivery_target *t = &d->config.write->envelope->targets[v->target];
+    bool read_recipient = !v->parent && (v->runs > 0 || sieve_run_result(run)->read_recipient);
+    effects_add(d, v, sieve_run_result(run));
+    if (!read_recipient || v->runs >= t->address_n) {
+        effects_end(d, v, read_recipient);
+        return true;
+    }
+    sieve_run_free(&d->evaluation.run);
+    sieve_view_free(&d->evaluation.view);
+    v->to = slice_str(t->addresses[v->runs].text);
+    run_begin(d, v);
+    return false;
 }
 
 bool evaluate_step(struct sieve_delivery *d, struct visit *v)

@@ -1,8 +1,9 @@
 /* The state of a Sieve delivery, shared by the files of this module. It belongs to the compute pool while the job runs, and
  * otherwise to the session's worker. The worker itself evaluates as long as every step is short (see `on_loop`).
  *
- * A *visit* is one run of one account's scripts on one message. Each recipient with scripts has a root visit. Mail that a visit
- * sends to another local account with scripts causes a further visit, whose effects are nested in that send:
+ * A *visit* is the evaluation of one account's scripts on one message: one run, or one for each RCPT address if the scripts read
+ * that. Each recipient with scripts has a root visit. Mail that a visit sends to another local account with scripts causes a
+ * further visit, whose effects are nested in that send:
  *
  *   Deliver ─ effects (ann) ─┬─ store
  *                            └─ send: redirect ─ Deliver ─ effects (bob) ─ send: vacation ─ Deliver ─ enqueue */
@@ -11,6 +12,7 @@
 
 #include "node/delivery/sieve/blob.h"
 #include "node/delivery/sieve/delivery.h"
+#include "node/delivery/sieve/overlap.h"
 #include "node/delivery/sieve/sequence.h"
 #include "store/command.pb-c.h"
 
@@ -43,6 +45,11 @@ struct visit_action {
     struct slice text; /* for the trace; empty if that is off */
     const char *note;  /* static. If set, this is the outcome */
     int store, send;   /* index in the effects, or -1 */
+    unsigned run;      /* of the visit, from 0 */
+    bool by_operator;
+    bool covered;          /* a send that is left out, because its recipients get the message anyway */
+    struct slice argument; /* the address of a redirect, the method of a notify, or the reason of a reject */
+    struct slice reply;    /* of a reject: the text of the SMTP reply for the address of its run */
 };
 
 struct visit {
@@ -56,6 +63,10 @@ struct visit {
     size_t send;          /* which of the parent's sends caused it */
     bool redirected;      /* that send is a redirect, not a generated message */
     unsigned depth;
+    const struct plan_body *generated; /* the message that a script generated, if this one stems from it */
+    enum fate *fate, own_fate;
+    unsigned runs;  /* that have ended */
+    bool passes_on; /* one of them redirects */
 
     Merlion__SieveEffects *effects; /* NULL: it has not run, or no script applies */
     size_t position;                /* of the effects in their Deliver */
@@ -86,6 +97,7 @@ struct sieve_delivery {
     bool tracing;
     int status;
     struct plan_body original;
+    struct overlap overlap;
     struct recipients *recipients; /* scratch space of send.c */
 
     /* the plan */
@@ -110,6 +122,8 @@ struct sieve_delivery {
 bool plan_step(struct sieve_delivery *d);
 /* Returns NULL if the recipient has used up its visits. */
 struct visit *plan_visit_add(struct sieve_delivery *d, struct visit *parent);
+/* A copy of the n items in the arena, with room for `more`. */
+void *plan_array_grow(struct sieve_delivery *d, const void *items, size_t n, size_t more, size_t size);
 struct plan_body *plan_body_add(struct sieve_delivery *d);
 /* The current visit's message with that many header edits. */
 struct plan_body *plan_body_edited(struct sieve_delivery *d, const struct visit *v, uint32_t edits);
@@ -127,22 +141,34 @@ enum special_use mailbox_use_parse(struct slice attribute);
 /* Whether the account can file into the mailbox. use_r: its special use. */
 bool mailbox_accepts(struct store_view *v, struct slice name, enum special_use *use_r);
 
-/* effects.c. Whether effects_make takes only a few lookups for this result. */
+/* effects.c. Whether effects_add takes only a few lookups for this result. */
 bool effects_are_cheap(const struct sieve_result *result);
-void effects_make(struct sieve_delivery *d, struct visit *v, const struct sieve_result *result);
+/* NULL, or why this fileinto will fail. */
+const char *effects_store_refusal(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a);
+bool effects_by_operator(const struct evaluation *e, const struct sieve_origin *origin);
+/* Adds the effects of one run to those of the earlier ones. effects_end follows the last. */
+void effects_add(struct sieve_delivery *d, struct visit *v, const struct sieve_result *result);
+void effects_end(struct sieve_delivery *d, struct visit *v, bool read_recipient);
 /* Replaces all effects by a keep, because of this error. */
 void effects_fail(struct sieve_delivery *d, struct visit *v, const char *error);
-/* Adds a keep of the unedited message, unless there is a keep already. */
-void effects_keep(struct sieve_delivery *d, struct visit *v);
+/* Adds a keep with the operator's flags and header edits, unless there is a keep already. text: static, for the trace. */
+void effects_keep(struct sieve_delivery *d, struct visit *v, const char *text);
 Merlion__SieveKey *effects_key(struct arena *a, const uint8_t key[SIEVE_HASH_SIZE], uint32_t seconds);
 
 #define SIEVE_ALREADY_ANSWERED "this sender has had a reply already"
+#define SIEVE_MAY_NOT_SEND "the user may not send mail"
+#define SIEVE_KEPT_AFTER_REJECTION "keep, because the target of a redirect rejected the message"
 #define SIEVE_KEPT_AFTER_FAILURE "keep, because an action failed"
 
 /* send.c. Each adds a send to the effects and returns NULL, or returns a static reason why not. A redirect to a group that
- * includes the user does both: the others get the message, and the user keeps it. */
-const char *send_redirect(struct sieve_delivery *d, struct visit *v, const struct sieve_action *a, bool by_operator);
+ * includes the user does both: the others get the message, and the user keeps it. One whose recipients all get the
+ * message anyway returns NULL without a send. */
+const char *send_redirect(struct sieve_delivery *d, struct visit *v, const struct sieve_action *a, bool by_operator,
+                          bool is_only_copy);
 const char *send_generated(struct sieve_delivery *d, struct visit *v, const struct sieve_action *a, bool by_operator,
                            bool junk);
+/* NULL, or why send_redirect would send nothing. */
+const char *send_redirect_refusal(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a,
+                                  bool by_operator);
 
 #endif

@@ -20,6 +20,12 @@ static void *array_grow(void *items, size_t n, size_t *cap)
     return mem_realloc(items, *cap * sizeof(void *));
 }
 
+void *plan_array_grow(struct sieve_delivery *d, const void *items, size_t n, size_t more, size_t size)
+{
+    void *grown = arena_alloc(&d->arena, (n + more) * size);
+    return n ? memcpy(grown, items, n * size) : grown;
+}
+
 /* ---- visits and bodies ---- */
 
 struct visit *plan_visit_add(struct sieve_delivery *d, struct visit *parent)
@@ -28,6 +34,7 @@ struct visit *plan_visit_add(struct sieve_delivery *d, struct visit *parent)
         return NULL;
     struct visit *v = arena_alloc(&d->arena, sizeof *v);
     *v = (struct visit){.target = d->next, .parent = parent, .depth = parent ? parent->depth + 1 : 0};
+    v->fate = &v->own_fate;
     d->visits = array_grow(d->visits, d->visit_n, &d->visit_cap);
     d->visits[d->visit_n++] = v;
     return v;
@@ -87,6 +94,8 @@ void plan_clear(struct sieve_delivery *d)
 static void visit_end(struct sieve_delivery *d, struct visit *v)
 {
     d->visited++;
+    if (!v->effects)
+        overlap_accept(v);
     if (!v->parent || !v->effects)
         return;
     Merlion__Deliver *deliver = v->parent->effects->sends[v->send]->deliver;
@@ -115,10 +124,12 @@ static void root_begin(struct sieve_delivery *d)
     v->to = slice_str(w->envelope->targets[d->next].address);
     v->junk = w->envelope->junk;
     v->sender_verified = w->envelope->sender_verified;
+    overlap_root_begin(d, v);
 }
 
 static void root_fail(struct sieve_delivery *d, const char *error)
 {
+    overlap_root_drop(d);
     bodies_truncate(d, d->root_body);
     d->visit_n = d->visited = d->root_visit + 1;
     d->edited_n = 0;
@@ -133,6 +144,11 @@ static struct plan_size root_size(const struct sieve_delivery *d)
         return size;
     size.weight = store_sieve_weight(effects);
     size.command_bytes = merlion__sieve_effects__get_packed_size(effects);
+    for (size_t i = d->root_visit; i < d->visit_n; i++) {
+        const Merlion__SieveEffects *e = d->visits[i]->effects;
+        if (e && e->n_relies_on) /* overlap_plan_end may add a keep */
+            size.weight += 1 + (e->fallback ? e->fallback->n_keywords : 0);
+    }
     for (size_t i = d->root_body; i < d->body_n; i++) {
         size.command_bytes += d->bodies[i]->blob.summary.n;
         size.body_bytes += d->bodies[i]->blob.size;
@@ -163,6 +179,7 @@ static void root_end(struct sieve_delivery *d)
         d->next++;
         return;
     }
+    overlap_root_drop(d);
     bodies_truncate(d, d->root_body);
     d->visit_n = d->visited = d->root_visit;
     d->end = d->next;
@@ -196,5 +213,7 @@ bool plan_step(struct sieve_delivery *d)
         root_begin(d);
     else
         return false;
+    if (d->status == 0 && d->next == d->end)
+        overlap_plan_end(d);
     return d->status == 0 && !d->needs_pool && d->next < d->end;
 }

@@ -62,7 +62,7 @@ static const char *send_failure(int status)
     case ERR_BUSY:
         return "the user's hourly recipient limit is reached (queue.rate)";
     case ERR_DENIED:
-        return "the user may not send mail";
+        return SIEVE_MAY_NOT_SEND;
     case ERR_NOTFOUND:
         return "no recipient accepted it";
     default:
@@ -112,10 +112,13 @@ static void action_report(struct report *r, const struct visit *v, const struct 
         line_add(r, v, a->text, copy->status ? "failed: " : NULL, copy->status ? store_failure(copy->status) : NULL);
         if (!is_listed(result, copy, (size_t)a->store))
             copy_add(r, v, v->account, copy->mailbox, copy->uid);
+    } else if (a->covered) {
+        line_add(r, v, a->text, "not sent again: the recipient gets it already", NULL);
     } else if (!a->note) {
         line_add(r, v, a->text, NULL, NULL);
     } else if (a->kind == SIEVE_REJECT) {
-        line_add(r, v, a->text, v->rejection.n || v->redirected ? "" : "discarded without a notice: ", a->note);
+        line_add(r, v, a->text,
+                 v->rejection.n || a->reply.n || v->redirected ? "" : "discarded without a notice: ", a->note);
     } else {
         line_add(r, v, a->text, a->kind == SIEVE_FILEINTO ? "failed: " : "not sent: ", a->note);
     }
@@ -163,14 +166,23 @@ static const Merlion__SieveResult *result_of(const struct visit *v, const Merlio
 
 /* A retry is rejected again, because the first reply was lost. It is not if the message was kept after all, or if a `duplicate`
  * test may have seen the key of the first attempt, which was stored. */
-static bool is_rejected(const struct visit *v)
+static bool rejection_stands(const struct visit *v)
 {
-    if (v->rejection.n == 0 || v->result)
-        return v->rejection.n > 0 && v->result->status == 0;
+    if (v->result)
+        return v->result->status == 0;
     for (size_t i = 0; i < v->effects->n_duplicates; i++)
         if (v->effects->duplicates[i]->seen)
             return false;
     return true;
+}
+
+static void rejections_set(const struct visit *v, struct delivery_target *t)
+{
+    if (v->rejection.n && rejection_stands(v))
+        t->rejection = mem_strndup(v->rejection);
+    for (size_t i = 0; i < v->action_n; i++)
+        if (v->actions[i].reply.n && rejection_stands(v))
+            t->addresses[v->actions[i].run].rejection = mem_strndup(v->actions[i].reply);
 }
 
 static void *arena_take(void *arena, size_t n)
@@ -194,14 +206,14 @@ struct notes_sieve sieve_delivery_committed(struct sieve_delivery *d, struct sli
         if (!result && !v->plain)
             result = merlion__result__unpack(&allocator, packed.n, packed.p);
         v->result = v->plain ? NULL : result_of(v, result);
-        if (is_rejected(v))
-            d->config.write->envelope->targets[v->target].rejection = mem_strndup(v->rejection);
+        rejections_set(v, &d->config.write->envelope->targets[v->target]);
         if (!v->result && !v->plain)
             continue;
         visit_count(d, v);
         if (d->tracing)
             visit_trace(&r, v);
     }
+    overlap_committed(d);
     struct slice events = arena_copy(&d->arena, buf_slice(&r.events));
     buf_close(&r.events);
     buf_close(&r.line);

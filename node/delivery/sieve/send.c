@@ -121,11 +121,12 @@ static void visits_add(struct sieve_delivery *d, struct visit *v, const struct o
     const struct recipients *r = d->recipients;
     size_t count = 0;
     for (unsigned i = 0; i < r->account_n; i++) {
-        if (!store_sieve_applies(d->store, r->accounts[i]))
-            continue;
-        struct visit *next = plan_visit_add(d, v);
+        struct visit *next = store_sieve_applies(d->store, r->accounts[i]) ? plan_visit_add(d, v) : NULL;
+        if (o->redirect)
+            overlap_claim(d, v, r->accounts[i], r->named[i], next);
         if (!next)
-            break;
+            continue;
+        next->generated = o->redirect ? v->generated : o->body;
         next->account = r->accounts[i];
         next->body = o->body;
         next->from = slice_str(deliver->sender);
@@ -152,11 +153,12 @@ static Merlion__SieveSend *send_add(struct sieve_delivery *d, struct visit *v, c
     memcpy(deliver->accounts, r->accounts, r->account_n * sizeof *deliver->accounts);
     if (r->remote_n)
         deliver->enqueue = enqueue_make(d, o);
-    visits_add(d, v, o, deliver);
     send->deliver = deliver;
     send->body = o->body == v->body ? 0 : o->body->number;
     send->by_operator = o->by_operator;
-    v->effects->sends[v->effects->n_sends++] = send;
+    v->effects->sends[v->effects->n_sends] = send;
+    visits_add(d, v, o, deliver);
+    v->effects->n_sends++;
     return send;
 }
 
@@ -225,30 +227,70 @@ static bool loops_cut(struct recipients *r, const struct visit *v)
     return self;
 }
 
-const char *send_redirect(struct sieve_delivery *d, struct visit *v, const struct sieve_action *a, bool by_operator)
+static bool is_active(struct sieve_delivery *d, uint64_t id)
+{
+    struct store_account account;
+    return store_account_get(d->store, id, &account) == 0 && account.state == ACCOUNT_ACTIVE;
+}
+
+/* Finds the recipients. Returns NULL, or why the message is not sent. */
+static const char *redirect_check(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a,
+                                  bool by_operator, bool *self_r)
 {
     struct identity identity;
     const struct sieve_compose compose = compose_of(d, v, &identity);
     struct recipients *r = recipients_begin(d);
     const char *refusal = v->junk ? "junk mail is not forwarded" : NULL;
     if (!refusal && !by_operator)
-        refusal = sieve_forward_denied(d->store, a->redirect.address);
+        refusal = is_active(d, v->account) ? sieve_forward_denied(d->store, a->redirect.address) : SIEVE_MAY_NOT_SEND;
     if (!refusal)
         refusal = sieve_redirect_refusal(&compose, a->redirect.address);
     if (!refusal)
         refusal = recipient_add(d, a->redirect.address);
     if (refusal)
         return refusal;
-    bool self = loops_cut(r, v);
-    if (is_empty(r))
-        return "forwarding loop: the recipient has forwarded this message already";
-    send_add(d, v,
-             &(struct outgoing){.body = a->edits ? plan_body_edited(d, v, a->edits) : v->body,
-                                .sender = v->from,
-                                .alias = v->user,
-                                .notify = QUEUE_NOTIFY_FAILURE,
-                                .redirect = true,
-                                .by_operator = by_operator});
+    *self_r = loops_cut(r, v);
+    return is_empty(r) ? "forwarding loop: the recipient has forwarded this message already" : NULL;
+}
+
+const char *send_redirect_refusal(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a,
+                                  bool by_operator)
+{
+    bool self;
+    return redirect_check(d, v, a, by_operator, &self);
+}
+
+static void overlaps_cut(struct sieve_delivery *d, struct visit *v, bool is_only_copy)
+{
+    struct recipients *r = d->recipients;
+    unsigned n = 0;
+    for (unsigned i = 0; i < r->account_n; i++) {
+        if (overlap_covers(d, v, r->accounts[i], r->named[i], is_only_copy))
+            continue;
+        r->named[n] = r->named[i];
+        r->accounts[n++] = r->accounts[i];
+    }
+    r->account_n = n;
+}
+
+const char *send_redirect(struct sieve_delivery *d, struct visit *v, const struct sieve_action *a, bool by_operator,
+                          bool is_only_copy)
+{
+    bool self = false;
+    const char *refusal = redirect_check(d, v, a, by_operator, &self);
+    if (refusal)
+        return refusal;
+    overlaps_cut(d, v, is_only_copy);
+    if (d->recipients->remote_n)
+        overlap_accept(v);
+    if (!is_empty(d->recipients))
+        send_add(d, v,
+                 &(struct outgoing){.body = a->edits ? plan_body_edited(d, v, a->edits) : v->body,
+                                    .sender = v->from,
+                                    .alias = v->user,
+                                    .notify = QUEUE_NOTIFY_FAILURE,
+                                    .redirect = true,
+                                    .by_operator = by_operator});
     return self ? "the user is a member of this list" : NULL;
 }
 

@@ -104,6 +104,7 @@ static void stage_add(struct sieve_sequence *s, enum sieve_position position, st
         (void)sieve_script_references(stage.script, &targets);
     if (targets > SIEVE_REDIRECTS_DEFAULT)
         s->redirects_max = (unsigned)targets;
+    stage.by_operator = position != SIEVE_USER;
     s->positions[s->count] = position;
     s->stages[s->count++] = stage;
 }
@@ -129,6 +130,14 @@ bool sieve_sequence_load(struct sieve_sequence *s, struct sieve_cache *cache, st
         stage_add(s, s->next, stage);
     }
     return true;
+}
+
+unsigned sieve_sequence_needs(const struct sieve_sequence *s)
+{
+    unsigned needs = 0;
+    for (size_t i = 0; i < s->count; i++)
+        needs |= sieve_script_needs(s->stages[i].script);
+    return needs;
 }
 
 void sieve_sequence_close(struct sieve_sequence *s)

@@ -32,6 +32,8 @@ struct sieve_sequence {
  * Names are allocated in the arena. */
 bool sieve_sequence_load(struct sieve_sequence *s, struct sieve_cache *cache, struct store_view *v, struct arena *a,
                          const struct store_account *account, int64_t now_ms, bool may_compile);
+/* enum sieve_need, of all stages. */
+unsigned sieve_sequence_needs(const struct sieve_sequence *s);
 void sieve_sequence_close(struct sieve_sequence *s);
 
 /* For `include`: a script of the account, or of the cluster if account is 0. Returns 0 and a reference, ERR_NOTFOUND, or the

@@ -60,7 +60,7 @@ class World:
         self.ctl("apply", "-", text="".join(json.dumps(line) + "\n" for line in lines))
 
     def script(self, owner, script, role="--activate"):
-        self.ctl("sieve", "put", owner, "main", "-", role, text=REQUIRE + script)
+        self.ctl("sieve", "put", owner, "last" if role == "--after" else "main", "-", role, text=REQUIRE + script)
 
     def send(self, name, *to, sender="sam@far.example", signed=False, service="smtp", node=None, **options):
         text = message(name, sender, to[0], **options)
@@ -210,6 +210,90 @@ def redirecting(w):
     w.set("sieve.redirect", "any")
 
 
+def several_addresses(w):
+    """One message for several addresses of one user."""
+    una = w.user("una", '''
+        if envelope :detail :matches "to" "spam*" { discard; }
+        if envelope :detail "to" ["one", "two"] { fileinto "Archive"; redirect "una@far.example"; }
+        if envelope :localpart "to" ["old", "older"] { reject "Retired"; }''')
+    spam, one, two, old, older = (f"{name}@{DOMAIN}" for name in ("una+spam", "una+one", "una+two", "old", "older"))
+    w.apply([{"alias": alias, "targets": [una]} for alias in (old, older)])
+    w.send("discard-first", spam, una)
+    w.send("discard-last", una, spam)
+    w.send("filed", one, una, two)
+    w.send("retired-one", old, una, sender="partly@far.example", signed=True)
+    check(w.refusal("retired-lmtp", old, una, service="lmtp").count("550") == 1, "LMTP does not refuse exactly one address")
+    check("550 5.7.1 Retired" in w.refusal("retired-all", old, older), "a message that is rejected for each address is accepted")
+    w.send("many", *(f"una+spam{i}@{DOMAIN}" for i in range(8)), f"una+ninth@{DOMAIN}")
+    w.has(una, ["discard-first", "discard-last", "filed", "retired-one", "retired-lmtp", "many"])
+    w.has(una, ["filed"], "Archive")
+    check(len(w.sent("una@far.example")) == 1, "the same redirect is not sent exactly once")
+    notice, = w.sent("partly@far.example")
+    check(old.encode() in notice.data, f"the rejection notice:\n{notice.data.decode()}")
+    w.traced("discard-last", f"for {spam}: discard", f"for {una}: keep")
+    w.traced("many", "too many addresses")
+
+
+def overlapping_forwards(w):
+    ring = [w.user(f"ring{i}") for i in range(7)]
+    w.apply([{"forward": u, "targets": [t for t in ring if t != u], "keep": True} for u in ring])
+    w.send("to-one", ring[0])
+    w.send("to-all", *ring)
+    for user in ring:
+        w.has(user, ["to-one", "to-all"])
+    w.traced("to-one", "not sent again")
+
+    top, left, right, bottom = (w.user(name) for name in ("top", "left", "right", "bottom"))
+    w.apply([{"forward": top, "targets": [left, right]}] + [{"forward": u, "targets": [bottom]} for u in (left, right)])
+    w.send("diamond", top)
+    w.send("direct", left, bottom)
+    w.has(bottom, ["diamond", "direct"])
+    w.has(left, [])
+    w.has(right, [])
+
+    # Neither a circle in which nobody stores the message nor a rejecting target may lose it.
+    w.apply([{"forward": left, "targets": [right]}, {"forward": right, "targets": [left]}])
+    w.send("circle", left, right)
+    check(len(w.messages(left) + w.messages(right)) == 1, "a circle of forwards does not store exactly one copy")
+    w.script(bottom, 'reject "No";')
+    w.apply([{"forward": top, "targets": [bottom]}])
+    w.send("declined", top)
+    w.send("declined-direct", top, bottom)
+    w.script(top, 'fileinto "Archive";')
+    w.apply([{"forward": top, "targets": [bottom], "keep": True}])
+    w.send("has-a-copy", top)
+    w.has(top, ["declined", "declined-direct"])
+    w.has(top, ["has-a-copy"], "Archive")
+
+
+def failed_actions(w):
+    """The operator's scripts apply to a message that is kept because the user's action failed."""
+    failing = (w.user("nobox", 'fileinto :flags "\\\\Seen" "Nowhere";'), w.user("nouser", f'redirect "nobody@{DOMAIN}";'))
+    w.script("cluster", 'addheader "X-External" "yes"; addflag "external";', "--before")
+    w.send("before", *failing)
+    w.script("cluster", 'fileinto "Archive";', "--after")
+    w.send("after", *failing)
+    for user, (name, mailbox) in itertools.product(failing, (("before", "INBOX"), ("after", "Archive"))):
+        w.has(user, [name], mailbox)
+        c = Imap(w.node, user)
+        c.select(mailbox)
+        flags = c.do("FETCH 1 FLAGS")[0][0]
+        c.logout()
+        check(b"external" in flags and b"\\Seen" not in flags, f"{user} has {flags} in {mailbox}")
+        check(b"X-External: yes\r\n" in w.messages(user, mailbox)[0], f"{user} lacks the added field in {mailbox}")
+    for role in ("--before", "--after"):
+        w.ctl("sieve", "deactivate", "cluster", role)
+
+
+def shared_mailbox(w):
+    desk = w.user("desk")
+    clerk = w.user("clerk", f'fileinto "Shared/{desk}/Archive";')
+    w.ctl("share", "add", desk, clerk)
+    w.send("shared", clerk)
+    w.has(desk, ["shared"], "Archive")
+    w.traced("shared", f"  Shared/{desk}/Archive")
+
+
 def junk(w):
     jo = w.user("jo", '''
         if spamtest :percent :value "eq" :comparator "i;ascii-numeric" "62" { addflag "scored"; }
@@ -341,6 +425,7 @@ def failover(w):
 
 def run(t):
     w = World(t)
-    for part in (filing, rejecting, vacation, redirecting, junk, lagging_node, failover, limits, large_list):
+    for part in (filing, rejecting, vacation, redirecting, several_addresses, overlapping_forwards, failed_actions, shared_mailbox, junk,
+                 lagging_node, failover, limits, large_list):
         part(w)
         t.say(part.__name__)

@@ -129,7 +129,8 @@ static json_t *run_json(struct sieve_script *script, struct buf *text, struct si
                               .now_ms = env->now_ms,
                               .may_send_as = may_send_as};
     struct sieve_view *view = sieve_view_new(m, (struct sieve_reader){slow_read, text});
-    struct sieve_run *run = sieve_run_new(&(struct sieve_stage){script, SLICE_LITERAL("main")}, 1, view, env);
+    struct sieve_run *run =
+        sieve_run_new(&(struct sieve_stage){.script = script, .name = SLICE_LITERAL("main")}, 1, view, env);
     while (sieve_run_continue(run, 10) != SIEVE_RUN_DONE) {
     }
     const struct sieve_result *r = sieve_run_result(run);

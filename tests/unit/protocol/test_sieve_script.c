@@ -253,6 +253,7 @@ static void compile_errors(void **state)
     static const char *const cases[][2] = {
         {"keep;\n  fileinto \"a\";", "2:3 fileinto needs require \"fileinto\" at the top of the script"},
         {"require [\"copy\", \"x\"];", "1:18 the extension \"x\" is not supported"},
+        {"require \"imapflags\";", "1:9 the extension \"imapflags\" is not supported; use \"imap4flags\""},
         {"keep; require \"copy\";", "1:7 require must come before all other commands"},
         {"/* é */ keep", "1:13 expected \";\", but found the end of the script"},
         {"if true {\nkeep;", "1:9 the block has no closing brace"},
@@ -293,7 +294,7 @@ static void limits(void **state)
     struct sieve_env env = {.steps_max = 50};
     struct rig rig;
     rig_run(&rig, &stage, 1, &env, slice_str(mail), 10, SIZE_MAX);
-    assert_string_equal(rig.result->error.text, "the script exceeds its limit on processing time");
+    assert_string_equal(rig.result->error.text, "the script exceeds its limit on processing steps");
     assert_true(rig.result->count == 1 && rig.result->actions[0].store.implicit);
     rig_close(&rig);
     sieve_script_unref(&stage.script);
@@ -381,9 +382,9 @@ static void patterns_agree_with_libc(void **state)
 
 static void origins_and_references(void **state)
 {
-    struct sieve_stage stage = {compile("\n# rule:[Off]\nif false # true\n{ redirect \"off@b.org\"; }\n"
-                                        "# rule:[To [b]]\r\nif true {\nredirect :copy \"a@b.org\"; }"),
-                                SLICE_LITERAL("main")};
+    struct sieve_stage stage = {.script = compile("\n# rule:[Off]\nif false # true\n{ redirect \"off@b.org\"; }\n"
+                                                  "# rule:[To [b]]\r\nif true {\nredirect :copy \"a@b.org\"; }"),
+                                .name = SLICE_LITERAL("main")};
     size_t count;
     const struct sieve_reference *references = sieve_script_references(stage.script, &count);
     (void)state;

@@ -380,6 +380,49 @@ static void changed_duplicate_key_is_a_conflict(void **state)
     fx_close(&f);
 }
 
+static void fallback_has_its_own_body_and_flags(void **state)
+{
+    struct fx f;
+    struct fx_sieve x;
+    Merlion__SieveStore fallback = MERLION__SIEVE_STORE__INIT;
+    (void)state;
+    open_format(&f, STORE_FORMAT_SIEVE);
+    fx_sieve_begin(&x, 1);
+    Merlion__SieveEffects *e = fx_sieve_effects(&x, &x.deliver, ANN);
+    fx_sieve_store(&x, e, "Missing");
+    e->fallback = &fallback;
+    fallback.flags = 2;
+    fallback.body = 2;
+    assert_int_equal(fx_sieve_run(&f, &x), ERR_INVALID);
+    fallback.body = 1;
+    fallback.mailbox = text("Archive");
+    assert_int_equal(fx_sieve_run(&f, &x), ERR_INVALID);
+    fallback.mailbox = text("");
+    assert_int_equal(fx_sieve_end(&f, &x), 0);
+    struct store_message m = fx_message(&f, fx_mailbox(&f, ANN, "INBOX"), 1);
+    assert_int_equal(m.flags, 2);
+    assert_memory_equal(m.hash.b, x.other.hash, BODY_HASH_SIZE);
+    fx_close(&f);
+}
+
+static void relying_on_a_removed_account_is_a_conflict(void **state)
+{
+    struct fx f;
+    struct fx_sieve x;
+    uint64_t bob = BOB;
+    (void)state;
+    open_format(&f, STORE_FORMAT_SIEVE);
+    fx_sieve_begin(&x, 1);
+    Merlion__SieveEffects *e = fx_sieve_effects(&x, &x.deliver, ANN);
+    e->relies_on = &bob;
+    e->n_relies_on = 1;
+    assert_int_equal(fx_sieve_run(&f, &x), 0);
+    assert_int_equal(user_remove(&f, "bob@a.org"), 0);
+    assert_int_equal(fx_sieve_end(&f, &x), ERR_EXISTS);
+    assert_int_equal(f.result->sieve[0]->status, ERR_CONFLICT);
+    fx_close(&f);
+}
+
 static void malformed_or_heavy_effects_are_refused(void **state)
 {
     struct fx f;
@@ -419,6 +462,8 @@ int main(void)
         cmocka_unit_test(one_reply_until_the_key_expires),
         cmocka_unit_test(keys_are_capped_and_swept),
         cmocka_unit_test(changed_duplicate_key_is_a_conflict),
+        cmocka_unit_test(fallback_has_its_own_body_and_flags),
+        cmocka_unit_test(relying_on_a_removed_account_is_a_conflict),
         cmocka_unit_test(malformed_or_heavy_effects_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
