@@ -160,7 +160,10 @@ static int verb_option(struct options *o, struct words *w, const char *name, con
             return after ? err_set(detail, ERR_INVALID, "%s takes no value", name) : 0;
         }
         int rv = value_take(w, name, after, &value, detail);
-        return rv != 0 ? rv : arg_set(o, a, value, detail);
+        rv = rv != 0 ? rv : arg_set(o, a, value, detail);
+        while (rv == 0 && a->variadic && !after && w->at + 1 < w->argc && w->argv[w->at + 1][0] != '-')
+            rv = arg_set(o, a, w->argv[++w->at], detail);
+        return rv;
     }
     return ERR_NOTFOUND;
 }
@@ -169,12 +172,22 @@ static void verb_look(struct options *o, const struct words *w)
 {
     char name[64];
 
-    for (unsigned n = 2; n >= 1 && !o->verb; n--) {
+    for (unsigned n = 3; n >= 1 && !o->verb; n--) {
         if (w->n < n)
             continue;
-        snprintf(name, sizeof(name), n == 2 ? "%s %s" : "%s", w->word[0], n == 2 ? w->word[1] : "");
+        snprintf(name, sizeof(name), "%s%s%s%s%s", w->word[0], n > 1 ? " " : "", n > 1 ? w->word[1] : "",
+                 n > 2 ? " " : "", n > 2 ? w->word[2] : "");
         o->verb = admin_verb_find(name);
     }
+}
+
+static unsigned words_count(const char *name)
+{
+    unsigned n = 1;
+
+    for (; *name; name++)
+        n += *name == ' ';
+    return n;
 }
 
 static int option_take(struct options *o, struct words *w, struct err_detail *detail)
@@ -207,6 +220,21 @@ static int option_take(struct options *o, struct words *w, struct err_detail *de
 
 /* ---- words ---- */
 
+/* The remaining words are one value, separated by spaces. */
+static int words_join(struct options *o, const struct admin_arg *a, const struct words *w, unsigned at,
+                      struct err_detail *detail)
+{
+    struct buf text = {0};
+
+    for (; at < w->n; at++) {
+        buf_append_str(&text, w->word[at]);
+        buf_append_byte(&text, at + 1 < w->n ? ' ' : '\0');
+    }
+    int rv = arg_set(o, a, (const char *)buf_slice(&text).p, detail);
+    buf_wipe(&text);
+    return rv;
+}
+
 static int positionals_take(struct options *o, const struct words *w, unsigned at, struct err_detail *detail)
 {
     const struct admin_verb *v = o->verb;
@@ -221,6 +249,8 @@ static int positionals_take(struct options *o, const struct words *w, unsigned a
             if (rv != 0)
                 return rv;
         } while (a->type == ADMIN_LIST);
+        if (at < w->n && strcmp(v->name, "settings set") == 0 && strcmp(a->name, "value") == 0)
+            return words_join(o, a, w, at - 1, detail);
     }
     return at < w->n ? err_set(detail, ERR_INVALID, "unexpected argument: %s", w->word[at]) : 0;
 }
@@ -261,7 +291,7 @@ int options_parse(int argc, char **argv, struct options *o, struct err_detail *d
                  w.n > 1 ? w.word[1] : "");
         return 0;
     }
-    return positionals_take(o, &w, strchr(o->verb->name, ' ') ? 2 : 1, detail);
+    return positionals_take(o, &w, words_count(o->verb->name), detail);
 }
 
 void options_close(struct options *o)

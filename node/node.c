@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "node/tls/acme/acme.h"
 #include "node/tls/acme/served.h"
+#include "node/admin/expiry_timer.h"
 #include "node/admin/socket/socket.h"
 #include "node/domain/access.h"
 #include "node/domain/topology.h"
@@ -21,11 +22,14 @@
 #include "node/backup/job.h"
 #include "node/inbound/checks/checks.h"
 #include "node/http/health.h"
+#include "node/listener/downloads.h"
 #include "node/listener/listener.h"
 #include "node/tls/tls.h"
+#include "node/listener/recheck.h"
 #include "node/listener/visit.h"
 #include "node/http/page/page.h"
 #include "node/outbound/queue/queue.h"
+#include "node/relay/relay.h"
 #include "node/cluster/debts.h"
 #include "node/runtime/memory.h"
 #include "node/cluster/names.h"
@@ -34,8 +38,10 @@
 #include "node/search/texts/attached.h"
 #include "node/search/texts/texts.h"
 #include "node/trace/trace.h"
+#include "node/maintenance/activity_writer.h"
 #include "node/maintenance/check.h"
 #include "node/maintenance/chores.h"
+#include "node/maintenance/domain_meter.h"
 #include "node/search/converter.h"
 #include "node/search/indexer.h"
 #include "node/maintenance/janitor.h"
@@ -91,14 +97,18 @@ struct node {
     struct listeners *listeners;
     struct questions *questions;
     struct admin *admin;
+    struct admin_host expiry_host;
+    struct expiry_timer *expiry;
     struct http *http;
     struct janitor *janitor;
     struct indexer *indexer;
     struct converter *converter;
     struct chores *chores;
+    struct activity_writer *activity;
     struct checker *checker;
     struct replicas *replicas;
     struct refresher *refresher;
+    struct domain_meter *domain_meter;
     struct acme *acme;
     struct served *served;
     struct jobs *jobs;
@@ -151,7 +161,9 @@ static void queue_changed(void *arg, bool retry)
 
 static void cluster_changed(void *arg)
 {
-    served_changed(((struct node *)arg)->served);
+    struct node *n = arg;
+    served_changed(n->served);
+    sessions_recheck(n->workers, n->services.store);
 }
 
 static void told(void *arg, uint64_t member, struct slice bytes)
@@ -271,8 +283,11 @@ static int become_member(void *node, struct err_detail *e)
     int r = replication_start(&rc, n->services.store, n->services.blobs, &n->services.replication, e);
     if (r == 0 && replication_is_member(c->data)) {
         n->refresher = refresher_start(&n->services);
+        n->domain_meter = domain_meter_start(&n->services);
         n->acme = acme_start(&n->services, c->queue_resolvers, c->queue_ca_file);
     }
+    if (r == 0)
+        n->activity = activity_writer_start(&n->services, c->hostname, n->metrics);
     return r ? r : queue_begin(n, e);
 }
 
@@ -292,7 +307,9 @@ static void replication_end(struct node *n)
 {
     if (n->services.queue)
         queue_stop(n->services.queue);
+    activity_writer_stop(&n->activity);
     refresher_stop(&n->refresher);
+    domain_meter_stop(&n->domain_meter);
     acme_stop(&n->acme);
     if (n->services.replication)
         replication_stop(&n->services.replication);
@@ -302,6 +319,7 @@ static void node_end(struct node *n)
 {
     uv_timer_stop(&n->check);
     admin_close(&n->admin);
+    expiry_timer_stop(&n->expiry);
     jobs_stop(n->jobs);
     imports_stop(n->imports);
     chores_stop(&n->chores);
@@ -381,6 +399,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     if (code)
         member_problems_add(&found, code, "%s", certificate);
     checks_problem(n->services.checks, &found);
+    relay_problem(n->services.relay, &found);
     if (n->services.queue)
         member_problems_add(&found, PROBLEM_OUTBOUND_LIMITED, "%s", queue_problem(n->services.queue));
     if (now->is_leader && n->stopped_users)
@@ -697,6 +716,7 @@ static int workers_open(struct node *n)
                                          .connections_per_address_max = n->config->connections_per_address,
                                          .connections_per_user_max = n->config->connections_per_user};
     n->listeners = listeners_new(&n->loop, n->workers, &lo);
+    listeners_count_downloads(n->listeners, logins_count_download);
     n->replicas = replicas_new(&n->services, &n->loop, n->metrics);
     n->questions = questions_new(&n->services, &n->loop.queue);
     sessions_answer(n->workers, n->questions);
@@ -761,6 +781,9 @@ static int services_open(struct node *n, struct err_detail *e)
     logins_open(&n->services, cores, n->metrics);
     n->services.greys = names_new(CHECK_GREYS_S, 0);
     n->services.limits = debts_new(LIMITS_MS);
+    n->services.relay = relay_new(n->metrics);
+    for (unsigned i = 0; i < c->listener_n; i++)
+        relay_exclude_proxies(n->services.relay, c->listeners[i].listener.trusted, c->listeners[i].listener.trusted_n);
     const struct mail_access access = own_access(c);
     access_open(&n->services, &access);
     n->limits = session_limits_default;
@@ -848,6 +871,8 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .undrain = undrain_asked,
                                     .questions = n->questions,
                                     .tls = n->tls};
+    n->expiry_host = host;
+    n->expiry = expiry_timer_start(&n->expiry_host);
     r = admin_listen(&host, c->admin_socket, &n->admin, e);
     if (r == 0)
         log_event(LOG_INFO, "started", LOG_S("version", MERLION_VERSION), LOG_S("data", c->data),
@@ -892,6 +917,7 @@ void node_free(struct node **np)
     logins_close(&n->services);
     names_free(&n->services.greys);
     debts_free(&n->services.limits);
+    relay_free(&n->services.relay);
     access_close(&n->services);
     blob_close(&n->services.blobs);
     store_close(&n->services.store);

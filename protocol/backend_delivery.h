@@ -4,24 +4,30 @@
 #define PROTOCOL_BACKEND_DELIVERY_H
 
 #include "protocol/backend.h"
+#include "protocol/backend_senders.h"
 
 struct session_peer;
 
 /* ---- recipients ---- */
 
 enum recipient_kind {
-    RECIPIENT_LOCAL,     /* accounts holds >= 1 */
-    RECIPIENT_UNKNOWN,   /* our domain, no such user: 550 5.1.1 */
-    RECIPIENT_FOREIGN,   /* not our domain */
-    RECIPIENT_LOCKED,    /* 550 5.2.1 */
-    RECIPIENT_OVERQUOTA, /* 452 4.2.2 */
-    RECIPIENT_MANY,      /* a list of many: backend_list knows them. From there, of too many: 451 4.2.4 */
-    RECIPIENT_UNSURE,    /* cannot be told now: 451 */
+    RECIPIENT_LOCAL,      /* accounts holds >= 1 */
+    RECIPIENT_UNKNOWN,    /* our domain, no such user: 550 5.1.1 */
+    RECIPIENT_FOREIGN,    /* not our domain */
+    RECIPIENT_LOCKED,     /* 550 5.2.1 */
+    RECIPIENT_OVERQUOTA,  /* 452 4.2.2 */
+    RECIPIENT_MANY,       /* a list of many: backend_list knows them. From there, of too many: 451 4.2.4 */
+    RECIPIENT_UNSURE,     /* cannot be told now: 451 */
+    RECIPIENT_BLOCKED,    /* all its targets block the sender: 550 5.7.1 */
+    RECIPIENT_RESTRICTED, /* a list that does not admit the sender: 550 5.7.1 */
 };
 enum { RECIPIENT_FOREIGN_BYTES = 96 * 1024 };
 struct recipient {
+    const struct sender_identity *sender; /* the caller sets it */
     enum recipient_kind kind;
-    bool journaled; /* mail for some of them is copied */
+    char list[SENDER_LIST_MAX]; /* not "": it leads to a restricted list, and `screen` expands this address again */
+    char note[SENDER_NOTE_MAX]; /* BLOCKED, RESTRICTED: why, for the trace */
+    bool journaled;             /* mail for some of them is copied */
     unsigned n;
     uint64_t *accounts; /* after aliases, catch-all, subaddress; no account twice. The session's to free */
     /* LOCAL: aliases may lead elsewhere too (then n may be 0): addresses, a NUL after each. */
@@ -44,6 +50,23 @@ struct backend_list {
     struct recipient found; /* result, as `recipient` gives it */
 };
 
+/* Verification of a recipient at its domain's old server. All texts are the session's until completion. */
+enum verify_result {
+    VERIFY_EXISTS,
+    VERIFY_UNKNOWN,  /* there too; or the old server itself sent the mail here */
+    VERIFY_DEFERRED, /* the old server gave no final answer */
+    VERIFY_LOOP,     /* the client is a probe of this cluster: the old server's address leads back to it */
+};
+struct backend_verify {
+    struct backend_op op;
+    const char *address; /* for which at_old_server is true */
+    const char *client, *helo, *sender;
+    bool by_alias; /* RCPT named an alias whose only target it is */
+    bool authenticated;
+    enum verify_result result;
+    char catch_all[512]; /* result: that of its domain, or "" */
+};
+
 /* ---- Sieve ---- */
 
 enum { DELIVERY_ADDRESSES_MAX = 8 };
@@ -57,6 +80,7 @@ struct delivery_address {
 struct delivery_target {
     const char *address; /* the RCPT address that led to it. NULL: the copy is not incoming mail, and no script runs */
     bool refusable;      /* the session can refuse the message for this account alone */
+    bool junk;           /* for this account, though not for all */
     char *rejection;     /* result, if refusable: a script rejected it with this reply text. The session frees it */
 
     struct delivery_address *addresses; /* NULL unless there are several. The first is `address` */
@@ -69,7 +93,8 @@ struct delivery_envelope {
     const char *host;
     struct slice client, user; /* the client's IP address; the authenticated submitter, if any */
     bool junk;
-    bool sender_verified; /* by a login, SPF or DKIM */
+    bool sender_verified; /* by a login, relay.networks, SPF or DKIM */
+    bool relayed;         /* from a client in relay.networks: what goes to the queue is signed */
     bool scored;
     double score; /* the spam filter's */
 };
@@ -82,7 +107,7 @@ enum check_verdict {
     CHECK_DEFER /* it is to come again later */,
     CHECK_REFUSE
 }; /* by strictness */
-enum { CHECK_TEXT_MAX = 400, CHECK_SUMMARY_MAX = 128, CHECK_REMOVED_MAX = 64 };
+enum { CHECK_TEXT_MAX = 400, CHECK_SUMMARY_MAX = 448, CHECK_REMOVED_MAX = 64 };
 
 /* Status 0, or what became of `in` (as in struct write): nothing is known then. All texts are the session's until completion. */
 struct backend_check {
@@ -103,12 +128,15 @@ struct backend_check {
     struct buf changed;                /* result: the header as it goes on; the session's to close. Empty: as it came */
     size_t removed[CHECK_REMOVED_MAX]; /* result: where in that header fields begin that are to go */
     unsigned removed_n;
-    char refusal[CHECK_TEXT_MAX];    /* result, of CHECK_DEFER and CHECK_REFUSE: for the sender's administrator */
-    char summary[CHECK_SUMMARY_MAX]; /* result: "spf=pass dkim=none dmarc=fail" */
-    bool eight;                      /* result: a milter replaced `in` by a body with bytes above 127 */
-    bool sender_authenticated;       /* result: SPF or DKIM passed for the domain of `sender` */
-    bool scored;                     /* result: the spam filter gave a score, */
-    double score;                    /* which is this */
+    char refusal[CHECK_TEXT_MAX];          /* result, of CHECK_DEFER and CHECK_REFUSE: for the sender's administrator */
+    char summary[CHECK_SUMMARY_MAX];       /* result: "spf=pass dkim=none dmarc=fail" */
+    bool eight;                            /* result: a milter replaced `in` by a body with bytes above 127 */
+    bool sender_authenticated;             /* result: SPF or DKIM passed for the domain of `sender` */
+    bool author_authenticated;             /* result: the same, aligned with the only address in From */
+    bool forged;                           /* result: DMARC failed, or From is ambiguous */
+    enum check_verdict verdict_if_allowed; /* result: for recipients with an allow entry for the sender */
+    bool scored;                           /* result: the spam filter gave a score, */
+    double score;                          /* which is this */
 };
 
 /* Mail that is not taken, or a recipient; the client has its answer. */
@@ -122,6 +150,8 @@ struct backend_refusal {
 
 /* What strangers do that has a limit. */
 enum traffic { TRAFFIC_CONNECTION, TRAFFIC_MESSAGE, TRAFFIC_RECIPIENT, TRAFFIC_KINDS };
+
+enum relay_permission { RELAY_DENIED, RELAY_SENDER_DENIED /* the client may, as other senders */, RELAY_PERMITTED };
 
 struct backend_delivery_ops {
     /* Is mail from that address checked, or (NULL) that of users? Immediate. NULL: a backend that checks none. */
@@ -156,6 +186,20 @@ struct backend_delivery_ops {
     bool (*traffic)(struct backend *b, const char *client_address, enum traffic what);
     /* For the host: a client asked for n recipients that are none. Milliseconds that its answer is to wait. */
     int64_t (*probes_delay_ms)(struct backend *b, struct slice client_address, unsigned n);
+
+    /* Does a bounded part of the screening. True: there is more. Any thread. NULL: there is no sender policy. */
+    bool (*screen)(struct backend *b, struct sender_screening *s);
+
+    /* Relaying without login. Immediate. All NULL: nobody may. */
+    bool (*relay_client)(struct backend *b, const char *client); /* as some sender */
+    /* Once for each MAIL without login. */
+    enum relay_permission (*relay_begin)(struct backend *b, const char *client, const char *helo, struct slice sender);
+    bool (*relay_sender)(struct backend *b, const char *client, struct slice sender); /* for header addresses */
+    bool (*relay_recipient)(struct backend *b, const char *client); /* within the rate limits? It counts then */
+
+    /* Is this address from recipient.foreign at an old server? Immediate. Both NULL: no domain has one. */
+    bool (*at_old_server)(struct backend *b, struct slice address);
+    void (*verify)(struct backend *b, struct backend_verify *op);
 };
 
 #endif

@@ -47,11 +47,12 @@ enum {
     QUEUE_RET_FULL = 8, /* RFC 3461 4.3; neither: our choice */
     QUEUE_RET_HEADERS = 16,
     QUEUE_NOTICE = 32, /* a DSN of ours: sender "", never answered by another */
-    QUEUE_REPORT = 64, /* about TLS (RFC 8460): goes out whatever TLS there is, and nobody hears what became of it */
+    QUEUE_REPORT = 64, /* a TLS (RFC 8460) or DMARC report: sent whatever TLS there is, and never bounced */
     QUEUE_JOURNAL =
         128, /* a copy for the journal: never given up; operators hear of it instead of a sender (totals.late) */
     QUEUE_OPERATOR =
         256, /* sent by an operator's Sieve rule: not held while its account is locked. Only apply sets it */
+    QUEUE_RELAYED = 512, /* submitted by a client in relay.networks, without an account. From format 3 on */
 };
 enum { QUEUE_NOTIFY_NEVER = 1, QUEUE_NOTIFY_SUCCESS = 2, QUEUE_NOTIFY_FAILURE = 4, QUEUE_NOTIFY_DELAY = 8 };
 enum queue_leg_state { QUEUE_WAITING, QUEUE_LEASED, QUEUE_HELD };

@@ -1,10 +1,16 @@
 #include "node/admin/admin.h"
+#include "node/admin/old_server.h"
 
 #include "base/clock.h"
 #include "base/escape.h"
 #include "base/utf8.h"
+#include "node/admin/hosted.h"
+#include "node/admin/mail_tools.h"
 #include "node/admin/refusal.h"
+#include "node/admin/rename.h"
+#include "node/admin/sender_policy.h"
 #include "node/admin/sieve.h"
+#include "node/admin/reports.h"
 #include "node/admin/transport.h"
 #include "node/runtime/address.h"
 #include "store/command.pb-c.h"
@@ -18,11 +24,13 @@
 static admin_handler *handler_find(const char *verb)
 {
     const struct admin_handler_entry *tables[] = {
-        admin_cluster_handlers,  admin_mail_handlers,    admin_dkim_handlers,        admin_queue_handlers,
-        admin_session_handlers,  admin_backup_handlers,  admin_import_handlers,      admin_trace_handlers,
-        admin_setting_handlers,  admin_apply_handlers,   admin_deleted_handlers,     admin_upgrade_handlers,
-        admin_share_handlers,    admin_publish_handlers, admin_certificate_handlers, admin_sieve_handlers,
-        admin_vacation_handlers, admin_forward_handlers, admin_forward_list_handlers};
+        admin_cluster_handlers,    admin_mail_handlers,        admin_dkim_handlers,         admin_queue_handlers,
+        admin_session_handlers,    admin_backup_handlers,      admin_import_handlers,       admin_trace_handlers,
+        admin_setting_handlers,    admin_apply_handlers,       admin_deleted_handlers,      admin_upgrade_handlers,
+        admin_share_handlers,      admin_publish_handlers,     admin_certificate_handlers,  admin_sieve_handlers,
+        admin_vacation_handlers,   admin_forward_handlers,     admin_forward_list_handlers, admin_search_handlers,
+        admin_purge_handlers,      admin_user_export_handlers, admin_expiry_handlers,       admin_report_handlers,
+        admin_old_server_handlers, admin_rename_handlers,      admin_hosted_handlers,       admin_sender_handlers};
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
         for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
             if (strcmp(e->verb, verb) == 0)
@@ -196,11 +204,12 @@ static void args_ascii(const struct admin_request *r)
 {
     static const struct {
         const char *verbs, *arg;
-    } table[] = {{"domain ", "name"},   {"domain ", "catch_all"}, {"user ", "address"}, {"user ", "domain"},
-                 {"alias ", "address"}, {"alias ", "targets"},    {"alias ", "domain"}, {"mailbox ", "user"},
-                 {"share ", "address"}, {"share ", "members"},    {"queue ", "sender"}, {"queue ", "domain"},
-                 {"session ", "who"},   {"restore", "user"},      {"import", "user"},   {"trace", "what"},
-                 {"audit", "what"},     {"undelete", "user"},     {"sieve ", "owner"}};
+    } table[] = {
+        {"domain ", "name"},   {"domain ", "catch_all"}, {"user ", "address"}, {"user ", "domain"},
+        {"alias ", "address"}, {"alias ", "targets"},    {"alias ", "domain"}, {"mailbox ", "user"},
+        {"share ", "address"}, {"share ", "members"},    {"queue ", "sender"}, {"queue ", "domain"},
+        {"session ", "who"},   {"restore", "user"},      {"import", "user"},   {"trace", "what"},
+        {"audit", "what"},     {"undelete", "user"},     {"sieve ", "owner"},  {"domain postmaster", "address"}};
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
         json_t *value = json_object_get(r->args, table[i].arg);
         if (!value || !slice_istarts(slice_str(r->verb->name), slice_str(table[i].verbs)))

@@ -1,12 +1,13 @@
 /* Domains, users, aliases and settings as a file (mailctl apply, mailctl export): a JSON object a line, as
  *
  *   {"domain": "example.org", "catch_all": "none"}
+ *   {"domain": "example.net", "alias_of": "example.org"}
  *   {"user": "ann@example.org", "quota": "10G", "messages": 50000, "state": "active", "retention": 90, "held": false}
  *   {"alias": "info@example.org", "targets": ["ann@example.org"]}
  *   {"share": "info@example.org", "members": {"bob@example.org": "all send-as"}}
  *   {"setting": "postmaster", "value": "ann@example.org"}
  *
- * apply_type.h adds further types of lines, such as Sieve scripts.
+ * apply_type.h adds further types of lines, such as Sieve scripts, and attribute_fields.h further fields.
  *
  * What a line does not say stays as it is. The whole way, on which nothing is changed before all is known to be right:
  *
@@ -34,6 +35,7 @@ struct apply_item {
     unsigned line;         /* 0: not of the file */
     const char *name;      /* in the state's form */
     const char *catch_all; /* "none": none */
+    const char *alias_of;
     const char *password, *hash;
     char *value;
     const char **targets; /* as written: only their own host knows what case means */
@@ -47,6 +49,7 @@ struct apply_item {
     bool has_messages;
     int retention; /* days, or STORE_KEEP_AS_ALL */
     bool has_retention, has_held, held;
+    json_t *attributes;                /* its fields of attribute_fields.h, held by apply.line_objects; NULL: none */
     const struct apply_change *change; /* in the APPLY_TYPE steps; the fields above are unused, except line and name */
     /* apply_plan.c's: what is to be changed, and where a walk along aliases is. */
     bool set_quota, set_messages, set_state, set_kept, changed;
@@ -57,6 +60,8 @@ struct apply_item {
 /* What is done first, and what may build on it. */
 enum apply_step {
     APPLY_DOMAIN_ADD,
+    APPLY_DOMAIN_ALIAS_ADD,
+    APPLY_TYPE_BEFORE_USERS, /* apply_type.h */
     APPLY_USER_ADD,
     APPLY_USER_SET,
     APPLY_ALIAS_SET, /* targets before aliases that lead to them */
@@ -68,6 +73,7 @@ enum apply_step {
     APPLY_SHARE_END,
     APPLY_ALIAS_REMOVE,
     APPLY_USER_REMOVE,
+    APPLY_DOMAIN_ALIAS_REMOVE,
     APPLY_DOMAIN_REMOVE,
     APPLY_STEPS
 };
@@ -87,10 +93,11 @@ struct apply {
     struct apply_list items;
     struct apply_item **slots; /* items by name: a hash table, half empty at least */
     size_t slot_n;
-    struct buf lines;     /* of apply_type.h: an array of struct apply_line */
-    json_t *line_objects; /* holds their objects */
-    json_t *declared;     /* apply_line_declare: the line number of each */
-    json_t *pruned;       /* counts by apply_change.pruned */
+    struct apply_item *cluster; /* the line {"cluster": true, ...}, which is not among the items */
+    struct buf lines;           /* of apply_type.h: an array of struct apply_line */
+    json_t *line_objects;       /* holds their objects */
+    json_t *declared;           /* apply_line_declare: the line number of each */
+    json_t *pruned;             /* counts by apply_change.pruned */
     struct apply_list changes[APPLY_STEPS];
     struct buf errors, shown; /* lines for people */
     struct buf out;           /* lines that mailctl fetches, in pieces: those, new passwords, or an export */
@@ -125,6 +132,11 @@ bool apply_names_check(struct apply *a, struct store_view *v, const struct apply
 bool apply_password_check(struct apply *a, struct store_view *v, struct apply_item *i, unsigned length);
 /* Whether an alias's stored targets, separated by NULs, include the address in any case. */
 bool apply_targets_have(struct slice list, struct slice address);
+/* apply_domain_alias.c. The primary domain of a name once the file is applied; the name itself if it is no alias. */
+struct slice apply_domain_primary(const struct apply *a, struct store_view *v, struct slice domain);
+const char *apply_alias_of_take(struct apply *a, struct apply_item *i, const json_t *value);
+/* False: the line is about a primary domain. */
+bool apply_domain_alias_plan(struct apply *a, struct store_view *v, struct apply_item *i);
 /* apply_share.c: reading and planning of shared mailboxes. NULL, or what is wanted instead. */
 const char *apply_members_take(struct apply *a, struct apply_item *i, const json_t *value);
 void apply_share_plan(struct apply *a, struct store_view *v, struct apply_item *i);
@@ -145,6 +157,8 @@ struct apply_command {
     union {
         Merlion__DomainAdd domain_add;
         Merlion__DomainRemove domain_remove;
+        Merlion__DomainAliasAdd domain_alias_add;
+        Merlion__DomainAliasRemove domain_alias_remove;
         Merlion__UserAdd user_add;
         Merlion__UserSet user_set;
         Merlion__UserRemove user_remove;

@@ -1,4 +1,5 @@
 /* Lines of a declaration into items: JSON, names in the state's form, values that make sense by themselves. */
+#include "node/admin/apply_attributes.h"
 #include "node/admin/apply_type.h"
 #include "node/runtime/address.h"
 #include "protocol/admin/invisible.h"
@@ -213,7 +214,7 @@ static const struct field {
     {APPLY_USER, "retention", retention_take, false},   {APPLY_USER, "held", held_take, false},
     {APPLY_USER, "password", password_take, false},     {APPLY_USER, "hash", hash_take, false},
     {APPLY_ALIAS, "targets", targets_take, true},       {APPLY_SHARE, "members", apply_members_take, true},
-    {APPLY_SETTING, "value", value_take, true},
+    {APPLY_SETTING, "value", value_take, true},         {APPLY_DOMAIN, "alias_of", apply_alias_of_take, false},
 };
 enum { FIELD_N = sizeof fields / sizeof fields[0] };
 
@@ -268,6 +269,10 @@ static bool field_take(struct apply *a, struct apply_item *i, const char *name, 
             return !wanted;
         }
         buf_printf(&known, "%s%s", buf_len(&known) ? ", " : "", fields[f].name);
+    }
+    if (apply_attribute_take(a, i, name, value, &known)) {
+        buf_close(&known);
+        return true;
     }
     buf_append_byte(&known, 0);
     apply_wrong(a, i->line, "%s: unknown %s field \"%s\"; valid fields: %s", i->name, apply_kind_names[i->kind], name,
@@ -326,6 +331,8 @@ static void object_take(struct apply *a, unsigned line, json_t *root)
             kind = kind == APPLY_KINDS ? k : -1;
     if (kind >= 0 && kind < APPLY_KINDS) {
         item_take(a, line, (enum apply_kind)kind, root);
+    } else if (kind >= 0 && json_object_get(root, "cluster")) {
+        apply_cluster_take(a, line, root);
     } else if (kind < 0 || !apply_types_read(a, line, root)) {
         struct buf keys = {0};
         apply_types_list(&keys);

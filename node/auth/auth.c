@@ -7,16 +7,19 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/log.h"
+#include "node/auth/activity_table.h"
 #include "node/auth/auth.h"
 #include "node/auth/guesses.h"
 #include "node/auth/hashing.h"
 #include "node/auth/known.h"
 #include "node/directory/directory.h"
 #include "node/auth/password.h"
+#include "node/auth/protocols.h"
 #include "node/runtime/address.h"
 #include "node/runtime/client.h"
 #include "protocol/session.h"
 #include "store/command.pb-c.h"
+#include "store/domain_limits.h"
 
 #include <stdio.h>
 
@@ -25,6 +28,7 @@ enum {
     GUESS_WAIT_MS = 20000, /* for a turn among guesses; then the client is told to come again */
     GUESS_POLL_MS = 200,
     WRONG_KEEP_S = 3600,
+    ACTIVE_ACCOUNTS_MAX = 128 * 1024, /* with activity that is not written yet: 36 MB */
 };
 
 /* Why a login failed: for the log, for metrics, and in maild(8). */
@@ -33,7 +37,8 @@ static const char *const reasons[] = {"no such user", "wrong password", "locked"
 enum { REASON_N = sizeof reasons / sizeof reasons[0] };
 
 struct login_counts {
-    struct counter *right, *unsure, *wrong[REASON_N];
+    struct counter *right, *unsure, *protocol_off, *suspended, *wrong[REASON_N];
+    struct activity_table *activity;
 };
 
 static struct login_counts *counts_new(struct metrics *m)
@@ -42,6 +47,8 @@ static struct login_counts *counts_new(struct metrics *m)
     struct login_counts *c = mem_zalloc(sizeof *c);
     c->right = metrics_counter(m, "merlion_logins_total", "Successful logins.", NULL);
     c->unsure = metrics_counter(m, failed, help, "reason=\"could not be checked\"");
+    c->protocol_off = metrics_counter(m, failed, help, "reason=\"protocol turned off\"");
+    c->suspended = metrics_counter(m, failed, help, "reason=\"domain suspended\"");
     for (unsigned i = 0; i < REASON_N; i++) {
         char label[64];
         snprintf(label, sizeof label, "reason=\"%s\"", reasons[i]);
@@ -64,6 +71,7 @@ void logins_open(struct services *s, unsigned cores, struct metrics *m)
     unsigned threads = cores > 1 ? cores - 1 : 1; /* whatever is guessed, a core is left for mail */
     s->hashing = hashing_new(threads, threads * WAITING, m);
     s->login_counts = counts_new(m);
+    s->login_counts->activity = activity_table_new(ACTIVE_ACCOUNTS_MAX);
     s->guesses = guesses_new();
     s->secrets = secrets_new();
     s->known = known_new(s->secrets);
@@ -76,7 +84,40 @@ void logins_close(struct services *s)
     known_free(&s->known);
     secrets_free(&s->secrets);
     guesses_free(&s->guesses);
+    activity_table_free(&s->login_counts->activity);
     mem_free(s->login_counts);
+}
+
+/* ---- activity ---- */
+
+struct activity_table *logins_activity(const struct services *s)
+{
+    return s->login_counts->activity;
+}
+
+static uint32_t cluster_now_s(const struct services *s)
+{
+    return (uint32_t)(replication_clock_ms(s->replication) / 1000);
+}
+
+void logins_count_sent(const struct services *s, uint64_t account, unsigned recipients)
+{
+    activity_table_volume(logins_activity(s), account, VOLUME_SENT, recipients, cluster_now_s(s));
+}
+
+void logins_count_download(void *services, uint64_t account, uint64_t bytes)
+{
+    activity_table_volume(logins_activity(services), account, VOLUME_DOWNLOADED, bytes, cluster_now_s(services));
+}
+
+static void login_record(const struct services *s, const struct backend_auth *op)
+{
+    const struct session *session = op->op.client->session;
+    for (unsigned i = 0; session && i < ACTIVITY_PROTOCOLS; i++)
+        if (strcmp(login_protocols[i].session, session->ops->protocol) == 0) {
+            struct activity_login login = activity_login_make(cluster_now_s(s), i, slice_str(session->peer.address));
+            activity_table_login(logins_activity(s), op->account, &login);
+        }
 }
 
 struct login {
@@ -92,6 +133,7 @@ struct login {
     char user[ADDRESS_TEXT_MAX];
     const char *unusable; /* why nobody may log in; NULL: the account is there and active */
     bool right, repeated;
+    bool suspended; /* the user's domain is suspended */
     int64_t begun_ms;
     const char *refused; /* why, for the log */
 };
@@ -105,7 +147,12 @@ static struct slice password_of(const struct login *l)
 static void login_end(struct login *l, int status, const char *why)
 {
     struct backend_auth *op = l->op;
-    login_count(l->worker->services->login_counts, status, why);
+    if (op->protocol_off && l->suspended)
+        counter_add(l->worker->services->login_counts->suspended, 1);
+    else if (op->protocol_off)
+        counter_add(l->worker->services->login_counts->protocol_off, 1);
+    else
+        login_count(l->worker->services->login_counts, status, why);
     const struct session *session = op->op.client->session;
     if (why) /* deploy/fail2ban/merlion.conf depends on the order of the fields */
         log_event(LOG_INFO, "login failed", LOG_S("account", l->user), LOG_B("client", op->client),
@@ -213,7 +260,7 @@ static void rehash(const struct login *l)
 
 /* Hashing and waiting take a while, in which the account may have been locked or have got another password. Who is barred
  * after this look is found among the sessions, as this is their thread (node/listener/visit.h). */
-static bool login_still_holds(const struct login *l)
+static bool login_still_holds(struct login *l)
 {
     struct store_view *v;
     struct store_account a;
@@ -221,6 +268,9 @@ static bool login_still_holds(const struct login *l)
         return false;
     bool holds = store_account_get(v, l->op->account, &a) == 0 && account_logs_in(a.state) &&
                  slice_eq(a.password, slice_str(l->encoded));
+    const struct session *session = l->op->op.client->session;
+    l->suspended = holds && store_account_suspended(v, a.id);
+    l->op->protocol_off = l->suspended || (holds && session && protocol_is_off(v, a.id, session->ops->protocol));
     store_view_close(&v);
     return holds;
 }
@@ -244,7 +294,14 @@ static void login_right(struct login *l)
         return;
     }
     known_add(s->known, &l->op->proof, clock_steady_ms());
-    login_end(l, 0, NULL);
+    const struct session *session = l->op->op.client->session;
+    if (l->op->protocol_off) /* not "login failed": fail2ban must not ban a user whose old device still polls */
+        log_event(LOG_INFO, "login refused", LOG_S("account", l->user), LOG_B("client", l->op->client),
+                  LOG_S("reason", l->suspended ? "domain suspended" : "protocol turned off"),
+                  LOG_S("session", session ? session->peer.id : ""));
+    else
+        login_record(s, l->op);
+    login_end(l, l->op->protocol_off ? ERR_DENIED : 0, NULL);
 }
 
 static uint32_t now_s(void)
@@ -372,6 +429,7 @@ void backend_auth(struct backend *b, struct backend_auth *op)
     struct login *l = mem_zalloc(sizeof *l);
     l->worker = worker_of(b);
     l->op = op;
+    op->protocol_off = false;
     l->begun_ms = clock_steady_ms();
     address_ascii(op->user, l->user);
     for (char *c = l->user; *c; c++)

@@ -4,7 +4,8 @@
 #include "node/runtime/address.h"
 #include "node/runtime/inside.h"
 #include "node/outbound/forward.h"
-#include "store/store.h"
+#include "node/senders/policy.h"
+#include "store/domain_limits.h"
 
 #include <stdio.h>
 
@@ -13,6 +14,8 @@ struct list_job {
     struct backend_list *op;
     struct store *store;
     struct store_list *list;
+    struct list_gate gate;
+    struct arena arena;
     struct resolve_foreign elsewhere;
     char address[ADDRESS_TEXT_MAX];
     int status;
@@ -57,6 +60,21 @@ static struct slice own_literal_strip(struct slice address)
     return inside_machine(text) ? SLICE_LITERAL("postmaster") : address;
 }
 
+/* mailctl domain suspend --defer-mail. RFC 5321 4.5.1: the postmaster stays reachable. */
+static bool is_deferred(struct store_view *v, struct slice address)
+{
+    struct arena arena = {0};
+    struct slice canonical;
+    bool deferred = false;
+    if (store_attributes_in_use(v, OWNER_DOMAIN) && store_address_form(&arena, address, &canonical)) {
+        size_t at = slice_find(canonical, '@');
+        deferred = !slice_eq(slice_first(canonical, at), SLICE_LITERAL("postmaster")) &&
+                   store_domain_suspension(v, slice_from(canonical, at + 1)) == DOMAIN_SUSPENDED_DEFER;
+    }
+    arena_close(&arena);
+    return deferred;
+}
+
 void backend_recipient(struct backend *b, struct slice address, struct recipient *r)
 {
     struct store_view *v;
@@ -73,9 +91,20 @@ void backend_recipient(struct backend *b, struct slice address, struct recipient
     }
     if (back == SRS_GOOD)
         address = slice_str(sender);
+    if (is_deferred(v, address)) {
+        store_view_close(&v);
+        return;
+    }
     struct store_list *l = directory_list_begin(v, own_literal_strip(address), RECIPIENT_ACCOUNTS_MAX, &elsewhere);
-    bool more = store_list_go_on(l, v);
+    struct list_gate gate;
+    struct arena arena = {0};
+    sender_gate_init(&gate, v, &arena, r->sender, GATE_LOOKUPS_LOOP);
+    store_list_gate_set(l, &gate);
+    bool more = store_list_go_on(l, v) || gate.exhausted;
     found(&l, &elsewhere, r);
+    if (!more)
+        sender_recipient_check(v, &gate, own_literal_strip(address), r);
+    arena_close(&arena);
     store_view_close(&v);
     if (more) {
         mem_free(r->accounts);
@@ -95,10 +124,17 @@ static void list_work(struct compute_job *job)
     job->more = false;
     if (j->status)
         return;
-    if (!j->list)
+    if (!j->list) {
         j->list =
             directory_list_begin(v, own_literal_strip(slice_str(j->address)), MESSAGE_ACCOUNTS_MAX, &j->elsewhere);
+        sender_gate_init(&j->gate, v, &j->arena, j->op->found.sender, GATE_LOOKUPS_POOL);
+        store_list_gate_set(j->list, &j->gate);
+    }
     job->more = store_list_go_on(j->list, v);
+    if (!job->more) {
+        found(&j->list, &j->elsewhere, &j->op->found);
+        sender_recipient_check(v, &j->gate, own_literal_strip(slice_str(j->address)), &j->op->found);
+    }
     store_view_close(&v);
 }
 
@@ -110,8 +146,21 @@ static void list_done(struct task *t)
         found(&j->list, &j->elsewhere, &op->found);
     op->op.status = j->job.dropped ? ERR_CANCELED : j->status ? ERR_UNAVAILABLE : 0;
     op->op.client->used_us += j->job.used_us;
+    arena_close(&j->arena);
     mem_free(j);
     op->op.done(&op->op);
+}
+
+bool backend_screen(struct backend *b, struct sender_screening *s)
+{
+    struct store_view *v;
+    if (store_view_open(worker_of(b)->services->store, &v)) {
+        s->status = ERR_UNAVAILABLE;
+        return false;
+    }
+    bool more = sender_screen_step(v, s);
+    store_view_close(&v);
+    return more;
 }
 
 void backend_list(struct backend *b, struct backend_list *op)

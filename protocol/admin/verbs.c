@@ -20,11 +20,6 @@
             {"missing", "MISSING", ADMIN_NUMBER}, {"lost", "LOST", ADMIN_NUMBER}, {"version", "VERSION", ADMIN_TEXT},  \
             {"uptime_ms", "UPTIME", ADMIN_DURATION},                                                                   \
     }
-#define USER_COLUMNS                                                                                                   \
-    {                                                                                                                  \
-        {"address", "ADDRESS", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, {"messages", "MESSAGES", ADMIN_NUMBER},    \
-            {"used", "USED", ADMIN_BYTES}, {"quota", "QUOTA", ADMIN_QUOTA}, {"created_ms", "CREATED", ADMIN_TIME},     \
-    }
 #define MAILBOX_COLUMNS                                                                                                \
     {                                                                                                                  \
         {"name", "MAILBOX", ADMIN_TEXT}, {"messages", "MESSAGES", ADMIN_NUMBER}, {"unseen", "UNSEEN", ADMIN_NUMBER},   \
@@ -68,7 +63,8 @@
 
 #define ALIAS_COLUMNS                                                                                                  \
     {                                                                                                                  \
-        {"address", "ALIAS", ADMIN_TEXT}, {"targets", "TARGETS", ADMIN_JOINED},                                        \
+        {"address", "ALIAS", ADMIN_TEXT}, {"targets", "TARGETS", ADMIN_JOINED}, {"senders", "SENDERS", ADMIN_JOINED},  \
+            {"send_as", "SEND AS", ADMIN_JOINED},                                                                      \
     }
 
 #define SHARE_COLUMNS                                                                                                  \
@@ -87,9 +83,15 @@ const struct admin_verb admin_verbs[] = {
 // clang-format off
 #include "protocol/admin/verbs_cluster.def"
 #include "protocol/admin/verbs_domain.def"
+#include "protocol/admin/verbs_hosted.def"
+#include "protocol/admin/verbs_reports.def"
+#include "protocol/admin/verbs_old_server.def"
+#include "protocol/admin/verbs_rename.def"
 #include "protocol/admin/verbs_user.def"
+#include "protocol/admin/verbs_user_export.def"
 #include "protocol/admin/verbs_sieve.def"
 #include "protocol/admin/verbs_alias.def"
+#include "protocol/admin/verbs_sender.def"
 #include "protocol/admin/verbs_share.def"
 #include "protocol/admin/verbs_session.def"
 #include "protocol/admin/verbs_mailbox.def"
@@ -100,6 +102,8 @@ const struct admin_verb admin_verbs[] = {
 #include "protocol/admin/verbs_backup.def"
 #include "protocol/admin/verbs_import.def"
 #include "protocol/admin/verbs_trace.def"
+#include "protocol/admin/verbs_mail.def"
+#include "protocol/admin/verbs_expire.def"
 #include "protocol/admin/verbs_undelete.def"
 #include "protocol/admin/verbs_node.def"
 #include "protocol/admin/verbs_apply.def"

@@ -38,9 +38,13 @@
  *                                                                    right, missing, wrong, unknown or note,"type",
  *                                                                    "name","what","write":record or null}]}
  *   user add          address*, password*, password_hash:bool,      {"address","id"}
- *                     quota:size, messages (a number, or default)
+ *                     quota:size, messages (a number, or default), name
  *   user passwd       address*, password*, password_hash:bool       {"address"}
- *   user list         domain, after                                 {"users":[{"address","state","messages","used",
+ *   user name         address*, name*                               {"address","name"}
+ *   user protocols    address*, imap, pop3, submission,             {"address","protocols":[{"protocol","state","set_by"}]}
+ *                     managesieve (on, off, default)
+ *   domain protocols  name*, and the same                           {"name","protocols":[…]}
+ *   user list         domain, sort, limit:count, after              {"total" (with sort),"users":[{"address","name","state","messages","used",
  *                                                                    "quota","created_ms"}],"after"}
  *   user show         address*                                      {"address","id","state","messages","used","quota",
  *                                                                    "quota_messages",
@@ -153,6 +157,7 @@ struct admin_arg {
     bool required;
     bool positional; /* on the command line: by place, otherwise --name VALUE */
     bool empty_ok;
+    bool variadic;       /* an ADMIN_LIST option that takes all words up to the next option */
     bool inner;          /* between mailctl and maild alone: neither an option nor in the help */
     bool unaudited;      /* mail content: mailctl audit does not record it */
     const char *choices; /* space separated, NULL: anything */
@@ -178,9 +183,9 @@ struct admin_column {
 
 enum { ADMIN_SCRIPT_CHUNK = 384 * 1024 }; /* bytes of a Sieve script in one request or answer */
 
-enum { ADMIN_ARGS_MAX = 12, ADMIN_COLUMNS_MAX = 12 };
+enum { ADMIN_ARGS_MAX = 16, ADMIN_COLUMNS_MAX = 20 };
 struct admin_verb {
-    const char *name;    /* one or two words */
+    const char *name;    /* one to three words */
     const char *summary; /* one line */
     /* Blocks for --help and the generated reference (dev/reference), separated by empty lines. mailctl wraps long lines.
      * A block is a paragraph on one line, a list of "  TERM  text" lines, or literal lines indented by four spaces.

@@ -38,6 +38,8 @@ enum {
     "password, "                                                                                                       \
     "which may be compromised, and contact your administrator"
 
+#define SMTP_RELAY_SENDER_DENIED "not a permitted sender for this client (relay.senders)"
+
 enum smtp_mode {
     SMTP_MODE_COMMAND,
     SMTP_MODE_DATA,
@@ -52,9 +54,14 @@ struct smtp_recipient {
     size_t first, n;                 /* its accounts in smtp_transaction.accounts */
     bool foreign;                    /* it leads elsewhere, too */
     bool remote;                     /* the address itself is not in a local domain */
+    const char *at_old_server;       /* the address itself, in canonical form, if it goes to an old server; else NULL */
     size_t foreign_first, foreign_n; /* in smtp_transaction.foreign: whom nobody before it led to */
     uint32_t notify;                 /* SMTP_NOTIFY_* */
     struct slice orcpt;
+    uint16_t *foreign_all; /* until screening: where all its remote targets are in smtp_transaction.foreign */
+    size_t foreign_all_n;
+    const char *list;    /* recipient.list, or NULL */
+    const char *refusal; /* LMTP: screening has left it no target */
 };
 
 /* Parameters of MAIL and RCPT; texts in their plain form (xtext.h). */
@@ -76,6 +83,8 @@ struct smtp_transaction {
     struct smtp_mail_params params;
     bool chunked; /* a BDAT was accepted */
     char *sender;
+    enum relay_permission relay;
+    bool loops; /* the message would go to an old server that it came back from */
     struct arena arena;
     struct smtp_recipient *recipients;
     size_t recipient_n, recipient_cap;
@@ -88,6 +97,10 @@ struct smtp_transaction {
     bool journaled; /* mail of some of the recipients or authors is copied */
     uint64_t lent;  /* the first other account that the header names as an author, and that lets this one; 0: none */
     char id[SMTP_ID_MAX];
+    struct sender_identity identity;
+    const char *refusal; /* screening has refused the message */
+    uint64_t *allowed;   /* sorted. If not NULL, the message is junk for all other accounts */
+    size_t allowed_n;
 };
 
 /* A submission whose From is not the user's (sender.c). */
@@ -206,8 +219,8 @@ void smtp_mail_run(struct smtp *m, struct slice arg);
 void smtp_rcpt_run(struct smtp *m, struct slice arg);
 /* The envelope sender is authenticated: a failed forward bounces, unless the client's NOTIFY excludes that. */
 void smtp_forwards_allow_bounce(struct smtp_transaction *t);
-/* Drops the remote targets of aliases. Remote recipients that the client named stay. */
-void smtp_forwards_drop(struct smtp_transaction *t);
+/* Drops the remote targets of aliases. Remote recipients that the client named stay, also those at an old server. */
+void smtp_forwards_drop(struct smtp_transaction *t, bool submitted);
 void smtp_data_run(struct smtp *m, struct slice arg);
 void smtp_bdat_run(struct smtp *m, struct slice arg);
 void smtp_auth_run(struct smtp *m, struct slice arg);
@@ -218,8 +231,20 @@ void smtp_auth_line(struct smtp *m, struct slice line);
 bool smtp_mail_params_take(struct smtp *m, struct slice in);
 bool smtp_rcpt_params_take(struct smtp *m, struct slice in, struct smtp_rcpt_params *r);
 
+/* ---- verify.c ---- */
+void smtp_old_server_loop_check(struct smtp *m, struct slice header); /* sets tx.loops */
+
+/* ---- relay.c ---- */
+bool smtp_is_relayed(const struct smtp *m);    /* this transaction, by relay.networks */
+bool smtp_is_submission(const struct smtp *m); /* on the submission port, or relayed */
+bool smtp_needs_login(struct smtp *m);
+/* At MAIL, sets tx.relay. Replies and returns false if the transaction may not begin. */
+bool smtp_relay_begin(struct smtp *m);
+/* Does the local part ask the next host to route the mail on (user%domain, host!user, "user@domain")? */
+bool smtp_address_routes(struct slice address);
+
 /* ---- who may send as whom (sender.c): submissions only, all else may ---- */
-bool smtp_submits(const struct smtp *m); /* logged in on submission, and the backend has a queue */
+bool smtp_submits(const struct smtp *m); /* logged in on submission, and the backend has a queue; or relayed */
 bool smtp_sender_allowed(struct smtp *m, struct slice address);
 bool smtp_may_send(struct smtp *m); /* anything at all */
 /* What From and Sender of a message say, or Resent-From and Resent-Sender of one that is sent on. FOREIGN: address_r is not
@@ -252,6 +277,17 @@ void smtp_receipt_send(struct smtp *m);
 
 size_t smtp_target_index(const struct smtp *m, uint64_t account); /* in smtp.targets, which has it */
 
+/* ---- screen.c ---- */
+const struct sender_identity *smtp_sender_identity(struct smtp *m); /* as far as RCPT knows it */
+void smtp_screen_authors_read(struct smtp *m, struct slice header);
+/* After the checks, if there are any. Ends with smtp_screened (deliver.c), at once or later. */
+void smtp_screen(struct smtp *m);
+void smtp_screened(struct smtp *m, int status);
+bool smtp_screen_is_junk(const struct smtp *m, uint64_t account);
+const char *smtp_screen_refusal_text(enum sender_outcome outcome);
+/* smtp_refusal_tell for one recipient, with the list or entry that refused it. */
+void smtp_screen_trace(struct smtp *m, size_t said, const char *address, const char *note);
+
 /* ---- sieve.c ---- */
 void smtp_sieve_begin(struct smtp *m, bool junk); /* fills smtp.envelope, after smtp.targets */
 void smtp_sieve_end(struct smtp *m);
@@ -268,7 +304,6 @@ bool smtp_field_is_forged(const struct smtp *m, const struct header_field *f);
 /* Appends a header without what speaks in our name. */
 void smtp_check_header(const struct smtp *m, struct slice header, struct buf *out);
 void smtp_check(struct smtp *m);
-void smtp_checked(struct smtp *m, int status); /* deliver.c: what follows. m->passage has the message again */
 
 /* ---- journal.c ---- */
 /* Of mail that is to be copied: smtp_header_facts.reports. */

@@ -62,9 +62,12 @@ void smtp_sieve_begin(struct smtp *m, bool junk)
         .user = slice_str(smtp_submits(m) ? m->session.user : NULL),
         .junk = junk,
         .sender_verified = smtp_submits(m) || (checked && m->check.sender_authenticated),
+        .relayed = smtp_is_relayed(m),
         .scored = checked && m->check.scored,
         .score = checked ? m->check.score : 0,
     };
+    for (size_t i = 0; i < m->target_n; i++)
+        m->envelope.targets[i].junk = smtp_screen_is_junk(m, m->targets[i]);
     targets_fill(m, true);
     targets_fill(m, false);
 }

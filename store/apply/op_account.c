@@ -1,3 +1,6 @@
+#include "store/apply/attribute_state.h"
+#include "store/apply/domain_limits.h"
+#include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
 
 #include <stdio.h>
@@ -13,7 +16,6 @@ static const struct {
 
 static int user_add_check(struct store *s, const Merlion__UserAdd *u, struct slice *address_r, const char **why_r)
 {
-    struct key k;
     struct slice v;
     *why_r = "not a mail address";
     if (!address_check(&s->command_arena, slice_str(u->address), address_r))
@@ -21,11 +23,15 @@ static int user_add_check(struct store *s, const Merlion__UserAdd *u, struct sli
     *why_r = "the password's hash is too long";
     if (strlen(u->password) > PASSWORD_MAX)
         return ERR_TOOBIG;
-    *why_r = "no such domain";
-    if (!domain_known(s, address_domain(*address_r)))
-        return ERR_NOTFOUND;
+    int rc = domain_primary_check(s, address_domain(*address_r), why_r);
+    if (rc)
+        return rc;
     *why_r = "a user or alias of that address exists";
-    return batch_get(s, TABLE_ADDRESS, key_address(&k, *address_r), &v) ? ERR_EXISTS : 0;
+    if (address_lookup(batch_reader(s), *address_r, &v))
+        return ERR_EXISTS;
+    if (domain_users_check(s, *address_r, why_r))
+        return ERR_QUOTA;
+    return attributes_given_check(s, owner_account(s->st.next_account), u->attributes, u->n_attributes, why_r);
 }
 
 static uint8_t state_of(bool locked, bool keep_mail, bool keep_login)
@@ -61,6 +67,7 @@ void op_user_add(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         op_refuse(r, rc, why);
         return;
     }
+    domain_users_add(s, address);
     struct account *a = batch_account_new(s, address);
     a->r.password = arena_copy(&s->batch_arena, slice_str(u->password));
     a->r.quota = u->quota_bytes;
@@ -72,6 +79,7 @@ void op_user_add(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         if (i == 0)
             a->r.inbox = m->id;
     }
+    attributes_given_set(s, owner_account(a->id), u->attributes, u->n_attributes);
     r->id = a->id;
 }
 
@@ -140,14 +148,19 @@ void op_user_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
     r->id = a->id;
 }
 
-/* Address, record, scripts and others' rights go at once; mailboxes and mail follow (chore.c). */
+/* Address, record, scripts, attributes and others' rights go at once; mailboxes and mail follow (chore.c). */
 void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     struct account *a = account_named(s, c->user_remove->address, r);
     struct key k;
     struct slice v;
+    const char *why;
     if (!a)
         return;
+    if (address_primary_check(s, ascii_lower(&s->command_arena, slice_str(c->user_remove->address)), &why)) {
+        op_refuse(r, ERR_CONFLICT, why);
+        return;
+    }
     if (a->r.held) {
         op_refuse(r, ERR_DENIED, "the user is on hold: nothing of theirs may go");
         return;
@@ -164,6 +177,8 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
     kept_account_gone(s, a);
     scripts_drop(s, (struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = a->id});
     sieve_keys_abandon(s, a->id);
+    attributes_drop(s, owner_account(a->id));
     quota_weigh(s, a);
+    domain_users_remove(s, a->r.address);
     batch_account_del(s, a);
 }

@@ -1,4 +1,5 @@
-#include "store/apply/state.h"
+#include "store/apply/attribute_state.h"
+#include "store/apply/rename_state.h"
 
 /* Aliases. Whoever adds or removes some targets says these alone, so that two operators at a time undo nothing of each other. */
 
@@ -60,7 +61,8 @@ static int targets_take(struct store *s, const Merlion__AliasAdd *add, struct sl
         if (!address_check(&s->command_arena, slice_str(add->targets[i]), &target))
             return ERR_INVALID;
         *why_r = "an alias cannot be its own target";
-        if (slice_eq(target, address))
+        target = address_renamed(s, target);
+        if (slice_eq(target, address_renamed(s, address)))
             return ERR_INVALID;
         if (!domain_known(s, address_domain(target)))
             target = foreign_target(s, slice_str(add->targets[i]), target);
@@ -90,11 +92,12 @@ static int add_check(struct store *s, const Merlion__AliasAdd *add, struct slice
     *why_r = "not a mail address";
     if (!address_check(&s->command_arena, slice_str(add->address), address_r))
         return ERR_INVALID;
-    *why_r = "no such domain";
-    if (!domain_known(s, address_domain(*address_r)))
-        return ERR_NOTFOUND;
+    int rc = domain_primary_check(s, address_domain(*address_r), why_r);
+    if (rc)
+        return rc;
+    *address_r = batch_address_stored(s, *address_r);
     *why_r = "a user of that address exists";
-    int rc = alias_find(s, *address_r, &old);
+    rc = alias_find(s, *address_r, &old);
     if (rc == ERR_EXISTS)
         return rc;
     if (rc == 0 && add->keep)
@@ -105,7 +108,7 @@ static int add_check(struct store *s, const Merlion__AliasAdd *add, struct slice
         *why_r = "they get its mail already";
         return ERR_EXISTS;
     }
-    return rc;
+    return rc ? rc : attributes_given_check(s, owner_alias(*address_r), add->attributes, add->n_attributes, why_r);
 }
 
 static void alias_put(struct store *s, struct slice address, struct slice targets)
@@ -123,10 +126,12 @@ void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r
     struct buf targets = {0};
     const char *why;
     int rc = add_check(s, c->alias_add, &address, &targets, &why);
-    if (rc)
+    if (rc) {
         op_refuse(r, rc, why);
-    else
+    } else {
         alias_put(s, address, buf_slice(&targets));
+        attributes_given_set(s, owner_alias(address), c->alias_add->attributes, c->alias_add->n_attributes);
+    }
     buf_close(&targets);
 }
 
@@ -162,19 +167,27 @@ static int targets_drop(struct store *s, const Merlion__AliasRemove *m, struct s
     return rc;
 }
 
-void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
+static void alias_del(struct store *s, struct slice address)
 {
     struct key k;
+    batch_del(s, TABLE_ADDRESS, key_address(&k, address));
+    attributes_drop(s, owner_alias(address));
+}
+
+void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
+{
     struct slice address, old;
     struct buf left = {0};
     const char *why;
     int rc;
     if (!address_check(&s->command_arena, slice_str(c->alias_remove->address), &address))
         op_refuse(r, ERR_INVALID, "not a mail address");
-    else if (alias_find(s, address, &old) != 0)
+    else if ((rc = address_primary_check(s, address, &why)) != 0)
+        op_refuse(r, rc, why);
+    else if (alias_find(s, address = batch_address_stored(s, address), &old) != 0)
         op_refuse(r, ERR_NOTFOUND, "no such alias");
     else if (c->alias_remove->n_targets == 0)
-        batch_del(s, TABLE_ADDRESS, key_address(&k, address));
+        alias_del(s, address);
     else if ((rc = targets_drop(s, c->alias_remove, old, &left, &why)) != 0)
         op_refuse(r, rc, why);
     else

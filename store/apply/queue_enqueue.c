@@ -1,3 +1,4 @@
+#include "store/apply/domain_limits.h"
 #include "store/apply/queue_state.h"
 
 #include <stdlib.h>
@@ -134,9 +135,10 @@ int enqueue_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
     int rc = legs_check(s, q, &recipients, why_r);
     if (rc)
         return rc;
+    uint32_t flags_known = FLAGS_KNOWN | (s->st.format >= STORE_FORMAT_DURABLE ? QUEUE_RELAYED : 0);
     *why_r = "not an envelope";
     if (!text_valid(d->sender, 0, QUEUE_ADDRESS_MAX) || !text_valid(q->envid, 0, QUEUE_TEXT_MAX) ||
-        !text_valid(q->id, 0, QUEUE_TEXT_MAX) || (q->flags & ~(uint32_t)FLAGS_KNOWN))
+        !text_valid(q->id, 0, QUEUE_TEXT_MAX) || (q->flags & ~flags_known))
         return ERR_INVALID;
     *why_r = "more is left out than the message has";
     if (q->skip > d->body->size)
@@ -148,7 +150,10 @@ int enqueue_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
     if (q->account && !batch_account(s, q->account))
         return ERR_NOTFOUND;
     *why_r = "too many recipients in an hour";
-    return q->account ? rate_check(s, q->account, recipients) : 0;
+    if (!q->account)
+        return 0;
+    rc = rate_check(s, q->account, recipients);
+    return rc ? rc : domain_rate_check(s, batch_account(s, q->account)->r.address, recipients, why_r);
 }
 
 bool queue_holder_read(const Merlion__QueueHolder *in, struct queue_holder *h)
@@ -223,7 +228,9 @@ uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result
         recipients += in->n_recipients;
     }
     buf_close(&packed);
-    if (q->account)
+    if (q->account) {
         rate_count(s, q->account, recipients);
+        domain_rate_count(s, batch_account(s, q->account)->r.address, recipients);
+    }
     return i.id;
 }

@@ -1,11 +1,15 @@
+#include "store/domain_limits.h"
+#include "store/old_server.h"
 #include "store/tables/text.h"
 #include "store/views/address.h"
 #include "store/views/journal.h"
+#include "store/views/list_policy.h"
 
 #include <stdlib.h>
 
 /* Who gets mail for an address. Looked up in this order: the address itself (user or alias), without its detail (RFC
- * 5233 user+detail), postmaster, the domain's catch-all. Who may send as the address is sender.c's alone.
+ * 5233 user+detail), postmaster, the domain's old server or else its catch-all. Who may send as the address is sender.c's
+ * alone. An address in a domain alias is first replaced with its spelling in the primary domain.
  *
  * A list may lead to everybody in a company by way of others, so it is walked in steps, with what is still to be done on a
  * stack: what an alias leads to comes before what lies behind it. An address is looked up once, however many lists have it: that
@@ -49,6 +53,8 @@ struct store_list {
     struct resolve_foreign *foreign;
     struct slice watched; /* is this address met? */
     bool met;
+    struct list_gate *gate;         /* NULL: every list is entered */
+    const struct list_gate *wanted; /* only its sender is looked for, and sets `met` */
 };
 
 /* ---- what was found ---- */
@@ -92,7 +98,8 @@ static bool has_room(struct store_view *v, const struct store_account *a)
     struct key k;
     struct slice value;
     struct mailbox_record inbox;
-    return !store_account_full(a) && view_get(v, TABLE_MAILBOX, key_u64(&k, a->inbox), &value) &&
+    return !store_account_full(a) && !store_domain_full(v, address_domain(a->address)) &&
+           view_get(v, TABLE_MAILBOX, key_u64(&k, a->inbox), &value) &&
            view_whole(v, TABLE_MAILBOX, record_mailbox_read(value, &inbox)) && !record_mailbox_full(&inbox, 1);
 }
 
@@ -191,9 +198,11 @@ static bool name_look_up(struct store_list *l, struct store_view *v, struct slic
     struct address_record record;
     if (!address_find(v, &l->arena, address, &record))
         return false;
-    if (record.kind == ADDRESS_USER)
+    if (record.kind == ADDRESS_USER && l->wanted)
+        l->met = l->wanted->sender == LIST_SENDER_USER && record.account == l->wanted->account;
+    else if (record.kind == ADDRESS_USER)
         account_add(l, v, record.account);
-    else
+    else if (!l->gate || list_gate_admits(l->gate, v, &l->arena, address))
         step_push(l, STEP_TARGETS, record.targets);
     return true;
 }
@@ -208,14 +217,14 @@ static bool is_postmaster(struct slice address)
 /* What nobody else of the domain gets. */
 static void catch_all(struct store_list *l, struct store_view *v, struct slice address)
 {
-    struct slice value, to;
-    if (view_get(v, TABLE_DOMAIN, address_domain(address), &value) &&
-        view_whole(v, TABLE_DOMAIN, record_bytes_read(value, &to)) && to.n && !slice_eq(to, address))
-        step_push(l, STEP_TARGETS, to);
+    struct store_domain d;
+    if (store_domain_find(v, address_domain(address), &d) == 0 && d.catch_all.n && !slice_eq(d.catch_all, address))
+        step_push(l, STEP_TARGETS, d.catch_all);
 }
 
 static void look_up(struct store_list *l, struct store_view *v, struct slice address)
 {
+    address = store_address_primary(v, &l->arena, address);
     if (l->watched.n && slice_eq(address, l->watched)) {
         l->met = true;
         return;
@@ -227,11 +236,16 @@ static void look_up(struct store_list *l, struct store_view *v, struct slice add
         return;
     }
     l->journaled = l->journaled || journal_scope_has(&l->journal, address);
-    if (is_postmaster(address)) {
+    if (l->wanted) {
+        name_look_up(l, v, address);
+    } else if (is_postmaster(address)) {
         step_push(l, STEP_POSTMASTER, address);
         name_look_up(l, v, address);
     } else if (!name_look_up(l, v, address)) {
-        catch_all(l, v, address);
+        if (store_old_server_takes(v, address))
+            foreign_add(l, address);
+        else
+            catch_all(l, v, address);
     }
 }
 
@@ -257,7 +271,10 @@ static bool anybody(struct store_list *l, struct store_view *v, struct slice dom
 {
     struct pick p = {.rank = 3};
     struct store_account a;
+    struct store_domain_rename rename;
     store_account_each(v, domain, slice_make(NULL, 0), pick_see, &p);
+    if (p.rank > 0 && store_domain_rename_get(v, &rename) && slice_eq(domain, rename.to))
+        store_account_each(v, rename.from, slice_make(NULL, 0), pick_see, &p);
     if (p.rank > 1 && domain.n) {
         p.seen = 0;
         store_account_each(v, slice_make(NULL, 0), slice_make(NULL, 0), pick_see, &p);
@@ -290,10 +307,13 @@ static void target_take(struct store_list *l, struct store_view *v, struct slice
 {
     if (store_domain_is_ours(v, address_domain(target)))
         look_up(l, v, target);
-    else if (l->lookups++ < l->lookups_max)
-        foreign_add(l, target);
-    else
+    else if (l->lookups++ >= l->lookups_max)
         l->truncated = true;
+    else if (l->wanted)
+        l->met = l->wanted->sender == LIST_SENDER_PENDING ||
+                 (l->wanted->sender == LIST_SENDER_REMOTE && slice_ieq(target, l->wanted->address));
+    else
+        foreign_add(l, target);
 }
 
 static void step_run(struct store_list *l, struct store_view *v)
@@ -370,8 +390,15 @@ static enum resolve verdict(struct store_list *l)
 enum resolve store_resolve(struct store_view *v, struct slice address, uint64_t *accounts, unsigned max, unsigned *n_r,
                            struct resolve_foreign *foreign)
 {
+    return store_resolve_gated(v, address, NULL, accounts, max, n_r, foreign);
+}
+
+enum resolve store_resolve_gated(struct store_view *v, struct slice address, struct list_gate *gate, uint64_t *accounts,
+                                 unsigned max, unsigned *n_r, struct resolve_foreign *foreign)
+{
     struct store_list l;
     list_init(&l, v, address, max, foreign);
+    l.gate = gate;
     steps_run(&l, v, UINT32_MAX / 2);
     enum resolve r = verdict(&l);
     if (l.n)
@@ -388,6 +415,25 @@ struct store_list *store_list_begin(struct store_view *v, struct slice address, 
     list_init(l, v, address, max, foreign);
     l->lookups_max = LOOKUPS_LIST_MAX;
     return l;
+}
+
+void store_list_gate_set(struct store_list *l, struct list_gate *gate)
+{
+    l->gate = gate;
+}
+
+bool list_contains_sender(struct store_view *v, struct slice address, struct list_gate *gate)
+{
+    struct store_list l;
+    list_init(&l, v, address, 0, NULL);
+    l.wanted = gate;
+    l.lookups_max = gate->lookups;
+    steps_run(&l, v, UINT32_MAX / 2);
+    gate->lookups = l.truncated ? 0 : gate->lookups - l.lookups;
+    gate->exhausted |= l.truncated;
+    bool met = l.met;
+    list_close(&l);
+    return met;
 }
 
 bool store_list_go_on(struct store_list *l, struct store_view *v)
@@ -420,8 +466,10 @@ bool store_alias_loops(struct store_view *v, struct slice alias, struct slice ta
     struct store_list l;
     struct arena a = {0};
     list_init(&l, v, target, UINT32_MAX, &elsewhere);
-    if (address_check(&a, alias, &l.watched))
+    if (address_check(&a, alias, &l.watched)) {
+        l.watched = store_address_primary(v, &a, l.watched);
         steps_run(&l, v, UINT32_MAX / 2);
+    }
     bool met = l.met;
     arena_close(&a);
     list_close(&l);

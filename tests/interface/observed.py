@@ -153,7 +153,7 @@ class Script:
         """Runs mailctl with --json, again while the cluster is unavailable or until(output) is false. Returns the output, or
         None if the command was skipped or had another status. `values` replace words that differ from run to run."""
         words = shlex.split(line)
-        verb = next((v for v in (" ".join(words[:2]), words[0]) if self.has(f"verb mailctl {v}")), None)
+        verb = next((v for v in (" ".join(words[:n]) for n in (3, 2, 1)) if self.has(f"verb mailctl {v}")), None)
         if not verb:
             return None
 
@@ -219,9 +219,19 @@ def accounts(s):
     for line in (f"domain add example.org --catch-all {ANN}", "domain list", "domain sign example.org", "domain dns example.org",
                  f"user quota {BOB} 2G", f"user lock {BOB}", f"user unlock {BOB}", f"user hold {BOB}", f"user release {BOB} --yes",
                  f"user retention {BOB} 30", "user list", "user list example.org", f"user show {ANN}",
+                 f"user name {BOB} Bob", "user list --sort size --limit 1", "user list --sort last-login",
+                 f"user protocols {BOB} --pop3 on",
+                 "domain protocols example.org --pop3 default",
                  f"alias add info@example.org {ANN} {BOB}", f"alias set info@example.org {ANN} {BOB}", "alias list",
                  f"share add {ANN} {BOB} --send-as", "share list", f"settings set postmaster {ANN}", "settings get postmaster"):
         s.ctl(line)
+    s.ctl("domain reports example.org")
+    s.ctl("domain reports example.net", 3)
+    for line in (f"alias set info@example.org --senders anyone --send-as members {ANN}", "sender block spam.example --comment ticket",
+                 f"sender allow 192.0.2.0/24 --for {ANN}", "sender list", "sender remove spam.example"):
+        s.ctl(line)
+    s.ctl("domain old-server example.org old.example.org --tls verify")
+    s.ctl("domain old-server example.org none")
     s.ctl("domain add example.org", 5, "exists")
     s.ctl("domain remove example.org --yes", 5, "has users")
     s.ctl("domain check example.org", 4, "DNS does not answer")
@@ -253,6 +263,11 @@ def mail(s, node):
     imap.sock.close()
     (s.dir / "old.mbox").write_bytes(b"From ann@example.org Fri Mar  1 09:00:00 2019\n" + MESSAGE.replace(b"\r", b""))
     s.ctl(f"import old.mbox --user {BOB}")
+    for line in (f"user export {BOB} exported", "mail search --since 2019-01-01", f"mail purge --user {BOB} --since 2019-01-01 --yes",
+                 "undelete matching --deleted-since 1h --since 2019-01-01", "expire set cluster Trash 30", "expire list", "expire run",
+                 "expire remove cluster Trash"):
+        s.ctl(line)
+    s.ctl("mail purge --yes", 2, "no criterion")
     s.ctl(f"trace {ANN}", until=lambda data: data["steps"])
     s.ctl("audit", until=lambda data: data["commands"])
 
@@ -339,7 +354,32 @@ def certificates(s, node):
         s.ctl("certificate renew")
 
 
+def renames(s):
+    s.ctl("domain add old.example")
+    s.ctl("user add cy@old.example --password-stdin", text=PASSWORD)
+    s.ctl("settings set queue.sources -", text="cy@old.example 127.0.0.1")
+    for line in ("user rename cy@old.example di@old.example", "domain alias add second.example old.example", "domain alias list",
+                 "domain rename old.example new.example", "domain alias remove old.example --yes"):
+        s.ctl(line)
+    s.ctl("user rename cy@old.example di@new.example", 3)
+    s.ctl("domain rename new.example example.org", 5, "exists")
+
+
+def hosted(s):
+    s.ctl("domain add hosted.example")
+    s.ctl("user add cy@hosted.example --password-stdin", text=PASSWORD)
+    for line in ("domain limit hosted.example --quota 1G --user-quota 100M --max-users 1 --rate 10",
+                 "domain postmaster hosted.example cy@hosted.example", "domain suspend hosted.example --defer-mail",
+                 "domain resume hosted.example", "domain show hosted.example", "domain usage"):
+        s.ctl(line)
+    s.ctl("domain show nowhere.example", 3)
+
+
 def removal(s):
+    if s.has("verb mailctl domain limit"):
+        hosted(s)
+    if s.has("verb mailctl user rename"):
+        renames(s)
     for line in (f"share remove {ANN} {BOB} --yes", "alias remove info@example.org --yes", f"user remove {BOB} --yes",
                  "domain unsign example.org --yes", "domain add example.com", "domain remove example.com --yes"):
         s.ctl(line)

@@ -2,11 +2,13 @@
 #include "tests/sim/client.h"
 
 #include "base/clock.h"
+#include "tests/sim/hosted.h"
+#include "tests/sim/rename.h"
 
 enum { NAMES = 4, UIDS_MAX = 256, INLINE_MAX = 6 * 1024, FINGERPRINT = 16, TIDY_PPM = 200000 };
 
 enum { HOLD_LOOP_PPM = 400000, HOLD_QUOTA = 6 };
-enum { RIGHTS_PPM = 300000, SIEVE_PPM = 400000, SPECIAL_USES = 7 };
+enum { RIGHTS_PPM = 300000, SIEVE_PPM = 400000, ATTRIBUTES_PPM = 500000, SPECIAL_USES = 7 };
 enum { BODIES_KNOWN = 1024, BODIES_AGAIN = 32 };
 static uint64_t body_serial;
 static struct {
@@ -245,6 +247,8 @@ static void deliver(struct client *c)
     uint64_t accounts[4];
     struct client_body b;
     struct queue_entry *elsewhere = sim_chance(250000) ? client_enqueue(c, &op) : NULL;
+    if (plan.hosted && elsewhere)
+        client_hosted_submit(&op);
     op.n_accounts = elsewhere && sim_chance(500000) ? 0 : sim_chance(700000) ? 1 : sim_between(2, 4);
     for (size_t i = 0; i < op.n_accounts; i++)
         accounts[i] = account_any().id;
@@ -711,12 +715,24 @@ void client_act(struct client *c)
         upkeep(c);
         return;
     }
+    if (plan.hosted && model.account_n > 0 && sim_chance(HOSTED_PPM)) {
+        client_hosted(c);
+        return;
+    }
+    if (plan.rename && model.account_n > 0 && sim_chance(RENAME_PPM)) {
+        client_rename(c);
+        return;
+    }
     if (plan.hold_loop && model.account_n > 0 && sim_chance(HOLD_LOOP_PPM)) {
         hold_loop(c);
         return;
     }
     if (plan.sieve && model.account_n > 0 && sim_chance(SIEVE_PPM)) {
         client_sieve(c);
+        return;
+    }
+    if (plan.attributes && model.account_n > 0 && sim_chance(ATTRIBUTES_PPM)) {
+        client_attributes(c);
         return;
     }
     if (plan.rights && sim_chance(RIGHTS_PPM)) {

@@ -172,6 +172,21 @@ MUTANTS = {
     "read-only-share-limits-others": [("store/apply/op_share.c", " && bsearch(&r.member, members, n, sizeof *members, id_order)", "")],
     "special-use-not-stored": [("store/apply/op_notes.c", "m->r.use = note->value.data[0];\n    m->dirty = true;",
                                 "m->r.use = note->value.data[0];")],
+    # Format 3: domain limits (plan.hosted).
+    "domain-has-a-user-too-many": [("store/apply/domain_limits.c", "users_count(s, domain, max) < max)",
+                                    "users_count(s, domain, max + 1) <= max)")],
+    "moved-user-still-counted": [("store/apply/op_user_rename.c", "        domain_users_remove(s, t.from);\n", "")],
+    "domain-rate-not-summed": [("store/apply/domain_limits.c", "sent_of(s, domain) + recipients <= max", "recipients <= max")],
+    "suspended-domain-sends": [("store/apply/op_mail.c", "if (submitter && domain_suspended(", "if (false && domain_suspended(")],
+    "full-domain-stores": [("store/apply/quota.c", "return bytes || n ? domain_storage_check(", "return false ? domain_storage_check(")],
+    # Format 3: renames and domain aliases (plan.rename).
+    "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",
+                                   "if (false && exact_get(t, unmoved, &value))")],
+    "domain-rename-keeps-old-targets": [("store/apply/op_domain_rename.c", "st->work += retarget_alias(st->s, &st->retarget, key);",
+                                         "st->work += key.n;")],
+    "domain-rename-chains-aliases": [("store/apply/op_domain_rename.c", "if (!slice_eq(alias, t->to))", "if (false)")],
+    "user-rename-keeps-declined-alias": [("store/apply/op_user_rename.c", "if (!c->user_rename->no_alias)", "if (true)")],
+    "rename-too-early": [("store/apply/apply.c", "op_domain_rename, STORE_FORMAT_RENAME)", "op_domain_rename, STORE_FORMAT_FIRST)")],
     # Format 3: Sieve (plan.sieve).
     "vacation-key-not-checked": [("store/apply/sieve_effects.c", "if (send->vacation && sieve_key_present(",
                                   "if (false && sieve_key_present(")],
@@ -189,6 +204,14 @@ MUTANTS = {
     "sieve-effects-too-early": [("store/apply/apply.c", "if (s->st.format < STORE_FORMAT_SIEVE)", "if (false)")],
     "scripts-too-early": [("store/apply/apply.c", "op_script_put, STORE_FORMAT_SIEVE)", "op_script_put, STORE_FORMAT_FIRST)")],
     "scripts-of-others-changed": [("store/apply/op_script.c", "s->actor != in->account || ", "")],
+    # Format 3: attributes (plan.attributes).
+    "attribute-condition-ignored": [("store/apply/op_attributes.c", "if (m->has_expected)", "if (false)")],
+    "attributes-too-early": [("store/apply/apply.c", "op_attributes_set, STORE_FORMAT_ATTRIBUTES)",
+                              "op_attributes_set, STORE_FORMAT_FIRST)")],
+    "given-attributes-too-early": [("store/apply/op_attributes.c", "if (s->st.format < STORE_FORMAT_ATTRIBUTES)", "if (false)")],
+    "attributes-of-alias-inherited": [("store/apply/op_alias.c", "    attributes_drop(s, owner_alias(address));\n", "")],
+    "attributes-of-domain-inherited": [("store/apply/op_domain.c", "        attributes_drop(s, owner_domain(name));\n", "")],
+    "attributes-not-purged": [("store/apply/chore.c", " && prefix_drop(s, TABLE_ATTRIBUTE, part, &left)", "")],
     # Recovery and restore.
     "uidvalidity-not-renewed": [("store/apply/renew.c", "    m->r.uidvalidity = uidvalidity;\n", "")],
     "emailid-not-renewed": [("store/apply/renew.c", "    s->st.next_email = id_renewed(&r, s->st.next_email);\n", "")],

@@ -81,8 +81,11 @@ struct plan {
     bool keep;        /* deleted mail, for a time */
     bool tidy;        /* most mail is expunged soon, so that hashes of bodies are swept */
     bool hold_loop;   /* an account on legal hold appends and deletes until it is refused */
+    bool hosted;      /* limits and suspension of domains */
+    bool rename;      /* renames and domain aliases */
     bool wide;        /* more than 64 keywords, and mailbox names of up to 1,000 bytes */
     bool rights;      /* frequent changes of shares, ACLs and special use */
+    bool attributes;  /* attributes, and owners that come and go */
     bool sieve;       /* scripts, and deliveries with Sieve effects */
     unsigned copy_ms; /* each part of a copied state takes so long: mail comes in meanwhile */
     bool upgrade;     /* nodes start with an earlier build or this one, in turn, until the newer format is in force */

@@ -1,6 +1,7 @@
 #include "node/outbound/queue/queue.h"
 
 #include "base/clock.h"
+#include "node/outbound/queue/deliver/callout.h"
 #include "node/outbound/queue/deliver/caps.h"
 #include "node/outbound/queue/pledges.h"
 #include "node/outbound/queue/reports.h"
@@ -24,10 +25,11 @@ struct queue {
     struct reserve reserve;
     struct leases leases;
     struct voids voids;
-    struct reports reports;
+    struct reports reports, dmarc_reports;
     struct pledges pledges;
     struct rotation rotation;
     struct warnings warnings;
+    struct callouts callouts;
 
     uv_timer_t tick;
     int64_t slow_ms;  /* steady; the next slow tick */
@@ -55,6 +57,7 @@ static void drain_begin(struct queue *q)
     q->drain_ms = clock_steady_ms();
     dispatch_drain(&q->dispatch);
     reports_drain(&q->reports);
+    reports_drain(&q->dmarc_reports);
     pledges_drain(&q->pledges);
 }
 
@@ -68,7 +71,9 @@ static void finish(struct queue *q)
 {
     q->ground.stopped = true;
     reports_close(&q->reports);
+    reports_close(&q->dmarc_reports);
     rotation_close(&q->rotation);
+    callouts_close(&q->callouts);
     dispatch_close(&q->dispatch);
     reserve_close(&q->reserve);
     leases_close(&q->leases);
@@ -90,8 +95,10 @@ static void drain_step(struct queue *q)
 
 static void marks_flush(struct queue *q)
 {
-    if (atomic_exchange(&q->flush_wanted, false))
-        deliveries_flush(&q->dispatch.deliveries);
+    if (!atomic_exchange(&q->flush_wanted, false))
+        return;
+    deliveries_flush(&q->dispatch.deliveries);
+    callout_cache_clear(&q->callouts.cache);
 }
 
 static void tick(uv_timer_t *t)
@@ -114,8 +121,10 @@ static void tick(uv_timer_t *t)
     if (clock_steady_ms() >= q->slow_ms) {
         q->slow_ms = clock_beat_ms(clock_steady_ms(), SLOW_MS);
         dispatch_tick_slow(&q->dispatch);
-        if (!stops)
+        if (!stops) {
             reports_tick(&q->reports, &now);
+            reports_tick(&q->dmarc_reports, &now);
+        }
         pledges_tick(&q->pledges, &now);
         rotation_tick(&q->rotation, &now);
         warnings_tick(&q->warnings, &now);
@@ -176,6 +185,11 @@ void queue_flush_host_marks(struct queue *q)
     atomic_store(&q->flush_wanted, true);
 }
 
+void queue_callout(struct queue *q, struct callout *c)
+{
+    callouts_submit(&q->callouts, c);
+}
+
 int64_t queue_lifetime_ms(struct queue *q)
 {
     return atomic_load(&q->ground.plan.lifetime_ms);
@@ -211,9 +225,11 @@ static int parts_open(struct queue *q, const struct queue_config *c, struct err_
     reserve_open(&q->reserve, &q->dispatch);
     leases_open(&q->leases, &q->dispatch);
     voids_open(&q->voids, &q->leases);
-    reports_open(&q->reports, &q->ground, &q->dispatch.deliveries);
+    reports_open(&q->reports, &report_kind_tls, &q->ground, &q->dispatch.deliveries);
+    reports_open(&q->dmarc_reports, &report_kind_dmarc, &q->ground, &q->dispatch.deliveries);
     rotation_open(&q->rotation, &q->ground, q->dispatch.deliveries.dns);
     pledges_open(&q->pledges, &q->ground, &q->dispatch.deliveries.policies);
+    callouts_open(&q->callouts, &q->ground, q->dispatch.deliveries.dns, &q->dispatch.deliveries.pool, c->metrics);
     q->warnings.ground = &q->ground;
     uv_timer_init(&q->ground.loop.uv, &q->tick);
     q->tick.data = q;
@@ -258,6 +274,7 @@ void queue_free(struct queue **qp)
     if (!q)
         return;
     task_queue_run(ground_home(&q->ground)); /* what came too late */
+    callouts_free(&q->callouts);
     dispatch_free(&q->dispatch);
     ground_close(&q->ground);
     mem_free(q);
