@@ -11,6 +11,7 @@
 #include "protocol/backend_delivery.h"
 #include "protocol/sieve/compose.h"
 #include "protocol/smtp/trace.h"
+#include "store/domain_limits.h"
 #include "store/lists.h"
 
 /* ---- recipients ---- */
@@ -234,7 +235,8 @@ static bool loops_cut(struct recipients *r, const struct visit *v)
 static bool is_active(struct sieve_delivery *d, uint64_t id)
 {
     struct store_account account;
-    return store_account_get(d->store, id, &account) == 0 && account.state == ACCOUNT_ACTIVE;
+    return store_account_get(d->store, id, &account) == 0 && account.state == ACCOUNT_ACTIVE &&
+           !store_account_suspended(d->store, id);
 }
 
 /* Finds the recipients. Returns NULL, or why the message is not sent. */
