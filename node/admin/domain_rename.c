@@ -124,14 +124,25 @@ static void rename_propose(struct admin_call *c, struct slice keys)
     admin_propose(c, &command, "old", "see: mailctl domain list, mailctl domain alias list");
 }
 
-static void rename_now(struct admin_call *c)
+/* Is this rename running, or complete? After one with --no-alias, nothing tells the old name from a mistyped one. */
+static bool is_repeated(const struct admin_call *c, struct store_view *v)
 {
     struct store_domain_rename r;
+    struct slice old = slice_str(rename_argument(c, "old"));
+    bool no_alias = admin_arg_bool(&c->request, "no_alias");
+    if (is_running(c, v, &r))
+        return r.no_alias == no_alias;
+    return !no_alias && !store_domain_rename_get(v, &r) && store_domain_is_alias(v, old) &&
+           slice_eq(store_domain_primary(v, old), slice_str(rename_argument(c, "new")));
+}
+
+static void rename_now(struct admin_call *c)
+{
     struct buf keys = {0};
     struct store_view *v = rename_allowed(c, "new") ? rename_view(c) : NULL;
     if (!v)
         return;
-    bool repeated = is_running(c, v, &r) && r.no_alias == admin_arg_bool(&c->request, "no_alias");
+    bool repeated = is_repeated(c, v);
     int rc = repeated ? 0 : keys_reseal(c, v, &keys);
     store_view_close(&v);
     if (repeated) {

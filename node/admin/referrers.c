@@ -1,7 +1,9 @@
 #include "node/admin/referrers.h"
 
 #include "node/admin/admin.h"
+#include "store/attributes.h"
 #include "store/domains.h"
+#include "store/lists.h"
 #include "store/sieve.h"
 
 #include <ctype.h>
@@ -115,17 +117,38 @@ static void search_run(struct search *s, struct store_view *v)
             found_add(s, "setting", slice_str(settings[i]));
 }
 
-json_t *referrers_find(struct store *store, const char *address)
+static bool list_check(void *arg, struct attribute_owner owner)
+{
+    struct search *s = arg;
+    bool named = any_leads_there(s, store_list_senders(s->view, owner.name)) ||
+                 any_leads_there(s, store_list_send_as(s->view, owner.name));
+    return !named || found_add(s, "alias", owner.name);
+}
+
+/* The lists come first, while the set has only the address itself. */
+static json_t *find(struct store *store, const char *address, bool with_lists)
 {
     char lower[ADMIN_ADDRESS_MAX];
     struct search s = {.found = json_array(), .addresses = json_object()};
     if (store_view_open(store, &s.view) == 0) {
         address_add(&s, admin_lower(address, lower));
+        if (with_lists)
+            store_attribute_owner_each(s.view, OWNER_ALIAS, NULL, list_check, &s);
         search_run(&s, s.view);
         store_view_close(&s.view);
     }
     json_decref(s.addresses);
     return s.found;
+}
+
+json_t *referrers_find(struct store *store, const char *address)
+{
+    return find(store, address, false);
+}
+
+json_t *referrers_find_with_lists(struct store *store, const char *address)
+{
+    return find(store, address, true);
 }
 
 static const char *subject_of(const char *kind)

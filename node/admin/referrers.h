@@ -12,6 +12,8 @@ enum { REFERRERS_MAX = 1000 };
  * most. A forward also has its user's "id". It includes those that lead to the address through other aliases, through a domain alias,
  * or with a +detail. "@domain" stands for all addresses in that domain. Reads all aliases, once for each level of nesting. */
 json_t *referrers_find(struct store *s, const char *address);
+/* The same, and also the aliases whose --senders or --send-as name the address. An alias may appear twice. */
+json_t *referrers_find_with_lists(struct store *s, const char *address);
 /* A new array of sentences for mailctl, "The alias sales@example.org PREDICATE.", about the first 20. */
 json_t *referrers_notes(const json_t *referrers, const char *predicate);
 

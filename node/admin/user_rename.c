@@ -159,7 +159,7 @@ static void rename_propose(struct admin_call *c, json_t *referrers)
 
 static json_t *referrers_of_old(const struct admin_call *c)
 {
-    return referrers_find(c->host->services->store, rename_argument(c, "old"));
+    return referrers_find_with_lists(c->host->services->store, rename_argument(c, "old"));
 }
 
 static void rename_now(struct admin_call *c)

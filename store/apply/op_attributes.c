@@ -1,6 +1,7 @@
 /* merlion.AttributesSet, and the attributes that come with a new owner. Applier thread; store/attributes.h has the rules. */
 #include "store/apply/attribute_state.h"
 #include "store/apply/rename_state.h"
+#include "store/old_server.h"
 #include "store/tables/attribute_schema.h"
 
 struct change {
@@ -91,6 +92,15 @@ static int room_check(struct store *s, struct change *changes, size_t i, const c
     return 0;
 }
 
+/* The counterpart of the check in DomainRename. */
+static int old_server_check(struct store *s, const struct change *c, const char **why_r)
+{
+    bool is_set =
+        c->owner.kind == OWNER_DOMAIN && c->value.n > 0 && slice_eq(c->name, SLICE_LITERAL(ATTRIBUTE_OLD_SERVER));
+    *why_r = "the domain is being renamed: try again when that is complete";
+    return is_set && domain_in_rename(s, c->owner.name) ? ERR_CONFLICT : 0;
+}
+
 static int count_check(size_t n, const char **why_r)
 {
     *why_r = "too many changes in one command";
@@ -105,6 +115,7 @@ static int change_check(struct store *s, const Merlion__AttributeChange *m, stru
     struct change *c = &changes[i];
     struct slice old;
     *c = (struct change){.name = binary_slice(m->name), .value = binary_slice(m->value)};
+    c->value = attribute_renamed(s, c->name, c->value);
     *why_r = "invalid owner";
     if (!owner_read(s, m->owner, &c->owner))
         return ERR_INVALID;
@@ -119,7 +130,8 @@ static int change_check(struct store *s, const Merlion__AttributeChange *m, stru
         if (!slice_eq(old, binary_slice(m->expected)))
             return ERR_CONFLICT;
     }
-    return room_check(s, changes, i, why_r);
+    rc = old_server_check(s, c, why_r);
+    return rc ? rc : room_check(s, changes, i, why_r);
 }
 
 void op_attributes_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
@@ -155,6 +167,11 @@ void op_attributes_set(struct store *s, const Merlion__Command *c, Merlion__Resu
 
 /* ---- with UserAdd, DomainAdd and AliasAdd ---- */
 
+static struct slice given_value(struct store *s, const Merlion__Attribute *given)
+{
+    return attribute_renamed(s, binary_slice(given->name), binary_slice(given->value));
+}
+
 int attributes_given_check(struct store *s, struct attribute_owner owner, Merlion__Attribute *const *given, size_t n,
                            const char **why_r)
 {
@@ -165,8 +182,10 @@ int attributes_given_check(struct store *s, struct attribute_owner owner, Merlio
         return rc;
     struct change *changes = arena_alloc(&s->command_arena, n * sizeof *changes);
     for (size_t i = 0; i < n && rc == 0; i++) {
-        changes[i] = (struct change){owner, binary_slice(given[i]->name), binary_slice(given[i]->value), 0};
+        changes[i] = (struct change){owner, binary_slice(given[i]->name), given_value(s, given[i]), 0};
         rc = form_check(changes, i, why_r);
+        if (rc == 0)
+            rc = old_server_check(s, &changes[i], why_r);
         if (rc == 0)
             rc = room_check(s, changes, i, why_r);
     }
@@ -178,5 +197,5 @@ void attributes_given_set(struct store *s, struct attribute_owner owner, Merlion
     if (s->st.format < STORE_FORMAT_ATTRIBUTES)
         return;
     for (size_t i = 0; i < n; i++)
-        batch_attribute_set(s, owner, binary_slice(given[i]->name), binary_slice(given[i]->value));
+        batch_attribute_set(s, owner, binary_slice(given[i]->name), given_value(s, given[i]));
 }

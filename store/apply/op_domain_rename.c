@@ -1,6 +1,8 @@
 /* The command that renames a domain, and the steps of Upkeep that complete it (store/domains.h). Applier thread. */
 #include "store/apply/attribute_state.h"
 #include "store/apply/rename_state.h"
+#include "store/lists.h"
+#include "store/old_server.h"
 #include "store/tables/sieve_schema.h"
 
 /* The work of a step, in records or addresses read. */
@@ -34,6 +36,17 @@ struct slice targets_renamed(struct store *s, struct slice targets)
     return targets;
 }
 
+struct slice attribute_renamed(struct store *s, struct slice name, struct slice value)
+{
+    struct store_domain_rename r;
+    bool is_list =
+        slice_eq(name, SLICE_LITERAL(ATTRIBUTE_LIST_SENDERS)) || slice_eq(name, SLICE_LITERAL(ATTRIBUTE_LIST_SEND_AS));
+    if (is_list && domain_rename_get(batch_reader(s), &r) &&
+        retarget_list(s, &(struct retarget){r.from, r.to}, value, &value))
+        value.n--; /* the last NUL */
+    return value;
+}
+
 static void progress_save(struct store *s, const struct store_domain_rename *r)
 {
     struct buf text = {0};
@@ -64,8 +77,15 @@ static int rename_check(struct store *s, const Merlion__DomainRename *d, struct 
     if (domain_rename_get(batch_reader(s), &running))
         return ERR_CONFLICT;
     int rc = domain_primary_check(s, t_r->from, why_r);
-    if (rc || slice_eq(domain_primary(batch_reader(s), t_r->to), t_r->from))
+    if (rc)
         return rc;
+    /* The old server knows its users, and gets its queued mail, under the old name only. */
+    struct slice old_server;
+    *why_r = "the domain has an old server: complete the staged move first";
+    if (batch_attribute_get(s, owner_domain(t_r->from), SLICE_LITERAL(ATTRIBUTE_OLD_SERVER), &old_server))
+        return ERR_CONFLICT;
+    if (slice_eq(domain_primary(batch_reader(s), t_r->to), t_r->from))
+        return 0;
     *why_r = "the new name is another domain, or an alias of another domain";
     if (domain_known(s, t_r->to))
         return ERR_EXISTS;
@@ -118,24 +138,13 @@ struct step {
     size_t work, work_max;
 };
 
-static struct slice address_of(struct store *s, struct slice key, struct slice domain)
-{
-    size_t start = slice_find(key, 0) + 1;
-    struct slice local = slice_make(key.p + start, key.n - start);
-    uint8_t *p = arena_alloc(&s->command_arena, local.n + 1 + domain.n);
-    memcpy(p, local.p, local.n);
-    p[local.n] = '@';
-    memcpy(p + local.n + 1, domain.p, domain.n);
-    return slice_make(p, local.n + 1 + domain.n);
-}
-
 static void address_move(struct step *st, struct slice key, struct slice value)
 {
     struct store *s = st->s;
     struct key k;
     struct address_record r;
-    struct slice from = address_of(s, key, st->rename.from);
-    struct slice to = address_of(s, key, st->rename.to);
+    struct slice from = address_of_key(s, key, st->rename.from);
+    struct slice to = address_of_key(s, key, st->rename.to);
     bool valid = record_address_read(value, &r);
     struct account *a = valid && r.kind == ADDRESS_USER ? batch_account(s, r.account) : NULL;
     if (a) {

@@ -41,6 +41,8 @@ bool domain_in_rename(struct store *s, struct slice domain);
 struct slice address_renamed(struct store *s, struct slice address);
 /* The same for addresses that are each followed by a NUL byte. */
 struct slice targets_renamed(struct store *s, struct slice targets);
+/* The same for the value of an attribute, if it is one that names the senders of a list. */
+struct slice attribute_renamed(struct store *s, struct slice name, struct slice value);
 /* False: no domain is being renamed. The last step sets r->renamed. */
 bool domain_rename_step(struct store *s, Merlion__Result *r);
 
@@ -52,7 +54,10 @@ struct retarget {
 bool retarget_address(struct store *s, const struct retarget *t, struct slice address, struct slice *result_r);
 /* The same for addresses separated by NUL bytes. In the result, each is followed by one. */
 bool retarget_list(struct store *s, const struct retarget *t, struct slice list, struct slice *result_r);
-/* Rewrites the targets of the alias at this key, if there is one. Returns the work, in addresses read. */
+/* The local part in a key of table address, in the given domain. */
+struct slice address_of_key(struct store *s, struct slice key, struct slice domain);
+/* Rewrites the targets and the permitted senders of the alias at this key, if there is one. Returns the work, in
+ * addresses read. */
 size_t retarget_alias(struct store *s, const struct retarget *t, struct slice key);
 void retarget_catch_all(struct store *s, const struct retarget *t, struct slice domain);
 /* postmaster, journal.to, journal.of, logins.domain and queue.sources. Idempotent. */

@@ -1,5 +1,7 @@
-/* Rewrites references to a renamed user or domain: alias targets, catch-alls and settings. Applier thread. */
+/* Rewrites references to a renamed user or domain: alias targets, list senders, catch-alls and settings. Applier thread. */
+#include "store/apply/attribute_state.h"
 #include "store/apply/rename_state.h"
+#include "store/lists.h"
 
 enum { WRITE_WORK = 16 }; /* writing a record, in addresses read */
 
@@ -105,15 +107,35 @@ bool retarget_list(struct store *s, const struct retarget *t, struct slice list,
     return changed;
 }
 
-size_t retarget_alias(struct store *s, const struct retarget *t, struct slice key)
+static size_t list_count(struct slice list)
 {
-    struct address_record r;
+    size_t n = 0;
+    for (; list.n > 0; n++)
+        (void)item_next(&list, 0);
+    return n;
+}
+
+struct slice address_of_key(struct store *s, struct slice key, struct slice domain)
+{
+    struct slice local = slice_from(key, slice_find(key, 0) + 1);
+    return concat(s, concat(s, local, SLICE_LITERAL("@")), domain);
+}
+
+/* The keywords among the addresses have no domain, and so stay. Returns the work. */
+static size_t senders_retarget(struct store *s, const struct retarget *t, struct slice alias, const char *name)
+{
     struct slice value;
-    size_t work = 1;
-    if (!batch_get(s, TABLE_ADDRESS, key, &value) || !record_address_read(value, &r) || r.kind != ADDRESS_ALIAS)
+    (void)batch_attribute_get(s, owner_alias(alias), slice_str(name), &value);
+    size_t work = list_count(value);
+    if (value.n == 0 || !retarget_list(s, t, value, &value))
         return work;
-    for (struct slice rest = r.targets; rest.n > 0; work++)
-        (void)item_next(&rest, 0);
+    batch_attribute_set(s, owner_alias(alias), slice_str(name), slice_first(value, value.n - 1));
+    return work + WRITE_WORK;
+}
+
+static size_t targets_retarget(struct store *s, const struct retarget *t, struct slice key, struct address_record r)
+{
+    size_t work = list_count(r.targets);
     if (!retarget_list(s, t, r.targets, &r.targets) || r.targets.n == 0)
         return work;
     r.targets.n--; /* the last NUL */
@@ -121,6 +143,18 @@ size_t retarget_alias(struct store *s, const struct retarget *t, struct slice ke
     record_address_write(b, &r);
     batch_put(s, TABLE_ADDRESS, key, buf_slice(b));
     return work + WRITE_WORK;
+}
+
+size_t retarget_alias(struct store *s, const struct retarget *t, struct slice key)
+{
+    struct address_record r;
+    struct slice value;
+    if (!batch_get(s, TABLE_ADDRESS, key, &value) || !record_address_read(value, &r) || r.kind != ADDRESS_ALIAS)
+        return 1;
+    size_t work = 1 + targets_retarget(s, t, key, r);
+    struct slice alias = address_of_key(s, key, slice_first(key, slice_find(key, 0)));
+    work += senders_retarget(s, t, alias, ATTRIBUTE_LIST_SENDERS);
+    return work + senders_retarget(s, t, alias, ATTRIBUTE_LIST_SEND_AS);
 }
 
 /* A domain's record, or a setting, that is one address. */

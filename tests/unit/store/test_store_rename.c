@@ -1,8 +1,10 @@
 /* Renaming users and domains, and domain aliases. fx_close also scrubs the store. */
 #include "store/attributes.h"
 #include "store/domains.h"
+#include "store/lists.h"
+#include "store/old_server.h"
 #include "store/sieve.h"
-#include "tests/unit/store/support_state.h"
+#include "tests/unit/store/support_attributes.h"
 
 enum { ANN = 1, BOB, EVE };
 
@@ -517,6 +519,44 @@ static void test_administration_during_a_domain_rename(void **state)
     fx_close(&f);
 }
 
+static void test_old_server_and_rename_exclude_each_other(void **state)
+{
+    struct fx f;
+    (void)state;
+    setup(&f);
+    assert_int_equal(domain_alias(&f, "x.net", "x.org"), 0);
+    assert_int_equal(fx_attribute_set(&f, "x.org", ATTRIBUTE_OLD_SERVER, "old.test"), 0);
+    assert_int_equal(domain_rename(&f, "x.org", "z.org", false), ERR_CONFLICT);
+    assert_int_equal(domain_rename(&f, "x.org", "x.net", true), ERR_CONFLICT);
+    assert_int_equal(fx_attribute_set(&f, "x.org", ATTRIBUTE_OLD_SERVER, ""), 0);
+    assert_int_equal(domain_rename(&f, "x.org", "z.org", false), 0);
+    assert_int_equal(fx_attribute_set(&f, "z.org", ATTRIBUTE_OLD_SERVER, "old.test"), ERR_CONFLICT);
+    assert_int_equal(fx_attribute_set(&f, "y.org", ATTRIBUTE_OLD_SERVER, "old.test"), 0);
+    fx_upkeep(&f);
+    assert_int_equal(fx_attribute_set(&f, "z.org", ATTRIBUTE_OLD_SERVER, "old.test"), 0);
+    fx_close(&f);
+}
+
+static void test_list_senders_follow(void **state)
+{
+    struct fx f;
+    (void)state;
+    setup(&f);
+    fx_alias(&f, "team@x.org", "eve@y.org", NULL);
+    fx_alias(&f, "both@y.org", "eve@y.org", NULL);
+    assert_int_equal(fx_attribute_set(&f, "team@x.org", ATTRIBUTE_LIST_SENDERS, "ann@x.org"), 0);
+    assert_int_equal(fx_attribute_set(&f, "team@x.org", ATTRIBUTE_LIST_SEND_AS, "members"), 0);
+    assert_int_equal(user_rename(&f, "ann@x.org", "lee@x.org", true), 0);
+    assert_string_equal(fx_attributes(&f, "team@x.org", "", ""), "list.send_as=members list.senders=lee@x.org");
+    assert_int_equal(domain_rename(&f, "x.org", "z.org", true), 0);
+    do /* also after the steps have passed this alias */
+        assert_int_equal(fx_attribute_set(&f, "both@y.org", ATTRIBUTE_LIST_SEND_AS, "bob@x.org"), 0);
+    while (!step(&f));
+    assert_string_equal(fx_attributes(&f, "team@z.org", "", ""), "list.send_as=members list.senders=lee@z.org");
+    assert_string_equal(fx_attributes(&f, "both@y.org", "", ""), "list.send_as=bob@z.org");
+    fx_close(&f);
+}
+
 static void test_scrub_finds_a_wrong_alias_list(void **state)
 {
     struct fx f;
@@ -541,6 +581,8 @@ int main(void)
         cmocka_unit_test(test_aliases_are_limited_and_keep_their_domain),
         cmocka_unit_test(test_domain_rename_is_invisible_at_each_step),
         cmocka_unit_test(test_administration_during_a_domain_rename),
+        cmocka_unit_test(test_old_server_and_rename_exclude_each_other),
+        cmocka_unit_test(test_list_senders_follow),
         cmocka_unit_test(test_scrub_finds_a_wrong_alias_list),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
