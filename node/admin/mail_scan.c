@@ -8,6 +8,7 @@
 #include "node/search/texts/attached.h"
 #include "node/search/texts/texts.h"
 #include "protocol/mime/summary.h"
+#include "store/domains.h"
 
 #include <stdlib.h>
 
@@ -189,7 +190,9 @@ static bool account_enter(struct walk *w)
     if (store_account_get(w->view, s->position.account, &w->account))
         return false;
     struct slice address = w->account.address;
-    return !s->domain || slice_eq(slice_from(address, slice_find(address, '@') + 1), slice_str(s->domain));
+    /* Either name may be an alias: during a rename, some users still have the old one. */
+    return !s->domain || slice_eq(store_domain_primary(w->view, slice_from(address, slice_find(address, '@') + 1)),
+                                  store_domain_primary(w->view, slice_str(s->domain)));
 }
 
 static int candidates_find(struct mail_scan *s)

@@ -87,7 +87,10 @@ bool mail_scan_from_call(struct admin_call *c, struct mail_scan *s)
         rc = scope_resolve(v, c->request.args, s, &e);
         store_view_close(&v);
     }
-    if (rc)
+    if (rc == ERR_NOTFOUND)
+        admin_fail(c, rc, "if it was renamed, use the new name; see: mailctl domain list, mailctl user list", "%s",
+                   e.text);
+    else if (rc)
         admin_fail(c, rc, rc == ERR_INVALID ? "see: mailctl mail search --help" : NULL, "%s", e.text);
     return rc == 0;
 }
