@@ -34,6 +34,20 @@ static void domain_add(struct keys *keys, struct slice word)
     keys_add(keys, note_key_domain(slice_str(address_ascii(domain, ascii))));
 }
 
+/* The commands that have these words in their name, such as "purge" or "mail purge". */
+static void commands_add(struct keys *keys, struct slice words)
+{
+    for (size_t i = 0; i < admin_verb_n; i++) {
+        struct slice name = slice_str(admin_verbs[i].name);
+        for (struct slice rest = name; rest.n > 0; rest = slice_from(rest, slice_find(rest, ' ') + 1)) {
+            if (!slice_istarts(rest, words) || (rest.n > words.n && rest.p[words.n] != ' '))
+                continue;
+            keys_add(keys, note_key_by_command());
+            keys_add(keys, note_key_text(NOTE_COMMAND, name));
+        }
+    }
+}
+
 /* An address, a domain, a Message-ID or the id of a transaction: whichever it is. */
 static void word_add(struct trace_flow *f, struct store_view *v, const char *text)
 {
@@ -44,7 +58,9 @@ static void word_add(struct trace_flow *f, struct store_view *v, const char *tex
     keys_add(keys, note_key_text(NOTE_FROM, word));
     keys_add(keys, note_key_text(NOTE_MESSAGE_ID, word));
     keys_add(keys, note_key_text(NOTE_ID, word));
-    if (!f->context.audit)
+    if (f->context.audit)
+        commands_add(keys, word);
+    else
         domain_add(keys, word);
     if (store_account_find(v, admin_lower(text, lower), &a))
         return;

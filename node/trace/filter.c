@@ -29,7 +29,7 @@ static bool lacks_domains(const struct filter *f)
 
 bool filter_has(const struct filter *f, uint64_t key)
 {
-    if (lacks_domains(f) && key == note_key_by_domain())
+    if (key == note_key_by_command() || (lacks_domains(f) && key == note_key_by_domain()))
         return true;
     for (unsigned i = 0; i < HASHES; i++) {
         size_t bit = bit_of(key, i);

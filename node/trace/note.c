@@ -158,11 +158,11 @@ void note_uids_read(struct slice text, struct uid_set *set)
 
 /* ---- keys ---- */
 
-enum key_class { KEY_NONE, KEY_ADDRESS, KEY_MESSAGE_ID, KEY_ID, KEY_ACCOUNT, KEY_MAILBOX, KEY_DOMAIN };
+enum key_class { KEY_NONE, KEY_ADDRESS, KEY_MESSAGE_ID, KEY_ID, KEY_ACCOUNT, KEY_MAILBOX, KEY_DOMAIN, KEY_COMMAND };
 static const uint8_t classes[NOTE_TAGS] = {
     [NOTE_ID] = KEY_ID,           [NOTE_NOTICED] = KEY_ID,      [NOTE_FROM] = KEY_ADDRESS,
     [NOTE_TO] = KEY_ADDRESS,      [NOTE_WORD] = KEY_ADDRESS,    [NOTE_MESSAGE_ID] = KEY_MESSAGE_ID,
-    [NOTE_ACCOUNT] = KEY_ACCOUNT, [NOTE_MAILBOX] = KEY_MAILBOX,
+    [NOTE_ACCOUNT] = KEY_ACCOUNT, [NOTE_MAILBOX] = KEY_MAILBOX, [NOTE_COMMAND] = KEY_COMMAND,
 };
 
 /* Without the angle brackets, which people leave out. */
@@ -208,6 +208,11 @@ uint64_t note_key_domain(struct slice domain)
 uint64_t note_key_by_domain(void)
 {
     return key_of(KEY_NONE, (struct slice){0});
+}
+
+uint64_t note_key_by_command(void)
+{
+    return key_of(KEY_COMMAND, (struct slice){0});
 }
 
 /* What follows the last "@"; empty if there is none. */

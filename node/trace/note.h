@@ -129,5 +129,7 @@ uint64_t note_key_number(enum note_tag tag, uint64_t number);
 uint64_t note_key_domain(struct slice domain);
 /* A key that no note has. It marks a search term with domain keys, which older filters lack (filter.h). */
 uint64_t note_key_by_domain(void);
+/* The same for a term with the keys of commands. Every filter says yes to it, since older ones lack those keys. */
+uint64_t note_key_by_command(void);
 
 #endif
