@@ -237,6 +237,19 @@ static void user_set_plan(struct planning *p, struct apply_item *i, const struct
     buf_printf(&p->a->shown, "\n");
 }
 
+/* A rename leaves an alias with the user as its only target. Without that alias, the file would add an empty account,
+ * and --prune-users would remove the real one. */
+static void user_is_alias(struct planning *p, const struct apply_item *i, struct slice targets)
+{
+    struct store_account account;
+    if (slice_find(targets, 0) == targets.n && store_account_find(p->v, targets, &account) == 0)
+        apply_wrong(p->a, i->line,
+                    "%s is an alias of the user %.*s: if the user was renamed, use that address in the file", i->name,
+                    (int)account.address.n, (const char *)account.address.p);
+    else
+        apply_wrong(p->a, i->line, "%s is an alias: remove it first with mailctl alias remove", i->name);
+}
+
 static void user_plan(struct planning *p, struct apply_item *i)
 {
     struct store_account account;
@@ -244,7 +257,7 @@ static void user_plan(struct planning *p, struct apply_item *i)
     if (!domain_checked(p, i))
         return;
     if (store_alias_find(p->v, slice_str(i->name), &targets) == 0)
-        apply_wrong(p->a, i->line, "%s is an alias: remove it first with mailctl alias remove", i->name);
+        user_is_alias(p, i, targets);
     else if (store_account_find(p->v, slice_str(i->name), &account) == 0)
         user_set_plan(p, i, &account);
     else

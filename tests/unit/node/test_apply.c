@@ -191,6 +191,8 @@ static void test_wrong(void **state)
         {"{\"user\": \"b@x.org\", \"password\": \"short\"}",
          "file:1: b@x.org: the password has fewer than 12 characters: use a passphrase, or generate one with pwgen -s "
          "20 1\n"},
+        {"{\"user\": \"last@x.org\"}",
+         "file:1: last@x.org is an alias of the user a@x.org: if the user was renamed, use that address in the file\n"},
         {"{\"user\": \"old@x.org\"}", "file:1: old@x.org is an alias: remove it first with mailctl alias remove\n"},
         {"{\"alias\": \"a@x.org\", \"targets\": \"old@x.org\"}", "file:1: a@x.org is a user, not an alias\n"},
         {"{\"alias\": \"i@x.org\", \"targets\": \"nobody@x.org\"}",
