@@ -5,7 +5,9 @@
 #include "node/admin/mail.h"
 #include "node/admin/text_check.h"
 #include "node/directory/directory.h"
+#include "node/runtime/address.h"
 #include "store/domain_limits.h"
+#include "store/lists.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -117,6 +119,19 @@ json_t *admin_domain_postmaster(struct store_view *v, struct slice domain)
     return store_alias_find(v, address, &targets) == 0 ? admin_texts(targets) : json_array();
 }
 
+/* Does the address lead only to lists that refuse unknown senders? */
+static bool is_restricted(struct store_view *v, const char *address)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+    struct list_gate gate = {.sender = LIST_SENDER_ANONYMOUS};
+    struct resolve_foreign remote;
+    uint64_t account;
+    unsigned n;
+    enum resolve found =
+        store_resolve_gated(v, slice_str(address_ascii(slice_str(address), ascii)), &gate, &account, 1, &n, &remote);
+    return gate.denied[0] && found == RESOLVE_UNKNOWN;
+}
+
 /* `to` NULL: back to the default. False: the call has failed. */
 static bool postmaster_check(struct admin_call *c, struct store_view *v, const char *alias, const char *to)
 {
@@ -133,6 +148,9 @@ static bool postmaster_check(struct admin_call *c, struct store_view *v, const c
         admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list", "no such user or alias: %s", to);
     else if (to && store_alias_loops(v, slice_str(alias), slice_str(to)))
         admin_fail(c, ERR_DENIED, "see: mailctl alias list", "alias loop: %s expands to %s", to, alias);
+    else if (to && is_restricted(v, to))
+        admin_fail(c, ERR_DENIED, "name a user, or an alias that anyone may send to",
+                   "%s is a restricted list, but a postmaster must accept mail from anyone", to);
     else
         return true;
     return false;

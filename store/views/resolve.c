@@ -29,7 +29,7 @@ enum step_kind {
 struct step {
     struct step *below;
     enum step_kind kind;
-    uint64_t before, again; /* store_list.found and .again when it was put there */
+    uint64_t before, again, denied; /* store_list.found, .again and .denied when it was put there */
     size_t at, n;
     uint8_t text[]; /* targets with a NUL between them, or the address */
 };
@@ -54,6 +54,7 @@ struct store_list {
     struct slice watched; /* is this address met? */
     bool met;
     struct list_gate *gate;         /* NULL: every list is entered */
+    uint64_t denied;                /* lists that the gate did not admit the sender to */
     const struct list_gate *wanted; /* only its sender is looked for, and sets `met` */
 };
 
@@ -151,7 +152,8 @@ static void foreign_add(struct store_list *l, struct slice address)
 static void step_push(struct store_list *l, enum step_kind kind, struct slice text)
 {
     struct step *s = mem_alloc(sizeof *s + text.n);
-    *s = (struct step){.below = l->next, .kind = kind, .before = l->found, .again = l->again, .n = text.n};
+    *s = (struct step){
+        .below = l->next, .kind = kind, .before = l->found, .again = l->again, .denied = l->denied, .n = text.n};
     if (text.n)
         memcpy(s->text, text.p, text.n);
     l->next = s;
@@ -204,6 +206,8 @@ static bool name_look_up(struct store_list *l, struct store_view *v, struct slic
         account_add(l, v, record.account);
     else if (!l->gate || list_gate_admits(l->gate, v, &l->arena, address))
         step_push(l, STEP_TARGETS, record.targets);
+    else
+        l->denied++;
     return true;
 }
 
@@ -286,12 +290,14 @@ static bool anybody(struct store_list *l, struct store_view *v, struct slice dom
 }
 
 /* RFC 5321 4.5.1: mail for postmaster is always taken, even over quota, and by a locked account when there are no
- * others. */
+ * others. But mail that the domain's own postmaster list refuses is not for the cluster's postmaster to read. */
 static void postmaster_go_on(struct store_list *l, struct store_view *v, const struct step *s)
 {
     struct slice address = slice_make(s->text, s->n), value, named;
     bool somebody = l->found > s->before || (l->again > s->again && l->found > 0); /* who has it already, maybe */
     if (s->kind == STEP_POSTMASTER && !somebody) {
+        if (l->denied > s->denied || (l->again > s->again && l->denied > 0))
+            return;
         step_push(l, STEP_SETTING, address);
         if (store_setting_get(v, SLICE_LITERAL("postmaster"), &value) == 0 && address_check(&l->arena, value, &named) &&
             is_new(l, named))

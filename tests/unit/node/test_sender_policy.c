@@ -180,6 +180,23 @@ static void lists_admit_authenticated_senders(void **state)
     fx_close(&f);
 }
 
+static void refused_postmaster_mail_reaches_nobody_else(void **state)
+{
+    struct fx f;
+    (void)state;
+    world_open(&f);
+    fx_setting(&f, "postmaster", "di@b.org", false);
+    assert_int_equal(fx_alias(&f, "postmaster@a.org", "all@a.org", NULL), 0);
+    assert_int_equal(fx_alias(&f, "twice@a.org", "all@a.org", "postmaster@a.org"), 0);
+    assert_int_equal(fx_alias(&f, "other@a.org", "all@a.org", "postmaster@b.org"), 0);
+    restrict_list(&f, "all@a.org", ATTRIBUTE_LIST_SENDERS, "members");
+    assert_int_equal(reached(&f, user(BOB), "postmaster@a.org"), 3);
+    assert_int_equal(reached(&f, user(CY), "postmaster@a.org"), 0);
+    assert_int_equal(reached(&f, user(CY), "twice@a.org"), 0);
+    assert_int_equal(reached(&f, user(CY), "other@a.org"), 1);
+    fx_close(&f);
+}
+
 /* A bit for each account that may. */
 static unsigned may_send_as(struct fx *f, const char *address)
 {
@@ -214,6 +231,7 @@ int main(void)
         cmocka_unit_test(patterns_are_canonical),
         cmocka_unit_test(the_most_specific_entry_decides),
         cmocka_unit_test(lists_admit_authenticated_senders),
+        cmocka_unit_test(refused_postmaster_mail_reaches_nobody_else),
         cmocka_unit_test(sending_as_a_restricted_list_is_explicit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
