@@ -276,6 +276,7 @@ static const struct backend_delivery_ops delivery_ops = {
     .cluster = backend_cluster,
     .addresses = backend_addresses,
     .may_send = backend_may_send,
+    .sender_suspended = backend_sender_suspended,
     .sender_lent = backend_sender_lent,
     .traffic = backend_traffic,
     .probes_delay_ms = backend_probes_delay_ms,

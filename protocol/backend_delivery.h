@@ -20,6 +20,7 @@ enum recipient_kind {
     RECIPIENT_UNSURE,     /* cannot be told now: 451 */
     RECIPIENT_BLOCKED,    /* all its targets block the sender: 550 5.7.1 */
     RECIPIENT_RESTRICTED, /* a list that does not admit the sender: 550 5.7.1 */
+    RECIPIENT_SUSPENDED,  /* its domain is suspended, and defers mail: 451 4.3.0 */
 };
 enum { RECIPIENT_FOREIGN_BYTES = 96 * 1024 };
 struct recipient {
@@ -168,6 +169,8 @@ struct backend_delivery_ops {
     uint64_t (*cluster)(struct backend *b);
     /* May this account send at all? Immediate; a refusal is asked again after `sync`. NULL: all may. */
     bool (*may_send)(struct backend *b, uint64_t account);
+    /* Is the domain of this address suspended? Immediate; a refusal is asked again after `sync`. NULL: none is. */
+    bool (*sender_suspended)(struct backend *b, struct slice address);
     /* Whose address that is, when the account sends as another one that lets it: a copy of the message goes among what that one
      * sent. 0: nobody else's. Immediate. NULL: there are no such. */
     uint64_t (*sender_lent)(struct backend *b, uint64_t account, struct slice address);

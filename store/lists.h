@@ -15,6 +15,8 @@ enum { LIST_WORDS_LIMIT = 100, LIST_ADDRESS_MAX = 400 };
 /* The values in effect, with their defaults. Valid until the view closes. alias: canonical. */
 struct slice store_list_senders(struct store_view *v, struct slice alias);
 struct slice store_list_send_as(struct store_view *v, struct slice alias);
+/* Is this canonical address, with or without a detail, an alias that restricts who may send to it or as it? */
+bool store_list_is_restricted(struct store_view *v, struct slice address);
 
 enum list_sender {
     LIST_SENDER_ANONYMOUS,

@@ -5,6 +5,7 @@
 #include "node/auth/activity.h"
 #include "node/auth/protocols.h"
 #include "protocol/admin/display_name.h"
+#include "store/domain_limits.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -238,6 +239,16 @@ static void logins_show(struct store_view *v, const struct store_account *a, jso
     json_object_set_new(data, "last_logins", logins);
 }
 
+static void suspension_show(struct store_view *v, const struct store_account *a, json_t *data)
+{
+    bool suspended = store_account_suspended(v, a->id);
+    json_object_set_new(data, "domain_suspended", json_boolean(suspended));
+    if (suspended)
+        json_object_set_new(data, "notes",
+                            json_pack("[s]", "The domain is suspended, so the user cannot log in or send. "
+                                             "See: mailctl domain resume"));
+}
+
 static void user_show_now(struct admin_call *c)
 {
     struct store_view *v;
@@ -248,6 +259,7 @@ static void user_show_now(struct admin_call *c)
     json_object_set_new(data, "quota_messages", number(a.quota_messages));
     json_object_set_new(data, "protocols_off", protocols_off(v, &a));
     deleted_show(v, &a, data);
+    suspension_show(v, &a, data);
     logins_show(v, &a, data);
     admin_sieve_summarize(c, v, a.id, data);
     store_view_close(&v);

@@ -6,6 +6,7 @@
 #include "protocol/backend_delivery.h"
 
 void backend_recipient(struct backend *b, struct slice address, struct recipient *r);
+bool backend_sender_suspended(struct backend *b, struct slice address);
 bool backend_screen(struct backend *b, struct sender_screening *s);
 void backend_list(struct backend *b, struct backend_list *op);
 void backend_check(struct backend *b, struct backend_check *op);

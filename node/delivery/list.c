@@ -75,6 +75,22 @@ static bool is_deferred(struct store_view *v, struct slice address)
     return deferred;
 }
 
+bool backend_sender_suspended(struct backend *b, struct slice address)
+{
+    struct store_view *v;
+    struct arena arena = {0};
+    struct slice canonical;
+    char text[ADDRESS_TEXT_MAX];
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return false; /* without a view, no sender is allowed either */
+    bool suspended = store_attributes_in_use(v, OWNER_DOMAIN) &&
+                     store_address_form(&arena, slice_str(address_ascii(address, text)), &canonical) &&
+                     store_domain_suspension(v, slice_from(canonical, slice_find(canonical, '@') + 1)) != DOMAIN_ACTIVE;
+    arena_close(&arena);
+    store_view_close(&v);
+    return suspended;
+}
+
 void backend_recipient(struct backend *b, struct slice address, struct recipient *r)
 {
     struct store_view *v;
@@ -92,6 +108,7 @@ void backend_recipient(struct backend *b, struct slice address, struct recipient
     if (back == SRS_GOOD)
         address = slice_str(sender);
     if (is_deferred(v, address)) {
+        r->kind = RECIPIENT_SUSPENDED;
         store_view_close(&v);
         return;
     }

@@ -86,6 +86,14 @@ bool relay_senders_match(struct slice senders, struct slice sender, bool is_loca
     return false;
 }
 
+bool relay_senders_name(struct slice senders, struct slice sender)
+{
+    for (struct slice word; (word = word_next(&senders, true)).n > 0;)
+        if ((is_keyword(word) || names_address(word)) && sender_matches(word, sender, false))
+            return true;
+    return false;
+}
+
 /* ---- networks ---- */
 
 static bool contains(const struct network *outer, const struct network *inner)

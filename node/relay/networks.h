@@ -31,6 +31,8 @@ int relay_senders_validate(struct slice senders, struct err_detail *e);
 bool relay_rule_find(struct slice networks, const char *client, struct relay_rule *rule_r);
 /* sender: with an A-label domain; empty for the null sender. is_local: its domain is one of the cluster's. */
 bool relay_senders_match(struct slice senders, struct slice sender, bool is_local);
+/* The same, but "local" and whole domains do not count. */
+bool relay_senders_name(struct slice senders, struct slice sender);
 
 setting_validator relay_networks_check, relay_senders_check;
 

@@ -9,6 +9,8 @@
 #include "node/runtime/address.h"
 #include "node/runtime/client.h"
 #include "node/runtime/worker_backend.h"
+#include "store/domains.h"
+#include "store/lists.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -124,11 +126,27 @@ static bool is_local(struct store_view *v, struct slice sender)
     return at && store_domain_is_ours(v, slice_str(at + 1));
 }
 
+/* An address or a domain in the rule also stands for its spellings in the domain's aliases. A restricted list must be
+ * named, since it gets the bounces. */
 static bool rule_permits(struct store_view *v, const struct relay_rule *rule, struct slice sender)
 {
     char text[ADDRESS_TEXT_MAX];
-    return relay_senders_match(rule->senders.n > 0 ? rule->senders : setting_value(v, SETTING_RELAY_SENDERS),
-                               slice_str(address_ascii(sender, text)), is_local(v, sender));
+    struct arena arena = {0};
+    struct slice senders = rule->senders.n > 0 ? rule->senders : setting_value(v, SETTING_RELAY_SENDERS);
+    struct slice given = slice_str(address_ascii(sender, text));
+    struct slice primary;
+    bool local = is_local(v, sender);
+    bool permitted;
+    if (!local || !store_address_form(&arena, given, &primary)) {
+        permitted = relay_senders_match(senders, given, local);
+    } else {
+        primary = store_address_primary(v, &arena, primary);
+        permitted = store_list_is_restricted(v, primary)
+                        ? relay_senders_name(senders, given) || relay_senders_name(senders, primary)
+                        : relay_senders_match(senders, given, true) || relay_senders_match(senders, primary, true);
+    }
+    arena_close(&arena);
+    return permitted;
 }
 
 bool backend_relay_client(struct backend *b, const char *client)

@@ -271,6 +271,8 @@ static void outcome_reply(struct smtp *m, int status, const char *address)
 {
     struct verdict v = verdict_of(status);
 
+    if (status == ERR_DENIED && smtp_sender_suspended(m, slice_str(m->tx.sender)))
+        v.text = SMTP_DOMAIN_SUSPENDED;
     if (status == 0 && address)
         smtp_reply(m, 250, "2.1.5", "<%s> delivered, id %s", address, m->tx.id);
     else if (status == 0)
@@ -514,6 +516,8 @@ static void author_decide(struct smtp *m, bool rechecked, int status)
             smtp_sync(m, author_rechecked);
         else if (status != 0)
             message_refuse(m, 451, "4.3.0", "<%s>: Temporary lookup failure, try again later", address);
+        else if (smtp_sender_suspended(m, slice_str(address)))
+            message_refuse(m, 550, "5.7.1", "<%s>: " SMTP_DOMAIN_SUSPENDED, address);
         else if (smtp_is_relayed(m))
             message_refuse(m, 550, "5.7.1", "<%s>: From or Sender header rejected: " SMTP_RELAY_SENDER_DENIED, address);
         else

@@ -107,6 +107,10 @@ static void sender_rechecked(struct backend_op *op)
             smtp_reply(m, 451, "4.3.0", "<%s>: Temporary lookup failure, try again later", m->tx.sender);
         else if (!smtp_may_send(m))
             smtp_reply(m, 550, "5.7.1", SMTP_STOPPED);
+        else if (smtp_sender_suspended(m, slice_str(m->tx.sender)))
+            smtp_reply(m, 550, "5.7.1", "<%s>: " SMTP_DOMAIN_SUSPENDED, m->tx.sender);
+        else if (smtp_is_relayed(m))
+            smtp_reply(m, 553, "5.7.1", "<%s>: Sender address rejected: " SMTP_RELAY_SENDER_DENIED, m->tx.sender);
         else
             smtp_reply(m, 553, "5.7.1", "<%s>: Sender address rejected: not owned by user %s", m->tx.sender,
                        m->session.user);
@@ -141,7 +145,7 @@ void smtp_mail_run(struct smtp *m, struct slice arg)
         smtp_reply(m, 501, "5.5.4", "Syntax: MAIL FROM:<address>");
     else if (!mail_take(m, arg))
         smtp_transaction_reset(m);
-    else if (smtp_is_relayed(m) || (smtp_may_send(m) && smtp_sender_allowed(m, slice_str(m->tx.sender))))
+    else if (smtp_may_send(m) && smtp_sender_allowed(m, slice_str(m->tx.sender)))
         mail_accept(m);
     else /* this node may be a moment behind, as with recipients */
         smtp_sync(m, sender_rechecked);
@@ -347,6 +351,9 @@ static void recipient_refuse(struct smtp *m, const char *address, enum recipient
         break;
     case RECIPIENT_OVERQUOTA:
         smtp_reply(m, 452, "4.2.2", "<%s>: Recipient address rejected: Mailbox is full", address);
+        break;
+    case RECIPIENT_SUSPENDED:
+        smtp_reply(m, 451, "4.3.0", "<%s>: The recipient's domain is suspended, try again later", address);
         break;
     case RECIPIENT_LOCAL:
     case RECIPIENT_BLOCKED: /* sender_refuse */

@@ -38,6 +38,8 @@ enum {
     "password, "                                                                                                       \
     "which may be compromised, and contact your administrator"
 
+#define SMTP_DOMAIN_SUSPENDED "Sending from this domain is suspended, contact your administrator"
+
 #define SMTP_RELAY_SENDER_DENIED "not a permitted sender for this client (relay.senders)"
 
 enum smtp_mode {
@@ -246,7 +248,8 @@ bool smtp_address_routes(struct slice address);
 /* ---- who may send as whom (sender.c): submissions only, all else may ---- */
 bool smtp_submits(const struct smtp *m); /* logged in on submission, and the backend has a queue; or relayed */
 bool smtp_sender_allowed(struct smtp *m, struct slice address);
-bool smtp_may_send(struct smtp *m); /* anything at all */
+bool smtp_sender_suspended(struct smtp *m, struct slice address); /* one reason why it is not allowed */
+bool smtp_may_send(struct smtp *m);                               /* anything at all */
 /* What From and Sender of a message say, or Resent-From and Resent-Sender of one that is sent on. FOREIGN: address_r is not
  * one of the account's; UNCLEAR: other readers may find others. Sets complete_from, behalf, and the transaction's lent and
  * journaled. */

@@ -14,10 +14,19 @@ bool smtp_submits(const struct smtp *m)
            (m->kind == SMTP_SUBMISSION && m->authenticated && m->session.backend->delivery->sender_allowed);
 }
 
+bool smtp_sender_suspended(struct smtp *m, struct slice address)
+{
+    struct backend *b = m->session.backend;
+
+    return smtp_submits(m) && b->delivery->sender_suspended && b->delivery->sender_suspended(b, address);
+}
+
 bool smtp_sender_allowed(struct smtp *m, struct slice address)
 {
     struct backend *b = m->session.backend;
 
+    if (smtp_sender_suspended(m, address))
+        return false;
     if (smtp_is_relayed(m))
         return b->delivery->relay_sender(b, m->session.peer.address, address);
     return !smtp_submits(m) || address.n == 0 || b->delivery->sender_allowed(b, m->account, address);

@@ -40,6 +40,16 @@ static struct slice alias_name(struct store_view *v, struct arena *a, struct sli
     return address_get(v, lower, &record) == 0 ? lower : address_without_detail(a, lower);
 }
 
+bool store_list_is_restricted(struct store_view *v, struct slice address)
+{
+    struct arena a = {0};
+    struct slice alias = alias_name(v, &a, address);
+    bool restricted = alias.n > 0 && !(slice_eq(store_list_senders(v, alias), SLICE_LITERAL("anyone")) &&
+                                       slice_eq(store_list_send_as(v, alias), SLICE_LITERAL("members")));
+    arena_close(&a);
+    return restricted;
+}
+
 struct slice list_send_as_targets(struct store_view *v, struct arena *a, struct slice address, struct slice targets)
 {
     struct buf all = {0};
