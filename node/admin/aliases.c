@@ -43,6 +43,7 @@ static void alias_changed(struct admin_call *c, json_t *data)
     if (store_alias_find(v, lower, &targets) == 0) {
         json_object_set_new(data, "targets", admin_texts(targets));
         admin_list_options_show(v, lower, data);
+        admin_list_options_warn(c, v, lower, data);
     }
     store_view_close(&v);
 }

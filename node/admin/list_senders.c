@@ -4,6 +4,8 @@
 #include "node/admin/attributes.h"
 #include "node/runtime/address.h"
 
+#include <stdio.h>
+
 struct list_option {
     const char *argument, *attribute;
     const char *alone;       /* the keyword that cannot be combined */
@@ -111,6 +113,49 @@ void admin_list_options_propose(struct admin_call *c, struct arena *a, const Mer
                                slice_make(given->value.data, given->value.len));
     }
     admin_propose(c, &command, "address", "see: mailctl alias list");
+}
+
+static bool is_user_or_alias(struct store_view *v, struct slice address)
+{
+    struct store_account account;
+    struct slice targets;
+    return store_account_find(v, address, &account) == 0 || store_alias_find(v, address, &targets) == 0;
+}
+
+/* Why a word is unlikely to do what the operator wants, or NULL. */
+static const char *word_doubt(struct store_view *v, const struct list_option *option, struct slice word)
+{
+    char plain[LIST_ADDRESS_MAX];
+    size_t at = slice_find(word, '@');
+    size_t plus = slice_find(slice_first(word, at), '+');
+    if (at == word.n)
+        return NULL;
+    if (!store_domain_is_ours(v, slice_from(word, at + 1)))
+        return option == options ? NULL : "is remote, and only users here can send as a list";
+    (void)snprintf(plain, sizeof plain, "%.*s%.*s", (int)plus, (const char *)word.p, (int)(word.n - at),
+                   (const char *)word.p + at);
+    if (is_user_or_alias(v, word) || is_user_or_alias(v, slice_str(plain)))
+        return NULL;
+    return option == options ? "is no user or alias, so it admits only relay clients" : "is no user or alias";
+}
+
+void admin_list_options_warn(const struct admin_call *c, struct store_view *v, struct slice alias, json_t *data)
+{
+    json_t *notes = json_array();
+    for (const struct list_option *option = options; option < options + OPTION_COUNT; option++) {
+        struct slice rest = option == options ? store_list_senders(v, alias) : store_list_send_as(v, alias);
+        while (rest.n > 0 && json_object_get(c->request.args, option->argument)) {
+            struct slice word = slice_first(rest, slice_find(rest, 0));
+            const char *doubt = word_doubt(v, option, word);
+            if (doubt)
+                json_array_append_new(notes,
+                                      json_sprintf("Warning: %.*s %s.", (int)word.n, (const char *)word.p, doubt));
+            rest = slice_from(rest, word.n + 1);
+        }
+    }
+    if (json_array_size(notes) > 0)
+        json_object_set(data, "notes", notes);
+    json_decref(notes);
 }
 
 size_t admin_list_options_show(struct store_view *v, struct slice alias, json_t *row)

@@ -7,6 +7,7 @@
 enum {
     OTHER_ATTRIBUTES = 100, /* of an owner's limit, kept free for other features */
     PAGE_WORK = 400,        /* entries and owners in one answer */
+    WIDE_BITS = 8,          /* a shorter network prefix gets a warning */
 };
 
 /* ---- apply and export ---- */
@@ -104,6 +105,25 @@ static json_t *row_new(struct slice scope, struct slice name, struct slice value
                      value.n ? sender_entry_action(entry) : "removed", "comment", admin_text(entry.comment));
 }
 
+/* A pattern this wide is more often a mistake than a policy. */
+static void width_warn(json_t *data, struct slice pattern)
+{
+    uint64_t bits;
+    bool is_network = slice_find(pattern, '@') == pattern.n && slice_find(pattern, '/') < pattern.n;
+    const char *covered = NULL;
+    if (is_network && slice_u64(slice_from(pattern, slice_find(pattern, '/') + 1), 128, &bits) == 0 && bits < WIDE_BITS)
+        covered = "a large part of the Internet, or all of it";
+    else if (!is_network && slice_find(pattern, '@') == pattern.n && slice_find(pattern, '.') == pattern.n)
+        covered = "a whole top-level domain";
+    if (!covered)
+        return;
+    if (!json_object_get(data, "notes"))
+        json_object_set_new(data, "notes", json_array());
+    json_array_append_new(json_object_get(data, "notes"),
+                          json_sprintf("Warning: %.*s covers %s. To undo this, use mailctl sender remove.",
+                                       (int)pattern.n, (const char *)pattern.p, covered));
+}
+
 /* The answer shows the entries in their canonical form. */
 static void changes_show(struct admin_call *c, json_t *data)
 {
@@ -125,6 +145,8 @@ static void changes_show(struct admin_call *c, json_t *data)
         (void)sender_pattern_read(json_string_value(json_array_get(patterns, i)), &name);
         (void)store_attribute_get(v, scope.owner, buf_slice(&name), &value);
         json_array_append_new(rows, row_new(slice_str(scope.name), buf_slice(&name), value));
+        if (value.n > 0)
+            width_warn(data, slice_from(buf_slice(&name), strlen(SENDER_ENTRY_PREFIX)));
     }
     buf_close(&name);
     store_view_close(&v);
