@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from scenarios.sieve_delivery import World
 from scenarios.user_settings import LOGINS, is_closed
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import PASSWORD, TOP, Failure, check, wait_for
 from support.mail import Imap, ImapNo, Refused, Uncertain, until
 from support.submit import Submit, message
 
@@ -36,7 +36,7 @@ def refusal(action, *args):
     """Empty if the action succeeds."""
     try:
         action(*args)
-    except (Refused, Uncertain, ImapNo) as e:
+    except (Failure, Refused, Uncertain, ImapNo) as e:
         return str(e)
     return ""
 
@@ -82,6 +82,11 @@ def postmaster(w):
     w.send("cluster", f"postmaster@{DOMAIN}")
     w.has(ANN, ["own"])
     w.has(EVE, ["cluster"])
+    w.ctl("alias", "add", f"all@{DOMAIN}", ANN, "--senders", "members")
+    refused(w, "restricted list", "domain", "postmaster", DOMAIN, f"all@{DOMAIN}")
+    w.ctl("alias", "add", f"postmaster@{DOMAIN}", f"all@{DOMAIN}")
+    check(refusal(w.send, "restricted", f"postmaster@{DOMAIN}").startswith("550 5.7.1"), "another customer gets the postmaster's mail")
+    w.ctl("domain", "postmaster", DOMAIN, "default")
 
 
 def submit(node, user, *names):
@@ -118,9 +123,17 @@ def suspension(w):
         wire, said = login(nodes[2], ANN, PASSWORD)
         check(not wire and "disabled" in said, f"{name}: {said}")
     neighbour.logout()
+    check("domain is suspended" in w.ctl("user", "show", ANN).stdout and not ask(w, "user", "show", EVE)["domain_suspended"], "user show")
+    w.ctl("share", "add", ANN, EVE, "--send-as")
+    for sender in ANN, EVE:
+        s = Submit(w.node, EVE)
+        said = refusal(s.send, sender, ["x@far.example"], message("lent", ANN, "x@far.example"))
+        s.close()
+        check("this domain is suspended" in said, f"MAIL FROM {sender}: {said}")
     w.send("accepted", ANN)
     w.ctl("domain", "suspend", DOMAIN, "--defer-mail")
-    check(refusal(w.send, "deferred", "Ann+x@Example.org").startswith("451"), "mail is not deferred")
+    said = refusal(w.send, "deferred", "Ann+x@Example.org")
+    check(said.startswith("451") and "suspended" in said, f"mail is not deferred: {said}")
     w.send("reachable", f"postmaster@{DOMAIN}")
     check(ask(w, "domain", "show", DOMAIN)["state"] == "suspended-deferring", "domain show")
     recipe(w, "Resumption")
@@ -146,6 +159,9 @@ def storage(w):
     bob.select("Drafts")
     check("OVERQUOTA" in refusal(bob.do, "COPY 1 INBOX"), "COPY")
     w.send("neighbour", EVE)
+    w.ctl("alias", "add", f"both@{OTHER}", ANN, EVE)
+    w.send("alias", f"both@{OTHER}")
+    check(any(b"Subject: alias" in m for m in w.messages(ANN)), "a full member's copy is lost")
     bob.do("STORE 1 +FLAGS (\\Deleted)")
     leader.kill()
     until(lambda: bob.do("EXPUNGE"), 60)

@@ -147,6 +147,26 @@ def relaying(w):
     wait_for(lambda: any(b"gone@far.example" in m for m in w.inbox(ANN)), 30, "no bounce")
 
 
+def local_senders(w):
+    everyone = f"all@{DOMAIN}"
+    w.ctl("domain", "alias", "add", "example.net", DOMAIN)
+    w.ctl("alias", "add", everyone, ANN, "--senders", "members")
+    for senders in ("local", DOMAIN):
+        w.set("relay.senders", senders)
+        expect(w.client(PRINTER).attempt("scanner@example.net", FAR), "250")
+        for sender in (everyone, "All+x@example.net"):
+            expect(w.client(PRINTER, "submission").attempt(sender, FAR), "553 5.7.1")
+        expect(w.client(PRINTER).attempt(SCANNER, FAR, bare("list", everyone)), "550 5.7.1", "relay.senders")
+    w.set("relay.senders", everyone, "shop.example", DOMAIN)
+    expect(w.client(PRINTER).attempt(everyone, FAR), "250")
+    w.ctl("domain", "suspend", DOMAIN)
+    expect(w.client(PRINTER).attempt("scanner@example.net", FAR), "550 5.7.1", "domain is suspended")
+    expect(w.client(PRINTER).attempt("shop@shop.example", FAR, bare("suspended")), "550 5.7.1", "domain is suspended")
+    w.ctl("domain", "resume", DOMAIN)
+    w.set("relay.senders", "")
+    w.ctl("domain", "alias", "remove", "example.net", "--yes")
+
+
 def probe_filter(w):
     w.client(PRINTER).attempt(SCANNER, ANN, bare("probe"))
     return w.inbox(ANN)[-1].decode()
@@ -311,6 +331,6 @@ def apply_and_export(w):
 def run(t):
     needs("postfix", "python3-dkim", "python3-milter")
     w = World(t)
-    for part in (relaying, rate_limit, balancers, staged, probes, other_node, apply_and_export):
+    for part in (relaying, local_senders, rate_limit, balancers, staged, probes, other_node, apply_and_export):
         part(w)
         t.say(part.__name__)

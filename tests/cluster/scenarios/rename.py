@@ -2,6 +2,7 @@
 python3-dkim verifies the signatures."""
 import json
 import os
+import shlex
 import subprocess
 import threading
 
@@ -65,6 +66,7 @@ def user_rename(w):
     w.ctl("domain", "add", OTHER)
     w.ctl("domain", "add", DOMAIN, "--catch-all", ann)
     w.ctl("alias", "add", f"sales@{DOMAIN}", ann)
+    w.ctl("alias", "add", f"staff@{OTHER}", bob, "--senders", "members", ann, "--send-as", ann)
     w.ctl("user", "forward", bob, ann, "--keep")
     w.ctl("share", "add", ann, bob)
     w.ctl("user", "hold", ann)
@@ -78,6 +80,8 @@ def user_rename(w):
 
     done = answer(w, "user", "rename", ann, lee, "--no-alias")
     check(done["remaining"] == [{"kind": "script", "name": f"rules of cy@{DOMAIN}"}], str(done))
+    staff, = answer(w, "alias", "list", OTHER)["aliases"]
+    check((staff["senders"], staff["send_as"]) == (["members", lee], [lee]), str(staff))
     wait_for(lambda: not answer(w, "session", "list", lee)["sessions"], 30, "the session with the old address stays open")
     session.close()
     session = Imap(w.node, lee)
@@ -107,6 +111,9 @@ def user_rename(w):
     w.send("back", lee)
     check(len(w.messages(ann)) == 5, "mail to the old address is lost")
     check("user rename" in w.ctl("audit", lee).stdout, "no audit record")
+    for terms in (["rename"], ["user rename"], ["user", "rename", lee]):
+        found = [row["command"] for row in answer(w, "audit", *terms)["commands"]]
+        check(found and all(command.startswith("user rename") for command in found), f"audit {terms}: {found}")
 
 
 def domain_alias(w):
@@ -115,7 +122,7 @@ def domain_alias(w):
     w.ctl("domain", "alias", "add", ALIAS.upper(), DOMAIN)
     keys_publish(w, ALIAS)
     check(answer(w, "domain", "alias", "list")["aliases"] == [{"name": ALIAS, "domain": DOMAIN, "state": "active"}], "not listed")
-    check({"name": ALIAS, "catch_all": "", "alias_of": DOMAIN} in answer(w, "domain", "list")["domains"], "not in domain list")
+    check((ALIAS, DOMAIN) in [(d["name"], d["alias_of"]) for d in answer(w, "domain", "list")["domains"]], "not in domain list")
     checked = json.loads(w.ctl("domain", "check", ALIAS, "--json", ok=False).stdout)["records"]
     check([r["state"] for r in checked if "._domainkey." in r["name"]] == ["right"] * 2, f"domain check: {checked}")
     w.send("second", f"dee+tag@{ALIAS}", signed=True)
@@ -217,16 +224,28 @@ def domain_rename(w):
     check(len(answer(w, "user", "list", NEW)["users"]) > USERS and not answer(w, "user", "list", DOMAIN)["users"], "users are left behind")
     check(f"@{DOMAIN}\"]" not in w.ctl("export").stdout, "a target has the old name")
     check({a["name"] for a in answer(w, "domain", "alias", "list", NEW)["aliases"]} == {ALIAS, DOMAIN}, "the domain aliases")
+    check(answer(w, "domain", "rename", DOMAIN, NEW)["alias"], "repeating a complete rename")
     w.send("policy", f"nobody@{DOMAIN}")
     w.has(f"u0@{NEW}", ["policy"], "Junk")
     keys_publish(w, NEW)
     for domain in NEW, DOMAIN:
         check(signer_of(w, f"u1@{DOMAIN}", f"a1@{domain}") == domain, f"not signed for {domain}")
 
+    purged = answer(w, "mail", "purge", "--domain", DOMAIN, "--subject", "policy", "--yes")
+    check(purged["purged"] == 1, f"--domain with a domain alias: {purged}")
+    w.ctl("domain", "old-server", NEW, "127.0.0.1:1")
+    refused(w, 5, "old server", "domain", "rename", NEW, ALIAS)
+    w.ctl("domain", "old-server", NEW, "none")
     done = answer(w, "domain", "rename", NEW, ALIAS, "--no-alias")
+    check(answer(w, *shlex.split(purged["undo"])[1:])["restored"] == 1, "the undo command after a rename")
+    refused(w, 3, "renamed", "mail", "search", "--domain", NEW)
     check(not done["alias"] and is_unknown(w, f"u1@{NEW}") and logs_in(w.node, f"u1@{DOMAIN}"), str(done))
     check(answer(w, "user", "show", f"u1@{ALIAS}")["address"] == f"u1@{ALIAS}", "mailctl did not wait")
     refused(w, 5, "another domain", "domain", "rename", ALIAS, OTHER)
+    w.ctl("domain", "add", "empty.example", "--catch-all", f"u1@{ALIAS}")
+    w.ctl("alias", "add", f"left@{OTHER}", "someone@empty.example")
+    said = w.ctl("domain", "remove", "empty.example", "--yes").stdout
+    check(f"alias left@{OTHER} still points into this domain" in said, said)
     w.cluster.verify()
 
 

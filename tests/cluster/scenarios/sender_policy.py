@@ -211,6 +211,13 @@ def administration(w):
     w.node.ctl("apply", "-", "--yes", text=before)
     check(w.run("export").stdout == before, "apply does not restore the export")
 
+    for line in ("sender block com", "sender block 0.0.0.0/0", "sender allow ::/0", f"alias set {ALL} --senders nobody@example.org",
+                 f"alias set {ALL} --send-as {PAT}"):
+        check("Warning: " in w.run(line).stdout, f"no warning: {line}")
+    for line in ("sender remove com", "sender block 10.0.0.0/8 a.example",
+                 f"alias set {ALL} --senders members {PAT} ann+x@example.net {TEAM}"):
+        check("Warning: " not in w.run(line).stdout, f"a needless warning: {line}")
+
 
 def run(t):
     needs("python3-dkim", "python3-milter")

@@ -101,6 +101,9 @@ def order(w):
         equal(" ".join(line[8:] for line in text.decode().splitlines() if line.startswith("X-Step: ")), expected)
     for role in "--before", "--after":
         w.raw("sieve", "deactivate", "cluster", role)
+    for owner in "cluster", oli:
+        w.put(owner, "unused", "keep;")
+        equal(b"includes it" in w.raw("sieve", "delete", owner, "unused").stdout, owner == "cluster")
 
 
 def vacation_and_forward(w):
@@ -203,6 +206,9 @@ def migration(w):
     again = run("--sieve", "vmail/%n", code=0)
     check(again["users"][0]["scripts"] == 0 and "differs" in str(again["notes"]), f"{again}")
     equal(w.raw("sieve", "get", max_).stdout, b"stop;")
+    (w.dir / "empty").mkdir()
+    none = run("--sieve", "empty", code=0)
+    check("no Sieve scripts found" in str(none["notes"]), f"{none}")
 
 
 def paging(w):
