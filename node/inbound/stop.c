@@ -143,7 +143,9 @@ static void tell_next(struct stop *s)
         return;
     }
     snprintf(postmaster, sizeof postmaster, "postmaster%.380s", strrchr(s->user, '@'));
-    s->to = (struct recipient){0};
+    /* The notice is not mail from another server, so block entries do not apply to it. */
+    static const struct sender_identity this_node = {.relayed = true, .client = "", .envelope = ""};
+    s->to = (struct recipient){.sender = &this_node};
     s->worker->backend.delivery->recipient(&s->worker->backend, slice_str(s->told == 0 ? s->user : postmaster), &s->to);
     if (s->to.kind == RECIPIENT_LOCAL) {
         notice_send(s);
