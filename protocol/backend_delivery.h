@@ -20,6 +20,7 @@ enum recipient_kind {
     RECIPIENT_UNSURE,     /* cannot be told now: 451 */
     RECIPIENT_BLOCKED,    /* all its targets block the sender: 550 5.7.1 */
     RECIPIENT_RESTRICTED, /* a list that does not admit the sender: 550 5.7.1 */
+    RECIPIENT_SUSPENDED,  /* its domain is suspended, and defers mail: 451 4.3.0 */
 };
 enum { RECIPIENT_FOREIGN_BYTES = 96 * 1024 };
 struct recipient {
@@ -69,12 +70,23 @@ struct backend_verify {
 
 /* ---- Sieve ---- */
 
+enum { DELIVERY_ADDRESSES_MAX = 8 };
+/* One of several RCPT addresses that lead to the same account. */
+struct delivery_address {
+    const char *text;
+    bool refusable;  /* the session can refuse the message for this address alone */
+    char *rejection; /* as in delivery_target */
+};
 /* One of write.accounts. */
 struct delivery_target {
     const char *address; /* the RCPT address that led to it. NULL: the copy is not incoming mail, and no script runs */
     bool refusable;      /* the session can refuse the message for this account alone */
     bool junk;           /* for this account, though not for all */
     char *rejection;     /* result, if refusable: a script rejected it with this reply text. The session frees it */
+
+    struct delivery_address *addresses; /* NULL unless there are several. The first is `address` */
+    unsigned address_n;                 /* at most DELIVERY_ADDRESSES_MAX */
+    bool truncated;                     /* there are more than that */
 };
 /* What scripts can know besides the message. */
 struct delivery_envelope {
@@ -168,6 +180,8 @@ struct backend_delivery_ops {
     uint64_t (*cluster)(struct backend *b);
     /* May this account send at all? Immediate; a refusal is asked again after `sync`. NULL: all may. */
     bool (*may_send)(struct backend *b, uint64_t account);
+    /* Is the domain of this address suspended? Immediate; a refusal is asked again after `sync`. NULL: none is. */
+    bool (*sender_suspended)(struct backend *b, struct slice address);
     /* Whose address that is, when the account sends as another one that lets it: a copy of the message goes among what that one
      * sent. 0: nobody else's. Immediate. NULL: there are no such. */
     uint64_t (*sender_lent)(struct backend *b, uint64_t account, struct slice address);
