@@ -12,6 +12,7 @@
 #define SET(t, option, value) option_check(t, #option, curl_easy_setopt((t)->easy, option, value))
 
 static const char malformed[] = "the web server's response is malformed or incomplete";
+static const char headers_too_long[] = "the web server's response headers are too long";
 static const char timed_out[] = "timed out waiting for a response";
 
 static void option_check(struct fetch_transfer *t, const char *option, CURLcode result)
@@ -40,6 +41,14 @@ static unsigned deadline_ms(const struct fetch *f)
 }
 
 /* ---- errors ---- */
+
+static int status_error(struct fetch_transfer *t)
+{
+    long status = info_get(t, CURLINFO_RESPONSE_CODE);
+    if (status == 200 || t->request->any_status)
+        return 0;
+    return err_set(&t->why, ERR_UNAVAILABLE, "the web server responded with status %ld", status);
+}
 
 static int body_too_long(struct fetch_transfer *t)
 {
@@ -79,7 +88,9 @@ static int result_error(struct fetch_transfer *t, CURLcode result)
     case CURLE_OPERATION_TIMEDOUT:
         return err_set(&t->why, ERR_TIMEOUT, timed_out);
     case CURLE_FILESIZE_EXCEEDED:
-        return body_too_long(t);
+        return status_error(t) ? ERR_UNAVAILABLE : body_too_long(t);
+    case CURLE_OUT_OF_MEMORY: /* how libcurl reports a header line above its own limit */
+        return err_set(&t->why, ERR_PROTOCOL, headers_too_long);
     case CURLE_GOT_NOTHING:
         return err_set(&t->why, ERR_PROTOCOL, "the web server closed the connection without a response");
     case CURLE_UNSUPPORTED_PROTOCOL: /* the response has no HTTP/1 status line */
@@ -205,11 +216,10 @@ static size_t header_received(const char *line, size_t size, size_t n, void *arg
     (void)size; /* always 1 */
     t->header_n += n;
     if (t->header_n > FETCH_HEADERS_MAX) {
-        t->error = err_set(&t->why, ERR_PROTOCOL, "the web server's response headers are too long");
+        t->error = err_set(&t->why, ERR_PROTOCOL, headers_too_long);
     } else if (status >= 200 && n > 0 && (line[0] == '\r' || line[0] == '\n')) {
         t->headers_complete = true;
-        if (status != 200 && !t->request->any_status)
-            t->error = err_set(&t->why, ERR_UNAVAILABLE, "the web server responded with status %ld", status);
+        t->error = status_error(t);
     }
     return t->error ? 0 : n;
 }

@@ -19,14 +19,15 @@ static void verdict_check(struct slice text)
     struct filter_response r = {0};
     struct filter_answer a = {0};
     struct buf all = {0};
-    buf_append_str(&all, "HTTP/1.1 200 OK\r\n\r\n{\"milter\":{\"add_headers\":{\"X\":\"");
+    buf_append_str(&all, "{\"milter\":{\"add_headers\":{\"X\":\"");
     for (size_t i = 0; i < text.n; i++) {
         if (text.p[i] == '"' || text.p[i] == '\\')
             buf_append_byte(&all, '\\');
         buf_append_byte(&all, text.p[i]);
     }
     buf_append_str(&all, "\"}},\"action\":\"reject\"}");
-    ENSURE(filter_response_feed(&r, buf_slice(&all), true) == 1 && filter_answer_read(&r, &a) == 0);
+    filter_response_feed(&r, buf_slice(&all));
+    ENSURE(filter_answer_read(&r, &a) == 0);
     ENSURE(a.advice == FILTER_REFUSE);
     header_check(buf_slice(&a.added));
     filter_answer_close(&a);
@@ -39,9 +40,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct slice in = slice_make(data, n);
     struct filter_response r = {0};
     struct filter_answer a = {0};
-    if (!slice_istarts(in, SLICE_LITERAL("HTTP/")))
-        ENSURE(filter_response_feed(&r, SLICE_LITERAL("HTTP/1.1 200 OK\r\n\r\n"), false) == 0);
-    if (filter_response_feed(&r, in, true) == 1 && filter_answer_read(&r, &a) == 0) {
+    filter_response_feed(&r, in);
+    if (filter_answer_read(&r, &a) == 0) {
         header_check(buf_slice(&a.added));
         ENSURE(buf_len(&a.added) <= FILTER_ADDED_MAX && a.removed_n <= FILTER_REMOVED_MAX);
         for (const char *p = a.words; *p; p++)
@@ -50,6 +50,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     filter_answer_close(&a);
     filter_response_close(&r);
     verdict_check(in);
-    ENSURE(filter_learnt_read(in, true) != 0);
     return 0;
 }

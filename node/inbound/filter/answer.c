@@ -5,102 +5,25 @@
 #include <jansson.h>
 #include <stdio.h>
 
-enum { HEAD_MAX = 8192 };
-
 enum { MEMBER_ACTION, MEMBER_SCORE, MEMBER_MESSAGES, MEMBER_MILTER };
 static const char *const member_names[JSON_MEMBERS_MAX] = {
     [MEMBER_ACTION] = "action", [MEMBER_SCORE] = "score", [MEMBER_MESSAGES] = "messages", [MEMBER_MILTER] = "milter"};
 
-/* ---- HTTP ---- */
-
-/* Octets of the head with the empty line, or 0. */
-static size_t head_length(struct slice in)
-{
-    const uint8_t *end = in.n ? memmem(in.p, in.n < HEAD_MAX ? in.n : HEAD_MAX, "\r\n\r\n", 4) : NULL;
-    return end ? (size_t)(end - in.p) + 4 : 0;
-}
-
-static struct slice line_take(struct slice *in)
-{
-    struct slice line = slice_first(*in, slice_find(*in, '\n'));
-    *in = slice_from(*in, line.n + 1);
-    return line.n > 0 && line.p[line.n - 1] == '\r' ? slice_first(line, line.n - 1) : line;
-}
-
-/* Content-Length; without one it ends with the connection (we ask by HTTP/1.0, so nothing is chunked). */
-static int length_read(struct slice fields, uint64_t *length_r)
-{
-    *length_r = UINT64_MAX;
-    while (fields.n > 0) {
-        struct slice line = line_take(&fields);
-        size_t colon = slice_find(line, ':');
-        struct slice value = slice_trim(slice_from(line, colon + 1));
-        if (slice_ieq(slice_first(line, colon), SLICE_LITERAL("Transfer-Encoding")))
-            return ERR_PROTOCOL;
-        if (slice_ieq(slice_first(line, colon), SLICE_LITERAL("Content-Length")) &&
-            slice_u64(value, UINT64_MAX - 1, length_r))
-            return ERR_PROTOCOL;
-    }
-    return 0;
-}
-
-/* "HTTP/1.1 200 OK" */
-static bool status_read(struct slice line, uint64_t *code_r)
-{
-    return line.n >= 12 && memcmp(line.p, "HTTP/1.", 7) == 0 && line.p[8] == ' ' &&
-           slice_u64(slice_make(line.p + 9, 3), 999, code_r) == 0;
-}
+/* ---- the response ---- */
 
 /* 208: it knew that already, which was 404 in earlier ones. 204: it has no use for it, or no Redis. */
-int filter_learnt_read(struct slice in, bool ended)
+int filter_learnt_read(int status)
 {
-    uint64_t code;
-    size_t line = slice_find(in, '\n');
-    if (line == in.n)
-        return ended || in.n >= HEAD_MAX ? ERR_PROTOCOL : 0;
-    if (!status_read(slice_first(in, line), &code))
-        return ERR_PROTOCOL;
-    return code == 200 || code == 208 || code == 404 ? 1 : code < 500 ? ERR_DENIED : ERR_UNAVAILABLE;
+    return status == 200 || status == 208 || status == 404 ? 0 : status < 500 ? ERR_DENIED : ERR_UNAVAILABLE;
 }
 
-/* Takes the bytes of the head off *in. 1: the head is complete. */
-static int head_feed(struct filter_response *r, struct slice *in, bool ended)
+void filter_response_feed(struct filter_response *r, struct slice in)
 {
-    uint64_t code;
-    size_t before = buf_len(&r->head);
-    buf_append_slice(&r->head, slice_first(*in, HEAD_MAX));
-    size_t head = head_length(buf_slice(&r->head));
-    if (head == 0)
-        return ended || buf_len(&r->head) >= HEAD_MAX ? ERR_PROTOCOL : 0;
-    *in = slice_from(*in, head - before);
-    struct slice fields = slice_first(buf_slice(&r->head), head), status = line_take(&fields);
-    if (!status_read(status, &code))
-        return ERR_PROTOCOL;
-    if (code != 200)
-        return ERR_UNAVAILABLE;
-    return length_read(fields, &r->length) ? ERR_PROTOCOL : 1;
-}
-
-int filter_response_feed(struct filter_response *r, struct slice in, bool ended)
-{
-    int rc = r->in_body ? 1 : head_feed(r, &in, ended);
-    if (rc != 1)
-        return rc;
-    r->in_body = true;
-    if (in.n > r->length - r->received)
-        in.n = (size_t)(r->length - r->received);
-    r->received += in.n;
-    if ((r->length == UINT64_MAX ? r->received : r->length) > FILTER_ANSWER_MAX)
-        return ERR_TOOBIG;
     json_members_feed(&r->json, member_names, in);
-    if (r->length == UINT64_MAX)
-        return ended;
-    return r->received == r->length ? 1 : ended ? ERR_PROTOCOL : 0;
 }
 
 void filter_response_close(struct filter_response *r)
 {
-    buf_close(&r->head);
     json_members_close(&r->json);
 }
 

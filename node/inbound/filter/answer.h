@@ -1,4 +1,4 @@
-/* What rspamd answers: an HTTP message (RFC 9112) with JSON in it. Pure. */
+/* What rspamd answers: the status and the JSON body of an HTTP response. Pure. */
 #ifndef NODE_INBOUND_FILTER_ANSWER_H
 #define NODE_INBOUND_FILTER_ANSWER_H
 
@@ -35,20 +35,15 @@ void filter_answer_close(struct filter_answer *a);
 /* Appends a header field with its CRLF; what would end it early does not. False: it may be none. */
 bool filter_field_write(const char *name, const char *value, struct buf *out);
 
-/* A response while it arrives. All zero is the initial state. */
+/* A response body while it arrives. All zero is the initial state. */
 struct filter_response {
-    struct buf head;
-    bool in_body;
-    uint64_t length, received; /* of the body; length is UINT64_MAX without Content-Length */
     struct json_members json;
 };
-/* Takes the next bytes. ended: no more will come. 1: the response is complete; 0: more is wanted; ERR_PROTOCOL; ERR_TOOBIG, which
- * the message causes, as its links are listed; ERR_UNAVAILABLE: the status is not 200. */
-int filter_response_feed(struct filter_response *r, struct slice in, bool ended);
+void filter_response_feed(struct filter_response *r, struct slice in);
 void filter_response_close(struct filter_response *r);
-/* An answer to /learnspam and /learnham is its first line. 1: that is there, and what it was asked is done, or known already;
- * 0: more is wanted; ERR_DENIED: it does not learn this; else as above. */
-int filter_learnt_read(struct slice in, bool ended);
+/* The result of /learnspam or /learnham, by its HTTP status. 0: learnt, or known already; ERR_DENIED: rspamd does not learn this
+ * message; ERR_UNAVAILABLE: a server error. */
+int filter_learnt_read(int status);
 /* Reads a complete response to /checkv2. Only its action is required: other members may quote the message, and a fault in them must
  * not void the verdict. 0, or ERR_PROTOCOL. Close the answer either way. */
 int filter_answer_read(const struct filter_response *r, struct filter_answer *a);

@@ -1,12 +1,11 @@
 #include "node/inbound/filter/filter.h"
 
 #include "base/clock.h"
-#include "io/stream.h"
 
 enum { TICK_MS = 250 };
 
 struct filter {
-    struct loop *loop;
+    struct fetch_client *http;
     char *address;
     struct breaker breaker;
     uv_timer_t tick;
@@ -57,21 +56,27 @@ static void call_end(struct filter_call *c, int status)
         return;
     c->ended = true;
     c->status = status;
-    if (c->stream)
-        stream_close(c->stream, 0);
-    c->stream = NULL;
+    fetch_cancel(&c->fetch);
+    bytes_unref(&c->piece);
     if (!c->reading)
         call_done(c);
 }
 
 /* ---- the message ---- */
 
-static void body_go_on(struct filter_call *c)
+static size_t message_read(struct fetch *fetch, uint8_t *out, size_t n)
 {
-    if (c->left == 0 || c->reading || stream_queued(c->stream) >= STREAM_OUT_LOW)
-        return;
-    c->reading = true;
-    c->next(c);
+    struct filter_call *c = container_of(fetch, struct filter_call, fetch);
+    struct slice part = slice_first(c->unsent, n);
+    if (part.n)
+        memcpy(out, part.p, part.n);
+    c->unsent = slice_from(c->unsent, part.n);
+    if (c->unsent.n == 0 && c->left > 0 && !c->reading) {
+        bytes_unref(&c->piece);
+        c->reading = true;
+        c->next(c);
+    }
+    return part.n;
 }
 
 static void piece_take(struct filter_call *c, struct bytes *octets)
@@ -86,8 +91,9 @@ static void piece_take(struct filter_call *c, struct bytes *octets)
         return;
     }
     c->left -= octets->n;
-    stream_write_bytes(c->stream, octets);
-    body_go_on(c);
+    c->piece = bytes_ref(octets);
+    c->unsent = bytes_slice(octets);
+    fetch_resume(&c->fetch);
 }
 
 void filter_piece(struct filter_call *c, struct bytes *octets)
@@ -100,73 +106,64 @@ void filter_piece(struct filter_call *c, struct bytes *octets)
     bytes_unref(&octets);
 }
 
-/* ---- the connection ---- */
+/* ---- the request ---- */
 
-static void connected(void *arg)
+static void response_write(struct fetch *fetch, struct slice piece)
 {
-    struct filter_call *c = arg;
-    struct buf head = {0};
-    if (c->ping) {
-        stream_write(c->stream, SLICE_LITERAL("GET /ping HTTP/1.0\r\n\r\n"));
-        return;
-    }
-    filter_request_write(&c->mail, &head);
-    buf_append_slice(&head, c->mail.header);
-    stream_write(c->stream, buf_slice(&head));
-    buf_close(&head);
-    body_go_on(c);
+    filter_response_feed(&container_of(fetch, struct filter_call, fetch)->response, piece);
 }
 
-static void drained(void *arg)
+static void fetched(struct fetch *fetch, const struct fetch_response *r, const char *why)
 {
-    body_go_on(arg);
-}
-
-/* 1: it is whole, and *status_r what came of it. */
-static int answer_read(struct filter_call *c, struct slice in, bool ended, int *status_r)
-{
-    *status_r = 0;
-    if (c->mail.question != FILTER_CHECK) {
-        buf_append_slice(&c->response.head, in);
-        return filter_learnt_read(buf_slice(&c->response.head), ended);
-    }
-    int r = filter_response_feed(&c->response, in, ended);
-    if (r == 1 && !c->ping)
-        *status_r = filter_answer_read(&c->response, &c->answer);
-    return r;
-}
-
-static void answer_look(struct filter_call *c, struct slice in, bool ended)
-{
-    int status, r = answer_read(c, in, ended, &status);
-    if (r != 0)
-        call_end(c, r == 1 ? status : r);
-}
-
-static size_t came(void *arg, struct slice in)
-{
-    answer_look(arg, in, false);
-    return in.n;
-}
-
-static void closed(void *arg, int status, const char *why)
-{
-    struct filter_call *c = arg;
+    struct filter_call *c = container_of(fetch, struct filter_call, fetch);
     (void)why;
-    if (status == 0)
-        answer_look(c, (struct slice){0}, true);
+    if (!r) /* The message causes ERR_TOOBIG: the response lists its links. */
+        call_end(c, fetch->error == ERR_INVALID ? ERR_UNAVAILABLE : fetch->error);
+    else if (c->ping)
+        call_end(c, 0);
+    else if (c->mail.question == FILTER_CHECK)
+        call_end(c, filter_answer_read(&c->response, &c->answer));
     else
-        call_end(c, ERR_UNAVAILABLE);
+        call_end(c, filter_learnt_read(r->status));
 }
 
-static const struct stream_events events = {.read = came, .drained = drained, .closed = closed};
+/* The configuration tolerates an IPv6 address without brackets, but a URL does not. */
+static void url_write(const char *address, const char *path, struct buf *out)
+{
+    const char *port = strrchr(address, ':');
+    if (address[0] != '[' && port != strchr(address, ':'))
+        buf_printf(out, "http://[%.*s]%s%s", (int)(port - address), address, port, path);
+    else
+        buf_printf(out, "http://%s%s", address, path);
+    buf_append_byte(out, 0);
+}
 
 static void call_begin(struct filter *f, struct filter_call *c)
 {
+    static const char *const paths[] = {
+        [FILTER_CHECK] = "/checkv2", [FILTER_LEARN_SPAM] = "/learnspam", [FILTER_LEARN_HAM] = "/learnham"};
+    struct buf url = {0}, headers = {0};
     c->filter = f;
     c->begun_ms = clock_steady_ms();
+    c->unsent = c->mail.header;
     list_append(&f->calls, &c->link);
-    c->stream = stream_connect(&f->loop->uv, f->address, NULL, NULL, &events, c, connected);
+    url_write(f->address, c->ping ? "/ping" : paths[c->mail.question], &url);
+    if (!c->ping && c->mail.question == FILTER_CHECK)
+        filter_envelope_write(&c->mail, &headers);
+    buf_append_byte(&headers, 0);
+    c->fetch = (struct fetch){.url = (const char *)buf_slice(&url).p,
+                              .type = c->ping ? NULL : "message/rfc822",
+                              .headers = (const char *)buf_slice(&headers).p,
+                              .ms = FILTER_MS,
+                              .body_max = FILTER_ANSWER_MAX,
+                              .any_status = c->mail.question != FILTER_CHECK,
+                              .read = message_read,
+                              .read_n = c->mail.header.n + c->mail.body_n,
+                              .write = response_write,
+                              .done = fetched};
+    fetch_begin(&c->fetch, f->http);
+    buf_close(&url);
+    buf_close(&headers);
 }
 
 void filter_ask(struct filter *f, struct filter_call *c)
@@ -205,20 +202,10 @@ static void probe(struct filter *f)
     call_begin(f, &f->probe);
 }
 
-static void cut_older(struct filter *f, int64_t begun_ms, int status)
-{
-    LIST_EACH(it, next, &f->calls) {
-        struct filter_call *c = container_of(it, struct filter_call, link);
-        if (c->begun_ms <= begun_ms)
-            call_end(c, status);
-    }
-}
-
 static void tick(uv_timer_t *t)
 {
     struct filter *f = t->data;
     int64_t now = clock_steady_ms();
-    cut_older(f, now - FILTER_MS, ERR_TIMEOUT);
     if (f->breaker.silent && !f->probing && !f->cut && now - f->probed_ms >= PROBE_MS)
         probe(f);
 }
@@ -226,7 +213,8 @@ static void tick(uv_timer_t *t)
 void filter_cut(struct filter *f)
 {
     f->cut = true;
-    cut_older(f, INT64_MAX, ERR_CANCELED);
+    LIST_EACH(it, next, &f->calls)
+        call_end(container_of(it, struct filter_call, link), ERR_CANCELED);
 }
 
 /* ---- life ---- */
@@ -245,7 +233,7 @@ static void metrics_open(struct filter *f, struct metrics *m)
 struct filter *filter_new(struct loop *loop, const char *address, const char *hint, struct metrics *m)
 {
     struct filter *f = mem_zalloc(sizeof *f);
-    f->loop = loop;
+    f->http = fetch_client_new(&loop->uv);
     f->address = mem_strdup(address);
     f->breaker = (struct breaker){.address = f->address, .hint = hint};
     list_init(&f->calls);
@@ -268,6 +256,8 @@ void filter_free(struct filter **fp)
 {
     struct filter *f = *fp;
     *fp = NULL;
-    if (f)
-        uv_close((uv_handle_t *)&f->tick, tick_closed);
+    if (!f)
+        return;
+    fetch_client_free(&f->http);
+    uv_close((uv_handle_t *)&f->tick, tick_closed);
 }

@@ -14,12 +14,12 @@
 #include "node/inbound/filter/answer.h"
 #include "node/inbound/filter/breaker.h"
 #include "node/inbound/filter/request.h"
+#include "node/runtime/fetch.h"
 #include "node/runtime/metrics.h"
 
 enum { FILTER_MS = 10000, FILTER_MAIL_MAX = 50 << 20 /* octets; what is larger is not asked about */ };
 
 struct filter;
-struct stream;
 
 struct filter_call {
     /* Set by the caller, whose they stay until done, which may come inside of filter_ask. mail NULL: /ping */
@@ -34,7 +34,9 @@ struct filter_call {
     /* ours */
     struct filter *filter;
     struct list link;
-    struct stream *stream;
+    struct fetch fetch;
+    struct bytes *piece; /* of the body, while it is being sent */
+    struct slice unsent; /* the rest of the header, or of that piece */
     int64_t begun_ms;
     uint64_t left; /* octets of the body that have not been asked for */
     struct filter_parts parts;

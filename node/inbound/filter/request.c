@@ -11,7 +11,7 @@ static void field(struct buf *out, const char *name, struct slice value)
     buf_append_str(out, "\r\n");
 }
 
-static void envelope(const struct filter_mail *m, struct buf *out)
+void filter_envelope_write(const struct filter_mail *m, struct buf *out)
 {
     field(out, "IP", slice_str(m->client));
     field(out, "Hostname", slice_str(m->client_name));
@@ -22,16 +22,6 @@ static void envelope(const struct filter_mail *m, struct buf *out)
     for (unsigned i = 0; i < m->recipient_n && i < FILTER_RECIPIENTS_MAX; i++)
         field(out, "Rcpt", m->recipients[i]);
     field(out, "Queue-Id", slice_str(m->id));
-}
-
-void filter_request_write(const struct filter_mail *m, struct buf *out)
-{
-    static const char *const paths[] = {
-        [FILTER_CHECK] = "/checkv2", [FILTER_LEARN_SPAM] = "/learnspam", [FILTER_LEARN_HAM] = "/learnham"};
-    buf_printf(out, "POST %s HTTP/1.0\r\n", paths[m->question]);
-    if (m->question == FILTER_CHECK)
-        envelope(m, out);
-    buf_printf(out, "Content-Length: %llu\r\n\r\n", (unsigned long long)(m->header.n + m->body_n));
 }
 
 static const char part_field[] = "content-type";

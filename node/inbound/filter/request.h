@@ -23,8 +23,8 @@ struct filter_mail {
     struct slice header; /* with the empty line */
     uint64_t body_n;
 };
-/* The request up to the message's header. */
-void filter_request_write(const struct filter_mail *m, struct buf *out);
+/* Appends the HTTP header lines that give /checkv2 the envelope. */
+void filter_envelope_write(const struct filter_mail *m, struct buf *out);
 
 /* Counts parts in a message as it goes by. All zero is the begin. */
 struct filter_parts {

@@ -17,10 +17,8 @@
 static int answer_of(struct slice body, size_t step, struct filter_answer *a)
 {
     struct filter_response r = {0};
-    assert_int_equal(filter_response_feed(&r, SLICE_LITERAL("HTTP/1.1 200 OK\r\n\r\n"), false), 0);
     for (; body.n > 0; body = slice_from(body, step))
-        assert_int_equal(filter_response_feed(&r, slice_first(body, step), false), 0);
-    assert_int_equal(filter_response_feed(&r, body, true), 1);
+        filter_response_feed(&r, slice_first(body, step));
     int status = filter_answer_read(&r, a);
     filter_response_close(&r);
     return status;
@@ -102,61 +100,14 @@ static void huge_answers(void **state)
         }
 }
 
-static void http(void **state)
-{
-    static const struct {
-        const char *text;
-        bool ended;
-        int status;
-        const char *body;
-    } table[] = {
-        {"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nabcd", false, 1, "abcd"},
-        {"HTTP/1.0 200 OK\r\ncontent-length:3\r\n\r\nabcd", false, 1, "abc"},
-        {"HTTP/1.1 200 OK\r\n\r\nab", false, 0, NULL},
-        {"HTTP/1.1 200 OK\r\n\r\nab", true, 1, "ab"},
-        {"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nabc", true, ERR_PROTOCOL, NULL},
-        {"HTTP/1.1 200 OK\r\nContent-Length: 999999999\r\n\r\nabc", false, ERR_TOOBIG, NULL},
-        {"HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\nabc", false, ERR_PROTOCOL, NULL},
-        {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nabc", false, ERR_PROTOCOL, NULL},
-        {"HTTP/1.1 500 Sorry\r\n\r\n", false, ERR_UNAVAILABLE, NULL},
-        {"SSH-2.0-OpenSSH_9\r\n\r\n", false, ERR_PROTOCOL, NULL},
-        {"", true, ERR_PROTOCOL, NULL},
-    };
-    (void)state;
-    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
-        struct slice all = slice_str(table[i].text);
-        for (size_t cut = 0; cut <= all.n; cut++) {
-            struct filter_response r = {0};
-            int status = filter_response_feed(&r, slice_first(all, cut), false);
-            if (status == 0)
-                status = filter_response_feed(&r, slice_from(all, cut), table[i].ended);
-            assert_int_equal(status, table[i].status);
-            if (table[i].body)
-                assert_int_equal(r.received, strlen(table[i].body));
-            filter_response_close(&r);
-        }
-    }
-}
-
 static void learnt(void **state)
 {
     static const struct {
-        const char *text;
-        bool ended;
-        int status;
-    } table[] = {{"HTTP/1.1 200 OK\r\n", false, 1},
-                 {"HTTP/1.1 208 Known\r\n", false, 1},
-                 {"HTTP/1.1 404 has been already learned as spam, ignore it\r\n", false, 1},
-                 {"HTTP/1.1 204 all learn conditions denied learning\r\n", false, ERR_DENIED},
-                 {"HTTP/1.1 403 Unauthorized\r\n", false, ERR_DENIED},
-                 {"HTTP/1.1 500 Redis\r\n", false, ERR_UNAVAILABLE},
-                 {"HTTP/1.1 2x0\r\n", false, ERR_PROTOCOL},
-                 {"HTTP/1.1 200", false, 0},
-                 {"HTTP/1.1 200", true, ERR_PROTOCOL},
-                 {"\n", false, ERR_PROTOCOL}};
+        int http, status;
+    } table[] = {{200, 0}, {208, 0}, {404, 0}, {204, ERR_DENIED}, {403, ERR_DENIED}, {500, ERR_UNAVAILABLE}};
     (void)state;
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
-        assert_int_equal(filter_learnt_read(slice_str(table[i].text), table[i].ended), table[i].status);
+        assert_int_equal(filter_learnt_read(table[i].http), table[i].status);
 }
 
 static void parts(void **state)
@@ -344,12 +295,15 @@ static void asked_and_answered(void **state)
     ask(&a, "some words\r\n", 3);
     assert_int_equal(finish(&a), 0);
     assert_int_equal(a.call.answer.advice, FILTER_JUNK);
-    assert_true(
-        slice_eq(buf_slice(&rig.got),
-                 SLICE_LITERAL("POST /checkv2 HTTP/1.0\r\nIP: 192.0.2.1\r\nHelo: mx??IP: 127.0.0.1\r\nFrom: <>\r\n"
-                               "Rcpt: ann@example.org\r\nRcpt: bob@example.org\r\nQueue-Id: s1.1\r\n"
-                               "Content-Length: 50\r\n\r\nSubject: x\r\n\r\n"
-                               "some words\r\nsome words\r\nsome words\r\n")));
+    struct buf sent = {0};
+    buf_printf(&sent,
+               "POST /checkv2 HTTP/1.1\r\nHost: %s\r\nUser-Agent: merlion\r\nAccept: */*\r\nConnection: close\r\n"
+               "Content-Type: message/rfc822\r\nIP: 192.0.2.1\r\nHelo: mx??IP: 127.0.0.1\r\nFrom: <>\r\n"
+               "Rcpt: ann@example.org\r\nRcpt: bob@example.org\r\nQueue-Id: s1.1\r\n"
+               "Content-Length: 50\r\n\r\nSubject: x\r\n\r\nsome words\r\nsome words\r\nsome words\r\n",
+               rig.address);
+    assert_true(slice_eq(buf_slice(&rig.got), buf_slice(&sent)));
+    buf_close(&sent);
 }
 
 /* Filters take minutes for such a message: it is not shown to them, and that is no failure of theirs. */
@@ -520,7 +474,7 @@ static void until(const char *outcome, uint64_t n)
 
 static void taught(void **state)
 {
-    static const char head[] = "POST /learnspam HTTP/1.0\r\nContent-Length: 300000\r\n\r\n";
+    static const char head[] = "POST /learnspam HTTP/1.1\r\n";
     struct kept k;
     struct buf message = {0};
     (void)state;
@@ -532,7 +486,8 @@ static void taught(void **state)
     until("outcome=\"learnt\"", 1);
     struct slice got = buf_slice(&rig.got);
     assert_memory_equal(got.p, head, sizeof head - 1);
-    assert_true(slice_eq(slice_from(got, sizeof head - 1), buf_slice(&message)));
+    assert_int_equal(got.n, request_length(got));
+    assert_true(slice_eq(slice_from(got, got.n - buf_len(&message)), buf_slice(&message)));
     rig.answer = "HTTP/1.1 500 Later\r\n\r\n"; /* as long as it likes */
     teacher_judged(k.teacher, 1, &k.hash, false);
     for (unsigned n = rig.connections; rig.connections == n || rig.peer;)
@@ -553,7 +508,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(answers),
                                        cmocka_unit_test(huge_answers),
-                                       cmocka_unit_test(http),
                                        cmocka_unit_test(learnt),
                                        cmocka_unit_test(parts),
                                        TEST(asked_and_answered),

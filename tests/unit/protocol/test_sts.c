@@ -1,6 +1,5 @@
-/* MTA-STS: records, policies, names of mail hosts; and the answers of web servers that policies come in. */
+/* MTA-STS: records, policies, names of mail hosts. */
 #include "base/mem.h"
-#include "protocol/http/http_answer.h"
 #include "protocol/smtp/sts.h"
 
 #include <setjmp.h>
@@ -114,77 +113,9 @@ static void test_ours(void **state)
     }
 }
 
-/* ---- answers ---- */
-
-/* In portions of so many octets; whole: what was not consumed comes again. */
-static struct http_answer feed(const char *text, size_t portion)
-{
-    struct http_answer a = {.body_max = 20};
-    size_t n = strlen(text), at = 0;
-    for (size_t end = 0; end < n && a.state < HTTP_ANSWER_WHOLE;) {
-        end = n - end < portion ? n : end + portion;
-        at += http_answer_feed(&a, slice_make(text + at, end - at));
-    }
-    if (a.state < HTTP_ANSWER_WHOLE)
-        http_answer_end(&a);
-    return a;
-}
-
-static void test_answers(void **state)
-{
-#define HEAD "HTTP/1.1 200 OK\r\nServer: x\r\n"
-    static const struct {
-        const char *text, *body; /* NULL: wrong */
-        int status;
-    } table[] = {
-        {HEAD "Content-Length: 5\r\n\r\nhello", "hello", 200},
-        {HEAD "Content-Length: 0\r\n\r\n", "", 200},
-        {HEAD "\r\nuntil the end", "until the end", 200},
-        {HEAD "Transfer-Encoding: chunked\r\n\r\n3\r\nhel\r\n002;x=y\r\nlo\r\n0\r\nTrailer: z\r\n\r\n", "hello", 200},
-        {"HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" HEAD "Content-Length: 2\r\n\r\nok", "ok", 200},
-        {"HTTP/1.0 404 Not Found\nContent-Length: 2\n\nno", "no", 404},
-        {"HTTP/1.1 301 Moved\r\nLocation: https://elsewhere/\r\nContent-Length: 0\r\n\r\n", "", 301},
-        {HEAD "Content-Length: 5\r\n\r\nhell", NULL, 0},
-        {HEAD "Content-Length: 21\r\n\r\n123456789012345678901", NULL, 0},
-        {HEAD "\r\n123456789012345678901", NULL, 0},
-        {HEAD "Content-Length: 5\r\nContent-Length: 6\r\n\r\nhello", NULL, 0},
-        {HEAD "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", NULL, 0},
-        {HEAD "Content-Encoding: gzip\r\n\r\nx", NULL, 0},
-        {HEAD "Transfer-Encoding: chunked\r\n\r\nfffffffff\r\nx", NULL, 0},
-        {HEAD "Transfer-Encoding: chunked\r\n\r\n2\r\nabc\r\n0\r\n\r\n", NULL, 0},
-        {HEAD "Transfer-Encoding: chunked\r\n\r\n15\r\n123456789012345678901\r\n0\r\n\r\n", NULL, 0},
-        {"SSH-2.0-x\r\n\r\n", NULL, 0},
-        {"HTTP/2 200\r\n\r\n", NULL, 0},
-        {"", NULL, 0},
-    };
-    (void)state;
-    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
-        for (size_t portion = 1; portion <= strlen(table[i].text) + 1; portion++) {
-            struct http_answer a = feed(table[i].text, portion);
-            if (a.state != (table[i].body ? HTTP_ANSWER_WHOLE : HTTP_ANSWER_WRONG) ||
-                (table[i].body &&
-                 (a.status != table[i].status || !slice_eq(buf_slice(&a.body), slice_str(table[i].body)))))
-                fail_msg("row %zu in portions of %zu", i, portion);
-            buf_close(&a.body);
-        }
-}
-
-/* A server that never comes to the point. */
-static void test_endless(void **state)
-{
-    struct http_answer a = {.body_max = 20};
-    struct slice line = SLICE_LITERAL("HTTP/1.1 100 Continue\r\n\r\n");
-    unsigned n = 0;
-    (void)state;
-    for (; a.state != HTTP_ANSWER_WRONG && n < 10000; n++)
-        http_answer_feed(&a, line);
-    assert_in_range(n, 1, HTTP_ANSWER_HEAD_MAX / line.n + 1);
-}
-
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_ids),     cmocka_unit_test(test_policies),
-                                       cmocka_unit_test(test_hosts),   cmocka_unit_test(test_ours),
-                                       cmocka_unit_test(test_answers), cmocka_unit_test(test_endless)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_ids), cmocka_unit_test(test_policies),
+                                       cmocka_unit_test(test_hosts), cmocka_unit_test(test_ours)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
