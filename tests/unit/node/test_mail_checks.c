@@ -122,6 +122,13 @@ void dns_texts(struct dns *d, const char *name, struct dns_lookup *l)
 {
     ask(d, name, l);
 }
+/* The HTTP client refers to this function. Without it, the real resolver would be linked beside this one. */
+void dns_addresses(struct dns *d, const char *host, struct dns_lookup *l)
+{
+    (void)d;
+    (void)l;
+    fail_msg("unexpected address lookup of %s", host);
+}
 void dns_addresses_four(struct dns *d, const char *host, struct dns_lookup *l)
 {
     ask(d, host, l);
