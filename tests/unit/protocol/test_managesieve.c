@@ -141,7 +141,7 @@ static void limits_before_login(void **state)
     (void)state;
     start(&f, false);
     client_take(&f.c);
-    client_expect(&f.c, "PUTSCRIPT \"a\" {16385+}\r\n", "BYE \"Literal too large\"\r\n");
+    client_expect(&f.c, "PUTSCRIPT \"a\" {30000+}\r\n", "BYE \"Literal too large\"\r\n");
     stop(&f);
 
     start(&f, false);
