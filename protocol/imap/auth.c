@@ -74,7 +74,7 @@ static void auth_done(struct backend_op *op)
         return;
     }
     if (op->status == ERR_DENIED) {
-        if (r->auth.bearer && im->auth_failed_n + 1 < im->limits->auth_tries_max)
+        if (r->auth.bearer && !im->s.closing && im->auth_failed_n + 1 < im->limits->auth_tries_max)
             token_reject(im);
         else
             auth_refused(im);

@@ -28,7 +28,7 @@ static unsigned value_find(struct slice pairs, const char *key, struct slice *va
 
     while (pairs.n > 0) {
         struct slice pair = field_take(&pairs, KVSEP);
-        if (slice_eq(field_take(&pair, '='), slice_str(key))) {
+        if (slice_cmp(field_take(&pair, '='), slice_str(key)) == 0) {
             *value_r = pair;
             count++;
         }
