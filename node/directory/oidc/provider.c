@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/directory/oidc/hosts.h"
 
 #include <stdio.h>
 
@@ -88,10 +89,13 @@ static SSL_CTX *trust_get(struct provider *p)
 
 void provider_fetch(struct provider *p, struct fetch *f)
 {
+    char address[INET6_ADDRSTRLEN];
+    f->address = hosts_file_find("/etc/hosts", f->url, address) ? address : NULL;
     f->trust = trust_get(p);
     f->dns = p->context->dns;
     f->ms = PROVIDER_REQUEST_MS;
     fetch_begin(f, p->context->http);
+    f->address = NULL;
 }
 
 void provider_record(struct provider *p, enum provider_request kind, const char *url, const char *why)

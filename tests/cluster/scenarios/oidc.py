@@ -4,6 +4,7 @@ import concurrent.futures
 import json
 
 from support.cluster import PASSWORD, check, wait_for
+from support.ldap import Slapd
 from support.mail import Imap
 from support.oidc import CLIENT_SECRET, PROTOCOLS, package_folder, providers_start, token_login
 
@@ -52,7 +53,8 @@ def configure(cluster, ours, theirs):
     r = node.ctl("oidc", "set", "example.org", "--issuer", theirs.issuer, ok=False)
     check(r.returncode == 2, "the client secret follows the domain to another issuer")
 
-    line = {"domain": "example.net", "oidc": {"issuer": theirs.issuer, "audiences": ["mail"], "ca": open(cluster.ca).read()}}
+    with open(cluster.ca) as f:
+        line = {"domain": "example.net", "oidc": {"issuer": theirs.issuer, "audiences": ["mail"], "ca": f.read()}}
     node.ctl("apply", "-", "--yes", text=json.dumps(line) + "\n")
     wait_for(lambda: all(map(offers_tokens, cluster.nodes)), 30, "OAUTHBEARER is not offered")
 
@@ -128,7 +130,7 @@ def rotation(node, ours):
 
 
 def outage(node, ours, theirs):
-    """The node has the keys of `ours`, and none of `theirs`."""
+    """The node has cached the keys of `ours`, and must still fetch those of `theirs`."""
     before = ours.requests()
     ours.call("set", mode="stalled")
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -145,6 +147,26 @@ def outage(node, ours, theirs):
     expect("accepted", "an opaque token after the outage", node, ANN, ours.token(ANN, format="opaque"))
 
 
+def users_from_ldap(t, cluster, provider):
+    """The directory supplies the users and disables them; the provider logs them in."""
+    node, user = cluster.nodes[0], "dee@staff.example"
+    node.ctl("domain", "add", "staff.example")
+    node.ctl("oidc", "set", "staff.example", "--issuer", provider.issuer, "--audience", "mail", "--ca-file", cluster.ca)
+    with Slapd(t.folder("slapd")) as ldap:
+        for uid in ("dee", "fay"):
+            ldap.add_user(uid, f"{uid}@staff.example", password=None)
+        ldap.configure(node, "staff.example")
+        node.ctl("directory", "sync", "staff.example")
+        token = provider.token(user)
+        expect("accepted", "a user from LDAP", node, user, token)
+        ldap.disable("dee")
+        node.ctl("directory", "sync", "staff.example")
+        expect("refused", "a valid token of a user who is disabled in LDAP", node, user, token)
+        check(ldap.binds() == 0, "a token has been sent to the directory")
+    expect("accepted", "a user from LDAP while it is down", node, "fay@staff.example", provider.token("fay@staff.example"))
+    node.ctl("oidc", "remove", "staff.example", "--yes")
+
+
 def secret_is_kept(cluster, ours):
     node = cluster.nodes[0]
     exported = node.ctl("export").stdout
@@ -154,7 +176,7 @@ def secret_is_kept(cluster, ours):
     expect("refused", "a token after oidc remove", node, ANN, ours.token(ANN))
     node.ctl("apply", "-", "--yes", text=exported)
     node.ctl("cluster", "renew")
-    node.ctl("domain", "rename", "example.org", "renamed.example", "--yes")
+    node.ctl("domain", "rename", "example.org", "renamed.example")
     expect("accepted", "an opaque token after apply, renew and rename", node, "ann@renamed.example", ours.token(ANN, format="opaque"))
     for domain in ("renamed.example", "example.net"):
         node.ctl("oidc", "remove", domain, "--yes")
@@ -188,5 +210,7 @@ def run(t):
     outage(node, ours, theirs)
     t.say("outage")
     bare_names(node, ours)
+    users_from_ldap(t, cluster, theirs)
+    t.say("users from LDAP")
     secret_is_kept(cluster, ours)
     cluster.verify()

@@ -1,8 +1,10 @@
-/* A domain's OpenID Connect configuration, and which endpoints of a discovery document may be used. */
+/* A domain's OpenID Connect configuration, which endpoints of a discovery document may be used, and the hosts file. */
 #include "node/directory/oidc/config.h"
+#include "node/directory/oidc/hosts.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -99,12 +101,42 @@ static void only_the_issuer_may_be_private(void **state)
     }
 }
 
+static void the_hosts_file_is_searched(void **state)
+{
+    static const struct {
+        const char *url, *address;
+    } cases[] = {{"https://sso.example:8443/keys", "192.0.2.7"},
+                 {"https://LOGIN", "192.0.2.7"},
+                 {"https://six.example", "2001:db8::7"},
+                 {"https://old.example", NULL},
+                 {"https://sso", NULL},
+                 {"https://bad.example", NULL},
+                 {"http://localhost", NULL}};
+    char path[64];
+    FILE *file = tmpfile();
+    (void)state;
+    assert_non_null(file);
+    fputs("::1 localhost\n\n# 192.0.2.1 sso.example\n192.0.2.7\tsso.example  login # old.example\n"
+          "192.0.2.8 sso.example\nnonsense bad.example\n2001:db8::7 six.example",
+          file);
+    fflush(file);
+    snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(file));
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        char address[INET6_ADDRSTRLEN];
+        assert_int_equal(hosts_file_find(path, cases[i].url, address), cases[i].address != NULL);
+        if (cases[i].address)
+            assert_string_equal(address, cases[i].address);
+    }
+    fclose(file);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(issuers_are_validated),
         cmocka_unit_test(members_are_validated),
         cmocka_unit_test(only_the_issuer_may_be_private),
+        cmocka_unit_test(the_hosts_file_is_searched),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
