@@ -31,7 +31,7 @@ int file_arguments_read(const struct admin_verb *verb, json_t *args, struct err_
         char option[64];
         snprintf(option, sizeof option, "%s_file", a->name);
         const char *path = json_string_value(json_object_get(args, option));
-        if (a->inner && path && (admin_is_secret(a->type) || strcmp(path, "none") != 0))
+        if (a->inner && path && path[0] && !json_object_get(args, a->name))
             rc = file_read(path, a->name, args, e);
     }
     return rc;

@@ -96,11 +96,11 @@ static void options_merge(const struct admin_call *c, json_t *object)
             json_object_set(object, copied[i].member, json_object_get(c->request.args, copied[i].argument));
     if (admin_arg_given(&c->request, "bare_names"))
         json_object_set_new(object, "bare_names", json_boolean(is_given_as(c, "bare_names", "on")));
-    if (is_given_as(c, "scope", "none"))
+    if (is_given_as(c, "scope", ""))
         json_object_del(object, "scope");
-    if (is_given_as(c, "ca_file", "none"))
+    if (is_given_as(c, "ca_file", ""))
         json_object_del(object, "ca");
-    if (is_given_as(c, "client_id", "none")) {
+    if (is_given_as(c, "client_id", "")) {
         json_object_del(object, "client_id");
         json_object_del(object, "client_secret");
     }
@@ -115,7 +115,7 @@ static const char *secret_merge(const struct admin_call *c, const json_t *before
     if (secret.n == 0) {
         bool same = json_equal(issuer, json_object_get(before, "issuer")) &&
                     json_equal(client, json_object_get(before, "client_id"));
-        return !client || same ? NULL : "a new client id or issuer needs --client-secret-file, or --client-id none";
+        return !client || same ? NULL : "a new client id or issuer needs --client-secret-file, or --client-id ''";
     }
     if (!client)
         return "--client-secret-file needs --client-id";
