@@ -204,11 +204,6 @@ static bool backend_traffic(struct backend *b, const char *client_address, enum 
     return checks_traffic(worker_of(b)->services, client_address, what);
 }
 
-static void backend_login_lives(struct backend *b, const struct login_proof *p)
-{
-    known_add(worker_of(b)->services->known, p, clock_steady_ms());
-}
-
 static bool backend_oidc_in_use(struct backend *b)
 {
     struct oidc_service *oidc = worker_of(b)->services->oidc;
