@@ -365,6 +365,15 @@ def members(s, n1, n2, n3, n4):
     s.ctl("cluster renew")
 
 
+def single_sign_on(s, node):
+    s.ctl("oidc set example.org --issuer ISSUER --audience mail --scope mail --client-id merlion --client-secret-file -", text="secret\n",
+          ISSUER=f"http://{node.closed}")
+    s.ctl("oidc show example.org")
+    s.ctl("oidc test example.org", 1, "the provider is down")
+    s.ctl("oidc remove example.org --yes")
+    s.ctl("oidc show example.org", 3)
+
+
 def certificates(s, node):
     if s.has("setting certificates"):
         s.ctl("settings set certificates VALUE", VALUE=f"imap.example.org terms=agreed directory=https://{node.closed}/")
@@ -429,6 +438,7 @@ def one_node(s):
     sieve(s)
     queue(s, node)
     web(s, node)
+    single_sign_on(s, node)
     certificates(s, node)
     removal(s)
     log_lines(s, node)
