@@ -121,7 +121,7 @@ static struct introspection *queue_take(struct provider *p)
     return i;
 }
 
-/* It runs whenever a request ends, so nothing stays queued for longer than two request deadlines. */
+/* It runs whenever a request ends, so nothing stays queued for longer than one request deadline. */
 static void queue_run(struct provider *p)
 {
     while (p->queued_n > 0 && p->running_n < PROVIDER_INTROSPECTIONS_MAX) {

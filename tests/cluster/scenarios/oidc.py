@@ -68,7 +68,8 @@ def accepted_tokens(cluster, ours):
     for i, protocol in enumerate(PROTOCOLS):
         for mechanism in ("OAUTHBEARER", "XOAUTH2"):
             for form in ("jwt", "opaque"):
-                expect("accepted", f"{form} with {mechanism} on {protocol}", cluster.nodes[i % 3], ANN, ours.token(ANN, format=form), protocol, mechanism)
+                token = ours.token(ANN, format=form)
+                expect("accepted", f"{form} with {mechanism} on {protocol}", cluster.nodes[i % 3], ANN, token, protocol, mechanism)
     expect("accepted", "a JWT without a user name", node, "", ours.token(BOB))
     expect("accepted", "an address in upper case, in a domain alias", node, ANN, ours.token("Ann@Example.COM"))
     Imap(node, ANN, PASSWORD).logout()
@@ -87,15 +88,17 @@ def refused_tokens(cluster, ours, theirs):
              (ANN, revoked, "not active"), (ANN, "eyJhbGciOiJub25lIn0." + ours.token(ANN).split(".")[1] + ".", "algorithm")]
     for form in ("jwt", "opaque"):
         cases += [(BOB, ours.token(ANN, format=form), "another user"), (EVE, ours.token(EVE, format=form), "another domain"),
-                  (ANN, ours.token(ANN, format=form, audience="wiki"), "another audience"), (ANN, ours.token(ANN, format=form, scope="wiki"), "scope"),
+                  (ANN, ours.token(ANN, format=form, audience="wiki"), "another audience"),
+                  (ANN, ours.token(ANN, format=form, scope="wiki"), "scope"),
                   (ANN, ours.token(ANN, format=form, claims={"email_verified": False}), "not verified"),
                   (ANN, ours.token("ann", format=form), "not an email address")]
     for user, token, reason in cases:
         explained = steps(node, token=token, user=user)["token"]
         check(explained.startswith("refused") and reason in explained, f"expected '{reason}': {explained}")
     # Failed logins are answered after a delay, so these run side by side.
-    logins = [(EVE, ours.token(EVE)), ("", ours.token(EVE)), (ANN, theirs.token(ANN), "pop3"), (BOB, ours.token(ANN), "submission", "XOAUTH2"),
-              (ANN, revoked, "managesieve"), (EVE, ours.token(EVE, format="opaque")), ("", ours.token(ANN, format="opaque"))]
+    logins = [(EVE, ours.token(EVE)), ("", ours.token(EVE)), (ANN, theirs.token(ANN), "pop3"),
+              (BOB, ours.token(ANN), "submission", "XOAUTH2"), (ANN, revoked, "managesieve"),
+              (EVE, ours.token(EVE, format="opaque")), ("", ours.token(ANN, format="opaque"))]
     before = ours.requests("/token/introspection")
     with concurrent.futures.ThreadPoolExecutor(len(logins)) as pool:
         results = list(pool.map(lambda login: token_login(cluster.nodes[2], *login), logins))
@@ -170,7 +173,8 @@ def users_from_ldap(t, cluster, provider):
 def secret_is_kept(cluster, ours):
     node = cluster.nodes[0]
     exported = node.ctl("export").stdout
-    shown = [exported, node.ctl("oidc", "show", "example.org", "--json").stdout, node.ctl("audit").stdout, *(n.log_text() for n in cluster.nodes)]
+    shown = [exported, node.ctl("oidc", "show", "example.org", "--json").stdout, node.ctl("audit").stdout]
+    shown += [n.log_text() for n in cluster.nodes]
     check(not any(CLIENT_SECRET in text for text in shown), "the client secret is shown")
     node.ctl("oidc", "remove", "example.org", "--yes")
     expect("refused", "a token after oidc remove", node, ANN, ours.token(ANN))
