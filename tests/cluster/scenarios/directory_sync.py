@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from support.cluster import PASSWORD, check, wait_for
 from support.ldap import Proxy, Slapd
-from support.mail import Smtp
+from support.mail import Imap, Smtp, until
 
 DOMAIN = "example.org"
 USERS, MORE_USERS = 20, 3000
@@ -25,7 +25,7 @@ class World:
         self.sent = 0
 
     def configure(self, interval):
-        self.slapd.configure(self.node, DOMAIN, "--sync-interval", str(interval), "--timeout", "30", servers=[self.proxy.url])
+        self.slapd.configure(self.node, DOMAIN, "--sync-interval", str(interval), "--server-timeout", "30", servers=[self.proxy.url])
 
     def answer(self, *words):
         return json.loads(self.ctl(*words, "--json").stdout)
@@ -113,11 +113,11 @@ def changes(w):
 def missing_entries(w):
     before = w.users()
     w.slapd.tool("ldapdelete", *(w.slapd.dn(f"user{i}") for i in range(9, USERS + 1)))
-    w.sync_fails(5, "--allow-removals 13")
+    w.sync_fails(5, "--allow-removals 12")
     check(w.users() == before and w.status()["state"] == "held", "half an answer has locked users")
     wait_for(lambda: "directory-sync-held" in w.problems(), 30, "mailctl status does not show the hold")
     check(sum(c["action"] == "user lock" for c in w.sync("--dry-run")["changes"]) == 12, "the dry run hides the departures")
-    w.sync("--allow-removals", "13")
+    w.sync("--allow-removals", "12")
     check(w.users() == {**before, **{at(f"user{i}"): "no-login" for i in range(9, USERS + 1)}}, "the departures")
     w.send("user9")
     w.slapd.add_user("newcomer", at("user9"))
@@ -172,8 +172,12 @@ def outage(w):
     check(w.users() == before, "the outage has changed users")
     w.slapd.start()
     w.slapd.add_user("eve", at("eve"))
-    w.slapd.disable("lee")
-    wait_for(lambda: at("eve") in w.users() and w.user("lee")["state"] == "no-login", 60, "no periodic sync")
+    wait_for(lambda: at("eve") in w.users(), 60, "no periodic sync")
+    sessions = [until(lambda node=node: Imap(node, at("eve")), 60) for node in w.cluster.nodes]
+    w.slapd.disable("eve")
+    wait_for(lambda: not w.answer("session", "list", at("eve"))["sessions"], 60, "a disabled user stays logged in")
+    for session in sessions:
+        session.close()
     wait_for(lambda: "directory-sync-stale" not in w.problems(), 30, "the problem stays")
 
 
