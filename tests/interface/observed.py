@@ -18,6 +18,7 @@ import time
 
 from declared import each
 from support.cluster import free_base
+from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
 
 TIMEOUT_S = 60
 PASSWORD = "Quince-medlar-4711"
@@ -238,7 +239,10 @@ def accounts(s):
           text="secret\n", URL=f"ldaps://{s.nodes[0].closed}")
     s.ctl("directory show example.org")
     s.ctl("directory test example.org", 1, "the server is down")
+    s.ctl("directory sync example.org", UNAVAILABLE, "the server is down")
     s.ctl("directory remove example.org --yes")
+    s.ctl("directory sync example.org", 3, "no directory")
+    directory_sync(s)
     s.ctl("directory show example.org", 3, "no directory")
     s.ctl("domain add example.org", 5, "exists")
     s.ctl("domain remove example.org --yes", 5, "has users")
@@ -254,6 +258,25 @@ def accounts(s):
         s.ctl(line)
     s.ctl("apply -", 2, "invalid line", '{"user": 1}\n')
     second_factor(s)
+
+
+def directory_sync(s):
+    if not s.has("verb mailctl directory sync"):
+        return
+    s.ctl("domain add ldap.example")
+    with Slapd(str(s.dir / "slapd")) as slapd:
+        s.ctl("directory set ldap.example --preset openldap --server URL --base BASE --ca-file CA --bind-dn DN --password-stdin "
+              "--sync-interval 3600", text=SERVICE_PASSWORD + "\n", URL=slapd.tls_url, BASE=BASE, CA=slapd.ca, DN=SERVICE)
+        s.ctl("directory sync ldap.example")
+        slapd.add_user("cy", "cy@ldap.example")
+        for line in ("directory sync ldap.example --dry-run", "directory sync ldap.example", "directory status",
+                     "user show cy@ldap.example"):
+            s.ctl(line)
+        slapd.delete(slapd.dn("cy"))
+        s.ctl("directory sync ldap.example", 5, "removals are held")
+        s.ctl("directory sync ldap.example --allow-removals 1")
+        for line in ("directory remove ldap.example", "user remove cy@ldap.example", "domain remove ldap.example"):
+            s.ctl(line + " --yes")
 
 
 def second_factor(s):
