@@ -51,8 +51,8 @@ def run(t):
     page.until(f"{SUBJECTS}.join() == 'behind single sign-on'", "the INBOX is not shown")
     t.say("logged in")
     sends(page, server.url, cluster.nodes[1], ann, bob)
-    with open(f"{server.dir}/imap.log", errors="replace") as f:
-        check("AUTHENTICATE XOAUTH2" in f.read(), "Roundcube has not used XOAUTH2")
+    accepted = sum(node.metric('merlion_oidc_checks_total{result="accepted"}') for node in cluster.nodes)
+    check(accepted > 0, "Roundcube has not logged in with a token")
     check(not refused(server.dir), f"refused: {refused(server.dir)}")
     t.say("sent")
     cluster.verify()
