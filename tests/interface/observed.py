@@ -18,6 +18,7 @@ import time
 
 from declared import each
 from support.cluster import free_base
+from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
 
 TIMEOUT_S = 60
 PASSWORD = "Quince-medlar-4711"
@@ -222,6 +223,8 @@ def accounts(s):
                  f"user name {BOB} Bob", "user list --sort size --limit 1", "user list --sort last-login",
                  f"user protocols {BOB} --pop3 on",
                  "domain protocols example.org --pop3 default",
+                 f"user app-password add {BOB} Phone --protocols imap --expires 90d", f"user app-password list {BOB}",
+                 f"user app-password remove {BOB} Phone", f"user app-password policy {BOB} optional",
                  f"alias add info@example.org {ANN} {BOB}", f"alias set info@example.org {ANN} {BOB}", "alias list",
                  f"share add {ANN} {BOB} --send-as", "share list", f"settings set postmaster {ANN}", "settings get postmaster"):
         s.ctl(line)
@@ -232,6 +235,15 @@ def accounts(s):
         s.ctl(line)
     s.ctl("domain old-server example.org old.example.org --tls verify")
     s.ctl("domain old-server example.org none")
+    s.ctl("directory set example.org --preset ad --server URL --base dc=example,dc=org --bind-dn merlion@example.org --password-stdin",
+          text="secret\n", URL=f"ldaps://{s.nodes[0].closed}")
+    s.ctl("directory show example.org")
+    s.ctl("directory test example.org", 1, "the server is down")
+    s.ctl("directory sync example.org", UNAVAILABLE, "the server is down")
+    s.ctl("directory remove example.org --yes")
+    s.ctl("directory sync example.org", 3, "no directory")
+    directory_sync(s)
+    s.ctl("directory show example.org", 3, "no directory")
     s.ctl("domain add example.org", 5, "exists")
     s.ctl("domain remove example.org --yes", 5, "has users")
     s.ctl("domain check example.org", 4, "DNS does not answer")
@@ -246,6 +258,25 @@ def accounts(s):
         s.ctl(line)
     s.ctl("apply -", 2, "invalid line", '{"user": 1}\n')
     second_factor(s)
+
+
+def directory_sync(s):
+    if not s.has("verb mailctl directory sync"):
+        return
+    s.ctl("domain add ldap.example")
+    with Slapd(str(s.dir / "slapd")) as slapd:
+        s.ctl("directory set ldap.example --preset openldap --server URL --base BASE --ca-file CA --bind-dn DN --password-stdin "
+              "--sync-interval 3600", text=SERVICE_PASSWORD + "\n", URL=slapd.tls_url, BASE=BASE, CA=slapd.ca, DN=SERVICE)
+        s.ctl("directory sync ldap.example")
+        slapd.add_user("cy", "cy@ldap.example")
+        for line in ("directory sync ldap.example --dry-run", "directory sync ldap.example", "directory status",
+                     "user show cy@ldap.example"):
+            s.ctl(line)
+        slapd.delete(slapd.dn("cy"))
+        s.ctl("directory sync ldap.example", 5, "removals are held")
+        s.ctl("directory sync ldap.example --allow-removals 1")
+        for line in ("directory remove ldap.example", "user remove cy@ldap.example", "domain remove ldap.example"):
+            s.ctl(line + " --yes")
 
 
 def second_factor(s):
@@ -363,6 +394,15 @@ def members(s, n1, n2, n3, n4):
     s.ctl("cluster renew")
 
 
+def single_sign_on(s, node):
+    s.ctl("oidc set example.org --issuer ISSUER --audience mail --scope mail --client-id merlion --client-secret-file -", text="secret\n",
+          ISSUER=f"http://{node.closed}")
+    s.ctl("oidc show example.org")
+    s.ctl("oidc test example.org", 1, "the provider is down")
+    s.ctl("oidc remove example.org --yes")
+    s.ctl("oidc show example.org", 3)
+
+
 def certificates(s, node):
     if s.has("setting certificates"):
         s.ctl("settings set certificates VALUE", VALUE=f"imap.example.org terms=agreed directory=https://{node.closed}/")
@@ -427,6 +467,7 @@ def one_node(s):
     sieve(s)
     queue(s, node)
     web(s, node)
+    single_sign_on(s, node)
     certificates(s, node)
     removal(s)
     log_lines(s, node)
