@@ -161,6 +161,10 @@ static void command_lines(void **state)
         {"backup /b --keep few", NULL, "KEEP: few is not a number"},
         {"leader transfer --to n2 n3", NULL, "unexpected argument: n3"},
         {"user lock -- -x@y", "user lock", "{\"address\":\"-x@y\"}"},
+        {"backup /b --keep 1 --keep 2", "backup", "{\"folder\":\"/b\",\"keep\":2}"},
+        {"mail purge --user a --user b", "mail purge", "{\"user\":[\"a\",\"b\"]}"},
+        {"mail purge --subject a --subject=b", NULL, "--subject may be given only once"},
+        {"undelete matching --domain a --domain b", NULL, "--domain may be given only once"},
         {"user lock a b", NULL, "unexpected argument: b"},
         {"user add a --quota", NULL, "--quota requires a value"},
         {"user add a --quota x", NULL, "QUOTA: x is not a size; use bytes, or a unit as in 500M or 10G"},
@@ -237,7 +241,7 @@ static void helps(void **state)
     expect(&out, "mailctl user add ADDRESS [--password-stdin] [--password-hash] [--quota QUOTA] [--messages MESSAGES] "
                  "[--name NAME]\n");
     help_usage(admin_verb_find("alias add"), &out);
-    expect(&out, "mailctl alias add ADDRESS TARGETS…\n");
+    expect(&out, "mailctl alias add ADDRESS TARGETS… [--senders SENDERS] [--send-as SEND-AS]\n");
     help_usage(admin_verb_find("member remove"), &out);
     expect(&out, "mailctl member remove NAME [--force] [--compromised] [--wait] [--yes]\n");
     assert_true(help_group("user", &out));
