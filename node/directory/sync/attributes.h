@@ -22,6 +22,10 @@
  * that alias as the sync's if the leader fails before it is marked. */
 #define ATTRIBUTE_DIRECTORY_RENAME "directory.rename"
 
+/* Of a domain while removals are held: the numbers of users, aliases and list members when that began. Measured against the
+ * present numbers, the same removals would look smaller with every addition, and the hold would end by itself. */
+#define ATTRIBUTE_DIRECTORY_HOLD "directory.hold"
+
 /* Of an alias that the sync manages: its kind, a space, and the id of its entry. Aliases without it are local. */
 #define ATTRIBUTE_DIRECTORY_ALIAS "directory.alias"
 #define DIRECTORY_ALIAS_EXTRA "alias"   /* a further address of a user or a group */

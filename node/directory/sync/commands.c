@@ -106,6 +106,16 @@ static enum sync_step attributes_set(const struct step *s)
     return c->attribute_n ? SYNC_STEP_COMMAND : SYNC_STEP_NONE;
 }
 
+static enum sync_step hold_step(struct step *s, size_t step)
+{
+    const struct sync_change *c = s->change;
+    if (step > 0)
+        return SYNC_STEP_DONE;
+    attributes_command_add(s->arena, attributes_command(s->arena, s->command), owner_domain(slice_str(c->address)),
+                           slice_str(c->attributes[0].name), c->attributes[0].value);
+    return SYNC_STEP_COMMAND;
+}
+
 /* ---- users ---- */
 
 static Merlion__UserSet *user_set(const struct step *s)
@@ -315,17 +325,12 @@ static const struct {
     const char *name;
     enum sync_step (*step)(struct step *s, size_t step);
 } phases[SYNC_PHASES] = {
-    [SYNC_ADOPT] = {"user adopt", adopt_step},
-    [SYNC_LOCK] = {"user lock", lock_step},
-    [SYNC_UNLOCK] = {"user unlock", unlock_step},
-    [SYNC_UPDATE] = {"user set", update_step},
-    [SYNC_ADD] = {"user add", add_step},
-    [SYNC_VACATE] = {"user rename", rename_step},
-    [SYNC_RENAME] = {"user rename", rename_step},
-    [SYNC_PART_SET] = {"alias set", alias_set_step},
-    [SYNC_LIST_SET] = {"alias set", alias_set_step},
-    [SYNC_ALIAS_SET] = {"alias set", alias_set_step},
-    [SYNC_ALIAS_REMOVE] = {"alias remove", alias_remove_step},
+    [SYNC_HOLD] = {"removal hold", hold_step},        [SYNC_ADOPT] = {"user adopt", adopt_step},
+    [SYNC_LOCK] = {"user lock", lock_step},           [SYNC_UNLOCK] = {"user unlock", unlock_step},
+    [SYNC_UPDATE] = {"user set", update_step},        [SYNC_ADD] = {"user add", add_step},
+    [SYNC_VACATE] = {"user rename", rename_step},     [SYNC_RENAME] = {"user rename", rename_step},
+    [SYNC_PART_SET] = {"alias set", alias_set_step},  [SYNC_LIST_SET] = {"alias set", alias_set_step},
+    [SYNC_ALIAS_SET] = {"alias set", alias_set_step}, [SYNC_ALIAS_REMOVE] = {"alias remove", alias_remove_step},
 };
 
 enum sync_step sync_change_step(const struct sync_plan *plan, const struct sync_change *change, size_t step,

@@ -101,25 +101,49 @@ static bool is_mass_departure(size_t missing, size_t total)
            is_large_share(missing, total, 1);
 }
 
+static size_t baseline_next(struct slice *stored, size_t present)
+{
+    uint64_t n;
+    return slice_u64(slice_word(stored), present, &n) == 0 ? (size_t)n : present;
+}
+
+static void hold_plan(struct planner *p, const struct sync_removals *baseline)
+{
+    p->arena = &p->plan->arena;
+    p->change_end[SYNC_HOLD] = &p->plan->changes[SYNC_HOLD];
+    struct sync_change *c = planner_change(p, SYNC_HOLD, planner_format(p, "%s", p->options->domain), "");
+    const char *value =
+        baseline ? planner_format(p, "%zu %zu %zu", baseline->users, baseline->aliases, baseline->members) : "";
+    c->detail = baseline ? "begins" : "ends";
+    planner_attribute(p, c, ATTRIBUTE_DIRECTORY_HOLD, slice_str(value));
+}
+
 void sync_plan_make(struct store_view *v, const struct sync_snapshot *snapshot, const struct sync_options *options,
                     struct sync_plan *plan_r)
 {
     struct planner p = {.view = v, .options = options, .plan = plan_r};
+    struct slice stored = sync_attribute(v, owner_domain(slice_str(options->domain)), ATTRIBUTE_DIRECTORY_HOLD);
+    bool was_held = stored.n > 0;
     planner_run(p, snapshot);
     const struct sync_removals removals = plan_r->removals;
     const struct sync_removals managed = plan_r->managed;
-    p.hold_users = is_mass_departure(removals.users, managed.users);
-    p.hold_aliases = p.hold_users || is_large_share(removals.aliases, managed.aliases, SUSPICIOUS_ALIASES) ||
-                     is_large_share(removals.members, managed.members, SUSPICIOUS_MEMBERS);
-    if (!p.hold_aliases || sync_removals_total(&removals) <= options->removals_allowed)
-        return;
-    if (!options->preview) {
+    struct sync_removals baseline;
+    baseline.users = baseline_next(&stored, managed.users);
+    baseline.aliases = baseline_next(&stored, managed.aliases);
+    baseline.members = baseline_next(&stored, managed.members);
+    p.hold_users = is_mass_departure(removals.users, baseline.users);
+    p.hold_aliases = p.hold_users || is_large_share(removals.aliases, baseline.aliases, SUSPICIOUS_ALIASES) ||
+                     is_large_share(removals.members, baseline.members, SUSPICIOUS_MEMBERS);
+    bool held = p.hold_aliases && sync_removals_total(&removals) > options->removals_allowed;
+    if (held && !options->preview) {
         sync_plan_close(plan_r);
         planner_run(p, snapshot);
     }
+    if (held != was_held && !options->preview)
+        hold_plan(&p, held ? &baseline : NULL);
     plan_r->removals = removals;
     plan_r->managed = managed;
-    plan_r->held = true;
+    plan_r->held = held;
 }
 
 void sync_plan_close(struct sync_plan *plan)

@@ -12,6 +12,7 @@
 
 /* In order of execution. The changes of one phase are independent of each other. */
 enum sync_phase {
+    SYNC_HOLD, /* a hold begins or ends */
     SYNC_ADOPT,
     SYNC_LOCK,
     SYNC_UNLOCK,
@@ -32,7 +33,7 @@ enum { SYNC_ATTRIBUTES_MAX = 8 };
 struct sync_change {
     struct sync_change *next; /* of the phase */
     enum sync_phase phase;
-    const char *address; /* of the user or alias, when the change begins */
+    const char *address; /* of the user, alias or domain, when the change begins */
     const char *id;      /* of the user's entry; SYNC_ADOPT: the id that the account has so far, or "" */
     const char *detail;  /* for people */
     struct {

@@ -9,7 +9,7 @@ from support.ldap import Proxy, Slapd
 from support.mail import Imap, Smtp, until
 
 DOMAIN = "example.org"
-USERS, MORE_USERS = 20, 3000
+USERS, MORE_USERS = 20, 2000
 
 
 def at(name):
@@ -22,7 +22,7 @@ class World:
         t.cleanups.append(self.proxy.end)
         self.node = self.cluster.follower()
         self.ctl = self.node.ctl
-        self.sent = 0
+        self.say, self.sent = t.say, 0
 
     def configure(self, interval):
         self.slapd.configure(self.node, DOMAIN, "--sync-interval", str(interval), "--server-timeout", "30", servers=[self.proxy.url])
@@ -141,7 +141,7 @@ def slow_directory(w):
 def killed_leader(w):
     before = w.users()
     w.slapd.add_many_users(MORE_USERS, DOMAIN, "more")
-    w.proxy.cut_after = 200 * 1000
+    w.proxy.cut_after = 50 * 1000
     w.sync_fails(4)
     check(w.users() == before, "a partial answer was applied")
     w.proxy.cut_after = None
@@ -154,7 +154,7 @@ def killed_leader(w):
         waiting = pool.submit(w.sync)
         wait_for(lambda: w.cluster.status(leader)["commit"] > index, 60, "the sync does not write", every=0.005)
         leader.kill()
-        waiting.result()
+        w.say(f"the next leader made {waiting.result()['changed']} of {MORE_USERS} changes")
     leader.start()
     check(w.users() == {**before, **{at(f"more{i + 1}"): "active" for i in range(MORE_USERS)}}, "the new leader did not finish")
     w.cluster.wait_well()

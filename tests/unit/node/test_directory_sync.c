@@ -320,6 +320,7 @@ static void leavers_are_locked_and_receive_mail(void **state)
     synced(r, "1 ann +a; 2 bob; 3 eve; 4 joe; g1 all >1 >2 >3");
     EXPECT("2 bob !; 3 eve; 4 joe; g1 all >1 >2 >3", "ann#1(no-login) bob#2(no-login) eve#3 joe#4 a>ann all>bob,eve");
     assert_string_equal(receivers(r, "a"), "1");
+    EXPECT("1 ann +a; 2 bob; 3 eve; 4 joe", "ann#1 bob#2 eve#3 joe#4 a>ann");
     EXPECT("1 ann +a; 2 bob; 3 eve; 4 joe@c.org", "ann#1 bob#2 eve#3 joe#4(no-login) a>ann");
     assert_string_equal(fx_attributes(&r->f, "1", "", ""), "directory.id=1");
 }
@@ -525,7 +526,7 @@ static void mass_departures_are_held(void **state)
         synced(r, many(r, rows[i].total, ""));
         plan(r, many(r, rows[i].present, ""));
         assert_int_equal(r->plan.held, rows[i].held);
-        assert_int_equal(r->plan.change_n == 0, rows[i].held);
+        assert_int_equal(r->plan.changes[SYNC_LOCK] == NULL, rows[i].held);
     }
 }
 
@@ -535,6 +536,7 @@ static void a_held_sync_only_adds(void **state)
     struct rig *r = *state;
     synced(r, "1 ann +a; 2 bob; 3 eve; 4 joe +j; g1 all >2 >3; g2 few >4");
     EXPECT(half, "ann#1 bobby#2 eve#3 joe#4 new#5 other#6 a>ann all>bobby,eve,new bob>bobby few>joe j>joe");
+    assert_true(r->plan.held); /* although only 2 of 6 users are missing by now */
     assert_int_equal(sync_removals_total(&r->plan.removals), 5);
     r->options.removals_allowed = 4;
     plan(r, half);
@@ -542,10 +544,12 @@ static void a_held_sync_only_adds(void **state)
     r->options.preview = true;
     plan(r, half);
     assert_true(r->plan.held && r->plan.changes[SYNC_LOCK]);
+    r->options.preview = false;
     r->options.removals_allowed = 5;
     EXPECT(half, "ann#1(no-login) bobby#2 eve#7 eve.left-3#3(no-login) joe#4(no-login) new#5 other#6 "
                  "all>bobby,new bob>bobby j>other");
     assert_false(r->plan.held);
+    assert_string_equal(fx_attributes(&r->f, "a.org", "", ""), "");
 }
 
 static void missing_groups_are_held_but_leavers_are_locked(void **state)
