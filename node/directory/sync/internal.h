@@ -33,7 +33,8 @@ struct subject {
     /* groups */
     struct subject **members;
     size_t member_n;
-    const struct subject *visited_by;
+    const struct subject *visited_by; /* these two: while a group is expanded */
+    struct subject *next_pending;
     struct place *list; /* the alias that is its list so far */
 };
 

@@ -119,24 +119,26 @@ static void members_resolve(struct planner *p, struct subject *group)
 /* False: LIST_WORK_MAX is exhausted. */
 static bool members_expand(struct planner *p, struct subject *group, struct buf *set)
 {
-    struct buf pending = {0};
-    struct subject *next = group;
+    struct subject *pending = group;
     group->visited_by = group;
-    buf_append(&pending, (const void *)&next, sizeof(struct subject *));
-    while (buf_len(&pending) && p->list_work <= LIST_WORK_MAX) {
-        memcpy((void *)&next, buf_slice(&pending).p, sizeof(struct subject *));
-        buf_consume(&pending, sizeof(struct subject *));
+    group->next_pending = NULL;
+    while (pending && p->list_work <= LIST_WORK_MAX) {
+        const struct subject *next = pending;
+        pending = pending->next_pending;
         p->list_work += next->member_n;
         for (size_t i = 0; i < next->member_n; i++) {
             struct subject *member = next->members[i];
-            if (member->visited_by != group && member->entry->group)
-                buf_append(&pending, (const void *)&member, sizeof(struct subject *));
-            else if (member->visited_by != group && member->final)
-                set_add(set, member->final);
+            if (member->visited_by == group)
+                continue;
             member->visited_by = group;
+            if (member->entry->group) {
+                member->next_pending = pending;
+                pending = member;
+            } else if (member->final) {
+                set_add(set, member->final);
+            }
         }
     }
-    buf_close(&pending);
     set_sort(set);
     return p->list_work <= LIST_WORK_MAX;
 }

@@ -106,7 +106,8 @@ static const char *alias_obstacle(struct planner *p, const struct place *place, 
 
 const char *planner_obstacle(struct planner *p, const struct place *place, const struct subject *s)
 {
-    if (place_winner(place) != s)
+    const struct subject *winner = place_winner(place);
+    if (!winner || winner != s)
         return "is also an address of another entry";
     if (place->user)
         return user_obstacle(p, place->user, s);

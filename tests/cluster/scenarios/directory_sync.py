@@ -2,6 +2,7 @@
 lacks entries, and a leader that is killed during a sync."""
 import json
 import os
+import signal
 from concurrent.futures import ThreadPoolExecutor
 
 from support.cluster import PASSWORD, check, wait_for
@@ -149,10 +150,10 @@ def killed_leader(w):
     leader = w.cluster.leader()
     w.node = w.cluster.follower()
     w.ctl = w.node.ctl
-    index = leader.metric("merlion_raft_commit_index")
     with ThreadPoolExecutor() as pool:
         waiting = pool.submit(w.sync)
-        wait_for(lambda: w.cluster.status(leader)["commit"] > index, 60, "the sync does not write", every=0.005)
+        wait_for(lambda: leader.ctl("user", "show", at("more1"), ok=False).returncode == 0, 60, "the sync does not write", every=0.001)
+        leader.signal(signal.SIGKILL)
         leader.kill()
         w.say(f"the next leader made {waiting.result()['changed']} of {MORE_USERS} changes")
     leader.start()
