@@ -318,7 +318,7 @@ void planner_aliases(struct planner *p)
             addresses_acquire(p, s);
     }
     for (struct subject *s = p->first_subject; s; s = s->next) {
-        if (s->entry->group && s->final)
+        if (s->entry->group && s->wanted && s->final)
             list_plan(p, s);
         for (size_t i = 0; !s->frozen && i < s->extra_n; i++)
             alias_plan(p, s->extra[i], DIRECTORY_ALIAS_EXTRA, s->id, &s->final, 1);

@@ -2,7 +2,6 @@
 lacks entries, and a leader that is killed during a sync."""
 import json
 import os
-import signal
 from concurrent.futures import ThreadPoolExecutor
 
 from support.cluster import PASSWORD, check, wait_for
@@ -153,9 +152,9 @@ def killed_leader(w):
     with ThreadPoolExecutor() as pool:
         waiting = pool.submit(w.sync)
         wait_for(lambda: leader.ctl("user", "show", at("more1"), ok=False).returncode == 0, 60, "the sync does not write", every=0.001)
-        leader.signal(signal.SIGKILL)
         leader.kill()
-        w.say(f"the next leader made {waiting.result()['changed']} of {MORE_USERS} changes")
+        waiting.result()
+    w.say(f"the next leader made {w.cluster.leader().metric('merlion_directory_sync_changes_total'):.0f} of {MORE_USERS} changes")
     leader.start()
     check(w.users() == {**before, **{at(f"more{i + 1}"): "active" for i in range(MORE_USERS)}}, "the new leader did not finish")
     w.cluster.wait_well()
