@@ -157,7 +157,7 @@ static void address_show(struct buf *b, struct slice address)
 {
     size_t at = slice_find(address, '@');
     buf_append_slice(b,
-                     slice_eq(slice_from(address, at), SLICE_LITERAL("@a.org")) ? slice_first(address, at) : address);
+                     slice_ieq(slice_from(address, at), SLICE_LITERAL("@a.org")) ? slice_first(address, at) : address);
 }
 
 static bool user_show(void *arg, const struct store_account *a)
