@@ -172,6 +172,27 @@ groups:
         annotations:
           summary: "A user is sending much more mail than usual"
           description: "The password may be compromised. mailctl audit unusual sending names the user. See guide/unusual-use.md."
+      - alert: MerlionDirectorySyncStale
+        expr: max by (job) (merlion_directory_sync_stale) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The directory sync of {{ $value }} domains is stale"
+          description: "Mail is still delivered, but new and disabled users are not updated. mailctl directory status shows the error. See guide/directory-sync.md."
+      - alert: MerlionDirectorySyncHeld
+        expr: max by (job) (merlion_directory_sync_held) > 0
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Suspiciously many entries are missing from a directory"
+          description: "The sync holds the removals, and may lock nobody meanwhile. Repair the directory, or confirm the removals as mailctl directory status explains."
+      - alert: MerlionDirectoryEntriesSkipped
+        expr: max by (job) (merlion_directory_sync_skipped) > 0
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "The directory sync skips {{ $value }} invalid or conflicting entries"
+          description: "Those users or addresses may receive no mail. mailctl directory status DOMAIN lists them."
       - alert: MerlionPasswordsGuessed
         expr: sum by (job) (rate(merlion_logins_failed_total{reason=~"no such user|wrong password|too many tries"}[10m])) > 1
         for: 30m

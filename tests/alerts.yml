@@ -149,6 +149,19 @@ tests:
       - { eval_time: 100m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionUnusualSending"}', value: 1 }] }
       - { eval_time: 150m, expr: *firing, exp_samples: [] }
 
+  - name: directory sync
+    interval: 1m
+    input_series:
+      - { series: 'merlion_directory_sync_stale{job="merlion",instance="n1"}', values: 0x10 1x20 0x100 }
+      - { series: 'merlion_directory_sync_stale{job="merlion",instance="n2"}', values: 0x130 }
+      - { series: 'merlion_directory_sync_held{job="merlion",instance="n1"}', values: 0x40 1x10 0x80 }
+      - { series: 'merlion_directory_sync_skipped{job="merlion",instance="n1"}', values: 3x130 }
+    promql_expr_test:
+      - { eval_time: 13m, expr: *firing, exp_samples: [] }
+      - { eval_time: 20m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionDirectorySyncStale"}', value: 1 }] }
+      - { eval_time: 45m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionDirectorySyncHeld"}', value: 1 }] }
+      - { eval_time: 70m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionDirectoryEntriesSkipped"}', value: 1 }] }
+
   - name: mail
     interval: 1m
     input_series:

@@ -1,4 +1,5 @@
 /* mailctl user list and user show. Main loop; a sorted list scans the users on the compute pool. */
+#include "node/admin/directory_sync.h"
 #include "node/admin/apply.h"
 #include "node/admin/mail.h"
 #include "node/admin/sieve.h"
@@ -262,6 +263,7 @@ static void user_show_now(struct admin_call *c)
     suspension_show(v, &a, data);
     logins_show(v, &a, data);
     admin_sieve_summarize(c, v, a.id, data);
+    admin_directory_user_show(v, &a, data);
     store_view_close(&v);
     admin_ok(c, data);
 }

@@ -2,6 +2,7 @@
 #include "base/hash.h"
 #include "node/admin/apply.h"
 #include "node/admin/attributes.h"
+#include "node/admin/directory_sync.h"
 #include "node/admin/hosted.h"
 #include "node/admin/mail.h"
 #include "node/admin/referrers.h"
@@ -196,13 +197,18 @@ static void user_lock_set(struct admin_call *c, bool locked)
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
 
+static void user_lock_now(struct admin_call *c)
+{
+    user_lock_set(c, true);
+}
+
 void admin_user_lock(struct admin_call *c)
 {
     if (admin_arg_bool(&c->request, "refuse_mail") && admin_arg_bool(&c->request, "only_sending"))
         admin_fail(c, ERR_INVALID, "see: mailctl user lock --help",
                    "specify --refuse-mail or --only-sending, not both");
     else
-        user_lock_set(c, true);
+        admin_directory_lock_take(c, user_lock_now);
 }
 
 void admin_user_unlock(struct admin_call *c)
