@@ -79,13 +79,19 @@ static bool has_groups(struct slice text)
     return true;
 }
 
-/* How many letters of the prefix are among the first characters. */
-static unsigned prefix_letters(struct slice s)
+/* Does it start with the prefix but for one wrong, missing, extra or swapped character? s is longer than the prefix. */
+static bool has_mistyped_prefix(struct slice s)
 {
-    unsigned n = 0;
-    for (size_t i = 0; i < PREFIX_N; i++)
-        n += memchr(s.p, PREFIX[i], s.n > PREFIX_N ? PREFIX_N + 1 : s.n) != NULL;
-    return n;
+    const char *prefix = PREFIX;
+    size_t at = 0;
+    while (at < PREFIX_N - 1 && s.p[at] == (uint8_t)prefix[at])
+        at++;
+    size_t rest = PREFIX_N - at - 1;
+    if (memcmp(s.p + at + 1, prefix + at + 1, rest) == 0 || memcmp(s.p + at, prefix + at + 1, rest) == 0 ||
+        memcmp(s.p + at + 1, prefix + at, rest + 1) == 0)
+        return true;
+    return s.p[at] == (uint8_t)prefix[at + 1] && s.p[at + 1] == (uint8_t)prefix[at] &&
+           memcmp(s.p + at + 2, prefix + at + 2, rest - 1) == 0;
 }
 
 bool app_password_resembles(struct slice text)
@@ -95,8 +101,8 @@ bool app_password_resembles(struct slice text)
     bool resembles = has_prefix_at(s, 0);
     for (size_t at = 1; at + RANDOM_N <= s.n; at++) /* pasted behind something else */
         resembles = resembles || has_prefix_at(s, at);
-    if (s.n >= RANDOM_N + PREFIX_N - 2 && s.n <= RANDOM_N + PREFIX_N + 2) /* a typo in the prefix */
-        resembles = resembles || prefix_letters(s) >= PREFIX_N - 1;
+    if (s.n >= RANDOM_N + PREFIX_N - 2 && s.n <= RANDOM_N + PREFIX_N + 2)
+        resembles = resembles || has_mistyped_prefix(s);
     resembles = resembles || (has_groups(text) && has_random_part(s)); /* without the prefix */
     mem_wipe(normal, sizeof normal);
     return resembles;

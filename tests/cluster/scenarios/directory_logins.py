@@ -1,0 +1,85 @@
+"""Which logins of directory users reach OpenLDAP: the cache, shared binds, lockout protection, app passwords and outages."""
+import json
+from concurrent.futures import ThreadPoolExecutor
+
+from scenarios.app_passwords import PROTOCOLS, Session, login, refused, wait_closed
+from support.cluster import PASSWORD, check, wait_for
+from support.ldap import Slapd
+
+ANN, BOB, CY = "ann@example.org", "bob@example.org", "cy@example.org"
+TEMPORARY = {"imap": "UNAVAILABLE", "pop3": "SYS/TEMP", "submission": "454", "managesieve": "TRYLATER"}
+
+
+def at_once(nodes, user, passwords):
+    """IMAP logins, spread over the nodes. Returns their refusals."""
+    with ThreadPoolExecutor(len(passwords)) as pool:
+        return list(pool.map(lambda i: Session(nodes[i % len(nodes)], "imap", passwords[i], user).refusal, range(len(passwords))))
+
+
+def cache(nodes, slapd):
+    check(not any(at_once(nodes[:1], ANN, [PASSWORD] * 8)), "the right password was refused")
+    check(slapd.binds("ann") == 1, f"{slapd.binds('ann')} binds for concurrent logins")
+    slapd.stop()
+    for node in nodes:
+        wait_for(lambda: not Session(node, "imap", PASSWORD).refusal, 60, f"{node.name} lacks the cached login")
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda protocol: refused(nodes[0], protocol, PASSWORD, TEMPORARY[protocol], BOB), PROTOCOLS))
+    check('event="login failed"' not in nodes[0].log_text(), "an outage was logged as a failed login")
+    slapd.start()
+    wait_for(lambda: not Session(nodes[0], "imap", PASSWORD, BOB).refusal, 60, "no login after the outage")
+
+
+def app_passwords(admin, node, slapd):
+    password = json.loads(admin.ctl("user", "app-password", "add", ANN, "Phone", "--json").stdout)["password"]
+    binds = slapd.binds("ann")
+    login(node, "imap", password)
+    admin.ctl("user", "app-password", "remove", ANN, "Phone")
+    refusals = at_once([node], ANN, [password, password[:-1], password[1:], "n" + password[1:], password + "x"])
+    check(all("AUTHENTICATIONFAILED" in r for r in refusals), refusals)
+    check(Session(node, "managesieve", "").refusal, "an empty password was accepted")
+    check(slapd.binds("ann") == binds, "an app password or an empty one reached the directory")
+    r = admin.ctl("user", "passwd", ANN, "--password-stdin", text=PASSWORD + "!\n", ok=False)
+    check(r.returncode != 0 and "LDAP directory" in r.stderr, r.stderr)
+
+
+def password_change(admin, node, slapd):
+    """The new password is tried before it is right."""
+    session = login(node, "imap", PASSWORD)
+    refused(node, "imap", "the new password")
+    slapd.set_password("ann", "the new password")
+    admin.ctl("directory", "sync", "example.org")
+    wait_closed([session])
+    login(node, "imap", "the new password")
+    refused(node, "imap", PASSWORD)
+
+
+def lockout(nodes, slapd):
+    """Without a cache, so that each login needs the directory."""
+    slapd.configure(nodes[0], "example.org", "--cache-time", "0")
+    check(all(at_once(nodes, CY, ["an old password"] * 6)), "a wrong password was accepted")
+    check(slapd.binds("cy") == 1, f"{slapd.binds('cy')} binds for one wrong password")
+    check(all(at_once(nodes, CY, [f"guess {i}" for i in range(12)])), "a wrong password was accepted")
+    check(slapd.binds("cy") == 3, f"{slapd.binds('cy')} failed binds from an unknown network")
+
+    login(nodes[0], "imap", PASSWORD, BOB)
+    binds = slapd.binds("bob")
+    refusals = at_once(nodes[:1], BOB, [f"guess {i}" for i in range(12)])
+    check(slapd.binds("bob") == binds + 4 and sum("UNAVAILABLE" in r for r in refusals) == 8, refusals)
+    login(nodes[0], "imap", PASSWORD, BOB)
+    check(slapd.binds("bob") == binds + 5, "the owner's login did not bind")
+
+
+def run(t):
+    cluster = t.cluster()
+    admin, node, _ = cluster.nodes
+    admin.ctl("domain", "add", "example.org")
+    with Slapd(t.folder("slapd")) as slapd:
+        for user in ANN, BOB, CY:
+            slapd.add_user(user.split("@")[0], user)
+        slapd.configure(admin, "example.org", "--cache-time", "3600")
+        admin.ctl("directory", "sync", "example.org")
+        cache(cluster.nodes, slapd)
+        app_passwords(admin, node, slapd)
+        password_change(admin, node, slapd)
+        lockout(cluster.nodes, slapd)
+    cluster.verify()
