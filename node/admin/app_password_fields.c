@@ -59,7 +59,7 @@ static bool hash_read(struct slice text, struct body_hash *hash_r)
            hex_decode(slice_from(text, prefix.n), hash_r->b, sizeof hash_r->b) == 0;
 }
 
-static const char *entry_add(struct app_passwords *list, json_t *given)
+static const char *password_add(struct app_passwords *list, json_t *given)
 {
     struct app_password p = {0};
     const char *name = NULL, *hash = NULL;
@@ -87,7 +87,7 @@ const char *app_passwords_field_read(const json_t *given, struct buf *out)
     if (!json_is_array(given) || json_array_size(given) > APP_PASSWORDS_MAX)
         return "a list of up to 20 app passwords from mailctl export --hashes";
     for (size_t i = 0; i < json_array_size(given); i++) {
-        const char *expected = entry_add(&list, json_array_get(given, i));
+        const char *expected = password_add(&list, json_array_get(given, i));
         if (expected)
             return expected;
     }
