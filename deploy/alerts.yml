@@ -194,7 +194,7 @@ groups:
           summary: "The directory sync skips {{ $value }} invalid or conflicting entries"
           description: "Those users or addresses may receive no mail. mailctl directory status DOMAIN lists them."
       - alert: MerlionPasswordsGuessed
-        expr: sum by (job) (rate(merlion_logins_failed_total{reason=~"no such user|wrong password|too many tries"}[10m])) > 1
+        expr: sum by (job) (rate(merlion_logins_failed_total{reason=~"no such user|wrong password|too many tries|app password required"}[10m])) > 1
         for: 30m
         labels: { severity: ticket }
         annotations:

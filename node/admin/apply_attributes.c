@@ -208,7 +208,9 @@ static void edit_describe(const struct attribute_field *f, const struct edit *e,
     } else if (e->value.n == 0) {
         buf_append_str(out, " removed");
     }
-    if (e->value.n == 0 || !f->value_read)
+    if (e->value.n && f->secret)
+        buf_append_str(out, " changed");
+    if (e->value.n == 0 || !f->value_read || f->secret)
         return;
     json_t *value = value_json(f, e->value);
     char *text = json_is_string(value) ? NULL : json_dumps(value, JSON_ENCODE_ANY);
@@ -324,12 +326,12 @@ static void field_write(struct store_view *v, struct attribute_owner owner, cons
     json_decref(l.entries);
 }
 
-json_t *apply_attributes_write(struct store_view *v, struct attribute_owner owner, json_t *line)
+json_t *apply_attributes_write(struct store_view *v, struct attribute_owner owner, bool hashes, json_t *line)
 {
     if (store_attribute_count(v, owner) == 0)
         return line;
     for (const struct attribute_field *f = attribute_fields; f->name; f++)
-        if (f->owners & 1U << owner.kind)
+        if ((f->owners & 1U << owner.kind) && (hashes || !f->secret))
             field_write(v, owner, f, line);
     return line;
 }

@@ -12,7 +12,7 @@ bool apply_attribute_take(struct apply *a, struct apply_item *i, const char *nam
 void apply_cluster_take(struct apply *a, unsigned line, json_t *object);
 /* After the owners have been planned. */
 void apply_attributes_plan(struct apply *a, struct store_view *v);
-/* Adds the owner's fields to a line of an export, which it returns. */
-json_t *apply_attributes_write(struct store_view *v, struct attribute_owner owner, json_t *line);
+/* Adds the owner's fields to a line of an export, which it returns. hashes: the secret ones too. */
+json_t *apply_attributes_write(struct store_view *v, struct attribute_owner owner, bool hashes, json_t *line);
 
 #endif

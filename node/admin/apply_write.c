@@ -35,7 +35,7 @@ static bool domain_write(void *arg, const struct store_domain *d)
     }
     json_t *line = json_pack("{s:o, s:o}", "domain", admin_text(d->name), "catch_all",
                              admin_text(d->catch_all.n ? d->catch_all : SLICE_LITERAL("none")));
-    line_write(w, apply_attributes_write(w->v, owner_domain(d->name), line));
+    line_write(w, apply_attributes_write(w->v, owner_domain(d->name), w->hashes, line));
     return true;
 }
 
@@ -54,7 +54,7 @@ static bool user_write(void *arg, const struct store_account *a)
         json_object_set_new(line, "held", json_true());
     if (w->hashes)
         json_object_set_new(line, "hash", admin_text(a->password));
-    line_write(w, apply_attributes_write(w->v, owner_account(a->id), line));
+    line_write(w, apply_attributes_write(w->v, owner_account(a->id), w->hashes, line));
     buf_close(&quota);
     return true;
 }
@@ -63,13 +63,13 @@ static bool alias_write(void *arg, struct slice address, struct slice targets)
 {
     struct writing *w = arg;
     json_t *line = json_pack("{s:o, s:o}", "alias", admin_text(address), "targets", admin_texts(targets));
-    line_write(w, apply_attributes_write(w->v, owner_alias(address), line));
+    line_write(w, apply_attributes_write(w->v, owner_alias(address), w->hashes, line));
     return true;
 }
 
 static void cluster_write(struct writing *w)
 {
-    json_t *line = apply_attributes_write(w->v, owner_cluster(), json_pack("{s:b}", "cluster", true));
+    json_t *line = apply_attributes_write(w->v, owner_cluster(), w->hashes, json_pack("{s:b}", "cluster", true));
     if (json_object_size(line) > 1)
         line_write(w, line);
     else

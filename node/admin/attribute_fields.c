@@ -1,5 +1,6 @@
 #include "node/admin/attribute_fields.h"
 
+#include "node/admin/app_passwords.h"
 #include "node/admin/apply_hosted.h"
 #include "node/admin/directory.h"
 #include "node/admin/expiry_rules.h"
@@ -43,6 +44,10 @@ const struct attribute_field attribute_fields[] = {
     {"name", SCOPE_USER, DISPLAY_NAME_ATTRIBUTE, .value_read = display_name_read, .advisory = true},
     {"protocols", SCOPE_USER | SCOPE_DOMAIN, PROTOCOL_ATTRIBUTE_PREFIX, .entry_read = protocol_read,
      .value_read = on_off_read, .notify = true},
+    {"app_passwords", SCOPE_USER, APP_PASSWORDS_ATTRIBUTE, .value_read = app_passwords_field_read,
+     .value_write = app_passwords_field_write, .notify = true, .secret = true},
+    {"app_password_policy", SCOPE_ANY, APP_PASSWORD_POLICY_ATTRIBUTE, .value_read = app_password_policy_field_read,
+     .notify = true},
     {"expire", SCOPE_ANY, EXPIRY_PREFIX, .entry_read = expiry_mailbox_read, .value_read = expiry_days_read,
      .value_write = expiry_days_write, .entries_max = EXPIRY_RULES_MAX},
     {"old_server", SCOPE_DOMAIN, ATTRIBUTE_OLD_SERVER, .value_read = old_server_field_read},

@@ -29,6 +29,7 @@ struct attribute_field {
     uint32_t entries_max;                        /* of one owner; 0: only the store's limit */
     bool notify;                                 /* AttributesSet.notify */
     bool before_users;                           /* apply_change.before_users */
+    bool secret;   /* exported only with --hashes, and its value is in no plan or audit record */
     bool advisory; /* before the format with attributes, apply skips it instead of refusing the file */
 };
 #define ATTRIBUTE_LISTED "1"

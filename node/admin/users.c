@@ -11,6 +11,7 @@
 #include "node/auth/foreign.h"
 #include "node/auth/password.h"
 #include "node/auth/policy.h"
+#include "node/auth/session_credential.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/admin/invisible.h"
 
@@ -171,6 +172,23 @@ void admin_user_name(struct admin_call *c)
     admin_synced(c, user_name_now);
 }
 
+/* False: the call has failed. */
+static bool password_is_local(struct admin_call *c)
+{
+    struct store_view *v;
+    struct store_account a;
+    char address[ADMIN_ADDRESS_MAX];
+    if (store_view_open(c->host->services->store, &v))
+        return true;
+    bool external =
+        store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0 && account_uses_directory(v, &a, NULL);
+    store_view_close(&v);
+    if (external)
+        admin_fail(c, ERR_DENIED, "change it in the directory, or run: mailctl user app-password add ADDRESS NAME",
+                   "the password of %s is kept in the domain's LDAP directory", arg(c, "address"));
+    return !external;
+}
+
 static void user_passwd_now(struct admin_call *c)
 {
     COMMAND(UserSet, user_set, USER_SET);
@@ -182,7 +200,8 @@ static void user_passwd_now(struct admin_call *c)
 
 void admin_user_passwd(struct admin_call *c)
 {
-    password_then(c, user_passwd_now);
+    if (!admin_is_member(c->host) || password_is_local(c))
+        password_then(c, user_passwd_now);
 }
 
 static void user_lock_set(struct admin_call *c, bool locked)

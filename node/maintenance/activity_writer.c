@@ -63,6 +63,11 @@ static void update_plan(struct activity_writer *w, struct store_view *v, const s
     struct buf value = {0};
     if (!activity_decode(stored, &u->record))
         return;
+    if (p->use_n) {
+        struct app_passwords list;
+        app_passwords_get(v, p->account, &list);
+        activity_uses_prune(&u->record, &list);
+    }
     u->pending = *p;
     u->outcome = unusual_merge(&u->record, p, policy, now);
     if (!u->outcome.due) {
