@@ -9,6 +9,7 @@
 #include "protocol/imap/text.h"
 #include "protocol/mime/charset.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { SUBSCRIPTIONS_MAX = 1 << 24 };
@@ -225,13 +226,11 @@ static void inbox_translate(struct tree *t)
 /* "Name (2)". *number is the last one in use. */
 static const char *name_number(struct tree *t, const char *name, unsigned *number)
 {
-    struct buf b = {0};
-    do {
-        buf_clear(&b);
-        buf_printf(&b, "%s (%u)%c", name, ++*number, '\0');
-    } while (folder_find(t, (const char *)buf_slice(&b).p));
-    const char *numbered = arena_str(&t->s.names, slice_first(buf_slice(&b), buf_len(&b) - 1));
-    buf_close(&b);
+    size_t size = strlen(name) + sizeof " (4294967295)";
+    char *numbered = arena_alloc(&t->s.names, size);
+    do
+        snprintf(numbered, size, "%s (%u)", name, ++*number);
+    while (folder_find(t, numbered));
     return numbered;
 }
 

@@ -244,8 +244,9 @@ static void chunk_add(struct field_plan *p, const struct edit *edits, size_t n)
 
 static void chunks_add(struct field_plan *p)
 {
-    const struct edit *edits = (const struct edit *)buf_slice(&p->edits).p;
-    size_t n = buf_len(&p->edits) / sizeof *edits;
+    struct slice all = buf_slice(&p->edits);
+    const struct edit *edits = (const struct edit *)all.p;
+    size_t n = all.n / sizeof *edits;
     for (size_t first = 0, end = 0; first < n; first = end) {
         for (size_t bytes = 0; end < n && end - first < ATTRIBUTE_CHANGES_MAX && bytes < COMMAND_BYTES; end++)
             bytes += edits[end].value.n;

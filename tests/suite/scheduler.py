@@ -16,7 +16,8 @@ import tempfile
 import time
 from collections.abc import Iterable
 
-STEP_TIMEOUT_S = 3600
+LIVE_TIMEOUT_S = 3600
+BATCH_TIMEOUT_S = 3 * 3600  # includes the time in which live steps leave it no CPU
 FAILURE_LINES = 40
 MEMORY_FILESYSTEM, MEMORY_NEEDED = "/dev/shm", 8 << 30
 PRIVATE_NETWORK = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
@@ -134,12 +135,13 @@ class Scheduler:
     def collect(self) -> None:
         for step in list(self.running):
             assert step.process
+            timeout = LIVE_TIMEOUT_S if step.slots else BATCH_TIMEOUT_S
             if step.process.poll() is not None:
                 self.end(step, step.process.returncode == 0)
-            elif time.monotonic() - step.started > STEP_TIMEOUT_S:
+            elif time.monotonic() - step.started > timeout:
                 self.stop(step)
                 with open(self.log_of(step), "a") as log:
-                    print(f"stopped after {STEP_TIMEOUT_S} s", file=log)
+                    print(f"stopped after {timeout} s", file=log)
                 self.end(step, False)
 
     def run(self) -> bool:
