@@ -119,8 +119,9 @@ static struct sender_match scope_match(struct sender_matcher *m, struct attribut
         return best;
     if (!m->prepared)
         candidates_prepare(m);
-    const struct candidate *candidates = (const struct candidate *)buf_slice(&m->candidates).p;
-    for (size_t i = 0; i < buf_len(&m->candidates) / sizeof *candidates; i++) {
+    struct slice all = buf_slice(&m->candidates);
+    const struct candidate *candidates = (const struct candidate *)all.p;
+    for (size_t i = 0; i < all.n / sizeof *candidates; i++) {
         const struct candidate *c = &candidates[i];
         struct slice value;
         if (c->rank < best_rank || store_attribute_get(m->view, owner, c->name, &value) != 0)

@@ -100,7 +100,7 @@ static bool string_character_read(struct sieve_compiler *c)
         return nul_fail(c);
     if (peek(l) == '\r')
         return sieve_compile_fail(c, l->at, "a string must not contain CR without LF");
-    buf_append_byte(&l->string, take(l, 1).p[0]);
+    buf_append_slice(&l->string, take(l, 1));
     return true;
 }
 

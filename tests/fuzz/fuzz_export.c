@@ -15,7 +15,8 @@ static void quoting_check(struct slice message)
     mbox_quoter_feed(&q, slice_first(message, message.n / 2), &out);
     mbox_quoter_feed(&q, slice_from(message, message.n / 2), &out);
     bool is_exact = mbox_quoter_end(&q, &out);
-    ENSURE(!memmem(buf_slice(&out).p, buf_len(&out), "\nFrom ", 6));
+    struct slice quoted = buf_slice(&out);
+    ENSURE(quoted.p && !memmem(quoted.p, quoted.n, "\nFrom ", 6));
     buf_truncate(&out, buf_len(&out) - 1);
     mbox_text_unquote(&out);
     export_fields_unescape(&out);

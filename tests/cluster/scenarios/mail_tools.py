@@ -10,7 +10,7 @@ import stat
 import subprocess
 import threading
 
-from support.cluster import PASSWORD, check, needs, wait_for
+from support.cluster import check, needs, wait_for
 from support.mail import Imap, Smtp
 
 SCRIPT = b'require "fileinto";\r\nif header :contains "subject" "never" { fileinto "Work"; }\r\n'

@@ -200,7 +200,8 @@ def administration(w):
         check(w.run(line, ok=False).returncode != 0, f"{line} is accepted")
     check(w.run("export").stdout == before, "bad input changes something")
     entries = w.json("sender list")["entries"]
-    check(len(entries) == 7 and {"for": "cluster", "sender": "spam.example", "action": "block", "comment": "ticket"} in entries, f"{entries}")
+    check(len(entries) == 7 and {"for": "cluster", "sender": "spam.example", "action": "block", "comment": "ticket"} in entries,
+          f"{entries}")
 
     many = {f"n{i}.example": "block" for i in range(900)}
     w.node.ctl("apply", "-", "--yes", text=json.dumps({"cluster": True, "sender_rules": many}) + "\n" +
