@@ -34,6 +34,7 @@ struct bind {
     uint32_t fingerprints[SECRETS_MAX];
     unsigned fingerprint_n, record_tries;
     uint32_t reserved; /* our lockout.pending; 0: none */
+    enum lockout_trust trust;
     enum login_outcome outcome;
 };
 
@@ -176,7 +177,10 @@ static void result_record(struct bind *b)
         r.lockout = (struct lockout){.version = r.lockout.version, .pending = r.lockout.pending};
     else if (b->outcome == LOGIN_WRONG_PASSWORD)
         lockout_add_failure(&r.lockout, b->fingerprints[0], r.now);
-    if (reserved || b->outcome == LOGIN_WRONG_PASSWORD || (b->outcome == LOGIN_ACCEPTED && r.stored.n))
+    else if (b->check.unanswered)
+        lockout_add_unanswered(&r.lockout, &r.policy, b->trust, r.now);
+    if (reserved || b->check.unanswered || b->outcome == LOGIN_WRONG_PASSWORD ||
+        (b->outcome == LOGIN_ACCEPTED && r.stored.n))
         record_write(b, &r, result_recorded);
     else
         result_recorded(b, 0);
@@ -224,16 +228,20 @@ static void bind_reserved(struct bind *b, int status)
         bind_end(b, LOGIN_UNCHECKED, "the cluster cannot record the attempt");
 }
 
-static enum lockout_decision decision_make(const struct bind *b, const struct record *r)
+static enum lockout_trust trust_get(const struct bind *b)
 {
     const struct login *l = b->first;
-    enum lockout_trust trust = l->guess.at_home ? TRUST_NETWORK : TRUST_NONE;
-    bool repeated = false;
     if (guesses_password_has(b->services->guesses, b->check.account, l->proof.bytes, clock_steady_ms()))
-        trust = TRUST_PASSWORD;
+        return TRUST_PASSWORD;
+    return l->guess.at_home ? TRUST_NETWORK : TRUST_NONE;
+}
+
+static enum lockout_decision decision_make(const struct bind *b, const struct record *r)
+{
+    bool repeated = false;
     for (unsigned i = 0; i < b->fingerprint_n; i++)
         repeated = repeated || lockout_has_password(&r->lockout, b->fingerprints[i]);
-    return lockout_decide(&r->lockout, &r->policy, trust, repeated, r->now);
+    return lockout_decide(&r->lockout, &r->policy, b->trust, repeated, r->now);
 }
 
 static void bind_decide(struct bind *b)
@@ -247,6 +255,7 @@ static void bind_decide(struct bind *b)
         bind_end(b, LOGIN_UNCHECKED, "the store cannot be read");
         return;
     }
+    b->trust = trust_get(b);
     switch (decision_make(b, &r)) {
     case LOCKOUT_BIND:
         ldap_password_check(b->services->ldap, &b->check);

@@ -78,3 +78,13 @@ void lockout_add_failure(struct lockout *r, uint32_t fingerprint, uint32_t now)
         memmove(r->passwords, r->passwords + 1, --r->password_n * sizeof r->passwords[0]);
     r->passwords[r->password_n++] = fingerprint;
 }
+
+void lockout_add_unanswered(struct lockout *r, const struct lockout_policy *policy, enum lockout_trust trust,
+                            uint32_t now)
+{
+    /* A trusted password also leaves the attempt of a known network: a change of the directory's settings ends its trust. */
+    uint32_t most = policy->threshold - (trust == TRUST_PASSWORD ? 2 : 1);
+    if (r->failures < most)
+        r->failures++;
+    r->failed = now;
+}

@@ -58,5 +58,8 @@ bool lockout_has_password(const struct lockout *r, uint32_t fingerprint);
 enum lockout_decision lockout_decide(const struct lockout *r, const struct lockout_policy *policy,
                                      enum lockout_trust trust, bool repeated, uint32_t now);
 void lockout_add_failure(struct lockout *r, uint32_t fingerprint, uint32_t now);
+/* A bind that got no reply. It counts as a failure, but never takes the last attempt of a password that was accepted before. */
+void lockout_add_unanswered(struct lockout *r, const struct lockout_policy *policy, enum lockout_trust trust,
+                            uint32_t now);
 
 #endif

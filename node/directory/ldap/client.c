@@ -237,7 +237,7 @@ static int bind_status(int code)
         return ERR_DENIED;
     case LDAP_BUSY:
     case LDAP_UNAVAILABLE:
-        return ERR_UNAVAILABLE;
+        return ERR_BUSY;
     default:
         return ERR_PROTOCOL;
     }

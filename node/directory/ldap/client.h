@@ -69,7 +69,8 @@ void ldap_client_set_deadline(struct ldap_client *client, int64_t deadline_ms);
 /* False if it is empty (servers accept that as an unauthenticated bind, RFC 4513 5.1.2), contains a NUL or is too long. */
 bool ldap_password_is_usable(struct slice password);
 /* A simple bind. ERR_DENIED: the server refused the credentials, or the password is not usable and was not sent. Other errors say
- * nothing about the password; after ERR_PROTOCOL, an unexpected result code, the connection still works. */
+ * nothing about the password. ERR_BUSY (the server declined) and ERR_PROTOCOL (an unexpected result code) are replies, after
+ * which the connection still works. */
 int ldap_client_bind(struct ldap_client *client, const char *dn, struct slice password, struct err_detail *e);
 /* Binds as the service account, or anonymously if there is none. */
 int ldap_client_bind_service(struct ldap_client *client, struct slice password, struct err_detail *e);

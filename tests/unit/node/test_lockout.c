@@ -123,6 +123,37 @@ static void test_a_lost_result_counts_as_a_failure(void **state)
     assert_int_equal(lockout_decide(&r, &policy, TRUST_NONE, false, w.now), LOCKOUT_RESERVE);
 }
 
+/* Returns whether the bind was sent. */
+static bool unanswered_login(enum lockout_trust trust)
+{
+    struct lockout r = load();
+    enum lockout_decision decision = lockout_decide(&r, &policy, trust, false, w.now);
+    if (decision != LOCKOUT_BIND && decision != LOCKOUT_RESERVE)
+        return false;
+    lockout_add_unanswered(&r, &policy, trust, w.now);
+    store(&r);
+    return true;
+}
+
+static void test_unanswered_guesses_count(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 10; i++)
+        assert_int_equal(unanswered_login(TRUST_NETWORK), i < policy.threshold - 1);
+    for (uint32_t i = 0; i < 10; i++)
+        assert_true(unanswered_login(TRUST_PASSWORD));
+    assert_true(login(RIGHT, TRUST_PASSWORD));
+}
+
+static void test_retries_during_an_outage_leave_an_attempt(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 10; i++)
+        assert_true(unanswered_login(TRUST_PASSWORD));
+    assert_false(login(RIGHT, TRUST_NONE));
+    assert_true(login(RIGHT, TRUST_NETWORK));
+}
+
 static void test_stored_form(void **state)
 {
     (void)state;
@@ -141,9 +172,14 @@ int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
-        TEST(test_no_rate_of_guesses_locks_the_account), TEST(test_a_guesser_does_not_keep_the_owner_out),
-        TEST(test_a_stale_device_leaves_room),           TEST(test_a_password_that_becomes_right),
-        TEST(test_a_lost_result_counts_as_a_failure),    TEST(test_stored_form),
+        TEST(test_no_rate_of_guesses_locks_the_account),
+        TEST(test_a_guesser_does_not_keep_the_owner_out),
+        TEST(test_a_stale_device_leaves_room),
+        TEST(test_a_password_that_becomes_right),
+        TEST(test_a_lost_result_counts_as_a_failure),
+        TEST(test_stored_form),
+        TEST(test_unanswered_guesses_count),
+        TEST(test_retries_during_an_outage_leave_an_attempt),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
