@@ -1,11 +1,11 @@
-/* What mailctl reads for the directory commands: an optional password, and a CA file that maild may be unable to open. */
+/* The password of the directory commands, which is optional. */
 #ifndef CTL_DIRECTORY_H
 #define CTL_DIRECTORY_H
 
 #include "ctl/options.h"
 
-bool directory_takes_input(const struct admin_verb *verb);
-/* Adds them to o->args. */
-int directory_input_take(struct options *o, struct err_detail *detail);
+bool directory_takes_password(const struct admin_verb *verb);
+/* Adds it to o->args. */
+int directory_password_take(struct options *o, struct err_detail *detail);
 
 #endif

@@ -510,11 +510,11 @@ static enum ctl_exit verb_run(struct options *o)
         return ctl_file_fail(o, rv, detail.text);
     rv = confirmed(o, &detail);
     if (rv == 0)
-        rv = directory_takes_input(o->verb) ? directory_input_take(o, &detail) : secret_take(o, &detail);
+        rv = file_arguments_read(o->verb, o->args, &detail);
+    if (rv == 0)
+        rv = directory_takes_password(o->verb) ? directory_password_take(o, &detail) : secret_take(o, &detail);
     if (rv == 0)
         rv = value_take(o, &detail);
-    if (rv == 0)
-        rv = file_arguments_read(o->verb, o->args, &detail);
     if (rv != 0)
         return fail(o, rv, detail.text, NULL);
     rv = admin_args_check(o->verb, o->args, &detail);

@@ -185,9 +185,12 @@ static int object_update(struct admin_call *c, json_t *object, struct err_detail
 {
     const json_t *args = c->request.args;
     const char *plaintext = admin_arg_string(&c->request, "plaintext");
+    const char *ca_file = admin_arg_string(&c->request, "ca_file");
     for (size_t i = 0; i < MEMBER_N; i++)
         if (members[i].argument)
             member_update(object, members[i].member, json_incref(json_object_get(args, members[i].argument)));
+    if (ca_file && !*ca_file)
+        json_object_del(object, "ca");
     if (plaintext)
         member_update(object, "plaintext", json_boolean(strcmp(plaintext, "on") == 0));
     if (!json_object_get(object, "preset") || !json_object_get(object, "servers") || !json_object_get(object, "base"))
@@ -245,12 +248,13 @@ static json_t *config_json(const char *domain, const struct ldap_config *config)
             map, json_pack("{s:s,s:s?}", "field", ldap_field_names[i], "attribute", config->attributes[i]));
     if (config->ca)
         snprintf(trust, sizeof trust, "%u from --ca-file", ldap_ca_count(config->ca));
-    return json_pack("{s:s,s:s,s:o,s:b,s:s,s:s?,s:s,s:s,s:s,s:s?,s:i,s:i,s:i,s:o}", "domain", domain, "preset",
+    return json_pack("{s:s,s:s,s:o,s:b,s:s,s:s?,s:s,s:s,s:s,s:s?,s:i,s:i,s:i,s:i,s:o}", "domain", domain, "preset",
                      config->preset, "servers", servers, "plaintext", plaintext, "trust", trust, "bind_dn",
                      config->bind_dn, "base", config->base, "user_filter", config->user_filter, "group_base",
                      config->group_base, "group_filter", config->group_filter, "sync_interval_ms",
                      (int)config->sync_interval_s * 1000, "cache_time_ms", (int)config->cache_s * 1000,
-                     "server_timeout_ms", (int)config->timeout_s * 1000, "map", map);
+                     "unstamped_cache_time_ms", (int)config->unstamped_cache_s * 1000, "server_timeout_ms",
+                     (int)config->timeout_s * 1000, "map", map);
 }
 
 static void show_now(struct admin_call *c)

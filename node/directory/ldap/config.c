@@ -233,12 +233,14 @@ int ldap_config_from_json(const json_t *object, struct ldap_config *config_r, st
 {
     const struct reading r = {object, config_r, e};
     int rc;
-    *config_r = (struct ldap_config){.sync_interval_s = 20, .cache_s = 300, .timeout_s = 5};
+    *config_r = (struct ldap_config){.sync_interval_s = 20, .cache_s = 3600, .unstamped_cache_s = 300, .timeout_s = 5};
     if ((rc = preset_read(&r)) || (rc = servers_read(&r)) || (rc = account_read(&r)) || (rc = searches_read(&r)) ||
-        (rc = seconds_read(&r, "sync_interval", 1, 86400, &config_r->sync_interval_s)) ||
-        (rc = seconds_read(&r, "cache_time", 0, 86400, &config_r->cache_s)) ||
+        (rc = seconds_read(&r, "sync_interval", 0, 86400, &config_r->sync_interval_s)) ||
+        (rc = seconds_read(&r, "cache_time", 0, 3600, &config_r->cache_s)) ||
         (rc = seconds_read(&r, "server_timeout", 1, 60, &config_r->timeout_s)))
         ldap_config_close(config_r);
+    else if (json_object_get(object, "cache_time"))
+        config_r->unstamped_cache_s = config_r->cache_s;
     return rc;
 }
 

@@ -255,7 +255,11 @@ static void mapping_report(struct run *r, const struct ldap_record *record)
     field_report(r, LDAP_FIELD_ALIASES, PASSED, buf_slice(&aliases));
     field_report(r, LDAP_FIELD_NAME, PASSED, record->name);
     field_report(r, LDAP_FIELD_QUOTA, PASSED, slice_str(quota));
-    field_report(r, LDAP_FIELD_DISABLED, PASSED, slice_str(record->disabled ? "yes" : "no"));
+    if (record->disabled_unknown)
+        report(r, "mapping", FAILED, "let the service account read userAccountControl",
+               "userAccountControl is missing, so the sync skips this entry");
+    else
+        field_report(r, LDAP_FIELD_DISABLED, PASSED, slice_str(record->disabled ? "yes" : "no"));
     field_report(r, LDAP_FIELD_PASSWORD_STAMP, PASSED, record->password_stamp);
     buf_close(&aliases);
 }

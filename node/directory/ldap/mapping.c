@@ -103,6 +103,12 @@ static bool is_disabled(const char *attribute, struct slice value)
     return false;
 }
 
+static bool is_disabled_unknown(const char *attribute, struct slice value)
+{
+    uint64_t flags;
+    return is_named(attribute, "userAccountControl") && slice_u64(value, UINT32_MAX, &flags) != 0;
+}
+
 /* accountExpires counts 100 ns since 1601; 0 and INT64_MAX mean never. */
 static bool has_expired(struct slice value, int64_t now_ms)
 {
@@ -120,11 +126,20 @@ void ldap_record_read(const struct ldap_config *config, const struct ldap_entry 
         .password_stamp = first_value(entry, LDAP_FIELD_PASSWORD_STAMP),
         .disabled = is_disabled(config->attributes[LDAP_FIELD_DISABLED], first_value(entry, LDAP_FIELD_DISABLED)) ||
                     has_expired(first_value(entry, LDAP_QUERY_EXPIRES), now_ms),
+        .disabled_unknown =
+            is_disabled_unknown(config->attributes[LDAP_FIELD_DISABLED], first_value(entry, LDAP_FIELD_DISABLED)),
         .members = entry->attributes[LDAP_FIELD_MEMBERS],
     };
     record_r->has_quota =
         quota_read(config->attributes[LDAP_FIELD_QUOTA], first_value(entry, LDAP_FIELD_QUOTA), &record_r->quota);
     addresses_read(entry, a, record_r);
+}
+
+uint32_t ldap_record_cache_s(const struct ldap_config *config, const struct ldap_record *record)
+{
+    bool stamp_is_synced = record->password_stamp.n && config->sync_interval_s && !record->disabled_unknown;
+    uint32_t most = stamp_is_synced ? config->cache_s : config->unstamped_cache_s;
+    return most - (uint32_t)(checksum64(record->id) % (most / 4 + 1));
 }
 
 /* ---- GUIDs ---- */

@@ -23,11 +23,15 @@ struct ldap_record {
     bool has_quota; /* false: not mapped, absent or not a size */
     uint64_t quota; /* bytes; 0: unlimited */
     bool disabled;
+    bool disabled_unknown; /* of a user: userAccountControl, which every user has, is missing or not a number */
     struct ldap_values members;
 };
 /* Reads an entry of one of the queries above. `aliases` is allocated in the arena. now_ms: wall time, for accountExpires. */
 void ldap_record_read(const struct ldap_config *config, const struct ldap_entry *entry, int64_t now_ms, struct arena *a,
                       struct ldap_record *record_r);
+/* For how long a user's accepted password is cached. Each user gets up to a quarter less than the configured time, so that users
+ * who logged in together do not bind together again. */
+uint32_t ldap_record_cache_s(const struct ldap_config *config, const struct ldap_record *record);
 
 enum { LDAP_GUID_N = 16, LDAP_GUID_TEXT_N = 36 };
 bool ldap_attribute_is_guid(const char *attribute);

@@ -53,6 +53,7 @@ struct login {
     unsigned entry_n;
     const char *dn;
     bool disabled;
+    uint32_t cache_s;
 };
 
 static int fail(struct credential_check *check, int status, const char *reason)
@@ -182,6 +183,7 @@ static int entry_found(void *arg, const struct ldap_entry *entry)
     ldap_record_read(&l->connection->config, entry, clock_wall_ms(), &l->arena, &record);
     l->dn = arena_str(&l->arena, slice_str(entry->dn));
     l->disabled = record.disabled;
+    l->cache_s = ldap_record_cache_s(&l->connection->config, &record);
     return 0;
 }
 
@@ -248,11 +250,12 @@ static int user_bind(struct login *l)
         return fail(l->check, ERR_DENIED, "disabled in the directory");
     int rc = ldap_client_bind(c->client, l->dn, l->check->secret, &e);
     if (rc == 0) {
-        l->check->cache_s = c->config.cache_s;
+        l->check->cache_s = l->cache_s;
         return 0;
     }
     if (rc == ERR_DENIED)
         return fail(l->check, ERR_DENIED, "the directory refused the password");
+    l->check->unanswered = rc != ERR_BUSY && rc != ERR_PROTOCOL;
     ldap_client_free(&c->client);
     if (rc == ERR_PROTOCOL) /* it may concern this user alone */
         log_event(LOG_WARN, "directory bind failed", LOG_S("dn", l->dn), LOG_S("why", e.text));
@@ -304,6 +307,7 @@ void ldap_password_check(struct ldap_service *service, struct credential_check *
     check->status = 0;
     check->reason = NULL;
     check->cache_s = 0;
+    check->unanswered = false;
     if (login_submit(service, check) != 0)
         finish(service, check);
 }

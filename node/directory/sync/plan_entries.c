@@ -184,6 +184,9 @@ static void subject_read(struct planner *p, struct subject *s)
         anonymous_read(p, s, address);
     } else if (s->frozen) {
         planner_skip(p, s, "another entry has the same id");
+    } else if (s->entry->record.disabled_unknown && !s->entry->group) {
+        planner_skip(p, s, "userAccountControl is missing: check the service account's permissions");
+        s->frozen = true;
     } else {
         *(s->entry->group ? &p->plan->groups : &p->plan->users) += 1;
         s->wanted = planner_place(p, address);

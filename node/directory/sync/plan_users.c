@@ -133,6 +133,8 @@ static void user_plan(struct planner *p, const struct user *u)
         p->plan->managed.users++;
         p->plan->removals.users += !s;
     }
+    if (s && s->entry->record.disabled_unknown)
+        return;
     if (s && !s->frozen)
         profile_plan(&update, s);
     if (s && !s->entry->record.disabled) {

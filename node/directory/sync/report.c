@@ -30,7 +30,7 @@ static bool is_held(const struct sync_domain *domain)
 
 static bool is_stale(const struct sync_domain *domain)
 {
-    return !is_held(domain) && age_ms(domain) > STALE_INTERVALS * domain->interval_ms &&
+    return domain->interval_ms && !is_held(domain) && age_ms(domain) > STALE_INTERVALS * domain->interval_ms &&
            (domain->outcome == SYNC_FAILED || age_ms(domain) > STALE_SLOW_MS);
 }
 
@@ -55,7 +55,8 @@ static struct totals totals_get(struct directory_sync *d)
     pthread_mutex_lock(&d->lock);
     LIST_EACH(it, next, &d->domains) {
         const struct sync_domain *domain = container_of(it, struct sync_domain, item);
-        t.age_ms = age_ms(domain) > t.age_ms ? age_ms(domain) : t.age_ms;
+        if (domain->interval_ms && age_ms(domain) > t.age_ms)
+            t.age_ms = age_ms(domain);
         t.stale += is_stale(domain);
         t.held += is_held(domain);
         t.skipped += domain->skipped;

@@ -91,6 +91,8 @@ static void domains_merge(struct directory_sync *d, struct list *found)
         struct sync_domain *new = container_of(it, struct sync_domain, item);
         struct sync_domain *old = sync_map_get(&known, slice_str(new->name));
         if (old && old->config != new->config) {
+            if (old->interval_ms == 0 && !old->succeeded) /* no sync was due so far */
+                old->fresh_ms = new->fresh_ms;
             old->config = new->config;
             old->interval_ms = new->interval_ms;
             old->due_ms = 0;
@@ -295,7 +297,8 @@ static struct sync_domain *most_overdue(struct directory_sync *d)
     int64_t now = clock_steady_ms();
     LIST_EACH(it, next, &d->domains) {
         struct sync_domain *domain = container_of(it, struct sync_domain, item);
-        if (domain->due_ms <= now && (!best || domain->due_ms < best->due_ms) && !is_running(d, domain->name))
+        if (domain->interval_ms && domain->due_ms <= now && (!best || domain->due_ms < best->due_ms) &&
+            !is_running(d, domain->name))
             best = domain;
     }
     return best;

@@ -16,9 +16,9 @@ enum sync_outcome { SYNC_PENDING, SYNC_OK, SYNC_HELD, SYNC_FAILED, SYNC_OUTCOMES
 struct sync_domain {
     struct list item; /* ordered by name */
     char name[SYNC_DOMAIN_BYTES];
-    uint64_t config; /* a checksum */
-    int64_t interval_ms, due_ms;
-    int64_t fresh_ms; /* the last success, or when this leader took the domain up */
+    uint64_t config;             /* a checksum */
+    int64_t interval_ms, due_ms; /* interval_ms 0: manual syncs only */
+    int64_t fresh_ms;            /* the last success, or when this leader took the domain up */
     bool succeeded;
     /* The last sync. */
     enum sync_outcome outcome;

@@ -67,7 +67,7 @@ static struct slice address_of(struct rig *r, struct slice word)
 }
 
 /* "ID ADDRESS OPTION...". An ID that starts with "g" is a group's. "-": none. Options: +ALIAS, >MEMBER, =QUOTA, ~NAME, *STAMP,
- * /NAME for the DN (default: the id), and "!" for disabled. */
+ * /NAME for the DN (default: the id), "!" for disabled, and "?" if that is unknown. */
 static void line_add(struct rig *r, struct slice line)
 {
     static struct slice aliases[WORDS_MAX];
@@ -89,6 +89,7 @@ static void line_add(struct rig *r, struct slice line)
         record.name = word.p[0] == '~' ? value : record.name;
         record.password_stamp = word.p[0] == '*' ? value : record.password_stamp;
         record.disabled |= word.p[0] == '!';
+        record.disabled_unknown |= word.p[0] == '?';
         name = word.p[0] == '/' ? value : name;
     }
     assert_int_equal(sync_snapshot_add(&r->snapshot, (const char *)affixed(r, "cn=", name, ",dc=a").p, group, &record),
@@ -338,6 +339,17 @@ static void an_administrators_lock_stays(void **state)
     fx_attribute_set(&r->f, "4", ATTRIBUTE_DIRECTORY_LOCK, ""); /* as mailctl user lock does */
     lock(r, "e@a.org", ACCOUNT_ACTIVE);
     EXPECT("1 a; 2 b; 3 c; 4 d; 5 e !", "a#1(no-login) b#2(no-sending) c#3(locked) d#4(no-login) e#5(no-login)");
+}
+
+static void an_unknown_state_changes_no_lock(void **state)
+{
+    struct rig *r = *state;
+    synced(r, "1 ann +a; 2 bob !; 3 eve; g1 all >1 >2");
+    EXPECT("1 ann +a ?; 2 bob ?; 3 eve ! ?; 4 joe ?; g1 all >1 >2 ?", "ann#1 bob#2(no-login) eve#3 a>ann all>ann,bob");
+    assert_int_equal(r->plan.skip_n, 4);
+    assert_non_null(strstr(skips(r), "cn=4,dc=a: userAccountControl is missing"));
+    assert_false(r->plan.held);
+    EXPECT("1 ann +a; 2 bob; 3 eve; 4 joe; g1 all >1 >2", "ann#1 bob#2 eve#3 joe#4 a>ann all>ann,bob");
 }
 
 static void local_accounts_are_adopted(void **state)
@@ -650,6 +662,7 @@ int main(void)
         TEST(users_are_added_and_updated),
         TEST(leavers_are_locked_and_receive_mail),
         TEST(an_administrators_lock_stays),
+        TEST(an_unknown_state_changes_no_lock),
         TEST(local_accounts_are_adopted),
         TEST(recreated_entries_are_adopted_on_request),
         TEST(local_aliases_are_not_replaced),

@@ -48,6 +48,7 @@ static void config_refuses_bad_input(void **state)
         "{\"map\":{\"id\":\"none\"}}",
         "{\"map\":{\"name\":\"a)(b\"}}",
         "{\"server_timeout\":0}",
+        "{\"cache_time\":3601}",
         "{\"plaintext\":\"yes\"}",
     };
     struct ldap_config config;
@@ -129,6 +130,53 @@ static void values_are_interpreted(void **state)
         assert_int_equal(record.has_quota ? record.quota : 0, cases[i].quota);
     }
     arena_close(&a);
+}
+
+static void a_missing_account_control_is_noticed(void **state)
+{
+    struct ldap_config config = {.attributes[LDAP_FIELD_DISABLED] = "userAccountControl"};
+    struct ldap_values values[LDAP_QUERY_ATTRIBUTES] = {{0}};
+    const struct ldap_entry entry = {"cn=x", values};
+    const struct slice enabled = SLICE_LITERAL("512");
+    struct ldap_record record;
+    struct arena a = {0};
+    (void)state;
+    ldap_record_read(&config, &entry, 0, &a, &record);
+    assert_true(record.disabled_unknown);
+    ldap_record_read(&(struct ldap_config){.attributes[LDAP_FIELD_DISABLED] = "nsAccountLock"}, &entry, 0, &a, &record);
+    assert_false(record.disabled_unknown);
+    values[LDAP_FIELD_DISABLED] = (struct ldap_values){&enabled, 1};
+    ldap_record_read(&config, &entry, 0, &a, &record);
+    assert_false(record.disabled_unknown);
+    arena_close(&a);
+}
+
+static void cache_times_are_spread(void **state)
+{
+    static const struct {
+        const char *config, *stamp;
+        uint32_t most;
+    } cases[] = {
+        {"{}", "1", 3600},
+        {"{}", "", 300},
+        {"{\"sync_interval\":0}", "1", 300},
+        {"{\"cache_time\":1000}", "", 1000},
+        {"{\"cache_time\":0}", "1", 0},
+    };
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        struct ldap_config config;
+        uint32_t most = cases[i].most, shortest = UINT32_MAX, longest = 0;
+        assert_int_equal(config_make(cases[i].config, &config), 0);
+        for (uint32_t id = 0; id < 100; id++) {
+            struct ldap_record record = {.id = slice_make(&id, sizeof id), .password_stamp = slice_str(cases[i].stamp)};
+            uint32_t s = ldap_record_cache_s(&config, &record);
+            shortest = s < shortest ? s : shortest;
+            longest = s > longest ? s : longest;
+        }
+        assert_true(longest <= most && shortest >= most - most / 4 && longest - shortest >= most / 5);
+        ldap_config_close(&config);
+    }
 }
 
 /* ---- the scripted server ---- */
@@ -280,9 +328,14 @@ static void incomplete_results_are_errors(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(config_refuses_bad_input),    cmocka_unit_test(config_reads_servers_and_overrides),
-        cmocka_unit_test(filters_are_escaped),         cmocka_unit_test(values_are_interpreted),
-        cmocka_unit_test(pages_and_ranges_are_joined), cmocka_unit_test(incomplete_results_are_errors),
+        cmocka_unit_test(config_refuses_bad_input),
+        cmocka_unit_test(config_reads_servers_and_overrides),
+        cmocka_unit_test(filters_are_escaped),
+        cmocka_unit_test(values_are_interpreted),
+        cmocka_unit_test(a_missing_account_control_is_noticed),
+        cmocka_unit_test(cache_times_are_spread),
+        cmocka_unit_test(pages_and_ranges_are_joined),
+        cmocka_unit_test(incomplete_results_are_errors),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
