@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-enum { HELP_WIDTH = 80 };
+enum { HELP_WIDTH = 80, ARGUMENT_WIDTH = 18 };
 
 /* The column where the text of a list item ("  TERM  text") starts; 0 for any other line. */
 static size_t item_indent(struct slice line)
@@ -69,19 +69,23 @@ void help_wrap(struct slice text, struct buf *out)
     }
 }
 
-/* A list item whose text is `text` followed by `more`. */
-static void item_write(const char *term, const char *text, const char *more, struct buf *out)
+/* A list item whose text is `text` followed by `more`. The term is padded to `width`. */
+static void item_write(int width, const char *term, const char *text, const char *more, struct buf *out)
 {
     struct buf line = {0};
 
-    buf_printf(&line, "  %-18s  %s%s", term, text, more);
+    buf_printf(&line, "  %-*s  %s%s", width, term, text, more);
     help_wrap(buf_slice(&line), out);
     buf_close(&line);
 }
 
 static void verb_line(const struct admin_verb *verb, struct buf *out)
 {
-    item_write(verb->name, verb->summary, "", out);
+    size_t width = 0;
+
+    for (size_t i = 0; i < admin_verb_n; i++)
+        width = strlen(admin_verbs[i].name) > width ? strlen(admin_verbs[i].name) : width;
+    item_write((int)width, verb->name, verb->summary, "", out);
 }
 
 static void options_write(struct buf *out)
@@ -191,12 +195,12 @@ static void arguments_write(const struct admin_verb *verb, struct buf *out)
         else
             option_name(a->name, name, sizeof(name));
         snprintf(choices, sizeof(choices), "; one of: %s", a->choices ? a->choices : "");
-        item_write(name, a->help, a->choices ? choices : "", &list);
+        item_write(ARGUMENT_WIDTH, name, a->help, a->choices ? choices : "", &list);
     }
     if (verb->wait)
-        item_write("--wait", "wait ", verb->wait, &list);
+        item_write(ARGUMENT_WIDTH, "--wait", "wait ", verb->wait, &list);
     if (strcmp(verb->name, "status") == 0)
-        item_write("--watch", "refresh every second until interrupted", "", &list);
+        item_write(ARGUMENT_WIDTH, "--watch", "refresh every second until interrupted", "", &list);
     if (buf_len(&list) > 0) {
         buf_append_str(out, "\nArguments:\n");
         buf_append_slice(out, buf_slice(&list));
