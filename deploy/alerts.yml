@@ -193,6 +193,13 @@ groups:
         annotations:
           summary: "The directory sync skips {{ $value }} invalid or conflicting entries"
           description: "Those users or addresses may receive no mail. mailctl directory status DOMAIN lists them."
+      - alert: MerlionOidcProviderFailing
+        expr: max by (job) (merlion_oidc_providers_failing) > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The OpenID provider of {{ $value }} domains is failing"
+          description: "Token logins may get temporary errors. Passwords and mail delivery are not affected. mailctl oidc test DOMAIN shows the failing step. See guide/single-sign-on.md."
       - alert: MerlionPasswordsGuessed
         expr: sum by (job) (rate(merlion_logins_failed_total{reason=~"no such user|wrong password|too many tries|app password required"}[10m])) > 1
         for: 30m

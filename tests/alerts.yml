@@ -162,6 +162,16 @@ tests:
       - { eval_time: 45m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionDirectorySyncHeld"}', value: 1 }] }
       - { eval_time: 70m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionDirectoryEntriesSkipped"}', value: 1 }] }
 
+  - name: single sign-on
+    interval: 1m
+    input_series:
+      - { series: 'merlion_oidc_providers_failing{job="merlion",instance="n1"}', values: 0x10 1x20 0x20 }
+      - { series: 'merlion_oidc_providers_failing{job="merlion",instance="n2"}', values: 0x50 }
+    promql_expr_test:
+      - { eval_time: 15m, expr: *firing, exp_samples: [] }
+      - { eval_time: 25m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionOidcProviderFailing"}', value: 1 }] }
+      - { eval_time: 40m, expr: *firing, exp_samples: [] }
+
   - name: mail
     interval: 1m
     input_series:
