@@ -1,7 +1,7 @@
 """Samba as an Active Directory domain controller: add, proxyAddresses, a group, password change, rename, disable and expiry."""
 import json
 
-from scenarios.directory_login import accepted, ask, refused, steps
+from scenarios.directory_servers import accepted, ask, refused, steps
 from support.cluster import Skipped, check, wait_for
 from support.mail import Imap, Smtp
 from support.samba import BASE, PASSWORD, Samba

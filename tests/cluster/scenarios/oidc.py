@@ -7,6 +7,7 @@ from support.cluster import PASSWORD, check, wait_for
 from support.ldap import Slapd
 from support.mail import Imap
 from support.oidc import CLIENT_SECRET, PROTOCOLS, package_folder, providers_start, token_login
+from support.restore import restored_node
 
 ANN, BOB, EVE = "ann@example.org", "bob@example.org", "eve@example.net"
 
@@ -170,7 +171,7 @@ def users_from_ldap(t, cluster, provider):
     node.ctl("oidc", "remove", "staff.example", "--yes")
 
 
-def secret_is_kept(cluster, ours):
+def secret_is_kept(cluster, ours, backup):
     node = cluster.nodes[0]
     exported = node.ctl("export").stdout
     shown = [exported, node.ctl("oidc", "show", "example.org", "--json").stdout, node.ctl("audit").stdout]
@@ -182,6 +183,7 @@ def secret_is_kept(cluster, ours):
     node.ctl("cluster", "renew")
     node.ctl("domain", "rename", "example.org", "renamed.example")
     expect("accepted", "an opaque token after apply, renew and rename", node, "ann@renamed.example", ours.token(ANN, format="opaque"))
+    node.ctl("backup", backup)
     for domain in ("renamed.example", "example.net"):
         node.ctl("oidc", "remove", domain, "--yes")
     wait_for(lambda: not any(map(offers_tokens, cluster.nodes)), 30, "OAUTHBEARER is still offered")
@@ -216,5 +218,10 @@ def run(t):
     bare_names(node, ours)
     users_from_ldap(t, cluster, theirs)
     t.say("users from LDAP")
-    secret_is_kept(cluster, ours)
+    backup = t.folder("backup")
+    secret_is_kept(cluster, ours, backup)
     cluster.verify()
+    node = restored_node(cluster, backup)
+    wait_for(lambda: offers_tokens(node), 30, "OAUTHBEARER is not offered after a restore")
+    for form in ("jwt", "opaque"):
+        expect("accepted", f"{form} after a restore", node, "ann@renamed.example", ours.token(ANN, format=form))

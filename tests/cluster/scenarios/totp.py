@@ -5,7 +5,6 @@ import contextlib
 import json
 import os
 import re
-import shutil
 import socket
 import subprocess
 import time
@@ -13,6 +12,7 @@ import urllib.parse
 
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.mail import Imap
+from support.restore import restored_node
 
 ANN, BOB = "ann@example.org", "bob@example.org"
 INVALID, NOT_FOUND, LATER, REFUSED = 2, 3, 4, 5
@@ -201,12 +201,7 @@ def restores(t, cluster):
     nothing_leaks(cluster, backup)
     cluster.verify()
 
-    for n in cluster.nodes:
-        n.kill()
-    shutil.rmtree(node.data)
-    subprocess.run([os.path.join(cluster.build, "maild"), "restore", "--config", node.conf, backup], check=True, capture_output=True)
-    node.start()
-    wait_for(node.ready, 60, "the restored node does not serve")
+    node = restored_node(cluster, backup)
     totp(node, "verify", ANN, ann.recovery[0], status=REFUSED)
     totp(node, "verify", ANN, ann.next())
     totp(node, "verify", ANN, ann.recovery[1])

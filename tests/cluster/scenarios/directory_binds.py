@@ -1,13 +1,33 @@
-"""Which logins of directory users reach OpenLDAP: the cache, shared binds, lockout protection, app passwords and outages."""
+"""Which logins of directory users reach OpenLDAP: the cache, lockout protection, app passwords, outages, a restore."""
 import json
+import socket
 from concurrent.futures import ThreadPoolExecutor
 
 from scenarios.app_passwords import PROTOCOLS, Session, login, refused, wait_closed
 from support.cluster import PASSWORD, check, wait_for
-from support.ldap import Slapd
+from support.ldap import Proxy, Slapd
+from support.restore import restored_node
 
-ANN, BOB, CY = "ann@example.org", "bob@example.org", "cy@example.org"
+ANN, BOB, CY, DEE, EVE = (f"{name}@example.org" for name in ("ann", "bob", "cy", "dee", "eve"))
 TEMPORARY = {"imap": "UNAVAILABLE", "pop3": "SYS/TEMP", "submission": "454", "managesieve": "TRYLATER"}
+
+
+class LossyProxy(Proxy):
+    """Closes a plaintext connection in place of the reply to a bind whose password starts with "lost"."""
+
+    def __init__(self, port):
+        self.doomed = set()
+        super().__init__(port, "ldap")
+
+    def pump(self, source, target):
+        try:
+            while (data := source.recv(65536)) and source not in self.doomed:
+                if b"lost " in data:
+                    self.doomed.add(target)
+                target.sendall(data)
+            target.shutdown(socket.SHUT_RDWR)
+        except OSError:
+            pass
 
 
 def at_once(nodes, user, passwords):
@@ -20,8 +40,7 @@ def cache(nodes, slapd):
     check(not any(at_once(nodes[:1], ANN, [PASSWORD] * 8)), "the right password was refused")
     check(slapd.binds("ann") == 1, f"{slapd.binds('ann')} binds for concurrent logins")
     slapd.stop()
-    for node in nodes:
-        wait_for(lambda: not Session(node, "imap", PASSWORD).refusal, 60, f"{node.name} lacks the cached login")
+    login(nodes[0], "imap", PASSWORD)
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(lambda protocol: refused(nodes[0], protocol, PASSWORD, TEMPORARY[protocol], BOB), PROTOCOLS))
     check('event="login failed"' not in nodes[0].log_text(), "an outage was logged as a failed login")
@@ -53,6 +72,15 @@ def password_change(admin, node, slapd):
     refused(node, "imap", PASSWORD)
 
 
+def before_the_sync(node, slapd):
+    login(node, "imap", PASSWORD, EVE)
+    slapd.set_password("eve", "changed")
+    login(node, "imap", "changed", EVE)
+    slapd.set_password("eve", "changed again")
+    slapd.disable("eve")
+    refused(node, "imap", "changed again", user=EVE)
+
+
 def lockout(nodes, slapd):
     """Without a cache, so that each login needs the directory."""
     slapd.configure(nodes[0], "example.org", "--cache-time", "0")
@@ -69,17 +97,47 @@ def lockout(nodes, slapd):
     check(slapd.binds("bob") == binds + 5, "the owner's login did not bind")
 
 
+def lost_replies(t, node, slapd):
+    """A lost reply marks one server as down, so the proxy is listed often enough."""
+    proxy = LossyProxy(slapd.port)
+    t.cleanups.append(proxy.end)
+    slapd.configure(node, "example.org", "--plaintext", "on", servers=[proxy.url] * 8)
+    login(node, "imap", PASSWORD, DEE)
+    for i in range(6):
+        refused(node, "imap", f"lost {i}", "UNAVAILABLE", DEE)
+    check(slapd.binds("dee") == 1 + 4, f"{slapd.binds('dee') - 1} binds without a reply")
+    login(node, "imap", PASSWORD, DEE)
+
+
+def restore(t, cluster, slapd):
+    """A login and a sync need the sealed bind password."""
+    admin, backup = cluster.nodes[0], t.folder("backup")
+    slapd.configure(admin, "example.org", "--plaintext", "off")
+    password = json.loads(admin.ctl("user", "app-password", "add", BOB, "--json").stdout)["password"]
+    admin.ctl("backup", backup)
+    node, binds = restored_node(cluster, backup), slapd.binds("bob")
+    login(node, "imap", password, BOB)
+    login(node, "imap", PASSWORD, BOB)
+    check(slapd.binds("bob") == binds + 1, "the restored node did not ask the directory")
+    slapd.add_user("fay", "fay@example.org")
+    node.ctl("directory", "sync", "example.org")
+    login(node, "imap", PASSWORD, "fay@example.org")
+
+
 def run(t):
     cluster = t.cluster()
     admin, node, _ = cluster.nodes
     admin.ctl("domain", "add", "example.org")
     with Slapd(t.folder("slapd")) as slapd:
-        for user in ANN, BOB, CY:
+        for user in ANN, BOB, CY, DEE, EVE:
             slapd.add_user(user.split("@")[0], user)
-        slapd.configure(admin, "example.org", "--cache-time", "3600")
+        slapd.configure(admin, "example.org", "--sync-interval", "3600", "--server-timeout", "30")
         admin.ctl("directory", "sync", "example.org")
         cache(cluster.nodes, slapd)
         app_passwords(admin, node, slapd)
         password_change(admin, node, slapd)
+        before_the_sync(node, slapd)
         lockout(cluster.nodes, slapd)
-    cluster.verify()
+        lost_replies(t, admin, slapd)
+        cluster.verify()
+        restore(t, cluster, slapd)

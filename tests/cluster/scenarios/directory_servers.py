@@ -1,4 +1,4 @@
-"""Logins against slapd, and mailctl directory: password change, a server that is down, slow or untrusted, guessing, a dead node."""
+"""mailctl directory against slapd: the configuration, a server that is slow or untrusted, a node that dies or stops."""
 import base64
 import json
 import os
@@ -8,12 +8,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Proxy, Slapd, certificates_make
-from support.mail import Imap, ImapNo, Smtp
+from support.mail import Imap, ImapNo
 
 DOMAIN, OTHER = "example.org", "example.net"
 ANN, ZOE = "ann@example.org", "zoe@example.net"
 USERS = 40
-LOCKOUT_THRESHOLD = 5  # the default of logins.lockout_threshold
 
 
 def ask(node, *words):
@@ -84,6 +83,7 @@ def configuration(w):
     for domain in DOMAIN, OTHER:
         node.ctl("domain", "add", domain)
     check(node.ctl("directory", "show", DOMAIN, ok=False).returncode == 3, "show without a directory")
+    w.recipe("Previewing the first sync")
     w.recipe("OpenLDAP")
     w.set("--server-timeout", "30")
     w.slapd.configure(node, OTHER, "--server-timeout", "30", "--cache-time", "0", "--user-filter", f"(mail=*@{OTHER})")
@@ -91,9 +91,10 @@ def configuration(w):
         node.ctl("directory", "sync", domain)
     shown = ask(node, "directory", "show", DOMAIN)
     for options in (["--server", "https://x"], ["--user-filter", "(a=b"], ["--user-filter", "(a=b)(c=d)"], ["--base", "example.org"],
-                    ["--map", "colour=x"], ["--map", "id=none"], ["--sync-interval", "0"], ["--ca-file", w.slapd.dir + "/ca.key"]):
+                    ["--map", "colour=x"], ["--map", "id=none"], ["--cache-time", "3601"], ["--ca-file", w.slapd.dir + "/ca.key"]):
         check(w.set(*options, ok=False).returncode == 2, f"{options} is accepted")
     check(ask(node, "directory", "show", DOMAIN) == shown and shown["bind_dn"] == SERVICE, "refused options changed something")
+    check((shown["cache_time_ms"], shown["unstamped_cache_time_ms"]) == (3600000, 300000), str(shown))
 
     exported = node.ctl("export").stdout
     line = next(row for row in map(json.loads, exported.splitlines()) if row.get("domain") == DOMAIN)
@@ -115,23 +116,13 @@ def configuration(w):
     check("--base" in w.failure()["hint"], "a base that does not exist")
     w.set("--base", BASE, "--password-stdin", text="wrong\n")
     check(w.failure()["step"] == "service bind" and deferred(node, ANN), "a wrong bind password")
-    w.set("--password-stdin", text=SERVICE_PASSWORD + "\n")
-
-
-def passwords(w):
-    check(all(accepted(node, ANN) for node in w.cluster.nodes), "ann cannot log in")
-    binds = w.slapd.binds("ann")
-    check(refused(w.node, ANN, "") and w.slapd.binds("ann") == binds, "an empty password is sent to the directory")
-    w.slapd.set_password("ann", "changed")
-    check(accepted(w.node, ANN, "changed"), "the new password does not work at once")
-    w.node.ctl("directory", "sync", DOMAIN)
-    check(refused(w.cluster.nodes[1], ANN, PASSWORD), "the old password outlives the sync")
-    w.set("--sync-interval", "3600")
-    w.slapd.disable("user40")
-    check(refused(w.node, "user40@" + DOMAIN, PASSWORD), "a disabled user logs in before the sync")
+    w.set("--sync-interval", "3600", "--password-stdin", text=SERVICE_PASSWORD + "\n")
 
 
 def certificates(w):
+    check(w.set("--ca-file", w.slapd.dir + "/none.pem", ok=False).returncode != 0, "a missing CA file is accepted")
+    w.set("--ca-file", "")
+    check("--ca-file" not in ask(w.node, "directory", "show", DOMAIN)["trust"], "an empty --ca-file keeps the CA")
     w.set("--ca-file", certificates_make(w.t.folder("other-ca")))
     user, binds = next(w.unused), w.slapd.binds()
     check("--ca-file" in w.failure()["hint"] and deferred(w.node, user), "an unknown CA")
@@ -142,18 +133,6 @@ def certificates(w):
     check(accepted(w.node, user), "the second server, without TLS")
     w.set("--plaintext", "off", "--server", w.slapd.url)
     check(accepted(w.node, next(w.unused)), "StartTLS")
-
-
-def outage(w):
-    cached, user = next(w.unused), next(w.unused)
-    check(accepted(w.node, cached), "before the outage")
-    w.slapd.stop()
-    check(accepted(w.node, cached) and deferred(w.node, user), "logins during the outage")
-    smtp = Smtp(w.node, "lmtp")
-    smtp.send("sam@far.example", [user], b"Subject: outage\r\n\r\ntext\r\n")
-    smtp.quit()
-    w.slapd.start()
-    wait_for(lambda: accepted(w.node, user), 30, "no login after the outage", every=0.3)
 
 
 def slow_server(w):
@@ -175,15 +154,6 @@ def slow_server(w):
     check("timed out" in node.log_text(), "the failure is not logged")
     w.proxy.flowing.set()
     w.set("--server", w.slapd.tls_url, "--server-timeout", "30")
-
-
-def guessing(w):
-    user = next(w.unused)
-    uid = user.split("@")[0]
-    with ThreadPoolExecutor(9) as pool:
-        check(not any(pool.map(lambda i: accepted(w.cluster.nodes[i % 3], user, f"guess {i}"), range(9))), "a guess is accepted")
-    failures = len(w.slapd.values(w.slapd.dn(uid), "pwdFailureTime"))
-    check(0 < failures < LOCKOUT_THRESHOLD and w.slapd.binds(uid) == failures, f"{failures} failures reached the directory")
 
 
 def node_death(w):
@@ -232,7 +202,7 @@ def run(t):
         slapd.add_user("ann", ANN)
         slapd.add_user("zoe", ZOE)
         w = World(t, slapd)
-        for part in configuration, passwords, certificates, outage, slow_server, node_death, shutdown, guessing, removal:
+        for part in configuration, certificates, slow_server, node_death, shutdown, removal:
             part(w)
             t.say(part.__name__.replace("_", " "))
         w.cluster.verify()
