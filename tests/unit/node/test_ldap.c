@@ -99,7 +99,7 @@ static void values_are_interpreted(void **state)
         int field;
         const char *attribute, *value;
         bool disabled;
-        uint64_t quota;
+        uint32_t quota;
     } cases[] = {
         {LDAP_FIELD_DISABLED, "userAccountControl", "66048", false, 0},
         {LDAP_FIELD_DISABLED, "userAccountControl", "66050", true, 0},
