@@ -19,8 +19,9 @@ static void filter_check(const struct ldap_config *config, struct slice in)
 {
     struct buf out = {0};
     ldap_filter_escape(in, &out);
-    for (size_t i = 0; i < buf_len(&out); i++)
-        ENSURE(!strchr("()*", buf_slice(&out).p[i]));
+    struct slice escaped = buf_slice(&out);
+    for (size_t i = 0; i < escaped.n; i++)
+        ENSURE(!strchr("()*", escaped.p[i]));
     buf_clear(&out);
     ldap_filter_by_id(config, in, &out);
     ENSURE(slice_find(buf_slice(&out), 0) == buf_len(&out) - 1);
