@@ -1,6 +1,8 @@
 /* The JSON forms of app passwords. */
 #include "node/admin/app_passwords.h"
 #include "node/auth/protocols.h"
+#include "node/auth/session_credential.h"
+#include "node/directory/address_tenure.h"
 
 #define HASH_PREFIX "sha256:"
 
@@ -109,6 +111,21 @@ json_t *app_passwords_field_write(struct slice stored)
                                app_password_time_write(p->created), "expires_ms", app_password_time_write(p->expires)));
     }
     return entries;
+}
+
+/* The sync gives a leaver's address to another account, which an older file cannot know. */
+const char *app_passwords_field_objection(struct store_view *v, const struct store_account *account, struct slice value)
+{
+    struct app_passwords given, present;
+    if (!account_uses_directory(v, account, NULL))
+        return NULL;
+    (void)app_passwords_decode(value, &given);
+    app_passwords_get(v, account->id, &present);
+    int64_t start = address_tenure_start(v, account);
+    for (const struct app_password *p = given.all; p < given.all + given.n; p++)
+        if (p->created <= start && !app_passwords_find_id(&present, app_password_id(p)))
+            return "they may have been made for an earlier holder of the address";
+    return NULL;
 }
 
 const char *app_password_policy_field_read(const json_t *given, struct buf *out)

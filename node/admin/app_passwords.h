@@ -19,6 +19,8 @@ json_t *app_password_time_write(uint32_t time);
 /* For attribute_fields.h. */
 const char *app_passwords_field_read(const json_t *given, struct buf *out);
 json_t *app_passwords_field_write(struct slice stored);
+const char *app_passwords_field_objection(struct store_view *v, const struct store_account *account,
+                                          struct slice value);
 const char *app_password_policy_field_read(const json_t *given, struct buf *out);
 
 #endif

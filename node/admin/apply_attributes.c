@@ -247,7 +247,7 @@ static void chunk_add(struct field_plan *p, const struct edit *edits, size_t n)
 static void chunks_add(struct field_plan *p)
 {
     const struct edit *edits = (const struct edit *)buf_slice(&p->edits).p;
-    size_t n = buf_len(&p->edits) / sizeof *edits;
+    size_t n = edits ? buf_len(&p->edits) / sizeof *edits : 0;
     for (size_t first = 0, end = 0; first < n; first = end) {
         for (size_t bytes = 0; end < n && end - first < ATTRIBUTE_CHANGES_MAX && bytes < COMMAND_BYTES; end++)
             bytes += edits[end].value.n;
@@ -255,10 +255,23 @@ static void chunks_add(struct field_plan *p)
     }
 }
 
-/* Returns whether the field is skipped. */
+static bool objection_show(struct field_plan *p, struct store_view *v)
+{
+    const struct attribute_field *f = p->field;
+    const json_t *wanted = json_object_get(p->wanted, f->attribute);
+    struct store_account account;
+    if (!f->objection || !wanted || store_account_find(v, slice_str(p->item->name), &account) != 0)
+        return false;
+    const char *why = f->objection(v, &account, stored_slice(wanted));
+    if (why)
+        buf_printf(&p->a->shown, "  user %s: \"%s\" is ignored: %s\n", p->item->name, f->name, why);
+    return why != NULL;
+}
+
+/* Returns whether the field is skipped until the upgrade is finalized. */
 static bool field_plan(struct field_plan *p, struct store_view *v, json_t *given)
 {
-    if (!wanted_read(p, given))
+    if (!wanted_read(p, given) || objection_show(p, v))
         return false;
     edits_find(p, v);
     if (buf_len(&p->edits) == 0 || store_view_format(v) >= STORE_FORMAT_ATTRIBUTES)

@@ -2,6 +2,7 @@
 #include "node/admin/apply_attributes.h"
 #include "node/admin/apply_hosted.h"
 #include "node/admin/apply_type.h"
+#include "node/admin/directory_sync.h"
 #include "node/auth/policy.h"
 #include "node/admin/settings.h"
 #include "node/admin/text_check.h"
@@ -220,6 +221,10 @@ static void user_set_plan(struct planning *p, struct apply_item *i, const struct
     i->set_quota = i->has_quota && i->quota != is->quota_bytes;
     i->set_messages = i->has_messages && i->messages != is->own_messages;
     i->set_state = i->state >= 0 && i->state != (int)is->state;
+    if (i->set_state && account_logs_in((enum account_state)i->state) && admin_directory_has_locked(p->v, is)) {
+        buf_printf(&p->a->shown, "  user %s: \"state\" is ignored: the directory sync has locked the user\n", i->name);
+        i->set_state = false;
+    }
     if (!i->set_quota && !i->set_messages && !i->set_state && !i->set_kept)
         return;
     change_add(p, APPLY_USER_SET, i);

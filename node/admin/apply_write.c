@@ -1,6 +1,7 @@
 /* The state as a declaration. */
 #include "node/admin/apply_attributes.h"
 #include "node/admin/apply_type.h"
+#include "node/admin/directory_sync.h"
 #include "node/admin/settings.h"
 #include "node/cluster/srs_setting.h"
 #include "protocol/admin/size.h"
@@ -46,15 +47,20 @@ static bool user_write(void *arg, const struct store_account *a)
     size_write(a->quota_bytes, &quota);
     json_t *line = json_pack("{s:o, s:o, s:s}", "user", admin_text(a->address), "quota", admin_text(buf_slice(&quota)),
                              "state", apply_state_names[a->state]);
+    /* Applied, the sync's lock would become an administrator's. Without it, the line must not carry credentials. */
+    bool locked_by_sync = admin_directory_has_locked(w->v, a);
+    bool hashes = w->hashes && !locked_by_sync;
+    if (locked_by_sync)
+        json_object_del(line, "state");
     if (a->own_messages != STORE_AS_ALL)
         json_object_set_new(line, "messages", json_integer((json_int_t)a->own_messages));
     if (a->keep_days != STORE_KEEP_AS_ALL)
         json_object_set_new(line, "retention", json_integer(a->keep_days));
     if (a->held)
         json_object_set_new(line, "held", json_true());
-    if (w->hashes)
+    if (hashes)
         json_object_set_new(line, "hash", admin_text(a->password));
-    line_write(w, apply_attributes_write(w->v, owner_account(a->id), w->hashes, line));
+    line_write(w, apply_attributes_write(w->v, owner_account(a->id), hashes, line));
     buf_close(&quota);
     return true;
 }

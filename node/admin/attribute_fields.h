@@ -26,11 +26,13 @@ struct attribute_field {
     const char *(*entry_read)(const char *given, struct buf *out);
     const char *(*value_read)(const json_t *given, struct buf *out);
     json_t *(*value_write)(struct slice stored); /* a new reference; NULL: admin_text */
-    uint32_t entries_max;                        /* of one owner; 0: only the store's limit */
-    bool notify;                                 /* AttributesSet.notify */
-    bool before_users;                           /* apply_change.before_users */
-    bool secret;   /* exported only with --hashes, and its value is in no plan or audit record */
-    bool advisory; /* before the format with attributes, apply skips it instead of refusing the file */
+    /* Optional, for a user's single value: why apply must not store it in this existing account, or NULL. */
+    const char *(*objection)(struct store_view *v, const struct store_account *account, struct slice value);
+    uint32_t entries_max; /* of one owner; 0: only the store's limit */
+    bool notify;          /* AttributesSet.notify */
+    bool before_users;    /* apply_change.before_users */
+    bool secret;          /* exported only with --hashes, and its value is in no plan or audit record */
+    bool advisory;        /* before the format with attributes, apply skips it instead of refusing the file */
 };
 #define ATTRIBUTE_LISTED "1"
 

@@ -86,3 +86,20 @@ void admin_attribute_set(struct admin_call *c, struct attribute_owner owner, str
     admin_propose(c, &command, name_key, NULL);
     arena_close(&arena);
 }
+
+static void first_done(struct admin_call *c)
+{
+    json_decref(c->answer);
+    c->answer = NULL;
+    c->finish = NULL;
+    mem_free(c->command);
+    c->command = NULL;
+    c->then(c);
+}
+
+void admin_propose_first(struct admin_call *c, const admin_command *command, const char *name_key, admin_handler *then)
+{
+    c->then = then;
+    c->finish = first_done;
+    admin_propose(c, command, name_key, NULL);
+}

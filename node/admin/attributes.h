@@ -40,5 +40,7 @@ bool admin_attributes_available(struct admin_call *c);
  * or conditions, pass the result of attributes_command to admin_propose. */
 void admin_attribute_set(struct admin_call *c, struct attribute_owner owner, struct slice name, struct slice value,
                          const char *name_key);
+/* Proposes a command that prepares for the call's main one. Then `then`, or the call fails. */
+void admin_propose_first(struct admin_call *c, const admin_command *command, const char *name_key, admin_handler *then);
 
 #endif

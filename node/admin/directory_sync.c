@@ -3,6 +3,8 @@
 
 #include "base/clock.h"
 #include "node/admin/attributes.h"
+#include "node/auth/lockout.h"
+#include "node/auth/session_credential.h"
 #include "node/directory/sync/attributes.h"
 #include "store/command.pb-c.h"
 #include "store/domains.h"
@@ -239,41 +241,67 @@ const struct admin_handler_entry admin_directory_sync_handlers[] = {
 
 /* ---- users ---- */
 
+bool admin_directory_has_locked(struct store_view *v, const struct store_account *account)
+{
+    return account->state == ACCOUNT_NO_LOGIN &&
+           sync_attribute(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_LOCK).n > 0 &&
+           account_uses_directory(v, account, NULL);
+}
+
+/* A held sync does not record that an entry is disabled or absent. Empty: the entry's state is not known. */
+static struct slice entry_state(struct store_view *v, const struct store_account *account)
+{
+    struct slice domain = slice_from(account->address, slice_find(account->address, '@') + 1);
+    struct slice state = sync_attribute(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_STATE);
+    if (!account_uses_directory(v, account, NULL))
+        return SLICE_LITERAL("");
+    return state.n || sync_attribute(v, owner_domain(domain), ATTRIBUTE_DIRECTORY_HOLD).n ? state
+                                                                                          : SLICE_LITERAL("enabled");
+}
+
 void admin_directory_user_show(struct store_view *v, const struct store_account *account, json_t *data)
 {
-    const struct attribute_owner owner = owner_account(account->id);
-    struct slice id = sync_attribute(v, owner, ATTRIBUTE_DIRECTORY_ID);
-    struct slice state = sync_attribute(v, owner, ATTRIBUTE_DIRECTORY_STATE);
-    bool locked = account->state == ACCOUNT_NO_LOGIN && sync_attribute(v, owner, ATTRIBUTE_DIRECTORY_LOCK).n > 0;
-    json_object_set_new(data, "source", json_string(id.n ? "directory" : "local"));
+    struct slice id = sync_attribute(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_ID);
+    bool managed = account_uses_directory(v, account, NULL);
+    json_object_set_new(data, "source", json_string(managed ? "directory" : "local"));
     if (id.n == 0)
         return;
-    state = state.n ? state : SLICE_LITERAL("enabled");
-    json_object_set_new(
-        data, "directory",
-        json_pack("{s:o, s:o, s:b}", "id", admin_text(id), "state", admin_text(state), "locked_by_sync", locked));
+    struct slice state = entry_state(v, account);
+    bool locked = admin_directory_has_locked(v, account);
+    json_object_set_new(data, "directory",
+                        json_pack("{s:o, s:o, s:b}", "id", admin_text(id), "state",
+                                  admin_text(state.n ? state : SLICE_LITERAL("unknown")), "locked_by_sync", locked));
     if (!json_object_get(data, "notes"))
         json_object_set_new(data, "notes", json_array());
-    json_array_append_new(json_object_get(data, "notes"),
-                          json_sprintf("The directory entry %.*s is %.*s.%s", (int)id.n, (const char *)id.p,
-                                       (int)state.n, (const char *)state.p,
-                                       locked ? " The sync has locked the user." : ""));
+    json_t *note;
+    if (state.n)
+        note = json_sprintf("The sync last recorded the directory entry %.*s as %.*s.%s", (int)id.n, (const char *)id.p,
+                            (int)state.n, (const char *)state.p, locked ? " The sync has locked the user." : "");
+    else if (managed)
+        note = json_string("The sync holds removals, so the directory entry may be disabled or gone: see mailctl "
+                           "directory status DOMAIN.");
+    else
+        note = json_string("The account came from a directory that is no longer connected.");
+    json_array_append_new(json_object_get(data, "notes"), note);
 }
 
-static void lock_taken(struct admin_call *c)
+void admin_directory_user_detach(struct arena *a, struct Merlion__AttributesSet *set, uint64_t account)
 {
-    json_decref(c->answer);
-    c->answer = NULL;
-    c->finish = NULL;
-    mem_free(c->command);
-    c->command = NULL;
-    c->then(c);
+    static const char *const names[] = {ATTRIBUTE_DIRECTORY_ID,    ATTRIBUTE_DIRECTORY_PASSWORD_STAMP,
+                                        ATTRIBUTE_DIRECTORY_STATE, ATTRIBUTE_DIRECTORY_LOCK,
+                                        ATTRIBUTE_DIRECTORY_QUOTA, ATTRIBUTE_DIRECTORY_RENAME,
+                                        LOCKOUT_ATTRIBUTE};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        attributes_command_add(a, set, owner_account(account), slice_str(names[i]), slice_str(""));
 }
 
-void admin_directory_lock_take(struct admin_call *c, admin_handler *then)
+/* Removes an attribute of the user in the argument "address", if that came from a directory. */
+static void attribute_clear(struct admin_call *c, const char *name, admin_handler *then)
 {
     char lower[ADMIN_ADDRESS_MAX];
     struct store_account account;
+    struct arena a = {0};
+    Merlion__Command command;
     struct store_view *v = view_open(c);
     if (!v)
         return;
@@ -284,8 +312,18 @@ void admin_directory_lock_take(struct admin_call *c, admin_handler *then)
         then(c);
         return;
     }
-    c->then = then;
-    c->finish = lock_taken;
-    admin_attribute_set(c, owner_account(account.id), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_LOCK), slice_str(""),
-                        "address");
+    attributes_command_add(&a, attributes_command(&a, &command), owner_account(account.id), slice_str(name),
+                           slice_str(""));
+    admin_propose_first(c, &command, "address", then);
+    arena_close(&a);
+}
+
+void admin_directory_lock_take(struct admin_call *c, admin_handler *then)
+{
+    attribute_clear(c, ATTRIBUTE_DIRECTORY_LOCK, then);
+}
+
+void admin_directory_lockout_clear(struct admin_call *c, admin_handler *then)
+{
+    attribute_clear(c, LOCKOUT_ATTRIBUTE, then);
 }

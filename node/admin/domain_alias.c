@@ -138,6 +138,11 @@ static void removed(struct admin_call *c)
     rename_scan(c, remaining_find, report);
 }
 
+static void identity_warn(struct admin_call *c, json_t *data)
+{
+    rename_identity_note(data, rename_argument(c, "name"));
+}
+
 static void remove_now(struct admin_call *c)
 {
     Merlion__Command command = MERLION__COMMAND__INIT;
@@ -147,6 +152,8 @@ static void remove_now(struct admin_call *c)
     op.name = rename_argument(c, "name");
     command.op_case = MERLION__COMMAND__OP_DOMAIN_ALIAS_REMOVE;
     command.domain_alias_remove = &op;
+    if (rename_has_identity_service(c, op.name))
+        c->after = identity_warn;
     c->finish = removed;
     admin_propose(c, &command, "name", "see: mailctl domain alias list");
 }

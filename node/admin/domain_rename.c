@@ -37,6 +37,8 @@ static void report(struct admin_call *c, json_t *remaining)
     rename_note(c->answer, alias ? json_sprintf("%s is now an alias of %s.", old, new)
                                  : json_sprintf("Mail for %s is no longer accepted.", old));
     rename_note(c->answer, json_sprintf("Publish the records that mailctl domain dns %s prints.", new));
+    if (!alias && rename_has_identity_service(c, new))
+        rename_identity_note(c->answer, old);
     rename_remaining(c, remaining, old);
     admin_ok(c, c->answer);
 }

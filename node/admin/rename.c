@@ -3,6 +3,7 @@
 
 #include "node/admin/referrers.h"
 #include "node/admin/text_check.h"
+#include "node/directory/sync/attributes.h"
 #include "store/domains.h"
 
 #include <stdio.h>
@@ -104,6 +105,25 @@ void rename_remaining(struct admin_call *c, json_t *found, const char *name)
     if (!found)
         rename_note(c->answer, json_sprintf("The node is stopping and did not check what still refers to %s.", name));
     json_object_set_new(c->answer, "remaining", found ? found : json_null());
+}
+
+bool rename_has_identity_service(const struct admin_call *c, const char *domain)
+{
+    struct store_view *v;
+    if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v))
+        return false;
+    struct attribute_owner owner = owner_domain(store_domain_primary(v, slice_str(domain)));
+    bool has = sync_attribute(v, owner, ATTRIBUTE_LDAP).n > 0 || sync_attribute(v, owner, ATTRIBUTE_OIDC).n > 0;
+    store_view_close(&v);
+    return has;
+}
+
+void rename_identity_note(json_t *answer, const char *gone)
+{
+    rename_note(answer,
+                json_sprintf("The domain has a directory or an OIDC provider. Change any addresses in %s there: "
+                             "the sync treats such users as gone, and their tokens are refused.",
+                             gone));
 }
 
 const struct admin_handler_entry admin_rename_handlers[] = {

@@ -26,5 +26,9 @@ void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *
 void rename_note(json_t *answer, json_t *line);
 /* Adds what still refers to `name` to c->answer as "remaining", with notes. Takes the reference, which may be NULL. */
 void rename_remaining(struct admin_call *c, json_t *found, const char *name);
+/* Does the domain's directory or OIDC provider name its users by address? False if the store cannot be read. */
+bool rename_has_identity_service(const struct admin_call *c, const char *domain);
+/* Warns that such a service must stop using the name `gone`. */
+void rename_identity_note(json_t *answer, const char *gone);
 
 #endif

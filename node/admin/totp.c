@@ -100,7 +100,8 @@ static void request_done(struct task *task)
     const struct totp_request *r = &t->request;
 
     if (r->status != 0) {
-        admin_fail(t->call, r->status, hint_of(r->status), "%s: %s", t->user.name, r->why.text);
+        admin_fail(t->call, r->status, r->user_locked ? "see: mailctl user show" : hint_of(r->status), "%s: %s",
+                   t->user.name, r->why.text);
     } else {
         if (r->action != TOTP_SHOW)
             log_event(LOG_INFO, "admin", LOG_S("verb", t->call->request.verb->name), LOG_S("object", t->user.name));

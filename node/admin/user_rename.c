@@ -2,9 +2,13 @@
  *
  * The store has no index from an address to what refers to it, so the operation searches first and names the aliases and
  * catch-alls in the command. Forwards follow with a command each. A second search reports what is left. */
+#include "node/admin/attributes.h"
+#include "node/admin/directory_sync.h"
 #include "node/admin/mentions.h"
 #include "node/admin/referrers.h"
 #include "node/admin/rename.h"
+#include "node/auth/session_credential.h"
+#include "node/directory/address_tenure.h"
 #include "store/command.pb-c.h"
 #include "store/domains.h"
 
@@ -135,16 +139,12 @@ static char **names_of(struct arena *a, const json_t *referrers, const char *kin
     return names;
 }
 
-static void rename_propose(struct admin_call *c, json_t *referrers)
+static void rename_propose(struct admin_call *c)
 {
+    const json_t *referrers = json_object_get(c->request.args, REFERRERS);
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__UserRename op = MERLION__USER_RENAME__INIT;
     struct arena a = {0};
-    if (!referrers) {
-        admin_fail(c, ERR_UNAVAILABLE, "use another node", "this node is stopping");
-        return;
-    }
-    json_object_set_new(c->request.args, REFERRERS, referrers);
     op.from = rename_argument(c, "old");
     op.to = rename_argument(c, "new");
     op.no_alias = admin_arg_bool(&c->request, "no_alias");
@@ -157,6 +157,60 @@ static void rename_propose(struct admin_call *c, json_t *referrers)
     arena_close(&a);
 }
 
+static struct slice domain_of(struct slice address)
+{
+    return slice_from(address, slice_find(address, '@') + 1);
+}
+
+/* False: the store will refuse the rename, and say why. */
+static bool is_destination(struct store_view *v, struct slice to)
+{
+    struct store_account other;
+    struct slice targets;
+    if (!store_domain_is_ours(v, domain_of(to)) || store_domain_is_alias(v, domain_of(to)) ||
+        store_account_find(v, to, &other) == 0)
+        return false;
+    /* The store also accepts other spellings of the user as an alias's only target. */
+    return store_alias_find(v, to, &targets) != 0 || slice_find(targets, 0) == targets.n;
+}
+
+/* UserRename carries no attributes, so a command before it changes them. */
+static void rename_prepare(struct admin_call *c, json_t *referrers)
+{
+    Merlion__Command command;
+    struct store_account account;
+    struct arena a = {0};
+    struct slice to = slice_str(rename_argument(c, "new"));
+    if (!referrers) {
+        admin_fail(c, ERR_UNAVAILABLE, "use another node", "this node is stopping");
+        return;
+    }
+    json_object_set_new(c->request.args, REFERRERS, referrers);
+    struct store_view *v = rename_view(c);
+    if (!v)
+        return;
+    bool valid = store_account_find(v, slice_str(rename_argument(c, "old")), &account) == 0 && is_destination(v, to);
+    bool leaves = valid && !slice_eq(domain_of(account.address), domain_of(to));
+    bool escapes = leaves && account_uses_directory(v, &account, NULL);
+    store_view_close(&v);
+    if (escapes) {
+        admin_fail(c, ERR_CONFLICT,
+                   "add a user in the other domain and share the mail (mailctl share add), or first run mailctl "
+                   "directory remove",
+                   "%s is managed by its domain's directory, and cannot move to another domain",
+                   rename_argument(c, "old"));
+    } else if (valid) {
+        Merlion__AttributesSet *set = attributes_command(&a, &command);
+        address_tenure_restart(&a, set, account.id);
+        if (leaves)
+            admin_directory_user_detach(&a, set, account.id);
+        admin_propose_first(c, &command, "old", rename_propose);
+    } else {
+        rename_propose(c);
+    }
+    arena_close(&a);
+}
+
 static json_t *referrers_of_old(const struct admin_call *c)
 {
     return referrers_find_with_lists(c->host->services->store, rename_argument(c, "old"));
@@ -165,7 +219,7 @@ static json_t *referrers_of_old(const struct admin_call *c)
 static void rename_now(struct admin_call *c)
 {
     if (rename_allowed(c, "new"))
-        rename_scan(c, referrers_of_old, rename_propose);
+        rename_scan(c, referrers_of_old, rename_prepare);
 }
 
 void admin_user_rename(struct admin_call *c)

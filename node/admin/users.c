@@ -230,9 +230,14 @@ void admin_user_lock(struct admin_call *c)
         admin_directory_lock_take(c, user_lock_now);
 }
 
-void admin_user_unlock(struct admin_call *c)
+static void user_unlock_now(struct admin_call *c)
 {
     user_lock_set(c, false);
+}
+
+void admin_user_unlock(struct admin_call *c)
+{
+    admin_directory_lockout_clear(c, user_unlock_now);
 }
 
 /* What it is now: the command may say one of the two. */

@@ -111,6 +111,7 @@ static int decide(struct operation *op, bool may_log_in)
     case TOTP_CONFIRM:
         return confirm(op);
     case TOTP_VERIFY:
+        r->user_locked = !may_log_in;
         return may_log_in ? attempt(op, s->secret) : err_set(&r->why, ERR_DENIED, "the user is locked");
     case TOTP_RENEW_RECOVERY:
         totp_recovery_generate(s, r->recovery_codes);

@@ -41,6 +41,7 @@ struct totp_request {
      *   ERR_TIMEOUT      the change may have been made; a code is not accepted, but may be used up */
     int status;
     struct err_detail why;
+    bool user_locked; /* the reason for ERR_DENIED */
     /* With status 0. */
     struct totp_summary summary;
     char secret[TOTP_SECRET_LENGTH + 1];                               /* ENROLL: in base32 */

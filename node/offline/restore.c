@@ -203,7 +203,9 @@ static int cluster_restore(struct restoring *r)
     if (rc == ERR_NOTFOUND || rc == ERR_CORRUPT) {
         buf_wipe(&keys);
         printf("The keys for the cluster's secrets are missing or corrupt in the backup. Set the smarthost passwords\n"
-               "again (mailctl settings set queue.routes), and rotate the DKIM keys (mailctl domain sign --rotate).\n");
+               "again (mailctl settings set queue.routes), and rotate the DKIM keys (mailctl domain sign --rotate).\n"
+               "Directory logins, opaque tokens and TOTP codes do not work until you set their secrets again (mailctl\n"
+               "directory set --password-stdin, oidc set --client-secret-file, user totp enroll).\n");
         rc = 0;
     }
     const struct replication_restored n = {.data_dir = r->c->data,

@@ -204,6 +204,7 @@ static int mapping_read(const struct reading *r, const char *key, const char *at
     bool none = strcmp(attribute, "none") == 0;
     if (none && (field == LDAP_FIELD_ID || field == LDAP_FIELD_ADDRESS))
         return err_set(r->e, ERR_INVALID, "map: %s cannot be none", key);
+    r->config->remapped[field] = !none && !slice_ieq(slice_str(attribute), slice_str(r->config->attributes[field]));
     r->config->attributes[field] = none ? NULL : arena_str(&r->config->arena, slice_str(attribute));
     return 0;
 }

@@ -52,6 +52,7 @@ struct ldap_config {
     const char *user_filter;
     const char *group_filter;                 /* NULL: groups are not synchronized */
     const char *attributes[LDAP_FIELD_COUNT]; /* NULL: not mapped. The id and the address always are. */
+    bool remapped[LDAP_FIELD_COUNT];          /* to another attribute than the preset's, so its name may be mistyped */
     uint32_t sync_interval_s;                 /* from the start of one sync to the start of the next; 0: manual */
     uint32_t cache_s;                         /* for a password whose change a sync would notice */
     uint32_t unstamped_cache_s;               /* for any other */

@@ -24,6 +24,7 @@ struct run {
     struct arena arena;
     /* Of the present search. */
     unsigned entry_n, with_id_n, in_domain_n;
+    bool seen[LDAP_FIELD_COUNT]; /* some entry has the attribute */
     const char *dn;
     bool disabled;
 };
@@ -72,6 +73,8 @@ static const struct hint connect_hints[] = {
 };
 static const struct hint tls_hints[] = {
     {"mismatch", "use a name or address that is in the server's certificate"},
+    {"timed out",
+     "the server accepts connections but does not answer: check its load and the port, or raise --server-timeout"},
     {"expired", "renew the server's certificate, and check this node's clock"},
     {"verification failed", "pass the certificate of the CA that issued the server's certificate with --ca-file"},
     {NULL, "the server needs a certificate; ldaps:// normally uses port 636, and ldap:// (StartTLS) port 389"},
@@ -126,6 +129,7 @@ static int search(struct run *r, struct ldap_client *client, const char *step, s
     query.each = each;
     query.arg = r;
     r->entry_n = r->with_id_n = r->in_domain_n = 0;
+    memset(r->seen, 0, sizeof r->seen);
     int rc = ldap_client_search(client, &query, &e);
     if (rc && r->entry_n <= SAMPLE_MAX)
         report(r, step, FAILED, search_hint(rc), "%s, after %u entries", e.text, r->entry_n);
@@ -146,10 +150,24 @@ static int entry_count(void *arg, const struct ldap_entry *entry)
     if (++r->entry_n > SAMPLE_MAX)
         return ERR_CANCELED;
     ldap_record_read(r->d->config, entry, 0, &r->arena, &record);
+    for (int field = 0; field < LDAP_FIELD_COUNT; field++)
+        r->seen[field] |= entry->attributes[field].n > 0;
     r->with_id_n += record.id.n > 0;
     r->in_domain_n += is_in_domain(record.address, r->d->domain);
     arena_reset(&r->arena);
     return 0;
+}
+
+/* A server does not refuse an unknown attribute. The presets' optional ones are often absent, and get no warning. */
+static void unseen_report(struct run *r, unsigned user_n)
+{
+    const struct ldap_config *config = r->d->config;
+    for (int field = LDAP_FIELD_ALIASES; field < LDAP_FIELD_MEMBERS; field++)
+        if (config->remapped[field] && !r->seen[field])
+            report(r, "mapping", WARNING,
+                   "check the attribute's name in --map, and that the service account may read it",
+                   "%s: none of %u users has %s%s", ldap_field_names[field], user_n, config->attributes[field],
+                   field == LDAP_FIELD_DISABLED ? ", so all count as enabled" : "");
 }
 
 /* Returns whether the search worked, and frees the client if it cannot be used again. */
@@ -178,6 +196,8 @@ static bool entries_sample(struct run *r, struct ldap_client **client, bool grou
     else
         report(r, step, PASSED, NULL, "%s%u found, %u with an address in %s", more ? "at least " : "", n,
                r->in_domain_n, r->d->domain);
+    if (n && !groups)
+        unseen_report(r, n);
     return true;
 }
 

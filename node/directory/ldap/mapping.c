@@ -128,6 +128,7 @@ void ldap_record_read(const struct ldap_config *config, const struct ldap_entry 
                     has_expired(first_value(entry, LDAP_QUERY_EXPIRES), now_ms),
         .disabled_unknown =
             is_disabled_unknown(config->attributes[LDAP_FIELD_DISABLED], first_value(entry, LDAP_FIELD_DISABLED)),
+        .disabled_missing = config->remapped[LDAP_FIELD_DISABLED] && entry->attributes[LDAP_FIELD_DISABLED].n == 0,
         .members = entry->attributes[LDAP_FIELD_MEMBERS],
     };
     record_r->has_quota =

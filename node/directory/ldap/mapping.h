@@ -24,6 +24,7 @@ struct ldap_record {
     uint64_t quota; /* bytes; 0: unlimited */
     bool disabled;
     bool disabled_unknown; /* of a user: userAccountControl, which every user has, is missing or not a number */
+    bool disabled_missing; /* the field is remapped, and the entry lacks that attribute */
     struct ldap_values members;
 };
 /* Reads an entry of one of the queries above. `aliases` is allocated in the arena. now_ms: wall time, for accountExpires. */

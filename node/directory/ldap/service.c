@@ -243,9 +243,10 @@ static int user_bind(struct login *l)
 {
     struct connection *c = l->connection;
     struct err_detail e;
-    if (l->entry_n != 1)
-        return fail(l->check, ERR_DENIED,
-                    l->entry_n ? "several directory entries have this id" : "not in the directory");
+    if (l->entry_n != 1) /* a wrong filter or mapping may be the cause; the sync locks those who have left */
+        return fail(l->check, ERR_UNAVAILABLE,
+                    l->entry_n ? "several directory entries have this id"
+                               : "no directory entry matches the id and the user filter");
     if (l->disabled)
         return fail(l->check, ERR_DENIED, "disabled in the directory");
     int rc = ldap_client_bind(c->client, l->dn, l->check->secret, &e);

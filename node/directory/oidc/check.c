@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/clock.h"
+#include "node/directory/address_tenure.h"
 #include "store/attributes.h"
 #include "store/domains.h"
 
@@ -106,11 +107,13 @@ int token_check_domain(const struct token_check *c, struct store_view *v, char o
 }
 
 /* An alias does not count: it may lead to several users. Returns NULL, or the reason for a refusal. */
-static const char *account_match(struct token_check *c, struct store_view *v, const char *name)
+static const char *account_match(struct token_check *c, struct store_view *v, const json_t *claims,
+                                 struct claims_result *result)
 {
     const struct provider *p = c->provider;
+    const json_t *issued = json_object_get(claims, "iat");
     struct store_account account;
-    if (!address_make(name, p->config.bare_names ? p->domain : NULL, c->address))
+    if (!address_make(result->user, p->config.bare_names ? p->domain : NULL, c->address))
         return "the token's user claim is not an email address";
     if (!slice_eq(primary_domain_of(v, slice_str(c->address)), slice_str(p->domain)))
         return "the token is for a user of another domain";
@@ -118,6 +121,10 @@ static const char *account_match(struct token_check *c, struct store_view *v, co
         return "the token is for an unknown user";
     if (c->credential->account && c->credential->account != account.id)
         return "the token is for another user";
+    if (json_is_number(issued) && !address_tenure_covers_token(v, &account, json_number_value(issued))) {
+        result->claim = "iat";
+        return "the token was issued before the account got its address";
+    }
     c->account = account.id;
     return NULL;
 }
@@ -143,7 +150,7 @@ static bool claims_accept(struct token_check *c, const json_t *claims, enum clai
             token_check_end(c, ERR_UNAVAILABLE, "cannot read the metadata store");
             return false;
         }
-        refusal = account_match(c, v, result.user);
+        refusal = account_match(c, v, claims, &result);
         store_view_close(&v);
     }
     c->expires_s = now_s + result.lifetime_s;

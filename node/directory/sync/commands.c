@@ -1,5 +1,6 @@
 /* Turns the changes of a plan into commands. The store's commands name users by address and have few conditions, so each step
  * first checks in a fresh view that its user or alias is still the one that was planned for. */
+#include "node/directory/address_tenure.h"
 #include "node/directory/sync/internal.h"
 
 struct step {
@@ -253,6 +254,17 @@ static enum sync_step alias_remove_step(struct step *s, size_t step)
 
 enum { RENAME_ANNOUNCE, RENAME_REDIRECT, RENAME_MOVE, RENAME_MARK, RENAME_FORWARDS_FIRST };
 
+static enum sync_step rename_announce(const struct step *s)
+{
+    const struct sync_change *c = s->change;
+    Merlion__AttributesSet *set = attributes_command(s->arena, s->command);
+    address_tenure_restart(s->arena, set, s->account.id);
+    if (!c->no_alias)
+        attributes_command_add(s->arena, set, owner_account(s->account.id), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_RENAME),
+                               slice_make(c->address, strcspn(c->address, "@")));
+    return SYNC_STEP_COMMAND;
+}
+
 /* UserRename takes over an alias only if it leads to the user. */
 static enum sync_step rename_redirect(const struct step *s)
 {
@@ -308,14 +320,14 @@ static enum sync_step rename_step(struct step *s, size_t step)
     }
     if (!user_find(s, step == RENAME_MARK ? c->to : c->address))
         return SYNC_STEP_STALE;
+    if (step == RENAME_ANNOUNCE)
+        return rename_announce(s);
     if (step == RENAME_REDIRECT)
         return rename_redirect(s);
     if (step == RENAME_MOVE)
         return rename_move(s);
     if (c->no_alias)
         return SYNC_STEP_NONE;
-    if (step == RENAME_ANNOUNCE)
-        return attribute_set(s, ATTRIBUTE_DIRECTORY_RENAME, slice_make(c->address, strcspn(c->address, "@")));
     attribute_set(s, ATTRIBUTE_DIRECTORY_RENAME, slice_str(""));
     former_add(s, c->address);
     return SYNC_STEP_COMMAND;

@@ -66,7 +66,7 @@ struct planner {
     const struct sync_options *options;
     struct sync_plan *plan;
     struct arena *arena;
-    bool hold_users, hold_aliases;
+    bool hold_users, hold_aliases, hold_unlocks;
     struct sync_map places, users, subjects, subjects_by_dn; /* by address, id, id and sync_entry.key */
     struct place *first_place, **place_end;
     struct user *first_user, **user_end;

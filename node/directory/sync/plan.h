@@ -27,7 +27,7 @@ enum sync_phase {
     SYNC_PHASES
 };
 
-enum { SYNC_ATTRIBUTES_MAX = 8 };
+enum { SYNC_ATTRIBUTES_MAX = 8, SYNC_HELD_LOCKS_KEPT = 50 };
 
 /* Everything that it points to belongs to the plan. */
 struct sync_change {
@@ -80,6 +80,12 @@ static inline size_t sync_removals_total(const struct sync_removals *r)
     return r->users + r->aliases + r->members;
 }
 
+/* Users who can still log in because their locks are held. */
+struct sync_held_locks {
+    size_t n;
+    const char *addresses[SYNC_HELD_LOCKS_KEPT]; /* of the first ones */
+};
+
 struct sync_plan {
     struct arena arena;
     const char *password;
@@ -89,9 +95,11 @@ struct sync_plan {
     size_t skip_n;
     size_t users, groups; /* entries with an address in the domain */
     size_t ignored;       /* user entries without one */
+    size_t unusable;      /* user entries that are skipped as a whole */
     /* What the snapshot lacks, and out of how many. If that is suspicious, the removals are held: not part of the plan. */
     struct sync_removals removals, managed;
     bool held;
+    struct sync_held_locks held_disabled, held_absent;
     struct sync_map failed; /* sync_change_failed */
 };
 

@@ -198,6 +198,8 @@ void planner_entries_load(struct planner *p, const struct sync_snapshot *snapsho
 {
     for (const struct sync_entry *entry = snapshot->first; entry; entry = entry->next)
         subject_add(p, entry);
-    for (struct subject *s = p->first_subject; s; s = s->next)
+    for (struct subject *s = p->first_subject; s; s = s->next) {
         subject_read(p, s);
+        p->plan->unusable += s->frozen && !s->entry->group;
+    }
 }

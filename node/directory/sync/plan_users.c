@@ -10,7 +10,7 @@
 
 #include <inttypes.h>
 
-enum { LEAVER_LOCAL_MAX = 36, STAMP_MAX = 255 };
+enum { LEAVER_LOCAL_MAX = 36, STAMP_MAX = 255, SUSPICIOUS_UNLOCKS = 2 };
 
 static bool is_user(const struct subject *s)
 {
@@ -125,6 +125,31 @@ static void unlock_plan(struct update *update)
     planner_attribute(update->planner, c, ATTRIBUTE_DIRECTORY_LOCK, slice_str(""));
 }
 
+static bool is_locked_as_disabled(const struct planner *p, const struct user *u)
+{
+    return u && u->account.state == ACCOUNT_NO_LOGIN && attribute_of(p, u, ATTRIBUTE_DIRECTORY_LOCK).n > 0 &&
+           slice_eq(attribute_of(p, u, ATTRIBUTE_DIRECTORY_STATE), SLICE_LITERAL(DIRECTORY_DISABLED));
+}
+
+/* A mistyped attribute in --map disabled makes every entry look enabled. */
+static bool are_unlocks_suspicious(const struct planner *p)
+{
+    size_t n = 0;
+    for (const struct subject *s = p->first_subject; s; s = s->next) {
+        if (!s->entry->group && (!s->entry->record.disabled_missing || s->entry->record.disabled))
+            return false;
+        n += is_locked_as_disabled(p, s->user);
+    }
+    return n >= SUSPICIOUS_UNLOCKS;
+}
+
+static void held_lock_add(struct sync_held_locks *locks, const struct user *u)
+{
+    if (locks->n < SYNC_HELD_LOCKS_KEPT)
+        locks->addresses[locks->n] = u->place->address;
+    locks->n++;
+}
+
 static void user_plan(struct planner *p, const struct user *u)
 {
     struct update update = {.planner = p, .user = u};
@@ -140,12 +165,20 @@ static void user_plan(struct planner *p, const struct user *u)
     if (s && !s->entry->record.disabled) {
         if (s->frozen)
             return;
+        if (p->hold_unlocks && is_locked_as_disabled(p, u)) {
+            planner_skip(p, s,
+                         "stays locked, because no entry has the attribute of --map disabled: correct that, or "
+                         "use mailctl user unlock");
+            return;
+        }
         unlock_plan(&update);
         update_attribute(&update, ATTRIBUTE_DIRECTORY_STATE, slice_str(""), "enabled");
     } else if (!p->hold_users) {
         const char *state = s ? DIRECTORY_DISABLED : DIRECTORY_ABSENT;
         lock_plan(p, u, s ? "disabled in the directory" : "no longer in the directory");
         update_attribute(&update, ATTRIBUTE_DIRECTORY_STATE, slice_str(state), state);
+    } else if (account_logs_in(u->account.state)) {
+        held_lock_add(s ? &p->plan->held_disabled : &p->plan->held_absent, u);
     }
 }
 
@@ -281,6 +314,7 @@ void planner_users(struct planner *p)
     for (struct subject *s = p->first_subject; s; s = s->next)
         if (is_user(s))
             adoption_plan(p, s);
+    p->hold_unlocks = are_unlocks_suspicious(p);
     for (const struct user *u = p->first_user; u; u = u->next)
         if (u->id)
             user_plan(p, u);

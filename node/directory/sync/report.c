@@ -149,6 +149,8 @@ static void domain_notes(const struct sync_domain *domain, bool detailed, json_t
         snprintf(line, sizeof line, "%s: %s", domain->name, domain->message);
     if (domain->message[0])
         json_array_append_new(notes, sync_text(line));
+    if (detailed && domain->held_locks)
+        json_array_extend(notes, domain->held_locks);
     for (size_t i = 0; detailed && i < json_array_size(domain->skips); i++)
         json_array_append_new(notes, json_sprintf("Skipped %s", json_string_value(json_array_get(domain->skips, i))));
     if (domain->skipped > (detailed ? (size_t)SYNC_SKIPS_KEPT : 0))

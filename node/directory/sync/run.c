@@ -63,6 +63,9 @@ static int search(struct reading *r, struct ldap_client *client, bool groups)
     int rc = ldap_client_search(client, &query, &r->run->error);
     if (r->full)
         err_set(&r->run->error, rc, "the entries exceed %d MB: narrow the filters", SYNC_SNAPSHOT_BYTES_MAX >> 20);
+    else if (rc == ERR_NOTFOUND)
+        err_set(&r->run->error, rc, "the directory does not have %s, or hides it from the service account: check %s",
+                query.base, groups ? "--group-base" : "--base");
     return rc;
 }
 
@@ -163,6 +166,18 @@ static void skip_report(struct sync_run *run, const char *object, const char *re
     snprintf(line, sizeof line, "%.400s: %s", object, reason);
     if (run->skipped++ < SYNC_SKIPS_KEPT)
         json_array_append_new(run->skips, sync_text(line));
+}
+
+static void held_locks_report(struct sync_run *run, const struct sync_held_locks *locks, const char *why)
+{
+    char line[512];
+    for (size_t i = 0; i < locks->n && i < SYNC_HELD_LOCKS_KEPT; i++) {
+        snprintf(line, sizeof line, "Not locked yet: %s is %s", locks->addresses[i], why);
+        json_array_append_new(run->held_locks, sync_text(line));
+    }
+    if (locks->n > SYNC_HELD_LOCKS_KEPT)
+        json_array_append_new(run->held_locks,
+                              json_sprintf("Not locked yet: %zu more are %s", locks->n - SYNC_HELD_LOCKS_KEPT, why));
 }
 
 static void change_audit(const struct sync_run *run, const struct sync_change *c)
@@ -325,6 +340,8 @@ static int plan_make(struct session *s, const struct sync_snapshot *snapshot)
     run->held = s->plan.held;
     run->removals = s->plan.removals;
     run->managed = s->plan.managed;
+    held_locks_report(run, &s->plan.held_disabled, "disabled in the directory");
+    held_locks_report(run, &s->plan.held_absent, "no longer in the directory");
     return 0;
 }
 
@@ -344,6 +361,7 @@ int sync_run(struct sync_run *run)
     struct ldap_config config = {0};
     struct sync_snapshot snapshot = {0};
     run->skips = json_array();
+    run->held_locks = json_array();
     waiter_init(&s.waiter);
     int rc = config_load(&s, &config);
     if (rc == 0)
@@ -354,6 +372,9 @@ int sync_run(struct sync_run *run)
     ldap_config_close(&config);
     if (rc == 0)
         rc = plan_execute(&s);
+    if (rc == 0 && s.plan.users == 0 && s.plan.unusable && s.plan.skips && !run->held && !run->options.preview)
+        rc = err_set(&run->error, ERR_INVALID, "every user entry was skipped, such as %.200s: %s", s.plan.skips->dn,
+                     s.plan.skips->reason);
     sync_plan_close(&s.plan);
     buf_close(&s.config);
     waiter_close(&s.waiter);

@@ -22,12 +22,13 @@ struct sync_run {
     /* Results. */
     struct err_detail error;
     size_t users, groups, ignored, changes, skipped;
-    json_t *skips; /* the first SYNC_SKIPS_KEPT, as sentences; the caller's */
+    json_t *skips;      /* the first SYNC_SKIPS_KEPT, as sentences; the caller's */
+    json_t *held_locks; /* sentences about the users whose locks are held; the caller's */
     bool held;
     struct sync_removals removals, managed;
 };
 
-/* Returns 0, also if entries were skipped or removals are held; or an error, explained in run->error. After ERR_NOTLEADER,
+/* Returns 0, also if some entries were skipped or removals are held; or an error, explained in run->error. After ERR_NOTLEADER,
  * ERR_CANCELED and errors of replication, a part of the changes may have been made. */
 int sync_run(struct sync_run *run);
 

@@ -36,6 +36,7 @@ static void domain_free(struct sync_domain *domain)
 {
     list_remove(&domain->item);
     json_decref(domain->skips);
+    json_decref(domain->held_locks);
     mem_free(domain);
 }
 
@@ -172,6 +173,7 @@ static void job_free(struct sync_job *job)
     mem_free((void *)job->run.options.adopt);
     json_decref(job->run.rows);
     json_decref(job->run.skips);
+    json_decref(job->run.held_locks);
     json_decref(job->request);
     mem_free(job);
 }
@@ -241,7 +243,9 @@ static void outcome_record(struct directory_sync *d, struct sync_domain *domain,
     domain->skipped = run->skipped;
     domain->removals = sync_removals_total(&run->removals);
     json_decref(domain->skips);
+    json_decref(domain->held_locks);
     domain->skips = json_incref(run->skips);
+    domain->held_locks = json_incref(run->held_locks);
     if (outcome == SYNC_OK) {
         domain->fresh_ms = clock_steady_ms();
         domain->succeeded = true;

@@ -25,7 +25,7 @@ struct sync_domain {
     char message[512]; /* unless it is SYNC_OK */
     /* The last one that could read the directory. */
     size_t users, groups, skipped, removals;
-    json_t *skips;
+    json_t *skips, *held_locks;
 };
 
 struct sync_job {

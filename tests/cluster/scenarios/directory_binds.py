@@ -81,6 +81,13 @@ def before_the_sync(node, slapd):
     refused(node, "imap", "changed again", user=EVE)
 
 
+def wrong_filter(node, slapd):
+    slapd.configure(node, "example.org", "--user-filter", "(objectClass=device)")
+    refused(node, "imap", PASSWORD, "UNAVAILABLE", DEE)
+    slapd.configure(node, "example.org", "--user-filter", "")
+    login(node, "imap", PASSWORD, DEE)
+
+
 def lockout(nodes, slapd):
     """Without a cache, so that each login needs the directory."""
     slapd.configure(nodes[0], "example.org", "--cache-time", "0")
@@ -88,6 +95,8 @@ def lockout(nodes, slapd):
     check(slapd.binds("cy") == 1, f"{slapd.binds('cy')} binds for one wrong password")
     check(all(at_once(nodes, CY, [f"guess {i}" for i in range(12)])), "a wrong password was accepted")
     check(slapd.binds("cy") == 3, f"{slapd.binds('cy')} failed binds from an unknown network")
+    nodes[0].ctl("user", "unlock", CY)
+    login(nodes[0], "imap", PASSWORD, CY)
 
     login(nodes[0], "imap", PASSWORD, BOB)
     binds = slapd.binds("bob")
@@ -139,5 +148,6 @@ def run(t):
         before_the_sync(node, slapd)
         lockout(cluster.nodes, slapd)
         lost_replies(t, admin, slapd)
+        wrong_filter(admin, slapd)
         cluster.verify()
         restore(t, cluster, slapd)

@@ -102,10 +102,15 @@ def changes(w):
     check(w.user("lee")["messages"] == 3 and w.user("user1")["directory"]["locked_by_sync"], "rename and disable")
     w.send("user1")
     w.ctl("directory", "set", DOMAIN, "--map", "disabled=userAccountControl")  # which slapd never returns
-    r = w.sync()
+    w.sync_fails(4, "every user entry was skipped")
+    check(w.status()["state"] == "failed", str(w.status()))
+    r = w.sync("--dry-run")
     check(r["changed"] == 0 and r["skipped"] > USERS and w.user("user1")["state"] == "no-login", f"an unreadable state: {r}")
     r = w.ctl("directory", "test", DOMAIN, at("user1"), ok=False)
     check(r.returncode == 1 and "userAccountControl is missing" in r.stdout, r.stdout)
+    w.ctl("directory", "set", DOMAIN, "--map", "disabled=pwdAcountLockedTime")
+    check("has pwdAcountLockedTime" in w.ctl("directory", "test", DOMAIN).stdout, "no warning about a mistyped attribute")
+    check(w.sync()["skipped"] == 2 and w.user("user1")["state"] == "no-login", "a mistyped attribute has unlocked users")
     w.ctl("directory", "set", DOMAIN, "--map", "disabled=")
     w.sync()
     w.ctl("user", "lock", at("user2"))
@@ -126,6 +131,8 @@ def missing_entries(w):
     w.slapd.tool("ldapdelete", *(w.slapd.dn(f"user{i}") for i in range(9, USERS + 1)))
     w.sync_fails(5, "--allow-removals 12")
     check(w.users() == before and w.status()["state"] == "held", "half an answer has locked users")
+    check(f"Not locked yet: {at('user9')}" in w.ctl("directory", "status", DOMAIN).stdout, "the held locks are not listed")
+    check(w.user("user9")["directory"]["state"] == "unknown", "user show calls a missing entry enabled")
     wait_for(lambda: "directory-sync-held" in w.problems(), 30, "mailctl status does not show the hold")
     check(sum(c["action"] == "user lock" for c in w.sync("--dry-run")["changes"]) == 12, "the dry run hides the departures")
     w.sync("--allow-removals", "12")
@@ -134,6 +141,25 @@ def missing_entries(w):
     w.slapd.add_user("newcomer", at("user9"))
     w.sync()
     check(w.user("user9")["messages"] == 0, "a newcomer has inherited a leaver's mail")
+
+
+def old_export(w):
+    def app_passwords(name):
+        return w.ctl("user", "app-password", "list", at(name)).stdout
+    for name in "user3", "user4", "user5":
+        w.ctl("user", "app-password", "add", at(name), "Tablet")
+    exported = w.ctl("export", "--hashes").stdout
+    w.slapd.disable("user3")
+    w.slapd.delete(w.slapd.dn("user4"))
+    w.slapd.add_user("successor", at("user4"))
+    w.sync()
+    plan = w.ctl("apply", "-", "--yes", text=exported).stdout
+    check(f'{at("user3")}: "state" is ignored' in plan and w.user("user3")["state"] == "no-login", plan)
+    check(f'{at("user4")}: "app_passwords" is ignored' in plan and "Tablet" not in app_passwords("user4"), plan)
+    check(at("user5") not in plan and "Tablet" in app_passwords("user5"), plan)
+    line, = (json.loads(text) for text in w.ctl("export", "--hashes").stdout.splitlines() if f'"user": "{at("user3")}"' in text)
+    check(not {"state", "hash", "app_passwords"} & set(line), f"the export of a disabled user: {line}")
+    w.sync()  # restores the successor's display name
 
 
 def slow_directory(w):
@@ -196,10 +222,23 @@ def outage(w):
     wait_for(lambda: "directory-sync-stale" not in w.problems(), 30, "the problem stays")
 
 
+def other_domain(w):
+    w.ctl("domain", "add", "example.net")
+    r = w.ctl("user", "rename", at("lee"), "lee@example.net", ok=False)
+    check(r.returncode == 5 and "cannot move to another domain" in r.stderr, r.stderr)
+    w.ctl("domain", "alias", "add", "example.com", DOMAIN)
+    check("has a directory" in w.ctl("domain", "alias", "remove", "example.com", "--yes").stdout, "no note about the directory")
+    w.ctl("directory", "remove", DOMAIN, "--yes")
+    lee = w.user("lee")
+    check((lee["source"], lee["directory"]["state"]) == ("local", "unknown"), str(lee))
+    w.ctl("user", "rename", at("lee"), "lee@example.net")
+    check("directory" not in w.answer("user", "show", "lee@example.net"), "the entry's id has followed the user")
+
+
 def run(t):
     with Slapd(os.path.join(t.dir, "slapd")) as slapd:
         slapd.add_many_users(USERS, DOMAIN)
         w = World(t, slapd)
-        for part in (first_sync, changes, missing_entries, slow_directory, killed_leader, outage):
+        for part in (first_sync, changes, missing_entries, old_export, slow_directory, killed_leader, outage, other_domain):
             part(w)
             t.say(part.__name__)

@@ -151,11 +151,33 @@ def outage(node, ours, theirs):
     expect("accepted", "an opaque token after the outage", node, ANN, ours.token(ANN, format="opaque"))
 
 
+def old_tokens_refused(node, provider, user, tokens):
+    """The address has changed hands since the tokens were issued."""
+    domain = user.split("@")[1]
+    for token in tokens:
+        explained = steps(node, domain, token, user)["token"]
+        check("before the account got its address" in explained, explained)
+    expect("refused", "a token of the address's last holder", node, user, tokens[-1])
+    wait_for(lambda: steps(node, domain, provider.token(user), user)["token"].startswith("ok"), 30, "a new token is refused")
+    expect("accepted", "a token of the address's new holder", node, user, provider.token(user))
+
+
+def renamed_user(node, ours):
+    cy = "cy@example.org"
+    node.ctl("user", "add", cy, "--password-stdin", text=PASSWORD + "\n")
+    token = ours.token(cy)
+    expect("accepted", "a token right after user add", node, cy, token)
+    node.ctl("user", "remove", cy, "--yes")
+    node.ctl("user", "rename", BOB, cy)
+    old_tokens_refused(node, ours, cy, [token])
+
+
 def users_from_ldap(t, cluster, provider):
     """The directory supplies the users and disables them; the provider logs them in."""
     node, user = cluster.nodes[0], "dee@staff.example"
     node.ctl("domain", "add", "staff.example")
-    node.ctl("oidc", "set", "staff.example", "--issuer", provider.issuer, "--audience", "mail", "--ca-file", cluster.ca)
+    node.ctl("oidc", "set", "staff.example", "--issuer", provider.issuer, "--audience", "mail", "--ca-file", cluster.ca,
+             "--client-id", "merlion", "--client-secret-file", "-", text=CLIENT_SECRET + "\n")
     with Slapd(t.folder("slapd")) as ldap:
         for uid in ("dee", "fay"):
             ldap.add_user(uid, f"{uid}@staff.example", password=None)
@@ -166,6 +188,11 @@ def users_from_ldap(t, cluster, provider):
         ldap.disable("dee")
         node.ctl("directory", "sync", "staff.example")
         expect("refused", "a valid token of a user who is disabled in LDAP", node, user, token)
+        old = [token, provider.token(user, format="opaque")]
+        ldap.delete(ldap.dn("dee"))
+        ldap.add_user("successor", user, password=None)
+        node.ctl("directory", "sync", "staff.example", "--allow-removals", "1")
+        old_tokens_refused(node, provider, user, old)
         check(ldap.binds() == 0, "a token has been sent to the directory")
     expect("accepted", "a user from LDAP while it is down", node, "fay@staff.example", provider.token("fay@staff.example"))
     node.ctl("oidc", "remove", "staff.example", "--yes")
@@ -216,6 +243,7 @@ def run(t):
     outage(node, ours, theirs)
     t.say("outage")
     bare_names(node, ours)
+    renamed_user(node, ours)
     users_from_ldap(t, cluster, theirs)
     t.say("users from LDAP")
     backup = t.folder("backup")

@@ -2,6 +2,8 @@
 #include "tests/unit/store/support_attributes.h"
 #include "tests/unit/store/support_sieve.h"
 
+#include "base/clock.h"
+#include "node/directory/address_tenure.h"
 #include "node/directory/sync/plan.h"
 #include "store/domain_limits.h"
 #include "store/domains.h"
@@ -67,7 +69,7 @@ static struct slice address_of(struct rig *r, struct slice word)
 }
 
 /* "ID ADDRESS OPTION...". An ID that starts with "g" is a group's. "-": none. Options: +ALIAS, >MEMBER, =QUOTA, ~NAME, *STAMP,
- * /NAME for the DN (default: the id), "!" for disabled, and "?" if that is unknown. */
+ * /NAME for the DN (default: the id), "!" for disabled, "?" if that is unknown, and "_" if its remapped attribute is missing. */
 static void line_add(struct rig *r, struct slice line)
 {
     static struct slice aliases[WORDS_MAX];
@@ -90,6 +92,7 @@ static void line_add(struct rig *r, struct slice line)
         record.password_stamp = word.p[0] == '*' ? value : record.password_stamp;
         record.disabled |= word.p[0] == '!';
         record.disabled_unknown |= word.p[0] == '?';
+        record.disabled_missing |= word.p[0] == '_';
         name = word.p[0] == '/' ? value : name;
     }
     assert_int_equal(sync_snapshot_add(&r->snapshot, (const char *)affixed(r, "cn=", name, ",dc=a").p, group, &record),
@@ -341,6 +344,41 @@ static void an_administrators_lock_stays(void **state)
     EXPECT("1 a; 2 b; 3 c; 4 d; 5 e !", "a#1(no-login) b#2(no-sending) c#3(locked) d#4(no-login) e#5(no-login)");
 }
 
+static void a_mistyped_attribute_unlocks_nobody(void **state)
+{
+    struct rig *r = *state;
+    synced(r, "1 a !; 2 b !; 3 c");
+    EXPECT("1 a _; 2 b _; 3 c _", "a#1(no-login) b#2(no-login) c#3");
+    assert_int_equal(r->plan.skip_n, 2);
+    EXPECT("1 a _; 2 b _; 3 c", "a#1 b#2 c#3");
+}
+
+static bool covers_token(struct rig *r, uint64_t id, int64_t issued)
+{
+    struct store_view *v;
+    struct store_account a;
+    assert_int_equal(store_view_open(r->f.s, &v), 0);
+    assert_int_equal(store_account_get(v, id, &a), 0);
+    bool covers = address_tenure_covers_token(v, &a, (double)issued);
+    store_view_close(&v);
+    return covers;
+}
+
+static void tokens_do_not_follow_an_address(void **state)
+{
+    struct rig *r = *state;
+    synced(r, "1 a; 2 b; 3 c; 4 d");
+    int64_t created = account(r, 4).created_ms / 1000;
+    int64_t before = clock_wall_ms() / 1000;
+    synced(r, "1 b; 2 a; 5 c; 4 d");
+    assert_true(covers_token(r, 4, created - TENURE_CLOCK_SKEW_S));
+    assert_false(covers_token(r, 4, created - TENURE_CLOCK_SKEW_S - 1));
+    for (uint64_t id = 1; id <= 5; id++) {
+        assert_true(id == 4 || !covers_token(r, id, before));
+        assert_true(covers_token(r, id, UINT32_MAX));
+    }
+}
+
 static void an_unknown_state_changes_no_lock(void **state)
 {
     struct rig *r = *state;
@@ -549,6 +587,8 @@ static void a_held_sync_only_adds(void **state)
     synced(r, "1 ann +a; 2 bob; 3 eve; 4 joe +j; g1 all >2 >3; g2 few >4");
     EXPECT(half, "ann#1 bobby#2 eve#3 joe#4 new#5 other#6 a>ann all>bobby,eve,new bob>bobby few>joe j>joe");
     assert_true(r->plan.held); /* although only 2 of 6 users are missing by now */
+    assert_true(r->plan.held_disabled.n == 1 && r->plan.held_absent.n == 2);
+    assert_string_equal(r->plan.held_disabled.addresses[0], "ann@a.org");
     assert_int_equal(sync_removals_total(&r->plan.removals), 5);
     r->options.removals_allowed = 4;
     plan(r, half);
@@ -615,7 +655,7 @@ static void an_interrupted_sync_converges(void **state)
         EXPECT(after, "ann#3 bob#1 eve#2 joe#7 joe.left-4#4(no-login) kim#5(no-login) max#6 "
                       "a>bob all>staff info>eve,joe.left-4 lee>max staff>bob,joe");
         assert_string_equal(fx_attributes(&r->f, "lee@a.org", "", ""), "directory.alias=former 6");
-        assert_string_equal(fx_attributes(&r->f, "6", "", ""), "directory.id=6");
+        assert_string_equal(fx_attributes(&r->f, "6", "directory.", ""), "directory.id=6");
         teardown(&fixture);
     }
 }
@@ -662,6 +702,8 @@ int main(void)
         TEST(users_are_added_and_updated),
         TEST(leavers_are_locked_and_receive_mail),
         TEST(an_administrators_lock_stays),
+        TEST(a_mistyped_attribute_unlocks_nobody),
+        TEST(tokens_do_not_follow_an_address),
         TEST(an_unknown_state_changes_no_lock),
         TEST(local_accounts_are_adopted),
         TEST(recreated_entries_are_adopted_on_request),
