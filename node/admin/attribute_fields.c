@@ -54,5 +54,5 @@ const struct attribute_field attribute_fields[] = {
     {"send_as", SCOPE_ALIAS, ATTRIBUTE_LIST_SEND_AS, .value_read = list_send_as_field_read, .value_write = admin_texts},
     {"sender_rules", SCOPE_ANY, SENDER_ENTRY_PREFIX, .entry_read = sender_pattern_read,
      .value_read = sender_entry_field_read, .value_write = sender_entry_field_write},
-    {NULL},
+    {0},
 };
