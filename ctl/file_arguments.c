@@ -2,6 +2,7 @@
 
 #include "ctl/text_file.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 enum { FILE_ARGUMENT_MAX = 256 * 1024 };
@@ -14,7 +15,7 @@ static int file_read(const char *path, const char *name, json_t *args, struct er
     if (rc == 0)
         rc = text_utf8_check(buf_slice(&text), &why);
     struct slice all = buf_slice(&text);
-    while (all.n > 0 && (all.p[all.n - 1] == '\n' || all.p[all.n - 1] == '\r'))
+    while (all.n > 0 && isspace(all.p[all.n - 1]))
         all.n--;
     if (rc == 0 && all.n == 0)
         rc = err_set(&why, ERR_INVALID, "it is empty");

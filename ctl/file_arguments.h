@@ -8,7 +8,7 @@
 
 #include <jansson.h>
 
-/* "-" is standard input. Line ends at the end of a file are dropped. An empty path is not read.
+/* "-" is standard input. White space at the end of a file is dropped. An empty path is not read.
  * Errors as text_file_read. */
 int file_arguments_read(const struct admin_verb *verb, json_t *args, struct err_detail *e);
 

@@ -48,7 +48,7 @@ def configure(cluster, ours, theirs):
     check("certificate" in steps(node)["discovery"], "the provider's certificate is accepted without its CA")
     node.ctl("oidc", "set", "example.org", "--ca-file", cluster.ca, "--client-id", "merlion", "--client-secret-file", "-", text="wrong\n")
     check("client id and secret" in steps(node)["introspection"], "a wrong client secret is not explained")
-    node.ctl("oidc", "set", "example.org", "--client-secret-file", "-", text=CLIENT_SECRET + "\n")
+    node.ctl("oidc", "set", "example.org", "--client-secret-file", "-", text=CLIENT_SECRET + " \r\n \n")
     found = steps(node, token=ours.token(ANN))
     check(list(found) == ["discovery", "keys", "introspection", "token"] and all(s.startswith("ok") for s in found.values()), f"{found}")
     r = node.ctl("oidc", "set", "example.org", "--issuer", theirs.issuer, ok=False)
