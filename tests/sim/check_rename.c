@@ -2,7 +2,10 @@
  * no lookup may reveal; only the spelling of stored addresses may be the old one until Upkeep reports the end. */
 #include "tests/sim/rename.h"
 
+#include "store/attributes.h"
 #include "store/domains.h"
+#include "store/lists.h"
+#include "store/old_server.h"
 
 /* Domains are numbered from 1: first the r*.test, then these two. */
 enum { SIM = RENAME_DOMAINS + 1, SIM2, NAMES, TEXT = 32 };
@@ -14,9 +17,11 @@ struct place {
 struct entry {
     uint64_t account;    /* of a user */
     struct place target; /* of an alias */
+    bool has_send_as;    /* which names the target */
 };
 static struct domain {
     unsigned primary; /* 0: not local; its own number: not an alias */
+    bool has_old_server;
     struct place catch_all;
     struct entry entries[RENAME_LOCALS];
 } domains[NAMES];
@@ -102,6 +107,10 @@ static bool domain_add(const Merlion__DomainAdd *c)
         return false;
     if (domains[d].primary && (!is_primary(d) || !catch_all.domain || is_same(catch_all, domains[d].catch_all)))
         return false;
+    bool has_old_server = check_format() >= STORE_FORMAT_ATTRIBUTES && c->n_attributes && c->attributes[0]->value.len;
+    if (has_old_server && is_running(d))
+        return false;
+    domains[d].has_old_server = has_old_server;
     domains[d].primary = d;
     domains[d].catch_all = catch_all;
     return true;
@@ -151,6 +160,7 @@ static bool alias_add(const Merlion__AliasAdd *c)
     if (!is_primary(p.domain) || entry_at(p)->account)
         return false;
     entry_at(p)->target = reference(c->targets[0]);
+    entry_at(p)->has_send_as = check_format() >= STORE_FORMAT_ATTRIBUTES;
     return true;
 }
 
@@ -193,6 +203,8 @@ static bool domain_rename(const Merlion__DomainRename *c)
     unsigned from = domain_of(c->from);
     unsigned to = domain_of(c->to);
     if (running.from || from == to || !is_primary(from) || (domains[to].primary && domains[to].primary != from))
+        return false;
+    if (domains[from].has_old_server)
         return false;
     domains[to] = domains[from];
     domains[from] = (struct domain){.primary = from};
@@ -287,6 +299,11 @@ static void entry_same(struct store_view *v, struct place p)
     expect(!a.id || is_spelled(a.address, (struct place){domains[p.domain].primary, p.local}), v, "address", text);
     (void)store_alias_find(v, slice_str(text), &targets);
     expect(is_spelled(targets, e->target), v, "target", text);
+    if (is_primary(p.domain) && e->target.domain) {
+        struct slice send_as;
+        (void)store_attribute_get(v, owner_alias(slice_str(text)), SLICE_LITERAL(ATTRIBUTE_LIST_SEND_AS), &send_as);
+        expect(is_spelled(send_as, e->has_send_as ? e->target : (struct place){0}), v, "permitted sender", text);
+    }
 }
 
 void check_rename_same(struct store_view *v)
@@ -300,6 +317,8 @@ void check_rename_same(struct store_view *v)
         expect(slice_eq(local ? store_domain_primary(v, name) : slice_str(""), slice_str(names[domains[d].primary])), v,
                "primary domain", names[d]);
         expect(is_spelled(have.catch_all, domains[d].catch_all), v, "catch-all", names[d]);
+        if (is_primary(d))
+            expect((store_old_server(v, name).n > 0) == domains[d].has_old_server, v, "old server", names[d]);
         for (unsigned l = 0; l < RENAME_LOCALS; l++)
             entry_same(v, (struct place){d, l});
     }

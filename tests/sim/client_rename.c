@@ -2,6 +2,9 @@
 #include "tests/sim/client.h"
 #include "tests/sim/rename.h"
 
+#include "store/lists.h"
+#include "store/old_server.h"
+
 #define COMMAND(type, field, case_name)                                                                                \
     Merlion__Command command = MERLION__COMMAND__INIT;                                                                 \
     Merlion__##type op;                                                                                                \
@@ -24,12 +27,23 @@ static char *address_any(void)
     return addresses[sim_below(sizeof addresses / sizeof *addresses)];
 }
 
-/* The last name stays free for renames and aliases, at first. */
+static Merlion__Attribute attribute_make(const char *name, const char *value)
+{
+    Merlion__Attribute a = MERLION__ATTRIBUTE__INIT;
+    a.name = (ProtobufCBinaryData){strlen(name), (uint8_t *)name};
+    a.value = (ProtobufCBinaryData){strlen(value), (uint8_t *)value};
+    return a;
+}
+
+/* The last name stays free for renames and aliases, at first. Some catch-alls come with an old server; the others remove it. */
 static void domain_add(struct client *c)
 {
     COMMAND(DomainAdd, domain_add, DOMAIN_ADD);
     op.name = domains[sim_below(RENAME_DOMAINS - 1)];
     op.catch_all = sim_chance(500000) ? address_any() : "";
+    Merlion__Attribute old_server = attribute_make(ATTRIBUTE_OLD_SERVER, strstr(op.catch_all, "p0@") ? "old.test" : "");
+    op.attributes = (Merlion__Attribute *[]){&old_server};
+    op.n_attributes = 1;
     client_propose(c, &command, NULL);
 }
 
@@ -54,6 +68,7 @@ static void user_remove(struct client *c)
     client_propose(c, &command, NULL);
 }
 
+/* Only its target may send as it. */
 static void alias_add(struct client *c)
 {
     COMMAND(AliasAdd, alias_add, ALIAS_ADD);
@@ -61,6 +76,9 @@ static void alias_add(struct client *c)
     op.address = address_any();
     op.targets = &target;
     op.n_targets = 1;
+    Merlion__Attribute send_as = attribute_make(ATTRIBUTE_LIST_SEND_AS, target);
+    op.attributes = (Merlion__Attribute *[]){&send_as};
+    op.n_attributes = 1;
     if (strncmp(op.address, target, strlen("p0")) != 0) /* else it might be its own target */
         client_propose(c, &command, NULL);
 }

@@ -186,6 +186,10 @@ MUTANTS = {
                                          "st->work += key.n;")],
     "domain-rename-chains-aliases": [("store/apply/op_domain_rename.c", "if (!slice_eq(alias, t->to))", "if (false)")],
     "user-rename-keeps-declined-alias": [("store/apply/op_user_rename.c", "if (!c->user_rename->no_alias)", "if (true)")],
+    "rename-keeps-old-list-senders": [("store/apply/retarget.c", "if (value.n == 0 || !retarget_list(s, t, value, &value))",
+                                       "if (value.n == 0 || !retarget_list(s, t, value, &value) || work)")],
+    "domain-with-old-server-renamed": [("store/apply/op_domain_rename.c", "if (batch_attribute_get(s, owner_domain(t_r->from),",
+                                        "if (false && batch_attribute_get(s, owner_domain(t_r->from),")],
     "rename-too-early": [("store/apply/apply.c", "op_domain_rename, STORE_FORMAT_RENAME)", "op_domain_rename, STORE_FORMAT_FIRST)")],
     # Format 3: Sieve (plan.sieve).
     "vacation-key-not-checked": [("store/apply/sieve_effects.c", "if (send->vacation && sieve_key_present(",
