@@ -195,6 +195,12 @@ def forwards(w, cluster):
         except Refused as e:
             check("550 5.1.1" in str(e), f"{forged} is refused with {e}")
         s.quit()
+
+
+def srs_renewed(first):
+    """The nodes reconnect with new certificates for some time after this, and domain check needs all of them: run it last."""
+    first.ctl("settings", "set", "queue.srs", "example.sg")
+    shown = first.ctl("settings", "get", "queue.srs").stdout
     first.ctl("cluster", "renew")
 
     def replaced():
@@ -507,5 +513,6 @@ def run(t):
     t.say(f"{reported(w, cluster, clock)} reports tell others what their mail hosts are like")
     rotated(cluster, user, clock)
     t.say("keys that sign mail get successors")
+    srs_renewed(first)
     if not t.quick:
         validated(t)
