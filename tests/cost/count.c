@@ -7,7 +7,8 @@
 enum { OCTETS_A_STEP = 16 };
 
 static uint64_t steps;
-static size_t live, live_before, live_most;
+/* Signed: freeing what a shared library allocated, which was not counted, can take these below zero. */
+static int64_t live, live_before, live_most;
 
 void __sanitizer_cov_trace_pc(void);
 void __sanitizer_cov_trace_pc(void)
@@ -23,7 +24,7 @@ void cost_begin(void)
 
 struct cost cost_end(void)
 {
-    return (struct cost){steps, live_most - live_before};
+    return (struct cost){steps, (uint64_t)(live_most - live_before)};
 }
 
 /* ---- memory that is moved and compared ---- */
@@ -111,7 +112,7 @@ DECLARE(int, strcmp, const char *a, const char *b)
 
 static void *taken(void *p)
 {
-    live += malloc_usable_size(p);
+    live += (int64_t)malloc_usable_size(p);
     if (live > live_most)
         live_most = live;
     return p;
@@ -131,12 +132,12 @@ DECLARE(void *, realloc, void *p, size_t n)
 {
     size_t was = malloc_usable_size(p);
     octets(was < n ? was : n);
-    live -= was;
+    live -= (int64_t)was;
     return taken(__real_realloc(p, n));
 }
 DECLARE(void, free, void *p)
 {
     steps++;
-    live -= malloc_usable_size(p);
+    live -= (int64_t)malloc_usable_size(p);
     __real_free(p);
 }
