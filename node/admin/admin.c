@@ -278,6 +278,17 @@ bool admin_needs_member(struct admin_call *c)
     return false;
 }
 
+struct store_view *admin_view_open(struct admin_call *c)
+{
+    struct store_view *v;
+    if (!admin_needs_member(c))
+        return NULL;
+    int rc = store_view_open(c->host->services->store, &v);
+    if (rc)
+        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
+    return rc ? NULL : v;
+}
+
 static void barrier_begin(struct admin_call *c, admin_handler *then, void (*run)(struct task *t), int64_t wait_ms)
 {
     if (!admin_needs_member(c))

@@ -122,6 +122,8 @@ const char *admin_mailbox(const char *name); /* INBOX, however it is written; ot
 
 /* False: the call has failed, as this node is no member. */
 bool admin_needs_member(struct admin_call *c);
+/* A view of the metadata store, on a member. NULL: the call has failed. */
+struct store_view *admin_view_open(struct admin_call *c);
 /* The cluster's active format as this node knows it; the newest one if there is no cluster yet. */
 uint32_t admin_format(const struct admin_call *c);
 /* Read barrier, then `then` (or the call fails with ERR_UNAVAILABLE). */

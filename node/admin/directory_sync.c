@@ -104,18 +104,6 @@ static void poll_begin(struct admin_call *c, json_t *question)
 
 /* ---- the commands ---- */
 
-/* NULL: the call has failed. */
-static struct store_view *view_open(struct admin_call *c)
-{
-    struct store_view *v;
-    if (!admin_needs_member(c))
-        return NULL;
-    int rc = store_view_open(c->host->services->store, &v);
-    if (rc)
-        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
-    return rc ? NULL : v;
-}
-
 /* An address or a domain in the store's form, with a domain alias resolved. A new reference. */
 static json_t *canonical(struct store_view *v, json_t *given)
 {
@@ -181,7 +169,7 @@ static json_t *token_make(const struct admin_call *c)
 static void sync_now(struct admin_call *c)
 {
     const struct admin_request *r = &c->request;
-    struct store_view *v = admin_attributes_available(c) ? view_open(c) : NULL;
+    struct store_view *v = admin_attributes_available(c) ? admin_view_open(c) : NULL;
     if (!v)
         return;
     json_t *question = json_pack("{s:s, s:o, s:o, s:b, s:I}", "op", "sync", "token", token_make(c), "actor",
@@ -215,7 +203,7 @@ static void directory_sync(struct admin_call *c)
 
 static void status_now(struct admin_call *c)
 {
-    struct store_view *v = admin_attributes_available(c) ? view_open(c) : NULL;
+    struct store_view *v = admin_attributes_available(c) ? admin_view_open(c) : NULL;
     if (!v)
         return;
     json_t *question = json_pack("{s:s, s:I, s:s*}", "op", "status", "index", (json_int_t)store_view_index(v), "after",
@@ -302,7 +290,7 @@ static void attribute_clear(struct admin_call *c, const char *name, admin_handle
     struct store_account account;
     struct arena a = {0};
     Merlion__Command command;
-    struct store_view *v = view_open(c);
+    struct store_view *v = admin_view_open(c);
     if (!v)
         return;
     bool managed = store_account_find(v, admin_lower(admin_arg_string(&c->request, "address"), lower), &account) == 0 &&

@@ -94,7 +94,7 @@ static bool domain_visit(void *arg, const struct store_domain *d)
 static void list_now(struct admin_call *c)
 {
     struct slice domain = slice_str(rename_argument(c, "domain"));
-    struct page p = {.v = rename_view(c)};
+    struct page p = {.v = admin_view_open(c)};
     if (!p.v)
         return;
     if (domain.n && !store_domain_is_ours(p.v, domain)) {

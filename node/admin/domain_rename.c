@@ -141,7 +141,7 @@ static bool is_repeated(const struct admin_call *c, struct store_view *v)
 static void rename_now(struct admin_call *c)
 {
     struct buf keys = {0};
-    struct store_view *v = rename_allowed(c, "new") ? rename_view(c) : NULL;
+    struct store_view *v = rename_allowed(c, "new") ? admin_view_open(c) : NULL;
     if (!v)
         return;
     bool repeated = is_repeated(c, v);

@@ -36,17 +36,6 @@ bool rename_allowed(struct admin_call *c, const char *new_name)
     return false;
 }
 
-struct store_view *rename_view(struct admin_call *c)
-{
-    struct store_view *v;
-    if (!admin_needs_member(c))
-        return NULL;
-    int rc = store_view_open(c->host->services->store, &v);
-    if (rc)
-        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
-    return rc ? NULL : v;
-}
-
 struct scan {
     struct compute_job job;
     struct admin_call *call;

@@ -16,8 +16,6 @@ char *rename_argument(const struct admin_call *c, const char *name);
 void rename_begin(struct admin_call *c, admin_handler *then);
 /* For `then`: is the format active, and is that argument (NULL: none) acceptable as a new name? False: the call has failed. */
 bool rename_allowed(struct admin_call *c, const char *new_name);
-/* NULL: the call has failed. */
-struct store_view *rename_view(struct admin_call *c);
 
 /* Runs `scan` on another thread, then `then`, which owns the result. That is NULL if the node is stopping. */
 void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),

@@ -186,7 +186,7 @@ static void rename_prepare(struct admin_call *c, json_t *referrers)
         return;
     }
     json_object_set_new(c->request.args, REFERRERS, referrers);
-    struct store_view *v = rename_view(c);
+    struct store_view *v = admin_view_open(c);
     if (!v)
         return;
     bool valid = store_account_find(v, slice_str(rename_argument(c, "old")), &account) == 0 && is_destination(v, to);
