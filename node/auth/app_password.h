@@ -1,4 +1,4 @@
-/* App passwords: generated passwords for one mail program each, and the policy that requires them. Any thread.
+/* App passwords: generated passwords for one mail client each, and the policy that requires them. Any thread.
  * Times are seconds since the epoch by the cluster's clock. */
 #ifndef NODE_AUTH_APP_PASSWORD_H
 #define NODE_AUTH_APP_PASSWORD_H
