@@ -230,7 +230,7 @@ static void args_ascii(const struct admin_request *r)
     }
 }
 
-void admin_run(const struct admin_host *host, struct admin_client *client, const char *actor,
+void admin_run(const struct admin_host *host, struct admin_client *client, const struct principal *actor,
                struct admin_request *request)
 {
     admin_handler *run = handler_find(request->verb->name);
@@ -246,7 +246,7 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     call->request = *request;
     *request = (struct admin_request){0};
     args_ascii(&call->request);
-    snprintf(call->user, sizeof call->user, "%s", actor);
+    call->principal = *actor;
     call->host = host;
     call->client = client;
     client->call = call;

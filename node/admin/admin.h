@@ -4,6 +4,7 @@
 #define NODE_ADMIN_ADMIN_H
 
 #include "io/loop.h"
+#include "node/admin/principal.h"
 #include "node/backup/job.h"
 #include "node/auth/hashing.h"
 #include "node/config/config.h"
@@ -41,8 +42,6 @@ void admin_chains_answer(struct tls *t, const char *hostname, struct asked *a);
 
 /* ---- for handlers: cluster.c, mail.c, dkim.c, queue.c, session.c, backup.c, import.c, trace.c, deleted.c, upgrade.c, share.c, publish.c, certificate.c ---- */
 
-enum { ADMIN_ACTOR_MAX = 64 }; /* bytes, with the NUL */
-
 struct admin_call;
 struct admin_client;
 typedef void admin_handler(struct admin_call *c);
@@ -61,7 +60,7 @@ struct admin_call {
     const struct admin_host *host;
     struct admin_request request;
     struct admin_client *client; /* NULL after the client has disconnected */
-    char user[ADMIN_ACTOR_MAX];  /* the actor, as authenticated by the transport */
+    struct principal principal;  /* the actor, as authenticated by the transport */
     /* Carriers: a call uses one at a time. */
     union {
         struct propose propose;

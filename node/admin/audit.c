@@ -43,9 +43,9 @@ static void arg_note(struct note *n, const struct admin_arg *a, const json_t *va
 static void begin(const struct admin_call *c, const char *command, const char *why, struct note *n)
 {
     const char *given = c->request.by;
-    char by[140];
-    bool other = given[0] && strcmp(given, c->user) != 0;
-    snprintf(by, sizeof by, "%s%s%s", other ? given : "", other ? " as " : "", c->user);
+    char by[sizeof c->request.by + sizeof " as " + ADMIN_ACTOR_MAX];
+    bool other = given[0] && strcmp(given, c->principal.name) != 0;
+    snprintf(by, sizeof by, "%s%s%s", other ? given : "", other ? " as " : "", c->principal.name);
     note_begin(n, NOTE_ADMIN);
     note_text(n, NOTE_BY, slice_str(by));
     note_text(n, NOTE_COMMAND, slice_str(command));

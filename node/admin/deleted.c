@@ -253,7 +253,7 @@ static void run_note(const struct deleted *d, const Merlion__Result *r, unsigned
     note_number(&n, NOTE_CHANGE, CHANGE_UNDELETED);
     note_number(&n, NOTE_MAILBOX, d->found[from].mailbox);
     note_text(&n, NOTE_USER, slice_str(d->address));
-    note_text(&n, NOTE_BY, slice_str(d->call->user));
+    note_text(&n, NOTE_BY, slice_str(d->call->principal.name));
     note_uids(&n, NOTE_UIDS, &was);
     note_number(&n, NOTE_TARGET, r->account_mailbox[from]);
     note_uids(&n, NOTE_UIDS_TO, &is);

@@ -173,7 +173,7 @@ static void sync_now(struct admin_call *c)
     if (!v)
         return;
     json_t *question = json_pack("{s:s, s:o, s:o, s:b, s:I}", "op", "sync", "token", token_make(c), "actor",
-                                 admin_text(slice_str(c->user)), "dry_run", admin_arg_bool(r, "dry_run"),
+                                 admin_text(slice_str(c->principal.name)), "dry_run", admin_arg_bool(r, "dry_run"),
                                  "allow_removals", (json_int_t)admin_arg_size(r, "allow_removals"));
     bool valid = domain_take(c, v, question) && adopt_take(c, v, question);
     store_view_close(&v);

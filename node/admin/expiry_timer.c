@@ -61,7 +61,9 @@ static void tick(uv_timer_t *timer)
         return;
     /* The step keeps it out of the audit log, which is for what operators do. */
     struct admin_request request = {.verb = admin_verb_find("expire run"), .args = json_pack("{s:s}", "step", "timer")};
-    admin_run(t->host, &t->client, "an expiry rule", &request);
+    struct principal actor;
+    principal_init_local(&actor, "an expiry rule");
+    admin_run(t->host, &t->client, &actor, &request);
 }
 
 struct expiry_timer *expiry_timer_start(const struct admin_host *host)

@@ -154,7 +154,7 @@ static void change_trace(const struct change *c, const struct uid_set *before, u
     note_number(&n, NOTE_CHANGE, target ? CHANGE_UNDELETED : CHANGE_EXPUNGED);
     note_number(&n, NOTE_MAILBOX, c->at[0].mailbox);
     note_text(&n, NOTE_USER, slice_str(c->address));
-    note_text(&n, NOTE_BY, slice_str(call->user));
+    note_text(&n, NOTE_BY, slice_str(call->principal.name));
     note_uids(&n, NOTE_UIDS, before);
     if (target) {
         note_number(&n, NOTE_TARGET, target);

@@ -31,9 +31,8 @@ struct admin_client {
 };
 
 /* Starts an operation for an idle client. Consumes *request, whose verb is one of admin_verbs and whose args are an
- * object. `actor` is the authenticated name for the audit log; it is copied, and may run any operation. `host` must
- * outlive the call. */
-void admin_run(const struct admin_host *host, struct admin_client *client, const char *actor,
+ * object. `actor` is copied, and decides what is allowed (access.h). `host` must outlive the call. */
+void admin_run(const struct admin_host *host, struct admin_client *client, const struct principal *actor,
                struct admin_request *request);
 
 /* The client has disconnected: frees its kept state. No callback follows, so the struct may be freed at once. A call in

@@ -177,7 +177,9 @@ static void request_run(struct admin_connection *c, size_t n)
         return;
     }
     user_name(c, user, sizeof user);
-    admin_run(&c->admin->host, &c->client, user, &request);
+    struct principal actor;
+    principal_init_local(&actor, user);
+    admin_run(&c->admin->host, &c->client, &actor, &request);
 }
 
 /* Requests are answered in order. */

@@ -82,7 +82,9 @@ static void run(struct recorder *r, const char *actor, const char *verb, json_t 
 {
     struct admin_request request = {.verb = admin_verb_find(verb), .args = args};
     assert_non_null(request.verb);
-    admin_run(&host, &r->client, actor, &request);
+    struct principal principal;
+    principal_init_local(&principal, actor);
+    admin_run(&host, &r->client, &principal, &request);
     assert_null(request.args);
 }
 
@@ -236,7 +238,7 @@ static void call_outlives_its_client(void **state)
     (void)state;
     struct recorder r = {.client.transport = &plain};
     struct admin_call *c = call_new(&r, "restore");
-    snprintf(c->user, sizeof c->user, "ann");
+    principal_init_local(&c->principal, "ann");
     assert_true(admin_progress(c, json_pack("{s:i}", "done", 1)));
     admin_keep(c, &r, kept_free);
     admin_client_close(&r.client);
