@@ -1,0 +1,27 @@
+// The admin console.
+
+import { start } from "../lib/shell.js";
+import { accessScreen } from "./access.js";
+import { aliasesScreen } from "./aliases.js";
+import { auditScreen } from "./audit.js";
+import { backupsScreen } from "./backups.js";
+import { deletedScreen } from "./deleted.js";
+import { directoryScreen } from "./directory.js";
+import { domainsScreen } from "./domains.js";
+import { healthScreen } from "./health.js";
+import { importScreen } from "./import.js";
+import { purgeScreen } from "./purge.js";
+import { queueScreen } from "./queue.js";
+import { settingsScreen } from "./settings.js";
+import { traceScreen } from "./trace.js";
+import { usersScreen } from "./users.js";
+
+start({
+  title: "Admin console",
+  groups: [
+    { screens: [healthScreen] },
+    { title: "Accounts", screens: [usersScreen, aliasesScreen, domainsScreen, importScreen, directoryScreen] },
+    { title: "Mail", screens: [queueScreen, traceScreen, deletedScreen, purgeScreen] },
+    { title: "System", screens: [backupsScreen, accessScreen, settingsScreen, auditScreen] },
+  ],
+});

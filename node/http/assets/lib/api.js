@@ -1,0 +1,241 @@
+// The client of the HTTP API. Operations are called by name; their routes come with the session.
+
+const PREFIX = "/api/v1";
+const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a moment to notice that a node is gone
+
+/** @typedef {{method: string, path: string}} Route */
+/** @typedef {Record<string, any>} Data an operation's arguments or result, as the OpenAPI document describes them */
+/**
+ * @typedef {object} Session
+ * @property {string} id
+ * @property {string} address
+ * @property {string} name
+ * @property {string} role
+ * @property {string[] | null} domains null if the role holds in all domains
+ * @property {string} csrf
+ * @property {boolean} totp
+ * @property {"local" | "directory"} password
+ * @property {"password" | "oidc"} login
+ * @property {Record<string, Route>} operations
+ */
+/**
+ * @typedef {object} CallOptions
+ * @property {(progress: Data) => void} [onProgress] asks for progress events
+ * @property {AbortSignal} [signal]
+ */
+
+/** A refusal by the server, or a failure to reach it (status 0). */
+export class Problem extends Error {
+  /**
+   * @param {number} status
+   * @param {string} code
+   * @param {string} detail
+   * @param {string} [hint]
+   */
+  constructor(status, code, detail, hint = "") {
+    super(detail);
+    this.status = status;
+    this.code = code;
+    this.hint = hint;
+  }
+}
+
+/** What the shell does when the server wants a credential. `reauthenticate` resolves to false if the user declines. */
+export const hooks = { sessionEnded: () => {}, reauthenticate: () => Promise.resolve(false) };
+
+/** @type {Session | null} */
+let current = null;
+
+/** @param {Data | null} value */
+export function setSession(value) {
+  current = /** @type {Session | null} */ (value);
+}
+
+/** @returns {Session} */
+export function session() {
+  if (!current)
+    throw new Problem(401, "denied", "You are not signed in.");
+  return current;
+}
+
+/**
+ * @param {string} operation
+ * @returns {boolean} whether the user's role includes the operation
+ */
+export function can(operation) {
+  return Boolean(current?.operations[operation]);
+}
+
+/**
+ * @param {Route} route
+ * @param {Data} args
+ * @returns {{url: string, body: string | undefined}}
+ */
+function encode(route, args) {
+  const rest = Object.fromEntries(Object.entries(args).filter(([, value]) => value !== undefined && value !== null));
+  const path = route.path.replace(/\{(\w+)\}/g, (_, name) => {
+    const value = rest[name] ?? "";
+    delete rest[name];
+    return encodeURIComponent(value);
+  });
+  const url = path.startsWith(PREFIX) ? path : PREFIX + path;
+  if (route.method !== "GET" && route.method !== "DELETE")
+    return { url, body: JSON.stringify(rest) };
+  const query = Object.entries(rest).flatMap(([name, value]) => [value].flat().map(item => `${name}=${encodeURIComponent(item)}`));
+  return { url: query.length ? `${url}?${query.join("&")}` : url, body: undefined };
+}
+
+/**
+ * @param {number} status
+ * @param {Data} body
+ * @returns {Problem}
+ */
+function problemOf(status, body) {
+  return new Problem(status, body.code ?? "unavailable", body.detail ?? `The server answered with status ${status}.`, body.hint ?? "");
+}
+
+/**
+ * Reads server-sent events until the result or the end of the stream.
+ * @param {ReadableStream<any>} stream
+ * @param {(event: string, data: Data) => void} onEvent
+ * @returns {Promise<Data>}
+ */
+async function readEvents(stream, onEvent) {
+  const reader = stream.pipeThrough(new TextDecoderStream()).getReader();
+  let pending = "";
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const blocks = (pending + chunk.value).split("\n\n");
+    pending = blocks.pop() ?? "";
+    for (const block of blocks) {
+      const lines = block.split("\n");
+      const values = (/** @type {string} */ field) => lines.filter(line => line.startsWith(field)).map(line => line.slice(field.length).trim());
+      const [event] = values("event:");
+      if (!event)
+        continue;
+      const data = JSON.parse(values("data:").join("\n"));
+      if (event === "result")
+        return data ?? {};
+      if (event === "problem")
+        throw problemOf(data.status, data);
+      onEvent(event, data);
+    }
+  }
+  throw new TypeError("the event stream ended early");
+}
+
+/**
+ * One attempt.
+ * @param {Route} route
+ * @param {Data} args
+ * @param {AbortSignal | undefined} signal
+ * @param {(event: string, data: Data) => void} [onEvent]
+ * @returns {Promise<Data>}
+ */
+async function send(route, args, signal, onEvent) {
+  const { url, body } = encode(route, args);
+  const headers = new Headers({ Accept: onEvent ? "text/event-stream" : "application/json" });
+  if (body !== undefined)
+    headers.set("Content-Type", "application/json");
+  if (current && route.method !== "GET")
+    headers.set("X-CSRF-Token", current.csrf);
+  try {
+    const response = await fetch(url, { method: route.method, headers, body, signal });
+    if (!response.ok)
+      throw problemOf(response.status, await response.json().catch(() => ({})));
+    if (onEvent && response.body && response.headers.get("Content-Type")?.startsWith("text/event-stream"))
+      return await readEvents(response.body, onEvent);
+    return response.status === 204 ? {} : await response.json() ?? {};
+  } catch (error) {
+    if (error instanceof Problem || signal?.aborted)
+      throw error;
+    const hint = route.method === "GET" ? "" : "The change may have been made. Check before you try again.";
+    throw new Problem(0, "network", "The server cannot be reached.", hint);
+  }
+}
+
+/**
+ * @param {number} ms
+ * @returns {Promise<void>}
+ */
+function sleep(ms) {
+  return new Promise(resolve => setTimeout(resolve, ms));
+}
+
+/**
+ * Sends a request to a route. Reads are repeated while the node is unreachable; changes never are.
+ * @param {Route} route
+ * @param {Data} [args]
+ * @param {CallOptions} [options]
+ * @returns {Promise<Data>}
+ */
+export async function request(route, args = {}, { onProgress, signal } = {}) {
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await send(route, args, signal, onProgress && ((_, data) => onProgress(data)));
+    } catch (error) {
+      const unreachable = error instanceof Problem && [0, 502, 504].includes(error.status);
+      if (!unreachable || route.method !== "GET" || attempt === RETRY_DELAYS_MS.length)
+        throw error;
+      await sleep(RETRY_DELAYS_MS[attempt]);
+    }
+  }
+}
+
+/** Tells an ended session from a wrong password in an operation's arguments, which has the same status. */
+async function checkSession() {
+  try {
+    await request({ method: "GET", path: "/session" });
+  } catch (error) {
+    if (error instanceof Problem && error.status === 401)
+      hooks.sessionEnded();
+  }
+}
+
+/**
+ * Runs an operation, and asks the user to authenticate again if the server requires it. Arguments that are undefined or null are
+ * left out.
+ * @param {string} operation such as "user add"
+ * @param {Data} [args]
+ * @param {CallOptions} [options]
+ * @returns {Promise<Data>}
+ */
+export async function call(operation, args = {}, options = {}) {
+  const route = session().operations[operation];
+  if (!route)
+    throw new Problem(403, "denied", "Your role does not allow this.");
+  try {
+    return await request(route, args, options);
+  } catch (error) {
+    if (error instanceof Problem && error.status === 401)
+      await checkSession();
+    if (!(error instanceof Problem) || error.code !== "reauthentication-required")
+      throw error;
+    if (!await hooks.reauthenticate())
+      throw new Problem(403, "canceled", "Nothing was changed, because you did not confirm your identity.");
+    return request(route, args, options);
+  }
+}
+
+/**
+ * Follows an endless event stream until the signal aborts it, reconnecting after failures.
+ * @param {string} operation
+ * @param {AbortSignal} signal
+ * @param {(data: Data) => void} onData
+ * @param {(error: unknown) => void} onInterrupted
+ */
+export async function follow(operation, signal, onData, onInterrupted) {
+  for (let failures = 0; !signal.aborted; await sleep(Math.min(500 * failures, 5000))) {
+    try {
+      await send(session().operations[operation], {}, signal, (_, data) => {
+        failures = 0;
+        onData(data);
+      });
+    } catch (error) {
+      if (error instanceof Problem && error.status === 401)
+        await checkSession();
+      if (failures > 0 && !signal.aborted) // the server also ends healthy streams from time to time
+        onInterrupted(error);
+    }
+    failures++;
+  }
+}

@@ -1,0 +1,75 @@
+// Modal dialogs. The browser traps the focus in them, closes them on Escape, and returns the focus afterwards.
+
+import { button, row } from "./components.js";
+import { h, uniqueId } from "./dom.js";
+import { form } from "./forms.js";
+
+/** @typedef {import("./dom.js").Content} Content */
+/** @typedef {import("./api.js").Data} Data */
+
+/**
+ * @param {string} title
+ * @param {(close: () => void) => Content} content
+ * @returns {Promise<void>} resolves when the dialog is closed
+ */
+export function dialog(title, content) {
+  const heading = h("h2", { id: uniqueId() }, title);
+  /** @type {HTMLDialogElement} */
+  const element = h("dialog", { "aria-labelledby": heading.id }, h("div", { class: "stack" }, heading, content(() => element.close())));
+  document.body.append(element);
+  element.showModal();
+  return new Promise(resolve => element.addEventListener("close", () => {
+    element.remove();
+    resolve();
+  }));
+}
+
+/**
+ * Shows something, such as a secret that is displayed only once.
+ * @param {string} title
+ * @param {...Content} content
+ * @returns {Promise<void>}
+ */
+export function inform(title, ...content) {
+  return dialog(title, close => h("div", { class: "stack" }, ...content, row(button("Close", close, { kind: "primary" }))));
+}
+
+/**
+ * A form in a dialog, which stays open and shows the error if onSubmit throws one.
+ * @param {import("./forms.js").FormOptions & {title: string, description?: Content}} options
+ * @returns {Promise<any>} what onSubmit returned, or true if it returned nothing; undefined if the user canceled
+ */
+export async function formDialog({ title, description, ...options }) {
+  let result;
+  await dialog(title, close => [
+    description ? h("div", { class: "stack" }, description) : null,
+    form({
+      ...options,
+      actions: button("Cancel", close),
+      async onSubmit(values) {
+        result = await options.onSubmit(values) ?? true;
+        close();
+      },
+    }),
+  ]);
+  return result;
+}
+
+/**
+ * Asks before a destructive action, then runs it. Cancel has the focus, so that a stray Enter destroys nothing.
+ * @param {{title: string, description: Content, submit: string, action: () => unknown, typeToConfirm?: string}} options
+ *   typeToConfirm: a name that the user must type, for what cannot be undone
+ * @returns {Promise<any>} as formDialog
+ */
+export function confirmAction({ title, description, submit, action, typeToConfirm }) {
+  /** @type {import("./forms.js").Field[]} */
+  const fields = typeToConfirm ? [{ name: "typed", label: `Type ${typeToConfirm} to confirm`, type: "email", required: true }] : [];
+  const done = formDialog({ title, description, submit, kind: "danger", fields, onSubmit: action });
+  const element = /** @type {HTMLElement} */ (document.body.lastElementChild);
+  const input = element.querySelector("input");
+  if (input)
+    element.addEventListener("input", () => input.setCustomValidity(input.value.trim() === typeToConfirm ? "" : "The name does not match."));
+  else
+    /** @type {HTMLElement} */ (element.querySelector("form button[type=button]")).focus();
+  return done;
+}

@@ -1,0 +1,164 @@
+// The frame around all screens: login, navigation and routing by the fragment of the URL.
+
+import { Problem, can, hooks, request, session, setSession } from "./api.js";
+import { button, empty, errorNotice, page } from "./components.js";
+import { fill, h } from "./dom.js";
+import { brand, fetchBranding, linkPage, loginPage, reauthenticate } from "./login.js";
+
+/**
+ * @typedef {object} Screen
+ * @property {string} id the first segment of the fragment: "users" handles #/users and #/users/ann%40example.org
+ * @property {string} title in the navigation
+ * @property {string} [needs] an operation without which the screen is hidden
+ * @property {(path: string[], signal: AbortSignal) => HTMLElement} render returns a `page`. path: the decoded segments after the
+ *   id; signal: aborts when the user leaves the screen
+ */
+/**
+ * @typedef {object} Application
+ * @property {string} title
+ * @property {{title?: string, screens: Screen[]}[]} groups
+ * @property {() => {label: string, href: string} | false} [link] to another application
+ */
+
+/**
+ * @param {...string} segments
+ * @returns {string} the link to a screen, such as href("users", address)
+ */
+export function href(...segments) {
+  return `#/${segments.map(encodeURIComponent).join("/")}`;
+}
+
+/** @param {...string} segments */
+export function navigate(...segments) {
+  location.hash = href(...segments);
+}
+
+/** @returns {string[]} */
+function currentPath() {
+  try {
+    return location.hash.split("/").slice(1).filter(Boolean).map(decodeURIComponent);
+  } catch {
+    return [];
+  }
+}
+
+/** Shows one application: the console or self-service. */
+class Shell {
+  /** @param {Application} application */
+  constructor(application) {
+    this.application = application;
+    this.root = /** @type {HTMLElement} */ (document.getElementById("root"));
+    this.leaving = new AbortController();
+    /** @type {{screens: Screen[], main: HTMLElement, sidebar: HTMLElement, menu: HTMLElement} | null} */
+    this.frame = null;
+  }
+
+  /** Stops what the present screen does in the background. */
+  leave() {
+    this.leaving.abort();
+    this.leaving = new AbortController();
+    for (const dialog of document.querySelectorAll("dialog"))
+      dialog.close();
+  }
+
+  /** @param {HTMLElement} content a page without navigation */
+  showAlone(content) {
+    this.leave();
+    this.frame = null;
+    document.title = this.application.title;
+    fill(this.root, content).querySelector("input")?.focus();
+  }
+
+  /** @param {string} message */
+  showLogin(message) {
+    setSession(null);
+    this.showAlone(loginPage(this.application.title, message, () => this.showFrame()));
+  }
+
+  async start() {
+    const [first, detail] = currentPath();
+    if (first === "link" || first === "login-failed")
+      history.replaceState(null, "", location.pathname); // keeps the link's secret out of the history
+    if (first === "link")
+      return this.showAlone(linkPage(detail ?? "", () => this.start()));
+    if (first === "login-failed")
+      return this.showLogin(detail === "unavailable" ? "Single sign-on is unavailable. Try again later." : "Single sign-on did not succeed.");
+    try {
+      setSession(await request({ method: "GET", path: "/session" }));
+    } catch (error) {
+      if (error instanceof Problem && error.status === 401)
+        return this.showLogin("");
+      return this.showAlone(h("main", { class: "entry" }, h("h1", {}, this.application.title), errorNotice(error, button("Try again", () => this.start()))));
+    }
+    return this.showFrame();
+  }
+
+  async signOut() {
+    await request({ method: "DELETE", path: "/session" }).catch(error => {
+      if (error.status !== 401)
+        throw error;
+    });
+    history.replaceState(null, "", location.pathname);
+    this.showLogin("");
+  }
+
+  showFrame() {
+    const { address, role } = session();
+    const groups = this.application.groups
+      .map(group => ({ ...group, screens: group.screens.filter(screen => !screen.needs || can(screen.needs)) }))
+      .filter(group => group.screens.length > 0);
+    const link = this.application.link?.();
+    const logo = h("div", {}, brand({}));
+    const main = h("main", { tabindex: -1 });
+    const menu = button("Menu", () => this.setMenuOpen(menu.ariaExpanded !== "true"));
+    const sidebar = h("header", { class: "sidebar" },
+      h("div", { class: "sidebar-top" }, logo, menu),
+      h("nav", { "aria-label": "Main", onclick: () => this.setMenuOpen(false) }, groups.map(group => [
+        group.title && h("p", {}, group.title),
+        h("ul", {}, group.screens.map(screen => h("li", {}, h("a", { href: href(screen.id) }, screen.title)))),
+      ])),
+      h("div", { class: "sidebar-user" },
+        h("p", {}, address),
+        role !== "user" && h("p", { class: "muted" }, role.replace("-", " ")),
+        h("div", { class: "row" }, button("Sign out", () => this.signOut(), { small: true }), link && h("a", { href: link.href }, link.label))));
+    fetchBranding(address).then(branding => fill(logo, brand(branding)));
+    this.frame = { screens: groups.flatMap(group => group.screens), main, sidebar, menu };
+    fill(this.root, h("button", { type: "button", class: "skip", onclick: () => main.focus() }, "Skip to content"), h("div", { class: "frame" }, sidebar, main));
+    this.showScreen();
+  }
+
+  /** @param {boolean} open */
+  setMenuOpen(open) {
+    this.frame?.menu.setAttribute("aria-expanded", String(open));
+    this.frame?.sidebar.classList.toggle("open", open);
+  }
+
+  showScreen() {
+    const [id, ...path] = currentPath();
+    if (id === "link")
+      this.start();
+    if (id === "link" || !this.frame)
+      return;
+    const { screens, main, sidebar } = this.frame;
+    const screen = id ? screens.find(item => item.id === id) : screens[0];
+    this.leave();
+    this.setMenuOpen(false);
+    for (const link of sidebar.querySelectorAll("nav a"))
+      link.ariaCurrent = screen && link.getAttribute("href") === href(screen.id) ? "page" : null;
+    fill(main, screen?.render(path, this.leaving.signal) ??
+      page({ title: "Not available" }, empty("There is no such page for your role", "If you need it, ask an administrator.")));
+    const heading = main.querySelector("h1");
+    document.title = [heading?.textContent, this.application.title].filter(Boolean).join(" – ");
+    window.scrollTo(0, 0);
+    heading?.focus({ preventScroll: true });
+  }
+}
+
+/** @param {Application} application */
+export function start(application) {
+  const shell = new Shell(application);
+  hooks.sessionEnded = () => shell.frame && shell.showLogin("Your session has ended. Sign in again.");
+  hooks.reauthenticate = reauthenticate;
+  window.addEventListener("hashchange", () => shell.showScreen());
+  shell.start();
+}
