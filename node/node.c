@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "node/tls/acme/acme.h"
 #include "node/tls/acme/served.h"
+#include "node/admin/drain.h"
 #include "node/admin/expiry_timer.h"
 #include "node/admin/socket/socket.h"
 #include "node/directory/oidc/service.h"
@@ -890,6 +891,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .tls = n->tls};
     n->expiry_host = host;
     n->expiry = expiry_timer_start(&n->expiry_host);
+    questions_answerer_set(n->questions, QUESTION_DRAIN, admin_drain_answer, &n->expiry_host);
     r = admin_listen(&host, c->admin_socket, &n->admin, e);
     if (r == 0)
         log_event(LOG_INFO, "started", LOG_S("version", MERLION_VERSION), LOG_S("data", c->data),

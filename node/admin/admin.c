@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "node/admin/directory.h"
 #include "node/admin/directory_sync.h"
+#include "node/admin/drain.h"
 #include "node/admin/app_passwords.h"
 #include "node/admin/hosted.h"
 #include "node/admin/mail_tools.h"
@@ -39,7 +40,8 @@ static admin_handler *handler_find(const char *verb)
         admin_user_export_handlers,  admin_expiry_handlers,    admin_report_handlers,
         admin_old_server_handlers,   admin_rename_handlers,    admin_hosted_handlers,
         admin_sender_handlers,       admin_oidc_handlers,      admin_app_password_handlers,
-        admin_totp_handlers,         admin_directory_handlers, admin_directory_sync_handlers};
+        admin_totp_handlers,         admin_directory_handlers, admin_directory_sync_handlers,
+        admin_drain_handlers};
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
         for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
             if (strcmp(e->verb, verb) == 0)

@@ -453,18 +453,6 @@ static void leader_transfer(struct admin_call *c)
     member_ask(c, (struct member_request){.action = LEADER_TRANSFER, .name = arg(c, "to")});
 }
 
-static void drain(struct admin_call *c)
-{
-    c->host->drain(c->host->node);
-    admin_ok(c, json_pack("{s:s}", "name", c->host->config->name));
-}
-
-static void undrain(struct admin_call *c)
-{
-    c->host->undrain(c->host->node);
-    admin_ok(c, json_pack("{s:s}", "name", c->host->config->name));
-}
-
 const struct admin_handler_entry admin_cluster_handlers[] = {
     {"cluster init", cluster_init},
     {"cluster join", cluster_join},
@@ -478,7 +466,5 @@ const struct admin_handler_entry admin_cluster_handlers[] = {
     {"member readdress", member_readdress},
     {"member role", member_role},
     {"leader transfer", leader_transfer},
-    {"node drain", drain},
-    {"node undrain", undrain},
     {NULL, NULL},
 };

@@ -276,12 +276,19 @@ static void step_done(struct task *t)
 
 /* ---- the result ---- */
 
+/* The log positions of the purge, as `undelete matching` takes them. */
+static json_t *range_json(const struct purge *p)
+{
+    unsigned long long first = p->first_index, last = p->last_index;
+    return p->is_uncertain ? json_sprintf("%llu-", first) : json_sprintf("%llu-%llu", first, last);
+}
+
 static void undo_write(const struct purge *p, struct buf *out)
 {
+    json_t *range = range_json(p);
     const json_t *users = json_object_get(p->call->request.args, "user");
-    buf_printf(out, "mailctl undelete matching --purge %llu-", (unsigned long long)p->first_index);
-    if (!p->is_uncertain)
-        buf_append_u64(out, p->last_index);
+    buf_printf(out, "mailctl undelete matching --purge %s", json_string_value(range));
+    json_decref(range);
     for (size_t i = 0; i < json_array_size(users); i++)
         shell_option_write("--user", json_string_value(json_array_get(users, i)), out);
     shell_option_write("--domain", p->scan.domain, out);
@@ -319,6 +326,7 @@ static void purge_report(const struct purge *p, json_t *data)
                  "the oldest is removed permanently, which may include this mail: ");
     if (p->changed)
         undo_write(p, &undo);
+    json_object_set_new(data, "purge", p->changed ? range_json(p) : json_null());
     json_t *command = p->changed ? admin_text(buf_slice(&undo)) : json_null();
     if (p->changed)
         json_array_append_new(json_object_get(data, "notes"), json_sprintf("To undo: %s", json_string_value(command)));

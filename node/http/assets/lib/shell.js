@@ -75,6 +75,7 @@ class Shell {
     this.showAlone(loginPage(this.application.title, message, () => this.showFrame()));
   }
 
+  /** @returns {Promise<void>} */
   async start() {
     const [first, detail] = currentPath();
     if (first === "link" || first === "login-failed")

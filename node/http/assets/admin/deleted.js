@@ -1,0 +1,83 @@
+// A user's deleted mail, and restoring it.
+
+import { call, can } from "../lib/api.js";
+import { button, card, empty, loaded, notesOf, page, stack, table, toast } from "../lib/components.js";
+import { formDialog } from "../lib/dialogs.js";
+import { fill, h } from "../lib/dom.js";
+import { bytes, count, number, time } from "../lib/format.js";
+import { form } from "../lib/forms.js";
+import { periodField } from "./periods.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+
+const ROWS_MAX = 200;
+
+/**
+ * @param {Data} result of undelete
+ * @returns {number}
+ */
+function messagesOf(result) {
+  return result.mail.reduce((/** @type {number} */ sum, /** @type {Data} */ mailbox) => sum + mailbox.messages, 0);
+}
+
+/**
+ * @param {Data} criteria
+ * @returns {HTMLElement}
+ */
+function deletedMail(criteria) {
+  const notes = stack();
+  const list = loaded(async reload => {
+    const restore = async (/** @type {Data} */ more) => {
+      const result = await call("undelete", { ...criteria, ...more }, { onProgress() {} });
+      toast(`Restored ${count(messagesOf(result), "message")}.`);
+      fill(notes, notesOf(result));
+      await reload();
+    };
+    // A role that may restore mail without seeing its subjects gets the totals.
+    const detailed = can("undelete list");
+    const result = detailed ? await call("undelete list", { ...criteria, limit: ROWS_MAX }) : await call("undelete", { ...criteria, dry_run: true });
+    const total = detailed ? result.matched : messagesOf(result);
+    const restoreAll = () => formDialog({
+      title: `Restore ${count(total, "message")}?`,
+      fields: [{ name: "to", label: "Into folder", help: "Leave empty to return each message to its original folder." }],
+      submit: "Restore",
+      onSubmit: restore,
+    });
+    if (total === 0)
+      return empty("No deleted mail matches", "Deleted mail is retained for a limited time. A backup may have older mail.");
+    return card({ title: `${count(total, "deleted message")} of ${criteria.user}`, actions: can("undelete") && button("Restore all", restoreAll, { kind: "primary" }) },
+      table("Deleted mail", detailed ? [
+        { title: "Deleted", cell: item => time(item.deleted_ms) },
+        { title: "Folder", cell: item => item.mailbox },
+        { title: "From", cell: item => item.from },
+        { title: "Subject", cell: item => item.subject },
+        { title: "Size", kind: "number", cell: item => bytes(item.size) },
+        { title: "Actions", kind: "actions", cell: item => can("undelete") && item.message_id &&
+          button("Restore", () => restore({ message: item.message_id, mailbox: item.mailbox }), { small: true, label: `Restore ${item.subject ?? ""}` }) },
+      ] : [
+        { title: "Folder", cell: item => item.mailbox },
+        { title: "Messages", kind: "number", cell: item => number(item.messages) },
+      ], result.mail),
+      result.matched > result.shown && h("p", { class: "help" }, `The latest ${number(result.shown)} are shown.`));
+  });
+  return stack(notes, list);
+}
+
+/** @type {import("../lib/shell.js").Screen} */
+export const deletedScreen = {
+  id: "deleted",
+  title: "Deleted mail",
+  needs: "undelete",
+  render([user]) {
+    const results = stack(user ? deletedMail({ user }) : empty("Choose a user to see their deleted mail"));
+    return page({ title: "Deleted mail", description: "Restored messages return with their flags and dates." },
+      card({}, form({
+        inline: true,
+        fields: [{ name: "user", label: "User", type: "email", required: true, value: user }, { name: "mailbox", label: "Folder", placeholder: "All folders" },
+          periodField("Deleted", "")],
+        submit: "Show",
+        onSubmit: criteria => fill(results, deletedMail(criteria)),
+      })),
+      results);
+  },
+};

@@ -1,0 +1,85 @@
+// Search in many accounts, and purge what was found.
+
+import { call, can } from "../lib/api.js";
+import { button, card, empty, notesOf, notice, page, stack, table } from "../lib/components.js";
+import { confirmAction } from "../lib/dialogs.js";
+import { fill, h } from "../lib/dom.js";
+import { count, time } from "../lib/format.js";
+import { form } from "../lib/forms.js";
+import { periodField } from "./periods.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+
+const ROWS_MAX = 200;
+
+/**
+ * @param {Data} result
+ * @returns {HTMLElement | false} its notes, without those that are about mailctl's options and commands
+ */
+function warningsOf(result) {
+  return notesOf({ notes: result.notes?.filter((/** @type {string} */ note) => !/ --\w/.test(note)) });
+}
+
+/**
+ * @param {Data} criteria
+ * @param {HTMLElement} results
+ * @param {AbortSignal} signal
+ */
+async function purge(criteria, results, signal) {
+  const preview = await call("mail purge", { ...criteria, dry_run: true }, { onProgress() {}, signal });
+  const progress = h("p", { class: "help", role: "status" });
+  const result = await confirmAction({
+    title: `Purge ${count(preview.messages, "message")}?`,
+    description: [h("p", {}, `They are removed from the mailboxes of ${count(preview.users, "user")}, and retained like other deleted mail.`), warningsOf(preview), progress],
+    submit: "Purge",
+    action: () => call("mail purge", criteria, { onProgress: ({ bodies }) => fill(progress, `${count(bodies ?? 0, "message")} so far…`) }),
+  });
+  if (!result)
+    return;
+  const undo = async () => {
+    const undone = await call("undelete matching", { ...criteria, since: undefined, purge: result.purge }, { onProgress() {} });
+    fill(results, notice("good", h("p", { role: "status" }, `Restored ${count(undone.restored, "message")}.`)), warningsOf(undone));
+  };
+  fill(results, warningsOf(result), notice("good", h("p", { role: "status" }, `Purged ${count(result.purged, "message")}.`),
+    result.purge && can("undelete matching") && button("Undo", undo, { small: true })));
+}
+
+/** @type {import("../lib/shell.js").Screen} */
+export const purgeScreen = {
+  id: "search",
+  title: "Search and purge",
+  needs: "mail search",
+  render(_, signal) {
+    const results = stack(empty("Find a message in every mailbox", "For example, phishing mail that must be removed."));
+    const search = async (/** @type {Data} */ { scope, ...values }) => {
+      const criteria = { ...values, ...(scope?.includes("@") ? { user: [scope] } : { domain: scope }) };
+      const result = await call("mail search", { ...criteria, limit: ROWS_MAX }, { onProgress() {}, signal });
+      const found = result.mail.length;
+      const selective = values.from || values.subject || values.text || values.message_id;
+      const title = found >= ROWS_MAX || result.after ? `The first ${count(found, "message")}` : count(found, "message");
+      const actions = selective && can("mail purge") && button("Purge all matches", () => purge(criteria, results, signal), { kind: "danger" });
+      fill(results, warningsOf(result), found === 0 ? empty("No message matches") : card({ title, actions }, table("Matching messages", [
+        { title: "User", cell: item => item.user },
+        { title: "Folder", cell: item => item.mailbox },
+        { title: "Received", cell: item => time(item.received_ms) },
+        { title: "From", cell: item => item.from },
+        { title: "Subject", cell: item => item.subject },
+      ], result.mail)));
+    };
+    return page({ title: "Search and purge", description: "A message must match all criteria. Each search is recorded in the audit log." },
+      card({}, form({
+        inline: true,
+        fields: [
+          { name: "from", label: "From", type: "email", placeholder: "Address or @domain" },
+          { name: "subject", label: "Subject contains" },
+          { name: "text", label: "Text contains" },
+          { name: "message_id", label: "Message-ID", type: "email" },
+          { name: "scope", label: "User or domain", type: "email", placeholder: "All" },
+          periodField("Received", "7d"),
+        ],
+        submit: "Search",
+        onSubmit: search,
+      })),
+      results);
+  },
+};
