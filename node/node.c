@@ -119,6 +119,7 @@ struct node {
     struct imports *imports;
     _Atomic(struct queue *) queue; /* services.queue, for the applier's thread */
     struct health health;
+    struct health_report *health_report;
     struct page *page;
     struct http_route routes[HEALTH_ROUTES + PAGE_ROUTES];
     uv_timer_t check;
@@ -742,11 +743,16 @@ static int workers_open(struct node *n)
 
 static int http_start(struct node *n, struct err_detail *e)
 {
+    health_init(&n->health, n->metrics, &n->services);
+    n->health_report = health_report_new(&(struct health_report_source){.services = &n->services,
+                                                                        .home = &n->loop.queue,
+                                                                        .node = n->config->name,
+                                                                        .not_ready = &n->health.not_ready,
+                                                                        .now = &n->health.now});
     if (!n->config->http_listen)
         return 0;
-    health_init(&n->health, n->metrics, &n->services);
     backup_age_metrics(n->metrics, &n->services);
-    n->page = page_new(&n->services, &n->health, n->config->name, &n->loop, &n->http);
+    n->page = page_new(n->health_report, &n->http);
     memcpy(n->routes, n->health.routes, sizeof n->health.routes);
     page_routes(n->page, n->routes + HEALTH_ROUTES);
     return http_open(&n->loop, n->config->http_listen, n->routes, HEALTH_ROUTES + PAGE_ROUTES, &n->http, e);
@@ -887,6 +893,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .drain = drain_asked,
                                     .undrain = undrain_asked,
                                     .questions = n->questions,
+                                    .health_report = n->health_report,
                                     .tls = n->tls};
     n->expiry_host = host;
     n->expiry = expiry_timer_start(&n->expiry_host);
@@ -920,6 +927,7 @@ void node_free(struct node **np)
     replicas_free(&n->replicas);
     directory_sync_free(&n->directory_sync);
     page_free(&n->page);
+    health_report_free(&n->health_report);
     served_free(&n->served);
     health_close(&n->health);
     tls_free(&n->tls);

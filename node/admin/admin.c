@@ -8,6 +8,7 @@
 #include "node/admin/directory.h"
 #include "node/admin/directory_sync.h"
 #include "node/admin/app_passwords.h"
+#include "node/admin/health.h"
 #include "node/admin/hosted.h"
 #include "node/admin/mail_tools.h"
 #include "node/admin/refusal.h"
@@ -29,6 +30,7 @@
 static admin_handler *handler_find(const char *verb)
 {
     const struct admin_handler_entry *tables[] = {
+        admin_health_handlers,
         admin_cluster_handlers,      admin_mail_handlers,      admin_dkim_handlers,
         admin_queue_handlers,        admin_session_handlers,   admin_backup_handlers,
         admin_import_handlers,       admin_trace_handlers,     admin_setting_handlers,

@@ -29,6 +29,7 @@ struct admin_host {
     struct imports *imports;
     struct questions *questions; /* to all nodes */
     struct tls *tls;             /* what clients see of this node */
+    struct health_report *health_report;
 };
 static inline bool admin_is_member(const struct admin_host *h)
 {

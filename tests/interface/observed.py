@@ -374,7 +374,7 @@ def members(s, n1, n2, n3, n4):
         s.execute("maild", ["join", "--config", "n3.conf"], token)
     n3.start()
     s.ctl("status", when="three voters", until=all_voters)
-    for line in ("member list", "upgrade", "upgrade finalize --yes", "verify", "member role n3 voter"):
+    for line in ("member list", "cluster health", "upgrade", "upgrade finalize --yes", "verify", "member role n3 voter"):
         s.ctl(line)
     routes(s, n1, [entry.split()[-1] for entry in s.declared if entry.startswith("route http")])
     s.maild("join --config n4.conf", text=invite(n4))

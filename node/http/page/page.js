@@ -84,7 +84,7 @@ function problemMake(p) {
     const line = make("p", "command"), code = make("code", "", p.command), button = make("button", "", "Copy");
     button.type = "button";
     button.addEventListener("click", () => copy(code, button));
-    line.append(make("span", "", p.anywhere ? "On any node:" : `On ${p.node}:`), code, button);
+    line.append(make("span", "", p.anywhere ? "On any node:" : p.nodes?.length > 1 ? "On each node:" : `On ${p.node}:`), code, button);
     card.append(line);
   }
   return card;
