@@ -13,8 +13,8 @@ struct api_request {
     const struct admin_host *host;
     struct http_call *call;
     struct principal principal; /* all zero for an anonymous endpoint */
-    /* An object: the parameters of the path and the query as strings, and the members of a JSON body, or of a form if the
-     * endpoint takes one. Secrets in it are wiped at the end. */
+    /* An object: the parameters of the path as strings, and either those of the query (GET and DELETE), or the members of a JSON
+     * body, or of a form if the endpoint takes one. Empty during api_authenticate. Secrets in it are wiped at the end. */
     json_t *args;
 };
 
@@ -28,7 +28,8 @@ struct api_endpoint {
     const char *needs;
     bool takes_form; /* application/x-www-form-urlencoded */
     size_t body_max; /* 0: the default */
-    /* JSON Schema texts, with ' in place of "; NULL: no such body. */
+    /* JSON Schema texts, with ' in place of "; NULL: no such body. For GET and DELETE, request_schema describes the query. A JSON
+     * body is refused if it has a member that the schema lacks, or one of another type. */
     const char *request_schema, *response_schema;
     const char *response_type; /* NULL: application/json */
     void (*run)(struct api_request *r);
@@ -47,6 +48,12 @@ void api_operation_failed(struct api_request *r, int err, const char *text, cons
 /* For a handler that ends the call itself. */
 void api_request_free(struct api_request *r);
 
+/* If the request accepts text/event-stream, begins that response: api_respond and api_problem then send the event `result` or
+ * `problem`. No header fields may be added afterwards. */
+void api_events_begin(struct api_request *r);
+/* Sends a `progress` event if the response is such a stream. Borrows `progress`. */
+void api_progress(struct api_request *r, const json_t *progress);
+
 /* A string member of args; NULL if it is missing or of another type. */
 const char *api_string(const struct api_request *r, const char *name);
 /* {NAME: {"method", "path"}} for the operations and endpoints that the principal may use. A new reference. */
@@ -58,5 +65,7 @@ void api_authenticate(struct api_request *r, void (*then)(struct api_request *r)
 
 /* The handler of API_PREFIX "/" and below (struct http_mount). arg: the struct admin_host. */
 void api_handle(void *arg, struct http_call *call);
+/* The largest body that this request may have. path: as in struct http_call. Any thread. */
+size_t api_body_max(const char *method, struct slice path);
 
 #endif

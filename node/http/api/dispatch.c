@@ -1,0 +1,110 @@
+/* The steps of an API request: find its target, authenticate, decode the arguments, run. The body is parsed only after
+ * authentication. */
+#include "node/http/api/request.h"
+#include "protocol/admin/route_args.h"
+#include "protocol/admin/route_schema.h"
+
+static bool has_media_type(const struct http_call *call, const char *type)
+{
+    struct slice value = http_call_header(call, "Content-Type");
+    return slice_ieq(slice_trim(slice_first(value, slice_find(value, ';'))), slice_str(type));
+}
+
+static int json_decode(const struct api_target *t, struct slice body, json_t *args, struct err_detail *e)
+{
+    int rc = body.n > 0 ? route_json_decode(body, args, e) : 0;
+    if (rc || !t->endpoint || !t->endpoint->request_schema)
+        return rc;
+    json_t *schema = route_schema_load(t->endpoint->request_schema);
+    for (void *at = json_object_iter(args); at; at = json_object_iter_next(args, at))
+        if (admin_path_has_parameter(t->path, json_object_iter_key(at)))
+            json_object_set_new(json_object_get(schema, "properties"), json_object_iter_key(at), json_object());
+    rc = route_args_check_members(schema, args, e);
+    json_decref(schema);
+    return rc;
+}
+
+/* Parameters in the wrong place are refused, not ignored: one of them may be dry_run. */
+static int args_decode(struct api_request *r, const struct api_target *t, bool is_form, struct err_detail *e)
+{
+    const struct http_call *call = r->call;
+    bool has_body = admin_method_has_body(t->method);
+    if (has_body && call->query.n > 0)
+        return err_set(e, ERR_INVALID, "%s takes its parameters in the body, not in the query", t->method);
+    if (!has_body && call->body.n > 0)
+        return err_set(e, ERR_INVALID, "%s takes its parameters in the query, not in a body", t->method);
+    if (t->show_only && call->query.n > 0)
+        return err_set(e, ERR_INVALID, "GET takes no parameters here; use %s to make a change", t->route->method);
+    int rc = !has_body ? route_form_decode(call->query, t->verb != NULL, r->args, e)
+             : is_form ? route_form_decode(call->body, false, r->args, e)
+                       : json_decode(t, call->body, r->args, e);
+    if (rc == 0)
+        rc = route_path_decode(t->path, slice_from(call->path, strlen(API_PREFIX)), r->args, e);
+    return rc == 0 && t->verb ? route_args_convert(t->verb, !has_body, r->args, e) : rc;
+}
+
+static void run(struct api_request *r)
+{
+    const struct api_target *t = &api_exchange_of(r)->target;
+    bool takes_form = t->endpoint && t->endpoint->takes_form;
+    bool is_form = takes_form && has_media_type(r->call, "application/x-www-form-urlencoded");
+    struct err_detail e = {{0}};
+    if (r->call->gone)
+        api_operation_failed(r, ERR_UNAVAILABLE, "this node is closing its connections", "try another node");
+    else if (admin_method_has_body(t->method) && r->call->body.n > 0 && !is_form &&
+             !has_media_type(r->call, "application/json"))
+        api_problem(r, 415, err_name(ERR_INVALID), NULL, "the body must have the Content-Type %s",
+                    takes_form ? "application/x-www-form-urlencoded" : "application/json");
+    else if (args_decode(r, t, is_form, &e))
+        api_problem(r, 400, err_name(ERR_INVALID), API_USAGE_HINT, "%s", e.text);
+    else if (t->endpoint)
+        t->endpoint->run(r);
+    else
+        api_operation_run(r);
+}
+
+/* For a verb, admin_run makes this check, and records a refusal in the audit log. */
+static void authenticated(struct api_request *r)
+{
+    const struct api_target *t = &api_exchange_of(r)->target;
+    if (t->endpoint && !api_target_allowed(t, &r->principal))
+        api_problem(r, 403, err_name(ERR_DENIED), NULL, "the role %s may not run %s",
+                    admin_role_name(r->principal.role), t->name);
+    else if (api_request_admit(r, true))
+        run(r);
+}
+
+static void method_list(void *arg, const struct api_target *t)
+{
+    struct buf *allow = arg;
+    buf_printf(allow, "%s%s%s", buf_len(allow) ? ", " : "", t->method, strcmp(t->method, "GET") == 0 ? ", HEAD" : "");
+}
+
+static void refuse_unknown(struct api_request *r)
+{
+    struct buf allow = {0};
+    api_targets_each(&r->call->path, method_list, &allow);
+    struct slice methods = buf_slice(&allow);
+    if (methods.n > 0) {
+        http_call_add_header(r->call, "Allow", "%.*s", (int)methods.n, (const char *)methods.p);
+        api_problem(r, 405, "method-not-allowed", API_USAGE_HINT, "this path allows only %.*s", (int)methods.n,
+                    (const char *)methods.p);
+    } else {
+        api_problem(r, 404, "no-such-route", API_USAGE_HINT, "the API has no such path");
+    }
+    buf_close(&allow);
+}
+
+void api_handle(void *arg, struct http_call *call)
+{
+    struct api_request *r = api_request_new(arg, call);
+    struct api_target *t = &api_exchange_of(r)->target;
+    if (!api_target_find(call->method, call->path, t))
+        refuse_unknown(r);
+    else if (!api_request_admit(r, false))
+        return;
+    else if (t->endpoint && t->endpoint->anonymous)
+        run(r);
+    else
+        api_authenticate(r, authenticated);
+}

@@ -1,0 +1,96 @@
+#include "node/http/api/targets.h"
+
+#include "node/admin/access.h"
+#include "protocol/admin/route_args.h"
+
+enum { ENDPOINT_BODY_MAX = 64 * 1024, PREFIX_LENGTH = sizeof API_PREFIX - 1 };
+
+static bool matches(const char *pattern, const struct slice *path)
+{
+    return !path || (slice_eq(slice_first(*path, PREFIX_LENGTH), SLICE_LITERAL(API_PREFIX)) &&
+                     route_path_matches(pattern, slice_from(*path, PREFIX_LENGTH)));
+}
+
+static void route_visit(const struct admin_route *route, void (*each)(void *arg, const struct api_target *t), void *arg)
+{
+    struct api_target t = {
+        .method = route->method, .path = route->path, .verb = admin_verb_find(route->verb), .route = route};
+    if (!t.verb)
+        return;
+    snprintf(t.name, sizeof t.name, "%s", route->verb);
+    each(arg, &t);
+    if (!t.verb->looks_without_options)
+        return;
+    snprintf(t.name, sizeof t.name, "%s show", route->verb);
+    t.method = "GET";
+    t.show_only = true;
+    each(arg, &t);
+}
+
+void api_targets_each(const struct slice *path, void (*each)(void *arg, const struct api_target *t), void *arg)
+{
+    const struct api_endpoint *tables[] = {api_session_endpoints, api_link_endpoints, api_bulk_endpoints,
+                                           api_health_endpoints, api_openapi_endpoints};
+    for (size_t i = 0; i < admin_route_n; i++)
+        if (matches(admin_routes[i].path, path))
+            route_visit(&admin_routes[i], each, arg);
+    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
+        for (const struct api_endpoint *e = tables[i]; e->name; e++) {
+            if (!matches(e->path, path))
+                continue;
+            struct api_target t = {.method = e->method, .path = e->path, .endpoint = e};
+            snprintf(t.name, sizeof t.name, "%s", e->name);
+            each(arg, &t);
+        }
+    }
+}
+
+static void keep_if_method(void *arg, const struct api_target *t)
+{
+    struct api_target *found = arg;
+    if (strcmp(t->method, found->method) == 0)
+        *found = *t;
+}
+
+bool api_target_find(const char *method, struct slice path, struct api_target *t_r)
+{
+    *t_r = (struct api_target){.method = method};
+    api_targets_each(&path, keep_if_method, t_r);
+    return t_r->path != NULL;
+}
+
+bool api_target_allowed(const struct api_target *t, const struct principal *p)
+{
+    if (t->verb)
+        return access_may_run(p, t->verb);
+    const struct admin_verb *needed = t->endpoint->needs ? admin_verb_find(t->endpoint->needs) : NULL;
+    return !t->endpoint->needs || (needed && access_may_run(p, needed));
+}
+
+size_t api_body_max(const char *method, struct slice path)
+{
+    struct api_target t;
+    if (!admin_method_has_body(method) || !api_target_find(method, path, &t))
+        return ENDPOINT_BODY_MAX; /* enough to be told what is wrong */
+    return t.verb ? ADMIN_LINE_MAX : t.endpoint->body_max ? t.endpoint->body_max : ENDPOINT_BODY_MAX;
+}
+
+struct listing {
+    const struct principal *principal;
+    json_t *operations;
+};
+
+static void list_if_allowed(void *arg, const struct api_target *t)
+{
+    const struct listing *l = arg;
+    if (api_target_allowed(t, l->principal))
+        json_object_set_new(l->operations, t->name,
+                            json_pack("{s:s, s:s+}", "method", t->method, "path", API_PREFIX, t->path));
+}
+
+json_t *api_operations_of(const struct principal *p)
+{
+    struct listing l = {p, json_object()};
+    api_targets_each(NULL, list_if_allowed, &l);
+    return l.operations;
+}
