@@ -1,11 +1,15 @@
-/* Which principal may run which operation on what. The rules are one table; an operation without a rule is denied to all but
- * local principals. admin_run enforces them. Main thread. */
+/* Which principal may run which operation on what. The rules are one table (access_rules.h); an operation without a rule is denied to all but
+ * local principals. admin_run enforces them. Any thread. */
 #ifndef NODE_ADMIN_ACCESS_H
 #define NODE_ADMIN_ACCESS_H
 
 #include "base/slice.h"
 #include "node/admin/principal.h"
-#include "protocol/admin/verbs.h"
+#include "protocol/admin/codec.h"
+
+struct store;
+struct store_view;
+struct store_account;
 
 /* May it run the operation with some arguments? */
 bool access_may_run(const struct principal *p, const struct admin_verb *verb);
@@ -17,5 +21,22 @@ bool access_is_sensitive(const struct admin_verb *verb);
 
 /* Does the principal's role hold in this domain, or in the domain of this address? For handlers that filter lists. */
 bool access_covers(const struct principal *p, struct slice address_or_domain);
+
+/* The same, but a domain alias counts as its primary domain. */
+bool access_reaches(struct store_view *v, const struct principal *p, struct slice address_or_domain);
+/* Must lists be filtered for it? */
+static inline bool access_is_confined(const struct principal *p)
+{
+    return p->role != ROLE_ADMINISTRATOR && (p->confined || (p->role != ROLE_AUDITOR && p->role != ROLE_HELPDESK));
+}
+/* Is the account the principal's own, or a subordinate: one in its domains whose role, if it has one, is lower and holds in no
+ * other domain? An administrator manages all accounts. */
+bool access_manages(struct store_view *v, const struct principal *p, const struct store_account *account);
+
+/* For admin_run. Returns 0, or an error with the reason in e; the reason never depends on what exists outside the principal's
+ * domains. Replaces the arguments that it has checked with their canonical forms, so that the handler sees what was checked. If
+ * the request is allowed only as one about the principal's own account, *p is reduced to the user role. `store` is not used for
+ * an administrator. */
+int access_check(struct store *store, struct principal *p, const struct admin_request *request, struct err_detail *e);
 
 #endif

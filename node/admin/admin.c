@@ -1,4 +1,5 @@
 #include "node/admin/admin.h"
+#include "node/admin/access.h"
 #include "node/admin/oidc.h"
 #include "node/admin/old_server.h"
 
@@ -230,6 +231,21 @@ static void args_ascii(const struct admin_request *r)
     }
 }
 
+/* False: the call has failed. */
+static bool call_authorize(struct admin_call *c)
+{
+    struct err_detail why;
+    if (!c->principal.local)
+        c->request.by[0] = '\0';
+    if (c->principal.role != ROLE_ADMINISTRATOR && !admin_needs_member(c))
+        return false;
+    int rc = access_check(c->host->services->store, &c->principal, &c->request, &why);
+    c->denied = rc != 0;
+    if (rc)
+        admin_fail(c, rc, NULL, "%s", why.text);
+    return rc == 0;
+}
+
 void admin_run(const struct admin_host *host, struct admin_client *client, const struct principal *actor,
                struct admin_request *request)
 {
@@ -250,7 +266,8 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     call->host = host;
     call->client = client;
     client->call = call;
-    run(call);
+    if (call_authorize(call))
+        run(call);
 }
 
 /* ---- what handlers go through ---- */

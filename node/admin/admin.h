@@ -61,6 +61,7 @@ struct admin_call {
     struct admin_request request;
     struct admin_client *client; /* NULL after the client has disconnected */
     struct principal principal;  /* the actor, as authenticated by the transport */
+    bool denied;                 /* by access_check: audited even if it would only have looked */
     /* Carriers: a call uses one at a time. */
     union {
         struct propose propose;

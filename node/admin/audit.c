@@ -63,7 +63,7 @@ void admin_audit(const struct admin_call *c, const char *why)
 {
     const struct admin_request *r = &c->request;
     struct note n;
-    if (only_looks(r))
+    if (only_looks(r) && !c->denied)
         return;
     begin(c, r->verb->name, why, &n);
     for (const struct admin_arg *a = r->verb->args; a < r->verb->args + ADMIN_ARGS_MAX && a->name; a++)
