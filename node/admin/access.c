@@ -48,6 +48,15 @@ bool access_reaches(struct store_view *v, const struct principal *p, struct slic
     return !access_is_confined(p) || access_covers(p, primary_domain_of(v, address_or_domain, text));
 }
 
+bool access_knows(struct store_view *v, const struct principal *p, struct slice address)
+{
+    char own_text[ADDRESS_TEXT_MAX], text[ADDRESS_TEXT_MAX];
+    struct store_account own;
+    return access_reaches(v, p, address) ||
+           (store_account_get(v, p->account, &own) == 0 &&
+            slice_eq(primary_domain_of(v, own.address, own_text), primary_domain_of(v, address, text)));
+}
+
 /* Helpdesk and auditor each have rights that the other lacks, so neither is above the other. */
 static bool outranks(struct store_view *v, const struct principal *p, uint64_t account)
 {
@@ -318,4 +327,40 @@ int access_check(struct store *store, struct principal *p, const struct admin_re
     if (access_is_sensitive(verb) && !p->fresh && !only_shows(request))
         return err_set(e, ERR_DENIED, ACCESS_REAUTHENTICATE);
     return 0;
+}
+
+/* ---- audit records ---- */
+
+/* Returns how many domains the value names. */
+static unsigned value_domains(const struct access_arg *a, const json_t *value,
+                              void (*each)(void *arg, struct slice domain), void *arg)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+    unsigned n = 0;
+    for (size_t i = 0; a->kind != ARG_ROLE && i < (json_is_array(value) ? json_array_size(value) : 1); i++) {
+        const char *name = json_string_value(json_is_array(value) ? json_array_get(value, i) : value);
+        if (!name || (a->kind == ARG_SESSION && !strchr(name, '@')))
+            continue;
+        struct slice domain = domain_of(slice_str(address_ascii(slice_str(name), ascii)));
+        each(arg, domain.n > 0 ? domain : SLICE_LITERAL("."));
+        n++;
+    }
+    return n;
+}
+
+/* What a confined principal wrote and was told belongs to its own domains, whatever it names. The error that another one got may
+ * name anything, so it belongs to none. */
+void access_request_domains(const struct principal *p, const struct admin_request *request, bool failed,
+                            void (*each)(void *arg, struct slice domain), void *arg)
+{
+    const struct access_rule *rule = access_rule_find(request->verb->name);
+    unsigned n = 0;
+    for (size_t i = 0; rule && !failed && i < RULE_ARGS_MAX && rule->args[i].name; i++)
+        n += value_domains(&rule->args[i], json_object_get(request->args, rule->args[i].name), each, arg);
+    if (n > 0 || !access_is_confined(p))
+        return;
+    if (p->role == ROLE_USER)
+        each(arg, domain_of(slice_str(p->name)));
+    for (unsigned i = 0; i < p->domain_n; i++)
+        each(arg, slice_str(p->domains[i]));
 }

@@ -24,6 +24,8 @@ bool access_covers(const struct principal *p, struct slice address_or_domain);
 
 /* The same, but a domain alias counts as its primary domain. */
 bool access_reaches(struct store_view *v, const struct principal *p, struct slice address_or_domain);
+/* May it learn whether the address exists? The same, and also in the domain of its own account. */
+bool access_knows(struct store_view *v, const struct principal *p, struct slice address);
 /* Must lists be filtered for it? */
 static inline bool access_is_confined(const struct principal *p)
 {
@@ -38,5 +40,10 @@ bool access_manages(struct store_view *v, const struct principal *p, const struc
  * the request is allowed only as one about the principal's own account, *p is reduced to the user role. `store` is not used for
  * an administrator. */
 int access_check(struct store *store, struct principal *p, const struct admin_request *request, struct err_detail *e);
+
+/* The domains that a request concerns, for its audit record: a confined principal sees the record if there is at least one and it
+ * reaches all of them. A name may be passed more than once. */
+void access_request_domains(const struct principal *p, const struct admin_request *request, bool failed,
+                            void (*each)(void *arg, struct slice domain), void *arg);
 
 #endif

@@ -1,4 +1,5 @@
 /* mailctl alias. Main loop. */
+#include "node/admin/access_walk.h"
 #include "node/admin/mail.h"
 #include "node/admin/sender_policy.h"
 #include "node/admin/text_check.h"
@@ -19,6 +20,8 @@ static int target_check(struct admin_call *c, struct store_view *v, const char *
         admin_fail(c, ERR_INVALID, "separate targets with spaces", "%s is not a mail address", target);
         return ERR_INVALID;
     }
+    if (!access_reaches(v, &c->principal, address))
+        return 0;
     if (directory_resolve(v, address, &account, 1, &n, &elsewhere) == RESOLVE_UNKNOWN) {
         admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
                    "no such user or alias: %s", target);
@@ -124,7 +127,7 @@ static bool alias_row(void *rows, struct slice address, struct slice targets)
 
 static void alias_fill(struct store_view *v, struct rows *rows)
 {
-    store_alias_each(v, rows->after, alias_row, rows);
+    access_alias_each(v, rows->principal, rows->after, alias_row, rows);
 }
 
 static void alias_list_now(struct admin_call *c)

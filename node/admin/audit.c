@@ -1,5 +1,7 @@
 /* Who changed what: each command that is more than a look, and how it ended. */
+#include "node/admin/access.h"
 #include "node/admin/admin.h"
+#include "node/trace/keys.h"
 #include "node/trace/trace.h"
 
 #include <stdio.h>
@@ -59,6 +61,18 @@ static bool only_looks(const struct admin_request *r)
     return admin_request_only_looks(r) || (step && strcmp(step, "run") != 0);
 }
 
+struct domain_notes {
+    struct note *note;
+    struct keys seen;
+};
+
+static void domain_note(void *arg, struct slice domain)
+{
+    struct domain_notes *d = arg;
+    if (keys_add(&d->seen, note_key_domain(domain)))
+        note_text(d->note, NOTE_DOMAIN, domain);
+}
+
 void admin_audit(const struct admin_call *c, const char *why)
 {
     const struct admin_request *r = &c->request;
@@ -66,6 +80,10 @@ void admin_audit(const struct admin_call *c, const char *why)
     if (only_looks(r) && !c->denied)
         return;
     begin(c, r->verb->name, why, &n);
+    /* Before the arguments: if a domain finds no room, neither does the argument that names it. */
+    struct domain_notes domains = {.note = &n};
+    access_request_domains(&c->principal, r, why != NULL, domain_note, &domains);
+    keys_close(&domains.seen);
     for (const struct admin_arg *a = r->verb->args; a < r->verb->args + ADMIN_ARGS_MAX && a->name; a++)
         arg_note(&n, a, json_object_get(r->args, a->name));
     trace_add(c->host->services->trace, &n);

@@ -2,6 +2,7 @@
 #include "node/admin/directory_sync.h"
 
 #include "base/clock.h"
+#include "node/admin/access.h"
 #include "node/admin/attributes.h"
 #include "node/auth/lockout.h"
 #include "node/auth/session_credential.h"
@@ -209,6 +210,12 @@ static void status_now(struct admin_call *c)
     json_t *question = json_pack("{s:s, s:I, s:s*}", "op", "status", "index", (json_int_t)store_view_index(v), "after",
                                  admin_arg_string(&c->request, "after"));
     bool valid = !admin_arg_given(&c->request, "domain") || domain_take(c, v, question);
+    if (access_is_confined(&c->principal)) {
+        json_t *within = json_object();
+        for (unsigned i = 0; i < c->principal.domain_n; i++)
+            json_object_set_new(within, c->principal.domains[i], json_true());
+        json_object_set_new(question, "within", within);
+    }
     store_view_close(&v);
     if (valid)
         poll_begin(c, question);

@@ -1,4 +1,5 @@
 /* mailctl domain alias add, list and remove. Main loop. */
+#include "node/admin/access_walk.h"
 #include "node/admin/mentions.h"
 #include "node/admin/rename.h"
 #include "node/outbound/dkim_keys.h"
@@ -108,7 +109,8 @@ static void list_now(struct admin_call *c)
     for (struct slice alias = slice_word(&rest); alias.n > 0; alias = slice_word(&rest))
         row_add(&p, alias);
     if (domain.n == 0)
-        store_domain_each(p.v, slice_first(slice_str(rename_argument(c, "after")), 253), domain_visit, &p);
+        access_domain_each(p.v, &c->principal, slice_first(slice_str(rename_argument(c, "after")), 253), domain_visit,
+                           &p);
     store_view_close(&p.v);
     admin_ok(c, p.data);
 }

@@ -1,4 +1,5 @@
 /* mailctl domain add, list and remove. Main loop. */
+#include "node/admin/access_walk.h"
 #include "node/admin/mail.h"
 #include "node/admin/referrers.h"
 #include "node/admin/text_check.h"
@@ -72,7 +73,7 @@ static bool domain_row(void *arg, const struct store_domain *d)
 
 static void domain_fill(struct store_view *v, struct rows *rows)
 {
-    store_domain_each(v, rows->after, domain_row, &(struct domain_rows){v, rows});
+    access_domain_each(v, rows->principal, rows->after, domain_row, &(struct domain_rows){v, rows});
 }
 
 static void domain_list_now(struct admin_call *c)

@@ -1,6 +1,7 @@
 /* mailctl user forward. The handler runs on the main loop. */
 #include "node/admin/forward.h"
 
+#include "node/admin/access.h"
 #include "node/admin/apply.h"
 #include "node/admin/script_owner.h"
 #include "node/admin/sieve.h"
@@ -99,9 +100,10 @@ static void current_report(struct admin_call *c, json_t *data)
     store_view_close(&v);
 }
 
-static int request_parse(const struct admin_request *r, struct store_view *v, struct arena *a, const char *user,
+static int request_parse(const struct admin_call *c, struct store_view *v, struct arena *a, const char *user,
                          struct store_forward *forward_r, struct err_detail *e)
 {
+    const struct admin_request *r = &c->request;
     const json_t *list = json_object_get(r->args, "targets");
 
     *forward_r = (struct store_forward){.keep = admin_arg_bool(r, "keep")};
@@ -116,7 +118,8 @@ static int request_parse(const struct admin_request *r, struct store_view *v, st
         struct resolve_foreign remote;
         uint64_t account;
         unsigned n;
-        if (directory_resolve(v, slice_str(target), &account, 1, &n, &remote) == RESOLVE_UNKNOWN)
+        if (access_knows(v, &c->principal, slice_str(target)) &&
+            directory_resolve(v, slice_str(target), &account, 1, &n, &remote) == RESOLVE_UNKNOWN)
             return err_set(e, ERR_NOTFOUND, "no such user or alias: %s", target);
     }
     return 0;
@@ -139,7 +142,7 @@ static void forward_now(struct admin_call *c)
         admin_ok(c, data);
         return;
     }
-    int rc = request_parse(&c->request, v, &arena, owner.name, &forward, &e);
+    int rc = request_parse(c, v, &arena, owner.name, &forward, &e);
     store_view_close(&v);
     c->after = current_report;
     if (rc == 0)

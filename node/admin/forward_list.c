@@ -1,5 +1,6 @@
 /* mailctl sieve forwards: the targets of forwards, and of redirect and notify in the scripts that run. Each request
  * scans one page of owners on the compute pool, one owner in each turn. */
+#include "node/admin/access_walk.h"
 #include "node/admin/forward.h"
 #include "node/admin/script_owner.h"
 #include "node/admin/sieve.h"
@@ -49,13 +50,14 @@ struct row {
     uint32_t line;
 };
 
-static const char *scope_of(struct store_view *v, struct slice address)
+static const char *scope_of(const struct walk *w, struct slice address)
 {
     char domain[ADDRESS_TEXT_MAX];
     size_t at = address.n;
     while (at > 0 && address.p[at - 1] != '@')
         at--;
-    return store_domain_is_ours(v, slice_str(address_ascii(slice_from(address, at), domain))) ? "local" : "outside";
+    bool is_local = store_domain_is_ours(w->v, slice_str(address_ascii(slice_from(address, at), domain)));
+    return is_local && access_knows(w->v, &w->scan->call->principal, address) ? "local" : "outside";
 }
 
 static json_t *source_json(const struct pending *source)
@@ -108,7 +110,7 @@ static void reference_take(struct walk *w, const struct pending *source, const s
     struct store_script included;
     if (r->kind != SIEVE_REFERENCE_INCLUDE)
         row_add(w, (struct row){r->kind == SIEVE_REFERENCE_REDIRECT ? "redirect" : "notify",
-                                r->variable ? "variable" : scope_of(w->v, r->value), r->value, source, r->line});
+                                r->variable ? "variable" : scope_of(w, r->value), r->value, source, r->line});
     else if ((r->global || w->own->owner.kind == SCRIPT_OWNER_ACCOUNT) &&
              store_script_find(r->global ? &w->cluster : w->own, r->value, &included) == 0)
         script_enqueue(w, &included, r->global);
@@ -143,7 +145,7 @@ static void owner_scan(struct scan *scan, struct store_view *v, const struct sto
     if (s->forward && store_forward_get(v, s->forward, &forward) == 0)
         while (forward.targets.n > 0) {
             struct slice target = slice_str(forward_target_next(&forward.targets));
-            row_add(&w, (struct row){"forward", scope_of(v, target), target, NULL, 0});
+            row_add(&w, (struct row){"forward", scope_of(&w, target), target, NULL, 0});
         }
     script_enqueue(&w, &s->before, false);
     script_enqueue(&w, &s->active, false);
@@ -159,25 +161,57 @@ static bool first_take(void *arg, const struct store_sieve *s)
     return false;
 }
 
-static void scan_work(struct compute_job *job)
+struct next_owner {
+    struct scan *scan;
+    struct store_view *v;
+    json_t *name;
+};
+
+static bool next_owner_scan(void *arg, struct attribute_owner owner, struct slice name)
 {
-    struct scan *scan = container_of(job, struct scan, job);
+    struct next_owner *next = arg;
+    struct script_owner id = script_owner_of(owner);
+    struct store_sieve s;
+    if (store_sieve_get(next->v, &id, &s) == 0)
+        owner_scan(next->scan, next->v, &s);
+    next->name = admin_text(name);
+    return false;
+}
+
+/* Both steps scan the next owner, and return the cursor behind it, or NULL at the end. */
+static json_t *confined_step(struct scan *scan, struct store_view *v)
+{
+    struct next_owner next = {.scan = scan, .v = v};
+    access_owner_each(v, &scan->call->principal, slice_str(json_string_value(scan->after)), next_owner_scan, &next);
+    return next.name;
+}
+
+static json_t *step(struct scan *scan, struct store_view *v)
+{
     struct store_sieve s = {0};
     struct script_owner after;
-    struct store_view *v;
-
-    job->more = false;
-    scan->status = store_view_open(scan->call->host->services->store, &v);
-    if (scan->status != 0)
-        return;
     if (scan->only.id.kind)
         (void)store_sieve_get(v, &scan->only.id, &s);
     else
         store_sieve_each(v, script_owner_cursor_parse(json_string_value(scan->after), &after), first_take, &s);
     if (s.owner.kind)
         owner_scan(scan, v, &s);
+    return s.owner.kind && !scan->only.id.kind ? script_owner_cursor(&s.owner) : NULL;
+}
+
+static void scan_work(struct compute_job *job)
+{
+    struct scan *scan = container_of(job, struct scan, job);
+    struct store_view *v;
+
+    job->more = false;
+    scan->status = store_view_open(scan->call->host->services->store, &v);
+    if (scan->status != 0)
+        return;
+    bool confined = !scan->only.id.kind && access_is_confined(&scan->call->principal);
+    json_t *after = confined ? confined_step(scan, v) : step(scan, v);
     json_decref(scan->after);
-    scan->after = s.owner.kind && !scan->only.id.kind ? script_owner_cursor(&s.owner) : NULL;
+    scan->after = after;
     job->more = scan->after && ++scan->owners < PAGE_OWNERS && scan->bytes < PAGE_BYTES;
     store_view_close(&v);
 }

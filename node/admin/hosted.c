@@ -1,6 +1,7 @@
 /* mailctl domain limit, postmaster, suspend and resume. Main loop. */
 #include "node/admin/hosted.h"
 
+#include "node/admin/access.h"
 #include "node/admin/attributes.h"
 #include "node/admin/mail.h"
 #include "node/admin/text_check.h"
@@ -139,16 +140,17 @@ static bool postmaster_check(struct admin_call *c, struct store_view *v, const c
     struct resolve_foreign remote;
     uint64_t account;
     unsigned n;
+    bool known = to && access_reaches(v, &c->principal, slice_str(to));
     if (store_account_find(v, slice_str(alias), &user) == 0)
         admin_fail(c, ERR_EXISTS, "to pass that user's mail on, see: mailctl user forward --help",
                    "%s is a user, and so is the domain's postmaster", alias);
     else if (to && (strpbrk(to, ", ") || !strchr(to, '@')))
         admin_fail(c, ERR_INVALID, "specify one address, or default", "%s is not a mail address", to);
-    else if (to && directory_resolve(v, slice_str(to), &account, 1, &n, &remote) == RESOLVE_UNKNOWN)
+    else if (known && directory_resolve(v, slice_str(to), &account, 1, &n, &remote) == RESOLVE_UNKNOWN)
         admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list", "no such user or alias: %s", to);
-    else if (to && store_alias_loops(v, slice_str(alias), slice_str(to)))
+    else if (known && store_alias_loops(v, slice_str(alias), slice_str(to)))
         admin_fail(c, ERR_DENIED, "see: mailctl alias list", "alias loop: %s expands to %s", to, alias);
-    else if (to && is_restricted(v, to))
+    else if (known && is_restricted(v, to))
         admin_fail(c, ERR_DENIED, "name a user, or an alias that anyone may send to",
                    "%s is a restricted list, but a postmaster must accept mail from anyone", to);
     else

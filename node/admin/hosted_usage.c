@@ -1,4 +1,5 @@
 /* mailctl domain show and domain usage. Main loop; the addresses are read in steps on the compute pool. */
+#include "node/admin/access_walk.h"
 #include "node/admin/attributes.h"
 #include "node/admin/hosted.h"
 #include "node/admin/mail.h"
@@ -82,7 +83,7 @@ static bool report_step(struct report *r)
     if (!r->reading) {
         char after[sizeof r->domain];
         memcpy(after, r->domain, sizeof after);
-        store_domain_each(r->view, slice_str(after), domain_begin, r);
+        access_domain_each(r->view, &r->call->principal, slice_str(after), domain_begin, r);
         if (!r->reading)
             return false;
     }

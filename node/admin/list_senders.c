@@ -1,4 +1,5 @@
 /* The options --senders and --send-as of mailctl alias, and their fields in apply and export. */
+#include "node/admin/access.h"
 #include "node/admin/sender_policy.h"
 
 #include "node/admin/attributes.h"
@@ -123,14 +124,15 @@ static bool is_user_or_alias(struct store_view *v, struct slice address)
 }
 
 /* Why a word is unlikely to do what the operator wants, or NULL. */
-static const char *word_doubt(struct store_view *v, const struct list_option *option, struct slice word)
+static const char *word_doubt(struct store_view *v, const struct principal *p, const struct list_option *option,
+                              struct slice word)
 {
     char plain[LIST_ADDRESS_MAX];
     size_t at = slice_find(word, '@');
     size_t plus = slice_find(slice_first(word, at), '+');
     if (at == word.n)
         return NULL;
-    if (!store_domain_is_ours(v, slice_from(word, at + 1)))
+    if (!store_domain_is_ours(v, slice_from(word, at + 1)) || !access_reaches(v, p, word))
         return option == options ? NULL : "is remote, and only users here can send as a list";
     (void)snprintf(plain, sizeof plain, "%.*s%.*s", (int)plus, (const char *)word.p, (int)(word.n - at),
                    (const char *)word.p + at);
@@ -146,7 +148,7 @@ void admin_list_options_warn(const struct admin_call *c, struct store_view *v, s
         struct slice rest = option == options ? store_list_senders(v, alias) : store_list_send_as(v, alias);
         while (rest.n > 0 && json_object_get(c->request.args, option->argument)) {
             struct slice word = slice_first(rest, slice_find(rest, 0));
-            const char *doubt = word_doubt(v, option, word);
+            const char *doubt = word_doubt(v, &c->principal, option, word);
             if (doubt)
                 json_array_append_new(notes,
                                       json_sprintf("Warning: %.*s %s.", (int)word.n, (const char *)word.p, doubt));

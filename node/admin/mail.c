@@ -35,8 +35,11 @@ void admin_list_answer(struct admin_call *c, const char *key, void (*fill)(struc
     struct store_view *v;
     if (!admin_list_open(c, &v))
         return;
-    struct rows rows = {
-        .rows = json_array(), .view = v, .domain = slice_str(arg(c, "domain")), .after = slice_str(arg(c, "after"))};
+    struct rows rows = {.rows = json_array(),
+                        .view = v,
+                        .principal = &c->principal,
+                        .domain = slice_str(arg(c, "domain")),
+                        .after = slice_str(arg(c, "after"))};
     fill(v, &rows);
     store_view_close(&v);
     json_t *data = json_pack("{s:o}", key, rows.rows);
@@ -64,6 +67,7 @@ int admin_account_open(struct admin_call *c, const char *argument, struct store_
 void admin_orphans_find(struct admin_call *c, json_t *data)
 {
     json_t *found = referrers_find(c->host->services->store, arg(c, "address"));
+    referrers_confine(c->host->services->store, &c->principal, found);
     json_object_set_new(data, "notes", referrers_notes(found, "still points to this address"));
     json_decref(found);
 }

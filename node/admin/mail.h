@@ -31,6 +31,7 @@ static inline json_t *number(uint64_t v)
 struct rows {
     json_t *rows;
     struct store_view *view;
+    const struct principal *principal;
     struct slice domain, after; /* as asked for */
     size_t octets;              /* about */
     const char *last;

@@ -3,6 +3,7 @@
 #include "node/admin/mail_scan.h"
 
 #include "base/clock.h"
+#include "node/admin/access_walk.h"
 #include "node/admin/body_range.h"
 #include "node/admin/expiry_rules.h"
 #include "node/search/texts/attached.h"
@@ -177,17 +178,49 @@ static uint64_t account_next(const struct walk *w)
     const struct mail_scan *s = w->scan;
     if (!s->accounts)
         return store_account_next(w->view, s->position.account);
-    for (size_t i = 0; i < s->account_n; i++)
-        if (s->accounts[i] > s->position.account)
-            return s->accounts[i];
-    return 0;
+    size_t low = 0;
+    for (size_t high = s->account_n; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (s->accounts[middle] > s->position.account)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return low < s->account_n ? s->accounts[low] : 0;
+}
+
+static bool account_collect(void *ids, struct attribute_owner owner, struct slice name)
+{
+    (void)name;
+    if (owner.kind == OWNER_ACCOUNT)
+        buf_append(ids, &owner.account, sizeof owner.account);
+    return true;
+}
+
+static int by_id_ascending(const void *a, const void *b)
+{
+    return by_id_descending(b, a);
+}
+
+/* So that the scan of a confined principal does not visit the accounts of other domains. */
+static void accounts_confine(struct mail_scan *s, struct store_view *v)
+{
+    struct buf ids = {0};
+    access_owner_each(v, s->principal, SLICE_LITERAL(""), account_collect, &ids);
+    s->account_n = buf_len(&ids) / sizeof *s->accounts;
+    s->accounts = mem_zalloc((s->account_n + 1) * sizeof *s->accounts);
+    if (s->account_n)
+        memcpy(s->accounts, buf_slice(&ids).p, buf_len(&ids));
+    qsort(s->accounts, s->account_n, sizeof *s->accounts, by_id_ascending);
+    buf_close(&ids);
 }
 
 static bool account_enter(struct walk *w)
 {
     const struct mail_scan *s = w->scan;
     w->rows++;
-    if (store_account_get(w->view, s->position.account, &w->account))
+    if (store_account_get(w->view, s->position.account, &w->account) ||
+        (s->principal && !access_manages(w->view, s->principal, &w->account)))
         return false;
     struct slice address = w->account.address;
     /* Either name may be an alias: during a rename, some users still have the old one. */
@@ -201,6 +234,8 @@ static int candidates_find(struct mail_scan *s)
     int rc = store_view_open(s->services->store, &w.view);
     if (rc)
         return rc;
+    if (!s->accounts && s->principal && access_is_confined(s->principal))
+        accounts_confine(s, w.view);
     while (!s->walk_done && !walk_is_full(&w)) {
         if (s->account_done || s->position.account == 0)
             s->position = (struct mail_position){.account = account_next(&w)};

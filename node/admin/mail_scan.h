@@ -4,6 +4,7 @@
 #define NODE_ADMIN_MAIL_SCAN_H
 
 #include "node/admin/mail_query.h"
+#include "node/admin/principal.h"
 #include "node/runtime/services.h"
 #include "protocol/mime/grams.h"
 
@@ -33,8 +34,9 @@ struct retained_range {
 struct mail_scan {
     /* Set by the caller, in a zeroed struct. */
     struct services *services;
-    struct mail_query query; /* prepared */
-    uint64_t *accounts;      /* ascending, on the heap, and the scan's from then on; NULL: all */
+    const struct principal *principal; /* only the accounts that it manages; NULL: all */
+    struct mail_query query;           /* prepared */
+    uint64_t *accounts;                /* ascending, on the heap, and the scan's from then on; NULL: all */
     size_t account_n;
     char *domain;  /* canonical, on the heap like accounts; NULL: all */
     bool retained; /* scan `range` of the deleted mail instead of the mailboxes */

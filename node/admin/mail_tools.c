@@ -76,6 +76,7 @@ bool mail_scan_from_call(struct admin_call *c, struct mail_scan *s)
     struct err_detail e = {"cannot read the metadata store"};
     struct store_view *v = NULL;
     s->services = c->host->services;
+    s->principal = &c->principal;
     s->query.since_ms = INT64_MIN;
     s->query.until_ms = INT64_MAX;
     if (!mail_tools_available(c) || !admin_times(c, &s->query.since_ms, &s->query.until_ms))

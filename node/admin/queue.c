@@ -1,6 +1,7 @@
 /* The queue, for operators: what waits, why, and what to do with it. */
 #include "base/clock.h"
 #include "node/admin/queue.h"
+#include "node/admin/access.h"
 #include "store/command.pb-c.h"
 
 enum { LIST_DEFAULT = 100, LIST_MAX = 2000, DESTINATIONS_SHOWN = 50 };
@@ -50,14 +51,17 @@ struct history {
     json_t *rows;
     const struct store_queue_leg *leg;
     const struct store_queue_attempt *attempt;
+    bool only_queued; /* a recipient that has left the queue may have belonged to another domain */
+    json_t *queued;   /* the leg's recipients, as a set */
 };
 
-static json_t *joined(struct slice names)
+static json_t *joined(const struct history *h, struct slice names)
 {
     json_t *list = json_array();
     while (names.n) {
         size_t n = slice_find(names, 0);
-        json_array_append_new(list, queue_json_text(slice_first(names, n)));
+        if (!h->only_queued || json_object_getn(h->queued, (const char *)names.p, n))
+            json_array_append_new(list, queue_json_text(slice_first(names, n)));
         names = slice_from(names, n + 1);
     }
     return list;
@@ -67,9 +71,14 @@ static bool history_reply(void *arg_, const struct store_queue_reply *r)
 {
     struct history *h = arg_;
     const struct store_queue_attempt *a = h->attempt;
+    json_t *recipients = joined(h, r->recipients);
+    if (h->only_queued && json_array_size(recipients) == 0) {
+        json_decref(recipients);
+        return true;
+    }
     json_array_append_new(
         h->rows, json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:o}", "time_ms", json_integer(a->at_ms),
-                           "attempt", queue_json_number(a->attempt), "recipients", joined(r->recipients), "node",
+                           "attempt", queue_json_number(a->attempt), "recipients", recipients, "node",
                            queue_json_holder(h->v, a->node), "host", queue_json_text(a->host), "address",
                            queue_json_text(a->address), "tls", queue_json_text(a->tls), "outcome",
                            r->kind < sizeof outcome_names / sizeof *outcome_names ? outcome_names[r->kind] : "?",
@@ -96,7 +105,11 @@ static bool show_leg(void *arg_, const struct store_queue_leg *l)
     struct queue_recipients to = {.list = json_array()};
     s->history.leg = l;
     store_queue_recipient_each(s->history.v, l->item, l->leg, queue_recipient_see, &to);
+    s->history.queued = json_object();
+    for (size_t i = 0; i < json_array_size(to.list); i++)
+        json_object_set_new(s->history.queued, json_string_value(json_array_get(to.list, i)), json_true());
     store_queue_attempt_each(s->history.v, l->item, l->leg, history_attempt, &s->history);
+    json_decref(s->history.queued);
     json_array_append_new(s->legs,
                           json_pack("{s:o, s:o, s:s, s:o, s:o, s:o, s:o}", "leg", queue_json_number(l->leg),
                                     "destination", queue_json_text(l->destination), "state",
@@ -130,8 +143,13 @@ static void show_now(struct admin_call *c)
         return;
     }
     r = store_view_open(c->host->services->store, &v);
-    if (r == 0 && (r = store_queue_item(v, id, &item)))
-        store_view_close(&v);
+    if (r == 0) {
+        r = store_queue_item(v, id, &item);
+        if (r == 0 && !queue_item_in_reach(v, &c->principal, &item))
+            r = ERR_NOTFOUND;
+        if (r)
+            store_view_close(&v);
+    }
     if (r) {
         admin_fail(c, r, "see: mailctl queue list; for messages that have left the queue, see mailctl trace",
                    r == ERR_NOTFOUND ? "message %llu is not in the queue"
@@ -139,7 +157,7 @@ static void show_now(struct admin_call *c)
                    (unsigned long long)id);
         return;
     }
-    struct show s = {{v, json_array(), NULL, NULL}, json_array()};
+    struct show s = {{.v = v, .rows = json_array(), .only_queued = access_is_confined(&c->principal)}, json_array()};
     store_queue_leg_each(v, id, show_leg, &s);
     json_t *data = item_json(&item, &s);
     store_view_close(&v);
@@ -275,7 +293,7 @@ static void queue_control(struct admin_call *c)
 {
     static const char *const names[] = {"ids", "sender", "recipient", "domain", "older_than", "all"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (admin_arg_given(&c->request, names[i])) {
+        if (admin_arg_given(&c->request, names[i]) && !json_is_false(json_object_get(c->request.args, names[i]))) {
             admin_synced(c, control_now);
             return;
         }

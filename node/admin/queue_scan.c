@@ -1,5 +1,6 @@
 /* All of the queue that the arguments of a call name. On the compute pool: a queue may be long. */
 #include "base/clock.h"
+#include "node/admin/access.h"
 #include "node/admin/queue.h"
 #include "node/outbound/queue/plan/policy.h"
 #include "store/command.pb-c.h"
@@ -150,6 +151,51 @@ static void leg_see(void *arg, const struct store_queue_leg *l)
     s->matched++;
 }
 
+struct reach {
+    struct store_view *view;
+    const struct principal *principal;
+    bool has_submitter; /* within reach */
+    bool any, all;
+};
+
+static bool recipient_reach(void *arg, unsigned place, const struct store_queue_recipient *r)
+{
+    struct reach *k = arg;
+    (void)place;
+    k->any = true;
+    k->all = r->alias.n ? access_reaches(k->view, k->principal, r->alias) : k->has_submitter;
+    return k->all;
+}
+
+static bool leg_reach(void *arg, const struct store_queue_leg *l)
+{
+    struct reach *k = arg;
+    store_queue_recipient_each(k->view, l->item, l->leg, recipient_reach, k);
+    return k->all;
+}
+
+bool queue_item_in_reach(struct store_view *v, const struct principal *p, const struct store_queue_item *item)
+{
+    struct store_account submitter;
+    struct reach k = {.view = v, .principal = p, .all = true};
+    if (!access_is_confined(p))
+        return true;
+    k.has_submitter = store_account_get(v, item->account, &submitter) == 0 && access_reaches(v, p, submitter.address);
+    store_queue_leg_each(v, item->id, leg_reach, &k);
+    return k.any && k.all;
+}
+
+/* A scan without rows is for a change, which must also spare the mail of the principal's peers and superiors. */
+static bool item_is_allowed(const struct queue_scan *s, const struct store_queue_item *i)
+{
+    const struct principal *p = &s->call->principal;
+    struct store_account submitter;
+    if (!queue_item_in_reach(s->view, p, i))
+        return false;
+    return s->rows || p->role == ROLE_ADMINISTRATOR || store_account_get(s->view, i->account, &submitter) != 0 ||
+           !access_reaches(s->view, p, submitter.address) || access_manages(s->view, p, &submitter);
+}
+
 /* False: its legs need not be looked at. */
 static bool item_see(void *arg, const struct store_queue_item *i)
 {
@@ -159,6 +205,8 @@ static bool item_see(void *arg, const struct store_queue_item *i)
         return false;
     if (f->sender.n && !(f->user && i->account == f->user) &&
         !address_is(i->sender, slice_eq(f->sender, SLICE_LITERAL("<>")) ? slice_make(NULL, 0) : f->sender))
+        return false;
+    if (!item_is_allowed(s, i))
         return false;
     s->item = *i;
     s->taken = false;
@@ -183,7 +231,8 @@ static void scan_work(struct compute_job *job)
     s->status = store_view_open(s->call->host->services->store, &s->view);
     if (s->status)
         return;
-    if (s->filter.sender.n && store_account_find(s->view, s->filter.sender, &user) == 0)
+    if (s->filter.sender.n && access_reaches(s->view, &s->call->principal, s->filter.sender) &&
+        store_account_find(s->view, s->filter.sender, &user) == 0)
         s->filter.user = user.id;
     for (size_t i = 0; i < s->filter.id_n; i++)
         if (store_queue_item(s->view, s->filter.ids[i], &item) == 0 && item_see(s, &item))

@@ -1,5 +1,6 @@
 #include "node/admin/referrers.h"
 
+#include "node/admin/access.h"
 #include "node/admin/admin.h"
 #include "store/attributes.h"
 #include "store/domains.h"
@@ -149,6 +150,23 @@ json_t *referrers_find(struct store *store, const char *address)
 json_t *referrers_find_with_lists(struct store *store, const char *address)
 {
     return find(store, address, true);
+}
+
+void referrers_confine(struct store *store, const struct principal *p, json_t *referrers)
+{
+    struct store_view *v;
+    if (!access_is_confined(p))
+        return;
+    if (store_view_open(store, &v)) {
+        json_array_clear(referrers);
+        return;
+    }
+    for (size_t i = json_array_size(referrers); i-- > 0;) {
+        const json_t *referrer = json_array_get(referrers, i);
+        if (!access_reaches(v, p, slice_str(json_string_value(json_object_get(referrer, "name")))))
+            json_array_remove(referrers, i);
+    }
+    store_view_close(&v);
 }
 
 static const char *subject_of(const char *kind)

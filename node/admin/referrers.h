@@ -2,6 +2,7 @@
 #ifndef NODE_ADMIN_REFERRERS_H
 #define NODE_ADMIN_REFERRERS_H
 
+#include "node/admin/principal.h"
 #include "store/store.h"
 
 #include <jansson.h>
@@ -14,6 +15,8 @@ enum { REFERRERS_MAX = 1000 };
 json_t *referrers_find(struct store *s, const char *address);
 /* The same, and also the aliases whose --senders or --send-as name the address. An alias may appear twice. */
 json_t *referrers_find_with_lists(struct store *s, const char *address);
+/* Removes those that lie outside the principal's domains. */
+void referrers_confine(struct store *s, const struct principal *p, json_t *referrers);
 /* A new array of sentences for mailctl, "The alias sales@example.org PREDICATE.", about the first 20. */
 json_t *referrers_notes(const json_t *referrers, const char *predicate);
 

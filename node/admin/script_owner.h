@@ -3,6 +3,7 @@
 #define NODE_ADMIN_SCRIPT_OWNER_H
 
 #include "node/admin/admin.h"
+#include "store/attributes.h"
 #include "store/command.pb-c.h"
 #include "store/sieve.h"
 
@@ -34,5 +35,12 @@ bool script_owner_open(struct admin_call *c, const char *argument, struct store_
 
 /* Normalizes to NFC (RFC 5804 1.6). False: it is not a valid script name. */
 bool script_name_normalize(const char *name, char out[STORE_SCRIPT_NAME_MAX + 1]);
+
+/* For a domain or an account. */
+static inline struct script_owner script_owner_of(struct attribute_owner owner)
+{
+    return owner.kind == OWNER_ACCOUNT ? (struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = owner.account}
+                                       : (struct script_owner){.kind = SCRIPT_OWNER_DOMAIN, .domain = owner.name};
+}
 
 #endif

@@ -1,4 +1,5 @@
 /* mailctl sender block, allow, remove and list. Main loop. */
+#include "node/admin/access_walk.h"
 #include "node/admin/sender_policy.h"
 
 #include "node/admin/attributes.h"
@@ -239,6 +240,26 @@ static void page_fill(struct page *p, const struct admin_scope *scope, bool all,
             store_attribute_owner_each(p->view, next, next == owner.kind ? &owner : NULL, owner_list, p);
 }
 
+static bool confined_owner_list(void *arg, struct attribute_owner owner, struct slice name)
+{
+    owner.name = name; /* for the cursor: the walk goes by name */
+    return owner_list(arg, owner);
+}
+
+static void confined_page_fill(struct page *p, const struct principal *principal, const json_t *cursor)
+{
+    struct admin_scope last;
+    struct err_detail ignored;
+    const char *name = json_string_value(json_array_get(cursor, 2));
+    if (name && admin_scope_parse(p->view, name, SCOPE_DOMAIN | SCOPE_USER, &last, &ignored) == 0 &&
+        access_reaches(p->view, principal, slice_str(last.name))) {
+        last.owner.name = slice_str(last.name);
+        owner_continue(p, last.owner, slice_str(json_string_value(json_array_get(cursor, 3))));
+    }
+    if (!p->cursor)
+        access_owner_each(p->view, principal, slice_str(name), confined_owner_list, p);
+}
+
 static void list_now(struct admin_call *c)
 {
     struct admin_scope scope;
@@ -247,7 +268,11 @@ static void list_now(struct admin_call *c)
         return;
     json_t *cursor = json_loads(arg(c, "after"), 0, NULL);
     page.rows = json_array();
-    page_fill(&page, &scope, !admin_arg_given(&c->request, "for"), cursor);
+    bool all = !admin_arg_given(&c->request, "for");
+    if (all && access_is_confined(&c->principal))
+        confined_page_fill(&page, &c->principal, cursor);
+    else
+        page_fill(&page, &scope, all, cursor);
     store_view_close(&page.view);
     json_decref(cursor);
     json_t *data = json_pack("{s:o}", "entries", page.rows);

@@ -1,6 +1,8 @@
 /* Sessions of all nodes: seen, and ended. */
 #include "base/clock.h"
+#include "node/admin/access.h"
 #include "node/admin/admin.h"
+#include "store/domains.h"
 
 #include <stdio.h>
 
@@ -11,12 +13,19 @@ struct sessions_flow {
     struct session_choice choice;
     struct admin_call *call;
     int64_t asked_ms;
+    bool checking; /* the session is only listed, to learn whose it is before it is ended */
 };
 
 static json_t *node_name(struct store_view *v, uint64_t id)
 {
     struct store_member m;
     return store_member_get(v, id, &m) == 0 ? admin_text(m.name) : json_string("?");
+}
+
+static bool is_visible(struct store_view *v, const struct principal *p, struct slice user)
+{
+    struct store_account a;
+    return access_reaches(v, p, user) || (store_account_find(v, user, &a) == 0 && a.id == p->account);
 }
 
 /* Returns how many there are. */
@@ -30,6 +39,10 @@ static uint32_t rows_add(json_t *rows, struct store_view *v, const struct sessio
         session_row_read(&in, &r);
         if (in.failed)
             break;
+        if (!is_visible(v, &f->call->principal, r.user)) {
+            n--;
+            continue;
+        }
         json_array_append_new(rows, json_pack("{s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "user", admin_text(r.user),
                                               "protocol", admin_text(r.protocol), "address", admin_text(r.client),
                                               "tls", admin_text(r.tls), "node", node_name(v, a->node), "since_ms",
@@ -42,6 +55,19 @@ static void flow_free(struct sessions_flow *f)
 {
     question_close(&f->question);
     mem_free(f);
+}
+
+static void question_send(struct sessions_flow *f);
+
+/* Narrows the choice to the owner of the listed session. False: the principal may not end it. */
+static bool owner_take(struct sessions_flow *f, struct store_view *v, const json_t *rows)
+{
+    struct store_account a;
+    const char *user = json_string_value(json_object_get(json_array_get(rows, 0), "user"));
+    if (!user || store_account_find(v, slice_str(user), &a) || !access_manages(v, &f->call->principal, &a))
+        return false;
+    f->choice.account = a.id;
+    return true;
 }
 
 static void sessions_got(struct task *t)
@@ -59,8 +85,18 @@ static void sessions_got(struct task *t)
         else
             json_array_append_new(silent, node_name(v, a->node));
     }
+    if (f->checking && (r != 0 || !owner_take(f, v, rows)))
+        n = 0;
     if (r == 0)
         store_view_close(&v);
+    if (f->checking && n > 0) {
+        json_decref(rows);
+        json_decref(silent);
+        question_close(&f->question);
+        f->checking = false;
+        question_send(f);
+        return;
+    }
     if (n == 0 && f->choice.id[0]) {
         json_decref(rows);
         json_decref(silent);
@@ -96,20 +132,55 @@ static bool choose(struct admin_call *c, const char *who, struct session_choice 
     return r == 0;
 }
 
+static bool is_kick(const struct admin_call *c)
+{
+    return strcmp(c->request.verb->name, "session kick") == 0;
+}
+
+static void question_send(struct sessions_flow *f)
+{
+    struct admin_call *c = f->call;
+    f->question = (struct question){
+        .task.run = sessions_got, .home = &c->host->loop->queue, .kind = QUESTION_SESSIONS, .wait_ms = WAIT_MS};
+    buf_put_u8(&f->question.ask, is_kick(c) && !f->checking);
+    session_choice_write(&f->question.ask, &f->choice);
+    questions_ask(c->host->questions, &f->question);
+}
+
+static void domain_choose(struct session_choice *choice, struct slice name)
+{
+    size_t used = strlen(choice->domains);
+    snprintf(choice->domains + used, sizeof choice->domains - used, "%.*s ", (int)name.n, (const char *)name.p);
+}
+
+/* The nodes filter, because they count all sessions but send only the first ones. */
+static void domains_choose(struct admin_call *c, struct session_choice *choice)
+{
+    struct store_view *v;
+    struct store_domain_rename rename;
+    domain_choose(choice, SLICE_LITERAL(".")); /* matches nothing; an empty list would match all */
+    for (unsigned i = 0; i < c->principal.domain_n; i++)
+        domain_choose(choice, slice_str(c->principal.domains[i]));
+    if (store_view_open(c->host->services->store, &v))
+        return;
+    if (store_domain_rename_get(v, &rename) && access_covers(&c->principal, rename.to))
+        domain_choose(choice, rename.from);
+    store_view_close(&v);
+}
+
 static void sessions_ask(struct admin_call *c)
 {
     struct sessions_flow *f = mem_zalloc(sizeof *f);
     f->call = c;
     f->asked_ms = clock_wall_ms();
-    f->question = (struct question){
-        .task.run = sessions_got, .home = &c->host->loop->queue, .kind = QUESTION_SESSIONS, .wait_ms = WAIT_MS};
     if (!choose(c, admin_arg_string(&c->request, "who"), &f->choice)) {
         mem_free(f);
         return;
     }
-    buf_put_u8(&f->question.ask, strcmp(c->request.verb->name, "session kick") == 0);
-    session_choice_write(&f->question.ask, &f->choice);
-    questions_ask(c->host->questions, &f->question);
+    if (access_is_confined(&c->principal) && !f->choice.account && !f->choice.id[0])
+        domains_choose(c, &f->choice);
+    f->checking = is_kick(c) && f->choice.id[0] && c->principal.role != ROLE_ADMINISTRATOR;
+    question_send(f);
 }
 
 static void sessions(struct admin_call *c)

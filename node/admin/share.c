@@ -1,6 +1,7 @@
 /* Shared mailboxes: an account whose mailboxes others have among theirs. */
 #include "node/admin/share.h"
 
+#include "node/admin/access_walk.h"
 #include "node/admin/admin.h"
 #include "store/command.pb-c.h"
 
@@ -63,17 +64,24 @@ static void share_propose(struct admin_call *c, bool end)
 
 /* A piece of them, as mail.c has it of users. */
 struct rows {
+    struct store_view *view;
+    const struct principal *principal;
     json_t *rows;
     size_t octets; /* about */
     bool whole;
-    char after[48];
+    char after[ADMIN_ADDRESS_MAX];
+    uint64_t only_of; /* not 0: only the members of this account */
+    unsigned users;
 };
-enum { PIECE_OCTETS = 256 << 10 };
+enum { PIECE_OCTETS = 256 << 10, PIECE_USERS = 2000 };
 
 static bool share_row(void *arg_, struct slice address, const struct store_sharing *s)
 {
     struct rows *r = arg_;
     char letters[16];
+    if ((r->only_of && s->account != r->only_of) || !access_reaches(r->view, r->principal, address) ||
+        !access_reaches(r->view, r->principal, s->member))
+        return true;
     json_array_append_new(r->rows, json_pack("{s:o, s:o, s:s, s:b, s:s}", "address", admin_text(address), "member",
                                              admin_text(s->member), "may", share_rights_text(s, letters), "send_as",
                                              s->send_as, "seen", s->common_seen ? "common" : "own"));
@@ -85,20 +93,36 @@ static bool share_row(void *arg_, struct slice address, const struct store_shari
 }
 
 /* Of one account all at once: twice STORE_SHARES_MAX find room in an answer. */
-static json_t *rows_of(struct store_view *v, uint64_t account)
+static json_t *rows_of(struct store_view *v, const struct principal *p, uint64_t account)
 {
-    struct rows r = {.rows = json_array(), .whole = true};
+    struct rows r = {.view = v, .principal = p, .rows = json_array(), .whole = true};
     store_share_each(v, account, NULL, share_row, &r);
     return json_pack("{s:o}", "shares", r.rows);
 }
 
-static json_t *rows_of_all(struct store_view *v, const char *after)
+static bool user_rows(void *arg_, struct attribute_owner owner, struct slice name)
 {
-    struct rows r = {.rows = json_array()};
+    struct rows *r = arg_;
+    if (owner.kind != OWNER_ACCOUNT)
+        return true;
+    r->only_of = owner.account;
+    store_share_each(r->view, owner.account, NULL, share_row, r);
+    if (++r->users < PIECE_USERS && r->octets < PIECE_OCTETS)
+        return true;
+    snprintf(r->after, sizeof r->after, "%.*s", (int)name.n, (const char *)name.p);
+    return false;
+}
+
+static json_t *rows_of_all(struct store_view *v, const struct principal *p, const char *after)
+{
+    struct rows r = {.view = v, .principal = p, .rows = json_array(), .whole = access_is_confined(p)};
     unsigned long long account, member;
     bool more = sscanf(after, "%llu.%llu", &account, &member) == 2;
     struct store_sharing last = {.account = more ? account : 0, .member_id = more ? member : 0};
-    store_share_each(v, 0, more ? &last : NULL, share_row, &r);
+    if (access_is_confined(p))
+        access_owner_each(v, p, slice_str(after), user_rows, &r);
+    else
+        store_share_each(v, 0, more ? &last : NULL, share_row, &r);
     json_t *data = json_pack("{s:o}", "shares", r.rows);
     if (r.after[0])
         json_object_set_new(data, "after", json_string(r.after));
@@ -117,7 +141,9 @@ static void share_list_now(struct admin_call *c)
         return;
     }
     r = name.n > 0 ? store_account_find(v, name, &a) : 0;
-    json_t *data = r ? NULL : name.n > 0 ? rows_of(v, a.id) : rows_of_all(v, arg(c, "after"));
+    json_t *data = r            ? NULL
+                   : name.n > 0 ? rows_of(v, &c->principal, a.id)
+                                : rows_of_all(v, &c->principal, arg(c, "after"));
     store_view_close(&v);
     if (r)
         admin_fail(c, r, "see: mailctl user list", "no such user: %s", address);
@@ -140,7 +166,7 @@ static void share_changed(struct admin_call *c, json_t *data)
     if (store_view_open(c->host->services->store, &v))
         return;
     if (store_account_find(v, name, &a) == 0) {
-        json_t *shares = rows_of(v, a.id);
+        json_t *shares = rows_of(v, &c->principal, a.id);
         json_object_update(data, shares);
         json_decref(shares);
     }

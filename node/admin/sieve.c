@@ -2,6 +2,7 @@
 #include "node/admin/sieve.h"
 
 #include "base/base64.h"
+#include "node/admin/access_walk.h"
 #include "node/admin/forward.h"
 #include "node/admin/script_owner.h"
 #include "node/admin/vacation.h"
@@ -83,6 +84,21 @@ static bool owner_list(void *arg_, const struct store_sieve *s)
     return false;
 }
 
+/* Users without scripts count towards the page too, which bounds its cost. */
+static bool confined_owner_list(void *arg_, struct attribute_owner owner, struct slice name)
+{
+    struct page *p = arg_;
+    struct script_owner id = script_owner_of(owner);
+    struct store_sieve s;
+    if (store_sieve_get(p->v, &id, &s) != 0)
+        s = (struct store_sieve){.owner = id};
+    if (owner_list(p, &s))
+        return true;
+    json_decref(p->after);
+    p->after = admin_text(name);
+    return false;
+}
+
 static void list_now(struct admin_call *c)
 {
     struct named_owner owner;
@@ -93,7 +109,9 @@ static void list_now(struct admin_call *c)
     if (!script_owner_open(c, "owner", &p.v, &owner))
         return;
     p.rows = json_array();
-    if (!owner.id.kind)
+    if (!owner.id.kind && access_is_confined(&c->principal))
+        access_owner_each(p.v, &c->principal, slice_str(arg(c, "after")), confined_owner_list, &p);
+    else if (!owner.id.kind)
         store_sieve_each(p.v, script_owner_cursor_parse(admin_arg_string(&c->request, "after"), &after), owner_list,
                          &p);
     else if (store_sieve_get(p.v, &owner.id, &s) == 0)

@@ -1,5 +1,6 @@
 #include "node/admin/steps.h"
 
+#include "node/admin/access_trace.h"
 #include "node/admin/admin.h"
 #include "protocol/smtp/client.h"
 
@@ -415,6 +416,33 @@ static void step_rows(struct rows *r, const struct trail_step *s)
         run[s->note.kind](r, s);
 }
 
+static void all_rows(struct rows *r)
+{
+    const struct trail_step *steps;
+    struct trail_place *places;
+    for (size_t i = 0, n = trail_steps(r->trail, &steps); i < n; i++)
+        step_rows(r, &steps[i]);
+    for (size_t i = 0, n = trail_places(r->trail, &places); i < n; i++)
+        now_row(r, &places[i]);
+}
+
+static void confined_rows(struct rows *r)
+{
+    const struct trail_step *steps;
+    struct trail_step redacted;
+    struct trail_place *places;
+    struct access_trace access;
+    size_t step_n = trail_steps(r->trail, &steps);
+    access_trace_init(&access, r->view, r->context->principal, steps, step_n);
+    for (size_t i = 0; i < step_n; i++)
+        if (access_trace_redact(&access, &steps[i], &redacted))
+            step_rows(r, &redacted);
+    for (size_t i = 0, n = trail_places(r->trail, &places); i < n; i++)
+        if (access_trace_shows_mailbox(&access, places[i].mailbox))
+            now_row(r, &places[i]);
+    access_trace_close(&access);
+}
+
 static void time_say(int64_t ms, struct buf *out)
 {
     time_t s = (time_t)(ms / 1000);
@@ -460,14 +488,9 @@ static void notes_say(const struct rows *r, unsigned silent_n, json_t *notes)
 json_t *steps_json(struct trail *t, const struct steps_context *c, const uint64_t *silent, unsigned silent_n)
 {
     struct rows r = {.context = c, .trail = t, .all = json_array()};
-    const struct trail_step *steps;
-    struct trail_place *places;
     json_t *names = json_array(), *notes = json_array();
     if (store_view_open(c->store, &r.view) == 0) {
-        for (size_t i = 0, n = trail_steps(t, &steps); i < n; i++)
-            step_rows(&r, &steps[i]);
-        for (size_t i = 0, n = trail_places(t, &places); i < n; i++)
-            now_row(&r, &places[i]);
+        (access_is_confined(c->principal) ? confined_rows : all_rows)(&r);
         for (unsigned i = 0; i < silent_n; i++)
             json_array_append_new(names, node_name(&r, silent[i]));
         gaps_say(&r, notes);

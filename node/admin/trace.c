@@ -1,5 +1,6 @@
 /* mailctl trace and audit: what all nodes noted, in the order of time. Questions go out from the main loop; answers are read, and
  * what follows from them, on the compute pool. */
+#include "node/admin/access_trace.h"
 #include "node/admin/steps.h"
 #include "node/runtime/address.h"
 
@@ -62,7 +63,7 @@ static void word_add(struct trace_flow *f, struct store_view *v, const char *tex
         commands_add(keys, word);
     else
         domain_add(keys, word);
-    if (store_account_find(v, admin_lower(text, lower), &a))
+    if (!access_reaches(v, &f->call->principal, word) || store_account_find(v, admin_lower(text, lower), &a))
         return;
     keys_add(keys, note_key_number(NOTE_ACCOUNT, a.id));
     trail_account(f->trail, a.id, a.address);
@@ -138,8 +139,9 @@ static void trace_synced(struct admin_call *c)
     size_t n = admin_arg_list(&c->request, "what", words, WORDS_MAX + 1);
     struct trail_config tc = {.since_ms = 0, .until_ms = INT64_MAX, .inbox = inbox_find};
     struct store_view *v;
-    if (n > WORDS_MAX) {
-        admin_fail(c, ERR_INVALID, NULL, "at most %d search terms are allowed", WORDS_MAX);
+    bool confined = access_is_confined(&c->principal); /* its domains are a term */
+    if (n + confined > WORDS_MAX) {
+        admin_fail(c, ERR_INVALID, NULL, "at most %d search terms are allowed", WORDS_MAX - confined);
         return;
     }
     if (!admin_times(c, &tc.since_ms, &tc.until_ms))
@@ -156,9 +158,12 @@ static void trace_synced(struct admin_call *c)
     f->trail = trail_new(&tc);
     f->context = (struct steps_context){.store = c->host->services->store,
                                         .now_ms = replication_clock_ms(c->host->services->replication),
-                                        .audit = tc.audit};
+                                        .audit = tc.audit,
+                                        .principal = &c->principal};
     for (size_t i = 0; i < n; i++)
         word_add(f, v, words[i]);
+    if (confined)
+        access_trace_term(v, &c->principal, trail_word(f->trail));
     store_view_close(&v);
     f->job = (struct compute_job){
         .task.run = answers_done, .home = &c->host->loop->queue, .work = answers_read, .account = TRAILS};

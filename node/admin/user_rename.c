@@ -33,6 +33,7 @@ static json_t *remaining_find(const struct admin_call *c)
 {
     json_t *found = referrers_find(c->host->services->store, rename_argument(c, "old"));
     mentions_find(c->host->services->store, rename_argument(c, "old"), found);
+    referrers_confine(c->host->services->store, &c->principal, found);
     return found;
 }
 

@@ -6,6 +6,8 @@ void session_choice_write(struct buf *out, const struct session_choice *c)
 {
     buf_put_u64(out, c->account);
     buf_put_bytes(out, slice_str(c->id));
+    if (c->domains[0])
+        buf_put_bytes(out, slice_str(c->domains));
 }
 
 void session_choice_read(struct reader *in, struct session_choice *c_r)
@@ -14,6 +16,9 @@ void session_choice_read(struct reader *in, struct session_choice *c_r)
     struct slice id = read_bytes(in, sizeof c_r->id - 1);
     if (id.n)
         memcpy(c_r->id, id.p, id.n);
+    struct slice domains = in->in.n ? read_bytes(in, sizeof c_r->domains - 1) : SLICE_LITERAL("");
+    if (domains.n)
+        memcpy(c_r->domains, domains.p, domains.n);
 }
 
 void session_row_write(struct buf *out, const struct session_row *r)

@@ -5,11 +5,13 @@
 #include "base/buf.h"
 
 enum { SESSION_ROWS_MAX = 1000 }; /* of a node's answer; all are counted */
+enum { SESSION_DOMAINS_SIZE = 17 * 256 };
 
 /* What is 0 or empty names all. */
 struct session_choice {
     uint64_t account;
     char id[24];
+    char domains[SESSION_DOMAINS_SIZE]; /* of their users, separated by spaces. Earlier releases ignore it */
 };
 
 struct session_row {

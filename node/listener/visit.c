@@ -10,9 +10,19 @@ struct walk {
     unsigned at;
 };
 
+static bool in_domains(struct slice domains, const char *user)
+{
+    const char *at = strrchr(user, '@');
+    while (at && domains.n > 0)
+        if (slice_eq(slice_word(&domains), slice_str(at + 1)))
+            return true;
+    return false;
+}
+
 static bool chosen(const struct session_choice *w, const struct session *s)
 {
-    return (w->account == 0 || s->client.account == w->account) && (w->id[0] == 0 || strcmp(w->id, s->peer.id) == 0);
+    return (w->account == 0 || s->client.account == w->account) && (w->id[0] == 0 || strcmp(w->id, s->peer.id) == 0) &&
+           (w->domains[0] == 0 || in_domains(slice_str(w->domains), s->user));
 }
 
 static void row_add(struct session_visit *v, const struct conn *c)

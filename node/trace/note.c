@@ -163,6 +163,7 @@ static const uint8_t classes[NOTE_TAGS] = {
     [NOTE_ID] = KEY_ID,           [NOTE_NOTICED] = KEY_ID,      [NOTE_FROM] = KEY_ADDRESS,
     [NOTE_TO] = KEY_ADDRESS,      [NOTE_WORD] = KEY_ADDRESS,    [NOTE_MESSAGE_ID] = KEY_MESSAGE_ID,
     [NOTE_ACCOUNT] = KEY_ACCOUNT, [NOTE_MAILBOX] = KEY_MAILBOX, [NOTE_COMMAND] = KEY_COMMAND,
+    [NOTE_DOMAIN] = KEY_DOMAIN,
 };
 
 /* Without the angle brackets, which people leave out. */

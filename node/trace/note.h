@@ -67,6 +67,7 @@ enum note_tag {
     NOTE_TLS,    /* of the connection: version, cipher, by what the host is known */
     NOTE_SINCE,  /* ms */
     NOTE_SIEVE,  /* in MAIL and MORE, after ACCOUNT: an action of that account's scripts, or their error */
+    NOTE_DOMAIN, /* in ADMIN: a domain that the command concerns; found by it */
     NOTE_TAGS,
 };
 enum note_change {

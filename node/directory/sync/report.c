@@ -167,6 +167,7 @@ static json_t *status_answer(struct directory_sync *d, const json_t *question)
 {
     const char *only = json_string_value(json_object_get(question, "domain"));
     const char *after = json_string_value(json_object_get(question, "after"));
+    const json_t *within = json_object_get(question, "within"); /* the domains of a confined principal, as a set */
     if (!d->scanned || d->scanned_index < (uint64_t)json_integer_value(json_object_get(question, "index"))) {
         d->woken = true;
         pthread_cond_signal(&d->wake);
@@ -178,7 +179,8 @@ static json_t *status_answer(struct directory_sync *d, const json_t *question)
     size_t bytes = 0;
     LIST_EACH(it, next, &d->domains) {
         const struct sync_domain *domain = container_of(it, struct sync_domain, item);
-        if ((only && strcmp(domain->name, only) != 0) || (after && strcmp(domain->name, after) <= 0))
+        if ((only && strcmp(domain->name, only) != 0) || (after && strcmp(domain->name, after) <= 0) ||
+            (within && !json_object_get(within, domain->name)))
             continue;
         json_array_append_new(rows, domain_row(domain));
         domain_notes(domain, only != NULL, notes);
