@@ -1,0 +1,188 @@
+/* mailctl token. Main loop. */
+#include "node/admin/attributes.h"
+#include "node/admin/mail.h"
+#include "node/admin/roles.h"
+#include "node/admin/token_record.h"
+#include "node/auth/app_password.h"
+
+#define LIST_HINT "see: mailctl token list"
+
+static const int64_t DEFAULT_LIFETIME_MS = 90LL * 24 * 3600 * 1000;
+
+static int64_t now_ms(const struct admin_call *c)
+{
+    return replication_clock_ms(c->host->services->replication);
+}
+
+static json_t *row_make(struct slice name, const struct token_record *t, const struct grant *g, int64_t now)
+{
+    return json_pack("{s:o, s:s, s:o, s:s, s:I, s:o, s:o}", "name", admin_text(name), "role", admin_role_name(g->role),
+                     "domains", grant_domains_json(g), "state", token_record_expired(t, now) ? "expired" : "active",
+                     "created_ms", (json_int_t)t->created_ms, "created_by", admin_text(t->created_by), "expires_ms",
+                     t->expires_ms ? json_integer(t->expires_ms) : json_null());
+}
+
+static void change_propose(struct admin_call *c, struct slice key, struct slice before, struct slice after)
+{
+    struct arena arena = {0};
+    Merlion__Command command;
+    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    attribute_change_expect(&arena, attributes_command_add(&arena, set, owner_cluster(), key, after), before);
+    admin_propose(c, &command, "name", "another command changed this token at the same time; " LIST_HINT);
+    arena_close(&arena);
+}
+
+/* ---- add ---- */
+
+/* A confined caller has a lower limit, and leaves a part of TOKENS_MAX to the operator. */
+enum { DOMAIN_TOKENS_MAX = 50, TOKENS_RESERVED = 100 };
+
+struct census {
+    struct store_view *v;
+    const struct principal *caller;
+    unsigned all, own;
+};
+
+static bool token_count(void *arg, struct slice key, struct slice stored)
+{
+    struct census *census = arg;
+    struct token_record t;
+    struct grant g;
+    (void)key;
+    census->all++;
+    if (census->caller->confined && token_record_decode(stored, &t) && grant_decode(census->v, t.grant, &g))
+        census->own += grant_is_within(&g, census->caller);
+    return true;
+}
+
+/* False: the call has failed. */
+static bool slot_check(struct admin_call *c, struct slice key)
+{
+    struct slice stored;
+    struct census census = {.v = admin_view_open(c), .caller = &c->principal};
+    if (!census.v)
+        return false;
+    bool exists = store_attribute_get(census.v, owner_cluster(), key, &stored) == 0;
+    store_attribute_each(census.v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_count,
+                         &census);
+    store_view_close(&census.v);
+    bool full =
+        census.own >= DOMAIN_TOKENS_MAX || census.all >= TOKENS_MAX - (c->principal.confined ? TOKENS_RESERVED : 0);
+    if (exists)
+        admin_fail(c, ERR_EXISTS, "choose another name, or first run: mailctl token remove NAME",
+                   "the token name \"%s\" is in use", arg(c, "name"));
+    else if (full)
+        admin_fail(c, ERR_QUOTA, "remove tokens that have expired or are unused; " LIST_HINT,
+                   "the limit on the number of tokens is reached");
+    return !exists && !full;
+}
+
+static void add_now(struct admin_call *c)
+{
+    char key[TOKEN_KEY_SIZE];
+    char text[TOKEN_TEXT_SIZE];
+    struct grant g;
+    struct slice name = slice_str(arg(c, "name"));
+    struct token_record t = {.created_ms = now_ms(c), .created_by = slice_str(c->principal.name)};
+    t.expires_ms = t.created_ms + DEFAULT_LIFETIME_MS;
+    if (name.n > TOKEN_NAME_MAX || !app_password_name_valid(name)) {
+        admin_fail(c, ERR_INVALID, "see: mailctl token add --help",
+                   "the name must be one line of up to %d bytes, without spaces at the ends", TOKEN_NAME_MAX);
+        return;
+    }
+    if (!admin_expires_from_call(c, t.created_ms, &t.expires_ms) || !admin_grant_from_call(c, &g, add_now) ||
+        !slot_check(c, token_key(name, key)))
+        return;
+    struct buf grant = {0};
+    struct buf record = {0};
+    token_generate(name, text);
+    grant_encode(&g, &grant);
+    t.hash = body_hash_of(slice_str(text));
+    t.grant = buf_slice(&grant);
+    token_record_encode(&t, &record);
+    json_t *row = row_make(name, &t, &g, t.created_ms);
+    json_object_set_new(row, "token", json_string(text));
+    mem_wipe(text, sizeof text);
+    admin_answer_prepare(c, row);
+    change_propose(c, slice_str(key), SLICE_LITERAL(""), buf_slice(&record));
+    buf_close(&grant);
+    buf_close(&record);
+}
+
+/* ---- list and remove ---- */
+
+struct listing {
+    struct admin_call *call;
+    struct store_view *v;
+    json_t *rows;
+};
+
+static bool token_list(void *arg, struct slice key, struct slice stored)
+{
+    struct listing *l = arg;
+    struct token_record t;
+    struct grant g;
+    if (token_record_decode(stored, &t) && grant_decode(l->v, t.grant, &g) && grant_is_within(&g, &l->call->principal))
+        json_array_append_new(l->rows, row_make(slice_from(key, strlen(TOKEN_PREFIX)), &t, &g, now_ms(l->call)));
+    return true;
+}
+
+static void list_now(struct admin_call *c)
+{
+    struct listing l = {.call = c, .v = admin_view_open(c)};
+    if (!l.v)
+        return;
+    l.rows = json_array();
+    store_attribute_each(l.v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_list, &l);
+    store_view_close(&l.v);
+    admin_ok(c, json_pack("{s:o}", "tokens", l.rows));
+}
+
+static bool may_remove(struct store_view *v, const struct principal *p, struct slice stored)
+{
+    struct token_record t;
+    struct grant g;
+    return p->role == ROLE_ADMINISTRATOR ||
+           (token_record_decode(stored, &t) && grant_decode(v, t.grant, &g) && grant_is_managed_by(&g, p));
+}
+
+static void remove_now(struct admin_call *c)
+{
+    char text[TOKEN_KEY_SIZE];
+    struct slice stored;
+    struct buf before = {0};
+    struct slice key = token_key(slice_str(arg(c, "name")), text);
+    struct store_view *v = admin_attributes_available(c) ? admin_view_open(c) : NULL;
+    if (!v)
+        return;
+    if (key.n && store_attribute_get(v, owner_cluster(), key, &stored) == 0 && may_remove(v, &c->principal, stored))
+        buf_append_slice(&before, stored);
+    store_view_close(&v);
+    if (buf_len(&before))
+        change_propose(c, key, buf_slice(&before), SLICE_LITERAL(""));
+    else
+        admin_fail(c, ERR_NOTFOUND, LIST_HINT, "no such token: %s", arg(c, "name"));
+    buf_close(&before);
+}
+
+static void add_begin(struct admin_call *c)
+{
+    admin_synced(c, add_now);
+}
+
+static void list_begin(struct admin_call *c)
+{
+    admin_synced(c, list_now);
+}
+
+static void remove_begin(struct admin_call *c)
+{
+    admin_synced(c, remove_now);
+}
+
+const struct admin_handler_entry admin_token_handlers[] = {
+    {"token add", add_begin},
+    {"token list", list_begin},
+    {"token remove", remove_begin},
+    {0},
+};
