@@ -12,6 +12,7 @@
 #include "node/admin/mail_tools.h"
 #include "node/admin/refusal.h"
 #include "node/admin/rename.h"
+#include "node/admin/roles.h"
 #include "node/admin/sender_policy.h"
 #include "node/admin/sieve.h"
 #include "node/admin/reports.h"
@@ -39,7 +40,8 @@ static admin_handler *handler_find(const char *verb)
         admin_user_export_handlers,  admin_expiry_handlers,    admin_report_handlers,
         admin_old_server_handlers,   admin_rename_handlers,    admin_hosted_handlers,
         admin_sender_handlers,       admin_oidc_handlers,      admin_app_password_handlers,
-        admin_totp_handlers,         admin_directory_handlers, admin_directory_sync_handlers};
+        admin_totp_handlers,         admin_directory_handlers, admin_directory_sync_handlers,
+        admin_token_handlers,        admin_role_handlers};
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
         for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
             if (strcmp(e->verb, verb) == 0)

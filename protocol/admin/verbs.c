@@ -99,6 +99,7 @@ const struct admin_verb admin_verbs[] = {
 #include "protocol/admin/verbs_share.def"
 #include "protocol/admin/verbs_session.def"
 #include "protocol/admin/verbs_oidc.def"
+#include "protocol/admin/verbs_token.def"
 #include "protocol/admin/verbs_mailbox.def"
 #include "protocol/admin/verbs_verify.def"
 #include "protocol/admin/verbs_settings.def"
