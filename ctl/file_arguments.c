@@ -1,5 +1,6 @@
 #include "ctl/file_arguments.h"
 
+#include "base/base64.h"
 #include "ctl/text_file.h"
 
 #include <ctype.h>
@@ -25,6 +26,23 @@ static int file_read(const char *path, const char *name, json_t *args, struct er
     return rc ? err_set(e, rc, "%s: %s", strcmp(path, "-") == 0 ? "standard input" : path, why.text) : 0;
 }
 
+static int image_read(const char *path, const char *name, json_t *args, struct err_detail *e)
+{
+    struct buf image = {0};
+    struct buf text = {0};
+    struct err_detail why = {{0}};
+    int rc = raw_file_read(path, FILE_ARGUMENT_MAX, &image, &why);
+    if (rc == 0 && buf_len(&image) == 0)
+        rc = err_set(&why, ERR_INVALID, "it is empty");
+    if (rc == 0) {
+        base64_encode(buf_slice(&image), &text);
+        json_object_set_new(args, name, json_stringn((const char *)buf_slice(&text).p, buf_len(&text)));
+    }
+    buf_close(&image);
+    buf_close(&text);
+    return rc ? err_set(e, rc, "%s: %s", strcmp(path, "-") == 0 ? "standard input" : path, why.text) : 0;
+}
+
 int file_arguments_read(const struct admin_verb *verb, json_t *args, struct err_detail *e)
 {
     int rc = 0;
@@ -33,7 +51,7 @@ int file_arguments_read(const struct admin_verb *verb, json_t *args, struct err_
         snprintf(option, sizeof option, "%s_file", a->name);
         const char *path = json_string_value(json_object_get(args, option));
         if (a->inner && path && path[0] && !json_object_get(args, a->name))
-            rc = file_read(path, a->name, args, e);
+            rc = strcmp(a->name, "logo") == 0 ? image_read(path, a->name, args, e) : file_read(path, a->name, args, e);
     }
     return rc;
 }

@@ -8,7 +8,8 @@
 
 #include <jansson.h>
 
-/* "-" is standard input. White space at the end of a file is dropped. An empty path is not read.
+/* "-" is standard input. White space at the end of a file is dropped. An empty path is not read. A logo is sent
+ * in base64.
  * Errors as text_file_read. */
 int file_arguments_read(const struct admin_verb *verb, json_t *args, struct err_detail *e);
 

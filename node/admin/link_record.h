@@ -1,0 +1,41 @@
+/* One-time links, as given to people and as stored. Any thread.
+ *
+ * A link's secret is the base64url form of an account id and 32 random bytes. The id finds the record, which holds the secret's
+ * SHA-256 hash. It is the attribute LINK_ATTRIBUTE of that account, or of the cluster for the console link, whose id is 0. So each
+ * has one link at a time. */
+#ifndef NODE_ADMIN_LINK_RECORD_H
+#define NODE_ADMIN_LINK_RECORD_H
+
+#include "base/buf.h"
+#include "store/attributes.h"
+
+#define LINK_ATTRIBUTE "one-time-link"
+enum { LINK_SECRET_SIZE = 55 };
+
+/* The numbers are stored. */
+enum link_kind { LINK_INVITE = 1, LINK_RESET, LINK_ADMINISTRATOR };
+/* "invite", "reset" or "administrator". */
+const char *link_kind_name(enum link_kind kind);
+
+/* Slices are valid until the view closes. */
+struct link {
+    enum link_kind kind;
+    struct store_account account; /* all zero for LINK_ADMINISTRATOR */
+    struct slice stored;
+};
+
+static inline struct attribute_owner link_owner(uint64_t account)
+{
+    return account ? owner_account(account) : owner_cluster();
+}
+
+/* Why this account cannot use a link now, to follow its address; NULL if it can. */
+const char *link_objection(struct store_view *v, const struct store_account *account);
+/* Makes a secret, and appends its record, which is bound to the account's present password and role. account: NULL for
+ * LINK_ADMINISTRATOR. */
+void link_generate(struct store_view *v, enum link_kind kind, const struct store_account *account, int64_t expires_ms,
+                   char secret_r[LINK_SECRET_SIZE], struct buf *record);
+/* 0, or ERR_NOTFOUND if the link is unknown, used, expired or void. The secret is compared in constant time. */
+int link_find(struct store_view *v, struct slice secret, int64_t now_ms, struct link *link_r);
+
+#endif
