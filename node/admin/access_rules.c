@@ -109,7 +109,7 @@ const struct access_rule access_rules[] = {
     /* Users. */
     {"user add", .roles = DOMAIN_ADMIN, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA)), .free = "password name"},
     {"user invite", .roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA)),
-     .free = "name"},
+     .free = "name expires"},
     {"user list", .roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "sort limit after search"},
     {"user show", .roles = STAFF | USER, BY_ADDRESS},
     {"user client-setup", .roles = STAFF | USER, BY_ADDRESS},
@@ -129,7 +129,7 @@ const struct access_rule access_rules[] = {
 
     /* Credentials and sessions. Users change their own password with their web login, which asks for the present one. */
     {"user passwd", .roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "password"},
-    {"user reset-link", .roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS},
+    {"user reset-link", .roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "expires"},
     {"user app-password add", .roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, BY_ADDRESS,
      .free = "name protocols expires"},
     {"user app-password list", .roles = STAFF | USER, BY_ADDRESS, .free = "name"},

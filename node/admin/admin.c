@@ -42,7 +42,8 @@ static admin_handler *handler_find(const char *verb)
         admin_old_server_handlers,   admin_rename_handlers,    admin_hosted_handlers,
         admin_sender_handlers,       admin_oidc_handlers,      admin_app_password_handlers,
         admin_totp_handlers,         admin_directory_handlers, admin_directory_sync_handlers,
-        admin_token_handlers,        admin_role_handlers};
+        admin_token_handlers,        admin_role_handlers,       admin_link_handlers,
+        admin_branding_handlers};
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
         for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
             if (strcmp(e->verb, verb) == 0)

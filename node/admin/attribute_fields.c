@@ -2,6 +2,7 @@
 
 #include "node/admin/app_passwords.h"
 #include "node/admin/apply_hosted.h"
+#include "node/admin/branding.h"
 #include "node/admin/directory.h"
 #include "node/admin/expiry_rules.h"
 #include "node/admin/oidc.h"
@@ -66,5 +67,7 @@ const struct attribute_field attribute_fields[] = {
     {"send_as", SCOPE_ALIAS, ATTRIBUTE_LIST_SEND_AS, .value_read = list_send_as_field_read, .value_write = admin_texts},
     {"sender_rules", SCOPE_ANY, SENDER_ENTRY_PREFIX, .entry_read = sender_pattern_read,
      .value_read = sender_entry_field_read, .value_write = sender_entry_field_write},
+    {"company", SCOPE_DOMAIN, BRANDING_COMPANY, .value_read = branding_company_read},
+    {"logo", SCOPE_DOMAIN, BRANDING_LOGO, .value_read = branding_logo_read, .value_write = branding_logo_write},
     {0},
 };
