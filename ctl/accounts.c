@@ -1,7 +1,7 @@
 #include "ctl/accounts.h"
 
 #include "base/buf.h"
-#include "ctl/csv_table.h"
+#include "protocol/csv/csv_table.h"
 #include "protocol/admin/invisible.h"
 
 #include <stdio.h>

@@ -2,8 +2,7 @@
 #ifndef CTL_TEXT_FILE_H
 #define CTL_TEXT_FILE_H
 
-#include "base/buf.h"
-#include "base/err.h"
+#include "protocol/csv/text_encoding.h"
 
 /* Reads a file, a pipe or standard input ("-" or /dev/stdin) into the empty buffer out, decoded as by text_decode. The
  * text may hold passwords: no copy is left in freed memory, and the caller uses buf_wipe, also after an error.
@@ -18,13 +17,5 @@ int text_file_read(const char *path, size_t max, struct buf *out, struct err_det
 
 /* The same without decoding. */
 int raw_file_read(const char *path, size_t max, struct buf *out, struct err_detail *e);
-
-/* Converts UTF-16 and UTF-32 to UTF-8 in place, and drops a byte order mark. UTF-16 is recognized without one, too. Other
- * text is left as it is, so that a reader can skip a column in a legacy encoding: see text_utf8_check. Returns 0, or
- * ERR_INVALID for binary data, which is named where possible (a workbook, a compressed file). */
-int text_decode(struct buf *text, struct err_detail *e);
-
-/* Returns 0, or ERR_INVALID with the number of the first line that is not UTF-8. */
-int text_utf8_check(struct slice text, struct err_detail *e);
 
 #endif

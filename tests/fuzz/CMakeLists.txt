@@ -64,7 +64,7 @@ fuzz(acme protocol)
 fuzz(jwt protocol)
 fuzz(dkim protocol)
 fuzz(source ctl)
-fuzz(csv ctl)
+fuzz(csv protocol)
 fuzz(export ctl)
 fuzz(mbox ctl)
 

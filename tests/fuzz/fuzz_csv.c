@@ -3,9 +3,9 @@
 
 #include "base/utf8.h"
 #include "ctl/accounts.h"
-#include "ctl/apply_input.h"
-#include "ctl/csv_table.h"
-#include "ctl/text_file.h"
+#include "protocol/csv/apply_input.h"
+#include "protocol/csv/csv_table.h"
+#include "protocol/csv/text_encoding.h"
 #include "protocol/admin/size.h"
 
 static void import_fuzz(struct slice text)

@@ -1,7 +1,7 @@
 /* Text files and tables, from the bytes to what import and apply get. */
 #include "ctl/accounts.h"
-#include "ctl/apply_input.h"
-#include "ctl/csv_header.h"
+#include "protocol/csv/apply_input.h"
+#include "protocol/csv/csv_header.h"
 #include "ctl/text_file.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Splits text into CSV records (RFC 4180) with any separator. Lines end with LF, CRLF or CR, and spaces may surround a
  * quoted field. Pure. */
-#ifndef CTL_CSV_H
-#define CTL_CSV_H
+#ifndef CSV_H
+#define CSV_H
 
 #include "base/err.h"
 #include "base/slice.h"

@@ -1,4 +1,4 @@
-#include "ctl/csv.h"
+#include "protocol/csv/csv.h"
 
 #include "base/mem.h"
 

@@ -1,8 +1,8 @@
-#include "ctl/csv_table.h"
+#include "protocol/csv/csv_table.h"
 
 #include "base/escape.h"
 #include "base/utf8.h"
-#include "ctl/csv_name.h"
+#include "protocol/csv/csv_name.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/admin/size.h"
 

@@ -1,4 +1,4 @@
-#include "ctl/csv_name.h"
+#include "protocol/csv/csv_name.h"
 
 #include "protocol/admin/display_name.h"
 #include "protocol/admin/invisible.h"

@@ -1,4 +1,4 @@
-#include "ctl/csv_header.h"
+#include "protocol/csv/csv_header.h"
 
 #include "base/mem.h"
 #include "protocol/admin/invisible.h"

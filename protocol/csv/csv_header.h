@@ -1,8 +1,8 @@
 /* Finds the header line of a table of users, its separator, and the meaning of its columns. Pure. */
-#ifndef CTL_CSV_HEADER_H
-#define CTL_CSV_HEADER_H
+#ifndef CSV_HEADER_H
+#define CSV_HEADER_H
 
-#include "ctl/csv.h"
+#include "protocol/csv/csv.h"
 
 /* The command that reads the table, which decides the columns that it may have. */
 enum csv_use { CSV_IMPORT, CSV_APPLY };

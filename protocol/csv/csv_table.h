@@ -1,9 +1,9 @@
 /* Reads a table of users as spreadsheets save it and people type it: docs/reference/csv-files.md. Pure. */
-#ifndef CTL_CSV_TABLE_H
-#define CTL_CSV_TABLE_H
+#ifndef CSV_TABLE_H
+#define CSV_TABLE_H
 
 #include "base/mem.h"
-#include "ctl/csv_header.h"
+#include "protocol/csv/csv_header.h"
 
 struct csv_row {
     unsigned line;
@@ -23,7 +23,7 @@ struct csv_table {
     size_t n_notes;
 };
 
-/* text: from text_file_read. Returns 0, or ERR_INVALID with the line and the cause, which never quotes a password. Close
+/* text: from text_decode. Returns 0, or ERR_INVALID with the line and the cause, which never quotes a password. Close
  * the table in either case. */
 int csv_table_read(struct csv_table *t, struct slice text, enum csv_use use, struct err_detail *e);
 void csv_table_close(struct csv_table *t); /* wipes passwords */

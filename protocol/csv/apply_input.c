@@ -1,8 +1,8 @@
-#include "ctl/apply_input.h"
+#include "protocol/csv/apply_input.h"
 
 #include "base/escape.h"
-#include "ctl/csv_table.h"
-#include "ctl/text_file.h"
+#include "protocol/csv/csv_table.h"
+#include "protocol/csv/text_encoding.h"
 #include "protocol/admin/invisible.h"
 
 #include <ctype.h>
