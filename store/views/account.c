@@ -1,4 +1,5 @@
 #include "store/tables/text.h"
+#include "store/user_addresses.h"
 #include "store/views/address.h"
 
 /* Reads of accounts, domains, aliases, settings and members. What a read meets of damage ends the process
@@ -99,6 +100,39 @@ void store_account_each(struct store_view *v, struct slice domain, struct slice 
     view_cursor_close(c);
 }
 
+/* "domain NUL local" as "local@domain". */
+static struct slice key_as_address(struct slice key, size_t domain_n, uint8_t out[KEY_MAX])
+{
+    struct slice local = slice_from(key, domain_n + 1);
+    memcpy(out, local.p, local.n);
+    out[local.n] = '@';
+    memcpy(out + local.n + 1, key.p, domain_n);
+    return slice_make(out, key.n);
+}
+
+void store_user_address_each(struct store_view *v, struct slice domain, struct slice after,
+                             bool (*each)(void *arg, struct slice address, uint64_t account), void *arg)
+{
+    struct key k, behind;
+    struct slice key, value;
+    struct address_record r;
+    uint8_t address[KEY_MAX];
+    if (domain.n >= KEY_MAX)
+        return;
+    struct slice prefix = domain_prefix(&k, domain), first = key_behind(&behind, after, prefix);
+    if (prefix.n > 0 && memcmp(first.p, prefix.p, first.n < prefix.n ? first.n : prefix.n) < 0)
+        first = prefix;
+    struct table_cursor *c = view_cursor(v, TABLE_ADDRESS);
+    for (bool has = cursor_seek(c, first, &key, &value); has && key_starts(key, prefix);
+         has = cursor_next(c, &key, &value)) {
+        size_t domain_n = slice_find(key, 0);
+        if (view_whole(v, TABLE_ADDRESS, record_address_read(value, &r)) && r.kind == ADDRESS_USER &&
+            domain_n < key.n && !each(arg, key_as_address(key, domain_n, address), r.account))
+            break;
+    }
+    view_cursor_close(c);
+}
+
 void store_alias_each(struct store_view *v, struct slice after,
                       bool (*each)(void *arg, struct slice address, struct slice targets), void *arg)
 {
@@ -113,11 +147,7 @@ void store_alias_each(struct store_view *v, struct slice after,
         if (!view_whole(v, TABLE_ADDRESS, record_address_read(value, &r)) || r.kind != ADDRESS_ALIAS ||
             domain_n >= key.n)
             continue;
-        struct slice local = slice_from(key, domain_n + 1);
-        memcpy(address, local.p, local.n);
-        address[local.n] = '@';
-        memcpy(address + local.n + 1, key.p, domain_n);
-        if (!each(arg, slice_make(address, key.n), r.targets))
+        if (!each(arg, key_as_address(key, domain_n, address), r.targets))
             break;
     }
     view_cursor_close(c);
