@@ -17,7 +17,7 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft>=0.22)
 foreach(lib UV:libuv SSL:openssl LZ4:liblz4 CARES:libcares XXH:libxxhash PBC:libprotobuf-c JANSSON:jansson
             UTF8:libutf8proc IDN2:libidn2 SYSTEMD:libsystemd ARGON2:libargon2 ZLIB:zlib ZSTD:libzstd PCRE2:libpcre2-8
-            EXPAT:expat ZIP:libzip CURL:libcurl LDAP:ldap LBER:lber CMOCKA:cmocka)
+            EXPAT:expat ZIP:libzip CURL:libcurl LDAP:ldap LBER:lber QRENCODE:libqrencode CMOCKA:cmocka)
   string(REPLACE ":" ";" pair ${lib})
   list(GET pair 0 name)
   list(GET pair 1 module)
@@ -88,7 +88,7 @@ floor(protocol base PkgConfig::UTF8 PkgConfig::IDN2 PkgConfig::JANSSON PkgConfig
 floor(store base command ${LMDB_LIBRARY} PkgConfig::LZ4 PkgConfig::UTF8)
 floor(replication io store PkgConfig::RAFT)
 floor(node replication protocol PkgConfig::SYSTEMD PkgConfig::ARGON2 PkgConfig::ZLIB ${CRYPT_LIBRARY}
-      PkgConfig::CURL PkgConfig::LDAP PkgConfig::LBER)
+      PkgConfig::CURL PkgConfig::LDAP PkgConfig::LBER PkgConfig::QRENCODE)
 # The status page goes into the program as it lies there.
 file(GLOB page CONFIGURE_DEPENDS node/http/page/page.html node/http/page/page.css node/http/page/page.js)
 set_source_files_properties(node/http/page/page.c PROPERTIES OBJECT_DEPENDS "${page}" COMPILE_DEFINITIONS PAGE_FOLDER="${CMAKE_SOURCE_DIR}/node/http/page")

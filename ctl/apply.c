@@ -3,7 +3,7 @@
 #include "ctl/apply.h"
 
 #include "base/mem.h"
-#include "ctl/apply_input.h"
+#include "protocol/csv/apply_input.h"
 #include "ctl/connection.h"
 #include "ctl/prompt.h"
 #include "ctl/run.h"
@@ -133,7 +133,7 @@ static bool lines_take(struct talk *t, FILE *to)
             shown_add(t, text);
         if (text && !json_is_true(json_object_get(t->answer.data, "more")))
             return true;
-        if (!ask(t, strcmp(t->o->verb->name, "apply") == 0 ? step(t, "lines") : json_pack("{s:b}", "more", 1)))
+        if (!ask(t, strcmp(t->o->verb->name, "export") != 0 ? step(t, "lines") : json_pack("{s:b}", "more", 1)))
             return false;
     }
 }

@@ -383,7 +383,8 @@ static enum ctl_exit ask(const struct options *o)
         c.progress = progress_show;
     rv = connection_ask(&c, o->verb->name, o->args, &answer, &detail);
     bool answered = rv == 0;
-    if (answered && o->verb->rows)
+    bool one_page = strcmp(o->verb->name, "user list") == 0 && json_object_get(o->args, "limit");
+    if (answered && o->verb->rows && !one_page)
         rv = rest_ask(&c, o->verb, o->args, &answer, &detail);
     if (c.told)
         fputs("\r\033[K", stderr);
@@ -502,7 +503,7 @@ static enum ctl_exit verb_run(struct options *o)
 
     if (rv != 0)
         return usage(o, detail.text);
-    if (strcmp(o->verb->name, "apply") == 0)
+    if (strcmp(o->verb->name, "apply") == 0 || strcmp(o->verb->name, "user import") == 0)
         return apply_file(o);
     if (strcmp(o->verb->name, "export") == 0)
         return apply_export(o);

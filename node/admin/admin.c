@@ -8,6 +8,8 @@
 #include "node/admin/directory.h"
 #include "node/admin/directory_sync.h"
 #include "node/admin/app_passwords.h"
+#include "node/admin/backup_status.h"
+#include "node/admin/client_setup.h"
 #include "node/admin/hosted.h"
 #include "node/admin/mail_tools.h"
 #include "node/admin/refusal.h"
@@ -29,17 +31,18 @@
 static admin_handler *handler_find(const char *verb)
 {
     const struct admin_handler_entry *tables[] = {
-        admin_cluster_handlers,      admin_mail_handlers,      admin_dkim_handlers,
-        admin_queue_handlers,        admin_session_handlers,   admin_backup_handlers,
-        admin_import_handlers,       admin_trace_handlers,     admin_setting_handlers,
-        admin_apply_handlers,        admin_deleted_handlers,   admin_upgrade_handlers,
-        admin_share_handlers,        admin_publish_handlers,   admin_certificate_handlers,
-        admin_sieve_handlers,        admin_vacation_handlers,  admin_forward_handlers,
-        admin_forward_list_handlers, admin_search_handlers,    admin_purge_handlers,
-        admin_user_export_handlers,  admin_expiry_handlers,    admin_report_handlers,
-        admin_old_server_handlers,   admin_rename_handlers,    admin_hosted_handlers,
-        admin_sender_handlers,       admin_oidc_handlers,      admin_app_password_handlers,
-        admin_totp_handlers,         admin_directory_handlers, admin_directory_sync_handlers};
+        admin_backup_status_handlers, admin_client_setup_handlers,  admin_cluster_handlers,
+        admin_mail_handlers,          admin_dkim_handlers,          admin_queue_handlers,
+        admin_session_handlers,       admin_backup_handlers,        admin_import_handlers,
+        admin_trace_handlers,         admin_setting_handlers,       admin_apply_handlers,
+        admin_deleted_handlers,       admin_upgrade_handlers,       admin_share_handlers,
+        admin_publish_handlers,       admin_certificate_handlers,   admin_sieve_handlers,
+        admin_vacation_handlers,      admin_forward_handlers,       admin_forward_list_handlers,
+        admin_search_handlers,        admin_purge_handlers,         admin_user_export_handlers,
+        admin_expiry_handlers,        admin_report_handlers,        admin_old_server_handlers,
+        admin_rename_handlers,        admin_hosted_handlers,        admin_sender_handlers,
+        admin_oidc_handlers,          admin_app_password_handlers,  admin_totp_handlers,
+        admin_directory_handlers,     admin_directory_sync_handlers};
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
         for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
             if (strcmp(e->verb, verb) == 0)

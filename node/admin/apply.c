@@ -261,4 +261,5 @@ static void export(struct admin_call *c)
         admin_synced(c, export_now);
 }
 
-const struct admin_handler_entry admin_apply_handlers[] = {{"apply", apply}, {"export", export}, {NULL, NULL}};
+const struct admin_handler_entry admin_apply_handlers[] = {
+    {"apply", apply}, {"user import", apply}, {"export", export}, {NULL, NULL}};

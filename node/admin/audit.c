@@ -63,11 +63,14 @@ void admin_audit(const struct admin_call *c, const char *why)
 {
     const struct admin_request *r = &c->request;
     struct note n;
-    if (only_looks(r))
+    const json_t *result = json_object_get(r->args, "audit_result"); /* words that the handler has added */
+    if (only_looks(r) && !result)
         return;
     begin(c, r->verb->name, why, &n);
     for (const struct admin_arg *a = r->verb->args; a < r->verb->args + ADMIN_ARGS_MAX && a->name; a++)
         arg_note(&n, a, json_object_get(r->args, a->name));
+    for (size_t i = 0; i < json_array_size(result); i++)
+        note_text(&n, NOTE_OPTION, slice_str(json_string_value(json_array_get(result, i))));
     trace_add(c->host->services->trace, &n);
 }
 

@@ -1,5 +1,6 @@
 /* Backups, and mail back out of them: each is a job (node/backup/job.h) that ends with its mailctl. */
 #include "node/admin/admin.h"
+#include "node/admin/backup_status.h"
 #include "node/admin/refusal.h"
 #include "node/backup/age.h"
 #include "node/backup/in.h"
@@ -182,6 +183,8 @@ static const char *hint_of(int status)
 static void done(struct job *j)
 {
     struct flow *f = container_of(j, struct flow, job);
+    if (f->work == backup_work || f->work == verify_work)
+        admin_backup_result_record(f->call, f->answer);
     if (f->status == 0) {
         admin_ok(f->call, f->answer);
     } else {

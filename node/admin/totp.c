@@ -4,6 +4,8 @@
 #include "node/admin/attributes.h"
 #include "node/auth/totp.h"
 
+#include <qrencode.h>
+
 struct totp_call {
     struct totp_request request;
     struct admin_call *call;
@@ -26,6 +28,24 @@ static void summary_add(const struct totp_summary *s, json_t *data)
     json_object_set_new(data, "wait_ms", json_integer(s->wait_ms));
 }
 
+/* The modules of a QR code as rows of "0" (light) and "1" (dark), without the quiet zone; null if the text does not fit. */
+static json_t *qr_rows(struct slice text)
+{
+    QRcode *code = QRcode_encodeData((int)text.n, text.p, 0, QR_ECLEVEL_M);
+    if (!code)
+        return json_null();
+    size_t width = (size_t)code->width;
+    json_t *rows = json_array();
+
+    for (size_t i = 0; i < width * width; i++)
+        code->data[i] = code->data[i] & 1 ? '1' : '0';
+    for (size_t y = 0; y < width; y++)
+        json_array_append_new(rows, json_stringn((const char *)code->data + y * width, width));
+    mem_wipe(code->data, width * width);
+    QRcode_free(code);
+    return rows;
+}
+
 static void secret_add(const struct totp_call *t, json_t *data)
 {
     struct buf uri = {0};
@@ -33,6 +53,7 @@ static void secret_add(const struct totp_call *t, json_t *data)
     totp_uri(slice_str(t->user.name), t->request.secret, &uri);
     json_object_set_new(data, "secret", json_string(t->request.secret));
     json_object_set_new(data, "uri", admin_text(buf_slice(&uri)));
+    json_object_set_new(data, "qr", qr_rows(buf_slice(&uri)));
     buf_wipe(&uri);
 }
 

@@ -1,75 +1,137 @@
-/* mailctl user list and user show. Main loop; a sorted list scans the users on the compute pool. */
-#include "node/admin/directory_sync.h"
-#include "node/admin/apply.h"
+/* mailctl user list: pages, searches and sorted lists. The users are scanned on the compute pool, in pieces. */
+#include "node/admin/access.h"
 #include "node/admin/mail.h"
-#include "node/admin/sieve.h"
-#include "node/auth/activity.h"
-#include "node/auth/protocols.h"
+#include "node/admin/user_row.h"
 #include "protocol/admin/display_name.h"
-#include "store/domain_limits.h"
+#include "protocol/mime/keys.h"
+#include "store/attributes.h"
+#include "store/user_addresses.h"
 
+#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 enum {
-    SORTED_MAX = 1000, /* rows of a sorted list: they fit into one answer */
-    SCAN_STEP = 2000   /* users that one piece of the scan reads */
-};
-
-/* In seconds; 0: none is recorded. */
-static uint64_t last_login_key(struct store_view *v, const struct store_account *a)
-{
-    struct activity activity;
-    activity_get(v, a->id, &activity);
-    return activity_last_login(&activity);
-}
-
-static json_t *user_json(struct store_view *v, const struct store_account *a)
-{
-    struct slice name;
-    uint64_t last_login = last_login_key(v, a);
-    (void)store_attribute_get(v, owner_account(a->id), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name);
-    return json_pack("{s:o, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "address", admin_text(a->address), "id",
-                     number(a->id), "name", admin_text(name), "state", apply_state_names[a->state], "messages",
-                     number(a->messages), "used", number(a->used_bytes), "quota", number(a->quota_bytes), "created_ms",
-                     json_integer(a->created_ms), "last_login_ms",
-                     last_login ? number(last_login * 1000) : json_null());
-}
-
-/* ---- sorted: the users with the largest keys ---- */
-
-static uint64_t size_key(struct store_view *v, const struct store_account *a)
-{
-    (void)v;
-    return a->used_bytes;
-}
-
-/* One for each choice of --sort. */
-static const struct order {
-    const char *name;
-    uint64_t (*key)(struct store_view *v, const struct store_account *a);
-} orders[] = {
-    {"size", size_key},
-    {"last-login", last_login_key},
+    LIMIT_MAX = 1000, /* rows: they fit into one answer */
+    SEARCH_MAX = 256, /* bytes */
+    /* The work of one piece, in sequential reads. A lookup by key costs about as much as LOOKUP_COST of them. */
+    PIECE_COST = 20000,
+    LOOKUP_COST = 10,
 };
 
 struct candidate {
     uint64_t key, position, account; /* position: in the scan, which is by address */
 };
 
+/* Looking up the name of each user in the order of addresses is random access. A search that outlasts its first piece
+ * therefore reads all names in their stored order, and remembers the accounts that match. */
+enum names { NAMES_LOOKED_UP, NAMES_BEING_READ, NAMES_READ };
+
 struct scan {
     struct compute_job job;
     struct admin_call *call;
-    const struct order *order;
+    const char *domains[PRINCIPAL_DOMAINS_MAX]; /* in order; "" is all */
+    unsigned domain_n;
+    const struct order *order; /* NULL: by address */
     size_t limit;
+
+    struct buf needle, folded; /* as text_fold makes them */
+    enum names names;
+    uint64_t names_after;
+    struct buf named; /* uint64_t, ascending: the accounts whose names match */
+
     struct store_view *view; /* during a piece */
+    unsigned cost;           /* of the piece so far */
     char after[ADMIN_ADDRESS_MAX];
-    uint64_t seen;
     int status;
-    json_t *rows;
-    size_t n;
-    struct candidate best[2 * SORTED_MAX];
+
+    struct rows page;
+    bool full, continues; /* the page takes no more rows; there is a further one */
+    uint64_t matched;
+    size_t best_n;
+    struct candidate best[2 * LIMIT_MAX];
+};
+
+/* ---- searching ---- */
+
+static bool text_matches(struct scan *s, struct slice text)
+{
+    struct slice needle = buf_slice(&s->needle);
+    uint8_t bits = 0;
+
+    buf_clear(&s->folded);
+    uint8_t *lower = buf_reserve(&s->folded, text.n);
+    for (size_t i = 0; i < text.n; i++) {
+        bits |= text.p[i];
+        lower[i] = text.p[i] >= 'A' && text.p[i] <= 'Z' ? (uint8_t)(text.p[i] | 0x20) : text.p[i];
+    }
+    if (bits < 0x80)
+        buf_commit(&s->folded, text.n);
+    else
+        text_fold(text, &s->folded);
+    return buf_len(&s->folded) >= needle.n && memmem(buf_slice(&s->folded).p, buf_len(&s->folded), needle.p, needle.n);
+}
+
+static bool name_matches(struct scan *s, uint64_t account)
+{
+    struct slice name;
+    return store_attribute_get(s->view, owner_account(account), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name) == 0 &&
+           text_matches(s, name);
+}
+
+static bool name_read(void *arg, struct attribute_owner owner)
+{
+    struct scan *s = arg;
+    if (name_matches(s, owner.account))
+        buf_append(&s->named, &owner.account, sizeof owner.account);
+    s->names_after = owner.account;
+    s->cost += 3;
+    return s->cost < PIECE_COST;
+}
+
+static void names_read(struct scan *s)
+{
+    struct attribute_owner after = owner_account(s->names_after);
+    store_attribute_owner_each(s->view, OWNER_ACCOUNT, &after, name_read, s);
+    if (s->cost < PIECE_COST)
+        s->names = NAMES_READ;
+    s->job.more = true;
+}
+
+static int account_order(const void *left, const void *right)
+{
+    uint64_t a = *(const uint64_t *)left;
+    uint64_t b = *(const uint64_t *)right;
+    return (a > b) - (a < b);
+}
+
+static bool user_matches(struct scan *s, struct slice address, uint64_t account)
+{
+    struct slice named = buf_slice(&s->named);
+
+    if (buf_len(&s->needle) == 0 || text_matches(s, address))
+        return true;
+    if (s->names == NAMES_READ)
+        return named.n > 0 && bsearch(&account, named.p, named.n / sizeof account, sizeof account, account_order);
+    s->cost += LOOKUP_COST;
+    return name_matches(s, account);
+}
+
+/* ---- sorted: the users with the largest keys ---- */
+
+static uint64_t size_key(struct store_view *v, uint64_t account)
+{
+    struct store_account a;
+    return store_account_get(v, account, &a) == 0 ? a.used_bytes : 0;
+}
+
+/* One for each choice of --sort. */
+static const struct order {
+    const char *name;
+    uint64_t (*key)(struct store_view *v, uint64_t account);
+} orders[] = {
+    {"size", size_key},
+    {"last-login", user_last_login},
 };
 
 static int candidate_order(const void *left, const void *right)
@@ -83,192 +145,178 @@ static int candidate_order(const void *left, const void *right)
 
 static void best_keep(struct scan *s)
 {
-    qsort(s->best, s->n, sizeof *s->best, candidate_order);
-    if (s->n > s->limit)
-        s->n = s->limit;
+    qsort(s->best, s->best_n, sizeof *s->best, candidate_order);
+    if (s->best_n >= s->limit) {
+        s->best_n = s->limit;
+        s->full = true;
+    }
 }
 
-static bool scan_user(void *arg, const struct store_account *a)
+static void candidate_add(struct scan *s, uint64_t account)
 {
-    struct scan *s = arg;
-    if (s->n == sizeof s->best / sizeof *s->best)
+    struct candidate c = {s->order->key(s->view, account), s->matched++, account};
+
+    s->cost += LOOKUP_COST;
+    if (s->full && c.key <= s->best[s->limit - 1].key)
+        return;
+    s->best[s->best_n++] = c;
+    if (s->best_n == sizeof s->best / sizeof *s->best)
         best_keep(s);
-    s->best[s->n++] = (struct candidate){s->order->key(s->view, a), s->seen++, a->id};
-    s->job.more = s->seen % SCAN_STEP == 0;
-    if (s->job.more)
-        snprintf(s->after, sizeof s->after, "%.*s", (int)a->address.n, (const char *)a->address.p);
-    return !s->job.more;
 }
 
-static void scan_rows(struct scan *s)
+static void best_rows(struct scan *s)
 {
     struct store_account a;
     best_keep(s);
-    s->rows = json_array();
-    for (size_t i = 0; i < s->n; i++)
+    for (size_t i = 0; i < s->best_n; i++)
         if (store_account_get(s->view, s->best[i].account, &a) == 0)
-            json_array_append_new(s->rows, user_json(s->view, &a));
+            json_array_append_new(s->page.rows, user_row(s->view, &a));
+}
+
+/* ---- the scan ---- */
+
+static void row_add(struct scan *s, uint64_t account)
+{
+    struct store_account a;
+
+    s->continues = s->full;
+    if (s->full || store_account_get(s->view, account, &a) != 0)
+        return;
+    json_t *row = user_row(s->view, &a);
+    bool has_room =
+        admin_row_add(&s->page, row, "address", a.address.n + json_string_length(json_object_get(row, "name")));
+    s->full = !has_room || json_array_size(s->page.rows) == s->limit;
+}
+
+static bool user_visit(void *arg, struct slice address, uint64_t account)
+{
+    struct scan *s = arg;
+
+    if (user_matches(s, address, account))
+        (s->order ? candidate_add : row_add)(s, account);
+    s->job.more = !s->continues && ++s->cost >= PIECE_COST;
+    if (s->job.more)
+        snprintf(s->after, sizeof s->after, "%.*s", (int)address.n, (const char *)address.p);
+    return !s->job.more && !s->continues;
+}
+
+static void users_read(struct scan *s)
+{
+    for (unsigned i = 0; i < s->domain_n && !s->job.more && !s->continues; i++)
+        store_user_address_each(s->view, slice_str(s->domains[i]), slice_str(s->after), user_visit, s);
+    if (s->job.more && buf_len(&s->needle) > 0 && s->names == NAMES_LOOKED_UP)
+        s->names = NAMES_BEING_READ;
+    if (!s->job.more && s->order)
+        best_rows(s);
 }
 
 static void scan_work(struct compute_job *job)
 {
     struct scan *s = container_of(job, struct scan, job);
+
     job->more = false;
+    s->cost = 0;
     s->status = store_view_open(s->call->host->services->store, &s->view);
     if (s->status)
         return;
-    store_account_each(s->view, slice_str(arg(s->call, "domain")), slice_str(s->after), scan_user, s);
-    if (!job->more)
-        scan_rows(s);
+    (s->names == NAMES_BEING_READ ? names_read : users_read)(s);
     store_view_close(&s->view);
+}
+
+static json_t *answer_of(const struct scan *s)
+{
+    json_t *data = json_pack("{s:O}", "users", s->page.rows);
+    size_t n = json_array_size(s->page.rows);
+
+    if (s->continues)
+        json_object_set(data, "after", json_object_get(json_array_get(s->page.rows, n - 1), "address"));
+    if (!s->order)
+        return data;
+    json_t *notes = json_array();
+    if (s->matched > s->limit)
+        json_array_append_new(notes,
+                              json_sprintf("Showing the first %zu of %llu users.", n, (unsigned long long)s->matched));
+    json_object_update_new(data, json_pack("{s:o, s:o}", "total", number(s->matched), "notes", notes));
+    return data;
 }
 
 static void scan_done(struct task *t)
 {
     struct scan *s = container_of(t, struct scan, job.task);
-    if (s->status) {
+
+    if (s->status)
         admin_fail(s->call, s->status, NULL, "cannot read the metadata store: %s", err_text(s->status));
-    } else {
-        json_t *notes = json_array();
-        if (s->seen > s->limit)
-            json_array_append_new(notes, json_sprintf("Showing the first %zu of %llu users.", json_array_size(s->rows),
-                                                      (unsigned long long)s->seen));
-        admin_ok(s->call, json_pack("{s:o, s:o, s:o}", "users", s->rows, "total", number(s->seen), "notes", notes));
-    }
+    else
+        admin_ok(s->call, answer_of(s));
+    json_decref(s->page.rows);
+    buf_close(&s->needle);
+    buf_close(&s->folded);
+    buf_close(&s->named);
     mem_free(s);
 }
 
-static void sorted_list(struct admin_call *c, const struct order *order)
+/* ---- the command ---- */
+
+static int domain_order(const void *left, const void *right)
 {
+    return strcmp(*(const char *const *)left, *(const char *const *)right);
+}
+
+/* The users of domains that the actor may not see are never read. */
+static void domains_choose(struct scan *s)
+{
+    const struct principal *p = &s->call->principal;
+    const char *asked = arg(s->call, "domain");
+
+    if (!p->confined || (asked[0] && access_covers(p, slice_str(asked))))
+        s->domains[s->domain_n++] = asked;
+    for (unsigned i = 0; p->confined && !asked[0] && i < p->domain_n; i++)
+        if (p->domains[i][0] && !lfind(&(const char *){p->domains[i]}, s->domains, &(size_t){s->domain_n},
+                                       sizeof *s->domains, domain_order))
+            s->domains[s->domain_n++] = p->domains[i];
+    qsort(s->domains, s->domain_n, sizeof *s->domains, domain_order);
+}
+
+/* False: the call has failed. */
+static bool arguments_check(struct admin_call *c)
+{
+    uint64_t limit = admin_arg_size(&c->request, "limit");
     struct store_view *v;
-    uint64_t limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : SORTED_MAX;
-    if (limit == 0 || limit > SORTED_MAX) {
-        admin_fail(c, ERR_INVALID, "to list all users, omit --sort", "--limit must be 1 to %d", SORTED_MAX);
-        return;
+
+    if (admin_arg_given(&c->request, "limit") && (limit == 0 || limit > LIMIT_MAX)) {
+        admin_fail(c, ERR_INVALID, "to list all users, omit --sort and --limit", "--limit must be 1 to %d", LIMIT_MAX);
+        return false;
+    }
+    if (strlen(arg(c, "search")) > SEARCH_MAX) {
+        admin_fail(c, ERR_INVALID, NULL, "--search must be at most %d bytes long", SEARCH_MAX);
+        return false;
     }
     if (!admin_list_open(c, &v))
-        return;
+        return false;
     store_view_close(&v);
+    return true;
+}
+
+static void scan_start(struct admin_call *c)
+{
+    if (!arguments_check(c))
+        return;
     struct scan *s = mem_zalloc(sizeof *s);
     s->job = (struct compute_job){.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work};
     s->call = c;
-    s->order = order;
-    s->limit = limit;
-    compute_submit(c->host->services->compute, &s->job);
-}
-
-/* ---- by address ---- */
-
-static bool user_row(void *arg, const struct store_account *a)
-{
-    struct rows *rows = arg;
-    json_t *row = user_json(rows->view, a);
-    return admin_row_add(rows, row, "address", a->address.n + json_string_length(json_object_get(row, "name")));
-}
-
-static void user_fill(struct store_view *v, struct rows *rows)
-{
-    store_account_each(v, rows->domain, rows->after, user_row, rows);
-}
-
-static void user_list_now(struct admin_call *c)
-{
+    s->page.rows = json_array();
     for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
-        if (strcmp(orders[i].name, arg(c, "sort")) == 0) {
-            sorted_list(c, &orders[i]);
-            return;
-        }
-    if (admin_arg_given(&c->request, "limit"))
-        admin_fail(c, ERR_INVALID, "see: mailctl user list --help", "--limit requires --sort");
-    else
-        admin_list_answer(c, "users", user_fill);
+        if (strcmp(orders[i].name, arg(c, "sort")) == 0)
+            s->order = &orders[i];
+    s->limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : LIMIT_MAX;
+    if (!s->order)
+        snprintf(s->after, sizeof s->after, "%s", arg(c, "after"));
+    text_fold(slice_trim(slice_str(arg(c, "search"))), &s->needle);
+    domains_choose(s);
+    compute_submit(c->host->services->compute, &s->job);
 }
 
 void admin_user_list(struct admin_call *c)
 {
-    admin_synced(c, user_list_now);
-}
-
-/* ---- one user ---- */
-
-static json_t *protocols_off(struct store_view *v, const struct store_account *a)
-{
-    json_t *names = json_array();
-    for (const struct login_protocol *p = login_protocols; p->name; p++)
-        if (protocol_state_of_user(v, a, p).off)
-            json_array_append_new(names, json_string(p->name));
-    return names;
-}
-
-/* Beside what counts in the quota. */
-static void deleted_show(struct store_view *v, const struct store_account *a, json_t *data)
-{
-    char days[32];
-    int n = a->keep_days == STORE_KEEP_AS_ALL ? (int)store_keep_days(v) : a->keep_days;
-    snprintf(days, sizeof days, "%d%s", n, a->keep_days == STORE_KEEP_AS_ALL ? "" : " (own)");
-    json_object_update(data, json_pack("{s:o, s:o, s:s, s:b}", "deleted_messages", number(a->kept_messages), "deleted",
-                                       number(a->kept_bytes), "retention", days, "held", a->held));
-}
-
-static void login_note(json_t *data, const struct activity_login *login, const char *client)
-{
-    char when[32];
-    struct tm tm = {0};
-    gmtime_r(&(time_t){login->time}, &tm);
-    strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
-    if (!json_object_get(data, "notes"))
-        json_object_set_new(data, "notes", json_array());
-    json_array_append_new(json_object_get(data, "notes"),
-                          json_sprintf("Last %s login: %s%s%s", login_protocols[login->protocol].name, when,
-                                       client[0] ? " from " : "", client));
-}
-
-static void logins_show(struct store_view *v, const struct store_account *a, json_t *data)
-{
-    struct activity activity;
-    json_t *logins = json_array();
-    activity_get(v, a->id, &activity);
-    for (const struct activity_login *l = activity.logins; l < activity.logins + ACTIVITY_PROTOCOLS; l++) {
-        char client[ACTIVITY_ADDRESS_TEXT];
-        if (l->time == 0)
-            continue;
-        activity_login_address(l, client);
-        json_array_append_new(logins, json_pack("{s:s, s:o, s:s}", "protocol", login_protocols[l->protocol].name,
-                                                "time_ms", number((uint64_t)l->time * 1000), "client", client));
-        login_note(data, l, client);
-    }
-    json_object_set_new(data, "last_logins", logins);
-}
-
-static void suspension_show(struct store_view *v, const struct store_account *a, json_t *data)
-{
-    bool suspended = store_account_suspended(v, a->id);
-    json_object_set_new(data, "domain_suspended", json_boolean(suspended));
-    if (suspended)
-        json_object_set_new(data, "notes",
-                            json_pack("[s]", "The domain is suspended, so the user cannot log in or send. "
-                                             "See: mailctl domain resume"));
-}
-
-static void user_show_now(struct admin_call *c)
-{
-    struct store_view *v;
-    struct store_account a;
-    if (admin_account_open(c, "address", &v, &a))
-        return;
-    json_t *data = user_json(v, &a);
-    json_object_set_new(data, "quota_messages", number(a.quota_messages));
-    json_object_set_new(data, "protocols_off", protocols_off(v, &a));
-    deleted_show(v, &a, data);
-    suspension_show(v, &a, data);
-    logins_show(v, &a, data);
-    admin_sieve_summarize(c, v, a.id, data);
-    admin_directory_user_show(v, &a, data);
-    store_view_close(&v);
-    admin_ok(c, data);
-}
-
-void admin_user_show(struct admin_call *c)
-{
-    admin_synced(c, user_show_now);
+    admin_synced(c, scan_start);
 }

@@ -44,7 +44,7 @@
  *   user protocols    address*, imap, pop3, submission,             {"address","protocols":[{"protocol","state","set_by"}]}
  *                     managesieve (on, off, default)
  *   domain protocols  name*, and the same                           {"name","protocols":[…]}
- *   user list         domain, sort, limit:count, after              {"total" (with sort),"users":[{"address","name","state","messages","used",
+ *   user list         domain, search, sort, limit:count, after      {"total" (with sort),"users":[{"address","name","state","messages","used",
  *                                                                    "quota","created_ms"}],"after"}
  *   user show         address*                                      {"address","id","state","messages","used","quota",
  *                                                                    "quota_messages",

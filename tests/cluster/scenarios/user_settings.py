@@ -97,7 +97,7 @@ def protocols(cluster):
 def refusals(node):
     before = node.ctl("export").stdout
     for words, text in [(["user", "name", ANN, "two\nlines"], "one line"), (["user", "name", "nobody@example.org", "N"], "no such user"),
-                        (["user", "protocols", ANN, "--pop3", "no"], "off"), (["user", "list", "--limit", "1"], "requires --sort"),
+                        (["user", "protocols", ANN, "--pop3", "no"], "off"), (["user", "list", "--limit", "0"], "1 to 1000"),
                         (["domain", "protocols", "example.net", "--pop3", "off"], "no such domain")]:
         r = node.ctl(*words, ok=False)
         check(r.returncode != 0 and text in r.stderr, f"{words}: {r.stderr}")
