@@ -64,7 +64,7 @@ void admin_audit(const struct admin_call *c, const char *why)
     const struct admin_request *r = &c->request;
     struct note n;
     const json_t *result = json_object_get(r->args, "audit_result"); /* words that the handler has added */
-    if (only_looks(r) && !result)
+    if (only_looks(r) && !c->denied && !result)
         return;
     begin(c, r->verb->name, why, &n);
     for (const struct admin_arg *a = r->verb->args; a < r->verb->args + ADMIN_ARGS_MAX && a->name; a++)
