@@ -254,6 +254,25 @@ static int secret_take(struct options *o, struct err_detail *detail)
     return rv;
 }
 
+/* Black on white, with the quiet zone of four modules. A character shows two rows. */
+static void qr_print(const json_t *rows)
+{
+    static const char *const blocks[] = {" ", "\u2584", "\u2580", "\u2588"};
+    size_t n = json_array_size(rows);
+
+    for (size_t y = 0; n > 0 && y < n + 8; y += 2) {
+        const json_t *pair[] = {json_array_get(rows, y - 4), json_array_get(rows, y - 3)}; /* NULL outside */
+        fputs("\033[30;107m", stdout);
+        for (size_t x = 0; x < n + 8; x++) {
+            unsigned dark = 0;
+            for (size_t i = 0; i < 2; i++)
+                dark = 2 * dark + (x - 4 < json_string_length(pair[i]) && json_string_value(pair[i])[x - 4] == '1');
+            fputs(blocks[dark], stdout);
+        }
+        puts("\033[0m");
+    }
+}
+
 void ctl_data_print(const struct options *o, const json_t *data)
 {
     struct buf out = {0};
@@ -263,6 +282,8 @@ void ctl_data_print(const struct options *o, const json_t *data)
         buf_printf(&out, "%s\n", text ? text : "null");
         free(text);
     } else {
+        if (isatty(STDOUT_FILENO))
+            qr_print(json_object_get(data, "qr"));
         show_data(o->verb, data, &out);
         if (o->verb->done)
             fill_in(o->verb->done, first_arg(o), &out);

@@ -112,6 +112,7 @@ const struct access_rule access_rules[] = {
      .free = "name"},
     {"user list", .roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "sort limit after search"},
     {"user show", .roles = STAFF | USER, BY_ADDRESS},
+    {"user import", .roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = "file dry_run step text"}, /* apply_import.h */
     {"user client-setup", .roles = STAFF | USER, BY_ADDRESS},
     {"user name", .roles = DOMAIN_ADMIN | USER, BY_ADDRESS, .free = "name"},
     {"user rename", .roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("old", ADDRESS), ARG("new", ADDRESS)),

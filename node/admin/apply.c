@@ -1,6 +1,7 @@
-/* mailctl apply and export. What a file declares comes in pieces over one connection, which keeps it until it is done. */
+/* mailctl apply, user import and export. What a file declares comes in pieces over one connection, which keeps it until it is done. */
 #include "node/admin/apply.h"
 
+#include "node/admin/apply_import.h"
 #include "store/domains.h"
 
 #include <stdio.h>
@@ -96,8 +97,13 @@ static void plan_work(struct compute_job *job)
     apply_read(f->a);
     if (f->a->error_n > 0 || (f->status = view_open(f, &v)) != 0)
         return;
-    apply_plan(f->a, v, f->call->host->services->replication);
+    if (f->a->importer)
+        apply_import_reach_check(f->a, v);
+    if (f->a->error_n == 0)
+        apply_plan(f->a, v, f->call->host->services->replication);
     store_view_close(&v);
+    if (f->a->importer && f->a->planned)
+        apply_import_authorize(f->a, f->call->host->services->store);
 }
 
 static void removal_add(struct buf *b, size_t n, const char *one, const char *many)
@@ -140,6 +146,7 @@ static void plan_done(struct task *t)
     struct apply *a = flow_end(f);
     if (!a)
         return;
+    a->importer = NULL;
     buf_append_slice(&a->out, buf_slice(a->error_n ? &a->errors : &a->shown));
     buf_clear(&a->errors);
     buf_clear(&a->shown);
@@ -157,6 +164,7 @@ static void plan_now(struct admin_call *c)
     a->prune_users = admin_arg_given(&c->request, "prune_users");
     a->users_max = admin_arg_size(&c->request, "prune_users");
     a->prune = a->prune_users || admin_arg_bool(&c->request, "prune");
+    a->importer = strcmp(c->request.verb->name, "user import") == 0 ? &c->principal : NULL;
     flow_begin(c, a, plan_work, plan_done);
 }
 

@@ -87,7 +87,9 @@ struct apply {
     char *file; /* its name, for messages */
     bool prune, prune_users;
     uint64_t users_max; /* with prune_users: how many may go */
-    struct buf text;    /* of the file. Has passwords */
+    /* Of `user import` (apply_import.h), while the file is read and planned; otherwise NULL. */
+    const struct principal *importer;
+    struct buf text; /* of the file. Has passwords */
 
     struct arena arena;
     struct apply_list items;

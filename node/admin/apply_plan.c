@@ -1,4 +1,5 @@
 /* What a declaration changes: each item against the state, and against the others, as what it leads to may be new as well. */
+#include "node/admin/access.h"
 #include "node/admin/apply_attributes.h"
 #include "node/admin/apply_hosted.h"
 #include "node/admin/apply_type.h"
@@ -32,8 +33,16 @@ static struct slice domain_of(struct slice address)
     return slice_from(address, slice_find(address, '@') + 1);
 }
 
+/* To an importer, the domains beyond its reach are remote ones. */
+static bool is_hidden(struct planning *p, struct slice domain)
+{
+    return p->a->importer && !access_reaches(p->v, p->a->importer, domain);
+}
+
 static bool is_ours(struct planning *p, struct slice domain)
 {
+    if (is_hidden(p, domain))
+        return false;
     return apply_find(p->a, APPLY_DOMAIN, domain) || store_domain_is_ours(p->v, domain);
 }
 
@@ -349,7 +358,7 @@ static void alias_plan(struct planning *p, struct apply_item *i)
 static struct apply_item *alias_at(struct planning *p, const char *address)
 {
     struct slice name, targets;
-    if (!primary_form(p, address, &name))
+    if (!primary_form(p, address, &name) || is_hidden(p, name))
         return NULL;
     struct apply_item *i = apply_find(p->a, APPLY_ALIAS, name);
     if (i)

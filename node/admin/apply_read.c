@@ -1,5 +1,6 @@
 /* Lines of a declaration into items: JSON, names in the state's form, values that make sense by themselves. */
 #include "node/admin/apply_attributes.h"
+#include "node/admin/apply_import.h"
 #include "node/admin/apply_type.h"
 #include "node/runtime/address.h"
 #include "protocol/admin/invisible.h"
@@ -326,6 +327,8 @@ static void item_take(struct apply *a, unsigned line, enum apply_kind kind, json
 static void object_take(struct apply *a, unsigned line, json_t *root)
 {
     int kind = APPLY_KINDS;
+    if (a->importer && !apply_import_line_check(a, line, root))
+        return;
     for (int k = 0; k < APPLY_KINDS; k++)
         if (json_object_get(root, apply_kind_names[k]))
             kind = kind == APPLY_KINDS ? k : -1;

@@ -20,7 +20,7 @@ static const struct {
     {MAIL_SUBMISSION, "submission", "starttls"},
 };
 
-static bool protocol_is_off(struct store_view *v, const struct store_account *a, const char *name)
+static bool is_disabled(struct store_view *v, const struct store_account *a, const char *name)
 {
     for (const struct login_protocol *p = login_protocols; p->name; p++)
         if (strcmp(p->name, name) == 0)
@@ -32,7 +32,7 @@ static json_t *services_json(struct store_view *v, const struct store_account *a
 {
     json_t *rows = json_array();
     for (size_t i = 0; i < sizeof services / sizeof services[0]; i++)
-        if (access->port[services[i].service] && !protocol_is_off(v, a, services[i].protocol))
+        if (access->port[services[i].service] && !is_disabled(v, a, services[i].protocol))
             json_array_append_new(rows, json_pack("{s:s, s:i, s:s}", "protocol", services[i].protocol, "port",
                                                   access->port[services[i].service], "tls", services[i].tls));
     return rows;

@@ -25,7 +25,7 @@ struct candidate {
 
 /* Looking up the name of each user in the order of addresses is random access. A search that outlasts its first piece
  * therefore reads all names in their stored order, and remembers the accounts that match. */
-enum names { NAMES_LOOKED_UP, NAMES_BEING_READ, NAMES_READ };
+enum name_pass { NAMES_LOOKED_UP, NAMES_BEING_READ, NAMES_READ };
 
 struct scan {
     struct compute_job job;
@@ -36,7 +36,7 @@ struct scan {
     size_t limit;
 
     struct buf needle, folded; /* as text_fold makes them */
-    enum names names;
+    enum name_pass names;
     uint64_t names_after;
     struct buf named; /* uint64_t, ascending: the accounts whose names match */
 
@@ -267,10 +267,11 @@ static void domains_choose(struct scan *s)
 {
     const struct principal *p = &s->call->principal;
     const char *asked = arg(s->call, "domain");
+    bool confined = access_is_confined(p);
 
-    if (!p->confined || (asked[0] && access_covers(p, slice_str(asked))))
+    if (!confined || (asked[0] && access_covers(p, slice_str(asked))))
         s->domains[s->domain_n++] = asked;
-    for (unsigned i = 0; p->confined && !asked[0] && i < p->domain_n; i++)
+    for (unsigned i = 0; confined && !asked[0] && i < p->domain_n; i++)
         if (p->domains[i][0] && !lfind(&(const char *){p->domains[i]}, s->domains, &(size_t){s->domain_n},
                                        sizeof *s->domains, domain_order))
             s->domains[s->domain_n++] = p->domains[i];
