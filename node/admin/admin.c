@@ -10,6 +10,8 @@
 #include "node/admin/directory_sync.h"
 #include "node/admin/drain.h"
 #include "node/admin/app_passwords.h"
+#include "node/admin/backup_status.h"
+#include "node/admin/client_setup.h"
 #include "node/admin/hosted.h"
 #include "node/admin/mail_tools.h"
 #include "node/admin/refusal.h"
@@ -44,7 +46,8 @@ static admin_handler *handler_find(const char *verb)
         admin_sender_handlers,       admin_oidc_handlers,      admin_app_password_handlers,
         admin_totp_handlers,         admin_directory_handlers, admin_directory_sync_handlers,
         admin_token_handlers,        admin_role_handlers,      admin_link_handlers,
-        admin_branding_handlers,     admin_drain_handlers};
+        admin_branding_handlers,     admin_drain_handlers,     admin_backup_status_handlers,
+        admin_client_setup_handlers};
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
         for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
             if (strcmp(e->verb, verb) == 0)
