@@ -21,6 +21,7 @@ enum login_outcome {
     LOGIN_BAD_TOKEN,
     LOGIN_APP_PASSWORD_EXPIRED,
     LOGIN_APP_PASSWORD_REQUIRED,
+    LOGIN_WRONG_CODE,
     /* "login refused": the credential is right */
     LOGIN_PROTOCOL_OFF,
     LOGIN_SUSPENDED,

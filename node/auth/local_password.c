@@ -12,6 +12,7 @@ struct rehash {
     struct hashing_job hashing;
     struct propose propose;
     struct services *services;
+    struct login *waiting; /* accepted afterwards; may be NULL */
     char *password, *was, *address;
     size_t password_n;
     char hash[PASSWORD_HASH_MAX];
@@ -21,6 +22,8 @@ struct rehash {
 
 static void rehash_end(struct rehash *h)
 {
+    if (h->waiting)
+        login_accept(h->waiting);
     mem_wipe(h->password, h->password_n);
     mem_free(h->password);
     mem_free(h->was);
@@ -65,9 +68,10 @@ static void rehash_done(struct task *t)
     replication_propose(h->services->replication, &h->propose);
 }
 
-static void rehash(const struct login *l)
+static void rehash(struct login *l, bool wait)
 {
     struct rehash *h = mem_zalloc(sizeof *h);
+    h->waiting = wait ? l : NULL;
     h->services = l->services;
     h->password = mem_strndup(login_secret(l));
     h->password_n = l->secret_n;
@@ -86,9 +90,13 @@ static void verified(struct task *t)
     if (l->hashing.status) {
         login_defer(l, l->hashing.status);
     } else if (l->hash_matches) {
-        if (password_is_weak(buf_slice(&l->verifier), l->services->password_cost))
-            rehash(l);
-        login_accept(l);
+        /* A web login is bound to the hash. It waits for the new one, with which login_accept then starts again. */
+        bool weak = password_is_weak(buf_slice(&l->verifier), l->services->password_cost);
+        bool wait = weak && !l->request->protocol && !l->restarted;
+        if (weak)
+            rehash(l, wait);
+        if (!wait)
+            login_accept(l);
     } else {
         login_reject(l, LOGIN_WRONG_PASSWORD);
     }

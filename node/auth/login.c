@@ -50,6 +50,14 @@ static void login_log(const struct login *l)
     }
 }
 
+void login_code_failed(const struct login_request *r, bool throttled)
+{
+    enum login_outcome outcome = throttled ? LOGIN_THROTTLED : LOGIN_WRONG_CODE;
+    counter_add(r->services->login_counts->outcomes[outcome], 1);
+    log_event(LOG_INFO, "login failed", LOG_S("account", r->address), LOG_B("client", r->client),
+              LOG_S("reason", login_outcome_name(outcome)), LOG_S("session", r->session ? r->session : ""));
+}
+
 static void login_end(struct login *l, int status, enum login_outcome outcome)
 {
     struct login_request *r = l->request;
@@ -194,6 +202,7 @@ void login_accept(struct login *l)
         known_add(s->known, &l->proof, clock_steady_ms());
     if (outcome == LOGIN_ACCEPTED) {
         l->request->proof = local ? l->proof : session_credential_pack(&l->credential);
+        l->request->password_version = local ? checksum64(buf_slice(&l->verifier)) : l->credential.id;
         logins_expiry_watch(s, l->credential.expires);
         login_record(l);
     }

@@ -27,10 +27,13 @@ struct login_request {
         protocol_off; /* with ERR_DENIED: the credential is right, but not for this protocol, or the domain is suspended */
     uint64_t account;
     char address[ADDRESS_TEXT_MAX];
-    struct login_proof proof; /* see session_credential.h */
+    struct login_proof proof;  /* see session_credential.h */
+    uint64_t password_version; /* account_password_version, as of the check of a password */
 };
 
 /* On the request's loop. Failures are logged and counted. */
 void login_check(struct login_request *r);
+/* Logs and counts a login whose password was accepted, but whose second factor was wrong or throttled. */
+void login_code_failed(const struct login_request *r, bool throttled);
 
 #endif

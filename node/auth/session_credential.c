@@ -46,6 +46,11 @@ uint64_t directory_password_version(struct store_view *v, uint64_t account)
     return checksum64(slice_make(parts, sizeof parts));
 }
 
+uint64_t account_password_version(struct store_view *v, const struct store_account *a)
+{
+    return account_uses_directory(v, a, NULL) ? directory_password_version(v, a->id) : checksum64(a->password);
+}
+
 static const char *app_password_revoked(struct store_view *v, uint64_t account, const char *protocol,
                                         struct session_credential *c, uint32_t now)
 {

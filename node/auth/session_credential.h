@@ -27,6 +27,8 @@ struct session_credential session_credential_unpack(const struct login_proof *p)
 bool account_uses_directory(struct store_view *v, const struct store_account *a, struct slice *config_r);
 /* Changes when the directory reports a new password, or the account is linked to another entry. */
 uint64_t directory_password_version(struct store_view *v, uint64_t account);
+/* Changes with the account's password, whether it is local or in a directory, and when its hash is replaced. */
+uint64_t account_password_version(struct store_view *v, const struct store_account *a);
 
 /* NULL, or why a mail session with this credential must end (static text). Updates c->expires. protocol: session_ops.protocol;
  * now: seconds since the epoch. */

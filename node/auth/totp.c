@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "node/auth/web_login.h"
 #include "node/cluster/sealed.h"
 #include "store/attributes.h"
 #include "store/command.pb-c.h"
@@ -153,6 +154,13 @@ static void proposed(struct task *t)
         complete(op, err_set(why, ERR_BUSY, "too many requests for this user at once"));
 }
 
+static bool ends_web_logins(const struct operation *op)
+{
+    const struct totp_request *r = op->request;
+
+    return r->by_other && op->decision == 0 && (r->action == TOTP_CONFIRM || r->action == TOTP_REMOVE);
+}
+
 static void propose(struct operation *op, struct slice before, struct slice after)
 {
     Merlion__Command command;
@@ -161,6 +169,9 @@ static void propose(struct operation *op, struct slice before, struct slice afte
         attributes_command_add(&op->arena, set, owner_account(op->request->account), slice_str(ATTRIBUTE_TOTP), after);
 
     attribute_change_expect(&op->arena, change, before);
+    if (ends_web_logins(op))
+        attributes_command_add(&op->arena, set, owner_account(op->request->account), slice_str(WEB_LOGINS_ATTRIBUTE),
+                               SLICE_LITERAL(""));
     uint8_t *packed = arena_alloc(&op->arena, merlion__command__get_packed_size(&command));
     size_t n = merlion__command__pack(&command, packed);
     op->propose = (struct propose){.task.run = proposed, .home = op->request->home, .command = slice_make(packed, n)};

@@ -32,6 +32,7 @@ struct totp_request {
     enum totp_action action;
     uint64_t account;
     struct totp_input input; /* CONFIRM, VERIFY */
+    bool by_other;           /* not the user's own request: CONFIRM and REMOVE then end the user's web logins */
 
     /*   ERR_DENIED       the code is wrong or used up, or the account may not log in
      *   ERR_BUSY         too many wrong codes, or too many requests for this account at once

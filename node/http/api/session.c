@@ -1,0 +1,128 @@
+/* The endpoints of web logins, and the handlers that show, create, refresh and end one. Main thread. */
+#include "node/http/api/session.h"
+
+static void session_show(struct api_request *r)
+{
+    if (r->principal.account == 0) {
+        session_respond(r, 0, NULL);
+        return;
+    }
+    struct session_flow *f = session_flow_of_login(r, NULL);
+    if (!f)
+        return;
+    session_respond(r, f->write.account, &f->write.login);
+    session_flow_free(f);
+}
+
+static void login_add(struct session_flow *f)
+{
+    session_login_prepare(f, f->check.account, false);
+    session_write(f, WEB_LOGIN_ADD, session_finish);
+}
+
+/* A page of another origin could otherwise log the browser in to an account of its author's choice. It cannot send JSON without
+ * a CORS preflight, which is never granted. */
+static void session_create(struct api_request *r)
+{
+    struct slice type = http_call_header(r->call, "Content-Type");
+    if (!slice_ieq(slice_trim(slice_first(type, slice_find(type, ';'))), SLICE_LITERAL("application/json")))
+        api_problem(r, 415, "invalid", NULL, "the body must be application/json");
+    else if (session_origin_check(r))
+        session_credentials_check(session_flow_new(r, "session create"), api_string(r, "address"), "password", true,
+                                  login_add);
+}
+
+static void login_refresh(struct session_flow *f)
+{
+    session_write(f, WEB_LOGIN_REAUTHENTICATE, session_finish);
+}
+
+static void session_reauthenticate(struct api_request *r)
+{
+    struct session_flow *f = session_flow_of_login(r, "session reauthenticate");
+    if (f)
+        session_credentials_check(f, r->principal.name, "password", true, login_refresh);
+}
+
+static void login_removed(struct session_flow *f)
+{
+    int status = f->write.status;
+    if (status == 0)
+        session_commit(f);
+    struct api_request *r = session_flow_free(f);
+    if (status != 0 && status != ERR_NOTFOUND) {
+        session_write_failed(r, status);
+        return;
+    }
+    http_call_add_header(r->call, "Set-Cookie", SESSION_COOKIE "=; Max-Age=0" SESSION_COOKIE_ATTRIBUTES);
+    api_respond(r, 200, json_object());
+}
+
+static void session_end(struct api_request *r)
+{
+    struct session_flow *f = session_flow_of_login(r, "session end");
+    if (f)
+        session_write(f, WEB_LOGIN_REMOVE, login_removed);
+}
+
+#define STRING "{'type':'string'}"
+#define SECRET "{'type':'string','format':'password'}"
+#define CODE "'code':{'type':'string','description':'a TOTP code or a recovery code, if the user has a second factor'}"
+
+static const char session_schema[] =
+    "{'type':'object','required':['name','role','domains','fresh','login','operations'],'properties':{"
+    "'id':" STRING ",'address':" STRING ",'name':" STRING ",'role':" STRING ",'csrf':" STRING ","
+    "'domains':{'type':['array','null'],'items':" STRING "},'fresh':{'type':'boolean'},'totp':{'type':'boolean'},"
+    "'password':{'enum':['local','directory']},'login':{'enum':['password','oidc','token']},"
+    "'operations':{'type':'object','additionalProperties':{'type':'object','required':['method','path'],"
+    "'properties':{'method':" STRING ",'path':" STRING "}}}}}";
+
+const struct api_endpoint api_session_endpoints[] = {
+    {.name = "session show",
+     .method = "GET",
+     .path = "/session",
+     .summary = "Show who is logged in, and the operations that they may use",
+     .response_schema = session_schema,
+     .run = session_show},
+    {.name = "session create",
+     .method = "POST",
+     .path = "/session",
+     .summary = "Log in with a password",
+     .anonymous = true,
+     .request_schema = "{'type':'object','required':['address','password'],'properties':{"
+                       "'address':" STRING ",'password':" SECRET "," CODE "}}",
+     .response_schema = session_schema,
+     .run = session_create},
+    {.name = "session end",
+     .method = "DELETE",
+     .path = "/session",
+     .summary = "Log out",
+     .response_schema = "{'type':'object'}",
+     .run = session_end},
+    {.name = "session reauthenticate",
+     .method = "POST",
+     .path = "/session/reauthenticate",
+     .summary = "Authenticate again, which allows sensitive changes for ten minutes",
+     .request_schema = "{'type':'object','required':['password'],'properties':{'password':" SECRET "," CODE "}}",
+     .response_schema = session_schema,
+     .run = session_reauthenticate},
+    {.name = "session password",
+     .method = "POST",
+     .path = "/session/password",
+     .summary = "Change the password of the user who is logged in, and end their other logins",
+     .request_schema = "{'type':'object','required':['current','password'],'properties':{"
+                       "'current':" SECRET ",'password':" SECRET "," CODE "}}",
+     .response_schema = session_schema,
+     .run = session_password},
+    {.name = "password change",
+     .method = "POST",
+     .path = "/password",
+     .summary = "Change a password without a login, as Roundcube's password plugin does",
+     .anonymous = true,
+     .takes_form = true,
+     .request_schema = "{'type':'object','required':['address','current','password'],'properties':{"
+                       "'address':" STRING ",'current':" SECRET ",'password':" SECRET "," CODE "}}",
+     .response_schema = "{'type':'object','required':['address'],'properties':{'address':" STRING "}}",
+     .run = session_password_form},
+    {0},
+};

@@ -1,0 +1,266 @@
+/* Authentication of API requests by bearer token (RFC 6750) or cookie (RFC 6265), and their protection against cross-site request
+ * forgery. Main thread. */
+#include "base/base64.h"
+#include "base/clock.h"
+#include "base/mem.h"
+#include "node/admin/credentials.h"
+#include "node/http/api/session.h"
+
+#include <openssl/crypto.h>
+
+enum {
+    BARRIER_WAIT_MS = 10 * 1000,
+    BARRIER_WAIT_GET_MS = 1000, /* after which this node's own state decides */
+    TOKEN_MAX = 512,
+};
+
+struct authentication {
+    struct read_barrier barrier;
+    struct api_request *request;
+    void (*then)(struct api_request *r);
+};
+
+/* ---- header fields ---- */
+
+struct slice session_cookie_value(const struct http_call *call, const char *name)
+{
+    struct slice rest = http_call_header(call, "Cookie");
+    while (rest.n) {
+        struct slice pair = slice_first(rest, slice_find(rest, ';'));
+        size_t equals = slice_find(pair, '=');
+        if (slice_eq(slice_trim(slice_first(pair, equals)), slice_str(name)))
+            return slice_trim(slice_from(pair, equals + 1));
+        rest = slice_from(rest, pair.n + 1);
+    }
+    return (struct slice){0};
+}
+
+static bool cookie_read(const struct http_call *call, struct web_cookie *cookie_r)
+{
+    return web_cookie_parse(session_cookie_value(call, SESSION_COOKIE), cookie_r);
+}
+
+/* Other schemes are ignored: a proxy in front may ask the browser for a password of its own. */
+static bool bearer_read(const struct http_call *call, struct slice *token_r)
+{
+    struct slice field = http_call_header(call, "Authorization");
+    bool bearer = slice_ieq(slice_word(&field), SLICE_LITERAL("Bearer"));
+    *token_r = slice_trim(field);
+    return bearer;
+}
+
+/* b64token (RFC 6750 2.1) */
+static bool token_is_well_formed(struct slice token)
+{
+    for (size_t i = 0; i < token.n; i++)
+        if (base64_value(token.p[i]) < 0 && slice_find(SLICE_LITERAL("-._~="), token.p[i]) == 5)
+            return false;
+    return token.n > 0 && token.n <= TOKEN_MAX;
+}
+
+static bool csrf_read(const struct http_call *call, uint8_t csrf_r[WEB_CSRF_SIZE])
+{
+    struct slice text = http_call_header(call, "X-CSRF-Token");
+    return text.n == 2 * (size_t)WEB_CSRF_SIZE && hex_decode(text, csrf_r, WEB_CSRF_SIZE) == 0;
+}
+
+static bool is_cross_origin(const struct http_call *call)
+{
+    struct slice site = http_call_header(call, "Sec-Fetch-Site");
+    struct slice origin = http_call_header(call, "Origin");
+    if (site.n)
+        return !slice_eq(site, SLICE_LITERAL("same-origin")) && !slice_eq(site, SLICE_LITERAL("none"));
+    struct slice authority = slice_from(origin, slice_find(origin, ':') + sizeof "://" - 1);
+    return origin.n && (authority.n == 0 || !slice_ieq(authority, http_call_header(call, "Host")));
+}
+
+static bool only_reads(const struct http_call *call)
+{
+    return strcmp(call->method, "GET") == 0;
+}
+
+/* ---- refusals ---- */
+
+void session_unauthorized(struct api_request *r, const char *code, const char *hint, const char *text)
+{
+    struct slice token;
+    http_call_add_header(r->call, "WWW-Authenticate", "Bearer realm=\"merlion\"%s",
+                         bearer_read(r->call, &token) ? ", error=\"invalid_token\"" : "");
+    api_problem(r, 401, code, hint, "%s", text);
+}
+
+void session_unavailable(struct api_request *r)
+{
+    api_problem(r, 503, "unavailable", "try again in a moment", "the credentials cannot be checked now");
+}
+
+static void token_refuse(struct api_request *r)
+{
+    session_unauthorized(r, "denied", "see: mailctl token list", "the token is unknown, revoked or expired");
+}
+
+static void csrf_refuse(struct api_request *r)
+{
+    api_problem(r, 403, "csrf", "reload the page", "the header field X-CSRF-Token is missing or wrong");
+}
+
+bool session_origin_check(struct api_request *r)
+{
+    bool cross = is_cross_origin(r->call);
+    if (cross)
+        api_problem(r, 403, "csrf", NULL, "the request comes from a page of another origin");
+    return !cross;
+}
+
+/* ---- logins ---- */
+
+static int64_t now_ms(const struct api_request *r)
+{
+    return replication_clock_ms(r->host->services->replication);
+}
+
+static uint64_t login_find(const struct api_request *r, struct store_view *v, struct web_login *login_r)
+{
+    struct web_cookie cookie;
+    struct web_logins list;
+    if (!cookie_read(r->call, &cookie))
+        return 0;
+    web_logins_get(v, cookie.account, now_ms(r), &list);
+    const struct web_login *found = web_logins_find_cookie(&list, &cookie);
+    if (!found)
+        return 0;
+    *login_r = *found;
+    return cookie.account;
+}
+
+uint64_t session_login_find(const struct api_request *r, struct web_login *login_r)
+{
+    struct store_view *v = NULL;
+    if (!admin_is_member(r->host) || store_view_open(r->host->services->store, &v) != 0)
+        return 0;
+    uint64_t account = login_find(r, v, login_r);
+    store_view_close(&v);
+    return account;
+}
+
+/* A browser sends its cookie to all ports of a host, so both the port of the login and the present one must allow a role. */
+int session_principal(const struct api_request *r, struct store_view *v, uint64_t account,
+                      const struct web_login *login, struct principal *p_r)
+{
+    int rc = principal_of_account(v, account, p_r);
+    if (rc != 0)
+        return rc;
+    if (!login->privileged || !(r->call->surfaces & HTTP_SURFACE_ADMIN)) {
+        p_r->role = ROLE_USER;
+        p_r->confined = false;
+        p_r->domain_n = 0;
+    }
+    p_r->fresh = web_login_is_fresh(login, now_ms(r));
+    return 0;
+}
+
+static void touched(struct task *t)
+{
+    mem_free(container_of(t, struct web_login_write, task));
+}
+
+/* The request does not wait for it. */
+static void login_touch(const struct api_request *r, const struct web_login *login)
+{
+    if (now_ms(r) < login->seen_ms + WEB_SEEN_INTERVAL_MS)
+        return;
+    struct web_login_write *write = mem_alloc(sizeof *write);
+    *write = (struct web_login_write){.task.run = touched,
+                                      .home = &r->host->loop->queue,
+                                      .action = WEB_LOGIN_TOUCH,
+                                      .account = r->principal.account,
+                                      .login.id = login->id};
+    web_login_write_start(r->host->services, write);
+}
+
+/* ---- the check ---- */
+
+static int principal_read(struct api_request *r, struct web_login *login_r)
+{
+    struct store_view *v = NULL;
+    struct slice token;
+    int rc = 0;
+    if (!admin_is_member(r->host) || store_view_open(r->host->services->store, &v) != 0)
+        return ERR_UNAVAILABLE;
+    if (bearer_read(r->call, &token)) {
+        rc = principal_of_token(v, token, clock_wall_ms(), &r->principal);
+    } else {
+        uint64_t account = login_find(r, v, login_r);
+        rc = account ? session_principal(r, v, account, login_r, &r->principal) : ERR_DENIED;
+    }
+    store_view_close(&v);
+    return rc == 0 ? 0 : ERR_DENIED;
+}
+
+static bool csrf_matches(const struct http_call *call, const struct web_login *login)
+{
+    uint8_t csrf[WEB_CSRF_SIZE];
+    return csrf_read(call, csrf) && CRYPTO_memcmp(csrf, login->csrf, sizeof csrf) == 0;
+}
+
+static void synced(struct task *t)
+{
+    struct authentication *a = container_of(t, struct authentication, barrier.task);
+    struct api_request *r = a->request;
+    void (*then)(struct api_request *) = a->then;
+    bool current = a->barrier.status == 0;
+    struct web_login login = {0};
+    struct slice token;
+    mem_free(a);
+    int rc = current || only_reads(r->call) ? principal_read(r, &login) : ERR_UNAVAILABLE;
+    /* A node that lags may not know a new credential yet, and must not tell the client to discard it. */
+    if (rc == ERR_UNAVAILABLE || (rc != 0 && !current)) {
+        session_unavailable(r);
+    } else if (rc != 0 && bearer_read(r->call, &token)) {
+        token_refuse(r);
+    } else if (rc != 0) {
+        session_unauthorized(r, "denied", "log in again", "the login has ended");
+    } else if (login.id && !only_reads(r->call) && !csrf_matches(r->call, &login)) {
+        csrf_refuse(r);
+    } else {
+        if (login.id && current)
+            login_touch(r, &login);
+        then(r);
+    }
+}
+
+/* What can be refused without the cluster. False: the request has ended. */
+static bool form_check(struct api_request *r)
+{
+    struct web_cookie cookie;
+    struct slice token;
+    uint8_t csrf[WEB_CSRF_SIZE];
+    bool bearer = bearer_read(r->call, &token);
+    if (bearer && !(r->call->surfaces & HTTP_SURFACE_ADMIN))
+        session_unauthorized(r, "denied", "use a port with admin = yes", "this port does not accept tokens");
+    else if (bearer && !token_is_well_formed(token))
+        token_refuse(r);
+    else if (!bearer && !cookie_read(r->call, &cookie))
+        session_unauthorized(r, "denied", "log in, or send the header field Authorization: Bearer TOKEN",
+                             "authentication is required");
+    else if (!bearer && !only_reads(r->call) && !csrf_read(r->call, csrf))
+        csrf_refuse(r);
+    else if (!admin_is_member(r->host))
+        session_unavailable(r);
+    else
+        return true;
+    return false;
+}
+
+void api_authenticate(struct api_request *r, void (*then)(struct api_request *r))
+{
+    if (!form_check(r))
+        return;
+    struct authentication *a = mem_zalloc(sizeof *a);
+    a->request = r;
+    a->then = then;
+    a->barrier.task.run = synced;
+    a->barrier.home = &r->host->loop->queue;
+    a->barrier.deadline_ms = clock_steady_ms() + (only_reads(r->call) ? BARRIER_WAIT_GET_MS : BARRIER_WAIT_MS);
+    replication_read(r->host->services->replication, &a->barrier);
+}
