@@ -74,6 +74,22 @@ add_library(command STATIC ${generated}/command.pb-c.c ${generated}/command.pb-c
 target_include_directories(command PUBLIC ${CMAKE_BINARY_DIR}/generated)
 target_link_libraries(command PUBLIC PkgConfig::PBC)
 
+# llhttp: Debian 13 has the library. Debian 12 has its C sources, in node-llhttp, which dev/setup unpacks below /usr/local.
+pkg_check_modules(LLHTTP QUIET IMPORTED_TARGET libllhttp)
+if(LLHTTP_FOUND)
+  add_library(llhttp ALIAS PkgConfig::LLHTTP)
+else()
+  find_path(LLHTTP_SOURCES llhttp.c PATHS /usr/share/llhttp /usr/local/share/llhttp NO_DEFAULT_PATH)
+  if(NOT LLHTTP_SOURCES)
+    message(FATAL_ERROR "llhttp not found: run dev/setup, or install libllhttp-dev")
+  endif()
+  add_library(llhttp STATIC ${LLHTTP_SOURCES}/llhttp.c ${LLHTTP_SOURCES}/api.c ${LLHTTP_SOURCES}/http.c)
+  target_include_directories(llhttp SYSTEM PUBLIC ${LLHTTP_SOURCES}/../include/llhttp)
+  target_compile_definitions(llhttp PUBLIC LLHTTP_STRICT_MODE=1)
+  target_compile_options(llhttp PRIVATE -w) # its warnings are not ours
+  target_link_libraries(llhttp PRIVATE options)
+endif()
+
 # One library a floor, of all its rooms; a floor links only what it may include (docs/internals/architecture.md, tests/layers).
 function(floor name)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${name}/*.c ${CMAKE_SOURCE_DIR}/${name}/*.h)
@@ -84,7 +100,7 @@ endfunction()
 floor(base PkgConfig::SSL PkgConfig::XXH)
 floor(io base PkgConfig::UV PkgConfig::SSL PkgConfig::CARES)
 target_compile_definitions(io PUBLIC CARES_NO_DEPRECATED) # what replaces those calls is not in Debian 12
-floor(protocol base PkgConfig::UTF8 PkgConfig::IDN2 PkgConfig::JANSSON PkgConfig::PCRE2 PkgConfig::ZLIB PkgConfig::EXPAT PkgConfig::ZIP)
+floor(protocol base llhttp PkgConfig::UTF8 PkgConfig::IDN2 PkgConfig::JANSSON PkgConfig::PCRE2 PkgConfig::ZLIB PkgConfig::EXPAT PkgConfig::ZIP)
 floor(store base command ${LMDB_LIBRARY} PkgConfig::LZ4 PkgConfig::UTF8)
 floor(replication io store PkgConfig::RAFT)
 floor(node replication protocol PkgConfig::SYSTEMD PkgConfig::ARGON2 PkgConfig::ZLIB ${CRYPT_LIBRARY}
@@ -92,6 +108,17 @@ floor(node replication protocol PkgConfig::SYSTEMD PkgConfig::ARGON2 PkgConfig::
 # The status page goes into the program as it lies there.
 file(GLOB page CONFIGURE_DEPENDS node/http/page/page.html node/http/page/page.css node/http/page/page.js)
 set_source_files_properties(node/http/page/page.c PROPERTIES OBJECT_DEPENDS "${page}" COMPILE_DEFINITIONS PAGE_FOLDER="${CMAKE_SOURCE_DIR}/node/http/page")
+# So do the console and self-service: assets.def lists their files for node/http/assets.c.
+set(assets_folder ${CMAKE_SOURCE_DIR}/node/http/assets)
+file(GLOB_RECURSE assets CONFIGURE_DEPENDS ${assets_folder}/*.html ${assets_folder}/*.js ${assets_folder}/*.css ${assets_folder}/*.svg)
+set(assets_def "")
+foreach(asset ${assets})
+  file(RELATIVE_PATH name ${assets_folder} ${asset})
+  string(MD5 symbol ${name})
+  string(APPEND assets_def "ASSET(asset_${symbol}, \"${name}\")\n")
+endforeach()
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/assets.def CONTENT "${assets_def}" @ONLY)
+set_source_files_properties(node/http/assets.c PROPERTIES OBJECT_DEPENDS "${assets}" COMPILE_DEFINITIONS ASSETS_FOLDER="${assets_folder}")
 floor(ctl protocol PkgConfig::ZLIB PkgConfig::LZ4 PkgConfig::ZSTD)
 add_executable(maild node/main.c)
 target_link_libraries(maild PRIVATE node)

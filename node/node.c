@@ -25,6 +25,7 @@
 #include "node/backup/in.h"
 #include "node/backup/job.h"
 #include "node/inbound/checks/checks.h"
+#include "node/http/api/endpoint.h"
 #include "node/http/health.h"
 #include "node/listener/downloads.h"
 #include "node/listener/listener.h"
@@ -32,6 +33,7 @@
 #include "node/listener/recheck.h"
 #include "node/listener/visit.h"
 #include "node/http/page/page.h"
+#include "node/http/server.h"
 #include "node/outbound/queue/queue.h"
 #include "node/relay/relay.h"
 #include "node/cluster/debts.h"
@@ -101,8 +103,10 @@ struct node {
     struct listeners *listeners;
     struct questions *questions;
     struct admin *admin;
-    struct admin_host expiry_host;
+    struct admin_host admin_host;
     struct expiry_timer *expiry;
+    struct http_mount api_mount;
+    struct http_server *http_server;
     struct http *http;
     struct janitor *janitor;
     struct indexer *indexer;
@@ -326,6 +330,7 @@ static void replication_end(struct node *n)
 static void node_end(struct node *n)
 {
     uv_timer_stop(&n->check);
+    http_server_stop(n->http_server);
     admin_close(&n->admin);
     expiry_timer_stop(&n->expiry);
     jobs_stop(n->jobs);
@@ -725,6 +730,8 @@ static int workers_open(struct node *n)
                                          .connections_max = connections_max(n->config),
                                          .contact_epoch = contact_epoch,
                                          .arg = &n->services,
+                                         .web_session_new = http_server_web_session,
+                                         .web_arg = n->http_server,
                                          .login_ms = n->config->login_s * 1000,
                                          .connections_per_address_max = n->config->connections_per_address,
                                          .connections_per_user_max = n->config->connections_per_user};
@@ -741,6 +748,16 @@ static int workers_open(struct node *n)
     return 0;
 }
 
+static void http_server_open(struct node *n)
+{
+    n->api_mount = (struct http_mount){.path = API_PREFIX "/*",
+                                       .surfaces = HTTP_SURFACE_ACCOUNT | HTTP_SURFACE_ADMIN,
+                                       .body_max = HTTP_BODY_SMALL,
+                                       .handle = api_handle,
+                                       .arg = &n->admin_host};
+    n->http_server = http_server_new(&n->loop, &n->api_mount, 1);
+}
+
 static int http_start(struct node *n, struct err_detail *e)
 {
     if (!n->config->http_listen)
@@ -750,7 +767,10 @@ static int http_start(struct node *n, struct err_detail *e)
     n->page = page_new(&n->services, &n->health, n->config->name, &n->loop, &n->http);
     memcpy(n->routes, n->health.routes, sizeof n->health.routes);
     page_routes(n->page, n->routes + HEALTH_ROUTES);
-    return http_open(&n->loop, n->config->http_listen, n->routes, HEALTH_ROUTES + PAGE_ROUTES, &n->http, e);
+    int r = http_open(&n->loop, n->config->http_listen, n->routes, HEALTH_ROUTES + PAGE_ROUTES, &n->http, e);
+    if (r == 0 && n->config->http_admin)
+        http_serve_admin(n->http, n->http_server);
+    return r;
 }
 
 static void timers_start(struct node *n)
@@ -862,6 +882,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
         n->metrics, "merlion_commit_seconds",
         "Time from a write request on this node until it is committed by a majority and applied", NULL, NULL, 0);
     process_metrics(n->metrics);
+    http_server_open(n);
     if ((r = data_open(n, e)) || (r = services_open(n, e)) || (r = workers_open(n)) || (r = http_start(n, e)))
         return r;
     n->services.given_up = replication_given_up(c->data);
@@ -889,9 +910,9 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .undrain = undrain_asked,
                                     .questions = n->questions,
                                     .tls = n->tls};
-    n->expiry_host = host;
-    n->expiry = expiry_timer_start(&n->expiry_host);
-    questions_answerer_set(n->questions, QUESTION_DRAIN, admin_drain_answer, &n->expiry_host);
+    n->admin_host = host;
+    n->expiry = expiry_timer_start(&n->admin_host);
+    questions_answerer_set(n->questions, QUESTION_DRAIN, admin_drain_answer, &n->admin_host);
     r = admin_listen(&host, c->admin_socket, &n->admin, e);
     if (r == 0)
         log_event(LOG_INFO, "started", LOG_S("version", MERLION_VERSION), LOG_S("data", c->data),
@@ -922,6 +943,7 @@ void node_free(struct node **np)
     replicas_free(&n->replicas);
     directory_sync_free(&n->directory_sync);
     page_free(&n->page);
+    http_server_free(&n->http_server);
     served_free(&n->served);
     health_close(&n->health);
     tls_free(&n->tls);

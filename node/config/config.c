@@ -42,6 +42,7 @@ static const struct key keys[] = {
     KEY("peer", "read_lease", YES_NO, read_lease, 0, 0),
     KEY("admin", "socket", TEXT, admin_socket, 0, 107),
     KEY("http", "listen", TEXT, http_listen, 0, 127),
+    KEY("http", "admin", YES_NO, http_admin, 0, 0),
     KEY("tls", "certificate", TEXT, tls_certificate, 0, 4000),
     KEY("tls", "key", TEXT, tls_key, 0, 4000),
     KEY("store", "state_max_mb", BYTES_MB, state_max, 1, 1 << 30),
@@ -248,8 +249,16 @@ static int listener_set(struct parse *p, struct config_listener *l, const char *
         return bool_parse(p, name, value, &l->listener.proxy);
     if (strcmp(name, "proxy_trusted") == 0)
         return trusted_set(p, &l->listener, value);
+    if (strcmp(name, "self_service") == 0) {
+        l->has_self_service = true;
+        return bool_parse(p, name, value, &l->listener.self_service);
+    }
+    if (strcmp(name, "admin") == 0)
+        return bool_parse(p, name, value, &l->listener.admin);
     return UNKNOWN(
-        p, "unknown key %s in [listener]: expected protocol, listen, tls, tls_legacy, proxy_protocol or proxy_trusted",
+        p,
+        "unknown key %s in [listener]: expected protocol, listen, tls, tls_legacy, proxy_protocol, proxy_trusted, "
+        "self_service or admin",
         name);
 }
 

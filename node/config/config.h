@@ -15,7 +15,7 @@ struct config_listener {
     char name[64];
     unsigned line; /* of its section, for errors */
     struct listener_config listener;
-    bool has_protocol, has_listen, has_tls_legacy;
+    bool has_protocol, has_listen, has_tls_legacy, has_self_service;
 };
 
 enum config_severity {
@@ -41,6 +41,7 @@ struct config {
     bool read_lease;
     char *admin_socket;
     char *http_listen; /* NULL: none */
+    bool http_admin;   /* that port also serves the admin console and the API */
     char *tls_certificate, *tls_key;
     char tls_names[CONFIG_TLS_MAX][64]; /* of [tls NAME], whose files are these */
     struct tls_files tls_more[CONFIG_TLS_MAX];

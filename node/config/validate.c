@@ -2,6 +2,7 @@
  * other keys. Nothing here uses the network. The thread that loads the file. */
 #include "node/config/internal.h"
 
+#include "node/runtime/inside.h"
 #include "base/mem.h"
 
 #include <arpa/inet.h>
@@ -253,6 +254,20 @@ static void socket_validate(struct config *c, const char *section, const struct 
     }
 }
 
+/* self_service and admin. */
+static void web_key_validate(struct config *c, const char *section, const struct listener_config *l, const char *key,
+                             bool is_on)
+{
+    struct inside_address a;
+    if (l->protocol != LISTENER_WEB && config_line(c, section, key))
+        REPORT(c, CONFIG_ERROR, section, key, "[%s] %s requires protocol = web: remove the line", section, key);
+    else if (is_on && l->tls == LISTENER_TLS_NONE && !(inside_parse(l->address, &a) && inside_loopback(&a)))
+        REPORT(c, CONFIG_WARNING, section, key,
+               "[%s] %s = yes without TLS exposes passwords and tokens: set tls = implicit, unless a proxy in front "
+               "terminates TLS",
+               section, key);
+}
+
 static void listener_validate(struct config *c, unsigned index)
 {
     struct config_listener *l = &c->listeners[index];
@@ -266,6 +281,10 @@ static void listener_validate(struct config *c, unsigned index)
         REPORT(c, CONFIG_ERROR, section, "protocol",
                "[%s] protocol = web does not support STARTTLS: set tls = implicit (HTTPS) or tls = none (HTTP)",
                section);
+    if (!l->has_self_service)
+        l->listener.self_service = l->listener.protocol == LISTENER_WEB && l->listener.tls == LISTENER_TLS_IMPLICIT;
+    web_key_validate(c, section, &l->listener, "self_service", l->listener.self_service);
+    web_key_validate(c, section, &l->listener, "admin", l->listener.admin);
     if (l->listener.proxy && l->listener.trusted_n == 0)
         REPORT(c, CONFIG_ERROR, section, "proxy_protocol",
                "[%s] proxy_protocol requires proxy_trusted: set it to the load balancers' networks", section);
@@ -312,6 +331,9 @@ void config_validate(struct config *c)
         listener_validate(c, i);
     if (c->http_listen)
         http_validate(c);
+    else if (c->http_admin)
+        REPORT(c, CONFIG_ERROR, "http", "admin",
+               "[http] admin = yes requires listen: set it, such as to 127.0.0.1:8080");
     if (c->attachment_text)
         attachment_text_validate(c);
     if (!c->admin_socket)

@@ -22,7 +22,7 @@ struct http_call {
     char client[64];    /* the IP address, from the PROXY header if there is one */
     bool tls;
     unsigned surfaces; /* those that the port serves */
-    bool gone;         /* the client has disconnected, or the node is draining */
+    bool gone;         /* the client has disconnected, the node is stopping, or a drain has ended the stream */
     /* The handler's to set. on_gone is called once, from the loop, when `gone` becomes true. */
     void (*on_gone)(struct http_call *call);
     void *owner;
@@ -51,6 +51,9 @@ struct http_mount {
     size_t body_max;   /* larger request bodies get 413 before the handler is called */
     void (*handle)(void *arg, struct http_call *call);
     void *arg;
+    /* NULL, or the limit for one request, in place of body_max. Called on any thread. Either way, a request with neither an
+     * Authorization nor a Cookie field is limited to 64 KiB. */
+    size_t (*body_max_of)(const char *method, struct slice path);
 };
 
 #endif

@@ -1,5 +1,5 @@
-/* A small HTTP/1.1 server for health checks, metrics and the status page (RFC 9112, GET and HEAD only), on one loop and its
- * thread. */
+/* The operator port: health checks, metrics and the status page. It hosts HTTP sessions (protocol/http/session.h) on the main
+ * loop, so it answers while the listeners are closed, and has connections of its own when theirs are used up. */
 #ifndef NODE_HTTP_HTTP_H
 #define NODE_HTTP_HTTP_H
 
@@ -8,11 +8,12 @@
 #include "io/loop.h"
 
 struct http;
+struct http_server;
 
 struct http_reply {
     int status;               /* 200 when the handler is called */
     const char *content_type; /* "text/plain; charset=utf-8"; static */
-    const char *fields;       /* more header fields, each with its CRLF; static; NULL: none */
+    const char *fields;       /* more header fields, each with its CRLF; static; "": none */
     const char *client;       /* its IP address, for the handler to read */
     struct buf body;
 };
@@ -29,6 +30,8 @@ struct http_route {
  * At most 64 connections: beyond, the address that has most loses its oldest one; a request head of at most 8 KiB; 10 s for a head, 60 s between requests. */
 int http_open(struct loop *loop, const char *address, const struct http_route *routes, unsigned route_n,
               struct http **h_r, struct err_detail *e);
+/* Also serves the admin console and the server's mounts. The server must outlive the port. */
+void http_serve_admin(struct http *h, struct http_server *server);
 /* Requests that wait are looked at again, from the loop. */
 void http_wake(struct http *h);
 uint16_t http_port(const struct http *h);

@@ -6,6 +6,7 @@
 #include "node/listener/compress.h"
 #include "node/runtime/client.h"
 #include "protocol/backend_auth.h"
+#include "protocol/http/session.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -261,8 +262,8 @@ static void lives_tell(struct conn *c)
     c->lives_ms = now(c) + most / 2 + get_le32(s->proof.bytes) % (most / 2);
 }
 
-/* Who comes for his mail, or to send, logs in. Who does not keeps the place of somebody who would. On the web nobody does: such a
- * connection is over then. */
+/* Who comes for his mail, or to send, logs in. Who does not keeps the place of somebody who would. An HTTP connection never
+ * logs in: its next response is its last. */
 static bool login_is_late(const struct conn *c)
 {
     enum listener_protocol p = c->listener->config.protocol;
@@ -282,12 +283,17 @@ static void session_tick(struct conn *c)
     }
     if (c->session->user[0])
         c->user_ms = now(c);
-    if (login_is_late(c)) {
+    struct http_session *http = http_session_of(c->session);
+    if (http) {
+        if (login_is_late(c))
+            http_session_retire(http);
+        http_session_tick(http);
+    } else if (login_is_late(c)) {
         counter_add(c->all->timeouts, 1);
         enum listener_protocol p = c->listener->config.protocol;
         end_with(
             c, p == LISTENER_IMAP ? SLICE_LITERAL("* BYE Login timeout exceeded (limits.login_s)\r\n") : barred_text(p),
-            p == LISTENER_WEB ? "here for too long" : "not logged in in time");
+            "not logged in in time");
         return;
     }
     lives_tell(c);

@@ -86,8 +86,11 @@ void host_session_start(struct conn *c)
     c->state = CONN_SESSION;
     c->limit_ms = 0;
     c->active_ms = (int64_t)uv_now(&c->worker->loop.uv);
-    c->session = (l->options.session_new ? l->options.session_new : session_make)(
-        config->protocol, &c->host, c->worker->backend, &peer, l->options.limits);
+    if (config->protocol == LISTENER_WEB && l->options.web_session_new)
+        c->session = l->options.web_session_new(l->options.web_arg, config, c->worker, &c->host, &peer);
+    else
+        c->session = (l->options.session_new ? l->options.session_new : session_make)(
+            config->protocol, &c->host, c->worker->backend, &peer, l->options.limits);
     if (conn_quorum_check(c))
         return;
     /* A line that is just within its limit must fit whole. */

@@ -18,7 +18,7 @@ enum listener_protocol {
     LISTENER_RELAY, /* SMTP from other servers */
     LISTENER_SUBMISSION,
     LISTENER_LMTP,
-    LISTENER_WEB,   /* mail programs that set themselves up */
+    LISTENER_WEB,   /* HTTP */
     LISTENER_SIEVE, /* ManageSieve */
     LISTENER_PROTOCOLS
 };
@@ -33,6 +33,7 @@ struct listener_config {
     bool proxy;      /* every connection starts with a PROXY header, and comes from one of `trusted` or is cut */
     struct network trusted[PROXY_NETWORKS_MAX];
     unsigned trusted_n;
+    bool self_service, admin; /* LISTENER_WEB: it serves self-service; the admin console and the whole API */
 };
 
 /* "imap", "pop3", "smtp", "submission", "lmtp", "web", "sieve"; ERR_INVALID. */
@@ -60,6 +61,10 @@ struct listeners_options {
      * or differs from the one at its start: the node may have missed that the account was locked. NULL: none is closed. */
     uint64_t (*contact_epoch)(void *arg);
     void *arg;
+    /* Makes the session of a web listener, on the worker. NULL: one that serves autoconfiguration only. */
+    struct session *(*web_session_new)(void *web_arg, const struct listener_config *c, struct worker *w,
+                                       struct session_host *h, const struct session_peer *peer);
+    void *web_arg;
     /* NULL: the real sessions. For tests. */
     struct session *(*session_new)(enum listener_protocol p, struct session_host *h, struct backend *b,
                                    const struct session_peer *peer, const struct session_limits *limits);

@@ -1,0 +1,18 @@
+/* The files of the admin console and of self-service (node/http/assets/), built into the program. Any thread.
+ *
+ *   /admin/              admin/index.html, on ports with the admin surface
+ *   /account/            account/index.html, on ports with the account surface
+ *   /assets/DIR/FILE     everything else */
+#ifndef NODE_HTTP_ASSETS_H
+#define NODE_HTTP_ASSETS_H
+
+#include "protocol/http/session.h"
+
+struct http_assets;
+
+struct http_assets *http_assets_new(void);
+void http_assets_free(struct http_assets **assets);
+/* For http_session_add. surfaces: of enum http_surface. */
+struct http_handler *http_assets_handler_new(const struct http_assets *assets, unsigned surfaces);
+
+#endif
