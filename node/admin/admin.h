@@ -29,6 +29,7 @@ struct admin_host {
     struct imports *imports;
     struct questions *questions; /* to all nodes */
     struct tls *tls;             /* what clients see of this node */
+    struct health_report *health_report;
 };
 static inline bool admin_is_member(const struct admin_host *h)
 {
@@ -61,6 +62,7 @@ struct admin_call {
     struct admin_request request;
     struct admin_client *client; /* NULL after the client has disconnected */
     struct principal principal;  /* the actor, as authenticated by the transport */
+    bool denied;                 /* by access_check: audited even if it would only have looked */
     /* Carriers: a call uses one at a time. */
     union {
         struct propose propose;
