@@ -124,6 +124,7 @@ struct node {
     struct imports *imports;
     _Atomic(struct queue *) queue; /* services.queue, for the applier's thread */
     struct health health;
+    struct health_report *health_report;
     struct page *page;
     struct http_route routes[HEALTH_ROUTES + PAGE_ROUTES];
     uv_timer_t check;
@@ -752,7 +753,7 @@ static void http_server_open(struct node *n)
 {
     n->api_mount = (struct http_mount){.path = API_PREFIX "/*",
                                        .surfaces = HTTP_SURFACE_ACCOUNT | HTTP_SURFACE_ADMIN,
-                                       .body_max = HTTP_BODY_SMALL,
+                                       .body_max_of = api_body_max,
                                        .handle = api_handle,
                                        .arg = &n->admin_host};
     n->http_server = http_server_new(&n->loop, &n->api_mount, 1);
@@ -760,11 +761,16 @@ static void http_server_open(struct node *n)
 
 static int http_start(struct node *n, struct err_detail *e)
 {
+    health_init(&n->health, n->metrics, &n->services);
+    n->health_report = health_report_new(&(struct health_report_source){.services = &n->services,
+                                                                        .home = &n->loop.queue,
+                                                                        .node = n->config->name,
+                                                                        .not_ready = &n->health.not_ready,
+                                                                        .now = &n->health.now});
     if (!n->config->http_listen)
         return 0;
-    health_init(&n->health, n->metrics, &n->services);
     backup_age_metrics(n->metrics, &n->services);
-    n->page = page_new(&n->services, &n->health, n->config->name, &n->loop, &n->http);
+    n->page = page_new(n->health_report, &n->http);
     memcpy(n->routes, n->health.routes, sizeof n->health.routes);
     page_routes(n->page, n->routes + HEALTH_ROUTES);
     int r = http_open(&n->loop, n->config->http_listen, n->routes, HEALTH_ROUTES + PAGE_ROUTES, &n->http, e);
@@ -909,6 +915,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .drain = drain_asked,
                                     .undrain = undrain_asked,
                                     .questions = n->questions,
+                                    .health_report = n->health_report,
                                     .tls = n->tls};
     n->admin_host = host;
     n->expiry = expiry_timer_start(&n->admin_host);
@@ -944,6 +951,7 @@ void node_free(struct node **np)
     directory_sync_free(&n->directory_sync);
     page_free(&n->page);
     http_server_free(&n->http_server);
+    health_report_free(&n->health_report);
     served_free(&n->served);
     health_close(&n->health);
     tls_free(&n->tls);
