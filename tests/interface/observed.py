@@ -257,6 +257,7 @@ def accounts(s):
     for line in ("apply accounts --dry-run", "apply accounts --passwords generated", "export"):
         s.ctl(line)
     s.ctl("apply -", 2, "invalid line", '{"user": 1}\n')
+    s.ctl("user import - --dry-run", 0, "", "user,quota\nimported@example.org,1G\n")
     second_factor(s)
 
 
@@ -298,6 +299,7 @@ def mail(s, node):
     with smtplib.LMTP("127.0.0.1", node.port["lmtp"], "client.example", timeout=TIMEOUT_S) as lmtp:
         lmtp.sendmail(BOB, [ANN], MESSAGE)
     for line in (f"mailbox list {ANN}", f"mailbox status {ANN} INBOX", "backup saved", "backup list saved", "backup verify saved",
+                 "backup status", f"user client-setup {ANN}", "user list --search example --limit 1",
                  f"restore saved --user {ANN} --to Restored"):
         s.ctl(line)
     imap = imaplib.IMAP4_SSL("127.0.0.1", node.port["imap"], ssl_context=s.tls, timeout=TIMEOUT_S)
