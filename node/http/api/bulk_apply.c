@@ -9,21 +9,20 @@
 #include "protocol/csv/apply_input.h"
 #include "protocol/csv/text_encoding.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 enum { PIECE_MAX = 128 * 1024, FILE_NAME_MAX = 255 };
 
 struct endpoint_kind {
     const char *verb, *file;
-    const char *arguments[7]; /* the first two are the file as text and in base64 */
+    const char *arguments[2]; /* that hold the file as text, and in base64 */
 };
 
 struct upload {
     struct sequence sequence;
     const struct endpoint_kind *kind;
     const char *file;
-    bool dry_run, prune;
+    bool dry_run;
     struct buf text; /* JSON Lines; has passwords */
     size_t sent;
     int status; /* of decoding */
@@ -252,9 +251,9 @@ static void text_send(struct sequence *s, json_t *data)
                   text_send);
         return;
     }
-    json_t *args = json_pack("{s:O*}", "prune_users", json_object_get(s->request->args, "prune_users"));
-    if (u->prune)
-        json_object_set_new(args, "prune", json_true());
+    json_t *given = s->request->args;
+    json_t *args = json_pack("{s:O*, s:O*}", "prune", json_object_get(given, "prune"), "prune_users",
+                             json_object_get(given, "prune_users"));
     step_call(u, "plan", args, planned);
 }
 
@@ -319,9 +318,8 @@ static void upload_start(struct api_request *r, const struct endpoint_kind *kind
     u->file = json_object_get(r->args, "file") ? api_string(r, "file") : kind->file;
     u->result = json_pack("{s:[], s:i, s:i, s:i, s:n, s:b}", "notes", "to_make", 0, "made", 0, "error_count", 0,
                           "question", "generates_passwords", false);
-    if (!sequence_arguments_known(s, kind->arguments) || !sequence_flag(s, "dry_run", &u->dry_run) ||
-        !sequence_flag(s, "prune", &u->prune))
-        return;
+    u->dry_run = json_is_true(json_object_get(r->args, "dry_run"));
+    api_events_begin(r);
     if (file_check(u, r->args, &why) != 0)
         sequence_fail(s, ERR_INVALID, why.text, NULL);
     else
@@ -330,13 +328,12 @@ static void upload_start(struct api_request *r, const struct endpoint_kind *kind
 
 void bulk_apply(struct api_request *r)
 {
-    static const struct endpoint_kind kind = {
-        "apply", "accounts", {"text", "base64", "file", "dry_run", "prune", "prune_users"}};
+    static const struct endpoint_kind kind = {"apply", "accounts", {"text", "base64"}};
     upload_start(r, &kind);
 }
 
 void bulk_user_import(struct api_request *r)
 {
-    static const struct endpoint_kind kind = {"user import", "users.csv", {"csv", "csv_base64", "file", "dry_run"}};
+    static const struct endpoint_kind kind = {"user import", "users.csv", {"csv", "csv_base64"}};
     upload_start(r, &kind);
 }

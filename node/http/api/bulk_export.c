@@ -1,4 +1,5 @@
-/* The endpoint "export": the pieces of the operation as one response. Main thread. */
+/* The endpoint "export": the pieces of the operation as one response. It has a length, unlike a stream, so that no client
+ * takes a part of it for the whole and prunes the rest. Main thread. */
 #include "node/http/api/bulk_sequence.h"
 
 struct download {
@@ -28,12 +29,13 @@ static void piece_take(struct sequence *s, json_t *data)
 
 void bulk_export(struct api_request *r)
 {
-    static const char *const arguments[] = {"hashes", NULL};
     struct download *d = mem_zalloc(sizeof *d);
-    struct sequence *s = &d->sequence;
-    bool hashes;
+    const char *hashes = json_object_get(r->args, "hashes") ? api_string(r, "hashes") : "false";
+    bool with_hashes = hashes && strcmp(hashes, "true") == 0;
 
-    sequence_init(s, r, download_free);
-    if (sequence_arguments_known(s, arguments) && sequence_flag(s, "hashes", &hashes))
-        sequence_call(s, "export", hashes ? json_pack("{s:b}", "hashes", true) : json_object(), piece_take);
+    sequence_init(&d->sequence, r, download_free);
+    if (with_hashes || (hashes && strcmp(hashes, "false") == 0))
+        sequence_call(&d->sequence, "export", json_pack("{s:b}", "hashes", with_hashes), piece_take);
+    else
+        sequence_fail(&d->sequence, ERR_INVALID, "hashes must be true or false", NULL);
 }

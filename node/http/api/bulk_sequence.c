@@ -1,30 +1,13 @@
 #include "node/http/api/bulk_sequence.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
-#define EVENT_STREAM "text/event-stream"
+#include "node/http/api/request.h"
 
 /* ---- responses ---- */
 
 void sequence_event(struct sequence *s, const char *event, struct slice json)
 {
-    struct http_call *call = s->request->call;
-    struct slice accept = http_call_header(call, "Accept");
-
-    if (!s->events && accept.n > 0 && memmem(accept.p, accept.n, EVENT_STREAM, strlen(EVENT_STREAM))) {
-        http_call_stream_begin(call, 200, EVENT_STREAM);
-        s->events = true;
-    }
-    if (s->events)
-        (void)http_call_stream_event(call, event, json);
-}
-
-static void event_send(struct sequence *s, const char *event, const json_t *data)
-{
-    char *text = json_dumps(data, JSON_COMPACT);
-    sequence_event(s, event, slice_str(text ? text : "{}"));
-    free(text);
+    if (api_exchange_of(s->request)->streaming)
+        (void)http_call_stream_event(s->request->call, event, json);
 }
 
 static void owner_free(struct sequence *s)
@@ -43,7 +26,7 @@ void sequence_end(struct sequence *s)
 void sequence_respond_text(struct sequence *s, struct slice json)
 {
     sequence_event(s, "result", json);
-    if (s->events)
+    if (api_exchange_of(s->request)->streaming)
         http_call_stream_end(s->request->call);
     else
         http_call_respond(s->request->call, 200, "application/json", json);
@@ -52,15 +35,12 @@ void sequence_respond_text(struct sequence *s, struct slice json)
 
 void sequence_respond(struct sequence *s, json_t *data)
 {
-    char *text = json_dumps(data, JSON_COMPACT);
-    json_decref(data);
-    sequence_respond_text(s, slice_str(text ? text : "{}"));
-    free(text);
+    api_respond(s->request, 200, data);
+    owner_free(s);
 }
 
 void sequence_fail(struct sequence *s, int err, const char *text, const char *hint)
 {
-    ENSURE(!s->events);
     api_operation_failed(s->request, err, text, hint);
     owner_free(s);
 }
@@ -105,19 +85,15 @@ static void call_error(struct admin_client *client, int code, const char *text, 
                 json_pack("{s:o, s:s*}", "text", admin_text(slice_str(text)), "hint", hint));
 }
 
+/* Only a long call is abandoned when the client is gone. Any other one keeps its request's place among those in progress. */
 static void call_progress(struct admin_client *client, json_t *progress)
 {
-    event_send(container_of(client, struct sequence, client), "progress", progress);
-}
+    struct sequence *s = container_of(client, struct sequence, client);
 
-/* Between two calls, `resume` is pending already. */
-static void client_gone(struct http_call *call)
-{
-    struct sequence *s = call->owner;
-
-    if (!s->client.call)
+    api_progress(s->request, progress);
+    if (!s->request->call->gone)
         return;
-    admin_client_close(&s->client);
+    admin_client_close(client);
     resume_post(s, 0, NULL);
 }
 
@@ -129,8 +105,6 @@ void sequence_init(struct sequence *s, struct api_request *r, void (*free)(struc
     s->free = free;
     s->client.transport = &transport;
     s->job = (struct compute_job){.task.run = resume, .home = &r->host->loop->queue};
-    r->call->owner = s;
-    r->call->on_gone = client_gone;
 }
 
 void sequence_call(struct sequence *s, const char *verb, json_t *args, sequence_step *then)
@@ -153,38 +127,4 @@ void sequence_compute(struct sequence *s, void (*work)(struct sequence *s), sequ
     s->then = then;
     s->job.work = work_run;
     compute_submit(s->request->host->services->behind, &s->job);
-}
-
-/* ---- arguments ---- */
-
-static bool argument_refuse(struct sequence *s, const char *name, const char *problem)
-{
-    char text[256];
-    snprintf(text, sizeof text, "%.64s %s", name, problem);
-    sequence_fail(s, ERR_INVALID, text, "see " API_PREFIX "/openapi.json");
-    return false;
-}
-
-bool sequence_flag(struct sequence *s, const char *name, bool *value_r)
-{
-    const json_t *value = json_object_get(s->request->args, name);
-    const char *text = json_is_string(value) ? json_string_value(value) : "";
-
-    *value_r = json_is_true(value) || strcmp(text, "true") == 0;
-    return *value_r || !value || json_is_false(value) || strcmp(text, "false") == 0 ||
-           argument_refuse(s, name, "must be true or false");
-}
-
-bool sequence_arguments_known(struct sequence *s, const char *const *names)
-{
-    json_t *args = s->request->args;
-
-    for (void *at = json_object_iter(args); at; at = json_object_iter_next(args, at)) {
-        const char *const *name = names;
-        while (*name && strcmp(*name, json_object_iter_key(at)) != 0)
-            name++;
-        if (!*name)
-            return argument_refuse(s, json_object_iter_key(at), "is not an argument of this operation");
-    }
-    return true;
 }

@@ -17,7 +17,6 @@ struct sequence {
     void (*free)(struct sequence *s);
     /* If set, runs in place of sequence_fail when a call fails or the client is gone (ERR_CANCELED). */
     void (*failed)(struct sequence *s, int err, const char *text, const char *hint);
-    bool events; /* a stream of server-sent events has begun */
 
     struct admin_client client;
     struct compute_job job;
@@ -32,7 +31,7 @@ void sequence_init(struct sequence *s, struct api_request *r, void (*free)(struc
 void sequence_call(struct sequence *s, const char *verb, json_t *args, sequence_step *then);
 /* Runs `work` on the pool for bulk work. It may read the request's arguments. */
 void sequence_compute(struct sequence *s, void (*work)(struct sequence *s), sequence_step *then);
-/* Sends an event if the client accepts text/event-stream. The calls' progress is sent in this way. */
+/* Sends an event if api_events_begin has begun a stream. The calls' progress is sent in this way. */
 void sequence_event(struct sequence *s, const char *event, struct slice json);
 
 /* Each of these ends the request, and frees the owner. */
@@ -40,12 +39,6 @@ void sequence_respond(struct sequence *s, json_t *data); /* takes the reference 
 void sequence_respond_text(struct sequence *s, struct slice json);
 void sequence_fail(struct sequence *s, int err, const char *text, const char *hint);
 void sequence_end(struct sequence *s); /* the owner has ended the HTTP call */
-
-/* A member that must be a boolean, also as "true" or "false" in a query. False: the request has failed. */
-bool sequence_flag(struct sequence *s, const char *name, bool *value_r);
-/* Refuses arguments that are not in the list, which ends with NULL: a misspelled dry_run must not make changes.
- * False: the request has failed. */
-bool sequence_arguments_known(struct sequence *s, const char *const *names);
 
 /* The handlers of api_bulk_endpoints. */
 void bulk_apply(struct api_request *r);

@@ -97,11 +97,7 @@ static void script_send(struct sequence *s, json_t *last_chunk)
 
 void bulk_sieve_read(struct api_request *r)
 {
-    static const char *const arguments[] = {"owner", "name", NULL};
-    struct sequence *s = transfer_new(r);
-
-    if (sequence_arguments_known(s, arguments))
-        read_start(s, script_send);
+    read_start(transfer_new(r), script_send);
 }
 
 /* ---- writing ---- */
@@ -154,12 +150,9 @@ static int wanted_take(struct transfer *t, json_t *args, struct err_detail *e)
 {
     const json_t *text = json_object_get(args, "text");
     const json_t *encoded = json_object_get(args, "base64");
-    const json_t *expected = json_object_get(args, "expected");
 
     if ((text && encoded) || !json_is_string(text ? text : encoded))
         return err_set(e, ERR_INVALID, "specify either text or base64, as a string");
-    if (expected && !json_is_string(expected))
-        return err_set(e, ERR_INVALID, "expected must be a string: the text that was last read");
     int rc = encoded ? base64_decode(string_slice(encoded), STORE_SCRIPT_MAX, &t->wanted) : 0;
     if (rc == ERR_TOOBIG || json_string_length(text) > STORE_SCRIPT_MAX)
         return err_set(e, ERR_TOOBIG, "the script is larger than 1 MiB");
@@ -172,13 +165,9 @@ static int wanted_take(struct transfer *t, json_t *args, struct err_detail *e)
 
 void bulk_sieve_write(struct api_request *r)
 {
-    static const char *const arguments[] = {"owner",    "name",   "text",  "base64",    "file", "expected",
-                                            "activate", "before", "after", "if_absent", NULL};
     struct sequence *s = transfer_new(r);
     struct err_detail why;
 
-    if (!sequence_arguments_known(s, arguments))
-        return;
     int rc = wanted_take(transfer_of(s), r->args, &why);
     if (rc != 0) {
         sequence_fail(s, rc, why.text, NULL);
