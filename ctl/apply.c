@@ -3,6 +3,7 @@
 #include "ctl/apply.h"
 
 #include "base/mem.h"
+#include "base/task.h"
 #include "protocol/csv/apply_input.h"
 #include "ctl/connection.h"
 #include "ctl/prompt.h"
@@ -24,6 +25,8 @@ struct talk {
     enum ctl_exit code;         /* of what went wrong */
     json_t *shown;              /* --json: the changes, a string each */
     json_t *notes;              /* about what was ignored or assumed in the file */
+    FILE *passwords;            /* with --server: where generated passwords go */
+    bool passwords_seen, passwords_failed;
 };
 
 /* Takes args. False: it failed, and code says how. */
@@ -162,6 +165,39 @@ static FILE *passwords_open(struct talk *t)
     return f;
 }
 
+static bool passwords_flush(FILE *to)
+{
+    return fflush(to) == 0 && !ferror(to) && (to == stdout || fsync(fileno(to)) == 0);
+}
+
+/* A server sends them just before it makes the users, and again with the result. */
+static void passwords_receive(struct connection *c, const json_t *passwords)
+{
+    struct talk *t = container_of(c, struct talk, c);
+    struct buf text = {0};
+
+    if (t->passwords_seen || json_array_size(passwords) == 0)
+        return;
+    t->passwords_seen = true;
+    for (size_t i = 0; i < json_array_size(passwords); i++) {
+        const char *address = "", *password = "";
+        (void)json_unpack(json_array_get(passwords, i), "{s:s, s:s}", "address", &address, "password", &password);
+        buf_printf(&text, "%s %s\n", address, password);
+    }
+    if (!t->passwords) /* the plan had none */
+        t->passwords = passwords_open(t);
+    if (t->passwords && t->passwords != stdout)
+        fwrite(buf_slice(&text).p, 1, buf_len(&text), t->passwords);
+    t->passwords_failed = !t->passwords || !passwords_flush(t->passwords);
+    if (t->passwords == stdout || t->passwords_failed) { /* it is too late to stop */
+        FILE *to = t->o->json ? stderr : stdout;
+        fputs("\nNew passwords, shown only once:\n", to);
+        buf_append_byte(&text, '\n');
+        ctl_print_escaped(to, buf_slice(&text));
+    }
+    buf_wipe(&text);
+}
+
 /* Whoever reads them from a pipe has them before anybody is made, too. */
 static bool passwords_take(struct talk *t)
 {
@@ -169,12 +205,16 @@ static bool passwords_take(struct talk *t)
 
     if (!to)
         return false;
+    if (t->c.remote) {
+        t->passwords = to;
+        return true;
+    }
     if (to == stdout)
         puts("\nNew passwords, shown only once:");
     bool good = ask(t, step(t, "passwords")) && lines_take(t, to);
     if (to == stdout)
         puts("");
-    bool written = fflush(to) == 0 && !ferror(to) && (to == stdout || fsync(fileno(to)) == 0);
+    bool written = passwords_flush(to);
     if (to != stdout)
         fclose(to);
     if (good && !written)
@@ -219,11 +259,14 @@ static enum ctl_exit run(struct talk *t)
 {
     if (t->o->verb && !t->o->json && isatty(STDERR_FILENO))
         t->c.progress = progress;
+    t->c.passwords = passwords_receive;
     bool good = ask(t, step(t, "run"));
     if (t->c.told)
         fputs("\r\033[K", stderr);
     if (!good)
         return t->code;
+    if (t->passwords_failed)
+        return ctl_fail(t->o, ERR_IO, "cannot write the new passwords to the file", "Copy them from above.");
     return number(t, "wrong")
                ? wrong(t, ERR_CONFLICT, "rejected because of a limit or of concurrent changes: run the command again")
                : answer_show(t, "made", number(t, "made"));
@@ -290,7 +333,7 @@ static bool talk_begin(struct talk *t, const struct options *o)
 {
     struct err_detail detail;
     *t = (struct talk){.o = o, .shown = json_array(), .notes = json_array()};
-    int rv = connection_open(&t->c, o->socket, o->timeout_s, &detail);
+    int rv = connection_open(&t->c, o, o->timeout_s, &detail);
 
     if (rv != 0)
         t->code = ctl_fail(o, rv, detail.text, NULL);
@@ -301,6 +344,8 @@ static enum ctl_exit talk_end(struct talk *t)
 {
     admin_answer_close(&t->answer);
     connection_close(&t->c);
+    if (t->passwords && t->passwords != stdout)
+        fclose(t->passwords);
     json_decref(t->shown);
     json_decref(t->notes);
     return t->code;

@@ -1,6 +1,7 @@
 #include "ctl/connection.h"
 
 #include "base/mem.h"
+#include "ctl/remote.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -21,11 +22,14 @@ static int connect_failed(const char *path, int error, struct err_detail *detail
     return err_set(detail, ERR_UNAVAILABLE, "%s: %s%s", path, strerror(error), advice);
 }
 
-int connection_open(struct connection *c, const char *path, unsigned timeout_s, struct err_detail *detail)
+int connection_open(struct connection *c, const struct options *o, unsigned timeout_s, struct err_detail *detail)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
+    const char *path = o->socket;
 
     *c = (struct connection){.fd = -1, .timeout_s = timeout_s};
+    if (o->server)
+        return remote_open(c, o, detail);
     if (strlen(path) >= sizeof(address.sun_path))
         return err_set(detail, ERR_INVALID, "%s: socket path is too long", path);
     memcpy(address.sun_path, path, strlen(path) + 1);
@@ -45,6 +49,7 @@ void connection_close(struct connection *c)
         close(c->fd);
     c->fd = -1;
     buf_close(&c->in);
+    remote_close(c);
 }
 
 int connection_send(struct connection *c, struct slice data)
@@ -138,6 +143,9 @@ static const char *path_arg_identity(const char *verb, const json_t *args, char 
 int connection_ask(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
                    struct err_detail *detail)
 {
+    if (c->remote)
+        return remote_ask(c, verb, args, answer_r, detail);
+
     struct buf line = {0};
     char path_id[PATH_IDENTITY_MAX];
     int rv = admin_request_write(verb, args, login_name(), path_arg_identity(verb, args, path_id), &line);

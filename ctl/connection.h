@@ -1,7 +1,8 @@
-/* The Unix socket to maild: one request, its answer. Blocking. */
+/* The Unix socket to maild, or with --server its HTTP API (remote.h): one request, its answer. Blocking. */
 #ifndef CTL_CONNECTION_H
 #define CTL_CONNECTION_H
 
+#include "ctl/options.h"
 #include "protocol/admin/codec.h"
 
 #define CTL_SOCKET_DEFAULT "/run/merlion/admin.sock"
@@ -12,10 +13,13 @@ struct connection {
     unsigned timeout_s;                       /* of silence */
     void (*progress)(const json_t *progress); /* told before the answer; may be NULL */
     bool told;                                /* it was called */
+    struct remote *remote;                    /* NULL: the socket */
+    /* With --server, apply's generated passwords arrive during its run: an array of {"address", "password"}. */
+    void (*passwords)(struct connection *c, const json_t *passwords);
 };
 
 /* 0, or ERR_UNAVAILABLE with what to do about it in detail. */
-int connection_open(struct connection *c, const char *path, unsigned timeout_s, struct err_detail *detail);
+int connection_open(struct connection *c, const struct options *o, unsigned timeout_s, struct err_detail *detail);
 void connection_close(struct connection *c);
 /* Sends and waits. 0 and *answer_r (admin_answer_close), ERR_UNAVAILABLE or ERR_PROTOCOL with detail. */
 int connection_ask(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,

@@ -556,7 +556,7 @@ void hand_in(struct hand_in *h)
                                    .report_arg = &x,
                                    .scanned = &h->progress->scanned};
     h->has_begun = true;
-    h->status = connection_open(&x.c, h->o->socket, h->o->timeout_s, &h->e);
+    h->status = connection_open(&x.c, h->o, h->o->timeout_s, &h->e);
     if (h->status == 0)
         h->status = source_open(&config, &x.source, &h->e); /* nobody is made a user of what is not there */
     if (h->status == 0)

@@ -93,6 +93,10 @@ static void options_write(struct buf *out)
     help_wrap(SLICE_LITERAL(
                   "Options for every command:\n"
                   "  --socket PATH       maild's admin socket (default: $MERLION_SOCKET, or " CTL_SOCKET_DEFAULT ")\n"
+                  "  --server URL        use a node's HTTP API instead, with the token in $MERLION_TOKEN (default: "
+                  "$MERLION_SERVER). Put this option and the next two before the command\n"
+                  "  --token-file FILE   read the token from this file\n"
+                  "  --ca-file FILE      trust only the authorities in this PEM file (default: $MERLION_CA_FILE)\n"
                   "  --json              print JSON instead of a table, and errors as JSON on standard error\n"
                   "  --timeout SECONDS   how long to wait for a response; with --wait, for the whole operation "
                   "(default 300)\n"

@@ -114,7 +114,7 @@ static void scripts_import(struct hand_in *h, const struct dovecot_scripts *scri
 {
     struct transfer t = {.h = h, .dry = json_is_true(json_object_get(h->o->args, "dry_run"))};
     struct err_detail e;
-    int rc = connection_open(&t.c, h->o->socket, h->o->timeout_s, &e);
+    int rc = connection_open(&t.c, h->o, h->o->timeout_s, &e);
     bool connected = rc == 0;
 
     for (const struct dovecot_script *script = scripts->at; script < scripts->at + scripts->n; script++) {

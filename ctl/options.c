@@ -211,6 +211,26 @@ static unsigned words_count(const char *name)
     return n;
 }
 
+/* Some commands have options of the same names. After such a command, the option is the command's. */
+static const char **remote_option_find(struct options *o, const struct words *w, const char *name)
+{
+    const char **value = strcmp(name, "--server") == 0       ? &o->server
+                         : strcmp(name, "--ca-file") == 0    ? &o->ca_file
+                         : strcmp(name, "--token-file") == 0 ? &o->token_file
+                                                             : NULL;
+    struct options so_far = {.verb = o->verb};
+    char option[64];
+
+    if (value)
+        verb_look(&so_far, w);
+    for (unsigned i = 0; value && so_far.verb && i < ADMIN_ARGS_MAX && so_far.verb->args[i].name; i++) {
+        option_name(so_far.verb->args[i].name, option, sizeof(option));
+        if (strcmp(option, name) == 0)
+            return NULL;
+    }
+    return value;
+}
+
 static int option_take(struct options *o, struct words *w, struct err_detail *detail)
 {
     const char *word = w->argv[w->at], *equals = strchr(word, '='), *value = NULL;
@@ -226,6 +246,9 @@ static int option_take(struct options *o, struct words *w, struct err_detail *de
     }
     if (strcmp(name, "--socket") == 0)
         return value_take(w, name, after, &o->socket, detail);
+    const char **remote = remote_option_find(o, w, name);
+    if (remote)
+        return value_take(w, name, after, remote, detail);
     if (strcmp(name, "--timeout") == 0) {
         if (value_take(w, name, after, &value, detail) != 0)
             return ERR_INVALID;
@@ -319,6 +342,7 @@ void options_close(struct options *o)
 {
     json_decref(o->args);
     o->args = NULL;
+    buf_wipe(&o->token);
 }
 
 int options_check(const struct options *o, struct err_detail *detail)

@@ -2,6 +2,7 @@
 #ifndef CTL_OPTIONS_H
 #define CTL_OPTIONS_H
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "protocol/admin/verbs.h"
 
@@ -20,6 +21,8 @@ enum ctl_exit exit_of_error(int code);
 
 struct options {
     const char *socket;
+    const char *server, *ca_file, *token_file; /* server NULL: the socket is used */
+    struct buf token;                          /* for the server, with a NUL */
     bool json, yes, password_stdin, wait, watch, help, version;
     unsigned timeout_s;
     char verb_text[64];            /* the words given, when verb is NULL */

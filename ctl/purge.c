@@ -33,7 +33,7 @@ static void progress_show(const json_t *progress)
 static int count_ask(const struct options *o, struct admin_answer *answer_r, struct err_detail *e)
 {
     struct connection c;
-    int rc = connection_open(&c, o->socket, o->timeout_s, e);
+    int rc = connection_open(&c, o, o->timeout_s, e);
     if (rc)
         return rc;
     json_t *args = json_copy(o->args);

@@ -11,6 +11,7 @@
 #include "ctl/import.h"
 #include "ctl/prompt.h"
 #include "ctl/purge.h"
+#include "ctl/remote_options.h"
 #include "ctl/show.h"
 #include "ctl/sieve.h"
 #include "ctl/text_file.h"
@@ -395,7 +396,7 @@ static enum ctl_exit ask(const struct options *o)
     struct connection c;
     struct admin_answer answer;
     struct err_detail detail;
-    int rv = connection_open(&c, o->socket, o->timeout_s, &detail);
+    int rv = connection_open(&c, o, o->timeout_s, &detail);
 
     if (rv != 0)
         return fail(o, rv, detail.text, NULL);
@@ -444,7 +445,7 @@ static char *leader_now(const struct options *o)
     struct err_detail detail;
     char *name = NULL;
 
-    if (connection_open(&c, o->socket, 5, &detail) != 0)
+    if (connection_open(&c, o, 5, &detail) != 0)
         return NULL;
     if (connection_ask(&c, "status", NULL, &answer, &detail) == 0) {
         const char *leader = json_string_value(json_object_get(answer.data, "leader"));
@@ -524,6 +525,9 @@ static enum ctl_exit verb_run(struct options *o)
 
     if (rv != 0)
         return usage(o, detail.text);
+    rv = remote_options_prepare(o, &detail);
+    if (rv != 0)
+        return fail(o, rv, detail.text, NULL);
     if (strcmp(o->verb->name, "apply") == 0 || strcmp(o->verb->name, "user import") == 0)
         return apply_file(o);
     if (strcmp(o->verb->name, "export") == 0)
@@ -572,6 +576,8 @@ enum ctl_exit ctl_run(int argc, char **argv)
     enum ctl_exit code;
     int rv = options_parse(argc, argv, &o, &detail);
 
+    if (rv == 0)
+        rv = remote_options_choose(&o, &detail);
     if (!o.socket)
         o.socket = getenv("MERLION_SOCKET");
     if (!o.socket || !o.socket[0])

@@ -74,7 +74,7 @@ static enum ctl_exit script_upload(const struct options *o, struct slice text)
     struct admin_answer answer = {0};
     struct err_detail e;
     enum ctl_exit code = CTL_OK;
-    int rc = connection_open(&c, o->socket, o->timeout_s, &e);
+    int rc = connection_open(&c, o, o->timeout_s, &e);
 
     if (rc == 0)
         rc = script_send(&c, o->args, text, &answer, &e);
@@ -135,7 +135,7 @@ enum ctl_exit ctl_sieve_get(const struct options *o)
     struct err_detail e;
     struct buf text = {0};
     enum ctl_exit code;
-    int rc = connection_open(&c, o->socket, o->timeout_s, &e);
+    int rc = connection_open(&c, o, o->timeout_s, &e);
 
     if (rc == 0)
         rc = script_fetch(&c, o->args, &text, &answer, &e);

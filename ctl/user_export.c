@@ -379,7 +379,7 @@ static int archive_fill(struct user_export *x, json_t **data_r)
 int user_export_run(const struct options *o, json_t **data_r, struct err_detail *e)
 {
     struct user_export x = {.options = o, .error = e, .extra_subscriptions = json_array()};
-    int rc = connection_open(&x.connection, o->socket, o->timeout_s, e);
+    int rc = connection_open(&x.connection, o, o->timeout_s, e);
     if (rc == 0)
         rc = ask(&x, "run", json_object(), &x.account);
     if (rc == 0) {

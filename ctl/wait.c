@@ -59,7 +59,7 @@ static bool reached_now(const struct options *o, const char *before)
     struct err_detail ignored;
     bool reached = false;
 
-    if (connection_open(&c, o->socket, 5, &ignored) != 0)
+    if (connection_open(&c, o, 5, &ignored) != 0)
         return false;
     if (connection_ask(&c, "status", NULL, &answer, &ignored) == 0) {
         reached = answer.kind == ADMIN_OK && wait_reached(o->verb, o->args, before, answer.data);

@@ -1,0 +1,129 @@
+#include "ctl/remote_options.h"
+
+#include "ctl/remote_steps.h"
+#include "ctl/text_file.h"
+#include "protocol/admin/routes.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define LETTERS_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+enum { TOKEN_FILE_MAX = 4096 };
+
+static bool host_is_loopback(struct slice host)
+{
+    char text[INET6_ADDRSTRLEN];
+    struct in_addr ipv4;
+    if (slice_ieq(host, SLICE_LITERAL("localhost")) || slice_eq(host, SLICE_LITERAL("[::1]")))
+        return true;
+    snprintf(text, sizeof text, "%.*s", (int)host.n, (const char *)host.p);
+    return inet_pton(AF_INET, text, &ipv4) == 1 && ntohl(ipv4.s_addr) >> 24 == IN_LOOPBACKNET;
+}
+
+/* Stricter than libcurl, so that both see the same host. Returns the path, or NULL. */
+static const char *authority_parse(const char *at, struct slice *host_r)
+{
+    uint64_t port;
+    bool bracket = at[0] == '[';
+    size_t n = bracket ? 1 + strspn(at + 1, "0123456789abcdefABCDEF:.") : strspn(at, LETTERS_DIGITS "-._");
+    if (n == 0 || (bracket && at[n++] != ']'))
+        return NULL;
+    *host_r = slice_make(at, n);
+    at += n;
+    n = strcspn(at, "/");
+    if (n > 0 && (at[0] != ':' || slice_u64(slice_make(at + 1, n - 1), UINT16_MAX, &port) || port == 0))
+        return NULL;
+    return at + n;
+}
+
+int server_url_parse(const char *text, struct server_url *url_r, struct err_detail *e)
+{
+    struct slice host;
+    struct slice all = slice_str(text);
+    struct slice prefix = SLICE_LITERAL(ADMIN_ROUTE_PREFIX);
+    bool tls = slice_istarts(all, SLICE_LITERAL("https://"));
+    bool plain = slice_istarts(all, SLICE_LITERAL("http://"));
+    const char *path = tls || plain ? authority_parse(strchr(text, '/') + 2, &host) : NULL;
+    if (!path || path[strspn(path, LETTERS_DIGITS "-._~/%")])
+        return err_set(e, ERR_INVALID, "--server: expected a URL such as https://mail.example.org:8443");
+    url_r->loopback = host_is_loopback(host);
+    if (plain && !url_r->loopback)
+        return err_set(e, ERR_INVALID,
+                       "--server: http would send the token in clear; use https, or a loopback address");
+    size_t n = strlen(path);
+    while (n > 0 && path[n - 1] == '/')
+        n--;
+    if (n >= prefix.n && slice_eq(slice_make(path + n - prefix.n, prefix.n), prefix))
+        n -= prefix.n;
+    url_r->base = slice_first(all, (size_t)(path - text) + n);
+    return 0;
+}
+
+static const char *variable(const char *name)
+{
+    const char *value = getenv(name);
+    return value && value[0] ? value : NULL;
+}
+
+int remote_options_choose(struct options *o, struct err_detail *e)
+{
+    if (o->socket && o->server)
+        return err_set(e, ERR_INVALID, "specify either --socket or --server");
+    if (!o->socket && !o->server)
+        o->server = variable("MERLION_SERVER");
+    if (!o->server && (o->ca_file || o->token_file))
+        return err_set(e, ERR_INVALID, "%s requires --server", o->ca_file ? "--ca-file" : "--token-file");
+    if (!o->ca_file)
+        o->ca_file = variable("MERLION_CA_FILE");
+    return 0;
+}
+
+/* Appends the token and a NUL. The error never quotes the text. */
+static int token_take(struct slice text, struct buf *out, struct err_detail *e)
+{
+    while (text.n > 0 && (text.p[text.n - 1] == '\n' || text.p[text.n - 1] == '\r'))
+        text.n--;
+    text = slice_trim(text);
+    buf_append_slice(out, text);
+    buf_append_byte(out, 0);
+    if (text.n == 0)
+        return err_set(e, ERR_INVALID, "it is empty");
+    if (strspn((const char *)buf_slice(out).p, LETTERS_DIGITS "-_") < text.n)
+        return err_set(e, ERR_INVALID, "expected only the token that mailctl token add printed");
+    return 0;
+}
+
+static int token_load(struct options *o, struct err_detail *e)
+{
+    struct buf text = {0};
+    struct err_detail why;
+    const char *value = variable("MERLION_TOKEN");
+    if (!o->token_file && !value)
+        return err_set(
+            e, ERR_INVALID,
+            "--server requires a token, in MERLION_TOKEN or --token-file; create one with mailctl token add");
+    int rc = o->token_file ? text_file_read(o->token_file, TOKEN_FILE_MAX, &text, &why) : 0;
+    if (rc == 0)
+        rc = token_take(o->token_file ? buf_slice(&text) : slice_str(value), &o->token, &why);
+    buf_wipe(&text);
+    if (rc == 0)
+        return 0;
+    /* A token that was mistaken for a file name must not end up in a log. */
+    bool named = o->token_file && strncmp(o->token_file, "merlion_", strlen("merlion_")) != 0;
+    return err_set(e, ERR_INVALID, "%s%s%s: %s", o->token_file ? "--token-file" : "MERLION_TOKEN", named ? " " : "",
+                   named ? o->token_file : "", why.text);
+}
+
+int remote_options_prepare(struct options *o, struct err_detail *e)
+{
+    struct server_url url;
+    const char *verb = o->verb->name;
+    if (!o->server || strcmp(verb, "sieve check") == 0 || strcmp(verb, "sieve test") == 0) /* these need no node */
+        return 0;
+    if (server_url_parse(o->server, &url, e))
+        return ERR_INVALID;
+    if (!admin_route_find(verb) && !remote_steps_find(verb))
+        return err_set(e, ERR_DENIED, "this command is not available with --server: run it on a node, as root");
+    return token_load(o, e);
+}

@@ -1,0 +1,243 @@
+#include "ctl/remote_steps.h"
+
+#include "base/base64.h"
+#include "ctl/remote.h"
+#include "protocol/admin/routes.h"
+
+#define SCRIPT_PATH "/sieve/{owner}/scripts/{name}"
+
+static const char *text_of(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text ? text : "";
+}
+
+static json_t *string_of(struct slice text)
+{
+    return json_stringn(text.n ? (const char *)text.p : "", text.n);
+}
+
+static json_t *base64_of(struct slice bytes)
+{
+    struct buf encoded = {0};
+    base64_encode(bytes, &encoded);
+    json_t *value = string_of(buf_slice(&encoded));
+    buf_close(&encoded);
+    return value;
+}
+
+/* Makes *slot the data of a successful answer, and closes that. False: the answer is an error, and stays. */
+static bool result_keep(struct admin_answer *a, json_t **slot)
+{
+    if (a->kind == ADMIN_ERROR)
+        return false;
+    json_decref(*slot);
+    *slot = json_incref(a->data);
+    admin_answer_close(a);
+    return true;
+}
+
+/* ---- apply and user import: the plan is a dry run, and the run sends the file again ---- */
+
+static int file_send(struct connection *c, const char *verb, bool dry_run, struct admin_answer *answer_r,
+                     struct err_detail *e)
+{
+    const char *target = strcmp(verb, "apply") == 0 ? ADMIN_ROUTE_PREFIX "/apply" : ADMIN_ROUTE_PREFIX "/user-imports";
+    json_object_set_new(c->remote->request, "dry_run", json_boolean(dry_run));
+    return remote_request(c, "POST", slice_str(target), c->remote->request, answer_r, e);
+}
+
+/* The notes are about the conversion of a table, which mailctl has done itself, and about passwords that are not used. */
+static json_int_t passwords_kept(const json_t *result)
+{
+    static const char start[] = "The file's password or hash is not used for ";
+    const json_t *notes = json_object_get(result, "notes");
+    uint64_t n = 0;
+    for (size_t i = 0; i < json_array_size(notes); i++) {
+        struct slice note = slice_str(json_string_value(json_array_get(notes, i)));
+        struct slice rest = slice_from(note, strlen(start));
+        if (slice_istarts(note, slice_str(start)))
+            (void)slice_u64(slice_word(&rest), INT64_MAX, &n);
+    }
+    return (json_int_t)n;
+}
+
+static int plan_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
+                     struct err_detail *e)
+{
+    struct remote *r = c->remote;
+    json_decref(r->request);
+    r->request = json_copy(args);
+    json_object_del(r->request, "step");
+    json_object_set_new(r->request, strcmp(verb, "apply") == 0 ? "text" : "csv", string_of(buf_slice(&r->text)));
+    buf_wipe(&r->text);
+    int rc = file_send(c, verb, true, answer_r, e);
+    if (rc || !result_keep(answer_r, &r->result))
+        return rc;
+    *answer_r = remote_answer(json_pack(
+        "{s:O?, s:O?, s:O?, s:O?, s:I}", "changes", json_object_get(r->result, "to_make"), "wrong",
+        json_object_get(r->result, "error_count"), "passwords", json_object_get(r->result, "generates_passwords"),
+        "question", json_object_get(r->result, "question"), "passwords_kept", passwords_kept(r->result)));
+    return 0;
+}
+
+static int run_step(struct connection *c, const char *verb, struct admin_answer *answer_r, struct err_detail *e)
+{
+    struct remote *r = c->remote;
+    int rc = file_send(c, verb, false, answer_r, e);
+    if (rc || !result_keep(answer_r, &r->result))
+        return rc;
+    c->passwords(c, json_object_get(r->result, "passwords")); /* in case no event brought them */
+    const char *why = json_string_value(json_array_get(json_object_get(r->result, "errors"), 0));
+    if (json_is_null(json_object_get(r->result, "made")))
+        return err_set(e, ERR_UNAVAILABLE, "%s; run the command again to resume",
+                       why ? why : "the run was interrupted");
+    *answer_r = remote_answer(json_pack("{s:O?, s:O?}", "made", json_object_get(r->result, "made"), "wrong",
+                                        json_object_get(r->result, "error_count")));
+    return 0;
+}
+
+/* The errors of the last request; if there are none, its changes. */
+static json_t *lines_of(const json_t *result)
+{
+    struct buf text = {0};
+    const json_t *errors = json_object_get(result, "errors");
+    const json_t *lines = json_array_size(errors) ? errors : json_object_get(result, "changes");
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        buf_append_slice(&text, slice_str(json_string_value(json_array_get(lines, i))));
+        buf_append_byte(&text, '\n');
+    }
+    json_t *data = json_pack("{s:o}", "text", string_of(buf_slice(&text)));
+    buf_close(&text);
+    return data;
+}
+
+static int apply_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
+                      struct err_detail *e)
+{
+    const char *step = text_of(args, "step");
+    if (strcmp(step, "plan") == 0)
+        return plan_step(c, verb, args, answer_r, e);
+    if (strcmp(step, "run") == 0)
+        return run_step(c, verb, answer_r, e);
+    if (strcmp(step, "text") == 0)
+        buf_append_str(&c->remote->text, text_of(args, "text"));
+    *answer_r = remote_answer(strcmp(step, "lines") == 0 ? lines_of(c->remote->result) : NULL);
+    return 0;
+}
+
+static int export_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
+                       struct err_detail *e)
+{
+    bool hashes = json_is_true(json_object_get(args, "hashes"));
+    const char *target = hashes ? ADMIN_ROUTE_PREFIX "/export?hashes=true" : ADMIN_ROUTE_PREFIX "/export";
+    (void)verb;
+    int rc = remote_request(c, "GET", slice_str(target), NULL, answer_r, e);
+    if (rc || answer_r->kind == ADMIN_ERROR || json_is_string(json_object_get(answer_r->data, "text")))
+        return rc;
+    admin_answer_close(answer_r);
+    return err_set(e, ERR_PROTOCOL, "malformed response: it is not an export");
+}
+
+/* ---- Sieve scripts ---- */
+
+/* body: NULL to read the script. */
+static int script_request(struct connection *c, json_t *owner, json_t *name, const json_t *body,
+                          struct admin_answer *answer_r, struct err_detail *e)
+{
+    static const struct admin_route route = {"sieve get", "GET", SCRIPT_PATH, NULL};
+    struct buf target = {0};
+    json_t *none;
+    json_t *path = json_pack("{s:O*, s:O*}", "owner", owner, "name", name);
+    int rc = admin_route_request(&route, path, &target, &none, e);
+    if (rc == 0)
+        rc = remote_request(c, body ? "PUT" : "GET", buf_slice(&target), body, answer_r, e);
+    json_decref(path);
+    buf_close(&target);
+    return rc;
+}
+
+static int put_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
+                    struct err_detail *e)
+{
+    static const char *const omitted[] = {"owner", "name", "offset"};
+    (void)verb;
+    ENSURE(base64_decode(slice_str(text_of(args, "base64")), ADMIN_SCRIPT_CHUNK, &c->remote->text) == 0);
+    if (json_object_get(args, "step")) { /* more chunks follow */
+        *answer_r = remote_answer(NULL);
+        return 0;
+    }
+    json_t *body = json_copy(args);
+    for (size_t i = 0; i < sizeof omitted / sizeof omitted[0]; i++)
+        json_object_del(body, omitted[i]);
+    json_object_set_new(body, "base64", base64_of(buf_slice(&c->remote->text)));
+    int rc = script_request(c, json_object_get(args, "owner"), json_object_get(args, "name"), body, answer_r, e);
+    json_decref(body);
+    return rc;
+}
+
+static json_t *active_name(const json_t *list)
+{
+    const json_t *rows = json_object_get(list, "scripts");
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (strcmp(text_of(json_array_get(rows, i), "role"), "active") == 0)
+            return json_object_get(json_array_get(rows, i), "name");
+    return NULL;
+}
+
+/* The API reads a script by its name only. */
+static int script_read(struct connection *c, json_t *args, struct admin_answer *answer_r, struct err_detail *e)
+{
+    json_t *owner = json_object_get(args, "owner");
+    json_t *name = json_object_get(args, "name");
+    if (!name) {
+        json_t *request = json_pack("{s:O}", "owner", owner);
+        int rc = remote_ask(c, "sieve list", request, answer_r, e);
+        json_decref(request);
+        if (rc || !result_keep(answer_r, &c->remote->request))
+            return rc;
+        name = active_name(c->remote->request);
+    }
+    return name ? script_request(c, owner, name, NULL, answer_r, e)
+                : err_set(e, ERR_NOTFOUND, "%s has no active script: specify a name", json_string_value(owner));
+}
+
+static int get_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
+                    struct err_detail *e)
+{
+    struct remote *r = c->remote;
+    size_t offset = (size_t)json_integer_value(json_object_get(args, "offset"));
+    (void)verb;
+    if (offset == 0) {
+        int rc = script_read(c, args, answer_r, e);
+        if (rc || !result_keep(answer_r, &r->result))
+            return rc;
+        struct slice encoded = slice_str(text_of(r->result, "base64"));
+        if (encoded.n == 0)
+            buf_append_str(&r->text, text_of(r->result, "text"));
+        else if (base64_decode(encoded, encoded.n, &r->text))
+            return err_set(e, ERR_PROTOCOL, "malformed response: the script is not in base64");
+        json_object_del(r->result, "text");
+    }
+    json_t *data = json_copy(r->result);
+    json_object_set_new(data, "base64",
+                        base64_of(slice_first(slice_from(buf_slice(&r->text), offset), ADMIN_SCRIPT_CHUNK)));
+    *answer_r = remote_answer(data);
+    return 0;
+}
+
+remote_step *remote_steps_find(const char *verb)
+{
+    static const struct {
+        const char *verb;
+        remote_step *step;
+    } table[] = {{"apply", apply_step},
+                 {"user import", apply_step},
+                 {"export", export_step},
+                 {"sieve put", put_step},
+                 {"sieve get", get_step}};
+    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
+        if (strcmp(table[i].verb, verb) == 0)
+            return table[i].step;
+    return NULL;
+}
