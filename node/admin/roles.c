@@ -123,6 +123,26 @@ static void revoke_now(struct admin_call *c)
         role_set(c, NULL);
 }
 
+void admin_grants_prepare_rename(struct admin_call *c, const char *from, const char *to, admin_handler *then)
+{
+    struct arena arena = {0};
+    struct slice old_name;
+    struct slice new_name;
+    Merlion__Command command;
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return;
+    bool needed = store_domain_form(&arena, slice_str(from), &old_name) &&
+                  store_domain_form(&arena, slice_str(to), &new_name) &&
+                  domain_id_prepare_rename(v, &arena, attributes_command(&arena, &command), old_name, new_name);
+    store_view_close(&v);
+    if (needed)
+        admin_propose_first(c, &command, "old", then);
+    else
+        then(c);
+    arena_close(&arena);
+}
+
 /* ---- list ---- */
 
 struct listing {
