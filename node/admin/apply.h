@@ -104,10 +104,11 @@ struct apply {
     struct buf errors, shown; /* lines for people */
     struct buf out;           /* lines that mailctl fetches, in pieces: those, new passwords, or an export */
     unsigned error_n;
-    uint64_t gone_messages; /* of users that are removed */
-    size_t released;        /* users whose deleted mail is not kept for ever any more */
-    size_t passwords_kept;  /* existing users for whom the file has a password or hash that is not used */
-    size_t made;            /* of the changes */
+    uint64_t gone_messages;  /* of users that are removed */
+    size_t released;         /* users whose deleted mail is not kept for ever any more */
+    size_t passwords_kept;   /* existing users for whom the file has a password or hash that is not used */
+    size_t made;             /* of the changes */
+    uint64_t domain_id_seed; /* role_apply.c */
     bool planned;
 };
 

@@ -11,6 +11,7 @@ static const struct apply_type *const types[] = {
     &apply_script_type,
     &apply_vacation_type,
     &apply_forward_type,
+    &apply_role_type,
 };
 enum { TYPE_N = sizeof types / sizeof types[0] };
 

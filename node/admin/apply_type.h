@@ -32,7 +32,7 @@ struct apply_type {
     /* Calls apply_line_write for each line of an export. */
     void (*write)(struct apply *a, struct store_view *v);
 };
-extern const struct apply_type apply_script_type, apply_vacation_type, apply_forward_type;
+extern const struct apply_type apply_script_type, apply_vacation_type, apply_forward_type, apply_role_type;
 
 /* One command of the plan. All that it points to is static, or lives until apply_free (a->arena, a line's object). */
 struct apply_change {
