@@ -10,6 +10,7 @@
 #include "node/admin/directory_sync.h"
 #include "node/admin/drain.h"
 #include "node/admin/app_passwords.h"
+#include "node/admin/health.h"
 #include "node/admin/backup_status.h"
 #include "node/admin/client_setup.h"
 #include "node/admin/hosted.h"
@@ -34,6 +35,7 @@
 static admin_handler *handler_find(const char *verb)
 {
     const struct admin_handler_entry *tables[] = {
+        admin_health_handlers,
         admin_cluster_handlers,      admin_mail_handlers,      admin_dkim_handlers,
         admin_queue_handlers,        admin_session_handlers,   admin_backup_handlers,
         admin_import_handlers,       admin_trace_handlers,     admin_setting_handlers,
