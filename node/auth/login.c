@@ -50,12 +50,16 @@ static void login_log(const struct login *l)
     }
 }
 
-void login_code_failed(const struct login_request *r, bool throttled)
+void login_refusal_report(const struct services *s, const char *account, const char *client, enum login_refusal why,
+                          const char *detail)
 {
-    enum login_outcome outcome = throttled ? LOGIN_THROTTLED : LOGIN_WRONG_CODE;
-    counter_add(r->services->login_counts->outcomes[outcome], 1);
-    log_event(LOG_INFO, "login failed", LOG_S("account", r->address), LOG_B("client", r->client),
-              LOG_S("reason", login_outcome_name(outcome)), LOG_S("session", r->session ? r->session : ""));
+    static const enum login_outcome outcomes[] = {[REFUSED_CODE] = LOGIN_WRONG_CODE,
+                                                  [REFUSED_CODE_THROTTLED] = LOGIN_THROTTLED,
+                                                  [REFUSED_ID_TOKEN] = LOGIN_BAD_TOKEN};
+    counter_add(s->login_counts->outcomes[outcomes[why]], 1);
+    log_event(LOG_INFO, "login failed", LOG_S("account", account), LOG_S("client", client),
+              LOG_S("reason", login_outcome_name(outcomes[why])), LOG_S("session", LOGIN_WEB_SESSION),
+              LOG_S("detail", detail));
 }
 
 static void login_end(struct login *l, int status, enum login_outcome outcome)

@@ -33,7 +33,12 @@ struct login_request {
 
 /* On the request's loop. Failures are logged and counted. */
 void login_check(struct login_request *r);
-/* Logs and counts a login whose password was accepted, but whose second factor was wrong or throttled. */
-void login_code_failed(const struct login_request *r, bool throttled);
+
+/* The value of the log's field "session" for web logins. */
+#define LOGIN_WEB_SESSION "web"
+enum login_refusal { REFUSED_CODE, REFUSED_CODE_THROTTLED, REFUSED_ID_TOKEN };
+/* Logs and counts a web login that a check other than login_check has refused. Any thread. */
+void login_refusal_report(const struct services *s, const char *account, const char *client, enum login_refusal why,
+                          const char *detail);
 
 #endif

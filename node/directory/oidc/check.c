@@ -138,13 +138,38 @@ static void evidence_set(struct token_check *c, const json_t *object, const char
     free(value);
 }
 
+/* Returns NULL, or the reason for a refusal. */
+static const char *id_token_claims_check(const struct token_check *c, int64_t now_s, struct claims_result *result_r)
+{
+    const struct oidc_config *config = &c->provider->config;
+    json_t *claims = c->jwt.claims;
+    json_t *audiences = json_pack("[s]", config->client_id);
+    const struct claims_policy policy = {config->policy.issuer, audiences, NULL, config->policy.user_claim};
+    const json_t *party = json_object_get(claims, "azp");
+    json_object_del(claims,
+                    "typ"); /* Keycloak's "ID", which rules out an access token; here the nonce tells them apart */
+    const char *refusal = claims_check(claims, CLAIMS_JWT, &policy, now_s, result_r);
+    json_decref(audiences);
+    if (refusal)
+        return refusal;
+    if (party && !slice_eq(slice_str(json_string_value(party)), slice_str(config->client_id)))
+        return "the ID token was issued to another client";
+    if (!slice_eq(slice_str(json_string_value(json_object_get(claims, "nonce"))), slice_str(c->nonce)))
+        return "the ID token belongs to another login";
+    if (c->authenticated_since_s && json_number_value(json_object_get(claims, "auth_time")) <
+                                        (double)(c->authenticated_since_s - CLAIMS_CLOCK_SKEW_S))
+        return "the provider has not authenticated the user again";
+    return NULL;
+}
+
 /* False: the check has ended. */
 static bool claims_accept(struct token_check *c, const json_t *claims, enum claims_source source)
 {
     struct claims_result result;
     struct store_view *v;
     int64_t now_s = clock_wall_ms() / 1000;
-    const char *refusal = claims_check(claims, source, &c->provider->config.policy, now_s, &result);
+    const char *refusal = c->nonce ? id_token_claims_check(c, now_s, &result)
+                                   : claims_check(claims, source, &c->provider->config.policy, now_s, &result);
     if (!refusal) {
         if (store_view_open(c->provider->context->services->store, &v) != 0) {
             token_check_end(c, ERR_UNAVAILABLE, "cannot read the metadata store");
@@ -236,8 +261,7 @@ static void endpoints_refreshed(struct refresh_wait *w, int status)
         fail_temporarily(c, status);
 }
 
-/* RFC 6750 2.1 */
-static bool is_b64token(struct slice token)
+bool token_is_b64token(struct slice token)
 {
     for (size_t i = 0; i < token.n; i++)
         if (base64_value(token.p[i]) < 0 && (token.p[i] == 0 || !strchr("-._~=", token.p[i])))
@@ -249,7 +273,7 @@ static void opaque_check(struct token_check *c)
 {
     const struct provider *p = c->provider;
     bool google = oidc_config_is_google(&p->config);
-    if (c->credential->secret.n > OPAQUE_MAX || !is_b64token(c->credential->secret))
+    if (c->credential->secret.n > OPAQUE_MAX || !token_is_b64token(c->credential->secret))
         token_check_end(c, ERR_DENIED, "the token is malformed");
     else if (!google && !p->config.client_id)
         token_check_end(c, ERR_DENIED, "the token is not a JWT, and no client for introspection is configured");

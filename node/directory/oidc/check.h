@@ -1,4 +1,4 @@
-/* The check of one access token against one domain's provider. OIDC thread.
+/* The check of one access token or ID token against one domain's provider. OIDC thread.
  *
  *   JWT      header ─► claims ─► user ─► signature, after a refresh of the keys if its key is unknown
  *   opaque   discovery, if it is still needed ─► introspection ─► claims ─► user
@@ -15,6 +15,9 @@
 struct token_check {
     struct credential_check *credential; /* gets the results; its task is the caller's to post */
     void (*done)(struct token_check *c); /* once; may run inside token_check_run */
+    /* Set for an ID token, which must be a JWT for the domain's client id (OpenID Connect Core 3.1.3.7). */
+    const char *nonce;
+    int64_t authenticated_since_s; /* the earliest auth_time; 0: it is not checked */
     /* Further results, for an explanation. */
     bool is_jwt;
     char address[ADDRESS_TEXT_MAX]; /* whom the token names; "": not known */
@@ -36,5 +39,7 @@ int token_check_domain(const struct token_check *c, struct store_view *v, char o
 void token_check_run(struct token_check *c, struct provider *p);
 /* Ends the check without running it. */
 void token_check_end(struct token_check *c, int status, const char *reason);
+/* RFC 6750 2.1 */
+bool token_is_b64token(struct slice token);
 
 #endif

@@ -193,6 +193,14 @@ void oidc_config_close(struct oidc_config *config)
     *config = (struct oidc_config){0};
 }
 
+bool oidc_config_has_client(struct slice stored)
+{
+    struct oidc_config config = {0};
+    bool has = stored.n > 0 && oidc_config_parse(stored, &config) == NULL && config.client_id;
+    oidc_config_close(&config);
+    return has;
+}
+
 bool oidc_config_is_google(const struct oidc_config *config)
 {
     return strcmp(config->policy.issuer, OIDC_ISSUER_GOOGLE) == 0;

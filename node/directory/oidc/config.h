@@ -15,7 +15,7 @@ struct oidc_config {
     json_t *root;
     struct claims_policy policy;
     bool bare_names;           /* a user claim without "@" is a local part in the domain */
-    const char *client_id;     /* for introspection; NULL: none */
+    const char *client_id;     /* for introspection and web logins; NULL: none */
     const char *client_secret; /* sealed; set if and only if client_id is */
     const char *ca;            /* PEM; NULL: the system's trust store */
 };
@@ -27,6 +27,9 @@ const char *oidc_config_parse(struct slice stored, struct oidc_config *config_r)
 /* Appends the text of the attribute. Equal configurations have the same text. */
 void oidc_config_write(const struct oidc_config *config, struct buf *out);
 void oidc_config_close(struct oidc_config *config);
+
+/* Can users log in on the web with this text of the attribute? */
+bool oidc_config_has_client(struct slice stored);
 
 /* Google has no introspection endpoint. Its tokeninfo endpoint serves instead, and needs no client credentials. */
 bool oidc_config_is_google(const struct oidc_config *config);

@@ -8,18 +8,6 @@ static const char google_tokeninfo[] = "https://oauth2.googleapis.com/tokeninfo"
 
 static void queue_run(struct provider *p);
 
-static void form_encode(struct slice text, struct buf *out)
-{
-    for (size_t i = 0; i < text.n; i++) {
-        uint8_t c = text.p[i];
-        bool is_letter = (uint8_t)((c | 0x20) - 'a') < 26;
-        if (is_letter || (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_')
-            buf_append_byte(out, c);
-        else
-            buf_printf(out, "%%%02X", c);
-    }
-}
-
 static const char *text_finish(struct buf *text)
 {
     buf_append_byte(text, 0);
@@ -71,23 +59,14 @@ static void tokeninfo_send(struct provider *p, struct introspection *i)
     buf_wipe(&header);
 }
 
-/* RFC 6749 2.3.1: the client id and the secret are form-encoded before Basic authentication. */
 static void introspection_send(struct provider *p, struct introspection *i, struct slice secret)
 {
-    struct buf user = {0};
-    struct buf password = {0};
     struct buf body = {0};
-    form_encode(slice_str(p->config.client_id), &user);
-    form_encode(secret, &password);
     buf_append_str(&body, "token_type_hint=access_token&token=");
-    form_encode(i->token, &body);
-    i->fetch.user = text_finish(&user);
-    i->fetch.password = text_finish(&password);
+    provider_form_encode(i->token, &body);
     i->fetch.post = buf_slice(&body);
     i->fetch.public_only = p->introspection_endpoint.public_only;
-    provider_fetch(p, &i->fetch);
-    buf_close(&user);
-    buf_wipe(&password);
+    provider_fetch_as_client(p, &i->fetch, secret);
     buf_wipe(&body);
 }
 

@@ -22,6 +22,7 @@ struct provider *provider_new(struct provider_context *context, const char *doma
     list_init(&p->waiters);
     list_init(&p->queued);
     list_init(&p->running);
+    list_init(&p->exchanges);
     uv_timer_init(context->loop, &p->timer);
     p->timer.data = p;
     return p;
@@ -52,6 +53,9 @@ static void timer_closed(uv_handle_t *timer)
     jwks_free(&p->keys);
     mem_free(p->keys_endpoint.url);
     mem_free(p->introspection_endpoint.url);
+    mem_free(p->authorization_endpoint.url);
+    mem_free(p->token_endpoint.url);
+    mem_free(p->userinfo_endpoint.url);
     mem_free(p->stored);
     mem_free(p->domain);
     mem_free(p);
@@ -67,6 +71,11 @@ void provider_free(struct provider **provider)
     p->discovered = false; /* no waiter may go on to introspection */
     waiters_release(p, ERR_UNAVAILABLE);
     introspections_cancel(p);
+    LIST_EACH(link, next, &p->exchanges) {
+        struct fetch *f = &container_of(link, struct exchange, link)->fetch;
+        fetch_cancel(f);
+        f->done(f, NULL, "the request was canceled");
+    }
     uv_close((uv_handle_t *)&p->timer, timer_closed);
 }
 
@@ -96,6 +105,34 @@ void provider_fetch(struct provider *p, struct fetch *f)
     f->ms = PROVIDER_REQUEST_MS;
     fetch_begin(f, p->context->http);
     f->address = NULL;
+}
+
+void provider_form_encode(struct slice text, struct buf *out)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        uint8_t c = text.p[i];
+        bool is_letter = (uint8_t)((c | 0x20) - 'a') < 26;
+        if (is_letter || (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_')
+            buf_append_byte(out, c);
+        else
+            buf_printf(out, "%%%02X", c);
+    }
+}
+
+/* RFC 6749 2.3.1: the client id and the secret are form-encoded before Basic authentication. */
+void provider_fetch_as_client(struct provider *p, struct fetch *f, struct slice secret)
+{
+    struct buf user = {0};
+    struct buf password = {0};
+    provider_form_encode(slice_str(p->config.client_id), &user);
+    provider_form_encode(secret, &password);
+    buf_append_byte(&user, 0);
+    buf_append_byte(&password, 0);
+    f->user = (const char *)buf_slice(&user).p;
+    f->password = (const char *)buf_slice(&password).p;
+    provider_fetch(p, f);
+    buf_close(&user);
+    buf_wipe(&password);
 }
 
 void provider_record(struct provider *p, enum provider_request kind, const char *url, const char *why)
@@ -171,6 +208,9 @@ static int document_read(struct provider *p, struct slice text, struct err_detai
     if (rc == 0) {
         endpoint_read(p, document, "jwks_uri", &p->keys_endpoint);
         endpoint_read(p, document, "introspection_endpoint", &p->introspection_endpoint);
+        endpoint_read(p, document, "authorization_endpoint", &p->authorization_endpoint);
+        endpoint_read(p, document, "token_endpoint", &p->token_endpoint);
+        endpoint_read(p, document, "userinfo_endpoint", &p->userinfo_endpoint);
         p->discovered = true;
     }
     json_decref(document);

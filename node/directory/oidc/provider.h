@@ -17,6 +17,7 @@ enum {
     PROVIDER_REFRESH_MS = 5 * 60 * 1000,   /* the age at which keys are refreshed in the background */
     PROVIDER_WAITERS_MAX = 1000,           /* for a refresh, and again for introspection */
     PROVIDER_INTROSPECTIONS_MAX = 16,      /* at a time */
+    PROVIDER_EXCHANGES_MAX = 64,           /* requests for web logins at a time */
     PROVIDER_DOCUMENT_MAX = 512 * 1024,    /* bytes of the discovery document, and of the key set */
     PROVIDER_INTROSPECTION_MAX = 64 * 1024 /* bytes of a response */
 };
@@ -45,7 +46,7 @@ struct provider {
     struct oidc_config config;
     SSL_CTX *trust; /* of config.ca */
     bool discovered;
-    struct endpoint keys_endpoint, introspection_endpoint;
+    struct endpoint keys_endpoint, introspection_endpoint, authorization_endpoint, token_endpoint, userinfo_endpoint;
     struct jwks *keys;
     struct err_detail failure[PROVIDER_REQUESTS]; /* of the last request of each kind; "" if it succeeded */
     /* The refresh. */
@@ -58,6 +59,16 @@ struct provider {
     /* Introspection. */
     struct list queued, running;
     unsigned queued_n, running_n;
+    /* Web logins. */
+    struct list exchanges;
+    unsigned exchange_n;
+};
+
+/* A request of a web login (authorization.c). Its `done` removes it from provider.exchanges; provider_free calls that as for a
+ * failure. */
+struct exchange {
+    struct fetch fetch;
+    struct list link;
 };
 
 /* NULL if the configuration cannot be read. */
@@ -90,10 +101,14 @@ struct introspection {
 /* The provider must be discovered, or be Google. */
 void provider_introspect(struct provider *p, struct introspection *i);
 
-/* ---- between provider.c and introspection.c ---- */
+/* ---- for introspection.c and authorization.c ---- */
 
 /* Starts a request that has its URL, its callback and its size limit. */
 void provider_fetch(struct provider *p, struct fetch *f);
+/* The same with the client's credentials. secret: in clear. */
+void provider_fetch_as_client(struct provider *p, struct fetch *f, struct slice secret);
+/* Appends the text as a value of a form or a query. */
+void provider_form_encode(struct slice text, struct buf *out);
 /* Counts the outcome of a request, and logs a change. why: NULL after success. */
 void provider_record(struct provider *p, enum provider_request kind, const char *url, const char *why);
 void introspections_cancel(struct provider *p);

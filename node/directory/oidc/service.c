@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "io/dns.h"
 #include "io/loop.h"
+#include "node/directory/oidc/authorization.h"
 #include "node/directory/oidc/check.h"
 #include "node/directory/oidc/probe.h"
 #include "store/attributes.h"
@@ -233,6 +234,42 @@ void oidc_token_check(struct oidc_service *s, struct credential_check *check)
     login->check.done = login_done;
     if (!post(s, &login->task))
         token_check_end(&login->check, ERR_UNAVAILABLE, "the node is stopping");
+}
+
+struct authorization_start {
+    struct task task;
+    struct oidc_service *service;
+    struct oidc_authorization *authorization;
+};
+
+static void authorization_started(struct task *task)
+{
+    struct authorization_start *start = container_of(task, struct authorization_start, task);
+    struct oidc_service *s = start->service;
+    struct oidc_authorization *a = start->authorization;
+    struct store_view *v;
+    mem_free(start);
+    if (store_view_open(s->context.services->store, &v) != 0) {
+        authorization_end(a, ERR_UNAVAILABLE, "cannot read the metadata store");
+        return;
+    }
+    struct slice stored = configuration_of(v, slice_str(a->domain));
+    struct provider *p = stored.n > 0 ? provider_get(s, a->domain, stored) : NULL;
+    store_view_close(&v);
+    if (p && p->config.client_id)
+        authorization_begin(p, a);
+    else
+        authorization_end(a, ERR_NOTFOUND, "the domain has no OIDC provider with a client id");
+}
+
+void oidc_authorization_run(struct oidc_service *s, struct oidc_authorization *a)
+{
+    struct authorization_start *start = mem_alloc(sizeof *start);
+    *start = (struct authorization_start){{.run = authorization_started}, s, a};
+    if (post(s, &start->task))
+        return;
+    mem_free(start);
+    authorization_end(a, ERR_UNAVAILABLE, "the node is stopping");
 }
 
 struct probe_start {

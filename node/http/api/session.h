@@ -9,6 +9,7 @@
 
 #define SESSION_COOKIE "__Host-merlion"
 #define SESSION_COOKIE_ATTRIBUTES "; Path=/; Secure; HttpOnly; SameSite=Strict"
+#define SESSION_OIDC_CALLBACK "/session/oidc/callback/" /* and the domain */
 
 /* ---- session_authenticate.c ---- */
 
@@ -38,6 +39,7 @@ struct session_flow {
     session_step *then;
     bool with_code;
     bool password_changed;
+    bool console; /* after an OIDC login, the browser returns to the console */
     struct login_request check;
     struct totp_request totp;
     struct web_login_write write; /* write.account and write.login: the request's login, if it has one */
@@ -70,5 +72,7 @@ void session_respond(struct api_request *r, uint64_t account, const struct web_l
 
 void session_password(struct api_request *r); /* session_password.c */
 void session_password_form(struct api_request *r);
+void session_oidc(struct api_request *r); /* session_oidc.c */
+void session_oidc_callback(struct api_request *r);
 
 #endif

@@ -63,7 +63,8 @@ static void code_checked(struct task *t)
     struct session_flow *f = container_of(t, struct session_flow, totp.task);
     int status = f->totp.status;
     if (status == ERR_DENIED || status == ERR_BUSY)
-        login_code_failed(&f->check, status == ERR_BUSY);
+        login_refusal_report(f->check.services, f->check.address, f->request->call->client,
+                             status == ERR_BUSY ? REFUSED_CODE_THROTTLED : REFUSED_CODE, f->totp.why.text);
     if (status == 0)
         f->then(f);
     else if (status == ERR_BUSY)
@@ -154,7 +155,7 @@ void session_credentials_check(struct session_flow *f, const char *address, cons
                                       .user = slice_trim(slice_str(address)),
                                       .secret = slice_str(password),
                                       .client = slice_str(r->call->client),
-                                      .session = "web"};
+                                      .session = LOGIN_WEB_SESSION};
     login_check(&f->check);
 }
 
