@@ -91,6 +91,7 @@ const struct admin_verb admin_verbs[] = {
 #include "protocol/admin/verbs_app_password.def"
 #include "protocol/admin/verbs_user_export.def"
 #include "protocol/admin/verbs_totp.def"
+#include "protocol/admin/verbs_web_login.def"
 #include "protocol/admin/verbs_sieve.def"
 #include "protocol/admin/verbs_directory.def"
 #include "protocol/admin/verbs_directory_sync.def"
