@@ -9,12 +9,12 @@ from support.cluster import Failure, wait_for
 
 
 class Browser:
-    def __init__(self, directory):
+    def __init__(self, directory, options=()):
         (theirs_in, self.to), (self.back, theirs_out) = os.pipe(), os.pipe()
         ends = [fcntl.fcntl(fd, fcntl.F_DUPFD, 10) for fd in (theirs_in, theirs_out)]  # 3 and 4 are theirs
         words = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--remote-debugging-pipe", "--window-size=1300,850",
                  "--disable-background-networking", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
-                 f"--user-data-dir={directory}", "about:blank"]
+                 f"--user-data-dir={directory}", *options, "about:blank"]
         self.process = subprocess.Popen(["bash", "-c", f'exec chromium "$@" 3<&{ends[0]} 4>&{ends[1]}', "-", *words], pass_fds=ends,
                                         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
         for fd in (theirs_in, theirs_out, *ends):
@@ -39,6 +39,11 @@ class Browser:
                 if "error" in answer:
                     raise Failure(f"browser: {method}: {answer['error']}")
                 return answer["result"]
+            if "method" in answer:
+                self.on_event(answer["method"], answer.get("params", {}))
+
+    def on_event(self, method, params):
+        """Called for the events that arrive while a command waits for its answer."""
 
     def run(self, script):
         """The value of an expression in the page; None while the page is another one, or lacks what is asked."""
