@@ -22,6 +22,7 @@ const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a
  * @typedef {object} CallOptions
  * @property {(progress: Data) => void} [onProgress] asks for progress events
  * @property {AbortSignal} [signal]
+ * @property {() => Promise<void>} [precondition] of `call`: throws to prevent it, and runs again after re-authentication
  */
 
 /** A refusal by the server, or a failure to reach it (status 0). */
@@ -203,6 +204,7 @@ export async function call(operation, args = {}, options = {}) {
   const route = session().operations[operation];
   if (!route)
     throw new Problem(403, "denied", "Your role does not allow this.");
+  await options.precondition?.();
   try {
     return await request(route, args, options);
   } catch (error) {
@@ -212,6 +214,7 @@ export async function call(operation, args = {}, options = {}) {
       throw error;
     if (!await hooks.reauthenticate())
       throw new Problem(403, "canceled", "Nothing was changed, because you did not confirm your identity.");
+    await options.precondition?.();
     return request(route, args, options);
   }
 }
