@@ -1,0 +1,109 @@
+// The out-of-office reply. The server stores instants in UTC; the user picks days in the browser's time zone.
+
+import { call } from "../lib/api.js";
+import { button, card, loaded, notice, page, toast } from "../lib/components.js";
+import { confirmAction } from "../lib/dialogs.js";
+import { form } from "../lib/forms.js";
+import { invalid, me } from "./common.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+
+/**
+ * @param {string | null} text from the server: a day, or a day and a time
+ * @param {boolean} isEnd
+ * @returns {Date | undefined} the first moment with replies, or the last one
+ */
+function momentOf(text, isEnd) {
+  if (!text)
+    return undefined;
+  const [day, clock = isEnd ? "24:00" : "00:00"] = text.split(" ");
+  return new Date(Date.parse(`${day}T${clock}Z`) - Number(isEnd));
+}
+
+/**
+ * @param {Date | undefined} moment
+ * @returns {string | undefined} the value of a date field
+ */
+function localDay(moment) {
+  return moment && new Date(moment.getTime() - moment.getTimezoneOffset() * 60000).toISOString().slice(0, 10);
+}
+
+/**
+ * @param {string | undefined} day of a date field
+ * @param {boolean} isEnd
+ * @param {string | null} stored kept if it is on that day, because it may have a time of day
+ * @returns {string | undefined} the day's start or end for the server
+ */
+function boundary(day, isEnd, stored) {
+  if (day === localDay(momentOf(stored, isEnd)))
+    return stored ?? undefined;
+  if (!day)
+    return undefined;
+  const moment = new Date(`${day}T${isEnd ? "24:00" : "00:00"}`);
+  if (!(moment.getFullYear() > 1971 && moment.getFullYear() < 9998))
+    throw invalid("Check the year of the dates.");
+  return moment.toISOString().slice(0, 16);
+}
+
+/**
+ * @param {Data} reply
+ * @returns {HTMLElement}
+ */
+function stateNotice(reply) {
+  const [first, last] = [momentOf(reply.from, false), momentOf(reply.until, true)].map(moment => moment?.toLocaleDateString(undefined, { dateStyle: "full" }));
+  const end = last ? `through ${last}` : "until you turn it off";
+  if (reply.state === "on")
+    return notice("good", `Your reply is on ${end}.`);
+  if (reply.state === "scheduled")
+    return notice("good", `Your reply is scheduled from ${first} ${end}.`);
+  return notice("neutral", reply.state === "ended" ? `Your reply ended on ${last}. Choose new dates to use it again.` : "Your reply is off.");
+}
+
+/**
+ * @param {Data} reply as stored
+ * @param {Data} values of the form
+ */
+async function save(reply, { first, last, subject, text }) {
+  if (!text.trim())
+    throw invalid("Enter a message.");
+  if (last && last < String(localDay(new Date())))
+    throw invalid("The last day is in the past.");
+  if (first && last && last < first)
+    throw invalid("The last day is before the first day.");
+  await call("user vacation", {
+    address: me(), text, subject, interval: reply.interval, from: boundary(first, false, reply.from), until: boundary(last, true, reply.until),
+  });
+  toast("Your reply has been saved.");
+}
+
+/** @returns {Promise<boolean>} */
+function turnOff() {
+  return confirmAction({
+    title: "Turn off your reply?",
+    description: "Its text and dates will be deleted.",
+    submit: "Turn off",
+    action: () => call("user vacation", { address: me(), off: true }),
+  });
+}
+
+/** @type {import("../lib/shell.js").Screen} */
+export const outOfOfficeScreen = {
+  id: "out-of-office",
+  title: "Out of office",
+  render: () => page({ title: "Out of office", description: "Answer mail automatically while you are away. Mailing lists and spam get no reply." },
+    loaded(async reload => {
+      const reply = await call("user vacation", { address: me() });
+      return card({}, stateNotice(reply), form({
+        fields: [
+          { name: "first", label: "First day", type: "date", value: localDay(momentOf(reply.from, false)), help: "Leave empty to start now." },
+          { name: "last", label: "Last day", type: "date", value: localDay(momentOf(reply.until, true)), help: "Leave empty to reply until you turn it off." },
+          { name: "subject", label: "Subject", value: reply.subject, help: "Leave empty to use the subject of the sender's message." },
+          { name: "text", label: "Message", type: "textarea", required: true, value: reply.text,
+            help: (reply.interval ?? "7d") === "7d" && "Each sender gets it at most once a week." },
+        ],
+        submit: reply.state === "off" ? "Turn on" : "Save",
+        actions: reply.state !== "off" && button("Turn off", async () => await turnOff() && reload()),
+        onSubmit: values => save(reply, values).then(reload),
+      }));
+    })),
+};

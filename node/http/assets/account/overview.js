@@ -1,0 +1,69 @@
+// The first screen: storage, and the state of the account's settings.
+
+import { call, session } from "../lib/api.js";
+import { badge, card, columns, empty, loaded, meter, notice, page, stack, table } from "../lib/components.js";
+import { h } from "../lib/dom.js";
+import { bytes, count, number } from "../lib/format.js";
+import { folderName, link, me } from "./common.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+
+const FOLDERS_SHOWN = 8;
+const NEARLY_FULL = 0.9;
+
+/**
+ * @param {Data} user
+ * @returns {HTMLElement}
+ */
+function storage(user) {
+  const share = Math.max(user.quota ? user.used / user.quota : 0, user.quota_messages ? user.messages / user.quota_messages : 0);
+  const advice = "Delete mail that you no longer need and empty the trash, or ask your administrator for more space.";
+  return card({ title: "Storage" },
+    share >= 1 ? notice("danger", `Your mailbox is full, so new mail cannot arrive. ${advice}`) :
+      share >= NEARLY_FULL && notice("warning", `Your mailbox is almost full. ${advice}`),
+    h("p", {}, h("span", { class: "strong" }, user.quota ? `${bytes(user.used)} of ${bytes(user.quota)} used` : `${bytes(user.used)} used`),
+      h("span", { class: "muted" }, user.quota_messages ? ` · ${number(user.messages)} of ${count(user.quota_messages, "message")}` :
+        ` · ${count(user.messages, "message")}`)),
+    user.quota > 0 && meter("Storage used", user.used, user.quota));
+}
+
+/**
+ * @param {Data[]} mailboxes
+ * @returns {HTMLElement}
+ */
+function largestFolders(mailboxes) {
+  const largest = mailboxes.filter(item => item.messages > 0).sort((a, b) => b.bytes - a.bytes).slice(0, FOLDERS_SHOWN);
+  return card({ title: "Largest folders" }, table("Largest folders", [
+    { title: "Folder", cell: item => folderName(item.name) },
+    { title: "Messages", kind: "number", cell: item => number(item.messages) },
+    { title: "Size", kind: "number", cell: item => bytes(item.bytes) },
+  ], largest, empty("You have no mail yet", link("Set up a mail app", "setup"))));
+}
+
+/**
+ * @param {Data} user
+ * @returns {HTMLElement}
+ */
+function settings(user) {
+  const state = (/** @type {unknown} */ on) => on ? badge("On", "good") : badge("Off");
+  const entry = (/** @type {HTMLElement} */ title, /** @type {import("../lib/dom.js").Content} */ value) =>
+    h("div", {}, h("dt", {}, title), h("dd", {}, value));
+  return card({ title: "Settings" }, h("dl", { class: "states" },
+    entry(link("Out of office", "out-of-office"), user.vacation === "scheduled" ? badge("Scheduled", "good") : state(user.vacation === "on")),
+    entry(link("Forwarding", "forwarding"), user.forward ? `To ${user.forward.join(", ")}` : state(false)),
+    entry(link("Filters", "filters"), state(user.script)),
+    entry(link("Two-step verification", "two-step"), state(session().totp))));
+}
+
+/** @type {import("../lib/shell.js").Screen} */
+export const overviewScreen = {
+  id: "overview",
+  title: "Overview",
+  render: () => page({ title: "Overview", description: [session().name, me()].filter(Boolean).join(" · ") }, loaded(async () => {
+    const [user, { mailboxes }] = await Promise.all([call("user show", { address: me() }), call("mailbox list", { user: me() })]);
+    return stack(
+      user.state === "no-sending" && notice("danger", "Your account cannot send mail at the moment. Contact your administrator."),
+      storage(user),
+      columns(largestFolders(mailboxes), settings(user)));
+  })),
+};
