@@ -1,0 +1,143 @@
+// A domain's page: the DNS records to publish, their live check, and the DKIM keys.
+
+import { call, can } from "../lib/api.js";
+import { badge, button, card, copyable, errorNotice, loaded, notice, sentence, spinner, stack, table } from "../lib/components.js";
+import { inform } from "../lib/dialogs.js";
+import { fill, h } from "../lib/dom.js";
+import { count } from "../lib/format.js";
+import { destroy, edit, report, stateBadge, twoLines } from "./shared.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+/** @typedef {import("./shared.js").Reload} Reload */
+/** @typedef {{name: string, type: string, value: string}} DnsRecord */
+
+/** @type {Record<string, [string, import("../lib/components.js").Tone]>} the worst first */
+const STATES = {
+  wrong: ["Wrong", "danger"],
+  missing: ["Missing", "warning"],
+  unknown: ["No answer", "warning"],
+  right: ["Correct", "good"],
+  note: ["Note", "neutral"],
+};
+
+/**
+ * @param {string} line of a zone file
+ * @returns {DnsRecord[]} none for a comment. The strings of a TXT record are joined, as the forms of DNS providers expect.
+ */
+function parseRecord(line) {
+  const [, name, type, data] = /^(\S+)\. IN (\w+) (.*)$/.exec(line) ?? [];
+  return name ? [{ name, type, value: type === "TXT" ? data.slice(1, -1).replaceAll("\" \"", "") : data }] : [];
+}
+
+/**
+ * @param {Data} a
+ * @param {Data} b
+ * @returns {boolean}
+ */
+function sameRecord(a, b) {
+  return a.name === b.name && a.type === b.type;
+}
+
+/**
+ * @param {DnsRecord[]} records
+ * @param {Data[]} findings
+ * @returns {HTMLElement}
+ */
+function recordsTable(records, findings) {
+  const rows = records.map(record => {
+    const own = findings.filter(finding => sameRecord(finding, record));
+    const state = Object.keys(STATES).find(key => own.some(finding => finding.state === key));
+    return { ...record, state, remarks: own.filter(finding => finding.state !== "right").map(finding => h("p", {}, sentence(finding.what))) };
+  });
+  return h("div", { class: "records" }, table("DNS records", [
+    { title: "Type", cell: record => record.type, kind: "nowrap" },
+    { title: "Name", cell: record => copyable(record.name, `name ${record.name}`) },
+    { title: "Value", cell: record => twoLines(copyable(record.value, `${record.type} value of ${record.name}`), record.remarks.length > 0 && record.remarks) },
+    { title: "In DNS", cell: record => record.state && stateBadge(STATES, record.state), kind: "nowrap" },
+  ], rows));
+}
+
+/**
+ * @param {Data} check
+ * @returns {HTMLElement}
+ */
+function summary({ missing, wrong, unknown }) {
+  const problems = [missing && `${count(missing, "record is", "records are")} missing`, wrong && `${count(wrong, "record is", "records are")} wrong`,
+    unknown && `${count(unknown, "check")} got no answer`].filter(Boolean);
+  return problems.length > 0 ? notice("warning", `${problems.join(", ")}. Changes in DNS can take some hours to appear.`)
+    : notice("good", "All DNS records that the domain needs are published.");
+}
+
+/**
+ * The records are shown at once, because the check can take many seconds.
+ * @param {string} name
+ * @param {string[]} lines of a zone file
+ * @returns {HTMLElement}
+ */
+function recordsCard(name, lines) {
+  const records = lines.flatMap(parseRecord);
+  const remarks = lines.filter(line => line.startsWith(";")).map(line => h("p", { class: "help" }, sentence(line.slice(1).trim())));
+  const status = h("div", { "aria-live": "polite" });
+  const results = stack(recordsTable(records, []));
+  async function check() {
+    fill(status, spinner("Checking DNS…"));
+    const result = await call("domain check", { name }).catch(error => void fill(status, errorNotice(error)));
+    if (!result)
+      return;
+    /** @type {Data[]} */
+    const findings = result.records;
+    const others = findings.filter(finding => !records.some(record => sameRecord(finding, record)));
+    fill(status, summary(result));
+    fill(results, recordsTable(records, findings), others.length > 0 && [h("h3", {}, "Other checks"), table("Other checks", [
+      { title: "Type", cell: finding => finding.type, kind: "nowrap" },
+      { title: "Finding", cell: finding => twoLines(finding.name, sentence(finding.what)) },
+      { title: "Result", cell: finding => stateBadge(STATES, finding.state), kind: "nowrap" },
+    ], others)]);
+  }
+  check();
+  const zoneFile = () => inform(`Zone file records of ${name}`, copyable(lines.join("\n"), "all records"));
+  const actions = [button("Show as zone file", zoneFile, { small: true }), button("Check again", check, { small: true })];
+  return card({ title: "DNS records", description: "Publish these records at the domain's DNS provider.", actions }, status, results, remarks);
+}
+
+/**
+ * @param {string} name
+ * @param {boolean} hasKeys
+ * @param {Reload} reload
+ * @returns {HTMLElement}
+ */
+function dkimCard(name, hasKeys, reload) {
+  const generate = async () => report(await call("domain sign", { name }), "Generated the DKIM keys. Publish their records.", reload);
+  const rotate = () => edit({
+    title: `Rotate the DKIM keys of ${name}?`,
+    description: "The present keys stay in use until the new ones are published. Remove the old records a week after that.",
+    fields: [],
+    submit: "Rotate keys",
+    onSubmit: () => call("domain sign", { name, rotate: true }),
+    done: "Generated new DKIM keys. Publish their records.",
+  }, reload);
+  const remove = () => destroy({
+    title: `Delete the DKIM keys of ${name}?`,
+    description: "Mail from this domain is no longer signed, so other servers may treat it as spam.",
+    submit: "Delete keys",
+    action: () => call("domain unsign", { name }),
+    done: "Deleted the DKIM keys.",
+  }, reload);
+  const actions = can("domain sign") && (hasKeys ? [button("Rotate keys", rotate, { small: true }), button("Delete keys", remove, { kind: "danger", small: true })]
+    : button("Generate keys", generate, { kind: "primary", small: true }));
+  const description = hasKeys ? [badge("On", "good"), " Outgoing mail is signed with each key as soon as its record is published."]
+    : [badge("Off", "warning"), " Outgoing mail is not signed, so other servers may treat it as spam."];
+  return card({ title: "DKIM signing", description, actions });
+}
+
+/**
+ * @param {string} name
+ * @returns {HTMLElement}
+ */
+export function dnsTab(name) {
+  return loaded(async reload => {
+    /** @type {string[]} */
+    const lines = (await call("domain dns", { name })).records.map((/** @type {Data} */ item) => item.record);
+    return [dkimCard(name, lines.flatMap(parseRecord).some(record => record.name.includes("._domainkey.")), reload), recordsCard(name, lines)];
+  });
+}

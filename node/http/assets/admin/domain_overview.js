@@ -1,0 +1,167 @@
+// A domain's page: usage, limits, special addresses, other names, suspension and removal.
+
+import { call, can } from "../lib/api.js";
+import { badge, button, card, columns, facts, figures, loaded, notice, stack } from "../lib/components.js";
+import { h } from "../lib/dom.js";
+import { bytes, number } from "../lib/format.js";
+import { href, navigate } from "../lib/shell.js";
+import { actionsCard, canAs, destroy, edit, muted, protocolsCard, report } from "./shared.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+/** @typedef {import("./shared.js").Reload} Reload */
+
+/**
+ * @param {Data} domain
+ * @returns {HTMLElement}
+ */
+export function domainState({ state, full }) {
+  return state !== "active" ? badge("Suspended", "danger") : full ? badge("Full", "warning") : badge("Active", "good");
+}
+
+/**
+ * @param {Data} domain
+ * @returns {string}
+ */
+export function usersOf({ users, max_users }) {
+  return max_users ? `${number(users)} of ${number(max_users)}` : number(users);
+}
+
+/**
+ * @param {Data} domain
+ * @param {Reload} reload
+ * @returns {HTMLElement}
+ */
+function limitsCard(domain, reload) {
+  const change = () => edit({
+    title: `Limits of ${domain.name}`,
+    description: "An empty field means no limit. A limit below the present usage deletes nothing.",
+    fields: [
+      { name: "quota", label: "Storage for all users", type: "size", value: domain.quota || undefined, help: "Such as 50 GB." },
+      { name: "user_quota", label: "Quota of new users", type: "size", value: domain.user_quota || undefined },
+      { name: "max_users", label: "Number of users", type: "number", value: domain.max_users || undefined },
+      { name: "rate", label: "Remote recipients per hour", type: "number", value: domain.rate || undefined },
+    ],
+    submit: "Save",
+    onSubmit: values => call("domain limit", { name: domain.name, ...Object.fromEntries(Object.entries(values).map(([key, value]) => [key, value ?? 0])) }),
+    done: "Saved the limits.",
+  }, reload);
+  return card({ title: "Limits", actions: canAs("domain limit", "administrator") && button("Change", change, { small: true, label: "Change limits" }) }, facts([
+    ["Storage", domain.quota ? bytes(domain.quota) : muted("No limit")],
+    ["Quota of new users", domain.user_quota ? bytes(domain.user_quota) : muted("No limit")],
+    ["Users", domain.max_users ? number(domain.max_users) : muted("No limit")],
+    ["Sending", domain.rate ? [`${number(domain.rate)} recipients per hour`, muted(` (${number(domain.sent)} used)`)] : muted("No limit")],
+  ]));
+}
+
+/**
+ * @param {Data} domain
+ * @param {Reload} reload
+ * @returns {HTMLElement}
+ */
+function addressesCard({ name, postmaster, catch_all }, reload) {
+  const setPostmaster = () => edit({
+    title: `Postmaster of ${name}`,
+    fields: [{ name: "address", label: `Who gets the mail for postmaster@${name}`, type: "email", value: postmaster[0], help: "Empty: the default of the cluster." }],
+    submit: "Save",
+    onSubmit: ({ address = "default" }) => call("domain postmaster", { name, address }),
+    done: "Saved the postmaster.",
+  }, reload);
+  const setCatchAll = () => edit({
+    title: `Catch-all of ${name}`,
+    fields: [{ name: "address", label: "Who gets the mail for unknown addresses", type: "email", value: catch_all, help: "Empty: such mail is rejected." }],
+    submit: "Save",
+    onSubmit: ({ address = "none" }) => call("domain add", { name, catch_all: address }),
+    done: "Saved the catch-all.",
+  }, reload);
+  const value = (/** @type {import("../lib/dom.js").Content} */ text, /** @type {HTMLElement | false} */ change) => h("div", { class: "action" }, h("span", {}, text), change);
+  return card({ title: "Special addresses" }, facts([
+    ["Postmaster", value(postmaster.join(", ") || muted("Cluster default"),
+      can("domain postmaster") && button("Change", setPostmaster, { small: true, label: "Change postmaster" }))],
+    ["Catch-all", value(catch_all || muted("None"), can("domain add") && button("Change", setCatchAll, { small: true, label: "Change catch-all" }))],
+  ]));
+}
+
+/**
+ * @param {Data} domain
+ * @param {Reload} reload
+ * @returns {HTMLElement}
+ */
+function domainAliasesCard(domain, reload) {
+  const add = () => edit({
+    title: `Add an alias of ${domain.name}`,
+    fields: [{ name: "name", label: "Domain alias", type: "email", required: true, placeholder: "example.net" }],
+    submit: "Add",
+    onSubmit: ({ name }) => call("domain alias add", { name, domain: domain.name }),
+    done: "Added the domain alias.",
+  }, reload);
+  const remove = (/** @type {string} */ name) => destroy({
+    title: `Stop accepting mail for ${name}?`,
+    description: "Its DKIM keys are deleted. Users and their mail are not affected.",
+    submit: "Remove domain alias",
+    action: () => call("domain alias remove", { name }),
+    done: `Removed ${name}.`,
+  }, reload);
+  /** @type {string[]} */
+  const names = domain.domain_aliases;
+  const actions = can("domain alias add") && button("Add", add, { small: true, label: "Add domain alias" });
+  return card({ title: "Domain aliases", description: "Other names at which all addresses of this domain also exist.", actions },
+    names.length === 0 && muted("None"),
+    names.map(name => h("div", { class: "action" }, h("a", { href: href("domains", name, "dns") }, name),
+      can("domain alias remove") && button("Remove", () => remove(name), { small: true, label: `Remove ${name}` }))));
+}
+
+/**
+ * @param {Data} domain
+ * @param {Reload} reload
+ * @returns {HTMLElement | false}
+ */
+function suspendOrRemoveCard({ name, state }, reload) {
+  const suspend = () => edit({
+    title: `Suspend ${name}?`,
+    description: "Its users can no longer log in or send, and their sessions are closed. Nothing is deleted.",
+    fields: [{ name: "defer_mail", label: "Also reject incoming mail temporarily", type: "checkbox", help: "Senders give up after some days." }],
+    submit: "Suspend",
+    kind: "danger",
+    onSubmit: values => call("domain suspend", { name, ...values }),
+    done: `Suspended ${name}.`,
+  }, reload);
+  const resume = async () => report(await call("domain resume", { name }), `${name} is active again.`, reload);
+  const remove = () => destroy({
+    title: `Remove ${name}?`,
+    description: "The cluster stops accepting mail for it. Remove its users, aliases and domain aliases first.",
+    typeToConfirm: name,
+    submit: "Remove domain",
+    action: () => call("domain remove", { name }),
+    done: `Removed ${name}.`,
+  }, () => navigate("domains"));
+  return actionsCard("Suspend or remove", [
+    can("domain suspend") && state === "active" && ["Stop all logins and sending.", button("Suspend domain", suspend, { small: true })],
+    can("domain resume") && state !== "active" && ["Allow logins and sending again.", button("Resume domain", resume, { small: true })],
+    can("domain remove") && ["Stop accepting its mail.", button("Remove domain", remove, { kind: "danger", small: true })],
+  ]);
+}
+
+/**
+ * @param {string} name
+ * @returns {HTMLElement}
+ */
+export function overviewTab(name) {
+  return loaded(async reload => {
+    const domain = await call("domain show", { name });
+    const mail = domain.state === "suspended" ? "still delivered" : "rejected temporarily";
+    return [
+      domain.name !== name && notice("neutral", `${name} is a name of the domain ${domain.name}, which is shown here.`),
+      domain.state !== "active" && notice("warning", `This domain is suspended: its users cannot log in or send. Incoming mail is ${mail}.`),
+      domain.full && notice("warning", "This domain has reached its storage limit, so its users receive no new mail."),
+      figures([
+        ["Users", h("a", { "href": href("users", domain.name), "aria-label": `${usersOf(domain)} users` }, usersOf(domain))],
+        ["Aliases", h("a", { "href": href("aliases", domain.name), "aria-label": `${number(domain.aliases)} aliases` }, number(domain.aliases))],
+        ["Messages", number(domain.messages)],
+        ["Storage", [bytes(domain.used), domain.quota > 0 && h("small", {}, ` of ${bytes(domain.quota)}`)]],
+      ]),
+      columns(
+        stack(limitsCard(domain, reload), protocolsCard("domain protocols", { name: domain.name }, canAs("domain protocols", "administrator"))),
+        stack(addressesCard(domain, reload), domainAliasesCard(domain, reload), suspendOrRemoveCard(domain, reload))),
+    ];
+  });
+}

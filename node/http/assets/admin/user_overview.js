@@ -1,0 +1,180 @@
+// A user's page: state, storage, retention, renaming and removal.
+
+import { call, can } from "../lib/api.js";
+import { badge, button, card, columns, facts, notice } from "../lib/components.js";
+import { formDialog } from "../lib/dialogs.js";
+import { bytes, count, number, time } from "../lib/format.js";
+import { navigate } from "../lib/shell.js";
+import { actionsCard, canAs, destroy, edit, muted, report, stateBadge, storage } from "./shared.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+/** @typedef {import("./shared.js").Reload} Reload */
+
+/** @type {Record<string, [string, import("../lib/components.js").Tone]>} */
+export const USER_STATES = {
+  "active": ["Active", "good"],
+  "no-sending": ["Sending suspended", "warning"],
+  "no-login": ["Locked", "danger"],
+  "locked": ["Locked, mail refused", "danger"],
+};
+
+/**
+ * @param {Data} user
+ * @param {Reload} reload
+ */
+function lock({ address }, reload) {
+  return edit({
+    title: `Lock ${address}?`,
+    description: "The user's sessions are closed at once. You can unlock the user at any time.",
+    fields: [{ name: "what", label: "What to stop", type: "select", options: [
+      ["", "Logins (mail is still received)"],
+      ["only_sending", "Sending only"],
+      ["refuse_mail", "Logins and incoming mail"],
+    ] }],
+    submit: "Lock",
+    kind: "danger",
+    onSubmit: ({ what }) => call("user lock", { address, ...(what && { [what]: true }) }),
+    done: `Locked ${address}.`,
+  }, reload);
+}
+
+/**
+ * @param {Data} user
+ * @param {Reload} reload
+ * @returns {HTMLElement}
+ */
+function accountCard(user, reload) {
+  const { address } = user;
+  const changeName = () => edit({
+    title: "Display name",
+    fields: [{ name: "name", label: "Display name", value: user.name, keepEmpty: true }],
+    submit: "Save",
+    onSubmit: values => call("user name", { address, ...values }),
+    done: "Saved the display name.",
+  }, reload);
+  const unlock = async () => report(await call("user unlock", { address }), `Unlocked ${address}.`, reload);
+  const actions = [
+    canAs("user name", "domain-administrator") && button("Change name", changeName, { small: true }),
+    user.state !== "active" && can("user unlock") && button("Unlock", unlock, { small: true }),
+    ["active", "no-sending"].includes(user.state) && can("user lock") && button("Lock", () => lock(user, reload), { small: true }),
+  ];
+  return card({ title: "Account", actions }, facts([
+    ["Display name", user.name || muted("None")],
+    ["State", [stateBadge(USER_STATES, user.state), user.directory?.locked_by_sync && muted(" by the directory sync")]],
+    user.source === "directory" && ["Managed by", "The LDAP directory"],
+    ["Created", time(user.created_ms)],
+    ["Last login", time(user.last_login_ms) || muted("Never")],
+    ["Forwards to", user.forward?.join(", ")],
+    ["Filter script", user.script],
+  ]));
+}
+
+/**
+ * @param {Data} user
+ * @param {Reload} reload
+ * @returns {HTMLElement}
+ */
+function storageCard(user, reload) {
+  const change = () => edit({
+    title: "Quota",
+    description: "A quota below the present usage deletes nothing, but new mail is rejected.",
+    fields: [
+      { name: "quota", label: "Storage quota", type: "size", value: user.quota, required: true, help: "Such as 10 GB. 0: no limit." },
+      canAs("user quota", "administrator") &&
+        { name: "messages", label: "Message limit", help: "A number, 0 for no separate limit, or “default”. Empty: unchanged." },
+    ],
+    submit: "Save",
+    onSubmit: values => call("user quota", { address: user.address, ...values }),
+    done: "Saved the quota.",
+  }, reload);
+  return card({ title: "Storage", actions: can("user quota") && button("Change quota", change, { small: true }) }, facts([
+    ["Used", storage(user.address, user)],
+    !user.quota && ["Quota", muted("No limit")],
+    ["Messages", user.quota_messages ? `${number(user.messages)} of ${number(user.quota_messages)}` : number(user.messages)],
+  ]));
+}
+
+/**
+ * @param {Data} user
+ * @param {Reload} reload
+ * @returns {HTMLElement}
+ */
+function retentionCard(user, reload) {
+  const { address } = user;
+  const days = parseInt(user.retention, 10);
+  const own = user.retention.includes("own");
+  const change = () => edit({
+    title: "Retention of deleted mail",
+    description: "A shorter period permanently purges older deleted mail at once, unless the user is on legal hold.",
+    fields: [{ name: "days", label: "Days", type: "number", value: own ? days : undefined, help: "Empty: the setting deleted.days." }],
+    submit: "Save",
+    onSubmit: values => call("user retention", { address, days: String(values.days ?? "default") }),
+    done: "Saved the retention period.",
+  }, reload);
+  const hold = () => edit({
+    title: `Place ${address} on legal hold?`,
+    description: "Everything that is deleted from the account is retained, and the user cannot be removed. The user is not notified.",
+    fields: [],
+    submit: "Place on hold",
+    onSubmit: () => call("user hold", { address }),
+    done: `${address} is on legal hold.`,
+  }, reload);
+  const release = () => destroy({
+    title: `Release the legal hold on ${address}?`,
+    description: "Deleted mail that is past its retention period is purged permanently.",
+    submit: "Release hold",
+    action: () => call("user release", { address }),
+    done: "Released the legal hold.",
+  }, reload);
+  const actions = [
+    can("user retention") && button("Change retention", change, { small: true }),
+    user.held ? can("user release") && button("Release hold", release, { small: true }) : can("user hold") && button("Place on hold", hold, { small: true }),
+  ];
+  return card({ title: "Deleted mail", actions }, facts([
+    ["Retained", `${count(user.deleted_messages, "message")}, ${bytes(user.deleted)}`],
+    ["Retention", [count(days, "day"), !own && muted(" (default)")]],
+    ["Legal hold", user.held ? badge("On hold", "warning") : muted("No")],
+  ]));
+}
+
+/** @param {string} old */
+async function rename(old) {
+  const result = await formDialog({
+    title: `Rename ${old}`,
+    description: "Mail, password and shares stay. The user's sessions are closed, and the new address becomes the login name.",
+    fields: [
+      { name: "address", label: "New address", type: "email", required: true, value: old },
+      { name: "alias", label: "Keep the old address as an alias", type: "checkbox", value: true },
+    ],
+    submit: "Rename",
+    onSubmit: ({ address, alias }) => call("user rename", { old, new: address, no_alias: !alias }),
+  });
+  await report(result, `Renamed ${old}.`, () => navigate("users", result.new));
+}
+
+/** @param {Data} user */
+function remove({ address, messages }) {
+  return destroy({
+    title: `Remove ${address}?`,
+    description: `This permanently deletes the user, their ${count(messages, "message")} and their retained deleted mail.`,
+    typeToConfirm: address,
+    submit: "Remove user",
+    action: () => call("user remove", { address }),
+    done: `Removed ${address}.`,
+  }, () => navigate("users"));
+}
+
+/**
+ * @param {Data} user the result of "user show"
+ * @param {Reload} reload
+ * @returns {import("../lib/dom.js").Content}
+ */
+export function overviewTab(user, reload) {
+  return [
+    user.domain_suspended && notice("warning", "The domain is suspended, so this user cannot log in or send mail."),
+    columns(accountCard(user, reload), storageCard(user, reload), retentionCard(user, reload), actionsCard("Rename or remove", [
+      can("user rename") && ["Change the address, and keep all mail.", button("Rename user", () => rename(user.address), { small: true })],
+      can("user remove") && ["Delete the user and all mail.", button("Remove user", () => remove(user), { kind: "danger", small: true })],
+    ])),
+  ];
+}

@@ -1,0 +1,135 @@
+// A user's page: password, second factor, app passwords and protocols.
+
+import { call, can } from "../lib/api.js";
+import { badge, button, card, columns, copyable, empty, facts, loaded, row, stack, table } from "../lib/components.js";
+import { formDialog, inform } from "../lib/dialogs.js";
+import { h } from "../lib/dom.js";
+import { number, time } from "../lib/format.js";
+import { PROTOCOLS, canAs, destroy, edit, muted, protocolsCard } from "./shared.js";
+
+/** @typedef {import("../lib/api.js").Data} Data */
+/** @typedef {import("./shared.js").Reload} Reload */
+
+/** @type {import("../lib/forms.js").Field[]} */
+export const NEW_PASSWORD_FIELDS = [
+  { name: "password", label: "Password", type: "password", required: true },
+  { name: "again", label: "Repeat the password", type: "password", required: true, repeats: "password" },
+];
+
+/**
+ * @param {string} title
+ * @param {Data} link the result of "user invite" or "user reset-link"
+ */
+export function showLink(title, link) {
+  return inform(title,
+    h("p", {}, `Give this link to the owner of ${link.address}. Anyone who has it can set the password.`),
+    copyable(link.url ?? location.origin + link.path, "link"),
+    h("p", { class: "help" }, `It works once, until ${time(link.expires_ms)}, and is not shown again.`));
+}
+
+/**
+ * @param {Data} user
+ * @returns {HTMLElement}
+ */
+function passwordCard({ address, source }) {
+  if (source === "directory")
+    return card({ title: "Password", description: "The LDAP directory checks this user's password. Change it there." });
+  const setPassword = () => edit({
+    title: `Set the password of ${address}`,
+    description: "This closes the user's sessions.",
+    fields: NEW_PASSWORD_FIELDS,
+    submit: "Set password",
+    onSubmit: values => call("user passwd", { address, ...values }),
+    done: "Changed the password.",
+  }, () => {});
+  const resetLink = async () => showLink("Reset link", await call("user reset-link", { address }));
+  const description = can("user reset-link") ? "With a reset link, the user chooses a new password that you never see." : "Stored in this cluster, as a hash.";
+  return card({ title: "Password", description }, can("user passwd") && row(
+    can("user reset-link") && button("Create reset link", resetLink, { small: true }),
+    button("Set password", setPassword, { small: true })));
+}
+
+/**
+ * @param {string} address
+ * @returns {HTMLElement}
+ */
+function secondFactorCard(address) {
+  return card({ title: "Two-step verification" }, loaded(async reload => {
+    const totp = await call("user totp show", { address });
+    const remove = () => destroy({
+      title: `Turn off two-step verification for ${address}?`,
+      description: "The password alone is then enough to sign in. Make sure that the request really comes from this user.",
+      submit: "Turn off",
+      action: () => call("user totp remove", { address }),
+      done: "Turned off two-step verification.",
+    }, reload);
+    return [
+      facts([
+        ["State", totp.enabled ? badge("On", "good") : [badge("Off"), muted(" Users turn it on in self-service.")]],
+        ["Last used", time(totp.last_used_ms)],
+        totp.enabled && ["Recovery codes", `${number(totp.recovery_codes_left)} left`],
+        totp.failures > 0 && ["Wrong codes", `${number(totp.failures)} in a row`],
+      ]),
+      totp.enabled && canAs("user totp remove", "helpdesk") && row(button("Turn off", remove, { kind: "danger", small: true })),
+    ];
+  }));
+}
+
+/**
+ * @param {string} address
+ * @param {Reload} reload
+ */
+async function addAppPassword(address, reload) {
+  const result = await formDialog({
+    title: "Add an app password",
+    fields: [
+      { name: "name", label: "Device or program", required: true },
+      { name: "protocol", label: "Valid for", type: "select", options: [["", "All protocols"], ...Object.entries(PROTOCOLS)] },
+      { name: "expires", label: "Expires", type: "select", options: [["", "Never"], ["30d", "In 30 days"], ["90d", "In 90 days"], ["365d", "In a year"]] },
+    ],
+    submit: "Add",
+    onSubmit: ({ name, protocol, expires }) => call("user app-password add", { address, name, protocols: protocol && [protocol], expires }),
+  });
+  if (!result)
+    return;
+  await inform(`App password for ${result.name}`, h("p", {}, "Copy the password now. It is not shown again."), copyable(result.password, "password"));
+  await reload();
+}
+
+/**
+ * @param {string} address
+ * @returns {HTMLElement}
+ */
+function appPasswordsCard(address) {
+  const area = loaded(async reload => {
+    const revoke = (/** @type {string} */ name) => destroy({
+      title: `Revoke the app password ${name}?`,
+      description: "Mail clients that use it are disconnected.",
+      submit: "Revoke",
+      action: () => call("user app-password remove", { address, name }),
+      done: "Revoked the app password.",
+    }, reload);
+    return table("App passwords", [
+      { title: "Name", cell: item => [item.name, " ", item.state === "expired" && badge("Expired", "warning")] },
+      { title: "Protocols", cell: item => item.protocols.map((/** @type {string} */ name) => PROTOCOLS[name]).join(", ") },
+      { title: "Last used", cell: item => time(item.last_used_ms) || muted("Never"), kind: "nowrap" },
+      { title: "Expires", cell: item => time(item.expires_ms) || muted("Never"), kind: "nowrap" },
+      { title: "Actions", kind: "actions", cell: ({ name }) =>
+        canAs("user app-password remove", "helpdesk") && button("Revoke", () => revoke(name), { small: true, label: `Revoke ${name}` }) },
+    ], (await call("user app-password list", { address })).app_passwords, empty("No app passwords"));
+  });
+  const add = canAs("user app-password add", "domain-administrator") && button("Add app password", () => addAppPassword(address, area.reload), { small: true });
+  return card({ title: "App passwords", description: "Separate passwords for single devices and programs.", actions: add }, area);
+}
+
+/**
+ * @param {Data} user the result of "user show"
+ * @returns {import("../lib/dom.js").Content}
+ */
+export function securityTab(user) {
+  const { address } = user;
+  return [
+    columns(stack(passwordCard(user), secondFactorCard(address)), protocolsCard("user protocols", { address }, canAs("user protocols", "domain-administrator"))),
+    appPasswordsCard(address),
+  ];
+}

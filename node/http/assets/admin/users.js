@@ -1,0 +1,113 @@
+// The list of users, and the frame of a user's page.
+
+import { call, can } from "../lib/api.js";
+import { button, card, empty, loaded, page, pagedTable, row, searchBox, tabs } from "../lib/components.js";
+import { formDialog } from "../lib/dialogs.js";
+import { h } from "../lib/dom.js";
+import { time } from "../lib/format.js";
+import { href, navigate } from "../lib/shell.js";
+import { domainFilter, muted, report, stateBadge, storage, twoLines } from "./shared.js";
+import { mailTab } from "./user_mail.js";
+import { USER_STATES, overviewTab } from "./user_overview.js";
+import { NEW_PASSWORD_FIELDS, securityTab, showLink } from "./user_security.js";
+import { sessionsTab } from "./user_sessions.js";
+
+/** @typedef {import("../lib/forms.js").Field} Field */
+
+const PAGE_SIZE = 50;
+
+const TABS = [
+  { id: "", label: "Overview", render: overviewTab },
+  { id: "security", label: "Security", render: securityTab },
+  { id: "mail", label: "Mail", render: mailTab },
+  { id: "sessions", label: "Sessions", render: sessionsTab },
+];
+
+/** @type {import("../lib/components.js").Column[]} */
+const COLUMNS = [
+  { title: "User", cell: user => twoLines(h("a", { href: href("users", user.address) }, user.address), user.name) },
+  { title: "State", cell: user => stateBadge(USER_STATES, user.state) },
+  { title: "Storage", cell: user => storage(user.address, user), kind: "nowrap" },
+  { title: "Last login", cell: user => time(user.last_login_ms) || muted("Never"), kind: "nowrap" },
+];
+
+/**
+ * @param {string | undefined} domain
+ * @returns {Field[]}
+ */
+function newUserFields(domain) {
+  return [
+    { name: "address", label: "Email address", type: "email", required: true, placeholder: `name@${domain ?? "example.org"}` },
+    { name: "name", label: "Display name" },
+    { name: "quota", label: "Storage quota", type: "size", help: "Such as 10 GB. Empty: the default of the domain." },
+  ];
+}
+
+/** @param {string | undefined} domain */
+async function addUser(domain) {
+  const result = await formDialog({
+    title: "Add a user",
+    fields: [...newUserFields(domain), ...NEW_PASSWORD_FIELDS],
+    submit: "Add user",
+    onSubmit: values => call("user add", values),
+  });
+  await report(result, `Added ${result?.address}.`, () => navigate("users", result.address));
+}
+
+/** @param {string | undefined} domain */
+async function inviteUser(domain) {
+  const link = await formDialog({
+    title: "Invite a user",
+    description: "This adds the user, and gives you a link with which they choose their own password.",
+    fields: newUserFields(domain),
+    submit: "Create invitation",
+    onSubmit: values => call("user invite", values),
+  });
+  if (!link)
+    return;
+  await showLink("Invitation", link);
+  navigate("users", link.address);
+}
+
+/**
+ * @param {string | undefined} domain
+ * @returns {HTMLElement}
+ */
+function listPage(domain) {
+  let search = "";
+  const list = loaded(() => {
+    const query = { domain, search: search || undefined, limit: PAGE_SIZE };
+    const whenEmpty = search ? empty("No user matches", "The search looks at addresses and display names.")
+      : empty("No users yet", can("user add") && "Add or invite the first one.");
+    return pagedTable("Users", COLUMNS, after => call("user list", { ...query, after }), "users", whenEmpty);
+  });
+  const box = searchBox("Search users", text => {
+    search = text;
+    list.reload();
+  });
+  const actions = [
+    can("user invite") && button("Invite user", () => inviteUser(domain)),
+    can("user add") && button("Add user", () => addUser(domain), { kind: "primary" }),
+  ];
+  return page({ title: "Users", actions }, card({}, row(box, domainFilter("users", domain)), list));
+}
+
+/**
+ * @param {string} address
+ * @param {string | undefined} tabId
+ * @returns {HTMLElement}
+ */
+function userPage(address, tabId) {
+  const current = TABS.find(tab => tab.id === tabId) ?? TABS[0];
+  return page({ title: address, back: { label: "Users", href: href("users") } },
+    tabs("User", TABS.map(tab => ({ label: tab.label, href: href("users", address, tab.id), current: tab === current }))),
+    loaded(async reload => current.render(await call("user show", { address }), reload)));
+}
+
+/** @type {import("../lib/shell.js").Screen} #/users, #/users/DOMAIN and #/users/ADDRESS/TAB */
+export const usersScreen = {
+  id: "users",
+  title: "Users",
+  needs: "user list",
+  render: ([name, tab]) => name?.includes("@") ? userPage(name, tab) : listPage(name),
+};
