@@ -1,4 +1,5 @@
 #include "node/admin/admin.h"
+#include "node/admin/access.h"
 #include "node/admin/oidc.h"
 #include "node/admin/old_server.h"
 
@@ -9,10 +10,14 @@
 #include "node/admin/directory_sync.h"
 #include "node/admin/drain.h"
 #include "node/admin/app_passwords.h"
+#include "node/admin/health.h"
+#include "node/admin/backup_status.h"
+#include "node/admin/client_setup.h"
 #include "node/admin/hosted.h"
 #include "node/admin/mail_tools.h"
 #include "node/admin/refusal.h"
 #include "node/admin/rename.h"
+#include "node/admin/roles.h"
 #include "node/admin/sender_policy.h"
 #include "node/admin/sieve.h"
 #include "node/admin/reports.h"
@@ -30,6 +35,7 @@
 static admin_handler *handler_find(const char *verb)
 {
     const struct admin_handler_entry *tables[] = {
+        admin_health_handlers,
         admin_cluster_handlers,      admin_mail_handlers,      admin_dkim_handlers,
         admin_queue_handlers,        admin_session_handlers,   admin_backup_handlers,
         admin_import_handlers,       admin_trace_handlers,     admin_setting_handlers,
@@ -41,7 +47,9 @@ static admin_handler *handler_find(const char *verb)
         admin_old_server_handlers,   admin_rename_handlers,    admin_hosted_handlers,
         admin_sender_handlers,       admin_oidc_handlers,      admin_app_password_handlers,
         admin_totp_handlers,         admin_directory_handlers, admin_directory_sync_handlers,
-        admin_drain_handlers};
+        admin_token_handlers,        admin_role_handlers,      admin_link_handlers,
+        admin_branding_handlers,     admin_drain_handlers,     admin_backup_status_handlers,
+        admin_client_setup_handlers};
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
         for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
             if (strcmp(e->verb, verb) == 0)
@@ -232,6 +240,21 @@ static void args_ascii(const struct admin_request *r)
     }
 }
 
+/* False: the call has failed. */
+static bool call_authorize(struct admin_call *c)
+{
+    struct err_detail why;
+    if (!c->principal.local)
+        c->request.by[0] = '\0';
+    if (c->principal.role != ROLE_ADMINISTRATOR && !admin_needs_member(c))
+        return false;
+    int rc = access_check(c->host->services->store, &c->principal, &c->request, &why);
+    c->denied = rc != 0;
+    if (rc)
+        admin_fail(c, rc, NULL, "%s", why.text);
+    return rc == 0;
+}
+
 void admin_run(const struct admin_host *host, struct admin_client *client, const struct principal *actor,
                struct admin_request *request)
 {
@@ -252,7 +275,8 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     call->host = host;
     call->client = client;
     client->call = call;
-    run(call);
+    if (call_authorize(call))
+        run(call);
 }
 
 /* ---- what handlers go through ---- */
