@@ -38,5 +38,5 @@ export const backupsScreen = {
       ], result.backups, empty("No backup is on record", "Replication does not protect against the loss of the whole cluster.")))];
     }),
     card({ title: "Take a backup", description: "A backup is written to a directory of a node, so it is started on that node." },
-      copyable("mailctl backup /var/backups/merlion", "command"))),
+      copyable("mailctl backup /var/lib/merlion-backup --keep 14", "command"))),
 };
