@@ -93,6 +93,13 @@ static json_t *arg_schema(const struct admin_verb *verb, const struct admin_arg 
     return schema;
 }
 
+static json_t *result_schema(const struct admin_route *route)
+{
+    json_t *schema = checked(route_schema_parse(route->response));
+    json_object_set_new(json_object_get(schema, "properties"), "notes", route_schema_parse("[string]"));
+    return schema;
+}
+
 static void verb_describe(json_t *operation, const struct api_target *t)
 {
     const struct admin_verb *verb = t->verb;
@@ -116,8 +123,8 @@ static void verb_describe(json_t *operation, const struct api_target *t)
         json_object_set_new(operation, "description", json_string(verb->about));
     json_object_set_new(json_object_get(operation, "responses"), "200",
                         json_pack("{s:s, s:{s:{s:o}, s:{s:{s:s}}}}", "description", "The result.", "content",
-                                  "application/json", "schema", checked(route_schema_parse(t->route->response)),
-                                  "text/event-stream", "schema", "$ref", "#/components/schemas/Events"));
+                                  "application/json", "schema", result_schema(t->route), "text/event-stream", "schema",
+                                  "$ref", "#/components/schemas/Events"));
 }
 
 static void endpoint_describe(json_t *operation, const struct api_target *t)
