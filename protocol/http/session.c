@@ -325,14 +325,6 @@ static struct http_session *session_of(struct session *base)
     return (struct http_session *)(void *)base;
 }
 
-static size_t on_input(struct session *base, struct slice in)
-{
-    struct http_session *s = session_of(base);
-    if (in.n == 0 || base->blocked || base->closing)
-        return 0;
-    return s->state == STATE_BODY ? body_input(s, in) : head_input(s, in);
-}
-
 static void do_nothing(struct session *base)
 {
     (void)base;
@@ -347,6 +339,23 @@ static void on_timed_out(struct session *base)
         cut(s);
 }
 
+static bool is_overdue(struct http_session *s)
+{
+    return s->state != STATE_STREAMING && s->deadline_ms && now_ms(s) >= s->deadline_ms;
+}
+
+static size_t on_input(struct session *base, struct slice in)
+{
+    struct http_session *s = session_of(base);
+    if (in.n == 0 || base->blocked || base->closing)
+        return 0;
+    if (s->state != STATE_IDLE && is_overdue(s)) {
+        on_timed_out(base);
+        return in.n;
+    }
+    return s->state == STATE_BODY ? body_input(s, in) : head_input(s, in);
+}
+
 static void on_shutdown(struct session *base)
 {
     struct http_session *s = session_of(base);
@@ -357,12 +366,11 @@ static void on_shutdown(struct session *base)
         s->deadline_ms = now_ms(s) + HTTP_STREAM_GRACE_MS;
 }
 
-/* Deadlines do not depend on silence, so one that has passed allows none. */
+/* The host measures silence. Once a deadline has passed, the least of it is too much. */
 static int64_t on_idle_timeout_ms(struct session *base)
 {
     struct http_session *s = session_of(base);
-    bool is_overdue = s->state != STATE_STREAMING && s->deadline_ms && now_ms(s) >= s->deadline_ms;
-    return is_overdue ? 0 : s->options.idle_ms;
+    return is_overdue(s) ? 1 : s->options.idle_ms;
 }
 
 static void on_close(struct session *base)

@@ -28,7 +28,7 @@ struct shape {
 
 /* cost_mime.c, cost_text.c, cost_imap.c, cost_lines.c, cost_checks.c, cost_repair.c; each ends with a shape without name. */
 extern const struct shape shapes_mime[], shapes_text[], shapes_imap[], shapes_lines[], shapes_checks[], shapes_repair[];
-extern const struct shape shapes_conversion[], shapes_sieve[], shapes_managesieve[];
+extern const struct shape shapes_conversion[], shapes_sieve[], shapes_managesieve[], shapes_http[];
 /* These must also stay below STREAMED_MEMORY_MAX, which is less than their largest input. */
 extern const struct shape shapes_streamed[];
 enum { STREAMED_MEMORY_MAX = 448 * 1024 };

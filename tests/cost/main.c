@@ -81,9 +81,9 @@ static const struct shape planted = {"planted", 4000, 32000, planted_make, plant
 
 int main(int argc, char **argv)
 {
-    static const struct shape *const all[] = {shapes_mime,   shapes_text,       shapes_imap,     shapes_lines,
-                                              shapes_checks, shapes_repair,     shapes_streamed, shapes_conversion,
-                                              shapes_sieve,  shapes_managesieve};
+    static const struct shape *const all[] = {shapes_mime,   shapes_text,        shapes_imap,     shapes_lines,
+                                              shapes_checks, shapes_repair,      shapes_streamed, shapes_conversion,
+                                              shapes_sieve,  shapes_managesieve, shapes_http};
     bool verbose = argc > 1 && strcmp(argv[1], "-v") == 0;
     const char *only = argc > 1 + verbose ? argv[1 + verbose] : NULL;
     unsigned n = 0, failed = 0;

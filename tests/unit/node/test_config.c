@@ -107,6 +107,34 @@ static void test_good(void **state)
     config_free(&c);
 }
 
+static void test_web_surfaces(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *keys;
+        bool self_service, admin;
+        unsigned warnings;
+    } rows[] = {
+        {"tls = implicit\n", true, false, 0},
+        {"tls = none\n", false, false, 0},
+        {"tls = implicit\nadmin = yes\n", true, true, 0},
+        {"tls = implicit\nself_service = no\nadmin = yes\n", false, true, 0},
+        {"tls = none\nself_service = yes\n", true, false, 1},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct config *c;
+        struct err_detail e;
+        char text[300];
+        snprintf(text, sizeof text, MINIMAL "[listener w]\nprotocol = web\nlisten = [::]:443\n%s", rows[i].keys);
+        assert_int_equal(load(text, &c, &e), 0);
+        assert_int_equal(c->listeners[0].listener.self_service, rows[i].self_service);
+        assert_int_equal(c->listeners[0].listener.admin, rows[i].admin);
+        assert_int_equal(c->problem_n, rows[i].warnings);
+        assert_false(c->http_admin);
+        config_free(&c);
+    }
+}
+
 static void test_quorum_timeout(void **state)
 {
     (void)state;
@@ -163,6 +191,9 @@ static void test_bad(void **state)
          "address 1.2.3.4 port 5 is already used by [listener a]"},
         {MINIMAL "[listener a]\nprotocol=imap\nlisten=1.2.3.4:5\nproxy_trusted=1.2.3.4/99\n", ":9: proxy_trusted"},
         {MINIMAL LISTENER("a", "[::]:2"), ":8: [listener a] port 2 is reserved"},
+        {MINIMAL LISTENER("a", "[::]:25") "admin = yes\n", ":9: [listener a] admin requires protocol = web"},
+        {MINIMAL LISTENER("a", "[::]:25") "self_service = on\n", ":9: self_service = on: expected yes or no"},
+        {MINIMAL "[http]\nadmin = yes\n", ":7: [http] admin = yes requires listen"},
         {MINIMAL "[http]\nlisten = 127.0.0.1:1\n", ":7: [http] port 1 is reserved"},
         {MINIMAL LISTENER("a", "0.0.0.0:25") LISTENER("b", "[::]:25"),
          ":11: [listener b] address :: port 25 is already"},
@@ -417,6 +448,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_nul),
                                        cmocka_unit_test(test_good),
+                                       cmocka_unit_test(test_web_surfaces),
                                        cmocka_unit_test(test_quorum_timeout),
                                        cmocka_unit_test(test_bad),
                                        cmocka_unit_test(test_layouts),
