@@ -5,6 +5,7 @@
 #include "node/admin/apply.h"
 #include "node/admin/script_owner.h"
 #include "node/admin/sieve.h"
+#include "node/delivery/sieve/operator.h"
 #include "node/directory/directory.h"
 #include "node/runtime/address.h"
 #include "protocol/admin/invisible.h"
@@ -118,6 +119,10 @@ static int request_parse(const struct admin_call *c, struct store_view *v, struc
         struct resolve_foreign remote;
         uint64_t account;
         unsigned n;
+        const char *denied =
+            c->principal.role == ROLE_ADMINISTRATOR ? NULL : sieve_forward_denied(v, slice_str(target));
+        if (denied)
+            return err_set(e, ERR_DENIED, "%s: %s", target, denied);
         if (access_knows(v, &c->principal, slice_str(target)) &&
             directory_resolve(v, slice_str(target), &account, 1, &n, &remote) == RESOLVE_UNKNOWN)
             return err_set(e, ERR_NOTFOUND, "no such user or alias: %s", target);

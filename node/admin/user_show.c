@@ -99,6 +99,7 @@ static void user_show_now(struct admin_call *c)
     json_t *data = user_row(v, &a);
     json_object_set_new(data, "quota_messages", number(a.quota_messages));
     json_object_set_new(data, "protocols_off", protocols_off(v, &a));
+    a.held = a.held && c->principal.role != ROLE_USER; /* the subject of a legal hold is not told of it */
     deleted_show(v, &a, data);
     suspension_show(v, &a, data);
     logins_show(v, &a, data);
