@@ -50,6 +50,18 @@ static void login_log(const struct login *l)
     }
 }
 
+void login_refusal_report(const struct services *s, const char *account, const char *client, enum login_refusal why,
+                          const char *detail)
+{
+    static const enum login_outcome outcomes[] = {[REFUSED_CODE] = LOGIN_WRONG_CODE,
+                                                  [REFUSED_CODE_THROTTLED] = LOGIN_THROTTLED,
+                                                  [REFUSED_ID_TOKEN] = LOGIN_BAD_TOKEN};
+    counter_add(s->login_counts->outcomes[outcomes[why]], 1);
+    log_event(LOG_INFO, "login failed", LOG_S("account", account), LOG_S("client", client),
+              LOG_S("reason", login_outcome_name(outcomes[why])), LOG_S("session", LOGIN_WEB_SESSION),
+              LOG_S("detail", detail));
+}
+
 static void login_end(struct login *l, int status, enum login_outcome outcome)
 {
     struct login_request *r = l->request;
@@ -194,6 +206,7 @@ void login_accept(struct login *l)
         known_add(s->known, &l->proof, clock_steady_ms());
     if (outcome == LOGIN_ACCEPTED) {
         l->request->proof = local ? l->proof : session_credential_pack(&l->credential);
+        l->request->password_version = local ? checksum64(buf_slice(&l->verifier)) : l->credential.id;
         logins_expiry_watch(s, l->credential.expires);
         login_record(l);
     }

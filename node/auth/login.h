@@ -27,10 +27,18 @@ struct login_request {
         protocol_off; /* with ERR_DENIED: the credential is right, but not for this protocol, or the domain is suspended */
     uint64_t account;
     char address[ADDRESS_TEXT_MAX];
-    struct login_proof proof; /* see session_credential.h */
+    struct login_proof proof;  /* see session_credential.h */
+    uint64_t password_version; /* account_password_version, as of the check of a password */
 };
 
 /* On the request's loop. Failures are logged and counted. */
 void login_check(struct login_request *r);
+
+/* The value of the log's field "session" for web logins. */
+#define LOGIN_WEB_SESSION "web"
+enum login_refusal { REFUSED_CODE, REFUSED_CODE_THROTTLED, REFUSED_ID_TOKEN };
+/* Logs and counts a web login that a check other than login_check has refused. Any thread. */
+void login_refusal_report(const struct services *s, const char *account, const char *client, enum login_refusal why,
+                          const char *detail);
 
 #endif
