@@ -950,8 +950,6 @@ void node_free(struct node **np)
     replicas_free(&n->replicas);
     directory_sync_free(&n->directory_sync);
     page_free(&n->page);
-    health_report_free(&n->health_report);
-    http_server_free(&n->http_server);
     http_server_free(&n->http_server);
     health_report_free(&n->health_report);
     served_free(&n->served);
