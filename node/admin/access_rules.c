@@ -87,8 +87,8 @@ const struct access_rule access_rules[] = {
     {"domain unsign", .roles = DOMAIN_ADMIN, BY_NAME},
     {"domain dns", .roles = DOMAIN_ADMIN | AUDITOR, BY_NAME},
     {"domain check", .roles = DOMAIN_ADMIN | AUDITOR, BY_NAME},
-    {"domain reports", .roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_METADATA, BY_NAME,
-     .free = "since until unauthenticated limit"},
+    {"domain reports", .roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_METADATA,
+     ARGS(ARG("name", DOMAIN), ARG("address", MEMBER)), .free = "since until unauthenticated limit"},
     {"domain branding", .roles = DOMAIN_ADMIN, .lookers = AUDITOR, BY_NAME, .free = "company logo"},
     {"domain alias add", .roles = 0},
     {"domain alias list", .roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "after"},
@@ -112,6 +112,7 @@ const struct access_rule access_rules[] = {
      .free = "name expires"},
     {"user list", .roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "sort limit after search"},
     {"user show", .roles = STAFF | USER, BY_ADDRESS},
+    {"user import", .roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = "file dry_run step text"}, /* apply_import.h */
     {"user client-setup", .roles = STAFF | USER, BY_ADDRESS},
     {"user name", .roles = DOMAIN_ADMIN | USER, BY_ADDRESS, .free = "name"},
     {"user rename", .roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("old", ADDRESS), ARG("new", ADDRESS)),
