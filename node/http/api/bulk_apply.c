@@ -6,12 +6,17 @@
 
 #include "base/base64.h"
 #include "base/escape.h"
+#include "node/http/api/request.h"
 #include "protocol/csv/apply_input.h"
 #include "protocol/csv/text_encoding.h"
 
 #include <stdlib.h>
 
-enum { PIECE_MAX = 128 * 1024, FILE_NAME_MAX = 255 };
+enum {
+    PIECE_MAX = 128 * 1024,
+    FILE_NAME_MAX = 255,
+    STREAMED_PASSWORDS_MAX = 3 << 20, /* bytes: below HTTP_STREAM_BACKLOG_MAX, at which a stream is cut */
+};
 
 struct endpoint_kind {
     const char *verb, *file;
@@ -170,6 +175,11 @@ static void run_start(struct upload *u)
 {
     struct buf event = {0};
 
+    if (api_exchange_of(u->sequence.request)->streaming && buf_len(&u->passwords) > STREAMED_PASSWORDS_MAX) {
+        sequence_fail(&u->sequence, ERR_TOOBIG, "too many generated passwords for an event stream",
+                      "nothing was changed; split the file, or send it without Accept: text/event-stream");
+        return;
+    }
     if (buf_len(&u->passwords) > 0) { /* before the users exist, in case this node fails */
         array_write("passwords", &u->passwords, &event);
         buf_append_byte(&event, '}');

@@ -161,8 +161,8 @@ def backup_status(t, cluster, api):
     cluster.nodes[2].ctl("backup", "verify", folder, "--point", "missing", ok=False)
     rows = api.call("backup status")["backups"]
     check([(row["node"], row["kind"], row["outcome"], row["point"], row["messages"], row["folder"]) for row in rows] ==
-          [("n3", "verify", "failed", None, None, folder), ("n3", "verify", "ok", point, 0, folder),
-           ("n2", "backup", "ok", point, 0, folder)] and rows[0]["error"], rows)
+          [("node3", "verify", "failed", None, None, folder), ("node3", "verify", "ok", point, 0, folder),
+           ("node2", "backup", "ok", point, 0, folder)] and rows[0]["error"], rows)
 
 
 def qr_decode(t, rows):
