@@ -1,6 +1,6 @@
 // Where a domain's users come from and how they sign in: an LDAP directory, and an OpenID provider.
 
-import { call, can } from "../lib/api.js";
+import { can } from "../lib/api.js";
 import { card, empty, loaded, page, table } from "../lib/components.js";
 import { h } from "../lib/dom.js";
 import { number } from "../lib/format.js";

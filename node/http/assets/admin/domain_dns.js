@@ -30,12 +30,13 @@ function parseRecord(line) {
 }
 
 /**
- * @param {Data} a
- * @param {Data} b
+ * @param {Data} finding whose type is the purpose of a record, if it is about one
+ * @param {DnsRecord} record
  * @returns {boolean}
  */
-function sameRecord(a, b) {
-  return a.name === b.name && a.type === b.type;
+function isAbout({ name, type }, record) {
+  const isText = ["SPF", "DKIM", "DMARC", "TLS-RPT"].includes(type);
+  return name === record.name && (type === "MTA-STS" || record.type === (isText ? "TXT" : type));
 }
 
 /**
@@ -45,7 +46,7 @@ function sameRecord(a, b) {
  */
 function recordsTable(records, findings) {
   const rows = records.map(record => {
-    const own = findings.filter(finding => sameRecord(finding, record));
+    const own = findings.filter(finding => isAbout(finding, record));
     const state = Object.keys(STATES).find(key => own.some(finding => finding.state === key));
     return { ...record, state, remarks: own.filter(finding => finding.state !== "right").map(finding => h("p", {}, sentence(finding.what))) };
   });
@@ -76,7 +77,6 @@ function summary({ missing, wrong, unknown }) {
  */
 function recordsCard(name, lines) {
   const records = lines.flatMap(parseRecord);
-  const remarks = lines.filter(line => line.startsWith(";")).map(line => h("p", { class: "help" }, sentence(line.slice(1).trim())));
   const status = h("div", { "aria-live": "polite" });
   const results = stack(recordsTable(records, []));
   async function check() {
@@ -86,10 +86,10 @@ function recordsCard(name, lines) {
       return;
     /** @type {Data[]} */
     const findings = result.records;
-    const others = findings.filter(finding => !records.some(record => sameRecord(finding, record)));
+    const others = findings.filter(finding => !records.some(record => isAbout(finding, record)));
     fill(status, summary(result));
     fill(results, recordsTable(records, findings), others.length > 0 && [h("h3", {}, "Other checks"), table("Other checks", [
-      { title: "Type", cell: finding => finding.type, kind: "nowrap" },
+      { title: "Type", cell: finding => finding.type !== "-" && finding.type, kind: "nowrap" },
       { title: "Finding", cell: finding => twoLines(finding.name, sentence(finding.what)) },
       { title: "Result", cell: finding => stateBadge(STATES, finding.state), kind: "nowrap" },
     ], others)]);
@@ -97,7 +97,7 @@ function recordsCard(name, lines) {
   check();
   const zoneFile = () => inform(`Zone file records of ${name}`, copyable(lines.join("\n"), "all records"));
   const actions = [button("Show as zone file", zoneFile, { small: true }), button("Check again", check, { small: true })];
-  return card({ title: "DNS records", description: "Publish these records at the domain's DNS provider.", actions }, status, results, remarks);
+  return card({ title: "DNS records", description: "Publish these records at the domain's DNS provider.", actions }, status, results);
 }
 
 /**

@@ -32,7 +32,7 @@ function longTable(label, definitions, rows) {
 /**
  * @param {string} title
  * @param {string[]} lines
- * @returns {Promise<Content>}
+ * @returns {Promise<HTMLElement | false>}
  */
 async function linesTable(title, lines) {
   return lines.length > 0 && longTable(title, [{ title, cell: ({ line }) => line }], lines.map(line => ({ line })));
@@ -40,8 +40,8 @@ async function linesTable(title, lines) {
 
 /** @param {Password[]} passwords */
 function download(passwords) {
-  // An apostrophe keeps a spreadsheet from evaluating an address as a formula.
   const quoted = (/** @type {string} */ text) => `"${text.replaceAll("\"", "\"\"")}"`;
+  // An apostrophe keeps a spreadsheet from evaluating an address as a formula.
   const lines = passwords.map(({ address, password }) => `${quoted(address.replace(/^[-=+@]/, "'$&"))},${quoted(password)}\r\n`);
   const url = URL.createObjectURL(new Blob(["user,password\r\n", ...lines], { type: "text/csv" }));
   h("a", { href: url, download: "passwords.csv" }).click();

@@ -1,0 +1,339 @@
+"""The admin console in Chromium: the main tasks of each role on users, aliases, domains, directories, access and settings,
+behind a load balancer whose node is killed midway."""
+import json
+import os
+import re
+import struct
+import zlib
+
+from support.cluster import PASSWORD, check, wait_for
+from support.dns import Dns, zone_line
+from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
+from support.mail import Imap
+from support.web import Balancer, Page, origin
+
+DOMAIN, OTHER, STAFF = "example.org", "neighbour.example", "staff.example"
+ROOT, EVE = f"root@{OTHER}", f"eve@{OTHER}"
+ANN, BOB, DORA, HAL, AUDREY, TEAM = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "dora", "hal", "audrey", "team"))
+ODD = f"o'neil/#?%&=@{DOMAIN}"  # means something in a URL
+MARKUP = '<img src=x onerror="alert(1)"><b>Ann</b> &amp;'
+NEW_PASSWORD = "seven quiet herons wade"
+TABLE = "user,name,password,quota\n" + "".join(f"{user},{name},{password},1G\n" for user, name, password in [
+    (DORA, "Dora Wong", PASSWORD), (HAL, "Hal Singh", PASSWORD), (AUDREY, "Audrey Koh", PASSWORD), (EVE, "Eve Ng", PASSWORD), (ODD, "Pat O'Neil", "")])
+
+
+class Console(Page):
+    def __init__(self, t, cluster):
+        super().__init__(t, cluster)
+        self.serving, self.node = cluster.follower(), cluster.leader()
+        self.url = origin(Balancer(t, [self.serving, *(n for n in cluster.nodes if n is not self.serving)]))
+        self.cluster, self.files = cluster, t.folder("files")
+
+    def ask_ctl(self, *words):
+        return json.loads(self.node.ctl(*words, "--json").stdout)
+
+    def user(self, address):
+        return self.ask_ctl("user", "show", address)
+
+    def go(self, *links):
+        for name in links:
+            self.click("link", name)
+
+    def button(self, name, within=None):
+        self.click("button", name, within)
+
+    def fill_all(self, fields):
+        for label, text in fields.items():
+            self.fill(label, text)
+
+    def submit(self, name, done):
+        """Submits the open dialog, and waits for the confirmation and for what the screen loads again."""
+        self.button(name)
+        self.see(done)
+        self.settle()
+
+    def settle(self):
+        self.until("!document.querySelector('[aria-busy=true], .loading')", "the screen is still busy")
+
+    def secret(self):
+        """What the open dialog offers to copy. Closes it."""
+        text = self.until("document.querySelector('dialog .copyable code')?.textContent", "no dialog shows a secret")
+        self.button("Close")
+        return text
+
+    def upload(self, label, name, content):
+        path = os.path.join(self.files, name)
+        with open(path, "wb") as f:
+            f.write(content)
+        self.choose_file(label, path)
+
+    def look(self, name):
+        """Audits a screen, on which no text may have become markup."""
+        self.settle()
+        check(self.run("document.querySelectorAll('img[src=x], b').length") == 0, f"{name}: text became markup")
+        self.audit(f"console-{name}")
+
+    def look_at_dialog(self, name):
+        """The button that opened the dialog stays busy, which audit() would wait for."""
+        self.until("document.querySelector('dialog[open]') && !document.querySelector('dialog .loading')", f"{name}: no dialog")
+        self.run("document.querySelectorAll('main [aria-busy]').forEach(e => { e.ariaBusy = null; })")
+        self.audit(f"console-{name}")
+
+    def sign_in_as(self, address):
+        self.button("Sign out", within="Sign out")
+        self.fill_all({"Email address": address, "Password": PASSWORD})
+        self.button("Sign in")
+        self.find("link", "Users")
+
+    def offered(self, role):
+        """The names of the screen's buttons or links."""
+        self.settle()
+        return {node["name"]["value"] for node in self.controls(role)} - {"Skip to content", "Sign out"}
+
+
+def png():
+    def chunk(kind, data):
+        return struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
+    pixels = zlib.compress((b"\0" + b"\x0a\x71\x63" * 32) * 32)
+    return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", struct.pack(">IIBBBBB", 32, 32, 8, 2, 0, 0, 0)) + chunk(b"IDAT", pixels) + chunk(b"IEND", b"")
+
+
+def first_administrator(c):
+    c.open(c.url + c.ask_ctl("console", "link")["path"])
+    c.fill_all({"Email address": ROOT, "Password": PASSWORD, "Repeat the password": PASSWORD})
+    c.button("Continue")
+    c.find("link", "Settings")
+
+
+def add_domain(c, dns):
+    c.go("Domains")
+    c.button("Add domain")
+    c.fill("Domain", DOMAIN)
+    c.button("Add domain")
+    c.submit("Generate keys", "._domainkey.")
+    for row in c.ask_ctl("domain", "dns", DOMAIN)["records"]:
+        dns.records.update({name: [record] for name, record in zone_line(row["record"]).items() if "_domainkey" in name})
+    c.button("Check again")
+    rows = "[...document.querySelectorAll('.records tbody tr')].map(r => [...r.querySelectorAll('code, .badge')].map(e => e.textContent))"
+    shown = wait_for(lambda: [row for row in c.run(rows) if row[-1] == "Correct" and "_domainkey" in row[0]], 60, lambda: f"{c.run(rows)}")
+    check({name: value for name, value, _ in shown} == {name: "".join(r[0][1:]) for name, r in dns.records.items()}, f"DKIM records: {shown}")
+    check([f"_dmarc.{DOMAIN}", "Missing"] in [row[::2] for row in c.run(rows)], f"the DMARC record is not missing: {c.run(rows)}")
+    c.look("domain-dns")
+
+    c.go("Branding")
+    c.button("Change branding")
+    c.fill("Company name", MARKUP)
+    c.upload("Logo", "logo.png", png())
+    c.submit("Save", MARKUP)
+    c.until("document.querySelector('img.logo')?.naturalWidth === 32", "the logo does not load")
+    c.look("domain-branding")
+
+    c.go("Overview")
+    c.button("Change limits")
+    c.fill_all({"Storage for all users": "50 GB", "Number of users": "25"})
+    c.submit("Save", "0 of 25")
+    limits = c.ask_ctl("domain", "limit", DOMAIN)
+    check((limits["quota"], limits["max_users"], limits["rate"]) == (50 << 30, 25, 0), f"limits: {limits}")
+    c.look("domain")
+
+
+def add_users(c):
+    c.go("Users")
+    c.button("Add user")
+    c.fill_all({"Email address": ANN, "Display name": MARKUP, "Storage quota": "2 GB", "Password": "short", "Repeat the password": "short"})
+    c.button("Add user")
+    c.find("alert")
+    c.look_at_dialog("user-add")
+    c.fill_all({"Password": PASSWORD, "Repeat the password": PASSWORD})
+    c.submit("Add user", "0 B of 2 GB")
+    c.see(MARKUP)
+    c.look("user")
+
+    c.go("Import users")
+    c.fill("Or paste the table", "user,quota\nnew@unknown.example,1G")
+    c.submit("Preview", "The file has 1 error")
+    c.fill("Or paste the table", "")
+    c.upload("CSV file", "users.csv", TABLE.encode("utf-16"))
+    c.submit("Preview", "Nothing has been changed yet")
+    check(len(c.ask_ctl("user", "list")["users"]) == 2, "the preview added users")
+    c.look("import-preview")
+    c.submit(re.compile(r"Make \d+ changes"), "Import complete")
+    c.look("import-done")
+    Imap(c.node, ODD, c.run("document.querySelector('td code').textContent")).close()
+
+
+def survive_node_failure(c):
+    c.go("Users")
+    c.see(DORA)
+    c.serving.kill()
+    c.fill("Search users", "o'NEIL")
+    c.see_no(DORA)
+    c.go(ODD)
+    c.button("Remove user")
+    c.fill(f"Type {ODD} to confirm", ODD)
+    c.submit("Remove user", f"Removed {ODD}")
+    check(ODD not in c.node.ctl("user", "list").stdout, "the user was not removed")
+    c.serving.start()
+
+
+def grant_access(c):
+    c.go("Roles and tokens")
+    for address, role, domain in (DORA, "Domain administrator", DOMAIN), (HAL, "Helpdesk", ""), (AUDREY, "Auditor", ""):
+        c.button("Grant role")
+        c.fill_all({"User": address, "Domains": domain})
+        c.select("Role", role)
+        c.submit("Grant role", re.compile(re.escape(address) + r"\s+" + role))
+    c.button("Create token")
+    c.fill("Name", "dashboard")
+    c.look_at_dialog("token-add")
+    c.button("Create token")
+    check(len(c.secret()) > 30, "no token is shown")
+    c.look("access")
+    check([(t["name"], t["role"]) for t in c.ask_ctl("token", "list")["tokens"]] == [("dashboard", "auditor")], "the token is not stored")
+    c.button("Revoke the token dashboard")
+    c.submit("Revoke token", "No API tokens")
+
+
+def change_settings(c):
+    c.go("Settings")
+    c.fill("Search settings", "greylisting")
+    c.see_no("audit.days")
+    c.button("Change check.greylist")
+    c.fill("Value", "soon")
+    c.button("Save")
+    c.see("expected a number from 0 to 3600")
+    c.fill("Value", "300")
+    c.submit("Save", "Default: 0")
+    check(c.ask_ctl("settings", "get", "check.greylist")["value"] == "300", "the setting is not stored")
+    c.fill("Search settings", "check.")
+    c.see("check.dmarc")
+    c.look("settings")
+
+
+def connect_directory(c, slapd):
+    c.node.ctl("domain", "add", STAFF)
+    slapd.add_user("sam", f"sam@{STAFF}", cn=MARKUP)
+    c.go("Directory", STAFF)
+    c.button("Connect a directory")
+    c.select("Kind of directory", "OpenLDAP")
+    c.fill_all({"Servers": slapd.tls_url, "Base DN": BASE, "Service account": SERVICE, "Password of the service account": SERVICE_PASSWORD,
+                "Seconds between syncs": "0"})
+    c.choose_file("CA certificates", slapd.ca)
+    c.submit("Save", "Only by hand")
+    c.button("Test the directory")
+    c.see("The test passed")
+    c.look_at_dialog("directory-test")
+    c.button("Close")
+    c.submit("Preview sync", f"sam@{STAFF}")
+    check(c.ask_ctl("user", "list", STAFF)["users"] == [], "the preview added users")
+    c.submit("Sync now", "Sync complete")
+    check(c.user(f"sam@{STAFF}")["source"] == "directory", "the sync did not add the user")
+
+    c.button("Set up single sign-on")
+    c.fill_all({"Issuer URL": f"https://sso.{STAFF}", "Audiences": "mail"})
+    c.submit("Save", "User claim")
+    check(c.ask_ctl("oidc", "show", STAFF)["audiences"] == ["mail"], "the provider is not stored")
+    c.look("directory-domain")
+    c.go("Directory")
+    c.see("In sync")
+    c.look("directory")
+    c.go("Domains")
+    c.see(STAFF)
+    c.look("domains")
+
+
+def domain_administrator(c):
+    c.sign_in_as(DORA)
+    check(not {"Settings", "Backups"} & c.offered("link"), f"links: {c.offered('link')}")
+    c.go("Domains", DOMAIN)
+    check(c.offered("button") == {"Change postmaster"}, f"buttons: {c.offered('button')}")
+    c.go("Users")
+    c.see(ANN)
+    check(OTHER not in c.text() and STAFF not in c.text(), "another domain is shown")
+    c.tab_to("button", "Invite user")
+    c.press("Enter")
+    c.type(BOB)
+    c.press("Enter")
+    check("/account/#/link/" in c.secret(), "no invitation link is shown")
+
+    c.go("Mail")
+    c.button("Set up forwarding")
+    c.fill("Forward to", ANN)
+    c.submit("Save", "Keeps a copy")
+    c.button("Set up a reply")
+    c.fill_all({"Subject": MARKUP, "Message": "Back in January.\nAsk Ann.", "End (UTC)": "2099-01-08"})
+    c.submit("Save", "Ask Ann.")
+    c.button("Share mailboxes")
+    c.fill("Members", ANN)
+    c.tick("Read only")
+    c.submit("Share", "Shared the mailboxes")
+    c.look("user-mail")
+    check((c.user(BOB)["forward"], c.user(BOB)["vacation"]) == ([ANN], "on"), f"user: {c.user(BOB)}")
+    check([(s["member"], s["may"]) for s in c.ask_ctl("share", "list", BOB)["shares"]] == [(ANN, "read")], "the share is not stored")
+
+    c.go("Aliases and lists")
+    c.see("No aliases yet")
+    c.button("Add alias")
+    c.fill_all({"Address": TEAM, "Members": f"{ANN}\n{BOB}"})
+    c.submit("Add alias", TEAM)
+    c.button(f"Edit {TEAM}")
+    c.select("Who may send to it", "Members")
+    c.fill("Permitted senders", DORA)
+    c.look_at_dialog("alias-edit")
+    c.submit("Save", re.compile(r"Members\s+" + DORA))
+    c.look("aliases")
+    alias = c.ask_ctl("alias", "list", DOMAIN)["aliases"][0]
+    check((set(alias["targets"]), set(alias["senders"]), alias["send_as"]) == ({ANN, BOB}, {"members", DORA}, ["members"]), f"alias: {alias}")
+    c.button(f"Remove {TEAM}")
+    c.press("Enter")  # Cancel has the focus
+    c.settle()
+    check(len(c.ask_ctl("alias", "list", DOMAIN)["aliases"]) == 1, "the alias was removed without confirmation")
+
+
+def helpdesk(c):
+    c.node.ctl("user", "app-password", "add", ANN, "Old phone")
+    imap = Imap(c.node, ANN, PASSWORD)
+    c.sign_in_as(HAL)
+    c.go("Users")
+    c.see(MARKUP)
+    c.look("users")
+    c.go(ANN, "Sessions")
+    c.find("button", "Disconnect all")
+    c.look("user-sessions")
+    imap.close()
+    c.go("Security")
+    c.see("Old phone")
+    c.look("user-security")
+    check(c.offered("button") == {"Create reset link", "Set password", "Revoke Old phone"}, f"buttons: {c.offered('button')}")
+    c.button("Revoke Old phone")
+    c.submit("Revoke", "No app passwords")
+    c.button("Set password")
+    c.fill_all({"Password": NEW_PASSWORD, "Repeat the password": NEW_PASSWORD})
+    c.submit("Set password", "Changed the password")
+    Imap(c.node, ANN, NEW_PASSWORD).close()
+    c.go("Overview")
+    check(c.offered("button") == {"Lock"}, f"buttons: {c.offered('button')}")
+    c.button("Lock")
+    c.submit("Lock", "Unlock")
+    check(c.user(ANN)["state"] == "no-login", "the user is not locked")
+    c.submit("Unlock", "Active")
+
+
+def auditor(c):
+    c.sign_in_as(AUDREY)
+    for links in [("Users", BOB), ("Security",), ("Mail",), ("Sessions",), ("Aliases and lists",), ("Domains", DOMAIN), ("Branding",),
+                  ("Directory", STAFF), ("Roles and tokens",), ("Settings",)]:
+        c.go(*links)
+        check(c.offered("button") == set() and not c.controls("alert"), f"{links}: {c.offered('button')}: {c.text()}")
+
+
+def run(t):
+    dns = Dns()
+    t.cleanups.append(dns.end)
+    c = Console(t, t.cluster(settings=[f"queue.resolvers={dns.address}"]))
+    with Slapd(t.folder("ldap")) as slapd:
+        for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (survive_node_failure,), (grant_access,),
+                                 (change_settings,), (connect_directory, slapd), (domain_administrator,), (helpdesk,), (auditor,)]:
+            step(c, *arguments)
+            t.say(step.__name__.replace("_", " "))
+    c.check_clean()
