@@ -356,6 +356,9 @@ def web(s, node):
     for host, path, body in WEB_ROUTES:
         status, media_type, _ = node.request(f"{path}?emailaddress={ANN}", f"{host}.example.org", body)
         s.entries.add(f"route web {'POST' if body else 'GET'} {path} -> {status} {media_type}")
+    document = parsed(node.request("/api/v1/openapi.json", "mail.example.org")[2]) or {}
+    for path, item in document.get("paths", {}).items():
+        s.entries |= {f"route api {method.upper()} {path} -> {operation['operationId']}" for method, operation in item.items()}
 
 
 def members(s, n1, n2, n3, n4):

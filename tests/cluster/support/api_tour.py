@@ -1,0 +1,207 @@
+"""Calls every operation of the HTTP API so that it succeeds, with rows in its lists. The client validates each result.
+
+It expects three nodes, and the users ann and bob in example.org, bob with the usual password."""
+import base64
+import subprocess
+
+from support.cluster import PASSWORD, check, wait_for
+from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
+from support.mail import Imap, Smtp
+from support.submit import Submit, message
+
+DOMAIN, ANN, BOB = "example.org", "ann@example.org", "bob@example.org"
+PNG = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg=="
+REPORT = f"""<feedback><report_metadata><org_name>Far</org_name><email>dmarc@far.example</email><report_id>1</report_id>
+<date_range><begin>1</begin><end>2</end></date_range></report_metadata><policy_published><domain>{DOMAIN}</domain><p>none</p>
+</policy_published><record><row><source_ip>192.0.2.1</source_ip><count>2</count><policy_evaluated><disposition>none</disposition>
+<dkim>pass</dkim><spf>fail</spf></policy_evaluated></row><identifiers><header_from>{DOMAIN}</header_from></identifiers></record>
+</feedback>"""
+
+
+def closed_port(api):
+    """The peer port that a fourth node would have."""
+    return api.node.cluster.nodes[-1].port["peer"] + 20
+
+
+def rows(api, operation, key, /, **args):
+    return wait_for(lambda: api.call(operation, **args)[key], 30, f"{operation} has no {key}")
+
+
+def domains(api):
+    hosted = {"name": "hosted.example"}
+    api.call("domain add", **hosted)
+    api.call("user add", address="cy@hosted.example", password=PASSWORD, name="Cy", messages=1000)
+    api.call("domain limit", quota="1G", user_quota=1 << 20, max_users=5, rate=10, **hosted)
+    check(api.call("domain limit show", **hosted)["quota"] == 1 << 30, "the limit is not shown")
+    api.call("domain protocols", pop3="off", **hosted)
+    api.call("domain postmaster", address="cy@hosted.example", **hosted)
+    api.call("domain old-server", server="old.hosted.example", **hosted)
+    check(api.call("domain branding", company="Hosted", logo=PNG, **hosted)["has_logo"], "the logo is not set")
+    check(not api.call("domain branding", logo="", **hosted)["has_logo"], "an empty logo does not remove it")
+    for verb in ("suspend", "resume", "sign", "dns", "check", "unsign", "show", "protocols show", "branding show"):
+        api.call(f"domain {verb}", **hosted)
+    api.call("domain alias add", name="second.example", domain="hosted.example")
+    api.call("user rename", old="cy@hosted.example", new="di@hosted.example")
+    api.call("domain rename", old="hosted.example", new="new.example")
+    for operation, key in (("domain list", "domains"), ("domain usage", "domains"), ("domain alias list", "aliases")):
+        rows(api, operation, key)
+    api.call("domain alias remove", name="second.example")
+    api.call("user remove", address="di@new.example")
+    api.call("domain add", name="spare.example")
+    api.call("domain remove", name="spare.example")
+
+
+def users(api):
+    ann = {"address": ANN}
+    api.call("user passwd", password=PASSWORD, **ann)
+    api.call("user quota", quota="2G", messages="default", **ann)
+    api.call("user retention", days=30, **ann)
+    api.call("user protocols", pop3="off", **ann)
+    api.call("user vacation", text="Away", subject="Away", until="2099-01-08", **ann)
+    api.call("user forward", targets=[BOB], keep=True, **ann)
+    for verb in ("hold", "release", "lock", "unlock", "show", "client-setup", "reset-link", "protocols show", "vacation show",
+                 "forward show"):
+        api.call(f"user {verb}", **ann)
+    rows(api, "sieve forwards", "forwards")
+    for verb in ("vacation", "forward"):
+        api.call(f"user {verb}", off=True, **ann)
+    api.call("user invite", address="eve@example.org", name="Eve", quota="1G")
+    rows(api, "user list", "users", sort="size", limit=2)
+    api.call("user app-password add", name="Phone", protocols=["imap"], expires="90d", **ann)
+    rows(api, "user app-password list", "app_passwords", **ann)
+    api.call("user app-password remove", all=True, **ann)
+    api.call("user app-password policy", scope=ANN, policy="optional")
+    api.call("user app-password policy show", scope="cluster")
+
+
+def logins(api):
+    bob = {"address": BOB}
+    type(api)(api.node).login(BOB, PASSWORD)
+    [login] = rows(api, "user web-login list", "logins", **bob)
+    api.call("user web-login remove", id=login["id"], **bob)
+    api.call("user logins", **bob)
+    secret = api.call("user totp enroll", **bob)["secret"]
+    code = subprocess.run(["oathtool", "--totp", "--base32", secret], check=True, capture_output=True, text=True).stdout.strip()
+    api.call("user totp confirm", code=code, **bob)
+    api.call("user totp verify", code=api.call("user totp recovery-codes", **bob)["recovery_codes"][0]["code"], **bob)
+    for verb in ("show", "remove", "show"):
+        api.call(f"user totp {verb}", **bob)
+    api.call("token add", name="short", role="auditor", domain=[DOMAIN], expires="never")
+    api.call("role grant", role="helpdesk", **bob)
+    for operation, key in (("token list", "tokens"), ("role list", "roles"), ("audit", "commands")):
+        rows(api, operation, key)
+    api.call("token remove", name="short")
+    api.call("role revoke", **bob)
+
+
+def addressing(api):
+    info = {"address": "info@example.org"}
+    api.call("alias add", targets=[ANN], **info)
+    api.call("alias set", targets=[ANN, BOB, "far+x@remote.example"], senders=["members"], **info)
+    api.call("share add", address=ANN, members=[BOB], send_as=True)
+    api.call("sender block", senders=["spam.example"], comment="ticket")
+    api.call("sender allow", senders=["192.0.2.0/24"], **{"for": ANN})
+    api.call("expire set", scope=ANN, mailbox="Archive/2026", days=30)
+    api.call("sieve write", owner=ANN, name="my rules", text="keep;")
+    api.call("sieve activate", owner=ANN, name="my rules")
+    for operation, key in (("alias", "aliases"), ("share", "shares"), ("sender", "entries"), ("expire", "rules"), ("sieve", "scripts")):
+        rows(api, f"{operation} list", key)
+    check(api.call("alias remove", targets=[BOB, "far+x@remote.example"], **info)["targets"] == [ANN], "a list in a query")
+    api.call("alias remove", **info)
+    api.call("share remove", address=ANN)
+    api.call("sender remove", senders=["spam.example"])
+    api.call("expire run", dry_run=True)
+    api.call("expire remove", scope=ANN, mailbox="Archive/2026")
+    api.call("sieve deactivate", owner=ANN)
+    api.call("sieve delete", owner=ANN, name="my rules")
+
+
+def mail(api):
+    lmtp = Smtp(api.node, "lmtp")
+    lmtp.send("pat@far.example", [ANN], message("invoice", "pat@far.example", ANN))
+    head = f"From: dmarc@far.example\r\nSubject: Report domain: {DOMAIN}\r\nContent-Type: text/xml\r\nContent-Transfer-Encoding: base64\r\n\r\n"
+    lmtp.send("dmarc@far.example", [BOB], head.encode() + base64.encodebytes(REPORT.encode()).replace(b"\n", b"\r\n"))
+    lmtp.close()
+    rows(api, "domain reports", "sources", name=DOMAIN, address=BOB, since="1970-01-01", unauthenticated=True)
+    rows(api, "mailbox list", "mailboxes", user=ANN)
+    api.call("mailbox status", user=ANN, mailbox="INBOX")
+    rows(api, "mail search", "mail", subject="invoice")
+    purge = api.call("mail purge", subject="invoice")["purge"]
+    rows(api, "undelete list", "mail", user=ANN)
+    rows(api, "undelete", "mail", user=ANN, dry_run=True)
+    check(api.call("undelete matching", purge=purge, subject="invoice")["restored"] == 1, "the purge is not undone")
+    rows(api, "trace", "steps", what=[ANN])
+    imap = Imap(api.node, ANN)
+    rows(api, "session list", "sessions")
+    api.call("session kick", who=ANN)
+    imap.close()
+
+
+def queue(api):
+    api.call("settings set", name="queue.hosts", value=f"remote.example 127.0.0.1:{closed_port(api)}")
+    api.call("settings get", name="queue.hosts")
+    api.call("settings list")
+    smtp = Submit(api.node, ANN)
+    smtp.send(ANN, ["far@remote.example"], message("queued", ANN, "far@remote.example"))
+    smtp.close()
+    [row] = rows(api, "queue list", "queue", limit=10)
+    rows(api, "queue show", "attempts", id=row["id"])
+    api.call("queue stats")
+    for verb in ("hold", "release", "retry"):
+        api.call(f"queue {verb}", ids=[str(row["id"])])
+    api.call("queue flush")
+    api.call("queue cancel", all=True)
+
+
+def identity(t, api):
+    ldap = {"domain": "ldap.example"}
+    api.call("domain add", name="ldap.example")
+    with Slapd(t.folder("slapd")) as slapd, open(slapd.ca) as f:
+        ca = f.read()
+        api.call("directory set", preset="openldap", server=[slapd.tls_url], base=BASE, ca=ca, bind_dn=SERVICE, password=SERVICE_PASSWORD,
+                 sync_interval=3600, **ldap)
+        api.call("directory sync", **ldap)
+        slapd.add_user("cy", "cy@ldap.example")
+        rows(api, "directory sync", "changes", dry_run=True, **ldap)
+        for verb in ("sync", "test", "show", "status"):
+            api.call(f"directory {verb}", **ldap)
+        check(api.call("user show", address="cy@ldap.example")["source"] == "directory", "the user is not the directory's")
+        api.call("directory remove", **ldap)
+    api.call("oidc set", issuer=f"https://127.0.0.1:{closed_port(api)}", audience=["mail"], client_id="merlion", client_secret="secret",
+             ca=ca, **ldap)
+    check(api.call("oidc show", **ldap)["own_ca"], "the CA is not set")
+    api.call("oidc set", ca="", **ldap)
+    check(not api.call("oidc show", **ldap)["own_ca"], "an empty CA does not remove it")
+    check(not api.call("oidc test", token="x", **ldap)["passed"], "a provider that is down passes")
+    api.call("oidc remove", **ldap)
+
+
+def members(t, api, cluster):
+    unused = f"127.0.0.1:{closed_port(api)}"
+    api.node.ctl("backup", t.folder("backup"))
+    rows(api, "backup status", "backups")
+    api.call("settings set", name="certificates", value=f"imap.example.org terms=agreed directory=https://{unused}/")
+    for operation in ("certificate list", "certificate renew", "status", "upgrade", "upgrade finalize", "verify"):
+        api.call(operation)
+    last = api.call("member list")["members"][-1]
+    api.call("member role", name=last["name"], role="voter")
+    api.call("member readdress", name=last["name"], address=last["address"])
+    api.call("member add", name="node4", address=unused)
+    api.call("member replace", old="node4", name="node5", address=unused)
+    for operation in ("status", "cluster health"):
+        api.call(operation)
+    api.call("member remove", name="node5")
+    api.call("leader transfer", to=cluster.follower().name)
+    cluster.wait_well()
+    for verb in ("drain", "undrain"):
+        api.call(f"node {verb}", name=cluster.nodes[-1].name)
+    cluster.wait_well()
+    api.call("cluster renew")
+
+
+def run(t, api, cluster):
+    for step in (domains, users, logins, addressing, mail, queue):
+        step(api)
+        t.say(step.__name__)
+    identity(t, api)
+    members(t, api, cluster)
