@@ -1,0 +1,265 @@
+"""Web logins: cookies and CSRF, roles by port, the second factor, password changes, Roundcube's driver, all that ends a login, a
+node's death, the loss of the quorum, and a restore."""
+import concurrent.futures
+import json
+import os
+import re
+import shutil
+import subprocess
+
+from scenarios.totp import enrolled
+from support.api import COOKIE, PREFIX, Api
+from support.cluster import PASSWORD, TOP, check, wait_for
+from support.mail import Imap
+from support.restore import restored_node
+
+ANN, BOB, CY, ROOT = (f"{name}@example.org" for name in ("ann", "bob", "cy", "root"))
+NEW = "a rather different passphrase"
+ROUNDCUBE = "/usr/share/roundcube"
+DRIVER = """
+define('INSTALL_PATH', '/usr/share/roundcube/');
+require INSTALL_PATH . 'program/include/clisetup.php';
+require INSTALL_PATH . 'plugins/password/password.php';
+require INSTALL_PATH . 'plugins/password/drivers/httpapi.php';
+echo (new rcube_httpapi_password())->save($argv[1], $argv[2], $argv[3]) === PASSWORD_SUCCESS ? 'changed' : 'failed';
+"""
+
+
+def manual():
+    with open(os.path.join(TOP, "docs", "guide", "web-logins.md")) as f:
+        return f.read()
+
+
+def data(node, *words):
+    return json.loads(node.ctl("--json", *words).stdout)
+
+
+def logged_in(node, user, password=PASSWORD, listener="https", **more):
+    api = Api(node, listener=listener, strict=True)
+    api.login(user, password, **more)
+    return api
+
+
+def expect(problem, status, code):
+    check((problem.status, problem.code) == (status, code), f"{status} {code} is expected, not {problem}")
+
+
+def status(api):
+    return api.request("GET", f"{PREFIX}/session").status
+
+
+def ended(api, why):
+    for node in api.node.cluster.nodes:
+        check(status(api.on(node)) == 401, f"{why}: the login works on {node.name}")
+
+
+def copy_of(api):
+    other = api.on(api.node)
+    other.cookies = dict(api.cookies)
+    return other
+
+
+def cookies_and_csrf(a, b):
+    api, credentials = Api(a), {"address": ANN.upper(), "password": PASSWORD}
+    problem = api.refused("session show")
+    check(problem.status == 401 and problem.headers["WWW-Authenticate"].startswith("Bearer"), problem)
+    for headers, wanted in (({"Content-Type": "text/plain"}, 415), ({"Sec-Fetch-Site": "same-site"}, 403), ({"Origin": "null"}, 403),
+                            ({"Origin": "https://other.example"}, 403)):
+        check(api.request("POST", f"{PREFIX}/session", credentials, headers).status == wanted and not api.cookies, headers)
+    for body in ({}, {"address": ANN}, {"address": 1, "password": []}):
+        check(api.request("POST", f"{PREFIX}/session", body).status == 400, body)
+    response = api.request("POST", f"{PREFIX}/session", credentials, {"Origin": f"https://{a.host}:{a.port['https']}"})
+    attributes = response.headers["Set-Cookie"].split("; ")[1:]
+    check(sorted(attributes) == ["HttpOnly", "Path=/", "SameSite=Strict", "Secure"], attributes)
+    other = api.on(b)
+    shown = other.call("session show")
+    check(shown == response.json() and (shown["address"], shown["role"], shown["fresh"]) == (ANN, "user", True), shown)
+    for token in (None, "x", logged_in(a, ANN).csrf):
+        check(other.request("DELETE", f"{PREFIX}/session", headers={"X-CSRF-Token": token}).json()["code"] == "csrf", token)
+    value = api.cookies[COOKIE]
+    for wrong in ("", "x", value[:-1], value[:-1] + ("0" if value[-1] != "0" else "1"), "f" * 16 + value[16:]):
+        check(api.request("GET", f"{PREFIX}/session", headers={"Cookie": f"{COOKIE}={wrong}"}).status == 401, wrong)
+    check(api.request("GET", f"{PREFIX}/session", headers={"Cookie": f"a=b; {COOKIE}={value}; c"}).status == 200, "among other cookies")
+    expect(other.refused("session reauthenticate", password="wrong"), 403, "denied")
+    other.call("session reauthenticate", password=PASSWORD)
+    stolen = copy_of(other)
+    other.call("session end")
+    check(not api.cookies, api.cookies)
+    ended(stolen, "logout")
+
+
+def refusals(a):
+    app_password = data(a, "user", "app-password", "add", ANN, "phone")["password"]
+    tries = [(ANN, "wrong password"), ("nobody@example.org", PASSWORD), (ANN, app_password)]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        problems = list(pool.map(lambda pair: Api(a).refused("session create", address=pair[0], password=pair[1]), tries))
+    expect(problems[0], 401, "denied")
+    check(all(problem.body == problems[0].body for problem in problems), problems)
+    line = f'event="login failed" account={ANN} client=127.0.0.1 reason="wrong password" session=web'
+    wait_for(lambda: line in a.log_text(), 30, "the failure is not logged")
+
+
+def roles_and_tokens(a, b):
+    before = logged_in(a, ROOT)
+    a.ctl("role", "grant", ROOT, "administrator")
+    console, public = logged_in(a, ROOT), logged_in(a, ROOT, listener="web")
+    console.on(b).call("user list")
+    for api in (before, console.on(b, "web"), public, public.on(b, "https")):
+        check(api.call("session show")["role"] == "user" and api.refused("user list").status == 403, api.listener)
+    a.ctl("role", "revoke", ROOT)
+    check(console.on(b).refused("user list").status == 403, "a revoked role")
+    api = Api.with_token(a, "--role", "auditor", name="probe").on(b)
+    check(api.call("session show")["role"] == "auditor", "the token's role")
+    expect(api.refused("session end"), 400, "invalid")
+    check(status(api.on(b, "web")) == 401, "a token on a port without the admin surface")
+    a.ctl("token", "remove", "probe", "--yes")
+    for api.token in (api.token, "not a token", "x" * 1000):
+        check('error="invalid_token"' in api.refused("session show").headers["WWW-Authenticate"], api.token)
+
+
+def second_factor(a, b):
+    app = enrolled(a, BOB)
+    expect(Api(a).refused("session create", address=BOB, password=PASSWORD), 401, "totp-required")
+    expect(Api(a).refused("session create", address=BOB, password=PASSWORD, code=app.wrong()), 401, "denied")
+    wait_for(lambda: 'reason="wrong code"' in a.log_text(), 30, "the wrong code is not logged")
+    api = logged_in(a, BOB, code=app.next())
+    expect(Api(b).refused("session create", address=BOB, password=PASSWORD, code=app.last), 401, "denied")
+    expect(api.refused("session reauthenticate", password=PASSWORD), 403, "totp-required")
+    expect(api.refused("session password", current=PASSWORD, password=NEW), 403, "totp-required")
+    expect(Api(a).refused("password change", address=BOB, current=PASSWORD, password=NEW), 401, "totp-required")
+    api.call("session reauthenticate", password=PASSWORD, code=app.recovery[0])
+    for _ in range(5):
+        Api(b).refused("session create", address=BOB, password=PASSWORD, code=app.wrong())
+    expect(Api(a).refused("session create", address=BOB, password=PASSWORD, code=app.wrong()), 429, "busy")
+    api.call("user totp remove", address=BOB)
+    check(not api.call("session show")["totp"], "the user's own removal")
+    api = logged_in(b, BOB, code=enrolled(a, BOB).recovery[0])
+    a.ctl("user", "totp", "remove", BOB, "--yes")
+    ended(api, "a reset of the second factor")
+
+
+def password_change(a, b):
+    api, other = logged_in(a, CY, listener="web"), logged_in(b, CY)
+    stolen = copy_of(api)
+    expect(api.refused("session password", current="wrong", password=NEW), 403, "denied")
+    expect(api.refused("session password", current=PASSWORD, password="short"), 422, "invalid")
+    check(api.call("session password", current=PASSWORD, password=NEW)["id"] == api.on(b).call("session show")["id"], "it continues")
+    ended(other, "a password change")
+    ended(stolen, "a copy of the cookie")
+    Imap(b, CY, password=NEW).logout()
+    Api(b, listener="web").call("password change", address=CY, current=NEW, password=PASSWORD)
+    ended(api, "a password change by the form")
+
+    def audited():
+        text = a.ctl("audit", CY).stdout
+        return all(re.search(rf"{CY} .*{command}", text) for command in ("session create", "user passwd")) and text
+    check(NEW not in wait_for(audited, 30, "the audit log lacks the user"), "the audit log has the password")
+
+
+def roundcube(t, node):
+    if not (shutil.which("php") and os.path.exists(f"{ROUNDCUBE}/plugins/password/drivers/httpapi.php")):
+        t.say("skipped: Roundcube's driver needs php-cli and roundcube-plugins")
+        return
+    folder = t.folder("roundcube")
+    os.symlink("/etc/roundcube/defaults.inc.php", f"{folder}/defaults.inc.php")
+    settings = re.search(r"(?s)```php\n(.*?)```", manual())[1].replace("mail.example.org", f"localhost:{node.port['web']}")
+    with open(f"{folder}/config.inc.php", "w") as f:
+        f.write(f"<?php\n$config = ['log_dir' => '{folder}', 'password_http_client' => ['verify' => '{node.cluster.ca}', 'proxy' => '']];\n"
+                + settings)
+    new = "100% of a+b & c=d, voilà"
+    for password, wanted in (("short", "failed"), (new, "changed")):
+        r = subprocess.run(["php", "-r", DRIVER, PASSWORD, password, CY], env=dict(os.environ, ROUNDCUBE_CONFIG_DIR=folder),
+                           capture_output=True, text=True, timeout=60)
+        check(r.stdout.endswith(wanted), f"Roundcube's driver: {r.stdout}{r.stderr}")
+    logged_in(node, CY, new)
+
+
+def imported_hash(a, b):
+    """The first login replaces the hash, to which a login is bound."""
+    hashed = subprocess.run(["openssl", "passwd", "-6", PASSWORD], check=True, capture_output=True, text=True).stdout.strip()
+    a.ctl("apply", "-", text=json.dumps({"user": "old@example.org", "hash": hashed}) + "\n")
+    api = logged_in(a, "old@example.org")
+    check(hashed not in a.ctl("export", "--hashes").stdout and status(api.on(b)) == 200, "the login ends with the old hash")
+
+
+def endings(a):
+    def ctl(*words, **keywords):
+        return lambda: a.ctl(*words, **keywords)
+
+    def apply(**line):
+        return ctl("apply", "-", text=json.dumps(line) + "\n")
+    lock, unlock = ctl("user", "lock", ANN), ctl("user", "unlock", ANN)
+    causes = {"passwd": [ctl("user", "passwd", ANN, "--password-stdin", text=PASSWORD + "\n")],
+              "kick": [ctl("session", "kick", ANN)],
+              "lock": [lock, unlock],
+              "lock, then only sending": [lock, ctl("user", "lock", ANN, "--only-sending"), unlock],
+              "lock by apply": [apply(user=ANN, state="locked"), apply(user=ANN, state="active")],
+              "suspension": [ctl("domain", "suspend", "example.org"), ctl("domain", "resume", "example.org")],
+              "suspension by apply": [apply(domain="example.org", suspended="accept"), apply(domain="example.org", suspended=None)],
+              "removal": [ctl("user", "remove", ANN, "--yes"), ctl("user", "add", ANN, "--password-stdin", text=PASSWORD + "\n")]}
+    for cause, steps in causes.items():
+        api = logged_in(a, ANN)
+        for step in steps:
+            step()
+            ended(api, cause)
+    api = logged_in(a, ANN)
+    for words in (("user", "lock", ANN, "--only-sending"), ("user", "unlock", ANN), ("domain", "resume", "example.org"),
+                  ("user", "rename", ANN, "anne@example.org", "--no-alias"), ("user", "rename", "anne@example.org", ANN, "--no-alias")):
+        a.ctl(*words)
+        check(status(api) == 200, f"{words} ends the login")
+    api.call("session end")
+
+
+def recipes(cluster):
+    a = cluster.nodes[0]
+    show, remove, remove_all, recent, _ = [line.split() for line in re.findall(r"(?m)^    mailctl (.*)", manual())]
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        apis = list(pool.map(lambda node: logged_in(node, ANN), cluster.nodes * 2))
+    ids = [api.call("session show")["id"] for api in apis]
+    check(sorted(row["id"] for row in data(a, *show)["logins"]) == sorted(ids) and ids[0] in a.ctl(*show).stdout, "simultaneous logins")
+    check(a.ctl(*remove, ok=False).returncode == 3 and a.ctl(*remove[:-1], "nonsense", ok=False).returncode == 2, "unknown IDs")
+    a.ctl(*remove[:-1], ids[0])
+    ended(apis[0], "remove")
+    check(logged_in(a, BOB).refused("user web-login remove", address=ANN).status in (403, 404), "another user's logins")
+    check(len(apis[1].call("user web-login list", address=ANN)["logins"]) == 5 and data(a, *remove_all)["removed"] == 5, "remove all")
+    ended(apis[1], "remove all")
+    Imap(a, ANN).logout()
+    wait_for(lambda: {(row["protocol"], row["client"]) for row in data(a, *recent)["logins"]} == {("web", "127.0.0.1"), ("imap", "127.0.0.1")},
+             30, lambda: a.ctl(*recent).stdout)
+
+
+def failures(t, cluster):
+    leader = cluster.leader()
+    second, last = [node for node in cluster.nodes if node is not leader]
+    api, backup = logged_in(leader, ANN), t.folder("backup")
+    leader.ctl("backup", backup)
+    leader.kill()
+    wait_for(lambda: second.ready() and last.ready(), 60, "no new leader")
+    api.on(second).call("user name", address=ANN, name="Ann Tan")
+    wait_for(lambda: api.on(last).call("session show")["name"] == "Ann Tan", 30, "the login does not survive its node")
+    second.kill()
+    unknown = copy_of(api.on(last))
+    unknown.cookies[COOKIE] = api.cookies[COOKIE][:16] + "0" * 64
+    wait_for(lambda: status(unknown) == 503, 60, "a node without a quorum denies a login that it may not know yet")
+    check(status(api.on(last)) == 200, "no GET without a quorum")
+    node = restored_node(cluster, backup)
+    check(status(api.on(node)) == 401, "a restore revives the login")
+    logged_in(node, ANN)
+
+
+def run(t):
+    cluster = t.cluster(settings=["limits.password_cost=1"])
+    a, b, _ = cluster.nodes
+    a.ctl("domain", "add", "example.org")
+    for user in (ANN, BOB, CY, ROOT):
+        a.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    for step in (cookies_and_csrf, roles_and_tokens, second_factor, password_change, imported_hash):
+        step(a, b)
+        t.say(step.__name__)
+    refusals(a)
+    roundcube(t, b)
+    endings(a)
+    recipes(cluster)
+    t.say("endings and recipes")
+    cluster.verify()
+    failures(t, cluster)
