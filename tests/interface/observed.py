@@ -258,6 +258,9 @@ def accounts(s):
         s.ctl(line)
     s.ctl("apply -", 2, "invalid line", '{"user": 1}\n')
     second_factor(s)
+    for line in (f"user web-login list {BOB}", f"user web-login remove {BOB}", f"user logins {BOB}"):
+        s.ctl(line)
+    s.ctl(f"user web-login remove {BOB} 0123456789abcdef", 3, "unknown login")
 
 
 def directory_sync(s):
