@@ -25,9 +25,29 @@ const char *link_account_origin(const struct services *s, struct store_view *v, 
     return NULL;
 }
 
+static bool is_wildcard(const char *address)
+{
+    return strcmp(address, "::") == 0 || strcmp(address, "0.0.0.0") == 0;
+}
+
 const char *link_console_origin(const struct config *c, const struct services *s, struct store_view *v,
                                 char origin_r[LINK_ORIGIN_SIZE])
 {
-    (void)c;
-    return link_account_origin(s, v, origin_r);
+    for (unsigned i = 0; i < c->listener_n; i++) {
+        const struct listener_config *l = &c->listeners[i].listener;
+        if (!l->admin || l->tls != LISTENER_TLS_IMPLICIT)
+            continue;
+        /* Browsers reach such a listener only through the load balancer. */
+        if (l->proxy && l->port == s->access->port[MAIL_HTTPS])
+            return link_account_origin(s, v, origin_r);
+        if (l->proxy)
+            return "The console is behind a proxy. Append this path to its address:";
+        origin_write(is_wildcard(l->address) ? c->hostname : l->address, l->port, origin_r);
+        return NULL;
+    }
+    if (c->http_admin)
+        return "Append this path to the address at which you reach the port in [http] listen:";
+    return "This node serves no console. Set admin = yes on an HTTPS listener (see maild.conf(5)), and append this "
+           "path "
+           "to its address:";
 }

@@ -83,15 +83,18 @@ static void branding_logo(struct api_request *r)
     arena_close(&arena);
 }
 
+#define DOMAIN_PARAMETER "'domain':{'type':'string','description':'By default, the domain of the Host header'}"
+
 const struct api_endpoint api_link_endpoints[] = {
-    {"branding show", "GET", "/branding",
-     "Show the branding of the domain in the query parameter `domain`, or of the Host", .anonymous = true,
+    {"branding show", "GET", "/branding", "Show a domain's company name and the path of its logo", .anonymous = true,
+     .request_schema = "{'type':'object','properties':{" DOMAIN_PARAMETER "}}",
      .response_schema = "{'type':'object','required':['company','logo','oidc'],'properties':{"
                         "'company':{'type':['string','null']},'logo':{'type':['string','null']},"
                         "'oidc':{'type':'boolean'}}}",
      .run = branding_show},
-    {"branding logo", "GET", "/branding/logo",
-     "Get the logo of the domain in the query parameter `domain`, or of the Host", .anonymous = true,
+    {"branding logo", "GET", "/branding/logo", "Get a domain's logo", .anonymous = true,
+     .request_schema = "{'type':'object','properties':{" DOMAIN_PARAMETER ","
+                       "'version':{'type':'string','description':'Ignored; it tells versions apart in caches'}}}",
      .response_schema = "{'type':'string'}", .response_type = "image/*", .run = branding_logo},
     {"link show", "POST", "/links/show", "Show what a one-time link is for", .anonymous = true,
      .request_schema = "{'type':'object','required':['secret'],'properties':{'secret':{'type':'string'}}}",
@@ -101,7 +104,7 @@ const struct api_endpoint api_link_endpoints[] = {
     {"link redeem", "POST", "/links/redeem", "Use a one-time link to set a password, or to become an administrator",
      .anonymous = true,
      .request_schema = "{'type':'object','required':['secret','password'],'properties':{'secret':{'type':'string'},"
-                       "'password':{'type':'string'},'address':{'type':['string','null']}}}",
+                       "'password':{'type':'string'},'address':{'type':'string'}}}",
      .response_schema = "{'type':'object','required':['address'],'properties':{'address':{'type':'string'}}}",
      .run = api_link_redeem},
     {0},
