@@ -7,9 +7,9 @@
 #define NODE_ADMIN_LINK_RECORD_H
 
 #include "base/buf.h"
+#include "node/auth/link_attribute.h"
 #include "store/attributes.h"
 
-#define LINK_ATTRIBUTE "one-time-link"
 enum { LINK_SECRET_SIZE = 55 };
 
 /* The numbers are stored. */

@@ -147,36 +147,6 @@ static void invite_now(struct admin_call *c)
         invited_user_add(c, name);
 }
 
-/* ---- unlocking ---- */
-
-static void locked_link_remove(struct admin_call *c, uint64_t account, admin_handler *then)
-{
-    struct arena arena = {0};
-    Merlion__Command command;
-    attributes_command_add(&arena, attributes_command(&arena, &command), owner_account(account),
-                           SLICE_LITERAL(LINK_ATTRIBUTE), SLICE_LITERAL(""));
-    admin_propose_first(c, &command, "address", then);
-    arena_close(&arena);
-}
-
-void admin_link_void_before_unlock(struct admin_call *c, admin_handler *then)
-{
-    char address[ADMIN_ADDRESS_MAX];
-    struct store_account a;
-    struct slice stored;
-    struct store_view *v = admin_view_open(c);
-    if (!v)
-        return;
-    bool has_link = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0 &&
-                    !account_logs_in(a.state) &&
-                    store_attribute_get(v, owner_account(a.id), SLICE_LITERAL(LINK_ATTRIBUTE), &stored) == 0;
-    store_view_close(&v);
-    if (has_link)
-        locked_link_remove(c, a.id, then);
-    else
-        then(c);
-}
-
 static void invite_begin(struct admin_call *c)
 {
     admin_synced(c, invite_now);

@@ -18,8 +18,5 @@ void admin_answer_prepare(struct admin_call *c, json_t *members);
 bool admin_expires_from_call(struct admin_call *c, int64_t now_ms, int64_t *ms_r);
 /* After a read barrier: records a domain's next name, so that roles and tokens follow it. Then `then`, or the call fails. */
 void admin_grants_prepare_rename(struct admin_call *c, const char *from, const char *to, admin_handler *then);
-/* After a read barrier: removes the link of the locked user in the argument "address", which would otherwise work again after an
- * unlock. Then `then`, or the call fails. */
-void admin_link_void_before_unlock(struct admin_call *c, admin_handler *then);
 
 #endif

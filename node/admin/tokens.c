@@ -34,24 +34,11 @@ static void change_propose(struct admin_call *c, struct slice key, struct slice 
 
 /* ---- add ---- */
 
-/* A confined caller has a lower limit, and leaves a part of TOKENS_MAX to the operator. */
-enum { DOMAIN_TOKENS_MAX = 50, TOKENS_RESERVED = 100 };
-
-struct census {
-    struct store_view *v;
-    const struct principal *caller;
-    unsigned all, own;
-};
-
 static bool token_count(void *arg, struct slice key, struct slice stored)
 {
-    struct census *census = arg;
-    struct token_record t;
-    struct grant g;
     (void)key;
-    census->all++;
-    if (census->caller->confined && token_record_decode(stored, &t) && grant_decode(census->v, t.grant, &g))
-        census->own += grant_is_within(&g, census->caller);
+    (void)stored;
+    ++*(unsigned *)arg;
     return true;
 }
 
@@ -59,22 +46,20 @@ static bool token_count(void *arg, struct slice key, struct slice stored)
 static bool slot_check(struct admin_call *c, struct slice key)
 {
     struct slice stored;
-    struct census census = {.v = admin_view_open(c), .caller = &c->principal};
-    if (!census.v)
+    unsigned n = 0;
+    struct store_view *v = admin_view_open(c);
+    if (!v)
         return false;
-    bool exists = store_attribute_get(census.v, owner_cluster(), key, &stored) == 0;
-    store_attribute_each(census.v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_count,
-                         &census);
-    store_view_close(&census.v);
-    bool full =
-        census.own >= DOMAIN_TOKENS_MAX || census.all >= TOKENS_MAX - (c->principal.confined ? TOKENS_RESERVED : 0);
+    bool exists = store_attribute_get(v, owner_cluster(), key, &stored) == 0;
+    store_attribute_each(v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_count, &n);
+    store_view_close(&v);
     if (exists)
         admin_fail(c, ERR_EXISTS, "choose another name, or first run: mailctl token remove NAME",
-                   "the token name \"%s\" is in use", arg(c, "name"));
-    else if (full)
+                   "there is already a token named \"%s\"", arg(c, "name"));
+    else if (n >= TOKENS_MAX)
         admin_fail(c, ERR_QUOTA, "remove tokens that have expired or are unused; " LIST_HINT,
-                   "the limit on the number of tokens is reached");
-    return !exists && !full;
+                   "there are already %d tokens, which is the limit", TOKENS_MAX);
+    return !exists && n < TOKENS_MAX;
 }
 
 static void add_now(struct admin_call *c)
