@@ -114,5 +114,11 @@ def main():
   operate     . {DIR}/env; mailctl status
   end         dev/cluster down""")
 
+    link = json.loads(mailctl(alive[0], "console", "link", "--json"))["url"]
+    say("Open the web interface. The browser warns until it trusts the authority above.")
+    print(f"""  self-service   https://{n['host']}:{n['https']}/account/
+  admin console  this link works once, and creates the first administrator:
+  {link}""")
+
 
 main()
