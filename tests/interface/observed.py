@@ -228,6 +228,10 @@ def accounts(s):
                  f"alias add info@example.org {ANN} {BOB}", f"alias set info@example.org {ANN} {BOB}", "alias list",
                  f"share add {ANN} {BOB} --send-as", "share list", f"settings set postmaster {ANN}", "settings get postmaster"):
         s.ctl(line)
+    for line in ("token add ci --domain example.org", "token list", "token remove ci", f"role grant {BOB} helpdesk --domain example.org",
+                 "role list", f"role revoke {BOB}", "console link", f"user invite {BOB}", f"user reset-link {BOB}",
+                 "domain branding example.org --company Example"):
+        s.ctl(line)
     s.ctl("domain reports example.org")
     s.ctl("domain reports example.net", 3)
     for line in (f"alias set info@example.org --senders anyone --send-as members {ANN}", "sender block spam.example --comment ticket",
