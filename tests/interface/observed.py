@@ -228,6 +228,10 @@ def accounts(s):
                  f"alias add info@example.org {ANN} {BOB}", f"alias set info@example.org {ANN} {BOB}", "alias list",
                  f"share add {ANN} {BOB} --send-as", "share list", f"settings set postmaster {ANN}", "settings get postmaster"):
         s.ctl(line)
+    for line in ("token add ci --domain example.org", "token list", "token remove ci", f"role grant {BOB} helpdesk --domain example.org",
+                 "role list", f"role revoke {BOB}", "console link", f"user invite {BOB}", f"user reset-link {BOB}",
+                 "domain branding example.org --company Example"):
+        s.ctl(line)
     s.ctl("domain reports example.org")
     s.ctl("domain reports example.net", 3)
     for line in (f"alias set info@example.org --senders anyone --send-as members {ANN}", "sender block spam.example --comment ticket",
@@ -259,6 +263,9 @@ def accounts(s):
     s.ctl("apply -", 2, "invalid line", '{"user": 1}\n')
     s.ctl("user import - --dry-run", 0, "", "user,quota\nimported@example.org,1G\n")
     second_factor(s)
+    for line in (f"user web-login list {BOB}", f"user web-login remove {BOB}", f"user logins {BOB}"):
+        s.ctl(line)
+    s.ctl(f"user web-login remove {BOB} 0123456789abcdef", 3, "unknown login")
 
 
 def directory_sync(s):
@@ -358,6 +365,9 @@ def web(s, node):
     for host, path, body in WEB_ROUTES:
         status, media_type, _ = node.request(f"{path}?emailaddress={ANN}", f"{host}.example.org", body)
         s.entries.add(f"route web {'POST' if body else 'GET'} {path} -> {status} {media_type}")
+    document = parsed(node.request("/api/v1/openapi.json", "mail.example.org")[2]) or {}
+    for path, item in document.get("paths", {}).items():
+        s.entries |= {f"route api {method.upper()} {path} -> {operation['operationId']}" for method, operation in item.items()}
 
 
 def members(s, n1, n2, n3, n4):
