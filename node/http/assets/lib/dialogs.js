@@ -16,6 +16,9 @@ export function dialog(title, content) {
   const heading = h("h2", { id: uniqueId() }, title);
   /** @type {HTMLDialogElement} */
   const element = h("dialog", { "aria-labelledby": heading.id }, h("div", { class: "stack" }, heading, content(() => element.close())));
+  // The button that opened the dialog waits for the user, not for the server.
+  for (const opener of document.querySelectorAll("button[aria-busy]"))
+    opener.ariaBusy = null;
   document.body.append(element);
   element.showModal();
   return new Promise(resolve => element.addEventListener("close", () => {
