@@ -29,7 +29,7 @@ def see_as_text(page, text):
 
 def inbox_size(node, user):
     client = Imap(node, user)
-    size = len(client.fetch_all("INBOX"))
+    size = client.status("INBOX")["MESSAGES"]
     client.close()
     return size
 
