@@ -78,15 +78,10 @@ static void arguments_set(json_t *operation, const struct api_target *t, json_t 
     json_decref(schema);
 }
 
-static json_t *arg_schema(const struct admin_verb *verb, const struct admin_arg *a)
+static json_t *arg_schema(const struct admin_arg *a)
 {
     json_t *schema = checked(route_schema_of_arg(a));
-    char option[64];
-    snprintf(option, sizeof option, "%s_file", a->name);
-    const struct admin_arg *file = admin_route_arg(verb, option);
-    if (file)
-        json_object_set_new(schema, "description", json_sprintf("the contents of %s", file->help));
-    else if (a->inner)
+    if (a->inner && strcmp(a->name, "after") == 0)
         json_object_set_new(schema, "description", json_string("the `after` of the previous page"));
     else if (a->help)
         json_object_set_new(schema, "description", json_string(a->help));
@@ -106,7 +101,7 @@ static void verb_describe(json_t *operation, const struct api_target *t)
     json_t *body =
         json_pack("{s:s, s:{}, s:[], s:b}", "type", "object", "properties", "required", "additionalProperties", false);
     for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
-        json_t *schema = arg_schema(verb, a);
+        json_t *schema = arg_schema(a);
         if (admin_path_has_parameter(t->path, a->name)) {
             parameter_add(operation, t, a->name, true, schema);
         } else if (!t->show_only && admin_route_accepts(verb, a)) {

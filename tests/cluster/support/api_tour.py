@@ -35,7 +35,7 @@ def domains(api):
     check(api.call("domain limit show", **hosted)["quota"] == 1 << 30, "the limit is not shown")
     api.call("domain protocols", pop3="off", **hosted)
     api.call("domain postmaster", address="cy@hosted.example", **hosted)
-    api.call("domain old-server", server="old.hosted.example", **hosted)
+    api.call("domain old-server", server="none", **hosted)
     check(api.call("domain branding", company="Hosted", logo=PNG, **hosted)["has_logo"], "the logo is not set")
     check(not api.call("domain branding", logo="", **hosted)["has_logo"], "an empty logo does not remove it")
     for verb in ("suspend", "resume", "sign", "dns", "check", "unsign", "show", "protocols show", "branding show"):
@@ -102,7 +102,7 @@ def addressing(api):
     api.call("sender block", senders=["spam.example"], comment="ticket")
     api.call("sender allow", senders=["192.0.2.0/24"], **{"for": ANN})
     api.call("expire set", scope=ANN, mailbox="Archive/2026", days=30)
-    api.call("sieve write", owner=ANN, name="my rules", text="keep;")
+    api.node.ctl("sieve", "put", ANN, "my rules", "-", text="keep;")
     api.call("sieve activate", owner=ANN, name="my rules")
     for operation, key in (("alias", "aliases"), ("share", "shares"), ("sender", "entries"), ("expire", "rules"), ("sieve", "scripts")):
         rows(api, f"{operation} list", key)
@@ -160,13 +160,16 @@ def identity(t, api):
         ca = f.read()
         api.call("directory set", preset="openldap", server=[slapd.tls_url], base=BASE, ca=ca, bind_dn=SERVICE, password=SERVICE_PASSWORD,
                  sync_interval=3600, **ldap)
-        api.call("directory sync", **ldap)
+        *progress, last = [event for event, _ in api.events("directory sync", **ldap)]
+        check(set(progress) == {"progress"} and last == "result", f"the events are {progress} and {last}")
         slapd.add_user("cy", "cy@ldap.example")
         rows(api, "directory sync", "changes", dry_run=True, **ldap)
         for verb in ("sync", "test", "show", "status"):
             api.call(f"directory {verb}", **ldap)
         check(api.call("user show", address="cy@ldap.example")["source"] == "directory", "the user is not the directory's")
-        api.call("directory remove", **ldap)
+    problem = api.refused("directory sync", **ldap)
+    check(problem.status == 503 and problem.headers["Retry-After"], f"with the directory down: {problem}")
+    api.call("directory remove", **ldap)
     api.call("oidc set", issuer=f"https://127.0.0.1:{closed_port(api)}", audience=["mail"], client_id="merlion", client_secret="secret",
              ca=ca, **ldap)
     check(api.call("oidc show", **ldap)["own_ca"], "the CA is not set")

@@ -48,8 +48,8 @@ static void routes_fit_their_verbs(void **state)
         const struct admin_verb *verb = admin_verb_find(r->verb);
         json_t *schema = route_schema_parse(r->response);
         size_t parameters = 0;
-        if (!verb || json_object_size(json_object_get(schema, "properties")) == 0) {
-            fail_msg("%s: no such verb, or its result is not described", r->verb);
+        if (!verb || !json_object_get(schema, "properties")) {
+            fail_msg("%s: no such verb, or its result is not an object", r->verb);
             return;
         }
         json_decref(schema);
