@@ -63,7 +63,7 @@ const struct access_rule access_rules[] = {
 
     /* Tokens and roles. */
     {"token add", .flags = RULE_SENSITIVE},
-    {"token list", .roles = AUDITOR, .free = "after"},
+    {"token list", .roles = AUDITOR},
     {"token remove", .flags = RULE_SENSITIVE},
     {"role grant", .roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE,
      ARGS(ARG("address", ADDRESS), ARG("role", ROLE), {"domain", ARG_DOMAIN, .required = true})},
@@ -89,7 +89,7 @@ const struct access_rule access_rules[] = {
     {"domain check", .roles = DOMAIN_ADMIN | AUDITOR, BY_NAME},
     {"domain reports", .roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_METADATA,
      ARGS(ARG("name", DOMAIN), ARG("address", MEMBER)), .free = "since until unauthenticated limit"},
-    {"domain branding", .roles = DOMAIN_ADMIN, .lookers = AUDITOR, BY_NAME, .free = "company logo"},
+    {"domain branding", .roles = DOMAIN_ADMIN, .lookers = AUDITOR, BY_NAME, .free = "company logo_file logo"},
     {"domain alias add", .roles = 0},
     {"domain alias list", .roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "after"},
     {"domain alias remove", .flags = RULE_SENSITIVE},

@@ -44,7 +44,7 @@ struct queue_scan *queue_scan_new(struct admin_call *c, void (*done)(struct queu
 void queue_scan_start(struct queue_scan *s); /* on the compute pool */
 void queue_scan_free(struct queue_scan *s);
 /* Does the message belong to the principal's domains? Each recipient belongs to the alias or the forwarding user that led to it,
- * or else to the submitter. All must be within reach: a row or a change would otherwise concern another domain too. */
+ * or else to the submitter (the queue has no aliases for submitted mail). All must be within reach: a row or a change would otherwise concern another domain too. */
 bool queue_item_in_reach(struct store_view *v, const struct principal *p, const struct store_queue_item *item);
 /* An argument of the call, "" without it. */
 struct slice queue_arg(struct admin_call *c, const char *name);
