@@ -248,7 +248,8 @@ def same_as_local(laptop):
     check("205 changes made" in r.stdout and len(roles(laptop.node)) == 207, r)  # two pages
     r = laptop.remote("apply", "-", text=json.dumps({"user": f"dan@{DOMAIN}"}))
     check(logs_in(laptop.node, *re.search(r"^(dan@\S+) (\S+)$", r.stdout, re.M).groups()), r)
-    for line in (f"sieve put {ANN} a/b big.sieve --activate", f"sieve get {ANN}", f"sieve get {ANN} a/b", f"sieve get {BOB}",
+    check(laptop.remote("sieve", "put", ANN, "a/b", "big.sieve", "--activate").returncode == 0, "sieve put")
+    for line in (f"sieve put nobody@{DOMAIN} a big.sieve", f"sieve get {ANN}", f"sieve get {ANN} a/b", f"sieve get {BOB}",
                  "sieve check big.sieve", "role list", "domain list", f"user show u1@{DOMAIN}", f"user show nobody@{DOMAIN}",
                  f"user quota {BOB} 2G", f"domain add {DOMAIN}", f"user retention {BOB} soon", "export --hashes",
                  "apply kept --dry-run", "apply wrong", "user import users.csv", f"mail search --subject x --user {BOB}"):
