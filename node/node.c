@@ -753,7 +753,7 @@ static void http_server_open(struct node *n)
 {
     n->api_mount = (struct http_mount){.path = API_PREFIX "/*",
                                        .surfaces = HTTP_SURFACE_ACCOUNT | HTTP_SURFACE_ADMIN,
-                                       .body_max = HTTP_BODY_SMALL,
+                                       .body_max_of = api_body_max,
                                        .handle = api_handle,
                                        .arg = &n->admin_host};
     n->http_server = http_server_new(&n->loop, &n->api_mount, 1);
@@ -950,8 +950,8 @@ void node_free(struct node **np)
     replicas_free(&n->replicas);
     directory_sync_free(&n->directory_sync);
     page_free(&n->page);
-    health_report_free(&n->health_report);
     http_server_free(&n->http_server);
+    health_report_free(&n->health_report);
     served_free(&n->served);
     health_close(&n->health);
     tls_free(&n->tls);
