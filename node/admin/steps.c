@@ -332,7 +332,6 @@ static void change_say(const struct rows *r, const struct note_view *v, enum not
     if (change == CHANGE_UNDELETED || note_field_find(v, NOTE_BY).text.n) {
         buf_append_str(out, " by ");
         admin_text_append(out, note_field_find(v, NOTE_BY).text);
-        buf_append_str(out, change == CHANGE_UNDELETED ? " with mailctl" : "");
     }
     client_say(v, out);
 }
