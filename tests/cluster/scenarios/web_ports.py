@@ -82,6 +82,9 @@ def run(t):
     streams = {port: Curl(node, port, "/api/v1/health/events", *bearer) for port in ("https", "http")}
     slow = [Curl(node, port, "/api/v1/user-imports", *bearer, *JSON, "--data-binary", f"@{large}", "--limit-rate", "100")
             for port in ("https", "http")]
+    slow_heads = [node.connect(port) for port in ("http", "webplain")]
+    slow_heads[0].sendall(b"GET /healthz HTTP/1.1\r\n")
+    slow_heads[1].sendall(b"PROXY TCP4 192.0.2.1 192.0.2.2 4711 80\r\nGET / HTTP/1.1\r\n")
     t.cleanups.extend(request.process.kill for request in [*streams.values(), *slow])
     surfaces(node, bearer)
     assets(node)
@@ -90,11 +93,15 @@ def run(t):
     t.say("each port serves its routes, and oversized requests are refused unread")
     for request in slow:
         request.expect(408, "too slowly")
+    for connection in slow_heads:
+        with connection:
+            check(connection.recv(1000).startswith(b"HTTP/1.1 408 "), "an incomplete head is not refused")
+    check("client=192.0.2.1 " in node.log_text(), "the log lacks the address from the PROXY header")
     t.say("slow requests are refused")
 
     check(all(stream.process.poll() is None for stream in streams.values()), "login_s has ended an event stream")
     streams["https"].read_event()
-    node.ctl("drain")
+    node.ctl("node", "drain")
     streams["https"].process.communicate()
     check(streams["https"].process.returncode == 0, "the drain has cut the event stream instead of ending it")
     streams["http"].read_event()
