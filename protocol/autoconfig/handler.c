@@ -80,9 +80,7 @@ static void get_answer(struct web *m, enum setup_kind kind, const struct http_re
         r->type = "text/html; charset=utf-8";
         buf_append_str(&r->fields, page_fields);
         setup_page(&r->body, address, a, !right || (address[0] && !a), m->has_self_service);
-    } else if (kind == SETUP_OUTLOOK) {
-        r->status = 404;
-    } else if (!a || (kind == SETUP_APPLE && !address[0])) {
+    } else if (kind == SETUP_OUTLOOK || !a || (kind == SETUP_APPLE && !address[0])) {
         r->status = 404;
     } else if (kind == SETUP_THUNDERBIRD) {
         setup_thunderbird(&r->body, domain, a);
