@@ -8,7 +8,8 @@
 enum { LINK_ORIGIN_SIZE = 280 };
 
 /* Both return NULL, or a static sentence that says why the origin is unknown and introduces the link's path. */
-const char *link_account_origin(const struct services *s, struct store_view *v, char origin_r[LINK_ORIGIN_SIZE]);
+const char *link_account_origin(const struct config *c, const struct services *s, struct store_view *v,
+                                char origin_r[LINK_ORIGIN_SIZE]);
 /* Of this node's first HTTPS listener that serves the console. */
 const char *link_console_origin(const struct config *c, const struct services *s, struct store_view *v,
                                 char origin_r[LINK_ORIGIN_SIZE]);

@@ -31,7 +31,7 @@ static json_t *answer_make(const struct admin_call *c, struct store_view *v, enu
     char origin[LINK_ORIGIN_SIZE];
     bool console = kind == LINK_ADMINISTRATOR;
     const char *unknown = console ? link_console_origin(c->host->config, c->host->services, v, origin)
-                                  : link_account_origin(c->host->services, v, origin);
+                                  : link_account_origin(c->host->config, c->host->services, v, origin);
     json_t *path = json_sprintf("/%s/#/link/%s", console ? "admin" : "account", secret);
     json_t *url = unknown ? json_null() : json_sprintf("%s%s", origin, json_string_value(path));
     json_t *notes = unknown ? json_pack("[s, O]", unknown, path) : json_array();
