@@ -5,6 +5,7 @@
 #include "protocol/admin/routes.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -82,9 +83,10 @@ int remote_options_choose(struct options *o, struct err_detail *e)
 /* Appends the token and a NUL. The error never quotes the text. */
 static int token_take(struct slice text, struct buf *out, struct err_detail *e)
 {
-    while (text.n > 0 && (text.p[text.n - 1] == '\n' || text.p[text.n - 1] == '\r'))
+    while (text.n > 0 && isspace(text.p[text.n - 1]))
         text.n--;
-    text = slice_trim(text);
+    while (text.n > 0 && isspace(text.p[0]))
+        text = slice_from(text, 1);
     buf_append_slice(out, text);
     buf_append_byte(out, 0);
     if (text.n == 0)

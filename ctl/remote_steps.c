@@ -198,8 +198,15 @@ static int script_read(struct connection *c, json_t *args, struct admin_answer *
             return rc;
         name = active_name(c->remote->request);
     }
-    return name ? script_request(c, owner, name, NULL, answer_r, e)
-                : err_set(e, ERR_NOTFOUND, "%s has no active script: specify a name", json_string_value(owner));
+    if (name)
+        return script_request(c, owner, name, NULL, answer_r, e);
+    json_t *text = json_sprintf("%s has no active script: specify a name", json_string_value(owner));
+    *answer_r = (struct admin_answer){.kind = ADMIN_ERROR,
+                                      .root = text,
+                                      .text = json_string_value(text),
+                                      .hint = "see: mailctl sieve list OWNER",
+                                      .code = ERR_NOTFOUND};
+    return 0;
 }
 
 static int get_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,

@@ -139,7 +139,7 @@ def role_lines(node, laptop):
 def tokens(cluster, laptop):
     node = cluster.nodes[0]
     admin, billing, dashboard = (Api(node, token, strict=True) for token in re.findall(r"merlion_\S+", laptop.recipe("Creating tokens")))
-    laptop.write("token", admin.token + "\n")
+    laptop.write("token", f"\ufeff{admin.token}\r\n \r\n")
     rows = {row["name"]: row for row in admin.call("token list")["tokens"]}
     check({name: (row["role"], row["domains"], row["expires_ms"] and (row["expires_ms"] - row["created_ms"]) // 86400000)
            for name, row in rows.items()} == {"laptop": ("administrator", None, 90), "dashboard": ("auditor", None, None),
@@ -257,7 +257,7 @@ def same_as_local(laptop):
             there, here = ((r.returncode, r.stdout, r.stderr) for r in (f(*style, *line.split()) for f in (laptop.remote, laptop.local)))
             check(there == here, f"{line} {style}: {str(there)[:600]} instead of {str(here)[:600]}")
     check(laptop.remote("sieve", "get", ANN).stdout == script, "the script has changed")
-    check(f"user quota {BOB}" in laptop.local("audit", "token:laptop").stdout, "the audit log does not name the token")
+    check("token:laptop" in laptop.local("audit", "user", "quota", BOB).stdout, "the audit log does not name the token")
 
 
 class Redirect(http.server.BaseHTTPRequestHandler):
