@@ -87,12 +87,13 @@ static int token_take(struct slice text, struct buf *out, struct err_detail *e)
         text.n--;
     while (text.n > 0 && isspace(text.p[0]))
         text = slice_from(text, 1);
-    buf_append_slice(out, text);
-    buf_append_byte(out, 0);
     if (text.n == 0)
         return err_set(e, ERR_INVALID, "it is empty");
-    if (strspn((const char *)buf_slice(out).p, LETTERS_DIGITS "-_") < text.n)
-        return err_set(e, ERR_INVALID, "expected only the token that mailctl token add printed");
+    for (size_t i = 0; i < text.n; i++)
+        if (!isalnum(text.p[i]) && text.p[i] != '-' && text.p[i] != '_')
+            return err_set(e, ERR_INVALID, "expected only the token that mailctl token add printed");
+    buf_append_slice(out, text);
+    buf_append_byte(out, 0);
     return 0;
 }
 

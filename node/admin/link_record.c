@@ -57,7 +57,7 @@ static bool secret_parse(struct slice secret, uint64_t *account_r)
 {
     struct buf raw = {0};
     bool valid = secret.n == LINK_SECRET_SIZE - 1 && base64url_decode(secret, RAW_SIZE, &raw) == 0;
-    *account_r = valid ? get_le64(buf_slice(&raw).p) : 0;
+    *account_r = read_u64(&(struct reader){.in = buf_slice(&raw)});
     buf_wipe(&raw);
     return valid;
 }

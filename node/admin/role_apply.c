@@ -108,7 +108,7 @@ static bool grants_equal(const struct grant *a, const struct grant *b)
 static void role_plan(struct apply *a, struct store_view *v, const struct apply_line *line)
 {
     struct store_account account;
-    struct grant wanted;
+    struct grant wanted = {0};
     struct grant present;
     const char *role = json_string_value(json_object_get(line->object, "role"));
     const char *address = apply_line_user(a, v, line, line->name);

@@ -7,7 +7,7 @@
 #include <openssl/crypto.h>
 
 enum { RECORD_VERSION = 1, SECRET_BYTES = 32 };
-_Static_assert(sizeof TOKEN_TEXT_PREFIX + (SECRET_BYTES + TOKEN_NAME_MAX + 2) / 3 * 4 <= TOKEN_TEXT_SIZE,
+_Static_assert(sizeof TOKEN_TEXT_PREFIX + (size_t)(SECRET_BYTES + TOKEN_NAME_MAX + 2) / 3 * 4 <= TOKEN_TEXT_SIZE,
                "the longest token fits");
 
 void token_generate(struct slice name, char text_r[TOKEN_TEXT_SIZE])
