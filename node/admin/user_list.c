@@ -16,7 +16,7 @@ enum {
     SEARCH_MAX = 256, /* bytes */
     /* The work of one piece, in sequential reads. A lookup by key costs about as much as LOOKUP_COST of them. */
     PIECE_COST = 20000,
-    LOOKUP_COST = 10,
+    LOOKUP_COST = 25,
 };
 
 struct candidate {
@@ -54,22 +54,36 @@ struct scan {
 
 /* ---- searching ---- */
 
+/* text_fold, with a shortcut for ASCII. */
+static void fold(struct slice text, struct buf *out)
+{
+    while (text.n > 0) {
+        uint8_t *lower = buf_reserve(out, text.n);
+        size_t n = 0;
+        for (; n < text.n && text.p[n] < 0x80; n++)
+            lower[n] = (uint8_t)(text.p[n] | ((uint8_t)(text.p[n] - 'A') < 26) << 5);
+        buf_commit(out, n);
+        text = slice_from(text, n);
+        for (n = 0; n < text.n && text.p[n] >= 0x80;)
+            n++;
+        if (n > 0)
+            text_fold(slice_first(text, n), out);
+        text = slice_from(text, n);
+    }
+}
+
+/* memmem would build a table for each of these short texts. */
 static bool text_matches(struct scan *s, struct slice text)
 {
     struct slice needle = buf_slice(&s->needle);
-    uint8_t bits = 0;
 
     buf_clear(&s->folded);
-    uint8_t *lower = buf_reserve(&s->folded, text.n);
-    for (size_t i = 0; i < text.n; i++) {
-        bits |= text.p[i];
-        lower[i] = text.p[i] >= 'A' && text.p[i] <= 'Z' ? (uint8_t)(text.p[i] | 0x20) : text.p[i];
-    }
-    if (bits < 0x80)
-        buf_commit(&s->folded, text.n);
-    else
-        text_fold(text, &s->folded);
-    return buf_len(&s->folded) >= needle.n && memmem(buf_slice(&s->folded).p, buf_len(&s->folded), needle.p, needle.n);
+    fold(text, &s->folded);
+    text = buf_slice(&s->folded);
+    for (size_t at = 0; at + needle.n <= text.n; at++)
+        if (text.p[at] == needle.p[0] && memcmp(text.p + at, needle.p, needle.n) == 0)
+            return true;
+    return false;
 }
 
 static bool name_matches(struct scan *s, uint64_t account)
@@ -79,20 +93,19 @@ static bool name_matches(struct scan *s, uint64_t account)
            text_matches(s, name);
 }
 
-static bool name_read(void *arg, struct attribute_owner owner)
+static bool name_read(void *arg, uint64_t account, struct slice name)
 {
     struct scan *s = arg;
-    if (name_matches(s, owner.account))
-        buf_append(&s->named, &owner.account, sizeof owner.account);
-    s->names_after = owner.account;
-    s->cost += 3;
+    if (text_matches(s, name))
+        buf_append(&s->named, &account, sizeof account);
+    s->names_after = account;
+    s->cost += 2;
     return s->cost < PIECE_COST;
 }
 
 static void names_read(struct scan *s)
 {
-    struct attribute_owner after = owner_account(s->names_after);
-    store_attribute_owner_each(s->view, OWNER_ACCOUNT, &after, name_read, s);
+    store_user_attribute_each(s->view, SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), s->names_after, name_read, s);
     if (s->cost < PIECE_COST)
         s->names = NAMES_READ;
     s->job.more = true;
@@ -312,7 +325,7 @@ static void scan_start(struct admin_call *c)
     s->limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : LIMIT_MAX;
     if (!s->order)
         snprintf(s->after, sizeof s->after, "%s", arg(c, "after"));
-    text_fold(slice_trim(slice_str(arg(c, "search"))), &s->needle);
+    fold(slice_trim(slice_str(arg(c, "search"))), &s->needle);
     domains_choose(s);
     compute_submit(c->host->services->compute, &s->job);
 }

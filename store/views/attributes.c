@@ -1,5 +1,6 @@
 /* Reads of attributes (store/attributes.h). Any thread. */
 #include "store/tables/attribute_schema.h"
+#include "store/user_addresses.h"
 #include "store/views/address.h"
 
 static bool holder_read(struct store_view *v, struct attribute_owner owner, struct holder_record *r)
@@ -100,4 +101,30 @@ void store_attribute_owner_each(struct store_view *v, enum attribute_owner_kind 
             break;
     }
     view_cursor_close(c);
+}
+
+/* Each table has a cursor of its own, which mostly finds the next record on the page where it stands. */
+void store_user_attribute_each(struct store_view *v, struct slice name, uint64_t after,
+                               bool (*each)(void *arg, uint64_t account, struct slice value), void *arg)
+{
+    struct key k;
+    struct slice key;
+    struct slice record;
+    struct holder_record holder;
+    struct attribute_owner owner;
+    struct table_cursor *holders = view_cursor(v, TABLE_HOLDER);
+    struct table_cursor *attributes = view_cursor(v, TABLE_ATTRIBUTE);
+    for (bool has = cursor_seek(holders, key_holder(&k, owner_account(after + 1)), &key, &record);
+         has && key.p[0] == OWNER_ACCOUNT; has = cursor_next(holders, &key, &record)) {
+        if (!view_whole(v, TABLE_HOLDER, key_holder_read(key, &k, &owner) && record_holder_read(record, &holder)))
+            break;
+        struct slice wanted = key_attribute(&k, holder.id, name);
+        struct slice value = SLICE_LITERAL("");
+        bool found = cursor_seek(attributes, wanted, &key, &record) && slice_eq(key, wanted);
+        if ((found && !view_whole(v, TABLE_ATTRIBUTE, record_opaque_read(record, &value))) ||
+            !each(arg, owner.account, value))
+            break;
+    }
+    view_cursor_close(attributes);
+    view_cursor_close(holders);
 }
