@@ -147,7 +147,10 @@ static void plan_done(struct task *t)
     if (!a)
         return;
     a->importer = NULL;
-    buf_append_slice(&a->out, buf_slice(a->error_n ? &a->errors : &a->shown));
+    struct buf *lines = a->error_n ? &a->errors : &a->shown;
+    buf_wipe(&a->out);
+    a->out = *lines;
+    *lines = (struct buf){0};
     buf_clear(&a->errors);
     buf_clear(&a->shown);
     json_t *data = json_pack("{s:I, s:I, s:b, s:o}", "changes", (json_int_t)apply_count(a), "wrong",

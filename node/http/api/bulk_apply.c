@@ -39,6 +39,7 @@ struct upload {
     struct buf *into;   /* the one that is being fetched */
     struct buf partial; /* fetched text after the last line end */
     void (*fetched)(struct upload *u);
+    struct buf body;
 };
 
 static struct upload *upload_of(struct sequence *s)
@@ -50,6 +51,7 @@ static void upload_free(struct sequence *s)
 {
     struct upload *u = upload_of(s);
     buf_wipe(&u->text);
+    (buf_len(&u->passwords) > 0 ? buf_wipe : buf_close)(&u->body);
     buf_wipe(&u->passwords);
     buf_wipe(&u->partial);
     buf_close(&u->changes);
@@ -102,20 +104,37 @@ static void array_write(const char *name, const struct buf *elements, struct buf
     buf_append_byte(out, ']');
 }
 
-static void result_send(struct upload *u)
+static void body_build(struct upload *u)
 {
-    struct buf body = {0};
     char *members = json_dumps(u->result, JSON_COMPACT | JSON_EMBED);
 
     ENSURE(members);
-    buf_reserve(&body, buf_len(&u->changes) + buf_len(&u->errors) + buf_len(&u->passwords) + strlen(members) + 64);
-    array_write("changes", &u->changes, &body);
-    array_write("errors", &u->errors, &body);
-    array_write("passwords", &u->passwords, &body);
-    buf_printf(&body, ",%s}", members);
+    buf_wipe(&u->body);
+    buf_reserve(&u->body, buf_len(&u->changes) + buf_len(&u->errors) + buf_len(&u->passwords) + strlen(members) + 64);
+    array_write("changes", &u->changes, &u->body);
+    array_write("errors", &u->errors, &u->body);
+    array_write("passwords", &u->passwords, &u->body);
+    buf_printf(&u->body, ",%s}", members);
     free(members);
-    sequence_respond_text(&u->sequence, buf_slice(&body));
-    buf_wipe(&body);
+}
+
+static void body_send(struct sequence *s, json_t *data)
+{
+    (void)data;
+    sequence_respond_text(s, buf_slice(&upload_of(s)->body));
+}
+
+/* Freeing the plan of a large file takes long, too. The client is idle, so closing it does nothing else. */
+static void result_work(struct sequence *s)
+{
+    admin_client_close(&s->client);
+    buf_wipe(&upload_of(s)->text);
+    body_build(upload_of(s));
+}
+
+static void result_send(struct upload *u)
+{
+    sequence_compute(&u->sequence, result_work, body_send);
 }
 
 static void error_send(struct upload *u, const char *text)
@@ -123,7 +142,8 @@ static void error_send(struct upload *u, const char *text)
     element_add(u, &u->errors, slice_str(text));
     if (number(u->result, "error_count") == 0)
         json_object_set_new(u->result, "error_count", json_integer(1));
-    result_send(u);
+    body_build(u);
+    body_send(&u->sequence, NULL);
 }
 
 /* ---- lines, in pieces ---- */
