@@ -139,7 +139,7 @@ def role_lines(node, laptop):
 def tokens(cluster, laptop):
     node = cluster.nodes[0]
     admin, billing, dashboard = (Api(node, token, strict=True) for token in re.findall(r"merlion_\S+", laptop.recipe("Creating tokens")))
-    laptop.write("token", admin.token + "\n")
+    laptop.write("token", f"\ufeff{admin.token}\r\n \r\n")
     rows = {row["name"]: row for row in admin.call("token list")["tokens"]}
     check({name: (row["role"], row["domains"], row["expires_ms"] and (row["expires_ms"] - row["created_ms"]) // 86400000)
            for name, row in rows.items()} == {"laptop": ("administrator", None, 90), "dashboard": ("auditor", None, None),
@@ -248,7 +248,8 @@ def same_as_local(laptop):
     check("205 changes made" in r.stdout and len(roles(laptop.node)) == 207, r)  # two pages
     r = laptop.remote("apply", "-", text=json.dumps({"user": f"dan@{DOMAIN}"}))
     check(logs_in(laptop.node, *re.search(r"^(dan@\S+) (\S+)$", r.stdout, re.M).groups()), r)
-    for line in (f"sieve put {ANN} a/b big.sieve --activate", f"sieve get {ANN}", f"sieve get {ANN} a/b", f"sieve get {BOB}",
+    check(laptop.remote("sieve", "put", ANN, "a/b", "big.sieve", "--activate").returncode == 0, "sieve put")
+    for line in (f"sieve put nobody@{DOMAIN} a big.sieve", f"sieve get {ANN}", f"sieve get {ANN} a/b", f"sieve get {BOB}",
                  "sieve check big.sieve", "role list", "domain list", f"user show u1@{DOMAIN}", f"user show nobody@{DOMAIN}",
                  f"user quota {BOB} 2G", f"domain add {DOMAIN}", f"user retention {BOB} soon", "export --hashes",
                  "apply kept --dry-run", "apply wrong", "user import users.csv", f"mail search --subject x --user {BOB}"):
@@ -256,7 +257,7 @@ def same_as_local(laptop):
             there, here = ((r.returncode, r.stdout, r.stderr) for r in (f(*style, *line.split()) for f in (laptop.remote, laptop.local)))
             check(there == here, f"{line} {style}: {str(there)[:600]} instead of {str(here)[:600]}")
     check(laptop.remote("sieve", "get", ANN).stdout == script, "the script has changed")
-    check(f"user quota {BOB}" in laptop.local("audit", "token:laptop").stdout, "the audit log does not name the token")
+    check("token:laptop" in laptop.local("audit", "user", "quota", BOB).stdout, "the audit log does not name the token")
 
 
 class Redirect(http.server.BaseHTTPRequestHandler):
