@@ -111,10 +111,12 @@ class World:
         client.ok(plain(ANN, self.password))
         return contextlib.closing(client)
 
-    def code(self, secret):
-        """Of a time step that has not been used yet."""
-        self.clock.advance(30)
-        now = int(time.time() + self.clock.offset / 1e9)
+    def age_login(self):
+        self.clock.advance(FRESH_S + 1)
+        self.page.until("fetch('/api/v1/session').then(r => r.json()).then(s => s.fresh === false)", "the login stays fresh")
+
+    def code(self, secret, ahead_s=0):
+        now = int(time.time() + self.clock.offset / 1e9) + ahead_s
         return subprocess.check_output(["oathtool", "--totp", "--base32", f"--now=@{now}", secret], text=True).strip()
 
     def go(self, title):
@@ -187,7 +189,7 @@ def forwarding(w, page):
     """Also re-authentication: the login is no longer fresh."""
     w.go("Forwarding")
     page.fill("Forward to", CAROL)
-    w.clock.advance(FRESH_S + 1)
+    w.age_login()
     page.click("button", "Start forwarding")
     page.find("dialog", "Confirm your identity")
     page.press("Escape")
@@ -451,7 +453,7 @@ def two_step(w, page):
     page.type(w.password)
     page.press("Enter")
     page.find("dialog", "Two-step verification")
-    page.type(w.code(secret))
+    page.type(w.code(secret, ahead_s=30))  # the current code is used up
     page.press("Enter")
     page.see("Largest folders")
     page.tab_to("link", "Two-step verification")
@@ -460,7 +462,7 @@ def two_step(w, page):
     page.press("Enter")
     page.find("dialog")
     equal(page.focused(), ("button", "Cancel"))
-    w.clock.advance(FRESH_S + 1)
+    w.age_login()
     page.press("Shift+Tab", "Enter")
     page.fill("Your password", w.password)
     page.fill("Verification code", recovery[0])
