@@ -171,9 +171,12 @@ def survive_node_failure(c):
     c.go(ODD)
     c.button("Remove user")
     c.fill(f"Type {ODD} to confirm", ODD)
-    c.submit("Remove user", f"Removed {ODD}")
+    c.button("Remove user")
+    c.see(f"Could not reach {c.serving.name}")
+    c.submit("Close", DORA)
     check(ODD not in c.node.ctl("user", "list").stdout, "the user was not removed")
     c.serving.start()
+    c.cluster.wait_well()
 
 
 def grant_access(c):

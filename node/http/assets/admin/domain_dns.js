@@ -9,15 +9,16 @@ import { destroy, edit, report, stateBadge, twoLines } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 /** @typedef {import("./shared.js").Reload} Reload */
-/** @typedef {{name: string, type: string, value: string}} DnsRecord */
+/** @typedef {{line: string, name: string, type: string, value: string}} DnsRecord */
 
 /** @type {Record<string, [string, import("../lib/components.js").Tone]>} the worst first */
 const STATES = {
   wrong: ["Wrong", "danger"],
   missing: ["Missing", "warning"],
-  unknown: ["No answer", "warning"],
+  unknown: ["Unknown", "warning"],
   right: ["Correct", "good"],
   note: ["Note", "neutral"],
+  unneeded: ["Not needed", "neutral"],
 };
 
 /**
@@ -26,7 +27,7 @@ const STATES = {
  */
 function parseRecord(line) {
   const [, name, type, data] = /^(\S+)\. IN (\w+) (.*)$/.exec(line) ?? [];
-  return name ? [{ name, type, value: type === "TXT" ? data.slice(1, -1).replaceAll("\" \"", "") : data }] : [];
+  return name ? [{ line, name, type, value: type === "TXT" ? data.slice(1, -1).replaceAll("\" \"", "") : data }] : [];
 }
 
 /**
@@ -34,28 +35,42 @@ function parseRecord(line) {
  * @param {DnsRecord} record
  * @returns {boolean}
  */
-function isAbout({ name, type }, record) {
+function isAbout({ name, type, write }, record) {
+  if (write)
+    return write === record.line;
   const isText = ["SPF", "DKIM", "DMARC", "TLS-RPT"].includes(type);
   return name === record.name && (type === "MTA-STS" || record.type === (isText ? "TXT" : type));
 }
 
 /**
+ * @param {DnsRecord} record
+ * @param {Data[]} findings
+ * @returns {Data} the record with its worst state, and the remarks that say more than the state
+ */
+function withFindings(record, findings) {
+  const own = findings.filter(finding => isAbout(finding, record));
+  const worst = Object.keys(STATES).find(key => own.some(finding => finding.state === key));
+  const remarks = [...new Set(own.filter(finding => finding.state === worst).map(finding => finding.what))];
+  if (worst === "right" && remarks.some(text => text.startsWith("no record")))
+    return { ...record, state: "unneeded", remarks: [] };
+  const telling = remarks.filter(text => worst === "right" ? text.includes("newer key") : text !== "no record found");
+  return { ...record, state: worst, remarks: telling.map(text => h("p", {}, sentence(text))) };
+}
+
+/**
  * @param {DnsRecord[]} records
  * @param {Data[]} findings
- * @returns {HTMLElement}
+ * @returns {HTMLElement[]}
  */
-function recordsTable(records, findings) {
-  const rows = records.map(record => {
-    const own = findings.filter(finding => isAbout(finding, record));
-    const state = Object.keys(STATES).find(key => own.some(finding => finding.state === key));
-    return { ...record, state, remarks: own.filter(finding => finding.state !== "right").map(finding => h("p", {}, sentence(finding.what))) };
-  });
-  return h("div", { class: "records" }, table("DNS records", [
+function recordTables(records, findings) {
+  const groupOf = (/** @type {DnsRecord} */ { name, type }) =>
+    type === "TLSA" ? "DANE" : type === "SRV" || name.startsWith("autoconfig.") ? "Setup of mail clients" : "Receiving and sending mail";
+  return [...new Set(records.map(groupOf))].flatMap(group => [h("h3", {}, group), h("div", { class: "records" }, table(group, [
     { title: "Type", cell: record => record.type, kind: "nowrap" },
     { title: "Name", cell: record => copyable(record.name, `name ${record.name}`) },
     { title: "Value", cell: record => twoLines(copyable(record.value, `${record.type} value of ${record.name}`), record.remarks.length > 0 && record.remarks) },
     { title: "In DNS", cell: record => record.state && stateBadge(STATES, record.state), kind: "nowrap" },
-  ], rows));
+  ], records.filter(record => groupOf(record) === group).map(record => withFindings(record, findings))))]);
 }
 
 /**
@@ -64,7 +79,7 @@ function recordsTable(records, findings) {
  */
 function summary({ missing, wrong, unknown }) {
   const problems = [missing && `${count(missing, "record is", "records are")} missing`, wrong && `${count(wrong, "record is", "records are")} wrong`,
-    unknown && `${count(unknown, "check")} got no answer`].filter(Boolean);
+    unknown && `${count(unknown, "check")} could not be completed`].filter(Boolean);
   return problems.length > 0 ? notice("warning", `${problems.join(", ")}. Changes in DNS can take some hours to appear.`)
     : notice("good", "All DNS records that the domain needs are published.");
 }
@@ -78,7 +93,7 @@ function summary({ missing, wrong, unknown }) {
 function recordsCard(name, lines) {
   const records = lines.flatMap(parseRecord);
   const status = h("div", { "aria-live": "polite" });
-  const results = stack(recordsTable(records, []));
+  const results = stack(recordTables(records, []));
   async function check() {
     fill(status, spinner("Checking DNS…"));
     const result = await call("domain check", { name }).catch(error => void fill(status, errorNotice(error)));
@@ -88,9 +103,9 @@ function recordsCard(name, lines) {
     const findings = result.records;
     const others = findings.filter(finding => !records.some(record => isAbout(finding, record)));
     fill(status, summary(result));
-    fill(results, recordsTable(records, findings), others.length > 0 && [h("h3", {}, "Other checks"), table("Other checks", [
+    fill(results, recordTables(records, findings), others.length > 0 && [h("h3", {}, "Other checks"), table("Other checks", [
       { title: "Type", cell: finding => finding.type !== "-" && finding.type, kind: "nowrap" },
-      { title: "Finding", cell: finding => twoLines(finding.name, sentence(finding.what)) },
+      { title: "Finding", cell: finding => twoLines(finding.name, [sentence(finding.what), finding.write && copyable(finding.write, `record for ${finding.name}`)]) },
       { title: "Result", cell: finding => stateBadge(STATES, finding.state), kind: "nowrap" },
     ], others)]);
   }

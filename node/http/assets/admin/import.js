@@ -1,7 +1,7 @@
 // Adds users and aliases from a CSV file: a preview first, then the import.
 
 import { Problem, call } from "../lib/api.js";
-import { button, card, errorNotice, notice, page, pagedTable, row, spinner, stack } from "../lib/components.js";
+import { badge, button, card, errorNotice, notice, page, pagedTable, row, spinner, stack } from "../lib/components.js";
 import { fill, h } from "../lib/dom.js";
 import { count, number } from "../lib/format.js";
 import { fileAsBase64, form } from "../lib/forms.js";
@@ -14,6 +14,13 @@ import { consoleNotes } from "./shared.js";
 
 const ROWS_AT_ONCE = 100;
 const EXAMPLE = "user,name,password,quota\nann@example.org,Ann Tan,correct horse battery,10G\nbob@example.org,Bob Lim,,500M";
+
+/** @type {import("../lib/components.js").Column[]} */
+const CHANGE_COLUMNS = [
+  { title: "Action", cell: ({ sign, kind }) => sign && (sign === "+" ? badge(`Add ${kind}`, "good") : badge(`Update ${kind}`)), kind: "nowrap" },
+  { title: "Address", cell: change => change.name },
+  { title: "Details", cell: change => change.detail },
+];
 
 /**
  * A table of rows that are all in memory, but may be too many to show at once.
@@ -30,12 +37,21 @@ function longTable(label, definitions, rows) {
 }
 
 /**
- * @param {string} title
- * @param {string[]} lines
- * @returns {Promise<HTMLElement | false>}
+ * @param {string[]} errors
+ * @returns {HTMLElement}
  */
-async function linesTable(title, lines) {
-  return lines.length > 0 && longTable(title, [{ title, cell: ({ line }) => line }], lines.map(line => ({ line })));
+function errorList(errors) {
+  const shown = errors.slice(0, ROWS_AT_ONCE).map(line => h("li", {}, line));
+  return h("ul", {}, shown, errors.length > shown.length && h("li", {}, "…"));
+}
+
+/**
+ * @param {string} line such as "+ user ann@example.org: quota 1G"
+ * @returns {Data}
+ */
+function parseChange(line) {
+  const [, sign, kind, name, detail = line] = /^([+~]) (\S+) (.+?): (.*)$/.exec(line) ?? [];
+  return { sign, kind, name, detail };
 }
 
 /** @param {Password[]} passwords */
@@ -63,13 +79,13 @@ async function passwordsCard(passwords) {
 
 /**
  * @param {Data} result
- * @returns {Promise<Content>}
+ * @returns {Content}
  */
-async function outcome({ made, to_make, errors, error_count }) {
+function outcome({ made, to_make, errors, error_count }) {
   if (error_count === 0)
     return notice("good", `Import complete: ${count(made, "change")} made. `, h("a", { href: href("users") }, "Show the users"));
   const text = made === null ? "The import was interrupted." : `Only ${number(made)} of ${count(to_make, "change")} were made.`;
-  return [notice("danger", `${text} To continue, import the file again.`), await linesTable("Error", errors)];
+  return [notice("danger", `${text} To continue, import the file again.`), errorList(errors)];
 }
 
 /**
@@ -90,7 +106,7 @@ async function runImport(source, output) {
       fill(progress, `Importing: ${number(event.done)} of ${count(event.of, "change")} made…`);
   }
   try {
-    fill(status, await outcome(await call("user import", source, { onProgress })));
+    fill(status, outcome(await call("user import", source, { onProgress })));
   } catch (error) {
     fill(status, errorNotice(error));
   }
@@ -105,13 +121,13 @@ async function previewCard(plan, start) {
   const title = "Preview";
   if (plan.error_count > 0) {
     return card({ title }, notice("danger", `The file has ${count(plan.error_count, "error")}, so nothing can be imported. Correct it, and preview it again.`),
-      consoleNotes(plan), await linesTable("Error", plan.errors));
+      consoleNotes(plan), errorList(plan.errors));
   }
   if (plan.to_make === 0)
     return card({ title }, notice("good", "There is nothing to change: the cluster already matches the file."), consoleNotes(plan));
   const description = ["Nothing has been changed yet.", plan.generates_passwords && " New users without a password get a generated one, which you can download."];
   return card({ title, description }, row(button(`Make ${count(plan.to_make, "change")}`, start, { kind: "primary" })),
-    consoleNotes(plan), await linesTable("Change", plan.changes));
+    consoleNotes(plan), await longTable("Changes", CHANGE_COLUMNS, plan.changes.map(parseChange)));
 }
 
 /** @returns {HTMLElement} */

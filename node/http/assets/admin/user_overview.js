@@ -1,7 +1,7 @@
 // A user's page: state, storage, retention, renaming and removal.
 
 import { call, can } from "../lib/api.js";
-import { badge, button, card, columns, facts, notice } from "../lib/components.js";
+import { badge, button, card, columns, facts, notice, row } from "../lib/components.js";
 import { formDialog } from "../lib/dialogs.js";
 import { bytes, count, number, time } from "../lib/format.js";
 import { navigate } from "../lib/shell.js";
@@ -130,11 +130,11 @@ function retentionCard(user, reload) {
     can("user retention") && button("Change retention", change, { small: true }),
     user.held ? can("user release") && button("Release hold", release, { small: true }) : can("user hold") && button("Place on hold", hold, { small: true }),
   ];
-  return card({ title: "Deleted mail", actions }, facts([
+  return card({ title: "Deleted mail" }, facts([
     ["Retained", `${count(user.deleted_messages, "message")}, ${bytes(user.deleted)}`],
     ["Retention", [count(days, "day"), !own && muted(" (default)")]],
     ["Legal hold", user.held ? badge("On hold", "warning") : muted("No")],
-  ]));
+  ]), actions.some(Boolean) && row(actions));
 }
 
 /** @param {string} old */
