@@ -38,9 +38,10 @@ class Console(Page):
     def go(self, *links):
         for name in links:
             self.click("link", name)
+            self.run("new Promise(requestAnimationFrame)")  # the screen changes in a task after the click
 
-    def button(self, name, within=None):
-        self.click("button", name, within)
+    def button(self, name):
+        self.click("button", name)
 
     def fill_all(self, fields):
         for label, text in fields.items():
@@ -73,14 +74,8 @@ class Console(Page):
         check(self.run("document.querySelectorAll('img[src=x], b').length") == 0, f"{name}: text became markup")
         self.audit(f"console-{name}")
 
-    def look_at_dialog(self, name):
-        """The button that opened the dialog stays busy, which audit() would wait for."""
-        self.until("document.querySelector('dialog[open]') && !document.querySelector('dialog .loading')", f"{name}: no dialog")
-        self.run("document.querySelectorAll('main [aria-busy]').forEach(e => { e.ariaBusy = null; })")
-        self.audit(f"console-{name}")
-
     def sign_in_as(self, address):
-        self.button("Sign out", within="Sign out")
+        self.button("Sign out")
         self.fill_all({"Email address": address, "Password": PASSWORD})
         self.button("Sign in")
         self.find("link", "Users")
@@ -143,11 +138,14 @@ def add_users(c):
     c.fill_all({"Email address": ANN, "Display name": MARKUP, "Storage quota": "2 GB", "Password": "short", "Repeat the password": "short"})
     c.button("Add user")
     c.find("alert")
-    c.look_at_dialog("user-add")
+    c.look("user-add")
     c.fill_all({"Password": PASSWORD, "Repeat the password": PASSWORD})
     c.submit("Add user", "0 B of 2 GB")
     c.see(MARKUP)
     c.look("user")
+    c.button("Place on hold")
+    c.submit("Place on hold", "Release hold")
+    check(c.user(ANN)["held"], "the user is not on legal hold")
 
     c.go("Import users")
     c.fill("Or paste the table", "user,quota\nnew@unknown.example,1G")
@@ -188,7 +186,7 @@ def grant_access(c):
         c.submit("Grant role", re.compile(re.escape(address) + r"\s+" + role))
     c.button("Create token")
     c.fill("Name", "dashboard")
-    c.look_at_dialog("token-add")
+    c.look("token-add")
     c.button("Create token")
     check(len(c.secret()) > 30, "no token is shown")
     c.look("access")
@@ -225,7 +223,7 @@ def connect_directory(c, slapd):
     c.submit("Save", "Only by hand")
     c.button("Test the directory")
     c.see("The test passed")
-    c.look_at_dialog("directory-test")
+    c.look("directory-test")
     c.button("Close")
     c.submit("Preview sync", f"sam@{STAFF}")
     check(c.ask_ctl("user", "list", STAFF)["users"] == [], "the preview added users")
@@ -255,9 +253,19 @@ def domain_administrator(c):
     check(OTHER not in c.text() and STAFF not in c.text(), "another domain is shown")
     c.tab_to("button", "Invite user")
     c.press("Enter")
-    c.type(BOB)
+    c.type(f"robert@{DOMAIN}")
     c.press("Enter")
     check("/account/#/link/" in c.secret(), "no invitation link is shown")
+    c.button("Change quota")
+    c.fill("Storage quota", "1.5 GB")
+    c.submit("Save", "0 B of 1.5 GB")
+    c.button("Rename user")
+    c.fill("New address", BOB)
+    c.tick("Keep the old address as an alias", False)
+    c.button("Rename")
+    c.see(f"The login name is now {BOB}")
+    c.button("Close")
+    c.find("heading", BOB)
 
     c.go("Mail")
     c.button("Set up forwarding")
@@ -282,7 +290,7 @@ def domain_administrator(c):
     c.button(f"Edit {TEAM}")
     c.select("Who may send to it", "Members")
     c.fill("Permitted senders", DORA)
-    c.look_at_dialog("alias-edit")
+    c.look("alias-edit")
     c.submit("Save", re.compile(r"Members\s+" + DORA))
     c.look("aliases")
     alias = c.ask_ctl("alias", "list", DOMAIN)["aliases"][0]

@@ -22,7 +22,7 @@ function configure(domain, provider, reload) {
       { name: "bare_names", label: "A name without @ is a user of this domain", type: "checkbox", value: provider.bare_names },
       { name: "scope", label: "Required scope", value: provider.scope, keepEmpty: true },
       { name: "client_id", label: "Client ID", value: provider.client_id, keepEmpty: true,
-        help: `Needed to sign in on the web, and for opaque tokens. Register the redirect URI ${location.origin}/api/v1/session/oidc/callback.` },
+        help: `Needed to sign in on the web, and for opaque tokens. Register the redirect URI ${location.origin}/api/v1/session/oidc/callback/${domain} with the provider.` },
       { name: "client_secret", label: "Client secret", type: "password", help: provider.client_id && "Empty: unchanged." },
       { name: "ca", label: "CA certificates", type: "file", help: `A PEM file. Without one: ${provider.own_ca ? "unchanged" : "the system's trust store"}.` },
     ],

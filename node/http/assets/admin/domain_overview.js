@@ -5,7 +5,7 @@ import { badge, button, card, columns, facts, figures, loaded, notice, stack } f
 import { h } from "../lib/dom.js";
 import { bytes, number } from "../lib/format.js";
 import { href, navigate } from "../lib/shell.js";
-import { actionsCard, canAs, destroy, edit, muted, protocolsCard, report } from "./shared.js";
+import { actionsCard, canAs, destroy, edit, muted, protocolsCard, report, twoLines } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 /** @typedef {import("./shared.js").Reload} Reload */
@@ -73,12 +73,11 @@ function addressesCard({ name, postmaster, catch_all }, reload) {
     onSubmit: ({ address = "none" }) => call("domain add", { name, catch_all: address }),
     done: "Saved the catch-all.",
   }, reload);
-  const value = (/** @type {import("../lib/dom.js").Content} */ text, /** @type {HTMLElement | false} */ change) => h("div", { class: "action" }, h("span", {}, text), change);
-  return card({ title: "Special addresses" }, facts([
-    ["Postmaster", value(postmaster.join(", ") || muted("Cluster default"),
-      can("domain postmaster") && button("Change", setPostmaster, { small: true, label: "Change postmaster" }))],
-    ["Catch-all", value(catch_all || muted("None"), can("domain add") && button("Change", setCatchAll, { small: true, label: "Change catch-all" }))],
-  ]));
+  return card({ title: "Special addresses" },
+    h("div", { class: "action" }, h("div", {}, twoLines("Postmaster", postmaster.join(", ") || "The default of the cluster")),
+      can("domain postmaster") && button("Change", setPostmaster, { small: true, label: "Change postmaster" })),
+    h("div", { class: "action" }, h("div", {}, twoLines("Catch-all", catch_all || "None: mail for unknown addresses is rejected")),
+      can("domain add") && button("Change", setCatchAll, { small: true, label: "Change catch-all" })));
 }
 
 /**
