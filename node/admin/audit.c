@@ -98,7 +98,7 @@ void admin_audit_part(const struct admin_call *c, const char *command, const cha
     struct note n;
     begin(c, command, why, &n);
     const char *at = strcmp(c->request.verb->name, "user import") == 0 ? strrchr(words[0], '@') : NULL;
-    if (at)
+    if (at && (!why || access_is_confined(&c->principal)) && access_covers(&c->principal, slice_str(at)))
         note_text(&n, NOTE_DOMAIN, slice_str(at + 1));
     for (size_t i = 0; i < word_n; i++)
         note_text(&n, NOTE_WORD, secret_cut(slice_str(words[i])));
