@@ -331,7 +331,7 @@ static void login_admit(struct login *l)
     int64_t now = clock_steady_ms();
     if (guesses_begin(l->services->guesses, &l->guess, now))
         (r->bearer ? token_check : password_check)(l);
-    else if (now < l->give_up_ms && !(r->gone && atomic_load(r->gone)))
+    else if (!r->no_wait && now < l->give_up_ms && !(r->gone && atomic_load(r->gone)))
         login_delay(l, GUESS_POLL_MS, login_admit);
     else
         login_end(l, ERR_BUSY, LOGIN_THROTTLED);

@@ -21,6 +21,7 @@ struct login_request {
     struct slice client;      /* the peer's address, as text */
     const char *session;      /* for the log; may be NULL */
     const _Atomic bool *gone; /* set once the client has hung up; may be NULL */
+    bool no_wait;             /* a throttled login fails at once, instead of waiting for its turn */
     /* Results. status: 0, ERR_DENIED, ERR_BUSY (throttled) or ERR_UNAVAILABLE. */
     int status;
     bool

@@ -208,7 +208,7 @@ uint64_t web_login_stamp(struct store_view *v, const struct store_account *accou
     struct slice generation;
     struct slice renewed = {0};
     struct slice domain = slice_from(account->address, slice_find(account->address, '@') + 1);
-    uint8_t parts[32];
+    uint8_t parts[40];
     if (!account_logs_in(account->state) || store_account_suspended(v, account->id))
         return 0;
     (void)store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(WEB_GENERATION_ATTRIBUTE), &generation);
@@ -217,6 +217,7 @@ uint64_t web_login_stamp(struct store_view *v, const struct store_account *accou
     put_le64(parts + 8, account_password_version(v, account));
     put_le64(parts + 16, checksum64(generation));
     put_le64(parts + 24, checksum64(renewed));
+    put_le64(parts + 32, (uint64_t)account->created_ms); /* restored into another cluster, it may get the same id */
     return checksum64(slice_make(parts, sizeof parts)) | 1;
 }
 

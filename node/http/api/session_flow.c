@@ -155,7 +155,8 @@ void session_credentials_check(struct session_flow *f, const char *address, cons
                                       .user = slice_trim(slice_str(address)),
                                       .secret = slice_str(password),
                                       .client = slice_str(r->call->client),
-                                      .session = LOGIN_WEB_SESSION};
+                                      .session = LOGIN_WEB_SESSION,
+                                      .no_wait = true /* waiting requests would fill the API's limits */};
     login_check(&f->check);
 }
 
