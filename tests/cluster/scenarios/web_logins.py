@@ -1,5 +1,4 @@
-"""Web logins: cookies and CSRF, roles by port, the second factor, password changes, Roundcube's driver, all that ends a login, a
-node's death, the loss of the quorum, and a restore."""
+"""Web logins: cookies, CSRF, roles by port, the second factor, password changes, all that ends a login, and the loss of nodes."""
 import concurrent.futures
 import json
 import os
@@ -9,18 +8,19 @@ import subprocess
 
 from scenarios.totp import enrolled
 from support.api import COOKIE, PREFIX, Api
+from support.clock import Clock
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.mail import Imap
 from support.restore import restored_node
 
 ANN, BOB, CY, ROOT = (f"{name}@example.org" for name in ("ann", "bob", "cy", "root"))
 NEW = "a rather different passphrase"
-ROUNDCUBE = "/usr/share/roundcube"
+ROUNDCUBE = "/var/lib/roundcube"
 DRIVER = """
-define('INSTALL_PATH', '/usr/share/roundcube/');
+define('INSTALL_PATH', '/var/lib/roundcube/');
 require INSTALL_PATH . 'program/include/clisetup.php';
-require INSTALL_PATH . 'plugins/password/password.php';
-require INSTALL_PATH . 'plugins/password/drivers/httpapi.php';
+require_once INSTALL_PATH . 'plugins/password/password.php';
+require_once INSTALL_PATH . 'plugins/password/drivers/httpapi.php';
 echo (new rcube_httpapi_password())->save($argv[1], $argv[2], $argv[3]) === PASSWORD_SUCCESS ? 'changed' : 'failed';
 """
 
@@ -97,6 +97,11 @@ def refusals(a):
     check(all(problem.body == problems[0].body for problem in problems), problems)
     line = f'event="login failed" account={ANN} client=127.0.0.1 reason="wrong password" session=web'
     wait_for(lambda: line in a.log_text(), 30, "the failure is not logged")
+    with concurrent.futures.ThreadPoolExecutor(30) as pool:
+        problems = list(pool.map(lambda i: Api(a, source="127.0.0.2").refused("password change", address="target@example.org",
+                                                                              current=f"wrong {i}", password=NEW), range(30)))
+    throttled = [problem for problem in problems if problem.status == 429]
+    check(0 < len(throttled) <= 10 and throttled[0].headers["Retry-After"], [problem.status for problem in problems])
 
 
 def roles_and_tokens(a, b):
@@ -168,8 +173,8 @@ def roundcube(t, node):
                 + settings)
     new = "100% of a+b & c=d, voilà"
     for password, wanted in (("short", "failed"), (new, "changed")):
-        r = subprocess.run(["php", "-r", DRIVER, PASSWORD, password, CY], env=dict(os.environ, ROUNDCUBE_CONFIG_DIR=folder),
-                           capture_output=True, text=True, timeout=60)
+        r = subprocess.run(["php", "-d", "display_errors=stderr", "-r", DRIVER, PASSWORD, password, CY],
+                           env=dict(os.environ, ROUNDCUBE_CONFIG_DIR=folder), capture_output=True, text=True, timeout=60)
         check(r.stdout.endswith(wanted), f"Roundcube's driver: {r.stdout}{r.stderr}")
     logged_in(node, CY, new)
 
@@ -224,8 +229,28 @@ def recipes(cluster):
     check(len(apis[1].call("user web-login list", address=ANN)["logins"]) == 5 and data(a, *remove_all)["removed"] == 5, "remove all")
     ended(apis[1], "remove all")
     Imap(a, ANN).logout()
-    wait_for(lambda: {(row["protocol"], row["client"]) for row in data(a, *recent)["logins"]} == {("web", "127.0.0.1"), ("imap", "127.0.0.1")},
-             30, lambda: a.ctl(*recent).stdout)
+    wanted = {("web", "127.0.0.1"), ("imap", "127.0.0.1")}
+    wait_for(lambda: {(row["protocol"], row["client"]) for row in data(a, *recent)["logins"]} == wanted, 30, lambda: a.ctl(*recent).stdout)
+
+
+def expiry(clock, a, b):
+    def sensitive(api, name):
+        return api.request(*api.encode("user app-password add", {"address": ROOT, "name": name})).json().get("code")
+
+    def seen_ms():
+        return max(row["seen_ms"] for row in data(a, "user", "web-login", "list", ROOT)["logins"])
+    a.ctl("role", "grant", ROOT, "administrator")
+    used, idle, public = logged_in(a, ROOT).on(b), logged_in(a, ROOT), logged_in(a, ROOT, listener="web")
+    check(sensitive(used, "first") is None, "a new login is not fresh on another node")
+    before = seen_ms()
+    clock.advance(40 * 60)
+    wait_for(lambda: not used.call("session show")["fresh"] and seen_ms() > before, 30, "the use of a login is not recorded")
+    check(sensitive(used, "second") == "reauthentication-required", "an old login makes a sensitive change")
+    used.on(a).call("session reauthenticate", password=PASSWORD)
+    check(sensitive(used, "second") is None, "re-authentication does not hold on another node")
+    clock.advance(40 * 60)
+    wait_for(lambda: not used.call("session show")["fresh"], 30, "the login stays fresh")
+    check((status(idle.on(b)), status(public.on(b))) == (401, 200), "only an idle login with a role expires within hours")
 
 
 def failures(t, cluster):
@@ -242,13 +267,16 @@ def failures(t, cluster):
     unknown.cookies[COOKIE] = api.cookies[COOKIE][:16] + "0" * 64
     wait_for(lambda: status(unknown) == 503, 60, "a node without a quorum denies a login that it may not know yet")
     check(status(api.on(last)) == 200, "no GET without a quorum")
+    leader.start()
+    second.start()
     node = restored_node(cluster, backup)
     check(status(api.on(node)) == 401, "a restore revives the login")
     logged_in(node, ANN)
 
 
 def run(t):
-    cluster = t.cluster(settings=["limits.password_cost=1"])
+    clock = Clock(t.folder("clock"), t.preset)
+    cluster = t.cluster(settings=["limits.password_cost=1"], env=clock.env)
     a, b, _ = cluster.nodes
     a.ctl("domain", "add", "example.org")
     for user in (ANN, BOB, CY, ROOT):
@@ -261,5 +289,6 @@ def run(t):
     endings(a)
     recipes(cluster)
     t.say("endings and recipes")
+    expiry(clock, a, b)
     cluster.verify()
     failures(t, cluster)
