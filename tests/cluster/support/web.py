@@ -306,7 +306,7 @@ class Page(Browser):
     def audit(self, name):
         """Checks the current screen: all of axe-core in light, its contrast rules in dark, and the width at both sizes."""
         size, scheme = self.size, self.scheme
-        self.wait(lambda: self.run("!document.querySelector('[aria-busy=true]')"), f"{name} is still loading")
+        self.wait(lambda: self.run("!document.querySelector('[aria-busy=true]:not(button)')"), f"{name} is still loading")
         views = [("desktop", "light"), ("desktop", "dark"), ("phone", "light")]
         for view in views + ([("phone", "dark")] if os.environ.get("MERLION_SCREENSHOTS") else []):
             self.resize(view[0])
