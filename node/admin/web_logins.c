@@ -108,7 +108,7 @@ static void end_then(struct admin_call *c, const char *argument, bool only_if_lo
         return;
     bool found = store_account_find(v, admin_lower(admin_arg_string(&c->request, argument), address), &a) == 0;
     store_view_close(&v);
-    if (found && !(only_if_locked && account_logs_in(a.state)))
+    if (found && (only_if_locked ? !account_logs_in(a.state) : a.id != c->principal.account))
         removal_start(c, a.id, 0, then);
     else
         then(c);

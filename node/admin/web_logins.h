@@ -6,9 +6,10 @@
 
 extern const struct admin_handler_entry admin_web_login_handlers[];
 
-/* Ends all web logins of the user in that argument, if it names one. Then `then`, or the call fails. After a read barrier. */
+/* Ends all web logins of the user in that argument, if it names one other than the actor. Then `then`, or the call fails. After a read
+ * barrier. */
 void admin_web_logins_end(struct admin_call *c, const char *argument, admin_handler *then);
-/* For commands that may lift a lock: the same, if the user in the argument "address" may not log in now. */
+/* For commands that may lift a lock: the same for the user in the argument "address", if they may not log in now. */
 void admin_web_logins_end_if_locked(struct admin_call *c, admin_handler *then);
 
 #endif

@@ -212,6 +212,7 @@ def endings(a):
                   ("user", "rename", ANN, "anne@example.org", "--no-alias"), ("user", "rename", "anne@example.org", ANN, "--no-alias")):
         a.ctl(*words)
         check(status(api) == 200, f"{words} ends the login")
+    api.call("session kick", who=ANN)
     api.call("session end")
 
 
