@@ -2,6 +2,7 @@
 #include "base/clock.h"
 #include "node/admin/mentions.h"
 #include "node/admin/rename.h"
+#include "node/admin/roles.h"
 #include "node/cluster/sealed.h"
 #include "node/outbound/dkim_keys.h"
 #include "store/command.pb-c.h"
@@ -159,7 +160,12 @@ static void rename_now(struct admin_call *c)
     buf_close(&keys);
 }
 
+static void rename_prepare(struct admin_call *c)
+{
+    admin_grants_prepare_rename(c, rename_argument(c, "old"), rename_argument(c, "new"), rename_now);
+}
+
 void admin_domain_rename(struct admin_call *c)
 {
-    rename_begin(c, rename_now);
+    rename_begin(c, rename_prepare);
 }

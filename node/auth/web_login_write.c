@@ -1,6 +1,7 @@
 #include "node/auth/web_login_write.h"
 
 #include "base/mem.h"
+#include "node/auth/link_attribute.h"
 #include "node/auth/session_credential.h"
 #include "store/command.pb-c.h"
 
@@ -85,6 +86,15 @@ static void history_change_add(struct operation *op, struct store_view *v, Merli
     buf_close(&after);
 }
 
+/* A one-time link must not outlive a lock either. */
+static bool link_is_void(struct store_view *v, uint64_t id)
+{
+    struct store_account account;
+    struct slice link;
+    return store_account_get(v, id, &account) == 0 && !account_logs_in(account.state) &&
+           store_attribute_get(v, owner_account(id), SLICE_LITERAL(LINK_ATTRIBUTE), &link) == 0;
+}
+
 static struct slice command_make(struct operation *op, struct store_view *v, struct slice before, struct slice after)
 {
     const struct web_login_write *w = op->write;
@@ -97,6 +107,9 @@ static struct slice command_make(struct operation *op, struct store_view *v, str
         attribute_change_expect(&op->arena, change, before);
     if (w->action == WEB_LOGIN_ADD)
         history_change_add(op, v, set);
+    if (link_is_void(v, w->account))
+        attributes_command_add(&op->arena, set, owner_account(w->account), SLICE_LITERAL(LINK_ATTRIBUTE),
+                               SLICE_LITERAL(""));
     uint8_t *packed = arena_alloc(&op->arena, merlion__command__get_packed_size(&command));
     return slice_make(packed, merlion__command__pack(&command, packed));
 }
@@ -120,7 +133,7 @@ static int decide(struct operation *op, struct store_view *v, struct slice *comm
     int rc =
         web_login_write_apply(w, &list, web_login_stamp(v, &account), replication_clock_ms(op->services->replication));
     web_logins_encode(&list, &after);
-    if (rc == 0 && !slice_eq(before, buf_slice(&after)))
+    if (rc == 0 && (!slice_eq(before, buf_slice(&after)) || link_is_void(v, w->account)))
         *command_r = command_make(op, v, before, buf_slice(&after));
     buf_close(&after);
     return rc;

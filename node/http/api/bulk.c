@@ -60,8 +60,8 @@ const struct api_endpoint api_bulk_endpoints[] = {
      .path = "/sieve/{owner}/scripts/{name}",
      .summary = "Read a Sieve script",
      .needs = "sieve get",
-     .response_schema =
-         "{'type':'object','required':['name','text'],'properties':{" SCRIPT ",'text':" STRING ",'base64':" BASE64 "}}",
+     .response_schema = "{'type':'object','required':['name','text'],'properties':{" SCRIPT ",'version':" COUNT
+                        ",'text':" STRING ",'base64':" BASE64 "}}",
      .run = bulk_sieve_read},
     {.name = "sieve write",
      .method = "PUT",

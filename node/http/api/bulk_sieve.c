@@ -87,7 +87,6 @@ static void script_send(struct sequence *s, json_t *last_chunk)
     struct slice stored = buf_slice(&transfer_of(s)->stored);
     json_t *data = json_copy(last_chunk);
 
-    json_object_del(data, "version");
     json_object_del(data, "base64");
     json_object_set_new(data, "text", admin_text(stored));
     if (!utf8_valid(stored) || slice_find(stored, 0) < stored.n) /* `text` has escapes in place of these bytes */
