@@ -58,7 +58,7 @@ struct body_hash web_cookie_hash(const struct web_cookie *cookie)
 
 static void printable_copy(struct slice text, char *out, size_t size)
 {
-    text = slice_first(text, size - 1);
+    text = slice_first(text, text.p ? size - 1 : 0);
     for (size_t i = 0; i < text.n; i++)
         out[i] = (char)(text.p[i] >= ' ' && text.p[i] <= '~' ? text.p[i] : '?');
     out[text.n] = 0;
