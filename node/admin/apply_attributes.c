@@ -2,6 +2,8 @@
 
 #include "node/admin/apply_type.h"
 #include "node/admin/attribute_fields.h"
+#include "node/auth/web_login.h"
+#include "store/domain_limits.h"
 
 #include <stdlib.h>
 
@@ -197,6 +199,8 @@ static Merlion__Command *chunk_command(const struct apply_change *change, struct
     set->notify = chunk->notify;
     for (size_t i = 0; i < chunk->n; i++)
         attributes_command_add(arena, set, scope.owner, chunk->edits[i].name, chunk->edits[i].value);
+    if (slice_eq(chunk->edits[0].name, SLICE_LITERAL(DOMAIN_SUSPENDED)) && chunk->edits[0].value.n)
+        web_logins_end_domain(arena, set, scope.owner);
     return command;
 }
 

@@ -7,6 +7,7 @@
 #include "node/admin/refusal.h"
 #include "node/admin/settings.h"
 #include "node/auth/password.h"
+#include "node/auth/web_login_write.h"
 
 #include <stdio.h>
 
@@ -208,6 +209,44 @@ static void hashed(struct task *t)
         propose(c);
 }
 
+struct unlock {
+    struct web_login_write write;
+    struct change *change;
+};
+
+static void web_logins_ended(struct task *t)
+{
+    struct unlock *u = container_of(t, struct unlock, write.task);
+    struct change *c = u->change;
+    struct run *r = c->run;
+    if (!r->stopped && u->write.status != ERR_NOTFOUND)
+        r->stopped = admin_is_member(r->call->host) ? u->write.status : ERR_CANCELED;
+    mem_free(u);
+    if (r->stopped)
+        change_end(c);
+    else
+        propose(c);
+}
+
+/* Web logins from before a lock must not outlive it. False: the change lifts no lock. */
+static bool unlock_begin(struct change *c)
+{
+    const struct admin_host *host = c->run->call->host;
+    struct store_view *v;
+    struct store_account a;
+    if (c->step != APPLY_USER_SET || !c->item->set_state || store_view_open(host->services->store, &v))
+        return false;
+    bool locked = store_account_find(v, slice_str(c->item->name), &a) == 0 && !account_logs_in(a.state);
+    store_view_close(&v);
+    if (!locked)
+        return false;
+    struct unlock *u = mem_alloc(sizeof *u);
+    *u = (struct unlock){
+        {.task.run = web_logins_ended, .home = &host->loop->queue, .action = WEB_LOGIN_REMOVE, .account = a.id}, c};
+    web_login_write_start(host->services, &u->write);
+    return true;
+}
+
 static void begin(struct run *r, struct apply_item *item)
 {
     struct change *c = mem_zalloc(sizeof *c);
@@ -220,6 +259,8 @@ static void begin(struct run *r, struct apply_item *item)
         }
         return;
     }
+    if (unlock_begin(c))
+        return;
     if (item->made)
         ENSURE(password_hash_random(slice_str(item->password), c->hash) == 0);
     if (r->step != APPLY_USER_ADD || item->hash || item->made) {

@@ -5,6 +5,7 @@
 #include "node/admin/attributes.h"
 #include "node/admin/mail.h"
 #include "node/admin/text_check.h"
+#include "node/auth/web_login.h"
 #include "node/directory/directory.h"
 #include "node/runtime/address.h"
 #include "store/domain_limits.h"
@@ -214,6 +215,8 @@ static void suspension_set(struct admin_call *c, const char *value)
     Merlion__AttributesSet *set = attributes_command(&arena, &command);
     set->notify = true;
     attributes_command_add(&arena, set, scope.owner, SLICE_LITERAL(DOMAIN_SUSPENDED), slice_str(value));
+    if (value[0])
+        web_logins_end_domain(&arena, set, scope.owner);
     c->finish = admin_confirm_on_all;
     admin_propose(c, &command, "name", "see: mailctl domain list");
     arena_close(&arena);

@@ -2,6 +2,7 @@
 #include "base/clock.h"
 #include "node/admin/access.h"
 #include "node/admin/admin.h"
+#include "node/admin/web_logins.h"
 #include "store/domains.h"
 
 #include <stdio.h>
@@ -188,6 +189,16 @@ static void sessions(struct admin_call *c)
     admin_synced(c, sessions_ask);
 }
 
+static void kick_synced(struct admin_call *c)
+{
+    admin_web_logins_end(c, "who", sessions_ask);
+}
+
+static void kick(struct admin_call *c)
+{
+    admin_synced(c, kick_synced);
+}
+
 /* ---- commands that end a user's sessions: each node does so when it applies them ---- */
 
 static void confirm_ask(struct admin_call *c);
@@ -247,6 +258,6 @@ void admin_confirm_on_all(struct admin_call *c)
 
 const struct admin_handler_entry admin_session_handlers[] = {
     {"session list", sessions},
-    {"session kick", sessions},
+    {"session kick", kick},
     {NULL, NULL},
 };

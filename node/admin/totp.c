@@ -159,6 +159,7 @@ static void request_start(struct admin_call *c)
     r->task.run = request_done;
     r->home = &c->host->loop->queue;
     r->account = t->user.owner.account;
+    r->by_other = c->principal.account != r->account;
     totp_request_start(c->host->services, r);
 }
 

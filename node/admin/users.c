@@ -8,6 +8,7 @@
 #include "node/admin/referrers.h"
 #include "node/admin/settings.h"
 #include "node/admin/text_check.h"
+#include "node/admin/web_logins.h"
 #include "node/auth/foreign.h"
 #include "node/auth/password.h"
 #include "node/auth/policy.h"
@@ -222,13 +223,26 @@ static void user_lock_now(struct admin_call *c)
     user_lock_set(c, true);
 }
 
+static void user_lock_relax(struct admin_call *c)
+{
+    admin_web_logins_end_if_locked(c, user_lock_now);
+}
+
+static void user_lock_begin(struct admin_call *c)
+{
+    if (admin_arg_bool(&c->request, "only_sending"))
+        admin_synced(c, user_lock_relax);
+    else
+        user_lock_now(c);
+}
+
 void admin_user_lock(struct admin_call *c)
 {
     if (admin_arg_bool(&c->request, "refuse_mail") && admin_arg_bool(&c->request, "only_sending"))
         admin_fail(c, ERR_INVALID, "see: mailctl user lock --help",
                    "specify --refuse-mail or --only-sending, not both");
     else
-        admin_directory_lock_take(c, user_lock_now);
+        admin_directory_lock_take(c, user_lock_begin);
 }
 
 static void user_unlock_now(struct admin_call *c)
@@ -236,9 +250,19 @@ static void user_unlock_now(struct admin_call *c)
     user_lock_set(c, false);
 }
 
+static void user_unlock_synced(struct admin_call *c)
+{
+    admin_web_logins_end_if_locked(c, user_unlock_now);
+}
+
+static void user_unlock_begin(struct admin_call *c)
+{
+    admin_synced(c, user_unlock_synced);
+}
+
 void admin_user_unlock(struct admin_call *c)
 {
-    admin_directory_lockout_clear(c, user_unlock_now);
+    admin_directory_lockout_clear(c, user_unlock_begin);
 }
 
 /* What it is now: the command may say one of the two. */

@@ -1,5 +1,6 @@
 /* Turns the changes of a plan into commands. The store's commands name users by address and have few conditions, so each step
  * first checks in a fresh view that its user or alias is still the one that was planned for. */
+#include "node/auth/web_login.h"
 #include "node/directory/address_tenure.h"
 #include "node/directory/sync/internal.h"
 
@@ -159,17 +160,22 @@ static enum sync_step lock_step(struct step *s, size_t step)
     return unchanged ? state_set(s, ACCOUNT_NO_LOGIN) : attribute_set(s, ATTRIBUTE_DIRECTORY_LOCK, slice_str(""));
 }
 
+/* Web logins from before the lock end first. */
 static enum sync_step unlock_step(struct step *s, size_t step)
 {
-    if (step > 1)
+    if (step > 2)
         return SYNC_STEP_DONE;
     if (!user_find(s, s->change->address))
         return SYNC_STEP_STALE;
-    if (step == 1)
+    if (step == 2)
         return attributes_set(s);
-    bool ours = s->account.state == ACCOUNT_NO_LOGIN &&
-                sync_attribute(s->view, owner_account(s->account.id), ATTRIBUTE_DIRECTORY_LOCK).n > 0;
-    return ours ? state_set(s, s->change->state) : SYNC_STEP_STALE;
+    struct attribute_owner owner = owner_account(s->account.id);
+    if (s->account.state != ACCOUNT_NO_LOGIN || sync_attribute(s->view, owner, ATTRIBUTE_DIRECTORY_LOCK).n == 0)
+        return SYNC_STEP_STALE;
+    if (step == 1)
+        return state_set(s, s->change->state);
+    bool logins = sync_attribute(s->view, owner, WEB_LOGINS_ATTRIBUTE).n > 0;
+    return logins ? attribute_set(s, WEB_LOGINS_ATTRIBUTE, slice_str("")) : SYNC_STEP_NONE;
 }
 
 static enum sync_step update_step(struct step *s, size_t step)

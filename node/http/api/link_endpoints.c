@@ -2,6 +2,7 @@
 #include "base/hash.h"
 #include "node/admin/branding.h"
 #include "node/directory/credential.h"
+#include "node/directory/oidc/config.h"
 #include "node/http/api/link_redeem.h"
 #include "node/runtime/address.h"
 #include "store/attributes.h"
@@ -56,7 +57,7 @@ static void branding_show(struct api_request *r)
                                          (const char *)domain.p, (unsigned)checksum64(logo))
                           : NULL;
     json_t *data = json_pack("{s:o?, s:o?, s:b}", "company", company.n ? admin_text(company) : NULL, "logo", path,
-                             "oidc", attribute_of(v, domain, ATTRIBUTE_OIDC).n > 0);
+                             "oidc", oidc_config_has_client(attribute_of(v, domain, ATTRIBUTE_OIDC)));
     store_view_close(&v);
     arena_close(&arena);
     api_respond(r, 200, data);

@@ -54,10 +54,12 @@ class Provider:
         return sum(url.startswith(path) for url in self.call("log"))
 
 
-def providers_start(t, package, count, cluster=None, redirect="http://localhost/unused"):
-    """With a cluster, they use HTTPS with its certificate."""
+def providers_start(t, package, count, cluster=None, redirect="http://localhost/unused", console=None):
+    """With a cluster, they use HTTPS with its certificate. console: the redirect URI of the client "merlion", for web logins."""
     base, log = free_base(count + 1), f"{t.folder('oidc')}/log"
     options = {"package": package, "ports": [base + 1 + i for i in range(count)], "secret": CLIENT_SECRET, "redirect": redirect}
+    if console:
+        options.update(console=console)
     if cluster:
         options.update(cert=f"{cluster.dir}/tls/cert.pem", key=f"{cluster.dir}/tls/key.pem")
     with open(log, "wb") as out:

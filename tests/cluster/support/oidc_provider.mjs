@@ -39,14 +39,14 @@ class Realm {
             jwks: { keys: this.keys },
             cookies: { keys: ["a cookie key for tests"] },
             clients: [{ ...client, client_id: "webmail", redirect_uris: [options.redirect], token_endpoint_auth_method: "client_secret_post" },
-                { ...client, client_id: "merlion", redirect_uris: [], response_types: [], grant_types: [] }],
+                { ...client, client_id: "merlion", ...options.console ? { redirect_uris: [options.console] } : { redirect_uris: [], response_types: [], grant_types: [] } }],
             claims: { email: ["email", "email_verified"] },
             findAccount: (_, id) => ({ accountId: id, claims: () => ({ sub: id, email: id, email_verified: true }) }),
             extraTokenClaims: (_, token) => ({ email: token.accountId, email_verified: true, ...this.claims.get(token.grantId) }),
             features: {
                 introspection: { enabled: true, allowedPolicy: () => true },
                 resourceIndicators: {
-                    defaultResource: () => RESOURCE,
+                    defaultResource: () => this.state.thin ? undefined : RESOURCE, // without one, only UserInfo has the address
                     useGrantedResource: () => true,
                     getResourceServerInfo: () => ({ scope: "mail", audience: "mail", accessTokenFormat: "jwt", jwt: { sign: { alg } } }),
                 },
