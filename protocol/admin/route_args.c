@@ -26,7 +26,7 @@ static json_t *percent_decode(struct slice in, bool plus_is_space)
     struct buf out = {0};
     uint8_t *text = buf_reserve(&out, in.n + 1);
     size_t n = 0, i = 0;
-    for (; i < in.n; i++) {
+    for (; in.p && i < in.n; i++) {
         uint8_t c = in.p[i] == '+' && plus_is_space ? ' ' : in.p[i];
         if (c == '%' && (in.n - i < 3 || !isxdigit(in.p[i + 1]) || !isxdigit(in.p[i + 2])))
             break;

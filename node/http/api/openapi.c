@@ -83,7 +83,7 @@ static json_t *arg_schema(const struct admin_arg *a)
     json_t *schema = checked(route_schema_of_arg(a));
     if (a->inner && strcmp(a->name, "after") == 0)
         json_object_set_new(schema, "description", json_string("the `after` of the previous page"));
-    else if (a->help)
+    else if (a->help && (a->inner || !admin_is_secret(a->type))) /* a password's help is about the prompt */
         json_object_set_new(schema, "description", json_string(a->help));
     return schema;
 }

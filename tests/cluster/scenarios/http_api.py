@@ -5,8 +5,6 @@ import os
 import re
 import subprocess
 
-import jsonschema
-
 from support import api_tour
 from support.api import PREFIX, Api, Problem
 from support.cluster import PASSWORD, TOP, check, wait_for
@@ -21,18 +19,13 @@ with open(os.path.join(TOP, "docs", "guide", "http-api.md")) as f:
 
 
 def document(t, api):
-    """Checked by an independent validator, and each schema by jsonschema."""
+    """validate-api, from npm, has the official schema of OpenAPI 3.1."""
     path = os.path.join(t.dir, "openapi.json")
     with open(path, "w") as f:
         json.dump(api.call("openapi"), f)
     r = subprocess.run(["validate-api", path], capture_output=True, text=True, timeout=120)
     check(r.returncode == 0 and json.loads(r.stdout)["valid"], f"validate-api: {r.stdout[:2000]}{r.stderr}")
     check(len(api.operations()) == sum(map(len, api.document()["paths"].values())), "an operationId is used twice")
-    parts = [part for _, _, operation in api.operations().values() for part in (
-        *operation["parameters"], *operation.get("requestBody", {}).get("content", {}).values(),
-        *operation["responses"].get("200", {}).get("content", {}).values())]
-    for schema in {json.dumps(part["schema"]) for part in parts if "schema" in part}:
-        jsonschema.Draft202012Validator.check_schema(json.loads(schema))
     for name, (_, path, operation) in api.operations().items():
         in_path = [p["name"] for p in operation["parameters"] if p["in"] == "path"]
         check(sorted(in_path) == sorted(re.findall(r"\{(\w+)\}", path)), f"{name}: {path} has the parameters {in_path}")
@@ -141,6 +134,19 @@ def limits(api):
     wait_for(lambda: stream_opens(busy), 30, "closed streams still count")
 
 
+def abandoned(api, dns):
+    """Operations that wait for DNS outlive their clients, and give up their places."""
+    busy = Api.with_token(api.node)
+    dns.silent.add("example.org")
+    connections = [busy.send("GET", f"{PREFIX}/domains/example.org/dns/check", headers={"Accept": "text/event-stream"})
+                   for _ in range(PER_CLIENT_MAX)]
+    for connection in connections:
+        with contextlib.closing(connection), connection.getresponse() as response:
+            check(response.status == 200, f"the check begins with {response.status}")
+    wait_for(lambda: stream_opens(busy), 30, "abandoned operations still count")
+    dns.silent.clear()
+
+
 def quorum_lost(api, cluster):
     """The node that is left says so, and stops although a stream is open."""
     for node in cluster.nodes:
@@ -161,6 +167,7 @@ def run(t):
     for step in (recipes, problems, limits):
         step(api)
         t.say(step.__name__)
+    abandoned(api, dns)
     every_node(api, cluster)
     document(t, api)
     t.say("the document is valid")

@@ -119,7 +119,8 @@ def addressing(api):
 def mail(api):
     lmtp = Smtp(api.node, "lmtp")
     lmtp.send("pat@far.example", [ANN], message("invoice", "pat@far.example", ANN))
-    head = f"From: dmarc@far.example\r\nSubject: Report domain: {DOMAIN}\r\nContent-Type: text/xml\r\nContent-Transfer-Encoding: base64\r\n\r\n"
+    head = (f"From: dmarc@far.example\r\nSubject: Report domain: {DOMAIN}\r\nContent-Type: text/xml\r\n"
+            "Content-Transfer-Encoding: base64\r\n\r\n")
     lmtp.send("dmarc@far.example", [BOB], head.encode() + base64.encodebytes(REPORT.encode()).replace(b"\n", b"\r\n"))
     lmtp.close()
     rows(api, "domain reports", "sources", name=DOMAIN, address=BOB, since="1970-01-01", unauthenticated=True)
