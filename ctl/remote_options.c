@@ -5,6 +5,7 @@
 #include "protocol/admin/routes.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -82,15 +83,17 @@ int remote_options_choose(struct options *o, struct err_detail *e)
 /* Appends the token and a NUL. The error never quotes the text. */
 static int token_take(struct slice text, struct buf *out, struct err_detail *e)
 {
-    while (text.n > 0 && (text.p[text.n - 1] == '\n' || text.p[text.n - 1] == '\r'))
+    while (text.n > 0 && isspace(text.p[text.n - 1]))
         text.n--;
-    text = slice_trim(text);
-    buf_append_slice(out, text);
-    buf_append_byte(out, 0);
+    while (text.n > 0 && isspace(text.p[0]))
+        text = slice_from(text, 1);
     if (text.n == 0)
         return err_set(e, ERR_INVALID, "it is empty");
-    if (strspn((const char *)buf_slice(out).p, LETTERS_DIGITS "-_") < text.n)
-        return err_set(e, ERR_INVALID, "expected only the token that mailctl token add printed");
+    for (size_t i = 0; i < text.n; i++)
+        if (!isalnum(text.p[i]) && text.p[i] != '-' && text.p[i] != '_')
+            return err_set(e, ERR_INVALID, "expected only the token that mailctl token add printed");
+    buf_append_slice(out, text);
+    buf_append_byte(out, 0);
     return 0;
 }
 
