@@ -38,7 +38,16 @@ CLICK_POINT = """function () {
     for (const target of [this, ...this.labels ?? []]) {
         const box = target.getClientRects()[0];
         const [x, y] = box ? [box.x + box.width / 2, box.y + box.height / 2] : [-1, -1];
-        if (target.contains(document.elementFromPoint(x, y))) return {x, y};
+        if (!target.contains(document.elementFromPoint(x, y))) continue;
+        // The layout may shift before the click arrives. A click that misses is canceled, and repeated by Page.click.
+        const pending = window.pendingClick = new AbortController();
+        addEventListener("click", (event) => {
+            pending.abort();
+            if (target.contains(event.target)) return delete window.pendingClick;
+            event.preventDefault();
+            event.stopImmediatePropagation();
+        }, {capture: true, signal: pending.signal});
+        return {x, y};
     }
 }"""
 AXE = """axe.run({preload: false, resultTypes: ["violations"], %s}).then((result) => result.violations
@@ -207,9 +216,13 @@ class Page(Browser):
         return self.wait(attempt, f"no usable {role} named {name!r}" + (f" near {within!r}" if within else ""))
 
     def click(self, role, name=None, within=None):
-        point = self.operate(role, name, within, CLICK_POINT)
-        for kind in ("mousePressed", "mouseReleased"):
-            self.ask("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
+        for _ in range(5):
+            point = self.operate(role, name, within, CLICK_POINT)
+            for kind in ("mousePressed", "mouseReleased"):
+                self.ask("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
+            if not self.run("window.pendingClick?.abort(), Boolean(window.pendingClick)"):
+                return
+        raise Failure(f"clicks miss the {role} named {name!r}")
 
     def tick(self, label, on=True, within=None):
         """Sets a checkbox, switch or radio button."""
