@@ -157,7 +157,7 @@ def invitation(w, page):
 def client_setup(w, page):
     w.ctl("settings", "set", "clients.server", "mail.example")
     w.go("Set up a mail app")
-    page.see(re.compile(rf"Incoming mail \(IMAP\)\s+Server\s+mail\.example\s+Copy\s+Port\s+{w.node.port['imaps']}\s+Security\s+SSL/TLS"))
+    page.see(re.compile(rf"Incoming mail \(IMAP\)\s+Server\s+mail\.example\s+Port\s+{w.node.port['imaps']}\s+Security\s+SSL/TLS"))
     w.audit("setup")
     url = page.call_on(page.find("link", "Download profile"), "function () { return this.href; }")
     with urllib.request.urlopen(url, context=w.cluster.tls, timeout=60) as response:
@@ -165,7 +165,12 @@ def client_setup(w, page):
 
 
 def out_of_office(w, page):
+    page.ask("Network.setBlockedURLs", urls=["*/vacation"])
     w.go("Out of office")
+    page.see("The server cannot be reached.")
+    w.audit("error")
+    page.ask("Network.setBlockedURLs", urls=[])
+    page.click("button", "Try again")
     page.fill("Last day", "2020-01-01")
     page.fill("Subject", SUBJECT)
     page.fill("Message", "I am away.\nAsk Bob.")
@@ -187,7 +192,11 @@ def out_of_office(w, page):
 
 def forwarding(w, page):
     """Also re-authentication: the login is no longer fresh."""
+    w.ctl("settings", "set", "sieve.redirect", "local")
     w.go("Forwarding")
+    page.fill("Forward to", "ann@far.example")
+    page.click("button", "Start forwarding")
+    page.see("Your organization does not allow you to forward mail there.")
     page.fill("Forward to", CAROL)
     w.age_login()
     page.click("button", "Start forwarding")
@@ -235,7 +244,7 @@ def filters(w, page):
     page.click("button", "Add a condition")
     page.press("ArrowDown", "Tab", "ArrowDown", "Tab")
     page.type("ann@")
-    page.select("The message must meet", "Any of these conditions")
+    page.select("The message meets", "Any of these conditions")
     page.select("Action", "Discard it")
     w.audit("filter-editor")
     w.confirm("Save")
@@ -248,8 +257,8 @@ def filters(w, page):
     equal(w.mail(FOLDER), {f"Re: {SUBJECT}": {"\\Seen"}})
     equal(w.mail(), {"Lunch?": set(), "For both": set(), "Photos": {"\\Flagged"}})
     equal(set(w.mail(user=CAROL)), {"For both", "Photos"})
-    page.click("button", "Move up: Large")
-    page.find("button", "Move up: Bills ] <i>")
+    page.click("button", "Up: Large")
+    page.find("button", "Up: Bills ] <i>")
     w.send(f"Fwd: {SUBJECT}", size=150_000)
     equal(w.mail()[f"Fwd: {SUBJECT}"], {"\\Flagged"})
     page.click("button", "Edit: Offers")
@@ -261,6 +270,9 @@ def filters(w, page):
     page.click("button", "Delete: Offers")
     w.confirm("Delete")
     page.see_no("Offers")
+    w.go("Forwarding")
+    page.see(f"Your filters send some mail to {CAROL}.")
+    w.go("Filters")
 
 
 def foreign_scripts(w, page):
@@ -310,7 +322,7 @@ def senders(w, page):
     page.click("button", "Allow a sender")
     page.fill("Address or domain", "news@partner.example")
     w.confirm("Allow")
-    page.find("button", "Remove news@partner.example", within="news@partner.example")
+    page.find("button", "Remove news@partner.example")
     w.audit("senders")
     equal({e["sender"]: e["action"] for e in w.json("sender", "list", "--for", ANN)["entries"]},
           {"spam.example": "block", "news@partner.example": "allow"})
@@ -340,7 +352,7 @@ def deleted_mail(w, page):
     page.fill("Search by subject, sender or folder", "bills")
     page.see_no("Lunch?")
     page.click("button", f"Restore Re: {SUBJECT}")
-    page.see(f"Restored 1 message to {FOLDER}.")
+    page.see(f"Restored 1 message to the folder “{FOLDER}”.")
     equal((w.mail(FOLDER), w.mail()), ({f"Re: {SUBJECT}": {"\\Seen"}}, {}))
     page.see("No deleted mail matches")
     page.click("button", "Restore many")

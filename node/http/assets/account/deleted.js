@@ -19,7 +19,7 @@ async function restore(criteria) {
   const folders = (await call("undelete", { user: me(), ...criteria }, { onProgress() {} }).catch(reword({ quota: full, messages: full }))).mail;
   const total = folders.reduce((sum, folder) => sum + folder.messages, 0);
   const place = criteria.to ?? (folders.length === 1 && folderName(folders[0].mailbox));
-  toast(total ? `Restored ${count(total, "message")}${place ? ` to ${place}` : ""}.` : "No messages were restored.");
+  toast(total ? `Restored ${count(total, "message")}${place ? ` to the folder “${place}”` : ""}.` : "No messages were restored.");
 }
 
 /**

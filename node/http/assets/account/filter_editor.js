@@ -73,7 +73,7 @@ function conditionsPart(rule) {
   /** @type {Set<ReturnType<typeof conditionRow>>} */
   const rows = new Set();
   const list = h("div", { class: "stack conditions" });
-  const match = field({ name: "match", label: "The message must meet", type: "select", value: rule.any ? "any" : "all",
+  const match = field({ name: "match", label: "The message meets", type: "select", value: rule.any ? "any" : "all",
     options: [["all", "All of these conditions"], ["any", "Any of these conditions"]] });
   const more = button("Add a condition", () => add(NEW_CONDITION).querySelector("select")?.focus(), { small: true });
   function update() {
@@ -95,7 +95,7 @@ function conditionsPart(rule) {
   }
   rule.conditions.forEach(add);
   return {
-    element: h("fieldset", { class: "stack" }, h("legend", {}, "When a message arrives and"), match.element, list, row(more)),
+    element: h("fieldset", { class: "stack" }, h("legend", {}, "If"), match.element, list, row(more)),
     read: () => ({ any: match.read() === "any", conditions: [...rows].map(item => item.read()) }),
   };
 }
@@ -118,7 +118,7 @@ function actionsPart(rule, folders) {
   const stop = field({ name: "stop", label: "Skip the later filters", type: "checkbox", value: rule.stop });
   const warning = h("p", { class: "notice warning" }, "Discarded mail never reaches your mailbox, and cannot be restored.");
   const marks = h("div", { class: "row marks" }, read.element, flag.element);
-  const element = h("fieldset", { class: "stack" }, h("legend", {}, "Do this"),
+  const element = h("fieldset", { class: "stack" }, h("legend", {}, "Then"),
     h("div", { class: "pair" }, place.element, folder.element), newFolder.element, warning, marks, forward.element, stop.element);
   function update() {
     folder.element.hidden = place.read() !== "move";

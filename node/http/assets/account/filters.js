@@ -51,7 +51,7 @@ function rulesCard(filters, reload) {
     const action = (/** @type {string} */ text, /** @type {() => unknown} */ run) => button(text, run, { small: true, label: `${text}: ${rule.name}` });
     return h("li", {},
       h("div", {}, h("h3", {}, rule.name), h("p", { class: "muted" }, describe(rule))),
-      row(index > 0 && action("Move up", () => swap(index - 1)), index < rules.length - 1 && action("Move down", () => swap(index)),
+      row(index > 0 && action("Up", () => swap(index - 1)), index < rules.length - 1 && action("Down", () => swap(index)),
         action("Edit", () => edit(index)), action("Delete", () => remove(rule))));
   })));
 }
@@ -97,7 +97,7 @@ function inactiveCard(filters, reload) {
     submit: "Turn on",
     action: () => activate(filters, name),
   }) && reload();
-  return names.length > 0 && card({ title: "Other filter sets", description: "These were made in other apps, and are turned off." }, table("Other filter sets", [
+  return names.length > 0 && card({ title: "Other filter sets", description: "These were made or edited in other apps, and are turned off." }, table("Other filter sets", [
     { title: "Name", cell: item => item.name },
     { title: "Actions", kind: "actions", cell: ({ name }) => row(viewButton(name), button("Turn on", () => turnOn(name), { small: true, label: `Turn on ${name}` })) },
   ], names.map(name => ({ name }))));

@@ -5,15 +5,18 @@ import { button, card, loaded, notice, page, toast } from "../lib/components.js"
 import { confirmAction } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { form } from "../lib/forms.js";
-import { invalid, link, me } from "./common.js";
+import { invalid, link, me, reword } from "./common.js";
 
-/** @param {import("../lib/api.js").Data} values */
+/** @typedef {import("../lib/api.js").Data} Data */
+
+/** @param {Data} values */
 async function save({ targets, keep }) {
   if (!targets?.length)
     throw invalid("Enter an address.");
   if (targets.some((/** @type {string} */ target) => target.toLowerCase() === me()))
     throw invalid("You cannot forward mail to yourself. To get it here too, choose “Keep a copy in my mailbox”.");
-  await call("user forward", { address: me(), targets, keep });
+  await call("user forward", { address: me(), targets, keep })
+    .catch(reword({ denied: "Your organization does not allow you to forward mail there." }));
   toast("Forwarding has been saved.");
 }
 
@@ -36,11 +39,13 @@ export const forwardingScreen = {
   title: "Forwarding",
   render: () => page({ title: "Forwarding", description: "Send all new mail on to other addresses. Spam is not forwarded." },
     loaded(async reload => {
-      const { state, targets, keep } = await call("user forward", { address: me() });
+      const [{ state, targets, keep }, { forwards }] = await Promise.all([call("user forward", { address: me() }), call("sieve forwards", { owner: me() })]);
+      const byFilters = new Set(forwards.flatMap((/** @type {Data} */ item) => item.script && item.target && !item.blocked ? [item.target] : []));
       const on = state === "on";
       return card({},
         on ? notice("good", `Your mail is forwarded to ${targets.join(", ")}. ${keep ? "You keep a copy." : "You keep no copy."}`) :
           notice("neutral", "Forwarding is off."),
+        byFilters.size > 0 && notice("warning", "Your ", link("filters", "filters"), ` send some mail to ${[...byFilters].join(", ")}.`),
         form({
           fields: [
             { name: "targets", label: "Forward to", type: "list", required: true, value: targets, help: "One email address on each line." },

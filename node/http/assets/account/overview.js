@@ -1,7 +1,7 @@
 // The first screen: storage, and the state of the account's settings.
 
 import { call, session } from "../lib/api.js";
-import { badge, card, columns, empty, loaded, meter, notice, page, stack, table } from "../lib/components.js";
+import { badge, card, columns, empty, loaded, meter, notice, page, stack } from "../lib/components.js";
 import { h } from "../lib/dom.js";
 import { bytes, count, number } from "../lib/format.js";
 import { folderName, link, me } from "./common.js";
@@ -10,6 +10,15 @@ import { folderName, link, me } from "./common.js";
 
 const FOLDERS_SHOWN = 8;
 const NEARLY_FULL = 0.9;
+
+/**
+ * @param {import("../lib/dom.js").Content} title
+ * @param {import("../lib/dom.js").Content} value
+ * @returns {HTMLElement}
+ */
+function entry(title, value) {
+  return h("div", {}, h("dt", {}, title), h("dd", {}, value));
+}
 
 /**
  * @param {Data} user
@@ -22,7 +31,7 @@ function storage(user) {
     share >= 1 ? notice("danger", `Your mailbox is full, so new mail cannot arrive. ${advice}`) :
       share >= NEARLY_FULL && notice("warning", `Your mailbox is almost full. ${advice}`),
     h("p", {}, h("span", { class: "strong" }, user.quota ? `${bytes(user.used)} of ${bytes(user.quota)} used` : `${bytes(user.used)} used`),
-      h("span", { class: "muted" }, user.quota_messages ? ` · ${number(user.messages)} of ${count(user.quota_messages, "message")}` :
+      h("span", { class: "muted" }, user.quota_messages && user.messages > user.quota_messages / 2 ? ` · ${number(user.messages)} of ${count(user.quota_messages, "message")}` :
         ` · ${count(user.messages, "message")}`)),
     user.quota > 0 && meter("Storage used", user.used, user.quota));
 }
@@ -33,11 +42,9 @@ function storage(user) {
  */
 function largestFolders(mailboxes) {
   const largest = mailboxes.filter(item => item.messages > 0).sort((a, b) => b.bytes - a.bytes).slice(0, FOLDERS_SHOWN);
-  return card({ title: "Largest folders" }, table("Largest folders", [
-    { title: "Folder", cell: item => folderName(item.name) },
-    { title: "Messages", kind: "number", cell: item => number(item.messages) },
-    { title: "Size", kind: "number", cell: item => bytes(item.bytes) },
-  ], largest, empty("You have no mail yet", link("Set up a mail app", "setup"))));
+  return card({ title: "Largest folders" }, largest.length === 0 ? empty("You have no mail yet", link("Set up a mail app", "setup")) :
+    h("dl", { class: "states" }, largest.map(item =>
+      entry(folderName(item.name), [h("span", { class: "muted" }, `${count(item.messages, "message")} · `), bytes(item.bytes)]))));
 }
 
 /**
@@ -46,8 +53,6 @@ function largestFolders(mailboxes) {
  */
 function settings(user) {
   const state = (/** @type {unknown} */ on) => on ? badge("On", "good") : badge("Off");
-  const entry = (/** @type {HTMLElement} */ title, /** @type {import("../lib/dom.js").Content} */ value) =>
-    h("div", {}, h("dt", {}, title), h("dd", {}, value));
   return card({ title: "Settings" }, h("dl", { class: "states" },
     entry(link("Out of office", "out-of-office"), user.vacation === "scheduled" ? badge("Scheduled", "good") : state(user.vacation === "on")),
     entry(link("Forwarding", "forwarding"), user.forward ? `To ${user.forward.join(", ")}` : state(false)),

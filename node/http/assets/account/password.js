@@ -35,7 +35,7 @@ export const passwordScreen = {
   id: "password",
   title: "Password",
   render: () => session().password === "local" ?
-    page({ title: "Password", description: "Changing it signs you out on your other devices." }, passwordCard()) :
+    page({ title: "Password", description: "Changing it signs you out of other browsers and mail apps. App passwords keep working." }, passwordCard()) :
     page({ title: "Password" }, card({}, empty("Your organization manages your password",
       "Change it where you change the password of your company account, or ask your administrator."))),
 };

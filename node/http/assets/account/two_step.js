@@ -90,7 +90,7 @@ async function turnOff(reload) {
 export const twoStepScreen = {
   id: "two-step",
   title: "Two-step verification",
-  render: () => page({ title: "Two-step verification", description: "Signing in here takes your password and a code from an app on your phone." },
+  render: () => page({ title: "Two-step verification", description: "Protect these pages with a code from your phone, in addition to your password." },
     loaded(async reload => {
       const state = await call("user totp show", { address: me() });
       session().totp = state.enabled;
