@@ -296,6 +296,31 @@ static json_t *setting_json(struct store_view *v, const struct setting *known)
                      json_stringn_nocheck(value.n ? (const char *)value.p : "", value.n), "default", known->otherwise);
 }
 
+#define SECTION(section, title, introduction) static const char section##_title[] = title;
+#define SETTING(id, name, otherwise, section, validator, help)
+#include "protocol/admin/settings.def"
+#undef SETTING
+
+/* In the order of `settings`. */
+static const struct {
+    const char *section, *help;
+} descriptions[] = {
+#define SETTING(id, name, otherwise, section, validator, help) {section##_title, help},
+#include "protocol/admin/settings.def"
+#undef SETTING
+};
+
+/* With what the admin console needs to offer the setting. */
+static json_t *described_json(struct store_view *v, size_t i)
+{
+    json_t *row = setting_json(v, &settings[i]), *choices = json_array();
+    for (const char *const *word = settings[i].words; *word; word++)
+        json_array_append_new(choices, json_string(*word));
+    json_object_update_new(row, json_pack("{s:s, s:s, s:o}", "section", descriptions[i].section, "help",
+                                          descriptions[i].help, "choices", choices));
+    return row;
+}
+
 static void settings_list_now(struct admin_call *c)
 {
     struct store_view *v = view_open(c);
@@ -303,7 +328,7 @@ static void settings_list_now(struct admin_call *c)
         return;
     json_t *rows = json_array();
     for (size_t i = 0; i < setting_n; i++)
-        json_array_append_new(rows, setting_json(v, &settings[i]));
+        json_array_append_new(rows, described_json(v, i));
     store_view_close(&v);
     admin_ok(c, json_pack("{s:o}", "settings", rows));
 }

@@ -43,24 +43,63 @@ static int args_decode(struct api_request *r, const struct api_target *t, bool i
     return rc == 0 && t->verb ? route_args_convert(t->verb, !has_body, r->args, e) : rc;
 }
 
+enum { BODY_INLINE_MAX = 64 * 1024 }; /* a larger body is parsed on the pool for bulk work */
+
+struct decoding {
+    struct compute_job job;
+    struct api_request *request;
+    bool is_form;
+    int status;
+    struct err_detail why;
+};
+
+static void decoding_work(struct compute_job *job)
+{
+    struct decoding *d = container_of(job, struct decoding, job);
+    d->status = args_decode(d->request, &api_exchange_of(d->request)->target, d->is_form, &d->why);
+}
+
+static void decoding_done(struct task *task)
+{
+    struct decoding *d = container_of(task, struct decoding, job.task);
+    struct api_request *r = d->request;
+    const struct api_target *t = &api_exchange_of(r)->target;
+    if (r->call->gone)
+        api_operation_failed(r, ERR_UNAVAILABLE, "this node is closing its connections", "try another node");
+    else if (d->status)
+        api_problem(r, 400, err_name(ERR_INVALID), API_USAGE_HINT, "%s", d->why.text);
+    else if (t->endpoint)
+        t->endpoint->run(r);
+    else
+        api_operation_run(r);
+    mem_free(d);
+}
+
+static void decoding_start(struct api_request *r, bool is_form)
+{
+    struct decoding *d = mem_zalloc(sizeof *d);
+    d->job = (struct compute_job){.task.run = decoding_done, .home = &r->host->loop->queue, .work = decoding_work};
+    d->request = r;
+    d->is_form = is_form;
+    if (r->call->body.n > BODY_INLINE_MAX) {
+        compute_submit(r->host->services->behind, &d->job);
+        return;
+    }
+    decoding_work(&d->job);
+    decoding_done(&d->job.task);
+}
+
 static void run(struct api_request *r)
 {
     const struct api_target *t = &api_exchange_of(r)->target;
     bool takes_form = t->endpoint && t->endpoint->takes_form;
     bool is_form = takes_form && has_media_type(r->call, "application/x-www-form-urlencoded");
-    struct err_detail e = {{0}};
-    if (r->call->gone)
-        api_operation_failed(r, ERR_UNAVAILABLE, "this node is closing its connections", "try another node");
-    else if (admin_method_has_body(t->method) && r->call->body.n > 0 && !is_form &&
-             !has_media_type(r->call, "application/json"))
+    if (admin_method_has_body(t->method) && r->call->body.n > 0 && !is_form &&
+        !has_media_type(r->call, "application/json"))
         api_problem(r, 415, err_name(ERR_INVALID), NULL, "the body must have the Content-Type %s",
                     takes_form ? "application/x-www-form-urlencoded" : "application/json");
-    else if (args_decode(r, t, is_form, &e))
-        api_problem(r, 400, err_name(ERR_INVALID), API_USAGE_HINT, "%s", e.text);
-    else if (t->endpoint)
-        t->endpoint->run(r);
     else
-        api_operation_run(r);
+        decoding_start(r, is_form);
 }
 
 /* For a verb, admin_run makes this check, and records a refusal in the audit log. */
