@@ -2,14 +2,16 @@
 #include "node/http/api/request.h"
 
 #include "node/admin/access.h"
+#include "node/runtime/client.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Requests in progress. The three classes have separate totals, so that none can lock out another. */
+/* Requests in progress. The classes have separate totals, so that none can lock out another: a flood of logins, which are
+ * anonymous and slow, does not delay the check of a token or a cookie. */
 enum { PER_CLIENT_MAX = 32, PER_CLASS_MAX = 128 };
-enum request_class { CLASS_ANONYMOUS, CLASS_USER, CLASS_STAFF };
+enum request_class { CLASS_ANONYMOUS, CLASS_AUTHENTICATING, CLASS_USER, CLASS_STAFF };
 
 static struct list in_progress = {&in_progress, &in_progress};
 
@@ -20,7 +22,7 @@ struct api_request *api_request_new(const struct admin_host *host, struct http_c
     x->request.call = call;
     x->request.args = json_object();
     list_init(&x->link);
-    snprintf(x->client, sizeof x->client, "%s", call->client);
+    x->client = client_number(slice_str(call->client));
     return &x->request;
 }
 
@@ -52,12 +54,14 @@ const char *api_string(const struct api_request *r, const char *name)
 
 static enum request_class class_of(const struct api_exchange *x)
 {
-    return !x->authenticated ? CLASS_ANONYMOUS : x->request.principal.role <= ROLE_USER ? CLASS_USER : CLASS_STAFF;
+    if (x->authenticated)
+        return x->request.principal.role <= ROLE_USER ? CLASS_USER : CLASS_STAFF;
+    return x->target.endpoint && x->target.endpoint->anonymous ? CLASS_ANONYMOUS : CLASS_AUTHENTICATING;
 }
 
-static const char *client_of(const struct api_exchange *x)
+static bool same_client(const struct api_exchange *a, const struct api_exchange *b)
 {
-    return x->authenticated ? x->request.principal.name : x->client;
+    return a->authenticated ? strcmp(a->request.principal.name, b->request.principal.name) == 0 : a->client == b->client;
 }
 
 bool api_request_admit(struct api_request *r, bool authenticated)
@@ -71,7 +75,7 @@ bool api_request_admit(struct api_request *r, bool authenticated)
         if (class_of(other) != class_of(x))
             continue;
         of_class++;
-        of_client += strcmp(client_of(other), client_of(x)) == 0;
+        of_client += same_client(other, x);
     }
     if (of_client >= PER_CLIENT_MAX)
         api_operation_failed(r, ERR_BUSY, "too many of your requests are in progress", "wait for one to finish");

@@ -12,7 +12,7 @@
 struct api_exchange {
     struct api_request request;
     struct api_target target;
-    char client[64];    /* as in the call, which a handler may end first */
+    uint64_t client;    /* client_number of the call's address */
     bool streaming;     /* the response is a stream of events, and has begun */
     bool authenticated; /* it counts against its principal, not its address */
     struct list link;   /* in the requests in progress, once admitted */

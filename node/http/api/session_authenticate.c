@@ -4,13 +4,14 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "node/admin/credentials.h"
+#include "node/http/api/request.h"
 #include "node/http/api/session.h"
 
 #include <openssl/crypto.h>
 
 enum {
     BARRIER_WAIT_MS = 10 * 1000,
-    BARRIER_WAIT_GET_MS = 1000, /* after which this node's own state decides */
+    BARRIER_WAIT_HEALTH_MS = 1000, /* after which this node's own state decides */
     TOKEN_MAX = 512,
 };
 
@@ -77,6 +78,17 @@ static bool is_cross_origin(const struct http_call *call)
 static bool only_reads(const struct http_call *call)
 {
     return strcmp(call->method, "GET") == 0;
+}
+
+/* The health of the cluster is needed most when there is no quorum. Nothing else is worth accepting a credential that may have been
+ * revoked while this node was cut off. */
+static bool works_without_quorum(struct api_request *r)
+{
+    static const char *const names[] = {"session show", "status", "cluster health", "health events"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(api_exchange_of(r)->target.name, names[i]) == 0)
+            return true;
+    return false;
 }
 
 /* ---- refusals ---- */
@@ -212,7 +224,7 @@ static void synced(struct task *t)
     struct web_login login = {0};
     struct slice token;
     mem_free(a);
-    int rc = current || only_reads(r->call) ? principal_read(r, &login) : ERR_UNAVAILABLE;
+    int rc = current || works_without_quorum(r) ? principal_read(r, &login) : ERR_UNAVAILABLE;
     /* A node that lags may not know a new credential yet, and must not tell the client to discard it. */
     if (rc == ERR_UNAVAILABLE || (rc != 0 && !current)) {
         session_unavailable(r);
@@ -261,6 +273,6 @@ void api_authenticate(struct api_request *r, void (*then)(struct api_request *r)
     a->then = then;
     a->barrier.task.run = synced;
     a->barrier.home = &r->host->loop->queue;
-    a->barrier.deadline_ms = clock_steady_ms() + (only_reads(r->call) ? BARRIER_WAIT_GET_MS : BARRIER_WAIT_MS);
+    a->barrier.deadline_ms = clock_steady_ms() + (works_without_quorum(r) ? BARRIER_WAIT_HEALTH_MS : BARRIER_WAIT_MS);
     replication_read(r->host->services->replication, &a->barrier);
 }
