@@ -80,6 +80,8 @@ static bool text_matches(struct scan *s, struct slice text)
     buf_clear(&s->folded);
     fold(text, &s->folded);
     text = buf_slice(&s->folded);
+    if (!text.p || !needle.p)
+        return needle.n == 0;
     for (size_t at = 0; at + needle.n <= text.n; at++)
         if (text.p[at] == needle.p[0] && memcmp(text.p + at, needle.p, needle.n) == 0)
             return true;

@@ -88,7 +88,7 @@ static void element_add(struct upload *u, struct buf *array, struct slice line)
         string_write(line, array);
         return;
     }
-    const uint8_t *space = memrchr(line.p, ' ', line.n); /* "ADDRESS PASSWORD" */
+    const uint8_t *space = line.p ? memrchr(line.p, ' ', line.n) : NULL; /* "ADDRESS PASSWORD" */
     ENSURE(space);
     buf_append_str(array, "{\"address\":");
     string_write(slice_first(line, (size_t)(space - line.p)), array);
