@@ -3,7 +3,7 @@
 const PREFIX = "/api/v1";
 const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a moment to notice that a node is gone
 
-/** @typedef {{method: string, path: string}} Route */
+/** @typedef {{method: string, path: string, readOnly?: boolean}} Route readOnly: the request changes nothing, whatever its method */
 /** @typedef {Record<string, any>} Data an operation's arguments or result, as the OpenAPI document describes them */
 /**
  * @typedef {object} Session
@@ -22,6 +22,7 @@ const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a
  * @typedef {object} CallOptions
  * @property {(progress: Data) => void} [onProgress] asks for progress events
  * @property {AbortSignal} [signal]
+ * @property {boolean} [readOnly] of `call`: with these arguments the operation only shows a setting, so it may be repeated
  * @property {() => Promise<void>} [precondition] of `call`: throws to prevent it, and runs again after re-authentication
  */
 
@@ -65,6 +66,14 @@ export function session() {
  */
 export function can(operation) {
   return Boolean(current?.operations[operation]);
+}
+
+/**
+ * @param {Route} route
+ * @returns {boolean}
+ */
+function isRead(route) {
+  return route.method === "GET" || Boolean(route.readOnly);
 }
 
 /**
@@ -149,7 +158,7 @@ async function send(route, args, signal, onEvent) {
   } catch (error) {
     if (error instanceof Problem || signal?.aborted)
       throw error;
-    const hint = route.method === "GET" ? "" : "The change may have been made. Check before you try again.";
+    const hint = isRead(route) ? "" : "The change may have been made. Check before you try again.";
     throw new Problem(0, "network", "The server cannot be reached.", hint);
   }
 }
@@ -175,7 +184,7 @@ export async function request(route, args = {}, { onProgress, signal } = {}) {
       return await send(route, args, signal, onProgress && ((_, data) => onProgress(data)));
     } catch (error) {
       const unreachable = error instanceof Problem && [0, 502, 504].includes(error.status);
-      if (!unreachable || route.method !== "GET" || attempt === RETRY_DELAYS_MS.length)
+      if (!unreachable || !isRead(route) || attempt === RETRY_DELAYS_MS.length)
         throw error;
       await sleep(RETRY_DELAYS_MS[attempt]);
     }
@@ -206,7 +215,7 @@ export async function call(operation, args = {}, options = {}) {
     throw new Problem(403, "denied", "Your role does not allow this.");
   await options.precondition?.();
   try {
-    return await request(route, args, options);
+    return await request({ ...route, readOnly: options.readOnly }, args, options);
   } catch (error) {
     if (error instanceof Problem && error.status === 401)
       await checkSession();
