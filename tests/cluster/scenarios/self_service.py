@@ -165,11 +165,14 @@ def client_setup(w, page):
 
 
 def out_of_office(w, page):
-    page.ask("Network.setBlockedURLs", urls=["*/vacation"])
+    page.run("""{  // the screen's first request is lost, and its repetition fails
+        const real = fetch, failure = new Response('{"code": "io", "detail": "the disk has failed"}', {status: 500});
+        const answers = [() => Promise.reject(new TypeError("lost")), async () => failure];
+        window.fetch = (url, options) => (url.endsWith("/vacation") && answers.shift() || real)(url, options);
+    }""")
     w.go("Out of office")
-    page.see("The server cannot be reached.")
+    page.see("The disk has failed.")
     w.audit("error")
-    page.ask("Network.setBlockedURLs", urls=[])
     page.click("button", "Try again")
     page.fill("Last day", "2020-01-01")
     page.fill("Subject", SUBJECT)

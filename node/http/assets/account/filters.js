@@ -108,7 +108,8 @@ export const filtersScreen = {
   id: "filters",
   title: "Filters",
   render: () => page({ title: "Filters", description: "Sort new mail as it arrives, even while your devices are off." }, loaded(async reload => {
-    const [filters, forward, { forwards }] = await Promise.all([loadFilters(), call("user forward", { address: me() }), call("sieve forwards", { owner: me() })]);
+    const [filters, forward, { forwards }] = await Promise.all([
+      loadFilters(), call("user forward", { address: me() }, { readOnly: true }), call("sieve forwards", { owner: me() })]);
     const foreign = filters.active !== null && filters.active !== filters.name;
     const blocked = forwards.filter((/** @type {Data} */ item) => item.blocked === true && item.script).map((/** @type {Data} */ item) => item.target);
     return [

@@ -39,7 +39,8 @@ export const forwardingScreen = {
   title: "Forwarding",
   render: () => page({ title: "Forwarding", description: "Send all new mail on to other addresses. Spam is not forwarded." },
     loaded(async reload => {
-      const [{ state, targets, keep }, { forwards }] = await Promise.all([call("user forward", { address: me() }), call("sieve forwards", { owner: me() })]);
+      const [{ state, targets, keep }, { forwards }] = await Promise.all([
+        call("user forward", { address: me() }, { readOnly: true }), call("sieve forwards", { owner: me() })]);
       const byFilters = new Set(forwards.flatMap((/** @type {Data} */ item) => item.script && item.target && !item.blocked ? [item.target] : []));
       const on = state === "on";
       return card({},

@@ -92,7 +92,7 @@ export const outOfOfficeScreen = {
   title: "Out of office",
   render: () => page({ title: "Out of office", description: "Answer mail automatically while you are away. Mailing lists and spam get no reply." },
     loaded(async reload => {
-      const reply = await call("user vacation", { address: me() });
+      const reply = await call("user vacation", { address: me() }, { readOnly: true });
       return card({}, stateNotice(reply), form({
         fields: [
           { name: "first", label: "First day", type: "date", value: localDay(momentOf(reply.from, false)), help: "Leave empty to start now." },

@@ -42,7 +42,7 @@ export const setupScreen = {
   render: () => page({ title: "Set up a mail app", description: "Read and send your mail on a phone or computer." }, loaded(async () => {
     const [setup, { policy }] = await Promise.all([
       call("user client-setup", { address: me() }).catch(error => error.status === 404 ? null : Promise.reject(error)),
-      call("user app-password policy", { scope: me() }),
+      call("user app-password policy", { scope: me() }, { readOnly: true }),
     ]);
     if (!setup)
       return card({}, empty("The settings for mail apps are not available yet", "Ask your administrator for the name of the mail server."));
