@@ -19,7 +19,8 @@ ODD = f"o'neil/#?%&=@{DOMAIN}"  # means something in a URL
 MARKUP = '<img src=x onerror="alert(1)"><b>Ann</b> &amp;'
 NEW_PASSWORD = "seven quiet herons wade"
 TABLE = "user,name,password,quota\n" + "".join(f"{user},{name},{password},1G\n" for user, name, password in [
-    (DORA, "Dora Wong", PASSWORD), (HAL, "Hal Singh", PASSWORD), (AUDREY, "Audrey Koh", PASSWORD), (EVE, "Eve Ng", PASSWORD), (ODD, "Pat O'Neil", "")])
+    (DORA, "Dora Wong", PASSWORD), (HAL, "Hal Singh", PASSWORD), (AUDREY, "Audrey Koh", PASSWORD), (EVE, "Eve Ng", PASSWORD),
+    (ODD, "Pat O'Neil", "")])
 
 
 class Console(Page):
@@ -90,7 +91,8 @@ def png():
     def chunk(kind, data):
         return struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
     pixels = zlib.compress((b"\0" + b"\x0a\x71\x63" * 32) * 32)
-    return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", struct.pack(">IIBBBBB", 32, 32, 8, 2, 0, 0, 0)) + chunk(b"IDAT", pixels) + chunk(b"IEND", b"")
+    header = struct.pack(">IIBBBBB", 32, 32, 8, 2, 0, 0, 0)
+    return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", header) + chunk(b"IDAT", pixels) + chunk(b"IEND", b"")
 
 
 def first_administrator(c):
@@ -111,7 +113,8 @@ def add_domain(c, dns):
     c.button("Check again")
     rows = "[...document.querySelectorAll('.records tbody tr')].map(r => [...r.querySelectorAll('code, .badge')].map(e => e.textContent))"
     shown = wait_for(lambda: [row for row in c.run(rows) if row[-1] == "Correct" and "_domainkey" in row[0]], 60, lambda: f"{c.run(rows)}")
-    check({name: value for name, value, _ in shown} == {name: "".join(r[0][1:]) for name, r in dns.records.items()}, f"DKIM records: {shown}")
+    published = {name: "".join(records[0][1:]) for name, records in dns.records.items()}
+    check({name: value for name, value, _ in shown} == published, f"DKIM records: {shown}")
     check([f"_dmarc.{DOMAIN}", "Missing"] in [row[::2] for row in c.run(rows)], f"the DMARC record is not missing: {c.run(rows)}")
     c.look("domain-dns")
 
@@ -294,7 +297,7 @@ def domain_administrator(c):
     c.submit("Save", re.compile(r"Members\s+" + DORA))
     c.look("aliases")
     alias = c.ask_ctl("alias", "list", DOMAIN)["aliases"][0]
-    check((set(alias["targets"]), set(alias["senders"]), alias["send_as"]) == ({ANN, BOB}, {"members", DORA}, ["members"]), f"alias: {alias}")
+    check([set(alias[key]) for key in ("targets", "senders", "send_as")] == [{ANN, BOB}, {"members", DORA}, {"members"}], f"{alias}")
     c.button(f"Remove {TEAM}")
     c.press("Enter")  # Cancel has the focus
     c.settle()
@@ -308,6 +311,8 @@ def helpdesk(c):
     c.go("Users")
     c.see(MARKUP)
     c.look("users")
+    c.select("Domain", DOMAIN)
+    c.see_no(EVE)
     c.go(ANN, "Sessions")
     c.find("button", "Disconnect all")
     c.look("user-sessions")

@@ -155,8 +155,12 @@ function aliasesPage(domain) {
     search = text;
     list.reload();
   });
+  const filter = domainFilter("aliases", domain, name => {
+    domain = name;
+    list.reload();
+  });
   return page({ title: "Aliases and lists", actions: can("alias add") && button("Add alias", () => editAlias(NEW_ALIAS, list.reload), { kind: "primary" }) },
-    card({}, row(box, domainFilter("aliases", domain)), list));
+    card({}, row(box, filter), list));
 }
 
 /** @type {import("../lib/shell.js").Screen} #/aliases and #/aliases/DOMAIN */

@@ -1,7 +1,7 @@
 // A domain's page: the DNS records to publish, their live check, and the DKIM keys.
 
 import { call, can } from "../lib/api.js";
-import { badge, button, card, copyable, errorNotice, loaded, notice, sentence, spinner, stack, table } from "../lib/components.js";
+import { badge, button, card, copyable, errorNotice, loaded, notice, sentence, spinner, stack, table, whileBusy } from "../lib/components.js";
 import { inform } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
 import { count } from "../lib/format.js";
@@ -109,9 +109,10 @@ function recordsCard(name, lines) {
       { title: "Result", cell: finding => stateBadge(STATES, finding.state), kind: "nowrap" },
     ], others)]);
   }
-  check();
   const zoneFile = () => inform(`Zone file records of ${name}`, copyable(lines.join("\n"), "all records"));
-  const actions = [button("Show as zone file", zoneFile, { small: true }), button("Check again", check, { small: true })];
+  const again = button("Check again", check, { small: true });
+  const actions = [button("Show as zone file", zoneFile, { small: true }), again];
+  whileBusy(again, check);
   return card({ title: "DNS records", description: "Publish these records at the domain's DNS provider.", actions }, status, results);
 }
 

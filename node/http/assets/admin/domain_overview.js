@@ -61,6 +61,7 @@ function limitsCard(domain, reload) {
 function addressesCard({ name, postmaster, catch_all }, reload) {
   const setPostmaster = () => edit({
     title: `Postmaster of ${name}`,
+    description: postmaster.length > 1 && `This replaces all of ${postmaster.join(", ")}. To keep several, edit the alias instead.`,
     fields: [{ name: "address", label: `Who gets the mail for postmaster@${name}`, type: "email", value: postmaster[0], help: "Empty: the default of the cluster." }],
     submit: "Save",
     onSubmit: ({ address = "default" }) => call("domain postmaster", { name, address }),

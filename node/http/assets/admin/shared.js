@@ -5,7 +5,7 @@ import { badge, button, card, facts, loaded, meter, notesOf, toast } from "../li
 import { confirmAction, formDialog, inform } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { bytes } from "../lib/format.js";
-import { navigate } from "../lib/shell.js";
+import { href } from "../lib/shell.js";
 
 /** @typedef {import("../lib/dom.js").Content} Content */
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -63,14 +63,18 @@ export function orMissing(result) {
 }
 
 /**
- * A list of domains that leads to #/SCREEN/DOMAIN. It stays hidden while there is nothing to choose.
+ * A list of domains, whose choice is kept in the URL as #/SCREEN/DOMAIN. It stays hidden while there is nothing to choose.
  * @param {string} screen
  * @param {string | undefined} current
+ * @param {(domain: string | undefined) => void} onChange
  * @returns {HTMLElement}
  */
-export function domainFilter(screen, current) {
+export function domainFilter(screen, current, onChange) {
   const select = h("select", { "class": "filter", "aria-label": "Domain", "hidden": true });
-  select.addEventListener("change", () => navigate(screen, select.value));
+  select.addEventListener("change", () => {
+    history.replaceState(null, "", href(screen, select.value)); // navigating would take the focus from the list
+    onChange(select.value || undefined);
+  });
   domainNames().then(names => {
     select.append(new Option("All domains", ""), ...names.map(name => new Option(name, name, false, name === current)));
     select.hidden = names.length < 2 && !current;

@@ -63,7 +63,7 @@ function accountCard(user, reload) {
     ["State", [stateBadge(USER_STATES, user.state), user.directory?.locked_by_sync && muted(" by the directory sync")]],
     user.source === "directory" && ["Managed by", "The LDAP directory"],
     ["Created", time(user.created_ms)],
-    ["Last login", time(user.last_login_ms) || muted("Never")],
+    ["Last mail login", time(user.last_login_ms) || muted("Never")],
     ["Forwards to", user.forward?.join(", ")],
     ["Filter script", user.script],
   ]));

@@ -54,7 +54,7 @@ function passwordCard({ address, source }) {
  * @returns {HTMLElement}
  */
 function secondFactorCard(address) {
-  return card({ title: "Two-step verification" }, loaded(async reload => {
+  return card({ title: "Two-step verification", description: "Users turn it on in self-service." }, loaded(async reload => {
     const totp = await call("user totp show", { address });
     const remove = () => destroy({
       title: `Turn off two-step verification for ${address}?`,
@@ -65,7 +65,7 @@ function secondFactorCard(address) {
     }, reload);
     return [
       facts([
-        ["State", totp.enabled ? badge("On", "good") : [badge("Off"), muted(" Users turn it on in self-service.")]],
+        ["State", totp.enabled ? badge("On", "good") : badge("Off")],
         ["Last used", time(totp.last_used_ms)],
         totp.enabled && ["Recovery codes", `${number(totp.recovery_codes_left)} left`],
         totp.failures > 0 && ["Wrong codes", `${number(totp.failures)} in a row`],

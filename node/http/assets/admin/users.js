@@ -28,7 +28,7 @@ const COLUMNS = [
   { title: "User", cell: user => twoLines(h("a", { href: href("users", user.address) }, user.address), user.name) },
   { title: "State", cell: user => stateBadge(USER_STATES, user.state) },
   { title: "Storage", cell: user => storage(user.address, user), kind: "nowrap" },
-  { title: "Last login", cell: user => time(user.last_login_ms) || muted("Never"), kind: "nowrap" },
+  { title: "Last mail login", cell: user => time(user.last_login_ms) || muted("Never"), kind: "nowrap" },
 ];
 
 /**
@@ -85,11 +85,15 @@ function listPage(domain) {
     search = text;
     list.reload();
   });
+  const filter = domainFilter("users", domain, name => {
+    domain = name;
+    list.reload();
+  });
   const actions = [
     can("user invite") && button("Invite user", () => inviteUser(domain)),
     can("user add") && button("Add user", () => addUser(domain), { kind: "primary" }),
   ];
-  return page({ title: "Users", actions }, card({}, row(box, domainFilter("users", domain)), list));
+  return page({ title: "Users", actions }, card({}, row(box, filter), list));
 }
 
 /**
