@@ -1,4 +1,4 @@
-/* Sieve in the replicated state: scripts, the operator's vacation and forward settings, and the keys of `vacation` and
+/* Sieve in the replicated state: scripts, the vacation and forward settings, and the keys of `vacation` and
  * `duplicate`. The commands are in store/command.proto. Reads work on any thread; slices are valid until the view closes.
  *
  * All of it needs STORE_FORMAT_SIEVE. Below that, the commands are refused with ERR_VERSION and no script exists, so
@@ -118,17 +118,18 @@ bool store_script_name_valid(struct slice name);
 /* What ScriptPut would answer for this name and size (HAVESPACE): 0, or a refusal with a static text in *why_r. Pure. */
 int store_script_room(const struct store_sieve *s, struct slice name, uint64_t size, const char **why_r);
 
-/* ---- the operator's settings for a user ---- */
+/* ---- a user's vacation reply and forward ---- */
 
 /* As in merlion.VacationSet. */
 struct store_vacation {
     struct slice subject, text;
     int64_t from_ms, until_ms;
     uint32_t interval_s;
+    bool by_user;
 };
 struct store_forward {
     struct slice targets; /* addresses as given, each followed by a NUL byte */
-    bool keep;
+    bool keep, by_user;
 };
 /* By the versions in struct store_sieve. 0 or ERR_NOTFOUND. */
 int store_vacation_get(struct store_view *v, uint64_t version, struct store_vacation *vacation_r);

@@ -2,6 +2,7 @@
 #include "node/admin/apply_type.h"
 #include "node/admin/forward.h"
 #include "node/admin/script_owner.h"
+#include "node/admin/set_by.h"
 
 #define WHAT "the forward"
 
@@ -18,6 +19,8 @@ static void change_add(struct apply *a, struct apply_change change, const struct
     struct buf joined = {0};
 
     forward_describe(wanted, &joined);
+    if (wanted->by_user)
+        buf_append_str(&joined, ", set by the user");
     change.verb = "user forward";
     change.detail = wanted->targets.n ? arena_str(&a->arena, buf_slice(&joined)) : "off";
     change.command = set_command;
@@ -56,14 +59,16 @@ static void forward_plan(struct apply *a, struct store_view *v, const struct app
         !apply_line_declare(a, line, WHAT, address))
         return;
     if (forward_targets_parse(&a->arena, address, json_object_get(line->object, "targets"), &wanted->targets, &e) !=
-        0) {
+            0 ||
+        set_by_parse(line->object, &wanted->by_user, &e) != 0 || forward_limit_check(wanted, &e) != 0) {
         apply_wrong(a, line->number, "%s: %s", address, e.text);
         return;
     }
     bool exists = script_owner_find(v, address, &user) == 0 && store_sieve_get(v, &user.id, &s) == 0 && s.forward &&
                   store_forward_get(v, s.forward, &is) == 0;
     wanted->keep = keep ? json_is_true(keep) : is.keep;
-    bool same = slice_eq(wanted->targets, is.targets) && (!exists || wanted->keep == is.keep);
+    bool same = slice_eq(wanted->targets, is.targets) &&
+                (!exists || (wanted->keep == is.keep && wanted->by_user == is.by_user));
     if (!same && new_targets_check(a, v, line, wanted->targets, is.targets))
         change_add(a, (struct apply_change){.subject = address, .line = line->number}, wanted, exists);
 }
@@ -96,8 +101,10 @@ static bool owner_write(void *arg, const struct store_sieve *s)
     struct store_forward forward;
 
     if (s->forward && store_forward_get(w->v, s->forward, &forward) == 0)
-        apply_line_write(w->a, json_pack("{s:o, s:o, s:b}", "forward", admin_text(script_owner_name(w->v, &s->owner)),
-                                         "targets", admin_texts(forward.targets), "keep", forward.keep));
+        apply_line_write(w->a,
+                         json_pack("{s:o, s:o, s:b, s:s*}", "forward", admin_text(script_owner_name(w->v, &s->owner)),
+                                   "targets", admin_texts(forward.targets), "keep", forward.keep, "set_by",
+                                   forward.by_user ? set_by_name(true) : NULL));
     return true;
 }
 
@@ -106,6 +113,7 @@ static void forwards_write(struct apply *a, struct store_view *v)
     store_sieve_each(v, NULL, owner_write, &(struct walk){a, v});
 }
 
-static const struct apply_field fields[] = {{"targets", JSON_ARRAY, true}, {"keep", JSON_TRUE, false}, {0}};
+static const struct apply_field fields[] = {
+    {"targets", JSON_ARRAY, true}, {"keep", JSON_TRUE, false}, {"set_by", JSON_STRING, false}, {0}};
 
 const struct apply_type apply_forward_type = {"forward", fields, forward_plan, forwards_prune, forwards_write};

@@ -2,6 +2,7 @@
  * text removes it. Replies are temporary and usually set by command, so --prune leaves them alone. */
 #include "node/admin/apply_type.h"
 #include "node/admin/script_owner.h"
+#include "node/admin/set_by.h"
 #include "node/admin/vacation.h"
 
 static Merlion__Command *set_command(const struct apply_change *change, struct store_view *v, struct arena *arena)
@@ -14,7 +15,7 @@ static Merlion__Command *set_command(const struct apply_change *change, struct s
 static bool is_same(const struct store_vacation *a, const struct store_vacation *b)
 {
     return slice_eq(a->text, b->text) && slice_eq(a->subject, b->subject) && a->from_ms == b->from_ms &&
-           a->until_ms == b->until_ms && a->interval_s == b->interval_s;
+           a->until_ms == b->until_ms && a->interval_s == b->interval_s && a->by_user == b->by_user;
 }
 
 static void vacation_plan(struct apply *a, struct store_view *v, const struct apply_line *line)
@@ -29,7 +30,7 @@ static void vacation_plan(struct apply *a, struct store_view *v, const struct ap
     if (!address || !apply_line_format_check(a, v, line, STORE_FORMAT_SIEVE) ||
         !apply_line_declare(a, line, "the vacation reply", address))
         return;
-    if (vacation_parse(line->object, wanted, &e) != 0) {
+    if (vacation_parse(line->object, wanted, &e) != 0 || set_by_parse(line->object, &wanted->by_user, &e) != 0) {
         apply_wrong(a, line->number, "%s: %s", address, e.text);
         return;
     }
@@ -44,6 +45,8 @@ static void vacation_plan(struct apply *a, struct store_view *v, const struct ap
                                         .command = set_command,
                                         .data = wanted};
     vacation_period_describe(wanted, &period);
+    if (wanted->by_user && wanted->text.n)
+        buf_append_str(&period, ", set by the user");
     buf_append_byte(&period, '\0');
     apply_change_add(a, &change, "%c vacation %s%s",
                      wanted->text.n == 0 ? '-'
@@ -66,6 +69,8 @@ static bool owner_write(void *arg, const struct store_sieve *s)
     if (s->vacation && store_vacation_get(w->v, s->vacation, &vacation) == 0) {
         json_t *object = json_pack("{s:o}", "vacation", admin_text(script_owner_name(w->v, &s->owner)));
         vacation_fields_add(&vacation, object);
+        if (vacation.by_user)
+            json_object_set_new(object, "set_by", json_string(set_by_name(true)));
         apply_line_write(w->a, object);
     }
     return true;
@@ -76,8 +81,12 @@ static void vacations_write(struct apply *a, struct store_view *v)
     store_sieve_each(v, NULL, owner_write, &(struct walk){a, v});
 }
 
-static const struct apply_field fields[] = {{"text", JSON_STRING, true},      {"subject", JSON_STRING, false},
-                                            {"from", JSON_STRING, false},     {"until", JSON_STRING, false},
-                                            {"interval", JSON_STRING, false}, {0}};
+static const struct apply_field fields[] = {{"text", JSON_STRING, true},
+                                            {"subject", JSON_STRING, false},
+                                            {"from", JSON_STRING, false},
+                                            {"until", JSON_STRING, false},
+                                            {"interval", JSON_STRING, false},
+                                            {"set_by", JSON_STRING, false},
+                                            {0}};
 
 const struct apply_type apply_vacation_type = {"vacation", fields, vacation_plan, NULL, vacations_write};

@@ -4,12 +4,14 @@
 #include "node/admin/access.h"
 #include "node/admin/apply.h"
 #include "node/admin/script_owner.h"
+#include "node/admin/set_by.h"
 #include "node/admin/sieve.h"
 #include "node/delivery/sieve/operator.h"
 #include "node/directory/directory.h"
 #include "node/runtime/address.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/sieve/compose_address.h"
+#include "protocol/sieve/sieve.h"
 
 /* The target becomes the argument of a `redirect`, so the compiler must accept it as well as the store. */
 static int target_check(struct arena *a, const char *user, const char *target, struct err_detail *e)
@@ -55,6 +57,17 @@ const char *forward_target_next(struct slice *targets)
     return target;
 }
 
+int forward_limit_check(const struct store_forward *forward, struct err_detail *e)
+{
+    unsigned count = 0;
+    for (struct slice rest = forward->targets; forward_target_next(&rest);)
+        count++;
+    if (forward->by_user && count > SIEVE_REDIRECTS_DEFAULT)
+        return err_set(e, ERR_INVALID, "a forward that the user sets can have at most %d targets",
+                       SIEVE_REDIRECTS_DEFAULT);
+    return 0;
+}
+
 void forward_describe(const struct store_forward *forward, struct buf *out)
 {
     for (struct slice rest = forward->targets; rest.n > 0;) {
@@ -71,6 +84,7 @@ Merlion__Command *forward_command(struct arena *a, uint64_t account, const struc
     merlion__forward_set__init(op);
     op->account = account;
     op->keep = forward->keep;
+    op->by_user = forward->by_user;
     op->targets = arena_alloc(a, STORE_FORWARD_TARGETS_MAX * sizeof *op->targets);
     for (struct slice rest = forward->targets; rest.n > 0 && op->n_targets < STORE_FORWARD_TARGETS_MAX;)
         op->targets[op->n_targets++] = (char *)forward_target_next(&rest);
@@ -95,24 +109,27 @@ static void current_report(struct admin_call *c, json_t *data)
               store_sieve_get(v, &owner.id, &s) == 0 && s.forward && store_forward_get(v, s.forward, &forward) == 0;
     json_object_update_new(data, json_pack("{s:s, s:s, s:o, s:b}", "address", owner.name, "state", on ? "on" : "off",
                                            "targets", admin_texts(forward.targets), "keep", !on || forward.keep));
+    json_object_set_new(data, "set_by", on ? json_string(set_by_name(forward.by_user)) : json_null());
     if (on && !forward.keep && s.active.version)
         json_object_set_new(
             data, "notes", json_pack("[s]", "Without --keep, the user's Sieve script does not run on forwarded mail."));
     store_view_close(&v);
 }
 
-static int request_parse(const struct admin_call *c, struct store_view *v, struct arena *a, const char *user,
-                         struct store_forward *forward_r, struct err_detail *e)
+static int request_parse(const struct admin_call *c, struct store_view *v, struct arena *a,
+                         const struct named_owner *user, struct store_forward *forward_r, struct err_detail *e)
 {
     const struct admin_request *r = &c->request;
     const json_t *list = json_object_get(r->args, "targets");
 
-    *forward_r = (struct store_forward){.keep = admin_arg_bool(r, "keep")};
+    *forward_r = (struct store_forward){.keep = admin_arg_bool(r, "keep"),
+                                        .by_user = set_by_user(&c->principal, user->id.account)};
     if (admin_arg_bool(r, "off"))
         return list || forward_r->keep ? err_set(e, ERR_INVALID, "--off takes no targets and no --keep") : 0;
     if (!list)
         return err_set(e, ERR_INVALID, "specify the targets, or --off");
-    if (forward_targets_parse(a, user, list, &forward_r->targets, e) != 0)
+    if (forward_targets_parse(a, user->name, list, &forward_r->targets, e) != 0 ||
+        forward_limit_check(forward_r, e) != 0)
         return ERR_INVALID;
     for (struct slice rest = forward_r->targets; rest.n > 0;) {
         const char *target = forward_target_next(&rest);
@@ -147,7 +164,7 @@ static void forward_now(struct admin_call *c)
         admin_ok(c, data);
         return;
     }
-    int rc = request_parse(c, v, &arena, owner.name, &forward, &e);
+    int rc = request_parse(c, v, &arena, &owner, &forward, &e);
     store_view_close(&v);
     c->after = current_report;
     if (rc == 0)

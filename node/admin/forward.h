@@ -1,4 +1,4 @@
-/* The operator's forward as text and as a command, for `mailctl user forward`, `apply` and `export`. Any thread. */
+/* A user's forward as text and as a command, for `mailctl user forward`, `apply` and `export`. Any thread. */
 #ifndef NODE_ADMIN_FORWARD_H
 #define NODE_ADMIN_FORWARD_H
 
@@ -12,6 +12,8 @@
  * It does not check that local targets exist. */
 int forward_targets_parse(struct arena *a, const char *user, const json_t *list, struct slice *targets_r,
                           struct err_detail *e);
+/* A forward that the user set has the limit of a script's redirects. Returns 0 or ERR_INVALID. */
+int forward_limit_check(const struct store_forward *forward, struct err_detail *e);
 /* Takes the next address from a copy of store_forward.targets. NULL: there is none. */
 const char *forward_target_next(struct slice *targets);
 /* Appends "bob@example.org, eve@example.com (keeps a copy)". */

@@ -46,8 +46,9 @@ struct walk {
 struct row {
     const char *action, *scope;
     struct slice target;
-    const struct pending *source; /* NULL: the operator's forward */
+    const struct pending *source; /* NULL: the forward */
     uint32_t line;
+    bool by_user; /* sieve.redirect applies to it */
 };
 
 static const char *scope_of(const struct walk *w, struct slice address)
@@ -82,8 +83,7 @@ static void row_add(struct walk *w, struct row r)
     }
     if (is_new) {
         bool is_address = strcmp(r.scope, "local") == 0 || strcmp(r.scope, "outside") == 0;
-        bool blocked = is_address && r.source && w->own->owner.kind == SCRIPT_OWNER_ACCOUNT &&
-                       sieve_forward_denied(w->v, r.target);
+        bool blocked = is_address && r.by_user && sieve_forward_denied(w->v, r.target);
         json_object_set_new(w->listed, json_string_value(key), json_true());
         json_array_append_new(w->scan->rows,
                               json_pack("{s:o, s:s, s:O, s:s, s:b, s:o, s:o}", "owner", admin_text(w->owner), "action",
@@ -110,7 +110,8 @@ static void reference_take(struct walk *w, const struct pending *source, const s
     struct store_script included;
     if (r->kind != SIEVE_REFERENCE_INCLUDE)
         row_add(w, (struct row){r->kind == SIEVE_REFERENCE_REDIRECT ? "redirect" : "notify",
-                                r->variable ? "variable" : scope_of(w, r->value), r->value, source, r->line});
+                                r->variable ? "variable" : scope_of(w, r->value), r->value, source, r->line,
+                                w->own->owner.kind == SCRIPT_OWNER_ACCOUNT});
     else if ((r->global || w->own->owner.kind == SCRIPT_OWNER_ACCOUNT) &&
              store_script_find(r->global ? &w->cluster : w->own, r->value, &included) == 0)
         script_enqueue(w, &included, r->global);
@@ -125,7 +126,7 @@ static void script_scan(struct walk *w, const struct pending *source)
 
     if (!script &&
         (store_script_text(w->v, source->script.version, &text) != 0 || sieve_compile(text, &script, &error) != 0)) {
-        row_add(w, (struct row){"error", "unknown", SLICE_LITERAL("(the script does not compile)"), source, 0});
+        row_add(w, (struct row){"error", "unknown", SLICE_LITERAL("(the script does not compile)"), source, 0, false});
         return;
     }
     if (source->global)
@@ -145,7 +146,7 @@ static void owner_scan(struct scan *scan, struct store_view *v, const struct sto
     if (s->forward && store_forward_get(v, s->forward, &forward) == 0)
         while (forward.targets.n > 0) {
             struct slice target = slice_str(forward_target_next(&forward.targets));
-            row_add(&w, (struct row){"forward", scope_of(&w, target), target, NULL, 0});
+            row_add(&w, (struct row){"forward", scope_of(&w, target), target, NULL, 0, forward.by_user});
         }
     script_enqueue(&w, &s->before, false);
     script_enqueue(&w, &s->active, false);

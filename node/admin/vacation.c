@@ -2,6 +2,7 @@
 #include "node/admin/vacation.h"
 
 #include "node/admin/script_owner.h"
+#include "node/admin/set_by.h"
 #include "node/admin/sieve.h"
 #include "node/delivery/sieve/operator.h"
 #include "node/outbound/queue/plan/policy.h"
@@ -153,6 +154,7 @@ Merlion__Command *vacation_command(struct arena *a, uint64_t account, const stru
     op->from_ms = vacation->from_ms;
     op->until_ms = vacation->until_ms;
     op->interval_s = vacation->interval_s;
+    op->by_user = vacation->by_user;
     merlion__command__init(command);
     command->op_case = MERLION__COMMAND__OP_VACATION_SET;
     command->vacation_set = op;
@@ -181,6 +183,7 @@ static void current_report(struct admin_call *c, json_t *data)
     struct store_vacation vacation = current_get(v, &owner.id);
     json_object_update_new(data, json_pack("{s:s, s:s, s:n, s:n, s:n, s:n, s:n}", "address", owner.name, "state", "off",
                                            "from", "until", "interval", "subject", "text"));
+    json_object_set_new(data, "set_by", vacation.text.n ? json_string(set_by_name(vacation.by_user)) : json_null());
     if (vacation.text.n) {
         int64_t now_ms = replication_clock_ms(c->host->services->replication);
         json_object_update_new(data,
@@ -231,6 +234,8 @@ static void vacation_now(struct admin_call *c)
     }
     struct store_vacation vacation = current_get(v, &owner.id);
     int rc = request_merge(c, &vacation, &e);
+    /* An operator who changes only an option does not adopt the user's text. */
+    vacation.by_user |= set_by_user(&c->principal, owner.id.account);
     const Merlion__Command *command = rc == 0 ? vacation_command(&arena, owner.id.account, &vacation) : NULL;
     store_view_close(&v);
     c->after = current_report;

@@ -1,4 +1,4 @@
-/* The operator's vacation reply as text and as a command, for `mailctl user vacation`, `apply` and `export`. Any thread. */
+/* A user's vacation reply as text and as a command, for `mailctl user vacation`, `apply` and `export`. Any thread. */
 #ifndef NODE_ADMIN_VACATION_H
 #define NODE_ADMIN_VACATION_H
 

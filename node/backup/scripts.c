@@ -52,6 +52,7 @@ static int vacation_restore(const struct scripts_restore *x, uint64_t version, u
     set.from_ms = v.from_ms;
     set.until_ms = v.until_ms;
     set.interval_s = v.interval_s;
+    set.by_user = v.by_user;
     set.only_if_absent = true;
     c.op_case = MERLION__COMMAND__OP_VACATION_SET;
     c.vacation_set = &set;
@@ -75,6 +76,7 @@ static int forward_restore(const struct scripts_restore *x, uint64_t version, ui
     set.account = account;
     set.targets = targets;
     set.keep = f.keep;
+    set.by_user = f.by_user;
     set.only_if_absent = true;
     c.op_case = MERLION__COMMAND__OP_FORWARD_SET;
     c.forward_set = &set;

@@ -1,4 +1,4 @@
-/* The commands that manage Sieve scripts (RFC 5804), and the operator's vacation and forward settings. Applier thread. */
+/* The commands that manage Sieve scripts (RFC 5804), and the vacation and forward settings. Applier thread. */
 #include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
 
@@ -280,7 +280,7 @@ void op_script_activate(struct store *s, const Merlion__Command *c, Merlion__Res
     }
 }
 
-/* ---- the operator's settings ---- */
+/* ---- vacation and forward ---- */
 
 static bool settings_open(struct store *s, uint64_t account, struct directory *d, Merlion__Result *r)
 {
@@ -294,7 +294,8 @@ static bool settings_open(struct store *s, uint64_t account, struct directory *d
 void op_vacation_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     const Merlion__VacationSet *p = c->vacation_set;
-    const struct store_vacation v = {slice_str(p->subject), slice_str(p->text), p->from_ms, p->until_ms, p->interval_s};
+    const struct store_vacation v = {slice_str(p->subject), slice_str(p->text), p->from_ms,
+                                     p->until_ms,           p->interval_s,      p->by_user};
     struct directory d;
     if (!settings_open(s, p->account, &d, r))
         return;
@@ -335,7 +336,7 @@ static bool targets_join(struct store *s, const Merlion__ForwardSet *p, struct s
 void op_forward_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     const Merlion__ForwardSet *p = c->forward_set;
-    struct store_forward f = {.keep = p->keep};
+    struct store_forward f = {.keep = p->keep, .by_user = p->by_user};
     struct directory d;
     if (!settings_open(s, p->account, &d, r))
         return;

@@ -174,6 +174,8 @@ void record_vacation_write(struct buf *b, const struct store_vacation *r)
     buf_put_u32(b, r->interval_s);
     buf_put_bytes(b, r->subject);
     buf_put_bytes(b, r->text);
+    if (r->by_user)
+        buf_put_u8(b, 1);
 }
 
 bool record_vacation_read(struct slice v, struct store_vacation *r)
@@ -184,22 +186,25 @@ bool record_vacation_read(struct slice v, struct store_vacation *r)
     r->interval_s = read_u32(&in);
     r->subject = read_bytes(&in, STORE_VACATION_SUBJECT_MAX);
     r->text = read_bytes(&in, STORE_VACATION_TEXT_MAX);
-    return !in.failed && in.in.n == 0;
+    r->by_user = in.in.n > 0 && in.in.p[0] == 1;
+    return !in.failed && in.in.n == (r->by_user ? 1 : 0);
 }
+
+enum { FORWARD_KEEP = 1, FORWARD_BY_USER = 2 };
 
 void record_forward_write(struct buf *b, const struct store_forward *r)
 {
     head_write(b, SCRIPT_KIND_FORWARD);
-    buf_put_u8(b, r->keep);
+    buf_put_u8(b, (uint8_t)((r->keep ? FORWARD_KEEP : 0) | (r->by_user ? FORWARD_BY_USER : 0)));
     buf_append_slice(b, r->targets);
 }
 
 bool record_forward_read(struct slice v, struct store_forward *r)
 {
     struct reader in = head_read(v, SCRIPT_KIND_FORWARD);
-    uint8_t keep = read_u8(&in);
-    *r = (struct store_forward){.targets = in.in, .keep = keep == 1};
-    return !in.failed && keep <= 1 && in.in.n > 0 && in.in.p[in.in.n - 1] == 0;
+    uint8_t flags = read_u8(&in);
+    *r = (struct store_forward){.targets = in.in, .keep = flags & FORWARD_KEEP, .by_user = flags & FORWARD_BY_USER};
+    return !in.failed && flags <= (FORWARD_KEEP | FORWARD_BY_USER) && in.in.n > 0 && in.in.p[in.in.n - 1] == 0;
 }
 
 /* ---- vacation and duplicate keys ---- */

@@ -13,6 +13,7 @@ struct script {
 static struct owner {
     struct script scripts[MODEL_SCRIPTS]; /* named "0", "1", … */
     uint64_t vacation, forward;
+    bool vacation_by_user, forward_by_user;
     int64_t expires_ms[SIEVE_KEY_KINDS][MODEL_SIEVE_KEYS]; /* by the key's first byte */
 } owners[MODEL_ACCOUNTS + 1];
 
@@ -121,6 +122,7 @@ void model_vacation_set(const struct run *run)
     if (run->c->vacation_set->text[0] || has_any(owner_of(run->c->vacation_set->account)))
         change_note(run);
     owner_of(run->c->vacation_set->account)->vacation = run->c->vacation_set->text[0] ? run->modseq : 0;
+    owner_of(run->c->vacation_set->account)->vacation_by_user = run->c->vacation_set->by_user;
 }
 
 void model_forward_set(const struct run *run)
@@ -131,6 +133,7 @@ void model_forward_set(const struct run *run)
     if (run->c->forward_set->n_targets || has_any(owner_of(run->c->forward_set->account)))
         change_note(run);
     owner_of(run->c->forward_set->account)->forward = run->c->forward_set->n_targets ? run->modseq : 0;
+    owner_of(run->c->forward_set->account)->forward_by_user = run->c->forward_set->by_user;
 }
 
 /* ---- effects ---- */
@@ -275,8 +278,14 @@ bool model_sieve_deliver(const struct run *run)
 static bool owner_same(struct store_view *v, const struct script_owner *who, const struct owner *want)
 {
     struct store_sieve s;
+    struct store_vacation vacation;
+    struct store_forward forward;
     (void)store_sieve_get(v, who, &s);
     bool same = s.vacation == want->vacation && s.forward == want->forward;
+    if (s.vacation)
+        same &= store_vacation_get(v, s.vacation, &vacation) == 0 && vacation.by_user == want->vacation_by_user;
+    if (s.forward)
+        same &= store_forward_get(v, s.forward, &forward) == 0 && forward.by_user == want->forward_by_user;
     for (unsigned i = 0; i < MODEL_SCRIPTS; i++) {
         struct store_script script;
         struct slice text;

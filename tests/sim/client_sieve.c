@@ -61,16 +61,21 @@ static void setting_change(struct client *c)
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__VacationSet vacation = MERLION__VACATION_SET__INIT;
     Merlion__ForwardSet forward = MERLION__FORWARD_SET__INIT;
-    char *target = "elsewhere@far.test";
+    /* The flag takes no draw, and shorter texts make up for its two bytes, so it leaves the histories of seeds as they are. */
+    bool by_user = sim_now_us() % 3 == 0;
+    char *target = by_user ? "outside@far.test" : "elsewhere@far.test";
+    char *text = by_user ? "no" : "away";
     vacation.account = forward.account = account_draw();
     command.actor = sim_chance(100000) ? vacation.account : 0;
     if (sim_chance(500000)) {
-        vacation.text = sim_chance(700000) ? "away" : "";
+        vacation.text = sim_chance(700000) ? text : "";
+        vacation.by_user = by_user && vacation.text[0];
         command.op_case = MERLION__COMMAND__OP_VACATION_SET;
         command.vacation_set = &vacation;
     } else {
         forward.targets = &target;
         forward.n_targets = sim_chance(700000);
+        forward.by_user = by_user && forward.n_targets;
         command.op_case = MERLION__COMMAND__OP_FORWARD_SET;
         command.forward_set = &forward;
     }

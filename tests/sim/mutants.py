@@ -208,6 +208,8 @@ MUTANTS = {
     "sieve-effects-too-early": [("store/apply/apply.c", "if (s->st.format < STORE_FORMAT_SIEVE)", "if (false)")],
     "scripts-too-early": [("store/apply/apply.c", "op_script_put, STORE_FORMAT_SIEVE)", "op_script_put, STORE_FORMAT_FIRST)")],
     "scripts-of-others-changed": [("store/apply/op_script.c", "s->actor != in->account || ", "")],
+    "own-forward-taken-for-operators": [("store/apply/op_script.c", ", .by_user = p->by_user}", "}")],
+    "own-vacation-taken-for-operators": [("store/tables/sieve_record.c", "if (r->by_user)", "if (false)")],
     # Format 3: attributes (plan.attributes).
     "attribute-condition-ignored": [("store/apply/op_attributes.c", "if (m->has_expected)", "if (false)")],
     "attributes-too-early": [("store/apply/apply.c", "op_attributes_set, STORE_FORMAT_ATTRIBUTES)",

@@ -203,7 +203,7 @@ static void duplicate_make(struct sieve_delivery *d, struct visit *v, const stru
 /* A user's script that an operator's script includes does not get the operator's privileges. */
 bool effects_by_operator(const struct evaluation *e, const struct sieve_origin *origin)
 {
-    return e->sequence.positions[origin->stage] != SIEVE_USER &&
+    return e->sequence.stages[origin->stage].by_operator &&
            (!e->included_personal || slice_eq(origin->script, e->sequence.stages[origin->stage].name));
 }
 

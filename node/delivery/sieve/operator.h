@@ -5,8 +5,8 @@
 
 #include "store/sieve.h"
 
-/* The setting for redirect and notify in users' own scripts: `any` (the default), `local` or `none`. It does not restrict
- * `mailctl user forward`, or the scripts of the cluster and of domains. */
+/* The setting for redirect and notify in users' own scripts and forwards: `any` (the default), `local` or `none`. It does
+ * not stop a forward that an operator set, or the scripts of the cluster and of domains. */
 #define SIEVE_REDIRECT_SETTING "sieve.redirect"
 
 /* NULL if a user's script may redirect or notify to this address, otherwise the reason as a static phrase. */

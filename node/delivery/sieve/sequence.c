@@ -6,6 +6,7 @@
 struct source {
     uint64_t version; /* 0: none applies */
     struct slice owner, name;
+    bool by_user; /* it runs without the operator's privileges */
 };
 
 struct owners {
@@ -24,7 +25,8 @@ static void owners_get(struct store_view *v, const struct store_account *account
 
 static struct source source_of(const struct store_script *script, struct slice owner)
 {
-    return (struct source){script->version, owner, script->name};
+    return (struct source){
+        .version = script->version, .owner = owner, .name = script->name, .by_user = script->role == SCRIPT_ACTIVE};
 }
 
 static struct source vacation_source(struct store_view *v, uint64_t version, int64_t now_ms)
@@ -32,7 +34,16 @@ static struct source vacation_source(struct store_view *v, uint64_t version, int
     struct store_vacation vacation;
     bool active =
         version && store_vacation_get(v, version, &vacation) == 0 && sieve_operator_vacation_active(&vacation, now_ms);
-    return (struct source){.version = active ? version : 0, .name = SLICE_LITERAL("mailctl user vacation")};
+    return (struct source){.version = active ? version : 0,
+                           .name = SLICE_LITERAL("mailctl user vacation"),
+                           .by_user = active && vacation.by_user};
+}
+
+static struct source forward_source(struct store_view *v, uint64_t version)
+{
+    struct store_forward forward;
+    bool by_user = version && store_forward_get(v, version, &forward) == 0 && forward.by_user;
+    return (struct source){.version = version, .name = SLICE_LITERAL("mailctl user forward"), .by_user = by_user};
 }
 
 static struct source source_at(struct store_view *v, const struct owners *o, enum sieve_position position,
@@ -46,7 +57,7 @@ static struct source source_at(struct store_view *v, const struct owners *o, enu
     case SIEVE_OPERATOR_VACATION:
         return vacation_source(v, o->account.vacation, now_ms);
     case SIEVE_OPERATOR_FORWARD:
-        return (struct source){.version = o->account.forward, .name = SLICE_LITERAL("mailctl user forward")};
+        return forward_source(v, o->account.forward);
     case SIEVE_USER:
         return source_of(&o->account.active, SLICE_LITERAL(""));
     case SIEVE_DOMAIN_AFTER:
@@ -100,12 +111,10 @@ static int compile(struct sieve_cache *cache, struct store_view *v, enum sieve_p
 static void stage_add(struct sieve_sequence *s, enum sieve_position position, struct sieve_stage stage)
 {
     size_t targets = 0;
-    if (position == SIEVE_OPERATOR_FORWARD)
+    if (position == SIEVE_OPERATOR_FORWARD && stage.by_operator)
         (void)sieve_script_references(stage.script, &targets);
     if (targets > SIEVE_REDIRECTS_DEFAULT)
         s->redirects_max = (unsigned)targets;
-    stage.by_operator = position != SIEVE_USER;
-    s->positions[s->count] = position;
     s->stages[s->count++] = stage;
 }
 
@@ -118,7 +127,7 @@ bool sieve_sequence_load(struct sieve_sequence *s, struct sieve_cache *cache, st
         struct source source = source_at(v, &owners, s->next, now_ms);
         if (source.version == 0)
             continue;
-        struct sieve_stage stage = {.script = sieve_cache_get(cache, source.version)};
+        struct sieve_stage stage = {.script = sieve_cache_get(cache, source.version), .by_operator = !source.by_user};
         if (!stage.script && !may_compile)
             return false;
         stage.name = stage_name(a, &source);

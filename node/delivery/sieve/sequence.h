@@ -19,7 +19,6 @@ enum sieve_position {
 /* All zero is an empty one. */
 struct sieve_sequence {
     struct sieve_stage stages[SIEVE_POSITIONS];
-    enum sieve_position positions[SIEVE_POSITIONS]; /* of each stage */
     size_t count;
     unsigned redirects_max;   /* for sieve_env: the operator's forward may have more targets than a script */
     enum sieve_position next; /* to be loaded */

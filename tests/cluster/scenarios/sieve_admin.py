@@ -7,7 +7,8 @@ import pathlib
 import subprocess
 
 from scenarios.sieve_delivery import DOMAIN, World
-from support.cluster import check, wait_for
+from support.api import Api
+from support.cluster import PASSWORD, check, wait_for
 from support.submit import message
 
 FAILED, USAGE, NOT_FOUND, REFUSED = 1, 2, 3, 5
@@ -184,6 +185,55 @@ def restore(w):
     w.has(ann, ["early", "both", "operator", "restored"], "Archive")
 
 
+def set_by_user(w):
+    """A forward or reply that the user set has only the privileges of the user's script."""
+    una, backup = w.user("una"), str(w.dir / "own-backup")
+    api = Api(w.node, strict=True)
+    api.login(una, PASSWORD)
+    w.set("sieve.redirect", "any")
+
+    def set_by():
+        return [w.json("user", verb, una)["set_by"] for verb in ("forward", "vacation")]
+
+    def sends(name):
+        """How many forwards and replies a new message causes."""
+        before = len(w.sent("own@far.example"))
+        w.send(name, una, sender=f"{name}@far.example")
+        return len(w.sent("own@far.example")) - before, len(w.sent(f"{name}@far.example"))
+
+    equal(set_by(), [None, None])
+    five = ["own@far.example"] + [f"own{i}@far.example" for i in range(4)]
+    check("at most 4 targets" in api.refused("user forward", address=una, targets=five).detail, "the limit on targets")
+    equal(api.call("user forward", address=una, targets=five[:4])["set_by"], "user")
+    equal(api.call("user vacation", address=una, text="Away")["set_by"], "user")
+    equal(sends("free"), (1, 1))
+    w.set("sieve.redirect", "local")
+    equal(sends("restricted"), (0, 1))
+    equal([row["blocked"] for row in w.json("sieve", "forwards", una)["forwards"]], [True] * 4)
+    w.set("sieve.redirect", "any")
+    w.raw("user", "lock", una, "--only-sending")
+    equal(sends("suspended"), (0, 0))
+    w.raw("user", "lock", una)
+    equal(sends("locked"), (0, 0))
+    w.raw("user", "unlock", una)
+    w.has(una, ["restricted", "suspended", "locked"])
+
+    equal(w.json("user", "vacation", una, "--interval", "1d")["set_by"], "user")
+    exported = w.raw("export").stdout
+    equal(w.json("apply", "-", data=exported)["changes"], [])
+    w.raw("user", "forward", una, *five)
+    w.raw("user", "vacation", una, "--text", "Has left")
+    equal(set_by(), ["operator", "operator"])
+    w.raw("user", "lock", una)
+    equal(sends("staff"), (1, 1))
+    w.raw("user", "unlock", una)
+    equal((w.json("apply", "-", data=exported)["made"], set_by()), (2, ["user", "user"]))
+    w.raw("backup", backup)
+    w.raw("user", "remove", una, "--yes")
+    w.raw("restore", backup, "--user", una)
+    equal(set_by(), ["user", "user"])
+
+
 def migration(w):
     max_, home = w.user("max"), w.dir / "vmail" / "max"
     for directory in "Maildir/cur", "sieve":
@@ -226,6 +276,6 @@ def paging(w):
 
 def run(t):
     w = Admin(t)
-    for part in (without_a_node, scripts, order, vacation_and_forward, policy, apply_and_export, restore, migration, paging):
+    for part in (without_a_node, scripts, order, vacation_and_forward, policy, apply_and_export, restore, set_by_user, migration, paging):
         part(w)
         t.say(part.__name__)

@@ -123,6 +123,24 @@ static void test_changes(void **state)
     fx_close(&f);
 }
 
+static void test_set_by(void **state)
+{
+    struct fx f;
+    (void)state;
+    populate(&f);
+    applies(&f,
+            "{\"vacation\": \"bob@example.org\", \"text\": \"x\", \"set_by\": \"user\"}\n"
+            "{\"forward\": \"bob@example.org\", \"targets\": [\"x@example.com\"], \"set_by\": \"user\"}\n",
+            false,
+            "+ vacation bob@example.org, set by the user\n"
+            "+ forward bob@example.org: x@example.com (keeps no copy), set by the user\n");
+    applies(&f,
+            "{\"vacation\": \"bob@example.org\", \"text\": \"x\"}\n"
+            "{\"forward\": \"bob@example.org\", \"targets\": [\"x@example.com\"], \"set_by\": \"operator\"}\n",
+            false, "~ vacation bob@example.org\n~ forward bob@example.org: x@example.com (keeps no copy)\n");
+    fx_close(&f);
+}
+
 static void test_prune_keeps_what_users_have(void **state)
 {
     struct fx f;
@@ -154,6 +172,11 @@ static void test_errors(void **state)
         {"{\"forward\": \"bob@example.org\", \"targets\": [\"Bob@example.org\"]}", "its own target"},
         {"{\"forward\": \"bob@example.org\", \"targets\": [\"Eve <eve@example.com>\"]}", "not a mail address"},
         {"{\"forward\": \"bob@example.org\", \"targets\": [], \"keep\": \"yes\"}", "expected true or false"},
+        {"{\"vacation\": \"bob@example.org\", \"text\": \"x\", \"set_by\": \"bob\"}", "set_by: expected"},
+        {"{\"forward\": \"bob@example.org\", \"set_by\": \"user\", \"targets\": [\"a@x.com\", \"b@x.com\", "
+         "\"c@x.com\", "
+         "\"d@x.com\", \"e@x.com\"]}",
+         "at most 4 targets"},
     };
     struct fx f;
     (void)state;
@@ -222,11 +245,9 @@ static void test_dates(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_round_trip),
-        cmocka_unit_test(test_changes),
-        cmocka_unit_test(test_prune_keeps_what_users_have),
-        cmocka_unit_test(test_errors),
-        cmocka_unit_test(test_old_format),
+        cmocka_unit_test(test_round_trip), cmocka_unit_test(test_changes),
+        cmocka_unit_test(test_set_by),     cmocka_unit_test(test_prune_keeps_what_users_have),
+        cmocka_unit_test(test_errors),     cmocka_unit_test(test_old_format),
         cmocka_unit_test(test_dates),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

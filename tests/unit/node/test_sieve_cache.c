@@ -71,7 +71,7 @@ static void test_vacation_text_stays_text(void **state)
 static void test_forward_names_each_target(void **state)
 {
     (void)state;
-    const struct store_forward forward = {SLICE_LITERAL("a@example.org\0b@example.org\0"), true};
+    const struct store_forward forward = {.targets = SLICE_LITERAL("a@example.org\0b@example.org\0"), .keep = true};
     struct buf source = {0};
     size_t count;
     sieve_operator_forward_write(&forward, &source);
