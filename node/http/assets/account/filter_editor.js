@@ -53,7 +53,7 @@ function conditionRow(condition, onRemove) {
   update();
   function read() {
     const text = value.value.trim();
-    const size = /[a-z]/i.test(text) ? parseSize(text) : null;
+    const size = parseSize(text);
     if (part.value === "size" && !Number.isSafeInteger(size))
       throw invalid("Enter a size with its unit, such as 500 KB or 5 MB.");
     if (!text)

@@ -22,7 +22,7 @@ const ROLE_HELP = {
 /** @type {import("../lib/components.js").Column[]} */
 const ROLE_COLUMNS = [
   { title: "Role", cell: item => ROLES[/** @type {keyof ROLES} */ (item.role)] },
-  { title: "Domains", cell: item => item.domains?.join(", ") ?? muted("All") },
+  { title: "Domains", cell: item => item.domains ? item.domains.join(", ") || muted("None (removed)") : muted("All") },
 ];
 
 /**
@@ -59,16 +59,16 @@ function rolesCard() {
   const area = loaded(reload => {
     const revoke = (/** @type {string} */ address) => destroy({
       title: `Revoke the role of ${address}?`,
-      description: address === session().address ? "This is your own role. You lose access to this console at once."
+      description: address === session().address ? "This is your own role. You lose access to this console at once. If you are the last administrator, only mailctl on a node can appoint another."
         : "The user keeps their mail and self-service. API tokens that they created stay valid.",
       submit: "Revoke role",
       action: () => call("role revoke", { address }),
       done: "Revoked the role.",
-    }, reload);
+    }, address === session().address ? () => location.reload() : reload);
     return pagedTable("Roles", [
       { title: "User", cell: ({ address }) => h("a", { href: href("users", address) }, address) },
       ...ROLE_COLUMNS,
-      { title: "Actions", kind: "actions", cell: holder => can("role grant") && [
+      { title: "Actions", kind: "actions", cell: holder => can("role grant") && (session().role === "administrator" || holder.role !== session().role) && [
         button("Change", () => grantRole(holder, reload), { small: true, label: `Change the role of ${holder.address}` }),
         button("Revoke", () => revoke(holder.address), { small: true, label: `Revoke the role of ${holder.address}` }),
       ] },

@@ -4,7 +4,7 @@ import { Problem, call, can } from "../lib/api.js";
 import { button, card, empty, loaded, page, pagedTable, row, searchBox } from "../lib/components.js";
 import { h } from "../lib/dom.js";
 import { count } from "../lib/format.js";
-import { destroy, domainFilter, edit, muted } from "./shared.js";
+import { allRows, destroy, domainFilter, edit, muted } from "./shared.js";
 
 /** @typedef {{address: string, targets: string[], senders: string[], send_as: string[]}} Alias */
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -68,6 +68,18 @@ function changedArguments(alias, { targets, rule, permitted = [], membersSendAs,
 }
 
 /**
+ * `alias add` would add the members to an existing alias.
+ * @param {string} address
+ * @returns {Promise<boolean>}
+ */
+async function exists(address) {
+  const domain = address.slice(address.lastIndexOf("@") + 1);
+  const local = (/** @type {string} */ text) => text.slice(0, text.lastIndexOf("@")).toLowerCase();
+  const aliases = await allRows("alias list", "aliases", { domain }).catch(() => []); // `alias add` explains a bad domain
+  return aliases.some(alias => local(alias.address) === local(address));
+}
+
+/**
  * @param {Alias} alias NEW_ALIAS to add one
  * @param {Reload} reload
  */
@@ -84,7 +96,9 @@ function editAlias(alias, reload) {
       { name: "othersSendAs", label: "Others who may send from it", type: "list", value: addressesIn(alias.send_as) },
     ],
     submit: adding ? "Add alias" : "Save",
-    onSubmit(values) {
+    async onSubmit(values) {
+      if (adding && await exists(values.address))
+        throw new Problem(409, "exists", `${values.address} already exists. To change it, choose Edit in the list.`);
       const changes = changedArguments(alias, values);
       return Object.keys(changes).length > 0 ? call(adding ? "alias add" : "alias set", { address: values.address ?? alias.address, ...changes }) : {};
     },

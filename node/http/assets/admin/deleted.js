@@ -1,12 +1,13 @@
 // A user's deleted mail, and restoring it.
 
-import { call, can } from "../lib/api.js";
+import { call } from "../lib/api.js";
 import { button, card, empty, loaded, notesOf, page, stack, table, toast } from "../lib/components.js";
 import { formDialog } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
 import { bytes, count, number, time } from "../lib/format.js";
 import { form } from "../lib/forms.js";
 import { periodField } from "./periods.js";
+import { canAs } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 
@@ -34,7 +35,7 @@ function deletedMail(criteria) {
       await reload();
     };
     // A role that may restore mail without seeing its subjects gets the totals.
-    const detailed = can("undelete list");
+    const detailed = canAs("undelete list", "domain-administrator");
     const result = detailed ? await call("undelete list", { ...criteria, limit: ROWS_MAX }) : await call("undelete", { ...criteria, dry_run: true });
     const total = detailed ? result.matched : messagesOf(result);
     const restoreAll = () => formDialog({
@@ -45,14 +46,14 @@ function deletedMail(criteria) {
     });
     if (total === 0)
       return empty("No deleted mail matches", "Deleted mail is retained for a limited time. A backup may have older mail.");
-    return card({ title: `${count(total, "deleted message")} of ${criteria.user}`, actions: can("undelete") && button("Restore all", restoreAll, { kind: "primary" }) },
+    return card({ title: `${count(total, "deleted message")} of ${criteria.user}`, actions: button("Restore all", restoreAll, { kind: "primary" }) },
       table("Deleted mail", detailed ? [
         { title: "Deleted", cell: item => time(item.deleted_ms) },
         { title: "Folder", cell: item => item.mailbox },
         { title: "From", cell: item => item.from },
         { title: "Subject", cell: item => item.subject },
         { title: "Size", kind: "number", cell: item => bytes(item.size) },
-        { title: "Actions", kind: "actions", cell: item => can("undelete") && item.message_id &&
+        { title: "Actions", kind: "actions", cell: item => item.message_id &&
           button("Restore", () => restore({ message: item.message_id, mailbox: item.mailbox }), { small: true, label: `Restore ${item.subject ?? ""}` }) },
       ] : [
         { title: "Folder", cell: item => item.mailbox },
@@ -68,6 +69,7 @@ export const deletedScreen = {
   id: "deleted",
   title: "Deleted mail",
   needs: "undelete",
+  shown: () => canAs("undelete", "helpdesk"),
   render([user]) {
     const results = stack(user ? deletedMail({ user }) : empty("Choose a user to see their deleted mail"));
     return page({ title: "Deleted mail", description: "Restored messages return with their flags and dates." },

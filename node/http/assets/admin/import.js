@@ -41,7 +41,7 @@ function longTable(label, definitions, rows) {
  * @returns {HTMLElement}
  */
 function errorList(errors) {
-  const shown = errors.slice(0, ROWS_AT_ONCE).map(line => h("li", {}, line));
+  const shown = errors.slice(0, ROWS_AT_ONCE).map(line => h("li", {}, line.replace(/; add it with mailctl .*/, ": add it under Domains first")));
   return h("ul", {}, shown, errors.length > shown.length && h("li", {}, "…"));
 }
 

@@ -18,6 +18,8 @@ import { usersScreen } from "./users.js";
 
 start({
   title: "Admin console",
+  needsRole: true,
+  link: { label: "My account", href: "/account/" },
   groups: [
     { screens: [healthScreen] },
     { title: "Accounts", screens: [usersScreen, aliasesScreen, domainsScreen, importScreen, directoryScreen] },

@@ -33,13 +33,14 @@ export function canAs(operation, lowestRole) {
  * All pages of a list.
  * @param {string} operation
  * @param {string} key the member of the result that has the rows
+ * @param {Data} [args]
  * @returns {Promise<Data[]>}
  */
-export async function allRows(operation, key) {
-  let result = await call(operation);
+export async function allRows(operation, key, args = {}) {
+  let result = await call(operation, args);
   const rows = result[key];
   while (result.after) {
-    result = await call(operation, { after: result.after });
+    result = await call(operation, { ...args, after: result.after });
     rows.push(...result[key]);
   }
   return rows;

@@ -1,6 +1,6 @@
 // A user's page: state, storage, retention, renaming and removal.
 
-import { call, can } from "../lib/api.js";
+import { call, can, session } from "../lib/api.js";
 import { badge, button, card, columns, facts, notice, row } from "../lib/components.js";
 import { formDialog } from "../lib/dialogs.js";
 import { bytes, count, number, time } from "../lib/format.js";
@@ -25,7 +25,8 @@ export const USER_STATES = {
 function lock({ address }, reload) {
   return edit({
     title: `Lock ${address}?`,
-    description: "The user's sessions are closed at once. You can unlock the user at any time.",
+    description: address === session().address ? notice("warning", "This is your own account. Once its logins are stopped, only another administrator can unlock it.")
+      : "The user's sessions are closed at once. You can unlock the user at any time.",
     fields: [{ name: "what", label: "What to stop", type: "select", options: [
       ["", "Logins (mail is still received)"],
       ["only_sending", "Sending only"],

@@ -1,7 +1,7 @@
 // The list of users, and the frame of a user's page.
 
-import { call, can } from "../lib/api.js";
-import { button, card, empty, loaded, page, pagedTable, row, searchBox, tabs } from "../lib/components.js";
+import { call, can, session } from "../lib/api.js";
+import { button, card, empty, loaded, notice, page, pagedTable, row, searchBox, tabs } from "../lib/components.js";
 import { formDialog } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { time } from "../lib/format.js";
@@ -105,7 +105,15 @@ function userPage(address, tabId) {
   const current = TABS.find(tab => tab.id === tabId) ?? TABS[0];
   return page({ title: address, back: { label: "Users", href: href("users") } },
     tabs("User", TABS.map(tab => ({ label: tab.label, href: href("users", address, tab.id), current: tab === current }))),
-    loaded(async reload => current.render(await call("user show", { address }), reload)));
+    loaded(async reload => {
+      const user = await call("user show", { address });
+      const content = current.render(user, reload);
+      if (user.manageable || session().role === "auditor")
+        return content;
+      const reason = user.address === session().address ? ["To change your own account, go to ", h("a", { href: "/account/" }, "self-service"), "."]
+        : "This user's role is not below yours, so you can only look.";
+      return [notice("neutral", reason), h("div", { class: "stack read-only" }, content)];
+    }));
 }
 
 /** @type {import("../lib/shell.js").Screen} #/users, #/users/DOMAIN and #/users/ADDRESS/TAB */

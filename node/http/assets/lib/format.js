@@ -32,12 +32,14 @@ export function bytes(n) {
 }
 
 /**
- * @param {string} text such as "500M", "10 GB" or "1.5g"
- * @returns {number | null} bytes; null if the text is not a size
+ * @param {string} text such as "500M", "10 GB" or "1,5g"
+ * @returns {number | null} bytes; null if the text is not a size. Only 0 needs no unit: nobody who types 10 means bytes
  */
 export function parseSize(text) {
-  const match = /^(\d+(?:\.\d+)?)\s*(?:([kmgt])i?)?b?$/i.exec(text.trim());
-  return match ? Math.round(Number(match[1]) * 1024 ** (match[2] ? "kmgt".indexOf(match[2].toLowerCase()) + 1 : 0)) : null;
+  const match = /^(\d+(?:\.\d+|,\d\d?)?)\s*(?:([kmgt])(?:i?b)?|b)$/i.exec(text.trim());
+  if (!match)
+    return text.trim() === "0" ? 0 : null;
+  return Math.round(Number(match[1].replace(",", ".")) * 1024 ** (match[2] ? "kmgt".indexOf(match[2].toLowerCase()) + 1 : 0));
 }
 
 /**
@@ -48,7 +50,7 @@ export function exactSize(n) {
   let i = 0;
   for (; n && n % 1024 === 0 && i < 4; i++)
     n /= 1024;
-  return `${n}${["", " KB", " MB", " GB", " TB"][i]}`;
+  return n === 0 ? "0" : `${n}${[" B", " KB", " MB", " GB", " TB"][i]}`;
 }
 
 /**

@@ -8,7 +8,7 @@ import { exactSize, parseSize } from "./format.js";
 /** @typedef {import("./api.js").Data} Data */
 /**
  * The value of a field is a string, except for these types: "checkbox" (boolean), "number" and "size" (number), "list" (array of
- * strings, typed with commas or on separate lines) and "file" (File). An empty field has the value undefined, or "" with keepEmpty.
+ * strings, typed with commas or on separate lines; of "Name <address>" only the address is kept) and "file" (File). An empty field has the value undefined, or "" with keepEmpty.
  * @typedef {object} Field
  * @property {string} name
  * @property {string} label
@@ -77,7 +77,7 @@ function readControl(field, control) {
   if (text === "")
     return field.keepEmpty ? "" : undefined;
   if (field.type === "list")
-    return text.split(/[\s,;]+/).filter(Boolean);
+    return text.replace(/("[^"\n]*"|[^<>,;\n@])*<([^<>\s]+@[^<>\s]+)>/g, " $2 ").split(/[\s,;]+/).filter(Boolean);
   return field.type === "size" ? parseSize(text) : field.type === "number" ? Number(text) : text;
 }
 

@@ -10,6 +10,7 @@ import { brand, fetchBranding, linkPage, loginPage, reauthenticate } from "./log
  * @property {string} id the first segment of the fragment: "users" handles #/users and #/users/ann%40example.org
  * @property {string} title in the navigation
  * @property {string} [needs] an operation without which the screen is hidden
+ * @property {() => boolean} [shown] a further condition
  * @property {(path: string[], signal: AbortSignal) => HTMLElement} render returns a `page`. path: the decoded segments after the
  *   id; signal: aborts when the user leaves the screen
  */
@@ -17,7 +18,8 @@ import { brand, fetchBranding, linkPage, loginPage, reauthenticate } from "./log
  * @typedef {object} Application
  * @property {string} title
  * @property {{title?: string, screens: Screen[]}[]} groups
- * @property {() => {label: string, href: string} | false} [link] to another application
+ * @property {boolean} [needsRole] users without a role are sent to self-service
+ * @property {{label: string, href: string}} [link] to another application
  */
 
 /**
@@ -103,12 +105,23 @@ class Shell {
     this.showLogin("");
   }
 
+  showWithoutRole() {
+    this.showAlone(h("main", { class: "entry" }, h("div", { class: "card" },
+      h("h1", {}, "You have no role here"),
+      h("p", {}, `${session().address} is not signed in with a role. If you were just given one, sign out and in again.`),
+      h("div", { class: "row" }, h("a", { class: "button primary", href: "/account/" }, "Go to your mail account"), button("Sign out", () => this.signOut())))));
+  }
+
   showFrame() {
     const { address, role } = session();
+    if (this.application.needsRole && role === "user") {
+      this.showWithoutRole();
+      return;
+    }
     const groups = this.application.groups
-      .map(group => ({ ...group, screens: group.screens.filter(screen => !screen.needs || can(screen.needs)) }))
+      .map(group => ({ ...group, screens: group.screens.filter(screen => (!screen.needs || can(screen.needs)) && (screen.shown?.() ?? true)) }))
       .filter(group => group.screens.length > 0);
-    const link = this.application.link?.();
+    const { link } = this.application;
     const logo = h("div", {}, brand({}));
     const main = h("main", { tabindex: -1 });
     const menu = button("Menu", () => this.setMenuOpen(menu.ariaExpanded !== "true"));
@@ -158,7 +171,7 @@ class Shell {
 /** @param {Application} application */
 export function start(application) {
   const shell = new Shell(application);
-  hooks.sessionEnded = () => shell.frame && shell.showLogin("Your session has ended. Sign in again.");
+  hooks.sessionEnded = () => shell.frame && shell.showLogin("Your session has ended, and unsaved changes were not made. Sign in again.");
   hooks.reauthenticate = reauthenticate;
   window.addEventListener("hashchange", () => shell.showScreen());
   shell.start();
