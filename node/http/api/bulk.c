@@ -73,7 +73,8 @@ const struct api_endpoint api_bulk_endpoints[] = {
          ARGUMENTS("'text':" STRING ",'base64':" BASE64 ",'activate':" BOOLEAN ",'before':" BOOLEAN ",'after':" BOOLEAN
                    ",'if_absent':" BOOLEAN ",'expected':{'type':'string','description':'The text that was last read'},"
                    "'file':{'type':'string','description':'The name in error messages'}"),
-     .response_schema = "{'type':'object','required':['owner'],'properties':{" SCRIPT ",'notes':" LINES "}}",
+     .response_schema =
+         "{'type':'object','required':['owner'],'properties':{" SCRIPT ",'id':" COUNT ",'notes':" LINES "}}",
      .run = bulk_sieve_write},
     {0},
 };

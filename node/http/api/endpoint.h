@@ -23,10 +23,10 @@ struct api_endpoint {
     const char *method;
     const char *path; /* after API_PREFIX; "{name}" is a parameter */
     const char *summary;
-    bool anonymous; /* needs no credential */
+    bool takes_form; /* application/x-www-form-urlencoded */
+    bool anonymous;  /* needs no credential */
     /* Otherwise: whoever may run this operation may call the endpoint. NULL: whoever is authenticated. */
     const char *needs;
-    bool takes_form; /* application/x-www-form-urlencoded */
     size_t body_max; /* 0: the default */
     /* JSON Schema texts, with ' in place of "; NULL: no such body. For GET and DELETE, request_schema describes the query. A JSON
      * body is refused if it has a member that the schema lacks, or one of another type. */

@@ -320,6 +320,7 @@ def document(w):
         status, body = nobody.attempt(operation, args)
         check(status == 401, f"{operation} without a credential: {status} {body}")
     nobody.close()
+    Api(w.node, w.admin.token, strict=True).call("sieve write", owner=OPERATOR, name="strict", text="keep;")
 
 
 def matrix(w, users):
