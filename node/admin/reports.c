@@ -3,6 +3,7 @@
 #include "node/admin/reports.h"
 
 #include "base/clock.h"
+#include "node/admin/access.h"
 #include "node/directory/directory.h"
 #include "node/domain/report_scan.h"
 
@@ -175,6 +176,17 @@ static bool query_read(struct reports_call *r)
     return true;
 }
 
+/* An alias or the postmaster may lead into another customer's domain. */
+static void accounts_confine(struct report_scan *s, struct store_view *v, const struct principal *p)
+{
+    struct store_account account;
+    unsigned kept = 0;
+    for (size_t i = 0; i < s->account_n; i++)
+        if (store_account_get(v, s->accounts[i], &account) == 0 && access_reaches(v, p, account.address))
+            s->accounts[kept++] = s->accounts[i];
+    s->account_n = kept;
+}
+
 static bool accounts_resolve(struct reports_call *r, struct store_view *v)
 {
     static const char hint[] =
@@ -189,6 +201,8 @@ static bool accounts_resolve(struct reports_call *r, struct store_view *v)
     enum resolve found =
         directory_resolve(v, slice_str(r->address), s->accounts, REPORT_SCAN_ACCOUNTS_MAX, &s->account_n, remote);
     mem_free(remote);
+    if (found == RESOLVE_LOCAL)
+        accounts_confine(s, v, &r->call->principal);
     if (found == RESOLVE_LOCAL && s->account_n > 0)
         return true;
     struct store_account account; /* a locked or full one gets no mail, but its reports can be read */

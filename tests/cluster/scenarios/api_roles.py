@@ -296,6 +296,11 @@ def targets(w):
                 (w.bob, "user forward", lambda to: {"address": BOB, "targets": [to]})):
             check(same_answer(api, operation, EVE, missing, make) < 300, operation)
         check(same_answer(w.boss, "share add", EVE, missing, lambda to: {"address": ANN, "members": [to]}) == 403, "share add")
+    for target in EVE, f"none@{OTHER}":
+        w.boss.call("alias set", address=f"rua@{OWN}", targets=[target])
+        check(w.boss.refused("domain reports", name=OWN, address=f"rua@{OWN}").status == 404, f"the reports of {target}")
+    w.boss.call("alias set", address=f"rua@{OWN}", targets=[EVE, ANN])
+    w.boss.call("domain reports", name=OWN, address=f"rua@{OWN}")
     w.bob.call("user forward", address=BOB, targets=[EVE])
     check([row["scope"] for row in w.boss.call("sieve forwards", owner=BOB)["forwards"]] == ["outside"], "sieve forwards")
     check(w.bob.refused("user forward", address=BOB, targets=[f"none@{OWN}"]).status == 404, "a typing error in the own domain")
