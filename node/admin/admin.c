@@ -284,7 +284,7 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
 static void call_synced(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, barrier.task);
-    if (c->barrier.status)
+    if (c->barrier.status || !admin_is_member(c->host))
         admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "no quorum: a majority of nodes is not responding");
     else
         c->then(c);

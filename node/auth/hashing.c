@@ -95,6 +95,11 @@ static void work(struct compute_job *job)
 
 void hashing_submit(struct hashing *h, struct hashing_job *j)
 {
+    if (!h) {
+        j->status = ERR_CANCELED;
+        task_post(j->job.home, &j->job.task);
+        return;
+    }
     j->status = 0;
     j->hashing = h;
     j->running = false;

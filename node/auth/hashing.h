@@ -27,7 +27,7 @@ struct hashing_job {
 };
 
 struct hashing *hashing_new(unsigned threads, unsigned waiting_max, struct metrics *m);
-/* The job belongs to the queue until it is posted home. */
+/* The job belongs to the queue until it is posted home. With h NULL, as after hashing_free, it is canceled. */
 void hashing_submit(struct hashing *h, struct hashing_job *j);
 /* Finishes what is under way, cancels the rest. */
 void hashing_free(struct hashing **h);

@@ -217,7 +217,7 @@ static void synced(struct task *t)
     struct slice before = {0};
     struct buf after = {0};
     bool may_log_in = false;
-    int rc = op->barrier.status != 0
+    int rc = op->barrier.status != 0 || !op->services->replication
                  ? err_set(&op->request->why, ERR_UNAVAILABLE, "no quorum: a majority of nodes is not responding")
                  : state_read(op, &before, &may_log_in);
 

@@ -203,7 +203,7 @@ static struct proposal *proposal_new(struct replication *r)
 
 void replication_propose(struct replication *r, struct propose *p)
 {
-    if (!r->member) {
+    if (!r || !r->member) { /* NULL: a task of the main loop runs after replication_stop */
         p->status = ERR_UNAVAILABLE;
         p->result = NULL;
         task_post(p->home, &p->task);

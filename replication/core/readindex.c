@@ -64,7 +64,7 @@ static void read_run(struct task *t)
 
 void replication_read(struct replication *r, struct read_barrier *b)
 {
-    if (!r->member) {
+    if (!r || !r->member) { /* NULL: a task of the main loop runs after replication_stop */
         b->status = ERR_UNAVAILABLE;
         task_post(b->home, &b->task);
         return;

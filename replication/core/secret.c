@@ -8,6 +8,6 @@ void replication_seal(struct replication *r, struct slice name, struct slice sec
 
 int replication_open(struct replication *r, struct slice name, struct slice sealed, struct buf *out)
 {
-    int rc = r->member ? seal_open(r->identity.seal, name, sealed, out) : ERR_NOTFOUND;
+    int rc = r && r->member ? seal_open(r->identity.seal, name, sealed, out) : ERR_NOTFOUND;
     return rc == ERR_NOTFOUND ? ERR_UNAVAILABLE : rc;
 }

@@ -126,5 +126,10 @@ void sequence_compute(struct sequence *s, void (*work)(struct sequence *s), sequ
     s->work = work;
     s->then = then;
     s->job.work = work_run;
-    compute_submit(s->request->host->services->behind, &s->job);
+    if (s->request->host->services->behind) {
+        compute_submit(s->request->host->services->behind, &s->job);
+    } else { /* the node is stopping */
+        work(s);
+        task_post(s->job.home, &s->job.task);
+    }
 }

@@ -81,12 +81,14 @@ static void decoding_start(struct api_request *r, bool is_form)
     d->job = (struct compute_job){.task.run = decoding_done, .home = &r->host->loop->queue, .work = decoding_work};
     d->request = r;
     d->is_form = is_form;
-    if (r->call->body.n > BODY_INLINE_MAX) {
+    if (r->call->gone) { /* if the node is stopping, so is the pool */
+        decoding_done(&d->job.task);
+    } else if (r->call->body.n > BODY_INLINE_MAX) {
         compute_submit(r->host->services->behind, &d->job);
-        return;
+    } else {
+        decoding_work(&d->job);
+        decoding_done(&d->job.task);
     }
-    decoding_work(&d->job);
-    decoding_done(&d->job.task);
 }
 
 static void run(struct api_request *r)

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "node/runtime/metrics.h"
+#include "node/runtime/services.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -161,6 +162,30 @@ static void canceled(void **state)
         assert_int_equal(jobs[i].hashing.status, i < 2 ? 0 : ERR_CANCELED);
 }
 
+static void count_ended(struct task *t)
+{
+    (void)t;
+    ended++;
+}
+
+/* A web login runs on the main loop, whose tasks outlive the node's services. */
+static void after_stop(void **state)
+{
+    struct hashing_job job = {.job = {.task.run = count_ended, .home = &home}};
+    struct read_barrier barrier = {.task.run = count_ended, .home = &home};
+    struct propose propose = {.task.run = count_ended, .home = &home};
+    (void)state;
+    hashing_submit(NULL, &job);
+    replication_read(NULL, &barrier);
+    replication_propose(NULL, &propose);
+    while (task_queue_run(&home)) {
+    }
+    assert_int_equal(ended, 3);
+    assert_int_equal(job.status, ERR_CANCELED);
+    assert_int_equal(barrier.status, ERR_UNAVAILABLE);
+    assert_int_equal(propose.status, ERR_UNAVAILABLE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -168,6 +193,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(one_account, setup, teardown),
         cmocka_unit_test_setup_teardown(bounded, setup, teardown),
         cmocka_unit_test_setup_teardown(canceled, setup, teardown),
+        cmocka_unit_test_setup_teardown(after_stop, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
