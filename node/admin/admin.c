@@ -270,7 +270,8 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     struct admin_call *call = mem_zalloc(sizeof *call);
     call->request = *request;
     *request = (struct admin_request){0};
-    args_ascii(&call->request);
+    if (access_may_run(actor, call->request.verb)) /* the conversion is slow for a long list */
+        args_ascii(&call->request);
     call->principal = *actor;
     call->host = host;
     call->client = client;

@@ -169,6 +169,8 @@ int route_args_convert(const struct admin_verb *verb, bool from_query, json_t *a
             return err_set(e, ERR_INVALID, "unknown parameter: %.64s", name);
         if (from_query && json_is_array(value) && a->type != ADMIN_LIST)
             return err_set(e, ERR_INVALID, "%s: must be given only once", name);
+        if (json_array_size(value) > ROUTE_LIST_MAX)
+            return err_set(e, ERR_INVALID, "%s: more than %d items", name, ROUTE_LIST_MAX);
         if ((value = converted(a, value, from_query)) != NULL)
             json_object_iter_set_new(args, at, value);
     }

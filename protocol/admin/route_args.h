@@ -6,7 +6,10 @@
 
 #include "protocol/admin/routes.h"
 
-enum { ROUTE_FIELDS_MAX = 1000 }; /* of a query or a form */
+enum {
+    ROUTE_FIELDS_MAX = 1000, /* of a query or a form */
+    ROUTE_LIST_MAX = 1000,   /* items of a list argument; an alias can have that many targets */
+};
 
 /* pattern: as admin_route.path. path: percent-encoded, without ADMIN_ROUTE_PREFIX. A parameter is never empty. */
 bool route_path_matches(const char *pattern, struct slice path);
