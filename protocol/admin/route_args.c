@@ -108,9 +108,28 @@ int route_form_decode(struct slice form, bool lists, json_t *args, struct err_de
     return rc;
 }
 
+/* Each value but the outermost follows a comma or an opening bracket. A parsed value takes far more memory than its text. */
+static bool has_too_many_values(struct slice json)
+{
+    size_t values = 0;
+    bool in_string = false;
+    for (size_t i = 0; i < json.n && values <= ROUTE_VALUES_MAX; i++) {
+        uint8_t c = json.p[i];
+        if (c == '"')
+            in_string = !in_string;
+        else if (in_string && c == '\\')
+            i++;
+        else if (!in_string && (c == ',' || c == '[' || c == '{'))
+            values++;
+    }
+    return values > ROUTE_VALUES_MAX;
+}
+
 int route_json_decode(struct slice body, json_t *args, struct err_detail *e)
 {
     json_error_t error;
+    if (has_too_many_values(body))
+        return err_set(e, ERR_INVALID, "the body has more than %d JSON values", ROUTE_VALUES_MAX);
     json_t *root = json_loadb((const char *)body.p, body.n, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &error);
     if (!root) {
         const char *quote = strstr(error.text, " near "); /* what follows may be a password */

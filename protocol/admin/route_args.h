@@ -7,8 +7,9 @@
 #include "protocol/admin/routes.h"
 
 enum {
-    ROUTE_FIELDS_MAX = 1000, /* of a query or a form */
-    ROUTE_LIST_MAX = 1000,   /* items of a list argument; an alias can have that many targets */
+    ROUTE_FIELDS_MAX = 1000,  /* of a query or a form */
+    ROUTE_LIST_MAX = 1000,    /* items of a list argument; an alias can have that many targets */
+    ROUTE_VALUES_MAX = 10000, /* of a JSON body */
 };
 
 /* pattern: as admin_route.path. path: percent-encoded, without ADMIN_ROUTE_PREFIX. A parameter is never empty. */

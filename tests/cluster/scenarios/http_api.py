@@ -83,6 +83,8 @@ def problems(api):
             ("POST", "/users", b"{", {"Authorization": None}, 401, "denied", ""),
             ("POST", "/users", b'{"password": secret}', {}, 400, "invalid", "not valid JSON"),
             ("POST", "/users", [], {}, 400, "invalid", "JSON object"),
+            ("POST", "/user-imports", {"csv": "\\", "file": [{}] * 10000}, {}, 400, "invalid", "more than 10000 JSON values"),
+            ("POST", "/user-imports", {"csv": '",[{' * 10000, "x": 1}, {}, 400, "invalid", "unknown parameter: x"),
             ("POST", f"{user}/forward", {"targets": ["a@b.example"] * 1001}, {}, 400, "invalid", "targets: more than 1000 items"),
             ("POST", "/users", b"address=x", {"Content-Type": "application/x-www-form-urlencoded"}, 415, "invalid", "application/json"),
             ("POST", "/users", {"address": "x@example.org"}, {}, 400, "invalid", "password is missing"),
