@@ -2,6 +2,7 @@
 #include "node/auth/protocols.h"
 #include "node/admin/attributes.h"
 #include "node/admin/mail.h"
+#include "store/domains.h"
 
 static bool is_for_domain(struct admin_call *c)
 {
@@ -33,12 +34,38 @@ static void states_show(struct admin_call *c, json_t *data)
     store_view_close(&v);
 }
 
+/* Only an administrator makes an exception to what is off for a domain. False: the call has failed. */
+static bool exceptions_check(struct admin_call *c, uint64_t account)
+{
+    struct store_account a;
+    const char *refused = NULL;
+    if (c->principal.role == ROLE_ADMINISTRATOR || is_for_domain(c))
+        return true;
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return false;
+    bool exists = store_account_get(v, account, &a) == 0;
+    for (const struct login_protocol *p = login_protocols; exists && p->name; p++) {
+        const char *value = admin_arg_string(&c->request, p->name);
+        struct slice domain = store_domain_primary(v, slice_from(a.address, slice_find(a.address, '@') + 1));
+        if (value && strcmp(value, "on") == 0 && protocol_state_of_user(v, &a, p).off &&
+            protocol_state_of_domain(v, domain, p).off)
+            refused = p->name;
+    }
+    store_view_close(&v);
+    if (refused)
+        admin_fail(c, ERR_DENIED, NULL, "%s is off for the domain: only an administrator can turn it on for a user",
+                   refused);
+    return !refused;
+}
+
 static void protocols_now(struct admin_call *c)
 {
     struct admin_scope scope;
     struct arena arena = {0};
     Merlion__Command command;
-    if (!admin_scope_find(c, owner_argument(c), is_for_domain(c) ? SCOPE_DOMAIN : SCOPE_USER, &scope))
+    if (!admin_scope_find(c, owner_argument(c), is_for_domain(c) ? SCOPE_DOMAIN : SCOPE_USER, &scope) ||
+        !exceptions_check(c, scope.owner.account))
         return;
     Merlion__AttributesSet *set = attributes_command(&arena, &command);
     set->notify = true;

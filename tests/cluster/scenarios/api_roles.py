@@ -311,6 +311,11 @@ def policies(w):
     for api in w.bob, w.boss:
         check("sieve.redirect" in api.refused("user forward", address=BOB, targets=["bob@far.example"]).detail, "sieve.redirect")
     w.admin.call("user forward", address=BOB, targets=["bob@far.example"])
+    w.admin.call("domain protocols", name=OWN, pop3="off")
+    check(w.boss.refused("user protocols", address=BOB, pop3="on").status == 403, "an exception to the domain's protocols")
+    w.admin.call("user protocols", address=BOB, pop3="on")
+    w.boss.call("user protocols", address=BOB, pop3="on", imap="off")
+    w.boss.call("user protocols", address=BOB, imap="on")
     w.admin.call("user hold", address=BOB)
     check([api.call("user show", address=BOB)["held"] for api in (w.bob, w.admin)] == [False, True], "a user sees the legal hold")
 
