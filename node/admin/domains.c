@@ -42,7 +42,7 @@ static void referrers_report(struct admin_call *c, json_t *data)
 {
     char pattern[ADMIN_ADDRESS_MAX];
     snprintf(pattern, sizeof pattern, "@%s", arg(c, "name"));
-    json_t *found = referrers_find(c->host->services->store, pattern);
+    json_t *found = referrers_find(c->host->services->store, &c->principal, pattern);
     json_object_set_new(data, "notes", referrers_notes(found, "still points into this domain, which is now remote"));
     json_decref(found);
 }

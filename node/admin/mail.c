@@ -66,8 +66,7 @@ int admin_account_open(struct admin_call *c, const char *argument, struct store_
 
 void admin_orphans_find(struct admin_call *c, json_t *data)
 {
-    json_t *found = referrers_find(c->host->services->store, arg(c, "address"));
-    referrers_confine(c->host->services->store, &c->principal, found);
+    json_t *found = referrers_find(c->host->services->store, &c->principal, arg(c, "address"));
     json_object_set_new(data, "notes", referrers_notes(found, "still points to this address"));
     json_decref(found);
 }

@@ -1,6 +1,6 @@
 #include "node/admin/referrers.h"
 
-#include "node/admin/access.h"
+#include "node/admin/access_walk.h"
 #include "node/admin/admin.h"
 #include "store/attributes.h"
 #include "store/domains.h"
@@ -13,6 +13,7 @@ enum { NOTES_MAX = 20, NESTING_MAX = 10 };
 
 struct search {
     struct store_view *view;
+    const struct principal *confined; /* NULL: the whole cluster */
     json_t *found;
     json_t *addresses; /* as a set: the address, and the aliases that were found */
 };
@@ -96,6 +97,15 @@ static bool forward_check(void *arg, const struct store_sieve *sieve)
     return true;
 }
 
+static bool owner_check(void *arg, struct attribute_owner owner, struct slice name)
+{
+    struct search *s = arg;
+    struct script_owner user = {.kind = SCRIPT_OWNER_ACCOUNT, .account = owner.account};
+    struct store_sieve sieve;
+    (void)name;
+    return owner.kind != OWNER_ACCOUNT || store_sieve_get(s->view, &user, &sieve) != 0 || forward_check(s, &sieve);
+}
+
 static bool domain_check(void *arg, const struct store_domain *d)
 {
     return !leads_there(arg, d->catch_all) || found_add(arg, "catch-all", d->name);
@@ -107,9 +117,18 @@ static void search_run(struct search *s, struct store_view *v)
     struct slice value;
     for (unsigned level = 0; level < NESTING_MAX; level++) {
         size_t before = json_array_size(s->found);
-        store_alias_each(v, slice_make(NULL, 0), alias_check, s);
+        if (s->confined)
+            access_alias_each(v, s->confined, SLICE_LITERAL(""), alias_check, s);
+        else
+            store_alias_each(v, slice_make(NULL, 0), alias_check, s);
         if (json_array_size(s->found) == before)
             break;
+    }
+    if (s->confined) {
+        access_domain_each(v, s->confined, SLICE_LITERAL(""), domain_check, s);
+        if (store_sieve_in_use(v))
+            access_owner_each(v, s->confined, SLICE_LITERAL(""), owner_check, s);
+        return;
     }
     store_domain_each(v, slice_make(NULL, 0), domain_check, s);
     store_sieve_each(v, NULL, forward_check, s);
@@ -127,10 +146,10 @@ static bool list_check(void *arg, struct attribute_owner owner)
 }
 
 /* The lists come first, while the set has only the address itself. */
-static json_t *find(struct store *store, const char *address, bool with_lists)
+static json_t *find(struct store *store, const struct principal *confined, const char *address, bool with_lists)
 {
     char lower[ADMIN_ADDRESS_MAX];
-    struct search s = {.found = json_array(), .addresses = json_object()};
+    struct search s = {.confined = confined, .found = json_array(), .addresses = json_object()};
     if (store_view_open(store, &s.view) == 0) {
         address_add(&s, admin_lower(address, lower));
         if (with_lists)
@@ -142,14 +161,14 @@ static json_t *find(struct store *store, const char *address, bool with_lists)
     return s.found;
 }
 
-json_t *referrers_find(struct store *store, const char *address)
+json_t *referrers_find(struct store *store, const struct principal *p, const char *address)
 {
-    return find(store, address, false);
+    return find(store, access_is_confined(p) ? p : NULL, address, false);
 }
 
 json_t *referrers_find_with_lists(struct store *store, const char *address)
 {
-    return find(store, address, true);
+    return find(store, NULL, address, true);
 }
 
 void referrers_confine(struct store *store, const struct principal *p, json_t *referrers)

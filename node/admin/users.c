@@ -104,8 +104,7 @@ static bool messages_arg(struct admin_call *c, uint64_t *n_r)
 
 static void inherited_find(struct admin_call *c, json_t *data)
 {
-    json_t *found = referrers_find(c->host->services->store, arg(c, "address"));
-    referrers_confine(c->host->services->store, &c->principal, found);
+    json_t *found = referrers_find(c->host->services->store, &c->principal, arg(c, "address"));
     json_object_set_new(data, "notes",
                         referrers_notes(found, "already points to this address: the new user receives its mail"));
     json_object_set_new(data, "inherits", found);

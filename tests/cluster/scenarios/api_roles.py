@@ -285,6 +285,14 @@ def references(w):
                             ("alias remove", {"address": f"list@{OWN}"}), ("user rename", {"old": VICTIM, "new": f"moved@{OWN}"}),
                             ("user rename", {"old": f"moved@{OWN}", "new": VICTIM})):
         check(MARKER not in json.dumps(w.boss.call(operation, **args)), f"{operation} names the other domain's alias")
+    heir = f"heir@{OWN}"
+    w.boss.call("user add", address=heir, password=PASSWORD)
+    for address, target in (f"near@{OWN}", heir), (f"hop@{OTHER}", heir), (f"far@{OWN}", f"hop@{OTHER}"):
+        w.admin.call("alias add", address=address, targets=[target])
+    w.admin.call("user forward", address=VICTIM, targets=[heir])
+    w.boss.call("user remove", address=heir)
+    found = {row["name"] for row in w.boss.call("user add", address=heir, password=PASSWORD)["inherits"]}
+    check(found == {f"near@{OWN}", VICTIM}, f"the search leaves the domain, or misses a part of it: {found}")
 
 
 def targets(w):
