@@ -1,5 +1,6 @@
 #include "node/admin/admin.h"
 #include "node/admin/access.h"
+#include "node/admin/audit.h"
 #include "node/admin/oidc.h"
 #include "node/admin/old_server.h"
 
@@ -249,6 +250,8 @@ static bool call_authorize(struct admin_call *c)
     if (c->principal.role != ROLE_ADMINISTRATOR && !admin_needs_member(c))
         return false;
     int rc = access_check(c->host->services->store, &c->principal, &c->request, &why);
+    if (rc == 0 && !audit_has_room(c))
+        rc = err_set(&why, ERR_BUSY, "too many changes for the audit log: try again in an hour");
     c->denied = rc != 0;
     if (rc)
         admin_fail(c, rc, NULL, "%s", why.text);

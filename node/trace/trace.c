@@ -32,7 +32,6 @@ static const unsigned shares[TRACE_STREAMS] = {[TRACE_MAIL] = 16, [TRACE_CHANGES
 struct waiting {
     struct task task;
     struct trace *trace;
-    uint64_t source;
     int64_t time_ms;
     enum trace_stream stream;
     uint16_t n;
@@ -50,12 +49,12 @@ struct trace {
     _Atomic size_t waiting;            /* octets */
     _Atomic unsigned days, audit_days; /* 0: nothing is kept */
     _Atomic bool disk_full;
-    struct counter *unseen, *unwritten, *beyond; /* notes lost, by why */
+    struct counter *unseen, *unwritten, *beyond;    /* notes lost, by why */
+    _Atomic uint32_t spent[TRACE_STREAMS][SOURCES]; /* octets in this hour, by a hash of who */
+    uint64_t source_max[TRACE_STREAMS];
     /* the thread's */
     struct files *files[TRACE_STREAMS];
     int64_t settings_ms, prune_ms, hour_ms;
-    uint32_t spent[TRACE_STREAMS][SOURCES]; /* octets in this hour, by a hash of who */
-    uint64_t source_max[TRACE_STREAMS];
     size_t spared;
     int64_t gap_first_ms, gap_last_ms; /* notes that found no room; first 0: none */
 };
@@ -96,16 +95,19 @@ void trace_disk_full(struct trace *t, bool full)
     atomic_store(&t->disk_full, full);
 }
 
-/* Of a stream where some could push out others: has he written his part already? */
-static bool is_beyond(struct trace *t, const struct waiting *w)
+/* NULL: there is no limit. Only streams where some could push out others have one. */
+static _Atomic uint32_t *spent_of(struct trace *t, enum trace_stream stream, uint64_t source)
 {
-    if (w->source == 0 || (w->stream != TRACE_CHANGES && w->stream != TRACE_REFUSED && w->stream != TRACE_ADMIN))
-        return false;
-    uint32_t *spent = &t->spent[w->stream][w->source * 0x9e3779b97f4a7c15U >> 52];
-    if (*spent >= t->source_max[w->stream])
-        return true;
-    *spent += w->n;
-    return false;
+    if (source == 0 || (stream != TRACE_CHANGES && stream != TRACE_REFUSED && stream != TRACE_ADMIN))
+        return NULL;
+    return &t->spent[stream][source * 0x9e3779b97f4a7c15U >> 52];
+}
+
+bool trace_has_share(struct trace *t, enum note_kind kind, uint64_t source)
+{
+    enum trace_stream stream = stream_of(kind);
+    _Atomic uint32_t *spent = t ? spent_of(t, stream, source) : NULL;
+    return !spent || atomic_load_explicit(spent, memory_order_relaxed) < t->source_max[stream];
 }
 
 /* ---- what finds no room ---- */
@@ -161,16 +163,14 @@ static void waiting_keep(struct task *task)
     struct waiting *w = container_of(task, struct waiting, task);
     struct trace *t = w->trace;
     atomic_fetch_sub(&t->waiting, sizeof *w + w->n);
-    if (is_beyond(t, w))
-        counter_add(t->beyond, 1);
-    else if (days_of(t, w->stream) > 0 && has_room(t, w->n))
+    if (days_of(t, w->stream) > 0 && has_room(t, w->n))
         files_add(t->files[w->stream], slice_make(w->note, w->n), w->time_ms);
     else if (days_of(t, w->stream) > 0)
         lose(t, 1);
     mem_free(w);
 }
 
-void trace_add(struct trace *t, struct note *n)
+void trace_add_always(struct trace *t, struct note *n)
 {
     enum trace_stream stream = stream_of(n->kind);
     if (!t || days_of(t, stream) == 0)
@@ -183,15 +183,22 @@ void trace_add(struct trace *t, struct note *n)
         counter_add(t->unseen, 1);
         return;
     }
+    _Atomic uint32_t *spent = spent_of(t, stream, n->source);
+    if (spent)
+        atomic_fetch_add_explicit(spent, (uint32_t)whole.n, memory_order_relaxed);
     struct waiting *w = mem_alloc(size);
-    *w = (struct waiting){.task.run = waiting_keep,
-                          .trace = t,
-                          .source = n->source,
-                          .time_ms = now,
-                          .stream = stream,
-                          .n = (uint16_t)whole.n};
+    *w = (struct waiting){
+        .task.run = waiting_keep, .trace = t, .time_ms = now, .stream = stream, .n = (uint16_t)whole.n};
     memcpy(w->note, whole.p, whole.n);
     task_post(&t->queue, &w->task);
+}
+
+void trace_add(struct trace *t, struct note *n)
+{
+    if (trace_has_share(t, n->kind, n->source))
+        trace_add_always(t, n);
+    else
+        counter_add(t->beyond, 1);
 }
 
 /* ---- the thread ---- */
@@ -218,7 +225,9 @@ static void upkeep(struct trace *t)
     }
     if (now >= t->hour_ms) {
         t->hour_ms = now + HOUR_MS;
-        memset(t->spent, 0, sizeof t->spent);
+        for (unsigned i = 0; i < TRACE_STREAMS; i++)
+            for (unsigned k = 0; k < SOURCES; k++)
+                atomic_store_explicit(&t->spent[i][k], 0, memory_order_relaxed);
     }
     if (now < t->prune_ms)
         return;

@@ -30,6 +30,10 @@ bool trace_wants(const struct trace *t);
 void trace_disk_full(struct trace *t, bool full);
 /* Says when it was and copies it. Any thread. NULL: nothing happens. */
 void trace_add(struct trace *t, struct note *n);
+/* Would trace_add keep a note from this source, or has the source used up its share of this hour? Any thread; true for NULL. */
+bool trace_has_share(struct trace *t, enum note_kind kind, uint64_t source);
+/* trace_add for a note that counts towards its source's share but is kept beyond it. */
+void trace_add_always(struct trace *t, struct note *n);
 
 /* Looks for something in this node's notes, those of a moment ago too. */
 struct trace_search {

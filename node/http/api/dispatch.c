@@ -1,5 +1,6 @@
 /* The steps of an API request: find its target, authenticate, decode the arguments, run. The body is parsed only after
  * authentication. */
+#include "node/admin/audit.h"
 #include "node/http/api/request.h"
 #include "protocol/admin/route_args.h"
 #include "protocol/admin/route_schema.h"
@@ -104,13 +105,21 @@ static void run(struct api_request *r)
         decoding_start(r, is_form);
 }
 
-/* For a verb, admin_run makes this check, and records a refusal in the audit log. */
+static void endpoint_deny(struct api_request *r, const struct api_target *t)
+{
+    struct err_detail why;
+    err_set(&why, ERR_DENIED, "the role %s may not run %s", admin_role_name(r->principal.role), t->name);
+    if (t->endpoint->needs)
+        audit_denial(r->host, &r->principal, admin_verb_find(t->endpoint->needs), t->name, why.text);
+    api_problem(r, 403, err_name(ERR_DENIED), NULL, "%s", why.text);
+}
+
+/* For a verb, admin_run makes this check. */
 static void authenticated(struct api_request *r)
 {
     const struct api_target *t = &api_exchange_of(r)->target;
     if (t->endpoint && !api_target_allowed(t, &r->principal))
-        api_problem(r, 403, err_name(ERR_DENIED), NULL, "the role %s may not run %s",
-                    admin_role_name(r->principal.role), t->name);
+        endpoint_deny(r, t);
     else if (api_request_admit(r, true))
         run(r);
 }

@@ -3,10 +3,10 @@
  *   password (login.h) ─► second factor (totp.h) ─► write (web_login_write.h) ─► cookie, audit record, answer */
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/admin/audit.h"
 #include "node/admin/credentials.h"
 #include "node/auth/session_credential.h"
 #include "node/http/api/session.h"
-#include "node/trace/trace.h"
 #include "protocol/admin/display_name.h"
 
 struct session_flow *session_flow_new(struct api_request *r, const char *command)
@@ -207,15 +207,13 @@ static void audit(const struct session_flow *f, struct slice address)
     char id[WEB_LOGIN_ID_TEXT_SIZE];
     struct note n;
     web_login_id_format(f->write.login.id, id);
-    note_begin(&n, NOTE_ADMIN);
-    note_text(&n, NOTE_BY, address);
-    note_text(&n, NOTE_COMMAND, slice_str(f->command));
+    audit_login_begin(&n, address, f->command);
     note_text(&n, NOTE_WORD, address);
     note_text(&n, NOTE_OPTION, SLICE_LITERAL("--id"));
     note_text(&n, NOTE_WORD, slice_str(id));
     note_text(&n, NOTE_OPTION, SLICE_LITERAL("--client"));
     note_text(&n, NOTE_WORD, slice_str(r->call->client));
-    trace_add(r->host->services->trace, &n);
+    audit_add_limited(r->host, &n);
     log_event(LOG_INFO, "web login", LOG_S("action", f->command), LOG_B("account", address),
               LOG_S("client", r->call->client), LOG_S("id", id));
 }

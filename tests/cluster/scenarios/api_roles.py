@@ -393,6 +393,29 @@ def audit(w):
     check("(outside your domains)" in [c["who"] for c in w.boss.call("audit", what=["own-member@far.example"])["commands"]], "the actor")
 
 
+def audit_shares(w):
+    """Denials and changes use up separate shares of the audit log, and neither ends without a record."""
+    def records(*what):
+        return [c for c in w.boss.call("audit", what=list(what))["commands"] if c["who"] == user]
+    user, long = f"flood@{OWN}", [f"{i}{'x' * 400}" for i in range(9)]
+    w.boss.call("user add", address=user, password=PASSWORD)
+    client = Client(user, w.login(user), "U", True)
+    check(client.attempt("export", {})[0] == 403 and records("export"), "the refusal of an endpoint is not recorded")
+    check(records("session create"), "the domain administrator does not see the login")
+    for _ in range(1000):
+        check(client.attempt("alias add", {"address": ANN, "targets": long})[0] == 403, "alias add")
+    denials = records("alias add")
+    check(sum("dropped" in c["outcome"] for c in denials) == 1, "no record says that denials are dropped")
+    check(max(len(c["command"]) for c in denials) < 400, "the record of a denial is long")
+    statuses = [client.attempt("sender block", {"for": user, "senders": long})[0] for _ in range(100)]
+    admitted = statuses.index(429)
+    check(admitted > 0 and set(statuses[admitted:]) == {429}, statuses)
+    check(len(records("sender block")) == admitted, "an admitted request has no record")
+    check(client.attempt("user show", {"address": user})[0] == 200, "a look is refused")
+    client.close()
+    w.bob.call("user name", address=BOB, name="Bob")
+
+
 def recipes(w):
     with open(os.path.join(TOP, "docs", "guide", "roles.md")) as manual:
         for line in re.findall(r"^    mailctl (.*)", manual.read(), re.M):
@@ -404,6 +427,7 @@ def run(t):
     w = World(t)
     t.say("principals")
     # The order matters: from `targets` on, the domain's own requests put the other domain's name into its records.
-    for part in (document, plant, lists, identifiers, references, inside, targets, outside, policies, audit, recipes, disruptive):
+    for part in (document, plant, lists, identifiers, references, inside, targets, outside, policies, audit, audit_shares, recipes,
+                 disruptive):
         part(w)
         t.say(part.__name__)
