@@ -285,6 +285,9 @@ def references(w):
                             ("alias remove", {"address": f"list@{OWN}"}), ("user rename", {"old": VICTIM, "new": f"moved@{OWN}"}),
                             ("user rename", {"old": f"moved@{OWN}", "new": VICTIM})):
         check(MARKER not in json.dumps(w.boss.call(operation, **args)), f"{operation} names the other domain's alias")
+
+
+def inheritance(w):
     heir = f"heir@{OWN}"
     w.boss.call("user add", address=heir, password=PASSWORD)
     for address, target in (f"near@{OWN}", heir), (f"hop@{OTHER}", heir), (f"far@{OWN}", f"hop@{OTHER}"):
@@ -427,7 +430,7 @@ def run(t):
     w = World(t)
     t.say("principals")
     # The order matters: from `targets` on, the domain's own requests put the other domain's name into its records.
-    for part in (document, plant, lists, identifiers, references, inside, targets, outside, policies, audit, audit_shares, recipes,
-                 disruptive):
+    for part in (document, plant, lists, identifiers, references, inside, targets, outside, inheritance, policies, audit, audit_shares,
+                 recipes, disruptive):
         part(w)
         t.say(part.__name__)
