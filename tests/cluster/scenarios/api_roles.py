@@ -404,7 +404,7 @@ def audit_shares(w):
     w.boss.call("user add", address=user, password=PASSWORD)
     client = Client(user, w.login(user), "U", True)
     check(client.attempt("export", {})[0] == 403 and records("export"), "the refusal of an endpoint is not recorded")
-    check(records("session create"), "the domain administrator does not see the login")
+    check(any(c["command"].startswith("session create") for c in records(user)), "the domain administrator does not see the login")
     for _ in range(1000):
         check(client.attempt("alias add", {"address": ANN, "targets": long})[0] == 403, "alias add")
     denials = records("alias add")
