@@ -1,4 +1,5 @@
 """Every operation of the OpenAPI document with every role, inside and outside its domain, against docs/guide/roles.md."""
+import contextlib
 import http.client
 import json
 import os
@@ -374,6 +375,11 @@ def outside(w):
     matrix(w, users)
 
 
+def serves(api):
+    with contextlib.suppress(OSError, http.client.HTTPException):
+        return api.request("GET", "/api/v1/session").status == 200
+
+
 def disruptive(w):
     wrong = []
     for operation in DISRUPTIVE:
@@ -382,6 +388,7 @@ def disruptive(w):
             client.close()
             if client.letter == "":
                 w.ctl("node", "undrain")
+                wait_for(lambda: serves(w.admin), 60, "the listeners do not open again")
     check(not wrong, wrong)
 
 
