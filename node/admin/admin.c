@@ -1,5 +1,6 @@
 #include "node/admin/admin.h"
 #include "node/admin/access.h"
+#include "node/admin/audit.h"
 #include "node/admin/oidc.h"
 #include "node/admin/old_server.h"
 
@@ -249,6 +250,8 @@ static bool call_authorize(struct admin_call *c)
     if (c->principal.role != ROLE_ADMINISTRATOR && !admin_needs_member(c))
         return false;
     int rc = access_check(c->host->services->store, &c->principal, &c->request, &why);
+    if (rc == 0 && !audit_has_room(c))
+        rc = err_set(&why, ERR_BUSY, "too many changes for the audit log: try again in an hour");
     c->denied = rc != 0;
     if (rc)
         admin_fail(c, rc, NULL, "%s", why.text);
@@ -270,7 +273,8 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     struct admin_call *call = mem_zalloc(sizeof *call);
     call->request = *request;
     *request = (struct admin_request){0};
-    args_ascii(&call->request);
+    if (access_may_run(actor, call->request.verb)) /* the conversion is slow for a long list */
+        args_ascii(&call->request);
     call->principal = *actor;
     call->host = host;
     call->client = client;
@@ -284,7 +288,7 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
 static void call_synced(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, barrier.task);
-    if (c->barrier.status)
+    if (c->barrier.status || !admin_is_member(c->host))
         admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "no quorum: a majority of nodes is not responding");
     else
         c->then(c);

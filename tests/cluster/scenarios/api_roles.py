@@ -1,4 +1,5 @@
 """Every operation of the OpenAPI document with every role, inside and outside its domain, against docs/guide/roles.md."""
+import contextlib
 import http.client
 import json
 import os
@@ -287,6 +288,17 @@ def references(w):
         check(MARKER not in json.dumps(w.boss.call(operation, **args)), f"{operation} names the other domain's alias")
 
 
+def inheritance(w):
+    heir = f"heir@{OWN}"
+    w.boss.call("user add", address=heir, password=PASSWORD)
+    for address, target in (f"near@{OWN}", heir), (f"hop@{OTHER}", heir), (f"far@{OWN}", f"hop@{OTHER}"):
+        w.admin.call("alias add", address=address, targets=[target])
+    w.admin.call("user forward", address=VICTIM, targets=[heir])
+    w.boss.call("user remove", address=heir)
+    found = {row["name"] for row in w.boss.call("user add", address=heir, password=PASSWORD)["inherits"]}
+    check(found == {f"near@{OWN}", VICTIM}, f"the search leaves the domain, or misses a part of it: {found}")
+
+
 def targets(w):
     """An address in the other domain is like a remote one."""
     for missing in f"none@{OTHER}", f"eve@{ABSENT}":
@@ -296,6 +308,11 @@ def targets(w):
                 (w.bob, "user forward", lambda to: {"address": BOB, "targets": [to]})):
             check(same_answer(api, operation, EVE, missing, make) < 300, operation)
         check(same_answer(w.boss, "share add", EVE, missing, lambda to: {"address": ANN, "members": [to]}) == 403, "share add")
+    for target in EVE, f"none@{OTHER}":
+        w.boss.call("alias set", address=f"rua@{OWN}", targets=[target])
+        check(w.boss.refused("domain reports", name=OWN, address=f"rua@{OWN}").status == 404, f"the reports of {target}")
+    w.boss.call("alias set", address=f"rua@{OWN}", targets=[EVE, ANN])
+    w.boss.call("domain reports", name=OWN, address=f"rua@{OWN}")
     w.bob.call("user forward", address=BOB, targets=[EVE])
     check([row["scope"] for row in w.boss.call("sieve forwards", owner=BOB)["forwards"]] == ["outside"], "sieve forwards")
     check(w.bob.refused("user forward", address=BOB, targets=[f"none@{OWN}"]).status == 404, "a typing error in the own domain")
@@ -306,6 +323,11 @@ def policies(w):
     for api in w.bob, w.boss:
         check("sieve.redirect" in api.refused("user forward", address=BOB, targets=["bob@far.example"]).detail, "sieve.redirect")
     w.admin.call("user forward", address=BOB, targets=["bob@far.example"])
+    w.admin.call("domain protocols", name=OWN, pop3="off")
+    check(w.boss.refused("user protocols", address=BOB, pop3="on").status == 403, "an exception to the domain's protocols")
+    w.admin.call("user protocols", address=BOB, pop3="on")
+    w.boss.call("user protocols", address=BOB, pop3="on", imap="off")
+    w.boss.call("user protocols", address=BOB, imap="on")
     w.admin.call("user hold", address=BOB)
     check([api.call("user show", address=BOB)["held"] for api in (w.bob, w.admin)] == [False, True], "a user sees the legal hold")
 
@@ -320,6 +342,7 @@ def document(w):
         status, body = nobody.attempt(operation, args)
         check(status == 401, f"{operation} without a credential: {status} {body}")
     nobody.close()
+    Api(w.node, w.admin.token, strict=True).call("sieve write", owner=OPERATOR, name="strict", text="keep;")
 
 
 def matrix(w, users):
@@ -352,6 +375,11 @@ def outside(w):
     matrix(w, users)
 
 
+def serves(api):
+    with contextlib.suppress(OSError, http.client.HTTPException):
+        return api.request("GET", "/api/v1/session").status == 200
+
+
 def disruptive(w):
     wrong = []
     for operation in DISRUPTIVE:
@@ -360,6 +388,7 @@ def disruptive(w):
             client.close()
             if client.letter == "":
                 w.ctl("node", "undrain")
+                wait_for(lambda: serves(w.admin), 60, "the listeners do not open again")
     check(not wrong, wrong)
 
 
@@ -374,6 +403,29 @@ def audit(w):
     check("(outside your domains)" in [c["who"] for c in w.boss.call("audit", what=["own-member@far.example"])["commands"]], "the actor")
 
 
+def audit_shares(w):
+    """Denials and changes use up separate shares of the audit log, and neither ends without a record."""
+    def records(*what):
+        return [c for c in w.boss.call("audit", what=list(what))["commands"] if c["who"] == user]
+    user, long = f"flood@{OWN}", [f"{i}{'x' * 400}" for i in range(9)]
+    w.boss.call("user add", address=user, password=PASSWORD)
+    client = Client(user, w.login(user), "U", True)
+    check(client.attempt("export", {})[0] == 403 and records("export"), "the refusal of an endpoint is not recorded")
+    check(any(c["command"].startswith("session create") for c in records(user)), "the domain administrator does not see the login")
+    for _ in range(1000):
+        check(client.attempt("alias add", {"address": ANN, "targets": long})[0] == 403, "alias add")
+    denials = records("alias add")
+    check(sum("dropped" in c["outcome"] for c in denials) == 1, "no record says that denials are dropped")
+    check(max(len(c["command"]) for c in denials) < 400, "the record of a denial is long")
+    statuses = [client.attempt("sender block", {"for": user, "senders": [f"n{i}.example", *long]})[0] for i in range(100)]
+    admitted = statuses.index(429)
+    check(admitted > 0 and set(statuses[admitted:]) == {429}, statuses)
+    check(records(f"n{admitted - 1}.example"), "the last admitted request has no record")
+    check(client.attempt("user show", {"address": user})[0] == 200, "a look is refused")
+    client.close()
+    w.bob.call("user name", address=BOB, name="Bob")
+
+
 def recipes(w):
     with open(os.path.join(TOP, "docs", "guide", "roles.md")) as manual:
         for line in re.findall(r"^    mailctl (.*)", manual.read(), re.M):
@@ -385,6 +437,7 @@ def run(t):
     w = World(t)
     t.say("principals")
     # The order matters: from `targets` on, the domain's own requests put the other domain's name into its records.
-    for part in (document, plant, lists, identifiers, references, inside, targets, outside, policies, audit, recipes, disruptive):
+    for part in (document, plant, lists, identifiers, references, inside, targets, outside, inheritance, policies, audit, audit_shares,
+                 recipes, disruptive):
         part(w)
         t.say(part.__name__)
