@@ -2,18 +2,13 @@
 #include "node/admin/share.h"
 
 #include "node/admin/access_walk.h"
-#include "node/admin/admin.h"
+#include "node/admin/attributes.h"
+#include "node/admin/mail.h"
 #include "store/command.pb-c.h"
 
 #include <stdio.h>
 
 enum { MEMBERS_MAX = 101 }; /* more than one command takes: the state refuses them */
-
-static const char *arg(const struct admin_call *c, const char *name)
-{
-    const char *value = admin_arg_string(&c->request, name);
-    return value ? value : "";
-}
 
 /* All but giving rights to others. Whose \Seen is everybody's may not change it by reading. */
 uint32_t share_rights(bool read_only, bool common_seen)
@@ -47,7 +42,7 @@ static void share_propose(struct admin_call *c, bool end)
     Merlion__Share op = MERLION__SHARE__INIT;
     command.share = &op;
     command.op_case = MERLION__COMMAND__OP_SHARE;
-    op.address = (char *)(uintptr_t)arg(c, "address");
+    op.address = arg(c, "address");
     op.n_members = admin_arg_list(&c->request, "members", members, MEMBERS_MAX);
     op.members = (char **)members;
     op.end = end;
@@ -63,7 +58,7 @@ static void share_propose(struct admin_call *c, bool end)
 /* ---- lists ---- */
 
 /* A piece of them, as mail.c has it of users. */
-struct rows {
+struct share_rows {
     struct store_view *view;
     const struct principal *principal;
     json_t *rows;
@@ -77,7 +72,7 @@ enum { PIECE_OCTETS = 256 << 10, PIECE_USERS = 2000 };
 
 static bool share_row(void *arg_, struct slice address, const struct store_sharing *s)
 {
-    struct rows *r = arg_;
+    struct share_rows *r = arg_;
     char letters[16];
     if ((r->only_of && s->account != r->only_of) || !access_reaches(r->view, r->principal, address) ||
         !access_reaches(r->view, r->principal, s->member))
@@ -95,14 +90,14 @@ static bool share_row(void *arg_, struct slice address, const struct store_shari
 /* Of one account all at once: twice STORE_SHARES_MAX find room in an answer. */
 static json_t *rows_of(struct store_view *v, const struct principal *p, uint64_t account)
 {
-    struct rows r = {.view = v, .principal = p, .rows = json_array(), .whole = true};
+    struct share_rows r = {.view = v, .principal = p, .rows = json_array(), .whole = true};
     store_share_each(v, account, NULL, share_row, &r);
     return json_pack("{s:o}", "shares", r.rows);
 }
 
 static bool user_rows(void *arg_, struct attribute_owner owner, struct slice name)
 {
-    struct rows *r = arg_;
+    struct share_rows *r = arg_;
     if (owner.kind != OWNER_ACCOUNT)
         return true;
     r->only_of = owner.account;
@@ -115,7 +110,7 @@ static bool user_rows(void *arg_, struct attribute_owner owner, struct slice nam
 
 static json_t *rows_of_all(struct store_view *v, const struct principal *p, const char *after)
 {
-    struct rows r = {.view = v, .principal = p, .rows = json_array(), .whole = access_is_confined(p)};
+    struct share_rows r = {.view = v, .principal = p, .rows = json_array(), .whole = access_is_confined(p)};
     unsigned long long account, member;
     bool more = sscanf(after, "%llu.%llu", &account, &member) == 2;
     struct store_sharing last = {.account = more ? account : 0, .member_id = more ? member : 0};
@@ -179,8 +174,56 @@ static void share_add(struct admin_call *c)
     share_propose(c, false);
 }
 
+/* The members of an account that the principal can see: as many as one command takes. */
+struct visible_members {
+    struct store_view *view;
+    const struct principal *principal;
+    uint64_t account;
+    struct arena arena;
+    const char *addresses[MEMBERS_MAX - 1];
+    size_t n;
+};
+
+static bool visible_member_add(void *arg_, struct slice address, const struct store_sharing *s)
+{
+    struct visible_members *m = arg_;
+    (void)address;
+    if (s->account == m->account && access_reaches(m->view, m->principal, s->member))
+        m->addresses[m->n++] = arena_str(&m->arena, s->member);
+    return m->n < sizeof m->addresses / sizeof *m->addresses;
+}
+
+/* Runs again after each command, until none is left. */
+static void visible_members_remove(struct admin_call *c)
+{
+    struct store_account a;
+    struct visible_members m = {.principal = &c->principal};
+    if (admin_account_open(c, "address", &m.view, &a))
+        return;
+    m.account = a.id;
+    store_share_each(m.view, a.id, NULL, visible_member_add, &m);
+    json_t *data = m.n ? NULL : rows_of(m.view, &c->principal, a.id);
+    store_view_close(&m.view);
+    if (data) {
+        json_object_update_new(data, json_pack("{s:s, s:I}", "address", arg(c, "address"), "id", (json_int_t)a.id));
+        admin_ok(c, data);
+        return;
+    }
+    COMMAND(Share, share, SHARE);
+    op.address = arg(c, "address");
+    op.n_members = m.n;
+    op.members = (char **)m.addresses;
+    op.end = true;
+    admin_propose_first(c, &command, "address", visible_members_remove);
+    arena_close(&m.arena);
+}
+
 static void share_remove(struct admin_call *c)
 {
+    if (access_is_confined(&c->principal) && json_array_size(json_object_get(c->request.args, "members")) == 0) {
+        admin_synced(c, visible_members_remove);
+        return;
+    }
     c->after = share_changed;
     share_propose(c, true);
 }
