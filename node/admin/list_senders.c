@@ -66,6 +66,39 @@ const char *list_send_as_field_read(const json_t *given, struct buf *out)
     return option_read(&options[1], given, out);
 }
 
+static bool has_word(struct slice words, struct slice word)
+{
+    while (words.n > 0) {
+        size_t n = slice_find(words, 0);
+        if (slice_eq(slice_first(words, n), word))
+            return true;
+        words = slice_from(words, n + 1);
+    }
+    return false;
+}
+
+/* An address outside the principal's domains may stay, but cannot be added. False: the call has failed. */
+static bool send_as_check(struct admin_call *c, struct slice words)
+{
+    char alias[ADMIN_ADDRESS_MAX];
+    struct slice refused = {0};
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return false;
+    struct slice present = store_list_send_as(v, admin_lower(admin_arg_string(&c->request, "address"), alias));
+    while (words.n > 0 && refused.n == 0) {
+        struct slice word = slice_first(words, slice_find(words, 0));
+        if (slice_find(word, '@') < word.n && !access_reaches(v, &c->principal, word) && !has_word(present, word))
+            refused = word;
+        words = slice_from(words, word.n + 1);
+    }
+    store_view_close(&v);
+    if (refused.n > 0)
+        admin_fail(c, ERR_DENIED, "ask an administrator to add it", "send_as: %.*s is not within your domains",
+                   (int)refused.n, (const char *)refused.p);
+    return refused.n == 0;
+}
+
 static bool option_take(struct admin_call *c, const struct list_option *option, struct arena *a, Merlion__AliasAdd *op)
 {
     const json_t *given = json_object_get(c->request.args, option->argument);
@@ -80,6 +113,8 @@ static bool option_take(struct admin_call *c, const struct list_option *option, 
                    "%s: expected %s", option == options ? "--senders" : "--send-as", expected);
         return false;
     }
+    if (option != options && !send_as_check(c, stored))
+        return false;
     Merlion__Attribute *attribute = arena_alloc(a, sizeof *attribute);
     merlion__attribute__init(attribute);
     attribute->name = (ProtobufCBinaryData){strlen(option->attribute), (uint8_t *)option->attribute};
@@ -130,9 +165,9 @@ static const char *word_doubt(struct store_view *v, const struct principal *p, c
     char plain[LIST_ADDRESS_MAX];
     size_t at = slice_find(word, '@');
     size_t plus = slice_find(slice_first(word, at), '+');
-    if (at == word.n)
+    if (at == word.n || !access_reaches(v, p, word))
         return NULL;
-    if (!store_domain_is_ours(v, slice_from(word, at + 1)) || !access_reaches(v, p, word))
+    if (!store_domain_is_ours(v, slice_from(word, at + 1)))
         return option == options ? NULL : "is remote, and only users here can send as a list";
     (void)snprintf(plain, sizeof plain, "%.*s%.*s", (int)plus, (const char *)word.p, (int)(word.n - at),
                    (const char *)word.p + at);
