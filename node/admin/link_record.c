@@ -53,6 +53,13 @@ void link_generate(struct store_view *v, enum link_kind kind, const struct store
     mem_wipe(raw, sizeof raw);
 }
 
+void link_remove_propose(struct arena *a, Merlion__AttributesSet *set, uint64_t account)
+{
+    Merlion__AttributeChange *change =
+        attributes_command_add(a, set, owner_account(account), SLICE_LITERAL(LINK_ATTRIBUTE), SLICE_LITERAL(""));
+    change->optional = true;
+}
+
 static bool secret_parse(struct slice secret, uint64_t *account_r)
 {
     struct buf raw = {0};

@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "node/auth/link_attribute.h"
 #include "store/attributes.h"
+#include "store/command.pb-c.h"
 
 enum { LINK_SECRET_SIZE = 55 };
 
@@ -35,6 +36,9 @@ const char *link_objection(struct store_view *v, const struct store_account *acc
  * LINK_ADMINISTRATOR. */
 void link_generate(struct store_view *v, enum link_kind kind, const struct store_account *account, int64_t expires_ms,
                    char secret_r[LINK_SECRET_SIZE], struct buf *record);
+/* Adds the removal of the account's link, for a command that changes its role: the hash alone would match again once the former
+ * role is back. */
+void link_remove_propose(struct arena *a, Merlion__AttributesSet *set, uint64_t account);
 /* 0, or ERR_NOTFOUND if the link is unknown, used, expired or void. The secret is compared in constant time. */
 int link_find(struct store_view *v, struct slice secret, int64_t now_ms, struct link *link_r);
 

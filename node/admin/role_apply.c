@@ -1,6 +1,7 @@
 /* Roles in an accounts file: {"grant": ADDRESS, "role": ROLE, "domains": [...]}. The role "none" revokes. */
 #include "base/hash.h"
 #include "node/admin/apply_type.h"
+#include "node/admin/link_record.h"
 #include "node/admin/role_grant.h"
 
 #define WHAT "the role"
@@ -41,6 +42,7 @@ static Merlion__Command *set_command(const struct apply_change *change, struct s
         grant_encode(&g, &value);
     }
     attributes_command_add(arena, set, owner_cluster(), role_key(account.id, key), buf_slice(&value));
+    link_remove_propose(arena, set, account.id);
     buf_close(&value);
     return command;
 }

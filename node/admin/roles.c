@@ -2,6 +2,7 @@
 #include "node/admin/roles.h"
 
 #include "node/admin/attributes.h"
+#include "node/admin/link_record.h"
 #include "node/admin/mail.h"
 #include "store/domains.h"
 
@@ -88,6 +89,8 @@ static int changes_add(struct admin_call *c, struct sweep *s, const struct grant
     attribute_change_expect(
         s->arena, attributes_command_add(s->arena, s->set, owner_cluster(), role_key(a.id, key), buf_slice(&after)),
         before);
+    if (!slice_eq(before, buf_slice(&after)))
+        link_remove_propose(s->arena, s->set, a.id);
     buf_close(&after);
     return 0;
 }
