@@ -84,7 +84,9 @@ static void show_value(enum admin_format format, const json_t *value, struct buf
 
     if (format == ADMIN_LIMIT)
         format = n ? ADMIN_NUMBER : ADMIN_QUOTA;
-    if (format == ADMIN_JOINED && json_is_array(value))
+    if (format == ADMIN_SUBSET && json_array_size(value) == 0)
+        buf_append_str(out, json_is_array(value) ? "(none)" : "(all)");
+    else if ((format == ADMIN_JOINED || format == ADMIN_SUBSET) && json_is_array(value))
         show_joined(value, out);
     else if (!json_is_integer(value) || n < 0 || format == ADMIN_TEXT || format == ADMIN_NUMBER)
         show_any(value, out);

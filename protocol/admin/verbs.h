@@ -174,7 +174,8 @@ enum admin_format {
     ADMIN_DURATION,
     ADMIN_TIME,
     ADMIN_MOMENT, /* a time with its seconds */
-    ADMIN_JOINED
+    ADMIN_JOINED,
+    ADMIN_SUBSET /* a list; null: all, empty: none */
 };
 struct admin_column {
     const char *key, *title; /* key NULL ends the list */
