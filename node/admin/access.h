@@ -34,6 +34,11 @@ static inline bool access_is_confined(const struct principal *p)
 /* Is the account the principal's own, or a subordinate: one in its domains whose role, if it has one, is lower and holds in no
  * other domain? An administrator manages all accounts. */
 bool access_manages(struct store_view *v, const struct principal *p, const struct store_account *account);
+/* The subject of a legal hold is not told of it, unless that is an administrator. */
+static inline bool access_sees_hold(const struct principal *p, uint64_t account)
+{
+    return p->role == ROLE_ADMINISTRATOR || account != p->account;
+}
 
 /* For admin_run. Returns 0, or an error with the reason in e; the reason never depends on what exists outside the principal's
  * domains. Replaces the arguments that it has checked with their canonical forms, so that the handler sees what was checked. If

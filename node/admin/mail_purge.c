@@ -7,6 +7,7 @@
  * Nothing is stored about a purge. What is done no longer matches, so running the command again resumes it. Its undo command
  * names the range of log indexes in which it ran: the MODSEQ of each retained message tells the index that deleted it. */
 #include "base/clock.h"
+#include "node/admin/access.h"
 #include "node/admin/mail_tools.h"
 #include "node/admin/refusal.h"
 #include "node/trace/trace.h"
@@ -242,7 +243,7 @@ static void hit_count(struct purge *p, const struct mail_hit *h)
     p->matched++;
     p->bytes += h->size;
     p->retained_weight += h->size + RETAINED_OVERHEAD;
-    if (a->held)
+    if (a->held && access_sees_hold(&p->call->principal, a->id))
         group_add(&p->held, a->id, a->address);
     else if (a->keep_days == 0)
         group_add(&p->unretained, a->id, a->address);

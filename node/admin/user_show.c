@@ -1,4 +1,5 @@
 /* mailctl user show, and the row of a user in lists. Main loop. */
+#include "node/admin/access.h"
 #include "node/admin/directory_sync.h"
 #include "node/admin/apply.h"
 #include "node/admin/mail.h"
@@ -99,7 +100,7 @@ static void user_show_now(struct admin_call *c)
     json_t *data = user_row(v, &a);
     json_object_set_new(data, "quota_messages", number(a.quota_messages));
     json_object_set_new(data, "protocols_off", protocols_off(v, &a));
-    a.held = a.held && c->principal.role != ROLE_USER; /* the subject of a legal hold is not told of it */
+    a.held = a.held && access_sees_hold(&c->principal, a.id);
     deleted_show(v, &a, data);
     suspension_show(v, &a, data);
     logins_show(v, &a, data);
