@@ -2,6 +2,7 @@
 #include "node/admin/access.h"
 #include "node/admin/mail.h"
 #include "node/admin/user_row.h"
+#include "node/runtime/address.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/mime/keys.h"
 #include "store/attributes.h"
@@ -36,6 +37,7 @@ struct scan {
     size_t limit;
 
     struct buf needle, folded; /* as text_fold makes them */
+    struct buf ascii_needle;   /* with A-labels, as domains are stored; empty if that changes nothing */
     enum name_pass names;
     uint64_t names_after;
     struct buf named; /* uint64_t, ascending: the accounts whose names match */
@@ -73,19 +75,28 @@ static void fold(struct slice text, struct buf *out)
 }
 
 /* memmem would build a table for each of these short texts. */
-static bool text_matches(struct scan *s, struct slice text)
+static bool contains(struct slice text, struct slice needle)
 {
-    struct slice needle = buf_slice(&s->needle);
-
-    buf_clear(&s->folded);
-    fold(text, &s->folded);
-    text = buf_slice(&s->folded);
     if (!text.p || !needle.p)
         return needle.n == 0;
     for (size_t at = 0; at + needle.n <= text.n; at++)
         if (text.p[at] == needle.p[0] && memcmp(text.p + at, needle.p, needle.n) == 0)
             return true;
     return false;
+}
+
+/* Leaves the folded text in s->folded. */
+static bool text_matches(struct scan *s, struct slice text)
+{
+    buf_clear(&s->folded);
+    fold(text, &s->folded);
+    return contains(buf_slice(&s->folded), buf_slice(&s->needle));
+}
+
+static bool address_matches(struct scan *s, struct slice address)
+{
+    struct slice ascii = buf_slice(&s->ascii_needle);
+    return text_matches(s, address) || (ascii.n > 0 && contains(buf_slice(&s->folded), ascii));
 }
 
 static bool name_matches(struct scan *s, uint64_t account)
@@ -124,7 +135,7 @@ static bool user_matches(struct scan *s, struct slice address, uint64_t account)
 {
     struct slice named = buf_slice(&s->named);
 
-    if (buf_len(&s->needle) == 0 || text_matches(s, address))
+    if (buf_len(&s->needle) == 0 || address_matches(s, address))
         return true;
     if (s->names == NAMES_READ)
         return named.n > 0 && bsearch(&account, named.p, named.n / sizeof account, sizeof account, account_order);
@@ -265,6 +276,7 @@ static void scan_done(struct task *t)
         admin_ok(s->call, answer_of(s));
     json_decref(s->page.rows);
     buf_close(&s->needle);
+    buf_close(&s->ascii_needle);
     buf_close(&s->folded);
     buf_close(&s->named);
     mem_free(s);
@@ -313,6 +325,16 @@ static bool arguments_check(struct admin_call *c)
     return true;
 }
 
+static void needles_make(struct scan *s, struct slice search)
+{
+    char text[ADDRESS_TEXT_MAX];
+    struct slice ascii = slice_str(address_ascii(search, text));
+
+    fold(search, &s->needle);
+    if (!slice_eq(ascii, search))
+        fold(ascii, &s->ascii_needle);
+}
+
 static void scan_start(struct admin_call *c)
 {
     if (!arguments_check(c))
@@ -327,7 +349,7 @@ static void scan_start(struct admin_call *c)
     s->limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : LIMIT_MAX;
     if (!s->order)
         snprintf(s->after, sizeof s->after, "%s", arg(c, "after"));
-    fold(slice_trim(slice_str(arg(c, "search"))), &s->needle);
+    needles_make(s, slice_trim(slice_str(arg(c, "search"))));
     domains_choose(s);
     compute_submit(c->host->services->compute, &s->job);
 }
