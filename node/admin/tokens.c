@@ -4,6 +4,7 @@
 #include "node/admin/roles.h"
 #include "node/admin/token_record.h"
 #include "node/auth/app_password.h"
+#include "protocol/mime/keys.h"
 
 #define LIST_HINT "see: mailctl token list"
 
@@ -34,32 +35,44 @@ static void change_propose(struct admin_call *c, struct slice key, struct slice 
 
 /* ---- add ---- */
 
+struct census {
+    struct buf wanted, folded; /* keys, as text_fold makes them */
+    unsigned n;
+    char taken[TOKEN_NAME_MAX + 1]; /* the name of a token that has the wanted key, or "" */
+};
+
 static bool token_count(void *arg, struct slice key, struct slice stored)
 {
-    (void)key;
+    struct census *s = arg;
+    struct slice name = slice_from(key, strlen(TOKEN_PREFIX));
     (void)stored;
-    ++*(unsigned *)arg;
-    return true;
+    s->n++;
+    buf_clear(&s->folded);
+    text_fold(key, &s->folded);
+    if (slice_eq(buf_slice(&s->folded), buf_slice(&s->wanted)))
+        snprintf(s->taken, sizeof s->taken, "%.*s", (int)name.n, (const char *)name.p);
+    return !s->taken[0];
 }
 
 /* False: the call has failed. */
 static bool slot_check(struct admin_call *c, struct slice key)
 {
-    struct slice stored;
-    unsigned n = 0;
+    struct census s = {0};
     struct store_view *v = admin_view_open(c);
     if (!v)
         return false;
-    bool exists = store_attribute_get(v, owner_cluster(), key, &stored) == 0;
-    store_attribute_each(v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_count, &n);
+    text_fold(key, &s.wanted);
+    store_attribute_each(v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_count, &s);
     store_view_close(&v);
-    if (exists)
+    buf_close(&s.wanted);
+    buf_close(&s.folded);
+    if (s.taken[0])
         admin_fail(c, ERR_EXISTS, "choose another name, or first run: mailctl token remove NAME",
-                   "there is already a token named \"%s\"", arg(c, "name"));
-    else if (n >= TOKENS_MAX)
+                   "there is already a token named \"%s\"", s.taken);
+    else if (s.n >= TOKENS_MAX)
         admin_fail(c, ERR_QUOTA, "remove tokens that have expired or are unused; " LIST_HINT,
                    "there are already %d tokens, which is the limit", TOKENS_MAX);
-    return !exists && n < TOKENS_MAX;
+    return !s.taken[0] && s.n < TOKENS_MAX;
 }
 
 static void add_now(struct admin_call *c)
