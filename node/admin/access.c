@@ -155,16 +155,35 @@ static int out_of_reach(const struct check *k, const char *name)
     return err_set(k->why, ERR_DENIED, "%s must be within your domains", name);
 }
 
+static struct slice without_detail(struct slice address, char plain[ADDRESS_TEXT_MAX])
+{
+    size_t at = slice_find(address, '@'), plus = slice_find(slice_first(address, at), '+');
+    snprintf(plain, ADDRESS_TEXT_MAX, "%.*s%.*s", (int)plus, (const char *)address.p, (int)(address.n - at),
+             (const char *)address.p + at);
+    return slice_str(plain);
+}
+
 /* An alias or a new user named ann+x@ would receive mail that is meant for ann@. */
 static bool account_behind(struct check *k, struct slice address, struct store_account *account_r)
 {
-    size_t at = slice_find(address, '@'), plus = slice_find(slice_first(address, at), '+');
-    if (store_account_find(k->view, address, account_r) == 0)
-        return true;
     char plain[ADDRESS_TEXT_MAX];
-    snprintf(plain, sizeof plain, "%.*s%.*s", (int)plus, (const char *)address.p, (int)(address.n - at),
-             (const char *)address.p + at);
-    return store_account_find(k->view, slice_str(plain), account_r) == 0;
+    return store_account_find(k->view, address, account_r) == 0 ||
+           store_account_find(k->view, without_detail(address, plain), account_r) == 0;
+}
+
+/* An alias with one target, such as a rename leaves behind, is another address of that user. A target outside the principal's
+ * domains does not count, because a denial would reveal that it exists. */
+static bool account_behind_alias(struct check *k, struct slice address, struct store_account *account_r)
+{
+    char plain[ADDRESS_TEXT_MAX];
+    struct slice targets;
+    if (store_account_find(k->view, address, account_r) == 0 ||
+        (store_alias_find(k->view, address, &targets) != 0 &&
+         store_alias_find(k->view, without_detail(address, plain), &targets) != 0))
+        return false;
+    struct slice first = slice_first(targets, slice_find(targets, 0));
+    return first.n + 1 >= targets.n && access_reaches(k->view, k->principal, first) &&
+           account_behind(k, first, account_r);
 }
 
 static int address_check(struct check *k, const struct access_arg *a, struct slice address)
@@ -177,8 +196,12 @@ static int address_check(struct check *k, const struct access_arg *a, struct sli
     }
     if (!access_reaches(k->view, p, address))
         return out_of_reach(k, a->name);
-    if (a->kind == ARG_MEMBER || (k->looks && !(k->rule->flags & RULE_CONTENT)) ||
-        !account_behind(k, address, &account) || outranks(k->view, p, account.id))
+    if (a->kind == ARG_MEMBER || (k->looks && !(k->rule->flags & RULE_CONTENT)))
+        return 0;
+    if (account_behind_alias(k, address, &account) && !access_manages(k->view, p, &account))
+        return err_set(k->why, ERR_DENIED, "%.*s leads only to %.*s, whose role is not below yours", (int)address.n,
+                       (const char *)address.p, (int)account.address.n, (const char *)account.address.p);
+    if (!account_behind(k, address, &account) || outranks(k->view, p, account.id))
         return 0;
     return err_set(k->why, ERR_DENIED, "the role of %.*s is not below yours", (int)account.address.n,
                    (const char *)account.address.p);
