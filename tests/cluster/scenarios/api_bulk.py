@@ -111,6 +111,11 @@ def search(node, admin, confined):
     check(addresses(both) == [user["user"] for user in everybody], "pages across two domains")
     check("after" not in admin.call("user list", search="ann@", limit=1), "the last page has a cursor")
     check(len(json.loads(node.ctl("--json", "user", "list", "--limit", "2").stdout)["users"]) == 2, "mailctl ignores --limit")
+    node.ctl("domain", "add", "bücher.example")
+    node.ctl("user", "add", "kai@bücher.example", "--password-stdin", text=PASSWORD)
+    for text in "bücher", "BÜCHER.example", "Kai@bücher", "@bücher.", "bücher.ex", "xn--bcher":
+        check(addresses(admin, search=text) == ["kai@xn--bcher-kva.example"], f"search for {text!r}")
+    check(addresses(admin, search="ann@bücher") == addresses(confined, search="bücher") == [], "a search for a label finds too much")
 
 
 def sieve(node, admin):

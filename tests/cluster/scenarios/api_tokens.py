@@ -152,7 +152,8 @@ def tokens(cluster, laptop):
     check(dashboard.refused("user list").status == 401, "a revoked token works for its successor")
     brief = Api.with_token(node, "--expires", "1s")
     wait_for(lambda: brief.request("GET", "/api/v1/users").status == 401, 30, "a token does not expire", every=0.2)
-    for words, status in ((["laptop"], 5), (["x" * 65], 2), (["x", "--expires", "soon"], 2), (["x", "--expires", "2001-01-01"], 2),
+    for words, status in ((["laptop"], 5), (["LapTop"], 5), (["x" * 65], 2), (["x", "--expires", "soon"], 2),
+                          (["x", "--expires", "2001-01-01"], 2),
                           (["x", "--domain", "nowhere.example"], 3), (["x", "--role", "domain-administrator"], 2),
                           (["x", "--role", "administrator", "--domain", DOMAIN], 2), (["x", "--role", "user"], 2)):
         check(node.ctl("token", "add", *words, ok=False).returncode == status, words)
@@ -180,6 +181,54 @@ def domain_identity(node):
     node.ctl("domain", "add", "c.example")
     node.ctl("token", "add", "successor", "--domain", "c.example")
     check(domains() == [] and api.refused("domain show", name="c.example").status == 403, "a token holds in a later domain")
+    listed = node.ctl("token", "list").stdout
+    check(all(re.search(row, listed) for row in (r"laptop +administrator +\(all\)", r"domain-administrator +\(none\)",
+                                                 r"successor +domain-administrator +c\.example")), listed)
+
+
+def domain_administrator(node):
+    """What belongs to another domain or to an administrator stays out of reach."""
+    boss, root, team, alias = (f"{name}@own.example" for name in ("boss", "root", "team", "list"))
+    outsider, members = "secret@other.example", [f"m{i}@own.example" for i in range(101)]  # more than one command takes
+    for domain in "own.example", "other.example":
+        node.ctl("domain", "add", domain)
+    node.ctl("user", "add", boss, "--password-stdin", text=PASSWORD)
+    (hashed,) = (line["hash"] for line in map(json.loads, node.ctl("export", "--hashes").stdout.splitlines())
+                 if line.get("user") == boss)
+    node.ctl("apply", "-", text="\n".join(json.dumps({"user": user, "hash": hashed}) for user in (root, team, outsider, *members)))
+    node.ctl("role", "grant", boss, "domain-administrator", "--domain", "own.example")
+    node.ctl("role", "grant", root, "administrator")
+    api = Api(node, strict=True)
+    api.login(boss, PASSWORD)
+
+    node.ctl("share", "add", team, outsider, members[0])
+    node.ctl("share", "add", team, *members[1:])
+    for _ in range(2):
+        check(api.call("share remove", address=team)["shares"] == [], "share remove")
+        check([row["member"] for row in ask(node, "share", "list", team)["shares"]] == [outsider], "the shares that are left")
+
+    for address in outsider, "nobody@other.example", "nobody@far.example":
+        problem = api.refused("alias add", address=alias, targets=[team], send_as=[address])
+        check((problem.status, problem.detail) == (403, f"send_as: {address} is not within your domains"), problem)
+    node.ctl("alias", "add", alias, team, "--send-as", outsider)
+    changed = api.call("alias set", address=alias, send_as=[outsider, team])
+    check(changed["send_as"] == [outsider, team] and not changed.get("notes"), changed)
+
+    node.ctl("user", "rename", root, "chief@own.example", "--yes")
+    for operation, args in (("alias set", {"address": root, "targets": [boss]}), ("alias add", {"address": root, "targets": [boss]}),
+                            ("alias add", {"address": "root+bank@own.example", "targets": [boss]}), ("alias remove", {"address": root})):
+        check("leads only to chief@" in api.refused(operation, **args).detail, f"{operation} {args}")
+    for targets in [boss], [outsider], ["chief@own.example", team], [team]:
+        api.call("alias set", address=alias, targets=targets)
+
+    for user in boss, team:
+        node.ctl("user", "hold", user)
+        Imap(node, user, PASSWORD).append("INBOX", b"Subject: evidence\r\n\r\ntext\r\n")
+    check([api.call("user show", address=user)["held"] for user in (boss, team)] == [False, True], "the own legal hold is shown")
+    preview = api.call("mail purge", subject="evidence", dry_run=True)
+    check(preview["messages"] == 2 and team in json.dumps(preview["held"]) and boss not in json.dumps(preview), preview)
+    for user in boss, "chief@own.example":
+        node.ctl("role", "revoke", user)
 
 
 def links(cluster, laptop):
@@ -198,12 +247,16 @@ def links(cluster, laptop):
     api.call("link redeem", secret=reset, password=NEW_PASSWORD)
     check(logs_in(node, BOB, NEW_PASSWORD) and not logs_in(node, BOB, PASSWORD), "the reset")
     for commands in (["user reset-link {}"], ["user passwd {} --password-stdin"], ["user lock {}", "user unlock {}"],
-                     ["role grant {} auditor"]):
+                     ["role grant {} auditor", "role revoke {}"], ["role grant {} auditor"]):
         secret = secret_of(node, "user", "reset-link", BOB)
         api.call("link show", secret=secret)
         for command in commands:
             node.ctl(*command.format(BOB).split(), text=PASSWORD)
             check(api.refused("link redeem", secret=secret, password=NEW_PASSWORD).status == 404, f"a link works after {command}")
+    secret = secret_of(node, "user", "reset-link", BOB)
+    for role in "none", "auditor":
+        node.ctl("apply", "-", text=json.dumps({"grant": BOB, "role": role}))
+    check(Api(node, source="127.0.9.2").refused("link show", secret=secret).status == 404, "a link works after apply restored the role")
     for words in ["--expires", "never"], ["--expires", "31d"]:
         check(node.ctl("user", "reset-link", BOB, *words, ok=False).returncode == 2, words)
 
@@ -304,6 +357,7 @@ def run(t):
     branding(node, laptop)
     same_as_local(laptop)
     remote_errors(laptop, token)
+    domain_administrator(node)
     for text in [node.ctl("audit").stdout, node.ctl("export", "--hashes").stdout, *(n.log_text() for n in cluster.nodes)]:
         check(not any(secret in text for secret in secrets), "a secret is in the audit log, an export or a log")
     cluster.verify()
