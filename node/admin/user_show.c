@@ -47,8 +47,8 @@ static void deleted_show(struct store_view *v, const struct store_account *a, js
     char days[32];
     int n = a->keep_days == STORE_KEEP_AS_ALL ? (int)store_keep_days(v) : a->keep_days;
     snprintf(days, sizeof days, "%d%s", n, a->keep_days == STORE_KEEP_AS_ALL ? "" : " (own)");
-    json_object_update(data, json_pack("{s:o, s:o, s:s, s:b}", "deleted_messages", number(a->kept_messages), "deleted",
-                                       number(a->kept_bytes), "retention", days, "held", a->held));
+    json_object_update_new(data, json_pack("{s:o, s:o, s:s, s:b}", "deleted_messages", number(a->kept_messages),
+                                           "deleted", number(a->kept_bytes), "retention", days, "held", a->held));
 }
 
 static void login_note(json_t *data, const struct activity_login *login, const char *client)
@@ -91,6 +91,12 @@ static void suspension_show(struct store_view *v, const struct store_account *a,
                                              "See: mailctl domain resume"));
 }
 
+/* Whether the principal's role allows changes to the account, besides those that users make to their own. */
+static bool is_manageable(struct store_view *v, const struct principal *p, const struct store_account *a)
+{
+    return p->role == ROLE_ADMINISTRATOR || (p->role > ROLE_AUDITOR && p->account != a->id && access_manages(v, p, a));
+}
+
 static void user_show_now(struct admin_call *c)
 {
     struct store_view *v;
@@ -100,6 +106,7 @@ static void user_show_now(struct admin_call *c)
     json_t *data = user_row(v, &a);
     json_object_set_new(data, "quota_messages", number(a.quota_messages));
     json_object_set_new(data, "protocols_off", protocols_off(v, &a));
+    json_object_set_new(data, "manageable", json_boolean(is_manageable(v, &c->principal, &a)));
     a.held = a.held && access_sees_hold(&c->principal, a.id);
     deleted_show(v, &a, data);
     suspension_show(v, &a, data);

@@ -86,9 +86,8 @@ int policy_check(struct slice password, struct slice address, unsigned length, s
     struct slice domain = slice_from(address, slice_find(address, '@') + 1);
     domain = slice_first(domain, slice_find(domain, '.'));
     if (characters(password) < length)
-        return err_set(
-            e, ERR_DENIED,
-            "the password has fewer than %u characters: use a passphrase, or generate one with pwgen -s 20 1", length);
+        return err_set(e, ERR_DENIED, "the password has fewer than %u characters: use a passphrase of several words",
+                       length);
     if (distinct(password) < DISTINCT_MIN || is_run(password) || is_common(word))
         return err_set(e, ERR_DENIED, "the password is too common or too easy to guess: choose another one");
     if (word.n && (slice_ieq(word, local) || slice_ieq(word, domain) || slice_ieq(password, address)))

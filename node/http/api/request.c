@@ -61,7 +61,8 @@ static enum request_class class_of(const struct api_exchange *x)
 
 static bool same_client(const struct api_exchange *a, const struct api_exchange *b)
 {
-    return a->authenticated ? strcmp(a->request.principal.name, b->request.principal.name) == 0 : a->client == b->client;
+    return a->authenticated ? strcmp(a->request.principal.name, b->request.principal.name) == 0
+                            : a->client == b->client;
 }
 
 bool api_request_admit(struct api_request *r, bool authenticated)

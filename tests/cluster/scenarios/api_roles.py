@@ -303,7 +303,7 @@ def targets(w):
     """An address in the other domain is like a remote one."""
     for missing in f"none@{OTHER}", f"eve@{ABSENT}":
         for api, operation, make in (
-                (w.boss, "alias set", lambda to: {"address": f"out@{OWN}", "targets": [to], "senders": [to], "send_as": [to]}),
+                (w.boss, "alias set", lambda to: {"address": f"out@{OWN}", "targets": [to], "senders": [to]}),
                 (w.boss, "domain postmaster", lambda to: {"name": OWN, "address": to}),
                 (w.bob, "user forward", lambda to: {"address": BOB, "targets": [to]})):
             check(same_answer(api, operation, EVE, missing, make) < 300, operation)

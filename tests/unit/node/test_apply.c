@@ -173,7 +173,7 @@ static void test_wrong(void **state)
          "file:2: each line must be a JSON object, such as {\"user\": \"ann@example.org\", \"quota\": \"10G\"}\n"},
         {"{\"user\": \"a@x.org\", \"alias\": \"b@x.org\"}",
          "file:1: each line must have exactly one of \"domain\", \"user\", \"alias\", \"share\", \"setting\", "
-         "\"script\", \"vacation\", \"forward\"\n"},
+         "\"script\", \"vacation\", \"forward\", \"grant\"\n"},
         {"{\"user\": 7}", "file:1: user: not a mail address\n"},
         {"{\"domain\": \"-x\"}", "file:1: -x: not a domain name\n"},
         {"{\"user\": \"a@x.org\", \"qouta\": 7}",
@@ -190,8 +190,7 @@ static void test_wrong(void **state)
         {"{\"user\": \"a@y.org\"}",
          "file:1: a@y.org: no such domain; add it with mailctl domain add, or declare it: {\"domain\": \"y.org\"}\n"},
         {"{\"user\": \"b@x.org\", \"password\": \"short\"}",
-         "file:1: b@x.org: the password has fewer than 12 characters: use a passphrase, or generate one with pwgen -s "
-         "20 1\n"},
+         "file:1: b@x.org: the password has fewer than 12 characters: use a passphrase of several words\n"},
         {"{\"user\": \"last@x.org\"}",
          "file:1: last@x.org is an alias of the user a@x.org: if the user was renamed, use that address in the file\n"},
         {"{\"user\": \"old@x.org\"}", "file:1: old@x.org is an alias: remove it first with mailctl alias remove\n"},
