@@ -77,15 +77,15 @@ static void fold(struct slice text, struct buf *out)
 /* memmem would build a table for each of these short texts. */
 static bool contains(struct slice text, struct slice needle)
 {
-    if (!text.p || !needle.p)
+    if (!text.p || !needle.p || needle.n == 0)
         return needle.n == 0;
     for (size_t at = 0; at + needle.n <= text.n; at++)
-        if (text.p[at] == needle.p[0] && memcmp(text.p + at, needle.p, needle.n) == 0)
+        if (text.p[at] == needle.p[0] && text.p[at + needle.n - 1] == needle.p[needle.n - 1] &&
+            memcmp(text.p + at, needle.p, needle.n) == 0)
             return true;
     return false;
 }
 
-/* Leaves the folded text in s->folded. */
 static bool text_matches(struct scan *s, struct slice text)
 {
     buf_clear(&s->folded);
@@ -93,10 +93,15 @@ static bool text_matches(struct scan *s, struct slice text)
     return contains(buf_slice(&s->folded), buf_slice(&s->needle));
 }
 
+/* Addresses are stored in lower case, so one in ASCII is folded already. */
 static bool address_matches(struct scan *s, struct slice address)
 {
     struct slice ascii = buf_slice(&s->ascii_needle);
-    return text_matches(s, address) || (ascii.n > 0 && contains(buf_slice(&s->folded), ascii));
+    uint8_t bits = 0;
+    for (size_t i = 0; i < address.n; i++)
+        bits |= address.p[i];
+    return (bits < 0x80 ? contains(address, buf_slice(&s->needle)) : text_matches(s, address)) ||
+           (ascii.n > 0 && contains(address, ascii));
 }
 
 static bool name_matches(struct scan *s, uint64_t account)

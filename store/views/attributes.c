@@ -104,11 +104,23 @@ void store_attribute_owner_each(struct store_view *v, enum attribute_owner_kind 
 }
 
 /* Each table has a cursor of its own, which mostly finds the next record on the page where it stands. */
+/* Like cursor_seek, for a cursor that is at *key, or nowhere if that is empty. Trying the next record first makes a scan in
+ * ascending order sequential. Afterwards *key is where the cursor is. */
+static bool cursor_advance(struct table_cursor *c, struct slice wanted, struct slice *key, struct slice *record_r)
+{
+    if (key->n > 0 && cursor_next(c, key, record_r) && slice_eq(*key, wanted))
+        return true;
+    if (!cursor_seek(c, wanted, key, record_r))
+        key->n = 0;
+    return slice_eq(*key, wanted);
+}
+
 void store_user_attribute_each(struct store_view *v, struct slice name, uint64_t after,
                                bool (*each)(void *arg, uint64_t account, struct slice value), void *arg)
 {
     struct key k;
     struct slice key;
+    struct slice attribute_key = {0};
     struct slice record;
     struct holder_record holder;
     struct attribute_owner owner;
@@ -120,7 +132,7 @@ void store_user_attribute_each(struct store_view *v, struct slice name, uint64_t
             break;
         struct slice wanted = key_attribute(&k, holder.id, name);
         struct slice value = SLICE_LITERAL("");
-        bool found = cursor_seek(attributes, wanted, &key, &record) && slice_eq(key, wanted);
+        bool found = cursor_advance(attributes, wanted, &attribute_key, &record);
         if ((found && !view_whole(v, TABLE_ATTRIBUTE, record_opaque_read(record, &value))) ||
             !each(arg, owner.account, value))
             break;

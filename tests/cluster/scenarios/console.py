@@ -260,7 +260,9 @@ def domain_administrator(c):
     c.press("Enter")
     check("/account/#/link/" in c.secret(), "no invitation link is shown")
     c.button("Change quota")
-    c.fill("Storage quota", "1.5 GB")
+    c.fill("Storage quota", "10")
+    check(c.run("document.activeElement.validationMessage").startswith("Enter a size"), "a size without a unit is accepted")
+    c.fill("Storage quota", "1,5 GB")
     c.submit("Save", "0 B of 1.5 GB")
     c.button("Rename user")
     c.fill("New address", BOB)
@@ -288,8 +290,12 @@ def domain_administrator(c):
     c.go("Aliases and lists")
     c.see("No aliases yet")
     c.button("Add alias")
-    c.fill_all({"Address": TEAM, "Members": f"{ANN}\n{BOB}"})
+    c.fill_all({"Address": TEAM, "Members": f"Ann Tan <{ANN}>\n{BOB}"})
     c.submit("Add alias", TEAM)
+    c.button("Add alias")
+    c.fill_all({"Address": TEAM.upper(), "Members": DORA})
+    c.submit("Add alias", "already exists")
+    c.button("Cancel")
     c.button(f"Edit {TEAM}")
     c.select("Who may send to it", "Members")
     c.fill("Permitted senders", DORA)
@@ -333,6 +339,9 @@ def helpdesk(c):
     c.submit("Lock", "Unlock")
     check(c.user(ANN)["state"] == "no-login", "the user is not locked")
     c.submit("Unlock", "Active")
+    c.go("Users", DORA)
+    c.see("role is not below yours")
+    check(c.offered("button") == set(), f"buttons: {c.offered('button')}")
 
 
 def auditor(c):
@@ -343,13 +352,25 @@ def auditor(c):
         check(c.offered("button") == set() and not c.controls("alert"), f"{links}: {c.offered('button')}: {c.text()}")
 
 
+def without_role(c):
+    check("Deleted mail" not in c.offered("link"), "an auditor is offered deleted mail")
+    c.button("Sign out")
+    c.fill_all({"Email address": ANN, "Password": NEW_PASSWORD})
+    c.button("Sign in")
+    c.see("You have no role here")
+    c.look("without-role")
+    c.go("Go to your mail account")
+    c.find("link", "Out of office")
+
+
 def run(t):
     dns = Dns()
     t.cleanups.append(dns.end)
     c = Console(t, t.cluster(settings=[f"queue.resolvers={dns.address}"]))
     with Slapd(t.folder("ldap")) as slapd:
         for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (survive_node_failure,), (grant_access,),
-                                 (change_settings,), (connect_directory, slapd), (domain_administrator,), (helpdesk,), (auditor,)]:
+                                 (change_settings,), (connect_directory, slapd), (domain_administrator,), (helpdesk,), (auditor,),
+                                 (without_role,)]:
             step(c, *arguments)
             t.say(step.__name__.replace("_", " "))
     c.check_clean()
