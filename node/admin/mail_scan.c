@@ -209,8 +209,9 @@ static void accounts_confine(struct mail_scan *s, struct store_view *v)
     access_owner_each(v, s->principal, SLICE_LITERAL(""), account_collect, &ids);
     s->account_n = buf_len(&ids) / sizeof *s->accounts;
     s->accounts = mem_zalloc((s->account_n + 1) * sizeof *s->accounts);
-    if (s->account_n)
-        memcpy(s->accounts, buf_slice(&ids).p, buf_len(&ids));
+    struct slice found = buf_slice(&ids);
+    if (found.p)
+        memcpy(s->accounts, found.p, found.n);
     qsort(s->accounts, s->account_n, sizeof *s->accounts, by_id_ascending);
     buf_close(&ids);
 }
