@@ -66,7 +66,7 @@ fuzz(acme protocol)
 fuzz(jwt protocol)
 fuzz(dkim protocol)
 fuzz(source ctl)
-fuzz(csv protocol)
+fuzz(csv ctl)
 fuzz(export ctl)
 fuzz(mbox ctl)
 
