@@ -189,7 +189,13 @@ class Slapd:
         self.modify(self.dn(uid), pwdAccountLockedTime=None)
 
     def set_password(self, uid, password):
-        self.tool("ldappasswd", "-s", password, self.dn(uid))
+        """pwdChangedTime counts whole seconds, and must differ for a sync to see the change."""
+        before = self.values(self.dn(uid), "pwdChangedTime")
+
+        def changed():
+            self.tool("ldappasswd", "-s", password, self.dn(uid))
+            return not before or self.values(self.dn(uid), "pwdChangedTime") != before
+        wait_for(changed, 30, "pwdChangedTime does not change", every=0.3)
 
     def values(self, dn, attribute):
         found = self.tool("ldapsearch", "-LLL", "-o", "ldif-wrap=no", "-s", "base", "-b", dn, attribute).stdout
