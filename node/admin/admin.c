@@ -4,6 +4,7 @@
 #include "node/admin/oidc.h"
 #include "node/admin/old_server.h"
 
+#include "base/base64.h"
 #include "base/clock.h"
 #include "base/escape.h"
 #include "base/utf8.h"
@@ -185,6 +186,21 @@ json_t *admin_text(struct slice s)
     json_t *text = json_stringn_nocheck((const char *)buf_slice(&escaped).p, buf_len(&escaped));
     buf_close(&escaped);
     return text;
+}
+
+json_t *admin_base64(struct slice bytes)
+{
+    struct buf encoded = {0};
+    base64_encode(bytes, &encoded);
+    json_t *text = admin_text(buf_slice(&encoded));
+    buf_close(&encoded);
+    return text;
+}
+
+json_t *admin_node_name(struct store_view *v, uint64_t id)
+{
+    struct store_member m;
+    return store_member_get(v, id, &m) == 0 ? admin_text(m.name) : json_string("?");
 }
 
 json_t *admin_texts(struct slice list)

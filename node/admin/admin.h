@@ -110,7 +110,9 @@ bool admin_request_only_looks(const struct admin_request *r);
 json_t *admin_ascii(json_t *value);
 json_t *admin_text(struct slice s);
 void admin_text_append(struct buf *out, struct slice s); /* the same text, as a part of a longer one */
-json_t *admin_texts(struct slice list);                  /* each but the last one ends with NUL */
+json_t *admin_base64(struct slice bytes);
+json_t *admin_node_name(struct store_view *v, uint64_t id); /* "?" if it is no member */
+json_t *admin_texts(struct slice list);                     /* each but the last one ends with NUL */
 
 /* The arguments since and until, where they are given. False: the call has failed. */
 bool admin_times(struct admin_call *c, int64_t *since_ms, int64_t *until_ms);

@@ -68,6 +68,6 @@ const struct attribute_field attribute_fields[] = {
     {"sender_rules", SCOPE_ANY, SENDER_ENTRY_PREFIX, .entry_read = sender_pattern_read,
      .value_read = sender_entry_field_read, .value_write = sender_entry_field_write},
     {"company", SCOPE_DOMAIN, BRANDING_COMPANY, .value_read = branding_company_read},
-    {"logo", SCOPE_DOMAIN, BRANDING_LOGO, .value_read = branding_logo_read, .value_write = branding_logo_write},
+    {"logo", SCOPE_DOMAIN, BRANDING_LOGO, .value_read = branding_logo_read, .value_write = admin_base64},
     {0},
 };

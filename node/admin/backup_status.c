@@ -51,17 +51,11 @@ static const char *outcome_of(const json_t *row)
     return json_integer_value(json_object_get(row, "lost")) > 0 ? "incomplete" : "ok";
 }
 
-static json_t *node_name(struct store_view *v, uint64_t id)
-{
-    struct store_member m;
-    return store_member_get(v, id, &m) == 0 ? admin_text(m.name) : json_string("?");
-}
-
 static json_t *row_of(struct store_view *v, const struct trail_step *step, const char *kind)
 {
     struct slice error = note_field_find(&step->note, NOTE_REPLY).text;
     struct note_field field;
-    json_t *row = json_pack("{s:o, s:I, s:s, s:o, s:o, s:n}", "node", node_name(v, step->node), "time_ms",
+    json_t *row = json_pack("{s:o, s:I, s:s, s:o, s:o, s:n}", "node", admin_node_name(v, step->node), "time_ms",
                             (json_int_t)step->note.time_ms, "kind", kind, "folder",
                             admin_text(note_field_find(&step->note, NOTE_WORD).text), "error",
                             error.n ? admin_text(error) : json_null(), "point");
@@ -96,12 +90,12 @@ static json_t *answer_of(struct inquiry *inquiry, struct store_view *v)
     json_t *silent = json_array();
 
     for (unsigned i = 0; i < q->without_n; i++)
-        json_array_append_new(silent, node_name(v, q->without[i]));
+        json_array_append_new(silent, admin_node_name(v, q->without[i]));
     for (unsigned i = 0; i < q->answer_n; i++)
         if (q->answers[i].heard)
             trail_take(inquiry->trail, q->answers[i].node, buf_slice(&q->answers[i].bytes));
         else
-            json_array_append_new(silent, node_name(v, q->answers[i].node));
+            json_array_append_new(silent, admin_node_name(v, q->answers[i].node));
     json_t *notes = json_array();
     for (size_t i = 0; i < json_array_size(silent); i++)
         json_array_append_new(notes, json_sprintf("%s did not answer: its backups are not listed.",

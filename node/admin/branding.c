@@ -41,15 +41,6 @@ const char *branding_logo_read(const json_t *given, struct buf *out)
     return text.n == 0 || branding_logo_type(slice_from(buf_slice(out), before)) ? NULL : "a PNG or JPEG image";
 }
 
-json_t *branding_logo_write(struct slice stored)
-{
-    struct buf text = {0};
-    base64_encode(stored, &text);
-    json_t *value = admin_text(buf_slice(&text));
-    buf_close(&text);
-    return value;
-}
-
 static void branding_show(struct admin_call *c, json_t *data)
 {
     struct store_view *v;

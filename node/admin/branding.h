@@ -12,9 +12,8 @@
 /* "image/png" or "image/jpeg" by the contents; NULL for anything else. */
 const char *branding_logo_type(struct slice image);
 
-/* attribute_field.value_read and value_write. In JSON, the logo is in base64. */
+/* attribute_field.value_read. In JSON, the logo is in base64. */
 const char *branding_company_read(const json_t *given, struct buf *out);
 const char *branding_logo_read(const json_t *given, struct buf *out);
-json_t *branding_logo_write(struct slice stored);
 
 #endif

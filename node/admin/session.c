@@ -17,12 +17,6 @@ struct sessions_flow {
     bool checking; /* the session is only listed, to learn whose it is before it is ended */
 };
 
-static json_t *node_name(struct store_view *v, uint64_t id)
-{
-    struct store_member m;
-    return store_member_get(v, id, &m) == 0 ? admin_text(m.name) : json_string("?");
-}
-
 static bool is_visible(struct store_view *v, const struct principal *p, struct slice user)
 {
     struct store_account a;
@@ -46,7 +40,7 @@ static uint32_t rows_add(json_t *rows, struct store_view *v, const struct sessio
         }
         json_array_append_new(rows, json_pack("{s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "user", admin_text(r.user),
                                               "protocol", admin_text(r.protocol), "address", admin_text(r.client),
-                                              "tls", admin_text(r.tls), "node", node_name(v, a->node), "since_ms",
+                                              "tls", admin_text(r.tls), "node", admin_node_name(v, a->node), "since_ms",
                                               (json_int_t)(f->asked_ms - (int64_t)r.age_ms), "id", admin_text(r.id)));
     }
     return n;
@@ -84,7 +78,7 @@ static void sessions_got(struct task *t)
         if (a->heard)
             n += rows_add(rows, v, f, a);
         else
-            json_array_append_new(silent, node_name(v, a->node));
+            json_array_append_new(silent, admin_node_name(v, a->node));
     }
     if (f->checking && (r != 0 || !owner_take(f, v, rows)))
         n = 0;

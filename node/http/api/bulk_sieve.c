@@ -41,15 +41,6 @@ static struct slice string_slice(const json_t *value)
     return slice_make(json_string_value(value), json_string_length(value));
 }
 
-static json_t *base64_string(struct slice bytes)
-{
-    struct buf encoded = {0};
-    base64_encode(bytes, &encoded);
-    json_t *value = admin_text(buf_slice(&encoded));
-    buf_close(&encoded);
-    return value;
-}
-
 static json_t *chunk_arguments(const struct sequence *s, size_t offset)
 {
     json_t *given = s->request->args;
@@ -90,7 +81,7 @@ static void script_send(struct sequence *s, json_t *last_chunk)
     json_object_del(data, "base64");
     json_object_set_new(data, "text", admin_text(stored));
     if (!utf8_valid(stored) || slice_find(stored, 0) < stored.n) /* `text` has escapes in place of these bytes */
-        json_object_set_new(data, "base64", base64_string(stored));
+        json_object_set_new(data, "base64", admin_base64(stored));
     sequence_respond(s, data);
 }
 
@@ -116,7 +107,7 @@ static void chunk_send(struct sequence *s, json_t *data)
     (void)data;
     t->sent += chunk.n;
     bool last = t->sent == buf_len(&t->wanted);
-    json_object_set_new(args, "base64", base64_string(chunk));
+    json_object_set_new(args, "base64", admin_base64(chunk));
     json_object_set(args, "file", json_object_get(args, "name"));
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
         if (json_object_get(s->request->args, options[i]))
