@@ -490,6 +490,8 @@ struct store_content {
     uint64_t email_id;
     struct body_hash hash;
     uint64_t refs, size;
+    uint64_t pack;           /* 0: hot, in the blob log of every node. Otherwise cold (store/tiering.h) */
+    uint32_t offset, length; /* in the pack */
 };
 int store_content_get(struct store_view *v, const struct body_hash *hash, struct store_content *c_r);
 /* In the order of arrival, from the first one after email id `after`. */

@@ -15,6 +15,7 @@ enum { SERVICES_WORKERS_MAX = 64 };
 struct answers;
 struct attached;
 struct checks;
+struct cold_source;
 struct debts;
 struct guesses;
 struct hashing;
@@ -27,7 +28,9 @@ struct queue;
 struct relay;
 struct secrets;
 struct sieve_service;
+struct storage;
 struct texts;
+struct tiering;
 struct trace;
 struct worker_backend;
 struct mail_access;
@@ -72,6 +75,9 @@ struct services {
     struct login_counts *login_counts;
     struct ldap_service *ldap; /* node/directory/credential.h */
     struct oidc_service *oidc;
+    struct storage *storage;  /* node/objectstore/storage.h; these three are NULL until the node is a member */
+    struct tiering *tiering;  /* node/objectstore/tiering.h */
+    struct cold_source *cold; /* node/runtime/body_source.h */
     unsigned write_wait_ms;
     bool maintenance_off;     /* this node proposes no background Upkeep */
     struct budget *budget;    /* of messages that come in */

@@ -1,0 +1,23 @@
+/* A body that this node's blob log does not have: from the bucket if it is cold, otherwise from a peer. Any thread. */
+#ifndef NODE_RUNTIME_BODY_SOURCE_H
+#define NODE_RUNTIME_BODY_SOURCE_H
+
+#include "node/runtime/services.h"
+
+/* Provided by node/objectstore/tiering.h, so that readers of bodies do not depend on that module. */
+struct cold_source {
+    /* As body_source_get, for a cold body. ERR_NOTFOUND: it is not cold. */
+    void (*get)(struct cold_source *c, struct body_get *g, uint64_t account, uint64_t count);
+    /* As cold_record_read. Blocks. */
+    int (*record)(struct cold_source *c, const struct body_hash *hash, bool bulk, struct bytes **record_r,
+                  struct err_detail *e);
+};
+
+bool body_is_cold(struct services *s, const struct body_hash *hash);
+
+/* As replication_body_get. Of a cold body it gives the blocks that hold [g->from, g->from + count), with g->part set
+ * unless they are the whole body; nothing is stored locally, and every failure of the bucket is ERR_UNAVAILABLE.
+ * Accounts take turns at the bucket; 0 is the node itself. */
+void body_source_get(struct services *s, struct body_get *g, uint64_t account, uint64_t count);
+
+#endif
