@@ -1,0 +1,30 @@
+/* The cluster's bucket and storage keys on a running node. Every call follows the present store_tiering record, so a
+ * change of endpoint, credentials or keys needs no restart. Any thread. */
+#ifndef NODE_OBJECTSTORE_STORAGE_H
+#define NODE_OBJECTSTORE_STORAGE_H
+
+#include "node/objectstore/s3.h"
+#include "node/objectstore/storage_keys.h"
+#include "node/runtime/services.h"
+
+/* After replication has started. The caller sets services.storage. */
+struct storage *storage_new(struct services *s);
+/* Requests to the bucket fail with ERR_CANCELED from now on, running ones within a tenth of a second. */
+void storage_cancel(struct storage *st);
+/* No call may be running. NULL is fine. */
+void storage_free(struct storage **st);
+
+/* Valid until storage_free. The bucket's functions return ERR_UNAVAILABLE while none is configured. */
+const struct cold_access *storage_access(struct storage *st);
+
+/* A copy of the keys, which may be none. Errors as storage_keys_open. */
+int storage_keys_get(struct storage *st, struct storage_keys *k_r, struct err_detail *e);
+/* The same, but first creates a key if the cluster has none. Blocks for a majority then. */
+int storage_keys_ensure(struct storage *st, struct storage_keys *k_r, struct err_detail *e);
+
+/* Of the requests through storage_access, since the node started. */
+const struct s3_counters *storage_counters(struct storage *st);
+/* All zero without a bucket. Makes no request. */
+void storage_health(struct storage *st, struct s3_health *h_r);
+
+#endif

@@ -1,0 +1,42 @@
+/* The keys that encrypt packs and backups: their sealed form in the replicated state (store_tiering.keys), and the text
+ * that `mailctl storage key export` prints. Any thread. */
+#ifndef NODE_OBJECTSTORE_STORAGE_KEYS_H
+#define NODE_OBJECTSTORE_STORAGE_KEYS_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "store/cold.h"
+
+struct replication;
+
+enum { STORAGE_KEYS_MAX = 256 };
+
+struct storage_key {
+    uint32_t id; /* random and not 0, so that the keys of different clusters do not collide. Shown as %08x */
+    uint8_t key[COLD_KEY_SIZE];
+};
+/* The newest is the last. All zero is an empty set. Call storage_keys_wipe when done. */
+struct storage_keys {
+    unsigned n;
+    struct storage_key keys[STORAGE_KEYS_MAX];
+};
+void storage_keys_wipe(struct storage_keys *k);
+
+/* Appends a random key. ERR_TOOBIG. */
+int storage_keys_add(struct storage_keys *k, struct err_detail *e);
+/* As cold_access.key, with a struct storage_keys as `keys`. ERR_UNAVAILABLE: there is no such key. */
+int storage_keys_find(void *keys, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], struct err_detail *e);
+
+void storage_keys_seal(const struct storage_keys *k, struct replication *r, struct buf *out);
+/* An empty `sealed` gives no keys. ERR_VERSION, ERR_CORRUPT, or ERR_UNAVAILABLE while this node lacks the cluster's key. */
+int storage_keys_open(struct slice sealed, struct replication *r, struct storage_keys *k_r, struct err_detail *e);
+
+/* Appends a comment and one line for each key, with a checksum. The caller wipes out. */
+void storage_keys_format(const struct storage_keys *k, struct buf *out);
+/* Finds the keys in a text, whatever surrounds them: it may have been mailed, retyped, saved as UTF-16, or put together
+ * from several exports. ERR_INVALID: there is none, or one is damaged. */
+int storage_keys_parse(struct slice text, struct storage_keys *k_r, struct err_detail *e);
+/* The same of a file, whose name is then part of an error's text. Blocks. */
+int storage_keys_read_file(const char *path, struct storage_keys *k_r, struct err_detail *e);
+
+#endif
