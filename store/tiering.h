@@ -17,6 +17,7 @@
 enum {
     STORE_FORMAT_TIERING = 3,
     TIERING_LINGER_MS = 3 * 3600 * 1000, /* also the shortest time for which an empty pack stays */
+    TIERING_PLACE_MAX = 512,             /* bodies in one PackPlace */
     PACK_NONCE_SIZE = 16,
     PACK_NAME_SIZE = 64,
 };

@@ -31,7 +31,7 @@ static bool body_count(void *arg, const struct store_content *content)
 {
     struct count *n = arg;
     n->all++;
-    n->lacking += !blob_has(n->blobs, &content->hash);
+    n->lacking += !content->pack && !blob_has(n->blobs, &content->hash);
     return true;
 }
 

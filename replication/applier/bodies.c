@@ -147,9 +147,11 @@ static void unreferenced_drop(struct applier *a, const struct body_hash *hash, u
     struct store_content content;
     if (store_view_open(a->c.store, &v) != 0)
         return;
-    for (unsigned i = 0; i < n; i++)
-        if (store_content_get(v, &hash[i], &content) == ERR_NOTFOUND)
+    for (unsigned i = 0; i < n; i++) {
+        int rc = store_content_get(v, &hash[i], &content);
+        if (rc == ERR_NOTFOUND || (rc == 0 && content.pack))
             blob_missing_drop(a->c.blobs, &hash[i]);
+    }
     store_view_close(&v);
 }
 
@@ -187,7 +189,7 @@ static void body_replay(void *arg, const Merlion__Body *body)
     memcpy(hash.b, body->hash.data, BODY_HASH_SIZE);
     if (blob_has(a->c.blobs, &hash) || store_view_open(a->c.store, &v) != 0)
         return;
-    bool referenced = store_content_get(v, &hash, &content) == 0;
+    bool referenced = store_content_get(v, &hash, &content) == 0 && !content.pack;
     store_view_close(&v);
     struct store_position p;
     store_position(a->c.store, &p);

@@ -205,7 +205,7 @@ static void import_swapped(struct applier *a, const struct store_position *p)
 static bool content_check(void *arg, const struct store_content *c)
 {
     struct applier *a = arg;
-    if (!blob_has(a->c.blobs, &c->hash))
+    if (!c->pack && !blob_has(a->c.blobs, &c->hash))
         blob_missing_add(a->c.blobs, &c->hash);
     if (++a->checked % CHECK_SLICE == 0) { /* the log goes on */
         pthread_mutex_lock(&a->lock);

@@ -15,7 +15,7 @@ static bool content_seen(void *arg, const struct store_content *c)
 {
     struct slice_of_contents *s = arg;
     s->last = c->email_id;
-    if (!blob_has(s->blobs, &c->hash)) {
+    if (!c->pack && !blob_has(s->blobs, &c->hash)) {
         blob_missing_add(s->blobs, &c->hash);
         s->missing++;
     }

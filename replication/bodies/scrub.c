@@ -143,7 +143,7 @@ static int missing_mark(struct scrub *s, const struct body_hash *hash)
     int err = store_view_open(s->c.store, &v);
     if (err)
         return err;
-    if (store_content_get(v, hash, &content) == 0 && !blob_waits(s->c.blobs, hash))
+    if (store_content_get(v, hash, &content) == 0 && !content.pack && !blob_waits(s->c.blobs, hash))
         blob_missing_add(s->c.blobs, hash);
     store_view_close(&v);
     return 0;
@@ -151,7 +151,7 @@ static int missing_mark(struct scrub *s, const struct body_hash *hash)
 
 static void body_check(struct scrub *s, const struct store_content *c)
 {
-    int err = blob_verify(s->c.blobs, &c->hash);
+    int err = c->pack ? 0 : blob_verify(s->c.blobs, &c->hash); /* the leader scrubs packs */
     if (err == ERR_NOTFOUND)
         err = missing_mark(s, &c->hash);
     if (err && err != ERR_CORRUPT && s->skipped++ == 0)

@@ -2,6 +2,7 @@
 #include "store/apply/attribute_state.h"
 #include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
+#include "store/apply/tiering_state.h"
 #include "store/queue.h"
 
 #include <stdio.h>
@@ -57,6 +58,13 @@ static const struct {
     OP_SINCE(DOMAIN_ALIAS_REMOVE, op_domain_alias_remove, STORE_FORMAT_RENAME),
     OP_SINCE(DOMAIN_RENAME, op_domain_rename, STORE_FORMAT_RENAME),
     OP_SINCE(FORWARD_RETARGET, op_forward_retarget, STORE_FORMAT_RENAME),
+    OP_SINCE(TIERING_SET, op_tiering_set, STORE_FORMAT_TIERING),
+    OP_SINCE(PACK_BEGIN, op_pack_begin, STORE_FORMAT_TIERING),
+    OP_SINCE(PACK_PLACE, op_pack_place, STORE_FORMAT_TIERING),
+    OP_SINCE(PACK_DELETE, op_pack_delete, STORE_FORMAT_TIERING),
+    OP_SINCE(PACK_UPKEEP, op_pack_upkeep, STORE_FORMAT_TIERING),
+    OP_SINCE(PACK_OWNER, op_pack_owner, STORE_FORMAT_TIERING),
+    OP_SINCE(BODY_RECALL, op_body_recall, STORE_FORMAT_TIERING),
 };
 
 static void *arena_allocate(void *arg, size_t n)

@@ -190,7 +190,8 @@ static void freed_settle(struct store *s)
         qsort(s->freed, s->freed_n, sizeof *s->freed, hash_order);
     for (size_t i = 0; i < s->freed_n; i++) {
         bool repeated = n > 0 && body_hash_eq(&s->freed[i], &s->freed[n - 1]);
-        if (!repeated && !batch_email_find(s, key_hash(&s->freed[i])))
+        uint64_t id = repeated ? 0 : batch_email_find(s, key_hash(&s->freed[i]));
+        if (!repeated && (!id || location_get(s, id, &(struct location_record){0})))
             s->freed[n++] = s->freed[i];
     }
     s->freed_n = n;

@@ -1,4 +1,4 @@
-#include "store/apply/state.h"
+#include "store/apply/tiering_state.h"
 
 /* Bodies that the state refers to, by email id: what came together lies together, so that what goes together does, too. */
 
@@ -45,7 +45,7 @@ uint64_t batch_email_id(struct store *s, const Merlion__Body *body)
     return known ? known : s->st.next_email;
 }
 
-static void content_new(struct store *s, const Merlion__Body *body, const struct store_content *c)
+static uint64_t content_new(struct store *s, const Merlion__Body *body, const struct store_content *c)
 {
     struct key k;
     struct buf *b = batch_value(s);
@@ -56,6 +56,8 @@ static void content_new(struct store *s, const Merlion__Body *body, const struct
     content_put(s, id, c);
     s->st.bodies++;
     s->st.body_bytes += c->size;
+    linger_end(s, id, c);
+    return id;
 }
 
 void batch_content_add(struct store *s, const Merlion__Body *body, uint64_t refs)
@@ -64,12 +66,12 @@ void batch_content_add(struct store *s, const Merlion__Body *body, uint64_t refs
     memcpy(c.hash.b, body->hash.data, BODY_HASH_SIZE);
     uint64_t known = batch_email_find(s, key_hash(&c.hash));
     if (!known)
-        content_new(s, body, &c);
+        known = content_new(s, body, &c);
     else if (batch_content_get(s, known, &c)) {
         c.refs += refs;
         content_put(s, known, &c);
     }
-    if (s->events.body_referenced && !s->failed)
+    if (s->events.body_referenced && !location_get(s, known, &(struct location_record){0}) && !s->failed)
         s->events.body_referenced(s->events.arg, &c.hash, s->st.time_ms, bytes_of(body->record));
 }
 
@@ -87,7 +89,7 @@ void batch_content_refs(struct store *s, uint64_t email_id, uint64_t refs)
     content_put(s, email_id, &c);
 }
 
-static void freed_note(struct store *s, const struct body_hash *hash)
+void batch_body_freed(struct store *s, const struct body_hash *hash)
 {
     if (s->freed_n == s->freed_cap) {
         s->freed_cap = s->freed_cap ? s->freed_cap * 2 : 64;
@@ -115,8 +117,9 @@ void batch_content_unref(struct store *s, uint64_t email_id, uint64_t refs)
     batch_del(s, TABLE_SUMMARY, key_u64(&k, email_id));
     s->st.bodies--;
     s->st.body_bytes -= c.size;
+    linger_begin(s, email_id, &c);
     hash_leave(s);
-    freed_note(s, &c.hash);
+    batch_body_freed(s, &c.hash);
 }
 
 void batch_body_unref(struct store *s, const struct body_hash *hash)

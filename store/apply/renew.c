@@ -9,7 +9,7 @@
  *   MODSEQ        The log index jumps, all messages count as changed, and past expunges are forgotten.
  *
  * Offline, on the only replica: this is not a command of the log. */
-#include "store/apply/state.h"
+#include "store/apply/tiering_state.h"
 
 #include <stdio.h>
 
@@ -132,6 +132,7 @@ int store_renew(struct store *s, int64_t now_s, uint32_t random)
     s->st.next_account = id_renewed(&r, s->st.next_account);
     s->st.next_mailbox = id_renewed(&r, s->st.next_mailbox);
     s->st.next_email = id_renewed(&r, s->st.next_email);
+    tiering_renew(s);
     number_put(s, RENEWED_TIME, (uint64_t)now_s);
     number_put(s, RENEWED_ACCOUNT, s->st.next_account);
     return store_batch_commit(s);

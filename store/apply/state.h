@@ -307,6 +307,7 @@ void batch_content_ref(struct store *s, uint64_t email_id);
 void batch_content_refs(struct store *s, uint64_t email_id, uint64_t refs);
 void batch_content_unref(struct store *s, uint64_t email_id, uint64_t refs);
 void batch_body_unref(struct store *s, const struct body_hash *hash);
+void batch_body_freed(struct store *s, const struct body_hash *hash); /* store_events.body_freed */
 
 /* ---- hashes.c ---- */
 /* 0: no message has this body. */

@@ -87,6 +87,8 @@ static inline bool view_whole(struct store_view *v, enum table t, bool read)
 }
 /* Reads in a view; slices are valid until it closes, but a cursor's keys only until it moves. */
 bool view_get(struct store_view *v, enum table t, struct slice key, struct slice *value_r);
+/* Fills in the location of a content record whose email_id is set (store/views/tiering.c). */
+void view_content_locate(struct store_view *v, struct store_content *c);
 
 /* Over one table; where tables lie together (place.h) over what it has under one id, where the search begins. */
 struct table_cursor {

@@ -52,6 +52,10 @@ static const char *const names[TABLE_N] = {
     [TABLE_SIEVE_DUE] = "sieve_due",
     [TABLE_HOLDER] = "holder",
     [TABLE_ATTRIBUTE] = "attribute",
+    [TABLE_TIERING] = "tiering",
+    [TABLE_PACK] = "pack",
+    [TABLE_LOCATION] = "location",
+    [TABLE_LINGER] = "linger",
 };
 
 const char *table_name(enum table t)

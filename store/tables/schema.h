@@ -108,6 +108,11 @@ enum table {
     /* store/tables/attribute_schema.h */
     TABLE_HOLDER,
     TABLE_ATTRIBUTE,
+    /* store/tables/tiering_schema.h */
+    TABLE_TIERING,
+    TABLE_PACK,
+    TABLE_LOCATION,
+    TABLE_LINGER,
     TABLE_N
 };
 const char *table_name(enum table t);

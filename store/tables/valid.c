@@ -1,6 +1,7 @@
 #include "store/tables/attribute_schema.h"
 #include "store/tables/queue_schema.h"
 #include "store/tables/sieve_schema.h"
+#include "store/tables/tiering_schema.h"
 
 /* Length of a table's key, or 0 where it varies. */
 static const uint8_t key_length[TABLE_N] = {
@@ -166,6 +167,11 @@ bool record_valid(enum table t, struct slice key, struct slice value)
     case TABLE_HOLDER:
     case TABLE_ATTRIBUTE:
         return record_attribute_valid(t, key, value);
+    case TABLE_TIERING:
+    case TABLE_PACK:
+    case TABLE_LOCATION:
+    case TABLE_LINGER:
+        return record_tiering_valid(t, key, value);
     case TABLE_N:
         return false;
     default:

@@ -434,6 +434,7 @@ int store_content_get(struct store_view *v, const struct body_hash *hash, struct
     if (!view_whole(v, TABLE_CONTENT, record_content_read(value, c_r)))
         return ERR_CORRUPT;
     c_r->email_id = id;
+    view_content_locate(v, c_r);
     return 0;
 }
 
@@ -449,6 +450,7 @@ void store_content_each(struct store_view *v, uint64_t after, bool (*each)(void 
         if (!view_whole(v, TABLE_CONTENT, record_content_read(value, &content)))
             continue;
         content.email_id = after;
+        view_content_locate(v, &content);
         if (!each(arg, &content))
             break;
     }
