@@ -127,6 +127,8 @@ bool blob_draft_more(struct blob_draft *d, uint64_t from); /* is there a piece? 
 int blob_piece_read(struct blob_log *b, const struct body_hash *hash, uint64_t from, struct bytes **piece_r);
 /* Bytes of its record in the log; 0: it is not there (yet). */
 uint64_t blob_length(struct blob_log *b, const struct body_hash *hash);
+/* The same, and its until_ms: up to two hours after the body was last stored or referenced here. */
+uint64_t blob_length_until(struct blob_log *b, const struct body_hash *hash, int64_t *until_ms_r);
 /* The octets of a piece, checked; none: it is the header. ERR_CORRUPT, ERR_PROTOCOL. */
 int blob_piece_unpack(struct slice piece, struct bytes **octets_r);
 /* The other end: checks and hashes what came, and adds it. *whole_r: that was the header, and it has ended. ERR_CORRUPT,
@@ -187,6 +189,11 @@ int blob_index_flush(struct blob_log *b);
  * segment is sparse. Own (background) thread of the caller, one at a time. */
 uint64_t blob_collect(struct blob_log *b, int64_t time_ms, bool (*is_live)(void *arg, const struct body_hash *hash),
                       void *arg);
+/* The same with tiering. is_live is false for a cold body, and such a body also goes if its until_ms is less than linger_ms
+ * ahead (store/tiering.h). */
+uint64_t blob_collect_tiered(struct blob_log *b, int64_t time_ms,
+                             bool (*is_live)(void *arg, const struct body_hash *hash), int64_t linger_ms,
+                             bool (*is_cold)(void *arg, const struct body_hash *hash), void *arg);
 /* A copy of another node's state has taken the place of ours: what was judged by the old one does not count any more.
  * Before its references are compared with the bodies here. */
 void blob_state_replaced(struct blob_log *b);

@@ -1,5 +1,6 @@
 #include "base/log.h"
 #include "store/apply/queue_state.h"
+#include "store/apply/tiering_state.h"
 
 #include <stdlib.h>
 

@@ -340,10 +340,19 @@ int blob_piece_read(struct blob_log *b, const struct body_hash *hash, uint64_t f
     return err;
 }
 
-uint64_t blob_length(struct blob_log *b, const struct body_hash *hash)
+uint64_t blob_length_until(struct blob_log *b, const struct body_hash *hash, int64_t *until_ms_r)
 {
     struct blob_row row;
-    return index_get(&b->index, hash, &row) == 0 && row.place.segment ? row.place.length : 0;
+    if (index_get(&b->index, hash, &row) != 0 || !row.place.segment)
+        return 0;
+    *until_ms_r = row.place.until_ms;
+    return row.place.length;
+}
+
+uint64_t blob_length(struct blob_log *b, const struct body_hash *hash)
+{
+    int64_t until_ms;
+    return blob_length_until(b, hash, &until_ms);
 }
 
 int blob_range_read(struct blob_log *b, const struct body_hash *hash, uint64_t from, uint64_t count,

@@ -20,16 +20,21 @@ struct collector {
     void *arg;
     int64_t time_ms; /* of the state that is_live looks at, or before */
     uint64_t state;  /* blob_log.states */
+    bool (*is_cold)(void *arg, const struct body_hash *hash); /* NULL: none is */
+    int64_t cold_until_ms;
 };
 
-static bool kept(const struct collector *c, const struct blob_place *p)
+/* The body may be dropped if its until_ms is below this time. INT64_MIN: it stays. */
+static int64_t drop_before(const struct collector *c, const struct body_hash *hash, const struct blob_place *p)
 {
-    return p->until_ms >= c->time_ms;
+    if (p->until_ms < c->time_ms)
+        return c->is_live(c->arg, hash) ? INT64_MIN : c->time_ms;
+    return c->is_cold && p->until_ms < c->cold_until_ms && c->is_cold(c->arg, hash) ? c->cold_until_ms : INT64_MIN;
 }
 
 static bool live(const struct collector *c, const struct body_hash *hash, const struct blob_place *p)
 {
-    return kept(c, p) || c->is_live(c->arg, hash);
+    return drop_before(c, hash, p) == INT64_MIN;
 }
 
 /* ---- counting ---- */
@@ -170,6 +175,7 @@ struct drop {
     const struct collector *c;
     const struct blob_place *place;
     bool kept;
+    int64_t before_ms; /* drop_before */
 };
 
 static bool row_drop(void *arg, struct blob_row *row)
@@ -178,7 +184,7 @@ static bool row_drop(void *arg, struct blob_row *row)
     if (!blob_place_eq(&row->place, d->place))
         return false;
     /* Since it was judged it may have been referred to again, or the judge's state be gone. */
-    d->kept = kept(d->c, &row->place) || atomic_load(&d->c->b->states) != d->c->state;
+    d->kept = row->place.until_ms >= d->before_ms || atomic_load(&d->c->b->states) != d->c->state;
     if (!d->kept)
         row->place = (struct blob_place){0};
     return !d->kept;
@@ -190,8 +196,8 @@ static void record_handle(struct collector *c, struct moves *m, uint32_t number,
     m->err = index_get(&c->b->index, &item->header.hash, &row);
     if (m->err || row.place.segment != number || row.place.offset != item->offset)
         return;
-    struct drop d = {c, &row.place, true};
-    if (!live(c, &item->header.hash, &row.place))
+    struct drop d = {c, &row.place, true, drop_before(c, &item->header.hash, &row.place)};
+    if (d.before_ms != INT64_MIN)
         m->err = index_update(&c->b->index, &item->header.hash, row_drop, &d);
     if (!m->err && d.kept && number >= SEGMENT_LONE)
         m->err = ERR_BUSY; /* referred to again since it was counted: a large body stays where it is */
@@ -205,8 +211,8 @@ static void lost_one(struct collector *c, const struct body_hash *hash, const st
     struct blob_row row;
     if (place->segment != number || index_get(&c->b->index, hash, &row) || !blob_place_eq(&row.place, place))
         return;
-    struct drop d = {c, place, true};
-    if (!live(c, hash, place))
+    struct drop d = {c, place, true, drop_before(c, hash, place)};
+    if (d.before_ms != INT64_MIN)
         (void)index_update(&c->b->index, hash, row_drop, &d);
     if (d.kept)
         blob_damaged(c->b, hash, place);
@@ -257,7 +263,14 @@ void blob_state_replaced(struct blob_log *b)
 uint64_t blob_collect(struct blob_log *b, int64_t time_ms, bool (*is_live)(void *arg, const struct body_hash *hash),
                       void *arg)
 {
-    struct collector c = {b, is_live, arg, time_ms, atomic_load(&b->states)};
+    return blob_collect_tiered(b, time_ms, is_live, 0, NULL, arg);
+}
+
+uint64_t blob_collect_tiered(struct blob_log *b, int64_t time_ms,
+                             bool (*is_live)(void *arg, const struct body_hash *hash), int64_t linger_ms,
+                             bool (*is_cold)(void *arg, const struct body_hash *hash), void *arg)
+{
+    struct collector c = {b, is_live, arg, time_ms, atomic_load(&b->states), is_cold, time_ms + linger_ms};
     if (atomic_load(&b->failed))
         return 0;
     bool counted = false;

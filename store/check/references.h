@@ -1,4 +1,4 @@
-/* The bodies that a metadata store refers to, read from its file without opening the store. Any thread. */
+/* The hot bodies that a metadata store refers to, read from its file without opening the store. Any thread. */
 #ifndef STORE_CHECK_REFERENCES_H
 #define STORE_CHECK_REFERENCES_H
 
