@@ -22,6 +22,21 @@ int storage_keys_get(struct storage *st, struct storage_keys *k_r, struct err_de
 /* The same, but first creates a key if the cluster has none. Blocks for a majority then. */
 int storage_keys_ensure(struct storage *st, struct storage_keys *k_r, struct err_detail *e);
 
+/* A change of the store_tiering record. It starts out with the present values. */
+struct storage_change {
+    struct store_tiering present;
+    bool enabled;
+    struct buf bucket, keys;
+    bool rewrite, claim; /* as in TieringSet (store/command.proto) */
+};
+typedef int storage_edit(void *arg, struct storage_change *change, struct err_detail *e);
+/* Calls `edit`, which may block, and commits what it has changed. Starts over if the record changed meanwhile. Blocks.
+ * ERR_VERSION before format 3. */
+int storage_change(struct storage *st, storage_edit *edit, void *arg, struct err_detail *e);
+
+/* For s3_options.canceled of other clients: true after storage_cancel. */
+const _Atomic bool *storage_canceled(struct storage *st);
+
 /* Of the requests through storage_access, since the node started. */
 const struct s3_counters *storage_counters(struct storage *st);
 /* All zero without a bucket. Makes no request. */

@@ -35,6 +35,9 @@ int storage_config_check(const struct storage_config *c, struct err_detail *e);
  * the result. c is empty, or the configuration to be changed. */
 int storage_config_update(struct storage_config *c, const json_t *args, struct err_detail *e);
 
+/* Is it fit for a prefix or an object's name? ASCII letters, digits and "._-" between single slashes; no "." or "..". */
+bool storage_path_is_valid(struct slice path);
+
 /* Do both name the same objects? Credentials, CA, region and addressing style may differ. */
 bool storage_config_same_place(const struct storage_config *a, const struct storage_config *b);
 /* Plain HTTP to a host other than this one. */

@@ -126,10 +126,15 @@ static void library_init(void)
     ENSURE(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
 }
 
-struct fetch_client *fetch_client_new(uv_loop_t *loop)
+void fetch_library_init(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, library_init);
+}
+
+struct fetch_client *fetch_client_new(uv_loop_t *loop)
+{
+    fetch_library_init();
     struct fetch_client *c = mem_zalloc(sizeof *c);
     c->multi = curl_multi_init();
     if (!c->multi)

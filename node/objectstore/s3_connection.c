@@ -1,0 +1,314 @@
+#include "node/objectstore/s3_connection.h"
+
+#include "base/clock.h"
+#include "node/objectstore/s3_response.h"
+
+#include <curl/curl.h>
+#include <inttypes.h>
+#include <openssl/err.h>
+#include <stdio.h>
+
+enum {
+    CANCEL_POLL_MS = 50,
+    CONNECT_MS = 5000,
+    IDLE_S = 30,             /* firewalls forget idle connections silently */
+    SLOWEST_BYTES_PER_MS = 64,
+    WRITE_STALL_FACTOR = 3,  /* a server may replicate and sync a whole object before it answers */
+    HEADERS_MAX = 64 * 1024,
+    BUFFER_BYTES = 256 * 1024,
+    CURL_TEXT_MAX = 160,
+};
+
+static const char *const method_names[S3_METHODS] = {"GET", "PUT", "DELETE"};
+
+struct s3_connection {
+    const struct storage_config *config;
+    const struct s3_options *options;
+    const _Atomic bool *canceled;
+    CURLM *multi; /* keeps the connection between requests */
+    CURL *easy;
+
+    /* Of the present request. */
+    struct s3_response response;
+    struct curl_slist *headers;
+    size_t header_bytes;
+    bool head_complete;
+    const char *rejected_option;
+    char curl_error[CURL_ERROR_SIZE];
+};
+
+/* An option that libcurl does not take, such as a restriction, must never be ignored. */
+#define SET(c, option, value) option_check(c, #option, curl_easy_setopt((c)->easy, option, value))
+
+static void option_check(struct s3_connection *c, const char *option, CURLcode result)
+{
+    if (result != CURLE_OK)
+        c->rejected_option = option;
+}
+
+static curl_off_t info_get(const struct s3_connection *c, CURLINFO what)
+{
+    curl_off_t value = 0;
+    curl_easy_getinfo(c->easy, what, &value);
+    return value;
+}
+
+/* ---- libcurl's callbacks ---- */
+
+/* Valid until the next call. */
+static const char *header_get(const struct s3_connection *c, const char *name)
+{
+    struct curl_header *header;
+    return curl_easy_header(c->easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value : NULL;
+}
+
+static bool head_check(struct s3_connection *c, long status)
+{
+    uint64_t length;
+    const bool has_length = slice_u64(slice_str(header_get(c, "Content-Length")), INT64_MAX, &length) == 0;
+    const bool chunked = header_get(c, "Transfer-Encoding") != NULL;
+    c->head_complete = true;
+    return s3_response_head(&c->response, status, has_length && !chunked ? (int64_t)length : -1,
+                            header_get(c, "Content-Range"), chunked);
+}
+
+static size_t header_received(const char *line, size_t size, size_t n, void *arg)
+{
+    struct s3_connection *c = arg;
+    long status = 0;
+    (void)size; /* always 1 */
+    c->header_bytes += n;
+    if (c->header_bytes > HEADERS_MAX) {
+        c->response.error = err_set(&c->response.why, ERR_PROTOCOL, "the response headers are too long");
+        return 0;
+    }
+    curl_easy_getinfo(c->easy, CURLINFO_RESPONSE_CODE, &status);
+    const bool is_end = status >= 200 && n > 0 && (line[0] == '\r' || line[0] == '\n');
+    return !is_end || c->head_complete || head_check(c, status) ? n : 0;
+}
+
+static size_t body_received(const char *data, size_t size, size_t n, void *arg)
+{
+    struct s3_connection *c = arg;
+    (void)size;
+    return c->head_complete && s3_response_body(&c->response, slice_make(data, n)) ? n : 0;
+}
+
+/* ---- the request ---- */
+
+static void header_add(struct s3_connection *c, const char *name, const char *value)
+{
+    struct buf line = {0};
+    buf_printf(&line, "%s:%s%s%c", name, *value ? " " : "", value, 0);
+    c->headers = curl_slist_append(c->headers, (const char *)buf_slice(&line).p);
+    if (!c->headers)
+        mem_lacking(0);
+    buf_close(&line);
+}
+
+static void headers_make(struct s3_connection *c, const struct s3_request *r, const char *host, const char *path)
+{
+    char date[SIGV4_DATE_SIZE];
+    char range[64];
+    struct buf authorization = {0};
+    sigv4_date(clock_wall_ms(), date);
+    const struct sigv4_header signed_headers[] = {
+        {"host", host}, {"x-amz-content-sha256", r->content_hash}, {"x-amz-date", date}};
+    const struct sigv4_request request = {.method = method_names[r->method],
+                                          .path = path,
+                                          .headers = signed_headers,
+                                          .header_n = sizeof signed_headers / sizeof *signed_headers,
+                                          .content_hash = r->content_hash,
+                                          .date = date,
+                                          .region = c->config->region,
+                                          .access_key = c->config->access_key,
+                                          .secret_key = c->config->secret_key};
+    sigv4_authorization(&request, &authorization);
+    buf_append_byte(&authorization, 0);
+    for (size_t i = 0; i < request.header_n; i++)
+        header_add(c, signed_headers[i].name, signed_headers[i].value);
+    header_add(c, "Authorization", (const char *)buf_slice(&authorization).p);
+    buf_close(&authorization);
+    if (r->method == S3_PUT) {
+        header_add(c, "Content-Type", "application/octet-stream");
+        header_add(c, "Expect", ""); /* do not wait for 100 Continue */
+    } else if (r->method == S3_GET && r->count != BUCKET_ALL) {
+        snprintf(range, sizeof range, "bytes=%" PRIu64 "-%" PRIu64, r->from, r->from + r->count - 1);
+        header_add(c, "Range", range);
+    } else if (r->method == S3_GET && r->from > 0) {
+        snprintf(range, sizeof range, "bytes=%" PRIu64 "-", r->from);
+        header_add(c, "Range", range);
+    }
+}
+
+/* Bucket, prefix and name have no character that needs percent-encoding. */
+static void request_configure(struct s3_connection *c, const struct s3_request *r)
+{
+    const struct storage_config *config = c->config;
+    const char *authority = strstr(config->endpoint, "://") + 3;
+    char host[2 * STORAGE_TEXT_SIZE];
+    struct buf url = {0};
+    snprintf(host, sizeof host, "%s%s%s", config->virtual_host ? config->bucket : "", config->virtual_host ? "." : "",
+             authority);
+    buf_printf(&url, "%.*s%s", (int)(authority - config->endpoint), config->endpoint, host);
+    const size_t path_at = buf_len(&url);
+    if (!config->virtual_host)
+        buf_printf(&url, "/%s", config->bucket);
+    buf_printf(&url, "/%s%s%s%c", config->prefix, config->prefix[0] ? "/" : "", r->name, 0);
+    headers_make(c, r, host, (const char *)buf_slice(&url).p + path_at);
+    SET(c, CURLOPT_URL, (const char *)buf_slice(&url).p);
+    buf_close(&url);
+    SET(c, CURLOPT_HTTPHEADER, c->headers);
+    SET(c, CURLOPT_CUSTOMREQUEST, method_names[r->method]);
+    if (r->method == S3_PUT) {
+        SET(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->content.n);
+        SET(c, CURLOPT_POSTFIELDS, r->content.n ? (const char *)r->content.p : "");
+    }
+}
+
+static void connection_configure(struct s3_connection *c)
+{
+    SET(c, CURLOPT_ERRORBUFFER, c->curl_error);
+    SET(c, CURLOPT_NOSIGNAL, 1L);
+    SET(c, CURLOPT_QUICK_EXIT, 1L); /* an aborted request does not wait for its DNS lookup */
+    SET(c, CURLOPT_PROTOCOLS_STR, "http,https");
+    SET(c, CURLOPT_FOLLOWLOCATION, 0L);
+    SET(c, CURLOPT_PROXY, "");
+    SET(c, CURLOPT_NETRC, (long)CURL_NETRC_IGNORED);
+    SET(c, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    SET(c, CURLOPT_PATH_AS_IS, 1L);
+    SET(c, CURLOPT_USERAGENT, "merlion");
+    SET(c, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
+    SET(c, CURLOPT_MAXAGE_CONN, (long)IDLE_S);
+    SET(c, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES);
+    SET(c, CURLOPT_UPLOAD_BUFFERSIZE, (long)BUFFER_BYTES);
+    SET(c, CURLOPT_HEADERFUNCTION, header_received);
+    SET(c, CURLOPT_HEADERDATA, c);
+    SET(c, CURLOPT_WRITEFUNCTION, body_received);
+    SET(c, CURLOPT_WRITEDATA, c);
+    SET(c, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+    SET(c, CURLOPT_SSL_VERIFYPEER, 1L);
+    SET(c, CURLOPT_SSL_VERIFYHOST, 2L);
+    if (c->config->ca) {
+        struct curl_blob ca = {.data = c->config->ca, .len = strlen(c->config->ca), .flags = CURL_BLOB_NOCOPY};
+        SET(c, CURLOPT_CAINFO, (const char *)NULL);
+        SET(c, CURLOPT_CAPATH, (const char *)NULL);
+        SET(c, CURLOPT_CAINFO_BLOB, &ca);
+    }
+}
+
+/* ---- the transfer ---- */
+
+static int curl_failure(const struct s3_connection *c, CURLcode result, bool *retry_r, struct err_detail *e)
+{
+    struct buf text = {0};
+    long cause = 0;
+    curl_easy_getinfo(c->easy, CURLINFO_OS_ERRNO, &cause);
+    if (result == CURLE_COULDNT_CONNECT && cause)
+        buf_printf(&text, "cannot connect: %s", strerror((int)cause));
+    else if (result == CURLE_UNSUPPORTED_PROTOCOL || result == CURLE_WEIRD_SERVER_REPLY)
+        buf_append_str(&text, "the response is not HTTP");
+    else
+        s3_text_append(slice_str(c->curl_error[0] ? c->curl_error : curl_easy_strerror(result)), CURL_TEXT_MAX, &text);
+    err_set(e, ERR_UNAVAILABLE, "%.*s", (int)buf_len(&text), (const char *)buf_slice(&text).p);
+    buf_close(&text);
+    *retry_r = result == CURLE_COULDNT_CONNECT || result == CURLE_SEND_ERROR || result == CURLE_RECV_ERROR ||
+               result == CURLE_GOT_NOTHING || result == CURLE_PARTIAL_FILE || result == CURLE_SSL_CONNECT_ERROR;
+    return ERR_UNAVAILABLE;
+}
+
+/* Returns 0 with libcurl's result when the transfer has ended. Besides stalls, a trickle of bytes ends it. */
+static int transfer(struct s3_connection *c, int64_t stall_ms, CURLcode *result_r, struct err_detail *e)
+{
+    const int64_t began_ms = clock_steady_ms();
+    int64_t progress_ms = began_ms;
+    curl_off_t moved = 0;
+    while (!*c->canceled && !(c->options->canceled && *c->options->canceled)) {
+        int count;
+        if (curl_multi_perform(c->multi, &count) != CURLM_OK)
+            return err_set(e, ERR_UNAVAILABLE, "libcurl cannot run the request");
+        const CURLMsg *ended = curl_multi_info_read(c->multi, &count);
+        if (ended) {
+            *result_r = ended->data.result;
+            return 0;
+        }
+        const int64_t now_ms = clock_steady_ms();
+        const curl_off_t total = info_get(c, CURLINFO_SIZE_UPLOAD_T) + info_get(c, CURLINFO_SIZE_DOWNLOAD_T);
+        if (total != moved)
+            progress_ms = now_ms;
+        moved = total;
+        if (now_ms - progress_ms > stall_ms)
+            return err_set(e, ERR_UNAVAILABLE, "timed out waiting for the server");
+        if (now_ms - began_ms > 2 * stall_ms + moved / SLOWEST_BYTES_PER_MS)
+            return err_set(e, ERR_UNAVAILABLE, "timed out: the transfer is too slow");
+        curl_multi_poll(c->multi, NULL, 0, CANCEL_POLL_MS, NULL);
+    }
+    return err_set(e, ERR_CANCELED, "the request was canceled");
+}
+
+static int exchange(struct s3_connection *c, struct s3_request *r, struct err_detail *e)
+{
+    const struct s3_response *response = &c->response;
+    CURLcode result = CURLE_OK;
+    if (c->rejected_option)
+        return err_set(e, ERR_UNAVAILABLE, "libcurl rejects %s", c->rejected_option);
+    if (curl_multi_add_handle(c->multi, c->easy) != CURLM_OK)
+        return err_set(e, ERR_UNAVAILABLE, "libcurl cannot start the request");
+    const int rc = transfer(c, (int64_t)c->options->stall_ms * (r->method == S3_GET ? 1 : WRITE_STALL_FACTOR), &result, e);
+    curl_multi_remove_handle(c->multi, c->easy);
+    if (rc)
+        return rc;
+    /* A server that refuses an upload may close the connection while the upload is still being sent. */
+    if (result != CURLE_OK && !response->error && !response->satisfied && response->status < 300)
+        return curl_failure(c, result, &r->retry, e);
+    return s3_response_end(&c->response, &r->data, &r->retry, e);
+}
+
+int s3_connection_run(struct s3_connection *c, struct s3_request *r, struct err_detail *e)
+{
+    struct s3_counters *counters = c->options->counters;
+    c->response = (struct s3_response){.method = r->method, .from = r->from, .count = r->count};
+    c->header_bytes = 0;
+    c->head_complete = false;
+    c->curl_error[0] = 0;
+    r->retry = false;
+    connection_configure(c);
+    request_configure(c, r);
+
+    const int rc = exchange(c, r, e);
+    counters->requests[r->method]++;
+    counters->errors[r->method] += rc && rc != ERR_NOTFOUND && rc != ERR_CANCELED;
+    counters->sent_bytes += (uint64_t)info_get(c, CURLINFO_SIZE_UPLOAD_T);
+    counters->received_bytes += (uint64_t)info_get(c, CURLINFO_SIZE_DOWNLOAD_T);
+    counters->ranges_ignored += rc == 0 && c->response.range_ignored;
+
+    curl_easy_reset(c->easy);
+    curl_slist_free_all(c->headers);
+    c->headers = NULL;
+    s3_response_close(&c->response);
+    ERR_clear_error(); /* the thread's other users of OpenSSL read the same queue */
+    return rc;
+}
+
+struct s3_connection *s3_connection_new(const struct storage_config *config, const struct s3_options *o,
+                                        const _Atomic bool *canceled)
+{
+    struct s3_connection *c = mem_zalloc(sizeof *c);
+    c->config = config;
+    c->options = o;
+    c->canceled = canceled;
+    c->multi = curl_multi_init();
+    c->easy = curl_easy_init();
+    if (!c->multi || !c->easy)
+        mem_lacking(0);
+    return c;
+}
+
+void s3_connection_free(struct s3_connection **c)
+{
+    curl_easy_cleanup((*c)->easy);
+    curl_multi_cleanup((*c)->multi);
+    ERR_clear_error();
+    mem_free(*c);
+    *c = NULL;
+}

@@ -1,0 +1,223 @@
+#include "node/objectstore/s3_response.h"
+
+enum {
+    TEXT_MAX = 16 * 1024,
+    CODE_MAX = 48,
+    MESSAGE_MAX = 140,
+    FIRST_CAPACITY_MAX = 80 << 20, /* a whole pack; more is allocated only as it arrives */
+    UNKNOWN_CAPACITY = 64 * 1024,
+};
+
+static bool refuse(struct s3_response *r, const char *why)
+{
+    r->error = err_set(&r->why, ERR_PROTOCOL, "%s", why);
+    return false;
+}
+
+static bool has_data(const struct s3_response *r)
+{
+    return r->method == S3_GET && (r->status == 200 || r->status == 206);
+}
+
+/* ---- the head ---- */
+
+static bool number_take(struct slice *text, uint8_t end, uint64_t *number_r)
+{
+    const struct slice digits = slice_first(*text, slice_find(*text, end));
+    *text = slice_from(*text, digits.n + 1);
+    return slice_u64(digits, INT64_MAX, number_r) == 0;
+}
+
+/* RFC 9110 section 14.4: "bytes FIRST-LAST/SIZE", where SIZE may be "*". Some servers send it with status 200. */
+static bool range_check(struct s3_response *r, int64_t length, struct slice text)
+{
+    uint64_t first;
+    uint64_t last;
+    uint64_t size;
+    if (!slice_ieq(slice_word(&text), SLICE_LITERAL("bytes")))
+        return refuse(r, "the response has a malformed Content-Range");
+    text = slice_trim(text);
+    if (!number_take(&text, '-', &first) || !number_take(&text, '/', &last) || last < first)
+        return refuse(r, "the response has a malformed Content-Range");
+    r->expected = last - first + 1;
+    const bool reaches_end = slice_u64(text, INT64_MAX, &size) == 0 && size == last + 1;
+    if (first == r->from && reaches_end && r->count != BUCKET_ALL && r->expected < r->count)
+        return refuse(r, "the object is shorter than expected");
+    if (first != r->from || (r->count == BUCKET_ALL ? !reaches_end : r->expected != r->count))
+        return refuse(r, "the server sent a different range than was requested");
+    return length < 0 || (uint64_t)length == r->expected || refuse(r, "Content-Length contradicts Content-Range");
+}
+
+static bool whole_check(struct s3_response *r, int64_t length, bool chunked)
+{
+    r->skip = r->from;
+    r->expected = r->count;
+    r->range_ignored = r->from > 0 || (r->count != BUCKET_ALL && length >= 0 && (uint64_t)length > r->count);
+    if (length < 0) /* without framing, a broken connection would look like the end of the object */
+        return r->count != BUCKET_ALL || chunked || refuse(r, "the response has no length");
+    if ((uint64_t)length < r->from || (r->count != BUCKET_ALL && (uint64_t)length - r->from < r->count))
+        return refuse(r, "the object is shorter than expected");
+    if (r->count == BUCKET_ALL)
+        r->expected = (uint64_t)length - r->from;
+    return true;
+}
+
+bool s3_response_head(struct s3_response *r, long status, int64_t length, const char *content_range,
+                      bool chunked)
+{
+    r->status = status;
+    if (!has_data(r))
+        return true;
+    if (status == 206 && !content_range)
+        return refuse(r, "a partial response has no Content-Range");
+    if (content_range ? !range_check(r, length, slice_str(content_range)) : !whole_check(r, length, chunked))
+        return false;
+    if (r->expected == BUCKET_ALL)
+        r->data = bytes_new(UNKNOWN_CAPACITY);
+    else if (r->expected <= S3_READ_MAX)
+        r->data = bytes_new(r->expected < FIRST_CAPACITY_MAX ? r->expected : FIRST_CAPACITY_MAX);
+    return r->data || refuse(r, "the object is too large");
+}
+
+/* ---- the body ---- */
+
+static void data_append(struct s3_response *r, struct slice piece)
+{
+    const uint64_t needed = r->received + piece.n;
+    if (needed > r->data->n) {
+        const uint64_t capacity = 2 * needed < r->expected ? 2 * needed : r->expected;
+        r->data = mem_realloc(r->data, sizeof *r->data + capacity);
+        r->data->n = capacity;
+    }
+    if (piece.n)
+        memcpy(r->data->p + r->received, piece.p, piece.n);
+    r->received = needed;
+}
+
+bool s3_response_body(struct s3_response *r, struct slice piece)
+{
+    if (!has_data(r)) {
+        buf_append_slice(&r->text, slice_first(piece, TEXT_MAX - buf_len(&r->text)));
+        r->satisfied = buf_len(&r->text) == TEXT_MAX;
+        return !r->satisfied;
+    }
+    const size_t skipped = slice_first(piece, r->skip).n;
+    r->skip -= skipped;
+    piece = slice_from(piece, skipped);
+    if (piece.n > S3_READ_MAX - r->received)
+        return refuse(r, "the object is too large");
+    r->satisfied = piece.n > r->expected - r->received;
+    if (r->satisfied && r->status == 206)
+        return refuse(r, "the response is longer than its Content-Range");
+    data_append(r, slice_first(piece, r->expected - r->received));
+    return !r->satisfied;
+}
+
+/* ---- errors ---- */
+
+void s3_text_append(struct slice text, size_t max, struct buf *out)
+{
+    for (size_t i = 0; i < text.n && i < max; i++) {
+        const uint8_t c = text.p[i];
+        buf_append_byte(out, c > '~' ? '?' : c < ' ' ? ' ' : c);
+    }
+}
+
+/* The text of the first element with this start tag; empty if there is none. */
+static struct slice element(const struct s3_response *r, const char *tag)
+{
+    const struct slice xml = buf_slice(&r->text);
+    const uint8_t *at = xml.n ? memmem(xml.p, xml.n, tag, strlen(tag)) : NULL;
+    if (!at)
+        return (struct slice){0};
+    const struct slice rest = slice_from(xml, (size_t)(at - xml.p) + strlen(tag));
+    return slice_first(rest, slice_find(rest, '<'));
+}
+
+struct verdict {
+    long status;      /* 0: any */
+    const char *code; /* NULL: any */
+    int error;
+    bool retry;
+    const char *meaning;
+};
+
+/* The first match counts. Only NoSuchKey proves that an object is missing: any web server or proxy answers 404. */
+static const struct verdict verdicts[] = {
+    {404, "NoSuchKey", ERR_NOTFOUND, false, "the object does not exist"},
+    {0, "NoSuchBucket", ERR_DENIED, false, "the bucket does not exist"},
+    {0, "InvalidBucketName", ERR_DENIED, false, "the bucket's name is invalid"},
+    {0, "InvalidAccessKeyId", ERR_DENIED, false, "the access key is unknown"},
+    {0, "SignatureDoesNotMatch", ERR_DENIED, false, "the secret key is wrong, or a proxy changes the Host header"},
+    {0, "AuthorizationHeaderMalformed", ERR_DENIED, false, "the region is wrong"},
+    {0, "RequestTimeTooSkewed", ERR_DENIED, false, "this node's clock differs from the server's"},
+    {0, "InvalidObjectState", ERR_DENIED, false, "the object was moved to an archive storage class"},
+    {0, "SlowDown", ERR_UNAVAILABLE, true, "the server is overloaded"},
+    {0, "RequestTimeout", ERR_UNAVAILABLE, true, "the server timed out"},
+    {0, "OperationAborted", ERR_UNAVAILABLE, true, "the server aborted the request"},
+    {0, "IncompleteBody", ERR_UNAVAILABLE, true, "the upload was cut off"},
+    {0, "XAmzContentSHA256Mismatch", ERR_UNAVAILABLE, true, "the upload was damaged on its way"},
+    {401, NULL, ERR_DENIED, false, "access is denied"},
+    {403, NULL, ERR_DENIED, false, "access is denied"},
+    {404, NULL, ERR_DENIED, false, "the endpoint does not serve this bucket"},
+    {408, NULL, ERR_UNAVAILABLE, true, "the server timed out"},
+    {413, NULL, ERR_PROTOCOL, false, "the server or a proxy limits the size of uploads"},
+    {416, NULL, ERR_PROTOCOL, false, "the object is shorter than expected"},
+    {429, NULL, ERR_UNAVAILABLE, true, "the server is overloaded"},
+    {501, NULL, ERR_PROTOCOL, false, "the server does not support the request"},
+    {507, NULL, ERR_UNAVAILABLE, false, "the server is full"},
+};
+
+static struct verdict verdict_of(long status, struct slice code)
+{
+    for (const struct verdict *v = verdicts; v < verdicts + sizeof verdicts / sizeof *verdicts; v++)
+        if ((!v->status || v->status == status) && (!v->code || slice_eq(code, slice_str(v->code))))
+            return *v;
+    if (status >= 300 && status < 400)
+        return (struct verdict){.error = ERR_DENIED,
+                                .meaning = "redirects are not followed; check the endpoint and the region"};
+    if (status >= 500 || (status == 200 && code.n))
+        return (struct verdict){.error = ERR_UNAVAILABLE, .retry = true, .meaning = "the server failed"};
+    return (struct verdict){.error = ERR_PROTOCOL, .meaning = "unexpected response"};
+}
+
+static int status_error(const struct s3_response *r, bool *retry_r, struct err_detail *e)
+{
+    const struct slice code = element(r, "<Code>");
+    const struct slice message = element(r, "<Message>");
+    const struct verdict v = verdict_of(r->status, code);
+    struct buf said = {0};
+    buf_append_str(&said, code.n ? " " : "");
+    s3_text_append(code, CODE_MAX, &said);
+    buf_append_str(&said, message.n ? ": " : "");
+    s3_text_append(message, MESSAGE_MAX, &said);
+    buf_append_byte(&said, 0);
+    err_set(e, v.error, "%s (HTTP %ld%s)", v.meaning, r->status, (const char *)buf_slice(&said).p);
+    buf_close(&said);
+    *retry_r = v.retry;
+    return v.error;
+}
+
+int s3_response_end(struct s3_response *r, struct bytes **data_r, bool *retry_r, struct err_detail *e)
+{
+    *retry_r = false;
+    if (r->error)
+        return err_set(e, r->error, "%s", r->why.text);
+    if (!has_data(r)) {
+        const bool done = r->method != S3_GET && r->status >= 200 && r->status <= 204 && !element(r, "<Code>").n;
+        const int rc = done ? 0 : status_error(r, retry_r, e);
+        return rc == ERR_NOTFOUND && r->method == S3_PUT ? ERR_PROTOCOL : rc;
+    }
+    if (r->skip || (r->expected != BUCKET_ALL && r->received != r->expected))
+        return err_set(e, ERR_PROTOCOL, "the object is shorter than expected");
+    r->data->n = r->received;
+    *data_r = r->data;
+    r->data = NULL;
+    return 0;
+}
+
+void s3_response_close(struct s3_response *r)
+{
+    bytes_unref(&r->data);
+    buf_close(&r->text);
+}
