@@ -299,6 +299,7 @@ static const struct backend_mailbox_ops mailbox_ops = {
     .memory_end = backend_memory_end,
     .body_here = backend_body_here,
     .texts = backend_texts,
+    .cold_grams = backend_cold_grams,
     .attached = backend_attached,
     .recall = backend_recall,
     .remember = backend_remember,

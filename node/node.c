@@ -48,6 +48,8 @@
 #include "node/maintenance/check.h"
 #include "node/maintenance/chores.h"
 #include "node/maintenance/domain_meter.h"
+#include "node/search/cold/cold_index.h"
+#include "node/search/cold/cold_index_sync.h"
 #include "node/search/converter.h"
 #include "node/search/indexer.h"
 #include "node/maintenance/janitor.h"
@@ -111,6 +113,7 @@ struct node {
     struct janitor *janitor;
     struct indexer *indexer;
     struct converter *converter;
+    struct cold_index_sync *cold_index_sync;
     struct chores *chores;
     struct activity_writer *activity;
     struct checker *checker;
@@ -342,6 +345,7 @@ static void node_end(struct node *n)
     uv_close((uv_handle_t *)&n->check, NULL);
     for (size_t i = 0; i < sizeof n->signals / sizeof n->signals[0]; i++)
         uv_close((uv_handle_t *)&n->signals[i], NULL);
+    converter_stop(&n->converter); /* it reads from the bucket */
     oidc_service_stop(n->services.oidc);
     ldap_service_stop(n->services.ldap);
     compute_free(&n->services.behind); /* it asks replication for secrets */
@@ -349,7 +353,6 @@ static void node_end(struct node *n)
     replication_end(n);
     janitor_stop(&n->janitor);
     indexer_stop(&n->indexer);
-    converter_stop(&n->converter);
     checker_stop(&n->checker);
     trace_stop(n->services.trace);
     hashing_free(&n->services.hashing);
@@ -484,6 +487,7 @@ static void check(uv_timer_t *t)
         debts_tick(n->services.limits, TELL_LIMITS, tell, n);
         rides_tick(&n->services.rides, now.voters_reachable < now.voters, clock_steady_ms());
         questions_tick(n->questions);
+        cold_index_sync_tick(n->cold_index_sync);
         if (logins_expiry_due(&n->services))
             sessions_recheck(n->workers, &n->services);
         if (now.dead_n > 0 && n->services.queue) /* their leases are void */
@@ -741,6 +745,7 @@ static int workers_open(struct node *n)
     n->replicas = replicas_new(&n->services, &n->loop, n->metrics);
     n->questions = questions_new(&n->services, &n->loop.queue);
     sessions_answer(n->workers, n->questions);
+    n->cold_index_sync = cold_index_sync_new(&n->services, n->questions);
     questions_answerer_set(n->questions, QUESTION_CHAINS, chains_asked, n);
     questions_answerer_set(n->questions, QUESTION_TOPOLOGY, topology_asked, n);
     n->directory_sync = directory_sync_new(&n->services, n->metrics);
@@ -891,6 +896,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     http_server_open(n);
     if ((r = data_open(n, e)) || (r = services_open(n, e)) || (r = workers_open(n)) || (r = http_start(n, e)))
         return r;
+    n->services.cold_index = cold_index_open(&n->services, c->data, c->disk_reserve, n->metrics);
     n->services.given_up = replication_given_up(c->data);
     if (n->services.given_up)
         fenced_start(n);
@@ -942,9 +948,11 @@ void node_free(struct node **np)
     *np = NULL;
     loop_close(&n->loop);
     questions_free(&n->questions);
+    cold_index_sync_free(&n->cold_index_sync);
     trace_free(&n->services.trace);
     texts_close(&n->services.texts);
     attached_close(&n->services.attached);
+    cold_index_close(&n->services.cold_index);
     jobs_free(&n->jobs);
     imports_free(&n->imports);
     replicas_free(&n->replicas);

@@ -142,12 +142,13 @@ struct backend_view {
 
 /* ---- operations ---- */
 
-/* Reads octets of a body. Status 0; ERR_UNAVAILABLE (no peer that has it is reachable now), ERR_NOTFOUND (no longer
- * referenced). How a session reads one: protocol/body.h. */
+/* Reads octets of a body. Status 0; ERR_UNAVAILABLE (neither a peer that has it nor the bucket answers now), ERR_NOTFOUND
+ * (no longer referenced). How a session reads one: protocol/body.h. */
 struct backend_body {
     struct backend_op op;
     struct body_hash hash;
     uint64_t from, count; /* wanted; at least one octet */
+    bool no_bucket;       /* fail instead of reading from the bucket */
     /* Result: those from `from` on: at least one, unless the body ends there; maybe fewer than were wanted, maybe more. */
     struct slice octets;
     struct bytes *body; /* result: holds them. The session unrefs */
@@ -220,6 +221,8 @@ struct backend_mailbox_ops {
      * next, maybe with some before it. NULL: none from there on. On the compute pool, as it may wait for the disk. The
      * entries lie in what is returned, a reference. The member may be NULL: no index. */
     struct bytes *(*texts)(struct backend *b, uint64_t mailbox, uint32_t uid, struct slice *entries_r);
+    /* The index entry of a cold message, in whichever mailbox: a reference, or NULL. On the compute pool. The member may be NULL. */
+    struct bytes *(*cold_grams)(struct backend *b, const struct body_hash *hash);
     /* What the attachments of a message say, as UTF-8, and its grams (protocol/mime/grams.h); both lie in what is returned, a reference.
      * NULL: nothing, as far as this node knows. On the compute pool. The member may be NULL; asked only with backend.attached. */
     struct bytes *(*attached)(struct backend *b, const struct body_hash *hash, struct slice *bits_r,

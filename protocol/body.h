@@ -27,7 +27,8 @@ struct body_reader {
     bool asking, wanted;
     bool
         alone; /* may be set after the opening: nothing is asked for ahead, so it can be closed whenever ready was called */
-    int status; /* of the last read: not 0, and nothing more comes */
+    bool no_bucket; /* may be set after the opening: as in backend_body */
+    int status;     /* of the last read: not 0, and nothing more comes */
 };
 /* ready: there is what body_reader_at did not have, or a status. From the loop; not after the session is closed. */
 void body_reader_open(struct body_reader *r, struct session *s, const struct body_hash *hash,

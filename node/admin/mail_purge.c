@@ -406,7 +406,7 @@ static void purge_continue(struct purge *p)
     mail_scan_progress(p->call, &p->scan, "messages examined", &p->reported_ms);
     if (p->status == 0 && !p->scan.done && p->in_flight < IN_FLIGHT_MAX) {
         p->is_scanning = true;
-        compute_submit(p->scan.services->behind, &p->job);
+        mail_scan_submit(&p->scan, &p->job);
     } else if (p->in_flight == 0) {
         purge_end(p);
     }

@@ -4,8 +4,8 @@
 
 #include "base/clock.h"
 #include "node/admin/access_walk.h"
-#include "node/admin/body_range.h"
 #include "node/admin/expiry_rules.h"
+#include "node/search/cold/cold_index.h"
 #include "node/search/texts/attached.h"
 #include "node/search/texts/texts.h"
 #include "protocol/mime/summary.h"
@@ -281,6 +281,21 @@ static void attachments_search(struct mail_scan *s, const struct mail_hit *h)
     bytes_unref(&file);
 }
 
+static bool is_ruled_out(const struct mail_scan *s, const struct grams_entry *e)
+{
+    return !grams_may_have(e->header, &s->grams) && !grams_may_have(e->rest, &s->grams);
+}
+
+static bool cold_is_ruled_out(const struct mail_scan *s, const struct mail_hit *h)
+{
+    struct grams_entry entry;
+    struct bytes *stored = cold_index_get(s->services->cold_index, &h->hash, COLD_GRAMS);
+    struct slice in = bytes_slice(stored);
+    bool ruled_out = grams_entry_read(&in, &entry) && is_ruled_out(s, &entry);
+    bytes_unref(&stored);
+    return ruled_out;
+}
+
 /* Leaves s->text NULL if the body need not be read. */
 static void text_begin(struct mail_scan *s, const struct mail_hit *h)
 {
@@ -290,7 +305,7 @@ static void text_begin(struct mail_scan *s, const struct mail_hit *h)
     text_match_begin(&term->match, term->keys);
     if (!is_indexed || entry.attachments)
         attachments_search(s, h);
-    if (is_indexed && !grams_may_have(entry.header, &s->grams) && !grams_may_have(entry.rest, &s->grams))
+    if ((is_indexed && is_ruled_out(s, &entry)) || cold_is_ruled_out(s, h))
         return;
     if (term->match.missing && mime_summary_check(h->summary) == 0)
         s->text = text_scan_new(h->size, h->summary, &(struct text_wanted){.all = &term->match});
@@ -301,18 +316,18 @@ static int text_continue(struct mail_scan *s, const struct mail_hit *h)
 {
     uint64_t at, end;
     struct slice bytes;
-    if (!text_scan_next(s->text, BODY_PIECE)) {
+    if (s->range_read.state == BODY_RANGE_IDLE && !text_scan_next(s->text, BODY_PIECE)) {
         text_scan_free(&s->text);
         return 0;
     }
     if (!text_scan_wants(s->text, &at, &end))
         return 0;
     bytes_unref(&s->body);
-    int rc = body_range_read(s->services, &h->hash, at, end - at < BODY_PIECE ? (size_t)(end - at) : BODY_PIECE,
-                             &s->body, &bytes);
+    int rc = body_range_read(&s->range_read, s->services, &h->hash, at,
+                             end - at < BODY_PIECE ? (size_t)(end - at) : BODY_PIECE, &s->body, &bytes);
     if (rc == 0)
         text_scan_give(s->text, at, bytes);
-    else
+    else if (rc != ERR_BUSY)
         text_scan_free(&s->text);
     s->unreadable += rc == ERR_NOTFOUND;
     return rc == ERR_NOTFOUND ? 0 : rc;
@@ -355,7 +370,12 @@ int mail_scan_step(struct mail_scan *s)
         s->hit_n = s->kept_n;
         s->done = s->walk_done;
     }
-    return rc;
+    return s->range_read.state == BODY_RANGE_WANTED ? 0 : rc;
+}
+
+void mail_scan_submit(struct mail_scan *s, struct compute_job *job)
+{
+    body_range_submit(&s->range_read, s->services, job);
 }
 
 void mail_scan_close(struct mail_scan *s)
@@ -363,6 +383,7 @@ void mail_scan_close(struct mail_scan *s)
     text_scan_free(&s->text);
     bytes_unref(&s->body);
     bytes_unref(&s->index_block);
+    body_range_close(&s->range_read);
     mail_query_close(&s->query);
     arena_close(&s->arena);
     mem_free(s->mailboxes.id);

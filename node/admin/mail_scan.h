@@ -3,6 +3,7 @@
 #ifndef NODE_ADMIN_MAIL_SCAN_H
 #define NODE_ADMIN_MAIL_SCAN_H
 
+#include "node/admin/body_range.h"
 #include "node/admin/mail_query.h"
 #include "node/admin/principal.h"
 #include "node/runtime/services.h"
@@ -65,11 +66,13 @@ struct mail_scan {
     struct slice index_entries;
     uint64_t index_mailbox;
     struct text_scan *text;
+    struct body_range range_read;
 };
 
-/* Opens at most one view. Blocks on the disk, and on a peer for a body that this node lacks. Returns 0 or an error that ends the
- * scan. */
+/* Opens at most one view. Blocks on the disk. Returns 0 or an error that ends the scan. */
 int mail_scan_step(struct mail_scan *s);
+/* On the main loop: submits the job that runs the next step, after fetching a body that the last step lacked. */
+void mail_scan_submit(struct mail_scan *s, struct compute_job *job);
 void mail_scan_close(struct mail_scan *s);
 
 #endif

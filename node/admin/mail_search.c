@@ -95,7 +95,7 @@ static void step_done(struct task *t)
         search_free(s);
     } else {
         mail_scan_progress(s->call, &s->scan, "messages searched", &s->reported_ms);
-        compute_submit(s->scan.services->behind, &s->job);
+        mail_scan_submit(&s->scan, &s->job);
     }
 }
 

@@ -6,6 +6,7 @@
 #include "node/admin/access.h"
 #include "node/directory/directory.h"
 #include "node/domain/report_scan.h"
+#include "node/runtime/body_source.h"
 
 #include <stdio.h>
 
@@ -114,8 +115,14 @@ static void body_fetched(struct task *t)
     if (r->fetch.status == 0 && !r->fetch.part)
         r->scan.fetched = bytes_ref(r->fetch.body);
     bytes_unref(&r->fetch.body);
-    if (is_still_wanted(r))
-        compute_submit(r->scan.services->behind, &r->job);
+    if (!is_still_wanted(r))
+        return;
+    if (r->fetch.status && body_is_cold(r->scan.services, &r->fetch.hash)) {
+        admin_fail(r->call, ERR_UNAVAILABLE, "see: mailctl storage status", "cannot read a report from the bucket");
+        call_free(r);
+        return;
+    }
+    compute_submit(r->scan.services->behind, &r->job);
 }
 
 static void scan_continue(struct reports_call *r)
@@ -133,7 +140,7 @@ static void scan_continue(struct reports_call *r)
                                  .home = r->job.home,
                                  .hash = r->scan.missing,
                                  .deadline_ms = clock_steady_ms() + FETCH_MS};
-    replication_body_get(r->scan.services->replication, &r->fetch);
+    body_source_get(r->scan.services, &r->fetch, 0, REPORT_SCAN_MESSAGE_MAX);
 }
 
 static void step_done(struct task *t)

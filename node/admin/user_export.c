@@ -43,6 +43,9 @@ struct export_step {
     size_t planned_bytes, keyword_n;
     uint64_t mailbox;
     struct store_view *view;
+    size_t row, data_bytes; /* of the bodies that are in the result */
+    struct buf body;
+    struct body_range range;
 };
 
 static uint8_t ticket_key[32]; /* set once on the main loop, before the first step */
@@ -225,41 +228,44 @@ static int messages_read(struct export_step *x, struct store_view *v)
     return 0;
 }
 
-static int body_copy(struct services *s, const struct body_hash *hash, uint64_t from, size_t count, struct buf *out)
+static int body_copy(struct export_step *x, uint64_t from, size_t count)
 {
     int rc = 0;
-    buf_clear(out);
-    while (rc == 0 && buf_len(out) < count) {
+    while (rc == 0 && buf_len(&x->body) < count) {
         struct bytes *owner;
         struct slice bytes;
-        rc = body_range_read(s, hash, from + buf_len(out), count - buf_len(out), &owner, &bytes);
+        rc = body_range_read(&x->range, x->call->host->services, &x->hash[x->row], from + buf_len(&x->body),
+                             count - buf_len(&x->body), &owner, &bytes);
         if (rc == 0)
-            buf_append_slice(out, bytes);
+            buf_append_slice(&x->body, bytes);
         bytes_unref(&owner);
     }
     return rc;
 }
 
+/* ERR_BUSY: call it again after body_range_submit. */
 static int bodies_add(struct export_step *x)
 {
     json_t *rows = json_object_get(x->data, "messages");
-    struct buf body = {0};
-    size_t room = DATA_MAX;
     int rc = 0;
-    for (size_t i = 0; i < json_array_size(rows) && rc == 0; i++) {
-        json_t *row = json_array_get(rows, i);
+    for (; x->row < json_array_size(rows) && rc == 0; x->row++) {
+        json_t *row = json_array_get(rows, x->row);
         uint64_t offset = (uint64_t)json_integer_value(json_object_get(row, "offset"));
         uint64_t left = (uint64_t)json_integer_value(json_object_get(row, "size")) - offset;
-        size_t count = left < room ? (size_t)left : room;
-        room -= count;
-        rc = body_copy(x->call->host->services, &x->hash[i], offset, count, &body);
-        json_object_set_new(row, "data", rc ? json_null() : base64_text(buf_slice(&body)));
+        size_t room = DATA_MAX - x->data_bytes, count = left < room ? (size_t)left : room;
+        rc = body_copy(x, offset, count);
+        if (rc == ERR_BUSY)
+            return err_set(&x->error, rc, "stopped");
+        x->data_bytes += count;
+        json_object_set_new(row, "data", rc ? json_null() : base64_text(buf_slice(&x->body)));
+        buf_clear(&x->body);
         if (count < left)
             json_object_set_new(x->data, "more", json_true());
         rc = rc == ERR_NOTFOUND ? 0 : rc;
     }
-    buf_close(&body);
-    return rc ? err_set(&x->error, ERR_UNAVAILABLE, "cannot fetch a message from another node: %s", err_text(rc)) : 0;
+    return rc ? err_set(&x->error, ERR_UNAVAILABLE, "cannot fetch a message from another node or the bucket: %s",
+                        err_text(rc))
+              : 0;
 }
 
 /* ---- steps ---- */
@@ -282,6 +288,10 @@ static void step_run(struct compute_job *job)
 {
     struct export_step *x = container_of(job, struct export_step, job);
     struct store_view *v;
+    if (x->range.state == BODY_RANGE_FETCHED) {
+        x->status = bodies_add(x);
+        return;
+    }
     x->status = store_view_open(x->call->host->services->store, &v);
     if (x->status) {
         err_set(&x->error, x->status, "cannot read the metadata store");
@@ -298,11 +308,17 @@ static void step_run(struct compute_job *job)
 static void step_done(struct task *t)
 {
     struct export_step *x = container_of(t, struct export_step, job.task);
+    if (x->range.state == BODY_RANGE_WANTED && x->call->client) {
+        body_range_submit(&x->range, x->call->host->services, &x->job);
+        return;
+    }
     if (x->status)
         admin_fail(x->call, x->status, NULL, "%s", x->error.text);
     else
         admin_ok(x->call, json_incref(x->data));
     json_decref(x->data);
+    buf_close(&x->body);
+    body_range_close(&x->range);
     mem_free(x);
 }
 

@@ -226,6 +226,10 @@ struct task_queue *questions_home(struct questions *all)
 
 void questions_free(struct questions **all)
 {
+    if (!*all)
+        return;
+    LIST_EACH(it, tmp, &(*all)->open)
+        mem_free(container_of(it, struct open, item));
     mem_free(*all);
     *all = NULL;
 }

@@ -1,6 +1,8 @@
 /* Octets of bodies: what was read just now, else from the own blob log (on the compute pool, unless it is small and
- * in memory), else from a peer. */
+ * in memory), else from the cold index, else from the bucket or a peer. */
 #include "node/mailstore/mailstore.h"
+#include "node/runtime/body_source.h"
+#include "node/search/cold/cold_index.h"
 #include "node/search/texts/attached.h"
 #include "node/search/texts/texts.h"
 
@@ -17,6 +19,7 @@ struct body_fetch {
     struct backend_body *op;
     struct blob_range range;
     int status;
+    bool cold;
 };
 
 static void fetch_end(struct body_fetch *f, int status)
@@ -40,16 +43,47 @@ static bool is_referenced(struct body_fetch *f)
     return referenced;
 }
 
-/* A body that the state refers to is somewhere, though no peer that has it answers now. */
+static bool reads_ahead(const struct backend_body *op)
+{
+    return op->from > 0 && op->count >= AHEAD_FROM && op->count < PIECE;
+}
+
+static uint64_t piece_size(const struct backend_body *op)
+{
+    return reads_ahead(op) || op->count > PIECE ? PIECE : op->count;
+}
+
+static void index_work(struct compute_job *job)
+{
+    struct body_fetch *f = container_of(job, struct body_fetch, job);
+    cold_index_add(f->worker->services->cold_index, &f->op->hash, bytes_slice(f->range.octets));
+}
+
+static void index_done(struct task *t)
+{
+    fetch_end(container_of(t, struct body_fetch, job.task), 0);
+}
+
+/* A body that the state refers to is somewhere, though neither a peer that has it nor the bucket answers now. */
 static void fetch_got(struct task *t)
 {
     struct body_fetch *f = container_of(t, struct body_fetch, get.task);
-    int status = f->get.status;
-    if (status)
-        status = status == ERR_NOTFOUND && !is_referenced(f) ? ERR_NOTFOUND : ERR_UNAVAILABLE;
-    else
-        f->range = (struct blob_range){.octets = f->get.body, .at = f->get.at};
-    fetch_end(f, status);
+    struct services *s = f->worker->services;
+    if (f->get.status) {
+        fetch_end(f, f->get.status == ERR_NOTFOUND && !is_referenced(f) ? ERR_NOTFOUND : ERR_UNAVAILABLE);
+        return;
+    }
+    f->range = (struct blob_range){.octets = f->get.body, .at = f->get.at};
+    if (f->cold && reads_ahead(f->op))
+        recent_put(s->recent, &f->op->hash, RECENT_OCTETS, f->range.at, f->range.octets);
+    if (!f->cold || f->range.at > 0) {
+        fetch_end(f, 0);
+        return;
+    }
+    backend_job_init(&f->job, f->worker, &f->op->op);
+    f->job.task.run = index_done;
+    f->job.work = index_work;
+    compute_submit(s->compute, &f->job);
 }
 
 /* Missing, lost and damaged are one case: a body was on the disks of a majority before anybody heard of it, so a peer has
@@ -62,12 +96,16 @@ static void fetch_read(struct task *t)
         fetch_end(f, f->job.dropped ? ERR_CANCELED : 0);
         return;
     }
+    if (f->cold && f->op->no_bucket) {
+        fetch_end(f, ERR_UNAVAILABLE);
+        return;
+    }
     f->get.task.run = fetch_got;
     f->get.home = home_of(f->worker);
     f->get.hash = f->op->hash;
     f->get.from = f->op->from;
     f->get.deadline_ms = backend_deadline(f->worker);
-    replication_body_get(f->worker->services->replication, &f->get);
+    body_source_get(f->worker->services, &f->get, f->job.account, piece_size(f->op));
 }
 
 static bool wants_front(const struct backend_body *op)
@@ -84,24 +122,39 @@ static void front_keep(struct body_fetch *f)
     bytes_unref(&front);
 }
 
+/* The header of a cold body, if it has the first `end` bytes. */
+static bool header_read(struct services *s, const struct body_hash *hash, uint64_t end, struct blob_range *range_r)
+{
+    *range_r = (struct blob_range){0};
+    if (end <= COLD_HEADER_MAX)
+        range_r->octets = cold_index_get(s->cold_index, hash, COLD_HEADER);
+    if (bytes_slice(range_r->octets).n < end)
+        bytes_unref(&range_r->octets);
+    return range_r->octets != NULL;
+}
+
 static void fetch_work(struct compute_job *job)
 {
     struct body_fetch *f = container_of(job, struct body_fetch, job);
     const struct backend_body *op = f->op;
-    bool ahead = op->from > 0 && op->count >= AHEAD_FROM && op->count < PIECE;
-    uint64_t count = ahead || op->count > PIECE ? PIECE : op->count;
-    f->status = blob_range_read(f->worker->services->blobs, &op->hash, op->from, count, &f->range);
-    if (f->status == 0 && ahead)
-        recent_put(f->worker->services->recent, &op->hash, RECENT_OCTETS, f->range.at, f->range.octets);
+    struct services *s = f->worker->services;
+    f->status = blob_range_read(s->blobs, &op->hash, op->from, piece_size(op), &f->range);
+    if (f->status == 0 && reads_ahead(op))
+        recent_put(s->recent, &op->hash, RECENT_OCTETS, f->range.at, f->range.octets);
     if (f->status == 0)
         front_keep(f);
+    else if (header_read(s, &op->hash, op->from + op->count, &f->range))
+        f->status = 0;
+    else
+        f->cold = body_is_cold(s, &op->hash);
 }
 
 struct bytes *backend_body_here(struct backend *b, const struct body_hash *hash, uint64_t from, uint64_t count,
                                 struct slice *octets_r)
 {
     struct blob_range r;
-    if (blob_range_read(worker_of(b)->services->blobs, hash, from, count < PIECE ? count : PIECE, &r))
+    struct services *s = worker_of(b)->services;
+    if (blob_range_read(s->blobs, hash, from, count < PIECE ? count : PIECE, &r) && !header_read(s, hash, from + 1, &r))
         return NULL;
     *octets_r = slice_from(bytes_slice(r.octets), (size_t)(from - r.at));
     if (octets_r->n == 0)
@@ -114,6 +167,11 @@ struct bytes *backend_texts(struct backend *b, uint64_t mailbox, uint32_t uid, s
     struct texts *t = worker_of(b)->services->texts;
     *entries_r = slice_make(NULL, 0);
     return t ? texts_read(t, mailbox, uid, entries_r) : NULL;
+}
+
+struct bytes *backend_cold_grams(struct backend *b, const struct body_hash *hash)
+{
+    return cold_index_get(worker_of(b)->services->cold_index, hash, COLD_GRAMS);
 }
 
 struct bytes *backend_attached(struct backend *b, const struct body_hash *hash, struct slice *bits_r,

@@ -12,6 +12,7 @@ void backend_body_get(struct backend *b, struct backend_body *op);
 struct bytes *backend_body_here(struct backend *b, const struct body_hash *hash, uint64_t from, uint64_t count,
                                 struct slice *octets_r);
 struct bytes *backend_texts(struct backend *b, uint64_t mailbox, uint32_t uid, struct slice *entries_r);
+struct bytes *backend_cold_grams(struct backend *b, const struct body_hash *hash);
 struct bytes *backend_attached(struct backend *b, const struct body_hash *hash, struct slice *bits_r,
                                struct slice *text_r);
 

@@ -15,6 +15,7 @@ enum { SERVICES_WORKERS_MAX = 64 };
 struct answers;
 struct attached;
 struct checks;
+struct cold_index;
 struct cold_source;
 struct debts;
 struct guesses;
@@ -67,11 +68,12 @@ struct services {
     struct known *known;
     struct known_table *wrong; /* passwords that were not right, for an hour */
     struct guesses *guesses;
-    struct debts *limits;      /* what was done of what may be done so often: by kinds that begin with LIMIT_… */
-    struct names *greys;       /* who sent mail that nobody answers for (node/inbound/checks/grey.c) */
-    struct trace *trace;       /* what became of each message */
-    struct texts *texts;       /* the index that searches use; NULL: there is none */
-    struct attached *attached; /* texts of attachments; NULL: there is no converter */
+    struct debts *limits;          /* what was done of what may be done so often: by kinds that begin with LIMIT_… */
+    struct names *greys;           /* who sent mail that nobody answers for (node/inbound/checks/grey.c) */
+    struct trace *trace;           /* what became of each message */
+    struct texts *texts;           /* the index that searches use; NULL: there is none */
+    struct attached *attached;     /* texts of attachments; NULL: there is no converter */
+    struct cold_index *cold_index; /* node/search/cold/cold_index.h */
     struct login_counts *login_counts;
     struct ldap_service *ldap; /* node/directory/credential.h */
     struct oidc_service *oidc;

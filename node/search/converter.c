@@ -5,9 +5,12 @@
 #include "node/runtime/behind.h"
 #include "node/search/texts/attached.h"
 #include "node/search/texts/convert.h"
+#include "node/runtime/body_source.h"
 #include "node/runtime/rounds.h"
+#include "node/runtime/waiter.h"
 #include "protocol/mime/attachments.h"
 #include "protocol/mime/transfer.h"
+#include "store/tiering.h"
 
 #include <unistd.h>
 
@@ -20,6 +23,9 @@ enum {
     PIECE = 256 * 1024,
     PARTS = 256, /* of attached_sweep */
     TRIES = 5,   /* rounds, of what may be this machine's fault */
+    BUCKET_WAIT_MS = 5000,
+    COLD_ROUND_MS = 5000, /* then new mail has its turn again */
+    COLD_REST_MS = 30000, /* after the bucket has failed */
 };
 
 struct listed {
@@ -45,6 +51,10 @@ struct converter {
     uint64_t stuck,
         missing; /* stuck: which message could not be read at the last try; missing: bodies, at the last round */
     unsigned tries;
+    /* Cold messages that this node has no copy of have a pass of their own, so that the bucket never holds up new mail. */
+    bool in_cold_pass;
+    uint64_t cold_at, cold_end, cold_failed; /* email ids; cold_failed: where the next pass starts, or 0 */
+    int64_t cold_next_ms;
 };
 
 static bool is_stopped(void *arg)
@@ -54,6 +64,35 @@ static bool is_stopped(void *arg)
 }
 
 /* ---- an attachment ---- */
+
+static void fetch_done(struct task *t)
+{
+    container_of(container_of(t, struct body_get, task)->home, struct waiter, home)->away--;
+}
+
+/* ERR_STALE: the body is cold, and not read in this pass. ERR_BUSY: the bucket has failed. */
+static int piece_read(struct converter *c, const struct body_hash *hash, uint64_t at, uint64_t count,
+                      struct blob_range *piece_r)
+{
+    int rc = blob_range_read(c->services->blobs, hash, at, count, piece_r);
+    if (rc == 0 || !body_is_cold(c->services, hash))
+        return rc;
+    if (!c->in_cold_pass)
+        return ERR_STALE;
+    struct waiter w;
+    waiter_init(&w);
+    struct body_get get = {.task.run = fetch_done,
+                           .home = &w.home,
+                           .hash = *hash,
+                           .from = at,
+                           .deadline_ms = clock_steady_ms() + BUCKET_WAIT_MS};
+    w.away = 1;
+    body_source_get(c->services, &get, 0, count);
+    waiter_wait(&w);
+    waiter_close(&w);
+    *piece_r = (struct blob_range){.octets = get.status ? NULL : get.body, .at = get.at};
+    return get.status ? ERR_BUSY : 0;
+}
 
 /* Decoded. ERR_INVALID: it is too large; else the body is not here now. */
 static int octets_write(struct converter *c, const struct body_hash *hash, const struct attachment *a, int to)
@@ -65,8 +104,7 @@ static int octets_write(struct converter *c, const struct body_hash *hash, const
     transfer_open(&t, a->encoding);
     while (r == 0 && at < end) {
         struct blob_range piece = {0};
-        r = is_stopped(c) ? ERR_CANCELED
-                          : blob_range_read(c->services->blobs, hash, at, end - at < PIECE ? end - at : PIECE, &piece);
+        r = is_stopped(c) ? ERR_CANCELED : piece_read(c, hash, at, end - at < PIECE ? end - at : PIECE, &piece);
         struct slice in = r ? slice_make(NULL, 0) : slice_from(bytes_slice(piece.octets), (size_t)(at - piece.at));
         in = slice_first(in, (size_t)(end - at));
         r = r || in.n ? r : ERR_NOTFOUND;
@@ -134,7 +172,9 @@ static bool content_look(void *arg, const struct store_content *m)
 {
     struct converter *c = arg;
     struct slice summary;
-    if (store_summary(c->view, m->email_id, &summary) == 0 && attachments_any(summary))
+    if (c->in_cold_pass && m->email_id > c->cold_end)
+        return false;
+    if ((m->pack || !c->in_cold_pass) && store_summary(c->view, m->email_id, &summary) == 0 && attachments_any(summary))
         c->listed[c->n++] = (struct listed){m->email_id, m->hash, bytes_copy(summary)};
     c->at = m->email_id;
     return c->n < LISTED && ++c->looked < LOOKED;
@@ -164,6 +204,8 @@ static bool tries_again(struct converter *c, uint64_t email_id, int status)
 {
     if (status == ERR_CANCELED || status == ERR_VERSION)
         return true;
+    if (status == ERR_STALE)
+        return false;
     if (status == ERR_NOTFOUND && blob_missing_count(c->services->blobs) == c->missing)
         return false;
     c->tries = c->stuck == email_id ? c->tries + 1 : 1;
@@ -187,6 +229,59 @@ static bool messages_convert(struct converter *c)
     if (r == ERR_VERSION)
         no_sandbox(c);
     return r == 0;
+}
+
+/* One batch of the cold pass. After a failure the pass pauses, and goes on with the next message. */
+static void cold_messages_convert(struct converter *c, int64_t end_ms)
+{
+    bool goes_on = true;
+    for (unsigned i = 0; i < c->n; i++) {
+        uint64_t id = c->listed[i].email_id;
+        bool skips = !goes_on || is_stopped(c) || (i > 0 && clock_steady_ms() > end_ms);
+        int r = skips ? ERR_CANCELED : message_convert(c, &c->listed[i]);
+        if (r && r != ERR_CANCELED && (c->cold_failed == 0 || id < c->cold_failed))
+            c->cold_failed = id;
+        if (r && goes_on)
+            c->at = r == ERR_CANCELED ? id - 1 : id;
+        if (r && r != ERR_CANCELED)
+            c->cold_next_ms = clock_steady_ms() + COLD_REST_MS;
+        goes_on &= r == 0;
+        bytes_unref(&c->listed[i].summary);
+    }
+}
+
+static uint64_t tiering_horizon(struct converter *c)
+{
+    struct store_view *v;
+    struct store_tiering t;
+    if (store_view_open(c->services->store, &v))
+        return 0;
+    store_tiering_get(v, &t);
+    store_view_close(&v);
+    return t.cold_bodies ? t.horizon : 0;
+}
+
+/* done: how far the first pass is. The position on disk stays before the first message that failed. */
+static void cold_pass(struct converter *c, uint64_t done)
+{
+    uint64_t horizon = tiering_horizon(c), saved = horizon ? attached_cold_done(c->attached) : 0;
+    int64_t end_ms = clock_steady_ms() + COLD_ROUND_MS;
+    c->cold_end = horizon < done ? horizon : done;
+    c->at = c->cold_failed ? c->cold_at : saved;
+    c->in_cold_pass = true;
+    while (c->at < c->cold_end && !is_stopped(c) && clock_steady_ms() < end_ms &&
+           clock_steady_ms() >= c->cold_next_ms) {
+        if (!messages_list(c))
+            c->at = c->cold_end;
+        cold_messages_convert(c, end_ms);
+    }
+    c->in_cold_pass = false;
+    c->cold_at = c->at;
+    uint64_t complete = c->cold_failed ? c->cold_failed - 1 : c->at;
+    if (complete > saved)
+        attached_cold_done_set(c->attached, complete);
+    if (c->at >= c->cold_end)
+        c->cold_failed = 0;
 }
 
 static bool is_wanted(void *arg, const struct body_hash *hash)
@@ -237,6 +332,8 @@ void converter_round(struct converter *c, unsigned wait_ms)
             attached_done_set(c->attached, c->at);
         done = c->at;
     }
+    if (!c->is_off && has_room(c))
+        cold_pass(c, done);
     c->missing = blob_missing_count(c->services->blobs);
     sweep(c);
 }

@@ -2,7 +2,9 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/search/cold/cold_index.h"
 #include "node/search/texts/texts.h"
+#include "node/runtime/body_source.h"
 #include "node/runtime/behind.h"
 #include "node/runtime/rounds.h"
 #include "protocol/mime/grams.h"
@@ -96,6 +98,25 @@ static bool body_scan(struct indexer *i, const struct message *m)
     return read;
 }
 
+/* The bucket is never read for the index. A cold message that the cold index lacks gets an entry that every search matches, so that
+ * the index does not look stale. */
+static void cold_add(struct indexer *i, const struct message *m)
+{
+    enum { AT_UID = 8, ONE_UNIT_EACH_AND_ATTACHMENTS = 0x18001 };
+    struct bytes *entry = cold_index_get(i->services->cold_index, &m->hash, COLD_GRAMS);
+    buf_put_u64(&i->entries, grams_hash(&m->hash));
+    buf_put_u32(&i->entries, m->uid);
+    if (entry) {
+        buf_append_slice(&i->entries, slice_from(bytes_slice(entry), AT_UID + sizeof m->uid));
+    } else {
+        buf_put_u32(&i->entries, ONE_UNIT_EACH_AND_ATTACHMENTS);
+        buf_put_u64(&i->entries, UINT64_MAX);
+        buf_put_u64(&i->entries, UINT64_MAX);
+    }
+    i->count++;
+    bytes_unref(&entry);
+}
+
 /* One that cannot be read now is left out: searches read it. */
 static void message_add(struct indexer *i, const struct message *m)
 {
@@ -105,6 +126,8 @@ static void message_add(struct indexer *i, const struct message *m)
     if (body_scan(i, m)) {
         grams_scan_write(&i->scan, m->uid, &m->hash, &i->entries);
         i->count++;
+    } else if (body_is_cold(i->services, &m->hash)) {
+        cold_add(i, m);
     }
     grams_scan_close(&i->scan);
 }

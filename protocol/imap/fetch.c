@@ -10,6 +10,7 @@ enum {
     WINDOW_OCTETS = 256 * 1024,
     SUMMARY_AHEAD_MAX = 64 * 1024, /* none is begun behind one with a longer summary */
     MAKE_ON_LOOP_MAX = 32 * 1024,  /* octets to read for a section */
+    FAILING_MS = 5000, /* from the first failure on; then the bucket is no longer asked, as each read may time out */
 };
 
 struct slot {
@@ -29,7 +30,8 @@ struct fetch_run {
     bool ended;    /* the cursor is through */
     bool any_gone; /* asked for what is expunged */
     bool unknown_cte;
-    int failed;       /* of a body fetch */
+    int failed; /* of a body fetch */
+    int64_t failed_ms;
     bool spent;       /* too much processor time */
     const char *text; /* tagged answer when all went well */
 
@@ -41,7 +43,8 @@ struct fetch_run {
     bool spaced; /* something is there already: a space comes before the next item */
     struct section section;
     struct backend_compute compute; /* makes it */
-    bool making;
+    bool making, started, in_literal;
+    int unreadable;      /* why the section cannot be sent now */
     struct bytes *marks; /* of the long part of this message that was decoded last */
     uint64_t marks_at;   /* where that begins */
 
@@ -186,6 +189,18 @@ static const struct fetch_item *section_item(const struct fetch *f, size_t from)
     return from < f->n ? &f->items[from] : NULL;
 }
 
+static int64_t now_ms(const struct fetch_run *r)
+{
+    return r->im->s.host->now_ms(r->im->s.host);
+}
+
+static void fail(struct fetch_run *r, int status)
+{
+    if (r->failed == 0)
+        r->failed_ms = now_ms(r);
+    r->failed = status;
+}
+
 /* Asks for what the first section begins with. */
 static void slot_ask(struct fetch_run *r, struct slot *s)
 {
@@ -207,6 +222,7 @@ static void slot_start(struct fetch_run *r, const struct mailbox_info *box, cons
     r->octets += s->size;
     s->summary = bytes_copy(summary);
     body_reader_open(&s->body, &r->im->s, &m->hash, body_ready, r);
+    s->body.no_bucket = r->failed != 0 && now_ms(r) - r->failed_ms > FAILING_MS;
     slot_ask(r, s);
 }
 
@@ -252,7 +268,7 @@ static void emit_begin(struct fetch_run *r)
     if (s->body.status == ERR_NOTFOUND)
         r->any_gone = true;
     else if (s->body.status != 0)
-        r->failed = s->body.status;
+        fail(r, s->body.status);
     if (s->body.status != 0 || (r->spent && !s->marked)) {
         slot_end(r);
         return;
@@ -366,8 +382,7 @@ static void section_made(struct backend_op *op)
     if (!session_op_end(&im->s))
         return;
     r->making = false;
-    if (op->status != 0) /* half of it may be there. Its length is not told yet, so it can be NIL */
-        r->failed = r->section.status = op->status;
+    r->unreadable = op->status;
     imap_pause(im, pump);
 }
 
@@ -385,6 +400,8 @@ static void section_begin(struct fetch_run *r, const struct fetch_item *item)
 {
     struct slot *s = &r->slots[r->first];
     section_open(&r->section, item, bytes_slice(s->summary), s->size);
+    r->started = false;
+    r->unreadable = 0;
     if (r->section.twice)
         marks_find(r);
 }
@@ -394,13 +411,13 @@ static bool section_make(struct fetch_run *r)
 {
     struct section *s = &r->section;
     struct body_reader *body = &r->slots[r->first].body;
-    while (s->work != SECTION_READY && s->status == 0) {
+    while (s->work != SECTION_READY && s->status == 0 && r->unreadable == 0) {
         if (s->n > 0 && s->left.n == 0) {
             struct slice octets = body_reader_at(body, s->at, s->at + s->n);
             if (octets.n == 0 && body->status == 0)
                 return false;
-            if (octets.n == 0) /* its length is not told yet, so it can be NIL */
-                r->failed = s->status = body->status;
+            if (octets.n == 0)
+                r->unreadable = body->status;
             else
                 section_take(s, octets);
         }
@@ -414,15 +431,40 @@ static bool section_make(struct fetch_run *r)
     return true;
 }
 
+/* A literal is announced only when its first octets are here. False: pump is called when they are. */
+static bool section_await(struct fetch_run *r)
+{
+    struct section *s = &r->section;
+    struct body_reader *body = &r->slots[r->first].body;
+    if (s->status != 0 || r->unreadable != 0)
+        return true;
+    if (!r->started) {
+        marks_keep(r);
+        section_start(s);
+        r->started = true;
+    }
+    bool reads = s->owed > 0 && s->item->kind != FETCH_BINARY_SIZE && (s->twice || !s->made);
+    if (!reads || body_reader_at(body, s->at, s->until).n > 0)
+        return true;
+    r->unreadable = body->status;
+    return body->status != 0;
+}
+
+/* The item is left out: a client would cache NIL as the content. A response needs at least one item. */
+static void section_omit(struct fetch_run *r)
+{
+    fail(r, r->unreadable);
+    r->section.owed = 0;
+    if (!r->spaced)
+        buf_printf(&r->im->s.out, "UID %u", r->slots[r->first].uid);
+    r->spaced = true;
+}
+
 /* The item's name and the start of its literal; what follows is what the section owes. */
 static void section_write(struct fetch_run *r, const struct fetch_item *item)
 {
     struct buf *out = &r->im->s.out;
     int status = r->section.status;
-    if (status == 0) {
-        marks_keep(r);
-        section_start(&r->section);
-    }
     if (r->spaced)
         buf_append_byte(out, ' ');
     r->spaced = true;
@@ -455,13 +497,14 @@ static bool portion_write(struct fetch_run *r)
         imap_write_octets(&im->s.out, portion);
     else
         buf_append_slice(&im->s.out, portion);
+    r->in_literal = r->section.owed > 0;
     return true;
 }
 
 /* Goes on with the first slot's message: a portion, or the next item. False: a section is being made, or read. */
 static bool emit(struct fetch_run *r)
 {
-    if (r->section.owed > 0)
+    if (r->in_literal)
         return portion_write(r);
     const struct fetch_item *item = section_item(r->f, r->item);
     if (item == NULL) {
@@ -474,9 +517,13 @@ static bool emit(struct fetch_run *r)
         return false;
     if (r->section.item != item)
         section_begin(r, item);
-    if (!section_make(r))
+    if (!section_make(r) || !section_await(r))
         return false;
-    section_write(r, item);
+    if (r->unreadable != 0)
+        section_omit(r);
+    else
+        section_write(r, item);
+    r->in_literal = r->section.owed > 0;
     r->item = (size_t)(item - r->f->items) + 1;
     return true;
 }

@@ -70,8 +70,10 @@ static void found_add(struct search_answer *r, const struct message_info *m)
 static void batch_done(struct search_batch *b, int status)
 {
     struct search_run *r = b->im->data;
-    if (status != 0)
+    if (status != 0) { /* each further message might wait as long, and the answer is NO in any case */
         r->failed = status;
+        r->ended = true;
+    }
     for (unsigned i = 0; i < b->n; i++)
         if (b->candidates[i].found)
             found_add(&r->answer, &b->candidates[i].info);

@@ -205,6 +205,9 @@ void search_known_close(struct search_known *k); /* while it does not ask */
 /* Of messages in ascending order. False: it asks, and calls here() when it is to be asked again. */
 bool search_known_get(struct search_known *k, const struct message_info *m, uint64_t *lacks_r);
 
+/* search_look.lacks of the message with this index entry. */
+uint64_t search_lacks(const struct search *s, const struct grams_entry *e);
+
 /* What was found, and the answer: written in portions. First in im->data while the command runs. */
 struct search_answer {
     struct search *s;

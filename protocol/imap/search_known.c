@@ -32,17 +32,21 @@ static bool lacks(const struct search_hint *h, const struct grams_entry *e)
     return !header && (h->kind == SEARCH_HEADER || !grams_may_have(e->rest, &h->grams));
 }
 
+uint64_t search_lacks(const struct search *s, const struct grams_entry *e)
+{
+    uint64_t all = e->attachments ? 0 : SEARCH_NOTHING_ATTACHED;
+    for (unsigned i = 0; i < s->hint_n; i++)
+        all |= (uint64_t)lacks(&s->hints[i], e) << i;
+    return all;
+}
+
 static void message_add(struct search_known *k, const struct grams_entry *e)
 {
     if (k->n == k->cap) {
         k->cap = k->cap ? 2 * k->cap : 256;
         k->messages = mem_realloc(k->messages, k->cap * sizeof *k->messages);
     }
-    struct known_message *m = &k->messages[k->n++];
-    *m = (struct known_message){.hash = e->hash, .uid = e->uid};
-    for (unsigned i = 0; i < k->s->hint_n; i++)
-        m->lacks |= (uint64_t)lacks(&k->s->hints[i], e) << i;
-    m->lacks |= e->attachments ? 0 : SEARCH_NOTHING_ATTACHED;
+    k->messages[k->n++] = (struct known_message){.hash = e->hash, .lacks = search_lacks(k->s, e), .uid = e->uid};
 }
 
 static bool work(void *arg)

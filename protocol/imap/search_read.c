@@ -52,10 +52,24 @@ static uint64_t attached_read(struct search_batch *b)
     return piece.n;
 }
 
+/* The mailbox's index lacks a cold message that was moved there, or that is in a small mailbox. */
+static uint64_t cold_lacks(const struct search_batch *b, const struct body_hash *hash)
+{
+    struct backend *backend = b->im->s.backend;
+    struct grams_entry e;
+    if (b->s->hint_n == 0 || backend->mailbox->cold_grams == NULL)
+        return 0;
+    struct bytes *entry = backend->mailbox->cold_grams(backend, hash);
+    struct slice in = bytes_slice(entry);
+    uint64_t lacks = grams_entry_read(&in, &e) ? search_lacks(b->s, &e) : 0;
+    bytes_unref(&entry);
+    return lacks;
+}
+
 static void candidate_begin(struct search_batch *b, const struct search_candidate *c)
 {
     search_look_begin(&b->look, b->s, &c->info, c->seq);
-    b->look.lacks = c->lacks;
+    b->look.lacks = c->lacks | cold_lacks(b, &c->info.hash);
     b->look.summary = bytes_slice(c->summary);
     b->look.has_summary = b->begun = true;
     attached_begin(b);

@@ -4,9 +4,10 @@
 #include "base/log.h"
 #include "node/inbound/filter/filter.h"
 #include "node/inbound/filter/lessons.h"
+#include "node/runtime/body_source.h"
 #include "node/settings/settings.h"
 
-enum { REST_MS = 1000, PIECE = 2 * BLOB_BLOCK };
+enum { REST_MS = 1000, BUCKET_WAIT_MS = 10000, PIECE = 2 * BLOB_BLOCK };
 
 struct teacher {
     struct services *services;
@@ -24,6 +25,8 @@ struct teacher {
     struct lesson lesson;
     struct filter_call call;
     struct compute_job job;
+    struct body_get fetch;
+    uint64_t cold_size; /* not 0: the piece is to be fetched from the bucket */
     struct task give;
     struct blob_range range; /* the next piece: its octets, until they are given */
     int status;              /* of reading it */
@@ -62,11 +65,23 @@ static void answered(struct filter_call *c)
 
 /* ---- its octets ---- */
 
+static uint64_t cold_size(struct services *s, const struct body_hash *hash)
+{
+    struct store_view *v;
+    struct store_content c;
+    if (store_view_open(s->store, &v))
+        return 0;
+    bool cold = store_content_get(v, hash, &c) == 0 && c.pack;
+    store_view_close(&v);
+    return cold ? c.size : 0;
+}
+
 static void read_work(struct compute_job *job)
 {
     struct teacher *t = container_of(job, struct teacher, job);
     t->range = (struct blob_range){0};
     t->status = blob_range_read(t->services->blobs, &t->lesson.hash, t->given, PIECE, &t->range);
+    t->cold_size = t->status ? cold_size(t->services, &t->lesson.hash) : 0;
 }
 
 static void piece_give(struct teacher *t)
@@ -95,9 +110,8 @@ static void piece_next(struct filter_call *c)
     task_post(&t->loop->queue, &t->give);
 }
 
-static void read_done(struct task *task)
+static void piece_read(struct teacher *t)
 {
-    struct teacher *t = container_of(task, struct teacher, job.task);
     if (t->asked) {
         piece_give(t);
         return;
@@ -112,6 +126,33 @@ static void read_done(struct task *task)
         .next = piece_next,
         .done = answered};
     filter_ask(t->controller, &t->call);
+}
+
+static void fetch_done(struct task *task)
+{
+    struct teacher *t = container_of(task, struct teacher, fetch.task);
+    t->status = t->fetch.status;
+    if (t->status == 0) {
+        struct slice piece = slice_from(bytes_slice(t->fetch.body), (size_t)(t->given - t->fetch.at));
+        t->range = (struct blob_range){bytes_copy(slice_first(piece, PIECE)), t->given, t->cold_size};
+        bytes_unref(&t->fetch.body);
+    }
+    piece_read(t);
+}
+
+static void read_done(struct task *task)
+{
+    struct teacher *t = container_of(task, struct teacher, job.task);
+    if (!t->cold_size || t->cut) {
+        piece_read(t);
+        return;
+    }
+    t->fetch = (struct body_get){.task.run = fetch_done,
+                                 .home = &t->loop->queue,
+                                 .hash = t->lesson.hash,
+                                 .from = t->given,
+                                 .deadline_ms = clock_steady_ms() + BUCKET_WAIT_MS};
+    body_source_get(t->services, &t->fetch, t->lesson.account, PIECE);
 }
 
 static void read_begin(struct teacher *t)

@@ -150,6 +150,11 @@ static void path_done(const struct attached *a, char path[PATH_ROOM])
     snprintf(path, PATH_ROOM, "%s/done", a->folder);
 }
 
+static void path_cold_done(const struct attached *a, char path[PATH_ROOM])
+{
+    snprintf(path, PATH_ROOM, "%s/done-cold", a->folder);
+}
+
 bool attached_any(const struct attached *a)
 {
     char path[PATH_ROOM];
@@ -162,30 +167,56 @@ void attached_end(const struct attached *a)
     char path[PATH_ROOM];
     path_done(a, path);
     (void)unlink(path);
+    path_cold_done(a, path);
+    (void)unlink(path);
     (void)rmdir(a->folder);
 }
 
-uint64_t attached_done(const struct attached *a)
+static uint64_t position_read(const struct attached *a, const char *path)
 {
-    char path[PATH_ROOM];
-    path_done(a, path);
     struct bytes *b = file_read(a, path, HEAD);
     uint64_t done = b && b->n == HEAD ? get_le64(b->p + AT_SUM) : 0;
     bytes_unref(&b);
     return done;
 }
 
-void attached_done_set(const struct attached *a, uint64_t email_id)
+static void position_write(const struct attached *a, const char *path, uint64_t email_id)
 {
     struct buf b = {0};
-    char path[PATH_ROOM];
-    path_done(a, path);
     folders_make(a, path);
     buf_put_u64(&b, a->mark);
     buf_put_u64(&b, email_id);
     buf_put_u32(&b, 0);
     (void)file_write(a, path, buf_slice(&b)); /* else some are looked at again */
     buf_close(&b);
+}
+
+uint64_t attached_done(const struct attached *a)
+{
+    char path[PATH_ROOM];
+    path_done(a, path);
+    return position_read(a, path);
+}
+
+void attached_done_set(const struct attached *a, uint64_t email_id)
+{
+    char path[PATH_ROOM];
+    path_done(a, path);
+    position_write(a, path, email_id);
+}
+
+uint64_t attached_cold_done(const struct attached *a)
+{
+    char path[PATH_ROOM];
+    path_cold_done(a, path);
+    return position_read(a, path);
+}
+
+void attached_cold_done_set(const struct attached *a, uint64_t email_id)
+{
+    char path[PATH_ROOM];
+    path_cold_done(a, path);
+    position_write(a, path, email_id);
 }
 
 /* ---- those that nobody needs ---- */

@@ -1,4 +1,6 @@
 /* The index of texts: its files, and the rounds that make it of a state and a log of bodies. */
+#include "node/runtime/body_source.h"
+#include "node/search/cold/cold_index.h"
 #include "node/search/texts/attached.h"
 #include "node/search/texts/sandbox.h"
 #include "node/search/texts/texts.h"
@@ -6,6 +8,7 @@
 #include "node/search/indexer.h"
 #include "protocol/mime/grams.h"
 #include "protocol/mime/summary.h"
+#include "store/tiering.h"
 #include "tests/unit/store/support_blob.h"
 #include "tests/unit/store/support_state.h"
 
@@ -182,6 +185,7 @@ static int setup(void **state)
     struct bench *b = mem_zalloc(sizeof *b);
     void *blobs;
     fx_open(&b->fx);
+    fx_format(&b->fx, STORE_FORMAT_TIERING);
     blob_bench_setup(&blobs);
     b->blobs = blobs;
     b->blobs->o.no_sync = true;
@@ -414,6 +418,122 @@ static void test_attachments(void **state)
     attached_close(&b->services.attached);
 }
 
+/* ---- cold bodies ---- */
+
+static void make_cold(struct bench *b, const struct body_hash *hash)
+{
+    struct store_view *v;
+    struct store_content content;
+    struct store_tiering t;
+    uint8_t nonce[PACK_NONCE_SIZE] = {1};
+    uint32_t offset = 0, length = 100;
+    assert_int_equal(store_view_open(b->fx.s, &v), 0);
+    assert_int_equal(store_content_get(v, hash, &content), 0);
+    store_tiering_get(v, &t);
+    store_view_close(&v);
+    Merlion__TieringSet set = MERLION__TIERING_SET__INIT;
+    set.version = t.version;
+    set.enabled = true;
+    set.bucket = set.keys = (ProtobufCBinaryData){1, nonce};
+    COMMAND(c, tiering_set, TIERING_SET, set);
+    assert_int_equal(fx_run(&b->fx, &c), 0);
+    assert_int_equal(store_view_open(b->fx.s, &v), 0);
+    store_tiering_get(v, &t);
+    store_view_close(&v);
+    Merlion__PackBegin begin = MERLION__PACK_BEGIN__INIT;
+    begin.id = t.next_pack;
+    begin.version = t.version;
+    begin.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
+    begin.key = 1;
+    begin.bytes = length;
+    COMMAND(d, pack_begin, PACK_BEGIN, begin);
+    assert_int_equal(fx_run(&b->fx, &d), 0);
+    Merlion__PackPlace place = MERLION__PACK_PLACE__INIT;
+    place.pack = begin.id;
+    place.n_email_ids = place.n_offsets = place.n_lengths = 1;
+    place.email_ids = &content.email_id;
+    place.offsets = &offset;
+    place.lengths = &length;
+    place.horizon = content.email_id;
+    COMMAND(e, pack_place, PACK_PLACE, place);
+    assert_int_equal(fx_run(&b->fx, &e), 0);
+}
+
+static unsigned may_have(struct bench *b, const char *text)
+{
+    struct slice entries;
+    struct grams_entry e;
+    struct grams_key key;
+    unsigned n = 0;
+    struct bytes *block = texts_read(b->services.texts, b->inbox, 1, &entries);
+    grams_key_make(&key, slice_str(text));
+    while (grams_entry_read(&entries, &e))
+        n += grams_may_have(e.rest, &key);
+    bytes_unref(&block);
+    return n;
+}
+
+/* The index is made without the bucket: from the cold index, or with entries that match everything. */
+static void test_cold_bodies(void **state)
+{
+    struct bench *b = *state;
+    struct buf message = {0};
+    struct body_hash hash;
+    b->services.cold_index = cold_index_open(&b->services, b->fx.dir, 0, b->metrics);
+    for (unsigned i = 0; i < 200; i++) {
+        buf_clear(&message);
+        message_of(i, &message);
+        hash = append_message(b, b->inbox, buf_slice(&message), i == 199);
+        cold_index_add(b->services.cold_index, &hash, buf_slice(&message));
+        assert_null(cold_index_get(b->services.cold_index, &hash, COLD_HEADER)); /* it is hot */
+        make_cold(b, &hash);
+        cold_index_add(b->services.cold_index, &hash, slice_first(buf_slice(&message), i >= 100 && i < 199 ? 999 : 0));
+        assert_int_equal(cold_index_is_complete(b->services.cold_index, &hash), i >= 100);
+    }
+    cold_index_close(&b->services.cold_index);
+    b->services.cold_index = cold_index_open(&b->services, b->fx.dir, 0, b->metrics);
+    struct bytes *header = cold_index_get(b->services.cold_index, &hash, COLD_HEADER);
+    assert_true(slice_eq(bytes_slice(header), SLICE_LITERAL("Subject: number 199\r\n\r\n")));
+    for (unsigned i = 0; i < 3; i++)
+        indexer_round(b->indexer);
+    assert_int_equal(metrics_sum(b->metrics, "merlion_texts_indexed_total", ""), 200);
+    assert_int_equal(may_have(b, "little else"), 200);
+    assert_in_range(may_have(b, "refrigerator"), 100, 105);
+    bytes_unref(&header);
+    buf_close(&message);
+    cold_index_close(&b->services.cold_index);
+}
+
+static const struct slice cold_message = SLICE_LITERAL("Content-Type: application/octet-stream; name=a.txt\r\n\r\nold");
+static bool bucket_is_down;
+
+static void bucket_get(struct cold_source *c, struct body_get *g, uint64_t account, uint64_t count)
+{
+    (void)c;
+    (void)account;
+    (void)count;
+    g->status = bucket_is_down ? ERR_UNAVAILABLE : 0;
+    g->body = bucket_is_down ? NULL : bytes_copy(cold_message);
+    task_post(g->home, &g->task);
+}
+
+static void test_cold_attachments(void **state)
+{
+    struct bench *b = *state;
+    struct cold_source bucket = {.get = bucket_get};
+    struct body_hash old = append_message(b, b->inbox, cold_message, false), new = attach(b, "b.txt", "new");
+    b->services.cold = &bucket;
+    make_cold(b, &old);
+    bucket_is_down = true;
+    convert(b, "#!/bin/sh\ntr a-z A-Z\n", 20000);
+    expect_attached(b, &new, "NEW");
+    assert_false(attached_has(b->services.attached, &old));
+    bucket_is_down = false;
+    convert(b, NULL, 20000);
+    expect_attached(b, &old, "OLD");
+    attached_close(&b->services.attached);
+}
+
 int main(int argc, char **argv)
 {
     if (argc > 2 && strcmp(argv[1], SANDBOX_WORD) == 0)
@@ -423,6 +543,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_files), cmocka_unit_test(test_damage), ROUNDS(test_grows),     ROUNDS(test_bodies_come),
         ROUNDS(test_again),           ROUNDS(test_shrinks),          ROUNDS(test_gives_way), ROUNDS(test_attachments),
+        ROUNDS(test_cold_bodies),     ROUNDS(test_cold_attachments),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

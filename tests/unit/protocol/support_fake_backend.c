@@ -148,8 +148,12 @@ static int run_body(struct fake_backend *fb, struct backend_body *op)
     struct fake_content *c = fake_content_find(fb, &op->hash);
     if (c == NULL)
         return ERR_NOTFOUND;
+    if (fb->readable_bytes > 0 && op->from >= fb->readable_bytes)
+        return ERR_UNAVAILABLE;
     op->body = bytes_ref(c->body);
     op->octets = slice_from(bytes_slice(c->body), (size_t)op->from);
+    if (fb->readable_bytes > 0)
+        op->octets = slice_first(op->octets, fb->readable_bytes - (size_t)op->from);
     if (fb->piece_max > 0)
         op->octets = slice_first(op->octets, fb->piece_max);
     return 0;

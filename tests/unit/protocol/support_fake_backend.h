@@ -47,6 +47,7 @@ struct fake_backend {
     bool tight;                /* body_feed() says that it is full each time */
     uint64_t memory_max;       /* memory_take gives no more to a command; 0: all that it wants */
     size_t piece_max;          /* body_get gives no more octets at once; 0: all that there are */
+    size_t readable_bytes;     /* of each body; the rest is in a bucket that is down. 0: all */
     uint64_t piece_us;         /* processor time that a piece of compute is said to take */
     int64_t now_ms;            /* SAVEDATE of new messages */
     bool checks;               /* mail from other servers is checked, with this result: */

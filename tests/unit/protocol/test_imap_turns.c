@@ -265,7 +265,7 @@ static void decoding_that_fails(void **state)
     f.fb->fail_n[FAKE_COMPUTE] = 1;
     f.fb->fail_status[FAKE_COMPUTE] = ERR_UNAVAILABLE;
     c.manual = false;
-    imap_client_expect(&c, "* 3 FETCH (BINARY.SIZE[2] 0)\r\nb NO [UNAVAILABLE] Some messages are temporarily "
+    imap_client_expect(&c, "* 3 FETCH (UID 3)\r\nb NO [UNAVAILABLE] Some messages are temporarily "
                            "unavailable, try again later\r\n");
     imap_client_talk(&c, "c FETCH 3 (BINARY.SIZE[2])\r\n",
                      "* 3 FETCH (BINARY.SIZE[2] 466668)\r\nc OK FETCH completed\r\n");

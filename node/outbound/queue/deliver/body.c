@@ -1,6 +1,7 @@
 #include "node/outbound/queue/deliver/body.h"
 
 #include "base/clock.h"
+#include "node/runtime/body_source.h"
 #include "node/outbound/queue/deliver/conversion.h"
 #include "protocol/mime/text.h"
 
@@ -236,7 +237,7 @@ static void was_read(struct task *t)
                                .hash = r->hash,
                                .from = r->at,
                                .deadline_ms = clock_steady_ms() + g->services->write_wait_ms};
-    replication_body_get(g->services->replication, &r->get);
+    body_source_get(g->services, &r->get, 0, PIECE);
 }
 
 static void read_begin(struct body_reader *r, uint64_t at)

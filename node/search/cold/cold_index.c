@@ -1,0 +1,351 @@
+/* The cold index is a second blob log, which provides compression, checksums, crash recovery and garbage collection. A header is stored
+ * under the body's hash, a search index entry under that hash XOR grams_mark(), so that entries of another build become garbage. */
+#include "node/search/cold/cold_index.h"
+
+#include "base/log.h"
+#include "protocol/mime/grams.h"
+#include "protocol/mime/summary.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    SEGMENT_BYTES = 16 << 20,
+    QUEUED_THROTTLE = 4 << 20, /* bytes that are not written yet */
+    QUEUED_MAX = 16 << 20,
+    PIECE = 256 * 1024,
+    SYNCED_SIZE = 16, /* u64 grams_mark(), u64 email id */
+};
+
+struct cold_index {
+    struct services *services;
+    char dir[PATH_MAX - 16];
+    uint64_t reserve, mark;
+    pthread_mutex_t open_lock; /* open_failed, and opening the log */
+    bool open_failed;
+    _Atomic(struct blob_log *) log; /* NULL until something is written */
+    struct task_queue written;      /* run by whoever posts to it */
+    pthread_mutex_t lock;           /* queued, and running `written` */
+    pthread_cond_t drained;
+    size_t queued;
+};
+
+struct pending {
+    struct blob_append append;
+    struct cold_index *index;
+};
+
+/* ---- the log ---- */
+
+static int file_remove(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+    (void)st;
+    (void)type;
+    (void)at;
+    (void)remove(path);
+    return 0;
+}
+
+static int log_open(struct cold_index *x, struct err_detail *e)
+{
+    const struct blob_options o = {.segment_bytes = SEGMENT_BYTES, .reserve_bytes = x->reserve};
+    struct blob_log *log;
+    if (mkdir(x->dir, 0700) != 0 && errno != EEXIST)
+        return err_set(e, err_from_errno(errno), "cannot create %s: %s", x->dir, strerror(errno));
+    int rc = blob_open(x->dir, &o, &log, e);
+    if (rc == 0)
+        atomic_store(&x->log, log);
+    return rc;
+}
+
+static struct blob_log *log_for_writing(struct cold_index *x)
+{
+    struct err_detail e = {{0}};
+    pthread_mutex_lock(&x->open_lock);
+    if (!atomic_load(&x->log) && !x->open_failed && log_open(x, &e)) {
+        nftw(x->dir, file_remove, 8, FTW_DEPTH | FTW_PHYS);
+        int rc = log_open(x, &e);
+        x->open_failed = rc && rc != ERR_NOSPACE;
+        if (x->open_failed)
+            log_event(LOG_WARN, "cannot open the cold index", LOG_S("why", e.text));
+    }
+    pthread_mutex_unlock(&x->open_lock);
+    return atomic_load(&x->log);
+}
+
+static struct blob_log *log_of(struct cold_index *x)
+{
+    return x ? atomic_load(&x->log) : NULL;
+}
+
+/* Its own inverse. */
+static struct body_hash key_of(const struct cold_index *x, const struct body_hash *hash, enum cold_item item)
+{
+    struct body_hash key = *hash;
+    if (item == COLD_GRAMS)
+        put_le64(key.b, get_le64(key.b) ^ x->mark);
+    return key;
+}
+
+static bool has(struct cold_index *x, const struct body_hash *hash, enum cold_item item)
+{
+    struct body_hash key = key_of(x, hash, item);
+    struct blob_log *log = log_of(x);
+    return log && (blob_waits(log, &key) || blob_has(log, &key));
+}
+
+struct bytes *cold_index_get(struct cold_index *x, const struct body_hash *hash, enum cold_item item)
+{
+    struct blob_log *log = log_of(x);
+    struct bytes *value;
+    if (!log)
+        return NULL;
+    struct body_hash key = key_of(x, hash, item);
+    return blob_read(log, &key, &value) ? NULL : value;
+}
+
+bool cold_index_is_complete(struct cold_index *x, const struct body_hash *hash)
+{
+    return !x || (has(x, hash, COLD_HEADER) && (!x->services->texts || has(x, hash, COLD_GRAMS)));
+}
+
+/* ---- writing ---- */
+
+static void pending_done(struct task *t)
+{
+    struct pending *p = container_of(t, struct pending, append.task);
+    blob_append_drop(log_of(p->index), &p->append);
+    p->index->queued -= p->append.record->n;
+    bytes_unref(&p->append.record);
+    mem_free(p);
+}
+
+static void written_run(void *arg)
+{
+    struct cold_index *x = arg;
+    pthread_mutex_lock(&x->lock);
+    task_queue_run(&x->written);
+    pthread_cond_broadcast(&x->drained);
+    pthread_mutex_unlock(&x->lock);
+}
+
+static bool queue_reserve(struct cold_index *x, size_t n)
+{
+    pthread_mutex_lock(&x->lock);
+    bool has_room = x->queued < QUEUED_MAX;
+    x->queued += has_room ? n : 0;
+    pthread_mutex_unlock(&x->lock);
+    return has_room;
+}
+
+void cold_index_put(struct cold_index *x, const struct body_hash *hash, enum cold_item item, struct slice value)
+{
+    struct blob_log *log = x && !has(x, hash, item) ? log_for_writing(x) : NULL;
+    if (!log)
+        return;
+    struct body_hash key = key_of(x, hash, item);
+    struct bytes *record = blob_encode(&key, value);
+    if (!queue_reserve(x, record->n)) {
+        bytes_unref(&record);
+        return;
+    }
+    struct pending *p = mem_alloc(sizeof *p);
+    *p = (struct pending){
+        .append = {.task.run = pending_done, .home = &x->written, .record = record, .unhurried = true}, .index = x};
+    blob_append(log, &p->append);
+}
+
+void cold_index_throttle(struct cold_index *x)
+{
+    if (!x)
+        return;
+    pthread_mutex_lock(&x->lock);
+    while (x->queued > QUEUED_THROTTLE)
+        pthread_cond_wait(&x->drained, &x->lock);
+    pthread_mutex_unlock(&x->lock);
+}
+
+/* ---- the items of a message ---- */
+
+struct message {
+    struct cold_index *index;
+    struct store_content content;
+    struct bytes *summary;
+    struct slice front;
+    struct blob_range piece;
+};
+
+static bool message_find(struct message *m, const struct body_hash *hash)
+{
+    struct store_view *v;
+    struct slice summary;
+    if (store_view_open(m->index->services->store, &v))
+        return false;
+    if (store_content_get(v, hash, &m->content) == 0 && m->content.pack && !cold_index_is_complete(m->index, hash) &&
+        store_summary(v, m->content.email_id, &summary) == 0)
+        m->summary = bytes_copy(summary);
+    store_view_close(&v);
+    return m->summary != NULL;
+}
+
+/* Bytes from `at` on, valid until the next call. Empty: this node does not have them. */
+static struct slice message_read(struct message *m, uint64_t at, uint64_t end)
+{
+    if (at < m->front.n)
+        return slice_from(m->front, (size_t)at);
+    bytes_unref(&m->piece.octets);
+    if (blob_range_read(m->index->services->blobs, &m->content.hash, at, end - at < PIECE ? end - at : PIECE,
+                        &m->piece))
+        return slice_make(NULL, 0);
+    return slice_from(bytes_slice(m->piece.octets), (size_t)(at - m->piece.at));
+}
+
+static void header_add(struct message *m)
+{
+    struct mime_part top;
+    if (mime_part_find(bytes_slice(m->summary), NULL, 0, &top))
+        return;
+    size_t n = top.header_n < COLD_HEADER_MAX ? (size_t)top.header_n : COLD_HEADER_MAX;
+    struct slice header = slice_first(message_read(m, 0, n), n);
+    if (n > 0 && header.n == n)
+        cold_index_put(m->index, &m->content.hash, COLD_HEADER, header);
+}
+
+static void grams_add(struct message *m)
+{
+    struct grams_scan *g = mem_alloc(sizeof *g);
+    struct buf entry = {0};
+    uint64_t at, end;
+    bool readable = true;
+    grams_scan_begin(g, m->content.size, bytes_slice(m->summary));
+    while (readable && grams_scan_next(g, PIECE)) {
+        if (!text_scan_wants(g->scan, &at, &end))
+            continue;
+        struct slice bytes = message_read(m, at, end);
+        readable = bytes.n > 0;
+        text_scan_give(g->scan, at, bytes);
+    }
+    if (readable) {
+        grams_scan_write(g, 0, &m->content.hash, &entry);
+        cold_index_put(m->index, &m->content.hash, COLD_GRAMS, buf_slice(&entry));
+    }
+    grams_scan_close(g);
+    buf_close(&entry);
+    mem_free(g);
+}
+
+void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct slice front)
+{
+    struct message m = {.index = x, .front = front};
+    if (!x || !message_find(&m, hash))
+        return;
+    if (!has(x, hash, COLD_HEADER))
+        header_add(&m);
+    if (x->services->texts && !has(x, hash, COLD_GRAMS))
+        grams_add(&m);
+    bytes_unref(&m.piece.octets);
+    bytes_unref(&m.summary);
+}
+
+/* ---- upkeep ---- */
+
+static bool is_live(void *arg, const struct body_hash *key)
+{
+    struct cold_index *x = arg;
+    struct store_view *v;
+    struct store_content c;
+    struct body_hash other = key_of(x, key, COLD_GRAMS);
+    if (store_view_open(x->services->store, &v))
+        return true;
+    bool live = (store_content_get(v, key, &c) == 0 || store_content_get(v, &other, &c) == 0) && c.pack;
+    store_view_close(&v);
+    return live;
+}
+
+uint64_t cold_index_collect(struct cold_index *x)
+{
+    struct blob_log *log = log_of(x);
+    return log ? blob_collect(log, 1, is_live, x) : 0; /* 1: later than the records' until_ms, which is 0 */
+}
+
+static int synced_open(const struct cold_index *x, int flags)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/synced", x->dir);
+    return open(path, flags | O_CLOEXEC, 0600);
+}
+
+uint64_t cold_index_synced(struct cold_index *x)
+{
+    uint8_t b[SYNCED_SIZE];
+    int fd = x ? synced_open(x, O_RDONLY) : -1;
+    bool valid = fd >= 0 && read(fd, b, sizeof b) == sizeof b && get_le64(b) == x->mark;
+    if (fd >= 0)
+        close(fd);
+    return valid ? get_le64(b + 8) : 0;
+}
+
+/* If this fails, some messages are looked at again after a restart. */
+void cold_index_synced_set(struct cold_index *x, uint64_t email_id)
+{
+    uint8_t b[SYNCED_SIZE];
+    int fd = x ? synced_open(x, O_WRONLY | O_CREAT) : -1;
+    if (fd < 0)
+        return;
+    put_le64(b, x->mark);
+    put_le64(b + 8, email_id);
+    (void)!write(fd, b, sizeof b);
+    close(fd);
+}
+
+static double bytes_read(void *arg)
+{
+    struct blob_stats st = {0};
+    struct blob_log *log = log_of(arg);
+    if (log)
+        blob_stats(log, &st);
+    return (double)st.bytes;
+}
+
+struct cold_index *cold_index_open(struct services *s, const char *data, uint64_t reserve, struct metrics *m)
+{
+    struct cold_index *x = mem_zalloc(sizeof *x);
+    x->services = s;
+    x->reserve = reserve;
+    x->mark = grams_mark() | 1;
+    snprintf(x->dir, sizeof x->dir, "%s/cold-index", data);
+    pthread_mutex_init(&x->open_lock, NULL);
+    pthread_mutex_init(&x->lock, NULL);
+    pthread_cond_init(&x->drained, NULL);
+    task_queue_init(&x->written, written_run, x);
+    if (access(x->dir, F_OK) == 0)
+        log_for_writing(x);
+    metrics_gauge(m, "merlion_cold_index_bytes",
+                  "Disk space used by the headers and search index entries of messages in object storage", NULL,
+                  bytes_read, x);
+    return x;
+}
+
+void cold_index_close(struct cold_index **xp)
+{
+    struct cold_index *x = *xp;
+    *xp = NULL;
+    if (!x)
+        return;
+    pthread_mutex_lock(&x->lock);
+    while (x->queued > 0)
+        pthread_cond_wait(&x->drained, &x->lock);
+    pthread_mutex_unlock(&x->lock);
+    struct blob_log *log = log_of(x);
+    blob_close(&log);
+    pthread_mutex_destroy(&x->open_lock);
+    pthread_mutex_destroy(&x->lock);
+    pthread_cond_destroy(&x->drained);
+    mem_free(x);
+}
