@@ -1,0 +1,215 @@
+"""An HTTP/1.1 proxy in front of an S3 server that counts requests and injects faults. One thread for each connection.
+
+    with proxy.fault("flip", "GET", "packs/") as fault:      # fault.hits: the requests that suffered it
+        ...
+    with proxy.fault("hold", "PUT", "packs/") as fault:
+        fault.wait()                                         # half of a pack has reached the server
+        node.kill()
+
+| Fault     | A matching request                                                             |
+| --------- | ------------------------------------------------------------------------------ |
+| down      | has its connection closed without a response                                   |
+| hang      | gets no response; its connection is closed when the fault ends                 |
+| hold      | stops in the middle of its body, or of the response's, until the fault ends    |
+| slow      | is answered after `seconds`                                                    |
+| 500, 503  | gets that status                                                               |
+| truncate  | gets half of the response's body                                               |
+| flip      | gets a response with one changed byte in every 4 KiB                           |
+| no-range  | loses its Range header, so the server sends the whole object with status 200   |
+| redirect  | gets 307 to the proxy's second port; `redirected` counts the connections there |
+| drop      | gets 200, but never reaches the server                                         |
+| no-answer | takes effect, but its connection is closed without a response                  |
+"""
+import collections
+import contextlib
+import socket
+import threading
+import time
+
+from support.cluster import wait_for
+
+HOST = "127.0.0.1"
+FAULTS = ("down", "hang", "hold", "slow", "500", "503", "truncate", "flip", "no-range", "redirect", "drop", "no-answer")
+CHUNK = 1 << 18
+Request = collections.namedtuple("Request", "method path size range")
+
+
+class Fault:
+    def __init__(self, kind, method, path, times, seconds):
+        assert kind in FAULTS, kind
+        self.kind, self.method, self.path, self.times, self.seconds = kind, method, path, times, seconds
+        self.hits, self.reached, self.ended = 0, threading.Event(), threading.Event()
+
+    def matches(self, request):
+        return self.method in (None, request.method) and self.path in request.path and self.hits != self.times
+
+    def wait(self, seconds=120):
+        """Until a request suffers it."""
+        wait_for(self.reached.is_set, seconds, f"no request {self.method or ''} {self.path} reaches the bucket", every=0.01)
+
+    def block(self):
+        self.reached.set()
+        self.ended.wait()
+
+
+class Peer:
+    """One side of a connection."""
+
+    def __init__(self, sock):
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.sock, self.file, self.buffer = sock, sock.makefile("rb"), memoryview(bytearray(CHUNK))
+
+    def line(self):
+        line = self.file.readline(65536)
+        if not line.endswith(b"\n"):
+            raise ConnectionError("closed")
+        return line
+
+    def head(self):
+        """The words of the first line, and the header fields by their names in lower case."""
+        first, fields = self.line().decode("latin-1").rstrip("\r\n").split(" ", 2), {}
+        while (line := self.line()) != b"\r\n":
+            name, value = line.decode("latin-1").split(":", 1)
+            fields[name.lower()] = value.strip()
+        return first, fields
+
+    def send_head(self, first, fields):
+        self.sock.sendall("".join([" ".join(first), "\r\n", *(f"{k}: {v}\r\n" for k, v in fields.items()), "\r\n"]).encode("latin-1"))
+
+    def copy(self, to, count, flip=False):
+        """To a peer, or to None."""
+        while count:
+            got = self.file.readinto(self.buffer[:min(count, CHUNK)])
+            if not got:
+                raise ConnectionError("closed")
+            for at in range(min(got // 2, 2048), got, 4096) if flip else ():
+                self.buffer[at] ^= 1
+            if to:
+                to.sock.sendall(self.buffer[:got])
+            count -= got
+
+    def copy_chunked(self, to):
+        while True:
+            line = self.line()
+            to.sock.sendall(line)
+            self.copy(to, int(line, 16) + 2)
+            if int(line, 16) == 0:
+                return
+
+    def close(self):
+        self.file.close()
+        self.sock.close()
+
+
+class Proxy:
+    """Listens on `port` and `port + 1`. Request bodies must have a Content-Length."""
+
+    def __init__(self, port, server_port):
+        self.port, self.server_port = port, server_port
+        self.requests, self.faults, self.redirected = [], [], 0
+        self.lock, self.listeners = threading.Lock(), []
+        for number, handler in (port, self.serve), (port + 1, self.count_redirect):
+            self.listeners.append(socket.create_server((HOST, number), backlog=256))
+            threading.Thread(target=self.accept, args=(self.listeners[-1], handler), daemon=True).start()
+
+    def count(self, method=None, path=""):
+        """Of the requests so far, with or without a fault. `requests` lists them."""
+        return sum(method in (None, r.method) and path in r.path for r in self.requests[:])
+
+    @contextlib.contextmanager
+    def fault(self, kind, method=None, path="", times=None, seconds=1.0):
+        """For requests with this method whose path contains `path`: all, or the first `times`."""
+        fault = Fault(kind, method, path, times, seconds)
+        with self.lock:
+            self.faults.append(fault)
+        try:
+            yield fault
+        finally:
+            with self.lock:
+                self.faults.remove(fault)
+            fault.ended.set()
+
+    def close(self):
+        while self.listeners:
+            with self.listeners.pop() as listener:
+                listener.shutdown(socket.SHUT_RDWR)
+
+    @staticmethod
+    def accept(listener, handler):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=handler, args=(listener.accept()[0],), daemon=True).start()
+
+    def count_redirect(self, sock):
+        self.redirected += 1
+        sock.close()
+
+    def serve(self, sock):
+        with contextlib.suppress(OSError), contextlib.closing(Peer(sock)) as client:
+            while self.exchange(client):
+                pass
+
+    def record(self, request):
+        """Returns the fault that it suffers, or None."""
+        with self.lock:
+            self.requests.append(request)
+            fault = next((f for f in self.faults if f.matches(request)), None)
+            if fault:
+                fault.hits += 1
+        if fault and fault.kind != "hold":
+            fault.reached.set()
+        return fault
+
+    def exchange(self, client):
+        """One request. Returns whether the connection stays open."""
+        first, fields = client.head()
+        request = Request(first[0], first[1], int(fields.get("content-length", 0)), fields.get("range"))
+        fault = self.record(request)
+        kind = fault and fault.kind
+        if kind == "hang":
+            fault.block()
+        if kind in ("down", "hang"):
+            return False
+        if fields.pop("expect", None):
+            client.sock.sendall(b"HTTP/1.1 100 Continue\r\n\r\n")
+        if kind in ("500", "503", "redirect", "drop"):
+            client.copy(None, request.size)
+            self.answer(client, request, kind)
+            return True
+        if kind == "slow":
+            time.sleep(fault.seconds)
+        if kind == "no-range":
+            fields.pop("range", None)
+        with contextlib.closing(Peer(socket.create_connection((HOST, self.server_port)))) as server:
+            server.send_head(first, fields)
+            client.copy(server, request.size // 2)
+            if kind == "hold" and request.size:
+                fault.block()
+            client.copy(server, request.size - request.size // 2)
+            return self.relay_response(server, client, request, fault)
+
+    def answer(self, client, request, kind):
+        status, code = {"500": ("500", "InternalError"), "503": ("503", "SlowDown"), "redirect": ("307", "TemporaryRedirect"),
+                        "drop": ("200", None)}[kind]
+        body = f"<Error><Code>{code}</Code><Message>Injected by the test</Message></Error>" if code and request.method != "HEAD" else ""
+        location = {"location": f"http://{HOST}:{self.port + 1}{request.path}"} if kind == "redirect" else {}
+        client.send_head(["HTTP/1.1", status, code or "OK"], {"content-length": len(body), **location})
+        client.sock.sendall(body.encode())
+
+    @staticmethod
+    def relay_response(server, client, request, fault):
+        kind = fault and fault.kind
+        first, fields = server.head()
+        if kind == "no-answer":
+            return False
+        client.send_head(first, fields)
+        size = 0 if request.method == "HEAD" else int(fields.get("content-length", 0))
+        server.copy(client, size // 2, flip=kind == "flip")
+        if kind == "truncate":
+            return False
+        if kind == "hold":
+            fault.block()
+        server.copy(client, size - size // 2, flip=kind == "flip")
+        if fields.get("transfer-encoding") == "chunked" and request.method != "HEAD":
+            server.copy_chunked(client)
+        return fields.get("connection") != "close"
