@@ -1,0 +1,196 @@
+/* Reads of cold bodies (store/cold.h): ranged requests with read-ahead, through a cache. Any thread.
+ * No view stays open during a request. A pack outlives its last body by hours, so a location stays good for a read. */
+#include "store/bodies/record.h"
+#include "store/cold/pack.h"
+#include "store/cold/range_cache.h"
+
+enum {
+    AHEAD_HEADER = 128 * 1024, /* for a read that may want only the message's header */
+    AHEAD_BODY = 2 << 20,
+    AHEAD_BULK = 8 << 20,
+};
+
+struct cold_reader {
+    struct store *store;
+    struct cold_access access;
+    struct range_cache cache;
+    _Atomic uint64_t reads, cache_hits;
+};
+
+/* One read of one body. */
+struct cold_read {
+    struct cold_reader *reader;
+    struct store_pack pack;
+    char name[PACK_NAME_SIZE];
+    struct pack_entry entry;
+    struct pack_key key;
+    uint64_t size;
+    uint64_t ahead, end; /* a request fetches at least `ahead` bytes, but nothing from `end` on */
+    bool requested;
+    struct err_detail *e;
+};
+
+struct cold_reader *cold_reader_new(struct store *s, const struct cold_access *a, size_t cache_bytes)
+{
+    struct cold_reader *r = mem_zalloc(sizeof *r);
+    r->store = s;
+    r->access = *a;
+    range_cache_init(&r->cache, cache_bytes);
+    return r;
+}
+
+void cold_reader_free(struct cold_reader **r)
+{
+    if (*r)
+        range_cache_close(&(*r)->cache);
+    mem_free(*r);
+    *r = NULL;
+}
+
+void cold_reader_stats(struct cold_reader *r, struct cold_reader_stats *st_r)
+{
+    *st_r =
+        (struct cold_reader_stats){atomic_load(&r->reads), atomic_load(&r->cache_hits), range_cache_bytes(&r->cache)};
+}
+
+static int read_begin(struct cold_read *c, const struct body_hash *hash)
+{
+    struct store_view *v;
+    struct store_content content = {0};
+    int rc = store_view_open(c->reader->store, &v);
+    if (rc)
+        return err_set(c->e, ERR_UNAVAILABLE, "cannot read the metadata store");
+    rc = store_content_get(v, hash, &content);
+    if (rc == 0)
+        rc = store_pack_get(v, content.pack, &c->pack);
+    store_view_close(&v);
+    if (rc)
+        return err_set(c->e, rc, "the message is not in the bucket");
+    store_pack_name(&c->pack, c->name);
+    c->entry = (struct pack_entry){*hash, content.offset, content.length};
+    c->size = content.size;
+    c->end = (uint64_t)content.offset + content.length;
+    return pack_key_derive(&c->reader->access, &c->pack, &c->key, c->e);
+}
+
+static int read_end(struct cold_read *c, int rc)
+{
+    struct cold_reader *r = c->reader;
+    mem_wipe(&c->key, sizeof c->key);
+    if (rc == 0) {
+        atomic_fetch_add(&r->reads, 1);
+        atomic_fetch_add(&r->cache_hits, !c->requested);
+    }
+    if (rc != ERR_CORRUPT)
+        return rc;
+    range_cache_forget(&r->cache, c->pack.id); /* the next response may be right */
+    return err_set(c->e, rc, "%s is missing or damaged", c->name);
+}
+
+/* *chunks_r points into *data_r. */
+static int span_fetch(struct cold_read *c, const struct pack_span *span, struct bytes **data_r, struct slice *chunks_r)
+{
+    struct cold_reader *r = c->reader;
+    uint64_t at = span->offset;
+    *data_r = range_cache_get(&r->cache, c->pack.id, span->offset, span->length, &at);
+    if (!*data_r) {
+        uint64_t count = c->ahead < c->end - at ? c->ahead : c->end - at;
+        struct bucket *bucket = r->access.bucket;
+        c->requested = true;
+        int rc = bucket->get(bucket, c->name, at, count > span->length ? count : span->length, data_r, c->e);
+        if (rc)
+            return rc == ERR_NOTFOUND ? ERR_CORRUPT : rc;
+        range_cache_put(&r->cache, c->pack.id, at, *data_r);
+    }
+    *chunks_r = slice_make((*data_r)->p + (span->offset - at), span->length);
+    return 0;
+}
+
+/* The plain bytes [from, from + count) of the entry. *part_r points into *plain_r. */
+static int plain_read(struct cold_read *c, uint64_t from, uint64_t count, struct bytes **plain_r, struct slice *part_r)
+{
+    struct pack_span span;
+    struct bytes *data = NULL;
+    struct slice chunks;
+    int rc = pack_span_of(&c->entry, from, count, &span);
+    if (rc == 0)
+        rc = span_fetch(c, &span, &data, &chunks);
+    if (rc == 0)
+        rc = pack_chunks_open(&c->key, &c->entry.hash, span.offset, chunks, plain_r);
+    if (rc == 0)
+        *part_r = slice_make((*plain_r)->p + span.skip, count);
+    bytes_unref(&data);
+    return rc;
+}
+
+static int blocks_read(struct cold_read *c, const struct record_header *h, struct slice index, uint64_t from,
+                       uint64_t count, struct bytes **octets_r)
+{
+    struct record_run run = record_run_of(h, index, from, count);
+    struct bytes *plain = NULL;
+    struct slice blocks;
+    int rc = plain_read(c, run.at + index.n, run.stored, &plain, &blocks);
+    if (rc)
+        return rc;
+    *octets_r = bytes_new(run.octets);
+    if (record_run_unpack(h, index, &run, blocks, (*octets_r)->p) != 0) {
+        bytes_unref(octets_r);
+        rc = ERR_CORRUPT;
+    }
+    bytes_unref(&plain);
+    return rc;
+}
+
+static int range_read(struct cold_read *c, uint64_t from, uint64_t count, struct bytes **octets_r)
+{
+    struct record_header h = {.size = c->size};
+    struct bytes *plain = NULL;
+    struct slice front;
+    bool header_only = from == 0 && count <= RECORD_BLOCK;
+    c->ahead = header_only || from >= AHEAD_BODY ? AHEAD_HEADER : AHEAD_BODY;
+    int rc = plain_read(c, 0, RECORD_HEADER_SIZE + record_index_size(&h), &plain, &front);
+    if (rc)
+        return rc;
+    struct slice index = slice_from(front, RECORD_HEADER_SIZE);
+    if (record_header_parse(front.p, &h) != 0 || h.size != c->size || record_index_check(&h, index) != 0)
+        rc = ERR_CORRUPT;
+    c->ahead = header_only ? AHEAD_HEADER : AHEAD_BODY;
+    if (rc == 0)
+        rc = blocks_read(c, &h, index, from, count, octets_r);
+    bytes_unref(&plain);
+    return rc;
+}
+
+int cold_range_read(struct cold_reader *r, const struct body_hash *hash, uint64_t from, uint64_t count,
+                    struct blob_range *range_r, struct err_detail *e)
+{
+    struct cold_read c = {.reader = r, .e = e};
+    struct bytes *octets = NULL;
+    int rc = read_begin(&c, hash);
+    if (rc == 0 && from >= c.size)
+        octets = bytes_new(0);
+    else if (rc == 0)
+        rc = range_read(&c, from, count == 0 ? 1 : count < c.size - from ? count : c.size - from, &octets);
+    if (rc == 0)
+        *range_r = (struct blob_range){.octets = octets, .at = from / RECORD_BLOCK * RECORD_BLOCK, .size = c.size};
+    return read_end(&c, rc);
+}
+
+int cold_record_read(struct cold_reader *r, const struct body_hash *hash, bool bulk, struct bytes **record_r,
+                     struct err_detail *e)
+{
+    struct cold_read c = {.reader = r, .e = e};
+    struct bytes *data = NULL;
+    struct slice chunks;
+    int rc = read_begin(&c, hash);
+    if (bulk) {
+        c.ahead = r->cache.bytes_max / 2 < AHEAD_BULK ? r->cache.bytes_max / 2 : AHEAD_BULK;
+        c.end = c.pack.bytes;
+    }
+    if (rc == 0)
+        rc = span_fetch(&c, &(struct pack_span){c.entry.offset, c.entry.length, 0}, &data, &chunks);
+    if (rc == 0)
+        rc = pack_record_open(&c.key, &c.entry, chunks, record_r);
+    bytes_unref(&data);
+    return read_end(&c, rc);
+}
