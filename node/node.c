@@ -37,6 +37,7 @@
 #include "node/outbound/queue/queue.h"
 #include "node/relay/relay.h"
 #include "node/cluster/debts.h"
+#include "node/runtime/disk_space.h"
 #include "node/runtime/memory.h"
 #include "node/cluster/names.h"
 #include "node/runtime/process.h"
@@ -53,6 +54,7 @@
 #include "node/search/converter.h"
 #include "node/search/indexer.h"
 #include "node/maintenance/janitor.h"
+#include "node/objectstore/tiering.h"
 #include "node/offline/recover.h"
 #include "node/maintenance/refresh.h"
 #include "node/maintenance/replicas.h"
@@ -66,7 +68,6 @@
 #include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
@@ -257,6 +258,14 @@ static int queue_begin(struct node *n, struct err_detail *e)
     return r;
 }
 
+enum { COLD_CACHE = 256 << 20 };
+
+/* For what is only remembered: less where memory is small. */
+static size_t memory_share(const struct node *n, size_t most)
+{
+    return n->memory_max / 32 < most ? (size_t)(n->memory_max / 32) : most;
+}
+
 static int become_member(void *node, struct err_detail *e)
 {
     struct node *n = node;
@@ -296,6 +305,7 @@ static int become_member(void *node, struct err_detail *e)
     };
     int r = replication_start(&rc, n->services.store, n->services.blobs, &n->services.replication, e);
     if (r == 0 && replication_is_member(c->data)) {
+        tiering_start(&n->services, memory_share(n, COLD_CACHE));
         n->refresher = refresher_start(&n->services);
         n->domain_meter = domain_meter_start(&n->services);
         directory_sync_start(n->directory_sync);
@@ -335,6 +345,7 @@ static void node_end(struct node *n)
 {
     uv_timer_stop(&n->check);
     http_server_stop(n->http_server);
+    tiering_stop(&n->services); /* first: others may be waiting for the bucket */
     admin_close(&n->admin);
     expiry_timer_stop(&n->expiry);
     jobs_stop(n->jobs);
@@ -437,14 +448,12 @@ static void load_tell(struct node *n)
         n->stopped_users = store_stopped_users(v);
         store_view_close(&v);
     }
-    struct statvfs disk = {0};
+    struct disk_space disk = disk_space_fullest(n->config->data);
     struct member_load l = {.connections = listeners_connections(n->listeners),
                             .taken = metrics_sum(n->metrics, "merlion_messages_taken_total", ""),
                             .sent = metrics_sum(n->metrics, "merlion_queue_attempts_total", "outcome=\"delivered\"")};
-    if (statvfs(n->config->data, &disk) == 0) {
-        l.disk_free = (uint64_t)disk.f_bavail * disk.f_frsize;
-        l.disk_size = (uint64_t)disk.f_blocks * disk.f_frsize;
-    }
+    l.disk_free = disk.free;
+    l.disk_size = disk.size;
     replication_load(n->services.replication, &l);
 }
 
@@ -653,7 +662,9 @@ static int data_open(struct node *n, struct err_detail *e)
         r = check_at_start(c->data, e);
     if (r == 0)
         r = store_open(c->data, &so, &n->services.store, e);
-    return r ? r : blob_open(c->data, &(struct blob_options){0}, &n->services.blobs, e);
+    return r ? r
+             : blob_open(c->data, &(struct blob_options){.segment_bytes = disk_segment_bytes(c->data)},
+                         &n->services.blobs, e);
 }
 
 static struct backend *worker_backend_new(void *arg, struct loop *loop)
@@ -798,12 +809,6 @@ static void timers_start(struct node *n)
         n->signals[i].data = n;
         uv_signal_start(&n->signals[i], signaled, numbers[i]);
     }
-}
-
-/* For what is only remembered: less where memory is small. */
-static size_t memory_share(const struct node *n, size_t most)
-{
-    return n->memory_max / 32 < most ? (size_t)(n->memory_max / 32) : most;
 }
 
 static int services_open(struct node *n, struct err_detail *e)
@@ -955,6 +960,7 @@ void node_free(struct node **np)
     cold_index_close(&n->services.cold_index);
     jobs_free(&n->jobs);
     imports_free(&n->imports);
+    tiering_free(&n->services);
     replicas_free(&n->replicas);
     directory_sync_free(&n->directory_sync);
     page_free(&n->page);

@@ -2,15 +2,21 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/runtime/body_source.h"
 #include "node/runtime/rounds.h"
+#include "store/tiering.h"
 
 /* Each look goes through the index of all bodies: it takes a hundredth of a processor at most, however many there are. */
 enum { REST_S = 30, SHARE = 100 };
+/* While bodies move to the bucket it looks more often, and may take more. */
+enum { TIERING_REST_S = 1, TIERING_SHARE = 10 };
 
 struct janitor {
     struct services *services;
     struct rounds rounds;
     int64_t next_us; /* steady; no look before, unless space gets short */
+    int64_t looked_us, took_us;
+    uint64_t cold_bodies; /* at the last look */
 };
 
 static bool body_is_live(void *arg, const struct body_hash *hash)
@@ -20,9 +26,26 @@ static bool body_is_live(void *arg, const struct body_hash *hash)
     struct store_content content;
     if (atomic_load(&s->bodies_held) || store_view_open(s->store, &v))
         return true;
-    bool live = store_content_get(v, hash, &content) == 0;
+    bool live = store_content_get(v, hash, &content) == 0 && !content.pack;
     store_view_close(&v);
     return live;
+}
+
+static bool body_is_tiered(void *arg, const struct body_hash *hash)
+{
+    struct services *s = arg;
+    return !atomic_load(&s->bodies_held) && body_is_cold(s, hash);
+}
+
+static struct store_tiering tiering_now(struct services *s)
+{
+    struct store_view *v;
+    struct store_tiering t = {0};
+    if (store_view_open(s->store, &v) == 0) {
+        store_tiering_get(v, &t);
+        store_view_close(&v);
+    }
+    return t;
 }
 
 static bool space_is_short(struct services *s)
@@ -37,15 +60,22 @@ static void collect(void *arg)
     struct janitor *j = arg;
     uint64_t freed = 0, part = 1;
     int64_t begun_us = clock_thread_us();
-    if (clock_steady_us() < j->next_us && !space_is_short(j->services))
+    int64_t now_us = clock_steady_us(), rested_us = now_us - j->looked_us;
+    struct store_tiering t = tiering_now(j->services);
+    bool tiered = t.cold_bodies > j->cold_bodies && rested_us >= TIERING_SHARE * j->took_us;
+    if (!tiered && (rested_us < REST_S * 1000000LL || (now_us < j->next_us && !space_is_short(j->services))))
         return;
+    j->cold_bodies = t.cold_bodies;
     while (!rounds_stopped(&j->rounds) && part > 0) {
         struct store_position p;
         store_position(j->services->store, &p); /* before any look at the state */
-        part = blob_collect(j->services->blobs, p.time_ms, body_is_live, j->services);
+        part = blob_collect_tiered(j->services->blobs, p.time_ms, body_is_live, TIERING_LINGER_MS,
+                                   t.cold_bodies ? body_is_tiered : NULL, j->services);
         freed += part;
     }
-    j->next_us = clock_steady_us() + SHARE * (clock_thread_us() - begun_us);
+    j->looked_us = clock_steady_us();
+    j->took_us = clock_thread_us() - begun_us;
+    j->next_us = j->looked_us + SHARE * j->took_us;
     if (freed)
         log_event(LOG_INFO, "space of bodies freed", LOG_U("bytes", freed));
 }
@@ -53,7 +83,9 @@ static void collect(void *arg)
 struct janitor *janitor_start(struct services *s)
 {
     struct janitor *j = mem_zalloc(sizeof *j);
-    *j = (struct janitor){.services = s, .rounds = {.name = "janitor", .rest_s = REST_S, .work = collect, .arg = j}};
+    *j = (struct janitor){.services = s,
+                          .looked_us = clock_steady_us(),
+                          .rounds = {.name = "janitor", .rest_s = TIERING_REST_S, .work = collect, .arg = j}};
     rounds_start(&j->rounds);
     return j;
 }

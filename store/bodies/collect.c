@@ -18,8 +18,8 @@ struct collector {
     struct blob_log *b;
     bool (*is_live)(void *arg, const struct body_hash *hash);
     void *arg;
-    int64_t time_ms; /* of the state that is_live looks at, or before */
-    uint64_t state;  /* blob_log.states */
+    int64_t time_ms;                                          /* of the state that is_live looks at, or before */
+    uint64_t state;                                           /* blob_log.states */
     bool (*is_cold)(void *arg, const struct body_hash *hash); /* NULL: none is */
     int64_t cold_until_ms;
 };

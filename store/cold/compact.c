@@ -140,7 +140,8 @@ static bool pack_look(void *arg, const struct store_pack *p)
     struct cold_engine *g = s->g;
     bool sparse = p->live_bytes < p->bytes / 2 && p->id >= g->state.shared_below;
     if (p->live_bodies > 0 && (sparse || p->id < g->state.rewrite_below) && !is_damaged(g, p->id)) {
-        s->full = g->source_n == SOURCES_MAX || (g->source_n > 0 && g->sources_live + p->live_bytes > g->policy->pack_max);
+        s->full =
+            g->source_n == SOURCES_MAX || (g->source_n > 0 && g->sources_live + p->live_bytes > g->policy->pack_max);
         if (s->full)
             return false;
         g->sources[g->source_n++] = p->id;
@@ -195,7 +196,8 @@ int compact_step(struct cold_engine *g)
     if (!s.full)
         g->compact_cursor = 0;
     /* A small pack is written only if that frees as much as a pack holds, or if the operator has asked for it. */
-    if (g->source_n > 0 && (s.full || g->sources_waste >= g->policy->pack_min || g->sources[0] < g->state.rewrite_below))
+    if (g->source_n > 0 &&
+        (s.full || g->sources_waste >= g->policy->pack_min || g->sources[0] < g->state.rewrite_below))
         rc = sources_compact(g);
     g->source_n = 0;
     g->sources_live = g->sources_waste = 0;

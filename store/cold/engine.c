@@ -89,7 +89,7 @@ int cold_engine_step(struct cold_engine *g, const struct cold_policy *p, bool *m
         cursors_reset(g);
     if (ownership_due(g))
         rc = ownership_check(g);
-    if (rc)
+    if (rc && g->state.enabled) /* mail can also be brought back from a bucket that takes no writes */
         return rc;
     /* A bucket that is full refuses uploads, and must still get its deletions. */
     struct err_detail reclaim_error = {""};

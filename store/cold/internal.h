@@ -9,7 +9,7 @@
 enum {
     MINUTE_MS = 60 * 1000,
     HOUR_MS = 60 * MINUTE_MS,
-    SCAN_ROWS = 2048, /* in one view */
+    SCAN_ROWS = 2048,  /* in one view */
     SOURCES_MAX = 256, /* packs that one compaction reads */
     DAMAGED_MAX = 64,
 };

@@ -20,14 +20,14 @@ struct candidate {
 
 struct search {
     struct cold_engine *g;
-    uint64_t excess;    /* bytes that must go, whatever their age */
-    struct buf found;   /* struct candidate */
-    uint64_t bytes;     /* of their entries */
-    uint64_t size;      /* of their bodies */
-    uint64_t last;      /* the last email id that was looked at */
-    uint64_t horizon;   /* the cursor after this pack */
-    uint64_t skipped;   /* the cursor that leads to the first body that stays behind; UINT64_MAX: none */
-    uint64_t leading;   /* the cursor behind the bodies before the first candidate that need no pack now */
+    uint64_t excess;  /* bytes that must go, whatever their age */
+    struct buf found; /* struct candidate */
+    uint64_t bytes;   /* of their entries */
+    uint64_t size;    /* of their bodies */
+    uint64_t last;    /* the last email id that was looked at */
+    uint64_t horizon; /* the cursor after this pack */
+    uint64_t skipped; /* the cursor that leads to the first body that stays behind; UINT64_MAX: none */
+    uint64_t leading; /* the cursor behind the bodies before the first candidate that need no pack now */
     unsigned young, rows;
     bool done;
 };

@@ -33,7 +33,8 @@ static void test_keys(void **state)
         "queue_due", "queue_lease",  "queue_next",  "destination", "queue_state", "queue_rate", "hash",
         "chore",     "recent",       "usage",       "origin",      "uidl",        "kept",       "oldest",
         "share",     "shared",       "reader",      "note",        "rights",      "sieve",      "script",
-        "sieve_key", "sieve_expiry", "sieve_count", "sieve_due",   "holder",      "attribute", "tiering", "pack", "location", "linger"};
+        "sieve_key", "sieve_expiry", "sieve_count", "sieve_due",   "holder",      "attribute",  "tiering",
+        "pack",      "location",     "linger"};
     assert_int_equal(TABLE_N, sizeof tables / sizeof *tables);
     for (unsigned t = 0; t < TABLE_N; t++)
         assert_string_equal(table_name(t), tables[t]);

@@ -1,0 +1,292 @@
+/* tiering.h: the thread of the engine, its policy, and its way to replication. */
+#include "node/objectstore/tiering.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/cluster/writes.h"
+#include "node/objectstore/cold_reads.h"
+#include "node/objectstore/storage.h"
+#include "node/objectstore/tiering_scrub.h"
+#include "node/runtime/rounds.h"
+#include "node/settings/settings.h"
+
+#include <stdio.h>
+
+enum {
+    PACK_MIN = 16 << 20,
+    PACK_MAX = 64 << 20,
+    DAY_MS = 24 * 3600 * 1000,
+    DAYS_MAX = 36500,
+    WRITE_WAIT_MS = 5000,
+    RETRY_MS = 3000,
+    DISKS_EVERY_MS = 2000,
+    DISKS_WAIT_MS = 500,
+    FREE_SHARE = 4,   /* mail moves to the bucket until this share of each disk is free */
+    RECALL_SHARE = 8, /* and comes back only while this share is free */
+};
+
+struct tiering {
+    struct services *services;
+    struct cold_reads *reads;
+    struct rounds rounds;
+
+    /* the thread's own */
+    struct waiter waiter;
+    struct cold_engine *engine;       /* NULL unless this node is the leader */
+    struct cold_engine_stats earlier; /* of the engines before it */
+    struct tiering_scrub scrub;
+    struct replication_status members;
+    int64_t disks_ms, retry_ms; /* steady */
+    uint64_t disks_hot_bytes;   /* what may stay hot, going by the disks */
+    bool disks_have_room;
+
+    pthread_mutex_t lock;
+    struct tiering_status status; /* lock */
+};
+
+/* ---- the engine's host ---- */
+
+static int host_propose(void *arg, const Merlion__Command *c, Merlion__Result **r_r, struct err_detail *e)
+{
+    struct tiering *t = arg;
+    uint64_t voters;
+    return write_command(t->services, &t->waiter, c, r_r, &voters, e);
+}
+
+/* To the voters, unless `voters` are those that have them already. */
+static int bodies_put(struct tiering *t, struct write_body *bodies, size_t n, uint64_t voters, struct err_detail *e)
+{
+    for (size_t i = 0; i < n; i++)
+        write_body(t->services, &t->waiter, &bodies[i], voters);
+    waiter_wait(&t->waiter);
+    for (size_t i = 0; i < n; i++)
+        if (bodies[i].put.status)
+            return err_set(e, bodies[i].put.status, "cannot store mail from the bucket on a majority of nodes: %s",
+                           err_text(bodies[i].put.status));
+    return 0;
+}
+
+static int host_recall(void *arg, struct bytes *const *records, size_t n, int64_t until_ms, const Merlion__Command *c,
+                       struct err_detail *e)
+{
+    struct tiering *t = arg;
+    struct write_body *bodies = mem_zalloc(n * sizeof *bodies);
+    Merlion__Result *result = NULL;
+    uint64_t voters = 0;
+    for (size_t i = 0; i < n; i++)
+        bodies[i] = (struct write_body){.record = records[i], .put.until_ms = until_ms};
+    int rc = bodies_put(t, bodies, n, 0, e);
+    if (rc == 0)
+        rc = write_command(t->services, &t->waiter, c, &result, &voters, e);
+    if (rc == 0) {
+        merlion__result__free_unpacked(result, NULL);
+        rc = bodies_put(t, bodies, n, voters, e);
+    }
+    mem_free(bodies);
+    return rc;
+}
+
+static int64_t host_time(void *arg)
+{
+    return replication_time_ms(((struct tiering *)arg)->services->replication);
+}
+
+static void host_random(void *arg, void *out, size_t n)
+{
+    (void)arg;
+    random_bytes(out, n);
+}
+
+/* ---- policy ---- */
+
+static void members_came(struct task *task)
+{
+    container_of(task, struct tiering, members.task)->waiter.away--;
+}
+
+/* The limit is fixed until the next look, so that space which the nodes have not freed yet is not asked for twice. */
+static void disks_look(struct tiering *t, uint64_t hot)
+{
+    uint64_t lacking = 0;
+    t->members =
+        (struct replication_status){.task.run = members_came, .home = &t->waiter.home, .timeout_ms = DISKS_WAIT_MS};
+    t->waiter.away++;
+    replication_status(t->services->replication, &t->members);
+    waiter_wait(&t->waiter);
+    t->disks_ms = clock_steady_ms();
+    t->disks_have_room = t->members.status == 0;
+    for (unsigned i = 0; t->members.status == 0 && i < t->members.n; i++) {
+        const struct member_status *m = &t->members.members[i];
+        uint64_t wanted = m->load.disk_size / FREE_SHARE;
+        if (!m->reachable || m->load.disk_size == 0)
+            continue;
+        if (m->load.disk_free < wanted && wanted - m->load.disk_free > lacking)
+            lacking = wanted - m->load.disk_free;
+        if (m->load.disk_free < m->load.disk_size / RECALL_SHARE || strcmp(m->state, "disk-full") == 0)
+            t->disks_have_room = false;
+    }
+    t->disks_hot_bytes = lacking == 0 ? UINT64_MAX : hot > lacking ? hot - lacking : 0;
+}
+
+/* False without a bucket. *recalling_r: tiering is off, and mail is still cold. */
+static bool policy_read(struct tiering *t, struct cold_policy *p, bool *recalling_r)
+{
+    struct store_view *v;
+    struct store_tiering state;
+    struct store_stats st;
+    if (store_view_open(t->services->store, &v) != 0)
+        return false;
+    store_tiering_get(v, &state);
+    uint64_t local_mb = setting_number(v, SETTING_STORAGE_LOCAL_MB, UINT32_MAX);
+    *p = (struct cold_policy){
+        .after_ms = (int64_t)setting_number(v, SETTING_STORAGE_AFTER_DAYS, DAYS_MAX) * DAY_MS,
+        .hot_bytes = local_mb ? local_mb << 20 : UINT64_MAX,
+        .delete_ms = (int64_t)setting_number(v, SETTING_STORAGE_DELETE_AFTER_DAYS, DAYS_MAX) * DAY_MS,
+        .pack_min = PACK_MIN,
+        .pack_max = PACK_MAX,
+    };
+    store_view_close(&v);
+    if (state.bucket.n == 0)
+        return false;
+    *recalling_r = !state.enabled && state.cold_bodies > 0;
+    if ((state.enabled || *recalling_r) && clock_steady_ms() - t->disks_ms >= (*recalling_r ? 0 : DISKS_EVERY_MS)) {
+        store_stats(t->services->store, &st);
+        disks_look(t, st.body_bytes > state.cold_bytes ? st.body_bytes - state.cold_bytes : 0);
+    }
+    p->hot_bytes = t->disks_hot_bytes < p->hot_bytes ? t->disks_hot_bytes : p->hot_bytes;
+    p->room_for_recall = t->disks_have_room;
+    return true;
+}
+
+/* ---- rounds ---- */
+
+static struct cold_engine_stats stats_total(const struct tiering *t)
+{
+    struct cold_engine_stats st = {0};
+    if (t->engine)
+        cold_engine_stats(t->engine, &st);
+    st.packs_written += t->earlier.packs_written;
+    st.packs_compacted += t->earlier.packs_compacted;
+    st.packs_deleted += t->earlier.packs_deleted;
+    st.bodies_recalled += t->earlier.bodies_recalled;
+    return st;
+}
+
+/* why NULL: all is well. */
+static void outcome_note(struct tiering *t, const char *why, bool recall_blocked)
+{
+    pthread_mutex_lock(&t->lock);
+    bool was_failing = t->status.failing_since_ms != 0;
+    t->status.engine = stats_total(t);
+    t->status.recall_blocked = recall_blocked;
+    if (!why || !was_failing)
+        t->status.failing_since_ms = why ? clock_wall_ms() : 0;
+    (void)snprintf(t->status.error, sizeof t->status.error, "%.255s", why ? why : "");
+    pthread_mutex_unlock(&t->lock);
+    if (why && !was_failing)
+        log_event(LOG_WARN, "tiering is failing", LOG_S("why", why));
+    else if (!why && was_failing && t->engine)
+        log_event(LOG_INFO, "tiering works again");
+}
+
+static void engine_begin(struct tiering *t)
+{
+    struct services *s = t->services;
+    const struct cold_host host = {.store = s->store,
+                                   .blobs = s->blobs,
+                                   .access = *storage_access(s->storage),
+                                   .arg = t,
+                                   .propose = host_propose,
+                                   .recall = host_recall,
+                                   .time_ms = host_time,
+                                   .random = host_random};
+    t->engine = cold_engine_new(&host);
+}
+
+static void engine_end(struct tiering *t)
+{
+    t->earlier = stats_total(t);
+    cold_engine_free(&t->engine);
+    outcome_note(t, NULL, false);
+}
+
+/* True if there is more to do at once. */
+static bool round_run(struct tiering *t)
+{
+    struct replication_now now;
+    struct cold_policy policy;
+    struct err_detail e = {""};
+    bool recalling = false;
+    bool more = false;
+    replication_now(t->services->replication, &now);
+    if (!now.is_leader || !now.clock_known || !policy_read(t, &policy, &recalling)) {
+        if (t->engine)
+            engine_end(t);
+        return false;
+    }
+    if (!t->engine)
+        engine_begin(t);
+    int rc = cold_engine_step(t->engine, &policy, &more, &e);
+    if (rc == 0 && !more)
+        rc = tiering_scrub_step(&t->scrub, t->services, &t->waiter, t->engine, &e);
+    if (rc == ERR_CANCELED)
+        return false;
+    outcome_note(t, !rc ? NULL : e.text[0] ? e.text : err_text(rc), recalling && !policy.room_for_recall);
+    t->retry_ms = rc && !more ? clock_steady_ms() + RETRY_MS : 0;
+    return more;
+}
+
+static void rounds_run(void *arg)
+{
+    struct tiering *t = arg;
+    while (clock_steady_ms() >= t->retry_ms && !rounds_stopped(&t->rounds) && round_run(t))
+        continue;
+}
+
+void tiering_start(struct services *s, size_t cache_bytes)
+{
+    struct tiering *t = mem_zalloc(sizeof *t);
+    s->storage = storage_new(s);
+    t->services = s;
+    t->reads = cold_reads_new(s->store, storage_access(s->storage), cache_bytes);
+    t->disks_hot_bytes = UINT64_MAX;
+    t->rounds = (struct rounds){.name = "tiering", .rest_s = 1, .work = rounds_run, .arg = t};
+    waiter_init(&t->waiter);
+    t->waiter.wait_ms = WRITE_WAIT_MS;
+    pthread_mutex_init(&t->lock, NULL);
+    s->cold = cold_reads_source(t->reads);
+    s->tiering = t;
+    rounds_start(&t->rounds);
+}
+
+void tiering_stop(struct services *s)
+{
+    if (!s->tiering)
+        return;
+    storage_cancel(s->storage);
+    rounds_stop(&s->tiering->rounds);
+    cold_reads_stop(s->tiering->reads);
+}
+
+void tiering_free(struct services *s)
+{
+    struct tiering *t = s->tiering;
+    if (!t)
+        return;
+    s->tiering = NULL;
+    s->cold = NULL;
+    cold_engine_free(&t->engine);
+    cold_reads_free(&t->reads);
+    storage_free(&s->storage);
+    waiter_close(&t->waiter);
+    pthread_mutex_destroy(&t->lock);
+    mem_free(t);
+}
+
+void tiering_status(struct tiering *t, struct tiering_status *st_r)
+{
+    pthread_mutex_lock(&t->lock);
+    *st_r = t->status;
+    pthread_mutex_unlock(&t->lock);
+    cold_reads_stats(t->reads, &st_r->reader, &st_r->read_errors);
+}
