@@ -3,6 +3,7 @@
 #include "base/escape.h"
 #include "base/mem.h"
 #include "ctl/apply.h"
+#include "ctl/bucket_secret.h"
 #include "ctl/complete.h"
 #include "ctl/connection.h"
 #include "ctl/file_arguments.h"
@@ -319,7 +320,7 @@ static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
                    ? CTL_FAILED
                : json_integer_value(json_object_get(data, "unknown")) ? CTL_UNAVAILABLE
                                                                       : CTL_OK;
-    if (strcmp(o->verb->name, "oidc test") == 0)
+    if (strcmp(o->verb->name, "oidc test") == 0 || strcmp(o->verb->name, "storage test") == 0)
         return json_is_true(json_object_get(data, "passed")) ? CTL_OK : CTL_FAILED;
     if (strcmp(o->verb->name, "directory test") == 0)
         return json_integer_value(json_object_get(data, "failed")) ? CTL_FAILED : CTL_OK;
@@ -538,7 +539,9 @@ static enum ctl_exit verb_run(struct options *o)
     if (rv == 0)
         rv = file_arguments_read(o->verb, o->args, &detail);
     if (rv == 0)
-        rv = directory_takes_password(o->verb) ? directory_password_take(o, &detail) : secret_take(o, &detail);
+        rv = directory_takes_password(o->verb) ? directory_password_take(o, &detail)
+             : bucket_secret_is_taken(o->verb) ? bucket_secret_take(o, &detail)
+                                               : secret_take(o, &detail);
     if (rv == 0)
         rv = value_take(o, &detail);
     if (rv != 0)

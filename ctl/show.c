@@ -168,6 +168,19 @@ static void backup_foot(const json_t *age, struct buf *out)
     }
 }
 
+static void storage_foot(const json_t *storage, struct buf *out)
+{
+    if (!json_is_object(storage))
+        return;
+    buf_append_str(out, "\nObject storage: bucket ");
+    show_any(json_object_get(storage, "bucket"), out);
+    buf_append_str(out, " at ");
+    show_any(json_object_get(storage, "endpoint"), out);
+    buf_append_str(out, ", region ");
+    show_any(json_object_get(storage, "region"), out);
+    buf_append_str(out, json_is_true(json_object_get(storage, "enabled")) ? "\n" : " (tiering is off)\n");
+}
+
 /* "Last body scrub: n1 2d ago, n2 9d ago (current pass 42%), n3 none yet" */
 static void scrub_foot(const json_t *data, struct buf *out)
 {
@@ -201,6 +214,7 @@ static void status_foot(const json_t *data, struct buf *out)
 
     backup_foot(json_object_get(data, "backup_age_ms"), out);
     scrub_foot(data, out);
+    storage_foot(json_object_get(data, "storage"), out);
     if (json_array_size(problems) > 0)
         buf_append_str(out, "\n");
     json_array_foreach(problems, i, problem)
@@ -305,5 +319,7 @@ void show_data(const struct admin_verb *verb, const json_t *data, struct buf *ou
         status_foot(data, out);
     if (strcmp(verb->name, "domain reports") == 0)
         show_reports(data, out);
+    if (strcmp(verb->name, "storage key export") == 0)
+        show_any(json_object_get(data, "text"), out);
     more_foot(data, out);
 }

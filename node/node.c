@@ -58,6 +58,7 @@
 #include "node/offline/recover.h"
 #include "node/maintenance/refresh.h"
 #include "node/maintenance/replicas.h"
+#include "node/objectstore/monitor.h"
 #include "node/offline/restore.h"
 #include "replication/offline.h"
 
@@ -120,6 +121,7 @@ struct node {
     struct checker *checker;
     struct replicas *replicas;
     struct refresher *refresher;
+    struct storage_monitor *storage_monitor;
     struct domain_meter *domain_meter;
     struct directory_sync *directory_sync;
     struct acme *acme;
@@ -431,6 +433,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     checks_problem(n->services.checks, &found);
     relay_problem(n->services.relay, &found);
     directory_sync_problems(n->directory_sync, &found);
+    storage_monitor_tick(n->storage_monitor, now->is_leader, &found);
     if (n->services.queue)
         member_problems_add(&found, PROBLEM_OUTBOUND_LIMITED, "%s", queue_problem(n->services.queue));
     if (now->is_leader && n->stopped_users)
@@ -786,6 +789,7 @@ static int http_start(struct node *n, struct err_detail *e)
     if (!n->config->http_listen)
         return 0;
     backup_age_metrics(n->metrics, &n->services);
+    n->storage_monitor = storage_monitor_new(&n->services, &n->loop.queue, n->metrics);
     n->page = page_new(n->health_report, &n->http);
     memcpy(n->routes, n->health.routes, sizeof n->health.routes);
     page_routes(n->page, n->routes + HEALTH_ROUTES);
@@ -963,6 +967,7 @@ void node_free(struct node **np)
     tiering_free(&n->services);
     replicas_free(&n->replicas);
     directory_sync_free(&n->directory_sync);
+    storage_monitor_free(&n->storage_monitor);
     page_free(&n->page);
     http_server_free(&n->http_server);
     health_report_free(&n->health_report);

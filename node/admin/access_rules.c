@@ -61,6 +61,19 @@ const struct access_rule access_rules[] = {
     {"apply", .flags = RULE_SENSITIVE},
     {"export", .flags = RULE_SENSITIVE},
 
+    /* Object storage. */
+    {"storage status", .roles = 0},
+    {"storage test", .roles = 0},
+    {"storage set", .flags = RULE_SENSITIVE},
+    {"storage on", .flags = RULE_SENSITIVE},
+    {"storage off", .flags = RULE_SENSITIVE},
+    {"storage remove", .flags = RULE_SENSITIVE},
+    {"storage compact", .flags = RULE_SENSITIVE},
+    {"storage claim", .flags = RULE_SENSITIVE},
+    {"storage key export", .flags = RULE_SENSITIVE},
+    {"storage key import", .flags = RULE_SENSITIVE},
+    {"storage key rotate", .flags = RULE_SENSITIVE},
+
     /* Tokens and roles. */
     {"token add", .flags = RULE_SENSITIVE},
     {"token list", .roles = AUDITOR},

@@ -23,6 +23,7 @@
 #include "node/admin/sender_policy.h"
 #include "node/admin/sieve.h"
 #include "node/admin/reports.h"
+#include "node/admin/storage.h"
 #include "node/admin/totp.h"
 #include "node/admin/transport.h"
 #include "node/admin/web_logins.h"
@@ -51,7 +52,8 @@ static admin_handler *handler_find(const char *verb)
         admin_oidc_handlers,          admin_app_password_handlers,   admin_totp_handlers,
         admin_directory_handlers,     admin_directory_sync_handlers, admin_token_handlers,
         admin_role_handlers,          admin_link_handlers,           admin_branding_handlers,
-        admin_drain_handlers,         admin_health_handlers,         admin_web_login_handlers};
+        admin_drain_handlers,         admin_health_handlers,         admin_web_login_handlers,
+        admin_storage_handlers};
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
         for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
             if (strcmp(e->verb, verb) == 0)

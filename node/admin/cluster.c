@@ -3,6 +3,7 @@
 #include "node/cluster/setting.h"
 #include "node/admin/admin.h"
 #include "node/admin/settings.h"
+#include "node/admin/storage.h"
 #include "node/backup/age.h"
 #include "node/cluster/problems.h"
 #include "node/cluster/srs_setting.h"
@@ -226,6 +227,7 @@ static void status_got(struct task *t)
     json_object_set(data, "codes", json_object_get(wrong, "codes"));
     int64_t backup_age = backup_age_ms(c->host->services);
     json_object_set_new(data, "backup_age_ms", backup_age < 0 ? json_null() : json_integer(backup_age));
+    json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
     admin_ok(c, data);
     json_decref(wrong);
 }

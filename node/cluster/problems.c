@@ -170,6 +170,27 @@ static const struct remedy {
          "Suspiciously many entries are missing from a directory. Repair the directory or its filters, or confirm "
          "the removals. Until then, the sync may lock nobody.",
      .command = "mailctl directory status"},
+    {.code = PROBLEM_STORAGE_FAILING,
+     .says = "cannot use the bucket",
+     .advice = "New mail is still accepted, but cold mail gives a temporary error and no mail leaves the disks. Run "
+               "`mailctl storage test` on that node, and repair the server, the network or the credentials.",
+     .command = "mailctl storage test"},
+    {.code = PROBLEM_STORAGE_DAMAGED,
+     .says = "found missing or corrupt packs in the bucket",
+     .advice = "Some cold mail cannot be read. Put the objects back from the provider's replica or versions, or "
+               "restore the messages from a backup. Check that no lifecycle rule expires objects.",
+     .command = "mailctl storage status",
+     .grave = true},
+    {.code = PROBLEM_STORAGE_SHARED,
+     .says = "keeps packs that another cluster may use",
+     .advice = "This follows a restore, a recovery or a clone. Mail is safe, but these packs are never deleted. Once "
+               "the other cluster is permanently gone, run `mailctl storage claim`.",
+     .command = "mailctl storage claim --help"},
+    {.code = PROBLEM_STORAGE_RECALL_BLOCKED,
+     .says = "cannot bring cold mail back",
+     .advice = "Tiering is off, and a node has too little free disk space. The mail stays readable in the bucket. "
+               "Enlarge the disks, or run `mailctl storage on`.",
+     .command = "mailctl storage status"},
 };
 
 static const struct remedy *remedy_of(const char *code)

@@ -19,6 +19,10 @@
 #define PROBLEM_SENDING_SUSPENDED "sending-suspended"
 #define PROBLEM_DIRECTORY_STALE "directory-sync-stale"
 #define PROBLEM_DIRECTORY_HELD "directory-sync-held"
+#define PROBLEM_STORAGE_FAILING "storage-failing"
+#define PROBLEM_STORAGE_DAMAGED "storage-packs-damaged"
+#define PROBLEM_STORAGE_SHARED "storage-packs-shared"
+#define PROBLEM_STORAGE_RECALL_BLOCKED "storage-recall-blocked"
 
 /* The arguments are valid during the call. `what` is a member's state ("unreachable") or a text ("its clock is 75 s
  * ahead: …"). `code` may come from a newer release. It is "unknown" if an older release sent a text that has no code. */

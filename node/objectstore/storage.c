@@ -2,7 +2,7 @@
 
 #include "node/cluster/writes.h"
 
-enum { CONFLICT_TRIES = 5 };
+enum { CONFLICT_TRIES = 5, JOBS_MAX = 16 };
 
 /* The client of one configuration. Running calls keep it when the configuration is replaced. */
 struct client {
@@ -17,6 +17,7 @@ struct storage {
     struct services *services;
     struct s3_counters counters;
     _Atomic bool canceled;
+    struct storage_job *jobs[JOBS_MAX]; /* main thread: those that are not joined yet */
 
     pthread_mutex_t lock; /* what follows */
     struct client *client;
@@ -246,6 +247,48 @@ int storage_change(struct storage *st, storage_edit *edit, void *arg, struct err
     return rc;
 }
 
+/* ---- jobs ---- */
+
+static void *job_run(void *arg)
+{
+    struct storage_job *j = arg;
+    pthread_setname_np(pthread_self(), "storage-job");
+    j->work(j);
+    task_post(j->home, &j->task);
+    return NULL;
+}
+
+static void job_join(struct storage_job **slot)
+{
+    pthread_join((*slot)->thread, NULL);
+    (*slot)->storage = NULL;
+    *slot = NULL;
+}
+
+static void job_ended(struct task *t)
+{
+    struct storage_job *j = container_of(t, struct storage_job, task);
+    for (unsigned i = 0; j->storage && i < JOBS_MAX; i++)
+        if (j->storage->jobs[i] == j)
+            job_join(&j->storage->jobs[i]);
+    j->done(j);
+}
+
+int storage_job_start(struct storage *st, struct storage_job *j)
+{
+    unsigned slot = 0;
+    if (st->canceled)
+        return ERR_CANCELED;
+    while (slot < JOBS_MAX && st->jobs[slot])
+        slot++;
+    j->storage = st;
+    j->task.run = job_ended;
+    if (slot == JOBS_MAX || pthread_create(&j->thread, NULL, job_run, j) != 0)
+        return ERR_BUSY;
+    st->jobs[slot] = j;
+    return 0;
+}
+
 /* ---- life ---- */
 
 struct storage *storage_new(struct services *s)
@@ -261,6 +304,12 @@ struct storage *storage_new(struct services *s)
 void storage_cancel(struct storage *st)
 {
     st->canceled = true;
+    for (unsigned i = 0; i < JOBS_MAX; i++)
+        if (st->jobs[i])
+            st->jobs[i]->canceled = true;
+    for (unsigned i = 0; i < JOBS_MAX; i++)
+        if (st->jobs[i])
+            job_join(&st->jobs[i]);
 }
 
 void storage_free(struct storage **st)

@@ -7,9 +7,12 @@
 #include "node/objectstore/storage_keys.h"
 #include "node/runtime/services.h"
 
+#include <pthread.h>
+
 /* After replication has started. The caller sets services.storage. */
 struct storage *storage_new(struct services *s);
-/* Requests to the bucket fail with ERR_CANCELED from now on, running ones within a tenth of a second. */
+/* Requests to the bucket fail with ERR_CANCELED from now on, running ones within a tenth of a second. Waits for
+ * the threads of jobs. Main thread, before replication stops. */
 void storage_cancel(struct storage *st);
 /* No call may be running. NULL is fine. */
 void storage_free(struct storage **st);
@@ -33,6 +36,20 @@ typedef int storage_edit(void *arg, struct storage_change *change, struct err_de
 /* Calls `edit`, which may block, and commits what it has changed. Starts over if the record changed meanwhile. Blocks.
  * ERR_VERSION before format 3. */
 int storage_change(struct storage *st, storage_edit *edit, void *arg, struct err_detail *e);
+
+/* Work on a thread of its own. The caller sets the first three members, and keeps it until `done` has run. */
+struct storage_job {
+    void (*work)(struct storage_job *j); /* on its thread */
+    void (*done)(struct storage_job *j); /* on `home` */
+    struct task_queue *home;
+    _Atomic bool canceled; /* raised by storage_cancel, or by the caller */
+
+    struct storage *storage;
+    struct task task;
+    pthread_t thread;
+};
+/* Main thread, which is also `home`. ERR_BUSY: too many are running. ERR_CANCELED. */
+int storage_job_start(struct storage *st, struct storage_job *j);
 
 /* For s3_options.canceled of other clients: true after storage_cancel. */
 const _Atomic bool *storage_canceled(struct storage *st);

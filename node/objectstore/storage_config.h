@@ -9,7 +9,7 @@
 
 struct replication;
 
-enum { STORAGE_TEXT_SIZE = 256, STORAGE_CA_MAX = 256 * 1024 };
+enum { STORAGE_TEXT_SIZE = 256, STORAGE_CA_MAX = 250 * 1024 };
 
 /* All zero is an empty one. */
 struct storage_config {

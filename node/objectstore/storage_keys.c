@@ -45,6 +45,22 @@ int storage_keys_add(struct storage_keys *k, struct err_detail *e)
     return 0;
 }
 
+int storage_keys_append(struct storage_keys *k, const struct storage_keys *more, struct err_detail *e)
+{
+    for (const struct storage_key *key = more->keys; key < more->keys + more->n; key++) {
+        const struct storage_key *known = key_find(k, key->id);
+        const size_t at = known ? (size_t)(known - k->keys) : k->n;
+        if (known && memcmp(known->key, key->key, COLD_KEY_SIZE) != 0)
+            return err_set(e, ERR_INVALID, "two different keys have the ID %08x", key->id);
+        if (at == STORAGE_KEYS_MAX)
+            return err_set(e, ERR_TOOBIG, "a cluster can have at most %d storage keys", STORAGE_KEYS_MAX);
+        if (known)
+            memmove(&k->keys[at], &k->keys[at + 1], (--k->n - at) * sizeof *key);
+        k->keys[k->n++] = *key;
+    }
+    return 0;
+}
+
 int storage_keys_find(void *keys, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], struct err_detail *e)
 {
     const struct storage_keys *k = keys;
@@ -73,13 +89,18 @@ void storage_keys_seal(const struct storage_keys *k, struct replication *r, stru
     buf_wipe(&plain);
 }
 
+struct slice storage_keys_sealed(struct slice stored)
+{
+    return slice_from(stored, 1);
+}
+
 int storage_keys_open(struct slice sealed, struct replication *r, struct storage_keys *k_r, struct err_detail *e)
 {
     struct buf plain = {0};
     k_r->n = 0;
     if (sealed.n == 0)
         return 0;
-    int rc = sealed.p[0] == VERSION ? replication_open(r, SEAL_NAME, slice_from(sealed, 1), &plain) : ERR_VERSION;
+    int rc = sealed.p[0] == VERSION ? replication_open(r, SEAL_NAME, storage_keys_sealed(sealed), &plain) : ERR_VERSION;
     if (rc == 0 && (buf_len(&plain) % CHECKED_SIZE || buf_len(&plain) / CHECKED_SIZE > STORAGE_KEYS_MAX))
         rc = ERR_CORRUPT;
     for (struct slice rest = buf_slice(&plain); rc == 0 && rest.n; rest = slice_from(rest, CHECKED_SIZE)) {

@@ -24,10 +24,15 @@ void storage_keys_wipe(struct storage_keys *k);
 
 /* Appends a random key. ERR_TOOBIG. */
 int storage_keys_add(struct storage_keys *k, struct err_detail *e);
+/* Appends the keys of `more`, in their order. One that k already has moves to the end. ERR_TOOBIG, or ERR_INVALID if two
+ * different keys have one id. */
+int storage_keys_append(struct storage_keys *k, const struct storage_keys *more, struct err_detail *e);
 /* As cold_access.key, with a struct storage_keys as `keys`. ERR_UNAVAILABLE: there is no such key. */
 int storage_keys_find(void *keys, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], struct err_detail *e);
 
 void storage_keys_seal(const struct storage_keys *k, struct replication *r, struct buf *out);
+/* The output of replication_seal within that form. */
+struct slice storage_keys_sealed(struct slice stored);
 /* An empty `sealed` gives no keys. ERR_VERSION, ERR_CORRUPT, or ERR_UNAVAILABLE while this node lacks the cluster's key. */
 int storage_keys_open(struct slice sealed, struct replication *r, struct storage_keys *k_r, struct err_detail *e);
 

@@ -1,5 +1,7 @@
 #include "protocol/admin/verbs.h"
 
+#include "protocol/admin/verbs_bucket.h"
+
 #include <string.h>
 
 #define REQUIRED .required = true, .positional = true
@@ -110,6 +112,7 @@ const struct admin_verb admin_verbs[] = {
 #include "protocol/admin/verbs_certificate.def"
 #include "protocol/admin/verbs_queue.def"
 #include "protocol/admin/verbs_backup.def"
+#include "protocol/admin/verbs_storage.def"
 #include "protocol/admin/verbs_import.def"
 #include "protocol/admin/verbs_trace.def"
 #include "protocol/admin/verbs_mail.def"

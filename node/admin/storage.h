@@ -1,0 +1,38 @@
+/* The `storage` commands. Each does its work on a thread of its own, because the bucket may be slow. */
+#ifndef NODE_ADMIN_STORAGE_H
+#define NODE_ADMIN_STORAGE_H
+
+#include "node/admin/admin.h"
+#include "node/objectstore/storage.h"
+
+extern const struct admin_handler_entry admin_storage_handlers[];
+
+/* For `mailctl status`: the bucket's endpoint, region and name, or null. Main loop. */
+json_t *admin_storage_summary(const struct services *s);
+
+/* ---- between storage*.c ---- */
+
+struct storage_command;
+/* On the command's thread. Adds to the answer, or returns an error whose text is in e. */
+typedef int storage_work(struct storage_command *c, struct err_detail *e);
+
+struct storage_command {
+    struct storage_job job; /* canceled when the client disconnects or the node stops */
+    struct services *services;
+    const json_t *args;
+    json_t *answer;
+    const char *hint;                  /* for an error */
+    _Atomic uint64_t packs_checked, packs_total; /* progress */
+};
+
+/* Main loop. Runs `work`, and ends the call. Takes the reference to `answer`, an object. */
+void storage_command_start(struct admin_call *call, storage_work *work, json_t *answer);
+void storage_command_note(struct storage_command *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* ERR_NOTFOUND with a hint. */
+int storage_command_no_bucket(struct storage_command *c, struct err_detail *e);
+
+storage_work storage_set_work, storage_test_work;                                  /* storage_bucket.c */
+storage_work storage_export_work, storage_import_work, storage_rotate_work; /* storage_key.c */
+void admin_storage_status(struct admin_call *call);                                /* storage_status.c */
+
+#endif

@@ -1,0 +1,179 @@
+/* `storage set` and `storage test`, on the command's thread. */
+#include "node/admin/storage.h"
+
+#include "node/objectstore/probe.h"
+#include "node/objectstore/relocation.h"
+
+static void quirks_note(struct storage_command *c, const struct storage_config *config, const struct bucket_probe *p)
+{
+    if (p->ranges_ignored)
+        storage_command_note(c, "WARNING: the server ignores ranges, so reading one message downloads much of its pack.");
+    if (storage_config_is_exposed(config))
+        storage_command_note(c, "WARNING: the endpoint uses plain HTTP. Mail stays encrypted, but anyone on the network "
+                                "can replay requests or fake the bucket's answers. Prefer https.");
+}
+
+/* ---- storage test ---- */
+
+static json_t *steps_json(const struct bucket_probe *p)
+{
+    json_t *steps = json_array();
+    for (const struct bucket_probe_step *s = p->steps; s < p->steps + p->n; s++)
+        json_array_append_new(steps, json_pack("{s:s, s:s, s:I, s:s}", "step", s->name, "result",
+                                               s->status ? "failed" : "ok", "ms", (json_int_t)s->ms, "detail",
+                                               s->detail.text));
+    return steps;
+}
+
+static int config_read(struct storage_command *c, struct storage_config *config_r, struct err_detail *e)
+{
+    struct store_view *v;
+    struct store_tiering t;
+    int rc = store_view_open(c->services->store, &v);
+    if (rc)
+        return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
+    store_tiering_get(v, &t);
+    rc = t.bucket.n ? storage_config_decode(t.bucket, c->services->replication, config_r, e)
+                    : storage_command_no_bucket(c, e);
+    store_view_close(&v);
+    return rc;
+}
+
+int storage_test_work(struct storage_command *c, struct err_detail *e)
+{
+    struct storage_config config = {0};
+    struct bucket_probe probe;
+    const int rc = config_read(c, &config, e);
+    if (rc)
+        return rc;
+    const bool passed = bucket_probe_run(&config, &c->job.canceled, &probe, NULL) == 0;
+    json_object_update_new(c->answer, json_pack("{s:s, s:s, s:s, s:b, s:b, s:o}", "endpoint", config.endpoint, "region",
+                                                config.region, "bucket", config.bucket, "passed", passed,
+                                                "ranges_ignored", probe.ranges_ignored, "steps", steps_json(&probe)));
+    quirks_note(c, &config, &probe);
+    storage_command_note(c, "No test can show the following, which the provider must guarantee:");
+    storage_command_note(c, "- An acknowledged object survives a power failure. Garage and SeaweedFS do not fsync by "
+                            "default: turn that on.");
+    storage_command_note(c, "- Objects are replicated or erasure-coded. The bucket has the only copy of cold mail.");
+    storage_command_note(c, "- No lifecycle rule expires objects or moves them to an archive storage class.");
+    storage_config_close(&config);
+    return 0;
+}
+
+/* ---- storage set ---- */
+
+struct setup {
+    struct storage_command *command;
+    struct storage_config config;
+    struct bucket_probe probe;
+    struct s3 *s3;
+    struct relocation relocation;
+    bool enabled, key_created;
+};
+
+static void setup_reset(struct setup *s)
+{
+    relocation_close(&s->relocation);
+    s3_free(&s->s3);
+    storage_config_close(&s->config);
+    *s = (struct setup){.command = s->command};
+}
+
+/* The present configuration with the command's changes. *moved_r: it names other objects than before. */
+static int config_make(struct setup *s, struct slice stored, bool *moved_r, struct err_detail *e)
+{
+    struct storage_command *c = s->command;
+    struct storage_config before = {0};
+    /* A cluster that was restored without its keys cannot decrypt the secret, and must be given it again. */
+    if (stored.n && storage_config_decode(stored, c->services->replication, &before, NULL))
+        storage_config_decode(stored, NULL, &before, NULL);
+    storage_config_copy(&before, &s->config);
+    if (json_object_get(c->args, "access_key"))
+        mem_wipe(s->config.secret_key, sizeof s->config.secret_key);
+    const int rc = storage_config_update(&s->config, c->args, e);
+    *moved_r = !storage_config_same_place(&before, &s->config);
+    storage_config_close(&before);
+    if (rc)
+        c->hint = "see: mailctl storage set --help";
+    return rc;
+}
+
+static int packs_check(struct setup *s, const struct store_tiering *t, bool moved, struct err_detail *e)
+{
+    struct storage_command *c = s->command;
+    s->s3 = s3_new(&s->config, &(struct s3_options){.canceled = &c->job.canceled});
+    s->relocation = (struct relocation){.store = c->services->store,
+                                        .bucket = s3_bucket(s->s3),
+                                        .limit = moved ? UINT64_MAX : 1,
+                                        .checked = &c->packs_checked};
+    c->packs_checked = 0;
+    c->packs_total = moved ? t->packs : 0;
+    const int rc = relocation_check(&s->relocation, e);
+    if (rc != ERR_NOTFOUND)
+        return rc;
+    c->hint = "nothing was changed. Copy all objects to the new place first, or bring the mail back with mailctl "
+              "storage off";
+    return ERR_BUSY;
+}
+
+static int key_create(struct setup *s, struct buf *sealed, struct err_detail *e)
+{
+    struct storage_keys keys = {0};
+    const int rc = storage_keys_add(&keys, e);
+    storage_keys_seal(&keys, s->command->services->replication, sealed);
+    storage_keys_wipe(&keys);
+    s->key_created = true;
+    return rc;
+}
+
+static int set_edit(void *arg, struct storage_change *change, struct err_detail *e)
+{
+    struct setup *s = arg;
+    struct storage_command *c = s->command;
+    bool moved;
+    setup_reset(s);
+    int rc = config_make(s, change->present.bucket, &moved, e);
+    if (rc)
+        return rc;
+    c->hint = "nothing was changed";
+    rc = bucket_probe_run(&s->config, &c->job.canceled, &s->probe, e);
+    if (rc == 0)
+        rc = packs_check(s, &change->present, moved, e);
+    if (rc == 0 && change->present.keys.n == 0)
+        rc = key_create(s, &change->keys, e);
+    if (rc) /* it is the bucket that denies, not this cluster */
+        return rc == ERR_DENIED || rc == ERR_PROTOCOL ? ERR_INVALID : rc;
+    c->hint = "see: mailctl storage status";
+    s->enabled = change->enabled = change->enabled || change->present.bucket.n == 0;
+    buf_clear(&change->bucket);
+    storage_config_encode(&s->config, c->services->replication, &change->bucket);
+    return 0;
+}
+
+static void set_answer(struct setup *s)
+{
+    struct storage_command *c = s->command;
+    struct err_detail why;
+    json_object_update_new(c->answer, storage_config_json(&s->config));
+    json_object_set_new(c->answer, "enabled", json_boolean(s->enabled));
+    /* A pack may have been placed between the check and the commit. */
+    if (relocation_check(&s->relocation, &why) == ERR_NOTFOUND)
+        storage_command_note(c, "WARNING: copy the newest packs from the previous bucket now: %s", why.text);
+    quirks_note(c, &s->config, &s->probe);
+    if (!s->enabled)
+        storage_command_note(c, "Tiering stays off. To turn it on: mailctl storage on");
+    if (s->key_created) {
+        storage_command_note(c, "A storage key was created. Keep a copy outside the cluster: mailctl storage key export");
+        storage_command_note(c, "To see what the provider must guarantee: mailctl storage test");
+    }
+}
+
+int storage_set_work(struct storage_command *c, struct err_detail *e)
+{
+    struct setup s = {.command = c};
+    const int rc = storage_change(c->services->storage, set_edit, &s, e);
+    if (rc == 0)
+        set_answer(&s);
+    setup_reset(&s);
+    return rc;
+}

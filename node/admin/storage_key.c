@@ -1,0 +1,103 @@
+/* `storage key export`, `import` and `rotate`, on the command's thread. */
+#include "node/admin/storage.h"
+
+static void keys_describe(struct storage_command *c, const struct storage_keys *keys)
+{
+    json_object_set_new(c->answer, "keys", json_integer(keys->n));
+    json_object_set_new(c->answer, "key", json_sprintf("%08x", keys->keys[keys->n - 1].id));
+}
+
+static void keys_replace(struct storage_command *c, const struct storage_keys *keys, struct storage_change *change)
+{
+    buf_clear(&change->keys);
+    storage_keys_seal(keys, c->services->replication, &change->keys);
+    keys_describe(c, keys);
+}
+
+int storage_export_work(struct storage_command *c, struct err_detail *e)
+{
+    struct storage_keys keys;
+    struct buf text = {0};
+    const int rc = storage_keys_ensure(c->services->storage, &keys, e);
+    if (rc)
+        return rc;
+    storage_keys_format(&keys, &text);
+    keys_describe(c, &keys);
+    json_object_set_new(c->answer, "text", admin_text(buf_slice(&text)));
+    buf_wipe(&text);
+    storage_keys_wipe(&keys);
+    return 0;
+}
+
+static int rotate_edit(void *arg, struct storage_change *change, struct err_detail *e)
+{
+    struct storage_command *c = arg;
+    struct storage_keys keys;
+    int rc = storage_keys_open(change->present.keys, c->services->replication, &keys, e);
+    if (rc == 0)
+        rc = storage_keys_add(&keys, e);
+    if (rc == 0)
+        keys_replace(c, &keys, change);
+    storage_keys_wipe(&keys);
+    return rc;
+}
+
+int storage_rotate_work(struct storage_command *c, struct err_detail *e)
+{
+    return storage_change(c->services->storage, rotate_edit, c, e);
+}
+
+/* ---- import ---- */
+
+struct coverage {
+    struct storage_keys *keys;
+    struct err_detail *e;
+    int status;
+};
+
+static bool pack_is_covered(void *arg, const struct store_pack *p)
+{
+    struct coverage *coverage = arg;
+    uint8_t key[COLD_KEY_SIZE];
+    uint32_t id = p->key;
+    if (p->live_bodies && storage_keys_find(coverage->keys, &id, key, NULL))
+        coverage->status = err_set(coverage->e, ERR_INVALID, "the file lacks the key %08x, which cold mail needs", id);
+    mem_wipe(key, sizeof key);
+    return coverage->status == 0;
+}
+
+static int coverage_check(const struct storage_command *c, struct storage_keys *keys, struct err_detail *e)
+{
+    struct coverage coverage = {.keys = keys, .e = e};
+    struct store_view *v;
+    if (store_view_open(c->services->store, &v))
+        return err_set(e, ERR_UNAVAILABLE, "cannot read the metadata store");
+    store_pack_each(v, 0, pack_is_covered, &coverage);
+    store_view_close(&v);
+    return coverage.status;
+}
+
+/* The present keys come last, so that the newest of them stays in use. Those that cannot be decrypted are replaced. */
+static int import_edit(void *arg, struct storage_change *change, struct err_detail *e)
+{
+    struct storage_command *c = arg;
+    struct storage_keys keys;
+    struct storage_keys present;
+    int rc = storage_keys_parse(slice_str(json_string_value(json_object_get(c->args, "key"))), &keys, e);
+    if (rc == 0 && storage_keys_open(change->present.keys, c->services->replication, &present, NULL) == 0)
+        rc = storage_keys_append(&keys, &present, e);
+    if (rc == 0)
+        rc = coverage_check(c, &keys, e);
+    if (rc == 0)
+        keys_replace(c, &keys, change);
+    storage_keys_wipe(&keys);
+    storage_keys_wipe(&present);
+    return rc;
+}
+
+int storage_import_work(struct storage_command *c, struct err_detail *e)
+{
+    if (!json_object_get(c->args, "key"))
+        return err_set(e, ERR_INVALID, "--key-file is required");
+    return storage_change(c->services->storage, import_edit, c, e);
+}
