@@ -172,6 +172,40 @@ groups:
         annotations:
           summary: "A user is sending much more mail than usual"
           description: "The password may be compromised. mailctl audit unusual sending names the user. See guide/unusual-use.md."
+      - alert: MerlionBucketFailing
+        expr: merlion_storage_failing == 1
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the bucket"
+          description: "New mail is accepted, but cold mail cannot be read and the disks fill up. Run mailctl storage test on that node. See guide/object-storage.md."
+      - alert: MerlionColdReadsFailing
+        expr: increase(merlion_storage_read_errors_total[15m]) > 10
+        labels: { severity: ticket }
+        annotations:
+          summary: "Reads of cold mail fail on {{ $labels.instance }}"
+          description: "Clients get temporary errors. Run mailctl storage test and mailctl storage status on that node. See guide/object-storage.md."
+      - alert: MerlionPacksDamaged
+        expr: max by (job) (merlion_storage_damaged_packs) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} packs in the bucket are missing or corrupt"
+          description: "Their mail cannot be read. mailctl storage status names the objects. Put them back, or restore the mail from a backup: see guide/object-storage.md."
+      - alert: MerlionPacksShared
+        expr: max by (job) (merlion_storage_shared) == 1
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "Packs are not deleted, because a restored or cloned cluster may use them"
+          description: "Mail is safe. Once the other cluster is permanently gone, run mailctl storage claim. See guide/object-storage.md."
+      - alert: MerlionRecallBlocked
+        expr: max by (job) (merlion_storage_recall_blocked) == 1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Tiering is off, but a node lacks the disk space for the cold mail"
+          description: "The mail stays readable in the bucket. Enlarge the disks, or run mailctl storage on."
       - alert: MerlionDirectorySyncStale
         expr: max by (job) (merlion_directory_sync_stale) > 0
         for: 5m

@@ -149,6 +149,23 @@ tests:
       - { eval_time: 100m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionUnusualSending"}', value: 1 }] }
       - { eval_time: 150m, expr: *firing, exp_samples: [] }
 
+  - name: object storage
+    interval: 1m
+    input_series:
+      - { series: 'merlion_storage_failing{job="merlion",instance="n1"}', values: 0x5 1x2 0x5 1x10 0x200 }
+      - { series: 'merlion_storage_read_errors_total{job="merlion",instance="n2"}', values: 0x30 30x200 }
+      - { series: 'merlion_storage_damaged_packs{job="merlion",instance="n1"}', values: 0x60 2x10 0x150 }
+      - { series: 'merlion_storage_shared{job="merlion",instance="n1"}', values: 0x60 1x70 0x90 }
+      - { series: 'merlion_storage_recall_blocked{job="merlion",instance="n1"}', values: 0x150 1x20 0x50 }
+    promql_expr_test:
+      - { eval_time: 8m, expr: *firing, exp_samples: [] }
+      - { eval_time: 23m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionBucketFailing"}', value: 1 }] }
+      - { eval_time: 35m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionColdReadsFailing"}', value: 1 }] }
+      - { eval_time: 69m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionPacksDamaged"}', value: 1 }] }
+      - { eval_time: 125m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionPacksShared"}', value: 1 }] }
+      - { eval_time: 165m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionRecallBlocked"}', value: 1 }] }
+      - { eval_time: 200m, expr: *firing, exp_samples: [] }
+
   - name: directory sync
     interval: 1m
     input_series:

@@ -17,6 +17,7 @@ import tempfile
 import time
 
 from declared import each
+from support import s3_memory
 from support.cluster import free_base
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
 
@@ -287,6 +288,23 @@ def directory_sync(s):
             s.ctl(line + " --yes")
 
 
+def storage(s):
+    if not s.has("verb mailctl storage set"):
+        return
+    s.ctl("storage test", 3, "no bucket")
+    s.ctl("storage set --bucket mail", 2, "incomplete")
+    with s3_memory.endpoint() as url:
+        s.ctl("storage set --endpoint URL --region here --bucket mail --access-key key", text="secret\n", URL=url)
+        for line in ("storage test", "storage key rotate", "storage compact", "storage claim --yes", "storage on", "storage off",
+                     "storage status"):
+            s.ctl(line)
+    s.ctl("storage key import --key-file -", text=(s.ctl("storage key export") or {}).get("text", ""))
+    s.ctl("storage compact", 5, "tiering is off")
+    s.ctl("storage test", 1, "the bucket is down")
+    s.ctl("storage set --prefix new", UNAVAILABLE, "the bucket is down")
+    s.ctl("storage remove")
+
+
 def second_factor(s):
     secret = (s.ctl(f"user totp enroll {BOB}") or {}).get("secret")
     if not secret:
@@ -481,6 +499,7 @@ def one_node(s):
     web(s, node)
     single_sign_on(s, node)
     certificates(s, node)
+    storage(s)
     removal(s)
     log_lines(s, node)
 

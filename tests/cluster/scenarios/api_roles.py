@@ -37,6 +37,9 @@ EXPECTED = {
     "member role": ("", {**NO_NODE, "role": "spare"}), "node undrain": ("", {}), "node drain": ("", {}), "cluster renew": ("", {}),
     "token add": ("", {"name": "?"}), "token remove": ("", {"name": "none"}), "apply": ("", {"text": "?"}), "export": ("", {}),
 
+    **{f"storage {verb}": ("", {}) for verb in ("status", "set", "test", "on", "off", "remove", "compact", "claim", "key export",
+                                                "key import", "key rotate")},
+
     "role list": ("DA*", {}), "role revoke": ("D", GONE),
     "role grant": ("D", {**GONE, "role": "helpdesk", "domain": ["$domain"]}),
 

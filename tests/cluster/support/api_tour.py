@@ -4,6 +4,7 @@ It expects three nodes, and the users ann and bob in example.org, bob with the u
 import base64
 import subprocess
 
+from support import s3_memory
 from support.cluster import PASSWORD, check, wait_for
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
 from support.mail import Imap, Smtp
@@ -180,6 +181,15 @@ def identity(t, api):
     api.call("oidc remove", **ldap)
 
 
+def storage(api):
+    with s3_memory.endpoint() as url:
+        api.call("storage set", endpoint=url, region="here", bucket="mail", access_key="key", password="secret")
+        check(api.call("storage test")["passed"] and api.call("status")["storage"]["region"] == "here", "the bucket is not in use")
+        api.call("storage key import", key=api.call("storage key export")["text"])
+        for verb in ("key rotate", "compact", "claim", "off", "on", "status", "remove", "status"):
+            api.call(f"storage {verb}")
+
+
 def members(t, api, cluster):
     unused = f"127.0.0.1:{closed_port(api)}"
     api.node.ctl("backup", t.folder("backup"))
@@ -204,7 +214,7 @@ def members(t, api, cluster):
 
 
 def run(t, api, cluster):
-    for step in (domains, users, logins, addressing, mail, queue):
+    for step in (domains, users, logins, addressing, mail, queue, storage):
         step(api)
         t.say(step.__name__)
     identity(t, api)

@@ -1,0 +1,235 @@
+"""mailctl storage against a real S3 server: bad input, a faulty bucket, TLS, keys, and moving to another bucket."""
+import base64
+import contextlib
+import json
+import os
+import random
+import select
+import socket
+import ssl
+import subprocess
+import threading
+
+from support import s3
+from support.cluster import TOP, check, wait_for
+from support.ldap import certificates_make
+from support.mail import Imap, Smtp
+from support.s3_proxy import Proxy
+
+USAGE, NOT_FOUND, UNAVAILABLE, REFUSED = 2, 3, 4, 5
+
+
+class World:
+    def __init__(self, t):
+        self.t, self.server = t, s3.start(t)
+        self.bucket, self.other = self.server.bucket("mail"), self.server.bucket("other")
+        launcher = os.path.join(TOP, "tests", "cluster", "support", "confined.py")
+        # Under the system call filter of the systemd unit, and with a proxy in the environment that it must ignore.
+        trap = f"http://{s3.HOST}:{self.bucket.proxy.port + 1}"
+        self.cluster = t.cluster(env={"MERLION_LAUNCHER": f"/usr/bin/python3 {launcher} {os.path.join(TOP, 'deploy', 'maild.service')}",
+                                      "all_proxy": trap})
+        self.node = self.cluster.follower()
+        [self.user] = self.cluster.add_users(1)
+        self.messages, self.secrets = [], []
+
+    def ask(self, *words, text=""):
+        return json.loads(self.node.ctl("storage", *words, "--json", text=text).stdout)
+
+    def fails(self, status, reason, *words, text=""):
+        r = self.node.ctl("storage", *words, text=text, ok=False)
+        check(r.returncode == status and reason in r.stdout + r.stderr, f"storage {words}: {r.returncode} {r.stdout}{r.stderr}")
+
+    def set_fails(self, status, reason, secret=None, **changes):
+        b = self.bucket
+        options = {"endpoint": b.endpoint, "region": b.region, "bucket": b.name, "access_key": b.access_key, **changes}
+        words = [word for name, value in options.items() if value is not None for word in ("--" + name.replace("_", "-"), value)]
+        self.fails(status, reason, "set", *words, text=b.secret_key if secret is None else secret)
+
+    def mail_check(self, node):
+        imap = Imap(node, self.user)
+        imap.do("SELECT INBOX")
+        for number, message in enumerate(self.messages, 1):
+            check(any(part.endswith(message) for response in imap.do(f"FETCH {number} BODY.PEEK[]") for part in response),
+                  f"message {number} differs on {node.name}")
+        imap.close()
+
+
+def unconfigured(w):
+    status = w.ask("status")
+    check(not status["configured"] and not status["enabled"] and status["packs"] == 0 and status["key"] is None, status)
+    check(w.cluster.status()["storage"] is None, "mailctl status shows a bucket")
+    for words in ("test", "on", "off", "remove", "compact", "claim --yes"):
+        w.fails(NOT_FOUND, "no bucket is configured", *words.split())
+
+
+def bad_input(w):
+    endpoint = w.bucket.endpoint
+    text = os.path.join(w.t.dir, "text")
+    with open(text, "w") as f:
+        f.write("no certificate\n")
+    for reason, changes in (("--region is missing", {"region": None}), ("must begin with https://", {"endpoint": "s3://mail"}),
+                            ("must not have a path", {"endpoint": f"{endpoint}/mail"}), ("the --prefix", {"bucket": "mail/eu"}),
+                            ("--prefix must be", {"prefix": "a/../b"}), ("no certificate", {"ca_file": text}),
+                            ("no secret key", {"secret": ""}), ("write test", {"secret": "wrong"}),
+                            ("write test", {"access_key": "GK" + "0" * 24})):
+        w.set_fails(USAGE, reason, **changes)
+    if isinstance(w.server, s3.Garage):  # SeaweedFS creates buckets on demand, and accepts any region
+        w.set_fails(USAGE, "the bucket does not exist", bucket="absent")
+        w.set_fails(USAGE, "the region is wrong", region="elsewhere")
+    check(not w.ask("status")["configured"], "a refused configuration was stored")
+
+
+def faulty_bucket(w):
+    proxy = w.bucket.proxy
+    for fault, method, status, reason in (("down", None, UNAVAILABLE, "write test"), ("503", None, UNAVAILABLE, "SlowDown"),
+                                          ("redirect", None, USAGE, "redirects are not followed"),
+                                          ("drop", "PUT", USAGE, "does not have it"), ("flip", "GET", USAGE, "differs"),
+                                          ("truncate", "GET", UNAVAILABLE, "read test"), ("drop", "DELETE", USAGE, "can still be read")):
+        with proxy.fault(fault, method):
+            w.set_fails(status, reason)
+    check(not w.ask("status")["configured"], "a faulty bucket was accepted")
+    for name in w.bucket.objects():
+        w.bucket.delete(name)
+
+
+def configuration(w):
+    b = w.bucket
+    with b.proxy.fault("500", "PUT", times=2), b.proxy.fault("down", "GET", times=1):
+        made = w.ask("set", *b.options("/eu/mail/"), text=f"\ufeff{b.secret_key} \r\n")
+    check(made["enabled"] and made["prefix"] == "eu/mail", made)
+    check(f"bucket mail at {b.endpoint}, region {b.region}" in w.node.ctl("status", ok=False).stdout, "mailctl status lacks the bucket")
+    for node in w.cluster.nodes:
+        result = json.loads(node.ctl("storage", "test", "--json").stdout)
+        check(result["passed"] and not result["ranges_ignored"] and any("fsync" in note for note in result["notes"]), result)
+    with b.proxy.fault("no-range", "GET"):
+        check(w.ask("test")["ranges_ignored"], "the test misses that ranges are ignored")
+    with b.proxy.fault("500"):
+        w.fails(1, "InternalError", "test")
+    check(not b.objects("eu/mail/test-"), "the test leaves objects behind")
+    w.fails(USAGE, "not an IP address", "set", "--virtual-host")
+    if isinstance(w.server, s3.Garage):  # libcurl resolves names below localhost by itself
+        check(w.ask("set", "--endpoint", f"http://localhost:{b.proxy.port}", "--virtual-host")["virtual_host"], "no virtual host")
+        check(b.proxy.count("PUT", "/eu/mail/test-") > b.proxy.count("PUT", "/mail/eu/mail/test-"), "the path names the bucket")
+        w.ask("set", "--endpoint", b.endpoint, "--path-style")
+
+
+def tls_front(t, directory, port):
+    """Terminates TLS in front of a port. Returns its own port."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(f"{directory}/server.pem", f"{directory}/server.key")
+    listener = socket.create_server((s3.HOST, 0))
+
+    def serve(plain):
+        with contextlib.suppress(OSError), context.wrap_socket(plain, server_side=True) as client, \
+                socket.create_connection((s3.HOST, port)) as server:
+            while True:
+                for source in select.select([client, server], [], [])[0]:
+                    data = source.recv(1 << 16)  # more than a TLS record, so nothing stays buffered
+                    if not data:
+                        return
+                    (server if source is client else client).sendall(data)
+    threading.Thread(target=Proxy.accept, args=(listener, serve), daemon=True).start()
+    t.cleanups.append(lambda: (listener.shutdown(socket.SHUT_RDWR), listener.close()))
+    return listener.getsockname()[1]
+
+
+def tls(w):
+    directory = w.t.folder("tls")
+    certificates_make(directory)
+    port = tls_front(w.t, directory, w.bucket.proxy.port)
+    w.fails(UNAVAILABLE, "certificate", "set", "--endpoint", f"https://{s3.HOST}:{port}")
+    w.fails(UNAVAILABLE, "localhost", "set", "--endpoint", f"https://localhost:{port}", "--ca-file", f"{directory}/ca.pem")
+    check(w.ask("set", "--endpoint", f"https://{s3.HOST}:{port}", "--ca-file", f"{directory}/ca.pem")["custom_ca"], "no CA")
+    check(not w.ask("set", "--endpoint", w.bucket.endpoint, "--ca-file", "")["custom_ca"], "an empty CA does not remove it")
+
+
+def keys(w):
+    first = w.node.ctl("storage", "key", "export").stdout
+    rotated = w.ask("key", "rotate")
+    both = w.ask("key", "export")["text"]
+    check(rotated["keys"] == 2 and both.startswith(first) and rotated["key"] in both.splitlines()[-1], rotated)
+    check(w.ask("key", "import", "--key-file", "-", text=first.replace("\n", "\r\n")) == rotated, "an import changes the key in use")
+    w.fails(USAGE, "line 3: the key is incomplete", "key", "import", "--key-file", "-", text=first[:-3])
+    w.fails(USAGE, "--key-file is required", "key", "import")
+    w.secrets = [w.bucket.secret_key, w.other.secret_key, *(line.split("-")[3] for line in both.splitlines()[2:])]
+
+
+def cold_mail(w):
+    smtp, noise = Smtp(w.node, "lmtp"), random.Random(1)
+    for number in range(6):
+        w.messages.append(f"Subject: {number}\r\n\r\n".encode() + base64.encodebytes(noise.randbytes(3 << 20)).replace(b"\n", b"\r\n"))
+        smtp.send("far@far.example", [w.user], w.messages[-1])
+    smtp.quit()
+    with w.bucket.proxy.fault("503", "PUT", "packs/"):
+        w.node.ctl("settings", "set", "storage.after_days", "0")
+        wait_for(lambda: "storage-failing" in w.cluster.status()["codes"], 60, "mailctl status does not show the failing bucket", every=0.3)
+        check("SlowDown" in w.node.ctl("storage", "status").stdout, "storage status lacks the leader's error")
+        check(sum(node.metric("merlion_storage_failing") for node in w.cluster.nodes) > 0, "no metric shows the failure")
+    wait_for(lambda: w.ask("status")["cold_bodies"] >= 4, 60, "no mail moves to the bucket", every=0.3)
+    check(w.node.metric("merlion_storage_cold_bytes") >= 16 << 20, "the metric lacks the cold mail")
+    w.fails(REFUSED, "mailctl storage off", "remove")
+
+
+def move(w):
+    old, new = w.bucket, w.other
+    w.fails(REFUSED, "Copy all objects", "set", "--prefix", "elsewhere")
+    objects = {name: old.get(name) for name in old.objects()}
+    for name, data in objects.items():
+        new.put(name, data[:-1] if "packs/" in name else data)
+    w.fails(REFUSED, "shorter", "set", *new.options(), text=new.secret_key)
+    for name, data in objects.items():
+        new.put(name, data)
+    check(w.ask("set", *new.options(), text=new.secret_key)["bucket"] == new.name, "the bucket did not change")
+    for name in objects:
+        old.delete(name)
+
+
+def renewal(w):
+    before = w.ask("key", "export")
+    w.node.ctl("cluster", "renew")
+    wait_for(lambda: any("storage secrets encrypted with the renewed key" in n.log_text() for n in w.cluster.nodes), 60,
+             "the secrets are not sealed again", every=0.3)
+    check(w.ask("key", "export") == before, "the renewal changed the keys")
+    check(w.ask("test")["passed"], "the renewal changed the secret key")
+
+
+def stop_during_a_request(w):
+    with w.other.proxy.fault("hang", "PUT", "test-") as fault:
+        command = subprocess.Popen([os.path.join(w.cluster.build, "mailctl"), "--socket", w.node.admin, "storage", "test"],
+                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        fault.wait()
+        check(w.ask("status")["configured"], "storage status waits for the bucket")
+        w.node.stop()
+        check(command.wait(60) != 0 and "stopped" in w.node.log_tail(), f"no clean stop: {w.node.log_tail()}")
+    w.node.start()
+    w.cluster.wait_well()
+    w.mail_check(w.node)
+
+
+def turning_off(w):
+    w.ask("compact")
+    w.ask("claim", "--yes")
+    w.ask("off")
+    check(not w.ask("set", "--region", w.other.region)["enabled"], "a change of options turns tiering on")
+    w.fails(REFUSED, "tiering is off", "compact")
+    wait_for(lambda: w.ask("status")["cold_bodies"] == 0, 60, "the mail does not come back", every=0.3)
+    w.fails(REFUSED, "all mail is back", "remove")
+    w.mail_check(w.node)
+
+
+def secrecy(w):
+    audit = w.node.ctl("audit", "storage").stdout
+    check("storage key export" in audit and "--endpoint" in audit, audit)
+    shown = [audit, *(w.node.ctl(*words, ok=False).stdout for words in (["storage", "status", "--json"], ["settings", "list"], ["export"])),
+             *(node.log_text() for node in w.cluster.nodes)]
+    check(not [secret for secret in w.secrets for text in shown if secret in text], "a secret is shown")
+    check(w.bucket.proxy.redirected == 0, "a redirect or the environment's proxy was used")
+
+
+def run(t):
+    w = World(t)
+    for part in (unconfigured, bad_input, faulty_bucket, configuration, tls, keys, cold_mail, move, renewal, stop_during_a_request,
+                 turning_off, secrecy):
+        part(w)
+        t.say(part.__name__.replace("_", " "))
+    w.cluster.verify()
