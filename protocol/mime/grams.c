@@ -73,6 +73,24 @@ void text_grams_octet(struct text_grams *g, uint8_t c)
     }
 }
 
+/* As code_add for each byte, with the state in a register and no tests for signs. */
+size_t text_grams_ascii(struct text_grams *g, struct slice text)
+{
+    uint64_t before = g->before;
+    size_t n = 0;
+    for (; n < text.n && text.p[n] < 0x80; n++) {
+        uint64_t code = text.p[n], two = before & two_codes;
+        code |= (uint64_t)(code - 'A' < 26) << 5;
+        if (two > CODE_MASK && code != 0)
+            gram_add(g, two << CODE_BITS | code);
+        if (before > two_codes && code != 0)
+            gram_add(g, before * 0xd6e8feb86659fd93U + code);
+        before = code != 0 ? two << CODE_BITS | code : 0;
+    }
+    g->before = before;
+    return n;
+}
+
 /* ---- of a message ---- */
 
 void grams_scan_begin(struct grams_scan *g, uint64_t size, struct slice summary)

@@ -36,6 +36,8 @@ struct text_grams {
     uint64_t bits[GRAM_SPACE / 64];
 };
 void text_grams_octet(struct text_grams *g, uint8_t c); /* of folded UTF-8 */
+/* Folds and adds the ASCII characters at the start of `text`; returns their number. */
+size_t text_grams_ascii(struct text_grams *g, struct slice text);
 static inline void text_grams_break(struct text_grams *g)
 {
     g->before = g->left = 0;

@@ -162,6 +162,10 @@ bool text_match_feed(struct text_match *m, struct slice in)
         if (m->at == 0 && !m->grams)
             at = uneventful_skip(m->keys, in, at);
         uint8_t c = in.p[at];
+        if (c < 0x80 && m->grams) {
+            at += text_grams_ascii(m->grams, slice_from(in, at));
+            continue;
+        }
         if (c < 0x80) {
             match_octet(m, c >= 'A' && c <= 'Z' ? c | 0x20 : c);
             at++;
