@@ -220,6 +220,8 @@ int replication_refresh(struct replication *r, struct err_detail *e);
 void replication_seal(struct replication *r, struct slice name, struct slice secret, struct buf *out);
 /* ERR_UNAVAILABLE: its key is not here (yet); ERR_CORRUPT: never sealed here, or under another name. */
 int replication_open(struct replication *r, struct slice name, struct slice sealed, struct buf *out);
+/* A secret key for one purpose, equal on all members. It changes with the sealing key. False: not a member yet. */
+bool replication_key_derive(struct replication *r, const char *purpose, struct body_hash *key_r);
 
 /* What opens all that the state has at the call, for a backup: replication_restored.keys. The caller wipes out.
  * ERR_UNAVAILABLE: this node has not heard of the newest key yet; in a second or two it has. */

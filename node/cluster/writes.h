@@ -14,7 +14,7 @@ int write_command(struct services *s, struct waiter *w, const Merlion__Command *
 int write_setting(struct services *s, struct waiter *w, const char *name, struct slice value, struct err_detail *e);
 
 struct write_body {
-    struct bytes *record; /* the caller's, until it is back */
+    struct bytes *record; /* the caller's, until it is back; write_body may replace it */
     struct body_put put;
     struct waiter *waiter;
 };

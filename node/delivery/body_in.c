@@ -43,7 +43,8 @@ struct body_in {
     struct buf front; /* that, and later what was cut off a job's last block */
     bool has_front;
     struct mime_binary_encoder *encoder; /* NULL: it is stored as it was fed */
-    struct body_hasher came;             /* saw the header that the client sent, then the stage's */
+    uint32_t format;                     /* the active one when it began */
+    struct fingerprint came;             /* saw the header that the client sent, then the stage's */
     struct body_reading *reading;
     int status; /* it failed: holds nothing, takes no more */
     bool running, full;
@@ -112,7 +113,7 @@ static void destroy(struct body_in *in)
     if (in->signed_body)
         dkim_bodies_end(in->signed_body);
     mem_free(in->signed_body);
-    body_hasher_drop(&in->came);
+    fingerprint_close(&in->came);
     budget_leave(budget_of(in), &in->claim);
     in->dead = in->claim.revoked && !in->revoke_came;
     if (!in->dead)
@@ -333,12 +334,29 @@ static void work(struct compute_job *job)
         stage_end(in->stage, &in->ending->result);
 }
 
+/* Unless it has begun. A stage that is given up for a second reading takes its fingerprint along. */
+static void fingerprint_begin(struct body_in *in)
+{
+    struct body_hash key;
+    if (!in->c.delivery || in->format < STORE_FORMAT_KEYED_FINGERPRINT || fingerprint_has_begun(&in->came) ||
+        !replication_key_derive(in->worker->services->replication, "delivery fingerprint", &key))
+        return;
+    fingerprint_key_set(&in->came, key.b);
+    mem_wipe(&key, sizeof key);
+}
+
+static struct stage *stage_begin(struct body_in *in)
+{
+    fingerprint_begin(in);
+    return stage_new(in->format, in->c.ours, in->c.delivery ? &in->came : NULL);
+}
+
 static void submit(struct body_in *in)
 {
     if (!in->stage && !only_read(in))
-        in->stage = stage_new(in->c.delivery, in->c.ours, &in->came);
+        in->stage = stage_begin(in);
     else if (!in->stage && is_large(in, (uint64_t)in->read.n * BLOB_BLOCK))
-        in->stage = stage_new_packer();
+        in->stage = stage_new_packer(in->format);
     unsigned most = is_scarce(in) ? 1 : JOB_BLOCKS;
     while (in->queue.n > 0 && in->taken.n < most) /* of checked mail all is there: it goes to the disk by and by, too */
         blocks_add(&in->taken, blocks_take(&in->queue));
@@ -464,12 +482,21 @@ static void signatures_begin(struct body_in *in)
     arena_close(&a);
 }
 
+static uint32_t format_active(const struct services *s)
+{
+    struct store_position position = {.format = STORE_FORMAT_FIRST};
+    if (s->store)
+        store_position(s->store, &position);
+    return position.format;
+}
+
 struct body_in *backend_body_begin(struct backend *b, const struct body_in_config *c)
 {
     struct body_in *in = mem_zalloc(sizeof *in);
     in->worker = worker_of(b);
     list_init(&in->second);
     in->c = *c;
+    in->format = format_active(in->worker->services);
     in->job = (struct compute_job){
         .task.run = came_home, .home = home_of(in->worker), .work = work, .account = c->client->account};
     in->revoked.run = revoke_came;
@@ -600,7 +627,8 @@ void backend_body_front(struct body_in *in, struct slice octets, struct slice ca
     rewind_input(in);
     in->size += octets.n;
     in->c.ours = (unsigned)octets.n;
-    body_hasher_feed(&in->came, came);
+    fingerprint_begin(in);
+    fingerprint_feed(&in->came, came);
     (void)budget_take(budget_of(in), &in->claim, octets.n); /* a header more is no reason to refuse it now */
 }
 
@@ -651,7 +679,7 @@ void body_in_end(struct body_in *in, struct body_ending *e, bool here, bool whol
         return;
     }
     if (in->status == 0) {
-        in->stage = stage_new(in->c.delivery, in->c.ours, &in->came);
+        in->stage = stage_begin(in);
         in->taken = in->queue;
         in->queue = (struct blocks){0};
         in->last = true;

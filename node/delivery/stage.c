@@ -5,9 +5,10 @@
 
 struct stage {
     uint64_t ours; /* still to come */
+    uint32_t format;
     bool delivery;
     struct body_hasher name;
-    struct body_hasher came;
+    struct fingerprint came;
     struct mime_summary *summary;
     struct blob_encoder record;
     bool parted; /* blocks of it were taken out */
@@ -29,13 +30,13 @@ static void came_feed(struct stage *s, struct slice octets)
     size_t skip = s->ours < octets.n ? (size_t)s->ours : octets.n;
     s->ours -= skip;
     if (s->delivery)
-        body_hasher_feed(&s->came, slice_from(octets, skip));
+        fingerprint_feed(&s->came, slice_from(octets, skip));
 }
 
 static void came_end(struct stage *s, struct stage_result *r)
 {
     if (s->delivery)
-        r->came = body_hasher_end(&s->came);
+        r->came = fingerprint_end(&s->came);
 }
 
 static void summary_feed(struct stage *s, struct slice octets)
@@ -50,7 +51,7 @@ static void summary_end(struct stage *s, struct stage_result *r)
 
 static void record_feed(struct stage *s, struct slice octets)
 {
-    blob_encode_block(&s->record, octets);
+    blob_encode_block_for(&s->record, octets, s->format);
 }
 
 /* After the name. */
@@ -71,20 +72,24 @@ static const struct reader_ops {
 };
 enum { READERS = sizeof readers / sizeof readers[0] };
 
-struct stage *stage_new(bool delivery, uint64_t ours, struct body_hasher *came)
+struct stage *stage_new(uint32_t format, uint64_t ours, struct fingerprint *came)
 {
     struct stage *s = mem_zalloc(sizeof *s);
     s->ours = ours;
-    s->delivery = delivery;
-    s->came = *came;
-    *came = (struct body_hasher){0};
+    s->format = format;
+    s->delivery = came != NULL;
+    if (came) {
+        s->came = *came;
+        *came = (struct fingerprint){0};
+    }
     s->summary = mime_summary_new();
     return s;
 }
 
-struct stage *stage_new_packer(void)
+struct stage *stage_new_packer(uint32_t format)
 {
     struct stage *s = mem_zalloc(sizeof *s);
+    s->format = format;
     s->packer = true;
     return s;
 }
@@ -96,7 +101,7 @@ void stage_free(struct stage **sp)
     if (!s)
         return;
     body_hasher_drop(&s->name);
-    body_hasher_drop(&s->came);
+    fingerprint_close(&s->came);
     mime_summary_free(&s->summary);
     blob_encode_drop(&s->record);
     mem_free(s);

@@ -7,14 +7,15 @@
 #include "base/buf.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "node/delivery/fingerprint.h"
 
 struct stage;
 
-/* delivery: what came is wanted, too. ours: octets at the front that did not come from the client as they are. came: saw what
- * came instead of them; taken over. */
-struct stage *stage_new(bool delivery, uint64_t ours, struct body_hasher *came);
+/* format: the cluster's active one. ours: octets at the front that did not come from the client as they are. came: saw what
+ * came instead of them; taken over. NULL: no fingerprint is wanted. */
+struct stage *stage_new(uint32_t format, uint64_t ours, struct fingerprint *came);
 /* Only packs, for octets that are to be read once more. */
-struct stage *stage_new_packer(void);
+struct stage *stage_new_packer(uint32_t format);
 void stage_free(struct stage **s);
 /* BLOB_BLOCK octets a call, less in the last one. */
 void stage_feed(struct stage *s, struct slice octets);

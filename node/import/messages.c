@@ -65,7 +65,9 @@ static void blocks_feed(struct stage *stage, struct buf *bytes, bool is_end)
 
 static int message_read(struct importing *i, struct incoming *m, bool is_searched)
 {
-    struct stage *stage = stage_new(false, 0, &(struct body_hasher){0});
+    struct store_position position;
+    store_position(i->services->store, &position);
+    struct stage *stage = stage_new(position.format, 0, NULL);
     struct mime_binary_scanner *scanner = mime_binary_scanner_new(0);
     struct body_hasher original = {0};
     struct mime_repair repair;

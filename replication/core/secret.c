@@ -11,3 +11,11 @@ int replication_open(struct replication *r, struct slice name, struct slice seal
     int rc = r && r->member ? seal_open(r->identity.seal, name, sealed, out) : ERR_NOTFOUND;
     return rc == ERR_NOTFOUND ? ERR_UNAVAILABLE : rc;
 }
+
+bool replication_key_derive(struct replication *r, const char *purpose, struct body_hash *key_r)
+{
+    if (!r || !r->member)
+        return false;
+    *key_r = seal_derive(r->identity.seal, purpose);
+    return true;
+}

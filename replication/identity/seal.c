@@ -166,6 +166,19 @@ static void key_take(struct seal *s, struct seal_key *k_r)
     pthread_mutex_unlock(&s->lock);
 }
 
+/* The one-step key derivation of NIST SP 800-56C with SHA-256: a counter, the secret, the purpose. */
+struct body_hash seal_derive(struct seal *s, const char *purpose)
+{
+    struct seal_key key;
+    struct body_hasher h = {0};
+    key_take(s, &key);
+    body_hasher_feed(&h, SLICE_LITERAL("\0\0\0\1"));
+    body_hasher_feed(&h, slice_make(key.key, SEAL_KEY_N));
+    body_hasher_feed(&h, slice_str(purpose));
+    mem_wipe(&key, sizeof key);
+    return body_hasher_end(&h);
+}
+
 void seal_close(struct seal *s, struct slice name, struct slice secret, struct buf *out)
 {
     struct seal_key key;

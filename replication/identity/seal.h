@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/hash.h"
 
 enum { SEAL_KEYS_MAX = 64, SEAL_KEY_N = 32, SEAL_EXTRA = 1 + 4 + 12 + 16 };
 
@@ -38,5 +39,7 @@ void seal_kept_set(struct seal *s, unsigned n);               /* the first n */
 void seal_close(struct seal *s, struct slice name, struct slice secret, struct buf *out);
 /* ERR_NOTFOUND: the key is not here (yet); ERR_CORRUPT: not what was sealed. Nothing is appended then. */
 int seal_open(struct seal *s, struct slice name, struct slice sealed, struct buf *out);
+/* A key for another purpose, derived from the one that seals now. */
+struct body_hash seal_derive(struct seal *s, const char *purpose);
 
 #endif

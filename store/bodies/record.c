@@ -1,10 +1,7 @@
 #include "store/bodies/record.h"
 
 #include "base/buf.h"
-
-#include <lz4.h>
-
-enum { LZ4_RATIO_MAX = 255 }; /* it cannot expand by more, so a short record cannot ask for much memory */
+#include "store/bodies/block.h"
 
 /* ---- header ---- */
 
@@ -14,7 +11,7 @@ static bool lengths_possible(const struct record_header *h)
         return false;
     uint64_t index = record_index_size(h), blocks = record_block_count(h);
     return h->payload >= index + blocks && h->payload <= index + h->size &&
-           h->size <= (h->payload - index) * LZ4_RATIO_MAX;
+           h->size <= (h->payload - index) * BLOCK_RATIO_MAX;
 }
 
 int record_header_parse(const uint8_t *in, struct record_header *h_r)
@@ -73,7 +70,7 @@ int record_index_check(const struct record_header *h, struct slice index)
     uint64_t stored = 0;
     for (uint32_t i = 0; i < record_block_count(h); i++) {
         uint32_t n = entry_stored(index, i);
-        if (n > block_octets(h, i) || n < block_octets(h, i) / LZ4_RATIO_MAX || n == 0)
+        if (n > block_octets(h, i) || n < block_octets(h, i) / BLOCK_RATIO_MAX || n == 0)
             return ERR_CORRUPT;
         stored += n;
     }
@@ -97,22 +94,12 @@ struct record_run record_run_of(const struct record_header *h, struct slice inde
     return run;
 }
 
-static int block_unpack(struct slice in, uint8_t *out, uint32_t octets)
-{
-    if (in.n == octets) {
-        memcpy(out, in.p, in.n);
-        return 0;
-    }
-    int n = LZ4_decompress_safe((const char *)in.p, (char *)out, (int)in.n, (int)octets);
-    return n >= 0 && (uint32_t)n == octets ? 0 : ERR_CORRUPT;
-}
-
 int record_run_unpack(const struct record_header *h, struct slice index, const struct record_run *run, struct slice in,
                       uint8_t *out)
 {
     for (uint32_t i = run->first; i <= run->last; i++) {
         struct slice block = slice_first(in, entry_stored(index, i));
-        if ((uint32_t)checksum64(block) != entry_check(index, i) || block_unpack(block, out, block_octets(h, i)))
+        if ((uint32_t)checksum64(block) != entry_check(index, i) || block_decode(block, out, block_octets(h, i)))
             return ERR_CORRUPT;
         in = slice_from(in, block.n);
         out += block_octets(h, i);
@@ -179,14 +166,14 @@ static uint8_t *record_reserve(struct blob_encoder *e, size_t n)
 
 void blob_encode_block(struct blob_encoder *e, struct slice octets)
 {
+    blob_encode_block_for(e, octets, 0);
+}
+
+void blob_encode_block_for(struct blob_encoder *e, struct slice octets, uint32_t format)
+{
     ENSURE(octets.n > 0 && octets.n <= RECORD_BLOCK && e->size % RECORD_BLOCK == 0);
-    int room = LZ4_compressBound((int)octets.n);
-    uint8_t *out = record_reserve(e, (size_t)room);
-    int n = LZ4_compress_default((const char *)octets.p, (char *)out, (int)octets.n, room);
-    bool packed = n > 0 && (size_t)n < octets.n;
-    if (!packed)
-        memcpy(out, octets.p, octets.n);
-    struct slice stored = slice_make(out, packed ? (size_t)n : octets.n);
+    uint8_t *out = record_reserve(e, block_encode_room(octets.n));
+    struct slice stored = slice_make(out, block_encode(octets, format >= STORE_FORMAT_BASE64, out));
     buf_put_u32(&e->index, (uint32_t)stored.n);
     buf_put_u32(&e->index, (uint32_t)checksum64(stored));
     e->record->n += stored.n;
@@ -222,10 +209,15 @@ void blob_encode_drop(struct blob_encoder *e)
 
 struct bytes *blob_encode(const struct body_hash *hash, struct slice body)
 {
+    return blob_encode_for(hash, body, 0);
+}
+
+struct bytes *blob_encode_for(const struct body_hash *hash, struct slice body, uint32_t format)
+{
     struct blob_encoder e = {0};
     while (body.n) {
         struct slice octets = slice_first(body, RECORD_BLOCK);
-        blob_encode_block(&e, octets);
+        blob_encode_block_for(&e, octets, format);
         body = slice_from(body, octets.n);
     }
     return blob_encode_end(&e, hash);
@@ -292,7 +284,7 @@ int blob_record_verify(struct slice record)
         if ((uint32_t)checksum64(block) != entry_check(index, i))
             err = ERR_CORRUPT;
         else if (block.n < octets.n) {
-            err = block_unpack(block, unpacked, (uint32_t)octets.n);
+            err = block_decode(block, unpacked, (uint32_t)octets.n);
             octets.p = unpacked;
         }
         if (!err)
@@ -334,6 +326,38 @@ int blob_decode_block(struct slice record, uint64_t at, struct bytes **block_r)
 {
     uint64_t size;
     return record_range(record, at, 1, block_r, &size);
+}
+
+static bool has_base64_block(struct slice record, const struct record_header *h, struct slice index)
+{
+    struct slice blocks = slice_from(record, RECORD_HEADER_SIZE);
+    for (uint32_t i = 0; i < record_block_count(h); i++) {
+        if (block_is_base64(slice_first(blocks, entry_stored(index, i)), block_octets(h, i)))
+            return true;
+        blocks = slice_from(blocks, entry_stored(index, i));
+    }
+    return false;
+}
+
+void blob_record_downgrade(struct bytes **record, uint32_t format)
+{
+    struct slice old = bytes_slice(*record), index;
+    struct record_header h;
+    struct blob_encoder e = {0};
+    if (format >= STORE_FORMAT_BASE64 || open_record(old, &h, &index) || !has_base64_block(old, &h, index))
+        return;
+    while (e.size < h.size) {
+        struct bytes *block;
+        if (blob_decode_block(old, e.size, &block)) {
+            blob_encode_drop(&e);
+            return;
+        }
+        blob_encode_block_for(&e, bytes_slice(block), format);
+        bytes_unref(&block);
+    }
+    bytes_unref(record);
+    *record = blob_encode_end(&e, &h.hash);
+    blob_record_keep(*record, h.until_ms);
 }
 
 int blob_decode(struct slice record, bool verify, struct bytes **body_r)

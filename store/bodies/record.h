@@ -10,8 +10,7 @@
  *   28  u32  payload bytes: blocks and index
  *   32  u64  body bytes
  *   40  ...  SHA-256 of the body
- *   72  ...  blocks: each 64 KiB of the body, the last one the rest. An LZ4 block, or the octets themselves where that is
- *            no longer
+ *   72  ...  blocks: each 64 KiB of the body, the last one the rest, in one of the forms of block.h
  *       ...  index: for each block u32 its length here, u32 low half of XXH3 of what is here
  *       ...  in a segment, zeros up to a multiple of 8
  *

@@ -1,6 +1,7 @@
 /* Any bytes as a blob record, as a piece of one, and as a body: what passes decodes or is found damaged; a body comes back. */
 #include "base/buf.h"
 #include "base/mem.h"
+#include "store/bodies/block.h"
 #include "store/bodies/record.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -78,6 +79,29 @@ static void ranged(struct slice record, struct slice body)
     bytes_unref(&octets);
 }
 
+/* Two bytes of length, and a stored block of any form. */
+static void block_any(struct slice in)
+{
+    struct reader r = {.in = in};
+    size_t n = (size_t)read_u16(&r) + 1;
+    uint8_t *out = mem_alloc(n);
+    int rc = block_decode(r.in, out, n);
+    ENSURE(rc == 0 || rc == ERR_CORRUPT);
+    mem_free(out);
+}
+
+/* The base64 form gives the body back, and converts to the record that older releases read. */
+static void with_base64(struct slice body, const struct body_hash *hash, struct slice old)
+{
+    struct bytes *record = blob_encode_for(hash, body, STORE_FORMAT_BASE64);
+    ENSURE(blob_record_verify(bytes_slice(record)) == 0);
+    in_pieces(bytes_slice(record), body);
+    ranged(bytes_slice(record), body);
+    blob_record_downgrade(&record, STORE_FORMAT_BASE64 - 1);
+    ENSURE(slice_eq(bytes_slice(record), old));
+    bytes_unref(&record);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     struct slice in = slice_make(data, n);
@@ -91,12 +115,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         ENSURE(body->n <= RECORD_PIECE);
     bytes_unref(&body);
     wrapped(in);
+    block_any(in);
     hash = body_hash_of(in);
     struct bytes *record = blob_encode(&hash, in);
     ENSURE(blob_record_check(bytes_slice(record), &hash, &size) == 0 && size == n);
     ENSURE(blob_decode(bytes_slice(record), true, &body) == 0 && slice_eq(bytes_slice(body), in));
     in_pieces(bytes_slice(record), in);
     ranged(bytes_slice(record), in);
+    with_base64(in, &hash, bytes_slice(record));
     bytes_unref(&body);
     bytes_unref(&record);
     return 0;

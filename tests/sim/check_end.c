@@ -9,6 +9,16 @@ enum { HEAL_S = 20, LOOK_MS = 200 };
 
 /* ---- bodies: made from a serial number, so that each is another ---- */
 
+/* Lines of one width, of which a few have a bare LF or a character outside the alphabet. */
+static uint8_t base64_byte(uint64_t random, size_t at, size_t width)
+{
+    static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    size_t column = at % (width + 2);
+    if (column >= width)
+        return column > width ? '\n' : random % 20 ? '\r' : '=';
+    return (uint8_t)(random % 2003 ? alphabet[random >> 20 & 63] : '-');
+}
+
 struct body_hash check_body_make(uint64_t serial, size_t n, struct bytes **body_r)
 {
     struct bytes *b = bytes_new(n);
@@ -18,7 +28,7 @@ struct body_hash check_body_make(uint64_t serial, size_t n, struct bytes **body_
         x ^= x << 13;
         x ^= x >> 7;
         x ^= x << 17;
-        b->p[i] = (uint8_t)(x % 7 ? 'a' + x % 23 : '\n');
+        b->p[i] = plan.base64 ? base64_byte(x, i, 20 + serial % 60) : (uint8_t)(x % 7 ? 'a' + x % 23 : '\n');
     }
     *body_r = b;
     return body_hash_of(bytes_slice(b));

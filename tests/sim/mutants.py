@@ -51,6 +51,7 @@ MUTANTS = {
     "draft-answered-unkept": [("replication/bodies/take.c", """    if (t->status == 0 && t->whole && !t->dropped) {
 """, """    if (t->status == 0 && t->whole && t->dropped) {
 """)],
+    "base64-line-end-unchecked": [("store/bodies/base64_lines.c", " && text.p[width] == '\\r'", "")],
     "draft-renamed-unsynced": [("store/bodies/draft.c", """        err = fdatasync(fd) == 0 ? 0 : ERR_IO;
 """, """        err = 0;
 """)],

@@ -81,6 +81,7 @@ struct plan {
     bool keep;        /* deleted mail, for a time */
     bool tidy;        /* most mail is expunged soon, so that hashes of bodies are swept */
     bool hold_loop;   /* an account on legal hold appends and deletes until it is refused */
+    bool base64;      /* bodies have base64 lines */
     bool hosted;      /* limits and suspension of domains */
     bool rename;      /* renames and domain aliases */
     bool wide;        /* more than 64 keywords, and mailbox names of up to 1,000 bytes */

@@ -1,6 +1,7 @@
 #include "node/delivery/sieve/blob.h"
 
 #include "protocol/mime/text.h"
+#include "store/store.h"
 
 enum { SPOOL_FROM = 2 << 20 }; /* packed bytes from which a new message is written to a spool file */
 
@@ -69,8 +70,7 @@ int sieve_blob_parse(struct sieve_blob *b)
 
 static void build_begin(struct sieve_blob *b)
 {
-    struct body_hasher unused = {0};
-    b->stage = stage_new(false, 0, &unused);
+    b->stage = stage_new(STORE_FORMAT_SIEVE, 0, NULL); /* scripts run only once it is active */
     b->size = buf_len(&b->front) + (b->source ? b->source->size - b->source_at : 0);
 }
 

@@ -1,7 +1,9 @@
 """Nodes go over to a new version one by one, and back, under load; the new format waits for `mailctl upgrade finalize`."""
+import base64
 import glob
 import json
 import os
+import pathlib
 import re
 import shlex
 import subprocess
@@ -103,6 +105,27 @@ def deprecated_metrics_agree(node):
     check(m["raft_oldest_write_ms"] == round(1000 * m["raft_oldest_write_seconds"]), f"oldest write: {m}")
 
 
+def attachments_follow_format(node, neighbor, sent):
+    """Base64 is stored as binary only from format 3 on, and what was stored before stays readable."""
+    user, packed = "attachments@" + neighbor.split("@")[1], upgrade(node)["format"] >= 3
+    if not sent:
+        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    client = Imap(node, user, PASSWORD)
+    for size in 1500, 200_000, 4 << 20:  # inline, as one record, through a spool file
+        data = os.urandom(size)
+        sent.append(b"Subject: attachment\r\n\r\n" + base64.encodebytes(data).replace(b"\n", b"\r\n"))
+        client.append("INBOX", sent[-1])
+
+        def forms():
+            stored = b"".join(pathlib.Path(path).read_bytes() for path in glob.glob(os.path.join(node.data, "bodies", "*.seg")))
+            lines = [data[at:at + 57] for at in range(57, 1425, 57)]
+            return {form for form, code in (("binary", bytes), ("text", base64.b64encode)) if any(code(line) in stored for line in lines)}
+        found = wait_for(forms, 30, "the attachment is in no segment")
+        check(found == {"binary" if packed else "text"}, f"{size} bytes are stored as {found} in format {upgrade(node)['format']}")
+    check([body for _, body in client.fetch_all("INBOX")[1]] == sent, "attachments have changed")
+    client.close()
+
+
 def releases_live_on(t):
     """What nodes of earlier releases left behind: this build has the same users, mail, UIDs, flags and secrets, and reads their backups."""
     for archive in sorted(glob.glob(os.path.join(os.path.dirname(HERE), "releases", "*.tar.xz"))):
@@ -122,8 +145,10 @@ def releases_live_on(t):
             r = node.ctl("settings", "set", "queue.routes", "held.example hold=yes; * family=ipv4", ok=False)
             check(r.returncode and "requires a finalized upgrade" in r.stderr, f"family= while {version} may return: {r.stdout}{r.stderr}")
         deprecated_metrics_agree(node)
-        before = upgrade(node)
+        before, attachments = upgrade(node), []
+        attachments_follow_format(node, users[0], attachments)
         node.ctl("upgrade", "finalize", "--yes")
+        attachments_follow_format(node, users[0], attachments)
         if before["format"] < before["newest"]:
             check(f'"raising the command format" from={before["format"]} to={before["newest"]}' in node.log_text(), node.log_tail())
         backup.same(was["mail"], json.loads(json.dumps(backup.everything(node, users))), f"a finalized node of {version}")  # with EMAILIDs
