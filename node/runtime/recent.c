@@ -114,7 +114,7 @@ void recent_put(struct recent *r, const struct body_hash *hash, enum recent_kind
         return;
     pthread_mutex_lock(&r->lock);
     struct entry *e = entry_find(r, hash, kind, at), **bucket = bucket_of(r, hash);
-    if (e && kind > RECENT_PART) {
+    if (e && kind != RECENT_OCTETS) {
         entry_drop(r, e);
         e = NULL;
     }

@@ -22,7 +22,7 @@ void recent_free(struct recent **r);
 struct bytes *recent_get(struct recent *r, const struct body_hash *hash, enum recent_kind kind, uint64_t at,
                          uint64_t *from_r);
 /* Takes a reference of its own, unless they are so few OCTETS that they are soon read again, or it is too large.
- * A front or an order takes the place of the one before. */
+ * Any other kind takes the place of the one before. */
 void recent_put(struct recent *r, const struct body_hash *hash, enum recent_kind kind, uint64_t at,
                 struct bytes *octets);
 

@@ -364,8 +364,9 @@ static void marks_find(struct fetch_run *r)
 static void marks_keep(struct fetch_run *r)
 {
     struct backend *b = r->im->s.backend;
-    if (r->section.item->kind == FETCH_SECTION || r->section.marks == NULL || r->marks != NULL)
+    if (r->section.item->kind == FETCH_SECTION || r->section.marks == NULL || r->section.marks == r->marks)
         return;
+    bytes_unref(&r->marks);
     r->marks = bytes_ref(r->section.marks);
     b->mailbox->remember(b, &r->slots[r->first].body.hash, r->marks_at, r->marks);
 }

@@ -76,6 +76,7 @@ struct section {
     int status; /* 0; ERR_NOTFOUND: there is no such part (NIL); ERR_INVALID: unknown encoding (RFC 3516 4.3) */
     enum section_work work; /* that is still to be done */
     uint64_t at, n;         /* of the message: what it is, or what is still to be taken */
+    uint64_t end;           /* of that, as it was opened */
     struct slice left;      /* taken and not worked on */
     bool made, twice;       /* it is no range of the message; and too long to be kept */
     struct slice here;      /* made, and not given yet */
@@ -84,7 +85,7 @@ struct section {
     uint64_t skip, owed;    /* octets before those that are to be given, and these */
     uint64_t until;         /* the message is not needed for them from here on */
     struct buf marking;
-    struct bytes *marks; /* when all is counted; NULL: it is not made twice */
+    struct bytes *marks; /* when enough is counted; NULL: it is not made twice */
     struct transfer transfer;
     struct pick pick;
     struct preview *preview;
@@ -98,7 +99,7 @@ void section_take(struct section *s, struct slice octets);
 /* Another piece of work on what was taken. False: there is nothing left to do: the section is ready, or wants more. Any
  * thread. */
 bool section_step(struct section *s);
-/* Spares the counting: it was done before, for the same part. Takes the reference. */
+/* Spares the counting, as far as it was done before for the same part. Takes the reference. */
 void section_counted(struct section *s, struct bytes *marks);
 /* Just opened: the range of the message that it needs first. */
 void section_range(const struct section *s, uint64_t *at_r, uint64_t *end_r);

@@ -44,11 +44,11 @@ void gather_read(struct gather *g, const struct uid_set *uids)
 static bool each_message(void *arg, const struct message_info *m)
 {
     struct gather *g = arg;
-    struct slice summary;
+    struct slice summary = {NULL, 0};
     while (g->cursor.uid < m->uid)
         if (!imap_cursor_next(&g->cursor))
             return false;
-    if (g->cursor.uid > m->uid || g->view->ops->summary(g->view, m->email_id, &summary) != 0)
+    if (g->cursor.uid > m->uid || (!g->no_summaries && g->view->ops->summary(g->view, m->email_id, &summary) != 0))
         return true;
     g->ops->each(g, g->uid ? m->uid : g->cursor.seq, m, summary);
     gather_spend(g, summary);

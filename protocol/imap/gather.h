@@ -36,6 +36,7 @@ struct gather {
     struct backend_memory *memory;
     uint64_t account, mailbox, taken;
     bool uid, begun, all_read;
+    bool no_summaries;  /* set by the caller: `each` gets empty ones */
     bool lacking;       /* memory; `each` may say so, too */
     struct uid_set map; /* the mailbox's may go away with the connection */
     struct imap_cursor cursor;

@@ -16,23 +16,48 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* The next number of two runs, which begin at `low`. */
-static uint32_t take(struct merge *m, uint64_t low)
+enum { CHECK_FROM = 4 }; /* width of runs */
+
+/* Mail mostly arrives in the order of its dates. Runs that do not overlap need no further comparison. */
+static void runs_begin(struct merge *m, uint64_t low, uint64_t middle, uint64_t high)
 {
-    uint64_t middle = least(low + m->width, m->n), high = least(low + 2 * m->width, m->n);
-    if (m->at == low) {
-        m->i = low;
-        m->j = middle;
+    const uint32_t *s = m->sorted;
+    m->i = low;
+    m->j = middle;
+    m->first = MERGE_COMPARED;
+    if (m->width < CHECK_FROM || middle == high)
+        return;
+    if (m->cmp(m->arg, s[middle - 1], s[middle]) <= 0)
+        m->first = MERGE_LEFT;
+    else if (m->cmp(m->arg, s[low], s[high - 1]) > 0)
+        m->first = MERGE_RIGHT;
+}
+
+/* Goes on with the two runs at m->at, for at most so many numbers. Returns how many it took. */
+static unsigned runs_merge(struct merge *m, unsigned numbers)
+{
+    uint64_t low = m->at & ~(2 * m->width - 1), middle = least(low + m->width, m->n);
+    uint64_t high = least(low + 2 * m->width, m->n), from = m->at, end = least(high, from + numbers);
+    if (from == low)
+        runs_begin(m, low, middle, high);
+    const uint32_t *s = m->sorted;
+    uint64_t i = m->i, j = m->j;
+    for (uint64_t at = from; at < end; at++) {
+        bool left = i < middle && (j == high || m->first == MERGE_LEFT ||
+                                   (m->first == MERGE_COMPARED && m->cmp(m->arg, s[i], s[j]) <= 0));
+        m->to[at] = s[left ? i++ : j++];
     }
-    bool left = m->i < middle && (m->j == high || m->cmp(m->arg, m->sorted[m->i], m->sorted[m->j]) <= 0);
-    return m->sorted[left ? m->i++ : m->j++];
+    m->i = i;
+    m->j = j;
+    m->at = end;
+    return (unsigned)(end - from);
 }
 
 bool merge_step(struct merge *m, unsigned numbers)
 {
-    for (; numbers > 0 && m->width < m->n; numbers--) {
-        m->to[m->at] = take(m, m->at & ~(2 * m->width - 1));
-        if (++m->at < m->n)
+    while (numbers > 0 && m->width < m->n) {
+        numbers -= runs_merge(m, numbers);
+        if (m->at < m->n)
             continue;
         uint32_t *done = m->to;
         m->to = m->sorted;

@@ -11,8 +11,9 @@ struct merge {
     int (*cmp)(const void *arg, uint32_t a, uint32_t b);
     const void *arg;
     uint32_t *to;
-    uint64_t width, at; /* runs of so many are sorted; of `to` so many are there */
-    uint64_t i, j;      /* in the two runs that are merged */
+    uint64_t width, at;                                     /* runs of so many are sorted; of `to` so many are there */
+    uint64_t i, j;                                          /* in the two runs that are merged */
+    enum { MERGE_COMPARED, MERGE_LEFT, MERGE_RIGHT } first; /* which of the two comes first as a whole, if any */
 };
 enum { MERGE_OCTETS = 2 * sizeof(uint32_t) }; /* of memory, a number */
 void merge_begin(struct merge *m, uint32_t n, int (*cmp)(const void *arg, uint32_t a, uint32_t b), const void *arg);

@@ -19,7 +19,8 @@ static void range_set(struct section *s, uint64_t size, uint64_t at, uint64_t n)
 
 /* ---- what is made: HEADER.FIELDS and HEADER.FIELDS.NOT, BINARY and BINARY.SIZE ---- */
 
-/* Where making can go on without what is before. The first one is the beginning, the last one the end. */
+/* Where making can go on without what is before. The first one is the beginning, the last one the end, or
+ * behind the range that was asked for. */
 struct mark {
     uint64_t at, counted;
     uint32_t bits; /* this and the next three: struct transfer */
@@ -72,16 +73,26 @@ static bool portion_make(struct section *s)
     return last;
 }
 
-static void portion_count(struct section *s, bool last)
+/* Is a range of a decoded part counted up to its end? The literal's length does not depend on what follows. */
+static bool range_is_counted(const struct section *s, uint64_t counted)
+{
+    const struct fetch_item *item = s->item;
+    return item->kind == FETCH_BINARY && item->partial && counted > item->from && counted - item->from >= item->count;
+}
+
+/* Returns whether nothing more needs to be counted. */
+static bool portion_count(struct section *s, bool last)
 {
     struct slice made = buf_slice(&s->built);
     s->counted += made.n;
     s->nul = s->nul || slice_find(made, 0) < made.n;
     buf_clear(&s->built);
-    if (last || (s->work == SECTION_DECODE && buf_len(&s->transfer.blanks) == 0))
-        mark_add(s);
-    if (last)
+    if (!last && (s->work != SECTION_DECODE || buf_len(&s->transfer.blanks) > 0))
+        return false;
+    mark_add(s);
+    if (last || range_is_counted(s, s->counted))
         s->marks = bytes_copy(buf_slice(&s->marking));
+    return s->marks != NULL;
 }
 
 static void make_step(struct section *s)
@@ -92,17 +103,35 @@ static void make_step(struct section *s)
         bool last = portion_make(s);
         s->twice |= s->work == SECTION_PICK && buf_len(&s->built) > PICKED_MAX;
         if (s->twice)
-            portion_count(s, last);
+            last = portion_count(s, last);
         if (last)
             s->work = SECTION_READY;
     }
     s->here = buf_slice(&s->built);
 }
 
+static void mark_resume(struct section *s, const struct mark *m)
+{
+    s->at = m->at;
+    s->n = s->end - m->at;
+    transfer_close(&s->transfer);
+    s->transfer = (struct transfer){
+        .kind = s->transfer.kind, .bits = m->bits, .count = m->count, .state = m->state, .digit = m->digit};
+}
+
 void section_counted(struct section *s, struct bytes *marks)
 {
     s->marks = marks;
-    s->work = SECTION_READY;
+    struct mark last = mark_get(s, marks_last(s));
+    if (last.at == s->end || range_is_counted(s, last.counted)) {
+        s->work = SECTION_READY;
+        return;
+    }
+    buf_append_slice(&s->marking, bytes_slice(marks));
+    bytes_unref(&s->marks);
+    mark_resume(s, &last);
+    s->counted = last.counted;
+    s->nul = last.nul;
 }
 
 /* Back to the last mark before what is owed. */
@@ -115,13 +144,9 @@ static void again_begin(struct section *s, uint64_t from)
     while (i < last && mark_get(s, i).counted < from + s->owed)
         i++;
     s->until = mark_get(s, i).at;
-    s->at = m.at;
-    s->n = end.at - m.at;
     s->skip = from - m.counted;
     s->nul = end.nul;
-    transfer_close(&s->transfer);
-    s->transfer = (struct transfer){
-        .kind = s->transfer.kind, .bits = m.bits, .count = m.count, .state = m.state, .digit = m.digit};
+    mark_resume(s, &m);
     pick_begin(s);
 }
 
@@ -234,6 +259,7 @@ void section_open(struct section *s, const struct fetch_item *item, struct slice
     s->status = mime_part_find(summary, item->path, item->path_n, &part);
     if (s->status == 0)
         s->status = item->kind == FETCH_SECTION ? open_whole(s, &part, size) : open_decoded(s, &part, size);
+    s->end = s->at + s->n;
 }
 
 void section_take(struct section *s, struct slice octets)

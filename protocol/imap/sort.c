@@ -62,15 +62,14 @@ static void date_add(struct buf *key, int64_t ms)
 /* Ends with an octet that is less than all in it. */
 static void text_add(struct buf *key, struct slice summary, enum mime_order by)
 {
-    struct buf text = {0};
-    mime_order_text(summary, by, &text);
-    struct slice s = slice_first(buf_slice(&text), TEXT_MAX);
-    uint8_t *to = buf_reserve(key, s.n + 1);
-    for (size_t i = 0; i < s.n; i++)
-        to[i] = s.p[i] ? s.p[i] : 1;
-    to[s.n] = 0;
-    buf_commit(key, s.n + 1);
-    buf_close(&text);
+    size_t from = buf_len(key);
+    mime_order_text(summary, by, key);
+    if (buf_len(key) > from + TEXT_MAX)
+        buf_truncate(key, from + TEXT_MAX);
+    buf_append_byte(key, 0);
+    uint8_t *text = key->base + key->start;
+    for (size_t i = from, end = buf_len(key) - 1; i < end; i++)
+        text[i] = text[i] ? text[i] : 1;
 }
 
 static void term_add(struct buf *key, enum sort_by by, bool reverse, const struct message_info *m, struct slice summary)
@@ -321,7 +320,10 @@ void sort_found(struct imap *im)
     const struct sort_program *p = a->s->program;
     _Static_assert(sizeof s->name.sort >= SORT_KEYS, "all criteria are in the name");
     s->name = (struct order_name){.mailbox = a->box->id, .uidvalidity = a->uidvalidity};
-    for (unsigned i = 0; i < p->n; i++)
+    s->gather.no_summaries = true;
+    for (unsigned i = 0; i < p->n; i++) {
         s->name.sort[i] = (uint8_t)(1 + 2 * p->terms[i].by + p->terms[i].reverse);
+        s->gather.no_summaries &= p->terms[i].by < SORT_DATE;
+    }
     gather_begin(im, &s->gather, &ops);
 }

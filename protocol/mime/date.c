@@ -36,7 +36,8 @@ static unsigned month_of(struct slice w)
 {
     static const char names[] = "janfebmaraprmayjunjulaugsepoctnovdec";
     for (unsigned i = 0; w.n >= 3 && i < 12; i++)
-        if (slice_ieq(slice_first(w, 3), slice_make(names + (size_t)i * 3, 3)))
+        if ((w.p[0] | 0x20) == names[(size_t)i * 3] &&
+            slice_ieq(slice_first(w, 3), slice_make(names + (size_t)i * 3, 3)))
             return i + 1;
     return 0;
 }
@@ -116,7 +117,7 @@ static bool zone_name_of(struct slice w, int32_t *seconds_r)
                  {"PDT", -7}, {"WEST", 1},  {"CET", 1},   {"CEST", 2},  {"MET", 1},   {"MEST", 2},  {"EET", 2},
                  {"EEST", 3}, {"MSK", 3},   {"HKT", 8},   {"SGT", 8},   {"JST", 9},   {"KST", 9},   {"SAST", 2},
                  {"AWST", 8}, {"AEST", 10}, {"AEDT", 11}, {"NZST", 12}, {"NZDT", 13}, {"AKST", -9}, {"AKDT", -8}};
-    for (size_t i = 0; i < sizeof(zones) / sizeof(zones[0]); i++) {
+    for (size_t i = 0; w.n > 0 && w.p[0] >= 'A' && i < sizeof(zones) / sizeof(zones[0]); i++) {
         if (slice_ieq(w, slice_str(zones[i].name))) {
             *seconds_r = zones[i].hours * 3600;
             return true;
@@ -225,14 +226,48 @@ static unsigned days_in(int32_t year, unsigned month)
     return month == 2 && leap ? 29 : days[month - 1];
 }
 
-bool mime_date_parse(struct slice value, struct mime_date *date_r)
+static unsigned two_digits(const uint8_t *p)
+{
+    return (unsigned)(p[0] - '0') * 10 + (unsigned)(p[1] - '0');
+}
+
+/* The form that nearly all mail has, which SORT reads for every message. False: f is unchanged. */
+static bool usual_read(struct fields *f, struct slice s)
+{
+    static const char form[] = "aaa, 00 aaa 0000 00:00:00 +0000";
+    const uint8_t *p = s.p;
+    bool fits = s.n == sizeof form - 1;
+    for (size_t i = 0; fits && i < s.n; i++)
+        fits = form[i] == '0'   ? is_digit(p[i])
+               : form[i] == 'a' ? (uint8_t)((p[i] | 0x20) - 'a') < 26
+                                : p[i] == form[i] || (form[i] == '+' && p[i] == '-');
+    unsigned month = fits ? month_of(slice_make(p + 8, 3)) : 0;
+    if (month == 0 || two_digits(p + 17) > 23 || two_digits(p + 20) > 59 || two_digits(p + 23) > 60)
+        return false;
+    int32_t zone = (int32_t)(two_digits(p + 27) * 3600 + two_digits(p + 29) * 60);
+    *f = (struct fields){.day = slice_make(p + 5, 2),
+                         .year = slice_make(p + 12, 4),
+                         .month = month,
+                         .clock = {two_digits(p + 17), two_digits(p + 20), two_digits(p + 23)},
+                         .zone = p[26] == '-' ? -zone : zone};
+    return true;
+}
+
+static bool any_read(struct fields *f, struct slice value)
 {
     struct words words = {.n = 0};
     words_cut(value, &words);
-    struct fields f = {.month = 0};
     for (size_t i = 0; i < words.n; i++)
-        if (!word_read(&f, words.w[i]))
+        if (!word_read(f, words.w[i]))
             return false;
+    return true;
+}
+
+bool mime_date_parse(struct slice value, struct mime_date *date_r)
+{
+    struct fields f = {.month = 0};
+    if (!usual_read(&f, value) && !any_read(&f, value))
+        return false;
     unsigned day = 0;
     int32_t year = 0;
     if (f.month == 0 || !number_of(f.day, 31, &day) || !year_of(f.year, &year) || day == 0 ||

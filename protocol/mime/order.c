@@ -98,6 +98,15 @@ static void address_text(struct reader *envelope, enum mime_order by, struct buf
         buf_append_slice(out, a.mailbox);
 }
 
+/* Nothing in it is encoded, or in need of a charset. */
+static bool is_plain(struct slice text)
+{
+    bool plain = true;
+    for (size_t i = 0; i < text.n; i++)
+        plain &= text.p[i] < 0x80 && text.p[i] != '=' && text.p[i] != 0x1b && text.p[i] != 0;
+    return plain;
+}
+
 bool mime_order_text(struct slice summary, enum mime_order by, struct buf *out)
 {
     struct reader root;
@@ -107,8 +116,11 @@ bool mime_order_text(struct slice summary, enum mime_order by, struct buf *out)
     mime_read_optional(&envelope);
     struct slice subject = mime_read_optional(&envelope);
     if (by == MIME_ORDER_SUBJECT) {
-        text_decode_words(subject, &text);
-        reply = mime_base_subject(buf_slice(&text), &base);
+        if (!is_plain(subject)) {
+            text_decode_words(subject, &text);
+            subject = buf_slice(&text);
+        }
+        reply = mime_base_subject(subject, &base);
     } else {
         address_text(&envelope, by, &base);
     }

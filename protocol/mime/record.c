@@ -30,6 +30,10 @@ void mime_put_optional(struct buf *b, struct slice s)
 uint64_t mime_read_number(struct reader *r)
 {
     uint64_t v = 0;
+    if (!r->failed && r->in.n > 0 && r->in.p[0] < 0x80) {
+        r->in.n--;
+        return *r->in.p++;
+    }
     for (unsigned shift = 0; shift < 63; shift += 7) {
         uint8_t c = read_u8(r);
         v |= (uint64_t)(c & 0x7f) << shift;

@@ -1,6 +1,5 @@
 #include "protocol/mime/transfer.h"
 
-#include "base/base64.h"
 #include "base/hash.h"
 #include "protocol/mime/text.h"
 
@@ -17,12 +16,43 @@ static void base64_flush(struct transfer *t, struct buf *out)
     t->bits = 0;
 }
 
+/* The value of each character plus one; 0: not of the alphabet. */
+#define VALUES_4(c, v) [c] = (v) + 1, [(c) + 1] = (v) + 2, [(c) + 2] = (v) + 3, [(c) + 3] = (v) + 4
+#define VALUES_10(c, v) VALUES_4(c, v), VALUES_4((c) + 4, (v) + 4), [(c) + 8] = (v) + 9, [(c) + 9] = (v) + 10
+#define VALUES_26(c, v)                                                                                                \
+    VALUES_10(c, v), VALUES_10((c) + 10, (v) + 10), VALUES_4((c) + 20, (v) + 20), [(c) + 24] = (v) + 25,               \
+                                                                                         [(c) + 25] = (v) + 26
+static const uint8_t base64_values[256] = {VALUES_26('A', 0), VALUES_26('a', 26),
+                                           VALUES_10('0', 52), ['+'] = 63, ['/'] = 64};
+
+/* Decodes whole groups of four characters, up to one that has another character. Returns how many. */
+static size_t groups_decode(struct slice in, uint8_t *to)
+{
+    size_t n = 0;
+    for (const uint8_t *p = in.p; n < in.n / 4; n++, p += 4, to += 3) {
+        uint32_t a = base64_values[p[0]] - 1U, b = base64_values[p[1]] - 1U;
+        uint32_t c = base64_values[p[2]] - 1U, d = base64_values[p[3]] - 1U;
+        if ((a | b | c | d) > 63)
+            break;
+        uint32_t bits = a << 18 | b << 12 | c << 6 | d;
+        to[0] = (uint8_t)(bits >> 16);
+        to[1] = (uint8_t)(bits >> 8);
+        to[2] = (uint8_t)bits;
+    }
+    return n;
+}
+
 static void base64_feed(struct transfer *t, struct slice in, struct buf *out)
 {
     uint8_t *to = buf_reserve(out, in.n / 4 * 3 + 3);
     size_t n = 0;
     for (size_t i = 0; i < in.n; i++) {
-        int v = base64_value(in.p[i]);
+        size_t groups = t->count == 0 ? groups_decode(slice_from(in, i), to + n) : 0;
+        i += 4 * groups;
+        n += 3 * groups;
+        if (i == in.n)
+            break;
+        int v = base64_values[in.p[i]] - 1;
         if (v >= 0) {
             t->bits = t->bits << 6 | (uint32_t)v;
             if (++t->count < 4)

@@ -59,10 +59,15 @@ static void ranges_check(struct buf *message, const char *item, struct buf *made
     struct imap_client c;
     struct slice whole = buf_slice(made);
     open_with(&c, message);
-    range_check(&c, item, whole, 0, UINT32_MAX);
-    for (size_t from = 0; from < whole.n; from += 39989) {
-        c.fb->piece_max = 1000 + from / 3;
-        range_check(&c, item, whole, from, 45000);
+    for (unsigned round = 0; round < 3; round++) { /* nothing is remembered; the ranges before are; all is */
+        c.fb->forgetful = round == 0;
+        bytes_unref(&c.fb->part);
+        if (round == 2)
+            range_check(&c, item, whole, 0, UINT32_MAX);
+        for (size_t from = 0; from < whole.n; from += 39989) {
+            c.fb->piece_max = 1000 + from / 3;
+            range_check(&c, item, whole, from, 45000);
+        }
     }
     for (size_t from = whole.n - 2; from < whole.n + 2; from++)
         range_check(&c, item, whole, from, 1);

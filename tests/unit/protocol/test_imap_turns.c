@@ -222,9 +222,11 @@ static void what_is_dear_is_done_once(void **state)
     struct buf many = {0};
     imap_client_login(&c, f.fb, "bob@example.org", "pw");
     imap_client_send(&c, SLICE_LITERAL("a SELECT INBOX\r\n"));
-    unsigned one = pieces_of(&c, "t FETCH 3 (BINARY.PEEK[2]<5.5>)\r\n");
-    assert_true(one > 1);
+    assert_int_equal(pieces_of(&c, "t FETCH 3 (BINARY.PEEK[2]<5.5>)\r\n"), 1); /* decodes only the start */
     assert_int_equal(pieces_of(&c, "t FETCH 3 (BINARY.PEEK[2]<10.5>)\r\n"), 0);
+    unsigned one = pieces_of(&c, "t FETCH 3 (BINARY.SIZE[2])\r\n");
+    assert_true(one > 1);
+    assert_int_equal(pieces_of(&c, "t FETCH 3 (BINARY.PEEK[2]<400000.5>)\r\n"), 0);
     f.fb->forgetful = true;
     buf_append_str(&many, "t FETCH 3 (BINARY.SIZE[2]");
     for (unsigned i = 0; i < 30; i++)
