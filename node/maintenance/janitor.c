@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "node/runtime/body_source.h"
 #include "node/runtime/rounds.h"
+#include "node/search/cold/cold_index.h"
 #include "store/tiering.h"
 
 /* Each look goes through the index of all bodies: it takes a hundredth of a processor at most, however many there are. */
@@ -19,22 +20,33 @@ struct janitor {
     uint64_t cold_bodies; /* at the last look */
 };
 
+/* Saves what lists and searches need of a cold body. False: the node is stopping, so the body stays. */
+static bool cold_release(struct janitor *j, const struct body_hash *hash)
+{
+    if (rounds_stopped(&j->rounds))
+        return false;
+    cold_index_throttle(j->services->cold_index);
+    cold_index_add(j->services->cold_index, hash, slice_make(NULL, 0));
+    return true;
+}
+
 static bool body_is_live(void *arg, const struct body_hash *hash)
 {
-    struct services *s = arg;
+    struct janitor *j = arg;
+    struct services *s = j->services;
     struct store_view *v;
     struct store_content content;
     if (atomic_load(&s->bodies_held) || store_view_open(s->store, &v))
         return true;
-    bool live = store_content_get(v, hash, &content) == 0 && !content.pack;
+    bool referenced = store_content_get(v, hash, &content) == 0;
     store_view_close(&v);
-    return live;
+    return referenced && !(content.pack && cold_release(j, hash));
 }
 
 static bool body_is_tiered(void *arg, const struct body_hash *hash)
 {
-    struct services *s = arg;
-    return !atomic_load(&s->bodies_held) && body_is_cold(s, hash);
+    struct janitor *j = arg;
+    return !atomic_load(&j->services->bodies_held) && body_is_cold(j->services, hash) && cold_release(j, hash);
 }
 
 static struct store_tiering tiering_now(struct services *s)
@@ -70,7 +82,7 @@ static void collect(void *arg)
         struct store_position p;
         store_position(j->services->store, &p); /* before any look at the state */
         part = blob_collect_tiered(j->services->blobs, p.time_ms, body_is_live, TIERING_LINGER_MS,
-                                   t.cold_bodies ? body_is_tiered : NULL, j->services);
+                                   t.cold_bodies ? body_is_tiered : NULL, j);
         freed += part;
     }
     j->looked_us = clock_steady_us();

@@ -1,0 +1,154 @@
+"""Mail in the bucket: the message lists of common clients, sorting and indexed search work while the bucket is down, also on a node
+that joined later. What needs the bucket fails with a temporary error, and works again when it is back."""
+import base64
+import glob
+import json
+import os
+import random
+
+from scenarios.backup import join
+from support import s3
+from support.cluster import Failure, check, wait_for
+from support.mail import Imap, ImapNo, Pop3
+
+SMALL, LARGE = 80, 5
+LISTS = {
+    "Thunderbird": "UID FETCH {set} (UID RFC822.SIZE FLAGS BODY.PEEK[HEADER.FIELDS (From To Cc Bcc Subject Date Message-ID Priority "
+                   "X-Priority References Newsgroups In-Reply-To Content-Type Reply-To)])",
+    "Outlook": "UID FETCH {set} (UID FLAGS RFC822.SIZE BODY.PEEK[HEADER] INTERNALDATE)",
+    "iOS Mail": "UID FETCH {set} (INTERNALDATE UID RFC822.SIZE FLAGS BODYSTRUCTURE BODY.PEEK[HEADER])",
+    "K-9 Mail": "UID FETCH {set} (UID FLAGS INTERNALDATE RFC822.SIZE BODY.PEEK[HEADER.FIELDS (date subject from content-type to cc bcc "
+                "reply-to message-id references in-reply-to list-post list-unsubscribe sender)])",
+    "Roundcube": "UID FETCH {set} (UID RFC822.SIZE FLAGS INTERNALDATE BODY.PEEK[HEADER.FIELDS (DATE FROM TO SUBJECT CONTENT-TYPE CC "
+                 "REPLY-TO LIST-POST DISPOSITION-NOTIFICATION-TO X-PRIORITY)])",
+    "envelopes": "UID FETCH {set} (ENVELOPE BODYSTRUCTURE BODY.PEEK[HEADER.FIELDS.NOT (Subject)])",
+    "SORT": "UID SORT (REVERSE DATE SUBJECT) UTF-8 UID {set}",
+    "THREAD": "UID THREAD REFERENCES UTF-8 UID {set}",
+    "header search": "UID SEARCH UID {set} HEADER List-Id list3",
+    "text search": 'UID SEARCH UID {set} TEXT "a refrigerator that nobody mentions"',
+}
+
+
+def message(n, attached):
+    data = base64.encodebytes(random.Random(n).randbytes(attached)).replace(b"\n", b"\r\n")
+    return (f"From: Sender {n} <s{n}@example.org>\r\nTo: you@example.sg\r\nSubject: Old mail {n}\r\nMessage-ID: <{n}@example.org>\r\n"
+            f"Date: Mon, 01 Jan 2024 10:{n % 60:02}:00 +0000\r\nReferences: <{n // 2}@example.org>\r\nList-Id: <list{n % 5}.example>\r\n"
+            f"Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nThis has needle{n}needle in it.\r\n--b\r\n"
+            "Content-Type: application/octet-stream\r\nContent-Transfer-Encoding: base64\r\n\r\n").encode() + data + b"--b--\r\n"
+
+
+def session(node, user, mailbox="INBOX"):
+    c = Imap(node, user)
+    c.select(mailbox)
+    return c
+
+
+def lists(node, user):
+    c = session(node, user)
+    try:
+        return {client: c.do(command.format(set="1:*")) for client, command in LISTS.items()}
+    except ImapNo as refusal:
+        return refusal
+    finally:
+        c.logout()
+
+
+def unavailable(c, command):
+    """Returns the untagged responses."""
+    tag, untagged = c.begin(command), []
+    while not (response := c.response())[0].startswith(tag + b" "):
+        untagged.append(response)
+    check(b" NO [UNAVAILABLE] " in response[0], f"{command}: {response}")
+    return untagged
+
+
+def failures_are_temporary(t, node, user):
+    c = session(node, user)
+    for command in ("FETCH 1 BODY[]", "FETCH 1 BINARY.PEEK[2]", "FETCH 1 PREVIEW", "SEARCH BODY needle2needle"):
+        check(not unavailable(c, command), f"{command} returns something")
+    got = unavailable(c, "FETCH 1 (BODY.PEEK[HEADER] BODY.PEEK[TEXT])")
+    check(len(got) == 1 and got[0][2:] == [b")"], f"the header without its text: {got}")
+    check(c.do("SEARCH SEEN") == [[b"* SEARCH"]], "a message that was not sent is marked as seen")
+    c.do("CREATE Old")
+    c.do("COPY 1:3 Old")
+    c.select("Old")
+    check(c.do("SEARCH BODY refrigerator") == [[b"* SEARCH"]], "a search of copied mail")
+    c.logout()
+    pop = Pop3(node, user)
+    try:
+        answer = pop.do("RETR 1")
+    except Failure as refusal:
+        answer = str(refusal)
+    check("-ERR [SYS/TEMP]" in answer, f"RETR: {answer}")
+    pop.quit()
+    for words in (("mail", "search", "--text", "needle2needle"), ("user", "export", user, os.path.join(t.dir, "failed-export"))):
+        r = node.ctl(*words, ok=False)
+        check(r.returncode != 0 and "temporarily unavailable" in r.stderr, f"{words}: {r.returncode} {r.stdout}{r.stderr}")
+    check(admin_search(node, "refrigerator") == [], "mail search needs the bucket to rule messages out")
+
+
+def admin_search(node, text):
+    return [row["uid"] for row in json.loads(node.ctl("mail", "search", "--text", text, "--json").stdout)["mail"]]
+
+
+def all_is_readable(t, node, user, messages):
+    c = session(node, user)
+    check([m for _, m in c.fetch_all("INBOX")[1]] == messages, "FETCH returns other messages")
+    check(c.do("SEARCH BODY needle2needle") == [[b"* SEARCH 3"]], "SEARCH BODY")
+    got = c.do("FETCH 1 BINARY.PEEK[2]<3000000.1000>")[0][1]
+    check(got == random.Random(0).randbytes(4 << 20)[3000000:3001000], "a range of an attachment")
+    c.logout()
+    pop = Pop3(node, user)
+    check(pop.lines("RETR 1") == messages[0], "RETR")
+    pop.quit()
+    check(admin_search(node, "needle2needle") == [3, 3], "mail search does not find the message and its copy")
+    home = os.path.join(t.dir, "export")
+    node.ctl("user", "export", user, home)
+    exported = set()
+    for path in glob.glob(os.path.join(home, "**", "cur", "*"), recursive=True):
+        with open(path, "rb") as f:
+            exported.add(f.read().replace(b"\r\n", b"\n"))
+    check(exported == {m.replace(b"\r\n", b"\n") for m in messages}, "the export has other messages")
+
+
+def run(t):
+    bucket = s3.start(t).bucket("mail")
+    cluster = t.cluster()
+    old, user = cluster.nodes[0], cluster.add_users(1)[0]
+    messages = [message(n, 4 << 20 if n < LARGE else 3000) for n in range(SMALL + LARGE)]
+    c = Imap(old, user)
+    for m in messages:
+        c.append("INBOX", m)
+    c.logout()
+    expected = lists(old, user)
+    check(len(expected["Outlook"]) == len(messages), "the list is incomplete")
+
+    old.ctl("settings", "set", "storage.local_mb", "1")
+    s3.storage_set(old, bucket)
+    # A large body has a segment of its own, so it is dropped as soon as it is cold. Small ones may stay on the nodes.
+    wait_for(lambda: all("space of bodies freed" in n.log_text() for n in cluster.nodes), 120,
+             lambda: f"the mail does not move to the bucket: {s3.storage_status(old)}")
+    old.stop()  # empties its caches
+    old.start()
+    cluster.wait_well()
+    cluster.machines_add(1)
+    new = cluster.nodes[-1]
+    with bucket.proxy.fault("down"):
+        check(lists(old, user) == expected, f"{old.name}: lists without the bucket")
+        join(cluster, old, new)
+        wait_for(new.ready, 120, f"{new.name} does not serve")
+        wait_for(lambda: lists(new, user) == expected, 120, lambda: f"{new.name}: lists without the bucket: {lists(new, user)}", every=0.5)
+        t.say(f"{len(LISTS)} lists and searches work without the bucket, also on a new node")
+        failures_are_temporary(t, new, user)
+        t.say("FETCH, SEARCH, RETR, export and mail search fail with temporary errors")
+
+    def is_back():
+        try:
+            return bool(reader.do("FETCH 2 BODY.PEEK[]"))
+        except ImapNo:
+            return False
+    reader = session(new, user)
+    wait_for(is_back, 120, "cold mail stays unavailable")
+    reader.logout()
+    all_is_readable(t, new, user, messages)
+    t.say("all mail is read back from the bucket")
