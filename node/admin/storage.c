@@ -115,7 +115,7 @@ static int compact_edit(void *arg, struct storage_change *change, struct err_det
     if (change->enabled)
         return 0;
     c->hint = "to keep mail in the bucket, run: mailctl storage on";
-    return err_set(e, ERR_BUSY, "tiering is off, so all packs are being emptied anyway");
+    return err_set(e, ERR_CONFLICT, "tiering is off, so all packs are being emptied anyway");
 }
 
 /* The keys stay: backups may need them. */
@@ -133,7 +133,7 @@ static int remove_edit(void *arg, struct storage_change *change, struct err_deta
               : t->cold_bodies ? "mail is still being brought back; see mailctl storage status"
                                : "all mail is back. Empty packs are deleted after storage.delete_after_days, unless "
                                  "they are shared or a backup needs them; see mailctl storage status";
-    return err_set(e, ERR_BUSY, "the bucket still holds packs (%llu)", (unsigned long long)t->packs);
+    return err_set(e, ERR_CONFLICT, "the bucket still holds packs (%llu)", (unsigned long long)t->packs);
 }
 
 static const struct operation {

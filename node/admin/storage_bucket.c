@@ -113,7 +113,7 @@ static int packs_check(struct setup *s, const struct store_tiering *t, bool move
         return rc;
     c->hint = "nothing was changed. Copy all objects to the new place first, or bring the mail back with mailctl "
               "storage off";
-    return ERR_BUSY;
+    return ERR_CONFLICT;
 }
 
 static int key_create(struct setup *s, struct buf *sealed, struct err_detail *e)

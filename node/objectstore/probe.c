@@ -14,9 +14,11 @@ struct trial {
     struct bytes *content;
 };
 
+/* One byte first: a server that refuses a large upload may reset the connection instead of saying why. */
 static int write_step(const struct trial *t, struct err_detail *e)
 {
-    return t->bucket->put(t->bucket, t->name, bytes_slice(t->content), e);
+    const int rc = t->bucket->put(t->bucket, t->name, slice_first(bytes_slice(t->content), 1), e);
+    return rc ? rc : t->bucket->put(t->bucket, t->name, bytes_slice(t->content), e);
 }
 
 static int compare(const struct trial *t, uint64_t from, uint64_t count, struct err_detail *e)
@@ -96,9 +98,9 @@ int bucket_probe_run(const struct storage_config *c, const _Atomic bool *cancele
             err_set(&result->detail, 0, "%s", step->done);
         else
             err_set(e, rc, "the bucket failed the %s test: %s", step->name, result->detail.text);
-        if (rc && (step->run == read_step || step->run == range_step))
-            delete_step(&t, NULL);
     }
+    if (counters.requests[S3_PUT] > counters.errors[S3_PUT] && counters.requests[S3_DELETE] == 0)
+        delete_step(&t, NULL);
     p_r->ranges_ignored = counters.ranges_ignored > 0;
     bytes_unref(&t.content);
     s3_free(&s3);

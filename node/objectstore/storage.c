@@ -210,7 +210,7 @@ static int change_commit(const struct storage *st, const struct storage_change *
     return rc;
 }
 
-static int change_try(struct storage *st, storage_edit *edit, void *arg, struct err_detail *e)
+static int change_try(struct storage *st, storage_edit *edit, void *arg, bool *outdated_r, struct err_detail *e)
 {
     struct storage_change change = {0};
     struct store_tiering *t = &change.present;
@@ -231,8 +231,10 @@ static int change_try(struct storage *st, storage_edit *edit, void *arg, struct 
     if (rc == 0)
         rc = edit(arg, &change, e);
     if (rc == 0 && (change.rewrite || change.claim || change.enabled != t->enabled ||
-                    !slice_eq(buf_slice(&change.bucket), t->bucket) || !slice_eq(buf_slice(&change.keys), t->keys)))
+                    !slice_eq(buf_slice(&change.bucket), t->bucket) || !slice_eq(buf_slice(&change.keys), t->keys))) {
         rc = change_commit(st, &change, e);
+        *outdated_r = rc == ERR_CONFLICT;
+    }
     buf_close(&change.bucket);
     buf_close(&change.keys);
     arena_close(&arena);
@@ -241,10 +243,12 @@ static int change_try(struct storage *st, storage_edit *edit, void *arg, struct 
 
 int storage_change(struct storage *st, storage_edit *edit, void *arg, struct err_detail *e)
 {
-    int rc = ERR_CONFLICT;
-    for (unsigned i = 0; i < CONFLICT_TRIES && rc == ERR_CONFLICT; i++)
-        rc = change_try(st, edit, arg, e);
-    return rc;
+    for (unsigned tries = 1;; tries++) {
+        bool outdated = false;
+        const int rc = change_try(st, edit, arg, &outdated, e);
+        if (!outdated || tries == CONFLICT_TRIES)
+            return rc;
+    }
 }
 
 /* ---- jobs ---- */

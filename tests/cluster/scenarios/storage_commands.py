@@ -156,15 +156,16 @@ def keys(w):
 
 def cold_mail(w):
     smtp, noise = Smtp(w.node, "lmtp"), random.Random(1)
-    for number in range(6):
-        w.messages.append(f"Subject: {number}\r\n\r\n".encode() + base64.encodebytes(noise.randbytes(3 << 20)).replace(b"\n", b"\r\n"))
-        smtp.send("far@far.example", [w.user], w.messages[-1])
-    smtp.quit()
     with w.bucket.proxy.fault("503", "PUT", "packs/"):
+        for number in range(6):
+            text = base64.encodebytes(noise.randbytes(3 << 20)).replace(b"\n", b"\r\n")
+            w.messages.append(f"Subject: {number}\r\n\r\n".encode() + text)
+            smtp.send("far@far.example", [w.user], w.messages[-1])
+        smtp.quit()
         w.node.ctl("settings", "set", "storage.after_days", "0")
         wait_for(lambda: "storage-failing" in w.cluster.status()["codes"], 60, "mailctl status does not show the failing bucket", every=0.3)
-        check("SlowDown" in w.node.ctl("storage", "status").stdout, "storage status lacks the leader's error")
-        check(sum(node.metric("merlion_storage_failing") for node in w.cluster.nodes) > 0, "no metric shows the failure")
+        wait_for(lambda: "SlowDown" in w.node.ctl("storage", "status").stdout, 60, "storage status lacks the leader's error", every=0.3)
+        wait_for(lambda: any(node.metric("merlion_storage_failing") for node in w.cluster.nodes), 60, "no metric shows it", every=0.3)
     wait_for(lambda: w.ask("status")["cold_bodies"] >= 4, 60, "no mail moves to the bucket", every=0.3)
     check(w.node.metric("merlion_storage_cold_bytes") >= 16 << 20, "the metric lacks the cold mail")
     w.fails(REFUSED, "mailctl storage off", "remove")
@@ -213,7 +214,7 @@ def turning_off(w):
     check(not w.ask("set", "--region", w.other.region)["enabled"], "a change of options turns tiering on")
     w.fails(REFUSED, "tiering is off", "compact")
     wait_for(lambda: w.ask("status")["cold_bodies"] == 0, 60, "the mail does not come back", every=0.3)
-    w.fails(REFUSED, "all mail is back", "remove")
+    w.fails(REFUSED, "mail is back", "remove")
     w.mail_check(w.node)
 
 
