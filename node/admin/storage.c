@@ -53,7 +53,10 @@ void storage_command_start(struct admin_call *call, storage_work *work, json_t *
 {
     struct services *s = call->host->services;
     struct run *r = mem_alloc(sizeof *r);
-    *r = (struct run){.command = {.job = {.work = run_work, .done = run_done, .home = &call->host->loop->queue}, .services = s, .args = call->request.args, .answer = answer},
+    *r = (struct run){.command = {.job = {.work = run_work, .done = run_done, .home = &call->host->loop->queue},
+                                  .services = s,
+                                  .args = call->request.args,
+                                  .answer = answer},
                       .work = work,
                       .call = call};
     const int rc = s->storage ? storage_job_start(s->storage, &r->command.job) : ERR_UNAVAILABLE;

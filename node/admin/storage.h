@@ -21,7 +21,7 @@ struct storage_command {
     struct services *services;
     const json_t *args;
     json_t *answer;
-    const char *hint;                  /* for an error */
+    const char *hint;                            /* for an error */
     _Atomic uint64_t packs_checked, packs_total; /* progress */
 };
 
@@ -31,8 +31,8 @@ void storage_command_note(struct storage_command *c, const char *format, ...) __
 /* ERR_NOTFOUND with a hint. */
 int storage_command_no_bucket(struct storage_command *c, struct err_detail *e);
 
-storage_work storage_set_work, storage_test_work;                                  /* storage_bucket.c */
+storage_work storage_set_work, storage_test_work;                           /* storage_bucket.c */
 storage_work storage_export_work, storage_import_work, storage_rotate_work; /* storage_key.c */
-void admin_storage_status(struct admin_call *call);                                /* storage_status.c */
+void admin_storage_status(struct admin_call *call);                         /* storage_status.c */
 
 #endif

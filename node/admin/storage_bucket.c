@@ -7,10 +7,12 @@
 static void quirks_note(struct storage_command *c, const struct storage_config *config, const struct bucket_probe *p)
 {
     if (p->ranges_ignored)
-        storage_command_note(c, "WARNING: the server ignores ranges, so reading one message downloads much of its pack.");
+        storage_command_note(c,
+                             "WARNING: the server ignores ranges, so reading one message downloads much of its pack.");
     if (storage_config_is_exposed(config))
-        storage_command_note(c, "WARNING: the endpoint uses plain HTTP. Mail stays encrypted, but anyone on the network "
-                                "can replay requests or fake the bucket's answers. Prefer https.");
+        storage_command_note(c,
+                             "WARNING: the endpoint uses plain HTTP. Mail stays encrypted, but anyone on the network "
+                             "can replay requests or fake the bucket's answers. Prefer https.");
 }
 
 /* ---- storage test ---- */
@@ -19,9 +21,9 @@ static json_t *steps_json(const struct bucket_probe *p)
 {
     json_t *steps = json_array();
     for (const struct bucket_probe_step *s = p->steps; s < p->steps + p->n; s++)
-        json_array_append_new(steps, json_pack("{s:s, s:s, s:I, s:s}", "step", s->name, "result",
-                                               s->status ? "failed" : "ok", "ms", (json_int_t)s->ms, "detail",
-                                               s->detail.text));
+        json_array_append_new(steps,
+                              json_pack("{s:s, s:s, s:I, s:s}", "step", s->name, "result", s->status ? "failed" : "ok",
+                                        "ms", (json_int_t)s->ms, "detail", s->detail.text));
     return steps;
 }
 
@@ -163,7 +165,8 @@ static void set_answer(struct setup *s)
     if (!s->enabled)
         storage_command_note(c, "Tiering stays off. To turn it on: mailctl storage on");
     if (s->key_created) {
-        storage_command_note(c, "A storage key was created. Keep a copy outside the cluster: mailctl storage key export");
+        storage_command_note(c,
+                             "A storage key was created. Keep a copy outside the cluster: mailctl storage key export");
         storage_command_note(c, "To see what the provider must guarantee: mailctl storage test");
     }
 }

@@ -89,7 +89,8 @@ static void policy_explain(struct storage_command *c, struct store_view *v, cons
     const unsigned long long days = setting_number(v, SETTING_STORAGE_AFTER_DAYS, UINT32_MAX);
     const unsigned long long local_mb = setting_number(v, SETTING_STORAGE_LOCAL_MB, UINT32_MAX);
     if (t->bucket.n == 0)
-        storage_command_note(c, "No bucket is configured, so every node stores all mail. See mailctl storage set --help.");
+        storage_command_note(c,
+                             "No bucket is configured, so every node stores all mail. See mailctl storage set --help.");
     else if (!t->enabled && t->cold_bodies)
         storage_command_note(c, "Tiering is off, and cold mail is being brought back to the nodes.");
     else if (!t->enabled && t->packs)
@@ -97,17 +98,21 @@ static void policy_explain(struct storage_command *c, struct store_view *v, cons
     else if (!t->enabled)
         storage_command_note(c, "Tiering is off, and the bucket holds no packs. To forget it: mailctl storage remove");
     else if (local_mb)
-        storage_command_note(c, "Mail moves to the bucket after %llu days, beyond %llu MiB, or when a disk is three "
-                                "quarters full.", days, local_mb);
+        storage_command_note(c,
+                             "Mail moves to the bucket after %llu days, beyond %llu MiB, or when a disk is three "
+                             "quarters full.",
+                             days, local_mb);
     else
-        storage_command_note(c, "Mail moves to the bucket after %llu days, or when a disk is three quarters full.", days);
+        storage_command_note(c, "Mail moves to the bucket after %llu days, or when a disk is three quarters full.",
+                             days);
 }
 
 static void packs_explain(struct storage_command *c, struct store_view *v, const struct census *census)
 {
     struct slice hold;
     if (census->empty)
-        storage_command_note(c, "Empty packs are deleted after %llu days (storage.delete_after_days; at least 3 hours)%s.",
+        storage_command_note(c,
+                             "Empty packs are deleted after %llu days (storage.delete_after_days; at least 3 hours)%s.",
                              (unsigned long long)setting_number(v, SETTING_STORAGE_DELETE_AFTER_DAYS, UINT32_MAX),
                              store_setting_get(v, SLICE_LITERAL(TIERING_BACKUP_HOLD), &hold) == 0 && hold.n
                                  ? ", once no retained backup needs them"

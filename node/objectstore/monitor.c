@@ -7,8 +7,8 @@
 #include "node/objectstore/tiering.h"
 
 enum {
-    FAILING_MS = 5000,  /* shorter failures are no problem */
-    RECENT_MS = 30000,  /* a node that makes no requests cannot know that the bucket is still down */
+    FAILING_MS = 5000, /* shorter failures are no problem */
+    RECENT_MS = 30000, /* a node that makes no requests cannot know that the bucket is still down */
     RESEAL_EVERY_MS = 5000,
     SEAL_KEY_ID_SIZE = 5, /* the format and the key's number come first (replication/identity/seal.c) */
 };
@@ -181,8 +181,10 @@ static void figures_read(const struct services *s, struct figures *f_r)
 
 #define REQUESTS "merlion_storage_requests_total", "Requests to the bucket for cold mail, including retries."
 #define ERRORS "merlion_storage_request_errors_total", "Requests to the bucket for cold mail that failed."
-#define TRANSFERRED "merlion_storage_transferred_bytes_total", "Bytes sent to and received from the bucket for cold mail."
-#define ACTIONS "merlion_storage_pack_operations_total", "Packs that this node wrote, compacted or deleted as the leader."
+#define TRANSFERRED                                                                                                    \
+    "merlion_storage_transferred_bytes_total", "Bytes sent to and received from the bucket for cold mail."
+#define ACTIONS                                                                                                        \
+    "merlion_storage_pack_operations_total", "Packs that this node wrote, compacted or deleted as the leader."
 
 static const struct {
     const char *name, *help, *labels;
@@ -197,8 +199,10 @@ static const struct {
     [DAMAGED] = {"merlion_storage_damaged_packs", "Packs with mail that the scrub found missing or corrupt.", ""},
     [SHARED] = {"merlion_storage_shared", "1 if packs are kept because another cluster may use them.", ""},
     [SCRUB_AGE] = {"merlion_storage_scrub_age_seconds",
-                   "Time since the scrub last verified all packs, or since the oldest was written. 0 without packs.", ""},
-    [FAILING] = {"merlion_storage_failing", "1 while this node's requests to the bucket, or tiering, keep failing.", ""},
+                   "Time since the scrub last verified all packs, or since the oldest was written. 0 without packs.",
+                   ""},
+    [FAILING] = {"merlion_storage_failing", "1 while this node's requests to the bucket, or tiering, keep failing.",
+                 ""},
     [RECALL_BLOCKED] = {"merlion_storage_recall_blocked",
                         "1 on the leader if tiering is off and a node lacks the disk space for the cold mail.", ""},
     [GETS] = {REQUESTS, "method=\"GET\""},

@@ -9,11 +9,11 @@
 struct relocation {
     struct store *store;
     struct bucket *bucket;
-    uint64_t limit; /* packs to check at most */
+    uint64_t limit;            /* packs to check at most */
     _Atomic uint64_t *checked; /* counts them, from 0 */
 
-    uint64_t last;            /* the highest pack id that was seen */
-    struct buf unplaced;      /* ids of the packs that held no mail yet */
+    uint64_t last;       /* the highest pack id that was seen */
+    struct buf unplaced; /* ids of the packs that held no mail yet */
 };
 
 /* Reads the last byte of every pack that holds mail, except those known to be damaged. Another call checks only what

@@ -24,7 +24,7 @@ struct s3_counters {
 struct s3_options {
     struct s3_counters *counters;
     const _Atomic bool *canceled; /* once true, it acts as s3_cancel */
-    unsigned stall_ms;            /* a read fails after this long without progress, a write after three times that; 0: 10 s */
+    unsigned stall_ms; /* a read fails after this long without progress, a write after three times that; 0: 10 s */
 };
 
 struct s3;

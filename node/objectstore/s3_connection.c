@@ -11,9 +11,9 @@
 enum {
     CANCEL_POLL_MS = 50,
     CONNECT_MS = 5000,
-    IDLE_S = 30,             /* firewalls forget idle connections silently */
+    IDLE_S = 30, /* firewalls forget idle connections silently */
     SLOWEST_BYTES_PER_MS = 64,
-    WRITE_STALL_FACTOR = 3,  /* a server may replicate and sync a whole object before it answers */
+    WRITE_STALL_FACTOR = 3, /* a server may replicate and sync a whole object before it answers */
     HEADERS_MAX = 64 * 1024,
     BUFFER_BYTES = 256 * 1024,
     CURL_TEXT_MAX = 160,
@@ -254,7 +254,8 @@ static int exchange(struct s3_connection *c, struct s3_request *r, struct err_de
         return err_set(e, ERR_UNAVAILABLE, "libcurl rejects %s", c->rejected_option);
     if (curl_multi_add_handle(c->multi, c->easy) != CURLM_OK)
         return err_set(e, ERR_UNAVAILABLE, "libcurl cannot start the request");
-    const int rc = transfer(c, (int64_t)c->options->stall_ms * (r->method == S3_GET ? 1 : WRITE_STALL_FACTOR), &result, e);
+    const int rc =
+        transfer(c, (int64_t)c->options->stall_ms * (r->method == S3_GET ? 1 : WRITE_STALL_FACTOR), &result, e);
     curl_multi_remove_handle(c->multi, c->easy);
     if (rc)
         return rc;

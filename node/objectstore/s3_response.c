@@ -62,8 +62,7 @@ static bool whole_check(struct s3_response *r, int64_t length, bool chunked)
     return true;
 }
 
-bool s3_response_head(struct s3_response *r, long status, int64_t length, const char *content_range,
-                      bool chunked)
+bool s3_response_head(struct s3_response *r, long status, int64_t length, const char *content_range, bool chunked)
 {
     r->status = status;
     if (!has_data(r))

@@ -25,8 +25,7 @@ struct s3_response {
 };
 
 /* length: Content-Length, or -1. content_range: NULL if absent. False: abort the transfer. */
-bool s3_response_head(struct s3_response *r, long status, int64_t length, const char *content_range,
-                      bool chunked);
+bool s3_response_head(struct s3_response *r, long status, int64_t length, const char *content_range, bool chunked);
 bool s3_response_body(struct s3_response *r, struct slice piece);
 /* The result, with the errors of store/bucket.h, after the transfer has ended or was aborted by one of the above.
  * *retry_r: the same request may succeed at once. *data_r is set only for a GET that succeeded. */

@@ -228,7 +228,8 @@ int storage_config_update(struct storage_config *c, const json_t *args, struct e
     for (size_t i = 0; i < FIELD_N && rc == 0; i++) {
         const json_t *value = json_object_get(args, fields[i].argument);
         if (json_is_string(value))
-            rc = storage_config_set(c, fields[i].name, slice_make(json_string_value(value), json_string_length(value)), e);
+            rc = storage_config_set(c, fields[i].name, slice_make(json_string_value(value), json_string_length(value)),
+                                    e);
     }
     return rc ? rc : storage_config_check(c, e);
 }
@@ -302,7 +303,8 @@ int storage_config_decode(struct slice stored, struct replication *r, struct sto
     uint8_t flags = 0;
     *c_r = (struct storage_config){0};
     int rc = stored_split(stored, &flags, values);
-    if (rc == 0 && (values[0].n == 0 || !memmem(values[0].p, values[0].n, "://", 3) || !consists_of(values[0], ":/[]._-")))
+    if (rc == 0 &&
+        (values[0].n == 0 || !memmem(values[0].p, values[0].n, "://", 3) || !consists_of(values[0], ":/[]._-")))
         rc = ERR_CORRUPT;
     if (rc)
         return err_set(e, rc, "cannot read the bucket's configuration: %s", err_text(rc));

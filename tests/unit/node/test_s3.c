@@ -138,9 +138,10 @@ static void test_errors_are_classified(void **state)
     };
     (void)state;
     for (size_t i = 0; i < COUNT(cases); i++)
-        exchange_check(cases[i].method,
-                       &(struct exchange){0, 1, cases[i].status, CHUNKED, NULL, cases[i].body, cases[i].error, cases[i].text},
-                       7, cases[i].retry);
+        exchange_check(
+            cases[i].method,
+            &(struct exchange){0, 1, cases[i].status, CHUNKED, NULL, cases[i].body, cases[i].error, cases[i].text}, 7,
+            cases[i].retry);
 }
 
 static void test_an_ignored_range_takes_no_more_memory(void **state)

@@ -86,8 +86,11 @@ static void one_key_check(struct slice text)
 
 static void test_keys_survive_editors_and_mail(void **state)
 {
-    static const char *const texts[] = {KEY, "\xef\xbb\xbf" KEY "\r\n", "Our key:\n\n\t " KEY "  \n\nface\n",
-                                        "> " KEY_HEAD "\r\n> " KEY_TAIL, "{\"text\": \"# keys\\n" KEY "\\n\"}",
+    static const char *const texts[] = {KEY,
+                                        "\xef\xbb\xbf" KEY "\r\n",
+                                        "Our key:\n\n\t " KEY "  \n\nface\n",
+                                        "> " KEY_HEAD "\r\n> " KEY_TAIL,
+                                        "{\"text\": \"# keys\\n" KEY "\\n\"}",
                                         KEY "\n" KEY};
     struct buf wide = {0};
     (void)state;
