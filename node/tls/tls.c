@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "io/pem.h"
+#include "node/tls/tls_groups.h"
 #include "node/tls/tls_identity.h"
 #include "node/tls/tls_names.h"
 #include "node/tls/tls_ticket.h"
@@ -67,6 +68,7 @@ static SSL_CTX *context_new(struct secrets *secrets)
                                  SSL_OP_PRIORITIZE_CHACHA);
     SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_dh_auto(ctx, 1);
+    tls_groups_set(ctx);
     /* Sessions are resumed by tickets: nothing is kept here a client. */
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_session_id_context(ctx, (const unsigned char *)"merlion", 7);
