@@ -19,35 +19,6 @@ static SSL_CTX *tls_context;
 static const char *tls_groups;
 static pthread_once_t tls_once = PTHREAD_ONCE_INIT;
 
-/* What servers gave last, when it is kept. */
-static pthread_mutex_t ticket_lock = PTHREAD_MUTEX_INITIALIZER;
-static SSL_SESSION *ticket;
-static bool tickets_kept;
-
-static int ticket_take(SSL *ssl, SSL_SESSION *fresh)
-{
-    (void)ssl;
-    pthread_mutex_lock(&ticket_lock);
-    SSL_SESSION *old = ticket;
-    ticket = fresh;
-    pthread_mutex_unlock(&ticket_lock);
-    SSL_SESSION_free(old);
-    return 1; /* the reference is ours */
-}
-
-static void ticket_offer(SSL *ssl)
-{
-    pthread_mutex_lock(&ticket_lock);
-    if (ticket)
-        SSL_set_session(ssl, ticket);
-    pthread_mutex_unlock(&ticket_lock);
-}
-
-void conn_tickets_keep(void)
-{
-    tickets_kept = true;
-}
-
 void conn_groups_set(const char *list)
 {
     tls_groups = list;
@@ -62,10 +33,6 @@ static void tls_init(void)
     if (tls_groups && !SSL_CTX_set1_groups_list(tls_context, tls_groups))
         load_fail("--groups %s: OpenSSL does not know them", tls_groups);
     SSL_CTX_set_mode(tls_context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_AUTO_RETRY);
-    if (tickets_kept) {
-        SSL_CTX_set_session_cache_mode(tls_context, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
-        SSL_CTX_sess_set_new_cb(tls_context, ticket_take);
-    }
 }
 
 void conn_limit_raise(int connections)
@@ -104,11 +71,35 @@ void conn_start_tls(struct conn *c)
     SSL *ssl = SSL_new(tls_context);
     if (!ssl || !SSL_set_fd(ssl, c->fd))
         load_fail("cannot make a TLS connection");
-    ticket_offer(ssl);
+    if (c->target->session && !SSL_set_session(ssl, c->target->session))
+        load_fail("cannot offer a TLS session");
     if (SSL_connect(ssl) != 1)
         load_fail("%s:%s: TLS handshake failed: %s", c->target->host, c->target->port,
                   ERR_reason_error_string(ERR_peek_error()));
     c->ssl = ssl;
+}
+
+void *conn_session_copy(const struct conn *c)
+{
+    /* A copy, because OpenSSL invalidates the session of a connection that ends without close_notify. */
+    return c->ssl ? SSL_SESSION_dup(SSL_get0_session(c->ssl)) : NULL;
+}
+
+void conn_session_free(void **session)
+{
+    SSL_SESSION_free(*session);
+    *session = NULL;
+}
+
+bool conn_resumed(const struct conn *c)
+{
+    return c->ssl && SSL_session_reused(c->ssl);
+}
+
+const char *conn_group(const struct conn *c)
+{
+    const char *name = c->ssl ? SSL_group_to_name(c->ssl, (int)SSL_get_negotiated_group(c->ssl)) : NULL;
+    return name ? name : "none";
 }
 
 void conn_write(struct conn *c, const void *bytes, size_t length, bool more)

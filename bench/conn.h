@@ -22,9 +22,7 @@ struct conn {
 /* Lets the program have so many at a time. */
 void conn_limit_raise(int connections);
 
-/* Before the first connection: each from then on offers the ticket that a server gave last, as mail clients do. */
-void conn_tickets_keep(void);
-/* Likewise: the groups for key exchange, as "X25519:P-256", instead of those that the system prefers. Kept, not copied. */
+/* Before the first connection: the groups for key exchange, as "X25519:P-256", instead of those that the system prefers. Kept, not copied. */
 void conn_groups_set(const char *list);
 
 /* Connects; with implicit TLS shakes hands too. */
@@ -33,6 +31,13 @@ void conn_open(struct conn *c, const struct load_target *target, enum load_tls t
 /* The TLS 1.3 handshake, after the server agreed to STARTTLS. The certificate is not checked: it is a local test
  * server. */
 void conn_start_tls(struct conn *c);
+
+/* The TLS session with the server's last ticket, for load_target.session; NULL without TLS. The caller frees it. */
+void *conn_session_copy(const struct conn *c);
+void conn_session_free(void **session);
+/* Whether the handshake resumed a session, and the name of its key exchange group. */
+bool conn_resumed(const struct conn *c);
+const char *conn_group(const struct conn *c);
 
 /* more says that another write follows at once: without TLS the kernel then sends both in one segment. */
 void conn_write(struct conn *c, const void *bytes, size_t length, bool more);

@@ -74,7 +74,7 @@ static noreturn void usage(void)
         fprintf(stderr, "  %-10s %s\n", verbs[i].name, verbs[i].text);
     fputs("options: --target HOST:PORT[,...] --tls none|starttls|implicit --sessions N --size BYTES --seconds S\n"
           "         --users N --user PREFIX --domain D --password P --seed N --folder DIR --expect N,N,... --sample N "
-          "--count N --hop PORT --login ADDRESS --groups X25519[:...]\n",
+          "--count N --hop PORT --login ADDRESS --groups X25519[:...] --start now|stdin\n",
           stderr);
     exit(2);
 }
@@ -122,6 +122,13 @@ static enum load_tls parse_tls(const char *text)
     load_fail("--tls %s: must be none, starttls or implicit", text);
 }
 
+static bool parse_start(const char *text)
+{
+    if (strcmp(text, "now") != 0 && strcmp(text, "stdin") != 0)
+        load_fail("--start %s: must be now or stdin", text);
+    return strcmp(text, "stdin") == 0;
+}
+
 static void parse_option(struct load_options *o, const char *name, char *value)
 {
     if (strcmp(name, "target") == 0)
@@ -146,6 +153,8 @@ static void parse_option(struct load_options *o, const char *name, char *value)
         o->password = value;
     else if (strcmp(name, "groups") == 0)
         conn_groups_set(value);
+    else if (strcmp(name, "start") == 0)
+        o->gated = parse_start(value);
     else if (strcmp(name, "login") == 0)
         o->login = value;
     else if (strcmp(name, "folder") == 0)
@@ -164,7 +173,7 @@ int main(int argc, char **argv)
 {
     static const char *const names[] = {"target", "tls",    "sessions", "size",     "seconds", "users",
                                         "seed",   "domain", "user",     "password", "folder",  "expect",
-                                        "sample", "count",  "hop",      "login",    "groups"};
+                                        "sample", "count",  "hop",      "login",    "groups",  "start"};
     enum { NAMES = sizeof names / sizeof *names };
     static struct load_options o = {.sessions = 1,
                                     .size = 4096,

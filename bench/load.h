@@ -2,6 +2,7 @@
 #ifndef MERLION_BENCH_LOAD_H
 #define MERLION_BENCH_LOAD_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdnoreturn.h>
@@ -13,6 +14,7 @@ enum load_tls { LOAD_TLS_NONE, LOAD_TLS_STARTTLS, LOAD_TLS_IMPLICIT };
 struct load_target {
     char host[64];
     char port[8];
+    void *session; /* SSL_SESSION * that connections to it offer to resume, or NULL; borrowed */
 };
 
 /* Every subcommand reads the fields that it needs. Set once before threads start, then only read. */
@@ -27,6 +29,7 @@ struct load_options {
                      * signed: files */
     int users;      /* user1@domain to userN@domain */
     uint64_t seed;  /* a different one for every run: makes messages unique */
+    bool gated;     /* --start stdin: when all sessions are ready, print a line and wait for the end of stdin */
     const char *domain;
     const char *user; /* prefix of the local part */
     const char *password;

@@ -1,5 +1,6 @@
 #include "bench/pool.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 struct worker {
@@ -38,9 +39,20 @@ void pool_run(struct pool *p, const struct load_options *o, pool_session *run, v
     free(workers);
 }
 
+static void gate_wait(const struct pool *p)
+{
+    printf("{\"ready\": %d}\n", p->options->sessions);
+    fflush(stdout);
+    while (getchar() != EOF)
+        ;
+}
+
 void pool_ready(struct pool *p)
 {
-    if (pthread_barrier_wait(&p->ready) == PTHREAD_BARRIER_SERIAL_THREAD)
+    if (pthread_barrier_wait(&p->ready) == PTHREAD_BARRIER_SERIAL_THREAD) {
+        if (p->options->gated)
+            gate_wait(p);
         p->start = load_now();
+    }
     pthread_barrier_wait(&p->ready); /* now p->start is seen by all */
 }

@@ -2,13 +2,16 @@
 import glob
 import json
 import os
+import re
 import socket
 import subprocess
 import time
+import urllib.request
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.path.join(TOP, "build", "release")
 DOMAIN, PASSWORD = "example.sg", "a-bench-secret"
+INDEXER_PAUSE_S, INDEX_LEAST = 5, 64  # REST_S and INDEX_LEAST of node/search/indexer.c
 
 
 def run(command, text=None):
@@ -39,6 +42,17 @@ def processor(pids):
     return total / 1e9
 
 
+def process_cpu(pid):
+    """Seconds of CPU time of a process, including its threads that have exited."""
+    return time.clock_gettime(~pid << 3 | 2)  # the clock that clock_getcpuclockid(3) returns
+
+
+def reaped_cpu(pid):
+    """Seconds of CPU time of the children of a process that have exited."""
+    with open(f"/proc/{pid}/stat") as f:
+        return sum(map(int, f.read().rsplit(")", 1)[1].split()[13:15])) / os.sysconf("SC_CLK_TCK")
+
+
 class Server:
     """Targets are lists of HOST:PORT; expect counts what every user was sent, for mload verify."""
 
@@ -64,14 +78,14 @@ class Fixed(Server):
 class Merlion(Server):
     name = "merlion"
 
-    def __init__(self, directory, base_port, settings, nodes=3):
+    def __init__(self, directory, base_port, settings, nodes=3, hosts=()):
         super().__init__()
         self.dir = os.path.join(directory, "merlion")
         command = [os.path.join(TOP, "dev", "cluster"), "up", "--dir", self.dir, "--base-port", str(base_port), "--release",
                    "--nodes", str(nodes)]
         for s in settings:
             command += ["--set", s]
-        run(command)
+        run(command + [f"--host={host}" for host in hosts])
         self.read_endpoints()
         self.ca = os.path.join(self.dir, "tls")
         self.ctl(0, "domain", "add", DOMAIN)
@@ -116,6 +130,32 @@ class Merlion(Server):
 
     def pids(self):
         return [n["pid"] for n in self.nodes if n["pid"]]
+
+    def cpu(self):
+        """Seconds of CPU time so far, of each node."""
+        return [process_cpu(pid) + reaped_cpu(pid) for pid in self.pids()]
+
+    def indexed(self):
+        """Messages that the node with the fewest has in its full-text index."""
+        pages = [urllib.request.urlopen(f"http://127.0.0.1:{n['http']}/metrics", timeout=30).read().decode() for n in self.nodes]
+        return min(int(float(re.search(r"^merlion_texts_indexed_total (\S+)", page, re.M)[1])) for page in pages)
+
+    def wait_quiet(self):
+        for _ in range(100):
+            used = sum(self.cpu())
+            time.sleep(0.2)
+            if sum(self.cpu()) - used < 0.015:
+                return
+
+    def finish_background_work(self, last_delivery):
+        """Waits until every node has indexed what was delivered. last_delivery is a monotonic time."""
+        time.sleep(max(0, last_delivery + INDEXER_PAUSE_S + 0.3 - time.monotonic()))
+        due = sum(max(0, count - INDEX_LEAST) for counts in self.expect.values() for count in counts)
+        while self.indexed() < due:
+            if time.monotonic() > last_delivery + 120:
+                raise SystemExit(f"bench: a node has indexed only {self.indexed()} of {due} messages after 120 s")
+            time.sleep(0.5)
+        self.wait_quiet()
 
     def version(self):
         return run([os.path.join(BUILD, "maild"), "--version"]).strip()
@@ -272,6 +312,17 @@ class Dovecot(Server):
                 except OSError:
                     pass
         return found + [pid for pid, parent in parents.items() if parent == self.master]
+
+    def cpu(self):
+        """Seconds of CPU time so far of all its processes, running or exited, as a list of one."""
+        while True:
+            reaped = reaped_cpu(self.master)
+            try:
+                running = sum(map(process_cpu, self.pids()))
+            except OSError:
+                continue  # one has just exited
+            if reaped_cpu(self.master) == reaped:
+                return [running + reaped]
 
     def version(self):
         return "dovecot " + run(["dovecot", "--version"]).strip()

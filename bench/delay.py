@@ -1,0 +1,71 @@
+"""The `delay` part of bench/run: latency when the nodes are in different data centers, and the round trips that it implies."""
+import contextlib
+import statistics
+from typing import Any, Callable
+
+from network import Network
+from tables import number
+
+# The last one is far above the noise of disk and CPU, and so decides the slope.
+ROUND_TRIPS_MS = (0, 1, 2, 10)
+COMMANDS = {"store": "STORE", "append": "APPEND of 4 KB", "noop": "NOOP"}
+DELIVERIES = {"4k": ("4 KB delivery", 4096), "64k": ("64 KB delivery", 65536), "1m": ("1 MB delivery", 1 << 20)}
+LARGE = ("64k", "1m")  # not inline in the Raft entry: these may take one more round trip
+WANTED = {"leader": 1, "follower": 2}
+
+
+class DelayBench:
+    """bench, load and report are those of bench/run; servers is the module."""
+
+    def __init__(self, bench: Any, servers: Any, load: Callable[..., Any], report: Callable[..., None]) -> None:
+        self.bench, self.servers, self.load, self.report = bench, servers, load, report
+        self.seconds = 0.4 if bench.a.quick else 1
+
+    def latencies(self, cluster: Any, node: int) -> dict[str, float]:
+        """Medians in ms, for one client that is on the same host as the node."""
+        def run(verb: str, port: str, tls: str, user: str, **options: Any) -> Any:
+            return self.load(verb, cluster, port, tls, nodes=[node], user=user, domain=self.servers.DOMAIN,
+                             password=self.servers.PASSWORD, seed=self.bench.next_seed(), **options)
+
+        run("delivery", "lmtp", "none", "i", count=1)  # STORE needs a message
+        single = run("single", "imaps", "implicit", "i", seconds=self.seconds)
+        result = {kind: single[kind]["p50"] for kind in COMMANDS}
+        for kind, (_, size) in DELIVERIES.items():
+            r = run("delivery", "lmtp", "none", "u", size=size, seconds=self.seconds * 0.7)
+            if r["refused"]:
+                raise SystemExit(f"bench: {r['refused']} deliveries were refused")
+            result[kind] = r["p50"]
+        return result
+
+    def results(self, pings: list[float], rows: dict[str, list[dict[str, float]]]) -> None:
+        header = ["Operation", "Node", *(f"RTT {ping:.1f} ms" for ping in pings), "Round trips", "Target"]
+        for kind, label in {**COMMANDS, **{kind: label for kind, (label, _) in DELIVERIES.items()}}.items():
+            for role, measured in rows.items():
+                medians = [row[kind] for row in measured]
+                slope, wanted = statistics.linear_regression(pings, medians).slope, WANTED[role] + (kind in LARGE)
+                self.report(f"delay_{role}_{kind}", slope, None, better="less", unit="RTT", note=f"wanted {wanted}")
+                self.bench.tables.add("Round trips between data centers", header,
+                                      [label, role.capitalize(), *(number(ms, 1) for ms in medians), number(slope, 1), str(wanted)], 2)
+
+    def run(self) -> None:
+        print(f"# delay: each node in its own network namespace, {', '.join(map(str, ROUND_TRIPS_MS))} ms of round trip added between "
+              "them; one session; round trips are the slope of the median latency over the measured round-trip time")
+        try:
+            network = Network(3)
+        except OSError as e:
+            raise SystemExit(f"bench: delay needs root, ip(8) and /dev/net/tun: {e}") from e
+        hosts = [f"{host.address}={host.path}" for host in network.hosts]
+        with contextlib.closing(network), contextlib.closing(self.bench.cluster("delay", hosts)) as cluster:
+            cluster.users("i", 1)
+            cluster.users("u", 1)
+            pings = []
+            rows: dict[str, list[dict[str, float]]] = {role: [] for role in WANTED}
+            for network.round_trip_ms in ROUND_TRIPS_MS:
+                pings.append(network.ping())
+                leader = cluster.leader()
+                for role, node in ("leader", leader), ("follower", (leader + 1) % 3):
+                    with network.hosts[node].entered():
+                        rows[role].append(self.latencies(cluster, node))
+                if cluster.leader() != leader:
+                    raise SystemExit("bench: the leader changed during the measurement; is the machine busy?")
+        self.results(pings, rows)
