@@ -99,7 +99,7 @@ static size_t body_received(const char *data, size_t size, size_t n, void *arg)
 static void header_add(struct s3_connection *c, const char *name, const char *value)
 {
     struct buf line = {0};
-    buf_printf(&line, "%s:%s%s%c", name, *value ? " " : "", value, 0);
+    buf_printf(&line, "%s:%s%s%c", name, slice_str(value).n ? " " : "", value, 0);
     c->headers = curl_slist_append(c->headers, (const char *)buf_slice(&line).p);
     if (!c->headers)
         mem_lacking(0);
