@@ -763,6 +763,7 @@ static int workers_open(struct node *n)
     questions_answerer_set(n->questions, QUESTION_CHAINS, chains_asked, n);
     questions_answerer_set(n->questions, QUESTION_TOPOLOGY, topology_asked, n);
     n->directory_sync = directory_sync_new(&n->services, n->metrics);
+    n->storage_monitor = storage_monitor_new(&n->services, &n->loop.queue, n->metrics);
     questions_answerer_set(n->questions, QUESTION_DIRECTORY_SYNC, directory_sync_answer, n->directory_sync);
     trace_answer(n->services.trace, n->questions);
     return 0;
@@ -789,7 +790,6 @@ static int http_start(struct node *n, struct err_detail *e)
     if (!n->config->http_listen)
         return 0;
     backup_age_metrics(n->metrics, &n->services);
-    n->storage_monitor = storage_monitor_new(&n->services, &n->loop.queue, n->metrics);
     n->page = page_new(n->health_report, &n->http);
     memcpy(n->routes, n->health.routes, sizeof n->health.routes);
     page_routes(n->page, n->routes + HEALTH_ROUTES);
