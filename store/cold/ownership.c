@@ -25,23 +25,20 @@ static uint64_t number_new(struct cold_engine *g)
     return n | 1;
 }
 
-/* 0 if the object does not exist. */
+/* 0 if the object does not exist. A damaged one gives some other number, as if a clone had written it. */
 static int number_read(struct cold_engine *g, const char *name, uint64_t *n_r)
 {
     struct bucket *bucket = g->host.access.bucket;
     struct bytes *data = NULL;
-    int rc = bucket->get(bucket, name, 0, NUMBER_TEXT, &data, g->e);
+    uint8_t number[sizeof *n_r];
+    int rc = bucket->get(bucket, name, 0, BUCKET_ALL, &data, g->e);
     *n_r = 0;
     if (rc)
         return rc == ERR_NOTFOUND ? 0 : rc;
-    for (size_t i = 0; rc == 0 && i < NUMBER_TEXT - 1; i++) {
-        int digit = hex_value(data->p[i]);
-        if (digit < 0)
-            rc = err_set(g->e, ERR_PROTOCOL, "the object %s is damaged; delete it", name);
-        *n_r = *n_r << 4 | (uint64_t)(digit & 15);
-    }
+    bool valid = data->n == NUMBER_TEXT && hex_decode(slice_make(data->p, NUMBER_TEXT - 1), number, sizeof number) == 0;
+    *n_r = valid ? get_be64(number) : checksum64(bytes_slice(data)) | 1;
     bytes_unref(&data);
-    return rc;
+    return 0;
 }
 
 /* A difference has lasting consequences, so it must show twice. */

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "store/bodies.h"
 #include "tests/sim/script.h"
+#include "tests/sim/tiering.h"
 
 enum { HEAL_S = 20, LOOK_MS = 200 };
 
@@ -38,7 +39,7 @@ struct body_hash check_body_make(uint64_t serial, size_t n, struct bytes **body_
 void check_body_durable(const struct body_hash *hash, int64_t until_ms)
 {
     unsigned there = 0;
-    if (model.time_ms >= until_ms)
+    if (model.time_ms >= until_ms || bucket_was_sent(hash)) /* copies of a cold body may go */
         return;
     sim_counts.bodies++;
     for (unsigned i = 0; i < NODES; i++) {
@@ -57,6 +58,8 @@ void check_body_durable(const struct body_hash *hash, int64_t until_ms)
 static int body_there(const struct check_replica *at, const struct body_hash *hash)
 {
     struct bytes *body;
+    if (check_is_cold(at->store, hash))
+        return 0;
     int rc = blob_read(at->blobs, hash, &body);
     if (rc != 0)
         return rc;

@@ -5,6 +5,7 @@
 #include "store/tables/env.h"
 #include "tests/sim/hosted.h"
 #include "tests/sim/rename.h"
+#include "tests/sim/tiering.h"
 
 enum { FLAG_SEEN = 1, FLAG_DELETED = 8 };
 
@@ -288,6 +289,8 @@ void check_whole(struct store_view *v)
     if (have != want)
         sim_fail(&sim_counts.lost, "host %u: %u mailboxes have a name, by the log %u", sim_host_index(sim_host_now()),
                  have, want);
+    if (plan.tiering)
+        check_cold_bodies(v);
     if (plan.hosted)
         check_hosted_same(v);
     if (plan.rename)

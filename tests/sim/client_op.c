@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "tests/sim/hosted.h"
 #include "tests/sim/rename.h"
+#include "tests/sim/tiering.h"
 
 enum { NAMES = 4, UIDS_MAX = 256, INLINE_MAX = 6 * 1024, FINGERPRINT = 16, TIDY_PPM = 200000 };
 
@@ -135,6 +136,8 @@ static uint64_t serial_draw(void)
     uint64_t again = serial_in_danger();
     if (again && sim_chance(500000))
         return again;
+    if (plan.tiering && body_serial >= TIERING_AGAIN_BODIES && sim_chance(TIERING_AGAIN_PPM))
+        return body_serial - sim_below(TIERING_AGAIN_BODIES);
     if (body_serial >= BODIES_AGAIN && sim_chance(50000))
         return body_serial - sim_below(BODIES_AGAIN);
     sent[++body_serial % BODIES_KNOWN].size = body_size();
@@ -174,6 +177,11 @@ static int body_any(struct client *c, struct client_body *p)
     p->ahead = true;
     int status = client_body_put(c, &p->hash, p->record, &p->body.until_ms);
     p->voters = c->put_voters;
+    if (bucket_was_sent(&p->hash)) { /* its copies may be dropped meanwhile, and its last message be expunged */
+        c->node->between--;
+        sim_sleep((int64_t)sim_below(TIERING_LATE_MS) * SIM_MS);
+        c->node->between++;
+    }
     return status;
 }
 

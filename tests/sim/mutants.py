@@ -17,6 +17,18 @@ import tempfile
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
+    "pack-not-read-back": [("store/cold/upload.c", "    if (rc == 0)\n        rc = bucket->get(",
+                            "    if (rc == 0)\n        return 0;\n    if (rc == 0)\n        rc = bucket->get(")],
+    "pack-placed-after-failed-upload": [("store/cold/upload.c", "        rc = send_and_verify(g);\n",
+                                         "        send_and_verify(g);\n")],
+    "local-copy-dropped-while-hot": [("store/bodies/collect.c", " && c->is_cold(c->arg, hash)", "")],
+    "live-pack-deleted": [("store/cold/reclaim.c", "p->live_bodies == 0 && p->used_ms", "p->used_ms"),
+                          ("store/apply/op_tiering.c", "    if (p->live_bodies > 0)\n", "    if (false)\n")],
+    "cold-body-does-not-linger": [("store/apply/locations.c", "        location_add(s, email_id, c->size, &linger.at);",
+                                   "        return;")],
+    "recalled-copy-dropped": [("store/cold/recall.c", "deadline_ms + TIERING_LINGER_MS;", "deadline_ms;")],
+    "compaction-moves-wrong-offset": [("store/cold/upload.c", "u->writer.entries[i].offset;",
+                                       "u->writer.entries[u->sources ? 0 : i].offset;")],
     "acknowledge-before-commit": [("replication/core/propose.c", """            x->sent_to = r->identity.node_id;
             state_set(r, x, PROPOSAL_SENT);
 """, """            struct bytes *none = bytes_new(0);

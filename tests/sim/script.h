@@ -83,6 +83,7 @@ struct plan {
     bool hold_loop;   /* an account on legal hold appends and deletes until it is refused */
     bool base64;      /* bodies have base64 lines */
     bool hosted;      /* limits and suspension of domains */
+    bool tiering;     /* bodies move to a faulty bucket, and back */
     bool rename;      /* renames and domain aliases */
     bool wide;        /* more than 64 keywords, and mailbox names of up to 1,000 bytes */
     bool rights;      /* frequent changes of shares, ACLs and special use */

@@ -1,6 +1,7 @@
 /* Trouble that only bodies mind: the janitor that frees their space, hours that end their leases, and power that fails
  * before the blob log has synced what the state refers to already. */
 #include "tests/sim/script.h"
+#include "tests/sim/tiering.h"
 
 enum {
     STALL_MAX_MS = 600,
@@ -38,11 +39,25 @@ static bool body_live(void *arg, const struct body_hash *hash)
     struct store_content content;
     if (store_view_open(n->store, &v) != 0)
         return true;
-    bool live = store_content_get(v, hash, &content) == 0;
+    bool live = store_content_get(v, hash, &content) == 0 && !content.pack;
     store_view_close(&v);
     if (!live && sim_chance(plan.janitor_stalls_ppm))
         stall(hash);
     return live;
+}
+
+static bool body_cold(void *arg, const struct body_hash *hash)
+{
+    struct sim_node *n = arg;
+    struct store_view *v;
+    struct store_content content;
+    if (store_view_open(n->store, &v) != 0)
+        return false;
+    bool cold = store_content_get(v, hash, &content) == 0 && content.pack;
+    store_view_close(&v);
+    if (cold && sim_chance(plan.janitor_stalls_ppm / 16))
+        stall(hash);
+    return cold;
 }
 
 static uint64_t collect(struct sim_node *n)
@@ -51,7 +66,7 @@ static uint64_t collect(struct sim_node *n)
     if (n->state != NODE_UP)
         return 0;
     store_position(n->store, &p);
-    return blob_collect(n->blobs, p.time_ms, body_live, n);
+    return blob_collect_tiered(n->blobs, p.time_ms, body_live, TIERING_LINGER_MS, plan.tiering ? body_cold : NULL, n);
 }
 
 void janitor_run(void *arg)

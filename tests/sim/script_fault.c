@@ -416,6 +416,8 @@ void plan_draw(void)
     plan.rights = sim_seed % 100000 >= 900 && sim_seed % 100000 < 950;
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
     plan.attributes = sim_seed % 100000 >= 825 && sim_seed % 100000 < 850;
+    plan.tiering = sim_seed % 100000 >= 750 && sim_seed % 100000 < 775;
+    plan.collect = plan.collect || plan.tiering;
     if (plan.collect) {
         plan.segment_bytes = (unsigned)sim_between(4, sim_chance(500000) ? 8 : 64) << 10;
         plan.collect_ms = sim_chance(500000) ? 150 : 1500;
@@ -437,6 +439,12 @@ void plan_draw(void)
             plan.weight[i] = (unsigned)sim_between(1, faults[i].weight);
     /* That fault is aimed at leases. */
     plan.read_lease = sim_chance(plan.weight[FAULT_DEPOSE] ? 800000 : 300000);
+    if (plan.tiering) { /* packs become sparse, and hours pass so that they are deleted */
+        plan.tidy = sim_chance(600000);
+        plan.keep = plan.keep && !plan.tidy;
+        plan.hold_loop = false;
+        plan.weight[FAULT_HOURS] += 4;
+    }
     if (!plan.collect) /* nobody minds */
         plan.weight[FAULT_HOURS] = 0;
     if (sim_chance(400000)) {

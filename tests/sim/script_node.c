@@ -1,5 +1,6 @@
 /* A node on its host: put together as node/ does it, started, stopped, crashed. */
 #include "tests/sim/script.h"
+#include "tests/sim/tiering.h"
 
 enum {
     RESTART_MS = 200,
@@ -201,6 +202,10 @@ void node_sessions(struct sim_node *n)
         return;
     n->clients++;
     sim_spawn(n->host, "janitor", janitor_run, n);
+    if (!plan.tiering)
+        return;
+    n->clients++;
+    sim_spawn(n->host, "tiering", client_tiering_run, n);
 }
 
 /* Whatever its clock and its disk do. */

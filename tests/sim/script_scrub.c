@@ -2,6 +2,7 @@
  * by the comparison at a node's start, or by the scrub. */
 #include "tests/sim/disk.h"
 #include "tests/sim/script.h"
+#include "tests/sim/tiering.h"
 
 #include <dirent.h>
 #include <stdlib.h>
@@ -83,7 +84,7 @@ static bool body_expect(void *arg, const struct store_content *c)
 {
     struct sim_node *n = arg;
     struct bytes *body = NULL;
-    int rc = blob_read(n->blobs, &c->hash, &body);
+    int rc = c->pack ? 0 : blob_read(n->blobs, &c->hash, &body);
     if (rc)
         sim_fail(&sim_counts.lost, "a body stayed unreadable until it was read: %s", err_name(rc));
     bytes_unref(&body);
