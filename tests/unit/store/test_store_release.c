@@ -4,6 +4,7 @@
  * format brings comes into a file of its own; this one never changes again.
  *
  * `test_store_release --write` makes the file of the newest format, while that is not released yet. */
+#include "store/tiering.h"
 #include "tests/unit/store/support_attributes.h"
 #include "tests/unit/store/support_queue.h"
 #include "tests/unit/store/support_sieve.h"
@@ -449,6 +450,71 @@ static void renames(struct fx *f)
     fx_upkeep(f);
 }
 
+/* Two bodies go into a pack. One comes back; the other one is expunged, lingers, and is forgotten with the pack. */
+static void tiering(struct fx *f)
+{
+    uint8_t opaque[PACK_NONCE_SIZE] = "opaque";
+    uint64_t ids[2];
+    uint32_t offsets[] = {28, 228}, lengths[] = {200, 300};
+    struct fx_body bodies[2];
+    Merlion__Body *list = &bodies[0].body;
+    Merlion__TieringSet set = MERLION__TIERING_SET__INIT;
+    Merlion__PackOwner owner = MERLION__PACK_OWNER__INIT;
+    Merlion__PackBegin begin = MERLION__PACK_BEGIN__INIT;
+    Merlion__PackPlace place = MERLION__PACK_PLACE__INIT;
+    Merlion__BodyRecall recall = MERLION__BODY_RECALL__INIT;
+    Merlion__PackUpkeep upkeep = MERLION__PACK_UPKEEP__INIT;
+    Merlion__PackDelete del = MERLION__PACK_DELETE__INIT;
+    COMMAND(c_set, tiering_set, TIERING_SET, set);
+    COMMAND(c_owner, pack_owner, PACK_OWNER, owner);
+    COMMAND(c_begin, pack_begin, PACK_BEGIN, begin);
+    COMMAND(c_place, pack_place, PACK_PLACE, place);
+    COMMAND(c_recall, body_recall, BODY_RECALL, recall);
+    COMMAND(c_upkeep, pack_upkeep, PACK_UPKEEP, upkeep);
+    COMMAND(c_delete, pack_delete, PACK_DELETE, del);
+    assert_int_equal(fx_domain(f, "cold.org", NULL), 0);
+    fx_keep_days(f, 0);
+    uint64_t inbox = fx_mailbox(f, fx_user(f, "u@cold.org", 0), "INBOX");
+    assert_int_equal(fx_append(f, inbox, 770000, 2, 0, NULL), 0);
+    for (unsigned i = 0; i < 2; i++) {
+        fx_body(&bodies[i], 770000 + i);
+        ids[i] = fx_message(f, inbox, i + 1).email_id;
+    }
+    set.enabled = true;
+    assert_int_equal(fx_run(f, &c_set), ERR_INVALID);
+    set.bucket = set.keys = begin.nonce = (ProtobufCBinaryData){sizeof opaque, opaque};
+    assert_int_equal(fx_run(f, &c_set), 0);
+    assert_int_equal(fx_run(f, &c_set), ERR_CONFLICT);
+    owner.lineage = owner.token = owner.notice = 5;
+    assert_int_equal(fx_run(f, &c_owner), 0);
+    assert_int_equal(fx_run(f, &c_owner), ERR_CONFLICT);
+    begin.id = begin.version = begin.key = 1;
+    begin.bytes = 600;
+    assert_int_equal(fx_run(f, &c_begin), 0);
+    assert_int_equal(fx_run(f, &c_begin), ERR_CONFLICT);
+    place.pack = del.pack = 1;
+    place.n_email_ids = place.n_offsets = place.n_lengths = 2;
+    place.email_ids = ids;
+    place.offsets = offsets;
+    place.lengths = lengths;
+    place.horizon = ids[1];
+    assert_int_equal(fx_run(f, &c_place), 0);
+    assert_int_equal(fx_run(f, &c_delete), ERR_BUSY);
+    recall.n_bodies = upkeep.n_lingering = 1;
+    recall.bodies = &list;
+    assert_int_equal(fx_run(f, &c_recall), 0);
+    assert_int_equal(fx_expunge(f, inbox, "2", true), 0);
+    fx_upkeep(f);
+    assert_int_equal(fx_run(f, &c_delete), ERR_BUSY);
+    f->time_ms += TIERING_LINGER_MS;
+    upkeep.lingering = &bodies[1].body.hash;
+    assert_int_equal(fx_run(f, &c_upkeep), 0);
+    assert_int_equal(fx_run(f, &c_delete), 0);
+    assert_int_equal(fx_run(f, &c_place), ERR_CONFLICT);
+    del.forget = true;
+    assert_int_equal(fx_run(f, &c_delete), 0);
+}
+
 static void log_make(struct buf *log)
 {
     struct qx q;
@@ -468,6 +534,7 @@ static void log_make(struct buf *log)
     sieve(&q.f);
     attributes(&q.f);
     renames(&q.f);
+    tiering(&q.f);
     qx_close(&q);
 }
 
