@@ -1,5 +1,4 @@
 /* The tiering engine and the cold reader, on a real store and blob log. */
-#include "store/tables/tiering_schema.h"
 #include "tests/unit/store/support_cold.h"
 
 static struct cold_bucket bucket;
@@ -144,6 +143,23 @@ static void a_wrong_bucket_gives_errors_and_loses_nothing(void **state)
     assert_int_equal(cold_check(&node, 1), ERR_UNAVAILABLE);
 }
 
+static bool lingering_seen(void *arg, const struct body_hash *hash, int64_t since_ms)
+{
+    (void)hash;
+    *(bool *)arg = since_ms > 0;
+    return false;
+}
+
+static bool any_lingers(void)
+{
+    struct store_view *v;
+    bool any = false;
+    assert_int_equal(store_view_open(node.f.s, &v), 0);
+    store_lingering_each(v, NULL, lingering_seen, &any);
+    store_view_close(&v);
+    return any;
+}
+
 static void sparse_packs_are_compacted_and_deleted_after_the_delay(void **state)
 {
     (void)state;
@@ -155,10 +171,11 @@ static void sparse_packs_are_compacted_and_deleted_after_the_delay(void **state)
     cold_expunge(&node, "15:20");
     assert_int_equal(cold_run(&node), 0);
     assert_int_equal(cold_pack_of(&node, 29), 2);
+    assert_true(any_lingers());
     hours_pass(&node, 9);
     assert_int_equal(cold_run(&node), 0);
     assert_int_equal(cold_bucket_packs(&bucket), 2);
-    assert_int_equal(fx_records(&node.f, TABLE_LINGER), 0);
+    assert_false(any_lingers());
     hours_pass(&node, 2);
     assert_int_equal(fx_setting(&node.f, TIERING_BACKUP_HOLD, "1700000000000", false), 0);
     assert_int_equal(cold_run(&node), 0);

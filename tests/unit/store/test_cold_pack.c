@@ -1,7 +1,8 @@
 /* The format of packs, and of the records that describe them. */
+#include "store/cold/pack.h"
 #include "store/tables/tiering_schema.h"
-#include "tests/unit/store/support_cold.h"
 #include "tests/unit/store/support_record.h"
+#include "tests/unit/store/support_state.h"
 
 /* One body, "hello", under the storage key 7 of 32 bytes 0x07, with the nonce 00 01 ... 0f. Python's cryptography package
  * decrypts it by the description in store/cold/pack.h. */
