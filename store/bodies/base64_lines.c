@@ -115,7 +115,7 @@ const struct base64_lines *base64_lines_portable(void)
 #define AVX2 __attribute__((target("avx2")))
 #define BOTH_LANES(...) _mm256_setr_epi8(__VA_ARGS__, __VA_ARGS__)
 
-enum { VECTOR = 32 }; /* characters; they pack into 24 bytes */
+enum { VECTOR = 32, VECTOR_PACKED = 24 }; /* characters, and their bytes */
 
 /* Each high nibble has a bit: 1 if no character of its row is valid, 2 for "+/", 4 for digits, 8 for the rows of "A" and
  * "a", 16 for those of "P" and "p". Each low nibble has the bits of the rows in which it is invalid. */
@@ -159,7 +159,7 @@ AVX2 static inline void vector_unpack(const uint8_t *packed, uint8_t *out)
 AVX2 static inline bool vectors_pack(const uint8_t *text, size_t n, uint8_t *out)
 {
     size_t last = n - VECTOR;
-    for (size_t from = 0, to = 0; from < last; from += VECTOR, to += VECTOR / 4 * 3)
+    for (size_t from = 0, to = 0; from < last; from += VECTOR, to += VECTOR_PACKED)
         if (!vector_pack(text + from, out + to))
             return false;
     return vector_pack(text + last, out + last / 4 * 3);
@@ -168,7 +168,7 @@ AVX2 static inline bool vectors_pack(const uint8_t *text, size_t n, uint8_t *out
 AVX2 static inline void vectors_unpack(const uint8_t *packed, size_t n, uint8_t *out)
 {
     size_t last = n - VECTOR;
-    for (size_t from = 0, to = 0; to < last; from += VECTOR / 4 * 3, to += VECTOR)
+    for (size_t from = 0, to = 0; to < last; from += VECTOR_PACKED, to += VECTOR)
         vector_unpack(packed + from, out + to);
     vector_unpack(packed + last / 4 * 3, out + last);
 }

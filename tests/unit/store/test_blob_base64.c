@@ -266,7 +266,8 @@ static void records_follow_the_format(void **state)
     assert_true(slice_eq(bytes_slice(old), bytes_slice(plain)) && old->n > body.n * 99 / 100);
     assert_int_equal(blob_record_verify(bytes_slice(record)), 0);
     assert_int_equal(record_range(bytes_slice(record), BLOB_BLOCK, 1, &part, &size), 0);
-    assert_true(slice_eq(bytes_slice(part), slice_make(body.p + BLOB_BLOCK, BLOB_BLOCK)));
+    assert_int_equal(part->n, BLOB_BLOCK);
+    assert_memory_equal(part->p, slice_from(body, BLOB_BLOCK).p, BLOB_BLOCK);
     blob_record_downgrade(&record, STORE_FORMAT_BASE64);
     assert_true(record->n < 201000);
     blob_record_keep(record, 77);
