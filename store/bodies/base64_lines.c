@@ -124,7 +124,8 @@ AVX2 static inline bool vector_pack(const uint8_t *text, uint8_t *out)
     const __m256i rows = BOTH_LANES(1, 1, 2, 4, 8, 16, 8, 16, 1, 1, 1, 1, 1, 1, 1, 1);
     const __m256i invalid_in = BOTH_LANES(11, 3, 3, 3, 3, 3, 3, 3, 3, 3, 7, 21, 23, 23, 23, 21);
     /* By row; "/" is moved to row 1. */
-    const __m256i offsets = BOTH_LANES(0, 63 - '/', 62 - '+', 52 - '0', -'A', -'A', 26 - 'a', 26 - 'a', 0, 0, 0, 0, 0, 0, 0, 0);
+    const __m256i offsets =
+        BOTH_LANES(0, 63 - '/', 62 - '+', 52 - '0', -'A', -'A', 26 - 'a', 26 - 'a', 0, 0, 0, 0, 0, 0, 0, 0);
     const __m256i nibble = _mm256_set1_epi8(15), chars = _mm256_loadu_si256((const void *)text);
     __m256i high = _mm256_and_si256(_mm256_srli_epi32(chars, 4), nibble), low = _mm256_and_si256(chars, nibble);
     if (!_mm256_testz_si256(_mm256_shuffle_epi8(rows, high), _mm256_shuffle_epi8(invalid_in, low)))
@@ -148,10 +149,13 @@ AVX2 static inline void vector_unpack(const uint8_t *packed, uint8_t *out)
     const __m256i offsets = BOTH_LANES('A', 'a' - 26, -4, -4, -4, -4, -4, -4, -4, -4, -4, -4, '+' - 62, '/' - 63, 0, 0);
     __m256i bytes = _mm256_shuffle_epi8(_mm256_loadu2_m128i((const void *)(packed + 8), (const void *)packed), spread);
     /* The multiplications shift the first and third value of a group right, and the second and fourth left. */
-    __m256i even = _mm256_mulhi_epu16(_mm256_and_si256(bytes, _mm256_set1_epi32(0x0fc0fc00)), _mm256_set1_epi32(0x04000040));
-    __m256i odd = _mm256_mullo_epi16(_mm256_and_si256(bytes, _mm256_set1_epi32(0x003f03f0)), _mm256_set1_epi32(0x01000010));
+    __m256i even =
+        _mm256_mulhi_epu16(_mm256_and_si256(bytes, _mm256_set1_epi32(0x0fc0fc00)), _mm256_set1_epi32(0x04000040));
+    __m256i odd =
+        _mm256_mullo_epi16(_mm256_and_si256(bytes, _mm256_set1_epi32(0x003f03f0)), _mm256_set1_epi32(0x01000010));
     __m256i value = _mm256_or_si256(even, odd);
-    __m256i range = _mm256_sub_epi8(_mm256_subs_epu8(value, _mm256_set1_epi8(51)), _mm256_cmpgt_epi8(value, _mm256_set1_epi8(25)));
+    __m256i range =
+        _mm256_sub_epi8(_mm256_subs_epu8(value, _mm256_set1_epi8(51)), _mm256_cmpgt_epi8(value, _mm256_set1_epi8(25)));
     _mm256_storeu_si256((void *)out, _mm256_add_epi8(value, _mm256_shuffle_epi8(offsets, range)));
 }
 

@@ -160,8 +160,8 @@ void cold_node_open(struct cold_node *n, struct cold_bucket *b, struct cold_node
         fx_keep_days(&n->f, 0);
         assert_int_equal(cold_configure(n, true, false, false), 0);
     }
-    n->engine = cold_engine_new(&(struct cold_host){n->f.s, n->blobs->log, n->access, n, node_propose, node_recall,
-                                                    node_time, node_random});
+    n->engine = cold_engine_new(
+        &(struct cold_host){n->f.s, n->blobs->log, n->access, n, node_propose, node_recall, node_time, node_random});
     n->reader = cold_reader_new(n->f.s, &n->access, 8 << 20);
 }
 

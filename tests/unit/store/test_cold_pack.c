@@ -73,16 +73,17 @@ static void records_are_as_they_were(void **state)
     struct body_hash hash = {{0}};
     const struct location_record at = {1, 2, 3};
     const struct store_pack pack = {9, {0xaa}, 1, 2, 3, 4, 5, 6, 7, true};
-    const struct store_tiering tiering = {1,  true, SLICE_LITERAL("b"), SLICE_LITERAL("k"), 2, 3, 4, 5, 6, 7, 8, 9,
-                                          10, true, 11, 12, 13, 14};
+    const struct store_tiering tiering = {
+        1, true, SLICE_LITERAL("b"), SLICE_LITERAL("k"), 2, 3, 4, 5, 6, 7, 8, 9, 10, true, 11, 12, 13, 14};
     (void)state;
     record_location_write(&b, &at);
     expect_hex(&b, "0101000000000000000200000003000000");
     record_linger_write(&b, &(struct linger_record){at, 4});
     expect_hex(&b, "01010000000000000002000000030000000400000000000000");
     record_pack_write(&b, &pack);
-    expect_hex(&b, "0101000000020000000000000003000000000000000400000000000000050000000000000006000000000000000700000000"
-                   "00000001aa000000000000000000000000000000");
+    expect_hex(&b,
+               "0101000000020000000000000003000000000000000400000000000000050000000000000006000000000000000700000000"
+               "00000001aa000000000000000000000000000000");
     record_tiering_write(&b, &tiering);
     expect_hex(&b, "010100000000000000010100000062010000006b"
                    "020000000000000003000000000000000400000000000000050000000000000006000000000000000700000000000000"
