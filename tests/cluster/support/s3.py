@@ -177,7 +177,8 @@ class Garage(Server):
     def admin(self, call, body=None):
         connection = http.client.HTTPConnection(HOST, self.base + 3, timeout=60)
         try:
-            connection.request("POST" if body else "GET", f"/v2/{call}", body and json.dumps(body), {"Authorization": f"Bearer {self.token}"})
+            connection.request("POST" if body else "GET", f"/v2/{call}", body and json.dumps(body),
+                               {"Authorization": f"Bearer {self.token}"})
             response = connection.getresponse()
             data = response.read()
         finally:
@@ -191,14 +192,16 @@ class Garage(Server):
         except OSError:
             return False
         if status["layoutVersion"] == 0:
-            self.admin("UpdateClusterLayout", {"roles": [{"id": status["nodes"][0]["id"], "zone": "test", "capacity": 1 << 40, "tags": []}]})
+            role = {"id": status["nodes"][0]["id"], "zone": "test", "capacity": 1 << 40, "tags": []}
+            self.admin("UpdateClusterLayout", {"roles": [role]})
             self.admin("ApplyClusterLayout", {"version": 1})
         return super().listens()
 
     def create(self, bucket):
         self.admin("ImportKey", {"accessKeyId": bucket.access_key, "secretAccessKey": bucket.secret_key, "name": bucket.name})
         made = self.admin("CreateBucket", {"globalAlias": bucket.name})
-        self.admin("AllowBucketKey", {"bucketId": made["id"], "accessKeyId": bucket.access_key, "permissions": {"read": True, "write": True}})
+        self.admin("AllowBucketKey", {"bucketId": made["id"], "accessKeyId": bucket.access_key,
+                                      "permissions": {"read": True, "write": True}})
 
 
 class SeaweedFS(Server):
@@ -212,10 +215,11 @@ class SeaweedFS(Server):
             json.dump({"identities": identities}, f)
 
     def arguments(self):
-        services = ["s3.port", "s3.port.grpc", "master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc"]
+        services = [f"{service}.{port}" for service in ("s3", "master", "volume", "filer") for port in ("port", "port.grpc")]
         return ["server", f"-dir={self.dir}", f"-ip={HOST}", f"-ip.bind={HOST}", "-master.telemetry=false", "-master.peers=none",
                 "-master.volumeSizeLimitMB=1024", "-volume.max=1000", "-s3", "-s3.config=s3.json", "-s3.port.iceberg=0",
-                "-s3.localSocket=s3.sock", "-filer.localSocket=filer.sock", *(f"-{name}={self.port + i}" for i, name in enumerate(services))]
+                "-s3.localSocket=s3.sock", "-filer.localSocket=filer.sock",
+                *(f"-{name}={self.port + i}" for i, name in enumerate(services))]
 
     def create(self, bucket):
         self.wait(lambda: bucket.request("PUT")[0] in (200, 409))

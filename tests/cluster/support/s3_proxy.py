@@ -165,6 +165,14 @@ class Proxy:
         first, fields = client.head()
         request = Request(first[0], first[1], int(fields.get("content-length", 0)), fields.get("range"))
         fault = self.record(request)
+        try:
+            return self.handle(client, first, fields, request, fault)
+        finally:
+            with self.lock:
+                if fault and not fault.reached.is_set():  # it failed before it could be held
+                    fault.hits -= 1
+
+    def handle(self, client, first, fields, request, fault):
         kind = fault and fault.kind
         if kind == "hang":
             fault.block()

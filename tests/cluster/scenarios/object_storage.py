@@ -1,0 +1,337 @@
+"""Nodes with small disks take far more mail than fits, and lose none while nodes and the bucket fail.
+
+Each node's data directory is a tmpfs of 1 GB, and 10 GB of mail arrive (--mail-mb). The bucket is in $TMPDIR."""
+import concurrent.futures
+import contextlib
+import ctypes
+import os
+import shutil
+import subprocess
+import time
+
+from scenarios.disk_full import sudo
+from support import s3
+from support.clock import Clock
+from support.cluster import check, wait_for
+from support.mail import Imap, ImapNo, Pop3, until
+from support.s3_mail import KB, MB, Mail
+
+CLONE_NEWNS = 0x20000
+HOUR = 3600
+PACKS = "/packs/"
+USERS, SURVIVORS = 8, 3
+FAILING = ("down", "503", "500", "truncate", "flip", "redirect", "hang")
+HARMLESS = ("slow", "no-range")
+
+
+def small_disks(t, megabytes):
+    """For four nodes. As root, the mounts are in a namespace that ends with this process."""
+    def prepare(directory):
+        if ctypes.CDLL(None).unshare(CLONE_NEWNS) == 0:
+            sudo("mount", "--make-rprivate", "/")
+        for number in range(1, 5):
+            where = os.path.join(directory, f"node{number}", "data")
+            os.makedirs(where)
+            sudo("mount", "-t", "tmpfs", "-o", f"size={megabytes}m,mode=0700,uid={os.geteuid()}", "merlion-test", where)
+            t.cleanups.insert(0, lambda where=where: sudo("umount", "-l", where))
+    return prepare
+
+
+def destroy(node):
+    if node.pid():
+        node.kill()
+    for entry in os.scandir(node.data):
+        (shutil.rmtree if entry.is_dir() else os.unlink)(entry.path)
+
+
+def fetch(node, user, position):
+    with contextlib.closing(Imap(node, user, timeout=120)) as imap:
+        imap.select("INBOX", "EXAMINE")
+        return next(r[1] for r in imap.do(f"FETCH {position} BODY.PEEK[]") if len(r) > 1)
+
+
+def imap_defers(node, user, position):
+    with contextlib.closing(Imap(node, user, timeout=120)) as imap:
+        imap.select("INBOX", "EXAMINE")
+        tag = imap.begin(f"FETCH {position} BODY.PEEK[]")
+        while not (line := imap.response()[0]).startswith(tag):
+            check(b"BODY[]" not in line, f"IMAP returns a message that it cannot have read: {line!r}")
+        check(b" NO [UNAVAILABLE]" in line, f"IMAP answers {line!r}")
+
+
+def pop3_defers(node, user, position):
+    with contextlib.closing(Pop3(node, user).wire) as wire:
+        wire.sock.settimeout(120)
+        wire.send(b"RETR %d\r\n" % position)
+        line = wire.line()
+        check(line.startswith(b"-ERR [SYS/TEMP]"), f"POP3 answers {line!r}")
+
+
+def expunge_all(node, user):
+    def attempt():
+        with contextlib.closing(Imap(node, user)) as imap:
+            if imap.select("INBOX")["exists"]:
+                imap.do(r"STORE 1:* +FLAGS.SILENT (\Deleted)")
+                imap.do("EXPUNGE")
+    until(attempt, 120)
+
+
+class Scenario:
+    def __init__(self, t):
+        self.t = t
+        self.disk_mb = 384 if t.quick else 1024  # a quarter of it must exceed the blob log's reserve of 64 MB
+        self.total = (t.args.mail_mb or (448 if t.quick else 10240)) * MB
+        self.patience = 180 + self.total // (5 * MB)
+        self.server = s3.start(t)
+        self.bucket = self.server.bucket("mail")
+        self.proxy = self.bucket.proxy
+        self.clock = Clock(t.dir, t.preset)
+        self.cluster = t.cluster(prepare=small_disks(t, self.disk_mb), env=self.clock.env,
+                                 settings=[f"store.disk_reserve_mb={self.disk_mb // 8}"])
+        self.nodes = self.cluster.nodes[:]
+        *self.users, self.early, self.late = self.cluster.add_users(USERS + 2)
+        self.mail, self.probes = Mail(), []
+        self.backup = os.path.join(t.dir, "backup")
+        for name in "deleted.days", "storage.delete_after_days", "storage.scrub_days":  # the scrub's requests would be counted
+            self.nodes[0].ctl("settings", "set", name, "0", "--yes")
+        s3.storage_set(self.nodes[0], self.bucket)
+
+    def wait_status(self, condition, text, node=None):
+        status = {}
+
+        def reached():
+            status.update(s3.storage_status(node or self.nodes[0]))
+            return condition(status)
+        wait_for(reached, self.patience, lambda: f"{text}: {status}", every=0.3)
+        return status
+
+    def packs(self):
+        return self.bucket.objects("packs/")
+
+    def hours_pass(self, hours, clusters=1):
+        """Returns when the leaders have worked at the new time: each renews its owner object every hour."""
+        seen = len(self.proxy.requests)
+        self.clock.advance(hours * HOUR)
+        wait_for(lambda: len({r.path for r in self.proxy.requests[seen:] if r.method == "PUT" and "/owner-" in r.path}) >= clusters,
+                 self.patience, "a leader does not renew its owner object", every=0.2)
+        time.sleep(2)  # two more rounds, in which a wrong deletion would happen
+
+    # ---- faults while packs are written ----
+
+    def kill_leader(self, fault):
+        node = self.cluster.leader(120)
+        node.kill()
+        fault.ended.set()
+        node.start()
+
+    def kill_bucket(self, fault):
+        self.server.kill()
+        fault.ended.set()
+        self.server.start()
+
+    @contextlib.contextmanager
+    def interruptions(self, *steps):
+        """Each step is (fault, method, action), and strikes one request for a pack. All are armed before the block runs."""
+        with contextlib.ExitStack() as stack:
+            faults = [stack.enter_context(self.proxy.fault(kind, method, PACKS, times=1)) for kind, method, _ in steps]
+            yield
+            for fault, (_, _, action) in zip(faults, steps):
+                fault.wait(self.patience)
+                if action:
+                    action(fault)
+
+    def fill(self):
+        """Only the lack of disk space moves mail."""
+        for _ in range(1 + len(FAILING + HARMLESS)):  # the oldest mail, with gaps that are wider than the read-ahead
+            self.probes.append(self.mail.deliver(self.nodes, self.early, 64 * KB))
+            self.mail.deliver(self.nodes, self.early, 3 * MB)
+        rounds = 1 if self.t.quick else 4
+        with self.mail.flowing(self.nodes, self.users, self.total) as reach:
+            for number in range(rounds):
+                reach(self.total * number // rounds)
+                with self.interruptions(("hold", "PUT", self.kill_leader), ("hold", "PUT", self.kill_bucket), ("drop", "PUT", None),
+                                        ("flip", "GET", None)):
+                    pass
+                self.t.say(f"{self.mail.bytes // MB} MB: the leader and the bucket were killed during uploads, and an upload was dropped")
+        self.cluster.wait_well(self.patience)
+        status = self.wait_status(lambda s: s["hot_bytes"] < self.disk_mb * MB * 3 // 4, "too much mail stays hot")
+        self.t.say(f"{self.mail.bytes // MB} MB accepted on disks of {self.disk_mb} MB, {status['cold_bytes'] // MB} MB of it cold; "
+                   f"retries: {dict(self.mail.deferrals)}")
+        self.t.say(self.mail.check_all(self.nodes))
+
+    def count_puts(self):
+        sizes = [r.size for r in self.proxy.requests if r.method == "PUT" and PACKS in r.path]
+        check(16 * MB <= min(sizes) and max(sizes) <= 64 * MB, f"packs have {min(sizes)} to {max(sizes)} bytes")
+        self.t.say(f"{len(sizes)} PUTs of packs, failed ones included, of {min(sizes) // MB} to {max(sizes) // MB} MB; "
+                   f"{self.proxy.count('PUT') - len(sizes)} other PUTs")
+
+    # ---- reading ----
+
+    def join(self):
+        """Returns the new node, which has no copy of cold mail, on disk or in its cache."""
+        self.nodes[0].ctl("settings", "set", "storage.local_mb", "32")
+        status = self.wait_status(lambda s: s["hot_bytes"] <= 32 * MB and s["cold_bodies"], "storage.local_mb is not kept")
+        self.nodes[0].ctl("settings", "set", "storage.local_mb", "0")
+        self.cluster.wait_well(self.patience)
+        self.cluster.machines_add(1)
+        self.cluster.run("join", "4")
+        self.cluster.wait_well(self.patience)
+        node = self.cluster.nodes[3]
+        # A node that replays the Raft log also gets bodies that have gone cold since. It drops them by whole segments.
+        limit = status["hot_bytes"] + 4 * self.disk_mb * MB // 32
+        wait_for(lambda: node.metric("merlion_blob_bytes") <= limit, 120,
+                 lambda: f"{node.name} keeps {node.metric('merlion_blob_bytes')} bytes of bodies", every=0.3)
+        self.t.say(f"{node.name} joined and keeps {node.metric('merlion_blob_bytes') // MB:.0f} MB; {status['hot_bytes'] // MB} MB are hot")
+        return node
+
+    def probe_position(self, number):
+        """In its INBOX. Retries may have left duplicates."""
+        with contextlib.closing(Imap(self.nodes[0], self.early)) as imap:
+            imap.select("INBOX", "EXAMINE")
+            return int(imap.do(f'SEARCH HEADER Message-ID "<{number}@"')[0][0].split()[2])
+
+    def one_get(self, node):
+        position, before = self.probe_position(self.probes[0]), len(self.proxy.requests)
+        check(self.mail.identify(fetch(node, self.early, position)) == self.probes[0], "FETCH returns another message")
+        requests = [r for r in self.proxy.requests[before:] if PACKS in r.path]
+        check(len(requests) == 1 and requests[0].method == "GET" and requests[0].range, f"a cold 64 KB message costs {requests}")
+        self.t.say(f"a cold 64 KB message costs one GET ({requests[0].range})")
+
+    def others_work(self, node):
+        """Delivery, hot mail and lists of cold mail."""
+        before = sum(self.mail.deferrals.values())
+        number = self.mail.deliver([node], self.late, 64 * KB)
+        check(self.mail.identify(fetch(node, self.late, "*")) == number, "new mail cannot be read")
+        with contextlib.closing(Imap(node, self.early)) as imap:
+            exists = imap.select("INBOX", "EXAMINE")["exists"]
+            rows = [r for r in imap.do("FETCH 1:* (FLAGS RFC822.SIZE ENVELOPE BODYSTRUCTURE)") if b'"Message ' in r[0]]
+            check(len(rows) == exists, f"{len(rows)} of {exists} cold messages are listed")
+            check(len(imap.do("SORT (SUBJECT) UTF-8 ALL")[0][0].split()) == exists + 2, "SORT leaves out cold messages")
+        return sum(self.mail.deferrals.values()) - before
+
+    def bad_bucket(self, node):
+        retries = 0
+        for kind, number in zip(FAILING + HARMLESS, self.probes[1:]):
+            position = self.probe_position(number)
+            with concurrent.futures.ThreadPoolExecutor() as pool, self.proxy.fault(kind, seconds=0.5) as fault:
+                if kind in FAILING:
+                    readers = [pool.submit(defers, node, self.early, position) for defers in (imap_defers, pop3_defers)]
+                    fault.wait()
+                    retries += self.others_work(node)
+                    for reader in readers:
+                        reader.result()
+                else:
+                    with contextlib.suppress(ImapNo):
+                        check(self.mail.identify(fetch(node, self.early, position)) == number, f"{kind}: another message")
+                    fault.wait()
+            stored = until(lambda: fetch(node, self.early, position), 120, every=0.3)
+            check(self.mail.identify(stored) == number, f"after {kind}: another message")
+        check(self.proxy.redirected == 0, "a redirect was followed")
+        self.t.say(f"{', '.join(FAILING)}: temporary errors for cold mail only; {retries} deliveries were retried")
+
+    # ---- compaction and deletion ----
+
+    def expunge(self, users, *nodes):
+        for user in users:
+            for node in nodes:
+                expunge_all(node, user)
+            self.mail.acknowledged[user].clear()
+
+    def compact(self):
+        before = s3.storage_status(self.nodes[0])
+        with self.interruptions(("hold", "GET", self.kill_leader), ("hold", "PUT", self.kill_bucket), ("hold", "PUT", self.kill_leader)):
+            self.expunge(self.users[SURVIVORS:], self.nodes[0])
+        self.cluster.wait_well(self.patience)
+        self.wait_status(lambda s: s["live_bytes"] < before["live_bytes"] and s["empty_packs"] > before["empty_packs"] + 2, "no compaction")
+        self.t.say("the leader was killed twice during compaction, and the bucket once")
+
+    def delete(self):
+        self.hours_pass(2)
+        check(self.proxy.count("DELETE", PACKS) == 0, "a pack is deleted after two hours")
+        before = self.packs()
+
+        def tidy(status):
+            if status["empty_packs"] and self.clock.offset < 20 * HOUR * 10**9:  # compaction may have emptied more
+                self.hours_pass(4)
+            return not status["empty_packs"] and status["packs"] == len(self.packs())
+        self.wait_status(lambda s: not s["rewriting_packs"] and self.idle(), "compaction does not end")
+        status = self.wait_status(tidy, "empty packs stay")
+        deleted = set(before) - set(self.packs())
+        check(deleted and status["pack_bytes"] <= 2 * status["live_bytes"] + 32 * MB, f"no space is reclaimed: {status}")
+        self.t.say(f"{len(deleted)} empty packs were deleted, none of them in the first two hours")
+        self.t.say(self.mail.check_all(self.cluster.nodes))
+        self.cluster.verify()
+
+    def idle(self):
+        """No request for two rounds of the leader."""
+        before = self.proxy.count()
+        time.sleep(2)
+        return self.proxy.count() == before
+
+    # ---- restore ----
+
+    def restore(self, node):
+        destroy(node)
+        r = subprocess.run([os.path.join(self.t.build, "maild"), "restore", "--config", node.conf, self.backup],
+                           text=True, capture_output=True, env=self.cluster.env)
+        check(r.returncode == 0, f"maild restore: {r.stdout}{r.stderr}")
+        node.start()
+        wait_for(node.ready, 120, "the restored node does not serve")
+
+    def disaster(self):
+        first = self.nodes[0]
+        first.ctl("backup", self.backup)
+        for node in self.cluster.nodes:
+            destroy(node)
+        self.restore(first)
+        for node in self.nodes[1:]:
+            self.cluster.run("join", str(node.number))
+        self.cluster.wait_well(self.patience)
+        self.t.say("all nodes destroyed and restored from a directory backup and the packs: " + self.mail.check_all(self.nodes))
+
+    def twins(self):
+        """Both clusters delete nearly all mail. Neither may delete a pack, until one is gone and the other claims them."""
+        first = self.nodes[0]
+        self.wait_status(lambda s: self.idle(), "the restored cluster does not settle")
+        first.ctl("storage", "claim", "--yes")
+        self.wait_status(lambda s: not s["shared_packs"], "claimed packs stay shared")
+        twin, shared = self.t.cluster(nodes=1, env=self.clock.env).nodes[0], set(self.packs())
+        notices = self.proxy.count("PUT", "/shared")
+        self.restore(twin)
+        wait_for(lambda: self.proxy.count("PUT", "/shared") > notices, 120, "the restored cluster does not announce itself")
+        self.expunge(self.users[:SURVIVORS], first, twin)
+        for node in first, twin:
+            self.wait_status(lambda s: s["empty_packs"] and s["cold_bytes"] < 48 * MB, "deleted mail stays in its packs", node)
+        self.hours_pass(4, clusters=2)
+        for node in first, twin:
+            self.wait_status(lambda s: s["shared_packs"], "the other cluster is not noticed", node)
+        check(shared <= set(self.packs()), f"shared packs were deleted: {shared - set(self.packs())}")
+        self.mail.check_all([twin])
+        twin.stop()
+        first.ctl("storage", "claim", "--yes")
+        wait_for(lambda: shared - set(self.packs()), self.patience, "claimed empty packs are not deleted", every=0.3)
+        self.t.say("two clusters on one bucket delete no shared pack until one claims them")
+
+    def turn_off(self):
+        cold = self.wait_status(lambda s: s["cold_bodies"], "no mail is cold")["cold_bytes"]
+        self.nodes[0].ctl("storage", "off")
+        self.wait_status(lambda s: not s["cold_bodies"], "mail stays in the bucket")
+        self.cluster.wait_well(self.patience)
+        self.server.kill()
+        for node in self.nodes:
+            summary = self.mail.check_all([node])
+        self.t.say(f"storage off brought {cold // MB} MB back; on each node, without the bucket: {summary}")
+
+
+def run(t):
+    s = Scenario(t)
+    s.fill()
+    newcomer = s.join()
+    s.count_puts()
+    s.one_get(newcomer)
+    s.bad_bucket(newcomer)
+    s.compact()
+    s.delete()
+    s.disaster()
+    s.twins()
+    s.turn_off()
