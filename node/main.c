@@ -33,6 +33,7 @@ static const char help[] =
     "  maild reset [--yes]      Prepare a stopped node to rejoin a cluster. Changes nothing without --yes.\n"
     "  maild restore DIRECTORY  Create a new cluster from a backup (mailctl backup), with this as its first node.\n"
     "        [--point TIME]     The restore point (default: the newest).\n"
+    "        [--keep-cold]      Leave cold mail in its bucket, instead of restoring it to this disk.\n"
     "  maild convert DIRECTORY  Convert a stopped node's data from before 0.2.0 into the configured data directory.\n"
     "        [--lead]           Run it on every node; or on one, with --lead, to make that a single-node cluster.\n"
     "  maild --version | --help\n\n"
@@ -48,7 +49,7 @@ enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2 };
 struct arguments {
     const char *token; /* of join, in its deprecated form */
     const char *config, *folder, *point, *skipped;
-    bool check_config, check, join, recover, lead, reset, yes, restore, skip, convert;
+    bool check_config, check, join, recover, lead, reset, yes, restore, skip, convert, keep_cold;
 };
 
 static int usage(const char *what, const char *which)
@@ -89,6 +90,8 @@ static int arguments_parse(int argc, char **argv, struct arguments *a)
             a->restore = true;
         else if (strcmp(argv[i], "--point") == 0 && a->restore && i + 1 < argc)
             a->point = argv[++i];
+        else if (strcmp(argv[i], "--keep-cold") == 0 && a->restore)
+            a->keep_cold = true;
         else if (strcmp(argv[i], "convert") == 0 && i == 1)
             a->convert = true;
         else if ((a->restore || a->convert) && argv[i][0] != '-' && !a->folder)
@@ -206,7 +209,7 @@ int main(int argc, char **argv)
     } else if (a.reset) {
         code = reset_command(c, a.yes);
     } else if (a.restore) {
-        code = restore_command(c, a.folder, a.point);
+        code = restore_command(c, a.folder, a.point, a.keep_cold);
     } else if (a.convert) {
         code = convert_command(c, a.folder, a.lead);
     } else if (a.join) {

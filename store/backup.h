@@ -51,6 +51,9 @@ struct backup_source {
     void (*hold)(void *arg, bool on);
     /* A body that is not in the log: from elsewhere, as its record. Not 0: it is lost. */
     int (*fetch)(void *arg, const struct body_hash *hash, struct bytes **record_r);
+    /* The same from the bucket; may be NULL. ERR_NOTFOUND: it is not cold. ERR_CORRUPT: it is lost. Any other error ends
+     * the run. */
+    int (*cold)(void *arg, const struct body_hash *hash, struct bytes **record_r, struct err_detail *e);
     /* Appends what opens the secrets of the state, which was taken before. NULL: it is left out. */
     int (*keys)(void *arg, struct buf *out, struct err_detail *e);
 };

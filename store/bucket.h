@@ -1,4 +1,4 @@
-/* An object store, as tiering and backups use it: named, immutable objects that are written whole and read in ranges.
+/* An object store, as tiering uses it: named, immutable objects that are written whole and read in ranges.
  * There is no listing and no conditional write, because providers disagree about both. node/objectstore/s3.h implements it.
  *
  * Every call blocks and has a deadline. Any number of threads may call at once. Errors, with a text for operators in e:

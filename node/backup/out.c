@@ -1,6 +1,7 @@
 #include "node/backup/out.h"
 
 #include "base/clock.h"
+#include "node/runtime/body_source.h"
 #include "node/runtime/waiter.h"
 
 #include <unistd.h>
@@ -46,6 +47,18 @@ static int fetch(void *arg, const struct body_hash *hash, struct bytes **record_
     return f.get.status ? f.get.status : blob_record_read(s->blobs, hash, record_r);
 }
 
+static int cold(void *arg, const struct body_hash *hash, struct bytes **record_r, struct err_detail *e)
+{
+    struct services *s = arg;
+    struct err_detail why = {""};
+    int rc = s->cold->record(s->cold, hash, true, record_r, &why);
+    if (rc == ERR_CORRUPT) /* one wrong response says little */
+        rc = s->cold->record(s->cold, hash, false, record_r, &why);
+    if (rc == 0 || rc == ERR_NOTFOUND || rc == ERR_CORRUPT)
+        return rc;
+    return err_set(e, ERR_UNAVAILABLE, "cannot read cold mail from the bucket: %s", why.text);
+}
+
 /* A key that was made a moment ago comes within a second or two. */
 static int keys(void *arg, struct buf *out, struct err_detail *e)
 {
@@ -73,6 +86,7 @@ int backup_out(struct services *s, const struct backup_order *o, const struct ba
                                          .arg = s,
                                          .hold = hold,
                                          .fetch = fetch,
+                                         .cold = s->cold ? cold : NULL,
                                          .keys = o->no_keys || !s->replication ? NULL : keys};
     return backup_write(o->dir, &source, r, e);
 }

@@ -1,5 +1,7 @@
 #include "node/backup/repair.h"
 
+#include "node/runtime/body_source.h"
+
 enum { BATCH_BYTES = 8 << 20, LIST_MAX = 256 };
 
 static void batch_drop(struct repair *r)
@@ -35,7 +37,7 @@ int repair_body(struct repair *r, const struct body_hash *hash)
     for (unsigned i = 0; i < r->n; i++)
         if (body_hash_eq(&r->hash[i], hash))
             return 0;
-    if (blob_verify(r->services->blobs, hash) == 0)
+    if (body_is_cold(r->services, hash) || blob_verify(r->services->blobs, hash) == 0)
         return 0;
     if (store_content_get(r->view, hash, &content) != 0 || backup_body(r->backup, content.email_id, hash, &record) != 0)
         return ERR_NOTFOUND;

@@ -220,8 +220,7 @@ static int change_try(struct storage *st, storage_edit *edit, void *arg, bool *o
     if (rc)
         return rc;
     if (store_view_format(v) < STORE_FORMAT_TIERING)
-        rc = err_set(e, ERR_VERSION,
-                     "object storage and encrypted backups need data format %d: run mailctl upgrade finalize",
+        rc = err_set(e, ERR_VERSION, "object storage needs data format %d: run mailctl upgrade finalize",
                      STORE_FORMAT_TIERING);
     t->bucket = arena_copy(&arena, t->bucket);
     t->keys = arena_copy(&arena, t->keys);

@@ -1,4 +1,4 @@
-/* The description of an S3 bucket: where it is and how to log in. Used for cold mail and for backups. Any thread. */
+/* The description of an S3 bucket: where it is and how to log in. Any thread. */
 #ifndef NODE_OBJECTSTORE_STORAGE_CONFIG_H
 #define NODE_OBJECTSTORE_STORAGE_CONFIG_H
 

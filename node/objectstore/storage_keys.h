@@ -1,4 +1,4 @@
-/* The keys that encrypt packs and backups: their sealed form in the replicated state (store_tiering.keys), and the text
+/* The keys that encrypt packs: their sealed form in the replicated state (store_tiering.keys), and the text
  * that `mailctl storage key export` prints. Any thread. */
 #ifndef NODE_OBJECTSTORE_STORAGE_KEYS_H
 #define NODE_OBJECTSTORE_STORAGE_KEYS_H

@@ -7,9 +7,11 @@
 #include "base/clock.h"
 #include "node/offline/appender.h"
 #include "node/offline/folder.h"
+#include "node/settings/settings.h"
 #include "node/offline/recover.h"
 #include "replication/replication.h"
 #include "store/backup.h"
+#include "store/tiering.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,7 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { PROGRESS_MS = 1000, DEPTH = 16 };
+enum { PROGRESS_MS = 1000, DEPTH = 16, DAY_MS = 24 * 3600 * 1000, START_MS = 3600 * 1000 };
 
 struct restoring {
     const struct config *c;
@@ -28,6 +30,7 @@ struct restoring {
     struct store *store;
     struct appender *appender;
     uint64_t lacking;
+    bool keep_cold, had_bucket;
     int64_t told_ms;
     struct err_detail e;
 };
@@ -147,7 +150,13 @@ static int folder_finish(struct restoring *r)
 static bool body_wanted(void *arg, const struct body_hash *hash)
 {
     struct restoring *r = arg;
-    return blob_verify(r->blobs, hash) != 0;
+    struct store_view *v;
+    bool hot = true;
+    if (r->keep_cold && store_view_open(r->store, &v) == 0) {
+        hot = store_body_is_hot(v, hash);
+        store_view_close(&v);
+    }
+    return hot && blob_verify(r->blobs, hash) != 0;
 }
 
 static int body_take(void *arg, struct bytes *record)
@@ -173,23 +182,62 @@ static int bodies_restore(struct restoring *r, const struct backup_watch *w)
 static bool body_check(void *arg, const struct store_content *c)
 {
     struct restoring *r = arg;
-    if (!blob_has(r->blobs, &c->hash)) {
+    if (!c->pack && !blob_has(r->blobs, &c->hash)) {
         blob_missing_add(r->blobs, &c->hash);
         r->lacking++;
     }
     return true;
 }
 
+static bool pack_is_given_up(void *arg, const struct store_pack *p)
+{
+    (void)arg;
+    (void)p;
+    return true;
+}
+
+/* The packs that were in use at the time of the backup are certain to exist only for the delay of deletion. */
+static int cold_settle(struct restoring *r, int64_t backup_ms)
+{
+    struct store_view *v;
+    struct store_tiering t;
+    int rc = store_view_open(r->store, &v);
+    if (rc)
+        return failed(r, rc, "cannot read the metadata store");
+    store_tiering_get(v, &t);
+    int64_t delay_ms = (int64_t)setting_number(v, SETTING_STORAGE_DELETE_AFTER_DAYS, STORE_KEEP_MAX) * DAY_MS;
+    store_view_close(&v);
+    r->had_bucket = t.bucket.n > 0;
+    if (!r->had_bucket)
+        return 0;
+    if (!r->keep_cold) {
+        rc = store_packs_abandon(r->store, pack_is_given_up, NULL, true);
+        return rc ? failed(r, rc, "cannot detach the bucket") : 0;
+    }
+    if (clock_wall_ms() + START_MS - backup_ms > (delay_ms > TIERING_LINGER_MS ? delay_ms : TIERING_LINGER_MS))
+        return err_set(
+            &r->e, ERR_STALE,
+            "the restore point is too old for storage.delete_after_days, so packs that it refers to may have "
+            "been deleted: restore it without --keep-cold");
+    return 0;
+}
+
 static int state_restore(struct restoring *r, const struct backup_watch *w)
 {
     struct store_import *i;
     struct store_position p;
-    struct store_view *v;
     int rc = store_open(r->c->data, &(struct store_options){0}, &r->store, &r->e);
     if (rc || (rc = backup_state(r->backup, r->c->data, w, &i, &p, &r->e)) != 0 ||
         (rc = store_import_swap(r->store, &i, &r->e)) != 0)
         return rc;
-    if ((rc = store_view_open(r->store, &v)) != 0)
+    return cold_settle(r, p.time_ms);
+}
+
+static int bodies_check(struct restoring *r)
+{
+    struct store_view *v;
+    int rc = store_view_open(r->store, &v);
+    if (rc)
         return failed(r, rc, "cannot read the metadata store");
     store_content_each(v, 0, body_check, r);
     store_view_close(&v);
@@ -229,7 +277,13 @@ static int restore(struct restoring *r, const char *folder, const char *point)
         rc = backup_state_check(r->backup, &w, &r->e);
     if (rc == 0 && (rc = folder_begin(r)) == 0)
         rc = folder_prepare(r);
-    if (rc == 0 && (rc = bodies_restore(r, &w)) == 0 && (rc = state_restore(r, &w)) == 0)
+    if (rc == 0 && r->keep_cold) /* the state tells which bodies stay in the bucket */
+        rc = state_restore(r, &w);
+    if (rc == 0)
+        rc = bodies_restore(r, &w);
+    if (rc == 0 && !r->keep_cold)
+        rc = state_restore(r, &w);
+    if (rc == 0 && (rc = bodies_check(r)) == 0)
         rc = cluster_restore(r);
     return rc;
 }
@@ -242,14 +296,20 @@ static void tell(const struct restoring *r)
     if (r->lacking)
         printf("%llu message bodies are missing or corrupt in the backup, and are lost (see mailctl status).\n",
                (unsigned long long)r->lacking);
+    if (r->had_bucket)
+        puts(r->keep_cold
+                 ? "Cold mail stays in the bucket. When the old cluster is gone for good, run mailctl storage claim."
+                 : "Cold mail was restored to this disk, and no bucket is configured: run mailctl storage set with a "
+                   "new prefix.");
     printf(
         "Start maild, then add nodes: mailctl member add NAME ADDRESS. Never start a node of the old cluster again.\n"
         "Mail that was queued at the time of the backup will be sent, possibly for the second time.\n" RECOVER_RENEWED);
 }
 
-int restore_command(const struct config *c, const char *folder, const char *point)
+int restore_command(const struct config *c, const char *folder, const char *point, bool keep_cold)
 {
     struct restoring *r = mem_zalloc(sizeof *r);
+    r->keep_cold = keep_cold;
     r->c = c;
     int rc = restore(r, folder, point);
     store_close(&r->store);

@@ -59,6 +59,11 @@ static int body_copy(struct run *r, struct entry *place, bool far, bool *finishe
     place->pack = 0;
     *finished_r = false;
     int rc = blob_record_read(r->s->blobs, &place->hash, &record);
+    if (rc && r->s->cold) {
+        rc = r->s->cold(r->s->arg, &place->hash, &record, r->e);
+        if (rc && rc != ERR_NOTFOUND && rc != ERR_CORRUPT)
+            return rc;
+    }
     if (rc && far)
         rc = r->s->fetch(r->s->arg, &place->hash, &record);
     if (rc)

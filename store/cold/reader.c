@@ -5,7 +5,7 @@
 #include "store/cold/range_cache.h"
 
 enum {
-    AHEAD_HEADER = 128 * 1024, /* for a read that may want only the message's header */
+    AHEAD_HEADER = 2 * (PACK_CHUNK + PACK_TAG), /* for a read that may want only the message's header */
     AHEAD_BODY = 2 << 20,
     AHEAD_BULK = 8 << 20,
 };

@@ -272,7 +272,8 @@ class Scenario:
 
     def restore(self, node):
         destroy(node)
-        r = subprocess.run([os.path.join(self.t.build, "maild"), "restore", "--config", node.conf, self.backup],
+        r = subprocess.run([os.path.join(self.t.build, "maild"), "restore", "--config", node.conf, self.backup,
+                            "--keep-cold"],
                            text=True, capture_output=True, env=self.cluster.env)
         check(r.returncode == 0, f"maild restore: {r.stdout}{r.stderr}")
         node.start()

@@ -268,6 +268,7 @@ static void turning_it_off_brings_everything_back(void **state)
 {
     struct body_hash first = cold_hash(0);
     (void)state;
+    node.policy.pack_min = 1000;
     tiered(0, 300);
     local_copies_drop();
     assert_false(blob_has(node.blobs->log, &first));

@@ -6,7 +6,11 @@
 
 /* One body, "hello", under the storage key 7 of 32 bytes 0x07, with the nonce 00 01 ... 0f. Python's cryptography package
  * decrypts it by the description in store/cold/pack.h. */
-static const char golden[] = "GOLDEN";
+static const char golden[] =
+    "4d4c504b0100000007000000000102030405060708090a0b0c0d0e0f47ed0c4cc526a9bf64045205ef4d8c74310ff7303f1b"
+    "48ab8cc6ec9b15a687e61f8a160046e952f9e4bfdce0c713537b5a2c45817fce503b513de406cf08b9cfa72323d11743b87e"
+    "31aea606849da9fe0f68fa1c3b0612e7f188c5f4685a54988424211bb5f5f7a4529a4d157bd7943af41edf4697fa71f09d06"
+    "b38baec9c2f08f492f32eab5ffbb2aef5bd98990c5344b346879a5768b303dfa0510ae01000000";
 
 static int fixed_key(void *arg, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], struct err_detail *e)
 {
