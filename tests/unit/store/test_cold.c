@@ -97,7 +97,7 @@ static void any_range_is_read_with_few_requests(void **state)
         {COLD_LARGE + 5000, 3000000, 70000, 1},
         {COLD_LARGE + 5000, 3200000, 256 * 1024UL, 0},
         {COLD_LARGE + 5000, 5000 * 1024UL - 1, 99, 1},
-        {COLD_LARGE + 5000, 5000 * 1024UL, 1, 0},
+        {COLD_LARGE + 64, 64 * 1024UL, 1, 0},
     };
     (void)state;
     tiered(COLD_LARGE + 64, COLD_LARGE + 65);
