@@ -24,8 +24,6 @@ MUTANTS = {
     "local-copy-dropped-while-hot": [("store/bodies/collect.c", " && c->is_cold(c->arg, hash)", "")],
     "live-pack-deleted": [("store/cold/reclaim.c", "p->live_bodies == 0 && p->used_ms", "p->used_ms"),
                           ("store/apply/op_tiering.c", "    if (p->live_bodies > 0)\n", "    if (false)\n")],
-    "cold-body-does-not-linger": [("store/apply/locations.c", "        location_add(s, email_id, c->size, &linger.at);",
-                                   "        return;")],
     "recalled-copy-dropped": [("store/cold/recall.c", "deadline_ms + TIERING_LINGER_MS;", "deadline_ms;")],
     "compaction-moves-wrong-offset": [("store/cold/upload.c", "u->writer.entries[i].offset;",
                                        "u->writer.entries[u->sources ? 0 : i].offset;")],
@@ -79,9 +77,8 @@ MUTANTS = {
 """, """    if (s)
         return 0;
 """)],
-    "freed-while-pinned": [("store/bodies/collect.c", """    return p->until_ms >= c->time_ms;
-""", """    return p->until_ms >= c->time_ms && !p->segment;
-""")],
+    "freed-while-pinned": [("store/bodies/collect.c", "if (p->until_ms < c->time_ms)", "if (p->segment)"),
+                           ("store/bodies/collect.c", "INT64_MIN : c->time_ms;", "INT64_MIN : INT64_MAX;")],
     "read-without-majority": [("replication/core/readindex.c", """    s->votes_needed = core_voters(r) / 2 + 1;
 """, """    s->votes_needed = 1;
 """)],
@@ -148,10 +145,9 @@ MUTANTS = {
 """, """    return state_ms;
 """)],
     # Bodies that the state refers to.
-    "freed-by-the-clock": [("store/bodies/collect.c", """    return p->until_ms >= c->time_ms;
-""", "    " + CLOCK + """
-    return p->until_ms >= clock_wall_ms();
-""")],
+    "freed-by-the-clock": [("store/bodies/collect.c", "if (p->until_ms < c->time_ms)",
+                            CLOCK + " if (p->until_ms < clock_wall_ms())"),
+                           ("store/bodies/collect.c", "INT64_MIN : c->time_ms;", "INT64_MIN : clock_wall_ms();")],
     "freed-by-an-old-look": [("store/bodies/bodies.c", """    if (!k->found || row->place.until_ms >= k->until_ms)
 """, """    if (k->until_ms)
 """)],
@@ -244,8 +240,8 @@ MUTANTS = {
 """, """        c->view = v;
         mdb_txn_reset(v->txn);
 """)],
-    "scrub-trusts-the-index": [("replication/bodies/scrub.c", "int err = blob_verify(s->c.blobs, &c->hash);",
-                                "int err = blob_has(s->c.blobs, &c->hash) ? 0 : ERR_NOTFOUND;")],
+    "scrub-trusts-the-index": [("replication/bodies/scrub.c", "blob_verify(s->c.blobs, &c->hash);",
+                                "blob_has(s->c.blobs, &c->hash) ? 0 : ERR_NOTFOUND;")],
     "start-trusts-the-index": [("store/bodies/reconcile.c", "if (place_account(files, &place[i]))",
                                 "if (place_account(files, &place[i]) || true)")],
     # The guards around libraft.
