@@ -5,8 +5,9 @@ import glob
 import json
 import os
 import random
+import shutil
 
-from scenarios.backup import join
+from scenarios.backup import join, restore
 from support import s3
 from support.cluster import Failure, check, wait_for
 from support.mail import Imap, ImapNo, Pop3
@@ -152,3 +153,24 @@ def run(t):
     reader.logout()
     all_is_readable(t, new, user, messages)
     t.say("all mail is read back from the bucket")
+    backup_needs_no_bucket_afterwards(t, cluster, bucket, user, messages)
+
+
+def backup_needs_no_bucket_afterwards(t, cluster, bucket, user, messages):
+    first, folder = cluster.nodes[0], os.path.join(t.dir, "backup")
+    with bucket.proxy.fault("down"):
+        r = first.ctl("backup", folder, ok=False)
+        check(r.returncode != 0 and "bucket" in r.stderr, f"a backup without the bucket: {r.returncode} {r.stdout}{r.stderr}")
+    wait_for(lambda: first.ctl("backup", folder, ok=False).returncode == 0, 120, "no backup once the bucket is back", every=1)
+    for node in cluster.nodes:
+        node.kill()
+    shutil.rmtree(first.data)
+    with bucket.proxy.fault("down"):
+        text = restore(cluster, first, folder)
+        check("no bucket is configured" in text and "lost" not in text, text)
+        first.start()
+        wait_for(first.ready, 120, "the restored node does not serve")
+        c = session(first, user)
+        check([m for _, m in c.fetch_all("INBOX")[1]] == messages, "the restored node has other messages")
+        c.logout()
+    t.say("a backup has the cold mail, and is restored without the bucket")
