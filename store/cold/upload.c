@@ -84,9 +84,10 @@ static int locations_commit(struct cold_engine *g)
     uint32_t lengths[TIERING_PLACE_MAX];
     Merlion__Command c = MERLION__COMMAND__INIT;
     Merlion__PackPlace place = MERLION__PACK_PLACE__INIT;
+    struct reader email_ids = {.in = slice_from(buf_slice(&u->email_ids), u->placed * sizeof(uint64_t))};
     size_t n = 0;
     for (size_t i = u->placed; i < u->writer.n && n < TIERING_PLACE_MAX; i++, n++) {
-        ids[n] = get_le64(buf_slice(&u->email_ids).p + i * sizeof(uint64_t));
+        ids[n] = read_u64(&email_ids);
         offsets[n] = u->writer.entries[i].offset;
         lengths[n] = u->writer.entries[i].length;
     }

@@ -87,7 +87,7 @@ static void a_skipped_body_is_tiered_later(void **state)
 static void any_range_is_read_with_few_requests(void **state)
 {
     static const struct {
-        unsigned body;
+        uint64_t body;
         uint64_t from, count;
         unsigned gets;
     } reads[] = {
@@ -103,8 +103,8 @@ static void any_range_is_read_with_few_requests(void **state)
     tiered(COLD_LARGE + 64, COLD_LARGE + 65);
     tiered(COLD_LARGE + 5000, COLD_LARGE + 5001);
     for (size_t i = 0; i < sizeof reads / sizeof *reads; i++) {
-        struct bytes *body = cold_body(reads[i].body);
-        struct body_hash hash = cold_hash(reads[i].body);
+        struct bytes *body = cold_body((unsigned)reads[i].body);
+        struct body_hash hash = cold_hash((unsigned)reads[i].body);
         struct blob_range range;
         uint64_t end = reads[i].from + reads[i].count;
         bucket.gets = 0;
