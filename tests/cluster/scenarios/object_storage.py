@@ -92,6 +92,8 @@ class Scenario:
         *self.users, self.early, self.late = self.cluster.add_users(USERS + 2)
         self.mail, self.probes = Mail(), []
         self.backup = os.path.join(t.dir, "backup")
+        self.twin = t.cluster(nodes=1, env=self.clock.env).nodes[0]  # now, so that its certificate is not from the future
+        self.twin.stop()
         for name in "deleted.days", "storage.delete_after_days", "storage.scrub_days":  # the scrub's requests would be counted
             self.nodes[0].ctl("settings", "set", name, "0", "--yes")
         s3.storage_set(self.nodes[0], self.bucket)
@@ -297,7 +299,7 @@ class Scenario:
         self.wait_status(lambda s: self.idle(), "the restored cluster does not settle")
         first.ctl("storage", "claim", "--yes")
         self.wait_status(lambda s: not s["shared_packs"], "claimed packs stay shared")
-        twin, shared = self.t.cluster(nodes=1, env=self.clock.env).nodes[0], set(self.packs())
+        twin, shared = self.twin, set(self.packs())
         notices = self.proxy.count("PUT", "/shared")
         self.restore(twin)
         wait_for(lambda: self.proxy.count("PUT", "/shared") > notices, 120, "the restored cluster does not announce itself")
