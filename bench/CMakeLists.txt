@@ -23,3 +23,7 @@ target_link_libraries(bench_copy PRIVATE store)
 # Notes of what became of mail: what they cost, and a search in very many.
 add_executable(bench_trace trace.c)
 target_link_libraries(bench_trace PRIVATE node)
+
+# Ten million messages for bench/scale.
+add_executable(bench_fill fill.c)
+target_link_libraries(bench_fill PRIVATE node)
