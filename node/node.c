@@ -58,6 +58,7 @@
 #include "node/offline/recover.h"
 #include "node/maintenance/refresh.h"
 #include "node/maintenance/replicas.h"
+#include "node/maintenance/suspect.h"
 #include "node/objectstore/monitor.h"
 #include "node/offline/restore.h"
 #include "replication/offline.h"
@@ -137,6 +138,7 @@ struct node {
     uv_signal_t signals[3];
     enum serving serving;
     bool draining, stopping, told_ready;
+    bool check_deferred;
     bool healed; /* nothing is set aside any more */
     uint64_t memory_max;
     uint64_t stopped_users; /* who may log in and not send */
@@ -231,13 +233,19 @@ static void tell(void *arg, uint64_t member, struct slice bytes)
     replication_tell(n->services.replication, member, bytes);
 }
 
+static void process_end(int status, const char *why)
+{
+    log_event(LOG_ERROR, "ending the process", LOG_E("code", status), LOG_S("why", why));
+    _exit(70);
+}
+
 /* Storage that failed is not survivable in place: after a failed write nobody knows what is on disk, and going on could
  * break what this node has acknowledged. The others have it all: end at once, be restarted, check, rejoin. */
 static void fatal(void *arg, int status, const char *why)
 {
     (void)arg;
-    log_event(LOG_ERROR, "ending the process", LOG_E("code", status), LOG_S("why", why));
-    _exit(70);
+    suspect_mark();
+    process_end(status, why);
 }
 
 static void state_damaged(void *arg, const char *what)
@@ -404,7 +412,7 @@ static void serving_open(struct node *n)
     int r = listeners_start(n, &e);
     if (r) {
         log_event(LOG_ERROR, "cannot listen", LOG_E("code", r), LOG_S("why", e.text));
-        fatal(n, r, e.text);
+        process_end(r, e.text);
     }
     n->serving = SERVING_OPEN;
     log_event(LOG_INFO, "serving clients", LOG_U("listeners", n->config->listener_n));
@@ -643,6 +651,14 @@ static void signaled(uv_signal_t *s, int number)
 
 /* ---- start ---- */
 
+/* The cause may be corruption in what has not been checked yet. */
+static int start_failed(const struct node *n, int status)
+{
+    if (n->check_deferred && status != ERR_NOSPACE)
+        suspect_mark();
+    return status;
+}
+
 static int data_open(struct node *n, struct err_detail *e)
 {
     const struct config *c = n->config;
@@ -661,13 +677,10 @@ static int data_open(struct node *n, struct err_detail *e)
         return err_set(e, ERR_CONFLICT, RECOVER_UNFINISHED);
     const struct store_options so = {.damaged = state_damaged, .arg = n};
     int r = store_format_check(c->data, e); /* before anything is taken for damaged */
+    const struct blob_options bo = {.segment_bytes = disk_segment_bytes(c->data)};
     if (r == 0)
-        r = check_at_start(c->data, e);
-    if (r == 0)
-        r = store_open(c->data, &so, &n->services.store, e);
-    return r ? r
-             : blob_open(c->data, &(struct blob_options){.segment_bytes = disk_segment_bytes(c->data)},
-                         &n->services.blobs, e);
+        r = check_and_open(c, &so, &bo, &n->services.store, &n->services.blobs, &n->check_deferred, e);
+    return r ? start_failed(n, r) : 0;
 }
 
 static struct backend *worker_backend_new(void *arg, struct loop *loop)
@@ -910,12 +923,12 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     if (n->services.given_up)
         fenced_start(n);
     else if (replication_is_member(c->data) && (r = become_member(n, e)))
-        return r;
+        return start_failed(n, r);
     n->janitor = janitor_start(&n->services);
     n->indexer = indexer_start(&n->services, c->disk_reserve, n->metrics);
     n->converter = converter_start(&n->services, c->data, c->attachment_text, c->disk_reserve, n->metrics);
     n->chores = chores_start(&n->services, &n->loop);
-    n->checker = checker_start(n->services.store, n->services.blobs, c->check_interval_s, fatal, n);
+    n->checker = checker_start(n->services.store, n->services.blobs, c->check_interval_s, n->check_deferred, fatal, n);
     timers_start(n);
     n->jobs = jobs_new(&n->loop);
     n->imports = imports_new(&n->loop, &n->services, c->message_size_max);

@@ -55,6 +55,7 @@ static const struct key keys[] = {
     KEY("store", "snapshot_threshold", NUMBER, snapshot_threshold, 16, 1 << 20),
     KEY("store", "snapshot_trailing", NUMBER, snapshot_trailing, 16, 1 << 20),
     KEY("store", "check_interval_s", NUMBER, check_interval_s, 0, 31536000),
+    KEY("store", "start_check_mb", BYTES_MB, start_check, 0, 1 << 30),
     KEY("store", "scrub_interval_s", NUMBER, scrub_interval_s, 0, 31536000),
     KEY("store", "scrub_rate_mb", BYTES_MB, scrub_rate, 1, 1 << 16),
     KEY("filter", "rspamd", TEXT, filter_rspamd, 0, 127),
@@ -401,6 +402,7 @@ static void defaults(struct config *c)
     c->search_index = true;
     c->maintenance = true;
     c->check_interval_s = 24 * 3600;
+    c->start_check = (uint64_t)256 << 20;
     c->scrub_interval_s = 7 * 24 * 3600;
     c->scrub_rate = (uint64_t)16 << 20;
     c->message_size_max = (uint64_t)50 << 20;

@@ -3,13 +3,16 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/maintenance/suspect.h"
 #include "node/offline/folder.h"
 #include "node/runtime/behind.h"
+#include "node/runtime/memory.h"
 #include "node/runtime/rounds.h"
+#include "store/large.h"
 
 #include <stdio.h>
 
-enum { TELL_MS = 3000 };
+enum { TELL_MS = 3000, DEFERRED_S = 1, NEVER_S = INT32_MAX };
 
 /* ---- at the start ---- */
 
@@ -29,19 +32,45 @@ static bool progress_step(void *arg, uint64_t pages, uint64_t total)
     return true;
 }
 
-int check_at_start(const char *data, struct err_detail *e)
+static int check_at_start(const char *data, uint64_t check_max, bool *deferred_r, struct err_detail *e)
 {
     struct err_detail found = {""};
     struct progress p = {"state", clock_steady_ms()};
     const struct store_watch w = {&p, progress_step};
-    int rc = store_check_files(data, false, &w, &found);
+    int rc = store_check_files_bounded(data, check_max, &w, deferred_r, &found);
     if (rc == 0)
         return 0;
     if (rc != ERR_CORRUPT)
         return err_set(e, rc, "cannot check the metadata store in %s: %s", data, found.text);
     log_event(LOG_ERROR, "the state is damaged: it is set aside and made anew", LOG_S("why", found.text),
               LOG_S("kept", "state.damaged"));
+    *deferred_r = false;
     return store_set_aside(data, e);
+}
+
+int check_and_open(const struct config *c, const struct store_options *so, const struct blob_options *bo,
+                   struct store **s_r, struct blob_log **b_r, bool *deferred_r, struct err_detail *e)
+{
+    bool state_deferred = false, index_deferred = false;
+    int rc = suspect_watch(c->data, e);
+    if (rc)
+        return rc;
+    bool suspect = suspect_is_marked();
+    uint64_t check_max = suspect ? UINT64_MAX : c->start_check;
+    if (suspect)
+        log_event(LOG_WARN, "full integrity check before the start", LOG_S("why", "the last run crashed or failed"));
+    store_memory_set(memory_available());
+    rc = check_at_start(c->data, check_max, &state_deferred, e);
+    if (rc == 0)
+        rc = store_open(c->data, so, s_r, e);
+    if (rc == 0)
+        rc = blob_open_bounded(c->data, bo, check_max, b_r, &index_deferred, e);
+    *deferred_r = state_deferred || index_deferred;
+    if (rc == 0)
+        suspect_clear();
+    if (rc == 0 && *deferred_r)
+        log_event(LOG_INFO, "integrity check deferred", LOG_U("start_check_mb", c->start_check >> 20));
+    return rc;
 }
 
 /* ---- while the node runs ---- */
@@ -51,6 +80,7 @@ struct checker {
     struct blob_log *blobs;
     void (*damaged)(void *arg, int status, const char *why);
     void *arg;
+    unsigned interval_s;
     struct rounds rounds;
 };
 
@@ -77,6 +107,7 @@ static void check_all(void *arg)
     struct err_detail e = {""};
     const struct store_watch w = {c, go_on};
     int64_t began = clock_steady_ms();
+    c->rounds.rest_s = c->interval_s ? c->interval_s : NEVER_S;
     behind_others();
     int state = store_check(c->store, &w, &e);
     judge(c, state, "the metadata store is corrupt", &e);
@@ -86,13 +117,15 @@ static void check_all(void *arg)
         log_event(LOG_INFO, "read for damage: none", LOG_I("ms", clock_steady_ms() - began));
 }
 
-struct checker *checker_start(struct store *s, struct blob_log *b, unsigned interval_s,
+struct checker *checker_start(struct store *s, struct blob_log *b, unsigned interval_s, bool deferred,
                               void (*damaged)(void *arg, int status, const char *why), void *arg)
 {
-    if (interval_s == 0)
+    if (interval_s == 0 && !deferred)
         return NULL;
     struct checker *c = mem_zalloc(sizeof *c);
-    *c = (struct checker){s, b, damaged, arg, {.name = "checker", .rest_s = interval_s, .work = check_all, .arg = c}};
+    *c = (struct checker){.store = s, .blobs = b, .damaged = damaged, .arg = arg, .interval_s = interval_s};
+    c->rounds =
+        (struct rounds){.name = "checker", .rest_s = deferred ? DEFERRED_S : interval_s, .work = check_all, .arg = c};
     rounds_start(&c->rounds);
     return c;
 }

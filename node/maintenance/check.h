@@ -5,6 +5,9 @@
  *                           (replication/core/sync.c) make it anew; it serves no client before. Then it is removed.
  *   start, index damaged    blob_open makes it anew from the segments
  *   running, any damage     the process ends; the next start heals
+ *
+ * A file larger than [store] start_check_mb is checked in the background right after the start instead, unless the last
+ * run left the data suspect (node/maintenance/suspect.h).
  */
 #ifndef NODE_MAINTENANCE_CHECK_H
 #define NODE_MAINTENANCE_CHECK_H
@@ -13,12 +16,13 @@
 #include "store/bodies.h"
 #include "store/store.h"
 
-/* Under the data folder's lock, before store_open. 0, or why the state could be neither checked nor set aside. */
-int check_at_start(const char *data, struct err_detail *e);
+/* Checks and opens both, under the data directory's lock. *deferred_r: pass it to checker_start. */
+int check_and_open(const struct config *c, const struct store_options *so, const struct blob_options *bo,
+                   struct store **s_r, struct blob_log **b_r, bool *deferred_r, struct err_detail *e);
 
 struct checker;
-/* interval_s 0: never. damaged is called on the checker's thread, and does not return. */
-struct checker *checker_start(struct store *s, struct blob_log *b, unsigned interval_s,
+/* interval_s 0: never, except for a deferred check. damaged is called on the checker's thread, and does not return. */
+struct checker *checker_start(struct store *s, struct blob_log *b, unsigned interval_s, bool deferred,
                               void (*damaged)(void *arg, int status, const char *why), void *arg);
 /* NULL is fine. Waits for a check under way to stop. */
 void checker_stop(struct checker **c);

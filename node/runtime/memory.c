@@ -94,9 +94,14 @@ uint64_t memory_cgroup_limit(const char *root)
     return limit;
 }
 
+uint64_t memory_available(void)
+{
+    return lower(uv_get_total_memory(), memory_cgroup_limit(""));
+}
+
 uint64_t memory_mark_default(void)
 {
-    uint64_t most = lower(uv_get_total_memory(), memory_cgroup_limit(""));
+    uint64_t most = memory_available();
     return most - most / 4;
 }
 

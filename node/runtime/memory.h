@@ -11,6 +11,8 @@
 uint64_t memory_cgroup_limit(const char *root);
 /* Three quarters of what the machine has, or the process's group may take. */
 uint64_t memory_mark_default(void);
+/* Bytes that this process can use, page cache included: the machine's memory, or its cgroup's limit. */
+uint64_t memory_available(void);
 /* Has it reached the mark? was: what the last call said; a little less is wanted then. Main thread, now and then. */
 bool memory_is_full(uint64_t mark, bool was);
 

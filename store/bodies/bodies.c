@@ -3,6 +3,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/wait.h"
+#include "store/large.h"
+#include "store/tables/paging.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +16,7 @@
 static const uint64_t segment_bytes_default = (uint64_t)256 << 20;
 static const uint64_t reserve_default = (uint64_t)64 << 20;
 static const uint64_t lone_default = (uint64_t)4 << 20;
+enum { EXACT_ROWS = 200 * 1000, SAMPLE_ROWS = 8192 }; /* collect.c */
 
 /* ---- life ---- */
 
@@ -55,7 +58,9 @@ static void destroy(struct blob_log **b)
     pthread_mutex_destroy(&(*b)->lock);
     pthread_cond_destroy(&(*b)->work);
     pthread_cond_destroy(&(*b)->moved);
+    blob_reconcile_free(*b);
     mem_free((*b)->use);
+    mem_free((*b)->census);
     mem_free(*b);
     *b = NULL;
 }
@@ -69,6 +74,14 @@ static int active_hold(struct blob_log *b, struct err_detail *e)
 
 int blob_open(const char *dir, const struct blob_options *o, struct blob_log **b_r, struct err_detail *e)
 {
+    bool deferred;
+    return blob_open_bounded(dir, o, UINT64_MAX, b_r, &deferred, e);
+}
+
+int blob_open_bounded(const char *dir, const struct blob_options *o, uint64_t check_max, struct blob_log **b_r,
+                      bool *deferred_r, struct err_detail *e)
+{
+    *deferred_r = false;
     char bodies[4096], local[4096];
     int err = folder_make(dir, "bodies", o && o->no_sync, bodies, sizeof bodies, e);
     if (!err)
@@ -79,6 +92,9 @@ int blob_open(const char *dir, const struct blob_options *o, struct blob_log **b
     if (o)
         b->o = *o;
     options_fill(&b->o);
+    b->exact_rows = EXACT_ROWS;
+    b->sample_rows = SAMPLE_ROWS;
+    *deferred_r = paging_file_bytes(local) > check_max;
     b->tail = &b->head;
     for (size_t i = 0; i < UNDER_WAY_LISTS; i++)
         list_init(&b->under_way[i]);
@@ -87,11 +103,11 @@ int blob_open(const char *dir, const struct blob_options *o, struct blob_log **b
     pthread_cond_init(&b->moved, NULL);
     ENSURE(worker_thread_start(&b->drafter, "body-draft") == 0 && worker_thread_start(&b->keeper, "body-keep") == 0);
     err = segments_open(&b->segments, bodies, b->o.no_sync, e);
-    int index_err = index_open(&b->index, local, b->o.no_sync, err ? NULL : e);
+    int index_err = index_open(&b->index, local, b->o.no_sync, *deferred_r, err ? NULL : e);
     if (!err)
         err = index_err;
     if (!err)
-        err = blob_reconcile(b, e);
+        err = blob_reconcile(b, *deferred_r, e);
     if (!err)
         err = blob_recover(b, e);
     if (!err)

@@ -1,17 +1,18 @@
 /* Freeing space. A pass over the index counts the live bytes of each full segment; the sparsest is then copied out, and
  * removed when the index has durably forgotten it. A body is live when the state refers to it, or while a command may yet
- * do so (store/bodies.h). */
+ * do so (store/bodies.h). A large index is counted one sample at a time. */
 #include "store/bodies/internal.h"
 
 #include "base/log.h"
 
 #include <stdlib.h>
 
-enum { PLACES_CHUNK = 512, MOVE_CHUNK = 64, MOVE_BYTES = 8 << 20 };
+enum { PLACES_CHUNK = 512, MOVE_CHUNK = 64, MOVE_BYTES = 8 << 20, WRONG_GUESSES_MAX = 2, GUESSES_MAX = 16 };
 
 struct segment_use {
     uint32_t number;
     uint64_t live, size;
+    uint64_t dead; /* of the rows that were counted */
 };
 
 struct collector {
@@ -39,17 +40,17 @@ static bool live(const struct collector *c, const struct body_hash *hash, const 
 
 /* ---- counting ---- */
 
-static struct segment_use *use_of(struct blob_log *b, uint32_t number)
+static struct segment_use *use_of(struct segment_use *use, size_t n, uint32_t number)
 {
-    size_t from = 0, to = b->use_n;
+    size_t from = 0, to = n;
     while (from < to) {
         size_t mid = from + (to - from) / 2;
-        if (b->use[mid].number < number)
+        if (use[mid].number < number)
             from = mid + 1;
         else
             to = mid;
     }
-    return from < b->use_n && b->use[from].number == number ? &b->use[from] : NULL;
+    return from < n && use[from].number == number ? &use[from] : NULL;
 }
 
 /* Calls each for all rows that LMDB has. A read transaction never lasts longer than a chunk. */
@@ -75,9 +76,9 @@ static void count_one(struct collector *c, const struct body_hash *hash, const s
                       uint32_t number)
 {
     (void)number;
-    struct segment_use *u = use_of(c->b, place->segment);
-    if (u && live(c, hash, place))
-        u->live += record_padded(place->length);
+    struct segment_use *u = use_of(c->b->use, c->b->use_n, place->segment);
+    if (u)
+        *(live(c, hash, place) ? &u->live : &u->dead) += record_padded(place->length);
 }
 
 static int denser_first(const void *a, const void *b)
@@ -98,6 +99,95 @@ static void use_sort(struct blob_log *b)
         qsort(b->use, n, sizeof *b->use, denser_first);
 }
 
+/* ---- counting a large index ----
+ *
+ * Hashes are uniform, so consecutive rows are a random sample of all segments. A segment that looks sparse in a sample is
+ * then counted exactly, from its own records. The samples also add up to a census, which finds whatever they missed once it
+ * has reached the last hash. */
+
+/* Adds the next rows to b->use and to the census. True: they were the last. */
+static bool sample_take(struct collector *c)
+{
+    struct blob_log *b = c->b;
+    struct body_hash *hash = mem_alloc(b->sample_rows * sizeof *hash);
+    struct blob_place *place = mem_alloc(b->sample_rows * sizeof *place);
+    size_t n = index_places(&b->index, b->census ? &b->sampled : NULL, hash, place, b->sample_rows);
+    if (!b->census) {
+        b->census = memcpy(mem_alloc(b->use_n * sizeof *b->use), b->use, b->use_n * sizeof *b->use);
+        b->census_n = b->use_n;
+    }
+    for (size_t i = 0; i < n; i++)
+        count_one(c, &hash[i], &place[i], 0);
+    for (size_t i = 0; i < b->use_n; i++) {
+        struct segment_use *sum = use_of(b->census, b->census_n, b->use[i].number);
+        if (sum)
+            sum->live += b->use[i].live;
+    }
+    if (n)
+        b->sampled = hash[n - 1];
+    mem_free(hash);
+    mem_free(place);
+    return n < b->sample_rows;
+}
+
+/* Sets u->live, as far as it takes to decide. */
+static bool segment_is_sparse(struct collector *c, struct segment_use *u)
+{
+    struct segment *s;
+    struct scan_item item;
+    struct blob_row row;
+    if (segment_hold(&c->b->segments, u->number, &s))
+        return false;
+    struct scan scan = {s->fd, SEGMENT_HEADER_SIZE, u->size, false};
+    enum scan_kind kind;
+    u->live = 0;
+    while (u->live < u->size / 2 && (kind = scan_next(&scan, &item)) != SCAN_END)
+        if (kind == SCAN_WHOLE && index_get(&c->b->index, &item.header.hash, &row) == 0 &&
+            row.place.segment == u->number && row.place.offset == item.offset && live(c, &item.header.hash, &row.place))
+            u->live += item.next - item.offset;
+    segment_release(&c->b->segments, &s);
+    return u->live < u->size / 2;
+}
+
+static int deader_first(const void *a, const void *b)
+{
+    const struct segment_use *x = a, *y = b;
+    int64_t dx = (int64_t)x->dead - (int64_t)x->live, dy = (int64_t)y->dead - (int64_t)y->live;
+    return dx != dy ? (dx > dy ? -1 : 1) : x->number < y->number ? -1 : 1;
+}
+
+/* Leaves in b->use the segments that the sample suggests and an exact count confirms. */
+static void sample_confirm(struct collector *c)
+{
+    struct blob_log *b = c->b;
+    size_t n = 0;
+    unsigned guesses = 0, wrong = 0;
+    qsort(b->use, b->use_n, sizeof *b->use, deader_first);
+    for (size_t i = 0; i < b->use_n && b->use[i].dead > b->use[i].live; i++) {
+        bool sparse = b->use[i].number >= SEGMENT_LONE; /* its only record was in the sample */
+        if (!sparse && guesses++ < GUESSES_MAX && wrong < WRONG_GUESSES_MAX) {
+            sparse = segment_is_sparse(c, &b->use[i]);
+            wrong += !sparse;
+        }
+        if (sparse)
+            b->use[n++] = b->use[i];
+    }
+    b->use_n = n;
+}
+
+static void sample_count(struct collector *c)
+{
+    struct blob_log *b = c->b;
+    if (!sample_take(c)) {
+        sample_confirm(c);
+        return;
+    }
+    mem_free(b->use);
+    b->use = b->census;
+    b->use_n = b->census_n;
+    b->census = NULL;
+}
+
 /* Only segments whose every record is in LMDB: those before the position. */
 static bool count(struct collector *c)
 {
@@ -115,9 +205,12 @@ static bool count(struct collector *c)
             cap = cap ? cap * 2 : 64;
             b->use = mem_realloc(b->use, cap * sizeof *b->use);
         }
-        b->use[b->use_n++] = (struct segment_use){n, 0, size};
+        b->use[b->use_n++] = (struct segment_use){.number = n, .size = size};
     }
-    places_each(c, count_one, 0);
+    if (atomic_load(&b->index.bodies_n) <= b->exact_rows)
+        places_each(c, count_one, 0);
+    else if (b->use_n)
+        sample_count(c);
     use_sort(b);
     return b->use_n > 0 && index_flush(&b->index) == 0;
 }
@@ -273,6 +366,8 @@ uint64_t blob_collect_tiered(struct blob_log *b, int64_t time_ms,
     struct collector c = {b, is_live, arg, time_ms, atomic_load(&b->states), is_cold, time_ms + linger_ms};
     if (atomic_load(&b->failed))
         return 0;
+    if (atomic_load(&b->unreconciled) && blob_missing_count(b))
+        return 0; /* a file that was put back has no rows yet */
     bool counted = false;
     for (;;) {
         uint32_t number = b->use_n ? b->use[--b->use_n].number : 0;

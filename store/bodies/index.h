@@ -46,8 +46,8 @@ struct blob_index {
     pthread_t thread;
 };
 
-/* Opens; the thread starts with index_start, when the segments have been replayed. */
-int index_open(struct blob_index *x, const char *dir, bool no_sync, struct err_detail *e);
+/* Opens; the thread starts with index_start, when the segments have been replayed. partial: as in store/check/pages.h. */
+int index_open(struct blob_index *x, const char *dir, bool no_sync, bool partial, struct err_detail *e);
 /* For index_get alone, while another process may be writing. Call index_close even when it fails. */
 int index_open_read_only(struct blob_index *x, const char *dir, struct err_detail *e);
 void index_start(struct blob_index *x);
@@ -76,7 +76,7 @@ size_t index_places(struct blob_index *x, const struct body_hash *after, struct 
                     struct blob_place *place, size_t max);
 
 /* Is the index in that folder what was written, as blob_check_files. */
-int index_check_files(const char *path, bool live, const struct store_watch *watch, struct err_detail *e);
+int index_check_files(const char *path, bool live, bool partial, const struct store_watch *watch, struct err_detail *e);
 
 /* For the two files of this module. */
 int index_error(int mdb);

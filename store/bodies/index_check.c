@@ -23,12 +23,17 @@ static bool row_seen(void *arg, unsigned reader, int table, struct slice key, st
 {
     struct blob_place place;
     struct blob_state state;
-    (void)arg, (void)reader;
+    struct blob_log *unreconciled = arg;
+    (void)reader;
     if (table == PAGES_TOP)
         return false;
     switch ((enum table)table) {
     case BODIES:
-        return row_place_read(key, value, &place);
+        if (!row_place_read(key, value, &place))
+            return false;
+        if (unreconciled)
+            blob_reconcile_row(unreconciled, key, &place);
+        return true;
     case MISSING:
         return row_missing_read(key, value);
     default:
@@ -44,15 +49,18 @@ static struct pages_check check_of(const struct store_watch *watch)
 int blob_check(struct blob_log *b, const struct store_watch *watch, struct err_detail *e)
 {
     struct pages_check c = check_of(watch);
-    return pages_check_env(b->index.env, &c, e);
+    c.arg = atomic_load(&b->unreconciled) ? b : NULL;
+    int rc = pages_check_env(b->index.env, &c, e);
+    return rc == 0 && c.arg ? blob_reconcile_finish(b, e) : rc;
 }
 
 /* An empty file is one that LMDB had only begun to make. */
-int index_check_files(const char *path, bool live, const struct store_watch *watch, struct err_detail *e)
+int index_check_files(const char *path, bool live, bool partial, const struct store_watch *watch, struct err_detail *e)
 {
     char file[4200];
     struct stat st;
     struct pages_check c = check_of(watch);
+    c.partial = partial;
     snprintf(file, sizeof file, "%s/data.mdb", path);
     if (stat(file, &st) || st.st_size == 0)
         return 0;
@@ -63,5 +71,5 @@ int blob_check_files(const char *dir, bool live, const struct store_watch *watch
 {
     char path[4096];
     snprintf(path, sizeof path, "%s/local", dir);
-    return index_check_files(path, live, watch, e);
+    return index_check_files(path, live, false, watch, e);
 }

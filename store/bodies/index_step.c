@@ -2,6 +2,7 @@
 #include "store/bodies/index.h"
 #include "store/bodies/row.h"
 #include "store/tables/env.h"
+#include "store/tables/paging.h"
 
 #include "base/buf.h"
 #include "base/clock.h"
@@ -87,7 +88,7 @@ static int env_open(struct blob_index *x, const char *dir, unsigned flags)
     if (rc == 0)
         rc = mdb_env_set_maxreaders(x->env, READERS_MAX);
     if (rc == 0)
-        rc = mdb_env_open(x->env, dir, MDB_NOTLS | flags, 0600);
+        rc = mdb_env_open(x->env, dir, MDB_NOTLS | paging_flags(dir) | flags, 0600);
     return rc;
 }
 
@@ -105,10 +106,10 @@ static int set_aside(const char *dir, const char *why, struct err_detail *e)
 }
 
 /* Nobody has it open yet. */
-static int damage_clear(const char *dir, struct err_detail *e)
+static int damage_clear(const char *dir, bool partial, struct err_detail *e)
 {
     struct err_detail found = {""};
-    int rc = index_check_files(dir, false, NULL, &found);
+    int rc = index_check_files(dir, false, partial, NULL, &found);
     if (rc == ERR_CORRUPT)
         return set_aside(dir, found.text, e);
     return rc ? err_set(e, rc, "%s: %s", dir, found.text) : 0;
@@ -139,10 +140,10 @@ int index_open_read_only(struct blob_index *x, const char *dir, struct err_detai
     return rc ? err_set(e, ERR_IO, "cannot open the index in %s: %s", dir, mdb_strerror(rc)) : 0;
 }
 
-int index_open(struct blob_index *x, const char *dir, bool no_sync, struct err_detail *e)
+int index_open(struct blob_index *x, const char *dir, bool no_sync, bool partial, struct err_detail *e)
 {
     locks_init(x);
-    int rc = damage_clear(dir, e);
+    int rc = damage_clear(dir, partial, e);
     if (rc)
         return rc;
     rc = env_open(x, dir, no_sync ? MDB_NOSYNC : 0);

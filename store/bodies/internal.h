@@ -48,12 +48,22 @@ struct blob_log {
     /* The collector's own. */
     struct segment_use *use; /* by number, as last counted */
     size_t use_n;
+    size_t exact_rows, sample_rows; /* an index of more than exact_rows is counted in samples */
+    struct segment_use *census;     /* by number: the sums of all samples since the first hash */
+    size_t census_n;
+    struct body_hash sampled; /* the last hash of the last sample, while there is a census */
+
+    _Atomic(struct segment_files *) unreconciled; /* the files at the opening, until blob_check has compared them */
 };
 
 /* recover.c: replays the segments behind the index's position, cuts a torn tail off. */
 int blob_recover(struct blob_log *b, struct err_detail *e);
 /* reconcile.c: marks bodies in missing or truncated files as missing. Before blob_recover. */
-int blob_reconcile(struct blob_log *b, struct err_detail *e);
+int blob_reconcile(struct blob_log *b, bool may_defer, struct err_detail *e);
+/* While it is deferred: every row of a snapshot of the index, then the end. One thread. */
+void blob_reconcile_row(struct blob_log *b, struct slice key, const struct blob_place *place);
+int blob_reconcile_finish(struct blob_log *b, struct err_detail *e);
+void blob_reconcile_free(struct blob_log *b);
 /* verify.c: as blob_verify, but it changes nothing. dir_fd: of the segments. *row_r: the row that the result is about. */
 int blob_row_verify(struct blob_index *x, int dir_fd, const struct body_hash *hash, struct blob_row *row_r);
 /* collect.c: queues the moves and waits for them. */

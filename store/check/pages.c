@@ -2,6 +2,7 @@
 #include "store/check/pages_internal.h"
 
 #include "base/mem.h"
+#include "store/tables/paging.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -50,6 +51,8 @@ int page_take(struct walk *w, uint64_t page)
         return damage(w, page, "used twice");
     uint64_t done = atomic_fetch_add_explicit(&w->seen->pages, 1, memory_order_relaxed) + 1;
     const struct store_watch *watch = w->c->watch;
+    if (w->c->partial && done > STEP_PAGES)
+        return ERR_CANCELED;
     if (watch && w->reader == 0 && done - w->stepped >= STEP_PAGES) {
         w->stepped = done;
         if (!watch->step(watch->arg, done, w->last + 1))
@@ -133,7 +136,7 @@ static void read_ahead(const struct walk *w)
 {
     long pages = sysconf(_SC_PHYS_PAGES), size = sysconf(_SC_PAGESIZE);
     off_t end = (off_t)(w->file_pages * w->page_size);
-    if (w->c->live || pages <= 0 || size <= 0 || end > (off_t)pages * size / 2)
+    if (w->c->live || w->c->partial || w->uncached || pages <= 0 || size <= 0 || end > (off_t)pages * size / 2)
         return;
     for (off_t at = 0; at < end; at += AHEAD_BYTES) /* Linux takes no more than that at a time */
         (void)posix_fadvise(w->fd, at, AHEAD_BYTES, POSIX_FADV_WILLNEED);
@@ -172,6 +175,9 @@ int pages_check(int fd, const struct pages_check *c, struct err_detail *e)
     w.txn = m.txn;
     if (m.last < 1 || m.last > 2 * w.file_pages + unwritten_max)
         return damage(&w, m.txn % 2, "page count exceeds the size of the file");
+    w.uncached = !c->partial && paging_exceeds_memory((uint64_t)st.st_size);
+    if (w.uncached)
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
     read_ahead(&w);
     seen.bits = mem_zalloc(w.last / 8 + 1);
     w.crew = crew_open(&w, c->readers ? c->readers - 1 : 0);
@@ -179,5 +185,5 @@ int pages_check(int fd, const struct pages_check *c, struct err_detail *e)
     crew_close(&w.crew);
     walk_close(&w);
     mem_free((void *)seen.bits);
-    return rc;
+    return c->partial && rc == ERR_CANCELED ? 0 : rc;
 }

@@ -32,6 +32,7 @@ struct pages_check {
      * transaction of that number (mdb_txn_id), so that the pages of its snapshot stay. */
     bool live;
     uint64_t txn;
+    bool partial; /* only the meta pages, and the first thousand pages of the trees */
 };
 
 /* 0; ERR_CORRUPT with what and where in e; ERR_CANCELED; ERR_STALE (live: the snapshot's meta page was written over

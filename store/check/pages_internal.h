@@ -58,6 +58,7 @@ struct walk {
     struct pages_seen *seen;
     struct crew *crew; /* NULL: nobody takes subtrees off this one */
     uint64_t stepped;
+    bool uncached;              /* the file does not fit in memory */
     uint8_t *level[LEVELS_MAX]; /* a page for each level of the walk */
     unsigned levels;            /* in use */
     struct buf value;           /* of an overflow record */
@@ -72,6 +73,13 @@ void db_read(const uint8_t *p, struct db *db_r);
 int tree_walk(struct walk *w, enum tree_kind kind, int table, const struct db *db);
 int page_walk(struct walk *w, struct tree *t, uint64_t number, unsigned depth, struct bounds b);
 void walk_close(struct walk *w);
+
+/* ---- pages_cache.c: both do nothing unless the walk is uncached ---- */
+
+/* Starts to read pages, unless the first is cached, and adds them to the loan. */
+void cache_borrow(struct walk *w, struct buf *loan, uint64_t first, uint64_t count);
+/* Evicts the loan's pages, and frees it. */
+void cache_return(const struct walk *w, struct buf *loan);
 
 /* ---- pages_crew.c: other threads, which read subtrees ---- */
 

@@ -62,7 +62,7 @@ int pages_check_folder(const char *path, bool live, struct pages_check *c, struc
     int fd = open(file, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return err_set(e, errno == ENOENT ? ERR_CORRUPT : err_from_errno(errno), "%s: %s", file, strerror(errno));
-    c->readers = readers_of(fd);
+    c->readers = c->partial ? 1 : readers_of(fd);
     int rc = pages_check(fd, c, e);
     close(fd);
     return rc;

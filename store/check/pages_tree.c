@@ -142,7 +142,11 @@ static int record_check(struct walk *w, struct tree *t, uint64_t page, const str
     t->counted.entries++;
     if (n->flags != 0 && !overflow && !tree)
         return damage(w, page, "invalid B-tree node type");
+    struct buf loan = {0};
+    if (overflow)
+        cache_borrow(w, &loan, u64_at(n->data), (PAGE_HEADER - 1 + (uint64_t)n->n) / w->page_size + 1);
     int rc = overflow ? overflow_read(w, t, n, &value) : 0;
+    cache_return(w, &loan);
     if (rc)
         return rc;
     if (t->kind == TREE_FREE)
@@ -194,7 +198,10 @@ static int branch_walk(struct walk *w, struct tree *t, const uint8_t *p, uint64_
     /* While LMDB rearranges its list of free pages, a branch of that may have a single child. */
     int rc = n >= (t->kind == TREE_FREE ? 1 : 2) ? 0 : damage(w, number, "branch page with too few children");
     struct node node, next = {.n = 0};
+    struct buf loan = {0};
     t->counted.branches++;
+    for (unsigned i = 0; w->uncached && depth + 1 == t->db->depth && i < n; i++)
+        cache_borrow(w, &loan, node_read(p, i).child, 1);
     if (rc == 0)
         next = node_read(p, 0);
     for (unsigned i = 0; i < n && rc == 0; i++) {
@@ -210,6 +217,7 @@ static int branch_walk(struct walk *w, struct tree *t, const uint8_t *p, uint64_
         if (rc == 0)
             rc = child_walk(w, t, node.child, depth + 1, inner);
     }
+    cache_return(w, &loan);
     return rc;
 }
 

@@ -2,7 +2,9 @@
  * commands were applied; a file whose pages are in order (store/check/pages.h) and whose records add up to that digest holds
  * what was applied, and nothing else. What the records mean is store_scrub's. */
 #include "store/check/pages.h"
+#include "store/large.h"
 #include "store/tables/checkpoint.h"
+#include "store/tables/paging.h"
 
 struct whole {
     struct part {
@@ -41,36 +43,53 @@ static struct pages_check check_of(struct whole *w, const struct store_watch *wa
     return (struct pages_check){.arg = w, .table = tree_of, .record = record_seen, .watch = watch};
 }
 
-static int digest_check(struct whole *w, int rc, struct err_detail *e)
+static int digest_check(struct whole *w, bool partial, int rc, struct err_detail *e)
 {
     struct sum128 digest = {0, 0};
     for (unsigned i = 0; i < PAGES_READERS_MAX; i++) {
         sum128_add(&digest, w->parts[i].digest);
         buf_close(&w->parts[i].scratch);
     }
-    if (rc == 0 && !sum128_eq(digest, w->position.digest))
+    if (rc == 0 && !partial && !sum128_eq(digest, w->position.digest))
         rc = err_set(e, ERR_CORRUPT, "the records do not match their stored digest");
     return rc;
 }
 
-static int folder_check(const char *path, bool live, const struct store_watch *watch, struct err_detail *e)
+static int folder_check(const char *path, bool live, bool partial, const struct store_watch *watch,
+                        struct err_detail *e)
 {
     struct whole w = {0};
     struct pages_check c = check_of(&w, watch);
-    return digest_check(&w, pages_check_folder(path, live, &c, e), e);
+    c.partial = partial;
+    return digest_check(&w, partial, pages_check_folder(path, live, &c, e), e);
 }
 
-int store_check_files(const char *dir, bool live, const struct store_watch *watch, struct err_detail *e)
+static int files_check(const char *dir, bool live, uint64_t check_max, const struct store_watch *watch,
+                       bool *deferred_r, struct err_detail *e)
 {
+    *deferred_r = false;
     int rc = live ? 0 : store_files_recover(dir, e);
     if (rc || !store_files_has(dir, "state"))
         return rc;
     char *path = store_files_path(dir, "state");
+    *deferred_r = paging_file_bytes(path) > check_max;
     rc = live ? 0 : checkpoint_restore(path, e);
     if (rc == 0)
-        rc = folder_check(path, live, watch, e);
+        rc = folder_check(path, live, *deferred_r, watch, e);
     mem_free(path);
     return rc;
+}
+
+int store_check_files(const char *dir, bool live, const struct store_watch *watch, struct err_detail *e)
+{
+    bool deferred;
+    return files_check(dir, live, UINT64_MAX, watch, &deferred, e);
+}
+
+int store_check_files_bounded(const char *dir, uint64_t check_max, const struct store_watch *watch, bool *deferred_r,
+                              struct err_detail *e)
+{
+    return files_check(dir, false, check_max, watch, deferred_r, e);
 }
 
 int store_check(struct store *s, const struct store_watch *watch, struct err_detail *e)
@@ -83,5 +102,5 @@ int store_check(struct store *s, const struct store_watch *watch, struct err_det
         return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
     rc = pages_check_env(v->env->env, &c, e);
     store_view_close(&v);
-    return digest_check(&w, rc, e);
+    return digest_check(&w, false, rc, e);
 }

@@ -254,16 +254,104 @@ static void property(void **state)
     mem_free(r);
 }
 
+static void sampled_open(struct blob_bench *t, size_t rows)
+{
+    blob_bench_open(t);
+    t->log->exact_rows = 0;
+    t->log->sample_rows = rows;
+    assert_int_equal(blob_bench_append(t, 0, BODIES), 0);
+    blob_bench_now += 5000;
+}
+
+static unsigned lookups;
+
+static bool is_live_counted(void *arg, const struct body_hash *hash)
+{
+    lookups++;
+    return is_live(arg, hash);
+}
+
+static void a_sample_bounds_the_lookups(void **state)
+{
+    struct blob_bench *t = *state;
+    struct refs *r = refs_new(1);
+    sampled_open(t, 16);
+    for (unsigned pass = 0; pass < 2 * BODIES / 16; pass++) {
+        lookups = 0;
+        assert_int_equal(blob_collect(t->log, blob_bench_now, is_live_counted, r), 0);
+        assert_true(lookups <= 16);
+    }
+    mem_free(r);
+}
+
+static void the_first_sample_finds_a_sparse_segment(void **state)
+{
+    struct blob_bench *t = *state;
+    struct refs *r = refs_new(7);
+    sampled_open(t, BODIES / 4);
+    assert_true(blob_collect(t->log, blob_bench_now, is_live, r) > 0);
+    assert_non_null(t->log->census);
+    for (unsigned i = 0; i < BODIES; i += 7)
+        assert_int_equal(blob_bench_check(t, i), 0);
+    mem_free(r);
+}
+
+/* With one row a sample, every dead body makes its segment look empty. */
+static void samples_free_what_an_exact_count_frees(void **state)
+{
+    struct blob_bench *t = *state;
+    struct refs *r = refs_new(1);
+    sampled_open(t, 1);
+    unsigned smallest = 0;
+    for (unsigned i = 0; i < BODIES; i++) {
+        struct blob_place place = blob_bench_place(t, i);
+        r->live[i] = place.segment != 2;
+        if (place.segment == 1 && place.length < blob_bench_place(t, smallest).length)
+            smallest = i;
+    }
+    r->live[smallest] = false;
+    for (unsigned pass = 0; pass <= BODIES; pass++)
+        collect_all(t, r);
+    assert_int_equal(segments_next(&t->log->segments, 1), 1);
+    assert_int_equal(segments_next(&t->log->segments, 2), 3);
+    t->log->exact_rows = BODIES;
+    assert_int_equal(collect_all(t, r), 0);
+    mem_free(r);
+}
+
+/* Bodies that are stored again leave segments to which no row points, so that no sample sees them. */
+static void the_census_finds_segments_without_rows(void **state)
+{
+    struct blob_bench *t = *state;
+    struct refs *r = refs_new(1);
+    sampled_open(t, BODIES / 4);
+    assert_int_equal(blob_bench_append(t, 0, BODIES), 0);
+    for (unsigned pass = 0; pass < 4; pass++)
+        assert_int_equal(collect_all(t, r), 0);
+    assert_true(collect_all(t, r) > 0);
+    for (unsigned i = 0; i < BODIES; i++)
+        assert_int_equal(blob_bench_check(t, i), 0);
+    mem_free(r);
+}
+
 #define ON_BENCH(f) cmocka_unit_test_setup_teardown(f, blob_bench_setup, blob_bench_teardown)
 
 int main(void)
 {
     log_set_level(LOG_ERROR + 1);
     const struct CMUnitTest tests[] = {
-        ON_BENCH(keeps_live_and_awaited),       ON_BENCH(dense_segments_stay),
-        ON_BENCH(moving_keeps_for_no_longer),   ON_BENCH(kept_for_longer_over_a_crash),
-        ON_BENCH(nothing_freed_by_an_old_look), ON_BENCH(damaged_live_bodies_become_missing),
-        ON_BENCH(collects_below_the_reserve),   ON_BENCH(property),
+        ON_BENCH(keeps_live_and_awaited),
+        ON_BENCH(dense_segments_stay),
+        ON_BENCH(moving_keeps_for_no_longer),
+        ON_BENCH(kept_for_longer_over_a_crash),
+        ON_BENCH(nothing_freed_by_an_old_look),
+        ON_BENCH(damaged_live_bodies_become_missing),
+        ON_BENCH(collects_below_the_reserve),
+        ON_BENCH(property),
+        ON_BENCH(a_sample_bounds_the_lookups),
+        ON_BENCH(the_first_sample_finds_a_sparse_segment),
+        ON_BENCH(samples_free_what_an_exact_count_frees),
+        ON_BENCH(the_census_finds_segments_without_rows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,76 @@
+"""A node whose store counts as large starts before the full integrity check, and still repairs what that check finds."""
+import os
+import re
+import signal
+import subprocess
+
+from scenarios.flip_state import data_file, flip, heals
+from support.cluster import check, wait_for
+from support.ledger import Ledger
+from support.load import Load
+
+DEFERRED, FULL, PASSED = "integrity check deferred", "full integrity check before the start", "read for damage: none"
+
+
+def is_suspect(node):
+    return os.path.exists(os.path.join(node.data, "suspect"))
+
+
+def starts(node, expected, why):
+    since = len(node.log_text())
+    node.start()
+    said = [event for event in (DEFERRED, FULL) if event in node.log_text()[since:]]
+    check(said == [expected], f"after {why}, {node.name} logs {said}")
+    check(not is_suspect(node), "the marker outlives the full check")
+    if expected == DEFERRED:
+        wait_for(lambda: PASSED in node.log_text()[since:], 60, "the deferred check does not run")
+    return since
+
+
+def only_a_crash_makes_the_start_slow(node):
+    node.stop()
+    starts(node, DEFERRED, "a clean stop")
+    node.kill()
+    starts(node, DEFERRED, "SIGKILL")
+    node.signal(signal.SIGTERM)
+    wait_for(lambda: not node.pid(), 60, "the node does not stop")
+    # Without a sanitizer's own handler, whose report would count as a failure of the scenario.
+    env = dict(os.environ, ASAN_OPTIONS="handle_sigbus=0")
+    with subprocess.Popen([os.path.join(node.cluster.build, "maild"), "--config", node.conf], env=env, stderr=subprocess.DEVNULL) as p:
+        try:
+            wait_for(node.ready, 60, "the node does not serve")
+        finally:
+            p.send_signal(signal.SIGBUS)
+    check(p.returncode == -signal.SIGBUS, f"SIGBUS ends the node with {p.returncode}")
+    starts(node, FULL, "a crash")
+
+
+def corruption_is_repaired(t, cluster, node):
+    """Only the digest shows this corruption, and the bounded check does not compute it."""
+    node.stop()
+    path = data_file(node, "state")
+    with open(path, "rb") as f:
+        places = [m.start() + 2 for m in re.finditer(rb"@ledger>", f.read())]
+    check(places, f"nothing to corrupt in {path}")
+    flip(path, places)
+    r = subprocess.run([os.path.join(cluster.build, "maild"), "--config", node.conf], text=True, stderr=subprocess.PIPE, timeout=120)
+    check(r.returncode == 70 and DEFERRED in r.stderr and "the metadata store is corrupt" in r.stderr, f"exit {r.returncode}: {r.stderr}")
+    check(is_suspect(node), "corruption leaves no marker")
+    heals(t, cluster, node, ["state"], starts(node, FULL, "corruption"), "corruption found in the background")
+
+
+def run(t):
+    cluster = t.cluster(settings=["store.start_check_mb=0", "store.check_interval_s=0"])
+    cluster.add_users(2)
+    ledger = Ledger()
+    with Load(cluster, ledger, smtp=2, append=1, pause=0.01) as load:
+        wait_for(lambda: len(ledger.acked) >= 50, 60, "no mail is accepted")
+        load.end()
+        load.check()
+    cluster.verify()
+    node = cluster.follower()
+    only_a_crash_makes_the_start_slow(node)
+    cluster.wait_well()
+    corruption_is_repaired(t, cluster, node)
+    cluster.verify()
+    ledger.check_all(cluster.nodes, t.say)
