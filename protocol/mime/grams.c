@@ -110,11 +110,23 @@ bool grams_scan_next(struct grams_scan *g, size_t octets)
     return more;
 }
 
+/* On baseline x86-64, __builtin_popcountll is a library call. This form is inlined and vectorized. */
+static uint64_t popcount(uint64_t word)
+{
+    word -= word >> 1 & 0x5555555555555555U;
+    word = (word & 0x3333333333333333U) + (word >> 2 & 0x3333333333333333U);
+    word = (word + (word >> 4)) & 0x0f0f0f0f0f0f0f0fU;
+    word += word >> 8;
+    word += word >> 16;
+    return (word + (word >> 32)) & 0x7f;
+}
+
 static uint32_t units_of(const struct text_grams *g)
 {
-    uint32_t n = 0;
+    uint64_t total = 0;
     for (size_t i = 0; i < GRAM_SPACE / 64; i++)
-        n += (uint32_t)__builtin_popcountll(g->bits[i]);
+        total += popcount(g->bits[i]);
+    uint32_t n = (uint32_t)total;
     uint32_t units = (n * BITS_A_GRAM + 63) / 64;
     return units < UNITS_MAX ? units : UNITS_MAX;
 }
@@ -124,15 +136,32 @@ static uint32_t place_of(uint32_t gram, uint32_t units)
     return (uint32_t)((uint64_t)gram * units * 64 / GRAM_SPACE);
 }
 
+/* Each pass takes one bit from every word that still has one. A loop over the bits of one word would end at a random point,
+ * with a mispredicted branch for most words. */
 static void bits_write(const struct text_grams *g, uint32_t units, struct buf *out)
 {
+    uint64_t words[GRAM_SPACE / 64];
+    uint16_t index[GRAM_SPACE / 64];
+    size_t n = 0;
+    for (size_t i = 0; i < GRAM_SPACE / 64; i++) {
+        words[n] = g->bits[i];
+        index[n] = (uint16_t)i;
+        n += g->bits[i] != 0;
+    }
     uint8_t *bits = buf_reserve(out, units * 8);
     memset(bits, 0, units * 8);
-    for (uint32_t i = 0; i < GRAM_SPACE / 64; i++)
-        for (uint64_t left = g->bits[i]; left; left &= left - 1) {
-            uint32_t place = place_of(i * 64 + (uint32_t)__builtin_ctzll(left), units);
+    while (n > 0) {
+        size_t kept = 0;
+        for (size_t i = 0; i < n; i++) {
+            uint64_t rest = words[i] & (words[i] - 1);
+            uint32_t place = place_of(index[i] * 64U + (uint32_t)__builtin_ctzll(words[i]), units);
             bits[place / 8] |= (uint8_t)(1 << place % 8);
+            words[kept] = rest;
+            index[kept] = index[i];
+            kept += rest != 0;
         }
+        n = kept;
+    }
     buf_commit(out, units * 8);
 }
 
