@@ -167,7 +167,6 @@ static int run_node(struct config *c)
      * them anew was a quarter of a large message's processor time. */
     mallopt(M_MMAP_THRESHOLD, 4 << 20);
     mallopt(M_TRIM_THRESHOLD, 32 << 20);
-    mallopt(M_TOP_PAD, 1 << 20);
     mallopt(M_ARENA_MAX, (int)uv_available_parallelism() + 1); /* each keeps what it once needed */
     signal(SIGPIPE, SIG_IGN);
     log_set_level(c->log_level);
