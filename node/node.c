@@ -315,7 +315,7 @@ static int become_member(void *node, struct err_detail *e)
     };
     int r = replication_start(&rc, n->services.store, n->services.blobs, &n->services.replication, e);
     if (r == 0 && replication_is_member(c->data)) {
-        tiering_start(&n->services, memory_share(n, COLD_CACHE));
+        tiering_start(&n->services, memory_share(n, COLD_CACHE), n->config->disk_reserve);
         n->refresher = refresher_start(&n->services);
         n->domain_meter = domain_meter_start(&n->services);
         directory_sync_start(n->directory_sync);

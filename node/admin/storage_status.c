@@ -100,11 +100,12 @@ static void policy_explain(struct storage_command *c, struct store_view *v, cons
     else if (local_mb)
         storage_command_note(c,
                              "Mail moves to the bucket after %llu days, beyond %llu MiB, or when a disk is three "
-                             "quarters full.",
+                             "quarters full or near its reserve.",
                              days, local_mb);
     else
-        storage_command_note(c, "Mail moves to the bucket after %llu days, or when a disk is three quarters full.",
-                             days);
+        storage_command_note(
+            c, "Mail moves to the bucket after %llu days, or when a disk is three quarters full or near its reserve.",
+            days);
 }
 
 static void packs_explain(struct storage_command *c, struct store_view *v, const struct census *census)

@@ -21,14 +21,16 @@ enum {
     RETRY_MS = 3000,
     DISKS_EVERY_MS = 2000,
     DISKS_WAIT_MS = 500,
-    FREE_SHARE = 4,   /* mail moves to the bucket until this share of each disk is free */
-    RECALL_SHARE = 8, /* and comes back only while this share is free */
+    FREE_SHARE = 4,          /* mail moves to the bucket until this share of each disk is free */
+    RECALL_SHARE = 8,        /* and comes back only while this share is free */
+    BLOB_RESERVE = 64 << 20, /* the default of blob_options.reserve_bytes */
 };
 
 struct tiering {
     struct services *services;
     struct cold_reads *reads;
     struct rounds rounds;
+    uint64_t free_min; /* bytes to keep free on a disk of any size */
 
     /* the thread's own */
     struct waiter waiter;
@@ -104,6 +106,11 @@ static void members_came(struct task *task)
     container_of(task, struct tiering, members.task)->waiter.away--;
 }
 
+static uint64_t free_wanted(const struct tiering *t, const struct member_status *m, unsigned share)
+{
+    return m->load.disk_size / share > t->free_min ? m->load.disk_size / share : t->free_min;
+}
+
 /* The limit is fixed until the next look, so that space which the nodes have not freed yet is not asked for twice. */
 static void disks_look(struct tiering *t, uint64_t hot)
 {
@@ -117,12 +124,12 @@ static void disks_look(struct tiering *t, uint64_t hot)
     t->disks_have_room = t->members.status == 0;
     for (unsigned i = 0; t->members.status == 0 && i < t->members.n; i++) {
         const struct member_status *m = &t->members.members[i];
-        uint64_t wanted = m->load.disk_size / FREE_SHARE;
+        uint64_t wanted = free_wanted(t, m, FREE_SHARE);
         if (!m->reachable || m->load.disk_size == 0)
             continue;
         if (m->load.disk_free < wanted && wanted - m->load.disk_free > lacking)
             lacking = wanted - m->load.disk_free;
-        if (m->load.disk_free < m->load.disk_size / RECALL_SHARE || strcmp(m->state, "disk-full") == 0)
+        if (m->load.disk_free < free_wanted(t, m, RECALL_SHARE) || strcmp(m->state, "disk-full") == 0)
             t->disks_have_room = false;
     }
     t->disks_hot_bytes = lacking == 0 ? UINT64_MAX : hot > lacking ? hot - lacking : 0;
@@ -243,12 +250,14 @@ static void rounds_run(void *arg)
         continue;
 }
 
-void tiering_start(struct services *s, size_t cache_bytes)
+void tiering_start(struct services *s, size_t cache_bytes, uint64_t disk_reserve)
 {
     struct tiering *t = mem_zalloc(sizeof *t);
     s->storage = storage_new(s);
     t->services = s;
     t->reads = cold_reads_new(s->store, storage_access(s->storage), cache_bytes);
+    /* The search index stops growing at twice the reserve, and mail keeps arriving while a pack is uploaded. */
+    t->free_min = (2 * disk_reserve > BLOB_RESERVE ? 2 * disk_reserve : BLOB_RESERVE) + PACK_MAX;
     t->disks_hot_bytes = UINT64_MAX;
     t->rounds = (struct rounds){.name = "tiering", .rest_s = 1, .work = rounds_run, .arg = t};
     waiter_init(&t->waiter);

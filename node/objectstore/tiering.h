@@ -6,8 +6,9 @@
 #include "node/runtime/services.h"
 #include "store/cold.h"
 
-/* Main thread. Sets services.storage, .tiering and .cold. cache_bytes: for what was read from the bucket. */
-void tiering_start(struct services *s, size_t cache_bytes);
+/* Main thread. Sets services.storage, .tiering and .cold. cache_bytes: for what was read from the bucket.
+ * disk_reserve: the free bytes below which this node refuses mail; the other nodes are assumed to have the same. */
+void tiering_start(struct services *s, size_t cache_bytes, uint64_t disk_reserve);
 /* Main thread. Fails the requests to the bucket, and ends the engine's thread. Cold reads fail from then on. */
 void tiering_stop(struct services *s);
 /* Main thread, when nothing reads cold bodies any more. */
