@@ -71,6 +71,8 @@ void store_lingering_each(struct store_view *v, const struct body_hash *after,
 
 /* Must this node's blob log have the body? False if it is unreferenced or cold. */
 bool store_body_is_hot(struct store_view *v, const struct body_hash *hash);
+/* Is it cold or lingering? */
+bool store_body_is_in_bucket(struct store_view *v, const struct body_hash *hash);
 
 /* For a restore, on the only replica and outside a batch: forgets the packs for which `lost` returns true. Their bodies are
  * hot afterwards, so the caller must put them into the blob log. With `detach`, tiering is also turned off and the

@@ -13,7 +13,7 @@
 #include "replication/bodies/internal.h"
 
 enum get_state { GET_RESTING, GET_ASKING, GET_DECODING, GET_APPENDING };
-enum { BODY_GET_HEAD = BODY_HASH_SIZE + 8 };
+enum { BODY_GET_HEAD = BODY_HASH_SIZE + 8 + 1 };
 
 struct get {
     struct task task;
@@ -311,6 +311,7 @@ static bool piece_ask(struct get *g, struct peer *p)
     uint8_t head[BODY_GET_HEAD];
     memcpy(head, g->hash.b, BODY_HASH_SIZE);
     put_le64(head + BODY_HASH_SIZE, g->draft ? blob_draft_size(g->draft) : g->from);
+    head[BODY_HASH_SIZE + 8] = list_empty(&g->waiters); /* hot only */
     struct link *l = p ? peer_link(p) : NULL;
     if (!l ||
         link_request(l, LINK_BODY_GET, slice_make(head, sizeof head), (struct slice){0}, BULK_GET_MS, answered, g))

@@ -1,6 +1,8 @@
 /* What peers ask of us: over the links that they dialled or, if those do not come through, over ours. */
 #include "replication/bodies/internal.h"
 
+#include "store/tiering.h"
+
 enum { VERIFY_HERE_MAX = 128 * 1024 }; /* octets that take no longer to hash than another thread takes to wake */
 
 struct receive {
@@ -21,6 +23,7 @@ struct read_job {
     uint64_t from;
     struct bytes *record; /* or a piece */
     bool piece;
+    bool hot_only; /* a background fetch */
     int status;
 };
 
@@ -134,14 +137,29 @@ static void read_done(struct task *t)
     read_job_free(j);
 }
 
-/* A reader's thread. */
+static bool is_in_bucket(struct bulk *b, const struct body_hash *hash)
+{
+    struct store_view *v;
+    if (store_view_open(b->c.store, &v) != 0)
+        return false;
+    bool in_bucket = store_body_is_in_bucket(v, hash);
+    store_view_close(&v);
+    return in_bucket;
+}
+
+/* A reader's thread. A peer that is replaying the log misses bodies that have gone cold since. ERR_STALE keeps it from
+ * copying them, and from counting them as lost; it asks again until its own state has caught up. */
 static void read_run(struct task *t)
 {
     struct read_job *j = container_of(t, struct read_job, task);
     struct bulk *b = j->c->b;
     j->piece = j->from > 0 || blob_length(b->c.blobs, &j->hash) > BULK_GET_WHOLE_MAX;
-    j->status = j->piece ? blob_piece_read(b->c.blobs, &j->hash, j->from, &j->record)
-                         : blob_record_read(b->c.blobs, &j->hash, &j->record);
+    if (j->hot_only && is_in_bucket(b, &j->hash))
+        j->status = ERR_STALE;
+    else if (j->piece)
+        j->status = blob_piece_read(b->c.blobs, &j->hash, j->from, &j->record);
+    else
+        j->status = blob_record_read(b->c.blobs, &j->hash, &j->record);
     t->run = read_done;
     bulk_home(b, t);
 }
@@ -175,6 +193,7 @@ static void body_get(struct conn *c, uint64_t request, struct slice payload)
     j->request = request;
     memcpy(j->hash.b, hash.p, BODY_HASH_SIZE);
     j->from = from;
+    j->hot_only = r.in.n > 0 && read_u8(&r);
     c->refs++;
     c->reads_queued++;
     list_append(&c->reads, &j->item);

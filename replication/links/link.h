@@ -48,7 +48,8 @@ enum link_frame_type {
         15, /* control: the keys of secrets, as text -> LINK_ANSWER {u8 they are on disk, its own} (core/keys.c) */
     LINK_RIVAL = 16,    /* control: {u64 incarnation} -> LINK_ANSWER {u8 the receiver insists} (core/duplicate.c) */
     LINK_BODY_PUT = 20, /* bulk: a blob record -> LINK_ANSWER {i32 status} after it is durable */
-    /* bulk: {hash, u64 from} -> LINK_ANSWER {i32 status, u8 0, record}; {i32 0, u8 1, a piece} of a large one */
+    /* bulk: {hash, u64 from, u8 hot only (may be absent)} -> LINK_ANSWER {i32 status, u8 0, record}; {i32 0, u8 1, a piece} of a
+     * large one. With hot only, the status of a body that is in the bucket is ERR_STALE */
     LINK_BODY_GET = 21,
     LINK_STATE_GET = 22, /* bulk: {u64 min index} -> LINK_STATE_PART* (same number), the last one says so */
     LINK_STATE_PART = 23,

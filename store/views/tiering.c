@@ -74,6 +74,15 @@ bool store_body_is_hot(struct store_view *v, const struct body_hash *hash)
     return store_content_get(v, hash, &c) == 0 && !c.pack;
 }
 
+bool store_body_is_in_bucket(struct store_view *v, const struct body_hash *hash)
+{
+    struct store_content c;
+    struct slice value;
+    if (store_content_get(v, hash, &c) == 0)
+        return c.pack != 0;
+    return view_get(v, TABLE_LINGER, key_hash(hash), &value);
+}
+
 void view_content_locate(struct store_view *v, struct store_content *c)
 {
     struct key k;

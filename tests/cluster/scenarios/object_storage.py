@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import ctypes
 import os
+import re
 import shutil
 import subprocess
 import time
@@ -18,6 +19,8 @@ from support.s3_mail import KB, MB, Mail
 
 CLONE_NEWNS = 0x20000
 HOUR = 3600
+INLINE_MAX = 36 * KB  # no larger message compresses to RIDES_RECORD_MAX
+NOTICES_MAX = 16  # messages that the cluster may have written itself
 PACKS = "/packs/"
 USERS, SURVIVORS = 8, 3
 FAILING = ("down", "503", "500", "truncate", "flip", "redirect", "hang")
@@ -79,7 +82,8 @@ def expunge_all(node, user):
 class Scenario:
     def __init__(self, t):
         self.t = t
-        self.disk_mb = 384 if t.quick else 1024  # a quarter of it must exceed the blob log's reserve of 64 MB
+        self.disk_mb = 384 if t.quick else 1024
+        self.reserve_mb = 64 if t.quick else 256  # a free quarter of the disk leaves little or no headroom
         self.total = (t.args.mail_mb or (448 if t.quick else 10240)) * MB
         self.patience = 180 + self.total // (5 * MB)
         self.server = s3.start(t)
@@ -87,7 +91,7 @@ class Scenario:
         self.proxy = self.bucket.proxy
         self.clock = Clock(t.dir, t.preset)
         self.cluster = t.cluster(prepare=small_disks(t, self.disk_mb), env=self.clock.env,
-                                 settings=[f"store.disk_reserve_mb={self.disk_mb // 8}"])
+                                 settings=[f"store.disk_reserve_mb={self.reserve_mb}"])
         self.nodes = self.cluster.nodes[:]
         *self.users, self.early, self.late = self.cluster.add_users(USERS + 2)
         self.mail, self.probes = Mail(), []
@@ -156,7 +160,7 @@ class Scenario:
                     pass
                 self.t.say(f"{self.mail.bytes // MB} MB: the leader and the bucket were killed during uploads, and an upload was dropped")
         self.cluster.wait_well(self.patience)
-        status = self.wait_status(lambda s: s["hot_bytes"] < self.disk_mb * MB * 3 // 4, "too much mail stays hot")
+        status = self.wait_status(lambda s: s["hot_bytes"] < (self.disk_mb - 2 * self.reserve_mb) * MB, "too much mail stays hot")
         self.t.say(f"{self.mail.bytes // MB} MB accepted on disks of {self.disk_mb} MB, {status['cold_bytes'] // MB} MB of it cold; "
                    f"retries: {dict(self.mail.deferrals)}")
         self.t.say(self.mail.check_all(self.nodes))
@@ -180,11 +184,15 @@ class Scenario:
         self.cluster.run("join", "4")
         self.cluster.wait_well(self.patience)
         node = self.cluster.nodes[3]
-        # A node that replays the Raft log also gets bodies that have gone cold since. It drops them by whole segments.
-        limit = status["hot_bytes"] + 4 * self.disk_mb * MB // 32
-        wait_for(lambda: node.metric("merlion_blob_bytes") <= limit, 120,
-                 lambda: f"{node.name} keeps {node.metric('merlion_blob_bytes')} bytes of bodies", every=0.3)
-        self.t.say(f"{node.name} joined and keeps {node.metric('merlion_blob_bytes') // MB:.0f} MB; {status['hot_bytes'] // MB} MB are hot")
+        copied = node.metric("merlion_blob_bytes")
+        inline = sum(size + KB for size in self.mail.sizes.values() if size < INLINE_MAX)  # a replayed Raft log contains them
+        check(copied <= status["hot_bytes"] + inline, f"{node.name} copied {copied} bytes of bodies: {status}")
+        text = node.log_text()
+        check("bodies lost" not in text, f"{node.name} reports cold bodies as lost")
+        fetched = sum(map(int, re.findall(r"bodies fetched.*fetched\W+(\d+)", text)))
+        hot = len(self.mail.sizes) + sum(self.mail.uncertain.values()) - status["cold_bodies"]
+        check(fetched <= hot + NOTICES_MAX, f"{node.name} fetched {fetched} bodies, and about {hot} are hot")
+        self.t.say(f"{node.name} joined and copied {copied // MB:.0f} MB; {status['hot_bytes'] // MB} MB are hot")
         return node
 
     def probe_position(self, number):
