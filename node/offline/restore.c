@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "node/offline/appender.h"
 #include "node/offline/folder.h"
+#include "node/runtime/disk_space.h"
 #include "node/settings/settings.h"
 #include "node/offline/recover.h"
 #include "replication/replication.h"
@@ -168,7 +169,8 @@ static int body_take(void *arg, struct bytes *record)
 static int bodies_restore(struct restoring *r, const struct backup_watch *w)
 {
     const struct backup_visitor v = {.arg = r, .wanted = body_wanted, .body = body_take};
-    int rc = blob_open(r->c->data, &(struct blob_options){0}, &r->blobs, &r->e);
+    int rc = blob_open(r->c->data, &(struct blob_options){.segment_bytes = disk_segment_bytes(r->c->data)}, &r->blobs,
+                       &r->e);
     if (rc)
         return rc;
     r->appender = appender_new(r->blobs);
