@@ -16,14 +16,27 @@
  * Who removes a point's folder removes the point: the next run removes bodies that no point needs. A pack that is damaged
  * may be removed, too: the next run writes its bodies anew. Files are the owner's alone.
  *
+ * An encrypted backup has the same files, but keeps them as objects in a bucket or a directory (backup/repository.h).
+ *
  * All of this blocks: for threads that may wait. */
 #ifndef STORE_BACKUP_H
 #define STORE_BACKUP_H
 
 #include "store/bodies.h"
+#include "store/bucket.h"
 #include "store/store.h"
 
-enum { BACKUP_NAME = 32 };
+enum { BACKUP_NAME = 32, BACKUP_KEY_SIZE = 32 };
+
+/* Where a backup is. What it points to must outlive whatever is opened with it. */
+struct backup_place {
+    const char *dir;       /* plain or encrypted */
+    struct bucket *bucket; /* instead of dir; always encrypted */
+    /* As cold_access.key. NULL: there are no keys. A missing key gives ERR_STALE in the functions below. */
+    int (*key)(void *arg, uint32_t *id, uint8_t key_r[BACKUP_KEY_SIZE], struct err_detail *e);
+    void *key_arg;
+};
+const char *backup_place_name(const struct backup_place *place); /* for messages */
 
 struct backup_progress {
     const char *what; /* "copying messages" */
@@ -38,13 +51,27 @@ struct backup_watch {
 
 /* ---- making one ---- */
 
+/* A bucket has no lock, so the caller decides who may write. Both functions may be NULL; an error ends the run. */
+struct backup_owner {
+    void *arg;
+    /* Before anything is written. `found` identifies the run that wrote the catalog last (0: there is none), `writer` this one. */
+    int (*claim)(void *arg, uint64_t found, uint64_t writer, struct err_detail *e);
+    /* Before each write, and before deletions. Returns 0 only if no later run can have started at the time of the call. */
+    int (*fence)(void *arg, struct err_detail *e);
+};
+
 struct backup_source {
     struct store *store;
     struct blob_log *blobs;
     uint64_t cluster_id;
     unsigned keep;          /* points that remain, the newest ones; 0: all */
     uint64_t reserve_bytes; /* free space below which it stops, with ERR_NOSPACE: the mail's own disk may be the same */
-    uint64_t pack_bytes;    /* of bodies in one file; 0: 256 MiB */
+    uint64_t pack_bytes;    /* of bodies in one file; 0: 256 MiB, or 64 MiB if encrypted */
+    bool encrypt;           /* a new directory is encrypted, and a plain one refused */
+    bool full;              /* reuse nothing of earlier points */
+    bool refer_to_cold;     /* cold bodies are not copied */
+    const char *scratch;    /* a local directory for this run alone, created if need be; only used if encrypted */
+    struct backup_owner owner;
     struct backup_watch watch;
     void *arg;
     /* While it is on no body is removed from the log. */
@@ -63,9 +90,13 @@ struct backup_result {
     uint64_t lost;                       /* bodies that nobody has */
     uint64_t state_bytes;
     unsigned removed; /* points, as `keep` says */
+    uint64_t cold;    /* of `bodies`, those that the point only refers to */
+    bool encrypted;   /* the next two are set only then */
+    int64_t refers_since_ms; /* the state's time of the oldest remaining point that refers to cold bodies; 0: none does */
+    uint64_t undeleted;      /* unneeded objects that are left to the next run; e says why */
 };
 /* ERR_BUSY: another run is at it; ERR_CONFLICT: the folder is another cluster's. */
-int backup_write(const char *dir, const struct backup_source *s, struct backup_result *r, struct err_detail *e);
+int backup_write(const struct backup_place *place, const struct backup_source *s, struct backup_result *r, struct err_detail *e);
 
 /* ---- reading one ---- */
 
@@ -74,16 +105,18 @@ struct backup_point {
     uint64_t cluster_id;
     struct store_position position; /* its digest is not told */
     uint64_t state_bytes, bodies, lost;
+    uint64_t cold; /* of `bodies`, those that are only in the tiering bucket */
 };
 /* All points, oldest first; one whose manifest is damaged comes with its name alone. */
-int backup_points(const char *dir, void (*each)(void *arg, const struct backup_point *p), void *arg,
+int backup_points(const struct backup_place *place, void (*each)(void *arg, const struct backup_point *p), void *arg,
                   struct err_detail *e);
 
 struct backup;
 /* name NULL: the newest point. ERR_NOTFOUND, ERR_CORRUPT, ERR_VERSION. */
-int backup_open(const char *dir, const char *name, struct backup **b_r, struct err_detail *e);
+int backup_open(const struct backup_place *place, const char *name, struct backup **b_r, struct err_detail *e);
 void backup_close(struct backup **b);
 const struct backup_point *backup_point(const struct backup *b);
+bool backup_is_encrypted(const struct backup *b);
 /* What opens the state's secrets. ERR_NOTFOUND: they were left out; ERR_CORRUPT. The caller wipes out. */
 int backup_keys(struct backup *b, struct buf *out, struct err_detail *e);
 /* Is the state whole? For who is about to do much before it is needed. */
@@ -91,8 +124,10 @@ int backup_state_check(struct backup *b, const struct backup_watch *w, struct er
 /* The state into a fresh DIR/state.incoming of data_dir. */
 int backup_state(struct backup *b, const char *data_dir, const struct backup_watch *w, struct store_import **i_r,
                  struct store_position *p_r, struct err_detail *e);
-/* A body's record, whole and that of its name. ERR_NOTFOUND: it was lost already; ERR_CORRUPT. */
-int backup_body(struct backup *b, uint64_t email_id, const struct body_hash *hash, struct bytes **record_r);
+/* A body's record, whole and that of its name. ERR_NOTFOUND: it was lost already, or is cold and was not copied;
+ * ERR_CORRUPT. Any other error is a failure of the bucket, with its text in e. */
+int backup_body(struct backup *b, uint64_t email_id, const struct body_hash *hash, struct bytes **record_r,
+                struct err_detail *e);
 /* Every body that can be read, in the order of arrival. */
 struct backup_visitor {
     void *arg;

@@ -1,5 +1,7 @@
 #include "store/backup/files.h"
 
+#include "store/backup/repository.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -13,90 +15,202 @@ static int failed(const char *name, struct err_detail *e)
     return err_set(e, rc, "%s: %s", name, strerror(errno));
 }
 
-int folder_open(int parent, const char *name, bool make, struct err_detail *e)
+static const char *path_of(const struct folder *dir, const char *name, const char *end, char path_r[FILE_PATH])
 {
-    bool made = make && mkdirat(parent, name, 0700) == 0;
+    ENSURE(snprintf(path_r, FILE_PATH, "%s%s%s", dir->path, name, end) < FILE_PATH);
+    return path_r;
+}
+
+static int existing(struct repository *r, const char *path, struct err_detail *e)
+{
+    return repository_has(r, path) ? 0 : err_set(e, ERR_NOTFOUND, "%s: not found", path);
+}
+
+/* ---- files ---- */
+
+int file_open(const struct folder *dir, const char *name, enum file_mode mode, struct file *f_r, struct err_detail *e)
+{
+    static const int flags[] = {
+        [FILE_READ] = O_RDONLY, [FILE_WRITE] = O_RDWR | O_CREAT, [FILE_REPLACE] = O_RDWR | O_CREAT | O_EXCL};
+    *f_r = (struct file){.fd = -1, .repository = dir->repository};
+    path_of(dir, name, "", f_r->path);
+    if (mode == FILE_REPLACE)
+        file_remove(dir, name); /* left by a run that was cut short: its mode may be anything */
+    if (dir->repository)
+        return mode != FILE_READ || repository_size(dir->repository, f_r->path)
+                   ? 0
+                   : err_set(e, ERR_NOTFOUND, "%s: not found", f_r->path);
+    f_r->fd = openat(dir->fd, name, flags[mode] | O_CLOEXEC, 0600);
+    return f_r->fd < 0 ? failed(name, e) : 0;
+}
+
+void file_close(struct file *f)
+{
+    if (f->fd >= 0)
+        close(f->fd);
+    f->fd = -1;
+}
+
+int file_append(struct file *f, struct slice s, struct err_detail *e)
+{
+    if (f->repository)
+        return repository_append(f->repository, f->path, s, e);
+    while (s.n) {
+        ssize_t n = write(f->fd, s.p, s.n);
+        if (n < 0 && errno != EINTR)
+            return failed(f->path, e);
+        s = slice_from(s, n > 0 ? (size_t)n : 0);
+    }
+    sync_file_range(f->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+    return 0;
+}
+
+static int file_write(struct file *f, uint64_t at, struct slice s, struct err_detail *e)
+{
+    if (f->repository) {
+        ENSURE(repository_status(f->repository, 0, NULL) || at == repository_size(f->repository, f->path));
+        return file_append(f, s, e);
+    }
+    while (s.n) {
+        ssize_t n = pwrite(f->fd, s.p, s.n, (off_t)at);
+        if (n < 0 && errno != EINTR)
+            return failed(f->path, e);
+        at += n > 0 ? (uint64_t)n : 0;
+        s = slice_from(s, n > 0 ? (size_t)n : 0);
+    }
+    return 0;
+}
+
+int file_read(struct file *f, uint64_t at, void *out, size_t n, struct err_detail *e)
+{
+    if (f->repository)
+        return repository_read(f->repository, f->path, at, out, n, e);
+    for (uint8_t *to = out; n;) {
+        ssize_t got = pread(f->fd, to, n, (off_t)at);
+        if (got < 0 && errno == EINTR)
+            continue;
+        if (got <= 0)
+            return err_set(e, ERR_CORRUPT, "%s: %s", f->path, got ? strerror(errno) : "file is truncated");
+        to += got;
+        at += (uint64_t)got;
+        n -= (size_t)got;
+    }
+    return 0;
+}
+
+int file_settle(struct file *f, struct err_detail *e)
+{
+    if (f->repository)
+        return 0;
+    if (fdatasync(f->fd) != 0)
+        return failed(f->path, e);
+    posix_fadvise(f->fd, 0, 0, POSIX_FADV_DONTNEED);
+    return 0;
+}
+
+static int rename_in(const struct folder *dir, const char *from, const char *to, const char *end, struct err_detail *e)
+{
+    char old[FILE_PATH], new[FILE_PATH];
+    if (dir->repository)
+        return repository_rename(dir->repository, path_of(dir, from, end, old), path_of(dir, to, end, new), e);
+    return renameat(dir->fd, from, dir->fd, to) == 0 && fsync(dir->fd) == 0 ? 0 : failed(to, e);
+}
+
+int file_rename(const struct folder *dir, const char *from, const char *to, struct err_detail *e)
+{
+    return rename_in(dir, from, to, "", e);
+}
+
+int file_keep(const struct folder *dir, const char *name, struct slice s, struct err_detail *e)
+{
+    char part[FILE_PATH];
+    struct file f;
+    snprintf(part, sizeof part, "%s.part", name);
+    int rc = file_open(dir, part, FILE_REPLACE, &f, e);
+    if (rc == 0 && (rc = file_append(&f, s, e)) == 0)
+        rc = file_settle(&f, e);
+    file_close(&f);
+    return rc ? rc : file_rename(dir, part, name, e);
+}
+
+uint64_t file_size(const struct folder *dir, const char *name)
+{
+    char path[FILE_PATH];
+    struct stat st;
+    if (dir->repository)
+        return repository_size(dir->repository, path_of(dir, name, "", path));
+    return fstatat(dir->fd, name, &st, 0) == 0 ? (uint64_t)st.st_size : 0;
+}
+
+int file_get(const struct folder *dir, const char *name, size_t max, struct buf *out, struct err_detail *e)
+{
+    struct file f;
+    int rc = file_open(dir, name, FILE_READ, &f, e);
+    if (rc)
+        return rc;
+    uint64_t size = file_size(dir, name);
+    rc = size > max ? ERR_CORRUPT : file_read(&f, 0, buf_reserve(out, size), size, NULL);
+    if (rc == 0)
+        buf_commit(out, size);
+    file_close(&f);
+    return rc ? repository_status(dir->repository, err_set(e, rc, "%s: unreadable or corrupt", name), e) : 0;
+}
+
+bool file_remove(const struct folder *dir, const char *name)
+{
+    char path[FILE_PATH];
+    if (!dir->repository)
+        return unlinkat(dir->fd, name, 0) == 0;
+    bool was = file_size(dir, name) > 0;
+    repository_remove(dir->repository, path_of(dir, name, "", path));
+    return was;
+}
+
+/* ---- folders ---- */
+
+int folder_open(const struct folder *parent, const char *name, bool make, struct folder *f_r, struct err_detail *e)
+{
+    *f_r = (struct folder){0};
+    if (parent && parent->repository) {
+        path_of(parent, name, "/", f_r->path);
+        int rc = make ? 0 : existing(parent->repository, f_r->path, e);
+        f_r->repository = rc ? NULL : parent->repository;
+        return rc;
+    }
+    int at = parent ? parent->fd : AT_FDCWD;
+    bool made = make && mkdirat(at, name, 0700) == 0;
     if (make && !made && errno != EEXIST)
         return failed(name, e);
-    int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
+    if ((f_r->fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
         return failed(name, e);
-    int above = made ? openat(fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    f_r->local = true;
+    int above = made ? openat(f_r->fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     if (above >= 0) {
         fsync(above);
         close(above);
     }
-    return fd;
-}
-
-int file_make(int dir, const char *name, struct err_detail *e)
-{
-    unlinkat(dir, name, 0); /* left by a run that was cut short: its mode may be anything */
-    int fd = openat(dir, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return fd < 0 ? failed(name, e) : fd;
-}
-
-int file_append(int fd, struct slice s)
-{
-    while (s.n) {
-        ssize_t n = write(fd, s.p, s.n);
-        if (n < 0 && errno != EINTR)
-            return err_from_errno(errno);
-        s = slice_from(s, n > 0 ? (size_t)n : 0);
-    }
-    sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
     return 0;
 }
 
-int file_settle(int fd)
+void folder_close(struct folder *f)
 {
-    if (fdatasync(fd) != 0)
-        return err_from_errno(errno);
-    posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-    return 0;
+    if (f->local)
+        close(f->fd);
+    *f = (struct folder){0};
 }
 
-int file_rename(int dir, const char *from, const char *to, struct err_detail *e)
+int folder_rename(const struct folder *parent, const char *from, const char *to, struct err_detail *e)
 {
-    return renameat(dir, from, dir, to) == 0 && fsync(dir) == 0 ? 0 : failed(to, e);
+    return rename_in(parent, from, to, "/", e);
 }
 
-int file_keep(int dir, const char *name, struct slice s, struct err_detail *e)
+int folder_each(const struct folder *dir, void (*each)(void *arg, const char *name), void *arg, struct err_detail *e)
 {
-    char part[64];
-    snprintf(part, sizeof part, "%s.part", name);
-    int fd = file_make(dir, part, e);
-    if (fd < 0)
-        return fd;
-    int rc = file_append(fd, s);
-    if (rc == 0)
-        rc = file_settle(fd);
-    close(fd);
-    return rc ? err_set(e, rc, "%s: %s", name, err_text(rc)) : file_rename(dir, part, name, e);
-}
-
-int file_get(int dir, const char *name, size_t max, struct buf *out, struct err_detail *e)
-{
-    struct stat st;
-    int fd = openat(dir, name, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return failed(name, e);
-    int rc = fstat(fd, &st) == 0 && (uint64_t)st.st_size <= max ? 0 : ERR_CORRUPT;
-    for (size_t left = rc ? 0 : (size_t)st.st_size; left && rc == 0;) {
-        ssize_t n = read(fd, buf_reserve(out, left), left);
-        if (n > 0)
-            buf_commit(out, (size_t)n);
-        else if (n == 0 || errno != EINTR)
-            rc = ERR_CORRUPT;
-        left -= n > 0 ? (size_t)n : 0;
+    if (dir->repository) {
+        repository_each(dir->repository, dir->path, each, arg);
+        return 0;
     }
-    close(fd);
-    return rc ? err_set(e, rc, "%s: unreadable or corrupt", name) : 0;
-}
-
-int folder_each(int dir, void (*each)(void *arg, const char *name), void *arg, struct err_detail *e)
-{
-    int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = openat(dir->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *d = fd < 0 ? NULL : fdopendir(fd);
     if (!d)
         return failed("cannot list directory", e);
@@ -107,19 +221,20 @@ int folder_each(int dir, void (*each)(void *arg, const char *name), void *arg, s
     return 0;
 }
 
-static void file_remove(void *dir, const char *name)
+static void entry_remove(void *dir, const char *name)
 {
-    unlinkat(*(int *)dir, name, 0);
+    file_remove(dir, name);
 }
 
-int folder_drop(int parent, const char *name, struct err_detail *e)
+int folder_drop(const struct folder *parent, const char *name, struct err_detail *e)
 {
-    int dir = folder_open(parent, name, false, e);
-    if (dir < 0)
-        return dir == ERR_NOTFOUND ? 0 : dir;
-    int rc = folder_each(dir, file_remove, &dir, e);
-    close(dir);
-    return rc ? rc : unlinkat(parent, name, AT_REMOVEDIR) == 0 ? 0 : failed(name, e);
+    struct folder dir;
+    int rc = folder_open(parent, name, false, &dir, e);
+    if (rc)
+        return rc == ERR_NOTFOUND ? 0 : rc;
+    rc = folder_each(&dir, entry_remove, &dir, e);
+    folder_close(&dir);
+    return rc || parent->repository ? rc : unlinkat(parent->fd, name, AT_REMOVEDIR) == 0 ? 0 : failed(name, e);
 }
 
 /* ---- pieces ---- */
@@ -133,11 +248,11 @@ int pieces_close(struct pieces *p, struct err_detail *e)
 {
     int rc = 0;
     if (p->open) {
-        rc = p->writes ? file_settle(p->fd) : 0;
-        close(p->fd);
+        rc = p->writes ? file_settle(&p->file, e) : 0;
+        file_close(&p->file);
     }
     p->open = false;
-    return rc ? err_set(e, rc, "%s: %s", p->name, err_text(rc)) : 0;
+    return rc;
 }
 
 static int piece_open(struct pieces *p, uint32_t number, struct err_detail *e)
@@ -149,24 +264,27 @@ static int piece_open(struct pieces *p, uint32_t number, struct err_detail *e)
     if (rc)
         return rc;
     piece_name(p, number, name, sizeof name);
-    p->fd = openat(p->dir, name, p->writes ? O_RDWR | O_CREAT | O_CLOEXEC : O_RDONLY | O_CLOEXEC, 0600);
-    p->open = p->fd >= 0;
+    rc = file_open(p->dir, name, p->writes ? FILE_WRITE : FILE_READ, &p->file, e);
+    p->open = rc == 0;
     p->number = number;
-    return p->open ? 0 : failed(name, e);
+    return rc;
+}
+
+/* How many of n bytes from `at` lie in one piece. */
+static size_t piece_part(uint64_t at, size_t n)
+{
+    return n < PIECE_MAX - at % PIECE_MAX ? n : PIECE_MAX - at % PIECE_MAX;
 }
 
 int pieces_write(struct pieces *p, uint64_t at, struct slice s, struct err_detail *e)
 {
     while (s.n) {
+        size_t n = piece_part(at, s.n);
         int rc = piece_open(p, (uint32_t)(at / PIECE_MAX), e);
-        if (rc)
+        if (rc || (rc = file_write(&p->file, at % PIECE_MAX, slice_first(s, n), e)) != 0)
             return rc;
-        ssize_t n = pwrite(p->fd, s.p, s.n < PIECE_MAX - at % PIECE_MAX ? s.n : PIECE_MAX - at % PIECE_MAX,
-                           (off_t)(at % PIECE_MAX));
-        if (n < 0 && errno != EINTR)
-            return failed(p->name, e);
-        at += n > 0 ? (uint64_t)n : 0;
-        s = slice_from(s, n > 0 ? (size_t)n : 0);
+        at += n;
+        s = slice_from(s, n);
     }
     return 0;
 }
@@ -175,19 +293,13 @@ int pieces_read(struct pieces *p, uint64_t at, void *out, size_t n, struct err_d
 {
     uint8_t *to = out;
     while (n) {
+        size_t part = piece_part(at, n);
         int rc = piece_open(p, (uint32_t)(at / PIECE_MAX), e);
-        if (rc)
+        if (rc || (rc = file_read(&p->file, at % PIECE_MAX, to, part, e)) != 0)
             return rc == ERR_NOTFOUND ? ERR_CORRUPT : rc;
-        ssize_t got =
-            pread(p->fd, to, n < PIECE_MAX - at % PIECE_MAX ? n : PIECE_MAX - at % PIECE_MAX, (off_t)(at % PIECE_MAX));
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got <= 0)
-            return err_set(e, ERR_CORRUPT, "%s.%04u: %s", p->name, p->number,
-                           got ? strerror(errno) : "file is truncated");
-        to += got;
-        at += (uint64_t)got;
-        n -= (size_t)got;
+        to += part;
+        at += part;
+        n -= part;
     }
     return 0;
 }
@@ -195,13 +307,11 @@ int pieces_read(struct pieces *p, uint64_t at, void *out, size_t n, struct err_d
 uint64_t pieces_size(struct pieces *p)
 {
     char name[64];
-    struct stat st = {.st_size = PIECE_MAX};
-    uint64_t size = 0;
-    for (uint32_t i = 0; st.st_size == PIECE_MAX; i++) {
+    uint64_t size = 0, last = PIECE_MAX;
+    for (uint32_t i = 0; last == PIECE_MAX; i++) {
         piece_name(p, i, name, sizeof name);
-        if (fstatat(p->dir, name, &st, 0) != 0)
-            break;
-        size += (uint64_t)st.st_size;
+        last = file_size(p->dir, name);
+        size += last;
     }
     return size;
 }
@@ -212,7 +322,7 @@ void pieces_remove(struct pieces *p)
     pieces_close(p, NULL);
     for (uint32_t i = 0;; i++) {
         piece_name(p, i, name, sizeof name);
-        if (unlinkat(p->dir, name, 0) != 0)
+        if (!file_remove(p->dir, name))
             return;
     }
 }

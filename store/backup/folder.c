@@ -1,8 +1,9 @@
 #include "store/backup/internal.h"
 
-#include <fcntl.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 static const char about[] =
@@ -15,41 +16,86 @@ static const char about[] =
     "remove its directory: the next backup frees the data that no other point needs. Do not remove or change\n"
     "anything else.\n";
 
+static const char about_encrypted[] =
+    "This directory is an encrypted backup of a Merlion mail cluster, created by `mailctl backup --encrypt`.\n"
+    "It cannot be read without the cluster's storage keys, which `mailctl storage key export` prints.\n\n"
+    "  Restore everything on a new machine     maild restore --key-file FILE DIRECTORY\n"
+    "  Restore one user, mailbox or message    mailctl restore DIRECTORY --user ann@example.org\n"
+    "  Verify the backup                       mailctl backup verify DIRECTORY\n\n"
+    "Do not remove or change any file. To delete old restore points, run `mailctl backup DIRECTORY --keep N`.\n";
+
 enum { NAMES_MAX = 100000 };
 
-static bool is_empty(int dir);
+static bool is_empty(const struct folder *dir);
 
-static int folder_check(struct backup_folder *f, const char *dir, bool make, struct err_detail *e)
+const char *backup_place_name(const struct backup_place *place)
 {
-    if (faccessat(f->dir, "points", F_OK, 0) == 0)
-        return 0;
-    if (!make)
-        return err_set(e, ERR_NOTFOUND, "%s: no backup found", dir);
-    return is_empty(f->dir) ? file_keep(f->dir, "README", slice_str(about), e)
-                            : err_set(e, ERR_EXISTS, "%s contains other files: specify an empty directory", dir);
+    return place->bucket ? "the bucket" : place->dir;
 }
 
-int backup_folder_open(struct backup_folder *f, const char *dir, bool make, struct err_detail *e)
+static void catalog_note(void *found, const char *name)
 {
-    *f = (struct backup_folder){-1, -1, -1};
-    int rc = f->dir = folder_open(AT_FDCWD, dir, make, e);
-    if (rc >= 0 && (rc = folder_check(f, dir, make, e)) == 0)
-        rc = f->bodies = folder_open(f->dir, "bodies", make, e);
-    if (rc >= 0)
-        rc = f->points = folder_open(f->dir, "points", make, e);
-    if (rc < 0)
+    *(bool *)found |= strncmp(name, "backup-catalog.", strlen("backup-catalog.")) == 0;
+}
+
+/* Finds out whether the directory's backup is encrypted, or starts one there. */
+static int folder_check(struct backup_folder *f, const char *dir, enum backup_mode mode, bool *encrypted_r,
+                        struct err_detail *e)
+{
+    *encrypted_r = false;
+    if (faccessat(f->local.fd, "points", F_OK, 0) == 0)
+        return mode == BACKUP_WRITE_ENCRYPTED
+                   ? err_set(e, ERR_EXISTS, "%s contains an unencrypted backup: specify an empty directory", dir)
+                   : 0;
+    int rc = folder_each(&f->local, catalog_note, encrypted_r, e);
+    if (rc || *encrypted_r)
+        return rc;
+    if (mode == BACKUP_READ)
+        return err_set(e, ERR_NOTFOUND, "%s: no backup found", dir);
+    *encrypted_r = mode == BACKUP_WRITE_ENCRYPTED;
+    return is_empty(&f->local) ? file_keep(&f->local, "README", slice_str(*encrypted_r ? about_encrypted : about), e)
+                               : err_set(e, ERR_EXISTS, "%s contains other files: specify an empty directory", dir);
+}
+
+static int local_open(struct backup_folder *f, const char *dir, enum backup_mode mode, bool *encrypted_r,
+                      struct err_detail *e)
+{
+    int rc = folder_open(NULL, dir, mode != BACKUP_READ, &f->local, e);
+    if (rc)
+        return rc;
+    if (mode != BACKUP_READ && flock(f->local.fd, LOCK_EX | LOCK_NB) != 0)
+        return err_set(e, errno == EWOULDBLOCK ? ERR_BUSY : ERR_IO, "%s: %s", dir,
+                       errno == EWOULDBLOCK ? "another backup is being written there" : strerror(errno));
+    directory_bucket_init(&f->bucket, &f->local);
+    return folder_check(f, dir, mode, encrypted_r, e);
+}
+
+int backup_folder_open(struct backup_folder *f, const struct backup_place *place, enum backup_mode mode,
+                       struct err_detail *e)
+{
+    bool encrypted = true, make = mode != BACKUP_READ;
+    *f = (struct backup_folder){0};
+    int rc = place->bucket ? 0 : local_open(f, place->dir, mode, &encrypted, e);
+    if (rc == 0 && encrypted) {
+        rc = repository_open(place->bucket ? place->bucket : &f->bucket.bucket, place, make, &f->repository, e);
+        f->dir.repository = f->repository;
+    } else if (rc == 0) {
+        rc = folder_open(&f->local, ".", false, &f->dir, e);
+    }
+    if (rc == 0 && (rc = folder_open(&f->dir, "bodies", make || encrypted, &f->bodies, e)) == 0)
+        rc = folder_open(&f->dir, "points", make || encrypted, &f->points, e);
+    if (rc)
         backup_folder_close(f);
-    return rc < 0 ? rc : 0;
+    return rc;
 }
 
 void backup_folder_close(struct backup_folder *f)
 {
-    int *all[] = {&f->dir, &f->bodies, &f->points};
-    for (size_t i = 0; i < 3; i++) {
-        if (*all[i] >= 0)
-            close(*all[i]);
-        *all[i] = -1;
-    }
+    folder_close(&f->points);
+    folder_close(&f->bodies);
+    folder_close(&f->dir);
+    repository_close(&f->repository);
+    folder_close(&f->local);
 }
 
 static void file_count(void *n, const char *name)
@@ -59,7 +105,7 @@ static void file_count(void *n, const char *name)
         ++*(unsigned *)n;
 }
 
-static bool is_empty(int dir)
+static bool is_empty(const struct folder *dir)
 {
     unsigned n = 0;
     return folder_each(dir, file_count, &n, NULL) == 0 && n == 0;
@@ -91,7 +137,7 @@ static int by_name(const void *a, const void *b)
 char *backup_names(const struct backup_folder *f, size_t *n_r, struct err_detail *e)
 {
     struct names names = {mem_zalloc(BACKUP_NAME), 0};
-    int rc = folder_each(f->points, name_note, &names, e);
+    int rc = folder_each(&f->points, name_note, &names, e);
     *n_r = rc ? 0 : names.n;
     qsort(names.all, *n_r, BACKUP_NAME, by_name);
     return names.all;
@@ -109,14 +155,15 @@ static int manifest_fail(const char *name, int rc, struct err_detail *e)
 int backup_manifest(const struct backup_folder *f, const char *name, struct manifest *m_r, struct err_detail *e)
 {
     struct buf text = {0};
-    int dir = folder_open(f->points, name, false, e);
-    if (dir < 0)
-        return err_set(e, dir, "no such restore point %s: see mailctl backup list", name);
-    int rc = file_get(dir, "manifest", MANIFEST_MAX, &text, e);
+    struct folder dir;
+    int rc = folder_open(&f->points, name, false, &dir, e);
+    if (rc)
+        return err_set(e, rc, "no such restore point %s: see mailctl backup list", name);
+    rc = file_get(&dir, "manifest", MANIFEST_MAX, &text, e);
     if (rc == 0)
         rc = manifest_read(buf_slice(&text), m_r);
     buf_close(&text);
-    close(dir);
+    folder_close(&dir);
     return rc ? manifest_fail(name, rc == ERR_VERSION ? rc : ERR_CORRUPT, e) : 0;
 }
 
@@ -126,18 +173,19 @@ static struct backup_point point_of(const char *name, const struct manifest *m)
         .cluster_id = m->cluster,
         .position = {.index = m->index, .term = m->term, .format = (uint32_t)m->format, .time_ms = (int64_t)m->time_ms},
         .state_bytes = m->state,
-        .bodies = m->bodies,
+        .bodies = m->bodies + m->cold,
+        .cold = m->cold,
         .lost = m->lost};
     memcpy(p.name, name, BACKUP_NAME);
     return p;
 }
 
-int backup_points(const char *dir, void (*each)(void *arg, const struct backup_point *p), void *arg,
+int backup_points(const struct backup_place *place, void (*each)(void *arg, const struct backup_point *p), void *arg,
                   struct err_detail *e)
 {
     struct backup_folder f;
     size_t n;
-    int rc = backup_folder_open(&f, dir, false, e);
+    int rc = backup_folder_open(&f, place, BACKUP_READ, e);
     if (rc)
         return rc;
     char *names = backup_names(&f, &n, e);
@@ -149,8 +197,9 @@ int backup_points(const char *dir, void (*each)(void *arg, const struct backup_p
         manifest_close(&m);
     }
     mem_free(names);
+    rc = repository_status(f.repository, 0, e);
     backup_folder_close(&f);
-    return 0;
+    return rc;
 }
 
 /* ---- one of them ---- */
@@ -162,29 +211,39 @@ static int point_open(struct backup *b, const char *name, struct err_detail *e)
     if (n >= BACKUP_NAME || strpbrk(name, "/."))
         return err_set(e, ERR_NOTFOUND, "no such restore point %s: see mailctl backup list", name);
     memcpy(padded, name, n);
-    int rc = backup_manifest(&b->folder, padded, &b->manifest, e);
-    if (rc || (rc = b->dir = folder_open(b->folder.points, name, false, e)) < 0)
+    int rc = backup_manifest(b->folder, padded, &b->manifest, e);
+    if (rc || (rc = folder_open(&b->folder->points, name, false, &b->dir, e)) != 0)
         return rc;
     b->point = point_of(padded, &b->manifest);
-    b->state = (struct pieces){.dir = b->dir, .name = "state"};
-    b->list = (struct pieces){.dir = b->dir, .name = "list"};
-    b->packs = (struct pack_reader){.dir = b->folder.bodies};
+    b->state = (struct pieces){.dir = &b->dir, .name = "state"};
+    b->list = (struct pieces){.dir = &b->dir, .name = "list"};
+    b->packs = (struct pack_reader){.dir = &b->folder->bodies};
     if (pieces_size(&b->state) != b->manifest.state || pieces_size(&b->list) != b->manifest.bodies * ENTRY_SIZE)
         return err_set(e, ERR_CORRUPT, "restore point %s is incomplete: files are missing or truncated", name);
     return 0;
 }
 
-int backup_open(const char *dir, const char *name, struct backup **b_r, struct err_detail *e)
+int backup_open_in(const struct backup_folder *f, const char *name, struct backup **b_r, struct err_detail *e)
+{
+    *b_r = mem_zalloc(sizeof **b_r);
+    (*b_r)->folder = f;
+    int rc = repository_status(f->repository, point_open(*b_r, name, e), e);
+    if (rc)
+        backup_close(b_r);
+    return rc;
+}
+
+int backup_open(const struct backup_place *place, const char *name, struct backup **b_r, struct err_detail *e)
 {
     struct backup *b = mem_zalloc(sizeof *b);
     size_t n;
-    b->dir = -1;
-    int rc = backup_folder_open(&b->folder, dir, false, e);
-    char *names = rc ? NULL : backup_names(&b->folder, &n, e);
+    b->folder = &b->own;
+    int rc = backup_folder_open(&b->own, place, BACKUP_READ, e);
+    char *names = rc ? NULL : backup_names(b->folder, &n, e);
     if (rc == 0 && n == 0)
-        rc = err_set(e, ERR_NOTFOUND, "%s: no complete restore point found", dir);
+        rc = err_set(e, ERR_NOTFOUND, "%s: no complete restore point found", backup_place_name(place));
     if (rc == 0)
-        rc = point_open(b, name ? name : names + (n - 1) * BACKUP_NAME, e);
+        rc = repository_status(b->own.repository, point_open(b, name ? name : names + (n - 1) * BACKUP_NAME, e), e);
     mem_free(names);
     *b_r = b;
     if (rc)
@@ -202,13 +261,17 @@ void backup_close(struct backup **bp)
     pieces_close(&b->list, NULL);
     pack_reader_close(&b->packs);
     manifest_close(&b->manifest);
-    if (b->dir >= 0)
-        close(b->dir);
-    backup_folder_close(&b->folder);
+    folder_close(&b->dir);
+    backup_folder_close(&b->own);
     mem_free(b);
 }
 
 const struct backup_point *backup_point(const struct backup *b)
 {
     return &b->point;
+}
+
+bool backup_is_encrypted(const struct backup *b)
+{
+    return b->folder->repository != NULL;
 }

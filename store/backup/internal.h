@@ -3,14 +3,26 @@
 #define STORE_BACKUP_INTERNAL_H
 
 #include "store/backup.h"
+#include "store/backup/directory_bucket.h"
 #include "store/backup/manifest.h"
 #include "store/backup/pack.h"
+#include "store/backup/repository.h"
 
+/* Must not be moved while it is open. */
 struct backup_folder {
-    int dir, bodies, points;
+    struct folder local;           /* closed for a bucket */
+    struct repository *repository; /* NULL: not encrypted */
+    struct directory_bucket bucket;
+    struct folder dir, bodies, points;
 };
-/* ERR_NOTFOUND: not one; make: an empty folder, or none, becomes one. */
-int backup_folder_open(struct backup_folder *f, const char *dir, bool make, struct err_detail *e);
+enum backup_mode {
+    BACKUP_READ,
+    BACKUP_WRITE,          /* locks a directory; an empty one, or none, becomes a plain backup */
+    BACKUP_WRITE_ENCRYPTED /* the same for an encrypted one */
+};
+/* ERR_NOTFOUND: not a backup. ERR_BUSY: it is locked. */
+int backup_folder_open(struct backup_folder *f, const struct backup_place *place, enum backup_mode mode,
+                       struct err_detail *e);
 void backup_folder_close(struct backup_folder *f); /* harmless after a failed opening */
 /* Names of whole points, oldest first: n of them, each BACKUP_NAME bytes. mem_free. */
 char *backup_names(const struct backup_folder *f, size_t *n_r, struct err_detail *e);
@@ -20,12 +32,15 @@ int backup_manifest(const struct backup_folder *f, const char *name, struct mani
 uint32_t backup_sweep(struct backup_folder *f, uint64_t gathered);
 
 struct backup {
-    struct backup_folder folder;
-    int dir; /* of the point */
+    struct backup_folder own; /* unused if the point was opened in another's folder */
+    const struct backup_folder *folder;
+    struct folder dir; /* of the point */
     struct backup_point point;
     struct manifest manifest;
     struct pieces state, list;
     struct pack_reader packs;
 };
+/* As backup_open, in a folder that outlives the point. */
+int backup_open_in(const struct backup_folder *f, const char *name, struct backup **b_r, struct err_detail *e);
 
 #endif

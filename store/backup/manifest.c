@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define HEADING "merlion backup 1"
+#define HEADING_COLD "merlion backup 2"
 
 enum { CHECKSUM_LINE = 9 + 16 + 1 }; /* "checksum ", digits, LF */
 
@@ -19,7 +20,7 @@ static const struct {
     {"term", offsetof(struct manifest, term)},       {"time", offsetof(struct manifest, time_ms)},
     {"format", offsetof(struct manifest, format)},   {"state", offsetof(struct manifest, state)},
     {"bodies", offsetof(struct manifest, bodies)},   {"lost", offsetof(struct manifest, lost)},
-    {"keys", offsetof(struct manifest, keys)},
+    {"keys", offsetof(struct manifest, keys)}, {"cold", offsetof(struct manifest, cold)}, /* only with HEADING_COLD */
 };
 enum { FIELD_N = sizeof fields / sizeof fields[0] };
 
@@ -70,8 +71,8 @@ void manifest_pack_add(struct manifest *m, uint32_t number, uint64_t bytes)
 void manifest_write(const struct manifest *m, struct buf *out)
 {
     size_t start = buf_len(out);
-    buf_append_str(out, HEADING "\n");
-    for (size_t i = 0; i < FIELD_N; i++)
+    buf_append_str(out, m->cold ? HEADING_COLD "\n" : HEADING "\n");
+    for (size_t i = 0; i < (m->cold ? FIELD_N : FIELD_N - 1); i++)
         buf_printf(out, "%s %" PRIu64 "\n", fields[i].name,
                    *(const uint64_t *)(const void *)((const char *)m + fields[i].place));
     for (size_t i = 0; i < m->pack_n; i++)
@@ -120,10 +121,12 @@ int manifest_read(struct slice text, struct manifest *m_r)
     if (text.n < CHECKSUM_LINE || !checksum_right(text))
         return ERR_CORRUPT;
     struct slice rest = slice_first(text, text.n - CHECKSUM_LINE);
-    if (!slice_eq(line_take(&rest), SLICE_LITERAL(HEADING)))
+    struct slice heading = line_take(&rest);
+    bool cold = slice_eq(heading, SLICE_LITERAL(HEADING_COLD));
+    if (!cold && !slice_eq(heading, SLICE_LITERAL(HEADING)))
         return ERR_VERSION;
     bool right = true;
-    for (size_t i = 0; right && i < FIELD_N; i++)
+    for (size_t i = 0; right && i < (cold ? FIELD_N : FIELD_N - 1); i++)
         right = number_take(line_take(&rest), fields[i].name, UINT64_MAX,
                             (uint64_t *)(void *)((char *)&m + fields[i].place));
     while (right && rest.n)

@@ -1,12 +1,8 @@
 #include "store/backup/pack.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 enum { WRITE_AT_ONCE = 1 << 20, NAME_ROOM = 32 };
 
@@ -20,10 +16,9 @@ static void pack_name(uint32_t number, const char *end, char out[NAME_ROOM])
 static void pack_note(void *arg, const char *name)
 {
     struct packs *p = arg;
-    struct stat st;
     char *end;
     unsigned long number = strtoul(name, &end, 10);
-    if (number == 0 || number > UINT32_MAX || strcmp(end, ".pack") != 0 || fstatat(p->dir, name, &st, 0) != 0)
+    if (number == 0 || number > UINT32_MAX || strcmp(end, ".pack") != 0)
         return;
     if (number > p->last)
         p->last = (uint32_t)number;
@@ -31,7 +26,7 @@ static void pack_note(void *arg, const char *name)
         p->cap = p->cap ? 2 * p->cap : 64;
         p->files = mem_realloc(p->files, p->cap * sizeof *p->files);
     }
-    p->files[p->n++] = (struct pack_file){(uint32_t)number, (uint64_t)st.st_size};
+    p->files[p->n++] = (struct pack_file){(uint32_t)number, file_size(p->dir, name)};
 }
 
 static int by_number(const void *a, const void *b)
@@ -40,7 +35,7 @@ static int by_number(const void *a, const void *b)
     return x->number < y->number ? -1 : x->number > y->number;
 }
 
-int packs_look(struct packs *p, int dir, struct err_detail *e)
+int packs_look(struct packs *p, const struct folder *dir, struct err_detail *e)
 {
     *p = (struct packs){.dir = dir};
     int rc = folder_each(dir, pack_note, p, e);
@@ -62,11 +57,11 @@ uint64_t packs_size(const struct packs *p, uint32_t number)
     return f ? f->size : 0;
 }
 
-void pack_remove(int dir, uint32_t number)
+void pack_remove(const struct folder *dir, uint32_t number)
 {
     char name[NAME_ROOM];
     pack_name(number, "", name);
-    unlinkat(dir, name, 0);
+    file_remove(dir, name);
 }
 
 /* ---- writing ---- */
@@ -83,9 +78,9 @@ static int pack_begin(struct packer *p, struct err_detail *e)
 {
     char name[NAME_ROOM];
     pack_name(++p->number, ".part", name);
-    p->fd = file_make(p->dir, name, e);
-    if (p->fd < 0)
-        return p->fd;
+    int rc = file_open(p->dir, name, FILE_REPLACE, &p->file, e);
+    if (rc)
+        return rc;
     p->open = true;
     p->bodies = 0;
     p->size = PACK_HEADER;
@@ -96,9 +91,9 @@ static int pack_begin(struct packer *p, struct err_detail *e)
 
 static int pack_flush(struct packer *p, struct err_detail *e)
 {
-    int rc = file_append(p->fd, buf_slice(&p->out));
+    int rc = file_append(&p->file, buf_slice(&p->out), e);
     buf_truncate(&p->out, 0);
-    return rc ? err_set(e, rc, "bodies/%08u.pack: %s", p->number, err_text(rc)) : 0;
+    return rc;
 }
 
 int packer_finish(struct packer *p, struct err_detail *e)
@@ -107,11 +102,9 @@ int packer_finish(struct packer *p, struct err_detail *e)
     if (!p->open)
         return 0;
     int rc = pack_flush(p, e);
-    if (rc == 0 && (rc = file_settle(p->fd)) != 0)
-        err_set(e, rc, "bodies/%08u.pack: %s", p->number, err_text(rc));
-    if (rc)
+    if (rc || (rc = file_settle(&p->file, e)) != 0)
         return rc;
-    close(p->fd);
+    file_close(&p->file);
     p->open = false;
     pack_name(p->number, ".part", part);
     pack_name(p->number, "", name);
@@ -123,8 +116,8 @@ void packer_drop(struct packer *p)
     char name[NAME_ROOM];
     pack_name(p->number, ".part", name);
     if (p->open) {
-        close(p->fd);
-        unlinkat(p->dir, name, 0);
+        file_close(&p->file);
+        file_remove(p->dir, name);
     }
     p->open = false;
     buf_close(&p->out);
@@ -151,50 +144,34 @@ int packer_add(struct packer *p, struct slice record, struct entry *place, bool 
 
 /* ---- reading ---- */
 
-static int read_all(int fd, uint8_t *out, size_t n, uint64_t at)
-{
-    while (n) {
-        ssize_t got = pread(fd, out, n, (off_t)at);
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got <= 0)
-            return ERR_CORRUPT;
-        out += got;
-        at += (uint64_t)got;
-        n -= (size_t)got;
-    }
-    return 0;
-}
-
 void pack_reader_close(struct pack_reader *r)
 {
     if (r->number)
-        close(r->fd);
+        file_close(&r->file);
     r->number = 0;
 }
 
-static int header_check(const struct pack_reader *r)
+static int header_check(struct pack_reader *r)
 {
     uint8_t header[PACK_HEADER], want[PACK_HEADER];
     header_write(r->number, want);
-    if (read_all(r->fd, header, sizeof header, 0) != 0 || memcmp(header, want, 3) != 0)
+    if (file_read(&r->file, 0, header, sizeof header, NULL) != 0 || memcmp(header, want, 3) != 0)
         return ERR_CORRUPT;
     return header[3] != PACK_VERSION ? ERR_VERSION : memcmp(header, want, sizeof header) == 0 ? 0 : ERR_CORRUPT;
 }
 
 static int pack_open(struct pack_reader *r, uint32_t number)
 {
-    struct stat st;
     char name[NAME_ROOM];
     if (r->number == number)
         return number ? 0 : ERR_CORRUPT;
     pack_reader_close(r);
     pack_name(number, "", name);
-    if ((r->fd = openat(r->dir, name, O_RDONLY | O_CLOEXEC)) < 0)
+    if (file_open(r->dir, name, FILE_READ, &r->file, NULL) != 0)
         return ERR_CORRUPT;
     r->number = number;
-    r->size = fstat(r->fd, &st) == 0 ? (uint64_t)st.st_size : 0;
-    int rc = header_check(r);
+    r->size = file_size(r->dir, name);
+    int rc = r->dir->repository ? 0 : header_check(r); /* there, the catalog vouches for it without a request */
     if (rc)
         pack_reader_close(r);
     return rc;
@@ -210,7 +187,7 @@ int pack_read(struct pack_reader *r, const struct entry *place, struct bytes **r
     if (place->offset > r->size || place->length > r->size - place->offset)
         return ERR_CORRUPT;
     struct bytes *record = bytes_new(place->length);
-    rc = read_all(r->fd, record->p, record->n, place->offset);
+    rc = file_read(&r->file, place->offset, record->p, record->n, NULL);
     if (rc || blob_record_check(bytes_slice(record), &hash, &size) != 0 || !body_hash_eq(&hash, &place->hash)) {
         bytes_unref(&record);
         return ERR_CORRUPT;

@@ -15,7 +15,7 @@ enum { PACK_HEADER = 16, PACK_VERSION = 1, PACK_MAX = 256 << 20, PACK_BODIES_MAX
 
 /* Those that are there, by number. */
 struct packs {
-    int dir;
+    const struct folder *dir;
     uint32_t last; /* the highest number */
     struct pack_file {
         uint32_t number;
@@ -23,18 +23,18 @@ struct packs {
     } * files;
     size_t n, cap;
 };
-int packs_look(struct packs *p, int dir, struct err_detail *e);
+int packs_look(struct packs *p, const struct folder *dir, struct err_detail *e);
 void packs_close(struct packs *p);                           /* not the folder */
 uint64_t packs_size(const struct packs *p, uint32_t number); /* 0: it is not there */
-void pack_remove(int dir, uint32_t number);
+void pack_remove(const struct folder *dir, uint32_t number);
 
 /* Writes the next ones. A pack has its name when it is whole and durable. */
 struct packer {
-    int dir;
+    const struct folder *dir;
     uint64_t max;    /* bytes */
     uint32_t number; /* of the one being written, or of the last one */
     bool open;
-    int fd;
+    struct file file;
     unsigned bodies;
     uint64_t size;
     struct buf out;
@@ -46,9 +46,9 @@ void packer_drop(struct packer *p); /* what is unfinished; nothing after packer_
 
 /* Reads records; keeps the last file open. */
 struct pack_reader {
-    int dir;
+    const struct folder *dir;
     uint32_t number; /* 0: none is open */
-    int fd;
+    struct file file;
     uint64_t size;
 };
 /* Whole, and of that name. ERR_CORRUPT; ERR_VERSION. */

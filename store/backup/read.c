@@ -12,7 +12,7 @@ static int step(const struct backup_watch *w, const struct backup_progress *p, s
 int backup_keys(struct backup *b, struct buf *out, struct err_detail *e)
 {
     size_t start = buf_len(out);
-    int rc = file_get(b->dir, "keys", KEYS_MAX, out, e);
+    int rc = file_get(&b->dir, "keys", KEYS_MAX, out, e);
     if (rc == 0 && checksum64(slice_from(buf_slice(out), start)) != b->manifest.keys)
         rc = err_set(e, ERR_CORRUPT, "the encryption keys for the cluster's secrets are corrupt");
     return rc;
@@ -73,7 +73,8 @@ int backup_state_check(struct backup *b, const struct backup_watch *w, struct er
 
 /* ---- bodies ---- */
 
-int backup_body(struct backup *b, uint64_t email_id, const struct body_hash *hash, struct bytes **record_r)
+int backup_body(struct backup *b, uint64_t email_id, const struct body_hash *hash, struct bytes **record_r,
+                struct err_detail *failure)
 {
     struct entry e;
     int rc = list_search(&b->list, b->manifest.bodies, email_id, &e);
@@ -81,7 +82,9 @@ int backup_body(struct backup *b, uint64_t email_id, const struct body_hash *has
         rc = ERR_CORRUPT;
     if (rc == 0 && e.pack == 0)
         rc = ERR_NOTFOUND;
-    return rc ? rc : pack_read(&b->packs, &e, record_r);
+    if (rc == 0)
+        rc = pack_read(&b->packs, &e, record_r);
+    return rc ? repository_status(b->folder->repository, rc, failure) : 0;
 }
 
 struct walk {
@@ -107,7 +110,8 @@ static int walk_one(struct walk *k, struct list_reader *list)
     else
         rc = entry.pack ? pack_read(&k->b->packs, &entry, &record) : ERR_NOTFOUND;
     k->progress.bytes += record ? record->n : 0;
-    rc = k->each(k->arg, &entry, rc, record);
+    int failure = repository_status(k->b->folder->repository, 0, k->e);
+    rc = failure ? failure : k->each(k->arg, &entry, rc, record);
     bytes_unref(&record);
     return rc;
 }

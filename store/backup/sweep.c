@@ -1,7 +1,6 @@
 #include "store/backup/internal.h"
 
 #include <string.h>
-#include <unistd.h>
 
 /* What a run that was cut short left unfinished. */
 static bool is_part(const char *name)
@@ -14,20 +13,20 @@ static void point_drop(void *arg, const char *name)
 {
     const struct backup_folder *f = arg;
     if (is_part(name))
-        folder_drop(f->points, name, NULL);
+        folder_drop(&f->points, name, NULL);
 }
 
 static void pack_drop(void *arg, const char *name)
 {
     const struct backup_folder *f = arg;
     if (is_part(name))
-        unlinkat(f->bodies, name, 0);
+        file_remove(&f->bodies, name);
 }
 
 static void gathered_need(const struct backup_folder *f, uint64_t gathered, struct manifest *needed)
 {
     struct entry e;
-    struct pieces p = {.dir = f->dir, .name = "gathered"};
+    struct pieces p = {.dir = &f->dir, .name = "gathered"};
     struct list_reader *list = mem_alloc(sizeof *list);
     for (list_reader_init(list, &p, gathered); list->at < list->n; list->at++)
         if (list_peek(list, &e) == 0)
@@ -57,14 +56,14 @@ uint32_t backup_sweep(struct backup_folder *f, uint64_t gathered)
 {
     struct manifest needed = {0};
     struct packs packs = {0};
-    folder_each(f->points, point_drop, f, NULL);
-    folder_each(f->bodies, pack_drop, f, NULL);
+    folder_each(&f->points, point_drop, f, NULL);
+    folder_each(&f->bodies, pack_drop, f, NULL);
     gathered_need(f, gathered, &needed);
     bool sure = points_need(f, &needed);
-    packs_look(&packs, f->bodies, NULL);
+    packs_look(&packs, &f->bodies, NULL);
     for (size_t i = 0; sure && i < packs.n; i++)
         if (!manifest_pack(&needed, packs.files[i].number))
-            pack_remove(f->bodies, packs.files[i].number);
+            pack_remove(&f->bodies, packs.files[i].number);
     uint32_t last = needed.pack_n ? needed.packs[needed.pack_n - 1].number : 0;
     if (packs.last > last)
         last = packs.last;

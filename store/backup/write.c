@@ -7,18 +7,15 @@
  *
  * A body is known by its email id and its hash: both, as a cluster that was recovered or restored gives ids again. */
 #include "store/backup/internal.h"
+#include "store/tiering.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/statvfs.h>
 #include <time.h>
-#include <unistd.h>
 
 #define POINT_NAME "%Y%m%dT%H%M%SZ"
-enum { LOOK_MAX = 256, STATE_STEP = 1 << 20, LIST_STEP = 4096 };
+enum { LOOK_MAX = 256, STATE_STEP = 1 << 20, LIST_STEP = 4096, REPOSITORY_PACK_MAX = 64 << 20 };
 
 struct run {
     const struct backup_source *s;
@@ -33,18 +30,22 @@ struct run {
     struct list_writer gathered;
     uint64_t after;     /* email id: so far a run before gathered */
     struct buf waiting; /* entries of the pack being written */
-    int dir;            /* of the new point */
+    struct folder dir;  /* of the new point */
+    struct folder scratch; /* holds its list until that is complete, as a repository's files cannot be changed */
     char part[BACKUP_NAME + 8];
     struct manifest manifest;
     struct list_writer list;
     struct buf gaps; /* u64 each: places in the list */
+    bool source_failed; /* the run ends because of the tiering bucket, so what was copied is worth keeping */
 };
 
 static int step(struct run *r, const char *what)
 {
     struct statvfs st;
     r->progress.what = what;
-    if (r->s->reserve_bytes && fstatvfs(r->folder.dir, &st) == 0 && st.f_bavail * st.f_frsize < r->s->reserve_bytes)
+    if (repository_status(r->folder.repository, 0, NULL))
+        return repository_status(r->folder.repository, 0, r->e);
+    if (r->s->reserve_bytes && r->folder.local.local && fstatvfs(r->folder.local.fd, &st) == 0 && st.f_bavail * st.f_frsize < r->s->reserve_bytes)
         return err_set(r->e, ERR_NOSPACE, "less than %llu MB free on the backup's file system",
                        (unsigned long long)(r->s->reserve_bytes >> 20));
     return r->s->watch.step(r->s->watch.arg, &r->progress) ? 0 : err_set(r->e, ERR_CANCELED, "stopped");
@@ -52,22 +53,36 @@ static int step(struct run *r, const char *what)
 
 /* ---- bodies into packs ---- */
 
+static int cold_read(struct run *r, const struct body_hash *hash, struct bytes **record_r)
+{
+    int rc = r->s->cold ? r->s->cold(r->s->arg, hash, record_r, r->e) : ERR_NOTFOUND;
+    return rc == ERR_CORRUPT ? ERR_NOTFOUND : rc;
+}
+
+/* ERR_NOTFOUND: no source that was asked has it. Any other error is the tiering bucket's. */
+static int body_read(struct run *r, const struct body_hash *hash, bool far, struct bytes **record_r)
+{
+    const struct backup_source *s = r->s;
+    if (blob_record_read(s->blobs, hash, record_r) == 0)
+        return 0;
+    int rc = cold_read(r, hash, record_r);
+    if (rc != ERR_NOTFOUND || !far)
+        return rc;
+    if (s->fetch(s->arg, hash, record_r) == 0)
+        return 0;
+    return cold_read(r, hash, record_r); /* it may have become cold meanwhile */
+}
+
 /* Lost, or let go meanwhile: 0 with place->pack 0. */
 static int body_copy(struct run *r, struct entry *place, bool far, bool *finished_r)
 {
     struct bytes *record = NULL;
     place->pack = 0;
     *finished_r = false;
-    int rc = blob_record_read(r->s->blobs, &place->hash, &record);
-    if (rc && r->s->cold) {
-        rc = r->s->cold(r->s->arg, &place->hash, &record, r->e);
-        if (rc && rc != ERR_NOTFOUND && rc != ERR_CORRUPT)
-            return rc;
-    }
-    if (rc && far)
-        rc = r->s->fetch(r->s->arg, &place->hash, &record);
+    int rc = body_read(r, &place->hash, far, &record);
+    r->source_failed = rc && rc != ERR_NOTFOUND;
     if (rc)
-        return 0;
+        return r->source_failed ? rc : 0;
     rc = packer_add(&r->packer, bytes_slice(record), place, finished_r, r->e);
     r->progress.bodies++;
     r->progress.bytes += record->n;
@@ -102,12 +117,14 @@ static int gather_one(struct run *r, struct entry *e)
 
 struct look {
     struct entry found[LOOK_MAX];
+    bool cold[LOOK_MAX];
     unsigned n;
 };
 
 static bool look_one(void *arg, const struct store_content *c)
 {
     struct look *l = arg;
+    l->cold[l->n] = c->pack != 0;
     l->found[l->n++] = (struct entry){.email_id = c->email_id, .hash = c->hash};
     return l->n < LOOK_MAX;
 }
@@ -129,10 +146,14 @@ static uint64_t gathered_end(struct run *r)
 {
     uint8_t raw[ENTRY_SIZE];
     struct entry e = {0};
-    struct pieces p = {.dir = r->folder.dir, .name = "gathered"};
+    struct pieces p = {.dir = &r->folder.dir, .name = "gathered"};
     uint64_t n = pieces_size(&p) / ENTRY_SIZE;
     while (n && (pieces_read(&p, (n - 1) * ENTRY_SIZE, raw, sizeof raw, NULL) != 0 || !entry_read(raw, &e)))
         n--;
+    if (r->folder.repository && n * ENTRY_SIZE != pieces_size(&p)) { /* its end cannot be overwritten there */
+        pieces_remove(&p);
+        n = 0;
+    }
     pieces_close(&p, NULL);
     r->gathered.n = n;
     return n ? e.email_id : 0;
@@ -148,29 +169,57 @@ static uint64_t last_end(struct run *r)
                : 0;
 }
 
-static int gather(struct run *r)
+static uint64_t cold_count(const struct run *r)
+{
+    struct store_view *v;
+    struct store_tiering t = {0};
+    if (store_view_open(r->s->store, &v) == 0) {
+        store_tiering_get(v, &t);
+        store_view_close(&v);
+    }
+    return t.cold_bodies;
+}
+
+/* Bodies that the last point only refers to may lie anywhere among those that it has. */
+static int gather_all(struct run *r, struct list_reader *last)
 {
     struct look l;
-    struct store_stats st;
-    uint64_t after = r->after, had = last_end(r);
-    store_stats(r->s->store, &st);
-    uint64_t known = r->gathered.n + (r->last ? r->last->manifest.bodies : 0);
-    r->progress.total = st.bodies > known ? st.bodies - known : 0;
-    after = after > had ? after : had;
+    struct entry known;
+    bool sparse = r->last && r->last->manifest.cold;
+    uint64_t had = sparse ? 0 : last_end(r), after = r->after > had ? r->after : had;
+    list_reader_init(last, sparse ? &r->last->list : NULL, sparse ? r->last->manifest.bodies : 0);
     int rc;
     while ((rc = look(r, after, &l)) == 0 && l.n) {
         after = l.found[l.n - 1].email_id;
-        for (unsigned i = 0; i < l.n && rc == 0; i++)
-            if ((rc = gather_one(r, &l.found[i])) == 0)
+        for (unsigned i = 0; i < l.n && rc == 0; i++) {
+            struct entry *e = &l.found[i];
+            if ((l.cold[i] && r->s->refer_to_cold) || list_find(last, e->email_id, &e->hash, &known))
+                rc = i ? 0 : step(r, "copying messages");
+            else if ((rc = gather_one(r, e)) == 0)
                 rc = step(r, "copying messages");
+        }
         if (rc || l.n < LOOK_MAX)
             break;
     }
-    if (rc && rc != ERR_CANCELED && rc != ERR_NOSPACE)
+    return rc;
+}
+
+static int gather(struct run *r)
+{
+    struct store_stats st;
+    struct list_reader *last = mem_alloc(sizeof *last);
+    store_stats(r->s->store, &st);
+    uint64_t known = r->gathered.n + (r->last ? r->last->manifest.bodies : 0) + (r->s->refer_to_cold ? cold_count(r) : 0);
+    r->progress.total = st.bodies > known ? st.bodies - known : 0;
+    int rc = gather_all(r, last);
+    mem_free(last);
+    if (rc && rc != ERR_CANCELED && rc != ERR_NOSPACE && !r->source_failed)
         return rc;
-    int ended = packer_finish(&r->packer, r->e);
+    int ended = packer_finish(&r->packer, rc ? NULL : r->e);
     if (ended == 0)
         ended = gathered_note(r);
+    if (rc && ended == 0 && r->folder.repository)
+        repository_commit(r->folder.repository, true, NULL);
     return rc ? rc : ended;
 }
 
@@ -197,6 +246,10 @@ static bool take_one(void *arg, const struct store_content *c)
     struct taking *t = arg;
     struct run *r = t->r;
     struct entry e;
+    if (c->pack && r->s->refer_to_cold) {
+        r->manifest.cold++;
+        return true;
+    }
     bool known = (list_find(&t->last, c->email_id, &c->hash, &e) && is_kept(r, &e)) ||
                  (list_find(&t->gathered, c->email_id, &c->hash, &e) && is_kept(r, &e));
     if (known) {
@@ -214,7 +267,7 @@ static bool take_one(void *arg, const struct store_content *c)
 static int list_take(struct run *r, struct store_view *v)
 {
     struct taking *t = mem_zalloc(sizeof *t);
-    struct pieces gathered = {.dir = r->folder.dir, .name = "gathered"};
+    struct pieces gathered = {.dir = &r->folder.dir, .name = "gathered"};
     t->r = r;
     list_reader_init(&t->last, r->last ? &r->last->list : NULL, r->last ? r->last->manifest.bodies : 0);
     list_reader_init(&t->gathered, &gathered, r->gathered.n);
@@ -227,7 +280,7 @@ static int list_take(struct run *r, struct store_view *v)
 
 static int state_take(struct run *r, struct store_export *x)
 {
-    struct pieces p = {.dir = r->dir, .name = "state", .writes = true};
+    struct pieces p = {.dir = &r->dir, .name = "state", .writes = true};
     struct buf b = {0};
     bool done = false;
     int rc = 0;
@@ -255,8 +308,7 @@ static int point_make(struct run *r, int64_t time_ms)
     if (!gmtime_r(&at, &tm) || !strftime(name, BACKUP_NAME, POINT_NAME, &tm))
         return err_set(r->e, ERR_INVALID, "the metadata store has an invalid timestamp");
     snprintf(r->part, sizeof r->part, "%s.part", name);
-    int rc = r->dir = folder_open(r->folder.points, r->part, true, r->e);
-    return rc < 0 ? rc : 0;
+    return folder_open(&r->folder.points, r->part, true, &r->dir, r->e);
 }
 
 static int take(struct run *r)
@@ -273,7 +325,9 @@ static int take(struct run *r)
                                     .time_ms = (uint64_t)p.time_ms,
                                     .format = p.format};
     if ((rc = point_make(r, p.time_ms)) == 0) {
-        r->list.pieces = (struct pieces){.dir = r->dir, .name = "list", .writes = true};
+        r->list.pieces =
+            (struct pieces){.dir = r->folder.repository ? &r->scratch : &r->dir, .name = "list", .writes = true};
+        pieces_remove(&r->list.pieces);
         if ((rc = list_take(r, store_export_view(x))) == 0)
             rc = state_take(r, x);
     }
@@ -312,19 +366,67 @@ static int fill(struct run *r)
 
 /* ---- finish ---- */
 
-/* The new point is safe: nothing from here on can fail the run. */
-static void clean(struct run *r)
+static void prune(struct run *r)
 {
     size_t n, gone = 0;
-    list_close(&r->gathered, NULL);
-    r->gathered.pieces.dir = r->folder.dir;
-    pieces_remove(&r->gathered.pieces);
     char *names = backup_names(&r->folder, &n, NULL);
-    while (r->s->keep && n - gone > r->s->keep && folder_drop(r->folder.points, names + gone * BACKUP_NAME, NULL) == 0)
+    while (r->s->keep && n - gone > r->s->keep && folder_drop(&r->folder.points, names + gone * BACKUP_NAME, NULL) == 0)
         gone++;
-    r->result->removed = (unsigned)gone;
+    r->result->removed += (unsigned)gone;
     mem_free(names);
+}
+
+static int64_t oldest_reference(const struct run *r)
+{
+    size_t n;
+    int64_t time_ms = 0;
+    char *names = backup_names(&r->folder, &n, NULL);
+    for (size_t i = 0; i < n; i++) {
+        struct manifest m = {0};
+        if (backup_manifest(&r->folder, names + i * BACKUP_NAME, &m, NULL) == 0 && m.cold &&
+            (time_ms == 0 || (int64_t)m.time_ms < time_ms))
+            time_ms = (int64_t)m.time_ms;
+        manifest_close(&m);
+    }
+    mem_free(names);
+    return time_ms;
+}
+
+/* In a plain directory the new point is safe by now. In a repository it comes with the commit, as the pruning does. */
+static int clean(struct run *r)
+{
+    struct repository *repository = r->folder.repository;
+    list_close(&r->gathered, NULL);
+    pieces_remove(&r->gathered.pieces);
+    prune(r);
     backup_sweep(&r->folder, 0);
+    if (!repository)
+        return 0;
+    r->result->refers_since_ms = oldest_reference(r);
+    int rc = repository_commit(repository, true, r->e);
+    if (rc)
+        return rc;
+    r->result->undeleted = repository_collect(repository, true, &r->s->watch, r->e);
+    repository_commit(repository, true, NULL); /* only spares the next run the same deletions */
+    return 0;
+}
+
+static int list_upload(struct run *r)
+{
+    struct pieces from = {.dir = &r->scratch, .name = "list"}, to = {.dir = &r->dir, .name = "list", .writes = true};
+    uint8_t *part = mem_alloc(STATE_STEP);
+    uint64_t size = r->list.n * ENTRY_SIZE;
+    int rc = 0;
+    for (uint64_t at = 0; at < size && rc == 0; at += STATE_STEP) {
+        size_t n = size - at < STATE_STEP ? (size_t)(size - at) : STATE_STEP;
+        if ((rc = pieces_read(&from, at, part, n, r->e)) == 0 &&
+            (rc = pieces_write(&to, at, slice_make(part, n), r->e)) == 0)
+            rc = step(r, "listing messages");
+    }
+    pieces_close(&from, NULL);
+    pieces_close(&to, NULL);
+    mem_free(part);
+    return rc;
 }
 
 static int keys_put(struct run *r)
@@ -333,7 +435,7 @@ static int keys_put(struct run *r)
     int rc = r->s->keys ? r->s->keys(r->s->arg, &keys, r->e) : 0;
     if (rc == 0 && buf_len(&keys)) {
         r->manifest.keys = checksum64(buf_slice(&keys));
-        rc = file_keep(r->dir, "keys", buf_slice(&keys), r->e);
+        rc = file_keep(&r->dir, "keys", buf_slice(&keys), r->e);
     }
     buf_wipe(&keys);
     return rc;
@@ -344,67 +446,81 @@ static int finish(struct run *r)
     struct buf text = {0};
     r->manifest.bodies = r->list.n;
     int rc = list_close(&r->list, r->e);
+    if (rc == 0 && r->folder.repository)
+        rc = list_upload(r);
     if (rc == 0)
         rc = keys_put(r);
     manifest_write(&r->manifest, &text);
     if (rc == 0)
-        rc = file_keep(r->dir, "manifest", buf_slice(&text), r->e);
+        rc = file_keep(&r->dir, "manifest", buf_slice(&text), r->e);
     buf_close(&text);
-    return rc ? rc : file_rename(r->folder.points, r->part, r->result->name, r->e);
+    return rc ? rc : folder_rename(&r->folder.points, r->part, r->result->name, r->e);
 }
 
 /* ---- all of it ---- */
 
-static int begin(struct run *r, const char *dir)
+static int last_open(struct run *r, const struct backup_place *place)
 {
     size_t n;
-    int rc = backup_folder_open(&r->folder, dir, true, r->e);
-    if (rc)
-        return rc;
-    if (flock(r->folder.dir, LOCK_EX | LOCK_NB) != 0)
-        return err_set(r->e, errno == EWOULDBLOCK ? ERR_BUSY : ERR_IO, "%s: %s", dir,
-                       errno == EWOULDBLOCK ? "another backup is being written there" : strerror(errno));
     char *names = backup_names(&r->folder, &n, r->e);
     if (n)
         memcpy(r->newest, names + (n - 1) * BACKUP_NAME, BACKUP_NAME);
     mem_free(names);
-    if (n && (rc = backup_open(dir, NULL, &r->last, r->e)) == ERR_CORRUPT)
-        rc = 0; /* all is copied once more */
-    if (rc)
-        return rc;
+    int rc = n ? backup_open_in(&r->folder, r->newest, &r->last, r->e) : 0;
     if (r->last && r->last->point.cluster_id != r->s->cluster_id)
         return err_set(r->e, ERR_CONFLICT, "%s contains backups of another cluster: specify a different directory",
-                       dir);
-    r->after = gathered_end(r);
-    r->packer = (struct packer){.dir = r->folder.bodies,
-                                .max = r->s->pack_bytes ? r->s->pack_bytes : PACK_MAX,
-                                .number = backup_sweep(&r->folder, r->gathered.n)};
-    return 0;
+                       backup_place_name(place));
+    if (r->s->full)
+        backup_close(&r->last);
+    return rc == ERR_CORRUPT ? 0 : rc; /* all is copied once more */
 }
 
-static int run_all(struct run *r, const char *dir)
+static int begin(struct run *r, const struct backup_place *place)
 {
-    int rc = begin(r, dir);
-    r->gathered.pieces = (struct pieces){.dir = r->folder.dir, .name = "gathered", .writes = true};
+    const struct backup_source *s = r->s;
+    int rc = backup_folder_open(&r->folder, place, s->encrypt ? BACKUP_WRITE_ENCRYPTED : BACKUP_WRITE, r->e);
+    struct repository *repository = r->folder.repository;
+    r->result->encrypted = repository != NULL;
+    if (repository && (rc = repository_begin(repository, s->cluster_id, &s->owner, r->e)) == 0)
+        rc = folder_open(NULL, s->scratch, true, &r->scratch, r->e);
+    if (rc || (rc = last_open(r, place)) != 0)
+        return rc;
+    if (repository)
+        prune(r); /* a lower `keep` is the only way to make room there */
+    r->after = gathered_end(r);
+    uint64_t pack_max = repository ? REPOSITORY_PACK_MAX : PACK_MAX;
+    r->packer = (struct packer){.dir = &r->folder.bodies,
+                                .max = s->pack_bytes ? s->pack_bytes : pack_max,
+                                .number = backup_sweep(&r->folder, r->gathered.n)};
+    if (repository && (rc = repository_commit(repository, false, r->e)) == 0)
+        repository_collect(repository, false, &s->watch, NULL);
+    return rc;
+}
+
+static int run_all(struct run *r, const struct backup_place *place)
+{
+    int rc = begin(r, place);
+    r->gathered.pieces = (struct pieces){.dir = &r->folder.dir, .name = "gathered", .writes = true};
     if (rc || (rc = gather(r)) != 0)
         return rc;
-    if ((rc = packs_look(&r->packs, r->folder.bodies, r->e)) != 0)
+    if ((rc = packs_look(&r->packs, &r->folder.bodies, r->e)) != 0)
         return rc;
     r->s->hold(r->s->arg, true);
     if ((rc = take(r)) == 0)
         rc = fill(r);
     r->s->hold(r->s->arg, false);
     if (rc == 0 && (rc = finish(r)) == 0)
-        clean(r);
-    return rc;
+        rc = clean(r);
+    return rc ? repository_status(r->folder.repository, rc, r->e) : 0;
 }
 
-int backup_write(const char *dir, const struct backup_source *s, struct backup_result *result, struct err_detail *e)
+int backup_write(const struct backup_place *place, const struct backup_source *s, struct backup_result *result, struct err_detail *e)
 {
-    struct run r = {.s = s, .result = result, .e = e, .dir = -1};
+    struct run r = {.s = s, .result = result, .e = e};
     *result = (struct backup_result){0};
-    int rc = run_all(&r, dir);
-    result->bodies = r.manifest.bodies;
+    int rc = run_all(&r, place);
+    result->bodies = r.manifest.bodies + r.manifest.cold;
+    result->cold = r.manifest.cold;
     result->lost = r.manifest.lost;
     result->state_bytes = r.manifest.state;
     result->added = r.progress.bodies;
@@ -417,8 +533,10 @@ int backup_write(const char *dir, const struct backup_source *s, struct backup_r
     buf_close(&r.gaps);
     manifest_close(&r.manifest);
     backup_close(&r.last);
-    if (r.dir >= 0)
-        close(r.dir);
+    if (r.scratch.local)
+        pieces_remove(&(struct pieces){.dir = &r.scratch, .name = "list"});
+    folder_close(&r.scratch);
+    folder_close(&r.dir);
     backup_folder_close(&r.folder);
     return rc;
 }

@@ -1,0 +1,59 @@
+/* What the parts of a repository share: repository.c (catalog), repository_read.c and repository_write.c (data). */
+#ifndef STORE_BACKUP_REPOSITORY_INTERNAL_H
+#define STORE_BACKUP_REPOSITORY_INTERNAL_H
+
+#include "store/backup/catalog.h"
+#include "store/backup/cipher.h"
+#include "store/backup/repository.h"
+
+enum { CATALOG_COPIES = 3, OBJECT_NAME_SIZE = 48, WINDOW_N = 64 };
+
+/* Consecutive blocks of an object, as the bucket gave them. */
+struct window {
+    struct object_id object;
+    uint32_t first, count; /* blocks; count 0: unused */
+    struct bytes *stored;  /* NULL or too short if the object is missing or truncated */
+    uint32_t plain_block;  /* the block that `plain` holds, unless that is empty */
+    struct buf plain;
+    uint64_t used; /* when, in reads */
+};
+
+struct repository {
+    struct bucket *bucket;
+    struct backup_place place;
+    int failure;
+    struct err_detail failure_text;
+
+    struct catalog catalog;
+    struct catalog_header header;               /* as last loaded or committed; all zero for a new repository */
+    struct catalog_header seen[CATALOG_COPIES]; /* of each copy when it was loaded */
+    unsigned loaded_copy;
+
+    struct window windows[WINDOW_N];
+    uint64_t reads;
+
+    struct backup_owner owner;
+    uint64_t writer;
+    uint32_t next, reserved; /* the stored catalog covers this writer's objects below `reserved` */
+    char pending_path[CATALOG_PATH];
+    struct buf pending; /* the end of that file, not yet uploaded */
+};
+
+/* Makes a failure sticky, and returns its code. */
+int repository_fail(struct repository *r, int status, const struct err_detail *why, struct err_detail *e);
+/* Key id 0 asks for the newest storage key, and is replaced by its id. */
+int repository_cipher(struct repository *r, uint32_t *key_id, struct slice context, struct cipher *c_r,
+                      struct err_detail *e);
+void repository_object_name(struct object_id id, char name_r[OBJECT_NAME_SIZE]);
+/* As bucket.get. *data_r is NULL if the object is missing or unreadable, and too short if it is truncated. */
+int repository_get(struct repository *r, const char *name, uint64_t from, uint64_t count, struct bytes **data_r,
+                   struct err_detail *e);
+/* Asks the owner's fence, writes the object and reads it back. */
+int repository_put(struct repository *r, const char *name, struct slice data, struct err_detail *e);
+/* Writes the catalog without the pending data, and reserves names for further objects unless `last`. */
+int repository_store_catalog(struct repository *r, bool last, struct err_detail *e);
+/* Uploads the pending data. */
+int repository_flush(struct repository *r, struct err_detail *e);
+void repository_window_drop(struct window *w);
+
+#endif
