@@ -84,7 +84,8 @@ static const char *hint_of(const struct options *o, int code)
 {
     if (exit_of_error(code) == CTL_UNAVAILABLE)
         return "See mailctl status: a quorum (a majority of the voters) must be reachable.";
-    if (code == ERR_NOTFOUND && !json_object_get(o->args, "folder")) /* errors about a backup say what is missing */
+    if (code == ERR_NOTFOUND && !strstr(o->verb->name, "backup") &&
+        !json_object_get(o->args, "folder")) /* errors about a backup say what is missing */
         return "Check the name with mailctl domain list, user list, alias list or member list.";
     return NULL;
 }
@@ -289,6 +290,11 @@ void ctl_data_print(const struct options *o, const json_t *data)
         show_data(o->verb, data, &out);
         if (o->verb->done)
             fill_in(o->verb->done, first_arg(o), &out);
+        if (strcmp(o->verb->name, "backup") == 0)
+            fill_in(json_is_true(json_object_get(data, "encrypted"))
+                        ? "%s is encrypted. A restore needs the keys: mailctl storage key export\n"
+                        : "Anyone who can read %s can read all mail: encrypt off-site copies.\n",
+                    first_arg(o), &out);
         show_notes(data, &out);
     }
     ctl_print_escaped(stdout, buf_slice(&out));
@@ -308,7 +314,7 @@ static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
         return !json_string_value(json_object_get(data, "leader"))      ? CTL_UNAVAILABLE
                : json_array_size(json_object_get(data, "problems")) > 0 ? CTL_FAILED
                                                                         : CTL_OK;
-    if (strcmp(o->verb->name, "backup verify") == 0)
+    if (strcmp(o->verb->name, "backup verify") == 0 || strcmp(o->verb->name, "storage backup verify") == 0)
         return json_integer_value(json_object_get(data, "damaged")) || lost ? CTL_FAILED : CTL_OK;
     if (strcmp(o->verb->name, "verify") == 0 && lost)
         return CTL_FAILED;

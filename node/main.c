@@ -34,6 +34,11 @@ static const char help[] =
     "  maild restore DIRECTORY  Create a new cluster from a backup (mailctl backup), with this as its first node.\n"
     "        [--point TIME]     The restore point (default: the newest).\n"
     "        [--keep-cold]      Leave cold mail in its bucket, instead of restoring it to this disk.\n"
+    "        [--key-file FILE]  For an encrypted backup: the output of mailctl storage key export.\n"
+    "  maild restore --key-file FILE --endpoint URL --region NAME --bucket NAME --access-key ID\n"
+    "        [--prefix PATH] [--ca-file FILE] [--virtual-host] [--point TIME] [--keep-cold]\n"
+    "                           The same from a bucket (mailctl storage backup set). The secret key is prompted\n"
+    "                           for, or read from standard input.\n"
     "  maild convert DIRECTORY  Convert a stopped node's data from before 0.2.0 into the configured data directory.\n"
     "        [--lead]           Run it on every node; or on one, with --lead, to make that a single-node cluster.\n"
     "  maild --version | --help\n\n"
@@ -48,8 +53,9 @@ enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2 };
 
 struct arguments {
     const char *token; /* of join, in its deprecated form */
-    const char *config, *folder, *point, *skipped;
-    bool check_config, check, join, recover, lead, reset, yes, restore, skip, convert, keep_cold;
+    const char *config, *folder, *skipped;
+    struct restore_options from;
+    bool check_config, check, join, recover, lead, reset, yes, restore, skip, convert;
 };
 
 static int usage(const char *what, const char *which)
@@ -88,10 +94,8 @@ static int arguments_parse(int argc, char **argv, struct arguments *a)
             a->yes = true;
         else if (strcmp(argv[i], "restore") == 0 && i == 1)
             a->restore = true;
-        else if (strcmp(argv[i], "--point") == 0 && a->restore && i + 1 < argc)
-            a->point = argv[++i];
-        else if (strcmp(argv[i], "--keep-cold") == 0 && a->restore)
-            a->keep_cold = true;
+        else if (a->restore && restore_option_take(&a->from, argc, argv, &i))
+            continue;
         else if (strcmp(argv[i], "convert") == 0 && i == 1)
             a->convert = true;
         else if ((a->restore || a->convert) && argv[i][0] != '-' && !a->folder)
@@ -109,8 +113,9 @@ static int arguments_parse(int argc, char **argv, struct arguments *a)
         else
             return usage("unexpected argument", argv[i]);
     }
-    if (a->restore && !a->folder)
-        return usage("restore requires the backup directory", NULL);
+    a->from.folder = a->folder;
+    if (a->restore && !a->folder && !a->from.endpoint && !a->from.bucket)
+        return usage("restore requires the backup directory or bucket", NULL);
     if (a->convert && !a->folder)
         return usage("convert requires the old data directory: move it aside, and name it by its new path", NULL);
     return -1;
@@ -197,7 +202,7 @@ int main(int argc, char **argv)
     } else if (loaded) {
         config_problems_print(c);
         code = EXIT_USAGE;
-    } else if ((a.check || a.recover || a.reset || a.restore || a.join || a.skip) && folder_owner_become(c->data)) {
+    } else if ((a.check || a.recover || a.reset || a.join || a.skip) && folder_owner_become(c->data)) {
         code = EXIT_START;
     } else if (a.check) {
         code = check_command(c);
@@ -208,7 +213,7 @@ int main(int argc, char **argv)
     } else if (a.reset) {
         code = reset_command(c, a.yes);
     } else if (a.restore) {
-        code = restore_command(c, a.folder, a.point, a.keep_cold);
+        code = restore_command(c, &a.from);
     } else if (a.convert) {
         code = convert_command(c, a.folder, a.lead);
     } else if (a.join) {

@@ -24,6 +24,7 @@
 #include "node/backup/age.h"
 #include "node/backup/in.h"
 #include "node/backup/job.h"
+#include "node/backup/schedule.h"
 #include "node/inbound/checks/checks.h"
 #include "node/http/api/endpoint.h"
 #include "node/http/health.h"
@@ -128,6 +129,7 @@ struct node {
     struct acme *acme;
     struct served *served;
     struct jobs *jobs;
+    struct backup_schedule *backup_schedule;
     struct imports *imports;
     _Atomic(struct queue *) queue; /* services.queue, for the applier's thread */
     struct health health;
@@ -359,6 +361,7 @@ static void node_end(struct node *n)
     admin_close(&n->admin);
     expiry_timer_stop(&n->expiry);
     jobs_stop(n->jobs);
+    backup_schedule_stop(n->backup_schedule);
     imports_stop(n->imports);
     chores_stop(&n->chores);
     if (n->http)
@@ -442,6 +445,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     relay_problem(n->services.relay, &found);
     directory_sync_problems(n->directory_sync, &found);
     storage_monitor_tick(n->storage_monitor, now->is_leader, &found);
+    backup_schedule_tick(n->backup_schedule, now, &found);
     if (n->services.queue)
         member_problems_add(&found, PROBLEM_OUTBOUND_LIMITED, "%s", queue_problem(n->services.queue));
     if (now->is_leader && n->stopped_users)
@@ -931,6 +935,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     n->checker = checker_start(n->services.store, n->services.blobs, c->check_interval_s, n->check_deferred, fatal, n);
     timers_start(n);
     n->jobs = jobs_new(&n->loop);
+    n->backup_schedule = backup_schedule_new(&n->services, &n->loop, c->name, c->data);
     n->imports = imports_new(&n->loop, &n->services, c->message_size_max);
     restore_clean(c->data);
     const struct admin_host host = {.services = &n->services,
@@ -976,6 +981,7 @@ void node_free(struct node **np)
     attached_close(&n->services.attached);
     cold_index_close(&n->services.cold_index);
     jobs_free(&n->jobs);
+    backup_schedule_free(&n->backup_schedule);
     imports_free(&n->imports);
     tiering_free(&n->services);
     replicas_free(&n->replicas);

@@ -3,8 +3,12 @@
 #include "node/admin/backup_status.h"
 #include "node/admin/refusal.h"
 #include "node/backup/age.h"
+#include "node/backup/bucket_run.h"
+#include "node/backup/bucket_state.h"
 #include "node/backup/in.h"
 #include "node/backup/out.h"
+#include "node/backup/place.h"
+#include "node/objectstore/storage.h"
 
 enum { SKIPPED_LISTED_MAX = 200 }; /* keeps the answer below ADMIN_LINE_MAX */
 
@@ -13,7 +17,9 @@ struct flow {
     void (*work)(struct job *j);
     struct admin_call *call;
     struct services *services;
-    const char *folder, *data; /* the node's data folder */
+    const char *folder; /* NULL: the backup bucket */
+    const char *data;   /* the node's data folder */
+    struct node_place place;
     char address[ADMIN_ADDRESS_MAX];
     int64_t since_ms, until_ms;
     int status;
@@ -29,32 +35,64 @@ static const char *arg(const struct flow *f, const char *name)
 
 /* ---- on the job's thread ---- */
 
+static void note_add(struct flow *f, json_t *note)
+{
+    if (!json_object_get(f->answer, "notes"))
+        json_object_set_new(f->answer, "notes", json_array());
+    json_array_append_new(json_object_get(f->answer, "notes"), note);
+}
+
+static void lost_note(struct flow *f)
+{
+    json_int_t lost = json_integer_value(json_object_get(f->answer, "lost"));
+    if (lost)
+        note_add(f, json_sprintf("WARNING: this backup is incomplete. No reachable node has the bodies of %lld "
+                                 "messages; see mailctl status.",
+                                 (long long)lost));
+}
+
+static int key_ensure(struct flow *f)
+{
+    struct storage_keys keys;
+    if (!f->services->storage)
+        return err_set(&f->e, ERR_INVALID, "only a member of a cluster can encrypt a backup");
+    int rc = storage_keys_ensure(f->services->storage, &keys, &f->e);
+    storage_keys_wipe(&keys);
+    return rc;
+}
+
 static void backup_work(struct job *j)
 {
     struct flow *f = container_of(j, struct flow, job);
-    const struct backup_order o = {.dir = f->folder,
+    const struct backup_order o = {.place = &f->place.place,
+                                   .data = f->data,
                                    .keep = (unsigned)admin_arg_size(&f->call->request, "keep"),
                                    .reserve_bytes = 2 * f->call->host->config->disk_reserve,
-                                   .no_keys = admin_arg_bool(&f->call->request, "no_keys")};
+                                   .no_keys = admin_arg_bool(&f->call->request, "no_keys"),
+                                   .encrypt = admin_arg_bool(&f->call->request, "encrypt"),
+                                   .full = admin_arg_bool(&f->call->request, "full")};
     struct backup_result r;
-    f->status = backup_out(f->services, &o, &j->watch, &r, &f->e);
-    if (f->status)
+    f->status = o.encrypt ? key_ensure(f) : 0;
+    if (f->status || (f->status = backup_out(f->services, &o, &j->watch, &r, &f->e)) != 0)
         return;
     log_event(LOG_INFO, "backup written", LOG_S("folder", f->folder), LOG_S("point", r.name),
               LOG_U("messages", r.bodies), LOG_U("new", r.added), LOG_U("bytes", r.added_bytes), LOG_U("lost", r.lost));
-    f->answer = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "point", r.name, "messages", (json_int_t)r.bodies,
-                          "added", (json_int_t)r.added, "added_bytes", (json_int_t)r.added_bytes, "state_bytes",
-                          (json_int_t)r.state_bytes, "lost", (json_int_t)r.lost, "removed", (json_int_t)r.removed);
-    if (r.lost)
-        json_object_set_new(
-            f->answer, "notes",
-            json_pack("[o]", json_sprintf("WARNING: this backup is incomplete. No reachable node has the "
-                                          "bodies of %llu messages; see mailctl status.",
-                                          (unsigned long long)r.lost)));
-    else if (f->services->replication && backup_age_reset(f->services, &f->e) != 0)
-        json_object_set_new(
-            f->answer, "notes",
-            json_pack("[s+]", "The backup is complete, but mailctl status may not show it: ", f->e.text));
+    f->answer = backup_result_json(&r);
+    lost_note(f);
+    if (!r.lost && f->services->replication && backup_age_reset(f->services, &f->e) != 0)
+        note_add(f, json_pack("s+", "The backup is complete, but mailctl status may not show it: ", f->e.text));
+    if (r.cold)
+        note_add(f, json_sprintf("This node cannot read the bucket, so the backup only refers to %llu cold messages.",
+                                 (unsigned long long)r.cold));
+}
+
+static void bucket_work(struct job *j)
+{
+    struct flow *f = container_of(j, struct flow, job);
+    const struct bucket_order o = {
+        .node = f->call->host->config->name, .data = f->data, .full = admin_arg_bool(&f->call->request, "full")};
+    f->status = bucket_run(f->services, &o, j, &f->answer, &f->e);
+    lost_note(f);
 }
 
 static void point_add(void *arg, const struct backup_point *p)
@@ -62,6 +100,7 @@ static void point_add(void *arg, const struct backup_point *p)
     json_t *row = json_pack("{s:s}", "point", p->name);
     bool whole = p->cluster_id != 0;
     json_object_set_new(row, "messages", whole ? json_integer((json_int_t)p->bodies) : json_null());
+    json_object_set_new(row, "cold", whole ? json_integer((json_int_t)p->cold) : json_null());
     json_object_set_new(row, "state_bytes", whole ? json_integer((json_int_t)p->state_bytes) : json_null());
     json_object_set_new(row, "lost", whole ? json_integer((json_int_t)p->lost) : json_null());
     json_array_append_new(arg, row);
@@ -71,7 +110,7 @@ static void list_work(struct job *j)
 {
     struct flow *f = container_of(j, struct flow, job);
     json_t *points = json_array();
-    f->status = backup_points(f->folder, point_add, points, &f->e);
+    f->status = backup_points(&f->place.place, point_add, points, &f->e);
     f->answer = json_pack("{s:o}", "points", points);
 }
 
@@ -81,10 +120,10 @@ static void verify_work(struct job *j)
     struct backup *b;
     struct backup_damage d;
     char pack[32] = "";
-    if ((f->status = backup_open(f->folder, arg(f, "point"), &b, &f->e)) != 0)
+    if ((f->status = backup_open(&f->place.place, arg(f, "point"), &b, &f->e)) != 0)
         return;
     f->status = backup_verify(b, &j->watch, &d, &f->e);
-    if (d.first_pack)
+    if (d.first_pack && !backup_is_encrypted(b))
         snprintf(pack, sizeof pack, "bodies/%08u.pack", d.first_pack);
     if (f->status == 0)
         f->answer =
@@ -113,7 +152,7 @@ static void restore_work(struct job *j)
 {
     struct flow *f = container_of(j, struct flow, job);
     struct skipped skipped = {.notes = json_array()};
-    const struct restore_order o = {.dir = f->folder,
+    const struct restore_order o = {.place = &f->place.place,
                                     .point = arg(f, "point"),
                                     .account = f->address[0] ? f->address : NULL,
                                     .mailbox = admin_mailbox(arg(f, "mailbox")),
@@ -144,6 +183,7 @@ static void work_if_visible(struct job *j)
     struct flow *f = container_of(j, struct flow, job);
     const char *theirs = f->call->request.path_identity;
     char ours[PATH_IDENTITY_MAX];
+    node_place_directory(f->services, f->folder, &f->place);
     path_identity(f->folder, ours);
     if (!theirs[0] || strcmp(ours, theirs) == 0) {
         f->work(j);
@@ -153,6 +193,23 @@ static void work_if_visible(struct job *j)
     f->hint = "use /var/lib/merlion-backup, or a directory that maild's user owns and its systemd unit lists in "
               "ReadWritePaths=. The unit gives maild a private /tmp and /var/tmp, and hides /home and /root. If maild "
               "runs in a container, run mailctl in it";
+}
+
+static void work_on_bucket(struct job *j)
+{
+    struct flow *f = container_of(j, struct flow, job);
+    struct bucket_state st;
+    f->status = bucket_state_read(f->services, &st, &f->e);
+    if (f->status == 0)
+        f->status = node_place_bucket(f->services, buf_slice(&st.bucket), &j->stop, &f->place, &f->e);
+    bucket_state_close(&st);
+    if (f->status == 0)
+        f->work(j);
+    node_place_close(&f->place);
+    if (f->status == ERR_DENIED || f->status == ERR_PROTOCOL) /* it is the bucket that denies, not this cluster */
+        f->status = ERR_UNAVAILABLE;
+    if (f->status == ERR_UNAVAILABLE)
+        f->hint = "see: mailctl storage backup status";
 }
 
 /* ---- main loop ---- */
@@ -172,8 +229,8 @@ static const char *hint_of(int status)
 {
     return status == ERR_DENIED || status == ERR_IO ? "maild's user must own the directory, and the systemd unit must "
                                                       "allow writing to it (ReadWritePaths=); see maild(8)"
-           : status == ERR_NOSPACE ? "free some disk space, or remove the oldest directories in the backup's points/, "
-                                     "then run the command again to resume"
+           : status == ERR_NOSPACE ? "free some disk space, or remove old restore points (directories in points/, or a "
+"lower --keep if it is encrypted), then run the command again to resume"
            : status == ERR_QUOTA || status == ERR_MESSAGES
                ? "raise the user's quota temporarily (mailctl user quota), then run the command again to resume"
            : status == ERR_CANCELED ? "run the command again to resume"
@@ -206,11 +263,12 @@ static void flow_begin(struct admin_call *c, void (*work)(struct job *j))
         return;
     }
     struct flow *f = mem_zalloc(sizeof *f);
-    *f = (struct flow){.job = {.work = work_if_visible, .tick = tick, .done = done},
+    bool directory = admin_arg_given(&c->request, "folder");
+    *f = (struct flow){.job = {.work = directory ? work_if_visible : work_on_bucket, .tick = tick, .done = done},
                        .work = work,
                        .call = c,
                        .services = c->host->services,
-                       .folder = admin_arg_string(&c->request, "folder"),
+                       .folder = directory ? admin_arg_string(&c->request, "folder") : NULL,
                        .since_ms = since_ms,
                        .until_ms = until_ms,
                        .data = c->host->config->data};
@@ -243,6 +301,17 @@ static void verify(struct admin_call *c)
     flow_begin(c, verify_work);
 }
 
+static void bucket_synced(struct admin_call *c)
+{
+    const char *verb = strrchr(c->request.verb->name, ' ') + 1;
+    flow_begin(c, strcmp(verb, "run") == 0 ? bucket_work : strcmp(verb, "list") == 0 ? list_work : verify_work);
+}
+
+static void bucket(struct admin_call *c)
+{
+    admin_synced_if_possible(c, bucket_synced);
+}
+
 static void restore_synced(struct admin_call *c)
 {
     flow_begin(c, restore_work);
@@ -259,5 +328,5 @@ static void restore(struct admin_call *c)
 }
 
 const struct admin_handler_entry admin_backup_handlers[] = {
-    {"backup", backup}, {"backup list", list}, {"backup verify", verify}, {"restore", restore}, {NULL, NULL},
+    {"backup", backup}, {"backup list", list}, {"backup verify", verify}, {"restore", restore}, {"storage backup run", bucket}, {"storage backup list", bucket}, {"storage backup verify", bucket}, {"storage backup restore", restore}, {NULL, NULL},
 };

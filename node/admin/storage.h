@@ -31,6 +31,14 @@ void storage_command_note(struct storage_command *c, const char *format, ...) __
 /* ERR_NOTFOUND with a hint. */
 int storage_command_no_bucket(struct storage_command *c, struct err_detail *e);
 
+/* storage_bucket.c. The stored configuration with the command's changes. *moved_r: it names other objects than before. */
+int storage_command_config(struct storage_command *c, struct slice stored, struct storage_config *config_r,
+                           bool *moved_r, struct err_detail *e);
+struct bucket_probe;
+void storage_quirks_note(struct storage_command *c, const struct storage_config *config, const struct bucket_probe *p);
+
+storage_work storage_backup_set_work, storage_backup_status_work;           /* storage_backup.c */
+storage_work storage_backup_resume_work, storage_backup_remove_work;
 storage_work storage_set_work, storage_test_work;                           /* storage_bucket.c */
 storage_work storage_export_work, storage_import_work, storage_rotate_work; /* storage_key.c */
 void admin_storage_status(struct admin_call *call);                         /* storage_status.c */

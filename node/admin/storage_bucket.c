@@ -4,7 +4,7 @@
 #include "node/objectstore/probe.h"
 #include "node/objectstore/relocation.h"
 
-static void quirks_note(struct storage_command *c, const struct storage_config *config, const struct bucket_probe *p)
+void storage_quirks_note(struct storage_command *c, const struct storage_config *config, const struct bucket_probe *p)
 {
     if (p->ranges_ignored)
         storage_command_note(c,
@@ -52,7 +52,7 @@ int storage_test_work(struct storage_command *c, struct err_detail *e)
     json_object_update_new(c->answer, json_pack("{s:s, s:s, s:s, s:b, s:b, s:o}", "endpoint", config.endpoint, "region",
                                                 config.region, "bucket", config.bucket, "passed", passed,
                                                 "ranges_ignored", probe.ranges_ignored, "steps", steps_json(&probe)));
-    quirks_note(c, &config, &probe);
+    storage_quirks_note(c, &config, &probe);
     storage_command_note(c, "No test can show the following, which the provider must guarantee:");
     storage_command_note(c, "- An acknowledged object survives a power failure. Garage and SeaweedFS do not fsync by "
                             "default: turn that on.");
@@ -81,19 +81,18 @@ static void setup_reset(struct setup *s)
     *s = (struct setup){.command = s->command};
 }
 
-/* The present configuration with the command's changes. *moved_r: it names other objects than before. */
-static int config_make(struct setup *s, struct slice stored, bool *moved_r, struct err_detail *e)
+int storage_command_config(struct storage_command *c, struct slice stored, struct storage_config *config_r,
+                           bool *moved_r, struct err_detail *e)
 {
-    struct storage_command *c = s->command;
     struct storage_config before = {0};
     /* A cluster that was restored without its keys cannot decrypt the secret, and must be given it again. */
     if (stored.n && storage_config_decode(stored, c->services->replication, &before, NULL))
         storage_config_decode(stored, NULL, &before, NULL);
-    storage_config_copy(&before, &s->config);
+    storage_config_copy(&before, config_r);
     if (json_object_get(c->args, "access_key"))
-        mem_wipe(s->config.secret_key, sizeof s->config.secret_key);
-    const int rc = storage_config_update(&s->config, c->args, e);
-    *moved_r = !storage_config_same_place(&before, &s->config);
+        mem_wipe(config_r->secret_key, sizeof config_r->secret_key);
+    const int rc = storage_config_update(config_r, c->args, e);
+    *moved_r = !storage_config_same_place(&before, config_r);
     storage_config_close(&before);
     if (rc)
         c->hint = "see: mailctl storage set --help";
@@ -134,7 +133,7 @@ static int set_edit(void *arg, struct storage_change *change, struct err_detail 
     struct storage_command *c = s->command;
     bool moved;
     setup_reset(s);
-    int rc = config_make(s, change->present.bucket, &moved, e);
+    int rc = storage_command_config(c, change->present.bucket, &s->config, &moved, e);
     if (rc)
         return rc;
     c->hint = "nothing was changed";
@@ -161,7 +160,7 @@ static void set_answer(struct setup *s)
     /* A pack may have been placed between the check and the commit. */
     if (relocation_check(&s->relocation, &why) == ERR_NOTFOUND)
         storage_command_note(c, "WARNING: copy the newest packs from the previous bucket now: %s", why.text);
-    quirks_note(c, &s->config, &s->probe);
+    storage_quirks_note(c, &s->config, &s->probe);
     if (!s->enabled)
         storage_command_note(c, "Tiering stays off. To turn it on: mailctl storage on");
     if (s->key_created) {

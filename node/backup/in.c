@@ -236,10 +236,11 @@ static int message_take(struct restoring *r, const struct store_message *m)
         ++*(rc == ERR_NOTFOUND ? &r->result->lost : &r->result->present);
         return rc == ERR_NOTFOUND ? 0 : rc;
     }
-    if (blob_record_read(r->s->blobs, &m->hash, &c->body.record) != 0 &&
-        backup_body(r->backup, m->email_id, &m->hash, &c->body.record) != 0) {
-        r->result->lost++;
-        return 0;
+    if (blob_record_read(r->s->blobs, &m->hash, &c->body.record) != 0) {
+        int rc = repair_read(&r->repair, &m->hash, &c->body.record);
+        r->result->lost += rc == ERR_NOTFOUND;
+        if (rc)
+            return rc == ERR_NOTFOUND ? 0 : rc;
     }
     r->undelete[r->n] = retained_take(&r->retained, r->name, email_id);
     r->bytes += c->body.record->n;
@@ -457,9 +458,9 @@ int restore_in(struct services *s, const struct restore_order *o, const struct b
     *r = (struct restoring){.s = s, .o = o, .w = w, .result = result, .e = e};
     *result = (struct restore_result){0};
     waiter_init(&r->waiter);
-    int rc = backup_open(o->dir, o->point, &r->backup, e);
+    int rc = backup_open(o->place, o->point, &r->backup, e);
     if (rc == 0 && (rc = state_open(r)) == 0) {
-        r->repair = (struct repair){.services = s, .backup = r->backup, .view = r->view, .watch = w, .e = e};
+        r->repair = (struct repair){.services = s, .backup = r->backup, .store = r->store, .view = r->view, .watch = w, .e = e};
         rc = repair_finish(&r->repair, accounts_restore(r));
         result->repaired = r->repair.repaired;
     }

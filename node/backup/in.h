@@ -8,7 +8,8 @@
 #include "store/backup.h"
 
 struct restore_order {
-    const char *dir, *point;    /* NULL: the newest */
+    const struct backup_place *place;
+    const char *point;          /* NULL: the newest */
     const char *account;        /* is made as it was if it is gone; NULL: all */
     const char *mailbox;        /* NULL: all */
     const char *message;        /* its Message-ID; NULL: all */

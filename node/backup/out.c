@@ -4,14 +4,21 @@
 #include "node/runtime/body_source.h"
 #include "node/runtime/waiter.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <unistd.h>
 
 enum { FETCH_MS = 10000, LARGE_FETCH_MS = 120 * 1000, POLL_US = 50 * 1000, KEYS_REST_US = 200 * 1000 };
 
 static void hold(void *arg, bool on)
 {
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static unsigned holders;
     struct services *s = arg;
-    atomic_store(&s->bodies_held, on);
+    pthread_mutex_lock(&lock);
+    holders = on ? holders + 1 : holders - 1;
+    atomic_store(&s->bodies_held, holders > 0);
+    pthread_mutex_unlock(&lock);
 }
 
 struct fetch {
@@ -75,6 +82,8 @@ int backup_out(struct services *s, const struct backup_order *o, const struct ba
 {
     /* Who was given up has another history by now: it goes into no folder of the cluster's. */
     struct replication_now now = {.cluster_id = ~s->given_up};
+    char scratch[PATH_MAX];
+    snprintf(scratch, sizeof scratch, "%s/backup.%s", o->data, o->scheduled ? "scheduled" : "manual");
     if (s->replication)
         replication_now(s->replication, &now);
     const struct backup_source source = {.store = s->store,
@@ -82,11 +91,26 @@ int backup_out(struct services *s, const struct backup_order *o, const struct ba
                                          .cluster_id = now.cluster_id,
                                          .keep = o->keep,
                                          .reserve_bytes = o->reserve_bytes,
-                                         .watch = *w,
+                                         .encrypt = o->encrypt,
+.full = o->full,
+.refer_to_cold = o->refer_to_cold || !s->cold, /* a fenced node cannot reach the bucket */
+.scratch = scratch,
+.owner = o->owner,
+.watch = *w,
                                          .arg = s,
                                          .hold = hold,
                                          .fetch = fetch,
                                          .cold = s->cold ? cold : NULL,
                                          .keys = o->no_keys || !s->replication ? NULL : keys};
-    return backup_write(o->dir, &source, r, e);
+    int rc = backup_write(o->place, &source, r, e);
+    rmdir(scratch);
+    return rc;
+}
+
+json_t *backup_result_json(const struct backup_result *r)
+{
+    return json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:b}", "point", r->name, "messages", (json_int_t)r->bodies,
+                     "cold", (json_int_t)r->cold, "added", (json_int_t)r->added, "added_bytes", (json_int_t)r->added_bytes,
+                     "state_bytes", (json_int_t)r->state_bytes, "lost", (json_int_t)r->lost, "removed",
+                     (json_int_t)r->removed, "encrypted", r->encrypted);
 }

@@ -1,8 +1,10 @@
 #include "node/backup/repair.h"
 
+#include "node/objectstore/monitor.h"
+#include "node/objectstore/storage.h"
 #include "node/runtime/body_source.h"
 
-enum { BATCH_BYTES = 8 << 20, LIST_MAX = 256 };
+enum { BATCH_BYTES = 8 << 20, LIST_MAX = 256, CACHE_BYTES = 8 << 20, RECALL_WAIT_MS = 2 * 3600 * 1000 };
 
 static void batch_drop(struct repair *r)
 {
@@ -12,35 +14,98 @@ static void batch_drop(struct repair *r)
     r->bytes = 0;
 }
 
+static int batch_put(struct repair *r, struct waiter *w, uint64_t voters)
+{
+    for (unsigned i = 0; i < r->n; i++)
+        write_body(r->services, w, &r->body[i], voters);
+    waiter_wait(w);
+    for (unsigned i = 0; i < r->n; i++)
+        if (r->body[i].put.status)
+            return r->body[i].put.status;
+    return 0;
+}
+
+/* Bodies of damaged packs become hot again, with the same deadlines as in store/cold/recall.c. */
+static int batch_commit(struct repair *r, struct waiter *w)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__BodyRecall recall = MERLION__BODY_RECALL__INIT;
+    Merlion__Body bodies[REPAIR_BATCH], *list[REPAIR_BATCH];
+    Merlion__Result *result;
+    uint64_t voters;
+    int64_t deadline_ms = replication_time_ms(r->services->replication) + RECALL_WAIT_MS;
+    for (unsigned i = 0; i < r->n; i++) {
+        if (!r->cold[i])
+            continue;
+        r->body[i].put.until_ms = deadline_ms + TIERING_LINGER_MS;
+        blob_record_keep(r->body[i].record, r->body[i].put.until_ms);
+        merlion__body__init(&bodies[i]);
+        bodies[i].hash = (ProtobufCBinaryData){BODY_HASH_SIZE, r->hash[i].b};
+        bodies[i].until_ms = deadline_ms;
+        list[recall.n_bodies++] = &bodies[i];
+    }
+    int rc = batch_put(r, w, 0);
+    if (rc || recall.n_bodies == 0)
+        return rc;
+    recall.bodies = list;
+    command.op_case = MERLION__COMMAND__OP_BODY_RECALL;
+    command.body_recall = &recall;
+    if ((rc = write_command(r->services, w, &command, &result, &voters, r->e)) != 0)
+        return rc;
+    merlion__result__free_unpacked(result, NULL);
+    return batch_put(r, w, voters);
+}
+
 static int batch_store(struct repair *r)
 {
     struct waiter w;
-    int rc = 0;
     waiter_init(&w);
-    for (unsigned i = 0; i < r->n; i++)
-        write_body(r->services, &w, &r->body[i], 0);
-    waiter_wait(&w);
+    int rc = batch_commit(r, &w);
     waiter_close(&w);
-    for (unsigned i = 0; i < r->n; i++) {
-        r->repaired += r->body[i].put.status == 0;
-        rc = rc ? rc : r->body[i].put.status;
-    }
+    r->repaired += rc ? 0 : r->n;
     batch_drop(r);
     /* Not the put's own status: ERR_NOTFOUND means something else to the caller. */
     return rc ? err_set(r->e, ERR_UNAVAILABLE, "cannot store repaired message bodies: %s", err_text(rc)) : 0;
 }
 
-int repair_body(struct repair *r, const struct body_hash *hash)
+int repair_read(struct repair *r, const struct body_hash *hash, struct bytes **record_r)
 {
     struct store_content content;
+    if (store_content_get(r->view, hash, &content) != 0)
+        return ERR_NOTFOUND;
+    int rc = backup_body(r->backup, content.email_id, hash, record_r, r->e);
+    if (rc == ERR_NOTFOUND && content.pack && backup_point(r->backup)->cold) {
+        if (!r->packs)
+            r->packs = cold_reader_new(r->store, storage_access(r->services->storage), CACHE_BYTES);
+        rc = cold_record_read(r->packs, hash, false, record_r, r->e);
+    }
+    return rc == ERR_CORRUPT || rc == ERR_VERSION ? ERR_NOTFOUND : rc;
+}
+
+/* A bucket that cannot be reached says nothing about its packs. */
+static bool pack_is_corrupt(struct repair *r, const struct body_hash *hash)
+{
+    struct cold_source *cold = r->services->cold;
+    struct bytes *record = NULL;
+    struct err_detail why;
+    int rc = cold->record(cold, hash, false, &record, &why);
+    bytes_unref(&record);
+    return rc == ERR_CORRUPT;
+}
+
+int repair_body(struct repair *r, const struct body_hash *hash)
+{
     struct bytes *record;
     for (unsigned i = 0; i < r->n; i++)
         if (body_hash_eq(&r->hash[i], hash))
             return 0;
-    if (body_is_cold(r->services, hash) || blob_verify(r->services->blobs, hash) == 0)
+    bool cold = body_is_cold(r->services, hash);
+    if (cold ? !pack_is_corrupt(r, hash) : blob_verify(r->services->blobs, hash) == 0)
         return 0;
-    if (store_content_get(r->view, hash, &content) != 0 || backup_body(r->backup, content.email_id, hash, &record) != 0)
-        return ERR_NOTFOUND;
+    int rc = repair_read(r, hash, &record);
+    if (rc)
+        return rc;
+    r->cold[r->n] = cold;
     r->hash[r->n] = *hash;
     r->body[r->n++] = (struct write_body){.record = record};
     r->bytes += record->n;
@@ -66,6 +131,60 @@ static int missing_repair(struct repair *r)
     return 0;
 }
 
+struct damaged_scan {
+    struct buf packs; /* u64 each */
+    uint64_t after;
+    unsigned rows, n;
+    struct body_hash list[LIST_MAX];
+};
+
+static void damaged_pack_add(void *arg, const struct store_pack *p)
+{
+    buf_put_u64(arg, p->id);
+}
+
+static bool damaged_body_add(void *arg, const struct store_content *c)
+{
+    struct damaged_scan *scan = arg;
+    scan->after = c->email_id;
+    for (struct slice s = buf_slice(&scan->packs); s.n && c->pack; s = slice_from(s, 8))
+        if (get_le64(s.p) == c->pack)
+            scan->list[scan->n++] = c->hash;
+    return ++scan->rows < LIST_MAX;
+}
+
+/* Leaves scan->rows 0 at the end, or if no pack is damaged. */
+static int damaged_scan_next(struct repair *r, struct damaged_scan *scan)
+{
+    struct store_view *v;
+    int rc = store_view_open(r->services->store, &v);
+    if (rc)
+        return err_set(r->e, rc, "cannot read the metadata store: %s", err_text(rc));
+    scan->rows = scan->n = 0;
+    if (scan->after || storage_damaged_each(v, damaged_pack_add, &scan->packs))
+        store_content_each(v, scan->after, damaged_body_add, scan);
+    store_view_close(&v);
+    return 0;
+}
+
+static int damaged_repair(struct repair *r)
+{
+    struct backup_progress progress = {.what = "repairing damaged packs"};
+    struct damaged_scan scan = {0};
+    int rc;
+    while ((rc = damaged_scan_next(r, &scan)) == 0 && scan.rows) {
+        for (unsigned i = 0; i < scan.n && (rc == 0 || rc == ERR_NOTFOUND); i++)
+            rc = repair_body(r, &scan.list[i]);
+        progress.bodies += scan.n;
+        if (rc == 0 || rc == ERR_NOTFOUND)
+            rc = r->watch->step(r->watch->arg, &progress) ? 0 : err_set(r->e, ERR_CANCELED, "stopped");
+        if (rc)
+            break;
+    }
+    buf_close(&scan.packs);
+    return rc;
+}
+
 int repair_finish(struct repair *r, int status)
 {
     struct replication_now now;
@@ -73,7 +192,10 @@ int repair_finish(struct repair *r, int status)
     if (status == 0 && now.lost)
         status = missing_repair(r);
     if (status == 0)
+        status = damaged_repair(r);
+    if (status == 0)
         status = batch_store(r);
     batch_drop(r);
+    cold_reader_free(&r->packs);
     return status;
 }

@@ -170,6 +170,16 @@ static const struct remedy {
          "Suspiciously many entries are missing from a directory. Repair the directory or its filters, or confirm "
          "the removals. Until then, the sync may lock nobody.",
      .command = "mailctl directory status"},
+    {.code = PROBLEM_BACKUP_FAILING,
+     .says = "has no complete new backup in the bucket",
+     .advice = "Earlier restore points are intact, and a failed backup is retried every 10 minutes. Remove the cause, "
+               "then run `mailctl storage backup run`.",
+     .command = "mailctl storage backup status"},
+    {.code = PROBLEM_BACKUP_PAUSED,
+     .says = "has paused the backups to the bucket",
+     .advice = "Another cluster may use the same backup. If it is permanently gone, run `mailctl storage backup "
+               "resume`. Otherwise give this cluster another prefix with `mailctl storage backup set`.",
+     .command = "mailctl storage backup resume --help"},
     {.code = PROBLEM_STORAGE_FAILING,
      .says = "cannot use the bucket",
      .advice = "New mail is still accepted, but cold mail gives a temporary error and no mail leaves the disks. Run "

@@ -19,6 +19,8 @@
 #define PROBLEM_SENDING_SUSPENDED "sending-suspended"
 #define PROBLEM_DIRECTORY_STALE "directory-sync-stale"
 #define PROBLEM_DIRECTORY_HELD "directory-sync-held"
+#define PROBLEM_BACKUP_FAILING "backup-failing"
+#define PROBLEM_BACKUP_PAUSED "backup-paused"
 #define PROBLEM_STORAGE_FAILING "storage-failing"
 #define PROBLEM_STORAGE_DAMAGED "storage-packs-damaged"
 #define PROBLEM_STORAGE_SHARED "storage-packs-shared"

@@ -120,7 +120,7 @@ void storage_keys_format(const struct storage_keys *k, struct buf *out)
     uint8_t checked[CHECKED_SIZE];
     char hex[2 * COLD_KEY_SIZE + 1];
     buf_reserve(out, (size_t)(k->n + 2) * 3 * TOKEN_SIZE);
-    buf_append_str(out, "# Merlion storage keys, oldest first. They decrypt cold mail.\n"
+    buf_append_str(out, "# Merlion storage keys, oldest first. They decrypt cold mail and backups.\n"
                         "# Keep this file secret, and outside the cluster and its bucket.\n");
     for (unsigned i = 0; i < k->n; i++) {
         put_be32(checked, k->keys[i].id);

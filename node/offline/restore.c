@@ -5,6 +5,7 @@
 #include "node/offline/restore.h"
 
 #include "base/clock.h"
+#include "node/backup/bucket_state.h"
 #include "node/offline/appender.h"
 #include "node/offline/folder.h"
 #include "node/runtime/disk_space.h"
@@ -31,7 +32,7 @@ struct restoring {
     struct store *store;
     struct appender *appender;
     uint64_t lacking;
-    bool keep_cold, had_bucket;
+    bool keep_cold, had_bucket, had_backup_bucket;
     int64_t told_ms;
     struct err_detail e;
 };
@@ -208,6 +209,8 @@ static int cold_settle(struct restoring *r, int64_t backup_ms)
         return failed(r, rc, "cannot read the metadata store");
     store_tiering_get(v, &t);
     int64_t delay_ms = (int64_t)setting_number(v, SETTING_STORAGE_DELETE_AFTER_DAYS, STORE_KEEP_MAX) * DAY_MS;
+    struct slice configured;
+    r->had_backup_bucket = store_setting_get(v, SLICE_LITERAL(BACKUP_BUCKET), &configured) == 0;
     store_view_close(&v);
     r->had_bucket = t.bucket.n > 0;
     if (!r->had_bucket)
@@ -216,6 +219,8 @@ static int cold_settle(struct restoring *r, int64_t backup_ms)
         rc = store_packs_abandon(r->store, pack_is_given_up, NULL, true);
         return rc ? failed(r, rc, "cannot detach the bucket") : 0;
     }
+    if (backup_point(r->backup)->cold) /* the packs were held for it, and there is no other copy */
+        return 0;
     if (clock_wall_ms() + START_MS - backup_ms > (delay_ms > TIERING_LINGER_MS ? delay_ms : TIERING_LINGER_MS))
         return err_set(
             &r->e, ERR_STALE,
@@ -271,10 +276,12 @@ static int cluster_restore(struct restoring *r)
 
 /* ---- all of it ---- */
 
-static int restore(struct restoring *r, const char *folder, const char *point)
+static int restore(struct restoring *r, const struct backup_place *place, const char *point)
 {
     const struct backup_watch w = {r, progress};
-    int rc = backup_open(folder, point, &r->backup, &r->e);
+    int rc = backup_open(place, point, &r->backup, &r->e);
+    if (rc == 0 && backup_point(r->backup)->cold)
+        r->keep_cold = true;
     if (rc == 0)
         rc = backup_state_check(r->backup, &w, &r->e);
     if (rc == 0 && (rc = folder_begin(r)) == 0)
@@ -303,17 +310,19 @@ static void tell(const struct restoring *r)
                  ? "Cold mail stays in the bucket. When the old cluster is gone for good, run mailctl storage claim."
                  : "Cold mail was restored to this disk, and no bucket is configured: run mailctl storage set with a "
                    "new prefix.");
+    if (r->had_backup_bucket)
+        puts("Backups to the bucket are paused. When the old cluster is gone for good, run mailctl storage backup resume.");
     printf(
         "Start maild, then add nodes: mailctl member add NAME ADDRESS. Never start a node of the old cluster again.\n"
         "Mail that was queued at the time of the backup will be sent, possibly for the second time.\n" RECOVER_RENEWED);
 }
 
-int restore_command(const struct config *c, const char *folder, const char *point, bool keep_cold)
+static int restore_from(const struct config *c, const struct backup_place *place, const struct restore_options *o)
 {
     struct restoring *r = mem_zalloc(sizeof *r);
-    r->keep_cold = keep_cold;
+    r->keep_cold = o->keep_cold;
     r->c = c;
-    int rc = restore(r, folder, point);
+    int rc = restore(r, place, o->point);
     store_close(&r->store);
     if (r->blobs)
         blob_close(&r->blobs);
@@ -324,4 +333,17 @@ int restore_command(const struct config *c, const char *folder, const char *poin
     backup_close(&r->backup);
     mem_free(r);
     return rc ? RESTORE_FAILED : RESTORE_DONE;
+}
+
+int restore_command(const struct config *c, const struct restore_options *o)
+{
+    struct restore_source source;
+    struct err_detail e = {""};
+    int code = RESTORE_USAGE;
+    if (restore_source_open(o, &source, &e))
+        fprintf(stderr, "maild: %s\n", e.text);
+    else
+        code = folder_owner_become(c->data) ? RESTORE_FAILED : restore_from(c, &source.place, o);
+    restore_source_close(&source);
+    return code;
 }

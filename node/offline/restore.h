@@ -3,11 +3,12 @@
 #define NODE_OFFLINE_RESTORE_H
 
 #include "node/config/config.h"
+#include "node/offline/restore_source.h"
 
-enum { RESTORE_DONE = 0, RESTORE_FAILED = 1 };
+enum { RESTORE_DONE = 0, RESTORE_FAILED = 1, RESTORE_USAGE = 2 };
 
-/* point NULL: the newest one. keep_cold: cold bodies stay in the bucket. */
-int restore_command(const struct config *c, const char *folder, const char *point, bool keep_cold);
+/* Becomes the owner of the data directory once it has read the keys. */
+int restore_command(const struct config *c, const struct restore_options *o);
 /* One was cut short there: the folder has no whole cluster. */
 bool restore_is_unfinished(const char *data);
 

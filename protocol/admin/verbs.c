@@ -113,6 +113,7 @@ const struct admin_verb admin_verbs[] = {
 #include "protocol/admin/verbs_queue.def"
 #include "protocol/admin/verbs_backup.def"
 #include "protocol/admin/verbs_storage.def"
+#include "protocol/admin/verbs_storage_backup.def"
 #include "protocol/admin/verbs_import.def"
 #include "protocol/admin/verbs_trace.def"
 #include "protocol/admin/verbs_mail.def"

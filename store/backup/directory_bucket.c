@@ -38,7 +38,7 @@ static int get(struct bucket *b, const char *name, uint64_t from, uint64_t count
         rc = err_set(e, ERR_PROTOCOL, "%s: file is truncated", name);
     } else {
         *data_r = bytes_new(count == BUCKET_ALL ? size - from : count);
-        if ((rc = file_read(&f, from, (*data_r)->p, (*data_r)->n, e)) != 0)
+        if ((rc = file_read_at(&f, from, (*data_r)->p, (*data_r)->n, e)) != 0)
             bytes_unref(data_r);
     }
     file_close(&f);

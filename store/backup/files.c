@@ -81,7 +81,7 @@ static int file_write(struct file *f, uint64_t at, struct slice s, struct err_de
     return 0;
 }
 
-int file_read(struct file *f, uint64_t at, void *out, size_t n, struct err_detail *e)
+int file_read_at(struct file *f, uint64_t at, void *out, size_t n, struct err_detail *e)
 {
     if (f->repository)
         return repository_read(f->repository, f->path, at, out, n, e);
@@ -149,7 +149,7 @@ int file_get(const struct folder *dir, const char *name, size_t max, struct buf 
     if (rc)
         return rc;
     uint64_t size = file_size(dir, name);
-    rc = size > max ? ERR_CORRUPT : file_read(&f, 0, buf_reserve(out, size), size, NULL);
+    rc = size > max ? ERR_CORRUPT : file_read_at(&f, 0, buf_reserve(out, size), size, NULL);
     if (rc == 0)
         buf_commit(out, size);
     file_close(&f);
@@ -295,7 +295,7 @@ int pieces_read(struct pieces *p, uint64_t at, void *out, size_t n, struct err_d
     while (n) {
         size_t part = piece_part(at, n);
         int rc = piece_open(p, (uint32_t)(at / PIECE_MAX), e);
-        if (rc || (rc = file_read(&p->file, at % PIECE_MAX, to, part, e)) != 0)
+        if (rc || (rc = file_read_at(&p->file, at % PIECE_MAX, to, part, e)) != 0)
             return rc == ERR_NOTFOUND ? ERR_CORRUPT : rc;
         to += part;
         at += part;

@@ -40,7 +40,7 @@ void file_close(struct file *f);
 /* All of s at the end of what was written; what came before is given to the disk, so that little is left for the sync. */
 int file_append(struct file *f, struct slice s, struct err_detail *e);
 /* ERR_CORRUPT: it ends before, or cannot be read. */
-int file_read(struct file *f, uint64_t at, void *out, size_t n, struct err_detail *e);
+int file_read_at(struct file *f, uint64_t at, void *out, size_t n, struct err_detail *e);
 /* Durable, and out of the page cache: a backup is not read again soon. */
 int file_settle(struct file *f, struct err_detail *e);
 

@@ -155,7 +155,7 @@ static int header_check(struct pack_reader *r)
 {
     uint8_t header[PACK_HEADER], want[PACK_HEADER];
     header_write(r->number, want);
-    if (file_read(&r->file, 0, header, sizeof header, NULL) != 0 || memcmp(header, want, 3) != 0)
+    if (file_read_at(&r->file, 0, header, sizeof header, NULL) != 0 || memcmp(header, want, 3) != 0)
         return ERR_CORRUPT;
     return header[3] != PACK_VERSION ? ERR_VERSION : memcmp(header, want, sizeof header) == 0 ? 0 : ERR_CORRUPT;
 }
@@ -187,7 +187,7 @@ int pack_read(struct pack_reader *r, const struct entry *place, struct bytes **r
     if (place->offset > r->size || place->length > r->size - place->offset)
         return ERR_CORRUPT;
     struct bytes *record = bytes_new(place->length);
-    rc = file_read(&r->file, place->offset, record->p, record->n, NULL);
+    rc = file_read_at(&r->file, place->offset, record->p, record->n, NULL);
     if (rc || blob_record_check(bytes_slice(record), &hash, &size) != 0 || !body_hash_eq(&hash, &place->hash)) {
         bytes_unref(&record);
         return ERR_CORRUPT;

@@ -36,7 +36,7 @@ int repository_cipher(struct repository *r, uint32_t *key_id, struct slice conte
     if (rc == 0)
         cipher_init(c_r, key, context);
     else if (*key_id)
-        rc = err_set(e, ERR_STALE, "the backup is encrypted with storage key %" PRIu32 ": %s", *key_id, why.text);
+        rc = err_set(e, ERR_STALE, "the backup is encrypted with the storage key %08" PRIx32 ": %s", *key_id, why.text);
     else
         rc = err_set(e, ERR_STALE, "cannot encrypt the backup: %s", why.text);
     mem_wipe(key, sizeof key);

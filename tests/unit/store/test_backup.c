@@ -25,6 +25,8 @@ int fdatasync(int fd)
     return 0;
 }
 
+#define AT(path) (&(struct backup_place){.dir = (path)})
+
 struct bench {
     struct fx f;
     struct blob_bench *blobs;
@@ -143,7 +145,7 @@ static int teardown(void **state)
 static int run(struct bench *t, const char *dir)
 {
     t->steps = 0;
-    int rc = backup_write(dir, &t->s, &t->r, &t->e);
+    int rc = backup_write(AT(dir), &t->s, &t->r, &t->e);
     assert_false(t->held);
     return rc;
 }
@@ -159,7 +161,7 @@ static int check(struct bench *t, const char *dir, const char *name, uint64_t co
 {
     struct backup *b;
     struct backup_damage d;
-    int rc = backup_open(dir, name, &b, &t->e);
+    int rc = backup_open(AT(dir), name, &b, &t->e);
     if (rc)
         return rc;
     rc = backup_verify(b, &t->s.watch, &d, &t->e);
@@ -179,10 +181,10 @@ static unsigned parts(const char *dir)
     unsigned n = 0;
     struct backup_folder f;
     struct err_detail e;
-    assert_int_equal(backup_folder_open(&f, dir, false, &e), 0);
-    folder_each(f.dir, parts_count, &n, &e);
-    folder_each(f.bodies, parts_count, &n, &e);
-    folder_each(f.points, parts_count, &n, &e);
+    assert_int_equal(backup_folder_open(&f, AT(dir), BACKUP_READ, &e), 0);
+    folder_each(&f.dir, parts_count, &n, &e);
+    folder_each(&f.bodies, parts_count, &n, &e);
+    folder_each(&f.points, parts_count, &n, &e);
     backup_folder_close(&f);
     return n;
 }
@@ -193,7 +195,7 @@ static bool same_body(void *arg, const struct store_content *c)
 {
     struct backup *b = arg;
     struct bytes *record, *body;
-    assert_int_equal(backup_body(b, c->email_id, &c->hash, &record), 0);
+    assert_int_equal(backup_body(b, c->email_id, &c->hash, &record, NULL), 0);
     assert_int_equal(blob_decode(bytes_slice(record), true, &body), 0);
     bytes_unref(&record);
     bytes_unref(&body);
@@ -209,7 +211,7 @@ static void state_same(struct bench *t, const char *dir, const char *name, struc
     struct store_position p;
     struct store_view *v;
     fx_open(&g);
-    assert_int_equal(backup_open(dir, name, &b, &t->e), 0);
+    assert_int_equal(backup_open(AT(dir), name, &b, &t->e), 0);
     assert_int_equal(backup_state(b, g.dir, &t->s.watch, &i, &p, &t->e), 0);
     assert_true(p.digest.lo == digest.lo && p.digest.hi == digest.hi);
     assert_int_equal(store_import_swap(g.s, &i, &t->e), 0);
@@ -244,11 +246,11 @@ static void test_incremental(void **state)
     run_well(t, t->dir);
     assert_int_equal(t->r.added, 0);
     assert_int_equal(parts(t->dir), 0);
-    assert_int_equal(backup_open(t->dir, NULL, &b, &t->e), 0);
+    assert_int_equal(backup_open(AT(t->dir), NULL, &b, &t->e), 0);
     assert_int_equal(backup_keys(b, &secret, &t->e), 0);
     assert_true(slice_eq(buf_slice(&secret), SLICE_LITERAL("the keys\n")));
     buf_close(&secret);
-    assert_int_equal(fstatat(b->dir, "keys", &st, 0), 0);
+    assert_int_equal(fstatat(b->dir.fd, "keys", &st, 0), 0);
     assert_int_equal(st.st_mode & 0777, 0600);
     backup_close(&b);
 }
@@ -265,8 +267,8 @@ static uint64_t packs_bytes(const char *dir)
     struct backup_folder f;
     struct err_detail e;
     uint64_t bytes = 0;
-    assert_int_equal(backup_folder_open(&f, dir, false, &e), 0);
-    assert_int_equal(packs_look(&p, f.bodies, &e), 0);
+    assert_int_equal(backup_folder_open(&f, AT(dir), BACKUP_READ, &e), 0);
+    assert_int_equal(packs_look(&p, &f.bodies, &e), 0);
     for (size_t i = 0; i < p.n; i++)
         bytes += p.files[i].size;
     packs_close(&p);
@@ -288,7 +290,7 @@ static void test_keep(void **state)
     t->s.keep = 1;
     run_well(t, t->dir);
     assert_true(t->r.removed == 1 && t->r.bodies == 2);
-    assert_int_equal(backup_points(t->dir, points_count, &n, &t->e), 0);
+    assert_int_equal(backup_points(AT(t->dir), points_count, &n, &t->e), 0);
     assert_int_equal(n, 1);
     run_well(t, t->dir);
     assert_int_equal(t->r.added, 2);
@@ -434,7 +436,7 @@ static void test_refusals(void **state)
     struct bench *t = *state;
     const char *other = folder_make();
     struct backup *b;
-    assert_int_equal(backup_open(other, NULL, &b, &t->e), ERR_NOTFOUND);
+    assert_int_equal(backup_open(AT(other), NULL, &b, &t->e), ERR_NOTFOUND);
     file_write(path_in(other, "letters"), "of somebody\n");
     assert_int_equal(run(t, other), ERR_EXISTS);
     run_well(t, t->dir);
@@ -444,7 +446,7 @@ static void test_refusals(void **state)
     close(held);
     t->s.cluster_id = 8;
     assert_int_equal(run(t, t->dir), ERR_CONFLICT);
-    assert_int_equal(backup_open(t->dir, "../points", &b, &t->e), ERR_NOTFOUND);
+    assert_int_equal(backup_open(AT(t->dir), "../points", &b, &t->e), ERR_NOTFOUND);
 }
 
 /* ---- what lasts ---- */
@@ -484,8 +486,9 @@ static void test_pieces(void **state)
 {
     struct bench *t = *state;
     char got[10];
-    int dir = open(t->dir, O_RDONLY | O_DIRECTORY);
-    struct pieces p = {.dir = dir, .name = "long", .writes = true};
+    struct folder dir;
+    assert_int_equal(folder_open(NULL, t->dir, false, &dir, &t->e), 0);
+    struct pieces p = {.dir = &dir, .name = "long", .writes = true};
     assert_int_equal(pieces_write(&p, PIECE_MAX - 4, SLICE_LITERAL("0123456789"), &t->e), 0);
     assert_int_equal(pieces_close(&p, &t->e), 0);
     p.writes = false;
@@ -495,7 +498,7 @@ static void test_pieces(void **state)
     assert_int_equal(pieces_read(&p, PIECE_MAX - 3, got, sizeof got, &t->e), ERR_CORRUPT);
     pieces_remove(&p);
     assert_int_equal(pieces_size(&p), 0);
-    close(dir);
+    folder_close(&dir);
 }
 
 int main(void)

@@ -1,0 +1,196 @@
+/* `storage backup set`, `status`, `resume` and `remove`, on the command's thread. The commands that read or write the
+ * backup itself are in backup.c. */
+#include "node/admin/storage.h"
+
+#include "node/backup/bucket_state.h"
+#include "node/objectstore/probe.h"
+#include "store/backup.h"
+
+static int no_bucket(struct storage_command *c, struct err_detail *e)
+{
+    c->hint = "see: mailctl storage backup set --help";
+    return err_set(e, ERR_NOTFOUND, "no backup bucket is configured");
+}
+
+/* ---- set ---- */
+
+static void owner_check(void *arg, const struct backup_point *p)
+{
+    uint64_t *cluster_id = arg;
+    if (p->cluster_id && p->cluster_id != *cluster_id)
+        *cluster_id = 0;
+}
+
+/* The place must be empty, or hold this cluster's backups. *empty_r: it has no catalog. */
+static int place_check(struct storage_command *c, const struct storage_config *config, bool *empty_r,
+                       struct err_detail *e)
+{
+    const struct cold_access *access = storage_access(c->services->storage);
+    struct s3 *s3 = s3_new(config, &(struct s3_options){.canceled = &c->job.canceled});
+    const struct backup_place place = {.bucket = s3_bucket(s3), .key = access->key, .key_arg = access->arg};
+    struct replication_now now;
+    replication_now(c->services->replication, &now);
+    int rc = backup_points(&place, owner_check, &now.cluster_id, e);
+    s3_free(&s3);
+    *empty_r = rc == ERR_NOTFOUND;
+    if (rc == ERR_STALE || (rc == 0 && now.cluster_id == 0))
+        rc = err_set(e, ERR_CONFLICT, "that place holds backups of another cluster: use another --prefix");
+    return *empty_r ? 0 : rc;
+}
+
+static int bucket_test(struct storage_command *c, const struct storage_config *config, bool *empty_r,
+                       struct err_detail *e)
+{
+    struct bucket_probe probe;
+    struct storage_keys keys;
+    c->hint = "nothing was changed";
+    int rc = bucket_probe_run(config, &c->job.canceled, &probe, e);
+    if (rc == 0)
+        rc = place_check(c, config, empty_r, e);
+    if (rc) /* it is the bucket that denies, not this cluster */
+        return rc == ERR_DENIED || rc == ERR_PROTOCOL ? ERR_INVALID : rc;
+    storage_quirks_note(c, config, &probe);
+    rc = storage_keys_ensure(c->services->storage, &keys, e);
+    storage_keys_wipe(&keys);
+    return rc;
+}
+
+/* A new place starts with a backup at once. Only an empty one ends a pause: any other may be in another cluster's use. */
+static int config_commit(struct storage_command *c, const struct bucket_state *st, const struct storage_config *config,
+                         bool moved, bool empty, struct err_detail *e)
+{
+    struct buf stored = {0};
+    storage_config_encode(config, c->services->replication, &stored);
+    const uint8_t nobody[sizeof(uint64_t)] = {0};
+    const struct bucket_change changes[] = {
+        {BACKUP_BUCKET, buf_slice(&stored)},
+        {.name = BACKUP_FAILURE},
+        {.name = BACKUP_ALIVE},
+        {.name = BACKUP_RESULT},
+        {BACKUP_WRITERS, buf_len(&st->writers) ? buf_slice(&st->writers) : slice_make(nobody, sizeof nobody)},
+        {BACKUP_RENEWAL, buf_slice(&st->renewal)},
+        {.name = BACKUP_RIVAL},
+    };
+    const size_t n = empty || buf_len(&st->bucket) == 0 ? sizeof changes / sizeof *changes : moved ? 4 : 3;
+    const int rc = bucket_state_write(c->services, changes, n, e);
+    buf_close(&stored);
+    return rc;
+}
+
+int storage_backup_set_work(struct storage_command *c, struct err_detail *e)
+{
+    struct bucket_state st;
+    struct storage_config config = {0};
+    bool moved = false;
+    bool empty = false;
+    int rc = bucket_state_read(c->services, &st, e);
+    if (rc == 0)
+        rc = storage_command_config(c, buf_slice(&st.bucket), &config, &moved, e);
+    if (rc == ERR_INVALID)
+        c->hint = "see: mailctl storage backup set --help";
+    if (rc == 0)
+        rc = bucket_test(c, &config, &empty, e);
+    if (rc == 0)
+        rc = config_commit(c, &st, &config, moved, empty, e);
+    if (rc == 0) {
+        json_object_update_new(c->answer, storage_config_json(&config));
+        storage_command_note(c, "A restore needs the storage keys. Keep a copy outside the cluster: mailctl storage "
+                                "key export");
+        storage_command_note(c, "To follow the backups: mailctl storage backup status");
+    }
+    storage_config_close(&config);
+    bucket_state_close(&st);
+    return rc;
+}
+
+/* ---- status ---- */
+
+static const char *state_name(const struct bucket_state *st)
+{
+    if (buf_len(&st->bucket) == 0)
+        return "off";
+    return st->paused ? "paused" : st->alive ? "running" : st->failure ? "failing" : "idle";
+}
+
+static void member_copy(json_t *to, const char *name, const json_t *from, const char *source)
+{
+    json_t *value = json_object_get(from, source);
+    json_object_set(to, name, value ? value : json_null());
+}
+
+static void status_explain(struct storage_command *c, const struct bucket_state *st)
+{
+    const char *error = json_string_value(json_object_get(st->failure, "error"));
+    if (buf_len(&st->bucket) == 0)
+        storage_command_note(c, "No backup bucket is configured. See: mailctl storage backup set --help");
+    else if (st->paused)
+        storage_command_note(c, "Backups are paused, because %s. See: mailctl storage backup resume --help",
+                             st->paused);
+    else if (st->next_ms == 0)
+        storage_command_note(c, "No backups are scheduled (backup.every_hours).");
+    if (st->alive)
+        storage_command_note(c, "%s is %s: %lld of %lld messages.", json_string_value(json_object_get(st->alive, "node")),
+                             json_string_value(json_object_get(st->alive, "what")),
+                             (long long)json_integer_value(json_object_get(st->alive, "messages")),
+                             (long long)json_integer_value(json_object_get(st->alive, "total")));
+    if (error)
+        storage_command_note(c, "The last backup failed: %s", error);
+    if (json_integer_value(json_object_get(st->result, "undeleted")))
+        storage_command_note(c, "The last backup could not delete all unneeded objects. The next one tries again.");
+}
+
+int storage_backup_status_work(struct storage_command *c, struct err_detail *e)
+{
+    static const char *const counts[] = {"point", "messages", "cold", "added_bytes", "lost"};
+    struct bucket_state st;
+    struct storage_config config = {0};
+    int rc = bucket_state_read(c->services, &st, e);
+    if (rc == 0 && buf_len(&st.bucket))
+        rc = storage_config_decode(buf_slice(&st.bucket), NULL, &config, e);
+    if (rc == 0) {
+        json_object_update_new(c->answer, storage_config_json(&config));
+        json_object_set_new(c->answer, "state", json_string(state_name(&st)));
+        json_object_set_new(c->answer, "next_ms", st.next_ms && !st.alive ? json_integer(st.next_ms) : json_null());
+        for (size_t i = 0; i < sizeof counts / sizeof *counts; i++)
+            member_copy(c->answer, counts[i], st.result, counts[i]);
+        member_copy(c->answer, "last_ms", st.result, "time_ms");
+        member_copy(c->answer, "error", st.failure, "error");
+        status_explain(c, &st);
+    }
+    storage_config_close(&config);
+    bucket_state_close(&st);
+    return rc;
+}
+
+/* ---- resume and remove ---- */
+
+int storage_backup_resume_work(struct storage_command *c, struct err_detail *e)
+{
+    struct bucket_state st;
+    int rc = bucket_state_read(c->services, &st, e);
+    const struct bucket_change changes[] = {{BACKUP_RENEWAL, buf_slice(&st.renewal)},
+                                            {.name = BACKUP_RIVAL},
+                                            {.name = BACKUP_WRITERS},
+                                            {.name = BACKUP_ALIVE},
+                                            {.name = BACKUP_FAILURE}};
+    if (rc == 0 && buf_len(&st.bucket) == 0)
+        rc = no_bucket(c, e);
+    if (rc == 0 && st.paused)
+        rc = bucket_state_write(c->services, changes, sizeof changes / sizeof *changes, e);
+    bucket_state_close(&st);
+    return rc;
+}
+
+int storage_backup_remove_work(struct storage_command *c, struct err_detail *e)
+{
+    static const struct bucket_change changes[] = {
+        {.name = BACKUP_BUCKET}, {.name = BACKUP_RENEWAL}, {.name = BACKUP_RIVAL},   {.name = BACKUP_RUN},
+        {.name = BACKUP_ALIVE},  {.name = BACKUP_RESULT},  {.name = BACKUP_FAILURE}, {.name = TIERING_BACKUP_HOLD}};
+    struct bucket_state st;
+    int rc = bucket_state_read(c->services, &st, e);
+    if (rc == 0)
+        rc = buf_len(&st.bucket) ? bucket_state_write(c->services, changes, sizeof changes / sizeof *changes, e)
+                                 : no_bucket(c, e);
+    bucket_state_close(&st);
+    return rc;
+}
