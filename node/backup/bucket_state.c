@@ -28,7 +28,8 @@ static int64_t time_of(const json_t *record)
     return json_integer_value(json_object_get(record, "time_ms"));
 }
 
-int64_t bucket_schedule_next(int64_t last_ms, unsigned every_hours, unsigned hour_utc)
+/* The first time after last_ms that is a whole number of intervals away from hour_utc on the first day of 1970. */
+static int64_t bucket_schedule_next(int64_t last_ms, unsigned every_hours, unsigned hour_utc)
 {
     const int64_t every_ms = (int64_t)every_hours * HOUR_MS;
     const int64_t first_ms = (int64_t)hour_utc * HOUR_MS;

@@ -38,7 +38,4 @@ struct bucket_change {
 /* All changes in one command. Blocks. */
 int bucket_state_write(struct services *s, const struct bucket_change *changes, size_t n, struct err_detail *e);
 
-/* The first time after last_ms that is a whole number of intervals away from hour_utc on the first day of 1970. */
-int64_t bucket_schedule_next(int64_t last_ms, unsigned every_hours, unsigned hour_utc);
-
 #endif

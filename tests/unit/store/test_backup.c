@@ -4,6 +4,7 @@
 #include "store/backup/internal.h"
 
 #include <fcntl.h>
+#include <glob.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/file.h>
@@ -25,7 +26,15 @@ int fdatasync(int fd)
     return 0;
 }
 
-#define AT(path) (&(struct backup_place){.dir = (path)})
+static int storage_key(void *arg, uint32_t *id, uint8_t key_r[BACKUP_KEY_SIZE], struct err_detail *e)
+{
+    (void)e;
+    *id = 1;
+    memset(key_r, arg ? 2 : 1, BACKUP_KEY_SIZE);
+    return 0;
+}
+
+#define AT(path) (&(struct backup_place){.dir = (path), .key = storage_key})
 
 struct bench {
     struct fx f;
@@ -449,6 +458,113 @@ static void test_refusals(void **state)
     assert_int_equal(backup_open(AT(t->dir), "../points", &b, &t->e), ERR_NOTFOUND);
 }
 
+/* ---- encrypted ---- */
+
+/* Fails one write or deletion and all later ones, as if the node had died there. That write is torn. */
+struct dying_bucket {
+    struct bucket bucket;
+    struct directory_bucket inner;
+    unsigned left;
+};
+
+static int dying_put(struct bucket *b, const char *name, struct slice data, struct err_detail *e)
+{
+    struct dying_bucket *d = container_of(b, struct dying_bucket, bucket);
+    if (d->left)
+        assert_int_equal(d->inner.bucket.put(&d->inner.bucket, name, --d->left ? data : slice_first(data, data.n - 1), e), 0);
+    return d->left ? 0 : err_set(e, ERR_UNAVAILABLE, "down");
+}
+
+static int dying_get(struct bucket *b, const char *name, uint64_t from, uint64_t count, struct bytes **data_r,
+                     struct err_detail *e)
+{
+    struct dying_bucket *d = container_of(b, struct dying_bucket, bucket);
+    return d->inner.bucket.get(&d->inner.bucket, name, from, count, data_r, e);
+}
+
+static int dying_remove(struct bucket *b, const char *name, struct err_detail *e)
+{
+    struct dying_bucket *d = container_of(b, struct dying_bucket, bucket);
+    return d->left && --d->left ? d->inner.bucket.remove(&d->inner.bucket, name, e) : err_set(e, ERR_UNAVAILABLE, "down");
+}
+
+static unsigned objects(const char *dir)
+{
+    glob_t found;
+    assert_int_equal(glob(path_in(dir, "backup-data/*"), 0, NULL, &found), 0);
+    unsigned n = (unsigned)found.gl_pathc;
+    globfree(&found);
+    return n;
+}
+
+static void newest_count(void *count, const struct backup_point *p)
+{
+    *(uint64_t *)count = p->bodies;
+}
+
+/* Wherever a run dies, a whole point remains, and later runs leave no object behind. */
+static void test_encrypted_deaths(void **state)
+{
+    struct bench *t = *state;
+    struct dying_bucket d = {.bucket = {dying_put, dying_get, dying_remove}};
+    unsigned deaths = 0;
+    unsigned expected = 0;
+    t->s.encrypt = t->s.full = true;
+    t->s.keep = 1;
+    t->s.pack_bytes = 0;
+    t->s.scratch = folder_make();
+    mail(t, 1, 10);
+    run_well(t, t->dir);
+    expected = objects(t->dir);
+    mail(t, 20, 5);
+    do {
+        struct folder root;
+        uint64_t count = 0;
+        const char *copy = path_in(folder_make(), "copy");
+        shell_in(t->dir, "cp -r . %s", copy);
+        assert_int_equal(folder_open(NULL, copy, false, &root, &t->e), 0);
+        directory_bucket_init(&d.inner, &root);
+        d.left = ++deaths;
+        int rc = backup_write(&(struct backup_place){.bucket = &d.bucket, .key = storage_key}, &t->s, &t->r, &t->e);
+        folder_close(&root);
+        assert_int_equal(backup_points(AT(copy), newest_count, &count, &t->e), 0);
+        assert_true(count == 15 || (rc && count == 10));
+        assert_int_equal(check(t, copy, NULL, count), 0);
+        run_well(t, copy);
+        state_same(t, copy, NULL, fx_digest(&t->f));
+        assert_int_equal(objects(copy), expected);
+    } while (d.left == 0);
+    assert_true(deaths > 10);
+}
+
+static int fenced(void *arg, struct err_detail *e)
+{
+    return ((struct bench *)arg)->steps > 2 ? err_set(e, ERR_BUSY, "fenced") : 0;
+}
+
+static void test_encrypted_refusals(void **state)
+{
+    struct bench *t = *state;
+    const char *plain = folder_make();
+    struct backup *b;
+    mail(t, 1, 10);
+    run_well(t, plain);
+    t->s.encrypt = true;
+    t->s.scratch = folder_make();
+    assert_int_equal(run(t, plain), ERR_EXISTS);
+    run_well(t, t->dir);
+    shell_in(t->dir, "! grep -r -e 'x.org' -e 'the keys' %s", "backup-*");
+    assert_int_equal(backup_open(&(struct backup_place){.dir = t->dir}, NULL, &b, &t->e), ERR_STALE);
+    assert_int_equal(backup_open(&(struct backup_place){.dir = t->dir, .key = storage_key, .key_arg = t}, NULL, &b, &t->e),
+                     ERR_CORRUPT);
+    mail(t, 20, 5);
+    t->s.owner = (struct backup_owner){.arg = t, .fence = fenced};
+    assert_int_equal(run(t, t->dir), ERR_BUSY);
+    assert_int_equal(check(t, t->dir, NULL, 10), 0);
+    t->s.cluster_id = 8;
+    assert_int_equal(run(t, t->dir), ERR_CONFLICT);
+}
+
 /* ---- what lasts ---- */
 
 static void test_formats(void **state)
@@ -507,6 +623,6 @@ int main(void)
     const struct CMUnitTest tests[] = {TEST(test_incremental), TEST(test_keep),    TEST(test_lost),
                                        TEST(test_cuts),        TEST(test_stopped), TEST(test_damage),
                                        TEST(test_refusals),    TEST(test_formats), TEST(test_pieces),
-                                       TEST(test_number),      TEST(test_space)};
+                                       TEST(test_number),      TEST(test_space), TEST(test_encrypted_deaths), TEST(test_encrypted_refusals)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

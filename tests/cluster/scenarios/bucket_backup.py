@@ -1,0 +1,176 @@
+"""Encrypted backups to a real S3 server: schedule, pruning, faults, and restores from nothing but the bucket and the key."""
+import json
+import os
+import subprocess
+
+from scenarios.object_storage import HOUR, destroy, expunge_all
+from support import s3
+from support.clock import Clock
+from support.cluster import check, wait_for
+from support.s3_mail import KB, MB, Mail
+
+DATA = "backup-data/"
+
+
+class Scenario:
+    def __init__(self, t):
+        self.t = t
+        server = s3.start(t)
+        self.cold, self.bucket = server.bucket("mail"), server.bucket("backup")
+        self.clock = Clock(t.dir, t.preset)
+        self.cluster = t.cluster(env=self.clock.env)
+        self.nodes = self.cluster.nodes[:]
+        self.node = self.nodes[0]
+        self.twin = t.cluster(nodes=1, env=self.clock.env).nodes[0]
+        self.ann, self.bob = self.cluster.add_users(2)
+        self.mail = Mail()
+        self.key_file = os.path.join(t.dir, "storage.key")
+
+    def backup(self, *words, node=None, text=None):
+        return json.loads((node or self.node).ctl("storage", "backup", *words, "--json", text=text).stdout)
+
+    def refused(self, node, words, reason, text=None):
+        r = node.ctl("storage", "backup", *words, text=text, ok=False)
+        check(r.returncode and reason in r.stderr, f"storage backup {words}: {r.returncode} {r.stdout}{r.stderr}")
+
+    def set(self, name, value):
+        self.node.ctl("settings", "set", name, value, "--yes")
+
+    def wait_status(self, condition, text):
+        wait_for(lambda: condition(self.backup("status")), 120, lambda: f"{text}: {self.backup('status')}", every=0.2)
+
+    def wait_problem(self, code):
+        def codes():
+            return json.loads(self.node.ctl("status", "--json", ok=False).stdout)["codes"]
+        wait_for(lambda: code in codes(), 60, lambda: f"mailctl status lacks {code}: {codes()}", every=0.2)
+
+    def make_cold(self):
+        self.set("storage.after_days", "0")
+        wait_for(lambda: s3.storage_status(self.node)["cold_bodies"], 120, "no mail moves to the bucket", every=0.2)
+        self.set("storage.after_days", "30")
+
+    def export_keys(self):
+        with open(self.key_file, "w") as f:
+            f.write(self.node.ctl("storage", "key", "export").stdout)
+
+    def maild_restore(self, node, *words):
+        return subprocess.run([os.path.join(self.t.build, "maild"), "restore", "--config", node.conf, *words],
+                              input=self.bucket.secret_key + "\r\n", text=True, capture_output=True, env=self.cluster.env)
+
+    def restore(self, node, *words):
+        destroy(node)
+        r = self.maild_restore(node, *words, "--key-file", self.key_file)
+        check(r.returncode == 0 and "are lost" not in r.stdout, f"maild restore: {r.stdout}{r.stderr}")
+        node.start()
+        wait_for(node.ready, 120, "the restored node does not serve")
+        return self.mail.check_all([node])
+
+    def first_backup(self):
+        self.refused(self.node, ["run"], "no backup bucket is configured")
+        self.set("storage.scrub_days", "0")
+        s3.storage_set(self.node, self.cold)
+        for _ in range(26):
+            self.mail.deliver(self.nodes, self.ann, MB)
+        self.make_cold()
+        self.mail.deliver(self.nodes, self.bob, 4 * KB)
+        self.refused(self.node, ["set", *self.bucket.options()], "Nothing was changed", text="wrong\n")
+        with self.bucket.proxy.fault("hold", "PUT", DATA, times=1) as fault:
+            self.backup("set", *self.bucket.options(), text=self.bucket.secret_key + "\n")
+            fault.wait()
+            leader = self.cluster.leader(120)
+            leader.kill()
+        leader.start()
+        self.cluster.wait_well(120)
+        self.clock.advance(180)
+        self.wait_status(lambda s: s["point"] and s["state"] == "idle", "the next leader makes no backup")
+        check(self.backup("verify")["messages"] >= 27, "the backup lacks mail")
+        for name in self.bucket.objects():
+            check(b"example" not in self.bucket.get(name), f"{name} is not encrypted")
+        self.refused(self.twin, ["set", *self.bucket.options()], "another cluster", text=self.bucket.secret_key + "\n")
+        self.twin.stop()
+        self.t.say("the first backup was completed after its leader was killed")
+
+    def schedule(self):
+        self.export_keys()
+        self.node.ctl("storage", "key", "rotate")
+        self.set("backup.keep", "2")
+        self.set("backup.every_hours", "0")
+        self.mail.deliver(self.nodes, self.bob, 64 * KB)
+        result = self.backup("run", node=self.nodes[1])
+        check(result["added"] == 1 and result["lost"] == 0, f"not incremental: {result}")
+        before = set(self.bucket.objects(DATA))
+        self.clock.advance(HOUR + 60)
+        self.set("backup.every_hours", "1")
+        self.wait_status(lambda s: s["point"] != result["point"] and s["state"] == "idle", "no scheduled backup")
+        self.set("backup.every_hours", "0")
+        self.wait_status(lambda s: s["state"] == "idle", "a backup does not end")
+        check(len(self.backup("list")["points"]) == 2 and before - set(self.bucket.objects(DATA)), "nothing was pruned")
+        self.t.say("backups are incremental, scheduled and pruned")
+
+    def faults(self):
+        with self.bucket.proxy.fault("drop", "PUT"):
+            self.refused(self.node, ["run"], "read back")
+        self.wait_problem("backup-failing")
+        self.backup("verify")
+        objects = self.bucket.objects(DATA)
+        self.bucket.delete(max(objects, key=objects.get))
+        r = self.node.ctl("storage", "backup", "verify", "--json", ok=False)
+        check(r.returncode == 1 and json.loads(r.stdout)["damaged"], f"a missing object is not noticed: {r.stdout}{r.stderr}")
+        self.backup("run", "--full")
+        self.backup("verify")
+        self.wait_status(lambda s: s["state"] == "idle" and not s["error"], "the failure stays")
+
+    def lose_packs(self):
+        for name in self.cold.objects("packs/"):
+            self.cold.delete(name)
+        self.node.stop()  # for its cache
+        self.node.start()
+        self.cluster.wait_well(120)
+        cold = s3.storage_status(self.node)["cold_bodies"]
+        expunge_all(self.node, self.bob)
+        result = self.backup("restore")
+        check((result["restored"], result["repaired"], result["lost"]) == (2, cold, 0), f"{cold} cold bodies: {result}")
+        check(s3.storage_status(self.node)["cold_bodies"] == 0, "bodies stay in the lost packs")
+        self.t.say("lost packs were repaired from the backup: " + self.mail.check_all(self.nodes[1:]))
+
+    def directory(self):
+        path = os.path.join(self.t.dir, "encrypted")
+        self.node.ctl("backup", path, "--encrypt")
+        again = json.loads(self.node.ctl("backup", path, "--json").stdout)
+        check(again["encrypted"] and again["added"] == 0, f"the second run: {again}")
+        self.node.ctl("backup", "verify", path)
+        destroy(self.twin)
+        for words, reason in (([], "--key-file"), (["--key-file", self.key_file], "the key file lacks it")):
+            r = self.maild_restore(self.twin, path, *words)
+            check(r.returncode == 1 and reason in r.stderr, f"maild restore {words}: {r.stdout}{r.stderr}")
+        self.export_keys()
+        self.t.say("from an encrypted directory: " + self.restore(self.twin, path))
+
+    def rivals(self):
+        self.refused(self.twin, ["run"], "paused")
+        self.backup("resume", "--yes", node=self.twin)
+        self.backup("run", node=self.twin)
+        self.twin.stop()
+        self.refused(self.node, ["run"], "another cluster has written")
+        self.wait_problem("backup-paused")
+        self.backup("resume", "--yes")
+        self.mail.deliver(self.nodes, self.bob, 4 * KB)
+        self.backup("run")
+
+    def disaster(self):
+        for node in self.nodes:
+            destroy(node)
+        with self.cold.proxy.fault("down"):
+            self.t.say("all nodes destroyed; from the bucket and the key: " + self.restore(self.node, *self.bucket.options()))
+        check(self.backup("status")["state"] == "paused", "a restored cluster goes on with the backups")
+
+
+def run(t):
+    s = Scenario(t)
+    s.first_backup()
+    s.schedule()
+    s.faults()
+    s.lose_packs()
+    s.directory()
+    s.rivals()
+    s.disaster()
