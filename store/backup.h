@@ -92,11 +92,13 @@ struct backup_result {
     unsigned removed; /* points, as `keep` says */
     uint64_t cold;    /* of `bodies`, those that the point only refers to */
     bool encrypted;   /* the next two are set only then */
-    int64_t refers_since_ms; /* the state's time of the oldest remaining point that refers to cold bodies; 0: none does */
-    uint64_t undeleted;      /* unneeded objects that are left to the next run; e says why */
+    int64_t
+        refers_since_ms; /* the state's time of the oldest remaining point that refers to cold bodies; 0: none does */
+    uint64_t undeleted;  /* unneeded objects that are left to the next run; e says why */
 };
 /* ERR_BUSY: another run is at it; ERR_CONFLICT: the folder is another cluster's. */
-int backup_write(const struct backup_place *place, const struct backup_source *s, struct backup_result *r, struct err_detail *e);
+int backup_write(const struct backup_place *place, const struct backup_source *s, struct backup_result *r,
+                 struct err_detail *e);
 
 /* ---- reading one ---- */
 

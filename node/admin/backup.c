@@ -230,7 +230,7 @@ static const char *hint_of(int status)
     return status == ERR_DENIED || status == ERR_IO ? "maild's user must own the directory, and the systemd unit must "
                                                       "allow writing to it (ReadWritePaths=); see maild(8)"
            : status == ERR_NOSPACE ? "free some disk space, or remove old restore points (directories in points/, or a "
-"lower --keep if it is encrypted), then run the command again to resume"
+                                     "lower --keep if it is encrypted), then run the command again to resume"
            : status == ERR_QUOTA || status == ERR_MESSAGES
                ? "raise the user's quota temporarily (mailctl user quota), then run the command again to resume"
            : status == ERR_CANCELED ? "run the command again to resume"
@@ -328,5 +328,13 @@ static void restore(struct admin_call *c)
 }
 
 const struct admin_handler_entry admin_backup_handlers[] = {
-    {"backup", backup}, {"backup list", list}, {"backup verify", verify}, {"restore", restore}, {"storage backup run", bucket}, {"storage backup list", bucket}, {"storage backup verify", bucket}, {"storage backup restore", restore}, {NULL, NULL},
+    {"backup", backup},
+    {"backup list", list},
+    {"backup verify", verify},
+    {"restore", restore},
+    {"storage backup run", bucket},
+    {"storage backup list", bucket},
+    {"storage backup verify", bucket},
+    {"storage backup restore", restore},
+    {NULL, NULL},
 };

@@ -37,7 +37,7 @@ int storage_command_config(struct storage_command *c, struct slice stored, struc
 struct bucket_probe;
 void storage_quirks_note(struct storage_command *c, const struct storage_config *config, const struct bucket_probe *p);
 
-storage_work storage_backup_set_work, storage_backup_status_work;           /* storage_backup.c */
+storage_work storage_backup_set_work, storage_backup_status_work; /* storage_backup.c */
 storage_work storage_backup_resume_work, storage_backup_remove_work;
 storage_work storage_set_work, storage_test_work;                           /* storage_bucket.c */
 storage_work storage_export_work, storage_import_work, storage_rotate_work; /* storage_key.c */

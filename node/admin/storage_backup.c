@@ -129,7 +129,8 @@ static void status_explain(struct storage_command *c, const struct bucket_state 
     else if (st->next_ms == 0)
         storage_command_note(c, "No backups are scheduled (backup.every_hours).");
     if (st->alive)
-        storage_command_note(c, "%s is %s: %lld of %lld messages.", json_string_value(json_object_get(st->alive, "node")),
+        storage_command_note(c, "%s is %s: %lld of %lld messages.",
+                             json_string_value(json_object_get(st->alive, "node")),
                              json_string_value(json_object_get(st->alive, "what")),
                              (long long)json_integer_value(json_object_get(st->alive, "messages")),
                              (long long)json_integer_value(json_object_get(st->alive, "total")));

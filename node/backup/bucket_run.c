@@ -168,8 +168,8 @@ static void failure_record(const struct run *r, int status, const struct err_det
     json_t *error = json_string(e->text);
     char *text = text_of(json_pack("{s:I, s:o}", "time_ms", (json_int_t)replication_clock_ms(r->services->replication),
                                    "error", error ? error : json_string(err_text(status))));
-    const struct bucket_change changes[] = {
-        {.name = BACKUP_ALIVE}, {r->rival ? BACKUP_RIVAL : BACKUP_FAILURE, slice_str(text)}};
+    const struct bucket_change changes[] = {{.name = BACKUP_ALIVE},
+                                            {r->rival ? BACKUP_RIVAL : BACKUP_FAILURE, slice_str(text)}};
     bucket_state_write(r->services, changes, status == ERR_CANCELED ? 1 : 2, &ignored);
     free(text);
 }

@@ -460,7 +460,8 @@ int restore_in(struct services *s, const struct restore_order *o, const struct b
     waiter_init(&r->waiter);
     int rc = backup_open(o->place, o->point, &r->backup, e);
     if (rc == 0 && (rc = state_open(r)) == 0) {
-        r->repair = (struct repair){.services = s, .backup = r->backup, .store = r->store, .view = r->view, .watch = w, .e = e};
+        r->repair =
+            (struct repair){.services = s, .backup = r->backup, .store = r->store, .view = r->view, .watch = w, .e = e};
         rc = repair_finish(&r->repair, accounts_restore(r));
         result->repaired = r->repair.repaired;
     }

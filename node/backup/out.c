@@ -92,11 +92,12 @@ int backup_out(struct services *s, const struct backup_order *o, const struct ba
                                          .keep = o->keep,
                                          .reserve_bytes = o->reserve_bytes,
                                          .encrypt = o->encrypt,
-.full = o->full,
-.refer_to_cold = o->refer_to_cold || !s->cold, /* a fenced node cannot reach the bucket */
-.scratch = scratch,
-.owner = o->owner,
-.watch = *w,
+                                         .full = o->full,
+                                         .refer_to_cold =
+                                             o->refer_to_cold || !s->cold, /* a fenced node cannot reach the bucket */
+                                         .scratch = scratch,
+                                         .owner = o->owner,
+                                         .watch = *w,
                                          .arg = s,
                                          .hold = hold,
                                          .fetch = fetch,
@@ -109,8 +110,8 @@ int backup_out(struct services *s, const struct backup_order *o, const struct ba
 
 json_t *backup_result_json(const struct backup_result *r)
 {
-    return json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:b}", "point", r->name, "messages", (json_int_t)r->bodies,
-                     "cold", (json_int_t)r->cold, "added", (json_int_t)r->added, "added_bytes", (json_int_t)r->added_bytes,
-                     "state_bytes", (json_int_t)r->state_bytes, "lost", (json_int_t)r->lost, "removed",
-                     (json_int_t)r->removed, "encrypted", r->encrypted);
+    return json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:b}", "point", r->name, "messages",
+                     (json_int_t)r->bodies, "cold", (json_int_t)r->cold, "added", (json_int_t)r->added, "added_bytes",
+                     (json_int_t)r->added_bytes, "state_bytes", (json_int_t)r->state_bytes, "lost", (json_int_t)r->lost,
+                     "removed", (json_int_t)r->removed, "encrypted", r->encrypted);
 }

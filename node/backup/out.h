@@ -9,10 +9,10 @@
 
 struct backup_order {
     const struct backup_place *place;
-    const char *data;       /* the node's data directory, for temporary files */
-    unsigned keep;          /* points; 0: all */
-    uint64_t reserve_bytes; /* of free space, where it is written */
-    bool no_keys;           /* what opens the cluster's secrets is left out */
+    const char *data;                  /* the node's data directory, for temporary files */
+    unsigned keep;                     /* points; 0: all */
+    uint64_t reserve_bytes;            /* of free space, where it is written */
+    bool no_keys;                      /* what opens the cluster's secrets is left out */
     bool encrypt, full, refer_to_cold; /* these and owner: as in backup_source */
     struct backup_owner owner;
     bool scheduled; /* one such run may be under way beside an operator's */

@@ -311,7 +311,8 @@ static void tell(const struct restoring *r)
                  : "Cold mail was restored to this disk, and no bucket is configured: run mailctl storage set with a "
                    "new prefix.");
     if (r->had_backup_bucket)
-        puts("Backups to the bucket are paused. When the old cluster is gone for good, run mailctl storage backup resume.");
+        puts("Backups to the bucket are paused. When the old cluster is gone for good, run mailctl storage backup "
+             "resume.");
     printf(
         "Start maild, then add nodes: mailctl member add NAME ADDRESS. Never start a node of the old cluster again.\n"
         "Mail that was queued at the time of the backup will be sent, possibly for the second time.\n" RECOVER_RENEWED);

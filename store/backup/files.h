@@ -48,9 +48,9 @@ int file_settle(struct file *f, struct err_detail *e);
 int file_keep(const struct folder *dir, const char *name, struct slice s, struct err_detail *e);
 /* ERR_NOTFOUND; ERR_CORRUPT when it is longer than max. */
 int file_get(const struct folder *dir, const char *name, size_t max, struct buf *out, struct err_detail *e);
-uint64_t file_size(const struct folder *dir, const char *name);                                    /* 0 if it is missing */
+uint64_t file_size(const struct folder *dir, const char *name); /* 0 if it is missing */
 int file_rename(const struct folder *dir, const char *from, const char *to, struct err_detail *e); /* and durable */
-bool file_remove(const struct folder *dir, const char *name);                                      /* false if it was missing */
+bool file_remove(const struct folder *dir, const char *name); /* false if it was missing */
 
 /* A long stream as files NAME.0000, NAME.0001 … of PIECE_MAX bytes each, but for the last one. All but dir, name and writes
  * is its own. */

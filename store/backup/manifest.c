@@ -16,11 +16,16 @@ static const struct {
     const char *name;
     size_t place;
 } fields[] = {
-    {"cluster", offsetof(struct manifest, cluster)}, {"index", offsetof(struct manifest, index)},
-    {"term", offsetof(struct manifest, term)},       {"time", offsetof(struct manifest, time_ms)},
-    {"format", offsetof(struct manifest, format)},   {"state", offsetof(struct manifest, state)},
-    {"bodies", offsetof(struct manifest, bodies)},   {"lost", offsetof(struct manifest, lost)},
-    {"keys", offsetof(struct manifest, keys)}, {"cold", offsetof(struct manifest, cold)}, /* only with HEADING_COLD */
+    {"cluster", offsetof(struct manifest, cluster)},
+    {"index", offsetof(struct manifest, index)},
+    {"term", offsetof(struct manifest, term)},
+    {"time", offsetof(struct manifest, time_ms)},
+    {"format", offsetof(struct manifest, format)},
+    {"state", offsetof(struct manifest, state)},
+    {"bodies", offsetof(struct manifest, bodies)},
+    {"lost", offsetof(struct manifest, lost)},
+    {"keys", offsetof(struct manifest, keys)},
+    {"cold", offsetof(struct manifest, cold)}, /* only with HEADING_COLD */
 };
 enum { FIELD_N = sizeof fields / sizeof fields[0] };
 

@@ -108,7 +108,8 @@ static int copy_decrypt(struct repository *r, struct slice stored, struct catalo
     int rc = repository_cipher(r, &h->key, slice_first(stored, CATALOG_HEADER_SIZE), &cipher, e);
     if (rc)
         return rc;
-    bool whole = cipher_decrypt(&cipher, 0, slice_from(stored, CATALOG_HEADER_SIZE), &plain) && buf_len(&plain) == h->size;
+    bool whole =
+        cipher_decrypt(&cipher, 0, slice_from(stored, CATALOG_HEADER_SIZE), &plain) && buf_len(&plain) == h->size;
     rc = whole ? catalog_read(buf_slice(&plain), c_r) : ERR_CORRUPT;
     mem_wipe(&cipher, sizeof cipher);
     buf_close(&plain);

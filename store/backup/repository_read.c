@@ -25,7 +25,8 @@ void repository_each(struct repository *r, const char *directory, void (*each)(v
     struct slice previous = {0};
     size_t n = strlen(directory);
     repository_flush(r, NULL);
-    for (size_t i = catalog_seek(c, directory); i < c->extent_n && strncmp(c->extents[i].path, directory, n) == 0; i++) {
+    for (size_t i = catalog_seek(c, directory); i < c->extent_n && strncmp(c->extents[i].path, directory, n) == 0;
+         i++) {
         const char *rest = c->extents[i].path + n;
         struct slice name = slice_make(rest, strcspn(rest, "/"));
         if (!slice_eq(name, previous)) {

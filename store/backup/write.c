@@ -28,14 +28,14 @@ struct run {
     char newest[BACKUP_NAME]; /* point; "": none */
     struct backup *last;      /* that one, opened; NULL: none, or it is damaged */
     struct list_writer gathered;
-    uint64_t after;     /* email id: so far a run before gathered */
-    struct buf waiting; /* entries of the pack being written */
-    struct folder dir;  /* of the new point */
+    uint64_t after;        /* email id: so far a run before gathered */
+    struct buf waiting;    /* entries of the pack being written */
+    struct folder dir;     /* of the new point */
     struct folder scratch; /* holds its list until that is complete, as a repository's files cannot be changed */
     char part[BACKUP_NAME + 8];
     struct manifest manifest;
     struct list_writer list;
-    struct buf gaps; /* u64 each: places in the list */
+    struct buf gaps;    /* u64 each: places in the list */
     bool source_failed; /* the run ends because of the tiering bucket, so what was copied is worth keeping */
 };
 
@@ -45,7 +45,8 @@ static int step(struct run *r, const char *what)
     r->progress.what = what;
     if (repository_status(r->folder.repository, 0, NULL))
         return repository_status(r->folder.repository, 0, r->e);
-    if (r->s->reserve_bytes && r->folder.local.local && fstatvfs(r->folder.local.fd, &st) == 0 && st.f_bavail * st.f_frsize < r->s->reserve_bytes)
+    if (r->s->reserve_bytes && r->folder.local.local && fstatvfs(r->folder.local.fd, &st) == 0 &&
+        st.f_bavail * st.f_frsize < r->s->reserve_bytes)
         return err_set(r->e, ERR_NOSPACE, "less than %llu MB free on the backup's file system",
                        (unsigned long long)(r->s->reserve_bytes >> 20));
     return r->s->watch.step(r->s->watch.arg, &r->progress) ? 0 : err_set(r->e, ERR_CANCELED, "stopped");
@@ -209,7 +210,8 @@ static int gather(struct run *r)
     struct store_stats st;
     struct list_reader *last = mem_alloc(sizeof *last);
     store_stats(r->s->store, &st);
-    uint64_t known = r->gathered.n + (r->last ? r->last->manifest.bodies : 0) + (r->s->refer_to_cold ? cold_count(r) : 0);
+    uint64_t known =
+        r->gathered.n + (r->last ? r->last->manifest.bodies : 0) + (r->s->refer_to_cold ? cold_count(r) : 0);
     r->progress.total = st.bodies > known ? st.bodies - known : 0;
     int rc = gather_all(r, last);
     mem_free(last);
@@ -514,7 +516,8 @@ static int run_all(struct run *r, const struct backup_place *place)
     return rc ? repository_status(r->folder.repository, rc, r->e) : 0;
 }
 
-int backup_write(const struct backup_place *place, const struct backup_source *s, struct backup_result *result, struct err_detail *e)
+int backup_write(const struct backup_place *place, const struct backup_source *s, struct backup_result *result,
+                 struct err_detail *e)
 {
     struct run r = {.s = s, .result = result, .e = e};
     *result = (struct backup_result){0};

@@ -144,6 +144,8 @@ class Scenario:
             r = self.maild_restore(self.twin, path, *words)
             check(r.returncode == 1 and reason in r.stderr, f"maild restore {words}: {r.stdout}{r.stderr}")
         self.export_keys()
+        for node in self.nodes:
+            node.kill()
         self.t.say("from an encrypted directory: " + self.restore(self.twin, path))
 
     def rivals(self):
@@ -151,6 +153,9 @@ class Scenario:
         self.backup("resume", "--yes", node=self.twin)
         self.backup("run", node=self.twin)
         self.twin.stop()
+        for node in self.nodes:
+            node.start()
+        self.cluster.wait_well(120)
         self.refused(self.node, ["run"], "another cluster has written")
         self.wait_problem("backup-paused")
         self.backup("resume", "--yes")

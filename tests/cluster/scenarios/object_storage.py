@@ -4,6 +4,7 @@ Each node's data directory is a tmpfs of 1 GB, and 10 GB of mail arrive (--mail-
 import concurrent.futures
 import contextlib
 import ctypes
+import json
 import os
 import re
 import shutil
@@ -95,7 +96,7 @@ class Scenario:
         self.nodes = self.cluster.nodes[:]
         *self.users, self.early, self.late = self.cluster.add_users(USERS + 2)
         self.mail, self.probes = Mail(), []
-        self.backup = os.path.join(t.dir, "backup")
+        self.backups, self.key_file = self.server.bucket("backup"), os.path.join(t.dir, "storage.key")
         self.twin = t.cluster(nodes=1, env=self.clock.env).nodes[0]  # now, so that its certificate is not from the future
         self.twin.stop()
         for name in "deleted.days", "storage.delete_after_days", "storage.scrub_days":  # the scrub's requests would be counted
@@ -283,23 +284,29 @@ class Scenario:
 
     def restore(self, node):
         destroy(node)
-        r = subprocess.run([os.path.join(self.t.build, "maild"), "restore", "--config", node.conf, self.backup,
-                            "--keep-cold"],
-                           text=True, capture_output=True, env=self.cluster.env)
+        r = subprocess.run([os.path.join(self.t.build, "maild"), "restore", "--config", node.conf, *self.backups.options(),
+                            "--key-file", self.key_file],
+                           input=self.backups.secret_key, text=True, capture_output=True, env=self.cluster.env)
         check(r.returncode == 0, f"maild restore: {r.stdout}{r.stderr}")
         node.start()
         wait_for(node.ready, 120, "the restored node does not serve")
+        node.ctl("storage", "backup", "remove", "--yes")  # its restore point would keep the packs
 
     def disaster(self):
         first = self.nodes[0]
-        first.ctl("backup", self.backup)
+        for name, value in ("backup.cold_mail", "refer"), ("backup.every_hours", "0"):
+            first.ctl("settings", "set", name, value, "--yes")
+        first.ctl("storage", "backup", "set", *self.backups.options(), text=self.backups.secret_key)
+        check(json.loads(first.ctl("storage", "backup", "run", "--json").stdout)["cold"], "the backup refers to no cold mail")
+        with open(self.key_file, "w") as f:
+            f.write(first.ctl("storage", "key", "export").stdout)
         for node in self.cluster.nodes:
             destroy(node)
         self.restore(first)
         for node in self.nodes[1:]:
             self.cluster.run("join", str(node.number))
         self.cluster.wait_well(self.patience)
-        self.t.say("all nodes destroyed and restored from a directory backup and the packs: " + self.mail.check_all(self.nodes))
+        self.t.say("all nodes destroyed and restored from the bucket and the key: " + self.mail.check_all(self.nodes))
 
     def twins(self):
         """Both clusters delete nearly all mail. Neither may delete a pack, until one is gone and the other claims them."""

@@ -471,7 +471,8 @@ static int dying_put(struct bucket *b, const char *name, struct slice data, stru
 {
     struct dying_bucket *d = container_of(b, struct dying_bucket, bucket);
     if (d->left)
-        assert_int_equal(d->inner.bucket.put(&d->inner.bucket, name, --d->left ? data : slice_first(data, data.n - 1), e), 0);
+        assert_int_equal(
+            d->inner.bucket.put(&d->inner.bucket, name, --d->left ? data : slice_first(data, data.n - 1), e), 0);
     return d->left ? 0 : err_set(e, ERR_UNAVAILABLE, "down");
 }
 
@@ -485,7 +486,8 @@ static int dying_get(struct bucket *b, const char *name, uint64_t from, uint64_t
 static int dying_remove(struct bucket *b, const char *name, struct err_detail *e)
 {
     struct dying_bucket *d = container_of(b, struct dying_bucket, bucket);
-    return d->left && --d->left ? d->inner.bucket.remove(&d->inner.bucket, name, e) : err_set(e, ERR_UNAVAILABLE, "down");
+    return d->left && --d->left ? d->inner.bucket.remove(&d->inner.bucket, name, e)
+                                : err_set(e, ERR_UNAVAILABLE, "down");
 }
 
 static unsigned objects(const char *dir)
@@ -555,8 +557,9 @@ static void test_encrypted_refusals(void **state)
     run_well(t, t->dir);
     shell_in(t->dir, "! grep -r -e 'x.org' -e 'the keys' %s", "backup-*");
     assert_int_equal(backup_open(&(struct backup_place){.dir = t->dir}, NULL, &b, &t->e), ERR_STALE);
-    assert_int_equal(backup_open(&(struct backup_place){.dir = t->dir, .key = storage_key, .key_arg = t}, NULL, &b, &t->e),
-                     ERR_CORRUPT);
+    assert_int_equal(
+        backup_open(&(struct backup_place){.dir = t->dir, .key = storage_key, .key_arg = t}, NULL, &b, &t->e),
+        ERR_CORRUPT);
     mail(t, 20, 5);
     t->s.owner = (struct backup_owner){.arg = t, .fence = fenced};
     assert_int_equal(run(t, t->dir), ERR_BUSY);
@@ -620,9 +623,18 @@ static void test_pieces(void **state)
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-    const struct CMUnitTest tests[] = {TEST(test_incremental), TEST(test_keep),    TEST(test_lost),
-                                       TEST(test_cuts),        TEST(test_stopped), TEST(test_damage),
-                                       TEST(test_refusals),    TEST(test_formats), TEST(test_pieces),
-                                       TEST(test_number),      TEST(test_space), TEST(test_encrypted_deaths), TEST(test_encrypted_refusals)};
+    const struct CMUnitTest tests[] = {TEST(test_incremental),
+                                       TEST(test_keep),
+                                       TEST(test_lost),
+                                       TEST(test_cuts),
+                                       TEST(test_stopped),
+                                       TEST(test_damage),
+                                       TEST(test_refusals),
+                                       TEST(test_formats),
+                                       TEST(test_pieces),
+                                       TEST(test_number),
+                                       TEST(test_space),
+                                       TEST(test_encrypted_deaths),
+                                       TEST(test_encrypted_refusals)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
