@@ -134,7 +134,7 @@ static void status_explain(struct storage_command *c, const struct bucket_state 
                              json_string_value(json_object_get(st->alive, "what")),
                              (long long)json_integer_value(json_object_get(st->alive, "messages")),
                              (long long)json_integer_value(json_object_get(st->alive, "total")));
-    if (error)
+    if (error && !st->paused)
         storage_command_note(c, "The last backup failed: %s", error);
     if (json_integer_value(json_object_get(st->result, "undeleted")))
         storage_command_note(c, "The last backup could not delete all unneeded objects. The next one tries again.");

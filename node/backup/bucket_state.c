@@ -43,8 +43,7 @@ static int64_t next_of(struct store_view *v, const struct bucket_state *st, int6
     if (every == 0 || st->paused)
         return 0;
     const int64_t due_ms = st->result ? bucket_schedule_next(time_of(st->result), every, hour) : now_ms;
-    const int64_t retry_ms = st->failure ? time_of(st->failure) + RETRY_MS : 0;
-    return due_ms > retry_ms ? due_ms : retry_ms;
+    return st->failure ? time_of(st->failure) + RETRY_MS : due_ms;
 }
 
 static void progress_read(struct store_view *v, struct bucket_state *st, int64_t now_ms)

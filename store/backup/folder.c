@@ -152,13 +152,30 @@ static int manifest_fail(const char *name, int rc, struct err_detail *e)
                    name);
 }
 
+/* After a disaster no node runs that could list the points. */
+static int point_missing(const struct backup_folder *f, const char *name, int rc, struct err_detail *e)
+{
+    enum { SHOWN_MAX = 5 };
+    size_t n;
+    struct buf list = {0};
+    char *names = backup_names(f, &n, NULL);
+    for (size_t i = 0; i < n && i < SHOWN_MAX; i++)
+        buf_printf(&list, "%s%s", i ? ", " : ". The newest: ", names + (n - 1 - i) * BACKUP_NAME);
+    buf_append_byte(&list, 0);
+    err_set(e, rc, "no such restore point %s: see mailctl %sbackup list%s", name, f->local.local ? "" : "storage ",
+            (const char *)buf_slice(&list).p);
+    buf_close(&list);
+    mem_free(names);
+    return rc;
+}
+
 int backup_manifest(const struct backup_folder *f, const char *name, struct manifest *m_r, struct err_detail *e)
 {
     struct buf text = {0};
     struct folder dir;
     int rc = folder_open(&f->points, name, false, &dir, e);
     if (rc)
-        return err_set(e, rc, "no such restore point %s: see mailctl backup list", name);
+        return point_missing(f, name, rc, e);
     rc = file_get(&dir, "manifest", MANIFEST_MAX, &text, e);
     if (rc == 0)
         rc = manifest_read(buf_slice(&text), m_r);
@@ -209,7 +226,7 @@ static int point_open(struct backup *b, const char *name, struct err_detail *e)
     char padded[BACKUP_NAME] = "";
     size_t n = strlen(name);
     if (n >= BACKUP_NAME || strpbrk(name, "/."))
-        return err_set(e, ERR_NOTFOUND, "no such restore point %s: see mailctl backup list", name);
+        return point_missing(b->folder, name, ERR_NOTFOUND, e);
     memcpy(padded, name, n);
     int rc = backup_manifest(b->folder, padded, &b->manifest, e);
     if (rc || (rc = folder_open(&b->folder->points, name, false, &b->dir, e)) != 0)

@@ -153,7 +153,8 @@ int repository_open(struct bucket *bucket, const struct backup_place *place, boo
     for (unsigned copy = 0; copy < CATALOG_COPIES && rc == 0; copy++)
         rc = copy_load(r, copy, &exists, e);
     if (rc == 0 && !exists && !make)
-        rc = err_set(e, ERR_NOTFOUND, "%s: no backup found", backup_place_name(place));
+        rc = err_set(e, ERR_NOTFOUND, "%s: no backup found%s", backup_place_name(place),
+                     place->bucket ? " with that prefix" : "");
     if (rc == 0 && exists && r->header.generation == 0)
         rc = err_set(e, ERR_CORRUPT,
                      "%s: cannot decrypt the backup: the storage keys are those of another cluster, or all copies of "
