@@ -153,6 +153,7 @@ int repository_read(struct repository *r, const char *path, uint64_t at, void *o
             return err_set(e, ERR_CORRUPT, "%s: file is missing or truncated", path);
         if ((rc = block_read(r, x, (uint32_t)(at - x->offset), n, &plain, e)) != 0)
             break;
+        ENSURE(plain.p && plain.n);
         size_t part = plain.n < n ? plain.n : n;
         memcpy(to, plain.p, part);
         to += part;

@@ -31,8 +31,8 @@ void cache_borrow(struct walk *w, struct buf *loan, uint64_t first, uint64_t cou
 void cache_return(const struct walk *w, struct buf *loan)
 {
     struct page_run run;
-    for (size_t at = 0; at < buf_len(loan); at += sizeof run) {
-        memcpy(&run, buf_slice(loan).p + at, sizeof run);
+    for (struct slice rest = buf_slice(loan); rest.p && rest.n; rest = slice_from(rest, sizeof run)) {
+        memcpy(&run, rest.p, sizeof run);
         (void)posix_fadvise(w->fd, (off_t)(run.first * w->page_size), (off_t)(run.count * w->page_size),
                             POSIX_FADV_DONTNEED);
     }
