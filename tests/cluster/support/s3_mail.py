@@ -34,7 +34,8 @@ class Mail:
         lines = self.sizes[number] // LINE
         start = random.Random(number).randrange(len(self.text) // LINE - lines) * LINE
         head = (f"From: <sender@elsewhere.example>\r\nSubject: Message {number}\r\nMessage-ID: <{number}@elsewhere.example>\r\n"
-                "Date: Mon, 1 Jan 2024 10:00:00 +0000\r\n\r\n")
+                "Date: Mon, 1 Jan 2024 10:00:00 +0000\r\nMIME-Version: 1.0\r\nContent-Type: application/octet-stream\r\n"
+                "Content-Transfer-Encoding: base64\r\n\r\n")
         return head.encode() + self.text[start:start + lines * LINE]
 
     def deliver(self, nodes, user, size=None):
