@@ -38,7 +38,8 @@ EXPECTED = {
     "token add": ("", {"name": "?"}), "token remove": ("", {"name": "none"}), "apply": ("", {"text": "?"}), "export": ("", {}),
 
     **{f"storage {verb}": ("", {}) for verb in ("status", "set", "test", "on", "off", "remove", "compact", "claim", "key export",
-                                                "key import", "key rotate")},
+                                                "key import", "key rotate", "backup status", "backup set", "backup resume",
+                                                "backup remove")},
 
     "role list": ("DA*", {}), "role revoke": ("D", GONE),
     "role grant": ("D", {**GONE, "role": "helpdesk", "domain": ["$domain"]}),

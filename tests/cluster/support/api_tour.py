@@ -188,6 +188,12 @@ def storage(api):
         api.call("storage key import", key=api.call("storage key export")["text"])
         for verb in ("key rotate", "compact", "claim", "off", "on", "status", "remove", "status"):
             api.call(f"storage {verb}")
+        api.call("settings set", name="backup.every_hours", value="0")
+        api.call("storage backup set", endpoint=url, region="here", bucket="mail", access_key="key", password="secret")
+        api.node.ctl("storage", "backup", "run")
+        check(api.call("storage backup status")["point"], "the backup is not shown")
+        for verb in ("resume", "remove", "status"):
+            api.call(f"storage backup {verb}")
 
 
 def members(t, api, cluster):
