@@ -401,6 +401,8 @@ static inline bool core_is_leader(struct replication *r)
 uint64_t core_leader(struct replication *r); /* 0: none known */
 /* Has something against being leader: full disk, state incomplete, draining. */
 bool core_unfit(const struct replication *r);
+/* It requests no votes in the first seconds without a leader, so that a fitter node can win. */
+bool core_defers_candidacy(const struct replication *r);
 
 /* ---- kept.c ---- */
 void core_log_loaded(struct replication *r, uint64_t bytes);              /* at the start */

@@ -30,7 +30,7 @@ static bool is_gone(struct replication *r, uint64_t leader)
 void gone_refused(struct replication *r, uint64_t peer, int64_t now)
 {
     uint64_t term = raft_current_term(&r->raft);
-    if (!is_gone(r, peer) || core_unfit(r) || !core_is_voter(r, r->identity.node_id) ||
+    if (!is_gone(r, peer) || core_defers_candidacy(r) || !core_is_voter(r, r->identity.node_id) ||
         (r->gone.leader == peer && r->gone.term == term))
         return;
     int64_t from = lease_promised(r, now) ? r->lease.promised_ms + 1 : now;
@@ -45,7 +45,7 @@ void gone_tick(struct replication *r, int64_t now)
     raft_time past = 2 * (raft_time)r->c.election_ms;
     if (r->gone.leader == 0 || now < r->gone.next_ms || lease_promised(r, now))
         return;
-    if (!is_gone(r, r->gone.leader) || raft_current_term(&r->raft) != r->gone.term || core_unfit(r)) {
+    if (!is_gone(r, r->gone.leader) || raft_current_term(&r->raft) != r->gone.term || core_defers_candidacy(r)) {
         r->gone.leader = 0;
         return;
     }

@@ -34,9 +34,21 @@ uint64_t core_leader(struct replication *r)
     return id;
 }
 
+static bool is_out_of_service(const struct replication *r)
+{
+    return r->syncing || atomic_load(&r->draining) || r->life != CORE_RUNNING;
+}
+
 bool core_unfit(const struct replication *r)
 {
-    return r->syncing || r->disk_full || atomic_load(&r->draining) || r->life != CORE_RUNNING;
+    return r->disk_full || is_out_of_service(r);
+}
+
+/* If most disks are below their reserve there is no better candidate to wait for, and only a leader can free space. */
+bool core_defers_candidacy(const struct replication *r)
+{
+    bool disk_is_worse = r->disk_full && (!atomic_load(&r->others_full) || applier_waits(r->applier));
+    return disk_is_worse || is_out_of_service(r);
 }
 
 /* ---- state machine ---- */
@@ -125,7 +137,7 @@ static void send_message(void *arg, const struct raft_message *m)
 {
     struct replication *r = arg;
     /* Not to win an election that would be given away at once; after a while anybody is better than nobody. */
-    if (m->type == RAFT_REQUEST_VOTE && core_unfit(r) && r->leader_since_ms != 0 &&
+    if (m->type == RAFT_REQUEST_VOTE && core_defers_candidacy(r) && r->leader_since_ms != 0 &&
         clock_steady_ms() - r->leader_since_ms < UNFIT_WAIT_MS)
         return;
     if (r->hushed && m->type == RAFT_APPEND_ENTRIES_RESULT && m->append_entries_result.rejected == 0)
@@ -347,7 +359,9 @@ static void leader_noticed(struct replication *r, uint64_t leader, unsigned shor
         status_count(r, &r->now.elections);
     }
     commits_untold(r);
-    r->leader_since_ms = leader ? 0 : clock_steady_ms();
+    /* A new term must not restart the wait: a candidate whose requests are withheld begins one at every timeout. */
+    if (leader || r->leader_since_ms == 0)
+        r->leader_since_ms = leader ? 0 : clock_steady_ms();
     r->seen_leader = leader;
     r->seen_term = term;
     r->seen_state = state;

@@ -409,12 +409,12 @@ int __wrap_fstatat(int dir, const char *name, struct stat *st, int flags)
 
 /* ---- space ---- */
 
-enum { BLOCK = 4096, BLOCKS_FREE = 1 << 26 };
+enum { BLOCK = 4096, BLOCKS_FREE = 1 << 26, BLOCKS_LOW = 128 };
 
 static int space(unsigned host, struct statvfs *s)
 {
     *s = (struct statvfs){.f_bsize = BLOCK, .f_frsize = BLOCK, .f_blocks = BLOCKS_FREE};
-    s->f_bfree = s->f_bavail = disk_faults(host)->full ? 0 : BLOCKS_FREE;
+    s->f_bfree = s->f_bavail = disk_faults(host)->full ? 0 : disk_faults(host)->low ? BLOCKS_LOW : BLOCKS_FREE;
     return 0;
 }
 

@@ -17,6 +17,8 @@ import tempfile
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
+    "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
+    "candidacy-deferred-among-full-disks": [("replication/core/raft.c", "!atomic_load(&r->others_full) ||", "true ||")],
     "pack-not-read-back": [("store/cold/upload.c", "    if (rc == 0)\n        rc = bucket->get(",
                             "    if (rc == 0)\n        return 0;\n    if (rc == 0)\n        rc = bucket->get(")],
     "pack-placed-after-failed-upload": [("store/cold/upload.c", "        rc = send_and_verify(g);\n",

@@ -81,6 +81,10 @@ void script_main(void *arg)
     settle();
     scrub_check();
     one_more();
+    if (plan.low_disks) {
+        fault_low_disks();
+        settle();
+    }
     last_look();
     check_restore();
     script_finished = true;

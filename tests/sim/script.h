@@ -84,6 +84,7 @@ struct plan {
     bool base64;      /* bodies have base64 lines */
     bool hosted;      /* limits and suspension of domains */
     bool tiering;     /* bodies move to a faulty bucket, and back */
+    bool low_disks;   /* in the end, elections while all disks are below their reserve */
     bool rename;      /* renames and domain aliases */
     bool wide;        /* more than 64 keywords, and mailbox names of up to 1,000 bytes */
     bool rights;      /* frequent changes of shares, ACLs and special use */
@@ -174,6 +175,9 @@ int poison_skip(const char *dir, const struct store_options *o, struct err_detai
 
 /* ---- script_clone.c ---- */
 void fault_clone(void); /* while no other fault is under way */
+
+/* ---- script_low_disks.c ---- */
+void fault_low_disks(void); /* while no other fault is under way */
 
 /* ---- script.c ---- */
 void script_main(void *arg);

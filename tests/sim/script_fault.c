@@ -410,6 +410,7 @@ void plan_draw(void)
     plan.keep = !plan.tidy && sim_chance(500000);
     plan.hold_loop = !plan.tidy && sim_seed % 50 == 0; /* not drawn, so that other seeds keep their histories */
     plan.wide = sim_seed % 100000 >= 950 && sim_seed % 100000 < 1000; /* the same */
+    plan.low_disks = sim_seed % 100000 >= 625 && sim_seed % 100000 < 725;
     plan.base64 = sim_seed % 100000 >= 725 && sim_seed % 100000 < 750;
     plan.hosted = sim_seed % 100000 >= 775 && sim_seed % 100000 < 800;
     plan.rename = sim_seed % 100000 >= 800 && sim_seed % 100000 < 825;

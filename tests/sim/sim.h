@@ -108,6 +108,7 @@ struct sim_disk_faults {
     unsigned stall_ppm;   /* chance of a sync of 1–4 s */
     unsigned error_ppm;   /* chance that a write or sync fails with EIO */
     bool full;            /* ENOSPC for all that makes files grow, no space left in statvfs */
+    bool low;             /* statvfs shows less than the nodes' reserve, but writes succeed */
     unsigned torn_ppm; /* at a power cut: chance, per file, that a part of what was not synced is there all the same */
 };
 void sim_disk_faults(struct sim_host *h, const struct sim_disk_faults *f); /* NULL: none */
