@@ -928,7 +928,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
         fenced_start(n);
     else if (replication_is_member(c->data) && (r = become_member(n, e)))
         return start_failed(n, r);
-    n->janitor = janitor_start(&n->services);
+    n->janitor = janitor_start(&n->services, c->disk_reserve);
     n->indexer = indexer_start(&n->services, c->disk_reserve, n->metrics);
     n->converter = converter_start(&n->services, c->data, c->attachment_text, c->disk_reserve, n->metrics);
     n->chores = chores_start(&n->services, &n->loop);

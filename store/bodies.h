@@ -201,6 +201,9 @@ uint64_t blob_collect(struct blob_log *b, int64_t time_ms, bool (*is_live)(void 
 uint64_t blob_collect_tiered(struct blob_log *b, int64_t time_ms,
                              bool (*is_live)(void *arg, const struct body_hash *hash), int64_t linger_ms,
                              bool (*is_cold)(void *arg, const struct body_hash *hash), void *arg);
+/* Only for a log that is a cache: removes the oldest full segment, and its bodies whose until_ms is 0. Returns the bytes
+ * freed, 0 if there is no such segment. The thread of blob_collect. */
+uint64_t blob_evict_oldest(struct blob_log *b);
 /* A copy of another node's state has taken the place of ours: what was judged by the old one does not count any more.
  * Before its references are compared with the bodies here. */
 void blob_state_replaced(struct blob_log *b);

@@ -3,21 +3,24 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/runtime/body_source.h"
+#include "node/runtime/disk_space.h"
 #include "node/runtime/rounds.h"
 #include "node/search/cold/cold_index.h"
 #include "store/tiering.h"
 
 /* Each look goes through the index of all bodies: it takes a hundredth of a processor at most, however many there are. */
 enum { REST_S = 30, SHARE = 100 };
-/* While bodies move to the bucket it looks more often, and may take more. */
+/* While bodies move to the bucket it looks more often, and may take more; as much as it needs if mail is about to be refused. */
 enum { TIERING_REST_S = 1, TIERING_SHARE = 10 };
 
 struct janitor {
     struct services *services;
     struct rounds rounds;
-    int64_t next_us; /* steady; no look before, unless space gets short */
+    uint64_t free_min; /* bytes */
+    int64_t next_us;   /* steady; no look before, unless space gets short */
     int64_t looked_us, took_us;
-    uint64_t cold_bodies; /* at the last look */
+    uint64_t cold_bodies;  /* at the last look */
+    int64_t cold_index_us; /* steady; its next collection */
 };
 
 /* Saves what lists and searches need of a cold body. False: the node is stopping, so the body stays. */
@@ -67,14 +70,34 @@ static bool space_is_short(struct services *s)
     return st.free_bytes < st.bytes / 8;
 }
 
+static bool reserve_is_near(const struct janitor *j)
+{
+    struct blob_stats st;
+    blob_stats(j->services->blobs, &st);
+    return st.free_bytes < j->free_min;
+}
+
+static void cold_index_maintain(struct janitor *j)
+{
+    if (clock_steady_us() >= j->cold_index_us) {
+        int64_t begun_us = clock_thread_us();
+        while (!rounds_stopped(&j->rounds) && cold_index_collect(j->services->cold_index))
+            continue;
+        j->cold_index_us = clock_steady_us() + REST_S * 1000000LL + SHARE * (clock_thread_us() - begun_us);
+    }
+    while (!rounds_stopped(&j->rounds) && cold_index_trim(j->services->cold_index))
+        continue;
+}
+
 static void collect(void *arg)
 {
     struct janitor *j = arg;
+    cold_index_maintain(j);
     uint64_t freed = 0, part = 1;
     int64_t begun_us = clock_thread_us();
     int64_t now_us = clock_steady_us(), rested_us = now_us - j->looked_us;
     struct store_tiering t = tiering_now(j->services);
-    bool tiered = t.cold_bodies > j->cold_bodies && rested_us >= TIERING_SHARE * j->took_us;
+    bool tiered = t.cold_bodies > j->cold_bodies && (rested_us >= TIERING_SHARE * j->took_us || reserve_is_near(j));
     if (!tiered && (rested_us < REST_S * 1000000LL || (now_us < j->next_us && !space_is_short(j->services))))
         return;
     j->cold_bodies = t.cold_bodies;
@@ -84,6 +107,7 @@ static void collect(void *arg)
         part = blob_collect_tiered(j->services->blobs, p.time_ms, body_is_live, TIERING_LINGER_MS,
                                    t.cold_bodies ? body_is_tiered : NULL, j);
         freed += part;
+        cold_index_trim(j->services->cold_index);
     }
     j->looked_us = clock_steady_us();
     j->took_us = clock_thread_us() - begun_us;
@@ -92,11 +116,13 @@ static void collect(void *arg)
         log_event(LOG_INFO, "space of bodies freed", LOG_U("bytes", freed));
 }
 
-struct janitor *janitor_start(struct services *s)
+struct janitor *janitor_start(struct services *s, uint64_t disk_reserve)
 {
     struct janitor *j = mem_zalloc(sizeof *j);
     *j = (struct janitor){.services = s,
+                          .free_min = disk_free_minimum(disk_reserve),
                           .looked_us = clock_steady_us(),
+                          .cold_index_us = clock_steady_us() + REST_S * 1000000LL,
                           .rounds = {.name = "janitor", .rest_s = TIERING_REST_S, .work = collect, .arg = j}};
     rounds_start(&j->rounds);
     return j;

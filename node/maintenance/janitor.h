@@ -7,7 +7,8 @@
 
 struct janitor;
 
-struct janitor *janitor_start(struct services *s);
+/* disk_reserve: the free bytes below which the node refuses mail. */
+struct janitor *janitor_start(struct services *s, uint64_t disk_reserve);
 void janitor_stop(struct janitor **j);
 
 #endif

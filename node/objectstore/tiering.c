@@ -7,6 +7,7 @@
 #include "node/objectstore/cold_reads.h"
 #include "node/objectstore/storage.h"
 #include "node/objectstore/tiering_scrub.h"
+#include "node/runtime/disk_space.h"
 #include "node/runtime/rounds.h"
 #include "node/settings/settings.h"
 
@@ -21,9 +22,7 @@ enum {
     RETRY_MS = 3000,
     DISKS_EVERY_MS = 2000,
     DISKS_WAIT_MS = 500,
-    FREE_SHARE = 4,          /* mail moves to the bucket until this share of each disk is free */
-    RECALL_SHARE = 8,        /* and comes back only while this share is free */
-    BLOB_RESERVE = 64 << 20, /* the default of blob_options.reserve_bytes */
+    RECALL_SHARE = 8, /* mail comes back only while this share of each disk is free */
 };
 
 struct tiering {
@@ -124,7 +123,7 @@ static void disks_look(struct tiering *t, uint64_t hot)
     t->disks_have_room = t->members.status == 0;
     for (unsigned i = 0; t->members.status == 0 && i < t->members.n; i++) {
         const struct member_status *m = &t->members.members[i];
-        uint64_t wanted = free_wanted(t, m, FREE_SHARE);
+        uint64_t wanted = free_wanted(t, m, DISK_FREE_SHARE);
         if (!m->reachable || m->load.disk_size == 0)
             continue;
         if (m->load.disk_free < wanted && wanted - m->load.disk_free > lacking)
@@ -256,8 +255,7 @@ void tiering_start(struct services *s, size_t cache_bytes, uint64_t disk_reserve
     s->storage = storage_new(s);
     t->services = s;
     t->reads = cold_reads_new(s->store, storage_access(s->storage), cache_bytes);
-    /* The search index stops growing at twice the reserve, and mail keeps arriving while a pack is uploaded. */
-    t->free_min = (2 * disk_reserve > BLOB_RESERVE ? 2 * disk_reserve : BLOB_RESERVE) + PACK_MAX;
+    t->free_min = disk_free_minimum(disk_reserve);
     t->disks_hot_bytes = UINT64_MAX;
     t->rounds = (struct rounds){.name = "tiering", .rest_s = 1, .work = rounds_run, .arg = t};
     waiter_init(&t->waiter);

@@ -3,9 +3,14 @@
 
 #include <limits.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 enum { SEGMENTS_MIN = 32, SEGMENT_MIN = 8 << 20, SEGMENT_MAX = 256 << 20 };
+enum {
+    BLOB_RESERVE = 64 << 20, /* the default of blob_options.reserve_bytes */
+    UPLOAD_BYTES = 64 << 20, /* mail keeps arriving while a pack is uploaded */
+};
 
 static struct disk_space space_of(const char *data_dir, const char *name)
 {
@@ -21,6 +26,24 @@ struct disk_space disk_space_fullest(const char *data_dir)
     struct disk_space data = space_of(data_dir, ".");
     struct disk_space bodies = space_of(data_dir, "bodies");
     return (double)bodies.free * (double)data.size < (double)data.free * (double)bodies.size ? bodies : data;
+}
+
+struct disk_space disk_space_without_bodies(const char *data_dir, uint64_t body_bytes)
+{
+    char path[PATH_MAX];
+    struct stat data;
+    struct stat bodies;
+    struct disk_space space = space_of(data_dir, ".");
+    (void)snprintf(path, sizeof path, "%s/bodies", data_dir);
+    if (stat(data_dir, &data) != 0 || stat(path, &bodies) != 0 || data.st_dev == bodies.st_dev)
+        space.free += body_bytes;
+    return space;
+}
+
+/* The search index stops growing at twice the reserve. */
+uint64_t disk_free_minimum(uint64_t reserve)
+{
+    return (2 * reserve > BLOB_RESERVE ? 2 * reserve : BLOB_RESERVE) + UPLOAD_BYTES;
 }
 
 uint64_t disk_segment_bytes(const char *data_dir)

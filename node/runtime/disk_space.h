@@ -9,6 +9,13 @@ struct disk_space {
 };
 /* Of the one with the smaller share of free space. */
 struct disk_space disk_space_fullest(const char *data_dir);
+/* Of the data directory's own, if body_bytes of the blob log were freed. */
+struct disk_space disk_space_without_bodies(const char *data_dir, uint64_t body_bytes);
+
+/* Tiering keeps this share of each disk free, and at least disk_free_minimum bytes. reserve: disk_reserve_mb, in bytes. */
+enum { DISK_FREE_SHARE = 4 };
+uint64_t disk_free_minimum(uint64_t reserve);
+
 /* For blob_options.segment_bytes. Space is freed a segment at a time, so a small disk gets small ones. */
 uint64_t disk_segment_bytes(const char *data_dir);
 

@@ -72,6 +72,7 @@ struct services {
     struct names *greys;           /* who sent mail that nobody answers for (node/inbound/checks/grey.c) */
     struct trace *trace;           /* what became of each message */
     struct texts *texts;           /* the index that searches use; NULL: there is none */
+    _Atomic uint64_t texts_bytes;  /* its size on disk, as the indexer last counted it */
     struct attached *attached;     /* texts of attachments; NULL: there is no converter */
     struct cold_index *cold_index; /* node/search/cold/cold_index.h */
     struct login_counts *login_counts;

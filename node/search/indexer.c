@@ -39,9 +39,8 @@ struct indexer {
     int64_t next_us, making_us; /* making: processor time of a round that went into messages */
     uint64_t level_index;       /* the state's, when the last round began */
     int64_t level_until_ms;
-    uint64_t octets;        /* of the index, as they are counted */
-    struct counter *made;   /* messages */
-    _Atomic uint64_t bytes; /* as they were counted last */
+    uint64_t octets;      /* of the index, as they are counted */
+    struct counter *made; /* messages */
     struct mailbox *mailboxes;
     size_t mailbox_n, mailbox_cap;
     /* Of the mailbox that is being read: */
@@ -282,11 +281,11 @@ static bool has_room(struct indexer *i)
 {
     struct blob_stats st;
     blob_stats(i->services->blobs, &st);
-    if (st.free_bytes < i->reserve + i->reserve / 4 && atomic_load(&i->bytes) > 0) {
+    if (st.free_bytes < i->reserve + i->reserve / 4 && atomic_load(&i->services->texts_bytes) > 0) {
         log_event(LOG_WARN, "the disk is nearly full: the index of texts gives way", LOG_U("free", st.free_bytes),
-                  LOG_U("bytes", atomic_load(&i->bytes)));
+                  LOG_U("bytes", atomic_load(&i->services->texts_bytes)));
         texts_each(i->services->texts, drop_each, i->services->texts);
-        atomic_store(&i->bytes, 0);
+        atomic_store(&i->services->texts_bytes, 0);
     }
     return st.free_bytes >= 2 * i->reserve;
 }
@@ -305,7 +304,7 @@ void indexer_round(struct indexer *i)
     uint64_t made = atomic_load(&i->made->value);
     i->octets = 0;
     texts_each(i->services->texts, each_file, i);
-    atomic_store(&i->bytes, i->octets);
+    atomic_store(&i->services->texts_bytes, i->octets);
     bool more = true;
     while (more && !is_stopped(i) && has_room(i) && has_bodies(i))
         more = accounts_index(i);
@@ -343,7 +342,7 @@ static void round_run(void *arg)
 
 static double bytes_read(void *arg)
 {
-    return (double)atomic_load(&((struct indexer *)arg)->bytes);
+    return (double)atomic_load(&((struct indexer *)arg)->services->texts_bytes);
 }
 
 struct indexer *indexer_new(struct services *s, uint64_t reserve, struct metrics *m)

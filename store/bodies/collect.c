@@ -348,6 +348,23 @@ static uint64_t collect_one(struct collector *c, uint32_t number)
     return segment_remove(&b->segments, number);
 }
 
+static bool none_is_live(void *arg, const struct body_hash *hash)
+{
+    (void)arg;
+    (void)hash;
+    return false;
+}
+
+uint64_t blob_evict_oldest(struct blob_log *b)
+{
+    struct collector c = {.b = b, .is_live = none_is_live, .time_ms = 1, .state = atomic_load(&b->states)};
+    uint64_t size;
+    uint32_t oldest = segments_next_end(&b->segments, 1, &size);
+    if (atomic_load(&b->failed) || oldest == 0 || oldest >= index_position(&b->index).segment)
+        return 0;
+    return collect_one(&c, oldest);
+}
+
 void blob_state_replaced(struct blob_log *b)
 {
     atomic_fetch_add(&b->states, 1);

@@ -1,8 +1,10 @@
-/* The cold index is a second blob log, which provides compression, checksums, crash recovery and garbage collection. A header is stored
- * under the body's hash, a search index entry under that hash XOR grams_mark(), so that entries of another build become garbage. */
+/* The cold index is two more blob logs, which provide compression, checksums, crash recovery and garbage collection. Each kind of item
+ * has its own, so that search index entries can be evicted before headers. A header is stored under the body's hash, a search index
+ * entry under that hash XOR grams_mark(), so that entries of another build become garbage. */
 #include "node/search/cold/cold_index.h"
 
 #include "base/log.h"
+#include "node/runtime/disk_space.h"
 #include "protocol/mime/grams.h"
 #include "protocol/mime/summary.h"
 
@@ -19,19 +21,30 @@ enum {
     SEGMENT_BYTES = 16 << 20,
     QUEUED_THROTTLE = 4 << 20, /* bytes that are not written yet */
     QUEUED_MAX = 16 << 20,
+    HOT_SEGMENTS_MIN = 2, /* tiering cannot free the segment that is being written, nor one that is half hot */
     PIECE = 256 * 1024,
     SYNCED_SIZE = 16, /* u64 grams_mark(), u64 email id */
 };
 
-struct cold_index {
-    struct services *services;
-    char dir[PATH_MAX - 16];
-    uint64_t reserve, mark;
-    pthread_mutex_t open_lock; /* open_failed, and opening the log */
+static const char *const item_names[COLD_ITEMS] = {"headers", "search"};
+
+struct item_log {
+    struct cold_index *index;
+    enum cold_item item;
+    char dir[PATH_MAX];
     bool open_failed;
     _Atomic(struct blob_log *) log; /* NULL until something is written */
-    struct task_queue written;      /* run by whoever posts to it */
-    pthread_mutex_t lock;           /* queued, and running `written` */
+};
+
+struct cold_index {
+    struct services *services;
+    char data[PATH_MAX - 32], dir[PATH_MAX - 16];
+    uint64_t reserve, mark;
+    struct counter *evicted;
+    pthread_mutex_t open_lock; /* open_failed, and opening a log */
+    struct item_log logs[COLD_ITEMS];
+    struct task_queue written; /* run by whoever posts to it */
+    pthread_mutex_t lock;      /* queued, and running `written` */
     pthread_cond_t drained;
     size_t queued;
 };
@@ -39,6 +52,7 @@ struct cold_index {
 struct pending {
     struct blob_append append;
     struct cold_index *index;
+    struct blob_log *log;
 };
 
 /* ---- the log ---- */
@@ -52,36 +66,47 @@ static int file_remove(const char *path, const struct stat *st, int type, struct
     return 0;
 }
 
-static int log_open(struct cold_index *x, struct err_detail *e)
+static int directory_make(const char *path, struct err_detail *e)
 {
-    const struct blob_options o = {.segment_bytes = SEGMENT_BYTES, .reserve_bytes = x->reserve};
-    struct blob_log *log;
-    if (mkdir(x->dir, 0700) != 0 && errno != EEXIST)
-        return err_set(e, err_from_errno(errno), "cannot create %s: %s", x->dir, strerror(errno));
-    int rc = blob_open(x->dir, &o, &log, e);
+    if (mkdir(path, 0700) != 0 && errno != EEXIST)
+        return err_set(e, err_from_errno(errno), "cannot create %s: %s", path, strerror(errno));
+    return 0;
+}
+
+/* It may use half of the reserve: a node with a full disk adds its items just before it drops the much larger bodies. */
+static int log_open(struct item_log *l, struct err_detail *e)
+{
+    const struct blob_options o = {.segment_bytes = SEGMENT_BYTES, .reserve_bytes = l->index->reserve / 2};
+    struct blob_log *log = NULL;
+    int rc = directory_make(l->index->dir, e);
     if (rc == 0)
-        atomic_store(&x->log, log);
+        rc = directory_make(l->dir, e);
+    if (rc == 0)
+        rc = blob_open(l->dir, &o, &log, e);
+    if (rc == 0)
+        atomic_store(&l->log, log);
     return rc;
 }
 
-static struct blob_log *log_for_writing(struct cold_index *x)
+static struct blob_log *log_for_writing(struct cold_index *x, enum cold_item item)
 {
+    struct item_log *l = &x->logs[item];
     struct err_detail e = {{0}};
     pthread_mutex_lock(&x->open_lock);
-    if (!atomic_load(&x->log) && !x->open_failed && log_open(x, &e)) {
-        nftw(x->dir, file_remove, 8, FTW_DEPTH | FTW_PHYS);
-        int rc = log_open(x, &e);
-        x->open_failed = rc && rc != ERR_NOSPACE;
-        if (x->open_failed)
+    if (!atomic_load(&l->log) && !l->open_failed && log_open(l, &e)) {
+        nftw(l->dir, file_remove, 8, FTW_DEPTH | FTW_PHYS);
+        int rc = log_open(l, &e);
+        l->open_failed = rc && rc != ERR_NOSPACE;
+        if (l->open_failed)
             log_event(LOG_WARN, "cannot open the cold index", LOG_S("why", e.text));
     }
     pthread_mutex_unlock(&x->open_lock);
-    return atomic_load(&x->log);
+    return atomic_load(&l->log);
 }
 
-static struct blob_log *log_of(struct cold_index *x)
+static struct blob_log *log_of(struct cold_index *x, enum cold_item item)
 {
-    return x ? atomic_load(&x->log) : NULL;
+    return x ? atomic_load(&x->logs[item].log) : NULL;
 }
 
 /* Its own inverse. */
@@ -96,13 +121,13 @@ static struct body_hash key_of(const struct cold_index *x, const struct body_has
 static bool has(struct cold_index *x, const struct body_hash *hash, enum cold_item item)
 {
     struct body_hash key = key_of(x, hash, item);
-    struct blob_log *log = log_of(x);
+    struct blob_log *log = log_of(x, item);
     return log && (blob_waits(log, &key) || blob_has(log, &key));
 }
 
 struct bytes *cold_index_get(struct cold_index *x, const struct body_hash *hash, enum cold_item item)
 {
-    struct blob_log *log = log_of(x);
+    struct blob_log *log = log_of(x, item);
     struct bytes *value;
     if (!log)
         return NULL;
@@ -120,7 +145,7 @@ bool cold_index_is_complete(struct cold_index *x, const struct body_hash *hash)
 static void pending_done(struct task *t)
 {
     struct pending *p = container_of(t, struct pending, append.task);
-    blob_append_drop(log_of(p->index), &p->append);
+    blob_append_drop(p->log, &p->append);
     p->index->queued -= p->append.record->n;
     bytes_unref(&p->append.record);
     mem_free(p);
@@ -146,7 +171,7 @@ static bool queue_reserve(struct cold_index *x, size_t n)
 
 void cold_index_put(struct cold_index *x, const struct body_hash *hash, enum cold_item item, struct slice value)
 {
-    struct blob_log *log = x && !has(x, hash, item) ? log_for_writing(x) : NULL;
+    struct blob_log *log = x && !has(x, hash, item) ? log_for_writing(x, item) : NULL;
     if (!log)
         return;
     struct body_hash key = key_of(x, hash, item);
@@ -156,8 +181,10 @@ void cold_index_put(struct cold_index *x, const struct body_hash *hash, enum col
         return;
     }
     struct pending *p = mem_alloc(sizeof *p);
-    *p = (struct pending){
-        .append = {.task.run = pending_done, .home = &x->written, .record = record, .unhurried = true}, .index = x};
+    *p =
+        (struct pending){.append = {.task.run = pending_done, .home = &x->written, .record = record, .unhurried = true},
+                         .index = x,
+                         .log = log};
     blob_append(log, &p->append);
 }
 
@@ -257,21 +284,56 @@ void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct s
 
 static bool is_live(void *arg, const struct body_hash *key)
 {
-    struct cold_index *x = arg;
+    const struct item_log *l = arg;
     struct store_view *v;
     struct store_content c;
-    struct body_hash other = key_of(x, key, COLD_GRAMS);
-    if (store_view_open(x->services->store, &v))
+    struct body_hash hash = key_of(l->index, key, l->item);
+    if (store_view_open(l->index->services->store, &v))
         return true;
-    bool live = (store_content_get(v, key, &c) == 0 || store_content_get(v, &other, &c) == 0) && c.pack;
+    bool live = store_content_get(v, &hash, &c) == 0 && c.pack;
     store_view_close(&v);
     return live;
 }
 
 uint64_t cold_index_collect(struct cold_index *x)
 {
-    struct blob_log *log = log_of(x);
-    return log ? blob_collect(log, 1, is_live, x) : 0; /* 1: later than the records' until_ms, which is 0 */
+    uint64_t freed = 0;
+    for (enum cold_item item = 0; item < COLD_ITEMS; item++)
+        if (log_of(x, item)) /* 1: later than the records' until_ms, which is 0 */
+            freed += blob_collect(log_of(x, item), 1, is_live, &x->logs[item]);
+    return freed;
+}
+
+/* The disk as it would be without the hot mail and the full-text index, which make room by themselves. A burst of mail or
+ * an outage of the bucket therefore evicts nothing. */
+static struct disk_space space_attainable(const struct cold_index *x)
+{
+    struct blob_stats hot;
+    blob_stats(x->services->blobs, &hot);
+    uint64_t staying = HOT_SEGMENTS_MIN * disk_segment_bytes(x->data);
+    struct disk_space space = disk_space_without_bodies(x->data, hot.bytes > staying ? hot.bytes - staying : 0);
+    space.free += atomic_load(&x->services->texts_bytes);
+    return space;
+}
+
+static uint64_t evict(struct cold_index *x, enum cold_item item)
+{
+    uint64_t freed = log_of(x, item) ? blob_evict_oldest(log_of(x, item)) : 0;
+    counter_add(x->evicted, freed);
+    if (freed)
+        log_event(LOG_WARN, "cold index entries evicted for lack of disk space", LOG_S("kind", item_names[item]),
+                  LOG_U("bytes", freed));
+    return freed;
+}
+
+uint64_t cold_index_trim(struct cold_index *x)
+{
+    if (!log_of(x, COLD_HEADER) && !log_of(x, COLD_GRAMS))
+        return 0;
+    struct disk_space space = space_attainable(x);
+    bool critical = space.size > 0 && space.free < disk_free_minimum(x->reserve);
+    uint64_t freed = critical || space.free < space.size / DISK_FREE_SHARE ? evict(x, COLD_GRAMS) : 0;
+    return freed == 0 && critical ? evict(x, COLD_HEADER) : freed;
 }
 
 static int synced_open(const struct cold_index *x, int flags)
@@ -306,11 +368,14 @@ void cold_index_synced_set(struct cold_index *x, uint64_t email_id)
 
 static double bytes_read(void *arg)
 {
-    struct blob_stats st = {0};
-    struct blob_log *log = log_of(arg);
-    if (log)
-        blob_stats(log, &st);
-    return (double)st.bytes;
+    uint64_t bytes = 0;
+    for (enum cold_item item = 0; item < COLD_ITEMS; item++) {
+        struct blob_stats st = {0};
+        if (log_of(arg, item))
+            blob_stats(log_of(arg, item), &st);
+        bytes += st.bytes;
+    }
+    return (double)bytes;
 }
 
 struct cold_index *cold_index_open(struct services *s, const char *data, uint64_t reserve, struct metrics *m)
@@ -319,13 +384,22 @@ struct cold_index *cold_index_open(struct services *s, const char *data, uint64_
     x->services = s;
     x->reserve = reserve;
     x->mark = grams_mark() | 1;
+    snprintf(x->data, sizeof x->data, "%s", data);
     snprintf(x->dir, sizeof x->dir, "%s/cold-index", data);
     pthread_mutex_init(&x->open_lock, NULL);
     pthread_mutex_init(&x->lock, NULL);
     pthread_cond_init(&x->drained, NULL);
     task_queue_init(&x->written, written_run, x);
-    if (access(x->dir, F_OK) == 0)
-        log_for_writing(x);
+    for (enum cold_item item = 0; item < COLD_ITEMS; item++) {
+        struct item_log *l = &x->logs[item];
+        l->index = x;
+        l->item = item;
+        snprintf(l->dir, sizeof l->dir, "%s/cold-index/%s", data, item_names[item]);
+        if (access(l->dir, F_OK) == 0)
+            log_for_writing(x, item);
+    }
+    x->evicted = metrics_counter(m, "merlion_cold_index_evicted_bytes_total",
+                                 "Bytes of the cold index that were dropped for lack of disk space", NULL);
     metrics_gauge(m, "merlion_cold_index_bytes",
                   "Disk space used by the headers and search index entries of messages in object storage", NULL,
                   bytes_read, x);
@@ -342,8 +416,10 @@ void cold_index_close(struct cold_index **xp)
     while (x->queued > 0)
         pthread_cond_wait(&x->drained, &x->lock);
     pthread_mutex_unlock(&x->lock);
-    struct blob_log *log = log_of(x);
-    blob_close(&log);
+    for (enum cold_item item = 0; item < COLD_ITEMS; item++) {
+        struct blob_log *log = log_of(x, item);
+        blob_close(&log);
+    }
     pthread_mutex_destroy(&x->open_lock);
     pthread_mutex_destroy(&x->lock);
     pthread_cond_destroy(&x->drained);

@@ -32,6 +32,9 @@ void cold_index_throttle(struct cold_index *x);
 
 /* Frees some of the space of messages that are no longer cold. Returns the bytes freed. One thread at a time. */
 uint64_t cold_index_collect(struct cold_index *x);
+/* Evicts some of the oldest items if the index leaves too little space for mail: search index entries first, then headers.
+ * Returns the bytes freed. Cheap when there is space. The thread of cold_index_collect. */
+uint64_t cold_index_trim(struct cold_index *x);
 
 /* The email id up to which the other nodes have been asked. One thread at a time. */
 uint64_t cold_index_synced(struct cold_index *x);

@@ -84,7 +84,7 @@ class Scenario:
     def __init__(self, t):
         self.t = t
         self.disk_mb = 384 if t.quick else 1024
-        self.reserve_mb = 64 if t.quick else 256  # a free quarter of the disk leaves little or no headroom
+        self.reserve_mb = 80 if t.quick else 256  # a free quarter of the disk leaves little or no headroom
         self.total = (t.args.mail_mb or (448 if t.quick else 10240)) * MB
         self.patience = 180 + self.total // (5 * MB)
         self.server = s3.start(t)
@@ -147,6 +147,17 @@ class Scenario:
                 if action:
                     action(fault)
 
+    def overflow(self):
+        """The bucket is down until the disks are full, and then the leader dies."""
+        with self.proxy.fault("down"):
+            wait_for(lambda: "no node accepts new mail" in self.nodes[0].ctl("status", ok=False).stdout,
+                     self.patience, "the disks do not fill", every=0.5)
+            node = self.cluster.leader(120)
+            node.kill()
+            self.cluster.leader(60)
+            node.start()
+        self.t.say(f"{self.mail.bytes // MB} MB: the disks filled while the bucket was down, and a new leader was elected")
+
     def fill(self):
         """Only the lack of disk space moves mail."""
         for _ in range(1 + len(FAILING + HARMLESS)):  # the oldest mail, with gaps that are wider than the read-ahead
@@ -154,6 +165,7 @@ class Scenario:
             self.mail.deliver(self.nodes, self.early, 3 * MB)
         rounds = 1 if self.t.quick else 4
         with self.mail.flowing(self.nodes, self.users, self.total) as reach:
+            self.overflow()
             for number in range(rounds):
                 reach(self.total * number // rounds)
                 with self.interruptions(("hold", "PUT", self.kill_leader), ("hold", "PUT", self.kill_bucket), ("drop", "PUT", None),
@@ -165,6 +177,8 @@ class Scenario:
         self.t.say(f"{self.mail.bytes // MB} MB accepted on disks of {self.disk_mb} MB, {status['cold_bytes'] // MB} MB of it cold; "
                    f"retries: {dict(self.mail.deferrals)}")
         self.t.say(self.mail.check_all(self.nodes))
+        kept, evicted = (self.nodes[0].metric(f"merlion_cold_index_{name}") // MB for name in ("bytes", "evicted_bytes_total"))
+        self.t.say(f"the cold index of {self.nodes[0].name} has {kept:.0f} MB; {evicted:.0f} MB were evicted since its last start")
 
     def count_puts(self):
         sizes = [r.size for r in self.proxy.requests if r.method == "PUT" and PACKS in r.path]
@@ -218,6 +232,8 @@ class Scenario:
             exists = imap.select("INBOX", "EXAMINE")["exists"]
             rows = [r for r in imap.do("FETCH 1:* (FLAGS RFC822.SIZE ENVELOPE BODYSTRUCTURE)") if b'"Message ' in r[0]]
             check(len(rows) == exists, f"{len(rows)} of {exists} cold messages are listed")
+            headers = until(lambda: imap.do("FETCH 1:* BODY.PEEK[HEADER]"), 120, every=0.5)  # a new node copies them from its peers
+            check(sum(b"Subject: Message " in r[1] for r in headers if len(r) > 1) == exists, "headers of cold mail are missing")
             check(len(imap.do("SORT (SUBJECT) UTF-8 ALL")[0][0].split()) == exists + 2, "SORT leaves out cold messages")
         return sum(self.mail.deferrals.values()) - before
 

@@ -15,6 +15,8 @@ from support.mail import Imap, Refused, Smtp, Uncertain, until
 KB, MB = 1 << 10, 1 << 20
 SIZES = {(2 * KB, 16 * KB): 50, (16 * KB, 128 * KB): 35, (128 * KB, MB): 13, (MB, 8 * MB): 2}  # per cent of the messages
 LINE = 78
+TEXT = "Content-Type: text/plain\r\n\r\n"  # random text has the largest search index entries
+ATTACHMENT = "Content-Type: application/octet-stream\r\nContent-Transfer-Encoding: base64\r\n\r\n"
 SENDERS, FETCH_BATCH, PATIENCE_S = 4, 64, 300
 
 
@@ -34,8 +36,7 @@ class Mail:
         lines = self.sizes[number] // LINE
         start = random.Random(number).randrange(len(self.text) // LINE - lines) * LINE
         head = (f"From: <sender@elsewhere.example>\r\nSubject: Message {number}\r\nMessage-ID: <{number}@elsewhere.example>\r\n"
-                "Date: Mon, 1 Jan 2024 10:00:00 +0000\r\nMIME-Version: 1.0\r\nContent-Type: application/octet-stream\r\n"
-                "Content-Transfer-Encoding: base64\r\n\r\n")
+                "Date: Mon, 1 Jan 2024 10:00:00 +0000\r\nMIME-Version: 1.0\r\n" + (TEXT if number % 4 else ATTACHMENT))
         return head.encode() + self.text[start:start + lines * LINE]
 
     def deliver(self, nodes, user, size=None):

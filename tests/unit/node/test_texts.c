@@ -504,6 +504,78 @@ static void test_cold_bodies(void **state)
     cold_index_close(&b->services.cold_index);
 }
 
+enum { ITEM_BYTES = 1 << 20, ITEMS = 40 }; /* two full segments of each kind, and a part of a third */
+
+static struct body_hash item_hash(unsigned n)
+{
+    return body_hash_of(slice_make(&n, sizeof n));
+}
+
+/* Items of ITEMS bodies that the state does not know, and before them those of `first`. */
+static struct cold_index *cold_index_filled(struct bench *b, const struct body_hash *first, uint64_t reserve)
+{
+    struct cold_index *x = cold_index_open(&b->services, b->fx.dir, 0, b->metrics);
+    struct bytes *noise = bytes_new(ITEM_BYTES);
+    random_bytes(noise->p, noise->n);
+    for (enum cold_item item = 0; item < COLD_ITEMS; item++) {
+        cold_index_put(x, first, item, SLICE_LITERAL("first"));
+        for (unsigned i = 0; i < ITEMS; i++) {
+            struct body_hash hash = item_hash(i);
+            cold_index_throttle(x);
+            cold_index_put(x, &hash, item, bytes_slice(noise));
+        }
+    }
+    bytes_unref(&noise);
+    cold_index_close(&x);
+    return cold_index_open(&b->services, b->fx.dir, reserve, b->metrics);
+}
+
+static bool cold_index_has(struct cold_index *x, struct body_hash hash, enum cold_item item)
+{
+    struct bytes *value = cold_index_get(x, &hash, item);
+    bool found = value != NULL;
+    bytes_unref(&value);
+    return found;
+}
+
+static void test_cold_index_collects(void **state)
+{
+    struct bench *b = *state;
+    struct body_hash live = append_message(b, b->inbox, SLICE_LITERAL("Subject: cold\r\n\r\n"), false);
+    make_cold(b, &live);
+    struct cold_index *x = cold_index_filled(b, &live, 0);
+    while (cold_index_collect(x))
+        continue;
+    for (enum cold_item item = 0; item < COLD_ITEMS; item++) {
+        assert_true(cold_index_has(x, live, item));
+        assert_false(cold_index_has(x, item_hash(0), item));
+    }
+    cold_index_close(&x);
+}
+
+static void test_cold_index_evicts(void **state)
+{
+    struct bench *b = *state;
+    const uint64_t reserve = (uint64_t)1 << 55;
+    struct body_hash oldest = item_hash(ITEMS);
+    struct cold_index *x = cold_index_filled(b, &oldest, reserve);
+    b->services.texts_bytes = 3 * reserve; /* that index gives way first */
+    assert_int_equal(cold_index_trim(x), 0);
+    b->services.texts_bytes = 0;
+    const enum cold_item order[] = {COLD_GRAMS, COLD_HEADER};
+    for (unsigned i = 0; i < COLD_ITEMS; i++) {
+        assert_true(cold_index_has(x, oldest, order[i]));
+        assert_true(cold_index_trim(x) > 0);
+        assert_false(cold_index_has(x, oldest, order[i]));
+        assert_true(cold_index_has(x, item_hash(ITEMS / 2), order[i]));
+        assert_true(cold_index_trim(x) > 0);
+        assert_false(cold_index_has(x, item_hash(ITEMS / 2), order[i]));
+        assert_true(cold_index_has(x, item_hash(ITEMS - 1), order[i]));
+    }
+    assert_int_equal(cold_index_trim(x), 0);
+    cold_index_close(&x);
+}
+
 static const struct slice cold_message = SLICE_LITERAL("Content-Type: application/octet-stream; name=a.txt\r\n\r\nold");
 static bool bucket_is_down;
 
@@ -541,9 +613,18 @@ int main(int argc, char **argv)
     log_set_level(LOG_ERROR);
 #define ROUNDS(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_files), cmocka_unit_test(test_damage), ROUNDS(test_grows),     ROUNDS(test_bodies_come),
-        ROUNDS(test_again),           ROUNDS(test_shrinks),          ROUNDS(test_gives_way), ROUNDS(test_attachments),
-        ROUNDS(test_cold_bodies),     ROUNDS(test_cold_attachments),
+        cmocka_unit_test(test_files),
+        cmocka_unit_test(test_damage),
+        ROUNDS(test_grows),
+        ROUNDS(test_bodies_come),
+        ROUNDS(test_again),
+        ROUNDS(test_shrinks),
+        ROUNDS(test_gives_way),
+        ROUNDS(test_attachments),
+        ROUNDS(test_cold_bodies),
+        ROUNDS(test_cold_index_collects),
+        ROUNDS(test_cold_index_evicts),
+        ROUNDS(test_cold_attachments),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
