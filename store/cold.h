@@ -52,6 +52,8 @@ struct cold_policy {
     bool room_for_recall; /* the nodes' disks can take bodies back */
 };
 
+enum { COLD_RECALL_WAIT_MS = 2 * 3600 * 1000 }; /* how long a BodyRecall command can take effect */
+
 struct cold_host {
     struct store *store;
     struct blob_log *blobs;

@@ -74,9 +74,8 @@ bool store_body_is_hot(struct store_view *v, const struct body_hash *hash);
 /* Is it cold or lingering? */
 bool store_body_is_in_bucket(struct store_view *v, const struct body_hash *hash);
 
-/* For a restore, on the only replica and outside a batch: forgets the packs for which `lost` returns true. Their bodies are
- * hot afterwards, so the caller must put them into the blob log. With `detach`, tiering is also turned off and the
- * bucket removed; `lost` must then be true for all. */
-int store_packs_abandon(struct store *s, bool (*lost)(void *arg, const struct store_pack *p), void *arg, bool detach);
+/* For a restore, on the only replica and outside a batch: forgets all packs and the bucket, and turns tiering off. All
+ * bodies are hot afterwards, so the caller must put them into the blob log. */
+int store_packs_abandon(struct store *s);
 
 #endif

@@ -6,7 +6,7 @@
 #include "node/backup/bucket_state.h"
 #include "node/backup/out.h"
 #include "node/backup/place.h"
-#include "node/runtime/waiter.h"
+#include "node/cluster/writes.h"
 #include "store/tiering.h"
 
 #include <inttypes.h>
@@ -25,25 +25,12 @@ struct run {
     bool rival;
 };
 
-static void barrier_passed(struct task *t)
-{
-    container_of(container_of(t, struct read_barrier, task)->home, struct waiter, home)->away--;
-}
-
 /* The state with everything that was committed before the call. */
 static int state_sync(const struct run *r, struct bucket_state *st_r, struct err_detail *e)
 {
-    struct waiter waiter;
-    struct read_barrier barrier = {
-        .task.run = barrier_passed, .home = &waiter.home, .deadline_ms = clock_steady_ms() + BARRIER_MS};
     *st_r = (struct bucket_state){0};
-    waiter_init(&waiter);
-    waiter.away = 1;
-    replication_read(r->services->replication, &barrier);
-    waiter_wait(&waiter);
-    waiter_close(&waiter);
-    return barrier.status ? err_set(e, ERR_UNAVAILABLE, "the cluster has no quorum")
-                          : bucket_state_read(r->services, st_r, e);
+    const int rc = write_barrier(r->services, BARRIER_MS, e);
+    return rc ? rc : bucket_state_read(r->services, st_r, e);
 }
 
 static int fence(void *arg, struct err_detail *e)

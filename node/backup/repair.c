@@ -4,7 +4,7 @@
 #include "node/objectstore/storage.h"
 #include "node/runtime/body_source.h"
 
-enum { BATCH_BYTES = 8 << 20, LIST_MAX = 256, CACHE_BYTES = 8 << 20, RECALL_WAIT_MS = 2 * 3600 * 1000 };
+enum { BATCH_BYTES = 8 << 20, LIST_MAX = 256, CACHE_BYTES = 8 << 20 };
 
 static void batch_drop(struct repair *r)
 {
@@ -14,26 +14,13 @@ static void batch_drop(struct repair *r)
     r->bytes = 0;
 }
 
-static int batch_put(struct repair *r, struct waiter *w, uint64_t voters)
-{
-    for (unsigned i = 0; i < r->n; i++)
-        write_body(r->services, w, &r->body[i], voters);
-    waiter_wait(w);
-    for (unsigned i = 0; i < r->n; i++)
-        if (r->body[i].put.status)
-            return r->body[i].put.status;
-    return 0;
-}
-
 /* Bodies of damaged packs become hot again, with the same deadlines as in store/cold/recall.c. */
 static int batch_commit(struct repair *r, struct waiter *w)
 {
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__BodyRecall recall = MERLION__BODY_RECALL__INIT;
     Merlion__Body bodies[REPAIR_BATCH], *list[REPAIR_BATCH];
-    Merlion__Result *result;
-    uint64_t voters;
-    int64_t deadline_ms = replication_time_ms(r->services->replication) + RECALL_WAIT_MS;
+    int64_t deadline_ms = replication_time_ms(r->services->replication) + COLD_RECALL_WAIT_MS;
     for (unsigned i = 0; i < r->n; i++) {
         if (!r->cold[i])
             continue;
@@ -44,16 +31,10 @@ static int batch_commit(struct repair *r, struct waiter *w)
         bodies[i].until_ms = deadline_ms;
         list[recall.n_bodies++] = &bodies[i];
     }
-    int rc = batch_put(r, w, 0);
-    if (rc || recall.n_bodies == 0)
-        return rc;
     recall.bodies = list;
     command.op_case = MERLION__COMMAND__OP_BODY_RECALL;
     command.body_recall = &recall;
-    if ((rc = write_command(r->services, w, &command, &result, &voters, r->e)) != 0)
-        return rc;
-    merlion__result__free_unpacked(result, NULL);
-    return batch_put(r, w, voters);
+    return write_bodies_then_command(r->services, w, r->body, r->n, recall.n_bodies ? &command : NULL, r->e);
 }
 
 static int batch_store(struct repair *r)

@@ -48,6 +48,24 @@ int write_setting(struct services *s, struct waiter *w, const char *name, struct
     return rc;
 }
 
+static void barrier_passed(struct task *t)
+{
+    container_of(container_of(t, struct read_barrier, task)->home, struct waiter, home)->away--;
+}
+
+int write_barrier(struct services *s, unsigned wait_ms, struct err_detail *e)
+{
+    struct waiter w;
+    struct read_barrier barrier = {
+        .task.run = barrier_passed, .home = &w.home, .deadline_ms = clock_steady_ms() + wait_ms};
+    waiter_init(&w);
+    w.away = 1;
+    replication_read(s->replication, &barrier);
+    waiter_wait(&w);
+    waiter_close(&w);
+    return barrier.status ? err_set(e, ERR_UNAVAILABLE, "the cluster has no quorum") : 0;
+}
+
 static void put_back(struct task *t)
 {
     container_of(t, struct write_body, put.task)->waiter->away--;
@@ -67,4 +85,29 @@ void write_body(struct services *s, struct waiter *w, struct write_body *b, uint
     b->put.deadline_ms = clock_steady_ms() + s->write_wait_ms;
     w->away++;
     replication_body_put(s->replication, &b->put);
+}
+
+static int bodies_put(struct services *s, struct waiter *w, struct write_body *bodies, size_t n, uint64_t voters,
+                      struct err_detail *e)
+{
+    for (size_t i = 0; i < n; i++)
+        write_body(s, w, &bodies[i], voters);
+    waiter_wait(w);
+    for (size_t i = 0; i < n; i++)
+        if (bodies[i].put.status)
+            return err_set(e, bodies[i].put.status, "cannot store mail on a majority of nodes: %s",
+                           err_text(bodies[i].put.status));
+    return 0;
+}
+
+int write_bodies_then_command(struct services *s, struct waiter *w, struct write_body *bodies, size_t n,
+                              const Merlion__Command *c, struct err_detail *e)
+{
+    Merlion__Result *result;
+    uint64_t voters;
+    int rc = bodies_put(s, w, bodies, n, 0, e);
+    if (rc || !c || (rc = write_command(s, w, c, &result, &voters, e)) != 0)
+        return rc;
+    merlion__result__free_unpacked(result, NULL);
+    return bodies_put(s, w, bodies, n, voters, e);
 }

@@ -13,6 +13,9 @@ int write_command(struct services *s, struct waiter *w, const Merlion__Command *
 /* Sets one replicated setting. Blocks. */
 int write_setting(struct services *s, struct waiter *w, const char *name, struct slice value, struct err_detail *e);
 
+/* Blocks until this node has applied everything that was committed before the call. ERR_UNAVAILABLE after wait_ms. */
+int write_barrier(struct services *s, unsigned wait_ms, struct err_detail *e);
+
 struct write_body {
     struct bytes *record; /* the caller's, until it is back; write_body may replace it */
     struct body_put put;
@@ -20,5 +23,9 @@ struct write_body {
 };
 /* To a majority of the voters, unless these have it already (0: nobody has). It is back after waiter_wait. */
 void write_body(struct services *s, struct waiter *w, struct write_body *b, uint64_t voters);
+/* Stores the bodies on a majority and commits the command, which may be NULL. Stores them again if the voters have
+ * changed meanwhile. Blocks. */
+int write_bodies_then_command(struct services *s, struct waiter *w, struct write_body *bodies, size_t n,
+                              const Merlion__Command *c, struct err_detail *e);
 
 #endif

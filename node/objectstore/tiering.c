@@ -54,35 +54,14 @@ static int host_propose(void *arg, const Merlion__Command *c, Merlion__Result **
     return write_command(t->services, &t->waiter, c, r_r, &voters, e);
 }
 
-/* To the voters, unless `voters` are those that have them already. */
-static int bodies_put(struct tiering *t, struct write_body *bodies, size_t n, uint64_t voters, struct err_detail *e)
-{
-    for (size_t i = 0; i < n; i++)
-        write_body(t->services, &t->waiter, &bodies[i], voters);
-    waiter_wait(&t->waiter);
-    for (size_t i = 0; i < n; i++)
-        if (bodies[i].put.status)
-            return err_set(e, bodies[i].put.status, "cannot store mail from the bucket on a majority of nodes: %s",
-                           err_text(bodies[i].put.status));
-    return 0;
-}
-
 static int host_recall(void *arg, struct bytes *const *records, size_t n, int64_t until_ms, const Merlion__Command *c,
                        struct err_detail *e)
 {
     struct tiering *t = arg;
     struct write_body *bodies = mem_zalloc(n * sizeof *bodies);
-    Merlion__Result *result = NULL;
-    uint64_t voters = 0;
     for (size_t i = 0; i < n; i++)
         bodies[i] = (struct write_body){.record = records[i], .put.until_ms = until_ms};
-    int rc = bodies_put(t, bodies, n, 0, e);
-    if (rc == 0)
-        rc = write_command(t->services, &t->waiter, c, &result, &voters, e);
-    if (rc == 0) {
-        merlion__result__free_unpacked(result, NULL);
-        rc = bodies_put(t, bodies, n, voters, e);
-    }
+    int rc = write_bodies_then_command(t->services, &t->waiter, bodies, n, c, e);
     mem_free(bodies);
     return rc;
 }

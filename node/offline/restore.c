@@ -192,13 +192,6 @@ static bool body_check(void *arg, const struct store_content *c)
     return true;
 }
 
-static bool pack_is_given_up(void *arg, const struct store_pack *p)
-{
-    (void)arg;
-    (void)p;
-    return true;
-}
-
 /* The packs that were in use at the time of the backup are certain to exist only for the delay of deletion. */
 static int cold_settle(struct restoring *r, int64_t backup_ms)
 {
@@ -216,7 +209,7 @@ static int cold_settle(struct restoring *r, int64_t backup_ms)
     if (!r->had_bucket)
         return 0;
     if (!r->keep_cold) {
-        rc = store_packs_abandon(r->store, pack_is_given_up, NULL, true);
+        rc = store_packs_abandon(r->store);
         return rc ? failed(r, rc, "cannot detach the bucket") : 0;
     }
     if (backup_point(r->backup)->cold) /* the packs were held for it, and there is no other copy */

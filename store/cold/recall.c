@@ -2,7 +2,7 @@
  * command that makes them hot. */
 #include "store/cold/internal.h"
 
-enum { BATCH_BYTES = 8 << 20, CACHE_BYTES = 32 << 20, COMMAND_WAIT_MS = 2 * HOUR_MS };
+enum { BATCH_BYTES = 8 << 20, CACHE_BYTES = 32 << 20 };
 
 struct recall {
     uint64_t last, bytes;
@@ -51,7 +51,7 @@ static int records_commit(struct cold_engine *g, struct recall *r)
 {
     Merlion__Command c = MERLION__COMMAND__INIT;
     Merlion__BodyRecall recall = MERLION__BODY_RECALL__INIT;
-    int64_t deadline_ms = g->now_ms + COMMAND_WAIT_MS;
+    int64_t deadline_ms = g->now_ms + COLD_RECALL_WAIT_MS;
     int64_t until_ms = deadline_ms + TIERING_LINGER_MS;
     for (unsigned i = 0; i < r->n; i++) {
         blob_record_keep(r->records[i], until_ms);

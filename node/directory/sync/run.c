@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/escape.h"
 #include "base/log.h"
+#include "node/cluster/writes.h"
 #include "node/auth/password.h"
 #include "node/runtime/waiter.h"
 #include "node/trace/trace.h"
@@ -101,20 +102,10 @@ struct session {
     struct sync_plan plan;
 };
 
-static void barrier_passed(struct task *t)
-{
-    container_of(container_of(t, struct read_barrier, task)->home, struct waiter, home)->away--;
-}
-
 /* A new leader may not have applied all of its predecessor's writes yet. */
 static int barrier_wait(struct session *s)
 {
-    struct read_barrier barrier = {
-        .task.run = barrier_passed, .home = &s->waiter.home, .deadline_ms = clock_steady_ms() + BARRIER_MS};
-    s->waiter.away = 1;
-    replication_read(s->run->services->replication, &barrier);
-    waiter_wait(&s->waiter);
-    return barrier.status ? err_set(&s->run->error, ERR_UNAVAILABLE, "the cluster has no quorum") : 0;
+    return write_barrier(s->run->services, BARRIER_MS, &s->run->error);
 }
 
 static int view_check(struct session *s, struct store_view *v)

@@ -377,21 +377,15 @@ static void a_restored_cluster_announces_itself(void **state)
     both_spare_shared_packs(&other);
 }
 
-static bool first_is_lost(void *arg, const struct store_pack *p)
-{
-    return arg || p->id == 1;
-}
-
 static void a_restore_abandons_packs(void **state)
 {
     (void)state;
     tiered(0, 20);
     tiered(20, 40);
-    assert_int_equal(store_packs_abandon(node.f.s, first_is_lost, NULL, false), 0);
+    assert_int_equal(store_packs_abandon(node.f.s), 0);
     fx_scrub(&node.f);
     assert_int_equal(cold_pack_of(&node, 19), 0);
-    assert_int_equal(cold_pack_of(&node, 20), 2);
-    assert_int_equal(store_packs_abandon(node.f.s, first_is_lost, &node, true), 0);
+    assert_int_equal(cold_pack_of(&node, 20), 0);
     struct store_tiering t = cold_state(&node);
     assert_true(t.packs == 0 && t.cold_bodies == 0 && t.bucket.n == 0 && t.keys.n == 1 && !t.enabled);
 }
