@@ -1,6 +1,8 @@
 /* `storage set` and `storage test`, on the command's thread. */
 #include "node/admin/storage.h"
 
+#include "base/clock.h"
+#include "node/objectstore/monitor.h"
 #include "node/objectstore/probe.h"
 #include "node/objectstore/relocation.h"
 
@@ -17,14 +19,49 @@ void storage_quirks_note(struct storage_command *c, const struct storage_config 
 
 /* ---- storage test ---- */
 
-static json_t *steps_json(const struct bucket_probe *p)
+static json_t *step_json(const struct bucket_probe_step *s)
 {
-    json_t *steps = json_array();
-    for (const struct bucket_probe_step *s = p->steps; s < p->steps + p->n; s++)
-        json_array_append_new(steps,
-                              json_pack("{s:s, s:s, s:I, s:s}", "step", s->name, "result", s->status ? "failed" : "ok",
-                                        "ms", (json_int_t)s->ms, "detail", s->detail.text));
-    return steps;
+    return json_pack("{s:s, s:s, s:I, s:s}", "step", s->name, "result", s->status ? "failed" : "ok", "ms",
+                     (json_int_t)s->ms, "detail", s->detail.text);
+}
+
+/* relocation_check skips the packs that are known to be damaged. */
+static int packs_test(struct storage_command *c, const struct storage_config *config, struct err_detail *e)
+{
+    struct store_view *v;
+    struct store_tiering t;
+    int rc = store_view_open(c->services->store, &v);
+    if (rc)
+        return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
+    store_tiering_get(v, &t);
+    const uint64_t damaged = storage_damaged_each(v, NULL, NULL);
+    store_view_close(&v);
+    struct s3 *s3 = s3_new(config, &(struct s3_options){.canceled = &c->job.canceled});
+    struct relocation check = {
+        .store = c->services->store, .bucket = s3_bucket(s3), .limit = UINT64_MAX, .checked = &c->packs_checked};
+    c->packs_total = t.packs;
+    rc = relocation_check(&check, e);
+    relocation_close(&check);
+    s3_free(&s3);
+    if (rc == 0 && damaged)
+        return err_set(e, ERR_CORRUPT, "the scrub has found damaged packs: see mailctl storage status");
+    return rc ? rc : err_set(e, 0, "all packs with mail are there: %llu", (unsigned long long)c->packs_checked);
+}
+
+static bool steps_run(struct storage_command *c, const struct storage_config *config, struct bucket_probe *probe_r,
+                      json_t *steps)
+{
+    const bool passed = bucket_probe_run(config, &c->job.canceled, probe_r, NULL) == 0;
+    for (unsigned i = 0; i < probe_r->n; i++)
+        json_array_append_new(steps, step_json(&probe_r->steps[i]));
+    if (!passed || !json_is_true(json_object_get(c->args, "packs")))
+        return passed;
+    struct bucket_probe_step step = {.name = "packs"};
+    const int64_t began_ms = clock_steady_ms();
+    step.status = packs_test(c, config, &step.detail);
+    step.ms = clock_steady_ms() - began_ms;
+    json_array_append_new(steps, step_json(&step));
+    return step.status == 0;
 }
 
 static int config_read(struct storage_command *c, struct storage_config *config_r, struct err_detail *e)
@@ -48,10 +85,11 @@ int storage_test_work(struct storage_command *c, struct err_detail *e)
     const int rc = config_read(c, &config, e);
     if (rc)
         return rc;
-    const bool passed = bucket_probe_run(&config, &c->job.canceled, &probe, NULL) == 0;
+    json_t *steps = json_array();
+    const bool passed = steps_run(c, &config, &probe, steps);
     json_object_update_new(c->answer, json_pack("{s:s, s:s, s:s, s:b, s:b, s:o}", "endpoint", config.endpoint, "region",
                                                 config.region, "bucket", config.bucket, "passed", passed,
-                                                "ranges_ignored", probe.ranges_ignored, "steps", steps_json(&probe)));
+                                                "ranges_ignored", probe.ranges_ignored, "steps", steps));
     storage_quirks_note(c, &config, &probe);
     storage_command_note(c, "No test can show the following, which the provider must guarantee:");
     storage_command_note(c, "- An acknowledged object survives a power failure. Garage and SeaweedFS do not fsync by "

@@ -300,7 +300,8 @@ static void tell(const struct restoring *r)
                (unsigned long long)r->lacking);
     if (r->had_bucket)
         puts(r->keep_cold
-                 ? "Cold mail stays in the bucket. When the old cluster is gone for good, run mailctl storage claim."
+                 ? "Cold mail stays in the bucket: check it with mailctl storage test --packs.\n"
+                   "When the old cluster is gone for good, run mailctl storage claim."
                  : "Cold mail was restored to this disk, and no bucket is configured: run mailctl storage set with a "
                    "new prefix.");
     if (r->had_backup_bucket)

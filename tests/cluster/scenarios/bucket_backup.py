@@ -121,8 +121,12 @@ class Scenario:
         self.wait_status(lambda s: s["state"] == "idle" and not s["error"], "the failure stays")
 
     def lose_packs(self):
-        for name in self.cold.objects("packs/"):
+        self.node.ctl("storage", "test", "--packs")
+        names = self.cold.objects("packs/")
+        for name in names:
             self.cold.delete(name)
+        r = self.node.ctl("storage", "test", "--packs", ok=False)
+        check(r.returncode == 1 and any(name in r.stdout for name in names), f"storage test --packs: {r.stdout}{r.stderr}")
         self.node.stop()  # for its cache
         self.node.start()
         self.cluster.wait_well(120)
