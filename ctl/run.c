@@ -318,7 +318,7 @@ static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
         return json_integer_value(json_object_get(data, "damaged")) || lost ? CTL_FAILED : CTL_OK;
     if (strcmp(o->verb->name, "verify") == 0 && lost)
         return CTL_FAILED;
-    if (strcmp(o->verb->name, "user export") == 0 && lost)
+    if ((strcmp(o->verb->name, "user export") == 0 || strcmp(o->verb->name, "storage backup restore") == 0) && lost)
         return CTL_FAILED;
     if (strcmp(o->verb->name, "domain check") == 0)
         return json_integer_value(json_object_get(data, "missing")) ||

@@ -36,6 +36,9 @@ int cold_range_read(struct cold_reader *r, const struct body_hash *hash, uint64_
 int cold_record_read(struct cold_reader *r, const struct body_hash *hash, bool bulk, struct bytes **record_r,
                      struct err_detail *e);
 
+/* The last pack in which a read has found missing or wrong data since the previous call; 0: none. */
+uint64_t cold_reader_suspect_take(struct cold_reader *r);
+
 struct cold_reader_stats {
     uint64_t reads, cache_hits, cache_bytes;
 };

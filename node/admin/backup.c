@@ -114,6 +114,22 @@ static void list_work(struct job *j)
     f->answer = json_pack("{s:o}", "points", points);
 }
 
+/* The next backup reuses the objects of the newest restore point, so the cluster remembers whether they are intact. */
+static void bucket_damage_record(struct flow *f, const char *point, bool damaged)
+{
+    struct bucket_state st;
+    if (bucket_state_read(f->services, &st, NULL) == 0) {
+        const char *newest = json_string_value(json_object_get(st.result, "point"));
+        const bool is_newest = !arg(f, "point") || (newest && strcmp(newest, point) == 0);
+        const struct bucket_change change = {BACKUP_DAMAGED, slice_str(damaged ? point : "")};
+        if (is_newest && damaged != st.damaged && bucket_state_write(f->services, &change, 1, &f->e) != 0)
+            note_add(f, json_pack("s+", "mailctl status may not show this result: ", f->e.text));
+        if (is_newest && damaged)
+            note_add(f, json_string(BACKUP_DAMAGE_ADVICE));
+    }
+    bucket_state_close(&st);
+}
+
 static void verify_work(struct job *j)
 {
     struct flow *f = container_of(j, struct flow, job);
@@ -129,6 +145,12 @@ static void verify_work(struct job *j)
         f->answer =
             json_pack("{s:s, s:I, s:I, s:s, s:I}", "point", backup_point(b)->name, "messages", (json_int_t)d.bodies,
                       "damaged", (json_int_t)d.damaged, "pack", pack, "lost", (json_int_t)d.lost);
+    if (f->status == 0 && backup_point(b)->cold)
+        note_add(f, json_sprintf("Not checked: %llu cold messages to which this restore point only refers. To check "
+                                 "their packs: mailctl storage test --packs",
+                                 (unsigned long long)backup_point(b)->cold));
+    if (f->status == 0 && !f->folder)
+        bucket_damage_record(f, backup_point(b)->name, d.damaged > 0);
     backup_close(&b);
 }
 
@@ -175,6 +197,13 @@ static void restore_work(struct job *j)
     f->answer = json_pack("{s:I, s:I, s:I, s:I, s:b, s:I, s:o}", "restored", (json_int_t)r.restored, "present",
                           (json_int_t)r.present, "repaired", (json_int_t)r.repaired, "lost", (json_int_t)r.lost,
                           "account_made", r.account_made, "skipped_users", skipped.n, "notes", skipped.notes);
+    if (r.lost && r.refers_to_cold)
+        note_add(f, json_string("This restore point only refers to cold mail, and packs may be missing. See: mailctl "
+                                "storage test --packs"));
+    if (!o.point && r.restored + r.present + r.lost + r.repaired == 0 && !r.account_made && skipped.n == 0)
+        note_add(f, json_string("The newest restore point has no such mail. Select an earlier one with --point."));
+    if (f->status == ERR_UNAVAILABLE && r.refers_to_cold)
+        f->hint = "this restore point also needs the bucket for cold mail; see: mailctl storage test";
 }
 
 /* A backup in a directory that only maild sees would verify, and then vanish with maild's mount namespace. */
@@ -208,7 +237,7 @@ static void work_on_bucket(struct job *j)
     node_place_close(&f->place);
     if (f->status == ERR_DENIED || f->status == ERR_PROTOCOL) /* it is the bucket that denies, not this cluster */
         f->status = ERR_UNAVAILABLE;
-    if (f->status == ERR_UNAVAILABLE)
+    if (f->status == ERR_UNAVAILABLE && !f->hint)
         f->hint = "see: mailctl storage backup status";
 }
 

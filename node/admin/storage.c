@@ -135,7 +135,7 @@ static int remove_edit(void *arg, struct storage_change *change, struct err_deta
     c->hint = t->enabled       ? "run mailctl storage off, and wait until mailctl storage status shows no packs"
               : t->cold_bodies ? "mail is still being brought back; see mailctl storage status"
                                : "all mail is back. Empty packs are deleted after storage.delete_after_days, unless "
-                                 "they are shared; see mailctl storage status";
+                                 "they are shared or restore points refer to them; see mailctl storage status";
     return err_set(e, ERR_CONFLICT, "the bucket still holds packs (%llu)", (unsigned long long)t->packs);
 }
 

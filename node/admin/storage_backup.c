@@ -38,6 +38,21 @@ static int place_check(struct storage_command *c, const struct storage_config *c
     return *empty_r ? 0 : rc;
 }
 
+static bool holds_cold_mail(const struct storage_command *c, const struct storage_config *config)
+{
+    struct store_view *v;
+    struct store_tiering t;
+    struct storage_config cold = {0};
+    if (store_view_open(c->services->store, &v))
+        return false;
+    store_tiering_get(v, &t);
+    const bool same = t.bucket.n && storage_config_decode(t.bucket, NULL, &cold, NULL) == 0 &&
+                      strcmp(cold.endpoint, config->endpoint) == 0 && strcmp(cold.bucket, config->bucket) == 0;
+    store_view_close(&v);
+    storage_config_close(&cold);
+    return same;
+}
+
 static int bucket_test(struct storage_command *c, const struct storage_config *config, bool *empty_r,
                        struct err_detail *e)
 {
@@ -50,6 +65,8 @@ static int bucket_test(struct storage_command *c, const struct storage_config *c
     if (rc) /* it is the bucket that denies, not this cluster */
         return rc == ERR_DENIED || rc == ERR_PROTOCOL ? ERR_INVALID : rc;
     storage_quirks_note(c, config, &probe);
+    if (holds_cold_mail(c, config))
+        storage_command_note(c, "WARNING: this bucket also holds the cold mail, so losing it would lose both copies.");
     rc = storage_keys_ensure(c->services->storage, &keys, e);
     storage_keys_wipe(&keys);
     return rc;
@@ -67,11 +84,15 @@ static int config_commit(struct storage_command *c, const struct bucket_state *s
         {.name = BACKUP_FAILURE},
         {.name = BACKUP_ALIVE},
         {.name = BACKUP_RESULT},
+        {.name = BACKUP_DAMAGED},
         {BACKUP_WRITERS, buf_len(&st->writers) ? buf_slice(&st->writers) : slice_make(nobody, sizeof nobody)},
         {BACKUP_RENEWAL, buf_slice(&st->renewal)},
         {.name = BACKUP_RIVAL},
     };
-    const size_t n = empty || buf_len(&st->bucket) == 0 ? sizeof changes / sizeof *changes : moved ? 4 : 3;
+    enum { CHANGES_ALWAYS = 3, CHANGES_IF_MOVED = 5 };
+    const size_t n = empty || buf_len(&st->bucket) == 0 ? sizeof changes / sizeof *changes
+                     : moved                            ? CHANGES_IF_MOVED
+                                                        : CHANGES_ALWAYS;
     const int rc = bucket_state_write(c->services, changes, n, e);
     buf_close(&stored);
     return rc;
@@ -109,7 +130,7 @@ static const char *state_name(const struct bucket_state *st)
 {
     if (buf_len(&st->bucket) == 0)
         return "off";
-    return st->paused ? "paused" : st->alive ? "running" : st->failure ? "failing" : "idle";
+    return st->paused ? "paused" : st->alive ? "running" : st->failure || st->damaged ? "failing" : "idle";
 }
 
 static void member_copy(json_t *to, const char *name, const json_t *from, const char *source)
@@ -136,6 +157,10 @@ static void status_explain(struct storage_command *c, const struct bucket_state 
                              (long long)json_integer_value(json_object_get(st->alive, "total")));
     if (error && !st->paused)
         storage_command_note(c, "The last backup failed: %s", error);
+    if (st->damaged)
+        storage_command_note(c, BACKUP_DAMAGE_ADVICE);
+    if (st->key_unexported)
+        storage_command_note(c, "WARNING: a restore needs the newest storage key. Save it: mailctl storage key export");
     if (json_integer_value(json_object_get(st->result, "undeleted")))
         storage_command_note(c, "The last backup could not delete all unneeded objects. The next one tries again.");
 }
@@ -185,8 +210,9 @@ int storage_backup_resume_work(struct storage_command *c, struct err_detail *e)
 int storage_backup_remove_work(struct storage_command *c, struct err_detail *e)
 {
     static const struct bucket_change changes[] = {
-        {.name = BACKUP_BUCKET}, {.name = BACKUP_RENEWAL}, {.name = BACKUP_RIVAL},   {.name = BACKUP_RUN},
-        {.name = BACKUP_ALIVE},  {.name = BACKUP_RESULT},  {.name = BACKUP_FAILURE}, {.name = TIERING_BACKUP_HOLD}};
+        {.name = BACKUP_BUCKET},  {.name = BACKUP_RENEWAL}, {.name = BACKUP_RIVAL},
+        {.name = BACKUP_RUN},     {.name = BACKUP_ALIVE},   {.name = BACKUP_RESULT},
+        {.name = BACKUP_FAILURE}, {.name = BACKUP_DAMAGED}, {.name = TIERING_BACKUP_HOLD}};
     struct bucket_state st;
     int rc = bucket_state_read(c->services, &st, e);
     if (rc == 0)

@@ -45,7 +45,7 @@ static int packs_test(struct storage_command *c, const struct storage_config *co
     s3_free(&s3);
     if (rc == 0 && damaged)
         return err_set(e, ERR_CORRUPT, "the scrub has found damaged packs: see mailctl storage status");
-    return rc ? rc : err_set(e, 0, "all packs with mail are there: %llu", (unsigned long long)c->packs_checked);
+    return rc ? rc : err_set(e, 0, "all packs that are needed are there: %llu", (unsigned long long)c->packs_checked);
 }
 
 static bool steps_run(struct storage_command *c, const struct storage_config *config, struct bucket_probe *probe_r,

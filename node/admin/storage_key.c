@@ -1,6 +1,11 @@
 /* `storage key export`, `import` and `rotate`, on the command's thread. */
 #include "node/admin/storage.h"
 
+#include "node/backup/bucket_state.h"
+#include "node/cluster/writes.h"
+
+enum { RECORD_WAIT_MS = 2000 };
+
 static void keys_describe(struct storage_command *c, const struct storage_keys *keys)
 {
     json_object_set_new(c->answer, "keys", json_integer(keys->n));
@@ -12,6 +17,17 @@ static void keys_replace(struct storage_command *c, const struct storage_keys *k
     buf_clear(&change->keys);
     storage_keys_seal(keys, c->services->replication, &change->keys);
     keys_describe(c, keys);
+}
+
+/* An export must also work without a quorum. If this fails, mailctl status keeps asking for one. */
+static void export_record(const struct storage_command *c)
+{
+    struct waiter w;
+    waiter_init(&w);
+    w.wait_ms = RECORD_WAIT_MS;
+    write_setting(c->services, &w, BACKUP_KEY_EXPORTED, slice_str(json_string_value(json_object_get(c->answer, "key"))),
+                  NULL);
+    waiter_close(&w);
 }
 
 int storage_export_work(struct storage_command *c, struct err_detail *e)
@@ -26,6 +42,7 @@ int storage_export_work(struct storage_command *c, struct err_detail *e)
     json_object_set_new(c->answer, "text", admin_text(buf_slice(&text)));
     buf_wipe(&text);
     storage_keys_wipe(&keys);
+    export_record(c);
     return 0;
 }
 

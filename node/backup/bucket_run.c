@@ -121,6 +121,11 @@ static int begin(struct run *r, struct err_detail *e)
     return rc ? rc : fence(r, e);
 }
 
+static bool inherits_damage(const struct run *r)
+{
+    return r->state.damaged && !r->order->full;
+}
+
 static void success_record(const struct run *r, const struct backup_result *b, json_t *result)
 {
     char hold[NUMBER_SIZE] = "";
@@ -135,7 +140,9 @@ static void success_record(const struct run *r, const struct backup_result *b, j
     int rc = fence((void *)r, &why);
     if (rc == 0)
         rc = bucket_state_write(r->services, changes, sizeof changes / sizeof *changes, &why);
-    if (rc == 0 && b->lost == 0)
+    if (rc == 0 && r->order->full)
+        rc = bucket_state_write(r->services, &(struct bucket_change){.name = BACKUP_DAMAGED}, 1, &why);
+    if (rc == 0 && b->lost == 0 && !inherits_damage(r))
         rc = backup_age_reset(r->services, &why);
     if (rc)
         log_event(LOG_WARN, "backup to the bucket not recorded", LOG_S("point", b->name), LOG_S("why", why.text));
@@ -166,7 +173,7 @@ static int backup_make(struct run *r, json_t **result_r, struct err_detail *e)
     struct node_place place;
     struct backup_result b;
     const struct backup_order order = {.place = &place.place,
-                                       .keep = r->state.keep,
+                                       .keep = inherits_damage(r) ? 0 : r->state.keep, /* older points may be intact */
                                        .full = r->order->full,
                                        .refer_to_cold = r->state.refer_to_cold,
                                        .data = r->order->data,
@@ -184,6 +191,8 @@ static int backup_make(struct run *r, json_t **result_r, struct err_detail *e)
     json_object_set_new(*result_r, "time_ms", json_integer(r->started_ms));
     json_object_set_new(*result_r, "undeleted", json_integer((json_int_t)b.undeleted));
     success_record(r, &b, *result_r);
+    if (inherits_damage(r))
+        json_object_set_new(*result_r, "notes", json_pack("[s]", BACKUP_DAMAGE_ADVICE));
     return 0;
 }
 

@@ -1,8 +1,11 @@
 #include "node/backup/bucket_state.h"
 
 #include "node/cluster/writes.h"
+#include "node/objectstore/storage.h"
 #include "node/settings/settings.h"
 #include "store/tiering.h"
+
+#include <stdio.h>
 
 enum {
     HOUR_MS = 3600 * 1000,
@@ -52,6 +55,7 @@ static void progress_read(struct store_view *v, struct bucket_state *st, int64_t
         st->paused = "another cluster has written to the backup";
     else if (!slice_eq(value_of(v, BACKUP_RENEWAL), buf_slice(&st->renewal)))
         st->paused = "this cluster was restored or recovered";
+    st->damaged = value_of(v, BACKUP_DAMAGED).n > 0;
     st->result = json_of(v, BACKUP_RESULT);
     st->failure = json_of(v, BACKUP_FAILURE);
     st->alive = json_of(v, BACKUP_ALIVE);
@@ -60,6 +64,18 @@ static void progress_read(struct store_view *v, struct bucket_state *st, int64_t
         st->alive = NULL;
     }
     st->next_ms = next_of(v, st, now_ms);
+}
+
+static bool key_is_newer(const struct services *s, struct slice exported)
+{
+    const struct cold_access *access = storage_access(s->storage);
+    uint8_t key[COLD_KEY_SIZE];
+    char text[sizeof "01234567"];
+    uint32_t id = 0;
+    const int rc = access->key(access->arg, &id, key, NULL);
+    mem_wipe(key, sizeof key);
+    (void)snprintf(text, sizeof text, "%08x", id);
+    return rc == 0 && !slice_eq(exported, slice_str(text));
 }
 
 int bucket_state_read(const struct services *s, struct bucket_state *st_r, struct err_detail *e)
@@ -78,7 +94,10 @@ int bucket_state_read(const struct services *s, struct bucket_state *st_r, struc
     st_r->holds_packs = value_of(v, TIERING_BACKUP_HOLD).n > 0;
     if (buf_len(&st_r->bucket))
         progress_read(v, st_r, replication_clock_ms(s->replication));
+    struct bytes *exported = bytes_copy(value_of(v, BACKUP_KEY_EXPORTED));
     store_view_close(&v);
+    st_r->key_unexported = buf_len(&st_r->bucket) && s->storage && key_is_newer(s, bytes_slice(exported));
+    bytes_unref(&exported);
     return 0;
 }
 

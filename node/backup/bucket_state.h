@@ -14,6 +14,11 @@
 #define BACKUP_ALIVE "backup.alive"     /* JSON: node and time_ms of that run's last heartbeat, and its progress */
 #define BACKUP_RESULT "backup.result"   /* JSON: the last restore point */
 #define BACKUP_FAILURE "backup.failure" /* JSON: time_ms and error, if the last run failed */
+#define BACKUP_DAMAGED "backup.damaged" /* a restore point in which verify found damage that later ones inherit */
+#define BACKUP_KEY_EXPORTED "backup.key_exported" /* the id of the newest storage key at the last export, as %08x */
+
+#define BACKUP_DAMAGE_ADVICE                                                                                           \
+    "WARNING: the backup is damaged, and so are new restore points until you run: mailctl storage backup run --full"
 
 enum { BACKUP_HEARTBEAT_MS = 20 * 1000 };
 
@@ -25,7 +30,8 @@ struct bucket_state {
     json_t *result, *failure;
     int64_t next_ms; /* when the schedule starts the next run, by the cluster's clock; 0: never */
     unsigned keep;
-    bool refer_to_cold, holds_packs;
+    bool refer_to_cold, holds_packs, damaged;
+    bool key_unexported; /* the catalog, and so every restore point, needs the newest storage key */
 };
 /* Call bucket_state_close also after a failure. */
 int bucket_state_read(const struct services *s, struct bucket_state *st_r, struct err_detail *e);

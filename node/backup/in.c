@@ -376,8 +376,8 @@ static int one_restore(struct restoring *r)
     struct store_mailbox m;
     const char *point = backup_point(r->backup)->name;
     if (account_identity_named(r->s->store, r->view, slice_str(r->o->account), &was) != 0)
-        return err_set(r->e, ERR_NOTFOUND, "restore point %s has no user %s; see mailctl backup list", point,
-                       r->o->account);
+        return err_set(r->e, ERR_NOTFOUND, "restore point %s has no user %s; see mailctl %sbackup list", point,
+                       r->o->account, r->o->place->bucket ? "storage " : "");
     if (r->o->mailbox && store_mailbox_find(r->view, was.id, slice_str(r->o->mailbox), &m) != 0)
         return err_set(r->e, ERR_NOTFOUND, "in restore point %s, %s has no mailbox %s", point, r->o->account,
                        r->o->mailbox);
@@ -463,6 +463,7 @@ int restore_in(struct services *s, const struct restore_order *o, const struct b
         r->repair =
             (struct repair){.services = s, .backup = r->backup, .store = r->store, .view = r->view, .watch = w, .e = e};
         rc = repair_finish(&r->repair, accounts_restore(r));
+        result->refers_to_cold = backup_point(r->backup)->cold > 0;
         result->repaired = r->repair.repaired;
     }
     store_view_close(&r->view);

@@ -25,6 +25,7 @@ struct restore_result {
     uint64_t restored, present, lost; /* messages; present: they were in the mailbox already */
     uint64_t repaired;                /* bodies that were missing or corrupt in the cluster */
     bool account_made;
+    bool refers_to_cold; /* the restore point leaves cold mail in its bucket */
 };
 /* Blocks. ERR_CONFLICT: the address o->account now belongs to a different account or to an alias. */
 int restore_in(struct services *s, const struct restore_order *o, const struct backup_watch *w,

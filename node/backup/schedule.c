@@ -54,6 +54,10 @@ static void problems_add(const struct bucket_state *st, struct member_problems *
     else if (lost)
         member_problems_add(problems, PROBLEM_BACKUP_FAILING, "message bodies that the last backup lacks: %lld",
                             (long long)lost);
+    if (st->damaged && !st->paused)
+        member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "the backup in the bucket is damaged");
+    if (st->key_unexported && !st->paused)
+        member_problems_add(problems, PROBLEM_BACKUP_KEY, "a restore would need a storage key that was never exported");
 }
 
 void backup_schedule_tick(struct backup_schedule *b, const struct replication_now *now,

@@ -180,6 +180,16 @@ static const struct remedy {
      .advice = "Another cluster may use the same backup. If it is permanently gone, run `mailctl storage backup "
                "resume`. Otherwise give this cluster another prefix with `mailctl storage backup set`.",
      .command = "mailctl storage backup resume --help"},
+    {.code = PROBLEM_BACKUP_DAMAGED,
+     .says = "has a damaged backup in the bucket",
+     .advice = "Incremental backups depend on the same objects. Upload all mail again with `mailctl storage backup "
+               "run --full`, and check that no lifecycle rule expires objects.",
+     .command = "mailctl storage backup run --full"},
+    {.code = PROBLEM_BACKUP_KEY,
+     .says = "encrypts backups with a key that was never exported",
+     .advice = "If all nodes are lost, no restore point can be read without the newest storage key. Run `mailctl "
+               "storage key export`, and keep its output outside the cluster.",
+     .command = "mailctl storage key export --help"},
     {.code = PROBLEM_STORAGE_FAILING,
      .says = "cannot use the bucket",
      .advice = "New mail is still accepted, but cold mail gives a temporary error and no mail leaves the disks. Run "

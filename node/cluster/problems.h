@@ -21,6 +21,8 @@
 #define PROBLEM_DIRECTORY_HELD "directory-sync-held"
 #define PROBLEM_BACKUP_FAILING "backup-failing"
 #define PROBLEM_BACKUP_PAUSED "backup-paused"
+#define PROBLEM_BACKUP_DAMAGED "backup-damaged"
+#define PROBLEM_BACKUP_KEY "backup-key-not-exported"
 #define PROBLEM_STORAGE_FAILING "storage-failing"
 #define PROBLEM_STORAGE_DAMAGED "storage-packs-damaged"
 #define PROBLEM_STORAGE_SHARED "storage-packs-shared"

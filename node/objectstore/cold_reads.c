@@ -120,6 +120,11 @@ void cold_reads_free(struct cold_reads **c)
     *c = NULL;
 }
 
+uint64_t cold_reads_suspect_take(struct cold_reads *c)
+{
+    return cold_reader_suspect_take(c->reader);
+}
+
 void cold_reads_stats(struct cold_reads *c, struct cold_reader_stats *st_r, uint64_t *errors_r)
 {
     cold_reader_stats(c->reader, st_r);

@@ -14,5 +14,6 @@ void cold_reads_stop(struct cold_reads *c);
 void cold_reads_free(struct cold_reads **c);
 
 void cold_reads_stats(struct cold_reads *c, struct cold_reader_stats *st_r, uint64_t *errors_r);
+uint64_t cold_reads_suspect_take(struct cold_reads *c); /* as cold_reader_suspect_take */
 
 #endif

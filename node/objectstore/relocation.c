@@ -5,6 +5,7 @@
 struct lookup {
     struct store_pack pack;
     bool found, damaged;
+    bool held; /* it is empty, but a restore point may refer to it */
 };
 
 static bool first_take(void *arg, const struct store_pack *p)
@@ -21,6 +22,15 @@ static void damage_match(void *arg, const struct store_pack *p)
     l->damaged = l->damaged || p->id == l->pack.id;
 }
 
+static bool is_held(struct store_view *v, const struct store_pack *p)
+{
+    struct slice text;
+    uint64_t since_ms;
+    return p->live_bodies == 0 && !p->deleting && p->used_ms != p->created_ms &&
+           store_setting_get(v, SLICE_LITERAL(TIERING_BACKUP_HOLD), &text) == 0 &&
+           slice_u64(text, INT64_MAX, &since_ms) == 0 && p->used_ms >= (int64_t)since_ms;
+}
+
 /* The first pack above `after`. No view stays open during a request. */
 static int pack_after(const struct relocation *r, uint64_t after, struct lookup *l_r, struct err_detail *e)
 {
@@ -30,6 +40,7 @@ static int pack_after(const struct relocation *r, uint64_t after, struct lookup 
         return err_set(e, ERR_UNAVAILABLE, "cannot read the metadata store");
     store_pack_each(v, after, first_take, l_r);
     storage_damaged_each(v, damage_match, l_r);
+    l_r->held = r->limit == UINT64_MAX && is_held(v, &l_r->pack);
     store_view_close(&v);
     return 0;
 }
@@ -42,13 +53,15 @@ static int pack_check(struct relocation *r, const struct lookup *l, struct err_d
     struct bytes *last = NULL;
     if (p->live_bodies == 0 && !p->deleting && p->used_ms == p->created_ms)
         buf_put_u64(&r->unplaced, p->id);
-    if (p->live_bodies == 0 || l->damaged)
+    if ((p->live_bodies == 0 && !l->held) || l->damaged)
         return 0;
     store_pack_name(p, name);
     const int rc = r->bucket->get(r->bucket, name, p->bytes - 1, 1, &last, &why);
     bytes_unref(&last);
     *r->checked += rc == 0;
-    return rc ? err_set(e, rc == ERR_PROTOCOL ? ERR_NOTFOUND : rc, "cannot read %s there: %s", name, why.text) : 0;
+    return rc ? err_set(e, rc == ERR_PROTOCOL ? ERR_NOTFOUND : rc, "cannot read %s there%s: %s", name,
+                        l->held ? ", which is kept for restore points" : "", why.text)
+              : 0;
 }
 
 static int pass(struct relocation *r, struct err_detail *e)

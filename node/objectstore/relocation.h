@@ -16,8 +16,9 @@ struct relocation {
     struct buf unplaced; /* ids of the packs that held no mail yet */
 };
 
-/* Reads the last byte of every pack that holds mail, except those known to be damaged. Another call checks only what
- * tiering has added since. ERR_NOTFOUND: a pack is missing or too short; otherwise the errors of store/bucket.h. */
+/* Reads the last byte of every pack that holds mail, except those known to be damaged; without a limit (UINT64_MAX), also of
+ * the empty packs that are kept for restore points. Another call checks only what tiering has added since.
+ * ERR_NOTFOUND: a pack is missing or too short; otherwise the errors of store/bucket.h. */
 int relocation_check(struct relocation *r, struct err_detail *e);
 void relocation_close(struct relocation *r);
 

@@ -311,7 +311,9 @@ int storage_config_decode(struct slice stored, struct replication *r, struct sto
     rc = r ? replication_open(r, SEAL_NAME, values[PUBLIC_FIELD_N], &secret) : 0;
     if (rc)
         return err_set(e, rc, "cannot decrypt the bucket's secret key: %s",
-                       rc == ERR_UNAVAILABLE ? "this node lacks the cluster's key" : err_text(rc));
+                       rc == ERR_UNAVAILABLE
+                           ? "this node lacks the cluster's key (after a restore without keys, set --access-key again)"
+                           : err_text(rc));
     for (size_t i = 0; i < TEXT_N; i++)
         text_store(values[i], texts[i]);
     c_r->ca = values[TEXT_N].n ? mem_strndup(values[TEXT_N]) : NULL;

@@ -109,7 +109,9 @@ int storage_keys_open(struct slice sealed, struct replication *r, struct storage
     }
     buf_wipe(&plain);
     return rc ? err_set(e, rc, "cannot decrypt the storage keys: %s",
-                        rc == ERR_UNAVAILABLE ? "this node lacks the cluster's key" : err_text(rc))
+                        rc == ERR_UNAVAILABLE ? "this node lacks the cluster's key (after a restore without keys, run "
+                                                "mailctl storage key import)"
+                                              : err_text(rc))
               : 0;
 }
 

@@ -20,6 +20,7 @@ enum {
     DAYS_MAX = 36500,
     WRITE_WAIT_MS = 5000,
     RETRY_MS = 3000,
+    SUSPECT_EVERY_MS = 10000, /* each costs the leader the download of a pack */
     DISKS_EVERY_MS = 2000,
     DISKS_WAIT_MS = 500,
     RECALL_SHARE = 8, /* mail comes back only while this share of each disk is free */
@@ -37,8 +38,8 @@ struct tiering {
     struct cold_engine_stats earlier; /* of the engines before it */
     struct tiering_scrub scrub;
     struct replication_status members;
-    int64_t disks_ms, retry_ms; /* steady */
-    uint64_t disks_hot_bytes;   /* what may stay hot, going by the disks */
+    int64_t disks_ms, retry_ms, suspect_ms; /* steady */
+    uint64_t disks_hot_bytes;               /* what may stay hot, going by the disks */
     bool disks_have_room;
 
     pthread_mutex_t lock;
@@ -221,9 +222,19 @@ static bool round_run(struct tiering *t)
     return more;
 }
 
+static void suspect_report(struct tiering *t)
+{
+    uint64_t pack = clock_steady_ms() >= t->suspect_ms ? cold_reads_suspect_take(t->reads) : 0;
+    if (pack == 0)
+        return;
+    t->suspect_ms = clock_steady_ms() + SUSPECT_EVERY_MS;
+    tiering_scrub_request(t->services, &t->waiter, pack);
+}
+
 static void rounds_run(void *arg)
 {
     struct tiering *t = arg;
+    suspect_report(t);
     while (clock_steady_ms() >= t->retry_ms && !rounds_stopped(&t->rounds) && round_run(t))
         continue;
 }

@@ -7,12 +7,13 @@
 
 #include <stdio.h>
 
-#define SCRUB_TIME "storage.scrub_time" /* of the last step */
+#define SCRUB_TIME "storage.scrub_time"           /* of the last step */
+#define SCRUB_REQUESTED "storage.scrub_requested" /* the id of a pack in which a read has failed */
 
 enum { DAMAGED_MAX = 256, RECHECK_MS = 3600 * 1000, DAY_MS = 24 * 3600 * 1000, DAYS_MAX = 3650 };
 
 struct progress {
-    uint64_t packs, days, position, time_ms;
+    uint64_t packs, days, position, time_ms, requested;
     uint64_t damaged[DAMAGED_MAX]; /* ascending */
     unsigned damaged_n;
     bool changed; /* the list */
@@ -90,6 +91,7 @@ static int progress_read(struct services *s, struct progress *p)
     p->days = setting_number(v, SETTING_STORAGE_SCRUB_DAYS, DAYS_MAX);
     p->position = number_get(v, TIERING_SCRUB_POSITION);
     p->time_ms = number_get(v, SCRUB_TIME);
+    p->requested = number_get(v, SCRUB_REQUESTED);
     damaged_read(v, p);
     store_view_close(&v);
     return 0;
@@ -129,6 +131,27 @@ static int position_write(struct services *s, struct waiter *w, uint64_t positio
     return rc;
 }
 
+void tiering_scrub_request(struct services *s, struct waiter *w, uint64_t pack)
+{
+    struct progress p = {0};
+    if (progress_read(s, &p) != 0 || p.days == 0 || p.requested)
+        return;
+    for (unsigned i = 0; i < p.damaged_n; i++)
+        if (p.damaged[i] == pack)
+            return;
+    number_set(s, w, SCRUB_REQUESTED, pack, NULL);
+}
+
+/* The request is removed first, so that a pack which the bucket fails to send cannot hold up the pass. */
+static int requested_check(struct services *s, struct waiter *w, struct cold_engine *engine, struct progress *p,
+                           struct err_detail *e)
+{
+    int rc = write_setting(s, w, SCRUB_REQUESTED, SLICE_LITERAL(""), e);
+    if (rc == 0)
+        rc = pack_check(engine, p, &(uint64_t){p->requested - 1}, e);
+    return rc == 0 && p->changed ? damaged_write(s, w, p, e) : rc;
+}
+
 int tiering_scrub_step(struct tiering_scrub *t, struct services *s, struct waiter *w, struct cold_engine *engine,
                        struct err_detail *e)
 {
@@ -137,6 +160,8 @@ int tiering_scrub_step(struct tiering_scrub *t, struct services *s, struct waite
     int rc = progress_read(s, &p);
     if (rc)
         return err_set(e, rc, "cannot read the metadata store");
+    if (p.requested)
+        return requested_check(s, w, engine, &p, e);
     int64_t pass_ms = (int64_t)p.days * DAY_MS;
     int64_t due_ms = (int64_t)p.time_ms + pass_ms / (int64_t)(p.packs + 1);
     if (p.packs > 0 && p.days > 0 && p.time_ms == 0)

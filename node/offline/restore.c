@@ -49,8 +49,11 @@ static bool progress(void *arg, const struct backup_progress *p)
     if (now - r->told_ms < PROGRESS_MS)
         return true;
     r->told_ms = now;
-    fprintf(stderr, "%s: %llu of %llu, %llu MB\n", p->what, (unsigned long long)p->bodies, (unsigned long long)p->total,
-            (unsigned long long)(p->bytes >> 20));
+    if (p->total == 0)
+        fprintf(stderr, "%s: %llu MB\n", p->what, (unsigned long long)(p->bytes >> 20));
+    else
+        fprintf(stderr, "%s: %llu of %llu, %llu MB\n", p->what, (unsigned long long)p->bodies,
+                (unsigned long long)p->total, (unsigned long long)(p->bytes >> 20));
     return true;
 }
 
@@ -254,6 +257,10 @@ static int cluster_restore(struct restoring *r)
                "again (mailctl settings set queue.routes), and rotate the DKIM keys (mailctl domain sign --rotate).\n"
                "Directory logins, opaque tokens and TOTP codes do not work until you set their secrets again (mailctl\n"
                "directory set --password-stdin, oidc set --client-secret-file, user totp enroll).\n");
+        if (r->had_bucket || r->had_backup_bucket || backup_is_encrypted(r->backup))
+            puts("Cold mail and encrypted backups need mailctl storage key import, and each bucket needs its secret "
+                 "key\n"
+                 "again (mailctl storage set --access-key ID, storage backup set --access-key ID).");
         rc = 0;
     }
     const struct replication_restored n = {.data_dir = r->c->data,

@@ -14,7 +14,7 @@ struct cold_reader {
     struct store *store;
     struct cold_access access;
     struct range_cache cache;
-    _Atomic uint64_t reads, cache_hits;
+    _Atomic uint64_t reads, cache_hits, suspect;
 };
 
 /* One read of one body. */
@@ -45,6 +45,11 @@ void cold_reader_free(struct cold_reader **r)
         range_cache_close(&(*r)->cache);
     mem_free(*r);
     *r = NULL;
+}
+
+uint64_t cold_reader_suspect_take(struct cold_reader *r)
+{
+    return atomic_exchange(&r->suspect, 0);
 }
 
 void cold_reader_stats(struct cold_reader *r, struct cold_reader_stats *st_r)
@@ -83,6 +88,7 @@ static int read_end(struct cold_read *c, int rc)
     }
     if (rc != ERR_CORRUPT)
         return rc;
+    atomic_store(&r->suspect, c->pack.id);
     range_cache_forget(&r->cache, c->pack.id); /* the next response may be right */
     return err_set(c->e, rc, "%s is missing or damaged", c->name);
 }

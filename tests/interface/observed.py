@@ -296,8 +296,12 @@ def storage(s):
     with s3_memory.endpoint() as url:
         s.ctl("storage set --endpoint URL --region here --bucket mail --access-key key", text="secret\n", URL=url)
         for line in ("storage test", "storage key rotate", "storage compact", "storage claim --yes", "storage on", "storage off",
-                     "storage status"):
+                     "storage status", "storage test --packs"):
             s.ctl(line)
+        s.ctl("settings set backup.every_hours 0")
+        s.ctl("storage backup set --endpoint URL --region here --bucket mail --access-key key", text="secret\n", URL=url)
+        for line in ("run", "list", "verify", f"restore --user {ANN}", "status", "resume --yes", "remove --yes"):
+            s.ctl("storage backup " + line)
     s.ctl("storage key import --key-file -", text=(s.ctl("storage key export") or {}).get("text", ""))
     s.ctl("storage compact", 5, "tiering is off")
     s.ctl("storage test", 1, "the bucket is down")

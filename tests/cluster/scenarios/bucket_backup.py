@@ -39,10 +39,10 @@ class Scenario:
     def wait_status(self, condition, text):
         wait_for(lambda: condition(self.backup("status")), 120, lambda: f"{text}: {self.backup('status')}", every=0.2)
 
-    def wait_problem(self, code):
+    def wait_problem(self, code, present=True):
         def codes():
             return json.loads(self.node.ctl("status", "--json", ok=False).stdout)["codes"]
-        wait_for(lambda: code in codes(), 60, lambda: f"mailctl status lacks {code}: {codes()}", every=0.2)
+        wait_for(lambda: (code in codes()) == present, 60, lambda: f"{code} and mailctl status: {codes()}", every=0.2)
 
     def make_cold(self):
         self.set("storage.after_days", "0")
@@ -73,6 +73,7 @@ class Scenario:
             self.mail.deliver(self.nodes, self.ann, MB)
         self.make_cold()
         self.mail.deliver(self.nodes, self.bob, 4 * KB)
+        self.export_keys()
         self.refused(self.node, ["set", *self.bucket.options()], "Nothing was changed", text="wrong\n")
         with self.bucket.proxy.fault("hold", "PUT", DATA, times=1) as fault:
             self.backup("set", *self.bucket.options(), text=self.bucket.secret_key + "\n")
@@ -91,8 +92,10 @@ class Scenario:
         self.t.say("the first backup was completed after its leader was killed")
 
     def schedule(self):
-        self.export_keys()
         self.node.ctl("storage", "key", "rotate")
+        self.wait_problem("backup-key-not-exported")
+        self.node.ctl("storage", "key", "export")  # the file keeps the old key alone
+        self.wait_problem("backup-key-not-exported", present=False)
         self.set("backup.keep", "2")
         self.set("backup.every_hours", "0")
         self.mail.deliver(self.nodes, self.bob, 64 * KB)
@@ -116,9 +119,41 @@ class Scenario:
         self.bucket.delete(max(objects, key=objects.get))
         r = self.node.ctl("storage", "backup", "verify", "--json", ok=False)
         check(r.returncode == 1 and json.loads(r.stdout)["damaged"], f"a missing object is not noticed: {r.stdout}{r.stderr}")
+        result = self.backup("run")
+        check(result["removed"] == 0 and "--full" in result["notes"][0], f"a backup on top of a damaged one: {result}")
+        self.wait_problem("backup-damaged")
         self.backup("run", "--full")
+        self.wait_problem("backup-damaged", present=False)
         self.backup("verify")
         self.wait_status(lambda s: s["state"] == "idle" and not s["error"], "the failure stays")
+
+    def read_finds_damage(self):
+        """A new node has no copies of cold mail. The leader still has them, and writes them to a new pack."""
+        self.cluster.machines_add(1)
+        self.cluster.run("join", "4")
+        self.cluster.wait_well(120)
+        self.set("storage.scrub_days", "3000")
+        for name in self.cold.objects("packs/"):
+            self.cold.delete(name)
+        self.t.say("a failed read made the scrub replace a lost pack: " + self.mail.check_all(self.cluster.nodes[3:]))
+        check(self.cold.objects("packs/"), "the mail was not read from a new pack")
+        self.set("storage.scrub_days", "0")
+
+    def referred_packs(self):
+        """An empty pack is still needed while a restore point refers to it."""
+        self.mail.deliver(self.nodes, self.bob, 4 * KB)  # the point is now later than the loss of the first pack
+        self.set("backup.cold_mail", "refer")
+        cold = self.backup("run")["cold"]
+        check(f"Not checked: {cold} cold" in self.backup("verify")["notes"][0], "verify does not say what it leaves out")
+        old = self.cold.objects("packs/")
+        self.node.ctl("storage", "compact")
+        wait_for(lambda: not s3.storage_status(self.node)["rewriting_packs"], 120, "packs are not rewritten", every=0.2)
+        for name in set(self.cold.objects("packs/")) - set(old):
+            self.cold.put(f"moved/{name}", self.cold.get(name))
+        r = s3.storage_set(self.node, self.cold, prefix="moved", ok=False)
+        check(r.returncode and "restore points" in r.stderr, f"an incomplete copy of the bucket: {r.stdout}{r.stderr}")
+        self.set("backup.cold_mail", "copy")
+        self.backup("run")
 
     def lose_packs(self):
         self.node.ctl("storage", "test", "--packs")
@@ -133,9 +168,10 @@ class Scenario:
         cold = s3.storage_status(self.node)["cold_bodies"]
         expunge_all(self.node, self.bob)
         result = self.backup("restore")
-        check((result["restored"], result["repaired"], result["lost"]) == (2, cold, 0), f"{cold} cold bodies: {result}")
-        check(s3.storage_status(self.node)["cold_bodies"] == 0, "bodies stay in the lost packs")
-        self.t.say("lost packs were repaired from the backup: " + self.mail.check_all(self.nodes[1:]))
+        salvaged = s3.storage_status(self.node)["cold_bodies"]  # compaction may take the last ones from the leader's disk
+        check((result["restored"], result["lost"]) == (3, 0) and result["repaired"] >= cold - salvaged >= cold // 2,
+              f"{cold} cold bodies, then {salvaged}: {result}")
+        self.t.say("lost packs were repaired from the backup: " + self.mail.check_all(self.cluster.nodes[3:]))
 
     def directory(self):
         path = os.path.join(self.t.dir, "encrypted")
@@ -148,7 +184,7 @@ class Scenario:
             r = self.maild_restore(self.twin, path, *words)
             check(r.returncode == 1 and reason in r.stderr, f"maild restore {words}: {r.stdout}{r.stderr}")
         self.export_keys()
-        for node in self.nodes:
+        for node in self.cluster.nodes:
             node.kill()
         self.t.say("from an encrypted directory: " + self.restore(self.twin, path))
 
@@ -157,7 +193,7 @@ class Scenario:
         self.backup("resume", "--yes", node=self.twin)
         self.backup("run", node=self.twin)
         self.twin.stop()
-        for node in self.nodes:
+        for node in self.cluster.nodes:
             node.start()
         self.cluster.wait_well(120)
         self.refused(self.node, ["run"], "another cluster has written")
@@ -167,7 +203,7 @@ class Scenario:
         self.backup("run")
 
     def disaster(self):
-        for node in self.nodes:
+        for node in self.cluster.nodes:
             destroy(node)
         with self.cold.proxy.fault("down"):
             self.t.say("all nodes destroyed; from the bucket and the key: " + self.restore(self.node, *self.bucket.options()))
@@ -179,6 +215,8 @@ def run(t):
     s.first_backup()
     s.schedule()
     s.faults()
+    s.read_finds_damage()
+    s.referred_packs()
     s.lose_packs()
     s.directory()
     s.rivals()
