@@ -30,9 +30,10 @@ rig, mail, s3 = (importlib.import_module(f"support.{name}") for name in ("cluste
 USERS, SESSIONS, DOMAIN = 32, 16, "example.sg"
 TIERING_THREADS = ("tiering", "janitor")  # they write packs, and drop the local copies
 QUIET_CPU = 0.05  # of one processor, for all nodes of a cluster
+INDEXER_REST_S = 6
 MB = 1 << 20
 COLUMNS = {"cpu": "CPU us", "delivery": "of it delivery", "tiering": "of it tiering", "p99": "p99 ms", "rate": "messages/s"}
-Turn = dict[str, float]
+Figures = dict[str, float]
 seeds = itertools.count(1)
 
 
@@ -63,30 +64,34 @@ def deliver(cluster: Any, size: int, messages: int) -> Any:
     return result
 
 
-def turn(cluster: Any, args: argparse.Namespace) -> Turn:
-    before = [cpu_ns(node) for node in cluster.nodes]
-    result = deliver(cluster, args.size, args.messages)
-    settle(cluster, 1.1)  # tiering looks for work once a second
+def cpu_per_message(cluster: Any, before: list[Counter[str]], messages: int) -> Figures:
     busiest = max((cpu_ns(node) - earlier for node, earlier in zip(cluster.nodes, before)), key=Counter.total)
-    cpu, tiering = (ns / 1000 / result["delivered"] for ns in (busiest.total(), sum(busiest[name] for name in TIERING_THREADS)))
-    return {"cpu": cpu, "delivery": cpu - tiering, "tiering": tiering, "p99": result["p99"], "rate": result["rate"]}
+    cpu, tiering = (ns / 1000 / messages for ns in (busiest.total(), sum(busiest[name] for name in TIERING_THREADS)))
+    return {"cpu": cpu, "delivery": cpu - tiering, "tiering": tiering}
 
 
 def compare(name: str, plain: Any, tiered: Any, args: argparse.Namespace) -> None:
-    """The clusters take turns at going first. Both get the same mail, because the cost drifts as the mailboxes grow."""
-    turns: dict[Any, list[Turn]] = {plain: [], tiered: []}
+    """The clusters take turns at going first. Both get the same mail, because the cost drifts as the mailboxes grow.
+    CPU time is taken over all turns, because a cluster indexes much of its mail during the other's turn."""
+    turns: dict[Any, list[Any]] = {plain: [], tiered: []}
+    before = {cluster: [cpu_ns(node) for node in cluster.nodes] for cluster in turns}
     for number in range(args.rounds):
         for cluster in (plain, tiered) if number % 2 else (tiered, plain):
-            turns[cluster].append(turn(cluster, args))
+            turns[cluster].append(deliver(cluster, args.size, args.messages))
+            settle(cluster, 1.1)  # tiering looks for work once a second
+    for cluster in turns:
+        settle(cluster, INDEXER_REST_S)
+    figures = {cluster: cpu_per_message(cluster, before[cluster], sum(t["delivered"] for t in results))
+               | {key: statistics.median(t[key] for t in results) for key in ("p99", "rate")} for cluster, results in turns.items()}
     for label, cluster in ("no bucket", plain), (name, tiered):
-        print(f"{label:12}" + "".join(f"{statistics.median(t[key] for t in turns[cluster]):16.1f}" for key in COLUMNS))
-    ratios = {key: statistics.median(a[key] / b[key] for a, b in zip(turns[tiered], turns[plain])) for key in COLUMNS if key != "tiering"}
+        print(f"{label:12}" + "".join(f"{figures[cluster][key]:16.1f}" for key in COLUMNS))
+    ratios = {key: figures[tiered][key] / figures[plain][key] for key in COLUMNS if key != "tiering"}
     print(f"{'  ratio':12}" + "".join(f"{ratios[key]:16.2f}" if key in ratios else " " * 16 for key in COLUMNS), flush=True)
 
 
 def drain(cluster: Any) -> None:
     rig.wait_for(lambda: s3.storage_status(cluster.nodes[0])["hot_bytes"] < 32 * MB, 600, "mail does not move to the bucket", every=0.5)
-    settle(cluster, 1.1)
+    settle(cluster, INDEXER_REST_S)
 
 
 def count_requests(cluster: Any, proxy: Any) -> None:
