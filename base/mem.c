@@ -4,6 +4,7 @@
 #include "base/log.h"
 
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 enum { EXIT_LACKING = 70 }; /* EX_SOFTWARE, as for failing storage: start again */
@@ -56,6 +57,14 @@ char *mem_strndup(struct slice s)
 void mem_free(void *p)
 {
     free(p);
+}
+
+void mem_will_fill(void *p, size_t n)
+{
+    enum { HUGE_PAGE = 2 << 20, SMALLEST = 4 * HUGE_PAGE };
+    size_t skip = -(uintptr_t)p % HUGE_PAGE;
+    if (n >= SMALLEST)
+        (void)madvise((uint8_t *)p + skip, (n - skip) / HUGE_PAGE * HUGE_PAGE, MADV_HUGEPAGE);
 }
 
 void mem_wipe(void *p, size_t n)

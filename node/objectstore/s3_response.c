@@ -75,6 +75,8 @@ bool s3_response_head(struct s3_response *r, long status, int64_t length, const 
         r->data = bytes_new(UNKNOWN_CAPACITY);
     else if (r->expected <= S3_READ_MAX)
         r->data = bytes_new(r->expected < FIRST_CAPACITY_MAX ? r->expected : FIRST_CAPACITY_MAX);
+    if (r->data)
+        mem_will_fill(r->data->p, r->data->n);
     return r->data || refuse(r, "the object is too large");
 }
 

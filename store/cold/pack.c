@@ -81,7 +81,9 @@ int pack_writer_init(struct pack_writer *w, const struct cold_access *a, const u
     int rc = pack_key_derive(a, &w->pack, &w->key, e);
     if (rc)
         return rc;
-    header_write(&w->pack, buf_reserve(&w->data, PACK_HEADER_SIZE + expected));
+    uint8_t *start = buf_reserve(&w->data, PACK_HEADER_SIZE + expected);
+    mem_will_fill(start, expected);
+    header_write(&w->pack, start);
     buf_commit(&w->data, PACK_HEADER_SIZE);
     return 0;
 }
