@@ -2,7 +2,6 @@
 #include "node/admin/storage.h"
 
 #include "base/clock.h"
-#include "node/objectstore/monitor.h"
 #include "node/objectstore/probe.h"
 #include "node/objectstore/relocation.h"
 
@@ -25,7 +24,6 @@ static json_t *step_json(const struct bucket_probe_step *s)
                      (json_int_t)s->ms, "detail", s->detail.text);
 }
 
-/* relocation_check skips the packs that are known to be damaged. */
 static int packs_test(struct storage_command *c, const struct storage_config *config, struct err_detail *e)
 {
     struct store_view *v;
@@ -34,7 +32,6 @@ static int packs_test(struct storage_command *c, const struct storage_config *co
     if (rc)
         return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
     store_tiering_get(v, &t);
-    const uint64_t damaged = storage_damaged_each(v, NULL, NULL);
     store_view_close(&v);
     struct s3 *s3 = s3_new(config, &(struct s3_options){.canceled = &c->job.canceled});
     struct relocation check = {
@@ -43,8 +40,10 @@ static int packs_test(struct storage_command *c, const struct storage_config *co
     rc = relocation_check(&check, e);
     relocation_close(&check);
     s3_free(&s3);
-    if (rc == 0 && damaged)
-        return err_set(e, ERR_CORRUPT, "the scrub has found damaged packs: see mailctl storage status");
+    if (rc == 0 && check.damaged)
+        return err_set(
+            e, ERR_CORRUPT,
+            "the scrub has found damaged packs, and checks them again every hour: see mailctl storage status");
     return rc ? rc : err_set(e, 0, "all packs that are needed are there: %llu", (unsigned long long)c->packs_checked);
 }
 
@@ -198,6 +197,9 @@ static void set_answer(struct setup *s)
     /* A pack may have been placed between the check and the commit. */
     if (relocation_check(&s->relocation, &why) == ERR_NOTFOUND)
         storage_command_note(c, "WARNING: copy the newest packs from the previous bucket now: %s", why.text);
+    if (s->relocation.damaged)
+        storage_command_note(
+            c, "WARNING: packs that are reported as damaged were not checked. See: mailctl storage status");
     storage_quirks_note(c, &s->config, &s->probe);
     if (!s->enabled)
         storage_command_note(c, "Tiering stays off. To turn it on: mailctl storage on");

@@ -66,10 +66,11 @@ int repair_read(struct repair *r, const struct body_hash *hash, struct bytes **r
 /* A bucket that cannot be reached says nothing about its packs. */
 static bool pack_is_corrupt(struct repair *r, const struct body_hash *hash)
 {
-    struct cold_source *cold = r->services->cold;
     struct bytes *record = NULL;
     struct err_detail why;
-    int rc = cold->record(cold, hash, false, &record, &why);
+    if (!r->present)
+        r->present = cold_reader_new(r->services->store, storage_access(r->services->storage), CACHE_BYTES);
+    int rc = cold_record_read(r->present, hash, false, &record, &why);
     bytes_unref(&record);
     return rc == ERR_CORRUPT;
 }
@@ -178,5 +179,6 @@ int repair_finish(struct repair *r, int status)
         status = batch_store(r);
     batch_drop(r);
     cold_reader_free(&r->packs);
+    cold_reader_free(&r->present);
     return status;
 }

@@ -19,7 +19,8 @@ struct repair {
     struct err_detail *e;
     uint64_t repaired; /* bodies that are on a majority of the voters again */
 
-    struct cold_reader *packs; /* by the backup's metadata; created when it is first needed */
+    struct cold_reader *packs;   /* by the backup's metadata; created when it is first needed */
+    struct cold_reader *present; /* the same by the cluster's metadata. The node's cache could hide a lost pack */
     bool cold[REPAIR_BATCH];
     struct body_hash hash[REPAIR_BATCH];
     struct write_body body[REPAIR_BATCH];

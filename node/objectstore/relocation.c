@@ -53,6 +53,7 @@ static int pack_check(struct relocation *r, const struct lookup *l, struct err_d
     struct bytes *last = NULL;
     if (p->live_bodies == 0 && !p->deleting && p->used_ms == p->created_ms)
         buf_put_u64(&r->unplaced, p->id);
+    r->damaged += l->damaged;
     if ((p->live_bodies == 0 && !l->held) || l->damaged)
         return 0;
     store_pack_name(p, name);

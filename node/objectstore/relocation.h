@@ -12,6 +12,7 @@ struct relocation {
     uint64_t limit;            /* packs to check at most */
     _Atomic uint64_t *checked; /* counts them, from 0 */
 
+    uint64_t damaged;    /* packs that were skipped because the scrub has found them damaged */
     uint64_t last;       /* the highest pack id that was seen */
     struct buf unplaced; /* ids of the packs that held no mail yet */
 };

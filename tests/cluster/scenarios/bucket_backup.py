@@ -156,22 +156,24 @@ class Scenario:
         self.backup("run")
 
     def lose_packs(self):
+        newcomer = self.cluster.nodes[3]
+        self.mail.check_all([newcomer])  # fills its cache, which must not hide the loss
         self.node.ctl("storage", "test", "--packs")
         names = self.cold.objects("packs/")
         for name in names:
             self.cold.delete(name)
         r = self.node.ctl("storage", "test", "--packs", ok=False)
         check(r.returncode == 1 and any(name in r.stdout for name in names), f"storage test --packs: {r.stdout}{r.stderr}")
-        self.node.stop()  # for its cache
-        self.node.start()
-        self.cluster.wait_well(120)
         cold = s3.storage_status(self.node)["cold_bodies"]
         expunge_all(self.node, self.bob)
-        result = self.backup("restore")
+        result = self.backup("restore", node=newcomer)
         salvaged = s3.storage_status(self.node)["cold_bodies"]  # compaction may take the last ones from the leader's disk
         check((result["restored"], result["lost"]) == (3, 0) and result["repaired"] >= cold - salvaged >= cold // 2,
               f"{cold} cold bodies, then {salvaged}: {result}")
-        self.t.say("lost packs were repaired from the backup: " + self.mail.check_all(self.cluster.nodes[3:]))
+        newcomer.stop()  # empties its cache
+        newcomer.start()
+        self.cluster.wait_well(120)
+        self.t.say("lost packs were repaired from the backup: " + self.mail.check_all([newcomer]))
 
     def directory(self):
         path = os.path.join(self.t.dir, "encrypted")
