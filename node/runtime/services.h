@@ -86,6 +86,7 @@ struct services {
     struct budget *budget;    /* of messages that come in */
     _Atomic bool memory_full; /* new mail is refused (memory.h). Set by main */
     struct rides rides;
+    _Atomic bool texts_counted;                           /* texts_bytes is valid: the indexer has run */
     _Atomic bool bodies_held;                             /* a backup is being taken: no body goes (janitor) */
     struct worker_backend *workers[SERVICES_WORKERS_MAX]; /* complete before mail flows; then fixed */
     unsigned worker_n;

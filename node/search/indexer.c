@@ -305,6 +305,7 @@ void indexer_round(struct indexer *i)
     i->octets = 0;
     texts_each(i->services->texts, each_file, i);
     atomic_store(&i->services->texts_bytes, i->octets);
+    atomic_store(&i->services->texts_counted, true);
     bool more = true;
     while (more && !is_stopped(i) && has_room(i) && has_bodies(i))
         more = accounts_index(i);

@@ -330,6 +330,8 @@ uint64_t cold_index_trim(struct cold_index *x)
 {
     if (!log_of(x, COLD_HEADER) && !log_of(x, COLD_GRAMS))
         return 0;
+    if (x->services->texts && !atomic_load(&x->services->texts_counted)) /* its space would look unavailable */
+        return 0;
     struct disk_space space = space_attainable(x);
     bool critical = space.size > 0 && space.free < disk_free_minimum(x->reserve);
     uint64_t freed = critical || space.free < space.size / DISK_FREE_SHARE ? evict(x, COLD_GRAMS) : 0;

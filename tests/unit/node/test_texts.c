@@ -559,6 +559,8 @@ static void test_cold_index_evicts(void **state)
     const uint64_t reserve = (uint64_t)1 << 55;
     struct body_hash oldest = item_hash(ITEMS);
     struct cold_index *x = cold_index_filled(b, &oldest, reserve);
+    assert_int_equal(cold_index_trim(x), 0); /* the size of the full-text index is not known yet */
+    indexer_round(b->indexer);
     b->services.texts_bytes = 3 * reserve; /* that index gives way first */
     assert_int_equal(cold_index_trim(x), 0);
     b->services.texts_bytes = 0;
