@@ -166,10 +166,10 @@ class Scenario:
         check(r.returncode == 1 and any(name in r.stdout for name in names), f"storage test --packs: {r.stdout}{r.stderr}")
         cold = s3.storage_status(self.node)["cold_bodies"]
         expunge_all(self.node, self.bob)
-        result = self.backup("restore", node=newcomer)
-        salvaged = s3.storage_status(self.node)["cold_bodies"]  # compaction may take the last ones from the leader's disk
-        check((result["restored"], result["lost"]) == (3, 0) and result["repaired"] >= cold - salvaged >= cold // 2,
-              f"{cold} cold bodies, then {salvaged}: {result}")
+        with self.cold.proxy.fault("hold", "PUT", "/packs/"):  # or compaction may save the last bodies from the leader's disk
+            result = self.backup("restore", node=newcomer)
+            check((result["restored"], result["repaired"], result["lost"]) == (3, cold, 0), f"{cold} cold bodies: {result}")
+            check(s3.storage_status(self.node)["cold_bodies"] == 0, "bodies stay in the lost packs")
         newcomer.stop()  # empties its cache
         newcomer.start()
         self.cluster.wait_well(120)
