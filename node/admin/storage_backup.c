@@ -159,7 +159,7 @@ static void status_explain(struct storage_command *c, const struct bucket_state 
         storage_command_note(c, "The last backup failed: %s", error);
     if (st->damaged)
         storage_command_note(c, BACKUP_DAMAGE_ADVICE);
-    if (st->key_unexported)
+    if (bucket_key_is_unexported(c->services, st))
         storage_command_note(c, "WARNING: a restore needs the newest storage key. Save it: mailctl storage key export");
     if (json_integer_value(json_object_get(st->result, "undeleted")))
         storage_command_note(c, "The last backup could not delete all unneeded objects. The next one tries again.");

@@ -24,20 +24,14 @@ static json_t *step_json(const struct bucket_probe_step *s)
                      (json_int_t)s->ms, "detail", s->detail.text);
 }
 
-static int packs_test(struct storage_command *c, const struct storage_config *config, struct err_detail *e)
+static int packs_test(struct storage_command *c, const struct storage_config *config, uint64_t packs,
+                      struct err_detail *e)
 {
-    struct store_view *v;
-    struct store_tiering t;
-    int rc = store_view_open(c->services->store, &v);
-    if (rc)
-        return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
-    store_tiering_get(v, &t);
-    store_view_close(&v);
     struct s3 *s3 = s3_new(config, &(struct s3_options){.canceled = &c->job.canceled});
     struct relocation check = {
         .store = c->services->store, .bucket = s3_bucket(s3), .limit = UINT64_MAX, .checked = &c->packs_checked};
-    c->packs_total = t.packs;
-    rc = relocation_check(&check, e);
+    c->packs_total = packs;
+    const int rc = relocation_check(&check, e);
     relocation_close(&check);
     s3_free(&s3);
     if (rc == 0 && check.damaged)
@@ -47,8 +41,8 @@ static int packs_test(struct storage_command *c, const struct storage_config *co
     return rc ? rc : err_set(e, 0, "all packs that are needed are there: %llu", (unsigned long long)c->packs_checked);
 }
 
-static bool steps_run(struct storage_command *c, const struct storage_config *config, struct bucket_probe *probe_r,
-                      json_t *steps)
+static bool steps_run(struct storage_command *c, const struct storage_config *config, uint64_t packs,
+                      struct bucket_probe *probe_r, json_t *steps)
 {
     const bool passed = bucket_probe_run(config, &c->job.canceled, probe_r, NULL) == 0;
     for (unsigned i = 0; i < probe_r->n; i++)
@@ -57,13 +51,14 @@ static bool steps_run(struct storage_command *c, const struct storage_config *co
         return passed;
     struct bucket_probe_step step = {.name = "packs"};
     const int64_t began_ms = clock_steady_ms();
-    step.status = packs_test(c, config, &step.detail);
+    step.status = packs_test(c, config, packs, &step.detail);
     step.ms = clock_steady_ms() - began_ms;
     json_array_append_new(steps, step_json(&step));
     return step.status == 0;
 }
 
-static int config_read(struct storage_command *c, struct storage_config *config_r, struct err_detail *e)
+static int config_read(struct storage_command *c, struct storage_config *config_r, uint64_t *packs_r,
+                       struct err_detail *e)
 {
     struct store_view *v;
     struct store_tiering t;
@@ -71,6 +66,7 @@ static int config_read(struct storage_command *c, struct storage_config *config_
     if (rc)
         return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
     store_tiering_get(v, &t);
+    *packs_r = t.packs;
     rc = t.bucket.n ? storage_config_decode(t.bucket, c->services->replication, config_r, e)
                     : storage_command_no_bucket(c, e);
     store_view_close(&v);
@@ -81,11 +77,12 @@ int storage_test_work(struct storage_command *c, struct err_detail *e)
 {
     struct storage_config config = {0};
     struct bucket_probe probe;
-    const int rc = config_read(c, &config, e);
+    uint64_t packs = 0;
+    const int rc = config_read(c, &config, &packs, e);
     if (rc)
         return rc;
     json_t *steps = json_array();
-    const bool passed = steps_run(c, &config, &probe, steps);
+    const bool passed = steps_run(c, &config, packs, &probe, steps);
     json_object_update_new(c->answer, json_pack("{s:s, s:s, s:s, s:b, s:b, s:o}", "endpoint", config.endpoint, "region",
                                                 config.region, "bucket", config.bucket, "passed", passed,
                                                 "ranges_ignored", probe.ranges_ignored, "steps", steps));

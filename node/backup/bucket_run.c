@@ -29,7 +29,7 @@ struct run {
 static int state_sync(const struct run *r, struct bucket_state *st_r, struct err_detail *e)
 {
     *st_r = (struct bucket_state){0};
-    const int rc = write_barrier(r->services, BARRIER_MS, e);
+    const int rc = read_barrier_wait(r->services, BARRIER_MS, e);
     return rc ? rc : bucket_state_read(r->services, st_r, e);
 }
 

@@ -66,16 +66,23 @@ static void progress_read(struct store_view *v, struct bucket_state *st, int64_t
     st->next_ms = next_of(v, st, now_ms);
 }
 
-static bool key_is_newer(const struct services *s, struct slice exported)
+bool bucket_key_is_unexported(const struct services *s, const struct bucket_state *st)
 {
+    if (buf_len(&st->bucket) == 0 || !s->storage)
+        return false;
     const struct cold_access *access = storage_access(s->storage);
+    struct store_view *v;
     uint8_t key[COLD_KEY_SIZE];
-    char text[sizeof "01234567"];
+    char newest[sizeof "01234567"];
     uint32_t id = 0;
     const int rc = access->key(access->arg, &id, key, NULL);
     mem_wipe(key, sizeof key);
-    (void)snprintf(text, sizeof text, "%08x", id);
-    return rc == 0 && !slice_eq(exported, slice_str(text));
+    if (rc || store_view_open(s->store, &v))
+        return false;
+    (void)snprintf(newest, sizeof newest, "%08x", id);
+    const bool exported = slice_eq(value_of(v, BACKUP_KEY_EXPORTED), slice_str(newest));
+    store_view_close(&v);
+    return !exported;
 }
 
 int bucket_state_read(const struct services *s, struct bucket_state *st_r, struct err_detail *e)
@@ -94,10 +101,7 @@ int bucket_state_read(const struct services *s, struct bucket_state *st_r, struc
     st_r->holds_packs = value_of(v, TIERING_BACKUP_HOLD).n > 0;
     if (buf_len(&st_r->bucket))
         progress_read(v, st_r, replication_clock_ms(s->replication));
-    struct bytes *exported = bytes_copy(value_of(v, BACKUP_KEY_EXPORTED));
     store_view_close(&v);
-    st_r->key_unexported = buf_len(&st_r->bucket) && s->storage && key_is_newer(s, bytes_slice(exported));
-    bytes_unref(&exported);
     return 0;
 }
 

@@ -31,11 +31,12 @@ struct bucket_state {
     int64_t next_ms; /* when the schedule starts the next run, by the cluster's clock; 0: never */
     unsigned keep;
     bool refer_to_cold, holds_packs, damaged;
-    bool key_unexported; /* the catalog, and so every restore point, needs the newest storage key */
 };
 /* Call bucket_state_close also after a failure. */
 int bucket_state_read(const struct services *s, struct bucket_state *st_r, struct err_detail *e);
 void bucket_state_close(struct bucket_state *st);
+/* Is there a bucket, and was the newest storage key never exported? The catalog, and so every restore point, needs that key. */
+bool bucket_key_is_unexported(const struct services *s, const struct bucket_state *st);
 
 struct bucket_change {
     const char *name;

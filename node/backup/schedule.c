@@ -43,7 +43,7 @@ struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loo
     return b;
 }
 
-static void problems_add(const struct bucket_state *st, struct member_problems *problems)
+static void problems_add(const struct services *s, const struct bucket_state *st, struct member_problems *problems)
 {
     const char *error = json_string_value(json_object_get(st->failure, "error"));
     const json_int_t lost = json_integer_value(json_object_get(st->result, "lost"));
@@ -56,7 +56,7 @@ static void problems_add(const struct bucket_state *st, struct member_problems *
                             (long long)lost);
     if (st->damaged && !st->paused)
         member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "the backup in the bucket is damaged");
-    if (st->key_unexported && !st->paused)
+    if (!st->paused && bucket_key_is_unexported(s, st))
         member_problems_add(problems, PROBLEM_BACKUP_KEY, "a restore would need a storage key that was never exported");
 }
 
@@ -67,7 +67,7 @@ void backup_schedule_tick(struct backup_schedule *b, const struct replication_no
     if (!now->is_leader || !now->clock_known || !b->services->storage)
         return;
     if (bucket_state_read(b->services, &st, NULL) == 0)
-        problems_add(&st, problems);
+        problems_add(b->services, &st, problems);
     const bool due = st.next_ms && !st.alive && st.next_ms <= replication_clock_ms(b->services->replication);
     bucket_state_close(&st);
     if (due && !jobs_busy(b->jobs) && clock_steady_ms() >= b->pause_ms) {

@@ -53,7 +53,7 @@ static void barrier_passed(struct task *t)
     container_of(container_of(t, struct read_barrier, task)->home, struct waiter, home)->away--;
 }
 
-int write_barrier(struct services *s, unsigned wait_ms, struct err_detail *e)
+int read_barrier_wait(struct services *s, unsigned wait_ms, struct err_detail *e)
 {
     struct waiter w;
     struct read_barrier barrier = {

@@ -14,7 +14,7 @@ int write_command(struct services *s, struct waiter *w, const Merlion__Command *
 int write_setting(struct services *s, struct waiter *w, const char *name, struct slice value, struct err_detail *e);
 
 /* Blocks until this node has applied everything that was committed before the call. ERR_UNAVAILABLE after wait_ms. */
-int write_barrier(struct services *s, unsigned wait_ms, struct err_detail *e);
+int read_barrier_wait(struct services *s, unsigned wait_ms, struct err_detail *e);
 
 struct write_body {
     struct bytes *record; /* the caller's, until it is back; write_body may replace it */

@@ -105,7 +105,7 @@ struct session {
 /* A new leader may not have applied all of its predecessor's writes yet. */
 static int barrier_wait(struct session *s)
 {
-    return write_barrier(s->run->services, BARRIER_MS, &s->run->error);
+    return read_barrier_wait(s->run->services, BARRIER_MS, &s->run->error);
 }
 
 static int view_check(struct session *s, struct store_view *v)

@@ -121,20 +121,9 @@ bool keep_due_find(struct keep *k, char name_r[CERTIFICATE_NAME_MAX + 1])
     return found;
 }
 
-static void barrier_back(struct task *t)
-{
-    struct read_barrier *b = container_of(t, struct read_barrier, task);
-    container_of(b->home, struct waiter, home)->away--;
-}
-
 bool keep_is_current(struct keep *k)
 {
-    struct read_barrier b = {
-        .task.run = barrier_back, .home = &k->waiter.home, .deadline_ms = clock_steady_ms() + KEEP_MS};
-    k->waiter.away = 1;
-    replication_read(k->services->replication, &b);
-    waiter_wait(&k->waiter);
-    return b.status == 0;
+    return read_barrier_wait(k->services, KEEP_MS, NULL) == 0;
 }
 
 /* ---- names ---- */
