@@ -1,4 +1,4 @@
-/* An mbox file as a source (RFC 4155; docs/guide/import-mbox.md). One pass builds an index, and each message is then read on its
+/* An mbox file as a source (RFC 4155; docs/guide/import-files.md). One pass builds an index, and each message is then read on its
  * own, so memory does not grow with the size of the file.
  *
  *   mbox_file ──► mbox_index ──(Google Takeout)──► takeout

@@ -1,4 +1,4 @@
-/* An mbox file as a source (docs/guide/import-mbox.md), for a directory tree that contains such files. */
+/* An mbox file as a source (docs/guide/import-files.md), for a directory tree that contains such files. */
 #ifndef CTL_SOURCE_MBOX_H
 #define CTL_SOURCE_MBOX_H
 

@@ -1,4 +1,4 @@
-/* A directory tree as a source (docs/guide/import-folders.md): what its files share. One thread per tree.
+/* A directory tree as a source (docs/guide/import-files.md): what its files share. One thread per tree.
  *
  *   tree.c           finds the root, and passes select and read on to the reader of each folder
  *   tree_walk.c      finds the folders, and reports everything else

@@ -8,6 +8,7 @@ import re
 import shlex
 import subprocess
 import threading
+from pathlib import Path
 
 from support.api import Api, Problem
 from support.cluster import PASSWORD, TOP, check, wait_for
@@ -17,8 +18,7 @@ DOMAIN = "example.org"
 ANN, BOB, CAROL = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "carol"))
 NEW_PASSWORD = "violet kettle on the roof"
 PNG = base64.b64decode("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==")
-with open(os.path.join(TOP, "docs", "guide", "api-tokens.md")) as manual:
-    MANUAL = manual.read()
+MANUAL = "".join(Path(TOP, "docs", "guide", page).read_text() for page in ("console.md", "api-tokens.md"))
 
 
 class Laptop:
