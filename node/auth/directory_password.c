@@ -8,9 +8,9 @@
 #include "node/auth/internal.h"
 #include "node/auth/known.h"
 #include "node/auth/lockout.h"
+#include "node/runtime/proposal.h"
 #include "node/settings/settings.h"
 #include "store/attributes.h"
-#include "store/command.pb-c.h"
 
 #include <pthread.h>
 
@@ -26,7 +26,7 @@ struct bind {
     struct login *first; /* waits like the others, so it outlives the bind */
     struct services *services;
     struct credential_check check;
-    struct propose propose;
+    struct proposal proposal;
     struct arena arena; /* of the proposal */
     void (*written)(struct bind *b, int status);
     uv_timer_t timer;
@@ -119,16 +119,10 @@ static bool record_read(struct bind *b, struct record *r)
     return true;
 }
 
-static void record_written(struct task *t)
+static void record_written(struct proposal *p, int status, const Merlion__Result *result)
 {
-    struct bind *b = container_of(t, struct bind, propose.task);
-    struct slice packed = bytes_slice(b->propose.result);
-    Merlion__Result *result = b->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
-    int status = result ? result->status : ERR_UNAVAILABLE;
-    if (result)
-        merlion__result__free_unpacked(result, NULL);
-    bytes_unref(&b->propose.result);
-    b->written(b, status);
+    struct bind *b = container_of(p, struct bind, proposal);
+    b->written(b, result ? status : ERR_UNAVAILABLE);
 }
 
 /* written gets ERR_CONFLICT if the record has changed since it was read. */
@@ -142,12 +136,8 @@ static void record_write(struct bind *b, const struct record *r, void (*written)
                                SLICE_LITERAL(LOCKOUT_ATTRIBUTE), buf_slice(&value));
     attribute_change_expect(&b->arena, change, r->stored);
     buf_close(&value);
-    uint8_t *packed = arena_alloc(&b->arena, merlion__command__get_packed_size(&command));
     b->written = written;
-    b->propose = (struct propose){.task.run = record_written,
-                                  .home = b->check.home,
-                                  .command = slice_make(packed, merlion__command__pack(&command, packed))};
-    replication_propose(b->services->replication, &b->propose);
+    proposal_send(&b->proposal, b->services->replication, b->check.home, &command, 0, record_written);
 }
 
 /* ---- after the bind ---- */

@@ -4,19 +4,18 @@
 #include "node/auth/internal.h"
 #include "node/auth/known.h"
 #include "node/auth/password.h"
-#include "store/command.pb-c.h"
+#include "node/runtime/proposal.h"
 
 /* ---- a hash that was made with less than is asked for now is made anew ---- */
 
 struct rehash {
     struct hashing_job hashing;
-    struct propose propose;
+    struct proposal proposal;
     struct services *services;
     struct login *waiting; /* accepted afterwards; may be NULL */
     char *password, *was, *address;
     size_t password_n;
     char hash[PASSWORD_HASH_MAX];
-    uint8_t *command;
     int status;
 };
 
@@ -28,15 +27,14 @@ static void rehash_end(struct rehash *h)
     mem_free(h->password);
     mem_free(h->was);
     mem_free(h->address);
-    mem_free(h->command);
     mem_free(h);
 }
 
-static void rehash_proposed(struct task *t)
+static void rehash_proposed(struct proposal *p, int status, const Merlion__Result *result)
 {
-    struct rehash *h = container_of(t, struct rehash, propose.task);
-    bytes_unref(&h->propose.result);
-    rehash_end(h);
+    (void)status;
+    (void)result;
+    rehash_end(container_of(p, struct rehash, proposal));
 }
 
 static void rehash_work(struct compute_job *job)
@@ -59,13 +57,7 @@ static void rehash_done(struct task *t)
     op.password_was = h->was;
     command.op_case = MERLION__COMMAND__OP_USER_SET;
     command.user_set = &op;
-    size_t n = merlion__command__get_packed_size(&command);
-    h->command = mem_alloc(n);
-    merlion__command__pack(&command, h->command);
-    h->propose.task.run = rehash_proposed;
-    h->propose.home = h->hashing.job.home;
-    h->propose.command = slice_make(h->command, n);
-    replication_propose(h->services->replication, &h->propose);
+    proposal_send(&h->proposal, h->services->replication, h->hashing.job.home, &command, 0, rehash_proposed);
 }
 
 static void rehash(struct login *l, bool wait)

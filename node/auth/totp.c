@@ -12,8 +12,8 @@
 #include "base/mem.h"
 #include "node/auth/web_login.h"
 #include "node/cluster/sealed.h"
+#include "node/runtime/proposal.h"
 #include "store/attributes.h"
-#include "store/command.pb-c.h"
 
 enum { ROUNDS_MAX = 20, BARRIER_WAIT_MS = 10 * 1000 };
 
@@ -25,7 +25,7 @@ struct operation {
     struct totp_request *request;
     unsigned rounds;
     struct read_barrier barrier;
-    struct propose propose;
+    struct proposal proposal;
     struct arena arena; /* of this round */
     int64_t now_ms;
     struct totp_state state;
@@ -130,20 +130,12 @@ static int decide(struct operation *op, bool may_log_in)
 
 static void round_start(struct operation *op);
 
-static void proposed(struct task *t)
+static void proposed(struct proposal *p, int rc, const Merlion__Result *result)
 {
-    struct operation *op = container_of(t, struct operation, propose.task);
+    struct operation *op = container_of(p, struct operation, proposal);
     struct err_detail *why = &op->request->why;
-    int rc = op->propose.status;
 
-    if (rc == 0) {
-        struct slice packed = bytes_slice(op->propose.result);
-        Merlion__Result *result = merlion__result__unpack(NULL, packed.n, packed.p);
-        rc = result ? result->status : ERR_PROTOCOL;
-        if (result)
-            merlion__result__free_unpacked(result, NULL);
-        bytes_unref(&op->propose.result);
-    }
+    (void)result;
     if (rc == 0)
         complete(op, op->decision);
     else if (rc != ERR_CONFLICT)
@@ -172,10 +164,7 @@ static void propose(struct operation *op, struct slice before, struct slice afte
     if (ends_web_logins(op))
         attributes_command_add(&op->arena, set, owner_account(op->request->account), slice_str(WEB_LOGINS_ATTRIBUTE),
                                SLICE_LITERAL(""));
-    uint8_t *packed = arena_alloc(&op->arena, merlion__command__get_packed_size(&command));
-    size_t n = merlion__command__pack(&command, packed);
-    op->propose = (struct propose){.task.run = proposed, .home = op->request->home, .command = slice_make(packed, n)};
-    replication_propose(op->services->replication, &op->propose);
+    proposal_send(&op->proposal, op->services->replication, op->request->home, &command, 0, proposed);
 }
 
 static int state_read(struct operation *op, struct slice *value_r, bool *may_log_in_r)

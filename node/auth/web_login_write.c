@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "node/auth/link_attribute.h"
 #include "node/auth/session_credential.h"
-#include "store/command.pb-c.h"
+#include "node/runtime/proposal.h"
 
 /* Each round has a winner, so this many writers of one account all succeed. */
 enum { ROUNDS_MAX = 50 };
@@ -12,7 +12,7 @@ struct operation {
     struct services *services;
     struct web_login_write *write;
     unsigned rounds;
-    struct propose propose;
+    struct proposal proposal;
     struct arena arena; /* of this round */
 };
 
@@ -95,11 +95,11 @@ static bool link_is_void(struct store_view *v, uint64_t id)
            store_attribute_get(v, owner_account(id), SLICE_LITERAL(LINK_ATTRIBUTE), &link) == 0;
 }
 
-static struct slice command_make(struct operation *op, struct store_view *v, struct slice before, struct slice after)
+static void command_make(struct operation *op, struct store_view *v, struct slice before, struct slice after,
+                         Merlion__Command *command_r)
 {
     const struct web_login_write *w = op->write;
-    Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&op->arena, &command);
+    Merlion__AttributesSet *set = attributes_command(&op->arena, command_r);
     Merlion__AttributeChange *change =
         attributes_command_add(&op->arena, set, owner_account(w->account), SLICE_LITERAL(WEB_LOGINS_ATTRIBUTE), after);
     /* Ending all logins must not lose a race against somebody who keeps logging in. */
@@ -110,12 +110,10 @@ static struct slice command_make(struct operation *op, struct store_view *v, str
     if (link_is_void(v, w->account))
         attributes_command_add(&op->arena, set, owner_account(w->account), SLICE_LITERAL(LINK_ATTRIBUTE),
                                SLICE_LITERAL(""));
-    uint8_t *packed = arena_alloc(&op->arena, merlion__command__get_packed_size(&command));
-    return slice_make(packed, merlion__command__pack(&command, packed));
 }
 
 /* *command_r stays empty if nothing has to be written. */
-static int decide(struct operation *op, struct store_view *v, struct slice *command_r)
+static int decide(struct operation *op, struct store_view *v, Merlion__Command *command_r)
 {
     struct web_login_write *w = op->write;
     struct store_account account;
@@ -134,7 +132,7 @@ static int decide(struct operation *op, struct store_view *v, struct slice *comm
         web_login_write_apply(w, &list, web_login_stamp(v, &account), replication_clock_ms(op->services->replication));
     web_logins_encode(&list, &after);
     if (rc == 0 && (!slice_eq(before, buf_slice(&after)) || link_is_void(v, w->account)))
-        *command_r = command_make(op, v, before, buf_slice(&after));
+        command_make(op, v, before, buf_slice(&after), command_r);
     buf_close(&after);
     return rc;
 }
@@ -149,18 +147,10 @@ static void complete(struct operation *op, int status)
 
 static void round_start(struct operation *op);
 
-static void proposed(struct task *t)
+static void proposed(struct proposal *p, int rc, const Merlion__Result *result)
 {
-    struct operation *op = container_of(t, struct operation, propose.task);
-    int rc = op->propose.status;
-    if (rc == 0) {
-        struct slice packed = bytes_slice(op->propose.result);
-        Merlion__Result *result = merlion__result__unpack(NULL, packed.n, packed.p);
-        rc = result ? result->status : ERR_PROTOCOL;
-        if (result)
-            merlion__result__free_unpacked(result, NULL);
-        bytes_unref(&op->propose.result);
-    }
+    struct operation *op = container_of(p, struct operation, proposal);
+    (void)result;
     if (rc == ERR_CONFLICT && op->rounds < ROUNDS_MAX)
         round_start(op);
     else
@@ -170,7 +160,7 @@ static void proposed(struct task *t)
 static void round_start(struct operation *op)
 {
     struct store_view *v = NULL;
-    struct slice command = {0};
+    Merlion__Command command = MERLION__COMMAND__INIT;
     op->rounds++;
     arena_reset(&op->arena);
     int rc = op->services->replication ? store_view_open(op->services->store, &v) : ERR_UNAVAILABLE;
@@ -178,12 +168,10 @@ static void round_start(struct operation *op)
         rc = decide(op, v, &command);
         store_view_close(&v);
     }
-    if (command.n == 0) {
+    if (command.op_case == MERLION__COMMAND__OP__NOT_SET)
         complete(op, rc);
-        return;
-    }
-    op->propose = (struct propose){.task.run = proposed, .home = op->write->home, .command = command};
-    replication_propose(op->services->replication, &op->propose);
+    else
+        proposal_send(&op->proposal, op->services->replication, op->write->home, &command, 0, proposed);
 }
 
 void web_login_write_start(struct services *services, struct web_login_write *write)

@@ -17,12 +17,8 @@ struct copy {
 
 static void copy_send(struct copy *c)
 {
-    Merlion__Result *r;
-    uint64_t voters;
     c->set->notify = true; /* the user may have logged in already, with a protocol that is off */
-    c->rc = write_command(c->services, c->waiter, &c->command, &r, &voters, c->e);
-    if (c->rc == 0)
-        merlion__result__free_unpacked(r, NULL);
+    c->rc = write_command(c->services, c->waiter, &c->command, NULL, NULL, c->e);
     if (c->rc == ERR_VERSION)
         err_set(c->e, c->rc, "cannot restore the user's settings before mailctl upgrade finalize");
     arena_reset(&c->arena);

@@ -123,9 +123,7 @@ int bucket_state_write(struct services *s, const struct bucket_change *changes, 
     Merlion__Settings op = MERLION__SETTINGS__INIT;
     Merlion__Setting settings[CHANGES_MAX];
     Merlion__Setting *list[CHANGES_MAX];
-    Merlion__Result *result;
     struct waiter waiter;
-    uint64_t voters;
     ENSURE(n <= CHANGES_MAX);
     for (size_t i = 0; i < n; i++) {
         merlion__setting__init(&settings[i]);
@@ -138,9 +136,7 @@ int bucket_state_write(struct services *s, const struct bucket_change *changes, 
     command.op_case = MERLION__COMMAND__OP_SETTINGS;
     command.settings = &op;
     waiter_init(&waiter);
-    const int rc = write_command(s, &waiter, &command, &result, &voters, e);
+    const int rc = write_command(s, &waiter, &command, NULL, NULL, e);
     waiter_close(&waiter);
-    if (rc == 0)
-        merlion__result__free_unpacked(result, NULL);
     return rc;
 }

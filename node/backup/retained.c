@@ -30,15 +30,10 @@ static int pending_step(struct retained *r, uint64_t mailbox)
 {
     Merlion__Upkeep op = MERLION__UPKEEP__INIT;
     Merlion__Command c = MERLION__COMMAND__INIT;
-    Merlion__Result *result;
-    uint64_t voters;
     op.keep = mailbox;
     c.op_case = MERLION__COMMAND__OP_UPKEEP;
     c.upkeep = &op;
-    int rc = write_command(r->services, r->waiter, &c, &result, &voters, r->e);
-    if (rc == 0)
-        merlion__result__free_unpacked(result, NULL);
-    return rc;
+    return write_command(r->services, r->waiter, &c, NULL, NULL, r->e);
 }
 
 int retained_load(struct retained *r)

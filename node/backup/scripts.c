@@ -5,11 +5,7 @@
 
 static int command_send(const struct scripts_restore *x, const Merlion__Command *c)
 {
-    Merlion__Result *r;
-    uint64_t voters;
-    int rc = write_command(x->services, x->waiter, c, &r, &voters, x->e);
-    if (rc == 0)
-        merlion__result__free_unpacked(r, NULL);
+    int rc = write_command(x->services, x->waiter, c, NULL, NULL, x->e);
     if (rc == ERR_VERSION)
         return err_set(x->e, rc, "cannot restore Sieve scripts before mailctl upgrade finalize");
     return rc == ERR_EXISTS ? 0 : rc;

@@ -13,11 +13,7 @@ struct walk {
 /* Who is gone, or may not be given that any more, keeps nobody else's rights away. */
 static int send(const struct shares_in *x, const Merlion__Command *c)
 {
-    Merlion__Result *r;
-    uint64_t voters;
-    int rc = write_command(x->services, x->waiter, c, &r, &voters, x->e);
-    if (rc == 0)
-        merlion__result__free_unpacked(r, NULL);
+    int rc = write_command(x->services, x->waiter, c, NULL, NULL, x->e);
     return rc == ERR_NOTFOUND || rc == ERR_CONFLICT || rc == ERR_INVALID || rc == ERR_TOOBIG ? 0 : rc;
 }
 

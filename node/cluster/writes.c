@@ -2,50 +2,32 @@
 
 #include "base/clock.h"
 #include "node/cluster/setting.h"
-
-static void came_back(struct task *t)
-{
-    struct propose *p = container_of(t, struct propose, task);
-    container_of(p->home, struct waiter, home)->away--;
-}
+#include "node/runtime/proposal.h"
 
 int write_command(struct services *s, struct waiter *w, const Merlion__Command *c, Merlion__Result **r_r,
                   uint64_t *voters_r, struct err_detail *e)
 {
-    size_t n = merlion__command__get_packed_size(c);
-    uint8_t *packed = mem_alloc(n);
-    merlion__command__pack(c, packed);
-    struct propose p = {.task.run = came_back,
-                        .home = &w->home,
-                        .command = slice_make(packed, n),
-                        .deadline_ms = w->wait_ms ? clock_steady_ms() + w->wait_ms : 0};
-    w->away = 1;
-    replication_propose(s->replication, &p);
+    struct proposal p;
+    Merlion__Result *r;
+    proposal_begin(&p, s->replication, w, c, w->wait_ms ? clock_steady_ms() + w->wait_ms : 0);
     waiter_wait(w);
-    mem_free(packed);
-    struct slice answer = bytes_slice(p.result);
-    Merlion__Result *r = p.status ? NULL : merlion__result__unpack(NULL, answer.n, answer.p);
-    bytes_unref(&p.result);
-    int rc = p.status ? p.status : r ? r->status : ERR_PROTOCOL;
+    int rc = proposal_end(&p, &r);
     if (rc)
         err_set(e, rc, "%s", r && r->text && r->text[0] ? r->text : err_text(rc));
-    if (rc && r)
+    if (r && (rc || !r_r))
         merlion__result__free_unpacked(r, NULL);
-    *r_r = rc ? NULL : r;
-    *voters_r = p.voters;
+    if (r_r)
+        *r_r = rc ? NULL : r;
+    if (voters_r)
+        *voters_r = p.propose.voters;
     return rc;
 }
 
 int write_setting(struct services *s, struct waiter *w, const char *name, struct slice value, struct err_detail *e)
 {
     struct setting_command set;
-    Merlion__Result *result;
-    uint64_t voters;
     setting_command(&set, name, value);
-    int rc = write_command(s, w, &set.command, &result, &voters, e);
-    if (rc == 0)
-        merlion__result__free_unpacked(result, NULL);
-    return rc;
+    return write_command(s, w, &set.command, NULL, NULL, e);
 }
 
 static void barrier_passed(struct task *t)
@@ -103,11 +85,9 @@ static int bodies_put(struct services *s, struct waiter *w, struct write_body *b
 int write_bodies_then_command(struct services *s, struct waiter *w, struct write_body *bodies, size_t n,
                               const Merlion__Command *c, struct err_detail *e)
 {
-    Merlion__Result *result;
     uint64_t voters;
     int rc = bodies_put(s, w, bodies, n, 0, e);
-    if (rc || !c || (rc = write_command(s, w, c, &result, &voters, e)) != 0)
+    if (rc || !c || (rc = write_command(s, w, c, NULL, &voters, e)) != 0)
         return rc;
-    merlion__result__free_unpacked(result, NULL);
     return bodies_put(s, w, bodies, n, voters, e);
 }

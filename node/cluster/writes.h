@@ -7,7 +7,7 @@
 #include "store/command.pb-c.h"
 
 /* Blocks. 0 with the result, which the caller frees; or why it was refused, with its text in e. *voters_r: who votes by
- * then (replication.h). */
+ * then (replication.h). r_r and voters_r may be NULL. */
 int write_command(struct services *s, struct waiter *w, const Merlion__Command *c, Merlion__Result **r_r,
                   uint64_t *voters_r, struct err_detail *e);
 /* Sets one replicated setting. Blocks. */

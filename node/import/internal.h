@@ -59,17 +59,12 @@ static inline bool import_is_over_quota(int rc)
 }
 static inline int import_write(struct importing *i, const Merlion__Command *c, Merlion__Result **r_r)
 {
-    uint64_t voters;
-    return write_command(i->services, &i->waiter, c, r_r, &voters, &i->e);
+    return write_command(i->services, &i->waiter, c, r_r, NULL, &i->e);
 }
 /* Where the result says no more than that it was done. */
 static inline int import_do(struct importing *i, const Merlion__Command *c)
 {
-    Merlion__Result *r;
-    int rc = import_write(i, c, &r);
-    if (rc == 0)
-        merlion__result__free_unpacked(r, NULL);
-    return rc;
+    return import_write(i, c, NULL);
 }
 
 /* Each answers one kind of line: 0 with *answer_r, or why not, with text in i->e. ERR_CLOSED: the connection broke. */

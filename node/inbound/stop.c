@@ -1,20 +1,19 @@
 #include "node/inbound/stop.h"
 
 #include "base/log.h"
+#include "node/runtime/proposal.h"
 #include "protocol/session.h"
 #include "protocol/smtp/trace.h"
-#include "store/command.pb-c.h"
 
 #include <stdio.h>
 
 enum { TOLD = 2 /* the user, and postmaster */ };
 
 struct stop {
-    struct propose propose;
+    struct proposal proposal;
     struct worker_backend *worker;
     struct backend_check *last;
     const char *user;
-    uint8_t *command;
     unsigned refused_n, told;
     /* the notice under way */
     struct backend_client sender;
@@ -28,7 +27,6 @@ struct stop {
 static void stop_end(struct stop *s)
 {
     struct backend_op *op = &s->last->op;
-    mem_free(s->command);
     mem_free(s);
     op->done(op);
 }
@@ -158,22 +156,11 @@ static void tell_next(struct stop *s)
 
 /* ---- stopping ---- */
 
-static int outcome(const struct stop *s)
-{
-    struct slice packed = bytes_slice(s->propose.result);
-    Merlion__Result *r = s->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
-    int status = s->propose.status ? s->propose.status : r ? r->status : ERR_PROTOCOL;
-    if (r)
-        merlion__result__free_unpacked(r, NULL);
-    return status;
-}
-
 /* ERR_CONFLICT: it is done already, by another node or an operator. */
-static void stopped(struct task *t)
+static void stopped(struct proposal *p, int status, const Merlion__Result *result)
 {
-    struct stop *s = container_of(t, struct stop, propose.task);
-    int status = outcome(s);
-    bytes_unref(&s->propose.result);
+    struct stop *s = container_of(p, struct stop, proposal);
+    (void)result;
     log_event(LOG_ERROR, "a user sends spam: the account sends nothing any more", LOG_S("user", s->user),
               LOG_U("refused", s->refused_n), LOG_S("client", s->last->peer->address), LOG_S("id", s->last->id),
               LOG_E("status", status));
@@ -191,14 +178,8 @@ static void stop_propose(struct stop *s)
     u.has_locked = u.locked = u.keep_login = u.if_active = true;
     c.op_case = MERLION__COMMAND__OP_USER_SET;
     c.user_set = &u;
-    size_t n = merlion__command__get_packed_size(&c);
-    s->command = mem_alloc(n);
-    merlion__command__pack(&c, s->command);
-    s->propose.command = slice_make(s->command, n);
-    s->propose.task.run = stopped;
-    s->propose.home = home_of(s->worker);
-    s->propose.deadline_ms = backend_deadline(s->worker);
-    replication_propose(s->worker->services->replication, &s->propose);
+    proposal_send(&s->proposal, s->worker->services->replication, home_of(s->worker), &c, backend_deadline(s->worker),
+                  stopped);
 }
 
 void stop_sending(struct worker_backend *w, struct backend_check *last, unsigned refused_n)

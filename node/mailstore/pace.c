@@ -73,11 +73,12 @@ void pace_init(struct pace *p, struct services *s, const struct write *w)
 
 static void go_on(struct pace *p);
 
-static void upkeep_done(struct task *t)
+static void upkeep_done(struct proposal *upkeep, int status, const Merlion__Result *result)
 {
-    struct pace *p = container_of(t, struct pace, upkeep.task);
-    bytes_unref(&p->upkeep.result);
-    p->owed = p->upkeep.status ? 0 : p->owed - 1;
+    struct pace *p = container_of(upkeep, struct pace, upkeep);
+    (void)status;
+    (void)result;
+    p->owed = upkeep->propose.status ? 0 : p->owed - 1;
     go_on(p);
 }
 
@@ -87,11 +88,7 @@ static void upkeep_propose(struct pace *p)
     Merlion__Upkeep u = MERLION__UPKEEP__INIT;
     c.op_case = MERLION__COMMAND__OP_UPKEEP;
     c.upkeep = &u;
-    p->upkeep = (struct propose){.task.run = upkeep_done,
-                                 .home = p->command->home,
-                                 .command = slice_make(p->packed, merlion__command__pack(&c, p->packed)),
-                                 .deadline_ms = p->command->deadline_ms};
-    replication_propose(p->services->replication, &p->upkeep);
+    proposal_send(&p->upkeep, p->services->replication, p->command->home, &c, p->command->deadline_ms, upkeep_done);
 }
 
 static void go_on(struct pace *p)

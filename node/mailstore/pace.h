@@ -10,6 +10,7 @@
 #ifndef NODE_MAILSTORE_PACE_H
 #define NODE_MAILSTORE_PACE_H
 
+#include "node/runtime/proposal.h"
 #include "node/runtime/services.h"
 #include "protocol/backend.h"
 
@@ -21,8 +22,8 @@ struct pace {
     struct ticket copy, step;
     bool has_copy;
     unsigned owed; /* steps of upkeep */
-    struct propose *command, upkeep;
-    uint8_t packed[8];
+    struct propose *command;
+    struct proposal upkeep;
 };
 
 void pace_init(struct pace *p, struct services *s, const struct write *w);

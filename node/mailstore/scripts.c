@@ -3,8 +3,8 @@
 
 #include "node/delivery/sieve/operator.h"
 #include "node/mailstore/pace.h"
+#include "node/runtime/proposal.h"
 #include "node/runtime/worker_backend.h"
-#include "store/command.pb-c.h"
 #include "store/sieve.h"
 
 #include <stdio.h>
@@ -90,15 +90,39 @@ const char *backend_script_forward_denied(struct backend *b, struct slice addres
 
 /* ---- writes ---- */
 
-struct proposal {
-    struct propose propose;
+struct script_proposal {
+    struct proposal proposal;
     struct pace pace;
     struct script_write *write;
-    struct buf command;
 };
 
-static void command_build(const struct script_write *w, struct buf *out)
+static int result_read(const struct propose *p, const Merlion__Result *result, struct script_write *w)
 {
+    if (p->status)
+        return p->status == ERR_TIMEOUT || p->status == ERR_NOSPACE ? p->status : ERR_UNAVAILABLE;
+    if (!result)
+        return ERR_TIMEOUT;
+    snprintf(w->reason, sizeof w->reason, "%s", result->text);
+    /* ERR_STALE: it was resent so late that the outcome of the first attempt is unknown. */
+    return result->status == ERR_STALE ? ERR_TIMEOUT : result->status;
+}
+
+static void proposed(struct proposal *proposal, int status, const Merlion__Result *result)
+{
+    struct script_proposal *p = container_of(proposal, struct script_proposal, proposal);
+    struct script_write *w = p->write;
+
+    (void)status;
+    pace_step_end(&p->pace);
+    pace_close(&p->pace);
+    w->op.status = result_read(&proposal->propose, result, w);
+    mem_free(p);
+    w->op.done(&w->op);
+}
+
+static void command_prepare(struct script_proposal *p, struct worker_backend *worker)
+{
+    const struct script_write *w = p->write;
     Merlion__Command c = MERLION__COMMAND__INIT;
     Merlion__ScriptOwner owner = MERLION__SCRIPT_OWNER__INIT;
     Merlion__ScriptPut put = MERLION__SCRIPT_PUT__INIT;
@@ -138,52 +162,19 @@ static void command_build(const struct script_write *w, struct buf *out)
         c.script_rename = &renaming;
         break;
     }
-    buf_commit(out, merlion__command__pack(&c, buf_reserve(out, merlion__command__get_packed_size(&c))));
+    proposal_prepare(&p->proposal, home_of(worker), &c, backend_deadline(worker), proposed);
     mem_free(name);
     mem_free(new_name);
-}
-
-static int result_read(const struct propose *p, struct script_write *w)
-{
-    if (p->status)
-        return p->status == ERR_TIMEOUT || p->status == ERR_NOSPACE ? p->status : ERR_UNAVAILABLE;
-    struct slice packed = bytes_slice(p->result);
-    Merlion__Result *result = merlion__result__unpack(NULL, packed.n, packed.p);
-    if (!result)
-        return ERR_TIMEOUT;
-    int status = result->status;
-    snprintf(w->reason, sizeof w->reason, "%s", result->text);
-    merlion__result__free_unpacked(result, NULL);
-    /* ERR_STALE: it was resent so late that the outcome of the first attempt is unknown. */
-    return status == ERR_STALE ? ERR_TIMEOUT : status;
-}
-
-static void proposed(struct task *t)
-{
-    struct proposal *p = container_of(t, struct proposal, propose.task);
-    struct script_write *w = p->write;
-
-    pace_step_end(&p->pace);
-    pace_close(&p->pace);
-    w->op.status = result_read(&p->propose, w);
-    bytes_unref(&p->propose.result);
-    buf_close(&p->command);
-    mem_free(p);
-    w->op.done(&w->op);
 }
 
 void backend_script_write(struct backend *b, struct script_write *op)
 {
     struct worker_backend *worker = worker_of(b);
-    struct proposal *p = mem_zalloc(sizeof *p);
+    struct script_proposal *p = mem_zalloc(sizeof *p);
 
     p->write = op;
-    command_build(op, &p->command);
-    p->propose = (struct propose){.task.run = proposed,
-                                  .home = home_of(worker),
-                                  .command = buf_slice(&p->command),
-                                  .deadline_ms = backend_deadline(worker)};
+    command_prepare(p, worker);
     /* An account's large scripts enter the log one at a time, however many connections it has. */
     p->pace = (struct pace){.services = worker->services, .account = op->op.client->account};
-    pace_propose(&p->pace, &p->propose);
+    pace_propose(&p->pace, &p->proposal.propose);
 }

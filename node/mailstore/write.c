@@ -22,7 +22,7 @@
 #include "node/delivery/places.h"
 #include "node/delivery/sieve/delivery.h"
 #include "node/outbound/queue/queue.h"
-#include "store/command.pb-c.h"
+#include "node/runtime/proposal.h"
 
 enum {
     EQUAL_WAITS_MAX = 10, /* for equal mails that came before it; then its sender is to come again */
@@ -38,16 +38,15 @@ struct prepared {
 };
 
 struct write_flow {
-    struct propose propose;
+    struct proposal proposal;
     struct pace pace;
     struct worker_backend *worker;
     struct write *w;
     struct prepared *prepared;
     unsigned waiting; /* bodies on their way; one more while they are begun */
     int status;
-    struct write_steps *steps; /* of a write that goes in steps */
-    struct delivery *delivery; /* of a delivery */
-    uint8_t *command;
+    struct write_steps *steps;             /* of a write that goes in steps */
+    struct delivery *delivery;             /* of a delivery */
     struct queue_reservation *reservation; /* this node delivers it at once */
 };
 
@@ -89,7 +88,7 @@ static void part_note(struct write_flow *f, const struct command_outcome *o)
     struct delivery *d = f->delivery;
     struct notes_delivery all = delivery_notes(f);
     if (d->sieve)
-        all.sieve = sieve_delivery_committed(d->sieve, bytes_slice(f->propose.result));
+        all.sieve = sieve_delivery_committed(d->sieve, bytes_slice(f->proposal.propose.result));
     notes_delivered(f->worker->services->trace, &all, &d->part, !d->noted, o);
     d->noted = true;
 }
@@ -121,7 +120,6 @@ static void flow_end(struct write_flow *f, int status)
         rides_end(&f->worker->services->rides, f->prepared[i].rides);
     }
     mem_free(f->prepared);
-    mem_free(f->command);
     mem_free(f->steps);
     if (f->delivery)
         places_close(&f->delivery->places);
@@ -152,7 +150,7 @@ static void flow_keep(struct write_flow *f)
     f->waiting = 1;
     for (unsigned i = 0; i < f->w->message_n; i++) {
         struct prepared *p = &f->prepared[i];
-        if (p->rides || p->put.voters == f->propose.voters)
+        if (p->rides || p->put.voters == f->proposal.propose.voters)
             continue;
         f->waiting++;
         p->put.task.run = body_put_again_done;
@@ -162,32 +160,23 @@ static void flow_keep(struct write_flow *f)
     flow_body_kept(f, 0);
 }
 
-/* A copy that nobody goes on with is purged at once instead of after an hour. */
-struct giving_up {
-    struct propose propose;
-    uint8_t command[16];
-};
-
-static void given_up(struct task *t)
+static void given_up(struct proposal *p, int status, const Merlion__Result *result)
 {
-    struct giving_up *g = container_of(t, struct giving_up, propose.task);
-    bytes_unref(&g->propose.result);
-    mem_free(g);
+    (void)status;
+    (void)result;
+    mem_free(p);
 }
 
+/* A copy that nobody goes on with is purged at once instead of after an hour. */
 static void staged_give_up(struct write_flow *f)
 {
-    struct giving_up *g = mem_zalloc(sizeof *g);
+    struct proposal *p = mem_alloc(sizeof *p);
     Merlion__Command c = MERLION__COMMAND__INIT;
     Merlion__Upkeep u = MERLION__UPKEEP__INIT;
     c.op_case = MERLION__COMMAND__OP_UPKEEP;
     c.upkeep = &u;
     u.staged = f->steps->staged;
-    g->propose.command = slice_make(g->command, merlion__command__pack(&c, g->command));
-    g->propose.task.run = given_up;
-    g->propose.home = home_of(f->worker);
-    g->propose.deadline_ms = backend_deadline(f->worker);
-    replication_propose(f->worker->services->replication, &g->propose);
+    proposal_send(p, f->worker->services->replication, home_of(f->worker), &c, backend_deadline(f->worker), given_up);
 }
 
 static void flow_propose(struct write_flow *f);
@@ -200,7 +189,7 @@ static void flow_step(struct write_flow *f, int status, const struct command_out
     if (status == 0)
         s->staged = o->staged;
     if (status == 0 && f->w->modseqs &&
-        f->w->modseq / ENTRY_COMMANDS_MAX == f->propose.index) /* else it is another's */
+        f->w->modseq / ENTRY_COMMANDS_MAX == f->proposal.propose.index) /* else it is another's */
         buf_put_u64(f->w->modseqs, f->w->modseq);
     if (status == 0 && f->w->gone && *f->w->gone)
         status = ERR_CANCELED;
@@ -332,7 +321,7 @@ static void part_secured(void *arg, int status)
 static void part_secure(struct write_flow *f)
 {
     struct sieve_delivery *sieve = f->delivery->sieve;
-    if (!sieve || !sieve_delivery_secure(sieve, f->propose.voters, part_secured))
+    if (!sieve || !sieve_delivery_secure(sieve, f->proposal.propose.voters, part_secured))
         part_secured(f, 0);
 }
 
@@ -353,24 +342,23 @@ static void part_end(struct write_flow *f, const struct command_outcome *o)
     part_note(f, o);
 }
 
-static void flow_proposed(struct task *t)
+static void flow_proposed(struct proposal *p, int status, const Merlion__Result *result)
 {
-    struct write_flow *f = container_of(t, struct write_flow, propose.task);
-    int status = f->propose.status;
+    struct write_flow *f = container_of(p, struct write_flow, proposal);
     struct command_outcome o = {0};
     pace_step_end(&f->pace);
-    f->w->number = f->propose.seq;
-    if (status == 0)
-        status = command_result(bytes_slice(f->propose.result), subject(f), &o);
+    f->w->number = p->propose.seq;
+    if (result)
+        command_result(result, subject(f), &o);
     if (f->delivery && status)
         answers_put_back(f->worker->services->answers, f->delivery->told, f->delivery->told_n, clock_steady_ms());
     if (f->reservation && status == 0 && o.id)
-        queue_leased(f->worker->services->queue, &f->reservation, o.id, f->propose.index, f->prepared[0].ending.whole);
+        queue_leased(f->worker->services->queue, &f->reservation, o.id, f->proposal.propose.index,
+                     f->prepared[0].ending.whole);
     else if (f->reservation)
         queue_unreserve(f->worker->services->queue, &f->reservation);
     if (f->delivery && status == 0)
         part_end(f, &o);
-    bytes_unref(&f->propose.result);
     mem_free(o.places);
     if (status == ERR_STALE) /* sent again so late that nobody can tell whether the first time took effect */
         status = ERR_TIMEOUT;
@@ -421,8 +409,6 @@ static void flow_propose(struct write_flow *f)
     struct write *w = f->w;
     struct arena a = {0};
     int status = 0;
-    mem_free(f->command); /* the one before, which is answered */
-    f->command = NULL;
     struct command_body *bodies = mem_zalloc((w->message_n + 1) * sizeof *bodies);
     for (unsigned i = 0; i < w->message_n; i++) {
         const struct prepared *p = &f->prepared[i];
@@ -457,15 +443,14 @@ static void flow_propose(struct write_flow *f)
         parts.again_of = d->again_of;
         parts.places = d->places.names ? d->places.names + (d->part.accounts - w->accounts) : NULL;
     }
-    size_t n = command_pack(subject(f), &parts, &f->command);
+    Merlion__Command command;
+    command_make(&a, subject(f), &parts, &command);
+    proposal_prepare(&f->proposal, home_of(f->worker), &command, backend_deadline(f->worker), flow_proposed);
     arena_close(&a);
     mem_free(bodies);
-    f->propose.task.run = flow_proposed;
-    f->propose.home = home_of(f->worker);
-    f->propose.command = slice_make(f->command, n);
-    f->propose.deadline_ms = backend_deadline(f->worker);
-    f->propose.early = w->kind == WRITE_DELIVER && !f->reservation; /* no session reads it next, nor the queue */
-    pace_propose(&f->pace, &f->propose);
+    /* No session reads it next, nor the queue. */
+    f->proposal.propose.early = w->kind == WRITE_DELIVER && !f->reservation;
+    pace_propose(&f->pace, &f->proposal.propose);
 }
 
 static void places_found(struct task *t)
@@ -563,7 +548,7 @@ static void body_ended(struct body_ending *e)
 
 static void flow_refused(struct task *t)
 {
-    struct write_flow *f = container_of(t, struct write_flow, propose.task);
+    struct write_flow *f = container_of(t, struct write_flow, proposal.propose.task);
     flow_end(f, f->status);
 }
 
@@ -573,8 +558,8 @@ static void flow_refuse(struct write_flow *f, int status)
     for (unsigned i = 0; i < f->w->message_n; i++)
         backend_body_abandon(&f->prepared[i].in);
     f->status = status;
-    f->propose.task.run = flow_refused;
-    task_post(home_of(f->worker), &f->propose.task);
+    f->proposal.propose.task.run = flow_refused;
+    task_post(home_of(f->worker), &f->proposal.propose.task);
 }
 
 static void flow_prepare(struct write_flow *f)

@@ -141,8 +141,7 @@ static bool batch_send(struct activity_writer *w)
 {
     Merlion__Result *result;
     struct err_detail why;
-    uint64_t voters;
-    int rc = write_command(w->services, &w->waiter, &w->command, &result, &voters, &why);
+    int rc = write_command(w->services, &w->waiter, &w->command, &result, NULL, &why);
     if (rc == ERR_TIMEOUT || rc == ERR_UNAVAILABLE || rc == ERR_NOSPACE) {
         w->in_doubt |= rc == ERR_TIMEOUT;
         return false;

@@ -3,23 +3,21 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/delivery/answers.h"
+#include "node/runtime/proposal.h"
 #include "node/runtime/waiter.h"
-#include "store/command.pb-c.h"
 
 enum {
     LOOK_MS = 400,
     EARLY_MS = 1000,
     SAID_MS = 60 * 1000,
     FLUSH_MS = 2000,
-    COMMAND_BYTES = 16 + ANSWERS_TOLD_MAX * (WRITE_RECEIPT + 2)
 };
 
 struct chores {
     struct services *services;
     struct loop *loop;
     uv_timer_t timer;
-    struct propose propose;
-    uint8_t command[COMMAND_BYTES];
+    struct proposal proposal;
     unsigned told_n;
     uint8_t told[ANSWERS_TOLD_MAX][WRITE_RECEIPT];
     int64_t begun_ms;
@@ -42,27 +40,17 @@ static void timer_closed(uv_handle_t *h)
 
 static void look(uv_timer_t *t);
 
-static bool more_left(const struct propose *p)
+static void step_done(struct proposal *p, int status, const Merlion__Result *result)
 {
-    struct slice packed = bytes_slice(p->result);
-    Merlion__Result *r = merlion__result__unpack(NULL, packed.n, packed.p);
-    bool more = r && r->id;
-    if (r && r->renamed)
-        log_event(LOG_INFO, "domain rename complete");
-    if (r)
-        merlion__result__free_unpacked(r, NULL);
-    return more;
-}
-
-static void step_done(struct task *t)
-{
-    struct chores *c = container_of(t, struct chores, propose.task);
+    struct chores *c = container_of(p, struct chores, proposal);
     int64_t took = clock_steady_ms() - c->begun_ms;
-    bool more = c->propose.status == 0 && (more_left(&c->propose) || c->told_n == ANSWERS_TOLD_MAX);
+    bool more = result && (result->id || c->told_n == ANSWERS_TOLD_MAX);
     int64_t rest = more ? took : LOOK_MS;
-    if (c->propose.status)
+    (void)status;
+    if (result && result->renamed)
+        log_event(LOG_INFO, "domain rename complete");
+    if (p->propose.status)
         answers_put_back(c->services->answers, c->told, c->told_n, clock_steady_ms());
-    bytes_unref(&c->propose.result);
     c->busy = false;
     if (c->stopped)
         chores_free_when_done(c);
@@ -70,24 +58,22 @@ static void step_done(struct task *t)
         uv_timer_start(&c->timer, look, (uint64_t)rest, 0);
 }
 
-static struct slice pack(Merlion__Command command, uint8_t receipts[][WRITE_RECEIPT], unsigned n,
-                         uint8_t out[COMMAND_BYTES])
+static void receipts_attach(Merlion__Command *command, uint8_t receipts[][WRITE_RECEIPT], unsigned n,
+                            ProtobufCBinaryData told_r[ANSWERS_TOLD_MAX])
 {
-    ProtobufCBinaryData told[ANSWERS_TOLD_MAX];
     for (unsigned i = 0; i < n; i++)
-        told[i] = (ProtobufCBinaryData){WRITE_RECEIPT, receipts[i]};
-    command.told = told;
-    command.n_told = n;
-    return slice_make(out, merlion__command__pack(&command, out));
+        told_r[i] = (ProtobufCBinaryData){WRITE_RECEIPT, receipts[i]};
+    command->told = told_r;
+    command->n_told = n;
 }
 
-static void propose(struct chores *c, const Merlion__Command *command)
+static void propose(struct chores *c, Merlion__Command command)
 {
-    c->propose = (struct propose){
-        .task.run = step_done, .home = &c->loop->queue, .command = pack(*command, c->told, c->told_n, c->command)};
+    ProtobufCBinaryData fields[ANSWERS_TOLD_MAX];
+    receipts_attach(&command, c->told, c->told_n, fields);
     c->busy = true;
     c->begun_ms = clock_steady_ms();
-    replication_propose(c->services->replication, &c->propose);
+    proposal_send(&c->proposal, c->services->replication, &c->loop->queue, &command, 0, step_done);
 }
 
 /* early_r: space is short. A step a second, as it takes the janitors some time to free what that gives back, and no more
@@ -128,7 +114,7 @@ static void look(uv_timer_t *t)
     else
         command.told_only = &told;
     if (any || c->told_n)
-        propose(c, &command);
+        propose(c, command);
     else
         loop_timer_beat(&c->timer, look, LOOK_MS);
 }
@@ -144,40 +130,28 @@ struct chores *chores_start(struct services *s, struct loop *loop)
     return c;
 }
 
-struct flush {
-    struct propose propose;
-    struct waiter waiter;
-};
-
-static void flush_done(struct task *t)
-{
-    container_of(t, struct flush, propose.task)->waiter.away--;
-}
-
 /* At shutdown, reports the remaining acknowledged deliveries, so that no identical message is taken for their retry. Blocks
  * for FLUSH_MS at most. */
 static void answers_flush(struct services *s)
 {
-    uint8_t receipts[ANSWERS_TOLD_MAX][WRITE_RECEIPT], packed[COMMAND_BYTES];
+    uint8_t receipts[ANSWERS_TOLD_MAX][WRITE_RECEIPT];
+    ProtobufCBinaryData fields[ANSWERS_TOLD_MAX];
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__Told told = MERLION__TOLD__INIT;
-    struct flush f = {0};
+    struct proposal p = {0};
+    struct waiter waiter;
     int64_t deadline_ms = clock_steady_ms() + FLUSH_MS;
     unsigned n;
     command.op_case = MERLION__COMMAND__OP_TOLD_ONLY;
     command.told_only = &told;
-    waiter_init(&f.waiter);
-    while (f.propose.status == 0 && (n = answers_take(s->answers, INT64_MAX, receipts, ANSWERS_TOLD_MAX)) > 0) {
-        f.propose = (struct propose){.task.run = flush_done,
-                                     .home = &f.waiter.home,
-                                     .command = pack(command, receipts, n, packed),
-                                     .deadline_ms = deadline_ms};
-        f.waiter.away++;
-        replication_propose(s->replication, &f.propose);
-        waiter_wait(&f.waiter);
-        bytes_unref(&f.propose.result);
+    waiter_init(&waiter);
+    while (p.propose.status == 0 && (n = answers_take(s->answers, INT64_MAX, receipts, ANSWERS_TOLD_MAX)) > 0) {
+        receipts_attach(&command, receipts, n, fields);
+        proposal_begin(&p, s->replication, &waiter, &command, deadline_ms);
+        waiter_wait(&waiter);
+        proposal_end(&p, NULL);
     }
-    waiter_close(&f.waiter);
+    waiter_close(&waiter);
 }
 
 void chores_stop(struct chores **cp)

@@ -78,8 +78,6 @@ static int publish(struct domain_meter *m, const char *domain, uint64_t bytes)
     struct waiter waiter;
     struct err_detail e;
     Merlion__Command command;
-    Merlion__Result *result;
-    uint64_t voters;
     int64_t begun_ms = clock_steady_ms();
     if (bytes)
         snprintf(text, sizeof text, "%" PRIu64, bytes);
@@ -87,9 +85,7 @@ static int publish(struct domain_meter *m, const char *domain, uint64_t bytes)
                            SLICE_LITERAL(DOMAIN_MEASURED), slice_str(text));
     waiter_init(&waiter);
     waiter.wait_ms = WRITE_WAIT_MS;
-    int rc = write_command(m->services, &waiter, &command, &result, &voters, &e);
-    if (rc == 0)
-        merlion__result__free_unpacked(result, NULL);
+    int rc = write_command(m->services, &waiter, &command, NULL, NULL, &e);
     waiter_close(&waiter);
     arena_close(&arena);
     m->writing_ms += clock_steady_ms() - begun_ms;

@@ -100,11 +100,10 @@ static int notice_deliver(struct unusual_reporter *r, const struct event *e)
     struct err_detail why;
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__Result *result;
-    uint64_t voters;
     notice_write(r, e, l);
     command.op_case = MERLION__COMMAND__OP_DELIVER;
     command.deliver = letter_pack(l, true, &arena);
-    int rc = write_command(r->services, r->waiter, &command, &result, &voters, &why);
+    int rc = write_command(r->services, r->waiter, &command, &result, NULL, &why);
     if (rc == 0) {
         rc = result->n_account_status ? result->account_status[0] : 0;
         merlion__result__free_unpacked(result, NULL);

@@ -191,9 +191,7 @@ static int change_commit(const struct storage *st, const struct storage_change *
 {
     Merlion__TieringSet set = MERLION__TIERING_SET__INIT;
     Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__Result *result;
     struct waiter waiter;
-    uint64_t voters;
     set.version = change->present.version;
     set.enabled = change->enabled;
     set.bucket = binary_of(&change->bucket);
@@ -203,10 +201,8 @@ static int change_commit(const struct storage *st, const struct storage_change *
     command.op_case = MERLION__COMMAND__OP_TIERING_SET;
     command.tiering_set = &set;
     waiter_init(&waiter);
-    const int rc = write_command(st->services, &waiter, &command, &result, &voters, e);
+    const int rc = write_command(st->services, &waiter, &command, NULL, NULL, e);
     waiter_close(&waiter);
-    if (rc == 0)
-        merlion__result__free_unpacked(result, NULL);
     return rc;
 }
 

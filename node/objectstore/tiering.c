@@ -51,8 +51,7 @@ struct tiering {
 static int host_propose(void *arg, const Merlion__Command *c, Merlion__Result **r_r, struct err_detail *e)
 {
     struct tiering *t = arg;
-    uint64_t voters;
-    return write_command(t->services, &t->waiter, c, r_r, &voters, e);
+    return write_command(t->services, &t->waiter, c, r_r, NULL, e);
 }
 
 static int host_recall(void *arg, struct bytes *const *records, size_t n, int64_t until_ms, const Merlion__Command *c,

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "node/cluster/writes.h"
 #include "node/auth/password.h"
+#include "node/runtime/proposal.h"
 #include "node/runtime/waiter.h"
 #include "node/trace/trace.h"
 #include "store/domains.h"
@@ -195,7 +196,7 @@ static void change_report(struct sync_run *run, const struct sync_change *c)
 /* ---- writing ---- */
 
 struct change_write {
-    struct propose propose;
+    struct proposal proposal;
     const struct sync_change *change; /* NULL once it has ended */
     enum sync_step step;
 };
@@ -214,36 +215,22 @@ static void write_end(struct session *s, struct change_write *w, const char *ref
     w->change = NULL;
 }
 
-static void proposed(struct task *t)
-{
-    container_of(container_of(t, struct propose, task)->home, struct waiter, home)->away--;
-}
-
 static void step_begin(struct session *s, struct change_write *w, size_t step, struct store_view *v, struct arena *a)
 {
     Merlion__Command command;
     w->step = sync_change_step(&s->plan, w->change, step, v, a, &command);
     if (w->step == SYNC_STEP_DONE || w->step == SYNC_STEP_STALE)
         write_end(s, w, w->step == SYNC_STEP_STALE ? "it, or something that it needs, changed during the sync" : NULL);
-    if (w->step != SYNC_STEP_COMMAND && w->step != SYNC_STEP_OPTIONAL)
-        return;
-    uint8_t *packed = arena_alloc(a, merlion__command__get_packed_size(&command));
-    w->propose = (struct propose){.task.run = proposed,
-                                  .home = &s->waiter.home,
-                                  .command = slice_make(packed, merlion__command__pack(&command, packed))};
-    s->waiter.away++;
-    replication_propose(s->run->services->replication, &w->propose);
+    if (w->step == SYNC_STEP_COMMAND || w->step == SYNC_STEP_OPTIONAL)
+        proposal_begin(&w->proposal, s->run->services->replication, &s->waiter, &command, 0);
 }
 
 static int step_end(struct session *s, struct change_write *w)
 {
-    struct slice packed = bytes_slice(w->propose.result);
-    Merlion__Result *result = w->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
-    bytes_unref(&w->propose.result);
-    if (!result) {
-        int rc = w->propose.status ? w->propose.status : ERR_PROTOCOL;
+    Merlion__Result *result;
+    int rc = proposal_end(&w->proposal, &result);
+    if (!result)
         return err_set(&s->run->error, rc, "cannot write to the cluster: %s", err_text(rc));
-    }
     if (result->status && w->step != SYNC_STEP_OPTIONAL)
         write_end(s, w, result->text[0] ? result->text : err_text(result->status));
     merlion__result__free_unpacked(result, NULL);

@@ -16,8 +16,8 @@
 #include "node/auth/policy.h"
 #include "node/cluster/debts.h"
 #include "node/runtime/client.h"
+#include "node/runtime/proposal.h"
 #include "protocol/admin/invisible.h"
-#include "store/command.pb-c.h"
 #include "store/domains.h"
 
 enum { BARRIER_MS = 10000, OPERATIONS_MAX = 3, LIMIT_WRONG_LINKS = 0x6c696e6b };
@@ -30,7 +30,7 @@ struct redemption {
     bool only_show;
     union {
         struct read_barrier barrier;
-        struct propose propose;
+        struct proposal proposal;
         struct login_request login;
     };
     struct arena arena; /* of the slices and strings below */
@@ -80,7 +80,7 @@ static void link_refuse(struct redemption *x)
 
 /* ---- taking the link, and putting it back ---- */
 
-static void link_swap(struct redemption *x, struct slice before, struct slice after, void (*done)(struct task *t))
+static void link_swap(struct redemption *x, struct slice before, struct slice after, proposal_callback *done)
 {
     char key[ROLE_KEY_SIZE];
     Merlion__Command command;
@@ -91,30 +91,14 @@ static void link_swap(struct redemption *x, struct slice before, struct slice af
     if (x->account) /* the user must not have gained a role meanwhile */
         attribute_change_expect(a, attributes_command_add(a, set, owner_cluster(), role_key(x->account, key), x->role),
                                 x->role);
-    size_t n = merlion__command__get_packed_size(&command);
-    uint8_t *packed = arena_alloc(a, n);
-    merlion__command__pack(&command, packed);
-    x->propose =
-        (struct propose){.task.run = done, .home = &x->request->host->loop->queue, .command = slice_make(packed, n)};
-    replication_propose(x->services->replication, &x->propose);
+    proposal_send(&x->proposal, x->services->replication, &x->request->host->loop->queue, &command, 0, done);
 }
 
-/* The status of an applied command. Releases the result. */
-static int swap_status(struct propose *p)
+static void link_restored(struct proposal *p, int status, const Merlion__Result *result)
 {
-    struct slice packed = bytes_slice(p->result);
-    Merlion__Result *result = merlion__result__unpack(NULL, packed.n, packed.p);
-    int status = result ? result->status : ERR_PROTOCOL;
-    if (result)
-        merlion__result__free_unpacked(result, NULL);
-    bytes_unref(&p->result);
-    return status;
-}
-
-static void link_restored(struct task *t)
-{
-    struct redemption *x = container_of(t, struct redemption, propose.task);
-    bytes_unref(&x->propose.result);
+    struct redemption *x = container_of(p, struct redemption, proposal);
+    (void)status;
+    (void)result;
     redemption_fail(x, x->error, x->error_text);
 }
 
@@ -166,12 +150,13 @@ static void operation_progress(struct admin_client *client, json_t *progress)
 static const struct admin_transport transport = {
     .ok = operation_ok, .error = operation_error, .progress = operation_progress};
 
-static void link_taken(struct task *t)
+static void link_taken(struct proposal *p, int status, const Merlion__Result *result)
 {
-    struct redemption *x = container_of(t, struct redemption, propose.task);
-    if (x->propose.status)
-        redemption_fail(x, x->propose.status, "the server cannot make changes now: try again later");
-    else if (swap_status(&x->propose))
+    struct redemption *x = container_of(p, struct redemption, proposal);
+    (void)result;
+    if (p->propose.status)
+        redemption_fail(x, status, "the server cannot make changes now: try again later");
+    else if (status)
         link_refuse(x);
     else
         operation_next(x);

@@ -214,23 +214,17 @@ static pack_fn *const packers[] = {
     [WRITE_NOTES] = pack_notes,
 };
 
-size_t command_pack(const struct write *w, const struct command_parts *parts, uint8_t **out_r)
+void command_make(struct arena *a, const struct write *w, const struct command_parts *parts, Merlion__Command *c_r)
 {
-    struct arena a = {0};
-    Merlion__Command c = MERLION__COMMAND__INIT;
-    packers[w->kind](&a, &c, w, parts);
-    c.actor = w->account;
+    *c_r = (Merlion__Command)MERLION__COMMAND__INIT;
+    packers[w->kind](a, c_r, w, parts);
+    c_r->actor = w->account;
     if (parts->enqueue)
-        c.deliver->enqueue = parts->enqueue;
-    c.n_told = parts->told_n;
-    c.told = arena_alloc(&a, (parts->told_n + 1) * sizeof *c.told);
+        c_r->deliver->enqueue = parts->enqueue;
+    c_r->n_told = parts->told_n;
+    c_r->told = arena_alloc(a, (parts->told_n + 1) * sizeof *c_r->told);
     for (size_t i = 0; i < parts->told_n; i++)
-        c.told[i] = (ProtobufCBinaryData){WRITE_RECEIPT, parts->told[i]};
-    size_t n = merlion__command__get_packed_size(&c);
-    *out_r = mem_alloc(n);
-    merlion__command__pack(&c, *out_r);
-    arena_close(&a);
-    return n;
+        c_r->told[i] = (ProtobufCBinaryData){WRITE_RECEIPT, parts->told[i]};
 }
 
 static void take_ranges(struct uid_set *out, size_t n, Merlion__UidRange **in)
@@ -250,11 +244,8 @@ static void take_places(struct command_outcome *o, const Merlion__Result *r)
         o->places[i] = (struct command_place){i < r->n_account_mailbox ? r->account_mailbox[i] : 0, r->account_uid[i]};
 }
 
-int command_result(struct slice result, struct write *w, struct command_outcome *o_r)
+void command_result(const Merlion__Result *r, struct write *w, struct command_outcome *o_r)
 {
-    Merlion__Result *r = merlion__result__unpack(NULL, result.n, result.p);
-    if (!r)
-        return ERR_PROTOCOL;
     w->uidvalidity = r->uidvalidity;
     w->modseq = r->modseq;
     w->mailbox_r = r->id;
@@ -265,7 +256,4 @@ int command_result(struct slice result, struct write *w, struct command_outcome 
     take_ranges(&w->modified_r, r->n_modified, r->modified);
     for (unsigned i = 0; i < w->account_n && w->account_status; i++)
         w->account_status[i] = r->status ? r->status : i < r->n_account_status ? r->account_status[i] : 0;
-    int status = r->status;
-    merlion__result__free_unpacked(r, NULL);
-    return status;
 }

@@ -16,6 +16,9 @@ struct command_body {
     int64_t until_ms;    /* and kept so long for this command (body_put) */
 };
 
+struct Merlion__Command;
+struct Merlion__Result;
+
 /* What a command is made of, beside the write itself. */
 struct command_parts {
     const struct command_body *bodies; /* one for each of w->messages */
@@ -30,8 +33,9 @@ struct command_parts {
     const struct write_steps *step;       /* of STORE, COPY and EXPUNGE */
 };
 struct Merlion__Body *command_body_pack(struct arena *a, const struct command_body *in);
-/* *out_r is mem_free'd by the caller. Without id and time: replication adds them. */
-size_t command_pack(const struct write *w, const struct command_parts *parts, uint8_t **out_r);
+/* The command points into the arena, w and parts. Without id and time: replication adds them. */
+void command_make(struct arena *a, const struct write *w, const struct command_parts *parts,
+                  struct Merlion__Command *c_r);
 
 struct command_outcome {
     uint64_t id;   /* what was made, a mailbox or an item of the queue; 0: none */
@@ -44,7 +48,7 @@ struct command_outcome {
     } * places;
     size_t place_n;
 };
-/* Fills w's results, or adds to them. Returns the command's own status, or ERR_PROTOCOL. */
-int command_result(struct slice result, struct write *w, struct command_outcome *o_r);
+/* Fills w's results, or adds to them. */
+void command_result(const struct Merlion__Result *r, struct write *w, struct command_outcome *o_r);
 
 #endif

@@ -3,12 +3,11 @@
 #define NODE_OUTBOUND_QUEUE_COMMAND_H
 
 #include "node/outbound/queue/deliver/ground.h"
-#include "store/command.pb-c.h"
+#include "node/runtime/proposal.h"
 
 struct queue_command {
     struct ground *ground;
-    struct propose propose;
-    uint8_t *packed;
+    struct proposal proposal;
     /* status: of getting it committed, else the result's own. r: NULL when not committed. */
     void (*done)(struct queue_command *c, int status, const Merlion__Result *r);
     bool busy;

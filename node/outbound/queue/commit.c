@@ -145,7 +145,7 @@ static void answered(struct queue_command *command, int status, const Merlion__R
     } else if (status) {
         sent_refused(all, status, r->text);
     } else {
-        sent_committed(all, command->propose.voters, r);
+        sent_committed(all, command->proposal.propose.voters, r);
         flush_soon(all);
         all->events->room(all);
     }

@@ -57,16 +57,11 @@ static int changes_write(struct keep *k, struct changes *c, struct err_detail *e
 {
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__Settings op = MERLION__SETTINGS__INIT;
-    Merlion__Result *r = NULL;
-    uint64_t voters;
     op.n_set = c->n;
     op.set = c->list;
     command.op_case = MERLION__COMMAND__OP_SETTINGS;
     command.settings = &op;
-    int rc = write_command(k->services, &k->waiter, &command, &r, &voters, e);
-    if (r)
-        merlion__result__free_unpacked(r, NULL);
-    return rc;
+    return write_command(k->services, &k->waiter, &command, NULL, NULL, e);
 }
 
 /* ---- reading ---- */
