@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/percent.h"
 
 #include <openssl/hmac.h>
 
@@ -37,30 +38,20 @@ void totp_base32(struct slice in, char *out)
     *out = '\0';
 }
 
-static void percent_encode(struct slice text, struct buf *out)
-{
-    for (size_t i = 0; i < text.n; i++) {
-        uint8_t c = text.p[i];
-        if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '.' || c == '-' || c == '_')
-            buf_append_byte(out, c);
-        else
-            buf_printf(out, "%%%02X", c);
-    }
-}
-
 void totp_uri(struct slice address, const char *secret, struct buf *out)
 {
+    static const char keep[] = "abcdefghijklmnopqrstuvwxyz0123456789-._";
     size_t at = address.n;
     while (at > 0 && address.p[at - 1] != '@')
         at--;
     struct slice domain = slice_from(address, at);
 
     buf_append_str(out, "otpauth://totp/");
-    percent_encode(domain, out);
+    percent_encode(domain, keep, out);
     buf_append_byte(out, ':');
-    percent_encode(address, out);
+    percent_encode(address, keep, out);
     buf_append_str(out, "?issuer=");
-    percent_encode(domain, out);
+    percent_encode(domain, keep, out);
     buf_append_str(out, "&secret="); /* last, so that growing leaves no copy of it */
     buf_append_str(out, secret);
 }

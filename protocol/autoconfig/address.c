@@ -1,7 +1,7 @@
 /* The address that a request is about: found strictly, in little text, without an XML parser. */
 #include "protocol/autoconfig/setup.h"
 
-#include "base/hash.h"
+#include "base/percent.h"
 #include "base/utf8.h"
 
 /* local@domain, of characters that an address has without quotes. */
@@ -32,38 +32,25 @@ static bool take(struct slice s, char out[SETUP_ADDRESS_MAX])
 }
 
 /* Of a form or a link. A '+' stays one: no address has spaces. */
-static bool decode(struct slice in, char out[SETUP_ADDRESS_MAX], size_t *n_r)
+static bool encoded_take(struct slice in, char out[SETUP_ADDRESS_MAX])
 {
-    size_t n = 0;
-    for (size_t i = 0; i < in.n; i++) {
-        int c = in.p[i];
-        if (n == SETUP_ADDRESS_MAX - 1)
-            return false;
-        if (c == '%') {
-            int high = i + 2 < in.n ? hex_value(in.p[i + 1]) : -1, low = i + 2 < in.n ? hex_value(in.p[i + 2]) : -1;
-            if (high < 0 || low < 0)
-                return false;
-            c = high << 4 | low;
-            i += 2;
-        }
-        out[n++] = (char)c;
-    }
-    *n_r = n;
-    return true;
+    struct buf text = {0};
+    bool good = percent_decode_append(in, &text) && buf_len(&text) < SETUP_ADDRESS_MAX &&
+                take(slice_trim(buf_slice(&text)), out);
+    buf_close(&text);
+    return good;
 }
 
 bool setup_address_query(struct slice query, char out[SETUP_ADDRESS_MAX])
 {
     static const struct slice name = {(const uint8_t *)"emailaddress=", 13};
-    char text[SETUP_ADDRESS_MAX];
-    size_t n;
     out[0] = 0;
     while (query.n > 0) {
         struct slice pair = slice_first(query, slice_find(query, '&'));
         query = slice_from(query, pair.n + 1);
         if (!slice_istarts(pair, name) || pair.n == name.n)
             continue;
-        return decode(slice_from(pair, name.n), text, &n) && take(slice_trim(slice_make(text, n)), out);
+        return encoded_take(slice_from(pair, name.n), out);
     }
     return true;
 }

@@ -1,6 +1,7 @@
 #include "protocol/autoconfig/setup.h"
 
 #include "base/hash.h"
+#include "base/percent.h"
 
 #include <stdio.h>
 
@@ -256,16 +257,6 @@ static void page_server(struct buf *out, const char *what, const struct mail_acc
     buf_printf(out, "<br>port %u, %s</td></tr>\n", s->port, s->implicit ? "SSL/TLS" : "STARTTLS");
 }
 
-/* In a link: what a form would make of it. */
-static void link_put(struct buf *out, const char *address)
-{
-    for (; *address; address++)
-        if (strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._", *address))
-            buf_append_byte(out, (uint8_t)*address);
-        else
-            buf_printf(out, "%%%02X", (uint8_t)*address);
-}
-
 static void page_settings(struct buf *out, const char *address, const struct mail_access *a)
 {
     static const char *const incoming[][2] = {{"imap", "Incoming mail, IMAP"}, {"pop3", "Incoming mail, POP3"}};
@@ -273,7 +264,7 @@ static void page_settings(struct buf *out, const char *address, const struct mai
     buf_append_str(out,
                    "<h2>iPhone, iPad and Mac</h2>\n<p>Install this profile and enter your password when prompted.</p>\n"
                    "<a class=\"button\" href=\"/mail.mobileconfig?emailaddress=");
-    link_put(out, address);
+    percent_encode(slice_str(address), PERCENT_FORM, out);
     buf_append_str(out, "\">Download profile</a>\n<h2>Thunderbird, Outlook and others</h2>\n"
                         "<p>Add an account with your address and password. If your mail client asks for server "
                         "settings, use these:</p>\n<table>\n"

@@ -1,4 +1,5 @@
 /* CATENATE (RFC 4469): pieces of messages that are here go into new ones, a portion at a time, as the backend takes them. */
+#include "base/percent.h"
 #include "protocol/body.h"
 #include "protocol/imap/incoming.h"
 #include "protocol/imap/url.h"
@@ -49,13 +50,7 @@ static bool bad_url(struct imap *im, struct catenate *c)
 {
     struct buf text = {0};
     buf_append_str(&text, "NO [BADURL ");
-    for (size_t i = 0; i < c->url->text.n; i++) {
-        uint8_t o = c->url->text.p[i];
-        if (o <= ' ' || o >= 127 || o == ']' || o == '\\')
-            buf_printf(&text, "%%%02X", o);
-        else
-            buf_append_byte(&text, o);
-    }
+    percent_encode(c->url->text, PERCENT_UNRESERVED "!\"#$%&'()*+,/:;<=>?@[^`{|}", &text);
     buf_append_str(&text, "] Message or part not found");
     const char *refusal = arena_str(&im->arena, buf_slice(&text));
     buf_close(&text);

@@ -1,25 +1,15 @@
 #include "protocol/imap/url.h"
 
 #include "base/err.h"
-#include "base/hash.h"
+#include "base/percent.h"
 
 /* "%41" to "A". False: malformed, or a NUL. */
 static bool unescape(struct arena *a, struct slice in, struct slice *out_r)
 {
     uint8_t *to = arena_alloc(a, in.n + 1);
-    size_t n = 0;
-    for (size_t i = 0; i < in.n; i++) {
-        int c = in.p[i];
-        if (c == '%') {
-            if (in.n - i < 3 || hex_value(in.p[i + 1]) < 0 || hex_value(in.p[i + 2]) < 0)
-                return false;
-            c = hex_value(in.p[i + 1]) * 16 + hex_value(in.p[i + 2]);
-            i += 2;
-        }
-        if (c == 0)
-            return false;
-        to[n++] = (uint8_t)c;
-    }
+    size_t n;
+    if (!percent_decode(in, to, &n) || memchr(to, 0, n))
+        return false;
     *out_r = slice_make(to, n);
     return true;
 }

@@ -1,6 +1,6 @@
 #include "protocol/mime/param.h"
 
-#include "base/hash.h"
+#include "base/percent.h"
 #include "protocol/mime/charset.h"
 #include "protocol/mime/quote.h"
 #include "protocol/mime/summary.h"
@@ -146,20 +146,8 @@ static void params_read(struct value_parser *p)
     }
 }
 
-static bool is_attribute_char(uint8_t c)
-{
-    return c > ' ' && c < 0x7f && !strchr("*'%()<>@,;:\\\"/[]?=", c);
-}
-
-static void percent_append(struct buf *b, struct slice s)
-{
-    for (size_t i = 0; i < s.n; i++) {
-        if (is_attribute_char(s.p[i]))
-            buf_append_byte(b, s.p[i]);
-        else
-            buf_printf(b, "%%%02X", s.p[i]);
-    }
-}
+/* RFC 2231 section 7 */
+static const char attribute_chars[] = PERCENT_UNRESERVED "!#$&+^`{|}";
 
 static struct section *section_find(struct value_parser *p, struct slice name, int number)
 {
@@ -187,7 +175,7 @@ static struct mime_param sections_join(struct value_parser *p, struct slice name
         buf_append_str(&value, "''");
     for (size_t i = 0; i < n; i++) {
         if (extended && !parts[i]->extended)
-            percent_append(&value, parts[i]->value);
+            percent_encode(parts[i]->value, attribute_chars, &value);
         else
             buf_append_slice(&value, parts[i]->value);
     }
@@ -259,12 +247,7 @@ void mime_param_decode(struct slice value, struct buf *out)
     struct slice charset = slice_first(value, slice_find(value, '\''));
     struct slice rest = slice_from(value, charset.n + 1);
     rest = slice_from(rest, slice_find(rest, '\'') + 1);
-    for (size_t i = 0; i < rest.n; i++) {
-        int high = rest.n - i > 2 && rest.p[i] == '%' ? hex_value(rest.p[i + 1]) : -1;
-        int low = high >= 0 ? hex_value(rest.p[i + 2]) : -1;
-        buf_append_byte(&octets, low >= 0 ? (uint8_t)(high * 16 + low) : rest.p[i]);
-        i += low >= 0 ? 2 : 0;
-    }
+    (void)percent_decode_append(rest, &octets); /* a stray "%" stands for itself */
     if (charset_open(&c, charset))
         charset_open(&c, SLICE_LITERAL("utf-8"));
     charset_feed(&c, buf_slice(&octets), out);

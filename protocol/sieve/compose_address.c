@@ -1,6 +1,6 @@
 #include "protocol/sieve/compose_address.h"
 
-#include "base/hash.h"
+#include "base/percent.h"
 #include "base/utf8.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/param.h"
@@ -84,24 +84,19 @@ static bool is_qchar(uint8_t c)
     return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || (c && strchr("-._~!$'()*+,;:@=", c));
 }
 
-static int percent_decode(struct mailto_parser *p, struct slice in, struct slice *text_r)
+static int component_decode(struct mailto_parser *p, struct slice in, struct slice *text_r)
 {
     uint8_t *out = arena_alloc(p->arena, in.n);
-    size_t n = 0;
+    size_t valid = 0;
 
     *text_r = slice_make(out, 0);
-    for (size_t i = 0; i < in.n; i++, n++) {
-        out[n] = in.p[i];
-        if (in.p[i] != '%' && !is_qchar(in.p[i]))
-            return err_set(p->error, ERR_INVALID, "the mailto URI has a character that must be written as %%%02X",
-                           in.p[i]);
-        if (in.p[i] != '%')
-            continue;
-        if (in.n - i < 3 || hex_decode(slice_make(in.p + i + 1, 2), &out[n], 1) || out[n] == 0)
-            return err_set(p->error, ERR_INVALID, "the mailto URI has an invalid %% escape");
-        i += 2;
-    }
-    text_r->n = n;
+    while (valid < in.n && (in.p[valid] == '%' || is_qchar(in.p[valid])))
+        valid++;
+    if (!percent_decode(slice_first(in, valid), out, &text_r->n) || slice_find(*text_r, 0) < text_r->n)
+        return err_set(p->error, ERR_INVALID, "the mailto URI has an invalid %% escape");
+    if (valid < in.n)
+        return err_set(p->error, ERR_INVALID, "the mailto URI has a character that must be written as %%%02X",
+                       in.p[valid]);
     return utf8_valid(*text_r) ? 0 : err_set(p->error, ERR_INVALID, "the mailto URI is not valid UTF-8");
 }
 
@@ -199,9 +194,9 @@ static int fields_parse(struct mailto_parser *p, struct slice query)
         struct slice field = slice_first(query, slice_find(query, '&')), name, value;
         size_t equals = slice_find(field, '=');
         query = slice_from(query, field.n + 1);
-        status = percent_decode(p, slice_first(field, equals), &name);
+        status = component_decode(p, slice_first(field, equals), &name);
         if (!status)
-            status = percent_decode(p, slice_from(field, equals + 1), &value);
+            status = component_decode(p, slice_from(field, equals + 1), &value);
         if (!status)
             status = field_add(p, name, value);
     }
@@ -222,7 +217,7 @@ int sieve_mailto_parse(struct slice uri, struct arena *a, struct sieve_notify *n
     notify_r->method = arena_copy(a, uri);
     notify_r->subject = notify_r->body = slice_make(NULL, 0);
     notify_r->fields = (struct sieve_strings){p.fields, 0};
-    int status = percent_decode(&p, slice_first(rest, query_at), &to);
+    int status = component_decode(&p, slice_first(rest, query_at), &to);
     if (!status && to.n > 0)
         status = recipients_add(&p, to, false);
     if (!status)

@@ -1,5 +1,6 @@
 /* The variables extension (RFC 5229) at run time: storage, expansion, the commands set and extracttext (RFC 5703 7), and
  * the test string. */
+#include "base/percent.h"
 #include "protocol/sieve/compiler.h"
 #include "protocol/sieve/run.h"
 
@@ -157,30 +158,23 @@ static void case_change(uint8_t *text, size_t n, unsigned change)
         text[i] = change == CASE_LOWER ? ascii_lower(text[i]) : ascii_upper(text[i]);
 }
 
-static bool is_url_unreserved(uint8_t c)
-{
-    return ascii_is_letter(c) || ascii_is_digit(c) || c == '-' || c == '.' || c == '_' || c == '~';
-}
-
 /* Puts a backslash before the special characters or, without any, percent-encodes. Truncation leaves escapes whole. */
 static void value_escape(struct buf *value, const char *special)
 {
     struct buf out = {0};
     struct slice in = buf_slice(value);
     for (size_t i = 0; i < in.n; i++) {
-        uint8_t c = in.p[i], escaped[3] = {c};
-        size_t n = 1;
-        if (special && c != 0 && strchr(special, c)) {
-            escaped[0] = '\\';
-            escaped[n++] = c;
-        } else if (!special && !is_url_unreserved(c)) {
-            escaped[0] = '%';
-            escaped[n++] = (uint8_t) "0123456789ABCDEF"[c >> 4];
-            escaped[n++] = (uint8_t) "0123456789ABCDEF"[c & 15];
-        }
-        if (n > 1 && buf_len(&out) + n > SIEVE_VARIABLE_SIZE_MAX)
+        size_t before = buf_len(&out);
+        if (special && in.p[i] != 0 && strchr(special, in.p[i]))
+            buf_append_byte(&out, '\\');
+        if (special)
+            buf_append_byte(&out, in.p[i]);
+        else
+            percent_encode(slice_make(in.p + i, 1), PERCENT_UNRESERVED, &out);
+        if (buf_len(&out) > before + 1 && buf_len(&out) > SIEVE_VARIABLE_SIZE_MAX) {
+            buf_truncate(&out, before);
             break;
-        buf_append(&out, escaped, n);
+        }
     }
     buf_truncate(&out, sieve_text_cut(buf_slice(&out), SIEVE_VARIABLE_SIZE_MAX).n);
     buf_close(value);

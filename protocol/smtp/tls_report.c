@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/hash.h"
+#include "base/percent.h"
 #include "protocol/smtp/trace.h"
 
 #include <ctype.h>
@@ -93,19 +94,13 @@ bool tls_report_mailbox(struct slice uri, struct buf *out)
         return false;
     uri = slice_from(uri, strlen("mailto:"));
     uri = slice_first(uri, slice_find(uri, '?'));
-    bool good = true;
-    for (size_t i = 0; i < uri.n && good; i++) {
-        int c = uri.p[i];
-        if (c == '%') {
-            int high = i + 2 < uri.n ? hex_value(uri.p[i + 1]) : -1, low = high < 0 ? -1 : hex_value(uri.p[i + 2]);
-            c = low < 0 ? 0 : high << 4 | low;
-            i += 2;
-        }
+    bool good = percent_decode_append(uri, out);
+    struct slice address = slice_from(buf_slice(out), before);
+    for (size_t i = 0; i < address.n && good; i++) {
+        uint8_t c = address.p[i];
         ats += c == '@';
         good = c > ' ' && c < 0x7f && !strchr(",<>\"\\()", c);
-        buf_append_byte(out, (uint8_t)c);
     }
-    struct slice address = slice_from(buf_slice(out), before);
     size_t at = slice_find(address, '@');
     if (good && ats == 1 && at > 0 && at + 1 < address.n && address.n <= 254)
         return true;

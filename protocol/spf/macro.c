@@ -1,3 +1,4 @@
+#include "base/percent.h"
 #include "protocol/spf/internal.h"
 
 #include <ctype.h>
@@ -103,11 +104,10 @@ static unsigned parts_cut(struct slice value, struct slice cut, struct slice par
 /* A letter in capitals: as in a URL (7.3). */
 static void part_write(struct slice part, bool escaped, struct buf *out)
 {
-    for (size_t i = 0; i < part.n; i++)
-        if (escaped && !isalnum(part.p[i]) && !is_one_of("-._~", part.p[i]))
-            buf_printf(out, "%%%02X", part.p[i]);
-        else
-            buf_append_byte(out, part.p[i]);
+    if (escaped)
+        percent_encode(part, PERCENT_UNRESERVED, out);
+    else
+        buf_append_slice(out, part);
 }
 
 static void macro_write(const struct macro *c, const struct spf_macros *m, struct buf *out)

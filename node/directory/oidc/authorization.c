@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/percent.h"
 #include "node/directory/oidc/check.h"
 
 enum { RESPONSE_MAX = 3 * JWT_BYTES_MAX };
@@ -42,7 +43,7 @@ static void flow_end(struct flow *f, int status, const char *reason)
 static void parameter_append(struct buf *out, const char *name, struct slice value)
 {
     buf_printf(out, "&%s=", name);
-    provider_form_encode(value, out);
+    percent_encode(value, PERCENT_FORM, out);
 }
 
 /* ---- the authorization request ---- */

@@ -3,6 +3,7 @@
 #include "node/directory/oidc/provider.h"
 
 #include "base/clock.h"
+#include "base/percent.h"
 
 static const char google_tokeninfo[] = "https://oauth2.googleapis.com/tokeninfo";
 
@@ -63,7 +64,7 @@ static void introspection_send(struct provider *p, struct introspection *i, stru
 {
     struct buf body = {0};
     buf_append_str(&body, "token_type_hint=access_token&token=");
-    provider_form_encode(i->token, &body);
+    percent_encode(i->token, PERCENT_FORM, &body);
     i->fetch.post = buf_slice(&body);
     i->fetch.public_only = p->introspection_endpoint.public_only;
     provider_fetch_as_client(p, &i->fetch, secret);

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/percent.h"
 #include "node/directory/oidc/hosts.h"
 
 #include <stdio.h>
@@ -107,25 +108,13 @@ void provider_fetch(struct provider *p, struct fetch *f)
     f->address = NULL;
 }
 
-void provider_form_encode(struct slice text, struct buf *out)
-{
-    for (size_t i = 0; i < text.n; i++) {
-        uint8_t c = text.p[i];
-        bool is_letter = (uint8_t)((c | 0x20) - 'a') < 26;
-        if (is_letter || (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_')
-            buf_append_byte(out, c);
-        else
-            buf_printf(out, "%%%02X", c);
-    }
-}
-
 /* RFC 6749 2.3.1: the client id and the secret are form-encoded before Basic authentication. */
 void provider_fetch_as_client(struct provider *p, struct fetch *f, struct slice secret)
 {
     struct buf user = {0};
     struct buf password = {0};
-    provider_form_encode(slice_str(p->config.client_id), &user);
-    provider_form_encode(secret, &password);
+    percent_encode(slice_str(p->config.client_id), PERCENT_FORM, &user);
+    percent_encode(secret, PERCENT_FORM, &password);
     buf_append_byte(&user, 0);
     buf_append_byte(&password, 0);
     f->user = (const char *)buf_slice(&user).p;

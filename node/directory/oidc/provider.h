@@ -107,8 +107,6 @@ void provider_introspect(struct provider *p, struct introspection *i);
 void provider_fetch(struct provider *p, struct fetch *f);
 /* The same with the client's credentials. secret: in clear. */
 void provider_fetch_as_client(struct provider *p, struct fetch *f, struct slice secret);
-/* Appends the text as a value of a form or a query. */
-void provider_form_encode(struct slice text, struct buf *out);
 /* Counts the outcome of a request, and logs a change. why: NULL after success. */
 void provider_record(struct provider *p, enum provider_request kind, const char *url, const char *why);
 void introspections_cancel(struct provider *p);
