@@ -160,6 +160,24 @@ static void secrets_open_with_their_key_and_name(void **state)
     buf_close(&text);
 }
 
+/* The bytes are those of AESGCM in Python's cryptography package. */
+static void stored_secret_stays_readable(void **state)
+{
+    static const char golden[] = "01070000006465666768696a6b6c6d6e6f3b7ebd141c9dbe8c87e60de7f9631275fd55f5613136";
+    struct seal_keys keys = {.n = 1, .keys[0].number = 7};
+    uint8_t sealed[sizeof golden / 2];
+    struct buf open = {0};
+    (void)state;
+    for (size_t i = 0; i < SEAL_KEY_N; i++)
+        keys.keys[0].key[i] = (uint8_t)i;
+    assert_int_equal(hex_decode(slice_str(golden), sealed, sizeof sealed), 0);
+    struct seal *s = seal_new(&keys);
+    assert_int_equal(seal_open(s, SLICE_LITERAL("name"), slice_make(sealed, sizeof sealed), &open), 0);
+    assert_true(slice_eq(buf_slice(&open), SLICE_LITERAL("secret")));
+    seal_free(&s);
+    buf_close(&open);
+}
+
 static void keys_are_told_kept_and_used(void **state)
 {
     struct seal_keys keys = {0}, all;
@@ -288,6 +306,7 @@ int main(void)
         cmocka_unit_test(tokens_as_people_type_them),
         cmocka_unit_test(rosters_as_text),
         cmocka_unit_test(secrets_open_with_their_key_and_name),
+        cmocka_unit_test(stored_secret_stays_readable),
         cmocka_unit_test(keys_are_told_kept_and_used),
         cmocka_unit_test(starts_are_numbered),
         cmocka_unit_test(one_number_is_enough),

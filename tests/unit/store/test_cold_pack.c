@@ -46,6 +46,32 @@ static void a_pack_is_as_it_was(void **state)
     pack_writer_close(&w);
 }
 
+/* Each chunk has its own nonce. The expected value is the SHA-256 digest of the pack. */
+static void several_chunks_are_as_they_were(void **state)
+{
+    static const uint8_t nonce[PACK_NONCE_SIZE];
+    struct buf body = {0};
+    struct pack_writer w;
+    char digest[2 * BODY_HASH_SIZE + 1];
+    (void)state;
+    for (struct body_hash h = {{0}}; buf_len(&body) < (size_t)2 * PACK_CHUNK;) { /* it cannot be compressed */
+        h = body_hash_of(slice_make(h.b, sizeof h.b));
+        buf_append(&body, h.b, sizeof h.b);
+    }
+    struct body_hash hash = body_hash_of(buf_slice(&body));
+    struct bytes *record = blob_encode(&hash, buf_slice(&body));
+    assert_int_equal(pack_writer_init(&w, &(struct cold_access){.key = fixed_key}, nonce, 0, NULL), 0);
+    pack_writer_add(&w, bytes_slice(record));
+    pack_writer_end(&w);
+    hash = body_hash_of(buf_slice(&w.data));
+    hex_encode(slice_make(hash.b, sizeof hash.b), digest);
+    assert_string_equal(digest, "2fefcec3f0153930ef8d70174b6267b1fa37c5390e6377a8c05cc67e3c5af771");
+    assert_int_equal(pack_verify(&w.key, buf_slice(&w.data)), 0);
+    pack_writer_close(&w);
+    bytes_unref(&record);
+    buf_close(&body);
+}
+
 /* The header is not read: the state has the same values, and they go into the key. */
 static void every_change_is_detected(void **state)
 {
@@ -108,6 +134,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pack_is_as_it_was),
+        cmocka_unit_test(several_chunks_are_as_they_were),
         cmocka_unit_test(every_change_is_detected),
         cmocka_unit_test(records_are_as_they_were),
     };
