@@ -105,10 +105,7 @@ floor(store base command ${LMDB_LIBRARY} PkgConfig::LZ4 PkgConfig::UTF8)
 floor(replication io store PkgConfig::RAFT)
 floor(node replication protocol PkgConfig::SYSTEMD PkgConfig::ARGON2 PkgConfig::ZLIB ${CRYPT_LIBRARY}
       PkgConfig::CURL PkgConfig::LDAP PkgConfig::LBER PkgConfig::QRENCODE)
-# The status page goes into the program as it lies there.
-file(GLOB page CONFIGURE_DEPENDS node/http/page/page.html node/http/page/page.css node/http/page/page.js)
-set_source_files_properties(node/http/page/page.c PROPERTIES OBJECT_DEPENDS "${page}" COMPILE_DEFINITIONS PAGE_FOLDER="${CMAKE_SOURCE_DIR}/node/http/page")
-# So do the console and self-service: assets.def lists their files for node/http/assets.c.
+# The web interface is built into the program: assets.def lists its files for node/http/assets.c.
 set(assets_folder ${CMAKE_SOURCE_DIR}/node/http/assets)
 file(GLOB_RECURSE assets CONFIGURE_DEPENDS ${assets_folder}/*.html ${assets_folder}/*.js ${assets_folder}/*.css ${assets_folder}/*.svg)
 set(assets_def "")

@@ -10,7 +10,6 @@ const HTML_SINKS = ["innerHTML", "outerHTML", "insertAdjacentHTML", "setHTMLUnsa
 const message = "Text must never be parsed as HTML: create elements and text nodes.";
 
 export default [
-    { ignores: ["node/http/page/page.js"] }, // predates the linters
     configs.recommended,
     {
         linterOptions: { noInlineConfig: true },

@@ -135,7 +135,7 @@ struct node {
     struct health health;
     struct health_report *health_report;
     struct page *page;
-    struct http_route routes[HEALTH_ROUTES + PAGE_ROUTES];
+    struct http_route routes[HEALTH_ROUTES + 1];
     uv_timer_t check;
     uv_signal_t signals[3];
     enum serving serving;
@@ -809,10 +809,10 @@ static int http_start(struct node *n, struct err_detail *e)
     backup_age_metrics(n->metrics, &n->services);
     n->page = page_new(n->health_report, &n->http);
     memcpy(n->routes, n->health.routes, sizeof n->health.routes);
-    page_routes(n->page, n->routes + HEALTH_ROUTES);
-    int r = http_open(&n->loop, n->config->http_listen, n->routes, HEALTH_ROUTES + PAGE_ROUTES, &n->http, e);
-    if (r == 0 && n->config->http_admin)
-        http_serve_admin(n->http, n->http_server);
+    n->routes[HEALTH_ROUTES] = page_route(n->page);
+    int r = http_open(&n->loop, n->config->http_listen, n->routes, HEALTH_ROUTES + 1, &n->http, e);
+    if (r == 0)
+        http_serve(n->http, n->http_server, n->config->http_admin);
     return r;
 }
 

@@ -30,6 +30,9 @@ static const struct {
 } pages[] = {
     {"/admin/", "admin/index.html", HTTP_SURFACE_ADMIN},
     {"/account/", "account/index.html", HTTP_SURFACE_ACCOUNT},
+    {"/", "status/index.html", HTTP_SURFACE_OPERATOR},
+    {"/page.css", "status/page.css", HTTP_SURFACE_OPERATOR},
+    {"/page.js", "status/page.js", HTTP_SURFACE_OPERATOR},
 };
 
 static const char security_fields[] =
@@ -99,7 +102,7 @@ static bool on_begin(struct http_handler *h, const struct http_request *r)
             return false;
         if (!(a->surfaces & pages[i].surface))
             continue;
-        if (slice_eq(r->path, slice_first(path, path.n - 1))) {
+        if (path.n > 1 && path.p[path.n - 1] == '/' && slice_eq(r->path, slice_first(path, path.n - 1))) {
             char location[32];
             snprintf(location, sizeof location, "Location: %s\r\n", pages[i].path);
             http_respond_status(h->session, 302, slice_str(location));

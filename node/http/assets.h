@@ -1,7 +1,8 @@
-/* The files of the admin console and of self-service (node/http/assets/), built into the program. Any thread.
+/* The files of the admin console, self-service and the status page (node/http/assets/), built into the program. Any thread.
  *
  *   /admin/              admin/index.html, on ports with the admin surface
  *   /account/            account/index.html, on ports with the account surface
+ *   /, /page.*           status/index.html and status/page.*, on the operator port
  *   /assets/DIR/FILE     everything else */
 #ifndef NODE_HTTP_ASSETS_H
 #define NODE_HTTP_ASSETS_H

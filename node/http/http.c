@@ -21,8 +21,8 @@ struct http {
     uv_timer_t tick; /* runs while there are connections */
     uint16_t port;
     const struct http_route *routes;
-    struct http_server *admin; /* NULL: the routes only */
-    unsigned route_n, count;
+    struct http_server *server; /* NULL: the routes only */
+    unsigned surfaces, route_n, count;
     struct list connections;
 };
 
@@ -223,8 +223,8 @@ static void connection_open(struct http *h, uv_tcp_t *tcp)
     /* Health checks written with echo and netcat end their lines in LF. */
     const struct http_session_options options = {.idle_ms = IDLE_MS, .accepts_bare_lf = true};
     struct http_session *s = http_session_new(&c->host, NULL, &peer, &options);
-    if (h->admin)
-        http_server_attach(h->admin, s, HTTP_SURFACE_OPERATOR | HTTP_SURFACE_ADMIN, &h->loop->queue);
+    if (h->server)
+        http_server_attach(h->server, s, h->surfaces, &h->loop->queue);
     c->routes.ops = &route_ops;
     http_session_add(s, &c->routes);
     c->session = http_session_base(s);
@@ -305,9 +305,10 @@ int http_open(struct loop *loop, const char *address, const struct http_route *r
     return 0;
 }
 
-void http_serve_admin(struct http *h, struct http_server *server)
+void http_serve(struct http *h, struct http_server *server, bool admin)
 {
-    h->admin = server;
+    h->server = server;
+    h->surfaces = HTTP_SURFACE_OPERATOR | (admin ? HTTP_SURFACE_ADMIN : 0U);
 }
 
 void http_wake(struct http *h)

@@ -30,8 +30,8 @@ struct http_route {
  * At most 64 connections: beyond, the address that has most loses its oldest one; a request head of at most 8 KiB; 10 s for a head, 60 s between requests. */
 int http_open(struct loop *loop, const char *address, const struct http_route *routes, unsigned route_n,
               struct http **h_r, struct err_detail *e);
-/* Also serves the admin console and the server's mounts. The server must outlive the port. */
-void http_serve_admin(struct http *h, struct http_server *server);
+/* Also serves the status page, and with `admin` the console and the server's mounts. The server must outlive the port. */
+void http_serve(struct http *h, struct http_server *server, bool admin);
 /* Requests that wait are looked at again, from the loop. */
 void http_wake(struct http *h);
 uint16_t http_port(const struct http *h);

@@ -1,14 +1,18 @@
 """People see how it is: the status page with and without a dead node, in a browser; mail programs find their settings by an address alone."""
+import contextlib
 import json
+import os
 import plistlib
+import re
+import shutil
 import socket
-import subprocess
 import urllib.error
 import urllib.request
 import xml.etree.ElementTree as ET
 
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap, ImapNo, Refused, Smtp
+from support.web import Page
 
 USER = "page-test@example.sg"
 OUTLOOK = """<?xml version="1.0" encoding="utf-8"?>
@@ -26,13 +30,6 @@ def status(node):
         text = answer.read().decode()
     check("@" not in text and "127.0.0.1" not in text, f"the page tells of users or addresses: {text}")
     return json.loads(text)
-
-
-def shown(node):
-    """What a browser makes of the page."""
-    r = subprocess.run(["chromium", "--headless=new", "--no-sandbox", "--disable-gpu", "--virtual-time-budget=3000", "--dump-dom",
-                        f"http://127.0.0.1:{node.port['http']}/"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, timeout=120)
-    return r.stdout
 
 
 def metric(node, name, label):
@@ -61,25 +58,59 @@ def counted(cluster):
     wait_for(lambda: sum(m["taken"] for m in status(cluster.nodes[2])["members"]) == 1, 10, "other nodes do not hear of the message")
 
 
-def page(cluster):
-    node = cluster.nodes[0]
+def sizes(browser, node):
+    """The web interface writes a size as mailctl does."""
+    def written(size):
+        return browser.run(f"import('/assets/lib/format.js').then(format => format.bytes({size}))")
+    for size in (1023, 1024, 1280, 1792, 1048524, 1048525, 270_553_174_016, 1 << 50):
+        node.ctl("user", "quota", USER, str(size))
+        shown = node.ctl("user", "show", USER).stdout
+        check(re.search(rf"(?m)^QUOTA +{re.escape(written(size))}$", shown), f"the page writes {size} as {written(size)}, and mailctl: {shown}")
+    browser.see(f" free of {written(status(node)['members'][0]['disk_size'])}")
+
+
+def page(t, cluster):
+    dead = cluster.follower()
+    node = next(n for n in cluster.nodes if n is not dead)
     with get(node, "/") as answer:
         policy = answer.headers["Content-Security-Policy"]
         check("default-src 'none'" in policy and "unsafe" not in policy, f"the page's policy is {policy}")
         check("http" not in answer.read().decode().replace("http-equiv", ""), "the page takes something from elsewhere")
+    for path in ("/admin/", "/api/v1/openapi.json"):
+        with contextlib.suppress(urllib.error.HTTPError), get(node, path):
+            check(False, f"{path} is served without admin = yes")
     wait_for(lambda: status(node)["problems"] == [], 30, lambda: f"all is well, but {status(node)}")
-    found = shown(node)
-    check("The cluster is healthy" in found and all(f"<span>{n.name}</span>" in found for n in cluster.nodes), f"the browser shows {found}")
-    dead = cluster.follower()
-    node = next(n for n in cluster.nodes if n is not dead)
+    browser = Page(t, cluster)
+    browser.open(f"http://127.0.0.1:{node.port['http']}/")
+    browser.see("The cluster is healthy")
+    for member in cluster.nodes:
+        browser.find("heading", member.name)
+    check(not browser.controls("button"), "the page offers actions without a login")
+    sizes(browser, node)
     dead.kill()
     problem = wait_for(lambda: status(node)["problems"], 30, "the page does not say that a node is dead")[0]
     check(problem["node"] == dead.name and problem["code"] == "unreachable" and problem["command"] == "systemctl start maild", f"the page says {problem}")
-    found = shown(node)
-    check(f"{dead.name} is unreachable" in found and "systemctl start maild" in found, f"the browser shows {found}")
+    browser.see(f"{dead.name} is unreachable")
+    browser.see("systemctl start maild")
+    browser.audit("status-page")
+    browser.run("Object.defineProperty(navigator, 'clipboard', {value: undefined})")  # as on any host but localhost, without HTTPS
+    browser.click("button", "Copy command")
+    browser.see("Copied")
     wait_for(lambda: node.metric("merlion_voters_reachable") == 2, 30, "a dead voter is in reach")
+
+    os.rename(dead.data, dead.data + ".member")
+    dead.start()
+    browser.open(f"http://127.0.0.1:{dead.port['http']}/")
+    browser.see("This node is not in a cluster yet")
+    browser.screenshot("status-page-no-cluster")
+    dead.kill()
+    browser.until("document.body.innerText.includes('This node is not responding')", "the page hides that its node is gone")
+    browser.screenshot("status-page-stale")
+    shutil.rmtree(dead.data)
+    os.rename(dead.data + ".member", dead.data)
     dead.start()
     cluster.wait_well()
+    browser.until("document.body.innerText.includes('The cluster is healthy') && !document.querySelector('.notice')", "the page does not recover")
 
 
 def setup(cluster, node, path, body=None):
@@ -144,5 +175,5 @@ def run(t):
     programs(cluster)
     hostile(cluster)
     t.say("mail programs find their settings")
-    page(cluster)
+    page(t, cluster)
     t.say("the page says what is wrong, and what to do")

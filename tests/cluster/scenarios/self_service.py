@@ -366,7 +366,7 @@ def deleted_mail(w, page):
 def overview(w, page):
     w.go("Overview")
     page.see(FOLDER)
-    page.see(f"{round(w.json('user', 'show', ANN)['used'] / 1024)} KB of 1 MB used")
+    page.see(f"{w.json('user', 'show', ANN)['used'] / 1024:.1f} KiB of 1.0 MiB used")
     w.audit("overview")
     page.resize("phone")
     page.click("button", "Menu")

@@ -3,7 +3,7 @@
 import { button, row, stack } from "../lib/components.js";
 import { dialog } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
-import { bytes, exactSize, parseSize } from "../lib/format.js";
+import { exactSize, parseSize } from "../lib/format.js";
 import { field, form } from "../lib/forms.js";
 import { folderName, invalid, me } from "./common.js";
 
@@ -27,7 +27,7 @@ const NEW_RULE = { name: "", any: false, conditions: [NEW_CONDITION], folder: ""
  */
 export function describe(rule) {
   const conditions = rule.conditions.map(({ field: part, test, value }) =>
-    `the ${FIELDS[part].toLowerCase()} ${{ ...TEXT_TESTS, ...SIZE_TESTS }[test]} ${part === "size" ? bytes(Number(value)) : `“${value}”`}`);
+    `the ${FIELDS[part].toLowerCase()} ${{ ...TEXT_TESTS, ...SIZE_TESTS }[test]} ${part === "size" ? exactSize(Number(value)) : `“${value}”`}`);
   const actions = [rule.folder && `move to “${folderName(rule.folder)}”`, rule.read && "mark as read", rule.flag && "flag",
     rule.forward && `forward to ${rule.forward}`, rule.discard && "discard", !rule.stop && "continue with the next filter"];
   return `If ${conditions.join(rule.any ? " or " : " and ")}: ${actions.filter(Boolean).join(", ") || "skip the later filters"}.`;

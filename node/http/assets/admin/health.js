@@ -1,65 +1,10 @@
-// Cluster health: a verdict, problems with advice, the nodes, and live charts.
+// The health screen (lib/health.js) with the actions on nodes.
 
 import { call, can, follow } from "../lib/api.js";
-import { badge, button, card, copyable, errorNotice, facts, figures, meter, notice, page, row, spinner, stack, toast } from "../lib/components.js";
+import { button, errorNotice, notice, toast } from "../lib/components.js";
 import { confirmAction } from "../lib/dialogs.js";
-import { fill, h, svg, withCode } from "../lib/dom.js";
-import { bytes, count, duration, number } from "../lib/format.js";
-
-/** @typedef {import("../lib/api.js").Data} Data */
-/** @typedef {import("../lib/components.js").Tone} Tone */
-/** @typedef {{at: number, received: number, sent: number, clients: number, queue: number}} Sample */
-
-const SAMPLES_MAX = 150;
-const RATE_WINDOW_MS = 20000;
-
-/** @type {Record<string, string>} */
-const STATES = {
-  "ok": "Serving mail", "starting": "Starting", "syncing": "Syncing from another node", "healing": "Rebuilding corrupt metadata",
-  "catching-up": "Catching up", "draining": "Drained", "unreachable": "Unreachable", "no-answer": "Not responding",
-  "invited": "Invited, has not joined yet", "refused": "Rejected by the cluster", "no-leader": "Waiting for quorum",
-  "disk-full": "Disk full", "state-full": "Metadata full", "memory-full": "Memory full",
-};
-
-/**
- * @param {Data} health
- * @returns {[Tone, string, string]}
- */
-function verdictOf({ leader, voters, reachable, problems, node }) {
-  const spare = reachable - Math.floor(voters / 2) - 1;
-  if (!leader && spare >= 0)
-    return ["warning", "Leader election in progress", "This takes a second or two. Clients wait, and no data is lost."];
-  if (!leader)
-    return ["danger", "No quorum: mail service is down", `${node} reaches ${reachable} of ${voters} voters, including itself.`];
-  let margin = `${count(spare, "node")} can fail without stopping service.`;
-  if (spare <= 0)
-    margin = voters === 1 ? "Add two more nodes to tolerate the failure of one." : "If one more node fails, service stops until it is back.";
-  if (problems.length === 0)
-    return ["good", "The cluster is healthy", margin];
-  const tone = problems.some((/** @type {Data} */ problem) => problem.grave) ? "danger" : "warning";
-  return [tone, `${count(problems.length, "problem needs", "problems need")} attention`, `Mail service is running. ${margin}`];
-}
-
-/**
- * @param {[Tone, string, string]} verdict
- * @returns {HTMLElement}
- */
-function verdictCard([tone, title, text]) {
-  return h("div", { class: `card verdict ${tone}` },
-    svg("svg", { viewBox: "0 0 48 48", "aria-hidden": "true" },
-      svg("circle", { cx: 24, cy: 24, r: 21 }), svg("path", { d: tone === "good" ? "M15 25l6.5 6.5L34 18" : "M24 14v13M24 33.5v.5" })),
-    h("div", {}, h("h2", {}, title), h("p", { class: "muted" }, text)));
-}
-
-/**
- * @param {Data} problem
- * @returns {HTMLElement}
- */
-function problemNotice({ grave, title, advice, command, anywhere, node, nodes }) {
-  const where = anywhere ? "On any node:" : `On ${nodes?.join(", ") ?? node}:`;
-  return notice(grave ? "danger" : "warning", h("h3", {}, title), advice && h("p", {}, withCode(advice)),
-    command && [h("p", { class: "help" }, where), copyable(command, "command")]);
-}
+import { h } from "../lib/dom.js";
+import { healthView } from "../lib/health.js";
 
 /**
  * @param {string} name
@@ -91,125 +36,15 @@ function makeLeader(name) {
   });
 }
 
-/**
- * An area that is redrawn only when its data changes, so that its buttons keep the focus and its text can be selected.
- * @template T
- * @param {HTMLElement} element
- * @param {(data: T) => import("../lib/dom.js").Content} draw
- * @returns {{element: HTMLElement, show: (data: T) => void}}
- */
-function area(element, draw) {
-  let shown = "";
-  return {
-    element,
-    show(data) {
-      const key = JSON.stringify(data);
-      if (key !== shown)
-        fill(element, draw(data));
-      shown = key;
-    },
-  };
-}
-
-/**
- * @param {string} name
- * @returns {{element: HTMLElement, show: (member: Data, isLast: boolean) => void}}
- */
-function nodeCard(name) {
-  const details = stack();
-  const head = area(row(), (/** @type {Data} */ { leads, role }) => [h("h3", {}, name), leads ? badge("leader", "good") : role !== "voter" && badge(role)]);
-  const actions = area(row(), (/** @type {Data} */ { state, leads, role, isLast }) => [
+/** @type {import("../lib/health.js").NodeActions} */
+function nodeActions({ name, state, leads, role, isLast }) {
+  return [
     state === "ok" && can("node drain") && button("Drain", () => drain(name, isLast), { small: true, label: `Drain ${name}` }),
     state === "draining" && can("node undrain") &&
       button("Return to service", () => call("node undrain", { name }), { small: true, label: `Return to service: ${name}` }),
     state === "ok" && role === "voter" && !leads && can("leader transfer") &&
       button("Make leader", () => makeLeader(name), { small: true, label: `Make leader: ${name}` }),
-  ]);
-  return {
-    element: card({}, head.element, details, actions.element),
-    show(member, isLast) {
-      const { state, leads, role, answers } = member;
-      head.show({ leads, role });
-      actions.show({ state, leads, role, isLast });
-      fill(details, h("p", {}, badge(STATES[state] ?? state, state === "ok" ? "good" : answers ? "warning" : "danger")), answers && [
-        facts([
-          ["Clients", number(member.connections)],
-          ["Up", `${duration(1000 * member.uptime_s)}, version ${member.version}`],
-          member.behind > 100 && ["Behind", count(member.behind, "change")],
-          member.missing > 0 && ["Missing", count(member.missing, "message body", "message bodies")],
-          ["Disk", `${bytes(member.disk_free)} free of ${bytes(member.disk_size)}`],
-        ]),
-        meter(`Disk use of ${name}`, member.disk_size - member.disk_free, member.disk_size),
-      ]);
-    },
-  };
-}
-
-/** @returns {{element: HTMLElement, show: (members: Data[]) => void}} */
-function nodeList() {
-  /** @type {Map<string, ReturnType<typeof nodeCard>>} */
-  const cards = new Map();
-  const cardOf = (/** @type {string} */ name) => cards.get(name) ?? /** @type {ReturnType<typeof nodeCard>} */ (cards.set(name, nodeCard(name)).get(name));
-  const list = area(h("div", { class: "nodes" }), (/** @type {string[]} */ names) => names.map(name => cardOf(name).element));
-  return {
-    element: list.element,
-    show(members) {
-      const serving = members.filter(member => member.state === "ok").length;
-      list.show(members.map(member => member.name));
-      for (const member of members)
-        cardOf(member.name).show(member, serving <= 1);
-    },
-  };
-}
-
-/**
- * @param {number[]} values
- * @param {string} unit
- * @returns {import("../lib/dom.js").Content}
- */
-function chart(values, unit) {
-  const top = Math.max(...values, 1);
-  const points = values.length > 1 ? values : [values[0], values[0]];
-  const line = points.map((value, i) => `${i ? "L" : "M"}${(150 * i / (points.length - 1)).toFixed(1)} ${(38 - 34 * value / top).toFixed(1)}`).join("");
-  return [number(values[values.length - 1]), " ", h("small", {}, unit),
-    svg("svg", { class: "chart", viewBox: "0 0 150 40", preserveAspectRatio: "none", "aria-hidden": "true" },
-      svg("path", { class: "area", d: `${line}L150 40L0 40Z` }), svg("path", { class: "line", d: line }))];
-}
-
-/** @returns {{element: HTMLElement, show: (health: Data) => void}} charts of the time since the screen was opened */
-function trafficCharts() {
-  const element = stack();
-  /** @type {Sample[]} */
-  const samples = [];
-  /** @type {Map<string, Data>} */
-  let previous = new Map();
-  const perMinute = (/** @type {"received" | "sent"} */ key) => samples.map(sample => {
-    const first = samples.find(earlier => sample.at - earlier.at <= RATE_WINDOW_MS) ?? sample;
-    return first === sample ? 0 : (sample[key] - first[key]) * 60000 / (sample.at - first.at || 1);
-  });
-  return {
-    element,
-    show({ members, queue = { messages: 0 } }) {
-      /** @type {Data[]} */
-      const answering = members.filter((/** @type {Data} */ member) => member.answers);
-      // Counters start again when a node restarts.
-      const growth = (/** @type {string} */ key) =>
-        answering.reduce((sum, member) => sum + Math.max(0, member[key] - (previous.get(member.name) ?? member)[key]), 0);
-      const last = samples.at(-1) ?? { received: 0, sent: 0 };
-      samples.push({
-        at: performance.now(), received: last.received + growth("taken"), sent: last.sent + growth("sent"),
-        clients: answering.reduce((sum, member) => sum + member.connections, 0), queue: queue.messages,
-      });
-      samples.splice(0, samples.length - SAMPLES_MAX);
-      previous = new Map(answering.map(member => [member.name, member]));
-      fill(element, figures([
-        ["Received", chart(perMinute("received"), "per minute")],
-        ["Sent", chart(perMinute("sent"), "per minute")],
-        ["Clients connected", chart(samples.map(sample => sample.clients), "")],
-        ["Outbound queue", chart(samples.map(sample => sample.queue), queue.messages ? `oldest: ${duration(1000 * queue.oldest_s)}` : "")],
-      ]));
-    },
-  };
+  ];
 }
 
 /** @type {import("../lib/shell.js").Screen} */
@@ -218,23 +53,9 @@ export const healthScreen = {
   title: "Health",
   needs: "cluster health",
   render(_, signal) {
-    const source = h("span", {}, "The state of all nodes, updated live.");
-    const interruption = stack(spinner());
-    const verdict = area(h("div", { role: "status", class: "stack" }), verdictCard);
-    const problems = area(stack(), (/** @type {Data[]} */ list) => list.map(problemNotice));
-    const nodes = nodeList();
-    const traffic = trafficCharts();
-    const body = stack(verdict.element, problems.element, h("h2", {}, "Mail"), traffic.element, h("h2", {}, "Nodes"), nodes.element);
-    body.hidden = true;
-    follow("health events", signal, health => {
-      body.hidden = false;
-      fill(interruption);
-      fill(source, `The state of all nodes as seen from ${health.node}, updated live.`);
-      verdict.show(verdictOf(health));
-      problems.show([...health.problems].sort((a, b) => b.grave - a.grave));
-      nodes.show(health.members);
-      traffic.show(health);
-    }, error => fill(interruption, errorNotice(error, h("p", {}, body.hidden ? "Trying again…" : "What you see is out of date. Trying again…"))));
-    return page({ title: "Cluster health", description: source }, interruption, body);
+    const view = healthView(nodeActions);
+    follow("health events", signal, view.show, error =>
+      view.interrupt(isStale => errorNotice(error, h("p", {}, isStale ? "What you see is out of date. Trying again…" : "Trying again…"))));
+    return view.element;
   },
 };

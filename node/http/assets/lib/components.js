@@ -320,7 +320,9 @@ export function copyable(text, what) {
   const code = h("code", {}, text);
   const copy = button("Copy", async () => {
     getSelection()?.selectAllChildren(code);
-    copy.textContent = await navigator.clipboard.writeText(text).then(() => "Copied", () => "Selected");
+    // Without HTTPS, as on the operator port, there is no clipboard API, but the selection can be copied.
+    const copied = navigator.clipboard ? await navigator.clipboard.writeText(text).then(() => true, () => false) : document.execCommand("copy");
+    copy.textContent = copied ? "Copied" : "Selected";
     setTimeout(() => { copy.textContent = "Copy"; }, 2000);
   }, { small: true, label: `Copy ${what}` });
   return h("div", { class: "copyable" }, code, copy);

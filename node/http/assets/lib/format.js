@@ -19,16 +19,19 @@ export function count(n, one, many = `${one}s`) {
 }
 
 /**
- * In units of 1024, like the sizes that mailctl takes.
+ * As mailctl prints sizes (show_bytes in ctl/show.c).
  * @param {number} n
- * @returns {string}
+ * @returns {string} such as "512 B" or "1.5 GiB"
  */
 export function bytes(n) {
-  const units = ["B", "KB", "MB", "GB", "TB", "PB"];
+  if (n < 1024)
+    return `${n} B`;
   let i = 0;
-  for (; n >= 1024 && i < units.length - 1; i++)
+  for (n /= 1024; n >= 1023.95 && i < 3; i++)
     n /= 1024;
-  return `${n < 10 ? Number(n.toFixed(1)) : Math.round(n)} ${units[i]}`;
+  // printf rounds an exact tie, such as 1.25, to the even digit.
+  const tenths = n % 1 === 0.25 ? Math.floor(n * 10) / 10 : n;
+  return `${tenths.toFixed(1)} ${"KMGT"[i]}iB`;
 }
 
 /**

@@ -1,0 +1,3 @@
+// Served as /page.js, where relative imports would not resolve.
+
+import "/assets/status/main.js";
