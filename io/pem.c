@@ -22,12 +22,15 @@ struct pem_file {
     const char *path;
     enum content content;
     struct buf raw, text; /* as read, and as OpenSSL gets it */
+    bool *failed_r;       /* may be NULL */
 };
 
 static int file_fail(const struct pem_file *f, int code, const char *cause, struct err_detail *e)
 {
     static const char *const roles[] = {"certificate ", "key ", ""};
     ERR_clear_error();
+    if (f->failed_r)
+        *f->failed_r = true;
     err_set(e, code, "%s%s: %s", roles[f->content], f->path, cause);
     return code;
 }
@@ -299,10 +302,11 @@ static int identity_use(SSL_CTX *ctx, const struct pem_file *chain_file, const s
     return r;
 }
 
-int pem_identity_load(SSL_CTX *ctx, const char *certificate_path, const char *key_path, struct err_detail *e)
+int pem_identity_load(SSL_CTX *ctx, const char *certificate_path, const char *key_path, bool *key_failed_r,
+                      struct err_detail *e)
 {
     struct pem_file chain = {.path = certificate_path, .content = CONTENT_CHAIN};
-    struct pem_file key = {.path = key_path, .content = CONTENT_KEY};
+    struct pem_file key = {.path = key_path, .content = CONTENT_KEY, .failed_r = key_failed_r};
     int r = file_read(&chain, e);
     if (r == 0)
         r = file_read(&key, e);

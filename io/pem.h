@@ -6,10 +6,12 @@
 #include "base/err.h"
 
 #include <openssl/ssl.h>
+#include <stdbool.h>
 
 /* Gives ctx its certificate, chain and private key. Both paths may name the same file. The detail of an error begins
- * with "certificate PATH: " or "key PATH: ". */
-int pem_identity_load(SSL_CTX *ctx, const char *certificate_path, const char *key_path, struct err_detail *e);
+ * with "certificate PATH: " or "key PATH: "; in the second case *key_failed_r, which may be NULL, is set to true. */
+int pem_identity_load(SSL_CTX *ctx, const char *certificate_path, const char *key_path, bool *key_failed_r,
+                      struct err_detail *e);
 /* Adds the file's certificates and revocation lists to what ctx trusts. path may also be a directory prepared by openssl
  * rehash. The detail of an error begins with "PATH: ". */
 int pem_trust_load(SSL_CTX *ctx, const char *path, struct err_detail *e);

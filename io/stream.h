@@ -60,7 +60,8 @@ void stream_write_bytes(struct stream *s, struct bytes *b);
 size_t stream_queued(const struct stream *s); /* bytes not yet with the kernel */
 /* Nothing can be sent any more. After `closed` with 0 no event tells. */
 bool stream_is_broken(const struct stream *s);
-void stream_resume(struct stream *s); /* offers what was left over again, from the loop */
+int stream_connect_error(const struct stream *s); /* the libuv error with which connecting failed, or 0 */
+void stream_resume(struct stream *s);             /* offers what was left over again, from the loop */
 /* What is left over will not be taken before stream_resume, however much comes; inside `read`, each time anew. The socket is
  * read a little further all the same: so it is known when the peer is gone. */
 void stream_stall(struct stream *s, bool stalls);

@@ -46,8 +46,14 @@ static void dial_failed(struct stream *s, int status, const char *what)
     char why[160];
     snprintf(why, sizeof why, "%s: %s", what, uv_strerror(status));
     stream_dial_cancel(s);
+    s->connect_error = status;
     int code = status <= -3000 ? ERR_UNAVAILABLE : err_from_errno(-status); /* UV_EAI_* are -3000 and below */
     stream_fail(s, code, why);
+}
+
+int stream_connect_error(const struct stream *s)
+{
+    return s->connect_error;
 }
 
 static void dial_done(struct stream *s)

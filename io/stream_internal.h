@@ -54,6 +54,7 @@ struct stream {
 
     int status; /* to report with `closed` */
     char *why;
+    int connect_error;
 
     bool up; /* TCP is connected */
     bool reading, offering, drop, rest_is_tls, offer_again;

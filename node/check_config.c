@@ -61,9 +61,11 @@ static void pair_check(struct config *c, const char *section, const char *certif
 {
     struct err_detail e;
     struct tls *tls = NULL;
-    if (certificate && key && tls_new(&(struct tls_config){.certificate = certificate, .key = key}, &tls, &e))
-        config_report(c, CONFIG_ERROR, config_line(c, section, strncmp(e.text, "key ", 4) ? "certificate" : "key"),
-                      "[%s] %s", section, e.text);
+    bool key_failed = false;
+    const struct tls_config pair = {.certificate = certificate, .key = key, .key_failed_r = &key_failed};
+    if (certificate && key && tls_new(&pair, &tls, &e))
+        config_report(c, CONFIG_ERROR, config_line(c, section, key_failed ? "key" : "certificate"), "[%s] %s", section,
+                      e.text);
     tls_free(&tls);
 }
 

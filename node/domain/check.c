@@ -68,6 +68,7 @@ struct domain_finding *finding_new(struct domain_check *c, const char *name, con
 static void finding_set_v(struct domain_finding *f, enum finding_state state, const char *format, va_list ap)
 {
     f->state = state;
+    f->code = NULL;
     vsnprintf(f->what, sizeof f->what, format, ap);
 }
 
@@ -79,12 +80,18 @@ void finding_set(struct domain_finding *f, enum finding_state state, const char 
     va_end(ap);
 }
 
+static void finding_set_absent(struct domain_finding *f)
+{
+    finding_set(f, FINDING_MISSING, "no record found");
+    f->code = "absent";
+}
+
 void finding_set_without(struct domain_finding *f, const struct dns_answer *a)
 {
     if (a->result == DNS_TEMPORARY)
         finding_set(f, FINDING_UNKNOWN, "DNS lookup failed: %s", a->why);
     else
-        finding_set(f, FINDING_MISSING, "no record found");
+        finding_set_absent(f);
 }
 
 struct part *part_new(struct domain_check *c, struct domain_finding *f)
@@ -116,6 +123,12 @@ void part_end(struct part *p, enum finding_state state, const char *format, ...)
     va_start(ap, format);
     finding_set_v(p->finding, state, format, ap);
     va_end(ap);
+    part_over(p);
+}
+
+void part_end_absent(struct part *p)
+{
+    finding_set_absent(p->finding);
     part_over(p);
 }
 

@@ -27,8 +27,11 @@ extern const char *const finding_state_names[];
 struct domain_finding {
     struct list place;
     enum finding_state state;
-    const char *name, *type;           /* what was asked for */
-    char what[480];                    /* for a person: what is there, and what to do */
+    const char *name, *type; /* what was asked for */
+    char what[480];          /* for a person: what is there, and what to do */
+    /* For programs, where the state does not say it: "absent" (there is no record), "unneeded" (nor is one needed), "replaced" (a
+     * newer DKIM key is published). Otherwise NULL. */
+    const char *code;
     const struct domain_record *write; /* which record that needs; NULL: none */
 };
 

@@ -37,9 +37,10 @@ static size_t on_read(void *arg, struct slice in)
 static void on_closed(void *arg, int status, const char *why)
 {
     struct greeting *g = arg;
-    if (g->connected || status == 0 || strstr(why, uv_strerror(UV_ECONNRESET)))
+    int error = stream_connect_error(g->stream);
+    if (g->connected || status == 0 || error == UV_ECONNRESET)
         finish(g, GREETING_CLOSED, slice_str(""));
-    else if (strstr(why, uv_strerror(UV_ECONNREFUSED)) || strstr(why, uv_strerror(UV_EHOSTUNREACH)))
+    else if (error == UV_ECONNREFUSED || error == UV_EHOSTUNREACH)
         finish(g, GREETING_REFUSED, slice_str(why));
     else
         finish(g, GREETING_UNREACHABLE, slice_str(why));

@@ -97,6 +97,7 @@ void part_ask(struct part *p, void (*how)(struct dns *d, const char *name, struc
 void part_over(struct part *p);
 /* The same, with what it found. */
 void part_end(struct part *p, enum finding_state state, const char *format, ...) __attribute__((format(printf, 3, 4)));
+void part_end_absent(struct part *p); /* there is no record */
 void part_end_without(struct part *p, const struct dns_answer *a);
 
 /* Each begins its parts, once hosts are known. f: of the record that it is about. */

@@ -56,11 +56,12 @@ void keys_settle(struct domain_check *c)
             continue;
         for (struct list *n = it->next; n != &c->findings; n = n->next) {
             const struct domain_finding *newer = container_of(n, struct domain_finding, place);
-            if (is_key_like(newer, f) && newer->state == FINDING_RIGHT)
-                finding_set(
-                    f, FINDING_RIGHT,
-                    gone ? "no longer needed: a newer key is published"
-                         : "replaced by a newer key: remove this record a week after the newer one was published");
+            if (!is_key_like(newer, f) || newer->state != FINDING_RIGHT)
+                continue;
+            finding_set(f, FINDING_RIGHT,
+                        gone ? "no longer needed: a newer key is published"
+                             : "replaced by a newer key: remove this record a week after the newer one was published");
+            f->code = "replaced";
         }
     }
 }
@@ -104,7 +105,7 @@ static void dmarc_next(struct part *p)
     if (!r && p->walk.unknown)
         part_end(p, FINDING_UNKNOWN, "DNS lookup failed");
     else if (!r)
-        part_end(p, FINDING_MISSING, "no record found");
+        part_end_absent(p);
     else
         part_end(p, FINDING_RIGHT, "policy is %s for unauthenticated mail (record of %s)",
                  dmarc_wish_names[dmarc_wish(r, of == p->walk.domain, true)], of);
@@ -259,6 +260,7 @@ static void tlsa_got(struct dns_lookup *l, const struct dns_answer *a)
         if (r->unasked)
             list_remove(&p->finding->place);
         part_end(p, FINDING_RIGHT, "no record, and none is needed");
+        p->finding->code = "unneeded";
         return;
     }
     for (struct slice rest = slice_make(a->texts, a->texts_n), one; dns_tlsa_next(&rest, &one);)

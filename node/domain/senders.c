@@ -164,7 +164,7 @@ static void sender_end(struct part *p)
         sender_next(p);
         break;
     case SPF_NONE:
-        part_end(p, FINDING_MISSING, "no record found");
+        part_end_absent(p);
         break;
     case SPF_TEMPERROR:
         part_end(p, FINDING_UNKNOWN, "DNS lookup failed for the record or a name that it refers to (temperror)");

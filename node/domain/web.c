@@ -44,7 +44,7 @@ static void fetch_next(struct part *p, const char *why)
     char url[DNS_NAME_MAX + 64];
     if (p->at == p->address_n || !tls_open(c)) {
         part_end(p, FINDING_WRONG, "senders cannot fetch the policy from this host: %s%s", why,
-                 strstr(why, "certificate")
+                 p->fetch.certificate_rejected
                      ? ". The host needs a certificate for this name: mailctl settings set certificates"
                      : "");
         return;

@@ -28,10 +28,8 @@ static const struct {
     const char *path, *file;
     unsigned surface;
 } pages[] = {
-    {"/admin/", "admin/index.html", HTTP_SURFACE_ADMIN},
-    {"/account/", "account/index.html", HTTP_SURFACE_ACCOUNT},
-    {"/", "status/index.html", HTTP_SURFACE_OPERATOR},
-    {"/page.css", "status/page.css", HTTP_SURFACE_OPERATOR},
+    {"/admin/", "admin/index.html", HTTP_SURFACE_ADMIN},   {"/account/", "account/index.html", HTTP_SURFACE_ACCOUNT},
+    {"/", "status/index.html", HTTP_SURFACE_OPERATOR},     {"/page.css", "status/page.css", HTTP_SURFACE_OPERATOR},
     {"/page.js", "status/page.js", HTTP_SURFACE_OPERATOR},
 };
 

@@ -70,6 +70,7 @@ static int certificate_error(struct fetch_transfer *t)
     long result = info_get(t, CURLINFO_SSL_VERIFYRESULT);
     if (result == X509_V_OK || result == X509_V_ERR_UNSPECIFIED)
         result = X509_V_ERR_HOSTNAME_MISMATCH;
+    t->certificate_rejected = true;
     return err_set(&t->why, ERR_UNAVAILABLE, "TLS handshake: certificate: %s", X509_verify_cert_error_string(result));
 }
 
@@ -141,6 +142,7 @@ static void report(struct fetch_transfer *t)
         .status = (int)info_get(t, CURLINFO_RESPONSE_CODE), .body = buf_slice(&t->body), .handle = t->easy};
     fetch_cancel(f);
     f->error = t->error;
+    f->certificate_rejected = t->certificate_rejected;
     f->done(f, t->error ? NULL : &response, t->error ? t->why.text : NULL);
 }
 

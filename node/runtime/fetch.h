@@ -56,11 +56,12 @@ struct fetch {
     void (*write)(struct fetch *f, struct slice piece);
 
     /* Called once, from the loop, never inside fetch_begin; it may reuse or free the request, and free the client. On failure r is
-     * NULL, and why is a text for operators, which has the word "certificate" if verification failed. Both are valid during the call. */
+     * NULL, and why is a text for operators. Both are valid during the call. */
     void (*done)(struct fetch *f, const struct fetch_response *r, const char *why);
     /* Set before `done`: 0; ERR_INVALID: a bad URL; ERR_DENIED: refused by public_only; ERR_TIMEOUT; ERR_TOOBIG: body_max;
      * ERR_PROTOCOL: a malformed response; ERR_UNAVAILABLE: any other failure (lookup, connection, TLS, status). */
     int error;
+    bool certificate_rejected;       /* likewise: the failure is that the server's certificate could not be verified */
     struct fetch_transfer *transfer; /* private; NULL: not in progress */
 };
 

@@ -33,7 +33,7 @@ struct fetch_transfer {
     struct curl_slist *headers, *connect_to, *resolve;
     bool running; /* easy is in the multi handle */
     bool paused;  /* `read` had no data */
-    bool socket_opened, address_refused, headers_complete;
+    bool socket_opened, address_refused, certificate_rejected, headers_complete;
     size_t header_n, body_n; /* bytes received */
     struct buf body;
 

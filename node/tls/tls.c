@@ -119,11 +119,11 @@ static void shelf_add(struct shelf *s, SSL_CTX *ctx, const char *file)
                                     .warn_s = ends - (!file && sixth < WARN_S ? sixth : WARN_S)};
 }
 
-static int file_add(struct shelf *s, const char *certificate, const char *key, struct secrets *secrets,
+static int file_add(struct shelf *s, const char *certificate, const char *key, const struct tls_config *c,
                     struct err_detail *e)
 {
-    SSL_CTX *ctx = context_new(secrets);
-    int rc = pem_identity_load(ctx, certificate, key, e);
+    SSL_CTX *ctx = context_new(c->secrets);
+    int rc = pem_identity_load(ctx, certificate, key, c->key_failed_r, e);
     if (rc < 0)
         SSL_CTX_free(ctx);
     else
@@ -137,7 +137,7 @@ static int generated_add(struct shelf *s, const struct tls_config *c, struct err
     char path[4200];
     snprintf(path, sizeof path, "%s/tls-selfsigned.pem", c->data);
     int rc = access(path, F_OK) == 0 ? 0 : tls_identity_make(path, c->host_name, e);
-    return rc ? rc : file_add(s, path, path, c->secrets, e);
+    return rc ? rc : file_add(s, path, path, c, e);
 }
 
 /* Without it only old clients fail, so an error, such as a full disk, does not stop the node. */
@@ -146,8 +146,7 @@ static void spare_add(struct shelf *s, const struct tls_config *c)
     struct err_detail e = {{0}};
     char path[4200];
     snprintf(path, sizeof path, "%s/tls-selfsigned-rsa.pem", c->data);
-    if ((access(path, F_OK) != 0 && tls_identity_make_rsa(path, c->host_name, &e)) ||
-        file_add(s, path, path, c->secrets, &e))
+    if ((access(path, F_OK) != 0 && tls_identity_make_rsa(path, c->host_name, &e)) || file_add(s, path, path, c, &e))
         log_event(LOG_WARN, "no self-signed RSA certificate for old clients", LOG_S("why", e.text));
 }
 
@@ -155,9 +154,9 @@ static int files_read(struct shelf *s, const struct tls_config *c, struct err_de
 {
     if (!c->certificate != !c->key)
         return err_set(e, ERR_INVALID, "certificate and key must be configured together: set both or neither");
-    int rc = c->certificate ? file_add(s, c->certificate, c->key, c->secrets, e) : generated_add(s, c, e);
+    int rc = c->certificate ? file_add(s, c->certificate, c->key, c, e) : generated_add(s, c, e);
     for (unsigned i = 0; rc == 0 && i < c->more_n; i++)
-        rc = file_add(s, c->more[i].certificate, c->more[i].key, c->secrets, e);
+        rc = file_add(s, c->more[i].certificate, c->more[i].key, c, e);
     return rc;
 }
 

@@ -28,6 +28,7 @@ struct tls_config {
     const char *host_name; /* its name */
     bool legacy; /* tls_context_legacy is used: keep a self-signed RSA certificate in `data` (tls-selfsigned-rsa.pem) */
     struct secrets *secrets; /* tickets are the cluster's (tls_ticket.h); NULL: of this process alone */
+    bool *key_failed_r;      /* may be NULL; set to true if an error is about a key file, not a certificate file */
 };
 
 /* 0, or an error with detail. Nothing of c is kept. */

@@ -162,7 +162,7 @@ static int tls_start(struct ldap_client *c, struct err_detail *e)
 }
 
 int ldap_client_connect(const struct ldap_config *config, unsigned server, const struct ldap_cancel *cancel,
-                        int64_t deadline_ms, struct ldap_client **client_r, enum ldap_step *failed_r,
+                        int64_t deadline_ms, struct ldap_client **client_r, struct ldap_connect_failure *failed_r,
                         struct err_detail *e)
 {
     struct ldap_client *c = *client_r = mem_alloc(sizeof *c);
@@ -174,8 +174,11 @@ int ldap_client_connect(const struct ldap_config *config, unsigned server, const
     if (ldap_stream_connect(&c->stream, c->server->host, c->server->port) == 0)
         session_open(c);
     int rc = stream_status(c, e);
-    *failed_r = rc ? LDAP_STEP_CONNECT : LDAP_STEP_TLS;
-    if (rc || (rc = tls_start(c, e)))
+    failed_r->step = rc == 0 ? LDAP_STEP_TLS : c->stream.is_resolved ? LDAP_STEP_CONNECT : LDAP_STEP_LOOKUP;
+    if (rc == 0)
+        rc = tls_start(c, e);
+    failed_r->verify_result = c->stream.verify_result;
+    if (rc)
         ldap_client_free(client_r);
     return rc;
 }
@@ -187,8 +190,8 @@ int ldap_client_open(const struct ldap_config *config, struct slice password, co
     int rc = ERR_UNAVAILABLE;
     for (unsigned i = 0; i < config->server_n && rc && rc != ERR_CANCELED; i++) {
         struct err_detail why;
-        enum ldap_step step;
-        rc = ldap_client_connect(config, i, cancel, 0, client_r, &step, &why);
+        struct ldap_connect_failure failure;
+        rc = ldap_client_connect(config, i, cancel, 0, client_r, &failure, &why);
         if (rc == 0 && (rc = ldap_client_bind_service(*client_r, password, &why)))
             ldap_client_free(client_r);
         if (rc)
@@ -247,10 +250,12 @@ static int bind_send(struct ldap_client *c, const char *dn, struct slice passwor
 {
     struct berval credentials = {.bv_len = password.n, .bv_val = (char *)password.p};
     int id, rc = ldap_client_request_begin(c, e);
+    c->bind_result = 0;
     if (rc)
         return rc;
     int code = ldap_sasl_bind(c->session, dn, LDAP_SASL_SIMPLE, &credentials, NULL, NULL, &id);
     rc = code ? ldap_client_request_failed(c, code, e) : reply_wait(c, id, LDAP_RES_BIND, &code, e);
+    c->bind_result = rc ? 0 : code;
     return rc ? rc : bind_status(code);
 }
 
@@ -261,6 +266,7 @@ bool ldap_password_is_usable(struct slice password)
 
 int ldap_client_bind(struct ldap_client *client, const char *dn, struct slice password, struct err_detail *e)
 {
+    client->bind_result = 0;
     if (!*dn)
         return err_set(e, ERR_DENIED, "the entry has no name");
     if (!ldap_password_is_usable(password))
@@ -274,4 +280,9 @@ int ldap_client_bind_service(struct ldap_client *client, struct slice password, 
     const char *dn = client->config->bind_dn;
     int rc = dn ? ldap_client_bind(client, dn, password, &why) : bind_send(client, "", SLICE_LITERAL(""), &why);
     return rc ? err_set(e, rc, "%s bind: %s", dn ? "service" : "anonymous", why.text) : 0;
+}
+
+int ldap_client_bind_result(const struct ldap_client *client)
+{
+    return client->bind_result;
 }

@@ -59,11 +59,15 @@ int ldap_client_search(struct ldap_client *client, const struct ldap_query *quer
 
 /* ---- single steps, for logins and for mailctl directory test ---- */
 
-enum ldap_step { LDAP_STEP_CONNECT, LDAP_STEP_TLS };
+enum ldap_step { LDAP_STEP_LOOKUP, LDAP_STEP_CONNECT, LDAP_STEP_TLS };
+struct ldap_connect_failure {
+    enum ldap_step step;
+    long verify_result; /* why the certificate was rejected (X509_V_ERR_...), or X509_V_OK */
+};
 /* Connects to config->servers[server] and starts TLS, without a bind. No call on the client waits beyond deadline_ms
- * (clock_steady_ms; 0: only the configured timeout applies). On failure, *failed_r says at which step. */
+ * (clock_steady_ms; 0: only the configured timeout applies). On failure, *failed_r says where and why. */
 int ldap_client_connect(const struct ldap_config *config, unsigned server, const struct ldap_cancel *cancel,
-                        int64_t deadline_ms, struct ldap_client **client_r, enum ldap_step *failed_r,
+                        int64_t deadline_ms, struct ldap_client **client_r, struct ldap_connect_failure *failed_r,
                         struct err_detail *e);
 void ldap_client_set_deadline(struct ldap_client *client, int64_t deadline_ms);
 /* False if it is empty (servers accept that as an unauthenticated bind, RFC 4513 5.1.2), contains a NUL or is too long. */
@@ -74,5 +78,7 @@ bool ldap_password_is_usable(struct slice password);
 int ldap_client_bind(struct ldap_client *client, const char *dn, struct slice password, struct err_detail *e);
 /* Binds as the service account, or anonymously if there is none. */
 int ldap_client_bind_service(struct ldap_client *client, struct slice password, struct err_detail *e);
+/* The LDAP result code (RFC 4511 4.1.9) of the reply to the last bind; 0 if there was no reply. */
+int ldap_client_bind_result(const struct ldap_client *client);
 
 #endif

@@ -7,6 +7,8 @@
 #include "store/attributes.h"
 
 #include <inttypes.h>
+#include <ldap.h>
+#include <openssl/x509_vfy.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -63,44 +65,60 @@ __attribute__((format(printf, 5, 6))) static void report(struct run *r, const ch
 
 /* ---- hints ---- */
 
-struct hint {
-    const char *symptom, *advice; /* the last row has no symptom, and always applies */
-};
-
-static const struct hint connect_hints[] = {
-    {"name lookup", "the node's system resolver (/etc/resolv.conf, /etc/hosts) must know the server's name"},
-    {NULL, "check the port, that the server is running, and the firewalls between it and every node"},
-};
-static const struct hint tls_hints[] = {
-    {"mismatch", "use a name or address that is in the server's certificate"},
-    {"timed out",
-     "the server accepts connections but does not answer: check its load and the port, or raise --server-timeout"},
-    {"expired", "renew the server's certificate, and check this node's clock"},
-    {"verification failed", "pass the certificate of the CA that issued the server's certificate with --ca-file"},
-    {NULL, "the server needs a certificate; ldaps:// normally uses port 636, and ldap:// (StartTLS) port 389"},
-};
-/* Active Directory gives the reason for a refusal as "data" and a Windows error number. */
-static const struct hint bind_hints[] = {
-    {"data 530", "the account may not log in at this time of day"},
-    {"data 531", "the account may log in only from certain computers"},
-    {"data 532", "the password has expired"},
-    {"data 533", "the account is disabled"},
-    {"data 701", "the account has expired"},
-    {"data 773", "the password must be changed before it can be used"},
-    {"data 775", "the account is locked out after too many wrong passwords"},
-    {"(8)", "the server requires TLS: use --plaintext off"},
-    {"(13)", "the server requires TLS: use --plaintext off"},
-    {"(34)", "--bind-dn must be a distinguished name, or USER@DOMAIN for Active Directory"},
-    {"(48)", "the server refuses anonymous binds, or the entry has no password"},
-    {"(49)", "the name or the password is wrong, or the directory has locked the account"},
-    {NULL, "see the directory server's log"},
-};
-
-static const char *hint_find(const struct hint *hints, const struct err_detail *e)
+static const char *connect_hint(enum ldap_step step)
 {
-    while (hints->symptom && !strstr(e->text, hints->symptom))
-        hints++;
-    return hints->advice;
+    return step == LDAP_STEP_LOOKUP
+               ? "the node's system resolver (/etc/resolv.conf, /etc/hosts) must know the server's name"
+               : "check the port, that the server is running, and the firewalls between it and every node";
+}
+
+static const char *tls_hint(int status, long verify_result)
+{
+    if (verify_result == X509_V_ERR_HOSTNAME_MISMATCH || verify_result == X509_V_ERR_IP_ADDRESS_MISMATCH)
+        return "use a name or address that is in the server's certificate";
+    if (verify_result == X509_V_ERR_CERT_HAS_EXPIRED)
+        return "renew the server's certificate, and check this node's clock";
+    if (verify_result != X509_V_OK)
+        return "pass the certificate of the CA that issued the server's certificate with --ca-file";
+    if (status == ERR_TIMEOUT)
+        return "the server accepts connections but does not answer: check its load and the port, or raise "
+               "--server-timeout";
+    return "the server needs a certificate; ldaps:// normally uses port 636, and ldap:// (StartTLS) port 389";
+}
+
+/* Active Directory gives the reason for a refusal only in its diagnostic message, as "data" and a Windows error number. */
+static const char *credentials_hint(const struct err_detail *reply)
+{
+    static const char *const hints[][2] = {
+        {"data 530", "the account may not log in at this time of day"},
+        {"data 531", "the account may log in only from certain computers"},
+        {"data 532", "the password has expired"},
+        {"data 533", "the account is disabled"},
+        {"data 701", "the account has expired"},
+        {"data 773", "the password must be changed before it can be used"},
+        {"data 775", "the account is locked out after too many wrong passwords"},
+    };
+    for (size_t i = 0; i < sizeof hints / sizeof hints[0]; i++)
+        if (strstr(reply->text, hints[i][0]))
+            return hints[i][1];
+    return "the name or the password is wrong, or the directory has locked the account";
+}
+
+static const char *bind_hint(const struct ldap_client *client, const struct err_detail *reply)
+{
+    switch (ldap_client_bind_result(client)) {
+    case LDAP_STRONG_AUTH_REQUIRED:
+    case LDAP_CONFIDENTIALITY_REQUIRED:
+        return "the server requires TLS: use --plaintext off";
+    case LDAP_INVALID_DN_SYNTAX:
+        return "--bind-dn must be a distinguished name, or USER@DOMAIN for Active Directory";
+    case LDAP_INAPPROPRIATE_AUTH:
+        return "the server refuses anonymous binds, or the entry has no password";
+    case LDAP_INVALID_CREDENTIALS:
+        return credentials_hint(reply);
+    default:
+        return "see the directory server's log";
+    }
 }
 
 static const char *search_hint(int status)
@@ -208,24 +226,24 @@ static struct ldap_client *server_open(struct run *r, unsigned index, bool repor
     const struct ldap_server *server = &config->servers[index];
     struct ldap_client *client;
     struct err_detail e;
-    enum ldap_step step;
+    struct ldap_connect_failure failure;
     r->url = server->url;
-    int rc = ldap_client_connect(config, index, r->cancel, 0, &client, &step, &e);
-    if (rc && step == LDAP_STEP_CONNECT) {
-        report(r, "connect", FAILED, hint_find(connect_hints, &e), "%s: %s", r->url, e.text);
+    int rc = ldap_client_connect(config, index, r->cancel, 0, &client, &failure, &e);
+    if (rc && failure.step != LDAP_STEP_TLS) {
+        report(r, "connect", FAILED, connect_hint(failure.step), "%s: %s", r->url, e.text);
         return NULL;
     }
     if (report_success)
         report(r, "connect", PASSED, NULL, "%s", r->url);
     if (rc)
-        report(r, "tls", FAILED, hint_find(tls_hints, &e), "%s", e.text);
+        report(r, "tls", FAILED, tls_hint(rc, failure.verify_result), "%s", e.text);
     else if (report_success && server->transport == LDAP_TRANSPORT_PLAIN)
         report(r, "tls", WARNING, "use --plaintext off unless the network is trusted",
                "passwords are sent unencrypted");
     else if (report_success)
         report(r, "tls", PASSED, NULL, "the certificate is valid for %s", server->host);
     if (rc == 0 && ldap_client_bind_service(client, buf_slice(&r->service_password), &e) != 0) {
-        report(r, "service bind", FAILED, hint_find(bind_hints, &e), "%s", e.text);
+        report(r, "service bind", FAILED, bind_hint(client, &e), "%s", e.text);
         ldap_client_free(&client);
     }
     if (client && report_success)
@@ -329,7 +347,7 @@ static void user_bind(struct run *r, struct ldap_client *client)
     if (r->disabled)
         report(r, "user bind", FAILED, "enable the account in the directory", "the account is disabled or has expired");
     else if (ldap_client_bind(client, r->dn, slice_str(r->d->password), &e) != 0)
-        report(r, "user bind", FAILED, hint_find(bind_hints, &e), "%s", e.text);
+        report(r, "user bind", FAILED, bind_hint(client, &e), "%s", e.text);
     else
         report(r, "user bind", PASSED, NULL, "the password is correct");
 }

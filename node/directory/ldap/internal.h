@@ -12,6 +12,7 @@ struct ldap_client {
     struct ldap_stream stream;
     LDAP *session;
     int64_t deadline_ms; /* 0: none */
+    int bind_result;
 };
 
 /* Call before each request; no request may be sent if it fails. */

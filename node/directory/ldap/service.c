@@ -209,13 +209,13 @@ static int server_search(struct login *l, unsigned server)
 {
     struct connection *c = l->connection;
     struct err_detail e;
-    enum ldap_step step;
+    struct ldap_connect_failure failure;
     if (c->server != server)
         ldap_client_free(&c->client);
     c->server = server;
     int rc = c->client ? entry_search(l, &e) : ERR_UNAVAILABLE;
     if (rc == ERR_UNAVAILABLE) { /* there was no connection, or the server had closed it */
-        rc = ldap_client_connect(&c->config, server, l->worker->cancel, l->deadline_ms, &c->client, &step, &e);
+        rc = ldap_client_connect(&c->config, server, l->worker->cancel, l->deadline_ms, &c->client, &failure, &e);
         if (rc == 0)
             rc = entry_search(l, &e);
     }

@@ -140,7 +140,8 @@ int ldap_stream_connect(struct ldap_stream *s, const char *host, uint16_t port)
     l->event_fd = -1;
     snprintf(l->host, sizeof l->host, "%s", host);
     snprintf(l->port, sizeof l->port, "%u", port);
-    if (lookup_wait(s, l) == 0)
+    s->is_resolved = lookup_wait(s, l) == 0;
+    if (s->is_resolved)
         addresses_connect(s, l->addresses);
     lookup_release(l);
     return s->status;
@@ -213,13 +214,13 @@ static int tls_wait(struct ldap_stream *s, int result)
     int error = SSL_get_error(s->tls, result);
     if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE)
         return wait_for(s, s->fd, error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT);
-    long verified = SSL_get_verify_result(s->tls);
+    s->verify_result = SSL_get_verify_result(s->tls);
     unsigned long queued = ERR_peek_error();
     const char *reason = ERR_reason_error_string(queued);
     ERR_clear_error();
-    if (verified != X509_V_OK)
+    if (s->verify_result != X509_V_OK)
         s->status = err_set(&s->why, ERR_UNAVAILABLE, "certificate verification failed: %s",
-                            X509_verify_cert_error_string(verified));
+                            X509_verify_cert_error_string(s->verify_result));
     else if (error == SSL_ERROR_SSL && reason && ERR_GET_REASON(queued) != SSL_R_UNEXPECTED_EOF_WHILE_READING)
         s->status = err_set(&s->why, ERR_UNAVAILABLE, "TLS: %s", reason);
     return ldap_stream_fail(s, ERR_UNAVAILABLE, closed);

@@ -15,6 +15,8 @@ struct ldap_stream {
     int64_t deadline_ms;              /* clock_steady_ms */
     int status;                       /* the first failure; all later calls repeat it */
     struct err_detail why;            /* its reason */
+    bool is_resolved;                 /* the name lookup has succeeded */
+    long verify_result;               /* X509_V_OK, or why the certificate was rejected */
 };
 
 int ldap_stream_connect(struct ldap_stream *s, const char *host, uint16_t port);

@@ -54,7 +54,7 @@ static void test_identity_loads(void **state)
         struct err_detail e = {{0}};
         STACK_OF(X509) *chain = NULL;
         SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
-        if (pem_identity_load(ctx, path_in(folder, "%s", rows[i][0]), path_in(folder, "%s", rows[i][1]), &e))
+        if (pem_identity_load(ctx, path_in(folder, "%s", rows[i][0]), path_in(folder, "%s", rows[i][1]), NULL, &e))
             fail_msg("%s", e.text);
         assert_int_equal(SSL_CTX_check_private_key(ctx), 1);
         SSL_CTX_get0_chain_certs(ctx, &chain);
@@ -99,7 +99,10 @@ static void test_identity_causes(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct err_detail e = {{0}};
         SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
-        int r = pem_identity_load(ctx, path_in(folder, "%s", rows[i][0]), path_in(folder, "%s", rows[i][1]), &e);
+        bool key_failed = false;
+        int r = pem_identity_load(ctx, path_in(folder, "%s", rows[i][0]), path_in(folder, "%s", rows[i][1]),
+                                  &key_failed, &e);
+        assert_int_equal(key_failed, strncmp(e.text, "key ", 4) == 0);
         if (r == 0 || !strstr(e.text, rows[i][2]))
             fail_msg("%s, %s: %s", rows[i][0], rows[i][1], e.text);
         SSL_CTX_free(ctx);
@@ -139,7 +142,7 @@ static void test_trust_directory(void **state)
     assert_int_equal(pem_trust_load(ctx, path_in(folder, "unhashed"), &e), ERR_INVALID);
     assert_non_null(strstr(e.text, "openssl rehash"));
     assert_int_equal(pem_trust_load(ctx, path_in(folder, "hashed"), &e), 0);
-    assert_int_equal(pem_identity_load(ctx, path_in(folder, "leaf"), path_in(folder, "key"), &e), 0);
+    assert_int_equal(pem_identity_load(ctx, path_in(folder, "leaf"), path_in(folder, "key"), NULL, &e), 0);
     assert_int_equal(X509_STORE_CTX_init(verify, SSL_CTX_get_cert_store(ctx), SSL_CTX_get0_certificate(ctx), NULL), 1);
     assert_int_equal(X509_verify_cert(verify), 1);
     X509_STORE_CTX_free(verify);

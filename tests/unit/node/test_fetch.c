@@ -231,6 +231,7 @@ static void test_verification(void **state)
     (void)state;
     rig_open(&r, "https://other.example");
     expect_failure(&r, ERR_UNAVAILABLE, "certificate: hostname mismatch");
+    assert_true(r.fetch.certificate_rejected);
     assert_false(received(&r, "GET"));
     rig_close(&r);
 
@@ -238,9 +239,16 @@ static void test_verification(void **state)
     rig_open(&r, "https://web.example");
     r.fetch.trust = test_client_ctx(other);
     expect_failure(&r, ERR_UNAVAILABLE, "certificate: self-signed");
+    assert_true(r.fetch.certificate_rejected);
     rig_close(&r);
     SSL_CTX_free(r.fetch.trust);
     SSL_CTX_free(other);
+
+    rig_open(&r, "https://web.example");
+    r.fetch.trust = NULL;
+    expect_failure(&r, ERR_INVALID, "certificate"); /* the word alone does not blame the server */
+    assert_false(r.fetch.certificate_rejected);
+    rig_close(&r);
 }
 
 static void test_trust_from_memory(void **state)

@@ -137,9 +137,9 @@ static const char *came(struct web *w, const struct fetch_response *a)
 /* Whatever was kept stays in force. */
 static void not_fetched(struct policy_domain *d, const char *why)
 {
-    d->trouble = why == no_policy             ? "sts-policy-invalid"
-                 : strstr(why, "certificate") ? "sts-webpki-invalid"
-                                              : "sts-policy-fetch-error";
+    d->trouble = why == no_policy                    ? "sts-policy-invalid"
+                 : d->web.fetch.certificate_rejected ? "sts-webpki-invalid"
+                                                     : "sts-policy-fetch-error";
     d->rests_until_ms = clock_steady_ms() + POLICIES_REST_MS;
     log_event(LOG_WARN, "an MTA-STS policy cannot be fetched", LOG_S("domain", d->name), LOG_S("why", why));
     settle(d);

@@ -48,6 +48,7 @@ void web_ask(struct web *w, struct ground *g, struct dns *dns, struct fetch_clie
     w->ground = g;
     w->http = http;
     w->fetch.trust = tls;
+    w->fetch.certificate_rejected = false; /* the lookup may fail before any request */
     w->lookup.done = addresses_got;
     dns_addresses(dns, w->host, &w->lookup);
 }
