@@ -74,6 +74,8 @@ add_library(command STATIC ${generated}/command.pb-c.c ${generated}/command.pb-c
 target_include_directories(command PUBLIC ${CMAKE_BINARY_DIR}/generated)
 target_link_libraries(command PUBLIC PkgConfig::PBC)
 
+include(node/admin/operations.cmake)
+
 # llhttp: Debian 13 has the library. Debian 12 has its C sources, in node-llhttp, which dev/setup unpacks below /usr/local.
 pkg_check_modules(LLHTTP QUIET IMPORTED_TARGET libllhttp)
 if(LLHTTP_FOUND)

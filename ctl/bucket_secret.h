@@ -1,4 +1,4 @@
-/* The secret key of the commands that describe a bucket (protocol/admin/verbs_bucket.h). */
+/* The secret key of the commands that describe a bucket (STORAGE_BUCKET_ARGS, protocol/admin/verbs_shared.h). */
 #ifndef CTL_BUCKET_SECRET_H
 #define CTL_BUCKET_SECRET_H
 

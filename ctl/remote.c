@@ -233,7 +233,7 @@ int remote_ask(struct connection *c, const char *verb, json_t *args, struct admi
     if (step)
         return step(c, verb, args, answer_r, e);
     ENSURE(route); /* remote_options_prepare */
-    int rc = admin_route_request(route, args, &target, &body, e);
+    int rc = admin_route_request(admin_verb_find(verb), route, args, &target, &body, e);
     if (rc == 0)
         rc = remote_request(c, route->method, buf_slice(&target), body, answer_r, e);
     if (json_is_null(json_object_get(answer_r->data, "after")))

@@ -145,11 +145,11 @@ static int export_step(struct connection *c, const char *verb, json_t *args, str
 static int script_request(struct connection *c, json_t *owner, json_t *name, const json_t *body,
                           struct admin_answer *answer_r, struct err_detail *e)
 {
-    static const struct admin_route route = {"sieve get", "GET", SCRIPT_PATH, NULL};
+    static const struct admin_route route = {"GET", SCRIPT_PATH, NULL};
     struct buf target = {0};
     json_t *none;
     json_t *path = json_pack("{s:O*, s:O*}", "owner", owner, "name", name);
-    int rc = admin_route_request(&route, path, &target, &none, e);
+    int rc = admin_route_request(admin_verb_find("sieve get"), &route, path, &target, &none, e);
     if (rc == 0)
         rc = remote_request(c, body ? "PUT" : "GET", buf_slice(&target), body, answer_r, e);
     json_decref(path);

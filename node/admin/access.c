@@ -1,11 +1,10 @@
 #include "node/admin/access.h"
 
-#include "node/admin/access_rules.h"
-#include "node/admin/admin.h"
 #include "node/admin/credentials.h"
 #include "node/runtime/address.h"
 #include "store/domain_limits.h"
 #include "store/domains.h"
+#include "store/store.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -116,22 +115,20 @@ static bool owner_may_run(const struct principal *p, const struct access_rule *r
 
 bool access_may_run(const struct principal *p, const struct admin_verb *verb)
 {
-    const struct access_rule *rule = access_rule_find(verb->name);
-    if (!rule || (rule->flags & RULE_LOCAL))
+    const struct access_rule *rule = &verb->access;
+    if (rule->flags & RULE_LOCAL)
         return p->local;
     return p->role == ROLE_ADMINISTRATOR || role_may_run(p, verb, rule) || owner_may_run(p, rule);
 }
 
 bool access_is_local_only(const struct admin_verb *verb)
 {
-    const struct access_rule *rule = access_rule_find(verb->name);
-    return !rule || (rule->flags & RULE_LOCAL);
+    return (verb->access.flags & RULE_LOCAL) != 0;
 }
 
 bool access_is_sensitive(const struct admin_verb *verb)
 {
-    const struct access_rule *rule = access_rule_find(verb->name);
-    return rule && (rule->flags & RULE_SENSITIVE);
+    return (verb->access.flags & RULE_SENSITIVE) != 0;
 }
 
 /* ---- arguments ---- */
@@ -336,7 +333,7 @@ int access_check(struct store *store, struct principal *p, const struct admin_re
     if (p->local)
         return 0;
     if (p->role != ROLE_ADMINISTRATOR) {
-        struct check k = {.request = request, .rule = access_rule_find(verb->name), .why = e};
+        struct check k = {.request = request, .rule = &verb->access, .why = e};
         k.looks = admin_request_only_looks(request) || (k.rule->flags & RULE_METADATA);
         int rc = store_view_open(store, &k.view);
         if (rc)
@@ -376,9 +373,9 @@ static unsigned value_domains(const struct access_arg *a, const json_t *value,
 void access_request_domains(const struct principal *p, const struct admin_request *request, bool failed,
                             void (*each)(void *arg, struct slice domain), void *arg)
 {
-    const struct access_rule *rule = access_rule_find(request->verb->name);
+    const struct access_rule *rule = &request->verb->access;
     unsigned n = 0;
-    for (size_t i = 0; rule && !failed && i < RULE_ARGS_MAX && rule->args[i].name; i++)
+    for (size_t i = 0; !failed && i < RULE_ARGS_MAX && rule->args[i].name; i++)
         n += value_domains(&rule->args[i], json_object_get(request->args, rule->args[i].name), each, arg);
     if (n > 0 || !access_is_confined(p))
         return;

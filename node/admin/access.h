@@ -1,5 +1,5 @@
-/* Which principal may run which operation on what. The rules are one table (access_rules.h); an operation without a rule is denied to all but
- * local principals. admin_run enforces them. Any thread. */
+/* Which principal may run which operation on what. Each operation declares its rule (protocol/admin/access_rule.h); one that
+ * declares none is denied to all but administrators. admin_run enforces them. Any thread. */
 #ifndef NODE_ADMIN_ACCESS_H
 #define NODE_ADMIN_ACCESS_H
 

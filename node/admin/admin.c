@@ -1,32 +1,13 @@
 #include "node/admin/admin.h"
 #include "node/admin/access.h"
 #include "node/admin/audit.h"
-#include "node/admin/oidc.h"
-#include "node/admin/old_server.h"
 
 #include "base/base64.h"
 #include "base/clock.h"
 #include "base/escape.h"
 #include "base/utf8.h"
-#include "node/admin/directory.h"
-#include "node/admin/directory_sync.h"
-#include "node/admin/drain.h"
-#include "node/admin/app_passwords.h"
-#include "node/admin/health.h"
-#include "node/admin/backup_status.h"
-#include "node/admin/client_setup.h"
-#include "node/admin/hosted.h"
-#include "node/admin/mail_tools.h"
 #include "node/admin/refusal.h"
-#include "node/admin/rename.h"
-#include "node/admin/roles.h"
-#include "node/admin/sender_policy.h"
-#include "node/admin/sieve.h"
-#include "node/admin/reports.h"
-#include "node/admin/storage.h"
-#include "node/admin/totp.h"
 #include "node/admin/transport.h"
-#include "node/admin/web_logins.h"
 #include "node/runtime/address.h"
 #include "store/command.pb-c.h"
 
@@ -35,37 +16,6 @@
 #include <stdio.h>
 
 /* ---- calls ---- */
-
-static admin_handler *handler_find(const char *verb)
-{
-    const struct admin_handler_entry *tables[] = {
-        admin_backup_status_handlers, admin_client_setup_handlers,   admin_cluster_handlers,
-        admin_mail_handlers,          admin_dkim_handlers,           admin_queue_handlers,
-        admin_session_handlers,       admin_backup_handlers,         admin_import_handlers,
-        admin_trace_handlers,         admin_setting_handlers,        admin_apply_handlers,
-        admin_deleted_handlers,       admin_upgrade_handlers,        admin_share_handlers,
-        admin_publish_handlers,       admin_certificate_handlers,    admin_sieve_handlers,
-        admin_vacation_handlers,      admin_forward_handlers,        admin_forward_list_handlers,
-        admin_search_handlers,        admin_purge_handlers,          admin_user_export_handlers,
-        admin_expiry_handlers,        admin_report_handlers,         admin_old_server_handlers,
-        admin_rename_handlers,        admin_hosted_handlers,         admin_sender_handlers,
-        admin_oidc_handlers,          admin_app_password_handlers,   admin_totp_handlers,
-        admin_directory_handlers,     admin_directory_sync_handlers, admin_token_handlers,
-        admin_role_handlers,          admin_link_handlers,           admin_branding_handlers,
-        admin_drain_handlers,         admin_health_handlers,         admin_web_login_handlers,
-        admin_storage_handlers};
-    for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++)
-        for (const struct admin_handler_entry *e = tables[t]; e->verb; e++)
-            if (strcmp(e->verb, verb) == 0)
-                return e->run;
-    return NULL;
-}
-
-void admin_handlers_check(void)
-{
-    for (size_t i = 0; i < admin_verb_n; i++)
-        ENSURE(handler_find(admin_verbs[i].name) != NULL);
-}
 
 static void call_free(struct admin_call *c)
 {
@@ -152,11 +102,6 @@ void *admin_kept_take(struct admin_call *c, void (*free)(void *kept))
     return kept;
 }
 
-bool admin_request_only_looks(const struct admin_request *r)
-{
-    return r->verb->looks || (r->verb->looks_without_options && json_object_size(r->args) == 1);
-}
-
 void admin_client_close(struct admin_client *client)
 {
     if (client->call)
@@ -240,20 +185,10 @@ struct slice admin_lower(const char *address, char out[ADMIN_ADDRESS_MAX])
 /* Arguments that are addresses and domains, in the form that the store knows. (settings set: see settings.c) */
 static void args_ascii(const struct admin_request *r)
 {
-    static const struct {
-        const char *verbs, *arg;
-    } table[] = {
-        {"domain ", "name"},   {"domain ", "catch_all"}, {"user ", "address"}, {"user ", "domain"},
-        {"alias ", "address"}, {"alias ", "targets"},    {"alias ", "domain"}, {"mailbox ", "user"},
-        {"share ", "address"}, {"share ", "members"},    {"queue ", "sender"}, {"queue ", "domain"},
-        {"session ", "who"},   {"restore", "user"},      {"import", "user"},   {"trace", "what"},
-        {"audit", "what"},     {"undelete", "user"},     {"sieve ", "owner"},  {"domain postmaster", "address"}};
-    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
-        json_t *value = json_object_get(r->args, table[i].arg);
-        if (!value || !slice_istarts(slice_str(r->verb->name), slice_str(table[i].verbs)))
-            continue;
+    for (const struct admin_arg *a = r->verb->args; a < r->verb->args + ADMIN_ARGS_MAX && a->name; a++) {
+        json_t *value = a->idn ? json_object_get(r->args, a->name) : NULL;
         if (json_is_string(value))
-            json_object_set_new(r->args, table[i].arg, admin_ascii(value));
+            json_object_set_new(r->args, a->name, admin_ascii(value));
         for (size_t k = 0; k < json_array_size(value); k++)
             json_array_set_new(value, k, admin_ascii(json_array_get(value, k)));
     }
@@ -279,9 +214,9 @@ static bool call_authorize(struct admin_call *c)
 void admin_run(const struct admin_host *host, struct admin_client *client, const struct principal *actor,
                struct admin_request *request)
 {
-    admin_handler *run = handler_find(request->verb->name);
+    admin_handler *run = admin_handler_of(request->verb);
     struct err_detail detail = {0};
-    ENSURE(run && !client->call);
+    ENSURE(!client->call);
     int r = admin_args_check(request->verb, request->args, &detail);
     if (r) {
         admin_request_close(request);

@@ -1,9 +1,10 @@
-/* Administrative operations (protocol/admin/verbs.h), each handled by one function of a table. Requests and results travel
+/* Administrative operations (operation.h), each handled by one function. Requests and results travel
  * through a transport (transport.h). Main loop. */
 #ifndef NODE_ADMIN_ADMIN_H
 #define NODE_ADMIN_ADMIN_H
 
 #include "io/loop.h"
+#include "node/admin/operation.h"
 #include "node/admin/principal.h"
 #include "node/backup/job.h"
 #include "node/auth/hashing.h"
@@ -41,20 +42,9 @@ void admin_chains_answer(struct tls *t, const char *hostname, struct asked *a);
     "to bring it back, run maild reset and rejoin the cluster. If it has mail that the cluster lacks, save that "      \
     "first with mailctl backup; see QUORUM LOSS in maild(8)"
 
-/* ---- for handlers: cluster.c, mail.c, dkim.c, queue.c, session.c, backup.c, import.c, trace.c, deleted.c, upgrade.c, share.c, publish.c, certificate.c ---- */
+/* ---- for handlers ---- */
 
-struct admin_call;
 struct admin_client;
-typedef void admin_handler(struct admin_call *c);
-struct admin_handler_entry {
-    const char *verb;
-    admin_handler *run;
-};
-/* Each ends with verb NULL. */
-extern const struct admin_handler_entry admin_cluster_handlers[], admin_mail_handlers[], admin_dkim_handlers[],
-    admin_queue_handlers[], admin_session_handlers[], admin_backup_handlers[], admin_import_handlers[],
-    admin_trace_handlers[], admin_setting_handlers[], admin_apply_handlers[], admin_deleted_handlers[],
-    admin_upgrade_handlers[], admin_share_handlers[], admin_publish_handlers[], admin_certificate_handlers[];
 
 /* One request under way. A handler ends it by exactly one admin_ok or admin_fail, at once or from a completion. */
 struct admin_call {
@@ -103,8 +93,6 @@ void admin_audit_part(const struct admin_call *c, const char *command, const cha
 void admin_keep(struct admin_call *c, void *kept, void (*free)(void *kept));
 /* NULL: nothing was kept with that function. */
 void *admin_kept_take(struct admin_call *c, void (*free)(void *kept));
-/* Whether the request changes nothing, by the table of verbs. */
-bool admin_request_only_looks(const struct admin_request *r);
 
 /* An address or a domain in the form that the store knows (node/runtime/address.h); what is neither stays. A new reference. */
 json_t *admin_ascii(json_t *value);

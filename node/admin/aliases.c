@@ -87,7 +87,7 @@ static void alias_add_now(struct admin_call *c)
         alias_propose(c, targets, n);
 }
 
-void admin_alias_add(struct admin_call *c)
+static void alias_add_begin(struct admin_call *c)
 {
     if (strncmp(arg(c, "address"), "*@", 2) == 0) {
         admin_fail(c, ERR_INVALID, "see: mailctl domain add --help",
@@ -105,7 +105,7 @@ static void alias_removed(struct admin_call *c, json_t *data)
     json_array_insert_new(json_object_get(data, "notes"), 0, json_string(note));
 }
 
-void admin_alias_remove(struct admin_call *c)
+static void alias_remove_begin(struct admin_call *c)
 {
     const char *targets[TARGETS_MAX];
     COMMAND(AliasRemove, alias_remove, ALIAS_REMOVE);
@@ -135,7 +135,81 @@ static void alias_list_now(struct admin_call *c)
     admin_list_answer(c, "aliases", alias_fill);
 }
 
-void admin_alias_list(struct admin_call *c)
+static void alias_list(struct admin_call *c)
 {
     admin_synced(c, alias_list_now);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define ALIAS_COLUMNS \
+    {{"address", "ALIAS", ADMIN_TEXT}, {"targets", "TARGETS", ADMIN_JOINED}, {"senders", "SENDERS", ADMIN_JOINED}, \
+     {"send_as", "SEND AS", ADMIN_JOINED}}
+#define LIST_OPTIONS \
+    {"senders", ADMIN_LIST, .variadic = true, \
+     .help = "who may send to it: `anyone` (the default), or any of `members`, `domain` and addresses"}, \
+    {"send_as", ADMIN_LIST, .variadic = true, \
+     .help = "who may send as it: `none`, or any of `members` and addresses (default: none if it was given " \
+             "--senders, otherwise members)"}
+#define ALIAS_RESULT "{address, targets:[string], senders:[string], send_as:[string]}"
+
+/* The handlers treat a target in another domain as a remote address. The result has all targets that the alias has
+ * now. */
+ADMIN_OPERATION(alias_add, 850, alias_add_begin,
+    .name = "alias add",
+    .summary = "Create an alias (forwarding address), or add targets",
+    .about = "Targets can be aliases themselves. A target is rejected if it has no recipient, or if it would create a "
+             "loop.\n\n"
+             "An alias can have up to 1000 targets, and up to 100,000 recipients through nested aliases.",
+    .examples = "mailctl alias add info@example.org ann@example.org bob@example.org\n"
+                "mailctl alias add info@example.org eve@example.org\n",
+    .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},
+             {"targets", ADMIN_LIST, REQUIRED, .idn = true,
+              .help = "addresses that receive the alias's mail"}, LIST_OPTIONS},
+    .manual = "guide/distribution-lists.md",
+    .columns = ALIAS_COLUMNS,
+    .route = {"POST", "/aliases", ALIAS_RESULT},
+    .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "targets senders send_as"})
+
+ADMIN_OPERATION(alias_set, 860, alias_add_begin,
+    .name = "alias set",
+    .summary = "Replace the targets of an alias, or restrict its senders",
+    .about = "Like `mailctl alias add`, but replaces the existing targets. Whatever is omitted stays as it is.\n\n"
+             "`--senders` and `--send-as` take all words up to the next option, so give the targets first. Senders "
+             "must be authenticated: local users by their login, others by SPF or DKIM for their From address.",
+    .examples = "mailctl alias set info@example.org eve@example.org\n"
+                "mailctl alias set all@example.org --senders members --send-as ann@example.org\n",
+    .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},
+             {"targets", ADMIN_LIST, .positional = true, .idn = true,
+              .help = "addresses that receive the alias's mail"},
+             LIST_OPTIONS},
+    .manual = "guide/distribution-lists.md",
+    .columns = ALIAS_COLUMNS,
+    .route = {"PATCH", "/aliases/{address}", ALIAS_RESULT},
+    .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "targets senders send_as"})
+
+ADMIN_OPERATION(alias_list, 870, alias_list,
+    .name = "alias list",
+    .looks = true,
+    .summary = "List the aliases",
+    .about = "",
+    .examples = "mailctl alias list\n",
+    .args = {{"domain", ADMIN_STRING, .positional = true, .idn = true, .help = "only aliases in this domain"}, AFTER},
+    .rows = "aliases",
+    .columns = ALIAS_COLUMNS,
+    .route = {"GET", "/aliases", "{aliases:[" ALIAS_RESULT "], after?}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "after"})
+
+ADMIN_OPERATION(alias_remove, 880, alias_remove_begin,
+    .name = "alias remove",
+    .summary = "Remove an alias, or some of its targets",
+    .about = "With targets, removes only those from the alias. Without targets, removes the alias itself.",
+    .examples = "mailctl alias remove info@example.org bob@example.org\nmailctl alias remove info@example.org\n",
+    .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},
+             {"targets", ADMIN_LIST, .positional = true, .idn = true, .help = "targets to remove from the alias"}},
+    .columns = ALIAS_COLUMNS,
+    .confirm = "Remove alias %s?",
+    .unasked = "targets",
+    .route = {"DELETE", "/aliases/{address}", "{address, targets?:[string], senders?:[string], send_as?:[string]}"},
+    .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "targets"})

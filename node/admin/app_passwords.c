@@ -281,10 +281,80 @@ static void policy_begin(struct admin_call *c)
     admin_synced(c, policy_now);
 }
 
-const struct admin_handler_entry admin_app_password_handlers[] = {
-    {"user app-password add", add_begin},
-    {"user app-password list", list_begin},
-    {"user app-password remove", remove_begin},
-    {"user app-password policy", policy_begin},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define APP_PASSWORD_MANUAL .manual = "guide/app-passwords.md"
+#define APP_PASSWORD_FIELDS "name, state, protocols:[string], created_ms:int|null, expires_ms:int|null, last_used_ms:int|null"
+
+ADMIN_OPERATION(user_app_password_add, 500, add_begin,
+    .name = "user app-password add",
+    .summary = "Generate a password for one of a user's mail clients",
+    .about = "The password is shown once (JSON: `password`); only its hash is stored. It works in place of the user's "
+             "own password, and is never sent to a directory. A user can have 20.",
+    APP_PASSWORD_MANUAL,
+    .examples = "mailctl user app-password add ann@example.org iPhone\n"
+                "mailctl user app-password add ann@example.org Scanner --protocols submission --expires 90d\n",
+    .args = {ADDRESS_ARG,
+             {"name", ADMIN_STRING, .positional = true, .help = "the device or program (default: app-1, app-2, …)"},
+             {"protocols", ADMIN_LIST,
+              .help = "only these, separated by commas: imap, pop3, submission, managesieve (default: all)"},
+             {"expires", ADMIN_STRING,
+              .help = "a duration (12h, 90d) or a time such as \"2030-06-30 18:00\" (UTC) (default: never)"}},
+    .columns = {{"name", "NAME", ADMIN_TEXT}, {"password", "PASSWORD", ADMIN_TEXT},
+                {"protocols", "PROTOCOLS", ADMIN_JOINED}, {"expires_ms", "EXPIRES", ADMIN_TIME}},
+    .done = "Copy the password now: it cannot be shown again.\n",
+    .route = {"POST", "/users/{address}/app-passwords", "{address, " APP_PASSWORD_FIELDS ", password}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, BY_ADDRESS,
+               .free = "name protocols expires"})
+
+ADMIN_OPERATION(user_app_password_list, 510, list_begin,
+    .name = "user app-password list",
+    .looks = true,
+    .summary = "List a user's app passwords",
+    .about = "The time of last use is the last login, and can be up to an hour behind.",
+    APP_PASSWORD_MANUAL,
+    .examples = "mailctl user app-password list ann@example.org\n",
+    .args = {ADDRESS_ARG, {"name", ADMIN_STRING, .positional = true, .help = "only this one"}},
+    .rows = "app_passwords",
+    .columns = {{"name", "NAME", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, {"protocols", "PROTOCOLS", ADMIN_JOINED},
+                {"created_ms", "CREATED", ADMIN_TIME}, {"expires_ms", "EXPIRES", ADMIN_TIME},
+                {"last_used_ms", "LAST USED", ADMIN_TIME}},
+    .route = {"GET", "/users/{address}/app-passwords", "{address, app_passwords:[{" APP_PASSWORD_FIELDS "}]}"},
+    .access = {.roles = STAFF | USER, BY_ADDRESS, .free = "name"})
+
+ADMIN_OPERATION(user_app_password_remove, 520, remove_begin,
+    .name = "user app-password remove",
+    .summary = "Revoke an app password",
+    .about = "Closes the sessions that logged in with it, on all nodes. The user's other sessions stay open.\n\n"
+             "The command waits about two seconds for all nodes to apply the change, and names those that have not "
+             "(JSON: `unreached`). The exit status is still 0.",
+    APP_PASSWORD_MANUAL,
+    .examples = "mailctl user app-password remove ann@example.org iPhone\n"
+                "mailctl user app-password remove ann@example.org --all\n",
+    .args = {ADDRESS_ARG, {"name", ADMIN_STRING, .positional = true, .help = "the app password's name"},
+             {"all", ADMIN_BOOL, .help = "revoke all app passwords of the user"}},
+    .columns = {{"removed", "REVOKED", ADMIN_NUMBER}},
+    .route = {"DELETE", "/users/{address}/app-passwords", "{address, removed:int, " UNREACHED "}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, .flags = RULE_SENSITIVE, BY_ADDRESS,
+               .free = "name all"})
+
+ADMIN_OPERATION(user_app_password_policy, 530, policy_begin,
+    .name = "user app-password policy",
+    .looks_without_options = true,
+    .summary = "Make mail protocols accept only app passwords and tokens",
+    .about = "With `required`, IMAP, POP3, submission and ManageSieve reject the user's own password, local or in a "
+             "directory, and sessions that logged in with it are closed on all nodes.\n\n"
+             "A user's setting overrides the domain's, and that the cluster's; `default` removes a setting. Without a "
+             "policy, the command shows the one in effect.",
+    APP_PASSWORD_MANUAL,
+    .examples = "mailctl user app-password policy example.org required\n"
+                "mailctl user app-password policy scanner@example.org optional\n"
+                "mailctl user app-password policy cluster\n",
+    .args = {{"scope", ADMIN_STRING, REQUIRED, .help = "a user, a domain or `cluster`"},
+             {"policy", ADMIN_STRING, .positional = true, .choices = "required optional default",
+              .help = "whether app passwords are required"}},
+    .columns = {{"scope", "FOR", ADMIN_TEXT}, {"policy", "APP PASSWORDS", ADMIN_TEXT}, {"set_by", "SET BY", ADMIN_TEXT}},
+    .route = {"PATCH", "/app-password-policies/{scope}", "{scope, policy, set_by, unreached?:[string]}"},
+    .access = {.roles = DOMAIN_ADMIN, .lookers = HELPDESK | AUDITOR | USER, .flags = RULE_SENSITIVE,
+               ARGS(ARG("scope", OWNER)), .free = "policy"})

@@ -5,8 +5,6 @@
 #include "node/admin/admin.h"
 #include "node/auth/app_password.h"
 
-extern const struct admin_handler_entry admin_app_password_handlers[];
-
 /* ---- app_password_fields.c; any thread ---- */
 
 /* A JSON array of protocol names, in which one string may hold several with commas between, as app_password.protocols.

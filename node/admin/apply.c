@@ -272,5 +272,114 @@ static void export(struct admin_call *c)
         admin_synced(c, export_now);
 }
 
-const struct admin_handler_entry admin_apply_handlers[] = {
-    {"apply", apply}, {"user import", apply}, {"export", export}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+/* apply_import.h checks what the principal may do with each line. */
+ADMIN_OPERATION(user_import, 550, apply,
+    .name = "user import",
+    .summary = "Add and update users and aliases from a CSV file",
+    .about = "Works like `mailctl apply` with a CSV table, but can change only users and aliases, so domain "
+             "administrators may run it for their domains. The header line names the columns: `user`, `name`, "
+             "`password`, `hash` and `quota`, or `alias` and `targets`.\n\n"
+             "All rows are validated before anything is changed. Existing users keep their passwords. A new user "
+             "without a password or hash gets a generated password, which is shown only once.\n\n"
+             "To copy mail from another server, see `mailctl import`.",
+    .manual = "guide/api-bulk-changes.md",
+    .examples = "mailctl user import users.csv --dry-run\nmailctl user import users.csv --passwords new-passwords\n",
+    .args = {{"file", ADMIN_STRING, REQUIRED, .help = "the CSV file, or - for standard input"},
+             {"dry_run", ADMIN_BOOL, .help = "show what would change, and change nothing"},
+             {"passwords", ADMIN_STRING, .help = "append generated passwords to this file"},
+             {"step", ADMIN_STRING, .inner = true, .required = true, .choices = "text plan lines passwords run",
+              .help = "the step to perform"},
+             {"text", ADMIN_PASSWORD, .inner = true, .empty_ok = true, .help = "a chunk of the file"}},
+    .done = "",
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = "file dry_run step text"})
+
+/* The steps come in this order, over one connection. `text`: no result. `plan`: {changes, wrong, passwords,
+ * question}. `passwords`. `run`: {made, changes, wrong}. After each of the last three, `lines` returns a piece of
+ * what it has to say, as {text, more}; of a plan, its changes or its errors. */
+ADMIN_OPERATION(apply, 1630, apply,
+    .name = "apply",
+    .summary = "Provision domains, users, aliases and settings from a file",
+    .about =
+        "The file has one JSON object per line. Empty lines and lines that start with # are ignored. `mailctl export` "
+        "writes such a file, and `/usr/share/merlion/accounts` is a commented example.\n\n"
+        "    {\"domain\": \"example.org\", \"catch_all\": \"none\"}\n"
+        "    {\"user\": \"ann@example.org\", \"quota\": \"10G\", \"state\": \"active\"}\n"
+        "    {\"alias\": \"info@example.org\", \"targets\": [\"ann@example.org\"]}\n"
+        "    {\"share\": \"ann@example.org\", \"members\": {\"bob@example.org\": \"all send-as\"}}\n"
+        "    {\"setting\": \"postmaster\", \"value\": \"ann@example.org\"}\n"
+        "    {\"script\": \"rules\", \"owner\": \"ann@example.org\", \"text\": \"keep;\"}\n"
+        "    {\"vacation\": \"ann@example.org\", \"text\": \"Away.\", \"until\": \"2027-01-08\"}\n"
+        "    {\"forward\": \"ann@example.org\", \"targets\": [\"bob@example.org\"]}\n"
+        "    {\"grant\": \"bob@example.org\", \"role\": \"helpdesk\", \"domains\": [\"example.org\"]}\n\n"
+        "Each line names one of these, and can have the following fields. Whatever a line omits is left unchanged, "
+        "except that a vacation line is the whole reply.\n\n"
+        "  catch_all  domain: the address that gets mail for unknown users, or `\"none\"`\n"
+        "  alias_of   domain: the domain that it is a domain alias of\n"
+        "  quota      user: a size such as `\"10G\"`, or `\"0\"` for no limit\n"
+        "  messages   user: the message limit, or `\"default\"`\n"
+        "  state      user: `\"active\"`, `\"no-sending\"`, `\"no-login\"` (mail is still accepted) or `\"locked\"`\n"
+        "  retention  user: days for which deleted mail is retained, or `\"default\"`\n"
+        "  expire     cluster, domain, user: days by mailbox, as in `mailctl expire set`: `{\"Trash\": 30}`\n"
+        "  held       user: `true` for legal hold\n"
+        "  password   new user: the password\n"
+        "  hash       new user: a password hash from `mailctl export --hashes`, or from Dovecot\n"
+        "  targets    alias, forward: a list of addresses, which replaces the existing one; `[]` removes a forward\n"
+        "  members    share: the members and their rights, which replace the existing ones: `all` or `read`, "
+        "optionally with `send-as` and `common-seen` as in `mailctl share add`\n"
+        "  value      setting: as in `mailctl settings set`\n"
+        "  owner      script: a user's address, a domain, or `\"cluster\"`\n"
+        "  role       script: `\"active\"` (user), `\"before\"` or `\"after\"` (domain, cluster), or `\"none\"`; "
+        "grant: as in `mailctl role grant`, or `\"none\"`\n"
+        "  domains    grant: the domains to which the role is confined (default: all)\n"
+        "  company    domain: as in `mailctl domain branding`; so is `logo`, in base64\n"
+        "  text       script: its source, or `base64` if that is not UTF-8; vacation: the reply, or `\"\"` to remove it\n"
+        "  subject    vacation: as in `mailctl user vacation`; so are `from`, `until` and `interval`\n"
+        "  keep       forward: `true` to also deliver the mail to the user\n"
+        "  set_by     vacation, forward: `\"user\"` for the limits of the user's own script (default: `\"operator\"`)\n\n"
+        "The file can also be a CSV table, as a spreadsheet saves it. Its header line names the columns: `user`, "
+        "`password`, `hash` and `quota`, or `alias` and `targets`. Other columns are ignored, with a note.\n\n"
+        "Existing users keep their passwords. A new user without a password or hash gets a generated password, which "
+        "is shown only once. --passwords instead appends `ADDRESS PASSWORD` lines to a file that only its owner can "
+        "read. Passwords are written before the users are created, so none is lost; if a user appears there twice, "
+        "the last line is the valid one.\n\n"
+        "All lines are validated before anything is changed. Errors are reported by file and line, with exit status "
+        "2. The command is idempotent: you can repeat it at any time, and an interrupted run then resumes.\n\n"
+        "Whatever is not in the file is kept, unless --prune or --prune-users is given. Both ask for confirmation, "
+        "unless --yes is given. Neither removes the scripts or the vacation reply of a user who stays.",
+    .manual = "guide/users-and-quotas.md",
+    .examples = "mailctl apply accounts --dry-run\nmailctl apply accounts --passwords new-passwords\n"
+                "mailctl apply accounts --prune\n"
+                "mailctl apply users.csv --dry-run\n",
+    .args = {{"file", ADMIN_STRING, REQUIRED, .help = "the accounts file, or - for standard input"},
+             {"dry_run", ADMIN_BOOL, .help = "show what would change, and change nothing"},
+             {"prune", ADMIN_BOOL,
+              .help = "remove aliases, domains, shares, forwards, roles, and scripts of domains and the cluster that are not in "
+                      "the file"},
+             {"prune_users", ADMIN_COUNT,
+              .help = "also remove users that are not in the file, with all their mail; nothing is changed if there "
+                      "are more than this many"},
+             {"passwords", ADMIN_STRING, .help = "append generated passwords to this file"},
+             {"step", ADMIN_STRING, .inner = true, .required = true, .choices = "text plan lines passwords run",
+              .help = "the step to perform"},
+             {"text", ADMIN_PASSWORD, .inner = true, .empty_ok = true, .help = "a chunk of the file"}},
+    .done = "",
+    .access = {.flags = RULE_SENSITIVE})
+
+/* Result: {text, more}. With `more`, the next piece. */
+ADMIN_OPERATION(export, 1640, export,
+    .name = "export",
+    .looks = true,
+    .summary = "Export domains, users, aliases and settings for apply",
+    .about = "Writes the current state of everything that `mailctl apply` manages to standard output, including "
+             "all Sieve scripts.\n\n"
+             "With --hashes, another cluster can import the users with their passwords; protect that file like a "
+             "password file. Smarthost passwords stay encrypted, and only this cluster can decrypt them.",
+    .manual = "guide/users-and-quotas.md",
+    .examples = "mailctl export >accounts\nmailctl export --hashes >accounts\n",
+    .args = {{"hashes", ADMIN_BOOL, .help = "include password hashes"},
+             {"more", ADMIN_BOOL, .inner = true, .help = "request the next chunk"}},
+    .done = "",
+    .access = {.flags = RULE_SENSITIVE})

@@ -356,14 +356,173 @@ static void restore(struct admin_call *c)
     admin_synced(c, restore_synced);
 }
 
-const struct admin_handler_entry admin_backup_handlers[] = {
-    {"backup", backup},
-    {"backup list", list},
-    {"backup verify", verify},
-    {"restore", restore},
-    {"storage backup run", bucket},
-    {"storage backup list", bucket},
-    {"storage backup verify", bucket},
-    {"storage backup restore", restore},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define RESTORE_ARGS \
+    {"user", ADMIN_STRING, .idn = true, .help = "the user's email address (default: all users)"}, \
+    {"mailbox", ADMIN_STRING, .help = "only this mailbox"}, \
+    {"message", ADMIN_STRING, .help = "only the message with this Message-ID"}, \
+    SINCE_UNTIL("messages saved to their mailbox"), \
+    {"to", ADMIN_STRING, \
+    .help = "restore into this mailbox; for a whole user, it becomes the parent of all restored mailboxes"}, \
+    {"point", ADMIN_STRING, .help = "a restore point from the backup's list (default: the newest)"}, \
+    {"into_new_account", ADMIN_BOOL, \
+    .help = "restore even if the address now belongs to a different account"}
+#define RESTORE_COLUMNS \
+    {"restored", "RESTORED", ADMIN_NUMBER}, \
+    {"present", "THERE ALREADY", ADMIN_NUMBER}, \
+    {"repaired", "BODIES REPAIRED", ADMIN_NUMBER}, \
+    {"lost", "NOT IN THE BACKUP", ADMIN_NUMBER}, \
+    {"skipped_users", "USERS SKIPPED", ADMIN_NUMBER}
+
+/* Result: {point, messages, added, added_bytes, state_bytes, lost, removed}. */
+ADMIN_OPERATION(backup, 1250, backup,
+    .name = "backup",
+    .summary = "Back up the whole cluster into a directory",
+    .about = "Writes a consistent snapshot of the cluster: users and their passwords, domains, aliases, settings, "
+             "mailboxes with UIDs and flags, the queue, and all mail.\n\n"
+             "maild writes the backup itself, so the directory must be on the node's machine and writable by maild's "
+             "user. A directory that maild and mailctl do not both see is refused, such as maild's private "
+             "`/var/tmp`. Prefer a follower, because the leader is busier.\n\n"
+             "Backups are incremental: later runs write only what is new, and an interrupted run resumes when it is "
+             "repeated. Each run creates a restore point. --keep removes old restore points and the data that only "
+             "they need. Files in an unencrypted directory never change, so restic, borg or rclone can copy it at any time.\n\n"
+             "Anyone who can read the directory can read all mail, the DKIM keys and the smarthost passwords, so "
+             "encrypt off-site copies, or use --encrypt, after which a restore needs the output of `mailctl storage key "
+             "export`. With --no-keys, the DKIM keys and smarthost passwords cannot be recovered from "
+             "the backup and must be set again after a restore.\n\n"
+             "To restore a whole cluster, see `maild restore` in maild(8).",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl backup /var/lib/merlion-backup\nmailctl backup /var/lib/merlion-backup --keep 14\n",
+    .args = {{"folder", ADMIN_PATH, REQUIRED,
+              .help = "the backup directory: an empty one, or that of the previous backup"},
+             {"keep", ADMIN_COUNT, .help = "keep only this many of the newest restore points (default: all)"},
+             {"no_keys", ADMIN_BOOL, .help = "omit the key that decrypts the cluster's secrets"},
+             {"encrypt", ADMIN_BOOL, .help = "encrypt a new backup directory with the storage keys"},
+             {"full", ADMIN_BOOL, .help = "write all mail again, instead of only what is new"}},
+    .columns = {{"point", "POINT", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"added", "NEW", ADMIN_NUMBER},
+                {"added_bytes", "WRITTEN", ADMIN_BYTES},
+                {"state_bytes", "STATE", ADMIN_BYTES},
+                {"lost", "LOST", ADMIN_NUMBER},
+                {"removed", "POINTS REMOVED", ADMIN_NUMBER}},
+    .access = {.flags = RULE_LOCAL})
+
+/* Result: {points:[{point, messages, lost, state_bytes}]}, with null where a point's manifest is corrupt. */
+ADMIN_OPERATION(backup_list, 1260, list,
+    .name = "backup list",
+    .looks = true,
+    .summary = "List the restore points in a backup",
+    .about = "Each restore point is the whole cluster as it was at that time (UTC).",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl backup list /var/lib/merlion-backup\n",
+    .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"}},
+    .rows = "points",
+    .columns = {{"point", "POINT", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"state_bytes", "STATE", ADMIN_BYTES},
+                {"lost", "LOST", ADMIN_NUMBER}},
+    .access = {.flags = RULE_LOCAL})
+
+/* Result: {point, messages, damaged, lost, pack}. */
+ADMIN_OPERATION(backup_verify, 1270, verify,
+    .name = "backup verify",
+    .looks = true,
+    .summary = "Check a backup for corruption",
+    .about = "The exit status is 1 if anything in the backup is corrupt, or if messages were already lost when it was "
+             "made. Delete any file that is reported as corrupt: the next backup writes its contents again. For an "
+             "encrypted directory, run the backup with --full instead.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl backup verify /var/lib/merlion-backup\n",
+    .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"},
+             {"point", ADMIN_STRING, .help = "a restore point from `mailctl backup list` (default: the newest)"}},
+    .columns = {{"point", "POINT", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"damaged", "DAMAGED", ADMIN_NUMBER},
+                {"pack", "IN FILE", ADMIN_TEXT},
+                {"lost", "LOST BEFORE", ADMIN_NUMBER}},
+    .access = {.flags = RULE_LOCAL})
+
+/* Result: {restored, present, repaired, lost, account_made, skipped_users, notes}. */
+ADMIN_OPERATION(restore, 1290, restore,
+    .name = "restore",
+    .summary = "Restore users, a mailbox or a message from a backup",
+    .about = "Adds missing mail to the running cluster and changes nothing that exists. Messages that are already in "
+             "the mailbox are not duplicated. Removed users and mailboxes are recreated. During the restore, the node "
+             "needs free disk space for the backup's metadata (STATE in `mailctl backup list`).\n\n"
+             "--since and --until select by the time a message was saved to its mailbox, not by its date.\n\n"
+             "Mail belongs to an account, not to its address. If the address now belongs to a different account, a "
+             "restore of all users skips it and says so, and --user is refused. --into-new-account overrides that.\n\n"
+             "To restore a whole cluster, see `maild restore` in maild(8).",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl restore /var/lib/merlion-backup --user ann@example.org\n"
+                "mailctl restore /var/lib/merlion-backup --user ann@example.org --mailbox INBOX --to Restored\n"
+                "mailctl restore /var/lib/merlion-backup --user ann@example.org --message "
+                "'<20261218.4711@example.com>'\n",
+    .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"},
+             RESTORE_ARGS},
+    .columns = {RESTORE_COLUMNS},
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(storage_backup_run, 1430, bucket,
+    .name = "storage backup run",
+    .summary = "Back up to the bucket now",
+    .about = "This node writes a restore point with all mail that was acknowledged before. A backup that is under way "
+             "elsewhere is stopped. If the command is interrupted, the next backup resumes its work.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl storage backup run\nmailctl storage backup run --full\n",
+    .args = {{"full", ADMIN_BOOL, .help = "upload all mail again, for example after verify has found damage"}},
+    .columns = {{"point", "POINT", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"added", "NEW", ADMIN_NUMBER},
+                {"added_bytes", "WRITTEN", ADMIN_BYTES},
+                {"state_bytes", "METADATA", ADMIN_BYTES},
+                {"lost", "LOST", ADMIN_NUMBER},
+                {"removed", "POINTS REMOVED", ADMIN_NUMBER}},
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(storage_backup_list, 1440, bucket,
+    .name = "storage backup list",
+    .looks = true,
+    .summary = "List the restore points in the backup bucket",
+    .about = "Each restore point is the whole cluster as it was at that time (UTC). REFERRED TO counts the cold messages "
+             "that it does not contain (`backup.cold_mail`).",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl storage backup list\n",
+    .rows = "points",
+    .columns = {{"point", "POINT", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"cold", "REFERRED TO", ADMIN_NUMBER},
+                {"state_bytes", "METADATA", ADMIN_BYTES},
+                {"lost", "LOST", ADMIN_NUMBER}},
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(storage_backup_verify, 1450, bucket,
+    .name = "storage backup verify",
+    .looks = true,
+    .summary = "Download and check a restore point in the backup bucket",
+    .about = "The exit status is 1 if anything is missing or corrupt, or if messages were already lost when the point "
+             "was made. `mailctl storage backup run --full` then writes a point that depends on no earlier object.\n\n"
+             "Cold mail to which the point only refers is not checked; see `mailctl storage test --packs`.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl storage backup verify\n",
+    .args = {{"point", ADMIN_STRING, .help = "a restore point from `mailctl storage backup list` (default: the newest)"}},
+    .columns = {{"point", "POINT", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"damaged", "DAMAGED", ADMIN_NUMBER},
+                {"lost", "LOST BEFORE", ADMIN_NUMBER}},
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(storage_backup_restore, 1460, restore,
+    .name = "storage backup restore",
+    .summary = "Restore users, a mailbox or a message from the backup bucket",
+    .about = "The same as `mailctl restore`, but from the bucket: it adds missing mail to the running cluster, and "
+             "changes nothing that exists. The exit status is 1 if a message could not be restored.\n\n"
+             "To restore a whole cluster, see `maild restore` in maild(8).",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl storage backup restore --user ann@example.org --mailbox INBOX --to Restored\n",
+    .args = {RESTORE_ARGS},
+    .columns = {RESTORE_COLUMNS},
+    .access = {.flags = RULE_LOCAL})

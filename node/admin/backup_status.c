@@ -145,4 +145,29 @@ static void status(struct admin_call *c)
     admin_synced_if_possible(c, status_ask);
 }
 
-const struct admin_handler_entry admin_backup_status_handlers[] = {{"backup status", status}, {0}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(backup_status, 1280, status,
+    .name = "backup status",
+    .looks = true,
+    .summary = "Show the latest backups and verifications of all nodes",
+    .about = "Lists the last 50 runs of `mailctl backup` and `mailctl backup verify` that the nodes' audit logs still "
+             "hold, newest first. OUTCOME is `ok`, `incomplete` (message bodies were lost before the backup), "
+             "`damaged` or `failed`.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl backup status\n",
+    .rows = "backups",
+    .columns = {{"time_ms", "TIME", ADMIN_TIME},
+                {"node", "NODE", ADMIN_TEXT},
+                {"kind", "KIND", ADMIN_TEXT},
+                {"outcome", "OUTCOME", ADMIN_TEXT},
+                {"point", "POINT", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"folder", "DIRECTORY", ADMIN_TEXT},
+                {"error", "ERROR", ADMIN_TEXT}},
+    .route = {"GET", "/backups",
+              "{backups:[{node, time_ms:int, kind, folder, outcome, error:string|null, point:string|null, "
+              "messages:int|null, added_bytes:int|null, lost:int|null, damaged:int|null}], silent:[string], "
+              "backup_age_ms:int|null}"},
+    .access = {.roles = AUDITOR})

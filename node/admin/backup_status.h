@@ -4,8 +4,6 @@
 
 #include "node/admin/admin.h"
 
-extern const struct admin_handler_entry admin_backup_status_handlers[];
-
 /* Adds the result of a backup or a verification to the call's audit record, where `backup status` finds it. answer: NULL if the
  * call has failed; borrowed. */
 void admin_backup_result_record(struct admin_call *c, const json_t *answer);

@@ -4,7 +4,6 @@
 #include "base/base64.h"
 #include "node/admin/attributes.h"
 #include "node/admin/mail.h"
-#include "node/admin/roles.h"
 #include "protocol/admin/display_name.h"
 #include "store/domains.h"
 
@@ -110,7 +109,22 @@ static void branding_begin(struct admin_call *c)
     admin_synced(c, branding_now);
 }
 
-const struct admin_handler_entry admin_branding_handlers[] = {
-    {"domain branding", branding_begin},
-    {0},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_branding, 290, branding_begin,
+    .name = "domain branding",
+    .looks_without_options = true,
+    .summary = "Set the company name and logo of a domain's web pages",
+    .about = "They are public: the login page shows them. An empty value removes one. Without options, the command "
+             "shows what is set.",
+    .manual = "guide/api-tokens.md",
+    .examples = "mailctl domain branding example.org --company \"Example Pte Ltd\" --logo-file logo.png\n"
+                "mailctl domain branding example.org --logo-file \"\"\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"company", ADMIN_STRING, .empty_ok = true, .help = "the company name"},
+             {"logo_file", ADMIN_STRING, .empty_ok = true, .help = "a PNG or JPEG image of up to 64 KiB"},
+             {"logo", ADMIN_STRING, .inner = true, .empty_ok = true, .help = "the PNG or JPEG image, in base64"}},
+    .columns = {{"name", "DOMAIN", ADMIN_TEXT}, {"company", "COMPANY", ADMIN_TEXT}, {"has_logo", "LOGO", ADMIN_TEXT}},
+    .route = {"PATCH", "/domains/{name}/branding", "{name, company:string|null, has_logo:bool}"},
+    .access = {.roles = DOMAIN_ADMIN, .lookers = AUDITOR, BY_NAME, .free = "company logo_file logo"})

@@ -176,5 +176,53 @@ static void certificate_renew(struct admin_call *c)
     admin_synced(c, renew_now);
 }
 
-const struct admin_handler_entry admin_certificate_handlers[] = {
-    {"certificate list", certificate_list}, {"certificate renew", certificate_renew}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(certificate_list, 1150, certificate_list,
+    .name = "certificate list",
+    .looks = true,
+    .summary = "List the TLS certificates that clients see",
+    .about = "First come the certificates that the cluster obtains through ACME (RFC 8555), for the names in the "
+             "setting `certificates`. Their STATE is one of:\n\n"
+             "  ok       the certificate has been issued\n"
+             "  waiting  the leader has not obtained it yet\n"
+             "  failing  WHY says what to do, and NEXT is the time of the next attempt: three in the first hour, then "
+             "less often\n\n"
+             "Then come this node's certificate files from `maild.conf`. Their STATE is `ok`, `ends soon` (about to "
+             "expire), `ended` (expired), `not yet good` (not yet valid), or `untrusted` (self-signed, because the "
+             "node has no other certificate).\n\n"
+             "In the setting, the first name is the default for clients without SNI. `terms=agreed` accepts the terms "
+             "of the certificate authority, and `contact=ADDRESS` is for authorities that send notices. The authority "
+             "validates each name on port 80, which any node answers through a listener with `protocol = web` and "
+             "`tls = none`.",
+    .manual = "guide/tls-certificates.md",
+    .examples = "mailctl certificate list\n",
+    .rows = "certificates",
+    .columns = {{"name", "NAME", ADMIN_TEXT},
+                {"from", "FROM", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"ends_ms", "ENDS", ADMIN_TIME},
+                {"next_ms", "NEXT", ADMIN_TIME},
+                {"why", "WHY", ADMIN_TEXT}},
+    .route = {"GET", "/certificates",
+              "{certificates:[{name, from, state, ends_ms:int|null, next_ms:int|null, why}]}"},
+    .access = {.roles = AUDITOR})
+
+ADMIN_OPERATION(certificate_renew, 1160, certificate_renew,
+    .name = "certificate renew",
+    .summary = "Renew ACME (Let's Encrypt) certificates now",
+    .about = "Certificates are renewed automatically when a third of their lifetime is left. Run this command after "
+             "fixing the cause of a failed renewal, or when keys may be compromised. If a node's disk or a backup is "
+             "compromised, use --new-account.\n\n"
+             "Keys are reused by default, because TLSA records may refer to them. Certificate authorities limit how "
+             "many certificates they issue for the same name: Let's Encrypt allows five a week.",
+    .manual = "guide/tls-certificates.md",
+    .examples = "mailctl certificate renew\nmailctl certificate renew mail.example.org\n",
+    .args = {{"names", ADMIN_LIST, .positional = true, .help = "only for these names"},
+             {"new_key", ADMIN_BOOL, .help = "generate new keys; remove the TLSA records of the old keys first"},
+             {"new_account", ADMIN_BOOL,
+              .help = "generate new keys and a new ACME account, so that the old account key is of no use"}},
+    .done = "The leader is requesting the certificates; follow the progress with mailctl certificate list.\n",
+    .route = {"POST", "/certificates/renew", "{names}"},
+    .access = {ADMINISTRATORS_ONLY})

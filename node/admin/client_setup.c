@@ -1,5 +1,5 @@
 /* mailctl user client-setup: the server settings for a user's mail clients. Main loop. */
-#include "node/admin/client_setup.h"
+#include "node/admin/admin.h"
 
 #include "node/admin/mail.h"
 #include "node/auth/protocols.h"
@@ -76,4 +76,23 @@ static void client_setup(struct admin_call *c)
     admin_synced(c, client_setup_now);
 }
 
-const struct admin_handler_entry admin_client_setup_handlers[] = {{"user client-setup", client_setup}, {0}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_client_setup, 560, client_setup,
+    .name = "user client-setup",
+    .looks = true,
+    .summary = "Show the server settings for a user's mail clients",
+    .about = "Lists the services that the user may log in to. The host name and the ports are those of the setting "
+             "`clients.server`, or else this node's. TLS is `implicit` or `starttls`. APPLE PROFILE is the path of a "
+             "configuration profile on the web listener.",
+    .examples = "mailctl user client-setup ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .head = {{"host", "HOST", ADMIN_TEXT},
+             {"username", "USER NAME", ADMIN_TEXT},
+             {"mobileconfig", "APPLE PROFILE", ADMIN_TEXT}},
+    .rows = "services",
+    .columns = {{"protocol", "PROTOCOL", ADMIN_TEXT}, {"port", "PORT", ADMIN_NUMBER}, {"tls", "TLS", ADMIN_TEXT}},
+    .route = {"GET", "/users/{address}/client-setup",
+              "{host, username, services:[{protocol, port:int, tls}], mobileconfig}"},
+    .access = {.roles = STAFF | USER, BY_ADDRESS})

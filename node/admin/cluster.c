@@ -455,18 +455,227 @@ static void leader_transfer(struct admin_call *c)
     member_ask(c, (struct member_request){.action = LEADER_TRANSFER, .name = arg(c, "to")});
 }
 
-const struct admin_handler_entry admin_cluster_handlers[] = {
-    {"cluster init", cluster_init},
-    {"cluster join", cluster_join},
-    {"cluster renew", cluster_renew},
-    {"status", status},
-    {"member list", status},
-    {"verify", verify},
-    {"member add", member_add},
-    {"member remove", member_remove},
-    {"member replace", member_replace},
-    {"member readdress", member_readdress},
-    {"member role", member_role},
-    {"leader transfer", leader_transfer},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define MEMBER_COLUMNS \
+    {{"name", "NODE", ADMIN_TEXT}, {"role", "ROLE", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, \
+     {"term", "TERM", ADMIN_NUMBER}, {"applied", "APPLIED", ADMIN_NUMBER}, {"lag", "LAG", ADMIN_NUMBER}, \
+     {"missing", "MISSING", ADMIN_NUMBER}, {"lost", "LOST", ADMIN_NUMBER}, {"version", "VERSION", ADMIN_TEXT}, \
+     {"uptime_ms", "UPTIME", ADMIN_DURATION}}
+#define STATUS_RESULT \
+    "{cluster, term:int, commit:int, format:int, leader:string|null, members:[{name, id, role, state, " \
+    "leader:bool, self:bool, term:int, version, address, zone, applied:int|null, lag:int|null, " \
+    "missing:int|null, lost:int|null, uptime_ms:int|null, scrub:{checked:int, total:int, " \
+    "age_ms:int|null}|null}], problems:[string], advice:[string], codes:[string], upgrade, " \
+    "backup_age_ms:int|null, storage:{enabled:bool, endpoint, region, bucket}|null}"
+
+/* Result: {cluster, name}. */
+ADMIN_OPERATION(cluster_init, 10, cluster_init,
+    .name = "cluster init",
+    .summary = "Create a new cluster with this node as its only member",
+    .about = "Creates this node's certificate and starts serving clients. Run it once, on the first node. All other "
+             "nodes join with a token: see `mailctl member add`.",
+    .manual = "guide/installation.md",
+    .examples = "mailctl cluster init\n",
+    .columns = {{"cluster", "CLUSTER", ADMIN_TEXT}, {"name", "NODE", ADMIN_TEXT}},
+    .access = {.flags = RULE_LOCAL})
+
+/* Result: {cluster, name}. */
+ADMIN_OPERATION(cluster_join, 20, cluster_join,
+    .name = "cluster join",
+    .summary = "Join this node to a cluster with a join token",
+    .about = "Run it on the new node, with maild running. It prompts for the token that `mailctl member add` printed "
+             "on an existing member, or reads it from standard input. The node then copies all metadata and mail; "
+             "follow its progress with `mailctl status --watch`.",
+    .manual = "guide/installation.md",
+    .examples = "mailctl cluster join\nssh n1 mailctl member add n2 mail2.example.org:7450 --json | jq -r .token | "
+                "mailctl cluster join\n",
+    .args = {{"token", ADMIN_TOKEN, REQUIRED,
+              .help = "deprecated, as is --token TOKEN, because other users can see a command line; omit it to be "
+                      "prompted, or to read the token from standard input"}},
+    .columns = {{"cluster", "CLUSTER", ADMIN_TEXT}, {"name", "NODE", ADMIN_TEXT}},
+    .wait = "until this node has caught up",
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(cluster_renew, 30, cluster_renew,
+    .name = "cluster renew",
+    .summary = "Rotate node certificates and the key that encrypts secrets",
+    .about = "Every node creates a new certificate, as it does automatically once a month, and secrets that are set "
+             "from then on are encrypted with a new key. This takes a few seconds.\n\n"
+             "Run it when a disk, a backup or a copy of a node's data directory may be compromised. The keys in that "
+             "copy then give no access to any node, and cannot decrypt secrets that are set later.\n\n"
+             "A node that is down renews when it returns, and its old certificate stays valid until then. If that "
+             "node is the compromised one, use `mailctl member remove --compromised`.",
+    .manual = "runbooks/compromised-node.md",
+    .examples = "mailctl cluster renew\n",
+    .done = "The nodes are renewing their certificates; mailctl status reports any node that has not. A node's old "
+            "certificate stays valid until it has renewed.\n",
+    .route = {"POST", "/cluster/renew", "{}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(status, 40, status,
+    .name = "status",
+    .looks = true,
+    .summary = "Show cluster health: leader, quorum, nodes and problems",
+    .about = "  NODE     the leader is marked with *, this node with @\n"
+             "  ROLE     `voter`, `standby` (replicates and serves clients, but does not vote), `spare` or `invited`\n"
+             "  STATE    `ok`, or why the node is not; `starting` until it listens for clients\n"
+             "  LAG      replication lag: log entries that the node has yet to apply\n"
+             "  MISSING  message bodies that the node has yet to fetch\n"
+             "  LOST     missing bodies that no reachable node has; those messages cannot be read. A node that is "
+             "down may have them, so bring it back. Otherwise `mailctl restore` repairs them from a backup\n\n"
+             "Problems are listed below the table, one per line: unreachable nodes, clock skew, blocked ports, "
+             "expiring certificates, diverged replicas, limits that differ between nodes (`state_max_mb`, "
+             "`message_size_mb`, `recipients`), or only a single copy of the mail after a recovery or restore.\n\n"
+             "The exit status is 1 if there are problems, and 4 if there is no leader, as during a failover or after "
+             "quorum loss. The age of the last successful backup is shown too, but does not affect the exit status.",
+    .manual = "guide/monitoring.md",
+    .examples = "mailctl status\nmailctl status --watch\nmailctl status --json\n",
+    .rows = "members",
+    .columns = MEMBER_COLUMNS,
+    .route = {"GET", "/cluster", STATUS_RESULT},
+    .access = {.roles = AUDITOR})
+
+ADMIN_OPERATION(member_list, 80, status,
+    .name = "member list",
+    .looks = true,
+    .summary = "List the nodes with their addresses",
+    .about = "Like `mailctl status`, but shows each node's ID, zone and peer address.",
+    .examples = "mailctl member list\n",
+    .rows = "members",
+    .columns = {{"name", "NODE", ADMIN_TEXT},
+                {"id", "ID", ADMIN_TEXT},
+                {"role", "ROLE", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"zone", "ZONE", ADMIN_TEXT},
+                {"address", "ADDRESS", ADMIN_TEXT},
+                {"version", "VERSION", ADMIN_TEXT}},
+    .route = {"GET", "/members", STATUS_RESULT},
+    .access = {.roles = AUDITOR})
+
+ADMIN_OPERATION(member_add, 90, member_add,
+    .name = "member add",
+    .summary = "Invite a new node and print its join token",
+    .about = "The token can be used once and expires after a day. On the new node, start maild, run `mailctl cluster "
+             "join` and enter the token.\n\n"
+             "The node joins as a standby and copies all data. It is promoted when it has caught up and the cluster "
+             "needs another voter.",
+    .manual = "guide/installation.md",
+    .examples = "mailctl member add n2 mail2.example.org:7450\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the new node's name, as in its configuration"},
+             {"address", ADMIN_STRING, REQUIRED,
+              .help = "the new node's peer address, HOST:PORT, reachable from the other nodes"}},
+    .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, {"token", "TOKEN", ADMIN_TEXT}},
+    .done = "Next, run mailctl cluster join on the new node and enter the token.\n",
+    .wait = "until the node has joined and caught up",
+    .route = {"POST", "/members", "{name, address, token}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(member_remove, 100, member_remove,
+    .name = "member remove",
+    .summary = "Permanently remove a node from the cluster",
+    .about = "Refused if any message would be left on fewer than a majority of the nodes. --force overrides this "
+             "check and can lose mail. A removed node can return only as a new node, with a new token.\n\n"
+             "The removed node's disk holds all mail up to now, the password hashes, and the secrets in the settings. "
+             "With --compromised, the other nodes get new certificates and secrets that are set from then on are "
+             "encrypted with a new key, as with `mailctl cluster renew`. Afterwards, replace the exposed secrets:\n\n"
+             "  Smarthosts  set their passwords again: `mailctl settings set queue.routes`\n"
+             "  SRS         set `queue.srs` again, to `auto` or its domain\n"
+             "  ACME EAB    set `certificates.eab` again\n"
+             "  DKIM        `mailctl domain sign --rotate`\n"
+             "  TLS         `mailctl certificate renew --new-account`",
+    .manual = "runbooks/replace-a-node.md",
+    .examples = "mailctl member remove n3\nmailctl member remove n3 --yes\nmailctl member remove n3 --compromised\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
+             {"force", ADMIN_BOOL, .help = "remove the node even if mail may be lost"},
+             {"compromised", ADMIN_BOOL,
+              .help = "the node's disk may be compromised: also run mailctl cluster renew"}},
+    .confirm = "Remove node %s from the cluster?",
+    .done = "Removed node %s.\n",
+    .wait = "until the node has been removed",
+    .route = {"DELETE", "/members/{name}", "{name}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(member_replace, 110, member_replace,
+    .name = "member replace",
+    .summary = "Replace a failed node with a new machine",
+    .about = "Removes the failed node and invites the new one, which can have the same name and address. The other "
+             "nodes keep serving meanwhile: a node that is down does not contribute to the quorum anyway.\n\n"
+             "Refused while the old node is running. To move a running node, add the new machine and then remove the "
+             "old one. Also refused if any message would be left on fewer than a majority of the nodes; --force "
+             "overrides this check and can lose mail.",
+    .manual = "runbooks/replace-a-node.md",
+    .examples = "mailctl member replace n2 n2 mail2.example.org:7450\nmailctl member replace n2 n4 "
+                "mail4.example.org:7450\n",
+    .args = {{"old", ADMIN_STRING, REQUIRED, .help = "the failed node's name"},
+             {"name", ADMIN_STRING, REQUIRED, .help = "the new node's name, as in its configuration"},
+             {"address", ADMIN_STRING, REQUIRED,
+              .help = "the new node's peer address, HOST:PORT, reachable from the other nodes"},
+             {"force", ADMIN_BOOL, .help = "replace the node even if mail may be lost"}},
+    .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, {"token", "TOKEN", ADMIN_TEXT}},
+    .confirm = "Has %s failed permanently? It will be removed from the cluster, and can return only as a new node.",
+    .done = "Removed node %s. Next, run mailctl cluster join on the new node and enter the token.\n",
+    .wait = "until the node has joined and caught up",
+    .route = {"POST", "/members/{old}/replace", "{name, address, token}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(member_readdress, 120, member_readdress,
+    .name = "member readdress",
+    .summary = "Change a node's peer address",
+    .about = "A node that can reach the others announces its new address itself, when it restarts with a different "
+             "`[peer] advertise`. Use this command for a node that cannot.",
+    .manual = "runbooks/replace-a-node.md",
+    .examples = "mailctl member readdress n2 mail2.example.net:7450\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
+             {"address", ADMIN_STRING, REQUIRED, .help = "the node's new peer address, HOST:PORT"}},
+    .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}},
+    .route = {"PUT", "/members/{name}/address", "{name, address}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(member_role, 130, member_role,
+    .name = "member role",
+    .summary = "Make a node a voter, standby or spare",
+    .about = "  voter    counts toward the quorum\n"
+             "  standby  replicates and serves clients, but does not vote\n"
+             "  spare    does not vote, replicate or serve clients\n\n"
+             "A voter is demoted as soon as another member has taken its place. The command is refused if no member "
+             "is eligible.",
+    .manual = "guide/failover.md",
+    .examples = "mailctl member role n3 voter\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
+             {"role", ADMIN_STRING, REQUIRED, .choices = "voter standby spare", .help = "the node's new role"}},
+    .columns = {{"name", "NODE", ADMIN_TEXT}, {"role", "ROLE", ADMIN_TEXT}},
+    .wait = "until the node has the role",
+    .route = {"PUT", "/members/{name}/role", "{name, role}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(leader_transfer, 140, leader_transfer,
+    .name = "leader transfer",
+    .summary = "Transfer leadership to another node (manual failover)",
+    .about = "Without a name, the most suitable voter is chosen. Clients see only a pause of a few milliseconds.",
+    .manual = "guide/failover.md",
+    .examples = "mailctl leader transfer\nmailctl leader transfer n2\n",
+    .args = {{"to", ADMIN_STRING, .positional = true, .help = "the voter to become leader"}},
+    .columns = {{"leader", "LEADER", ADMIN_TEXT}},
+    .wait = "until another node is the leader",
+    .route = {"POST", "/cluster/leader/transfer", "{leader}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(verify, 1110, verify,
+    .name = "verify",
+    .looks = true,
+    .summary = "Check that all replicas are consistent",
+    .about = "Every node computes a digest of its replica at the same log index. The digests must be equal.\n\n"
+             "The exit status is 1 if they differ or if message bodies are lost, and 4 if some replicas could not be "
+             "compared.",
+    .manual = "runbooks/corruption.md",
+    .examples = "mailctl verify\n",
+    .rows = "members",
+    .columns = {{"name", "NODE", ADMIN_TEXT},
+                {"digest", "DIGEST", ADMIN_TEXT},
+                {"index", "INDEX", ADMIN_NUMBER},
+                {"state", "STATE", ADMIN_TEXT}},
+    .route = {"GET", "/cluster/consistency",
+              "{same:bool, differ:bool, complete:bool, index:int, lost:int, members:[{name, digest, index:int, state}]}"},
+    .access = {.roles = AUDITOR})

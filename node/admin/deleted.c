@@ -497,11 +497,96 @@ static void user_retention(struct admin_call *c)
     user_set(c, &op);
 }
 
-const struct admin_handler_entry admin_deleted_handlers[] = {
-    {"undelete", undelete},
-    {"undelete list", list},
-    {"user hold", user_hold},
-    {"user release", user_release},
-    {"user retention", user_retention},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_hold, 440, user_hold,
+    .name = "user hold",
+    .summary = "Place a user on legal hold",
+    .about = "Until `mailctl user release`, everything that is deleted from the account or moved out of it is "
+             "retained, and the user cannot be removed.\n\n"
+             "The user notices nothing until the retained mail exceeds twice the quota. Saving and copying then fail "
+             "as over quota, while inbound mail is still accepted. `mailctl user show` shows the retained amount.",
+    .manual = "runbooks/undelete-and-legal-hold.md",
+    .examples = "mailctl user hold ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .done = "%s is on legal hold: all deleted mail is retained.\n",
+    .route = {"PUT", "/users/{address}/legal-hold", "{" USER_FIELDS "}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(user_release, 450, user_release,
+    .name = "user release",
+    .summary = "Release a user from legal hold",
+    .about = "Deleted mail that is past its retention period is purged now.",
+    .manual = "runbooks/undelete-and-legal-hold.md",
+    .examples = "mailctl user release ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .confirm = "Release the legal hold on %s and purge deleted mail that is past its retention period?",
+    .done = "Released the legal hold on %s: deleted mail is purged after its retention period.\n",
+    .route = {"DELETE", "/users/{address}/legal-hold", "{" USER_FIELDS "}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(user_retention, 460, user_retention,
+    .name = "user retention",
+    .summary = "Set the retention period for a user's deleted mail",
+    .about = "During this period, `mailctl undelete` can restore the mail. Users without their own period follow the "
+             "setting `deleted.days`.\n\n"
+             "The period also applies to mail that is already deleted: shortening it permanently purges older deleted "
+             "mail at once, without confirmation, unless the user is under legal hold.",
+    .manual = "runbooks/undelete-and-legal-hold.md",
+    .examples = "mailctl user retention ann@example.org 90\nmailctl user retention ann@example.org default\n",
+    .args = {ADDRESS_ARG,
+             {"days", ADMIN_STRING, REQUIRED,
+              .help = "a number of days (0: purge immediately), or \"default\" for the setting deleted.days"}},
+    .columns = {{"address", "ADDRESS", ADMIN_TEXT}, {"days", "DAYS", ADMIN_TEXT}},
+    .route = {"PUT", "/users/{address}/retention", "{" USER_FIELDS ", days}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(undelete, 1580, undelete,
+    .name = "undelete",
+    .summary = "Restore deleted mail",
+    .about = "Each message returns to its original mailbox with its flags and date, and clients see it as new mail. A "
+             "deleted mailbox is recreated.\n\n"
+             "Deleted mail is retained for 14 days by default (see the setting `deleted.days`, and `mailctl user "
+             "retention`). Backups may have older mail: see `mailctl restore`.\n\n"
+             "An interrupted or repeated run resumes where it stopped. Mail that `mailctl restore` has already "
+             "restored is not added again, and --to skips messages that the target mailbox already has.",
+    .manual = "runbooks/undelete-and-legal-hold.md",
+    .examples = "mailctl undelete ann@example.org --since 2h\n"
+                "mailctl undelete ann@example.org --mailbox Projects --to Found\n"
+                "mailctl undelete ann@example.org --message '<20261218.4711@example.com>'\n",
+    .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"},
+             {"mailbox", ADMIN_STRING, .help = "only mail that was in this mailbox"},
+             SINCE_UNTIL("messages deleted"),
+             {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
+             {"to", ADMIN_STRING, .help = "restore into this mailbox (default: the original mailbox)"},
+             {"dry_run", ADMIN_BOOL, .help = "show what would be restored, and change nothing"}},
+    .rows = "mail",
+    .columns = {{"mailbox", "MAILBOX", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"size", "SIZE", ADMIN_BYTES}},
+    .route = {"POST", "/users/{user}/deleted-mail/restore", "{mail:[{mailbox, messages:int, size:int}]}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_USER, .free = "mailbox since until message to dry_run"})
+
+ADMIN_OPERATION(undelete_list, 1590, list,
+    .name = "undelete list",
+    .summary = "List deleted mail that can be restored",
+    .about = "The most recently deleted message is listed first.",
+    .manual = "runbooks/undelete-and-legal-hold.md",
+    .examples =
+        "mailctl undelete list ann@example.org\nmailctl undelete list ann@example.org --mailbox INBOX --since 1d\n",
+    .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"},
+             {"mailbox", ADMIN_STRING, .help = "only mail that was in this mailbox"},
+             SINCE_UNTIL("messages deleted"),
+             {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
+             {"limit", ADMIN_COUNT, .help = "maximum number of rows (default 100, at most 2000)"}},
+    .rows = "mail",
+    .columns = {{"deleted_ms", "DELETED", ADMIN_TIME},
+                {"mailbox", "MAILBOX", ADMIN_TEXT},
+                {"size", "SIZE", ADMIN_BYTES},
+                {"received_ms", "RECEIVED", ADMIN_TIME},
+                {"from", "FROM", ADMIN_TEXT},
+                {"subject", "SUBJECT", ADMIN_TEXT}},
+    .route = {"GET", "/users/{user}/deleted-mail",
+              "{mail:[{deleted_ms:int, " MESSAGE_FIELDS "}], shown:int, matched:int}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, BY_USER, .free = "mailbox since until message limit"})

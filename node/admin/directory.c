@@ -348,10 +348,109 @@ static void directory_test(struct admin_call *c)
     admin_synced(c, test_now);
 }
 
-const struct admin_handler_entry admin_directory_handlers[] = {
-    {"directory set", directory_set},
-    {"directory remove", directory_remove},
-    {"directory show", directory_show},
-    {"directory test", directory_test},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(directory_set, 790, directory_set,
+    .name = "directory set",
+    .summary = "Connect a domain to LDAP or Active Directory",
+    .about = "The domain's users, aliases and groups are then synchronized from the directory, and the directory checks "
+             "their passwords. The first call needs `--preset`, `--server` and `--base`. Later calls change only the "
+             "options that are given, and an empty value restores the default.\n\n"
+             "`ldap://` servers are reached with StartTLS. Certificates are always verified. With `--bind-dn`, the "
+             "service account's password is prompted for, or read from standard input; it is stored encrypted.\n\n"
+             "The fields of `--map` are id, address, aliases, name, quota, disabled, password_stamp and members. "
+             "`mailctl directory show` prints the preset's filters and attributes.",
+    .manual = "guide/directory.md",
+    .examples = "mailctl directory set example.org --preset ad --server ldaps://dc1.example.org ldaps://dc2.example.org "
+                "--base dc=example,dc=org --ca-file ca.pem --bind-dn merlion@example.org\n"
+                "mailctl directory set example.org --password-stdin < new-password.txt\n"
+                "mailctl directory set example.org --map quota=mailQuota --group-filter none\n",
+    .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"},
+             {"preset", ADMIN_STRING, .choices = "ad openldap", .help = "default filters and attributes"},
+             {"server", ADMIN_LIST, .variadic = true,
+              .help = "up to 8 URLs in order of preference: ldaps://HOST[:PORT] or ldap://HOST[:PORT]"},
+             {"base", ADMIN_STRING, .help = "the distinguished name below which to search"},
+             {"bind_dn", ADMIN_STRING, .empty_ok = true, .help = "the service account (default: search anonymously)"},
+             {"password", ADMIN_PASSWORD, .help = "the service account's password"},
+             {"ca_file", ADMIN_STRING, .empty_ok = true,
+              .help = "PEM file with the CA certificates to trust; it is copied to all nodes (default: the system's)"},
+             {"ca", ADMIN_STRING, .inner = true, .empty_ok = true, .help = "the contents of --ca-file"},
+             {"plaintext", ADMIN_STRING, .choices = "on off",
+              .help = "send passwords to ldap:// servers without TLS (default: off)"},
+             {"user_filter", ADMIN_STRING, .empty_ok = true, .help = "LDAP filter that selects the users"},
+             {"group_filter", ADMIN_STRING, .empty_ok = true, .help = "LDAP filter that selects the groups, or none"},
+             {"group_base", ADMIN_STRING, .empty_ok = true, .help = "where to search for groups (default: the base)"},
+             {"map", ADMIN_LIST, .variadic = true,
+              .help = "FIELD=ATTRIBUTE pairs; FIELD=none ignores a field, and FIELD= restores the preset's attribute"},
+             {"sync_interval", ADMIN_COUNT, .help = "seconds between syncs, or 0 for manual syncs only (default: 20)"},
+             {"cache_time", ADMIN_COUNT,
+              .help = "seconds for which an accepted password is not checked again, at most 3600 "
+                      "(default: 3600, or 300 for users without a password stamp)"},
+             {"server_timeout", ADMIN_COUNT, .help = "seconds to wait for a connection or a reply (default: 5)"}},
+    .done = "Configured the directory of %s.\n",
+    .route = {"PATCH", "/directories/{domain}", "{domain}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(directory_show, 800, directory_show,
+    .name = "directory show",
+    .looks = true,
+    .summary = "Show a domain's directory configuration",
+    .about = "Prints the configuration in effect, including the defaults of its preset. The bind password is not shown.",
+    .manual = "guide/directory.md",
+    .examples = "mailctl directory show example.org\n",
+    .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"}},
+    .head = {{"domain", "DOMAIN", ADMIN_TEXT},
+             {"preset", "PRESET", ADMIN_TEXT},
+             {"servers", "SERVERS", ADMIN_JOINED},
+             {"plaintext", "PLAINTEXT", ADMIN_TEXT},
+             {"trust", "TRUSTED CAS", ADMIN_TEXT},
+             {"bind_dn", "BIND DN", ADMIN_TEXT},
+             {"base", "BASE", ADMIN_TEXT},
+             {"user_filter", "USER FILTER", ADMIN_TEXT},
+             {"group_base", "GROUP BASE", ADMIN_TEXT},
+             {"group_filter", "GROUP FILTER", ADMIN_TEXT},
+             {"sync_interval_ms", "SYNC INTERVAL", ADMIN_DURATION},
+             {"cache_time_ms", "CACHE TIME", ADMIN_DURATION},
+             {"unstamped_cache_time_ms", "WITHOUT A STAMP", ADMIN_DURATION},
+             {"server_timeout_ms", "SERVER TIMEOUT", ADMIN_DURATION}},
+    .rows = "map",
+    .columns = {{"field", "FIELD", ADMIN_TEXT}, {"attribute", "ATTRIBUTE", ADMIN_TEXT}},
+    .route = {"GET", "/directories/{domain}",
+              "{domain, preset, servers:[string], plaintext:bool, trust, bind_dn:string|null, base, user_filter, "
+              "group_base, group_filter:string|null, sync_interval_ms:int, cache_time_ms:int, "
+              "unstamped_cache_time_ms:int, server_timeout_ms:int, map:[{field, attribute:string|null}]}"},
+    .access = {.roles = AUDITOR, BY_DOMAIN})
+
+ADMIN_OPERATION(directory_test, 810, directory_test,
+    .name = "directory test",
+    .summary = "Check a domain's directory step by step",
+    .about = "From this node, connects to each server, starts TLS, binds as the service account, and searches for users "
+             "and groups. With USER, it also shows how that entry is mapped. With `--login` or `--password-stdin`, it "
+             "then binds as the user; a wrong password counts towards the directory's lockout.\n\n"
+             "The exit status is 1 if a step failed.",
+    .manual = "guide/directory.md",
+    .examples = "mailctl directory test example.org\n"
+                "mailctl directory test example.org ann@example.org --login\n",
+    .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"},
+             {"user", ADMIN_STRING, .positional = true, .help = "an address to look up"},
+             {"login", ADMIN_BOOL, .help = "prompt for the user's password, and check it"},
+             {"password", ADMIN_PASSWORD, .help = "the user's password"}},
+    .rows = "steps",
+    .columns = {{"step", "STEP", ADMIN_TEXT}, {"result", "RESULT", ADMIN_TEXT}, {"detail", "DETAIL", ADMIN_TEXT}},
+    .route = {"POST", "/directories/{domain}/test",
+              "{failed:int, steps:[{step, result, detail, server:string|null, hint:string|null}]}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(directory_remove, 820, directory_remove,
+    .name = "directory remove",
+    .summary = "Disconnect a domain from its directory",
+    .about = "The sync stops, and directory passwords are no longer accepted. Accounts, aliases and mail stay. Give the "
+             "users local passwords with `mailctl user passwd`.",
+    .manual = "guide/directory.md",
+    .examples = "mailctl directory remove example.org\n",
+    .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"}},
+    .confirm = "The users of %s will no longer be able to log in with their directory passwords. Continue?",
+    .done = "Disconnected %s from its directory.\n",
+    .route = {"DELETE", "/directories/{domain}", "{domain}"},
+    .access = {.flags = RULE_SENSITIVE})

@@ -5,8 +5,6 @@
 #include "node/admin/admin.h"
 #include "node/directory/credential.h"
 
-extern const struct admin_handler_entry admin_directory_handlers[];
-
 /* attribute_field.value_read and value_write. Any thread; an error is valid until the thread's next call. */
 const char *directory_field_read(const json_t *given, struct buf *out);
 json_t *directory_field_write(struct slice stored);

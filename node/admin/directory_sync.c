@@ -228,12 +228,6 @@ static void directory_status(struct admin_call *c)
     admin_synced(c, status_now);
 }
 
-const struct admin_handler_entry admin_directory_sync_handlers[] = {
-    {"directory sync", directory_sync},
-    {"directory status", directory_status},
-    {NULL, NULL},
-};
-
 /* ---- users ---- */
 
 bool admin_directory_has_locked(struct store_view *v, const struct store_account *account)
@@ -322,3 +316,63 @@ void admin_directory_lockout_clear(struct admin_call *c, admin_handler *then)
 {
     attribute_clear(c, LOCKOUT_ATTRIBUTE, then);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(directory_sync, 830, directory_sync,
+    .name = "directory sync",
+    .summary = "Sync a domain's users, aliases and groups from its directory now",
+    .about = "The leader syncs each directory at its configured interval. This command runs a sync at once, from any "
+             "node, and lists the changes and the entries that were skipped. It continues if the leader changes.\n\n"
+             "Users who are disabled or no longer in the directory are locked, never removed. If the directory's answer "
+             "lacks suspiciously many entries, additions are applied, removals are held, and the command fails with the "
+             "number to give to `--allow-removals`.\n\n"
+             "A local account that can log in is adopted by the entry that has its address. Use `--adopt` for a locked "
+             "local account, a local alias, or the account of an entry that was deleted and created again.",
+    .manual = "guide/directory-sync.md",
+    .examples = "mailctl directory sync example.org --dry-run\n"
+                "mailctl directory sync example.org --allow-removals 120\n"
+                "mailctl directory sync example.org --adopt ann@example.org\n",
+    .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "a domain that has a directory"},
+             {"dry_run", ADMIN_BOOL, .help = "list the changes, including held removals, without making them"},
+             {"allow_removals", ADMIN_COUNT, .help = "confirm up to this many removals of users, aliases and list members"},
+             {"adopt", ADMIN_LIST, .variadic = true,
+              .help = "hand these users or aliases to the entries that have their addresses; the domain stands for all"},
+             AFTER},
+    .head = {{"users", "USERS", ADMIN_NUMBER},
+             {"groups", "GROUPS", ADMIN_NUMBER},
+             {"changed", "CHANGES", ADMIN_NUMBER},
+             {"skipped", "SKIPPED", ADMIN_NUMBER}},
+    .rows = "changes",
+    .columns = {{"action", "ACTION", ADMIN_TEXT}, {"object", "OBJECT", ADMIN_TEXT}, {"detail", "DETAIL", ADMIN_TEXT}},
+    .route = {"POST", "/directories/{domain}/sync",
+              "{changes:[{action, object, detail}], after?, domain?, dry_run?:bool, users?:int, groups?:int, "
+              "ignored?:int, changed?:int, skipped?:int, held_removals?:int}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(directory_status, 840, directory_status,
+    .name = "directory status",
+    .looks = true,
+    .summary = "Show when each directory was last synced, and what failed",
+    .about = "The state is one of:\n\n"
+             "  ok       the last sync was complete\n"
+             "  pending  this leader has not finished a sync yet\n"
+             "  failed   the last sync failed\n"
+             "  stale    no sync has succeeded for four intervals\n"
+             "  held     removals wait for confirmation\n\n"
+             "With a domain, the output also lists the entries that were skipped, and the users whose locks are held.",
+    .manual = "guide/directory-sync.md",
+    .examples = "mailctl directory status\nmailctl directory status example.org\n",
+    .args = {{"domain", ADMIN_STRING, .positional = true, .help = "only this domain"}, AFTER},
+    .rows = "directories",
+    .columns = {{"domain", "DOMAIN", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"age_ms", "SINCE LAST SYNC", ADMIN_DURATION},
+                {"users", "USERS", ADMIN_NUMBER},
+                {"groups", "GROUPS", ADMIN_NUMBER},
+                {"skipped", "SKIPPED", ADMIN_NUMBER}},
+    .route = {"GET", "/directories",
+              "{directories:[{domain, state, age_ms:int|null, users:int, groups:int, skipped:int, held_removals:int, "
+              "error}], after?}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_FILTERED, BY_DOMAIN, .free = "after"})

@@ -5,8 +5,6 @@
 #include "node/admin/admin.h"
 #include "store/attributes.h"
 
-extern const struct admin_handler_entry admin_directory_sync_handlers[];
-
 /* For mailctl user show: adds "source", and for a directory's account "directory". */
 void admin_directory_user_show(struct store_view *v, const struct store_account *account, json_t *data);
 /* For mailctl user lock: if the sync has locked the user in the argument "address", makes that lock the administrator's, which the

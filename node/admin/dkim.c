@@ -173,5 +173,34 @@ static void domain_unsign(struct admin_call *c)
     admin_synced(c, unsign_now);
 }
 
-const struct admin_handler_entry admin_dkim_handlers[] = {
-    {"domain sign", domain_sign}, {"domain unsign", domain_unsign}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_sign, 190, domain_sign,
+    .name = "domain sign",
+    .summary = "Enable DKIM signing for a domain, or rotate its keys",
+    .about = "Generates an RSA and an Ed25519 DKIM key. Outbound mail is signed with a key only once its record is in "
+             "DNS, so mail is not affected while you publish the records.\n\n"
+             "--rotate generates new keys. Publish their records in addition to the old ones, and remove the old "
+             "records a week later.",
+    .manual = "guide/dkim.md",
+    .examples =
+        "mailctl domain sign example.org\nmailctl domain dns example.org\nmailctl domain sign example.org --rotate\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"rotate", ADMIN_BOOL,
+              .help = "generate new keys; the current ones stay in use until the new ones are published"}},
+    .done = "The DKIM keys are ready. Publish the records that mailctl domain dns %s prints.\n",
+    .route = {"POST", "/domains/{name}/dkim", "{name}"},
+    .access = {.roles = DOMAIN_ADMIN, BY_NAME, .free = "rotate"})
+
+ADMIN_OPERATION(domain_unsign, 200, domain_unsign,
+    .name = "domain unsign",
+    .summary = "Disable DKIM signing for a domain and delete its keys",
+    .about = "",
+    .manual = "guide/dkim.md",
+    .examples = "mailctl domain unsign example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
+    .confirm = "Delete the DKIM keys of %s?",
+    .done = "Mail from %s is no longer DKIM-signed.\n",
+    .route = {"DELETE", "/domains/{name}/dkim", "{name}"},
+    .access = {.roles = DOMAIN_ADMIN, BY_NAME})

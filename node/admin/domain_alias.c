@@ -60,7 +60,7 @@ static void add_now(struct admin_call *c)
     admin_propose(c, &command, "name", "the alias comes first, then the domain; see: mailctl domain list");
 }
 
-void admin_domain_alias_add(struct admin_call *c)
+static void domain_alias_add(struct admin_call *c)
 {
     rename_begin(c, add_now);
 }
@@ -115,7 +115,7 @@ static void list_now(struct admin_call *c)
     admin_ok(c, p.data);
 }
 
-void admin_domain_alias_list(struct admin_call *c)
+static void domain_alias_list(struct admin_call *c)
 {
     rename_begin(c, list_now);
 }
@@ -160,7 +160,50 @@ static void remove_now(struct admin_call *c)
     admin_propose(c, &command, "name", "see: mailctl domain alias list");
 }
 
-void admin_domain_alias_remove(struct admin_call *c)
+static void domain_alias_remove(struct admin_call *c)
 {
     rename_begin(c, remove_now);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_alias_add, 330, domain_alias_add,
+    .name = "domain alias add",
+    .summary = "Give a domain a second name",
+    .about = "Every address of the domain also exists at the alias: it receives mail there, may send as it, and may log "
+             "in with it. The alias has no users, aliases or catch-all of its own. If the domain has DKIM keys, keys "
+             "are generated for the alias too.",
+    .manual = "guide/renaming.md",
+    .examples = "mailctl domain alias add example.net example.org\nmailctl domain dns example.net\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},
+             {"domain", ADMIN_STRING, REQUIRED, .help = "the local domain that it stands for"}},
+    .done = "Mail for %s is now accepted.\n",
+    .route = {"POST", "/domain-aliases", "{name, domain}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(domain_alias_list, 340, domain_alias_list,
+    .name = "domain alias list",
+    .looks = true,
+    .summary = "List the domain aliases",
+    .about = "The state is `renaming` for the old name of a domain whose rename is not complete, and `active` otherwise.",
+    .manual = "guide/renaming.md",
+    .examples = "mailctl domain alias list\nmailctl domain alias list example.org\n",
+    .args = {{"domain", ADMIN_STRING, .positional = true, .help = "only the aliases of this domain"}, AFTER},
+    .rows = "aliases",
+    .columns = {{"name", "ALIAS", ADMIN_TEXT}, {"domain", "DOMAIN", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}},
+    .route = {"GET", "/domain-aliases", "{aliases:[{name, domain, state}], after?}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "after"})
+
+ADMIN_OPERATION(domain_alias_remove, 350, domain_alias_remove,
+    .name = "domain alias remove",
+    .summary = "Remove a domain alias and its DKIM keys",
+    .about = "Users and their mail are not affected. The output names what still refers to the alias: from now on its "
+             "addresses are remote ones.",
+    .manual = "guide/renaming.md",
+    .examples = "mailctl domain alias remove example.net\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"}},
+    .confirm = "Stop accepting mail for %s?",
+    .done = "Removed domain alias %s.\n",
+    .route = {"DELETE", "/domain-aliases/{name}", "{name, " REMAINING_FIELDS "}"},
+    .access = {.flags = RULE_SENSITIVE})

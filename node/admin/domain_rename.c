@@ -165,7 +165,27 @@ static void rename_prepare(struct admin_call *c)
     admin_grants_prepare_rename(c, rename_argument(c, "old"), rename_argument(c, "new"), rename_now);
 }
 
-void admin_domain_rename(struct admin_call *c)
+static void domain_rename(struct admin_call *c)
 {
     rename_begin(c, rename_prepare);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_rename, 320, domain_rename,
+    .name = "domain rename",
+    .summary = "Change a domain's name, with all its users and aliases",
+    .about = "The new name must be free, or an alias of this domain. The old name becomes a domain alias. The "
+             "catch-all, Sieve scripts, DKIM keys and other options of the domain follow.\n\n"
+             "Addresses are moved in small steps. Meanwhile both spellings receive mail and log in. The cluster "
+             "completes the rename even if mailctl is interrupted or the leader fails; repeat the command to wait for "
+             "it. One domain is renamed at a time.",
+    .manual = "guide/renaming.md",
+    .examples = "mailctl domain rename example.org example.net\nmailctl domain dns example.net\n",
+    .args = {{"old", ADMIN_STRING, REQUIRED, .help = "the domain"},
+             {"new", ADMIN_STRING, REQUIRED, .help = "its new name"},
+             {"no_alias", ADMIN_BOOL, .help = "stop accepting mail for the old name when the rename is complete"}},
+    .done = "Renamed %s.\n",
+    .route = {"POST", "/domains/{old}/rename", "{old, new, alias:bool, " REMAINING_FIELDS "}"},
+    .access = {.flags = RULE_SENSITIVE})

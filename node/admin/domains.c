@@ -33,7 +33,7 @@ static void domain_add_now(struct admin_call *c)
     admin_propose(c, &command, "name", NULL);
 }
 
-void admin_domain_add(struct admin_call *c)
+static void domain_add_begin(struct admin_call *c)
 {
     admin_synced(c, domain_add_now);
 }
@@ -47,7 +47,7 @@ static void referrers_report(struct admin_call *c, json_t *data)
     json_decref(found);
 }
 
-void admin_domain_remove(struct admin_call *c)
+static void domain_remove_begin(struct admin_call *c)
 {
     c->after = referrers_report;
     COMMAND(DomainRemove, domain_remove, DOMAIN_REMOVE);
@@ -81,7 +81,47 @@ static void domain_list_now(struct admin_call *c)
     admin_list_answer(c, "domains", domain_fill);
 }
 
-void admin_domain_list(struct admin_call *c)
+static void domain_list(struct admin_call *c)
 {
     admin_synced(c, domain_list_now);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_add, 150, domain_add_begin,
+    .name = "domain add",
+    .summary = "Accept mail for a domain",
+    .about = "Mail to unknown users is delivered to the catch-all address, if the domain has one. To change that "
+             "address, add the domain again with --catch-all; `none` removes it.",
+    .examples = "mailctl domain add example.org\nmailctl domain add example.org --catch-all ann@example.org\n"
+                "mailctl domain add example.org --catch-all none\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"catch_all", ADMIN_STRING, .idn = true, .help = "address that gets mail for unknown users, or none"}},
+    .done = "Mail for %s is now accepted. Next: mailctl user add NAME@DOMAIN\n",
+    .route = {"POST", "/domains", "{name}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(domain_list, 160, domain_list,
+    .name = "domain list",
+    .looks = true,
+    .summary = "List the domains",
+    .about = "",
+    .examples = "mailctl domain list\n",
+    .args = {AFTER},
+    .rows = "domains",
+    .columns = {{"name", "DOMAIN", ADMIN_TEXT}, {"catch_all", "CATCH-ALL", ADMIN_TEXT},
+                {"alias_of", "ALIAS OF", ADMIN_TEXT}, {"old_server", "OLD SERVER", ADMIN_TEXT}},
+    .route = {"GET", "/domains", "{domains:[{name, catch_all, old_server, alias_of}], after?}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, .free = "after"})
+
+ADMIN_OPERATION(domain_remove, 170, domain_remove_begin,
+    .name = "domain remove",
+    .summary = "Stop accepting mail for a domain",
+    .about = "Refused while the domain has users, aliases or domain aliases.",
+    .examples = "mailctl domain remove example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
+    .confirm = "Stop accepting mail for %s?",
+    .done = "Removed domain %s.\n",
+    .route = {"DELETE", "/domains/{name}", "{name}"},
+    .access = {.flags = RULE_SENSITIVE})

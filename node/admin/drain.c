@@ -72,4 +72,29 @@ static void undrain(struct admin_call *c)
     run(c, false);
 }
 
-const struct admin_handler_entry admin_drain_handlers[] = {{"node drain", drain}, {"node undrain", undrain}, {0}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(node_drain, 1610, drain,
+    .name = "node drain",
+    .summary = "Drain a node of clients before maintenance",
+    .about = "Transfers leadership, reports the node as not ready to load balancers, and closes sessions as they "
+             "become idle. `mailctl node undrain` or a restart of maild returns the node to service.",
+    .manual = "guide/failover.md",
+    .examples = "mailctl node drain\nmailctl node drain n2\n",
+    .args = {{"name", ADMIN_STRING, .positional = true, .help = "the node to drain (default: this one)"}},
+    .done = "Draining: new clients go to other nodes.\n",
+    .route = {"POST", "/node/drain", "{name}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(node_undrain, 1620, undrain,
+    .name = "node undrain",
+    .summary = "Return a drained node to service",
+    .about = "The node serves clients and delivers mail again, and can become the leader. Right after a drain, it "
+             "first waits up to 10 seconds for the sessions that are being closed.",
+    .manual = "guide/failover.md",
+    .examples = "mailctl node undrain\nmailctl node undrain n2\n",
+    .args = {{"name", ADMIN_STRING, .positional = true, .help = "the drained node (default: this one)"}},
+    .done = "Serving clients again.\n",
+    .route = {"POST", "/node/undrain", "{name}"},
+    .access = {ADMINISTRATORS_ONLY})

@@ -4,8 +4,6 @@
 
 #include "node/admin/admin.h"
 
-extern const struct admin_handler_entry admin_drain_handlers[];
-
 /* The answerer of QUESTION_DRAIN. arg: the struct admin_host. */
 void admin_drain_answer(void *arg, struct asked *asked);
 

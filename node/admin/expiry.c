@@ -143,9 +143,50 @@ static void list(struct admin_call *c)
     admin_synced(c, list_now);
 }
 
-const struct admin_handler_entry admin_expiry_handlers[] = {
-    {"expire set", change},
-    {"expire remove", change},
-    {"expire list", list},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define EXPIRY_RULE \
+    {"scope", ADMIN_STRING, REQUIRED, .help = "a user's address, a domain, or `cluster`"}, \
+        {"mailbox", ADMIN_STRING, REQUIRED, .help = "the mailbox name, such as Trash or Lists/News"}
+
+ADMIN_OPERATION(expire_set, 1540, change,
+    .name = "expire set",
+    .summary = "Delete mail after a number of days in a mailbox",
+    .about = "The days count from when a message was delivered, copied or moved to the mailbox. A rule for Trash, Junk, "
+             "Sent, Drafts or Archive also covers a mailbox of another name with that special use. It does not cover "
+             "child mailboxes.\n\n"
+             "A user's rule wins over the domain's, and that over the cluster's; `never` makes an exception. The "
+             "leader applies the rules once an hour. Expired mail can be restored with `mailctl undelete`, and "
+             "nothing expires for a user on legal hold.",
+    .manual = "guide/mailbox-expiry.md",
+    .examples = "mailctl expire set cluster Trash 30\nmailctl expire set example.org Junk 14\n"
+                "mailctl expire set ann@example.org Trash never\n",
+    .args = {EXPIRY_RULE, {"days", ADMIN_STRING, REQUIRED, .help = "a number of days, or `never`"}},
+    .done = "The rule applies within an hour, also to existing mail. See: mailctl expire run --dry-run\n",
+    .route = {"PUT", "/expiry-rules/{scope}/{mailbox}", "{scope}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(expire_remove, 1550, change,
+    .name = "expire remove",
+    .summary = "Remove an expiry rule",
+    .about = "The rule of the domain or the cluster applies again, if there is one.",
+    .manual = "guide/mailbox-expiry.md",
+    .examples = "mailctl expire remove ann@example.org Trash\n",
+    .args = {EXPIRY_RULE},
+    .done = "",
+    .route = {"DELETE", "/expiry-rules/{scope}/{mailbox}", "{scope}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(expire_list, 1560, list,
+    .name = "expire list",
+    .summary = "List expiry rules",
+    .about = "With a scope, it lists that scope's rules and then the inherited ones. The first rule for a mailbox wins.",
+    .manual = "guide/mailbox-expiry.md",
+    .examples = "mailctl expire list\nmailctl expire list ann@example.org\n",
+    .args = {{"scope", ADMIN_STRING, .positional = true, .help = "a user's address, a domain, or `cluster`"}, AFTER},
+    .rows = "rules",
+    .columns = {{"scope", "SCOPE", ADMIN_TEXT}, {"mailbox", "MAILBOX", ADMIN_TEXT}, {"days", "DAYS", ADMIN_NUMBER}},
+    .looks = true,
+    .route = {"GET", "/expiry-rules", "{rules:[{scope, mailbox, days:int|string}], after?}"},
+    .access = {.roles = AUDITOR, ARGS(ARG("scope", SCOPE)), .free = "after"})

@@ -179,4 +179,30 @@ static void user_forward(struct admin_call *c)
     admin_synced(c, forward_now);
 }
 
-const struct admin_handler_entry admin_forward_handlers[] = {{"user forward", user_forward}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_forward, 690, user_forward,
+    .name = "user forward",
+    .looks_without_options = true,
+    .summary = "Forward a user's mail, or show or turn off the forward",
+    .about = "The targets replace any earlier ones. Without targets, shows the forward.\n\n"
+             "With --keep, the user also gets the message, and their own Sieve script runs. Junk, and mail that cannot "
+             "be forwarded, is always kept. The setting `sieve.redirect` does not restrict an administrator.\n\n"
+             "A forward that the user set in self-service (JSON: `set_by`) is like a redirect in their own script: it has "
+             "up to 4 targets, obeys `sieve.redirect`, and stops while the user may not send.",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl user forward ann@example.org bob@example.org --keep\nmailctl user forward ann@example.org\n"
+                "mailctl user forward ann@example.org --off\n",
+    .args = {ADDRESS_ARG,
+             {"targets", ADMIN_LIST, .positional = true, .help = "up to 20 local or remote addresses"},
+             {"keep", ADMIN_BOOL, .help = "also deliver the mail to the user"},
+             {"off", ADMIN_BOOL, .help = "remove the forward"}},
+    .columns = {{"address", "ADDRESS", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"targets", "TARGETS", ADMIN_JOINED},
+                {"keep", "KEEPS MAIL", ADMIN_TEXT}},
+    .route = {"POST", "/users/{address}/forward",
+              "{address, id?:int, state, targets:[string], keep:bool, set_by:string|null}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, .lookers = HELPDESK | AUDITOR, .flags = RULE_SENSITIVE, BY_ADDRESS,
+               .free = "targets keep off"})

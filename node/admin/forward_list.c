@@ -254,4 +254,34 @@ static void forwards(struct admin_call *c)
     admin_synced(c, forwards_now);
 }
 
-const struct admin_handler_entry admin_forward_list_handlers[] = {{"sieve forwards", forwards}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(sieve_forwards, 780, forwards,
+    .name = "sieve forwards",
+    .looks = true,
+    .summary = "List who forwards mail, and where",
+    .about = "Lists the targets of `mailctl user forward`, and of `redirect` and `notify` in active, before and after "
+             "scripts and the scripts that they include, in every rule that can run. SCOPE is:\n\n"
+             "  local     an address in one of the cluster's domains\n"
+             "  outside   an address in another domain\n"
+             "  variable  computed when the script runs, so it can be any address\n"
+             "  unknown   the script does not compile, or the owner has more than 200 targets\n\n"
+             "BLOCKED means that the setting `sieve.redirect` forbids the target. For aliases, see `mailctl alias list`.",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl sieve forwards --outside\nmailctl sieve forwards ann@example.org\n",
+    .args = {{"owner", ADMIN_STRING, .positional = true, .idn = true, .help = "only this owner: " SIEVE_OWNER_HELP},
+             {"outside", ADMIN_BOOL, .help = "leave out local targets"},
+             AFTER},
+    .rows = "forwards",
+    .columns = {{"owner", "OWNER", ADMIN_TEXT},
+                {"action", "ACTION", ADMIN_TEXT},
+                {"target", "TARGET", ADMIN_TEXT},
+                {"scope", "SCOPE", ADMIN_TEXT},
+                {"blocked", "BLOCKED", ADMIN_TEXT},
+                {"script", "SCRIPT", ADMIN_TEXT},
+                {"line", "LINE", ADMIN_NUMBER}},
+    .route = {"GET", "/forwards",
+              "{forwards:[{owner, action, target, scope, blocked:bool, script:string|null, line:int|null}], after?}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR | USER, .flags = RULE_FILTERED, ARGS(ARG("owner", OWNER)),
+               .free = "outside after"})

@@ -1,4 +1,5 @@
-#include "node/admin/health.h"
+/* The operation `cluster health`. Main thread. */
+#include "node/admin/admin.h"
 
 #include "node/cluster/health_report.h"
 
@@ -21,4 +22,28 @@ static void cluster_health(struct admin_call *c)
     health_report_get(c->host->health_report, &h->request);
 }
 
-const struct admin_handler_entry admin_health_handlers[] = {{"cluster health", cluster_health}, {0}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(cluster_health, 50, cluster_health,
+    .name = "cluster health",
+    .looks = true,
+    .summary = "Show the data of the status page: nodes, load, and problems with advice",
+    .about = "With --json, prints what the status page reads from /status.json. The data is at most a second old, and "
+             "names no users. A problem that all nodes share is listed once.\n\n"
+             "The exit status is 0 whatever the data says. For monitoring scripts, use `mailctl status`.",
+    .manual = "guide/monitoring.md",
+    .examples = "mailctl cluster health\nmailctl cluster health --json\n",
+    .head = {{"leader", "LEADER", ADMIN_TEXT},
+             {"voters", "VOTERS", ADMIN_NUMBER},
+             {"reachable", "REACHABLE", ADMIN_NUMBER},
+             {"messages", "MESSAGES", ADMIN_NUMBER}},
+    .rows = "problems",
+    .columns = {{"code", "CODE", ADMIN_TEXT}, {"title", "PROBLEM", ADMIN_TEXT}, {"advice", "ADVICE", ADMIN_TEXT}},
+    .route = {"GET", "/health",
+              "{node, member:bool, given_up:bool, not_ready:string|null, voters:int, reachable:int, leader?, "
+              "members?:[{name, role, state, leads:bool, answers:bool, version?, behind?:int, missing?:int, "
+              "uptime_s?:int, connections?:int, taken?:int, sent?:int, disk_free?:int, disk_size?:int}], "
+              "problems?:[{node, nodes:[string], code, title, advice, command, anywhere:bool, grave:bool}], "
+              "messages?:int, queue?:{messages:int, held:int, oldest_s:int}}"},
+    .access = {.roles = AUDITOR})

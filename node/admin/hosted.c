@@ -242,12 +242,67 @@ static void domain_resume(struct admin_call *c)
     admin_synced(c, resume_now);
 }
 
-const struct admin_handler_entry admin_hosted_handlers[] = {
-    {"domain show", admin_domain_show},
-    {"domain usage", admin_domain_usage},
-    {"domain limit", domain_limit},
-    {"domain postmaster", domain_postmaster},
-    {"domain suspend", domain_suspend},
-    {"domain resume", domain_resume},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_limit, 250, domain_limit,
+    .name = "domain limit",
+    .looks_without_options = true,
+    .summary = "Limit a domain's storage, users and outbound mail",
+    .about = "Changes only the limits that are given; 0 removes one. Without options, the command shows the limits. A limit "
+             "below the present usage deletes nothing.\n\n"
+             "At the storage quota, all users of the domain are treated as full. Usage is measured every few seconds, so "
+             "a domain can exceed its quota by what it stores in that time.",
+    .manual = "guide/hosted-domains.md",
+    .examples = "mailctl domain limit example.org --quota 50G --max-users 25 --user-quota 5G --rate 500\n"
+                "mailctl domain limit example.org --rate 0\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"quota", ADMIN_SIZE, .help = "storage for all users together, such as 50G"},
+             {"user_quota", ADMIN_SIZE, .help = "quota of new users who are added without one"},
+             {"max_users", ADMIN_COUNT, .help = "maximum number of users, up to 100000"},
+             {"rate", ADMIN_COUNT, .help = "remote recipients per hour, for all users together"}},
+    .columns = {{"name", "DOMAIN", ADMIN_TEXT},
+                {"quota", "QUOTA", ADMIN_QUOTA},
+                {"user_quota", "DEFAULT USER QUOTA", ADMIN_QUOTA},
+                {"max_users", "MAX USERS", ADMIN_LIMIT},
+                {"rate", "HOURLY LIMIT", ADMIN_LIMIT}},
+    .route = {"PATCH", "/domains/{name}/limits", "{name, " LIMITS_FIELDS "}"},
+    .access = {.lookers = DOMAIN_ADMIN | AUDITOR, BY_NAME})
+
+ADMIN_OPERATION(domain_postmaster, 260, domain_postmaster,
+    .name = "domain postmaster",
+    .summary = "Choose who gets the mail for a domain's postmaster",
+    .about = "Sets the alias postmaster@DOMAIN, which takes precedence over the cluster's setting `postmaster`. `default` "
+             "removes the alias.",
+    .manual = "guide/hosted-domains.md",
+    .examples = "mailctl domain postmaster example.org ann@example.org\nmailctl domain postmaster example.org default\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"address", ADMIN_STRING, REQUIRED, .idn = true,
+              .help = "a user, an alias, a remote address, or default"}},
+    .columns = {{"name", "DOMAIN", ADMIN_TEXT}, {"address", "POSTMASTER", ADMIN_TEXT}},
+    .route = {"PUT", "/domains/{name}/postmaster", "{name, address}"},
+    .access = {.roles = DOMAIN_ADMIN, BY_NAME, .free = "address"})
+
+ADMIN_OPERATION(domain_suspend, 270, domain_suspend,
+    .name = "domain suspend",
+    .summary = "Stop all logins and sending for a domain",
+    .about = "Closes the sessions of the domain's users on all nodes. Inbound mail is still delivered. With --defer-mail it "
+             "is temporarily rejected instead, and senders give up after some days. The users' own states do not change.",
+    .manual = "guide/hosted-domains.md",
+    .examples = "mailctl domain suspend example.org\nmailctl domain suspend example.org --defer-mail\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"defer_mail", ADMIN_BOOL, .help = "answer inbound mail with a temporary error"}},
+    .done = "Suspended %s. To undo this, use mailctl domain resume.\n",
+    .route = {"POST", "/domains/{name}/suspend", "{name, " UNREACHED "}"},
+    .access = {BY_NAME})
+
+ADMIN_OPERATION(domain_resume, 280, domain_resume,
+    .name = "domain resume",
+    .summary = "End the suspension of a domain",
+    .about = "Users who were locked individually stay locked.",
+    .manual = "guide/hosted-domains.md",
+    .examples = "mailctl domain resume example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
+    .done = "%s is active.\n",
+    .route = {"POST", "/domains/{name}/resume", "{name, " UNREACHED "}"},
+    .access = {BY_NAME})

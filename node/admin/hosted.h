@@ -1,13 +1,8 @@
-/* The commands for hosted domains (protocol/admin/verbs_hosted.def). Main loop. */
+/* What the commands for hosted domains share with others. Main loop. */
 #ifndef NODE_ADMIN_HOSTED_H
 #define NODE_ADMIN_HOSTED_H
 
 #include "node/admin/admin.h"
-
-extern const struct admin_handler_entry admin_hosted_handlers[];
-
-/* hosted_usage.c */
-admin_handler admin_domain_show, admin_domain_usage;
 
 /* Adds the domain's limits to an answer. Any thread. */
 void admin_domain_limits_add(struct store_view *v, struct slice domain, json_t *data);

@@ -143,7 +143,7 @@ static void show_now(struct admin_call *c)
     report_start(c, true);
 }
 
-void admin_domain_show(struct admin_call *c)
+static void domain_show(struct admin_call *c)
 {
     admin_synced(c, show_now);
 }
@@ -153,7 +153,68 @@ static void usage_now(struct admin_call *c)
     report_start(c, false);
 }
 
-void admin_domain_usage(struct admin_call *c)
+static void domain_usage(struct admin_call *c)
 {
     admin_synced(c, usage_now);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define DOMAIN_USAGE_FIELDS \
+    "name, state, users:int, aliases:int, messages:int, used:int, deleted_messages:int, deleted:int, " \
+    "full:bool, sent:int|null, " LIMITS_FIELDS
+
+/* Sizes are bytes, and a limit of 0 is none. `sent` is null without a rate. */
+ADMIN_OPERATION(domain_show, 230, domain_show,
+    .name = "domain show",
+    .looks = true,
+    .summary = "Show a domain's state, usage, limits and postmaster",
+    .about = "For a domain alias, it shows the primary domain.",
+    .manual = "guide/hosted-domains.md",
+    .examples = "mailctl domain show example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
+    .columns = {{"name", "DOMAIN", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"users", "USERS", ADMIN_NUMBER},
+                {"max_users", "MAX USERS", ADMIN_LIMIT},
+                {"aliases", "ALIASES", ADMIN_NUMBER},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"used", "USED", ADMIN_BYTES},
+                {"quota", "QUOTA", ADMIN_QUOTA},
+                {"full", "FULL", ADMIN_TEXT},
+                {"user_quota", "DEFAULT USER QUOTA", ADMIN_QUOTA},
+                {"deleted_messages", "DELETED MESSAGES", ADMIN_NUMBER},
+                {"deleted", "DELETED MAIL", ADMIN_BYTES},
+                {"sent", "RECIPIENTS THIS HOUR", ADMIN_NUMBER},
+                {"rate", "HOURLY LIMIT", ADMIN_LIMIT},
+                {"postmaster", "POSTMASTER", ADMIN_JOINED},
+                {"catch_all", "CATCH-ALL", ADMIN_TEXT},
+                {"domain_aliases", "DOMAIN ALIASES", ADMIN_JOINED}},
+    .route = {"GET", "/domains/{name}",
+              "{" DOMAIN_USAGE_FIELDS ", catch_all, domain_aliases:[string], postmaster:[string]}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, BY_NAME})
+
+ADMIN_OPERATION(domain_usage, 240, domain_usage,
+    .name = "domain usage",
+    .looks = true,
+    .summary = "Report the users and storage of each domain, against its limits",
+    .about = "USED is the sum of the users' mail. DELETED is retained deleted mail, which counts in no quota. SENT is the "
+             "number of remote recipients in this hour, and is counted only for domains with a sending limit (RATE).",
+    .manual = "guide/hosted-domains.md",
+    .examples = "mailctl domain usage\nmailctl domain usage example.org --json\n",
+    .args = {{"name", ADMIN_STRING, .positional = true, .idn = true, .help = "only this domain"}, AFTER},
+    .rows = "domains",
+    .columns = {{"name", "DOMAIN", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"users", "USERS", ADMIN_NUMBER},
+                {"max_users", "MAX", ADMIN_LIMIT},
+                {"aliases", "ALIASES", ADMIN_NUMBER},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"used", "USED", ADMIN_BYTES},
+                {"quota", "QUOTA", ADMIN_QUOTA},
+                {"deleted", "DELETED", ADMIN_BYTES},
+                {"sent", "SENT", ADMIN_NUMBER},
+                {"rate", "RATE", ADMIN_LIMIT}},
+    .route = {"GET", "/domain-usage", "{domains:[{" DOMAIN_USAGE_FIELDS "}], after?}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_FILTERED, BY_NAME, .free = "after"})

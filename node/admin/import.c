@@ -58,4 +58,68 @@ static void import(struct admin_call *c)
         admin_synced(c, import_found);
 }
 
-const struct admin_handler_entry admin_import_handlers[] = {{"import", import}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+/* mailctl does the work. A node gets only the account, and for a dry run the hash of a new one
+ * (protocol/admin/import.h). mailctl's result: {users:[{user, mailboxes, messages, bytes, changed, removed, refused,
+ * waiting, error}]}. */
+ADMIN_OPERATION(import, 1490, import,
+    .name = "import",
+    .summary = "Migrate mail from Maildir, mbox or an IMAP server",
+    .about =
+        "FROM is a Maildir (plain, or Dovecot's with its UIDs and subscriptions), an mbox file (including Google "
+        "Takeout), an .eml file, a folder of such files, a Thunderbird or Apple Mail folder, `imaps://HOST[:PORT]` or "
+        "`imap://HOST[:PORT]`. The latter requires STARTTLS, except on a loopback address or with --insecure. "
+        "In FROM, --login and --sieve, `%u` stands for the user's address, `%n` for its local part "
+        "and `%d` for its domain. mailctl prompts for the IMAP password, or reads it with --password-stdin.\n\n"
+        "If the target mailbox has had no mail yet, UIDVALIDITY, UIDs, flags, keywords, dates, subscriptions and POP3 "
+        "UIDLs are preserved, so clients do not resynchronize.\n\n"
+        "Run the import days before the cutover, and again with --last after the old server has stopped. Each run "
+        "copies what is new. If the source has UIDs, it also applies flag changes and deletions, unless the mailbox "
+        "has been changed on this cluster or the source does not match the one imported earlier. Without UIDs, it "
+        "applies neither, and mail that was moved or deleted on this cluster is imported again. "
+        "You can interrupt an import at any time; the next run resumes it.\n\n"
+        "Every run ends with a report of the messages found, imported, already present and skipped, which names each "
+        "skipped message and folder. The exit status is 1 if anything was left behind, except for new mail that the "
+        "old server has not assigned a UID yet.\n\n"
+        "--users names a CSV file whose first line lists its columns: `user`; `from`, `login` and `password` if they "
+        "differ between users; `quota`; and `hash`, to add users that do not exist yet (see `mailctl user add "
+        "--password-hash`). Plaintext passwords (`{PLAIN}secret`) are hashed and never stored.\n\n"
+        "Dovecot's Sieve scripts are imported from the `sieve` directory in or beside a Maildir, and the active one "
+        "stays active. Scripts that exist on this cluster are never replaced. IMAP does not carry scripts: copy the "
+        "home directories, and name them with --sieve.\n\n"
+        "An mbox file becomes INBOX if it is in `/var/mail`, or is named `inbox`, `mbox` or after the user. Any other "
+        "file becomes a mailbox of its own name.",
+    .manual = "guide/migration.md",
+    .examples = "mailctl import /var/vmail/example.org/ann/Maildir --user ann@example.org\n"
+                "mailctl import /var/vmail/%d/%n/Maildir --users users.csv --jobs 4 --last\n"
+                "mailctl import imaps://old.example.org --users users.csv --login '%u*master' --password-stdin\n",
+    .args = {{"from", ADMIN_STRING, .positional = true,
+              .help = "the source: a Maildir, a mail file or folder, or an IMAP URL"},
+             {"user", ADMIN_STRING, .idn = true, .help = "the user to import the mail for"},
+             {"users", ADMIN_STRING, .help = "a CSV file with one line per user, or `-` for standard input"},
+             {"login", ADMIN_STRING, .help = "IMAP login name on the old server (default: the user's address)"},
+             {"uidl", ADMIN_STRING, .help = "the old server's `pop3_uidl_format`, if it was set"},
+             {"jobs", ADMIN_COUNT, .help = "number of users to import in parallel (default 2, at most 8)"},
+             {"last", ADMIN_BOOL,
+              .help = "final run, after the old server has stopped: also import mail that has no UID yet"},
+             {"dry_run", ADMIN_BOOL, .help = "show what would be imported and skipped, and change nothing"},
+             {"insecure", ADMIN_BOOL,
+              .help = "skip certificate verification, and allow remote connections without TLS"},
+             {"sieve", ADMIN_STRING,
+              .help = "the home directory with the user's Sieve scripts, or `none` (default: found from FROM)"},
+             {"hash", ADMIN_PASSWORD, .inner = true, .help = "the password hash of a user who would be added"}},
+    .rows = "users",
+    .columns = {{"user", "USER", ADMIN_TEXT},
+                {"mailboxes", "MAILBOXES", ADMIN_NUMBER},
+                {"found", "FOUND", ADMIN_NUMBER},
+                {"messages", "NEW", ADMIN_NUMBER},
+                {"bytes", "SIZE", ADMIN_BYTES},
+                {"already_present", "PRESENT", ADMIN_NUMBER},
+                {"changed", "FLAGS", ADMIN_NUMBER},
+                {"removed", "DELETED", ADMIN_NUMBER},
+                {"waiting", "LEFT FOR --last", ADMIN_NUMBER},
+                {"skipped", "SKIPPED", ADMIN_NUMBER},
+                {"error", "TROUBLE", ADMIN_TEXT}},
+    .access = {.flags = RULE_LOCAL})

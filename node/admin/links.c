@@ -162,9 +162,51 @@ static void console_begin(struct admin_call *c)
     admin_synced(c, console_now);
 }
 
-const struct admin_handler_entry admin_link_handlers[] = {
-    {"user invite", invite_begin},
-    {"user reset-link", reset_begin},
-    {"console link", console_begin},
-    {0},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define LINK_EXPIRES_ARG(otherwise) \
+    {"expires", ADMIN_STRING, .help = "a duration of up to 30d, or a time (UTC) (default: " otherwise ")"}
+#define LINK_COLUMNS {"url", "LINK", ADMIN_TEXT}, {"expires_ms", "EXPIRES", ADMIN_TIME}
+#define LINK_ABOUT \
+    "Merlion does not send the link: pass it on yourself. It works once. A password change, a lock, a change of the " \
+    "user's role or a newer link makes it void."
+#define LINK_RESULT "{address, id?:int, url:string|null, path, expires_ms:int}"
+
+ADMIN_OPERATION(user_invite, 660, invite_begin,
+    .name = "user invite",
+    .summary = "Add a user, and print a link with which the user chooses a password",
+    .about = "The user receives mail at once, but cannot log in before using the link. For an existing user, the "
+             "command only makes a new link.\n\n" LINK_ABOUT,
+    .manual = "guide/api-tokens.md",
+    .examples = "mailctl user invite ann@example.org --name \"Ann Tan\" --quota 10G\n",
+    .args = {ADDRESS_ARG, {"name", ADMIN_STRING, .empty_ok = true, .help = "the display name"},
+             {"quota", ADMIN_SIZE, .help = "the storage limit, such as 10G (default: the domain's)"},
+             LINK_EXPIRES_ARG("7d")},
+    .columns = {{"address", "USER", ADMIN_TEXT}, LINK_COLUMNS},
+    .route = {"POST", "/invitations", LINK_RESULT},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA)),
+               .free = "name expires"})
+
+ADMIN_OPERATION(user_reset_link, 670, reset_begin,
+    .name = "user reset-link",
+    .summary = "Print a link with which a user sets a new password",
+    .about = "The present password works until the link is used. The second factor and app passwords stay.\n\n" LINK_ABOUT,
+    .manual = "guide/api-tokens.md",
+    .examples = "mailctl user reset-link ann@example.org\n",
+    .args = {ADDRESS_ARG, LINK_EXPIRES_ARG("24h")},
+    .columns = {{"address", "USER", ADMIN_TEXT}, LINK_COLUMNS},
+    .route = {"POST", "/users/{address}/reset-link", LINK_RESULT},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "expires"})
+
+ADMIN_OPERATION(console_link, 1080, console_begin,
+    .name = "console link",
+    .summary = "Print a one-time link that makes an administrator of the admin console",
+    .about = "The link's page asks for an address and a password. It adds the domain and the user if they are "
+             "missing, and grants the role `administrator`. For an existing user, the password must be the user's.\n\n"
+             "The link works once, on a listener with `admin = yes`. A newer link makes it void.",
+    TOKEN_MANUAL,
+    .examples = "mailctl console link\n",
+    .args = {LINK_EXPIRES_ARG("24h")},
+    .columns = {LINK_COLUMNS},
+    .access = {.flags = RULE_LOCAL})

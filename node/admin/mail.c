@@ -1,4 +1,4 @@
-/* The table of commands for domains, users, aliases and mailboxes, and what their handlers share. Main loop. */
+/* What the handlers for domains, users, aliases and mailboxes share. Main loop. */
 #include "node/admin/mail.h"
 
 #include "node/admin/referrers.h"
@@ -70,27 +70,3 @@ void admin_orphans_find(struct admin_call *c, json_t *data)
     json_object_set_new(data, "notes", referrers_notes(found, "still points to this address"));
     json_decref(found);
 }
-
-const struct admin_handler_entry admin_mail_handlers[] = {
-    {"domain add", admin_domain_add},
-    {"domain list", admin_domain_list},
-    {"domain remove", admin_domain_remove},
-    {"domain protocols", admin_protocols},
-    {"user add", admin_user_add},
-    {"user passwd", admin_user_passwd},
-    {"user list", admin_user_list},
-    {"user show", admin_user_show},
-    {"user remove", admin_user_remove},
-    {"user lock", admin_user_lock},
-    {"user unlock", admin_user_unlock},
-    {"user quota", admin_user_quota},
-    {"user name", admin_user_name},
-    {"user protocols", admin_protocols},
-    {"alias add", admin_alias_add},
-    {"alias set", admin_alias_add},
-    {"alias list", admin_alias_list},
-    {"alias remove", admin_alias_remove},
-    {"mailbox list", admin_mailbox_list},
-    {"mailbox status", admin_mailbox_status},
-    {NULL, NULL},
-};

@@ -25,8 +25,6 @@ static inline json_t *number(uint64_t v)
     return json_integer((json_int_t)v);
 }
 
-/* ---- mail.c ---- */
-
 /* A piece of a list, which goes on behind its last row: mailctl asks until there is no more. */
 struct rows {
     json_t *rows;
@@ -46,15 +44,5 @@ bool admin_list_open(struct admin_call *c, struct store_view **v_r);
 int admin_account_open(struct admin_call *c, const char *argument, struct store_view **v_r, struct store_account *a_r);
 /* An admin_call.after for the removal of the argument "address": whoever gets it next would get all that points there. */
 void admin_orphans_find(struct admin_call *c, json_t *data);
-
-/* ---- the handlers, by file ---- */
-
-admin_handler admin_domain_add, admin_domain_list, admin_domain_remove;
-admin_handler admin_user_add, admin_user_passwd, admin_user_remove, admin_user_lock, admin_user_unlock,
-    admin_user_quota, admin_user_name;
-admin_handler admin_user_list, admin_user_show;
-admin_handler admin_protocols;
-admin_handler admin_alias_add, admin_alias_list, admin_alias_remove;
-admin_handler admin_mailbox_list, admin_mailbox_status;
 
 #endif

@@ -506,9 +506,67 @@ static void expire(struct admin_call *c)
     admin_synced(c, expire_begin);
 }
 
-const struct admin_handler_entry admin_purge_handlers[] = {
-    {"mail purge", purge},
-    {"undelete matching", undelete},
-    {"expire run", expire},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define MAIL_TOTALS \
+    {"messages", "MATCHING MESSAGES", ADMIN_NUMBER}, {"size", "SIZE", ADMIN_BYTES}, \
+        {"users", "USERS", ADMIN_NUMBER}
+#define MATCHED_FIELDS "messages:int, size:int, mailboxes:int, users:int, dry_run:bool"
+#define USER_GROUP_RESULT "{count:int, users:[string]}"
+
+ADMIN_OPERATION(mail_purge, 1530, purge,
+    .name = "mail purge",
+    .summary = "Remove matching messages from all or some accounts",
+    .about = "Takes the criteria of `mailctl mail search`, and needs at least one besides --user, --domain and "
+             "--mailbox. It shows how many messages match and asks for confirmation, unless --yes is given.\n\n"
+             "Purged mail is retained like other deleted mail, and the output has the `mailctl undelete matching` "
+             "command that restores it. The output warns about users for whom the purge is final, and names those on "
+             "legal hold, whose mail stays recoverable.\n\n"
+             "If the command is interrupted, run it again on any node.",
+    .manual = "guide/find-and-export-mail.md",
+    .examples = "mailctl mail purge --from billing@example.net --subject 'Your invoice' --dry-run\n"
+                "mailctl mail purge --message-id '<20261218.4711@example.net>' --yes\n",
+    .args = {MAIL_CRITERIA, {"dry_run", ADMIN_BOOL, .help = "show the count and the warnings, and change nothing"}},
+    .columns = {MAIL_TOTALS, {"mailboxes", "MAILBOXES", ADMIN_NUMBER}, {"purged", "PURGED", ADMIN_NUMBER}},
+    .confirm = "Purge the matching messages?",
+    .unasked = "dry_run",
+    .route = {"POST", "/mail/purge",
+              "{" MATCHED_FIELDS ", purged:int, held:" USER_GROUP_RESULT ", unretained:" USER_GROUP_RESULT ", over_retention_limit:" USER_GROUP_RESULT ", "
+              "purge:string|null, undo:string|null}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED | RULE_SENSITIVE, BY_USER_OR_DOMAIN,
+               .free = MAIL_CRITERIA_NAMES " dry_run"})
+
+ADMIN_OPERATION(expire_run, 1570, expire,
+    .name = "expire run",
+    .summary = "Apply the expiry rules now",
+    .about = "The leader does this once an hour.",
+    .manual = "guide/mailbox-expiry.md",
+    .examples = "mailctl expire run --dry-run\nmailctl expire run --user ann@example.org\n",
+    .args = {{"user", ADMIN_LIST, .help = "only this user's mail; may be repeated (default: all users)"},
+             {"domain", ADMIN_STRING, .help = "only the mail of this domain's users"},
+             {"dry_run", ADMIN_BOOL, .help = "show how much would expire, and change nothing"},
+             {"step", ADMIN_STRING, .inner = true, .choices = "timer", .help = "set by the node's hourly run"}},
+    .columns = {MAIL_TOTALS, {"mailboxes", "MAILBOXES", ADMIN_NUMBER}, {"expired", "EXPIRED", ADMIN_NUMBER}},
+    .route = {"POST", "/mail/expire", "{" MATCHED_FIELDS ", expired:int}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(undelete_matching, 1600, undelete,
+    .name = "undelete matching",
+    .summary = "Restore matching deleted mail of many users, such as a purge",
+    .about = "`mailctl mail purge` prints this command with the right options. If that output is lost, repeat the "
+             "purge's criteria with --deleted-since. That also restores matching mail that users deleted themselves "
+             "in that time.\n\n"
+             "Messages return as with `mailctl undelete`. Users who are over quota are named, and the others are "
+             "restored. An interrupted or repeated run resumes where it stopped.",
+    .manual = "guide/find-and-export-mail.md",
+    .examples = "mailctl undelete matching --purge 1200-1260 --from billing@example.net\n"
+                "mailctl undelete matching --deleted-since 2h --subject 'Your invoice' --dry-run\n",
+    .args = {{"purge", ADMIN_STRING, .help = "only mail deleted during this purge, as printed by `mailctl mail purge`"},
+             {"deleted_since", ADMIN_STRING, .help = "only mail deleted since this time, in the format of --since"},
+             MAIL_CRITERIA,
+             {"dry_run", ADMIN_BOOL, .help = "show how much would be restored, and change nothing"}},
+    .columns = {MAIL_TOTALS, {"restored", "RESTORED", ADMIN_NUMBER}},
+    .route = {"POST", "/mail/undelete", "{" MATCHED_FIELDS ", restored:int}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
+               .free = MAIL_CRITERIA_NAMES " purge deleted_since dry_run"})

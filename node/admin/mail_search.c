@@ -133,4 +133,28 @@ static void search(struct admin_call *c)
     admin_synced(c, search_begin);
 }
 
-const struct admin_handler_entry admin_search_handlers[] = {{"mail search", search}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(mail_search, 1520, search,
+    .name = "mail search",
+    .summary = "Find messages in all or some accounts",
+    .about = "A message must match all given criteria. Headers and bodies are decoded, and text is compared without "
+             "regard to case and accents. The search runs at low priority, and is recorded in the audit log.\n\n"
+             "Deleted mail is not searched: see `mailctl undelete list`.",
+    .manual = "guide/find-and-export-mail.md",
+    .examples = "mailctl mail search --from billing@example.net --since 2d\n"
+                "mailctl mail search --domain example.org --subject 'Your invoice' --limit 20\n"
+                "mailctl mail search --user ann@example.org --user bob@example.org --text 'contract 4711'\n",
+    .args = {MAIL_CRITERIA, {"limit", ADMIN_COUNT, .help = "stop after this many messages (default: list all)"}, AFTER},
+    .rows = "mail",
+    .columns = {{"user", "USER", ADMIN_TEXT},
+                {"mailbox", "MAILBOX", ADMIN_TEXT},
+                {"received_ms", "RECEIVED", ADMIN_TIME},
+                {"size", "SIZE", ADMIN_BYTES},
+                {"from", "FROM", ADMIN_TEXT},
+                {"subject", "SUBJECT", ADMIN_TEXT},
+                {"message_id", "MESSAGE-ID", ADMIN_TEXT}},
+    .route = {"POST", "/mail/search", "{mail:[{user, uid:int, " MESSAGE_FIELDS "}], after?}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
+               .free = MAIL_CRITERIA_NAMES " limit after"})

@@ -5,9 +5,6 @@
 #include "node/admin/admin.h"
 #include "node/admin/mail_scan.h"
 
-extern const struct admin_handler_entry admin_search_handlers[], admin_purge_handlers[], admin_user_export_handlers[],
-    admin_expiry_handlers[];
-
 /* Functions that return bool have ended the call with an error if they return false. */
 
 bool mail_tools_available(struct admin_call *c);

@@ -27,7 +27,7 @@ static void mailbox_list_now(struct admin_call *c)
     admin_ok(c, json_pack("{s:o}", "mailboxes", rows));
 }
 
-void admin_mailbox_list(struct admin_call *c)
+static void mailbox_list(struct admin_call *c)
 {
     admin_synced(c, mailbox_list_now);
 }
@@ -48,7 +48,40 @@ static void mailbox_status_now(struct admin_call *c)
         admin_ok(c, data);
 }
 
-void admin_mailbox_status(struct admin_call *c)
+static void mailbox_status(struct admin_call *c)
 {
     admin_synced(c, mailbox_status_now);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define MAILBOX_COLUMNS \
+    {{"name", "MAILBOX", ADMIN_TEXT}, {"messages", "MESSAGES", ADMIN_NUMBER}, {"unseen", "UNSEEN", ADMIN_NUMBER}, \
+     {"bytes", "SIZE", ADMIN_BYTES}, {"uidvalidity", "UIDVALIDITY", ADMIN_NUMBER}, \
+     {"uidnext", "UIDNEXT", ADMIN_NUMBER}, {"modseq", "MODSEQ", ADMIN_NUMBER}}
+#define MAILBOX_RESULT "{name, messages:int, unseen:int, bytes:int, uidvalidity:int, uidnext:int, modseq:int}"
+
+ADMIN_OPERATION(mailbox_list, 1090, mailbox_list,
+    .name = "mailbox list",
+    .looks = true,
+    .summary = "List a user's mailboxes",
+    .about = "",
+    .examples = "mailctl mailbox list ann@example.org\n",
+    .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"}},
+    .rows = "mailboxes",
+    .columns = MAILBOX_COLUMNS,
+    .route = {"GET", "/users/{user}/mailboxes", "{mailboxes:[" MAILBOX_RESULT "]}"},
+    .access = {.roles = STAFF | USER, BY_USER})
+
+ADMIN_OPERATION(mailbox_status, 1100, mailbox_status,
+    .name = "mailbox status",
+    .looks = true,
+    .summary = "Show a mailbox's message counts, size and UIDs",
+    .about = "",
+    .examples = "mailctl mailbox status ann@example.org INBOX\n",
+    .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"},
+             {"mailbox", ADMIN_STRING, REQUIRED, .help = "the mailbox's name"}},
+    .columns = MAILBOX_COLUMNS,
+    .route = {"GET", "/users/{user}/mailboxes/{mailbox}", MAILBOX_RESULT},
+    .access = {.roles = STAFF | USER, BY_USER, .free = "mailbox"})

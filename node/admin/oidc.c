@@ -249,7 +249,90 @@ static void oidc_remove(struct admin_call *c)
     admin_synced(c, remove_now);
 }
 
-const struct admin_handler_entry admin_oidc_handlers[] = {
-    {"oidc set", oidc_set}, {"oidc show", oidc_show}, {"oidc test", oidc_test}, {"oidc remove", oidc_remove},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define OIDC_DOMAIN_ARG {"domain", ADMIN_STRING, REQUIRED, .help = "the domain"}
+
+ADMIN_OPERATION(oidc_set, 980, oidc_set,
+    .name = "oidc set",
+    .summary = "Let a domain's users log in with tokens of an OpenID provider",
+    .about = "Offers OAUTHBEARER and XOAUTH2 on IMAP, POP3, submission and ManageSieve. A token opens the existing "
+             "account that its user claim names. Passwords keep working.\n\n"
+             "The first call needs `--issuer` and `--audience`. Later calls change only the options that are given. "
+             "An empty value removes `--scope`, `--client-id` or `--ca-file`. "
+             "The provider is not contacted: check the result with `mailctl oidc test`.\n\n"
+             "Tokens that are JWTs are verified with the provider's published keys. Opaque tokens need "
+             "`--client-id` and `--client-secret-file`, for introspection.",
+    .manual = "guide/single-sign-on.md",
+    .examples = "mailctl oidc set example.org --issuer https://sso.example.org/realms/staff --audience mail\n"
+                "mailctl oidc set example.org --client-id merlion --client-secret-file secret.txt\n"
+                "mailctl oidc set example.org --scope ''\n",
+    .args = {OIDC_DOMAIN_ARG,
+             {"issuer", ADMIN_STRING, .help = "the provider's issuer URL, exactly as in its tokens"},
+             {"audience", ADMIN_LIST, .help = "a token must be for this audience; repeat it to accept any of several"},
+             {"claim", ADMIN_STRING, .help = "the claim with the user's address (default: email)"},
+             {"bare_names", ADMIN_STRING, .choices = "on off",
+              .help = "take a claim without @ as a user of this domain (default: off)"},
+             {"scope", ADMIN_STRING, .empty_ok = true, .help = "a scope that a token must have (default: none)"},
+             {"client_id", ADMIN_STRING, .empty_ok = true, .help = "the client for web logins and opaque tokens"},
+             {"client_secret_file", ADMIN_STRING, .help = "a file with that client's secret, or - for standard input"},
+             {"ca_file", ADMIN_STRING, .empty_ok = true,
+              .help = "a PEM file with the CA certificates for the provider (default: the system's)"},
+             {"client_secret", ADMIN_PASSWORD, .inner = true, .help = "the contents of --client-secret-file"},
+             {"ca", ADMIN_STRING, .inner = true, .help = "the contents of --ca-file"}},
+    .done = "Set the OpenID provider of %s. Check it with mailctl oidc test.\n",
+    .route = {"PATCH", "/oidc-providers/{domain}", "{domain, " UNREACHED "}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(oidc_show, 990, oidc_show,
+    .name = "oidc show",
+    .summary = "Show a domain's OpenID provider",
+    .about = "The client secret is never shown.",
+    .manual = "guide/single-sign-on.md",
+    .examples = "mailctl oidc show example.org\n",
+    .args = {OIDC_DOMAIN_ARG},
+    .columns = {{"domain", "DOMAIN", ADMIN_TEXT},
+                {"issuer", "ISSUER", ADMIN_TEXT},
+                {"audiences", "AUDIENCES", ADMIN_JOINED},
+                {"claim", "USER CLAIM", ADMIN_TEXT},
+                {"bare_names", "BARE NAMES", ADMIN_TEXT},
+                {"scope", "SCOPE", ADMIN_TEXT},
+                {"client_id", "CLIENT ID", ADMIN_TEXT},
+                {"own_ca", "OWN CA", ADMIN_TEXT}},
+    .looks = true,
+    .route = {"GET", "/oidc-providers/{domain}",
+              "{domain, issuer, audiences:[string], claim, bare_names:bool, scope:string|null, client_id:string|null, "
+              "own_ca:bool}"},
+    .access = {.roles = AUDITOR, BY_DOMAIN})
+
+ADMIN_OPERATION(oidc_test, 1000, oidc_test,
+    .name = "oidc test",
+    .summary = "Check a domain's OpenID provider, and explain a token",
+    .about = "This node fetches the discovery document and the signing keys, and tries the introspection client. "
+             "Nothing cached is used. With `--token-file`, it also says why that access token is accepted or "
+             "refused; the account's own state, such as a lock, is not considered.\n\n"
+             "The exit status is 1 if a step fails or the token is refused.",
+    .manual = "guide/single-sign-on.md",
+    .examples = "mailctl oidc test example.org\n"
+                "mailctl oidc test example.org --token-file token.txt --user ann@example.org\n",
+    .args = {OIDC_DOMAIN_ARG,
+             {"token_file", ADMIN_STRING, .help = "a file with an access token, or - for standard input"},
+             {"user", ADMIN_STRING, .help = "the user whom the token must name (default: any user of the domain)"},
+             {"token", ADMIN_PASSWORD, .inner = true, .help = "the contents of --token-file"}},
+    .rows = "steps",
+    .columns = {{"step", "STEP", ADMIN_TEXT}, {"result", "RESULT", ADMIN_TEXT}, {"detail", "DETAIL", ADMIN_TEXT}},
+    .route = {"POST", "/oidc-providers/{domain}/test", "{domain, passed:bool, steps:[{step, result, detail}]}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(oidc_remove, 1010, oidc_remove,
+    .name = "oidc remove",
+    .summary = "Stop accepting tokens for a domain",
+    .about = "Removes the provider's configuration and its client secret. Users and their mail stay.",
+    .manual = "guide/single-sign-on.md",
+    .examples = "mailctl oidc remove example.org\n",
+    .args = {OIDC_DOMAIN_ARG},
+    .confirm = "Users of %s will no longer be able to log in by single sign-on. Continue?",
+    .done = "Removed the OpenID provider of %s.\n",
+    .route = {"DELETE", "/oidc-providers/{domain}", "{domain, " UNREACHED "}"},
+    .access = {.flags = RULE_SENSITIVE})

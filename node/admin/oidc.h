@@ -5,8 +5,6 @@
 #include "node/admin/admin.h"
 #include "node/directory/credential.h"
 
-extern const struct admin_handler_entry admin_oidc_handlers[];
-
 /* attribute_field.value_read and value_write. Any thread. */
 const char *oidc_field_read(const json_t *given, struct buf *out);
 json_t *oidc_field_write(struct slice stored);

@@ -89,7 +89,26 @@ static void old_server_set(struct admin_call *c)
     admin_synced(c, old_server_set_now);
 }
 
-const struct admin_handler_entry admin_old_server_handlers[] = {
-    {"domain old-server", old_server_set},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_old_server, 310, old_server_set,
+    .name = "domain old-server",
+    .summary = "Send a domain's unknown recipients to its previous mail server",
+    .about = "For moving a domain in stages. Mail for addresses that are neither users nor aliases here is queued for "
+             "this server, with its sender unchanged. Each recipient is first verified there during RCPT: one that "
+             "the server does not know gets `550`, or goes to the catch-all. While the server is down, the reply is "
+             "`451`.\n\n"
+             "The host is used directly, without an MX lookup. `none` ends the migration; it is refused while mail "
+             "for the server is queued. `mailctl domain list` shows the current server.",
+    .manual = "guide/staged-migration.md",
+    .examples = "mailctl domain old-server example.org old.example.org\n"
+                "mailctl domain old-server example.org old.example.org:2525 --tls verify\n"
+                "mailctl domain old-server example.org none\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"server", ADMIN_STRING, REQUIRED, .help = "host name or IP address, optionally with :PORT; or none"},
+             {"tls", ADMIN_STRING, .choices = "may none require verify wrapped",
+              .help = "as tls= in queue.routes (default: may)"}},
+    .done = "Set the old server of %s.\n",
+    .route = {"PUT", "/domains/{name}/old-server", "{name}"},
+    .access = {.flags = RULE_SENSITIVE})

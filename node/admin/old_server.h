@@ -5,8 +5,6 @@
 #include "node/admin/admin.h"
 #include "store/old_server.h"
 
-extern const struct admin_handler_entry admin_old_server_handlers[];
-
 /* attribute_field.value_read. Any thread. */
 const char *old_server_field_read(const json_t *given, struct buf *out);
 

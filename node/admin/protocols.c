@@ -87,7 +87,55 @@ static void protocols_now(struct admin_call *c)
     arena_close(&arena);
 }
 
-void admin_protocols(struct admin_call *c)
+static void protocols(struct admin_call *c)
 {
     admin_synced(c, protocols_now);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define PROTOCOLS_ABOUT \
+    "A login with the right password is refused with a message that says so, and open sessions of the protocol are " \
+    "closed on all nodes. Inbound mail, forwarding and Sieve scripts are not affected.\n\n" \
+    "The command waits about two seconds for all nodes to apply the change, and names those that have not (JSON: " \
+    "`unreached`). The exit status is still 0."
+#define PROTOCOL_ARG(name, what) {name, ADMIN_STRING, .choices = "on off default", .help = what}
+#define PROTOCOL_ARGS \
+    PROTOCOL_ARG("imap", "reading mail with IMAP"), PROTOCOL_ARG("pop3", "reading mail with POP3"), \
+        PROTOCOL_ARG("submission", "sending mail with SMTP submission"), \
+        PROTOCOL_ARG("managesieve", "editing Sieve scripts")
+#define PROTOCOL_COLUMNS \
+    {{"protocol", "PROTOCOL", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, {"set_by", "SET BY", ADMIN_TEXT}}
+#define PROTOCOLS_FIELDS "protocols:[{protocol, state, set_by}], unreached?:[string]"
+#define PROTOCOL_NAMES "imap pop3 submission managesieve"
+
+ADMIN_OPERATION(domain_protocols, 180, protocols,
+    .name = "domain protocols",
+    .looks_without_options = true,
+    .summary = "Turn IMAP, POP3, submission or ManageSieve off or on for a domain",
+    .about = "Applies to the domain's users who have no setting of their own (`mailctl user protocols`). All protocols "
+             "are on by default. Without options, the command shows the current state.\n\n" PROTOCOLS_ABOUT,
+    .manual = "guide/users-and-quotas.md",
+    .examples = "mailctl domain protocols example.org --pop3 off\nmailctl domain protocols example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}, PROTOCOL_ARGS},
+    .rows = "protocols",
+    .columns = PROTOCOL_COLUMNS,
+    .route = {"PATCH", "/domains/{name}/protocols", "{name, " PROTOCOLS_FIELDS "}"},
+    .access = {.lookers = DOMAIN_ADMIN | AUDITOR, BY_NAME})
+
+ADMIN_OPERATION(user_protocols, 390, protocols,
+    .name = "user protocols",
+    .looks_without_options = true,
+    .summary = "Turn IMAP, POP3, submission or ManageSieve off or on for a user",
+    .about = "A user's own setting overrides that of the domain (`mailctl domain protocols`); `default` removes it. "
+             "Without options, the command shows the current state.\n\n" PROTOCOLS_ABOUT,
+    .manual = "guide/users-and-quotas.md",
+    .examples = "mailctl user protocols ann@example.org --pop3 off\n"
+                "mailctl user protocols scanner@example.org --imap off --pop3 off --managesieve off\n"
+                "mailctl user protocols ann@example.org --pop3 default\nmailctl user protocols ann@example.org\n",
+    .args = {ADDRESS_ARG, PROTOCOL_ARGS},
+    .rows = "protocols",
+    .columns = PROTOCOL_COLUMNS,
+    .route = {"PATCH", "/users/{address}/protocols", "{address, " PROTOCOLS_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN, .lookers = HELPDESK | AUDITOR, BY_ADDRESS, .free = PROTOCOL_NAMES})

@@ -226,5 +226,43 @@ static void domain_check(struct admin_call *c)
     admin_synced(c, check_now);
 }
 
-const struct admin_handler_entry admin_publish_handlers[] = {
-    {"domain dns", domain_dns}, {"domain check", domain_check}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_dns, 210, domain_dns,
+    .name = "domain dns",
+    .looks = true,
+    .summary = "Print a domain's DNS records (MX, SPF, DKIM, DMARC)",
+    .about = "Prints the records to publish, in zone file format: MX, SPF, DKIM, DMARC, the records for mail client "
+             "autoconfiguration (see the setting `clients.server`), and MTA-STS and TLSA records where they apply.\n\n"
+             "Tighten the DMARC policy to `p=quarantine`, then `p=reject`, once `mailctl domain reports` shows that "
+             "all your mail passes.",
+    .manual = "guide/dns.md",
+    .examples = "mailctl domain dns example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
+    .rows = "records",
+    .columns = {{"record", "; RECORD", ADMIN_TEXT}},
+    .route = {"GET", "/domains/{name}/dns", "{records:[{record}]}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, BY_NAME})
+
+ADMIN_OPERATION(domain_check, 220, domain_check,
+    .name = "domain check",
+    .looks = true,
+    .summary = "Check a domain's published DNS records",
+    .about = "Looks up every record that `mailctl domain dns` prints, reports whether it is right, missing or wrong, "
+             "and shows what to publish. An equivalent record counts as right even if its text differs.\n\n"
+             "It also connects to port 25 of each MX host and reads the greeting. For each address that a node sends "
+             "from, it checks forward-confirmed reverse DNS (PTR), and that SPF allows it to send for the domain.\n\n"
+             "The exit status is 1 if a record is missing or wrong, and 4 if some DNS queries or connections got no "
+             "answer.",
+    .manual = "guide/dns.md",
+    .examples = "mailctl domain check example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
+    .rows = "records",
+    .columns = {{"state", "STATE", ADMIN_TEXT},
+                {"type", "TYPE", ADMIN_TEXT},
+                {"name", "NAME", ADMIN_TEXT},
+                {"what", "WHAT", ADMIN_TEXT}},
+    .route = {"GET", "/domains/{name}/dns/check",
+              "{missing:int, wrong:int, unknown:int, records:[{state, type, name, what, write:string|null}]}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, BY_NAME})

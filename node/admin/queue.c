@@ -369,8 +369,165 @@ static void queue_stats(struct admin_call *c)
     admin_synced(c, stats_now);
 }
 
-const struct admin_handler_entry admin_queue_handlers[] = {
-    {"queue list", queue_list},     {"queue show", queue_show},      {"queue stats", queue_stats},
-    {"queue flush", queue_flush},   {"queue hold", queue_control},   {"queue release", queue_control},
-    {"queue retry", queue_control}, {"queue cancel", queue_control}, {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define QUEUE_FILTERS \
+    {"sender", ADMIN_STRING, .idn = true, .help = "only mail from this sender, or from this user with any sender address; `<>` selects bounces"}, \
+    {"recipient", ADMIN_STRING, .help = "only mail to this recipient"}, \
+    {"domain", ADMIN_STRING, .idn = true, .help = "only mail to this destination domain"}, \
+    {"older_than", ADMIN_STRING, .help = "only mail queued for longer than this: 90s, 10m, 4h, 2d"}
+#define QUEUE_CHOICE \
+    {{"ids", ADMIN_LIST, .positional = true, .help = "queue IDs from mailctl queue list"}, \
+     QUEUE_FILTERS, {"all", ADMIN_BOOL, .help = "select all queued messages"}}
+#define QUEUE_CHANGED {{"messages", "MESSAGES", ADMIN_NUMBER}}
+#define LEG_FIELDS "leg:int, destination, state, attempts:int, next_ms:int|null, node:string|null, recipients:[string]"
+#define QUEUE_CHOICE_NAMES "ids sender recipient domain older_than"
+
+/* In the queue, "domain" is a destination, so it does not confine a principal. */
+ADMIN_OPERATION(queue_list, 1170, queue_list,
+    .name = "queue list",
+    .looks = true,
+    .summary = "List the outbound mail queue",
+    .about = "Shows one line per message and destination, oldest first. STATE is `waiting` (until NEXT), `delivering` "
+             "(on one of the nodes) or `held`. A message that was canceled during a delivery attempt is listed until "
+             "that attempt finishes.",
+    .manual = "guide/outbound-queue.md",
+    .examples = "mailctl queue list\nmailctl queue list --domain example.com --older-than 4h\n"
+                "mailctl queue list --sender ann@example.org --limit 2000 --json\n",
+    .args = {QUEUE_FILTERS,
+             {"state", ADMIN_STRING, .choices = "waiting delivering held", .help = "only mail in this state"},
+             {"limit", ADMIN_SIZE, .help = "maximum number of rows (default 100, at most 2000)"},
+             {"ids", ADMIN_LIST, .help = "only these queue IDs"}},
+    .rows = "queue",
+    .columns = {{"id", "ID", ADMIN_NUMBER},
+                {"received_ms", "RECEIVED", ADMIN_TIME},
+                {"size", "SIZE", ADMIN_BYTES},
+                {"sender", "SENDER", ADMIN_TEXT},
+                {"recipients", "RECIPIENTS", ADMIN_JOINED},
+                {"state", "STATE", ADMIN_TEXT},
+                {"attempts", "TRIES", ADMIN_NUMBER},
+                {"next_ms", "NEXT", ADMIN_TIME},
+                {"reply", "LAST REPLY", ADMIN_TEXT}},
+    .route = {"GET", "/queue",
+              "{queue:[{id:int, " LEG_FIELDS ", received_ms:int, size:int, sender, reply}], shown:int, matched:int}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, .free = QUEUE_CHOICE_NAMES " state limit"})
+
+ADMIN_OPERATION(queue_show, 1180, queue_show,
+    .name = "queue show",
+    .looks = true,
+    .summary = "Show a queued message and its delivery attempts",
+    .about = "Shows why the message is still queued. Each attempt has its time, the sending node, the remote host and "
+             "address, the TLS that was used, and the remote server's reply.",
+    .manual = "guide/outbound-queue.md",
+    .examples = "mailctl queue show 1042\n",
+    .args = {{"id", ADMIN_STRING, REQUIRED, .help = "a queue ID from mailctl queue list"}},
+    .head = {{"id", "ID", ADMIN_NUMBER},
+             {"session", "SESSION", ADMIN_TEXT},
+             {"sender", "SENDER", ADMIN_TEXT},
+             {"size", "SIZE", ADMIN_BYTES},
+             {"received_ms", "RECEIVED", ADMIN_TIME},
+             {"expires_ms", "EXPIRES", ADMIN_TIME},
+             {"held", "HELD", ADMIN_TEXT},
+             {"canceled", "CANCELED", ADMIN_TEXT}},
+    .rows = "attempts",
+    .columns = {{"time_ms", "TIME", ADMIN_TIME},
+                {"recipients", "RECIPIENTS", ADMIN_JOINED},
+                {"node", "NODE", ADMIN_TEXT},
+                {"host", "HOST", ADMIN_TEXT},
+                {"address", "ADDRESS", ADMIN_TEXT},
+                {"tls", "TLS", ADMIN_TEXT},
+                {"outcome", "OUTCOME", ADMIN_TEXT},
+                {"reply", "REPLY", ADMIN_TEXT}},
+    .route = {"GET", "/queue/messages/{id}",
+              "{id:int, session, sender, size:int, received_ms:int, expires_ms:int|null, body, held:bool, "
+              "canceled:bool, legs:[{" LEG_FIELDS "}], attempts:[{time_ms:int, attempt:int, recipients:[string], "
+              "node:string|null, host, address, tls, outcome, reply}]}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, .free = "id"})
+
+ADMIN_OPERATION(queue_stats, 1190, queue_stats,
+    .name = "queue stats",
+    .looks = true,
+    .summary = "Show the queue's size and age, and its top destinations",
+    .about = "Lists the 50 destinations with the most messages, largest first.",
+    .manual = "guide/outbound-queue.md",
+    .examples = "mailctl queue stats\nmailctl queue stats --json\n",
+    .head = {{"messages", "MESSAGES", ADMIN_NUMBER},
+             {"recipients", "RECIPIENTS", ADMIN_NUMBER},
+             {"bytes", "SIZE", ADMIN_BYTES},
+             {"waiting", "WAITING", ADMIN_NUMBER},
+             {"delivering", "DELIVERING", ADMIN_NUMBER},
+             {"held", "HELD", ADMIN_NUMBER},
+             {"oldest_ms", "OLDEST", ADMIN_DURATION},
+             {"destination_count", "DESTINATIONS", ADMIN_NUMBER}},
+    .rows = "destinations",
+    .columns = {{"destination", "DESTINATION", ADMIN_TEXT},
+                {"waiting", "WAITING", ADMIN_NUMBER},
+                {"delivering", "DELIVERING", ADMIN_NUMBER},
+                {"held", "HELD", ADMIN_NUMBER},
+                {"next_ms", "NEXT", ADMIN_TIME}},
+    .route = {"GET", "/queue/stats",
+              "{messages:int, recipients:int, bytes:int, waiting:int, delivering:int, held:int, oldest_ms:int, "
+              "destination_count:int, destinations:[{destination, waiting:int, delivering:int, held:int, "
+              "next_ms:int|null}]}"},
+    .access = {.roles = HELPDESK | AUDITOR})
+
+ADMIN_OPERATION(queue_flush, 1200, queue_flush,
+    .name = "queue flush",
+    .summary = "Retry all deferred mail now",
+    .about = "With a domain, retries only the mail for that domain. Held messages stay on hold.",
+    .manual = "guide/outbound-queue.md",
+    .examples = "mailctl queue flush\nmailctl queue flush example.com\n",
+    .args = {{"domain", ADMIN_STRING, .positional = true, .idn = true, .help = "only this destination domain"}},
+    .columns = QUEUE_CHANGED,
+    .route = {"POST", "/queue/flush", "{messages:int}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = "domain"})
+
+ADMIN_OPERATION(queue_hold, 1210, queue_control,
+    .name = "queue hold",
+    .summary = "Put queued messages on hold",
+    .about = "Delivery is not attempted until `mailctl queue release`. An attempt that is in progress finishes first. "
+             "Select messages by queue ID, with the filters, or with --all.",
+    .manual = "guide/outbound-queue.md",
+    .examples = "mailctl queue hold 1042 1043\nmailctl queue hold --sender ann@example.org\n",
+    .args = QUEUE_CHOICE,
+    .columns = QUEUE_CHANGED,
+    .route = {"POST", "/queue/hold", "{messages:int}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = QUEUE_CHOICE_NAMES " all"})
+
+ADMIN_OPERATION(queue_release, 1220, queue_control,
+    .name = "queue release",
+    .summary = "Release queued messages from hold",
+    .about = "They are retried at their next scheduled time; `mailctl queue retry` retries them immediately. Select "
+             "messages by queue ID, with the filters, or with --all.",
+    .manual = "guide/outbound-queue.md",
+    .examples = "mailctl queue release 1042\nmailctl queue release --all\n",
+    .args = QUEUE_CHOICE,
+    .columns = QUEUE_CHANGED,
+    .route = {"POST", "/queue/release", "{messages:int}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = QUEUE_CHOICE_NAMES " all"})
+
+ADMIN_OPERATION(queue_retry, 1230, queue_control,
+    .name = "queue retry",
+    .summary = "Retry selected messages now",
+    .about = "Select messages by queue ID, with the filters, or with --all.",
+    .manual = "guide/outbound-queue.md",
+    .examples = "mailctl queue retry 1042\nmailctl queue retry --domain example.com\n",
+    .args = QUEUE_CHOICE,
+    .columns = QUEUE_CHANGED,
+    .route = {"POST", "/queue/retry", "{messages:int}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = QUEUE_CHOICE_NAMES " all"})
+
+ADMIN_OPERATION(queue_cancel, 1240, queue_control,
+    .name = "queue cancel",
+    .summary = "Delete messages from the queue, without a bounce",
+    .about = "The messages are permanently deleted, and their senders are not notified. A message whose delivery is "
+             "in progress may still arrive. Select messages by queue ID, with the filters, or with --all.",
+    .manual = "guide/outbound-queue.md",
+    .examples =
+        "mailctl queue cancel 1042\nmailctl queue cancel --sender ann@example.org --domain example.com --yes\n",
+    .args = QUEUE_CHOICE,
+    .columns = QUEUE_CHANGED,
+    .confirm = "Permanently delete these messages from the queue?",
+    .route = {"POST", "/queue/cancel", "{messages:int}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = QUEUE_CHOICE_NAMES " all"})

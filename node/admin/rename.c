@@ -1,4 +1,4 @@
-/* The table of the operations that rename, and their common parts. Main loop. */
+/* The common parts of the operations that rename. Main loop. */
 #include "node/admin/rename.h"
 
 #include "node/admin/referrers.h"
@@ -114,12 +114,3 @@ void rename_identity_note(json_t *answer, const char *gone)
                              "the sync treats such users as gone, and their tokens are refused.",
                              gone));
 }
-
-const struct admin_handler_entry admin_rename_handlers[] = {
-    {"user rename", admin_user_rename},
-    {"domain rename", admin_domain_rename},
-    {"domain alias add", admin_domain_alias_add},
-    {"domain alias list", admin_domain_alias_list},
-    {"domain alias remove", admin_domain_alias_remove},
-    {NULL, NULL},
-};

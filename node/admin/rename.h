@@ -4,9 +4,6 @@
 
 #include "node/admin/admin.h"
 
-extern const struct admin_handler_entry admin_rename_handlers[];
-admin_handler admin_user_rename, admin_domain_rename, admin_domain_alias_add, admin_domain_alias_list,
-    admin_domain_alias_remove;
 /* dkim.c: generates keys for the domain in the argument "name", and ends the call as admin_propose does. */
 admin_handler admin_dkim_generate;
 

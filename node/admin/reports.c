@@ -1,6 +1,6 @@
 /* Summarizes the DMARC and TLS reports that a domain has received. The scan runs in steps on the low-priority pool; between
  * them the main loop checks that the client is still there, and fetches bodies that this node lacks. */
-#include "node/admin/reports.h"
+#include "node/admin/admin.h"
 
 #include "base/clock.h"
 #include "node/admin/access.h"
@@ -272,4 +272,41 @@ static void domain_reports(struct admin_call *c)
     admin_synced(c, scan_begin);
 }
 
-const struct admin_handler_entry admin_report_handlers[] = {{"domain reports", domain_reports}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define DMARC_FIELDS \
+    "messages:int, passed:int, failed:int, dkim_passed:int, spf_passed:int, delivered:int, quarantined:int, " \
+    "rejected:int"
+
+ADMIN_OPERATION(domain_reports, 300, domain_reports,
+    .name = "domain reports",
+    .summary = "Summarize the DMARC and TLS reports that a domain has received",
+    .about = "Reads the DMARC aggregate reports and TLS reports in the mailboxes of the domain's postmaster, where the "
+             "records of `mailctl domain dns` direct them. It shows how much mail in the domain's name passed or "
+             "failed DMARC, by source address and by reporter, and which TLS failures other servers saw. The default "
+             "period is 30 days. No message is changed.\n\n"
+             "A report that arrived twice counts once. A report from an unauthenticated sender is listed, but not "
+             "counted. Reports that cannot be read are listed with the reason.",
+    .manual = "guide/dmarc-reports.md",
+    .examples = "mailctl domain reports example.org\nmailctl domain reports example.org --since 7d --json\n"
+                "mailctl domain reports example.org --address dmarc@example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             SINCE_UNTIL("reports about mail"),
+             {"address", ADMIN_STRING, .help = "the local address that receives the reports (default: postmaster@NAME)"},
+             {"unauthenticated", ADMIN_BOOL, .help = "also count reports whose sender passed neither DMARC nor DKIM"},
+             {"limit", ADMIN_COUNT, .help = "rows of each table (default 20; at most 2000 sources, and 100 other rows)"}},
+    .columns = {{"domain", "DOMAIN", ADMIN_TEXT},
+                {"address", "REPORTS TO", ADMIN_TEXT},
+                {"since_ms", "SINCE", ADMIN_TIME},
+                {"duplicates", "DUPLICATES", ADMIN_NUMBER},
+                {"unauthenticated", "UNAUTHENTICATED", ADMIN_NUMBER}},
+    .route = {"GET", "/domains/{name}/reports",
+              "{domain, address, since_ms:int, until_ms:int|null, complete:bool, dmarc:{reports:int, " DMARC_FIELDS "}, "
+              "tls:{reports:int, sessions:int, passed:int, failed:int}, duplicates:int, unauthenticated:int, "
+              "sources:[{source, " DMARC_FIELDS "}], reporters:[{reporter, organization, type, authenticated:bool, reports:int, "
+              "total:int, passed:int, failed:int}], tls_failures:[{type, host, sessions:int}], "
+              "unreadable:[{received_ms:int, user, mailbox, uid:int, file, error}], totals:{sources:int, reporters:int, "
+              "tls_failures:int, unreadable:int}}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_METADATA,
+               ARGS(ARG("name", DOMAIN), ARG("address", MEMBER)), .free = "since until unauthenticated limit"})

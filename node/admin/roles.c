@@ -204,9 +204,47 @@ static void list_begin(struct admin_call *c)
     admin_synced(c, list_now);
 }
 
-const struct admin_handler_entry admin_role_handlers[] = {
-    {"role grant", grant_begin},
-    {"role revoke", revoke_begin},
-    {"role list", list_begin},
-    {0},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(role_grant, 1050, grant_begin,
+    .name = "role grant",
+    .summary = "Give a user a role in the admin console",
+    .about = "A user has one role; this command replaces the previous one, also in logins that are open.\n\n"
+             "  administrator  everything except commands that use a node's files\n"
+             "  domain-administrator  the users, aliases and mail of the given domains\n"
+             "  helpdesk  looks at users and deliveries, resets passwords, locks and unlocks\n"
+             "  auditor  looks at everything but mail content and secrets, and changes nothing",
+    TOKEN_MANUAL,
+    .examples = "mailctl role grant ann@example.org administrator\n"
+                "mailctl role grant bob@example.org helpdesk --domain example.org\n",
+    .args = {ADDRESS_ARG, {"role", ADMIN_STRING, REQUIRED, ROLE_CHOICES, .help = "the role"}, ROLE_DOMAINS_ARG},
+    .columns = {{"address", "USER", ADMIN_TEXT}, ROLE_COLUMNS},
+    .route = {"PUT", "/roles/{address}", "{address, " GRANT_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE,
+               ARGS(ARG("address", ADDRESS), ARG("role", ROLE), {"domain", ARG_DOMAIN, .required = true})})
+
+ADMIN_OPERATION(role_revoke, 1060, revoke_begin,
+    .name = "role revoke",
+    .summary = "Take a user's role away",
+    .about = "The user keeps self-service. Tokens that the user created stay valid: see `mailctl token list`.",
+    TOKEN_MANUAL,
+    .examples = "mailctl role revoke bob@example.org\n",
+    .args = {ADDRESS_ARG},
+    .columns = {{"address", "USER", ADMIN_TEXT}},
+    .done = "%s no longer has a role.\n",
+    .route = {"DELETE", "/roles/{address}", "{address}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, BY_ADDRESS})
+
+ADMIN_OPERATION(role_list, 1070, list_begin,
+    .name = "role list",
+    .looks = true,
+    .summary = "List the users who have a role",
+    .about = "In JSON, `domains` is null for a role that is not confined.",
+    TOKEN_MANUAL,
+    .examples = "mailctl role list\n",
+    .args = {AFTER},
+    .rows = "roles",
+    .columns = {{"address", "USER", ADMIN_TEXT}, ROLE_COLUMNS},
+    .route = {"GET", "/roles", "{roles:[{address, " GRANT_FIELDS "}], after?}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_FILTERED, .free = "after"})

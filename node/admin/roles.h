@@ -1,12 +1,9 @@
-/* The operations on roles, API tokens, one-time links and branding, and what they share. Main loop. */
+/* What the operations on roles, API tokens and one-time links share. Main loop. */
 #ifndef NODE_ADMIN_ROLES_H
 #define NODE_ADMIN_ROLES_H
 
 #include "node/admin/admin.h"
 #include "node/admin/role_grant.h"
-
-extern const struct admin_handler_entry admin_role_handlers[], admin_token_handlers[], admin_link_handlers[],
-    admin_branding_handlers[];
 
 /* Reads the arguments "role" and "domain", which must not exceed the caller's own role. False: the call has failed, or a domain
  * is first given an id, after which `again` runs. */

@@ -290,6 +290,63 @@ static void list(struct admin_call *c)
     admin_synced(c, list_now);
 }
 
-const struct admin_handler_entry admin_sender_handlers[] = {
-    {"sender block", change}, {"sender allow", change}, {"sender remove", change}, {"sender list", list}, {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define SENDER_ARGS \
+    {"senders", ADMIN_LIST, REQUIRED, .help = "addresses, domains (with their subdomains) or networks"}, \
+    {"for", ADMIN_STRING, .help = "the user or domain whose entry it is (default: the cluster)"}
+#define SENDER_COMMENT {"comment", ADMIN_STRING, .help = "a note that mailctl sender list shows"}
+#define SENDER_TABLE \
+    .manual = "guide/block-and-allow.md", .rows = "entries", \
+    .columns = {{"for", "FOR", ADMIN_TEXT}, {"sender", "SENDER", ADMIN_TEXT}, {"action", "ACTION", ADMIN_TEXT}, \
+                {"comment", "COMMENT", ADMIN_TEXT}}
+#define SENDERS_FIELDS "entries:[{for, sender, action, comment}]"
+
+ADMIN_OPERATION(sender_block, 890, change,
+    .name = "sender block",
+    .summary = "Refuse mail from an address, domain or network",
+    .about = "Matches the envelope sender, the From address or the client's IP address of mail from other servers. "
+             "An existing entry for the same sender is replaced.\n\n"
+             "A user's entries take precedence over the domain's, and those over the cluster's. Among the entries of "
+             "one of them, the most specific one decides: an address, then a domain, then a network.",
+    .examples = "mailctl sender block spam.example 192.0.2.0/24 --comment \"ticket 4711\"\n"
+                "mailctl sender block eve@example.com --for ann@example.org\n",
+    .args = {SENDER_ARGS, SENDER_COMMENT},
+    SENDER_TABLE,
+    .route = {"POST", "/senders/block", "{" SENDERS_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders comment"})
+
+ADMIN_OPERATION(sender_allow, 900, change,
+    .name = "sender allow",
+    .summary = "Exempt a sender from greylisting, blocklists and Junk",
+    .about = "An address or domain must be authenticated by SPF or DKIM; a network needs only the client's IP "
+             "address. The entry also makes an exception to a less specific block. It never overrides a failed DMARC "
+             "check, a milter such as a virus scanner, or a rejection by the spam filter.",
+    .examples = "mailctl sender allow partner.example --for example.org\n",
+    .args = {SENDER_ARGS, SENDER_COMMENT},
+    SENDER_TABLE,
+    .route = {"POST", "/senders/allow", "{" SENDERS_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders comment"})
+
+ADMIN_OPERATION(sender_remove, 910, change,
+    .name = "sender remove",
+    .summary = "Remove block or allow entries",
+    .about = "",
+    .examples = "mailctl sender remove eve@example.com --for ann@example.org\n",
+    .args = {SENDER_ARGS},
+    SENDER_TABLE,
+    .route = {"DELETE", "/senders", "{" SENDERS_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders"})
+
+ADMIN_OPERATION(sender_list, 920, list,
+    .name = "sender list",
+    .looks = true,
+    .summary = "List blocked and allowed senders",
+    .about = "",
+    .examples = "mailctl sender list\nmailctl sender list --for ann@example.org\n",
+    .args = {{"for", ADMIN_STRING, .help = "only the entries of this user or domain, or of `cluster`"}, AFTER},
+    SENDER_TABLE,
+    .route = {"GET", "/senders", "{" SENDERS_FIELDS ", after?}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR | USER, .flags = RULE_FILTERED, ARGS(ARG("for", SCOPE)),
+               .free = "after"})

@@ -9,7 +9,6 @@
 #include "store/lists.h"
 
 /* ---- sender_entries.c ---- */
-extern const struct admin_handler_entry admin_sender_handlers[];
 const char *sender_entry_field_read(const json_t *given, struct buf *out);
 json_t *sender_entry_field_write(struct slice stored);
 

@@ -250,8 +250,41 @@ void admin_confirm_on_all(struct admin_call *c)
     confirm_ask(c);
 }
 
-const struct admin_handler_entry admin_session_handlers[] = {
-    {"session list", sessions},
-    {"session kick", kick},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define SESSION_COLUMNS \
+    {{"user", "USER", ADMIN_TEXT}, {"protocol", "PROTOCOL", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, \
+     {"since_ms", "SINCE", ADMIN_TIME}, {"node", "NODE", ADMIN_TEXT}, {"tls", "TLS", ADMIN_TEXT}, \
+     {"id", "ID", ADMIN_TEXT}}
+#define SESSIONS_RESULT "{total:int, silent:[string], sessions:[{id, user, protocol, address, tls, node, since_ms:int}]}"
+
+ADMIN_OPERATION(session_list, 960, sessions,
+    .name = "session list",
+    .looks = true,
+    .summary = "List client sessions on all nodes",
+    .about = "Lists at most 1000 sessions per node, regardless of their age. Name a user to see all of that user's "
+             "sessions.",
+    .examples = "mailctl session list\nmailctl session list ann@example.org\nmailctl session list --json\n",
+    .args = {{"who", ADMIN_STRING, .positional = true,
+              .idn = true, .help = "only this user's sessions, or the session with this ID"}},
+    .head = {{"total", "SESSIONS", ADMIN_NUMBER}, {"silent", "NO ANSWER FROM", ADMIN_JOINED}},
+    .rows = "sessions",
+    .columns = SESSION_COLUMNS,
+    .route = {"GET", "/client-sessions", SESSIONS_RESULT},
+    .access = {.roles = STAFF | USER, .flags = RULE_FILTERED, ARGS(ARG("who", SESSION))})
+
+/* The result lists the sessions that were ended. */
+ADMIN_OPERATION(session_kick, 970, kick,
+    .name = "session kick",
+    .summary = "Disconnect client sessions on all nodes",
+    .about = "Naming a user also ends their web logins.\n\n"
+             "A client that has the password can reconnect immediately. To keep it out, use `mailctl user lock` or "
+             "`mailctl user passwd`.",
+    .examples = "mailctl session kick ann@example.org\nmailctl session kick 694431a2-1f\n",
+    .args = {{"who", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user to disconnect, or the ID of one session"}},
+    .head = {{"total", "ENDED", ADMIN_NUMBER}, {"silent", "NO ANSWER FROM", ADMIN_JOINED}},
+    .rows = "sessions",
+    .columns = SESSION_COLUMNS,
+    .route = {"DELETE", "/client-sessions/{who}", SESSIONS_RESULT},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, ARGS(ARG("who", SESSION))})

@@ -408,9 +408,47 @@ static void settings_set(struct admin_call *c)
     admin_synced(c, settings_set_now);
 }
 
-const struct admin_handler_entry admin_setting_handlers[] = {
-    {"settings list", settings_list},
-    {"settings get", settings_get},
-    {"settings set", settings_set},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define SETTING_RESULT "{name, value, default}"
+
+/* `value` is "" where the setting is not set. */
+ADMIN_OPERATION(settings_list, 1120, settings_list,
+    .name = "settings list",
+    .looks = true,
+    .summary = "List the cluster settings with their values and defaults",
+    .about = settings_help,
+    .manual = "reference/settings.md",
+    .examples = "mailctl settings list\n",
+    .rows = "settings",
+    .columns = {{"name", "NAME", ADMIN_TEXT}, {"value", "VALUE", ADMIN_TEXT}, {"default", "DEFAULT", ADMIN_TEXT}},
+    .route = {"GET", "/settings", "{settings:[{name, value, default, section, help, choices:[string]}]}"},
+    .access = {.roles = AUDITOR})
+
+ADMIN_OPERATION(settings_get, 1130, settings_get,
+    .name = "settings get",
+    .looks = true,
+    .summary = "Show one setting",
+    .about = "",
+    .manual = "reference/settings.md",
+    .examples = "mailctl settings get postmaster\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the setting's name"}},
+    .columns = {{"name", "NAME", ADMIN_TEXT}, {"value", "VALUE", ADMIN_TEXT}, {"default", "DEFAULT", ADMIN_TEXT}},
+    .route = {"GET", "/settings/{name}", SETTING_RESULT},
+    .access = {.roles = AUDITOR, .free = "name"})
+
+ADMIN_OPERATION(settings_set, 1140, settings_set,
+    .name = "settings set",
+    .summary = "Change a setting on all nodes",
+    .about = "Several words are joined with spaces. An empty value restores the default. The value `-` is read from standard input, which keeps passwords "
+             "off the command line. `mailctl settings list --help` describes all settings.",
+    .manual = "reference/settings.md",
+    .examples = "mailctl settings set postmaster ann@example.org\n"
+                "mailctl settings set relay.networks 192.168.5.0/24 192.168.6.20\n"
+                "mailctl settings set queue.routes - <routes\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the setting's name"},
+             {"value", ADMIN_STRING, REQUIRED, .empty_ok = true, .help = "the new value"}},
+    .done = "Set %s.\n",
+    .route = {"PUT", "/settings/{name}", "{name, value?}"},
+    .access = {.flags = RULE_SENSITIVE})

@@ -228,5 +228,70 @@ static void share_remove(struct admin_call *c)
     share_propose(c, true);
 }
 
-const struct admin_handler_entry admin_share_handlers[] = {
-    {"share add", share_add}, {"share list", share_list}, {"share remove", share_remove}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define SHARE_COLUMNS \
+    {{"address", "MAILBOXES OF", ADMIN_TEXT}, {"member", "MEMBER", ADMIN_TEXT}, {"may", "MAY", ADMIN_TEXT}, \
+     {"send_as", "SENDS AS IT", ADMIN_TEXT}, {"seen", "SEEN", ADMIN_TEXT}}
+#define SHARES_FIELDS "shares:[{address, member, may, send_as:bool, seen}]"
+
+ADMIN_OPERATION(share_add, 930, share_add,
+    .name = "share add",
+    .summary = "Share a user's mailboxes with other users",
+    .about = "Members see the mailboxes next to their own, as `Shared/info@example.org/INBOX`, including mailboxes "
+             "that are created later. They can read, file and delete mail there. For an existing member, the command "
+             "replaces their rights.\n\n"
+             "Each member has their own read status, unless --common-seen is given. Mail that arrived earlier counts "
+             "as read.\n\n"
+             "With --send-as, members can send from the shared address, and a copy of each such message is saved in "
+             "the shared Sent mailbox.\n\n"
+             "The address must be a user: create it with `mailctl user add`. Members do not need its password, so you "
+             "can lock it with `mailctl user lock`.",
+    .manual = "guide/shared-mailboxes.md",
+    .examples = "mailctl share add info@example.org ann@example.org bob@example.org --send-as\n"
+                "mailctl share add info@example.org eve@example.org --read-only\n",
+    .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user whose mailboxes are shared"},
+             {"members", ADMIN_LIST, REQUIRED, .idn = true, .help = "users who get access"},
+             {"send_as", ADMIN_BOOL, .help = "let the members send from the shared address"},
+             {"read_only", ADMIN_BOOL, .help = "give read-only access"},
+             {"common_seen", ADMIN_BOOL, .help = "share the read status among all members"}},
+    .rows = "shares",
+    .columns = SHARE_COLUMNS,
+    .route = {"POST", "/shares", "{" USER_FIELDS ", send_as?:bool, " SHARES_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("address", ADDRESS), ARG("members", MEMBER)),
+               .free = "send_as read_only common_seen"})
+
+ADMIN_OPERATION(share_list, 940, share_list,
+    .name = "share list",
+    .looks = true,
+    .summary = "List shared mailboxes and their members",
+    .about = "MAY is `all`, `read`, or IMAP ACL rights (RFC 4314). `some mailboxes` means that the owner has shared "
+             "single mailboxes from a mail client.\n\n"
+             "A member who has removed their own rights on those is shown as `nothing: refused`. The owner cannot "
+             "share mailboxes with that member again until you run `mailctl share remove`.",
+    .manual = "guide/shared-mailboxes.md",
+    .examples = "mailctl share list\nmailctl share list info@example.org\n",
+    .args = {{"address", ADMIN_STRING, .positional = true,
+              .idn = true, .help = "only shares that this user owns or is a member of"},
+             AFTER},
+    .rows = "shares",
+    .columns = SHARE_COLUMNS,
+    .route = {"GET", "/shares", "{" SHARES_FIELDS ", after?}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, BY_ADDRESS, .free = "after"})
+
+ADMIN_OPERATION(share_remove, 950, share_remove,
+    .name = "share remove",
+    .summary = "Stop sharing a user's mailboxes",
+    .about = "Takes effect immediately, even if a member has one of the mailboxes open. If no members are named, all "
+             "members lose access.",
+    .manual = "guide/shared-mailboxes.md",
+    .examples = "mailctl share remove info@example.org bob@example.org\nmailctl share remove info@example.org\n",
+    .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user whose mailboxes are shared"},
+             {"members", ADMIN_LIST, .positional = true, .idn = true, .help = "members who lose access"}},
+    .rows = "shares",
+    .columns = SHARE_COLUMNS,
+    .confirm = "Stop sharing the mailboxes of %s with all members?",
+    .unasked = "members",
+    .route = {"DELETE", "/shares/{address}", "{" USER_FIELDS ", " SHARES_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN, ARGS(ARG("address", ADDRESS), ARG("members", MEMBER))})

@@ -400,16 +400,6 @@ static void offline_only(struct admin_call *c)
     admin_fail(c, ERR_INVALID, "use mailctl", "%s runs in mailctl, not on a node", c->request.verb->name);
 }
 
-const struct admin_handler_entry admin_sieve_handlers[] = {{"sieve list", list},
-                                                           {"sieve get", get},
-                                                           {"sieve put", put},
-                                                           {"sieve activate", activate},
-                                                           {"sieve deactivate", activate},
-                                                           {"sieve delete", script_delete},
-                                                           {"sieve check", offline_only},
-                                                           {"sieve test", offline_only},
-                                                           {NULL, NULL}};
-
 /* ---- user show ---- */
 
 static void note_add(json_t *data, const char *label, struct slice text)
@@ -448,3 +438,146 @@ void admin_sieve_summarize(const struct admin_call *c, struct store_view *v, uin
     }
     buf_close(&text);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define SIEVE_OWNER {"owner", ADMIN_STRING, REQUIRED, .idn = true, .help = SIEVE_OWNER_HELP}
+#define SIEVE_NAME {"name", ADMIN_STRING, REQUIRED, .help = "the name of the script"}
+#define SIEVE_FILE_HELP "the script file, or - for standard input"
+
+ADMIN_OPERATION(sieve_list, 700, list,
+    .name = "sieve list",
+    .looks = true,
+    .summary = "List Sieve scripts",
+    .about = "ROLE is `active` for a user's active script, and `before` or `after` for a script of a domain or the "
+             "cluster that runs before or after it. A script with the role `none` runs only if another includes it.",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl sieve list\nmailctl sieve list ann@example.org\nmailctl sieve list cluster\n",
+    .args = {{"owner", ADMIN_STRING, .positional = true, .idn = true,
+              .help = "only this owner: " SIEVE_OWNER_HELP}, AFTER},
+    .rows = "scripts",
+    .columns = {{"owner", "OWNER", ADMIN_TEXT},
+                {"name", "NAME", ADMIN_TEXT},
+                {"role", "ROLE", ADMIN_TEXT},
+                {"size", "SIZE", ADMIN_BYTES},
+                {"modified_ms", "MODIFIED", ADMIN_TIME}},
+    .route = {"GET", "/sieve", "{scripts:[{owner, name, role, size:int, modified_ms:int}], after?}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR | USER, .flags = RULE_FILTERED, ARGS(ARG("owner", OWNER)),
+               .free = "after"})
+
+/* A script is larger than a request or an answer, so it travels as base64 in chunks of ADMIN_SCRIPT_CHUNK bytes.
+ * Result: {owner, name, role, size, version, base64} for the chunk at `offset`. */
+ADMIN_OPERATION(sieve_get, 710, get,
+    .name = "sieve get",
+    .looks = true,
+    .summary = "Print a Sieve script",
+    .about = "Writes the script to standard output, byte for byte. On a terminal, control characters are escaped. "
+             "With --json, the script is in `text`, or in `base64` if it is not valid UTF-8.",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl sieve get ann@example.org\nmailctl sieve get cluster policy >policy.sieve\n",
+    .args = {SIEVE_OWNER,
+             {"name", ADMIN_STRING, .positional = true, .help = "the name of the script (default: the active one)"},
+             {"offset", ADMIN_COUNT, .inner = true, .help = "where the chunk starts"}},
+    .done = "",
+    .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_CONTENT, ARGS(ARG("owner", OWNER)), .free = "name offset"})
+
+/* All chunks but the last have step "text", and `offset` counts the bytes that were sent before on this connection. */
+ADMIN_OPERATION(sieve_put, 720, put,
+    .name = "sieve put",
+    .summary = "Add or replace a Sieve script",
+    .about = "The script must compile, and can have up to 1 MiB. It is stored byte for byte, except that UTF-16 is "
+             "converted to UTF-8. A replaced script keeps its role. A new one does not run until it is activated.\n\n"
+             "Any script can include a script of the cluster with `include :global`.",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl sieve put ann@example.org rules rules.sieve --activate\n"
+                "mailctl sieve put example.org policy policy.sieve --before\n"
+                "mailctl sieve put cluster lists - <lists.sieve\n",
+    .args = {SIEVE_OWNER,
+             SIEVE_NAME,
+             {"file", ADMIN_STRING, REQUIRED, .help = SIEVE_FILE_HELP},
+             {"activate", ADMIN_BOOL, .help = "for a user: make it the active script"},
+             {"before", ADMIN_BOOL, .help = "for a domain or the cluster: run it before users' scripts"},
+             {"after", ADMIN_BOOL, .help = "for a domain or the cluster: run it after users' scripts"},
+             {"if_absent", ADMIN_BOOL, .help = "do not replace a script, or take the role from another one"},
+             {"step", ADMIN_STRING, .inner = true, .choices = "text", .help = "more chunks follow"},
+             {"offset", ADMIN_COUNT, .inner = true, .help = "where the chunk starts"},
+             {"base64", ADMIN_STRING, .inner = true, .empty_ok = true, .help = "a chunk of the script"}},
+    .done = "",
+    .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, ARGS(ARG("owner", OWNER)),
+               .free = "name file activate before after if_absent step offset base64"})
+
+ADMIN_OPERATION(sieve_activate, 730, activate,
+    .name = "sieve activate",
+    .summary = "Make a Sieve script run on incoming mail",
+    .about = "A user has one active script. A domain and the cluster each have one script that runs before it, and one "
+             "that runs after it. The script that had the role is kept, but no longer runs.",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl sieve activate ann@example.org rules\nmailctl sieve activate cluster policy --before\n",
+    .args = {SIEVE_OWNER,
+             SIEVE_NAME,
+             {"before", ADMIN_BOOL, .help = "for a domain or the cluster: run it before users' scripts"},
+             {"after", ADMIN_BOOL, .help = "for a domain or the cluster: run it after users' scripts"}},
+    .done = "",
+    .route = {"PUT", "/sieve/{owner}/active", "{owner, id?:int, name, role, size:int}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, ARGS(ARG("owner", OWNER)),
+               .free = "name before after"})
+
+ADMIN_OPERATION(sieve_deactivate, 740, activate,
+    .name = "sieve deactivate",
+    .summary = "Stop running a Sieve script, but keep it",
+    .about = "",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl sieve deactivate ann@example.org\nmailctl sieve deactivate example.org --before\n",
+    .args = {SIEVE_OWNER,
+             {"before", ADMIN_BOOL, .help = "for a domain or the cluster: the script that runs before users' scripts"},
+             {"after", ADMIN_BOOL, .help = "for a domain or the cluster: the script that runs after them"}},
+    .done = "",
+    .route = {"DELETE", "/sieve/{owner}/active", "{owner, id?:int}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("owner", OWNER)), .free = "before after"})
+
+ADMIN_OPERATION(sieve_delete, 750, script_delete,
+    .name = "sieve delete",
+    .summary = "Delete a Sieve script",
+    .about = "A script that is active, or runs before or after users' scripts, is deleted only with --force.",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl sieve delete ann@example.org rules\n",
+    .args = {SIEVE_OWNER, SIEVE_NAME, {"force", ADMIN_BOOL, .help = "delete the script even if it is active"}},
+    .done = "Deleted the script.\n",
+    .route = {"DELETE", "/sieve/{owner}/scripts/{name}", "{owner, id?:int}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("owner", OWNER)), .free = "name force"})
+
+ADMIN_OPERATION(sieve_check, 760, offline_only,
+    .name = "sieve check",
+    .looks = true,
+    .summary = "Check that a Sieve script compiles",
+    .about = "Reports the first error with its line and column, and exits with status 2. Included scripts are not "
+             "checked. The command needs no running node.",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl sieve check rules.sieve\n",
+    .args = {{"file", ADMIN_STRING, REQUIRED, .help = SIEVE_FILE_HELP}},
+    .done = "",
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(sieve_test, 770, offline_only,
+    .name = "sieve test",
+    .looks = true,
+    .summary = "Show what a Sieve script would do with a message",
+    .about = "Prints each action with the line that caused it. Nothing is stored or sent, and the command needs no "
+             "running node. It therefore knows no aliases, settings or earlier mail, and `duplicate` is always false.\n\n"
+             "The exit status is 2 if the script does not compile, and 1 after a runtime error.",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl sieve test rules.sieve message.eml --from bob@example.com --to ann+lists@example.org\n"
+                "mailctl sieve get ann@example.org | mailctl sieve test - message.eml --json\n",
+    .args = {{"script", ADMIN_STRING, REQUIRED, .help = SIEVE_FILE_HELP},
+             {"message", ADMIN_STRING, REQUIRED, .help = "the message file, or - for standard input"},
+             {"from", ADMIN_STRING, .empty_ok = true,
+              .help = "the envelope sender; '' is the null sender (default: Return-Path, Sender or From)"},
+             {"to", ADMIN_STRING, .help = "the envelope recipient (default: Delivered-To or To)"},
+             {"mailbox", ADMIN_LIST, .help = "a mailbox that `mailboxexists` finds besides INBOX; can be repeated"},
+             {"spam", ADMIN_COUNT, .help = "the result of `spamtest :percent`, from 0 to 100 (default: not tested)"},
+             {"personal", ADMIN_STRING,
+              .help = "the directory with NAME.sieve files for `include` (default: that of the script)"},
+             {"global", ADMIN_STRING, .help = "the same for `include :global`"}},
+    .done = "",
+    .access = {.flags = RULE_LOCAL})

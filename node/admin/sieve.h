@@ -4,9 +4,6 @@
 
 #include "node/admin/admin.h"
 
-extern const struct admin_handler_entry admin_sieve_handlers[], admin_vacation_handlers[], admin_forward_handlers[],
-    admin_forward_list_handlers[];
-
 /* For `user show`: sets "script", "vacation" and "forward" (null if there is none), and adds a line for each to "notes". */
 void admin_sieve_summarize(const struct admin_call *c, struct store_view *v, uint64_t account, json_t *data);
 

@@ -73,6 +73,16 @@ void storage_command_start(struct admin_call *call, storage_work *work, json_t *
     uv_timer_start(&r->timer, run_tick, TICK_MS, TICK_MS);
 }
 
+void storage_operation_start(struct admin_call *call, storage_work *work)
+{
+    if (admin_format(call) < STORE_FORMAT_TIERING)
+        admin_fail(call, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+                   "%s: object storage requires a finalized upgrade to data format %d", call->request.verb->name,
+                   STORE_FORMAT_TIERING);
+    else
+        storage_command_start(call, work, json_object());
+}
+
 void storage_command_note(struct storage_command *c, const char *format, ...)
 {
     va_list args;
@@ -139,76 +149,96 @@ static int remove_edit(void *arg, struct storage_change *change, struct err_deta
     return err_set(e, ERR_CONFLICT, "the bucket still holds packs (%llu)", (unsigned long long)t->packs);
 }
 
-static const struct operation {
-    const char *verb;
-    storage_work *work;
-    storage_edit *edit; /* for edit_work */
-} operations[] = {
-    {"storage set", storage_set_work, NULL},
-    {"storage test", storage_test_work, NULL},
-    {"storage key export", storage_export_work, NULL},
-    {"storage key import", storage_import_work, NULL},
-    {"storage key rotate", storage_rotate_work, NULL},
-    {"storage backup set", storage_backup_set_work, NULL},
-    {"storage backup status", storage_backup_status_work, NULL},
-    {"storage backup resume", storage_backup_resume_work, NULL},
-    {"storage backup remove", storage_backup_remove_work, NULL},
-    {"storage on", NULL, on_edit},
-    {"storage off", NULL, off_edit},
-    {"storage claim", NULL, claim_edit},
-    {"storage compact", NULL, compact_edit},
-    {"storage remove", NULL, remove_edit},
-};
-
-static const struct operation *operation_of(const struct admin_call *call)
+static int on_work(struct storage_command *c, struct err_detail *e)
 {
-    const struct operation *o = operations;
-    while (strcmp(o->verb, call->request.verb->name) != 0)
-        ENSURE(++o < operations + sizeof operations / sizeof *operations);
-    return o;
+    return storage_change(c->services->storage, on_edit, c, e);
 }
 
-static int edit_work(struct storage_command *c, struct err_detail *e)
+static int off_work(struct storage_command *c, struct err_detail *e)
 {
-    return storage_change(c->services->storage, operation_of(container_of(c, struct run, command)->call)->edit, c, e);
+    return storage_change(c->services->storage, off_edit, c, e);
 }
 
-static void operation_start(struct admin_call *call)
+static int claim_work(struct storage_command *c, struct err_detail *e)
 {
-    const struct operation *o = operation_of(call);
-    if (admin_format(call) < STORE_FORMAT_TIERING)
-        admin_fail(call, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "%s: object storage requires a finalized upgrade to data format %d", o->verb, STORE_FORMAT_TIERING);
-    else
-        storage_command_start(call, o->work ? o->work : edit_work, json_object());
+    return storage_change(c->services->storage, claim_edit, c, e);
 }
 
-static void synced(struct admin_call *call)
+static int compact_work(struct storage_command *c, struct err_detail *e)
 {
-    admin_synced(call, operation_start);
+    return storage_change(c->services->storage, compact_edit, c, e);
 }
 
-/* After quorum loss, an operator needs these most. */
-static void synced_if_possible(struct admin_call *call)
+static int remove_work(struct storage_command *c, struct err_detail *e)
 {
-    admin_synced_if_possible(call, operation_start);
+    return storage_change(c->services->storage, remove_edit, c, e);
 }
 
-const struct admin_handler_entry admin_storage_handlers[] = {
-    {"storage status", admin_storage_status},
-    {"storage set", synced},
-    {"storage test", synced_if_possible},
-    {"storage key export", synced_if_possible},
-    {"storage key import", synced},
-    {"storage key rotate", synced},
-    {"storage backup set", synced},
-    {"storage backup status", synced_if_possible},
-    {"storage backup resume", synced},
-    {"storage backup remove", synced},
-    {"storage on", synced},
-    {"storage off", synced},
-    {"storage claim", synced},
-    {"storage compact", synced},
-    {"storage remove", synced},
-    {NULL, NULL},
-};
+STORAGE_HANDLER(off_begin, admin_synced, off_work)
+STORAGE_HANDLER(on_begin, admin_synced, on_work)
+STORAGE_HANDLER(remove_begin, admin_synced, remove_work)
+STORAGE_HANDLER(compact_begin, admin_synced, compact_work)
+STORAGE_HANDLER(claim_begin, admin_synced, claim_work)
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(storage_off, 1330, off_begin,
+    .name = "storage off",
+    .summary = "Bring all cold mail back to the nodes",
+    .about = "No more mail moves to the bucket, and the leader copies the cold mail back to all nodes. Each node needs "
+             "disk space for it; the copy pauses while one has none. All mail stays readable meanwhile.\n\n"
+             "The emptied packs are deleted after `storage.delete_after_days`. Then `mailctl storage remove` forgets "
+             "the bucket.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage off\n",
+    .done = "Tiering is off. Cold mail is being brought back; follow it with mailctl storage status.\n",
+    .route = {"POST", "/storage/off", "{}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(storage_on, 1340, on_begin,
+    .name = "storage on",
+    .summary = "Resume moving old mail to the bucket",
+    .about = "Undoes `mailctl storage off`.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage on\n",
+    .done = "Tiering is on.\n",
+    .route = {"POST", "/storage/on", "{}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(storage_remove, 1350, remove_begin,
+    .name = "storage remove",
+    .summary = "Forget the bucket and its credentials",
+    .about = "Refused while the bucket holds packs: run `mailctl storage off`, and wait until they are deleted. The "
+             "storage keys are kept.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage remove\n",
+    .done = "The cluster no longer uses a bucket for cold mail.\n",
+    .route = {"DELETE", "/storage", "{}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(storage_compact, 1360, compact_begin,
+    .name = "storage compact",
+    .summary = "Rewrite all packs, without deleted mail and with the newest key",
+    .about = "Packs that are less than half full are compacted automatically. This command rewrites every pack: use it "
+             "after `mailctl storage key rotate`, or when purged mail must leave the bucket.\n\n"
+             "All cold mail is downloaded and uploaded again, in the background. The old packs stay for "
+             "`storage.delete_after_days`, so the bucket holds the mail twice for that long.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage compact\n",
+    .done = "All packs are being rewritten; follow it with mailctl storage status.\n",
+    .route = {"POST", "/storage/compact", "{}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(storage_claim, 1370, claim_begin,
+    .name = "storage claim",
+    .summary = "Declare that no other cluster uses the packs",
+    .about = "After a restore, a recovery or the discovery of a clone, two clusters may refer to the same packs, so "
+             "neither deletes them. Run this on the cluster that remains, once the other one is permanently gone.\n\n"
+             "If the other cluster is still in use, it loses the cold mail that this one deletes.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage claim\n",
+    .confirm = "Any other cluster that still uses these packs will lose mail. Claim them?",
+    .done = "This cluster now deletes the packs that it no longer needs.\n",
+    .route = {"POST", "/storage/claim", "{}"},
+    .access = {.flags = RULE_SENSITIVE})

@@ -5,8 +5,6 @@
 #include "node/admin/admin.h"
 #include "node/objectstore/storage.h"
 
-extern const struct admin_handler_entry admin_storage_handlers[];
-
 /* For `mailctl status`: the bucket's endpoint, region and name, or null. Main loop. */
 json_t *admin_storage_summary(const struct services *s);
 
@@ -27,6 +25,19 @@ struct storage_command {
 
 /* Main loop. Runs `work`, and ends the call. Takes the reference to `answer`, an object. */
 void storage_command_start(struct admin_call *call, storage_work *work, json_t *answer);
+/* The same with an empty answer, if the cluster's data format has object storage. */
+void storage_operation_start(struct admin_call *call, storage_work *work);
+/* Defines the handler `name`, which runs `work` after a read barrier. `barrier` is admin_synced, or admin_synced_if_possible for
+ * what an operator needs most after quorum loss. */
+#define STORAGE_HANDLER(name, barrier, work)                                                                           \
+    static void name##_synced(struct admin_call *call)                                                                 \
+    {                                                                                                                  \
+        storage_operation_start(call, work);                                                                           \
+    }                                                                                                                  \
+    static void name(struct admin_call *call)                                                                          \
+    {                                                                                                                  \
+        barrier(call, name##_synced);                                                                                  \
+    }
 void storage_command_note(struct storage_command *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* ERR_NOTFOUND with a hint. */
 int storage_command_no_bucket(struct storage_command *c, struct err_detail *e);
@@ -36,11 +47,5 @@ int storage_command_config(struct storage_command *c, struct slice stored, struc
                            bool *moved_r, struct err_detail *e);
 struct bucket_probe;
 void storage_quirks_note(struct storage_command *c, const struct storage_config *config, const struct bucket_probe *p);
-
-storage_work storage_backup_set_work, storage_backup_status_work; /* storage_backup.c */
-storage_work storage_backup_resume_work, storage_backup_remove_work;
-storage_work storage_set_work, storage_test_work;                           /* storage_bucket.c */
-storage_work storage_export_work, storage_import_work, storage_rotate_work; /* storage_key.c */
-void admin_storage_status(struct admin_call *call);                         /* storage_status.c */
 
 #endif

@@ -98,7 +98,7 @@ static int config_commit(struct storage_command *c, const struct bucket_state *s
     return rc;
 }
 
-int storage_backup_set_work(struct storage_command *c, struct err_detail *e)
+static int set_work(struct storage_command *c, struct err_detail *e)
 {
     struct bucket_state st;
     struct storage_config config = {0};
@@ -165,7 +165,7 @@ static void status_explain(struct storage_command *c, const struct bucket_state 
         storage_command_note(c, "The last backup could not delete all unneeded objects. The next one tries again.");
 }
 
-int storage_backup_status_work(struct storage_command *c, struct err_detail *e)
+static int status_work(struct storage_command *c, struct err_detail *e)
 {
     static const char *const counts[] = {"point", "messages", "cold", "added_bytes", "lost"};
     struct bucket_state st;
@@ -190,7 +190,7 @@ int storage_backup_status_work(struct storage_command *c, struct err_detail *e)
 
 /* ---- resume and remove ---- */
 
-int storage_backup_resume_work(struct storage_command *c, struct err_detail *e)
+static int resume_work(struct storage_command *c, struct err_detail *e)
 {
     struct bucket_state st;
     int rc = bucket_state_read(c->services, &st, e);
@@ -207,7 +207,7 @@ int storage_backup_resume_work(struct storage_command *c, struct err_detail *e)
     return rc;
 }
 
-int storage_backup_remove_work(struct storage_command *c, struct err_detail *e)
+static int remove_work(struct storage_command *c, struct err_detail *e)
 {
     static const struct bucket_change changes[] = {
         {.name = BACKUP_BUCKET},  {.name = BACKUP_RENEWAL}, {.name = BACKUP_RIVAL},
@@ -221,3 +221,80 @@ int storage_backup_remove_work(struct storage_command *c, struct err_detail *e)
     bucket_state_close(&st);
     return rc;
 }
+
+STORAGE_HANDLER(set_begin, admin_synced, set_work)
+STORAGE_HANDLER(status_begin, admin_synced_if_possible, status_work)
+STORAGE_HANDLER(resume_begin, admin_synced, resume_work)
+STORAGE_HANDLER(remove_begin, admin_synced, remove_work)
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(storage_backup_set, 1410, set_begin,
+    .name = "storage backup set",
+    .summary = "Back up the cluster to an S3-compatible bucket",
+    .about = "The first call needs `--endpoint`, `--region`, `--bucket` and `--access-key`. It tests the bucket, and the "
+             "leader starts the first backup. Later ones are incremental, and follow the settings `backup.every_hours`, "
+             "`backup.hour_utc` and `backup.keep`. Cold mail need not be in use, and may be at another provider.\n\n"
+             "The secret key is prompted for, or read from standard input. Later calls change only the options that are "
+             "given.\n\n"
+             "Backups are encrypted with the storage keys. Keep the output of `mailctl storage key export` outside the "
+             "cluster: nothing can be restored without it.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl storage backup set --endpoint https://s3.example.net --region garage --bucket backup --access-key GK5e1a90c3\n"
+                "mailctl storage backup set --access-key GK7d09e1b4 < new-secret.txt\n",
+    .args = {STORAGE_BUCKET_ARGS},
+    .columns = {{"endpoint", "ENDPOINT", ADMIN_TEXT},
+                {"region", "REGION", ADMIN_TEXT},
+                {"bucket", "BUCKET", ADMIN_TEXT},
+                {"prefix", "PREFIX", ADMIN_TEXT}},
+    .route = {"PATCH", "/storage/backup", "{" BUCKET_PLACE_FIELDS "}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(storage_backup_status, 1420, status_begin,
+    .name = "storage backup status",
+    .looks = true,
+    .summary = "Show the backup bucket, and the last and next backup",
+    .about = "STATE is `off`, `idle`, `running`, `failing` or `paused`. The command makes no request to the bucket.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl storage backup status\n",
+    .columns = {{"state", "STATE", ADMIN_TEXT},
+                {"endpoint", "ENDPOINT", ADMIN_TEXT},
+                {"region", "REGION", ADMIN_TEXT},
+                {"bucket", "BUCKET", ADMIN_TEXT},
+                {"prefix", "PREFIX", ADMIN_TEXT},
+                {"point", "LAST POINT", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"cold", "REFERRED TO", ADMIN_NUMBER},
+                {"lost", "LOST", ADMIN_NUMBER},
+                {"next_ms", "NEXT", ADMIN_TIME}},
+    .route = {"GET", "/storage/backup",
+              "{state, " BUCKET_PLACE_FIELDS ", point:string|null, last_ms:int|null, messages:int|null, cold:int|null, added_bytes:int|null, "
+              "lost:int|null, error:string|null, next_ms:int|null}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(storage_backup_resume, 1470, resume_begin,
+    .name = "storage backup resume",
+    .summary = "Continue backups after a restore, a recovery or a clone",
+    .about = "Two clusters must not write to one backup, because each removes the other's restore points. So a restored "
+             "or recovered cluster pauses its backups, and so does one that finds another's writes.\n\n"
+             "Run this only on the cluster that remains. For a copy that runs beside the original, use `mailctl storage "
+             "backup set` with another `--prefix`, or `mailctl storage backup remove`.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl storage backup resume\n",
+    .confirm = "This cluster will add and remove restore points, and any other that uses them will pause. Resume?",
+    .done = "Backups to the bucket are active.\n",
+    .route = {"POST", "/storage/backup/resume", "{}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(storage_backup_remove, 1480, remove_begin,
+    .name = "storage backup remove",
+    .summary = "Stop backing up to the bucket",
+    .about = "The objects stay in the bucket, and `maild restore` can still read them. Restore points that only refer "
+             "to cold mail no longer keep its packs from being deleted.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl storage backup remove\n",
+    .confirm = "Stop backing up to the bucket?",
+    .done = "The cluster no longer backs up to a bucket.\n",
+    .route = {"DELETE", "/storage/backup", "{}"},
+    .access = {.flags = RULE_SENSITIVE})

@@ -73,7 +73,7 @@ static int config_read(struct storage_command *c, struct storage_config *config_
     return rc;
 }
 
-int storage_test_work(struct storage_command *c, struct err_detail *e)
+static int test_work(struct storage_command *c, struct err_detail *e)
 {
     struct storage_config config = {0};
     struct bucket_probe probe;
@@ -207,7 +207,7 @@ static void set_answer(struct setup *s)
     }
 }
 
-int storage_set_work(struct storage_command *c, struct err_detail *e)
+static int set_work(struct storage_command *c, struct err_detail *e)
 {
     struct setup s = {.command = c};
     const int rc = storage_change(c->services->storage, set_edit, &s, e);
@@ -216,3 +216,53 @@ int storage_set_work(struct storage_command *c, struct err_detail *e)
     setup_reset(&s);
     return rc;
 }
+
+STORAGE_HANDLER(set_begin, admin_synced, set_work)
+STORAGE_HANDLER(test_begin, admin_synced_if_possible, test_work)
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(storage_set, 1300, set_begin,
+    .name = "storage set",
+    .summary = "Move old mail to an S3-compatible bucket",
+    .about = "The first call needs `--endpoint`, `--region`, `--bucket` and `--access-key`. It tests the bucket, creates "
+             "the encryption key and turns tiering on. Mail then moves to the bucket after `storage.after_days`, or "
+             "earlier when the disks fill up. New mail is still acknowledged from the nodes' disks, so delivery never "
+             "waits for the bucket.\n\n"
+             "The secret key is prompted for, or read from standard input, and is stored encrypted. No redirect is "
+             "followed, and no proxy is used.\n\n"
+             "Later calls change only the options that are given, and need no restart. A different endpoint, bucket or "
+             "prefix is accepted only if every pack that holds mail can be read there.\n\n"
+             "The bucket has the only copy of cold mail. `mailctl storage test` says what the provider must guarantee.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage set --endpoint https://s3.example.org --region garage --bucket mail --access-key GK31c2f218\n"
+                "mailctl storage set --access-key GK7d09e1b4 < new-secret.txt\n"
+                "mailctl storage set --endpoint https://s3.example.net --ca-file ca.pem\n",
+    .args = {STORAGE_BUCKET_ARGS},
+    .columns = {{"endpoint", "ENDPOINT", ADMIN_TEXT},
+                {"region", "REGION", ADMIN_TEXT},
+                {"bucket", "BUCKET", ADMIN_TEXT},
+                {"prefix", "PREFIX", ADMIN_TEXT},
+                {"enabled", "TIERING", ADMIN_TEXT}},
+    .route = {"PATCH", "/storage", "{" BUCKET_FIELDS "}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(storage_test, 1320, test_begin,
+    .name = "storage test",
+    .summary = "Check the bucket from this node",
+    .about = "Writes an object of 4 MiB, reads it back whole and by range, deletes it, and shows how long each step "
+             "took. Every node reads from the bucket, so run it on each.\n\n"
+             "The exit status is 1 if a step failed.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage test\nmailctl storage test --packs\n",
+    .args = {{"packs", ADMIN_BOOL, .help = "also check that every pack that is needed is there at its full length (one GET each)"}},
+    .head = {{"endpoint", "ENDPOINT", ADMIN_TEXT}, {"region", "REGION", ADMIN_TEXT}, {"bucket", "BUCKET", ADMIN_TEXT}},
+    .rows = "steps",
+    .columns = {{"step", "STEP", ADMIN_TEXT},
+                {"result", "RESULT", ADMIN_TEXT},
+                {"ms", "MS", ADMIN_NUMBER},
+                {"detail", "DETAIL", ADMIN_TEXT}},
+    .route = {"POST", "/storage/test",
+              "{endpoint, region, bucket, passed:bool, ranges_ignored:bool, steps:[{step, result, ms:int, detail}]}"},
+    .access = {ADMINISTRATORS_ONLY})

@@ -30,7 +30,7 @@ static void export_record(const struct storage_command *c)
     waiter_close(&w);
 }
 
-int storage_export_work(struct storage_command *c, struct err_detail *e)
+static int export_work(struct storage_command *c, struct err_detail *e)
 {
     struct storage_keys keys;
     struct buf text = {0};
@@ -59,7 +59,7 @@ static int rotate_edit(void *arg, struct storage_change *change, struct err_deta
     return rc;
 }
 
-int storage_rotate_work(struct storage_command *c, struct err_detail *e)
+static int rotate_work(struct storage_command *c, struct err_detail *e)
 {
     return storage_change(c->services->storage, rotate_edit, c, e);
 }
@@ -112,9 +112,54 @@ static int import_edit(void *arg, struct storage_change *change, struct err_deta
     return rc;
 }
 
-int storage_import_work(struct storage_command *c, struct err_detail *e)
+static int import_work(struct storage_command *c, struct err_detail *e)
 {
     if (!json_object_get(c->args, "key"))
         return err_set(e, ERR_INVALID, "--key-file is required");
     return storage_change(c->services->storage, import_edit, c, e);
 }
+
+STORAGE_HANDLER(key_export_begin, admin_synced_if_possible, export_work)
+STORAGE_HANDLER(key_import_begin, admin_synced, import_work)
+STORAGE_HANDLER(key_rotate_begin, admin_synced, rotate_work)
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(storage_key_export, 1380, key_export_begin,
+    .name = "storage key export",
+    .summary = "Print the keys that encrypt cold mail and backups",
+    .about = "Keep the output secret, and outside the cluster and its bucket. If all nodes are lost, nothing in the "
+             "bucket can be decrypted without it. Export again after each `mailctl storage key rotate`.\n\n"
+             "If the cluster has no key yet, one is created.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage key export > storage.key\n",
+    .done = "",
+    .route = {"POST", "/storage/keys/export", "{keys:int, key, text}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(storage_key_import, 1390, key_import_begin,
+    .name = "storage key import",
+    .summary = "Add exported keys to the cluster",
+    .about = "For a cluster that was restored from a backup made with `--no-keys`, and so cannot decrypt its storage "
+             "keys. The file must contain every key that cold mail needs. Keys that the cluster has are kept.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage key import --key-file storage.key\n",
+    .args = {{"key_file", ADMIN_STRING, .help = "the output of mailctl storage key export"},
+             {"key", ADMIN_STRING, .inner = true, .help = "the contents of --key-file"}},
+    .columns = {{"keys", "KEYS", ADMIN_NUMBER}, {"key", "IN USE", ADMIN_TEXT}},
+    .route = {"POST", "/storage/keys/import", "{keys:int, key}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(storage_key_rotate, 1400, key_rotate_begin,
+    .name = "storage key rotate",
+    .summary = "Encrypt new packs and backups with a new key",
+    .about = "The older keys are kept, and existing packs stay readable. `mailctl storage compact` rewrites them with "
+             "the new key.\n\n"
+             "After the next encrypted backup, all its restore points need the new key, the older ones too.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage key rotate\n",
+    .columns = {{"keys", "KEYS", ADMIN_NUMBER}, {"key", "IN USE", ADMIN_TEXT}},
+    .done = "Earlier exports lack the new key. Export again now: mailctl storage key export\n",
+    .route = {"POST", "/storage/keys/rotate", "{keys:int, key}"},
+    .access = {.flags = RULE_SENSITIVE})

@@ -202,7 +202,49 @@ static void nodes_ask(struct admin_call *call)
     admin_status(call, false, NODES_WAIT_MS, nodes_answered);
 }
 
-void admin_storage_status(struct admin_call *call)
+static void storage_status(struct admin_call *call)
 {
     admin_synced_if_possible(call, nodes_ask);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(storage_status, 1310, storage_status,
+    .name = "storage status",
+    .looks = true,
+    .summary = "Show how much mail is on the nodes and in the bucket",
+    .about = "  HOT       mail that every node stores, uncompressed\n"
+             "  COLD      mail that only the bucket stores, uncompressed\n"
+             "  PACKS     objects in the bucket, each with many compressed and encrypted messages\n"
+             "  LIVE      the part of their size that still holds mail\n"
+             "  EMPTY     packs that are being uploaded, or wait for their deletion\n"
+             "  SHARED    packs that a restored or cloned cluster may use; see `mailctl storage claim`\n"
+             "  DAMAGED   packs with mail that the scrub found missing or corrupt\n"
+             "  SCRUBBED  when all packs were last verified\n\n"
+             "Notes below say what tiering is doing, and which node has problems. The command makes no request to the "
+             "bucket; `mailctl storage test` does.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage status\nmailctl storage status --json\n",
+    .columns = {{"enabled", "TIERING", ADMIN_TEXT},
+                {"endpoint", "ENDPOINT", ADMIN_TEXT},
+                {"region", "REGION", ADMIN_TEXT},
+                {"bucket", "BUCKET", ADMIN_TEXT},
+                {"prefix", "PREFIX", ADMIN_TEXT},
+                {"access_key", "ACCESS KEY", ADMIN_TEXT},
+                {"key", "STORAGE KEY", ADMIN_TEXT},
+                {"hot_bytes", "HOT", ADMIN_BYTES},
+                {"cold_bytes", "COLD", ADMIN_BYTES},
+                {"cold_bodies", "COLD MESSAGES", ADMIN_NUMBER},
+                {"packs", "PACKS", ADMIN_NUMBER},
+                {"pack_bytes", "SIZE", ADMIN_BYTES},
+                {"live_bytes", "LIVE", ADMIN_BYTES},
+                {"empty_packs", "EMPTY", ADMIN_NUMBER},
+                {"shared_packs", "SHARED", ADMIN_NUMBER},
+                {"damaged_packs", "DAMAGED", ADMIN_NUMBER},
+                {"scrubbed_ms", "SCRUBBED", ADMIN_TIME}},
+    .route = {"GET", "/storage",
+              "{configured:bool, " BUCKET_FIELDS ", keys:int, key:string|null, hot_bytes:int, cold_bodies:int, cold_bytes:int, packs:int, "
+              "pack_bytes:int, live_bytes:int, empty_packs:int, shared_packs:int, rewriting_packs:int, old_key_packs:int, "
+              "damaged_packs:int, damaged:[string], scrubbed_ms:int|null, problems:[{node, code, text, advice}]}"},
+    .access = {ADMINISTRATORS_ONLY})

@@ -178,9 +178,55 @@ static void remove_begin(struct admin_call *c)
     admin_synced(c, remove_now);
 }
 
-const struct admin_handler_entry admin_token_handlers[] = {
-    {"token add", add_begin},
-    {"token list", list_begin},
-    {"token remove", remove_begin},
-    {0},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define TOKEN_FIELDS "name, " GRANT_FIELDS ", state, created_ms:int, created_by, expires_ms:int|null"
+
+ADMIN_OPERATION(token_add, 1020, add_begin,
+    .name = "token add",
+    .summary = "Create a token for the HTTP API and mailctl --server",
+    .about = "The token is shown once (JSON: `token`); only its hash is stored. It works on every node. A cluster can "
+             "have 1000 tokens.",
+    TOKEN_MANUAL,
+    .examples = "mailctl token add laptop\n"
+                "mailctl token add billing --domain example.org --expires 365d\n"
+                "mailctl token add dashboard --role auditor --expires never\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "what the token is for; the audit log shows it as token:NAME"},
+             {"role", ADMIN_STRING, ROLE_CHOICES,
+              .help = "what the token may do (default: administrator; with --domain, domain-administrator)"},
+             ROLE_DOMAINS_ARG,
+             {"expires", ADMIN_STRING,
+              .help = "a duration (12h, 365d), a time such as \"2030-06-30 18:00\" (UTC), or `never` (default: 90d)"}},
+    .columns = {{"name", "NAME", ADMIN_TEXT}, ROLE_COLUMNS, {"expires_ms", "EXPIRES", ADMIN_TIME},
+                {"token", "TOKEN", ADMIN_TEXT}},
+    .done = "Copy the token now: it cannot be shown again.\n",
+    .route = {"POST", "/tokens", "{" TOKEN_FIELDS ", token}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(token_list, 1030, list_begin,
+    .name = "token list",
+    .looks = true,
+    .summary = "List the API tokens",
+    .about = "An expired token is listed until it is removed. In JSON, `domains` is null for a token that is not "
+             "confined.",
+    TOKEN_MANUAL,
+    .examples = "mailctl token list\n",
+    .rows = "tokens",
+    .columns = {{"name", "NAME", ADMIN_TEXT}, ROLE_COLUMNS, {"state", "STATE", ADMIN_TEXT},
+                {"created_ms", "CREATED", ADMIN_TIME}, {"created_by", "BY", ADMIN_TEXT},
+                {"expires_ms", "EXPIRES", ADMIN_TIME}},
+    .route = {"GET", "/tokens", "{tokens:[{" TOKEN_FIELDS "}]}"},
+    .access = {.roles = AUDITOR})
+
+ADMIN_OPERATION(token_remove, 1040, remove_begin,
+    .name = "token remove",
+    .summary = "Revoke an API token",
+    .about = "Every node refuses the token from then on.",
+    TOKEN_MANUAL,
+    .examples = "mailctl token remove laptop\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the token's name"}},
+    .columns = {{"name", "NAME", ADMIN_TEXT}},
+    .done = "Revoked the token %s.\n",
+    .route = {"DELETE", "/tokens/{name}", "{name}"},
+    .access = {.flags = RULE_SENSITIVE})

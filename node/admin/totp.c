@@ -1,5 +1,5 @@
 /* mailctl user totp: arguments and answers of the operations in node/auth/totp.h. Main loop. */
-#include "node/admin/totp.h"
+#include "node/admin/admin.h"
 
 #include "node/admin/attributes.h"
 #include "node/auth/totp.h"
@@ -145,6 +145,14 @@ static bool code_read(struct admin_call *c, struct totp_input *input_r)
 
 static void request_start(struct admin_call *c)
 {
+    static const char *const verbs[TOTP_ACTIONS] = {
+        [TOTP_SHOW] = "user totp show",
+        [TOTP_ENROLL] = "user totp enroll",
+        [TOTP_CONFIRM] = "user totp confirm",
+        [TOTP_VERIFY] = "user totp verify",
+        [TOTP_RENEW_RECOVERY] = "user totp recovery-codes",
+        [TOTP_REMOVE] = "user totp remove",
+    };
     struct totp_call *t = mem_zalloc(sizeof *t);
     struct totp_request *r = &t->request;
 
@@ -153,8 +161,8 @@ static void request_start(struct admin_call *c)
         call_free(t);
         return;
     }
-    while (strcmp(admin_totp_handlers[r->action].verb, c->request.verb->name) != 0)
-        r->action++;
+    while (strcmp(verbs[r->action], c->request.verb->name) != 0)
+        ENSURE(++r->action < TOTP_ACTIONS);
     t->call = c;
     r->task.run = request_done;
     r->home = &c->host->loop->queue;
@@ -168,12 +176,102 @@ static void totp_run(struct admin_call *c)
     admin_synced(c, request_start);
 }
 
-const struct admin_handler_entry admin_totp_handlers[] = {
-    [TOTP_SHOW] = {"user totp show", totp_run},
-    [TOTP_ENROLL] = {"user totp enroll", totp_run},
-    [TOTP_CONFIRM] = {"user totp confirm", totp_run},
-    [TOTP_VERIFY] = {"user totp verify", totp_run},
-    [TOTP_RENEW_RECOVERY] = {"user totp recovery-codes", totp_run},
-    [TOTP_REMOVE] = {"user totp remove", totp_run},
-    [TOTP_ACTIONS] = {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_totp_enroll, 570, totp_run,
+    .name = "user totp enroll",
+    .summary = "Start setting up a user's second factor (TOTP)",
+    .about = "Generates a secret for an authenticator app, and shows it once: as text, as an `otpauth://` URI, and on a "
+             "terminal as a QR code (JSON: `qr`, rows of `0` and `1`). It takes effect after `mailctl user totp confirm`. Until then, a second factor that the user "
+             "already has stays in effect.\n\n"
+             "Web logins and `mailctl user totp verify` check the second factor. IMAP, POP3, submission and "
+             "ManageSieve never ask for a code.",
+    .manual = "guide/second-factor.md",
+    .examples = "mailctl user totp enroll ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .columns = {{"secret", "SECRET", ADMIN_TEXT}, {"uri", "URI", ADMIN_TEXT}},
+    .done = "\nAdd the secret to an authenticator app, then run: mailctl user totp confirm %s CODE\n",
+    .route = {"POST", "/users/{address}/totp", "{address, secret, uri, qr:[string]|null}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, BY_ADDRESS})
+
+ADMIN_OPERATION(user_totp_confirm, 580, totp_run,
+    .name = "user totp confirm",
+    .summary = "Finish the enrollment with a code, and show the recovery codes",
+    .about = "Puts the secret from `mailctl user totp enroll` into effect, and shows ten recovery codes once. Each "
+             "can be used once instead of a code. An earlier secret and its recovery codes stop working.",
+    .manual = "guide/second-factor.md",
+    .examples = "mailctl user totp confirm ann@example.org 492039\n",
+    .args = {ADDRESS_ARG,
+             {"code", ADMIN_STRING, REQUIRED, .unaudited = true, .help = "the six digits that the app shows"}},
+    .rows = "recovery_codes",
+    .columns = {{"code", "RECOVERY CODE", ADMIN_TEXT}},
+    .done = "\nEnabled the second factor of %s. The recovery codes are not shown again.\n",
+    .route = {"POST", "/users/{address}/totp/confirm", "{address, recovery_codes:[{code}]}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "code"})
+
+ADMIN_OPERATION(user_totp_verify, 590, totp_run,
+    .name = "user totp verify",
+    .summary = "Check a user's code or recovery code, and use it up",
+    .about = "A code is accepted once in the whole cluster. The exit status is 0 only if it was accepted.\n\n"
+             "After five wrong codes in a row, the next code is checked only after a wait. The wait starts at 30 "
+             "seconds and doubles with each wrong code, up to one hour. A recovery code is accepted during the wait, "
+             "and ends it.",
+    .manual = "guide/second-factor.md",
+    .examples = "mailctl user totp verify ann@example.org 718204\n"
+                "mailctl user totp verify ann@example.org K7QD-2MXA-PL4R-ZB6N\n",
+    .args = {ADDRESS_ARG,
+             {"code", ADMIN_STRING, REQUIRED, .unaudited = true,
+              .help = "the six digits that the app shows, or a recovery code"}},
+    .columns = {{"method", "METHOD", ADMIN_TEXT}, {"recovery_codes_left", "RECOVERY CODES LEFT", ADMIN_NUMBER}},
+    .done = "\nAccepted the code of %s.\n",
+    .route = {"POST", "/users/{address}/totp/verify", "{address, method, recovery_codes_left:int}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_ADDRESS, .free = "code"})
+
+ADMIN_OPERATION(user_totp_show, 600, totp_run,
+    .name = "user totp show",
+    .looks = true,
+    .summary = "Show the state of a user's second factor",
+    .about = "  ENABLED      a confirmed secret is in effect\n"
+             "  PENDING      an enrollment waits for `mailctl user totp confirm`\n"
+             "  WRONG CODES  since the last accepted one\n"
+             "  WAIT         until the next code is checked\n\n"
+             "The secret and the recovery codes cannot be shown again.",
+    .manual = "guide/second-factor.md",
+    .examples = "mailctl user totp show ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .columns = {{"address", "USER", ADMIN_TEXT}, {"enabled", "ENABLED", ADMIN_TEXT}, {"pending", "PENDING", ADMIN_TEXT},
+                {"confirmed_ms", "CONFIRMED", ADMIN_TIME}, {"last_used_ms", "LAST USED", ADMIN_TIME},
+                {"recovery_codes_left", "RECOVERY CODES LEFT", ADMIN_NUMBER}, {"failures", "WRONG CODES", ADMIN_NUMBER},
+                {"wait_ms", "WAIT", ADMIN_DURATION}},
+    .route = {"GET", "/users/{address}/totp",
+              "{address, enabled:bool, pending:bool, confirmed_ms:int|null, last_used_ms:int|null, "
+              "recovery_codes_left:int, failures:int, wait_ms:int}"},
+    .access = {.roles = STAFF | USER, BY_ADDRESS})
+
+ADMIN_OPERATION(user_totp_recovery_codes, 610, totp_run,
+    .name = "user totp recovery-codes",
+    .summary = "Replace a user's recovery codes",
+    .about = "Generates ten new recovery codes and shows them once. The previous ones stop working.",
+    .manual = "guide/second-factor.md",
+    .examples = "mailctl user totp recovery-codes ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .rows = "recovery_codes",
+    .columns = {{"code", "RECOVERY CODE", ADMIN_TEXT}},
+    .confirm = "Replace the recovery codes of %s?",
+    .done = "\nReplaced the recovery codes of %s. They are not shown again.\n",
+    .route = {"POST", "/users/{address}/totp/recovery-codes", "{address, recovery_codes:[{code}]}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, BY_ADDRESS})
+
+ADMIN_OPERATION(user_totp_remove, 620, totp_run,
+    .name = "user totp remove",
+    .summary = "Remove a user's second factor",
+    .about = "Deletes the secret, the recovery codes, an unconfirmed enrollment and the count of wrong codes. It "
+             "succeeds also if the user has none of these.",
+    .manual = "guide/second-factor.md",
+    .examples = "mailctl user totp remove ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .confirm = "Remove the second factor of %s?",
+    .done = "%s has no second factor now.\n",
+    .route = {"DELETE", "/users/{address}/totp", "{address}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, .flags = RULE_SENSITIVE, BY_ADDRESS})

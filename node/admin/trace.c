@@ -179,8 +179,56 @@ static void trace(struct admin_call *c)
     admin_synced_if_possible(c, trace_synced);
 }
 
-const struct admin_handler_entry admin_trace_handlers[] = {
-    {"trace", trace},
-    {"audit", trace},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(trace, 1500, trace,
+    .name = "trace",
+    .summary = "Track a message: delivery, rejection, bounce, deletion",
+    .about = "Message tracking shows one line per step: received or rejected, and why; SPF, DKIM and DMARC results; "
+             "delivered to which mailbox; relayed with which reply, or failed, and who was notified; read (or fetched "
+             "by POP3), moved or deleted by which session; restored by whom; and where the message is now.\n\n"
+             "Search by address, domain, Message-ID, or the ID that the sending server was given (`queued as ...`). "
+             "With several terms, such as sender and recipient, all must match. This separates forged mail from mail "
+             "with the same Message-ID.\n\n"
+             "Each node records its own steps and keeps them for `trace.days` days. All nodes are queried. Those that "
+             "do not answer are named, and their steps are missing. Times are UTC.",
+    .manual = "runbooks/missing-mail.md",
+    .examples = "mailctl trace ann@example.org --since 4h\nmailctl trace bob@example.com ann@example.org\n"
+                "mailctl trace '<20261222.4711@example.com>' --json\n",
+    .args = {{"what", ADMIN_LIST, REQUIRED, .idn = true,
+              .help = "up to 4 search terms: addresses, domains, Message-IDs or IDs"},
+             SINCE_UNTIL("messages received")},
+    .head = {{"silent", "NO ANSWER FROM", ADMIN_JOINED}},
+    .rows = "steps",
+    .columns = {{"time_ms", "TIME", ADMIN_MOMENT},
+                {"node", "NODE", ADMIN_TEXT},
+                {"id", "ID", ADMIN_TEXT},
+                {"step", "STEP", ADMIN_TEXT},
+                {"address", "WHO", ADMIN_TEXT},
+                {"what", "WHAT", ADMIN_TEXT}},
+    .route = {"GET", "/trace", "{steps:[{time_ms:int, node, id, step, address, what}], silent:[string]}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED | RULE_METADATA, .free = "what since until"})
+
+ADMIN_OPERATION(audit, 1510, trace,
+    .name = "audit",
+    .summary = "Show the audit log of mailctl commands on all nodes",
+    .about = "Shows who made changes or traced mail with mailctl, and the outcome. WHO is the user who logged in, "
+             "even under sudo(8). Passwords are not recorded. `mailctl audit unusual` shows unusual use of "
+             "accounts.\n\n"
+             "Each node records the commands that it received and keeps them for `audit.days` days. Times are UTC.",
+    .manual = "runbooks/missing-mail.md",
+    .examples = "mailctl audit --since 7d\nmailctl audit ann@example.org\nmailctl audit mail purge\n",
+    .args = {{"what", ADMIN_LIST, .positional = true,
+              .idn = true, .help = "only commands that have these terms in their name or as arguments, at most 4"},
+             SINCE_UNTIL("commands run")},
+    .looks = true,
+    .head = {{"silent", "NO ANSWER FROM", ADMIN_JOINED}},
+    .rows = "commands",
+    .columns = {{"time_ms", "TIME", ADMIN_MOMENT},
+                {"node", "NODE", ADMIN_TEXT},
+                {"who", "WHO", ADMIN_TEXT},
+                {"command", "COMMAND", ADMIN_TEXT},
+                {"outcome", "OUTCOME", ADMIN_TEXT}},
+    .route = {"GET", "/audit", "{commands:[{time_ms:int, node, who, command, outcome}], silent:[string]}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_FILTERED, .free = "what since until"})

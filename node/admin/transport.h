@@ -39,7 +39,4 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
  * progress runs to its end, or stops early if it is a long one, and is still audited. */
 void admin_client_close(struct admin_client *client);
 
-/* Asserts that every verb has a handler. For a transport to call at startup. */
-void admin_handlers_check(void);
-
 #endif

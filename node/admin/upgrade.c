@@ -157,8 +157,41 @@ static void finalize(struct admin_call *c)
     admin_synced(c, finalize_synced);
 }
 
-const struct admin_handler_entry admin_upgrade_handlers[] = {
-    {"upgrade", show},
-    {"upgrade finalize", finalize},
-    {NULL, NULL},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(upgrade, 60, show,
+    .name = "upgrade",
+    .looks = true,
+    .summary = "Show the progress of a rolling upgrade",
+    .about = "Shows each node's version, and whether a newer data format is pending.\n\n"
+             "To upgrade, install the new package and restart maild on one node at a time, in any order. Versions can "
+             "stay mixed for as long as you like, and each node can be rolled back to its earlier version. Data that "
+             "only the newer version can read is not written until `mailctl upgrade finalize`.\n\n"
+             "  FORMAT  the data format that the cluster writes now\n"
+             "  KNOWS   the newest format that the node's version can read",
+    .manual = "runbooks/upgrade-and-rollback.md",
+    .examples = "mailctl upgrade\nmailctl upgrade finalize\n",
+    .head = {{"format", "FORMAT", ADMIN_NUMBER}},
+    .rows = "members",
+    .columns = {{"name", "NODE", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"version", "VERSION", ADMIN_TEXT},
+                {"knows", "KNOWS", ADMIN_NUMBER}},
+    .route = {"GET", "/cluster/upgrade", "{format:int, newest:int, members:[{name, state, version, knows:int|null}]}"},
+    .access = {.roles = AUDITOR})
+
+ADMIN_OPERATION(upgrade_finalize, 70, finalize,
+    .name = "upgrade finalize",
+    .summary = "Switch to the new data format; this rules out a rollback",
+    .about = "Run it when all nodes have the new version and you are satisfied with it. It is refused while any node "
+             "runs a version that does not support the new format, or does not answer. Stored mail is not changed, "
+             "and clients are not affected.\n\n"
+             "After a later downgrade, maild does not start. It names the version to install and leaves its data "
+             "unchanged.",
+    .manual = "runbooks/upgrade-and-rollback.md",
+    .examples = "mailctl upgrade finalize\nmailctl upgrade finalize --yes\n",
+    .head = {{"format", "FORMAT", ADMIN_NUMBER}},
+    .confirm = "Finalize the upgrade? No node can be rolled back to an earlier version afterwards.",
+    .route = {"POST", "/cluster/upgrade/finalize", "{format:int}"},
+    .access = {.flags = RULE_SENSITIVE})

@@ -357,4 +357,38 @@ static void user_export(struct admin_call *c)
         step_begin(c);
 }
 
-const struct admin_handler_entry admin_user_export_handlers[] = {{"user export", user_export}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_export, 540, user_export,
+    .name = "user export",
+    .summary = "Write a user's mail and Sieve scripts to a directory",
+    .about = "DIR must be new, empty, or an earlier export of the same user in the same format. It gets the layout of "
+             "a Dovecot home directory: the mail in `Maildir` (or `mail` for mbox), and the scripts in `sieve`. "
+             "mailctl writes the files, readable only by the user who runs it.\n\n"
+             "`mailctl import DIR` restores the same messages, mailboxes, UIDs, flags, keywords, dates and "
+             "subscriptions. The output says where a limit of the format applies, such as 26 keywords per Maildir.\n\n"
+             "Run the command again to resume an interrupted export, or to add new mail. Messages that are already "
+             "exported are not updated or removed.",
+    .manual = "guide/find-and-export-mail.md",
+    .examples = "mailctl user export ann@example.org /srv/leavers/ann\n"
+                "mailctl user export ann@example.org ann-mbox --format mbox\n",
+    .args = {ADDRESS_ARG,
+             {"dir", ADMIN_STRING, REQUIRED, .help = "the directory to write to"},
+             {"format", ADMIN_STRING, .choices = "maildir mbox", .help = "`maildir` (default) or `mbox`"},
+             {"step", ADMIN_STRING, .inner = true, .choices = "run mailboxes messages script", .help = "what to read"},
+             {"account", ADMIN_SIZE, .inner = true, .help = "from the first step"},
+             {"ticket", ADMIN_STRING, .inner = true, .help = "from the first step"},
+             {"id", ADMIN_SIZE, .inner = true, .help = "the mailbox or script"},
+             {"uid", ADMIN_SIZE, .inner = true, .help = "the first message"},
+             {"end", ADMIN_SIZE, .inner = true, .help = "the UID to stop before"},
+             {"offset", ADMIN_SIZE, .inner = true, .help = "the first byte"},
+             AFTER},
+    .columns = {{"address", "USER", ADMIN_TEXT},
+                {"path", "MAIL IN", ADMIN_TEXT},
+                {"mailboxes", "MAILBOXES", ADMIN_NUMBER},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"size", "SIZE", ADMIN_BYTES},
+                {"added", "ADDED BY THIS RUN", ADMIN_NUMBER},
+                {"scripts", "SIEVE SCRIPTS", ADMIN_NUMBER}},
+    .access = {.flags = RULE_LOCAL})

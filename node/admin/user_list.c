@@ -359,7 +359,38 @@ static void scan_start(struct admin_call *c)
     compute_submit(c->host->services->compute, &s->job);
 }
 
-void admin_user_list(struct admin_call *c)
+static void user_list(struct admin_call *c)
 {
     admin_synced(c, scan_start);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_list, 410, user_list,
+    .name = "user list",
+    .looks = true,
+    .summary = "List the users",
+    .about = "Lists all users by address, or the first ones with --limit (JSON: `after` is present if there are more). "
+             "With --sort, it lists the first 1000 in that order, or as many as --limit says (JSON: `total` counts "
+             "all).",
+    .examples = "mailctl user list\nmailctl user list example.org\nmailctl user list --search tan\n"
+                "mailctl user list --sort size --limit 20\n",
+    .args = {{"domain", ADMIN_STRING, .positional = true, .idn = true, .help = "only users of this domain"},
+             {"sort", ADMIN_STRING, .choices = "size last-login",
+              .help = "the order: `size` lists the largest accounts first, `last-login` the most recent logins"},
+             {"search", ADMIN_STRING, .empty_ok = true,
+              .help = "only users whose address or display name contains this text, ignoring case and accents"},
+             {"limit", ADMIN_COUNT, .help = "how many users to list, up to 1000"},
+             AFTER},
+    .rows = "users",
+    .columns = {{"address", "ADDRESS", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"used", "USED", ADMIN_BYTES},
+                {"quota", "QUOTA", ADMIN_QUOTA},
+                {"created_ms", "CREATED", ADMIN_TIME},
+                {"last_login_ms", "LAST LOGIN", ADMIN_TIME},
+                {"name", "NAME", ADMIN_TEXT}},
+    .route = {"GET", "/users", "{users:[{" USER_ROW_FIELDS "}], total?:int, after?}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "sort limit after search"})

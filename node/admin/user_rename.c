@@ -223,7 +223,30 @@ static void rename_now(struct admin_call *c)
         rename_scan(c, referrers_of_old, rename_prepare);
 }
 
-void admin_user_rename(struct admin_call *c)
+static void user_rename(struct admin_call *c)
 {
     rename_begin(c, rename_now);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_rename, 360, user_rename,
+    .name = "user rename",
+    .summary = "Change a user's address",
+    .about = "Takes effect at once, also into another local domain. Mail, UIDs, password, shares, rules and a legal hold "
+             "stay. The user's sessions are closed, and the login name is the new address.\n\n"
+             "The old address becomes an alias of the new one. The new address must be free, or an alias with this "
+             "user as its only target.\n\n"
+             "Aliases, catch-alls, forwards and settings that point to the old address follow. The output names what "
+             "still refers to it, such as Sieve scripts.",
+    .manual = "guide/renaming.md",
+    .examples = "mailctl user rename ann@example.org ann.lee@example.org\n"
+                "mailctl user rename bob@example.org bob@example.com --no-alias\n",
+    .args = {{"old", ADMIN_STRING, REQUIRED, .help = "the user's address"},
+             {"new", ADMIN_STRING, REQUIRED, .help = "the new address, in a local domain"},
+             {"no_alias", ADMIN_BOOL, .help = "do not keep the old address as an alias"}},
+    .done = "Renamed %s.\n",
+    .route = {"POST", "/users/{old}/rename", "{old, new, id:int, alias:bool, " REMAINING_FIELDS ", " UNREACHED "}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("old", ADDRESS), ARG("new", ADDRESS)),
+               .free = "no_alias"})

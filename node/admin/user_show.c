@@ -117,7 +117,38 @@ static void user_show_now(struct admin_call *c)
     admin_ok(c, data);
 }
 
-void admin_user_show(struct admin_call *c)
+static void user_show(struct admin_call *c)
 {
     admin_synced(c, user_show_now);
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_show, 420, user_show,
+    .name = "user show",
+    .looks = true,
+    .summary = "Show a user's state, quota usage, last logins and retained mail",
+    .about = "",
+    .examples = "mailctl user show ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .columns = {{"address", "ADDRESS", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"used", "USED", ADMIN_BYTES},
+                {"quota", "QUOTA", ADMIN_QUOTA},
+                {"quota_messages", "MESSAGES ALLOWED", ADMIN_LIMIT},
+                {"created_ms", "CREATED", ADMIN_TIME},
+                {"deleted_messages", "DELETED MESSAGES", ADMIN_NUMBER},
+                {"deleted", "DELETED MAIL", ADMIN_BYTES},
+                {"retention", "DAYS THAT IT STAYS", ADMIN_TEXT},
+                {"held", "ON HOLD", ADMIN_TEXT},
+                {"name", "NAME", ADMIN_TEXT},
+                {"protocols_off", "PROTOCOLS OFF", ADMIN_JOINED},
+                {"source", "SOURCE", ADMIN_TEXT}},
+    .route = {"GET", "/users/{address}",
+              "{" USER_ROW_FIELDS ", quota_messages:int, deleted_messages:int, deleted:int, retention, held:bool, "
+              "manageable:bool, domain_suspended:bool, protocols_off:[string], last_logins:[{protocol, time_ms:int, client}], "
+              "script:string|null, vacation:string|null, forward:[string]|null, source, directory?:{id, state, "
+              "locked_by_sync:bool}}"},
+    .access = {.roles = STAFF | USER, BY_ADDRESS})

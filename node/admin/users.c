@@ -148,7 +148,7 @@ static void user_add_sync(struct admin_call *c)
     admin_synced(c, user_add_now);
 }
 
-void admin_user_add(struct admin_call *c)
+static void user_add_begin(struct admin_call *c)
 {
     if (text_check_argument(c, "address"))
         password_then(c, user_add_sync);
@@ -168,7 +168,7 @@ static void user_name_now(struct admin_call *c)
         admin_attribute_set(c, user.owner, SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), name, "address");
 }
 
-void admin_user_name(struct admin_call *c)
+static void user_name(struct admin_call *c)
 {
     admin_synced(c, user_name_now);
 }
@@ -199,7 +199,7 @@ static void user_passwd_now(struct admin_call *c)
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
 
-void admin_user_passwd(struct admin_call *c)
+static void user_passwd(struct admin_call *c)
 {
     if (!admin_is_member(c->host) || password_is_local(c))
         password_then(c, user_passwd_now);
@@ -235,7 +235,7 @@ static void user_lock_begin(struct admin_call *c)
         user_lock_now(c);
 }
 
-void admin_user_lock(struct admin_call *c)
+static void user_lock(struct admin_call *c)
 {
     if (admin_arg_bool(&c->request, "refuse_mail") && admin_arg_bool(&c->request, "only_sending"))
         admin_fail(c, ERR_INVALID, "see: mailctl user lock --help",
@@ -259,7 +259,7 @@ static void user_unlock_begin(struct admin_call *c)
     admin_synced(c, user_unlock_synced);
 }
 
-void admin_user_unlock(struct admin_call *c)
+static void user_unlock(struct admin_call *c)
 {
     admin_directory_lockout_clear(c, user_unlock_begin);
 }
@@ -278,7 +278,7 @@ static void quota_changed(struct admin_call *c, json_t *data)
     store_view_close(&v);
 }
 
-void admin_user_quota(struct admin_call *c)
+static void user_quota(struct admin_call *c)
 {
     uint64_t messages = 0;
     COMMAND(UserSet, user_set, USER_SET);
@@ -298,7 +298,7 @@ void admin_user_quota(struct admin_call *c)
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
 
-void admin_user_remove(struct admin_call *c)
+static void user_remove_begin(struct admin_call *c)
 {
     c->after = admin_orphans_find;
     c->finish = admin_confirm_on_all;
@@ -306,3 +306,134 @@ void admin_user_remove(struct admin_call *c)
     op.address = arg(c, "address");
     admin_propose(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release");
 }
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_add, 370, user_add_begin,
+    .name = "user add",
+    .summary = "Add a user",
+    .about = "Prompts twice for the password, or reads it as one line from standard input with --password-stdin. Add "
+             "the user's domain first. Passwords that are too short (see the setting `password.length`) or commonly "
+             "guessed are rejected.\n\n"
+             "With --password-hash, enter a hash in Dovecot's format instead: `{ARGON2ID}`, `{BLF-CRYPT}`, "
+             "`{SHA512-CRYPT}`, `{SHA256-CRYPT}`, `{SSHA512}` and others. The user keeps the same password, which is "
+             "rehashed with Merlion's own scheme at the first login. A plaintext password (`{PLAIN}secret`) is hashed "
+             "immediately.\n\n"
+             "The output names the aliases, catch-alls and settings that already point to the address (JSON: "
+             "`inherits`, at most 1000).",
+    .manual = "guide/users-and-quotas.md",
+    .examples = "mailctl user add ann@example.org\nmailctl user add ann@example.org --name 'Ann Tan' --quota 10G\n"
+                "pwgen -s 20 1 | mailctl user add ann@example.org --password-stdin\n",
+    .args = {ADDRESS_ARG,
+             {"password", ADMIN_PASSWORD, .required = true,
+              .help = "prompted for, or read from standard input with --password-stdin"},
+             {"password_hash", ADMIN_BOOL, .help = "the input is a password hash, not a password"},
+             {"quota", ADMIN_SIZE, .help = "storage quota in bytes, or a size such as 500M or 10G; 0: no limit. Default: the domain's --user-quota"},
+             {"messages", ADMIN_STRING, .help = "message limit (default: the setting `quota.messages`)"},
+             {"name", ADMIN_STRING, .empty_ok = true, .help = "the display name"}},
+    .done = "Added user %s.\n",
+    .route = {"POST", "/users", "{" USER_FIELDS ", inherits?:[{kind, name, id?:int}]}"},
+    .access = {.roles = DOMAIN_ADMIN, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA)), .free = "password name"})
+
+ADMIN_OPERATION(user_name, 380, user_name,
+    .name = "user name",
+    .summary = "Set a user's display name",
+    .about = "The name appears in `mailctl user list`, `mailctl user show` and `mailctl export`. It does not change the "
+             "user's address, or the From header of their mail.",
+    .manual = "guide/users-and-quotas.md",
+    .examples = "mailctl user name ann@example.org 'Ann Tan'\nmailctl user name ann@example.org ''\n",
+    .args = {ADDRESS_ARG,
+             {"name", ADMIN_STRING, REQUIRED, .empty_ok = true,
+              .help = "one line of up to 255 bytes; an empty name removes it"}},
+    .columns = {{"address", "ADDRESS", ADMIN_TEXT}, {"name", "NAME", ADMIN_TEXT}},
+    .route = {"PUT", "/users/{address}/name", "{address, name}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, BY_ADDRESS, .free = "name"})
+
+/* Users change their own password with their web login, which asks for the present one. */
+ADMIN_OPERATION(user_passwd, 400, user_passwd,
+    .name = "user passwd",
+    .summary = "Change a user's password",
+    .about = "Takes effect on all nodes immediately, and closes the user's sessions.\n\n"
+             "The command waits about two seconds for all nodes to apply the change, and names those that have not "
+             "(JSON: `unreached`). The exit status is still 0.",
+    .examples = "mailctl user passwd ann@example.org\n",
+    .args = {ADDRESS_ARG,
+             {"password", ADMIN_PASSWORD, .required = true,
+              .help = "prompted for, or read from standard input with --password-stdin"},
+             {"password_hash", ADMIN_BOOL, .help = "the input is a password hash: see `mailctl user add --help`"}},
+    .done = "Changed the password of %s.\n",
+    .route = {"PUT", "/users/{address}/password", "{" USER_FIELDS ", " UNREACHED "}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "password"})
+
+ADMIN_OPERATION(user_remove, 430, user_remove_begin,
+    .name = "user remove",
+    .summary = "Remove a user and all their mail",
+    .about =
+        "Permanently deletes the user's mailboxes and closes their sessions. Disk space is freed in the background, "
+        "at about a million messages a minute; the metric `merlion_upkeep_pending` is 1 meanwhile.\n\n"
+        "The command waits about two seconds for all nodes to apply the change, and names those that have not (JSON: "
+        "`unreached`). The exit status is still 0.",
+    .examples = "mailctl user remove ann@example.org\nmailctl user remove ann@example.org --yes\n",
+    .args = {ADDRESS_ARG},
+    .confirm = "Remove %s and all their mail?",
+    .done = "Removed user %s.\n",
+    .route = {"DELETE", "/users/{address}", "{" USER_FIELDS ", " UNREACHED "}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, BY_ADDRESS})
+
+ADMIN_OPERATION(user_lock, 470, user_lock,
+    .name = "user lock",
+    .summary = "Lock a user: disable logins, or only sending",
+    .about = "Immediately closes the user's sessions on all nodes; a message that is being submitted is not accepted. "
+             "The account keeps receiving mail. With --refuse-mail, inbound mail is rejected and bounces to its "
+             "senders, as for a user who has left.\n\n"
+             "Except with --refuse-mail, the user's messages in the outbound queue are put on hold when their next "
+             "attempt is due: see `mailctl queue list --sender`.\n\n"
+             "With --only-sending, the user can log in and receive mail, but cannot send. Users who send spam are "
+             "suspended in the same way automatically (see the setting `filter.stop_after`). `mailctl user unlock` "
+             "undoes any lock.\n\n"
+             "The command waits about two seconds for all nodes to apply the change, and names those that have not "
+             "(JSON: `unreached`). The exit status is still 0.",
+    .manual = "guide/security.md",
+    .examples = "mailctl user lock ann@example.org\nmailctl user lock left@example.org --refuse-mail\n"
+                "mailctl user lock bob@example.org --only-sending\n",
+    .args = {ADDRESS_ARG,
+             {"refuse_mail", ADMIN_BOOL, .help = "also reject inbound mail"},
+             {"only_sending", ADMIN_BOOL, .help = "only suspend sending; the user can still log in and receive mail"}},
+    .done = "Locked user %s.\n",
+    .route = {"POST", "/users/{address}/lock", "{" USER_FIELDS ", unreached?:[string]}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK, BY_ADDRESS, .free = "refuse_mail only_sending"})
+
+ADMIN_OPERATION(user_unlock, 480, user_unlock,
+    .name = "user unlock",
+    .summary = "Unlock a user, or lift a sending suspension",
+    .about = "Queued messages that were put on hold during the lock stay on hold. Review them with `mailctl queue "
+             "list --sender`, then run `mailctl queue release` or `mailctl queue cancel`.\n\n"
+             "For a directory user, this also resets Merlion's count of failed binds, but not the directory's own.",
+    .examples = "mailctl user unlock ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .done = "Unlocked user %s.\n",
+    .route = {"POST", "/users/{address}/unlock", "{" USER_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK, BY_ADDRESS})
+
+ADMIN_OPERATION(user_quota, 490, user_quota,
+    .name = "user quota",
+    .summary = "Set a user's storage quota and message limit",
+    .about = "Lowering a quota below the current usage deletes nothing, but new mail is rejected. Mail that is "
+             "already deleted keeps its retention period.\n\n"
+             "Users get a warning message at 80% and 95% of their quota (see the settings `quota.warnings` and "
+             "`quota.text`). A user with a storage quota but no message limit can store 100,000 messages, or one per "
+             "KiB of quota if that is more.",
+    .manual = "guide/users-and-quotas.md",
+    .examples = "mailctl user quota ann@example.org 20G\nmailctl user quota ann@example.org 0\n"
+                "mailctl user quota ann@example.org --messages 50000\n",
+    .args = {ADDRESS_ARG,
+             {"quota", ADMIN_SIZE, .positional = true,
+              .help = "storage quota in bytes, or a size such as 500M or 10G; 0: no limit"},
+             {"messages", ADMIN_STRING,
+              .help = "message limit; 0: no separate message limit; `default`: follow the setting `quota.messages`"}},
+    .columns = {{"address", "ADDRESS", ADMIN_TEXT},
+                {"quota", "QUOTA", ADMIN_QUOTA},
+                {"quota_messages", "MESSAGES ALLOWED", ADMIN_LIMIT}},
+    .route = {"PATCH", "/users/{address}/quota", "{" USER_FIELDS ", quota:int, quota_messages:int}"},
+    .access = {.roles = DOMAIN_ADMIN, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA))})

@@ -251,4 +251,42 @@ static void user_vacation(struct admin_call *c)
     admin_synced(c, vacation_now);
 }
 
-const struct admin_handler_entry admin_vacation_handlers[] = {{"user vacation", user_vacation}, {NULL, NULL}};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_vacation, 680, user_vacation,
+    .name = "user vacation",
+    .looks_without_options = true,
+    .summary = "Set, show or turn off a user's out-of-office reply",
+    .about = "Without options, shows the reply. --text or --file sets a new one, which replaces all earlier options. "
+             "Other options alone change the existing reply.\n\n"
+             "A date is `2027-01-08`, or `\"2027-01-08 17:00\"`. It is in UTC unless an offset such as `+01:00` "
+             "follows. `none` removes it. The day in --until is the last day with replies.\n\n"
+             "The reply is independent of the user's own Sieve script, which still runs. Lists, junk and automatic "
+             "mail get no reply. A reply that the user set in self-service (JSON: `set_by`) stops while the user may "
+             "not send.",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl user vacation ann@example.org --text 'Back on 11 January.' --until 2027-01-08\n"
+                "mailctl user vacation ann@example.org --file away.txt --subject Away --from '2027-01-04 +01:00'\n"
+                "mailctl user vacation ann@example.org\nmailctl user vacation ann@example.org --off\n",
+    .args = {ADDRESS_ARG,
+             {"text", ADMIN_STRING, .unaudited = true, .help = "the text of the reply, up to 64 KiB"},
+             {"file", ADMIN_STRING, .help = "read the text from this file, or - for standard input"},
+             {"subject", ADMIN_STRING, .empty_ok = true, .unaudited = true,
+              .help = "the subject (default: derived from the subject of the message)"},
+             {"from", ADMIN_STRING, .help = "the first day, or the time at which replies start (default: now)"},
+             {"until", ADMIN_STRING, .help = "the last day, or the time at which replies end (default: none)"},
+             {"interval", ADMIN_STRING,
+              .help = "time between two replies to one sender, such as 12h or 3d (default 7d)"},
+             {"off", ADMIN_BOOL, .help = "remove the reply"}},
+    .columns = {{"address", "ADDRESS", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"from", "FROM (UTC)", ADMIN_TEXT},
+                {"until", "UNTIL (UTC)", ADMIN_TEXT},
+                {"interval", "INTERVAL", ADMIN_TEXT},
+                {"subject", "SUBJECT", ADMIN_TEXT}},
+    .route = {"POST", "/users/{address}/vacation",
+              "{address, id?:int, state, from:string|null, until:string|null, interval:string|null, "
+              "subject:string|null, text:string|null, set_by:string|null}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_ADDRESS,
+               .free = "text file subject from until interval off"})

@@ -185,9 +185,50 @@ static void user_logins(struct admin_call *c)
     admin_synced(c, recent_now);
 }
 
-const struct admin_handler_entry admin_web_login_handlers[] = {
-    {"user web-login list", web_login_list},
-    {"user web-login remove", web_login_remove},
-    {"user logins", user_logins},
-    {0},
-};
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_web_login_list, 630, web_login_list,
+    .name = "user web-login list",
+    .looks = true,
+    .summary = "List the browsers in which a user is logged in",
+    .about = "Lists the valid logins to the admin console and to self-service, newest first. SEEN is updated every "
+             "five minutes. ROLE says whether the login carries the user's role.",
+    .manual = "guide/web-logins.md",
+    .examples = "mailctl user web-login list ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .rows = "logins",
+    .columns = {{"id", "ID", ADMIN_TEXT}, {"created_ms", "CREATED", ADMIN_TIME}, {"seen_ms", "SEEN", ADMIN_TIME},
+                {"method", "METHOD", ADMIN_TEXT}, {"privileged", "ROLE", ADMIN_TEXT}, {"client", "CLIENT", ADMIN_TEXT},
+                {"agent", "BROWSER", ADMIN_TEXT}},
+    .route = {"GET", "/users/{address}/web-logins",
+              "{address, logins:[{id, created_ms:int, seen_ms:int, expires_ms:int, client, agent, method, "
+              "privileged:bool}]}"},
+    .access = {.roles = STAFF | USER, BY_ADDRESS})
+
+ADMIN_OPERATION(user_web_login_remove, 640, web_login_remove,
+    .name = "user web-login remove",
+    .summary = "End one or all of a user's web logins",
+    .about = "It takes effect on all nodes at once. Mail sessions stay connected; `mailctl session kick` ends both.",
+    .manual = "guide/web-logins.md",
+    .examples = "mailctl user web-login remove ann@example.org 5f0c2a9be41d7733\n"
+                "mailctl user web-login remove ann@example.org\n",
+    .args = {ADDRESS_ARG,
+             {"id", ADMIN_STRING, .positional = true, .help = "the login to end (default: all)"}},
+    .columns = {{"address", "USER", ADMIN_TEXT}, {"removed", "ENDED", ADMIN_NUMBER}},
+    .route = {"DELETE", "/users/{address}/web-logins", "{address, removed:int}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_ADDRESS, .free = "id"})
+
+ADMIN_OPERATION(user_logins, 650, user_logins,
+    .name = "user logins",
+    .looks = true,
+    .summary = "List a user's recent logins",
+    .about = "Lists the last ten web logins, and the last recorded login with each mail protocol, newest first. Mail "
+             "logins are recorded with a delay. Failed logins are only in the log.",
+    .manual = "guide/web-logins.md",
+    .examples = "mailctl user logins ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .rows = "logins",
+    .columns = {{"time_ms", "TIME", ADMIN_TIME}, {"protocol", "PROTOCOL", ADMIN_TEXT}, {"client", "CLIENT", ADMIN_TEXT}},
+    .route = {"GET", "/users/{address}/logins", "{address, logins:[{time_ms:int, protocol, client}]}"},
+    .access = {.roles = STAFF | USER, BY_ADDRESS})

@@ -4,8 +4,6 @@
 
 #include "node/admin/admin.h"
 
-extern const struct admin_handler_entry admin_web_login_handlers[];
-
 /* Ends all web logins of the user in that argument, if it names one other than the actor. Then `then`, or the call fails. After a read
  * barrier. */
 void admin_web_logins_end(struct admin_call *c, const char *argument, admin_handler *then);

@@ -31,7 +31,7 @@ void storage_config_copy(const struct storage_config *from, struct storage_confi
 int storage_config_set(struct storage_config *c, const char *name, struct slice value, struct err_detail *e);
 /* Is it complete and consistent? ERR_INVALID. */
 int storage_config_check(const struct storage_config *c, struct err_detail *e);
-/* Applies those arguments of a command that are present (STORAGE_BUCKET_ARGS, protocol/admin/verbs_bucket.h), and checks
+/* Applies those arguments of a command that are present (STORAGE_BUCKET_ARGS, protocol/admin/verbs_shared.h), and checks
  * the result. c is empty, or the configuration to be changed. */
 int storage_config_update(struct storage_config *c, const json_t *args, struct err_detail *e);
 

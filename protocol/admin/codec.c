@@ -206,6 +206,11 @@ bool admin_arg_given(const struct admin_request *r, const char *name)
     return json_object_get(r->args, name) != NULL;
 }
 
+bool admin_request_only_looks(const struct admin_request *r)
+{
+    return r->verb->looks || (r->verb->looks_without_options && json_object_size(r->args) == 1);
+}
+
 size_t admin_arg_list(const struct admin_request *r, const char *name, const char **items_r, size_t max)
 {
     json_t *list = json_object_get(r->args, name), *item;

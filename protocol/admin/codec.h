@@ -55,6 +55,8 @@ uint64_t admin_arg_size(const struct admin_request *r, const char *name);
 bool admin_arg_bool(const struct admin_request *r, const char *name);
 bool admin_arg_given(const struct admin_request *r, const char *name);
 size_t admin_arg_list(const struct admin_request *r, const char *name, const char **items_r, size_t max);
+/* Whether the request changes nothing, by the table of verbs. */
+bool admin_request_only_looks(const struct admin_request *r);
 
 enum admin_answer_kind { ADMIN_OK, ADMIN_ERROR, ADMIN_PROGRESS };
 struct admin_answer {

@@ -3,17 +3,10 @@
 #include <ctype.h>
 #include <stdio.h>
 
-const struct admin_route admin_routes[] = {
-#include "protocol/admin/routes.def"
-};
-const size_t admin_route_n = sizeof admin_routes / sizeof admin_routes[0];
-
 const struct admin_route *admin_route_find(const char *verb)
 {
-    for (size_t i = 0; i < admin_route_n; i++)
-        if (strcmp(admin_routes[i].verb, verb) == 0)
-            return &admin_routes[i];
-    return NULL;
+    const struct admin_verb *v = admin_verb_find(verb);
+    return v && v->route.method ? &v->route : NULL;
 }
 
 bool admin_method_has_body(const char *method)
@@ -110,10 +103,9 @@ static void removal_add(const char *file_option, json_t *path, json_t *members)
     json_object_set(members, name, path);
 }
 
-int admin_route_request(const struct admin_route *route, json_t *args, struct buf *target, json_t **body_r,
-                        struct err_detail *e)
+int admin_route_request(const struct admin_verb *verb, const struct admin_route *route, json_t *args,
+                        struct buf *target, json_t **body_r, struct err_detail *e)
 {
-    const struct admin_verb *verb = admin_verb_find(route->verb);
     json_t *members = json_object(), *value;
     const char *name;
     int rc = path_write(route->path, args, target, e);

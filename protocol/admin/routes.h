@@ -9,16 +9,6 @@
 
 #define ADMIN_ROUTE_PREFIX "/api/v1"
 
-struct admin_route {
-    const char *verb; /* its name in admin_verbs, and the operationId */
-    const char *method;
-    const char *path;     /* after ADMIN_ROUTE_PREFIX; "{name}" is one segment */
-    const char *response; /* the result's type, in the notation of route_schema.h */
-};
-
-extern const struct admin_route admin_routes[];
-extern const size_t admin_route_n;
-
 /* NULL if the operation has no route. */
 const struct admin_route *admin_route_find(const char *verb);
 /* False for GET and DELETE. */
@@ -34,7 +24,7 @@ bool admin_route_accepts(const struct admin_verb *verb, const struct admin_arg *
 /* The request for a call with these arguments (borrowed). Appends the percent-encoded path and query, from ADMIN_ROUTE_PREFIX on,
  * to `target`. *body_r: a new object, or NULL if the method has no body. Arguments that name a file are left out, because its
  * contents are sent. 0, or ERR_INVALID if a path parameter is missing or the API lacks an argument. */
-int admin_route_request(const struct admin_route *route, json_t *args, struct buf *target, json_t **body_r,
-                        struct err_detail *e);
+int admin_route_request(const struct admin_verb *verb, const struct admin_route *route, json_t *args,
+                        struct buf *target, json_t **body_r, struct err_detail *e);
 
 #endif

@@ -221,7 +221,6 @@ static void accepted(uv_stream_t *server, int status)
 
 int admin_listen(const struct admin_host *h, const char *path, struct admin **a_r, struct err_detail *e)
 {
-    admin_handlers_check();
     struct admin *a = mem_zalloc(sizeof *a);
     a->host = *h;
     list_init(&a->connections);

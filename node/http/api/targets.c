@@ -11,17 +11,14 @@ static bool matches(const char *pattern, const struct slice *path)
                      route_path_matches(pattern, slice_from(*path, PREFIX_LENGTH)));
 }
 
-static void route_visit(const struct admin_route *route, void (*each)(void *arg, const struct api_target *t), void *arg)
+static void route_visit(const struct admin_verb *verb, void (*each)(void *arg, const struct api_target *t), void *arg)
 {
-    struct api_target t = {
-        .method = route->method, .path = route->path, .verb = admin_verb_find(route->verb), .route = route};
-    if (!t.verb)
-        return;
-    snprintf(t.name, sizeof t.name, "%s", route->verb);
+    struct api_target t = {.method = verb->route.method, .path = verb->route.path, .verb = verb, .route = &verb->route};
+    snprintf(t.name, sizeof t.name, "%s", verb->name);
     each(arg, &t);
     if (!t.verb->looks_without_options)
         return;
-    snprintf(t.name, sizeof t.name, "%s show", route->verb);
+    snprintf(t.name, sizeof t.name, "%s show", verb->name);
     t.method = "GET";
     t.show_only = true;
     each(arg, &t);
@@ -31,9 +28,10 @@ void api_targets_each(const struct slice *path, void (*each)(void *arg, const st
 {
     const struct api_endpoint *tables[] = {api_session_endpoints, api_link_endpoints, api_bulk_endpoints,
                                            api_health_endpoints, api_openapi_endpoints};
-    for (size_t i = 0; i < admin_route_n; i++)
-        if (matches(admin_routes[i].path, path))
-            route_visit(&admin_routes[i], each, arg);
+    for (int pass = 0; pass < 2; pass++) /* GET first, which is the order of an Allow header */
+        for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++)
+            if (v->route.method && (strcmp(v->route.method, "GET") == 0) == (pass == 0) && matches(v->route.path, path))
+                route_visit(v, each, arg);
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
         for (const struct api_endpoint *e = tables[i]; e->name; e++) {
             if (!matches(e->path, path))

@@ -1,5 +1,4 @@
-/* The rule table against the verb table, and authorization against a store with two domains. */
-#include "node/admin/access_rules.h"
+/* Access rules against the arguments of their verbs, and authorization against a store with two domains. */
 #include "node/admin/access_walk.h"
 #include "node/admin/credentials.h"
 #include "node/admin/role_grant.h"
@@ -20,27 +19,31 @@ static const struct admin_arg *verb_arg(const struct admin_verb *verb, struct sl
     return NULL;
 }
 
-static void test_every_verb_has_a_rule(void **state)
+static void test_paths_are_local(void **state)
 {
     (void)state;
     for (const struct admin_verb *verb = admin_verbs; verb < admin_verbs + admin_verb_n; verb++) {
-        if (!access_rule_find(verb->name))
-            fail_msg("%s has no rule", verb->name);
         for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++)
             if (a->type == ADMIN_PATH && !access_is_local_only(verb))
                 fail_msg("%s takes a path but is not local", verb->name);
     }
 }
 
+static void test_a_missing_rule_admits_only_administrators(void **state)
+{
+    (void)state;
+    static const struct admin_verb verb = {.name = "no rule", .looks = true, .looks_without_options = true};
+    for (enum admin_role role = ROLE_NONE; role < ROLE_COUNT; role++) {
+        const struct principal p = {.role = role, .account = 1, .fresh = true};
+        assert_int_equal(access_may_run(&p, &verb), role == ROLE_ADMINISTRATOR);
+    }
+}
+
 static void test_rules_name_real_arguments(void **state)
 {
     (void)state;
-    for (const struct access_rule *rule = access_rules; rule->verb; rule++) {
-        const struct admin_verb *verb = admin_verb_find(rule->verb);
-        if (!verb || access_rule_find(rule->verb) != rule) {
-            fail_msg("%s is not a verb, or has two rules", rule->verb);
-            return;
-        }
+    for (const struct admin_verb *verb = admin_verbs; verb < admin_verbs + admin_verb_n; verb++) {
+        const struct access_rule *rule = &verb->access;
         for (const struct access_arg *a = rule->args; a < rule->args + RULE_ARGS_MAX && a->name; a++) {
             const struct admin_arg *arg = verb_arg(verb, slice_str(a->name));
             bool is_text = arg && (arg->type == ADMIN_STRING || (arg->type == ADMIN_LIST && a->kind != ARG_ROLE));
@@ -49,9 +52,9 @@ static void test_rules_name_real_arguments(void **state)
         for (struct slice rest = slice_str(rule->free); rest.n > 0;)
             verb_arg(verb, slice_word(&rest));
         if (rule->lookers && !verb->looks_without_options)
-            fail_msg("%s has no form that only looks", rule->verb);
+            fail_msg("%s has no form that only looks", verb->name);
         if (((rule->roles | rule->lookers) & 1U << ROLE_USER) && !rule->args[0].name)
-            fail_msg("no argument of %s confines a user", rule->verb);
+            fail_msg("no argument of %s confines a user", verb->name);
     }
 }
 
@@ -297,7 +300,8 @@ static void test_walks(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_verb_has_a_rule),
+        cmocka_unit_test(test_paths_are_local),
+        cmocka_unit_test(test_a_missing_rule_admits_only_administrators),
         cmocka_unit_test(test_rules_name_real_arguments),
         cmocka_unit_test(test_arguments),
         cmocka_unit_test(test_own_account_needs_only_the_user_role),

@@ -26,7 +26,7 @@ static void every_verb_is_reached_or_local(void **state)
     api_targets_each(NULL, reached_add, reached);
     for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++)
         if (access_is_local_only(v) == (json_object_get(reached, v->name) != NULL))
-            fail_msg("%s needs either a route in protocol/admin/routes.def, or to be local only", v->name);
+            fail_msg("%s needs either a route, or to be local only", v->name);
     json_decref(reached);
 }
 

@@ -44,16 +44,18 @@ static void notation(void **state)
 static void routes_fit_their_verbs(void **state)
 {
     (void)state;
-    for (const struct admin_route *r = admin_routes; r < admin_routes + admin_route_n; r++) {
-        const struct admin_verb *verb = admin_verb_find(r->verb);
+    for (const struct admin_verb *verb = admin_verbs; verb < admin_verbs + admin_verb_n; verb++) {
+        const struct admin_route *r = &verb->route;
+        if (!r->method)
+            continue;
         json_t *schema = route_schema_parse(r->response);
         size_t parameters = 0;
-        if (!verb || !json_object_get(schema, "properties")) {
-            fail_msg("%s: no such verb, or its result is not an object", r->verb);
+        if (!json_object_get(schema, "properties")) {
+            fail_msg("%s: its result is not an object", verb->name);
             return;
         }
         json_decref(schema);
-        assert_ptr_equal(admin_route_find(r->verb), r);
+        assert_ptr_equal(admin_route_find(verb->name), r);
         for (const char *at = r->path; *at; at++)
             parameters += *at == '{';
         for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
@@ -61,11 +63,11 @@ static void routes_fit_their_verbs(void **state)
             bool in_url = in_path || !admin_method_has_body(r->method);
             parameters -= in_path;
             if (in_path && (!a->required || a->type != ADMIN_STRING))
-                fail_msg("%s: %s cannot be in a path", r->verb, a->name);
+                fail_msg("%s: %s cannot be in a path", verb->name, a->name);
             if (in_url && (admin_is_secret(a->type) || a->unaudited))
-                fail_msg("%s: %s must not be in a URL", r->verb, a->name);
+                fail_msg("%s: %s must not be in a URL", verb->name, a->name);
             if (a->required && !admin_route_accepts(verb, a))
-                fail_msg("%s: %s cannot be given", r->verb, a->name);
+                fail_msg("%s: %s cannot be given", verb->name, a->name);
         }
         assert_int_equal(parameters, 0);
     }
@@ -76,12 +78,15 @@ static void get_changes_nothing(void **state)
     (void)state;
     /* They are audited because they show what people write, but change nothing. */
     static const char *const audited[] = {"trace", "undelete list", "domain reports"};
-    for (const struct admin_route *r = admin_routes; r < admin_routes + admin_route_n; r++) {
-        bool looks = admin_verb_find(r->verb)->looks;
+    for (const struct admin_verb *verb = admin_verbs; verb < admin_verbs + admin_verb_n; verb++) {
+        const struct admin_route *r = &verb->route;
+        if (!r->method)
+            continue;
+        bool looks = verb->looks;
         for (size_t i = 0; i < COUNT(audited); i++)
-            looks |= strcmp(r->verb, audited[i]) == 0;
+            looks |= strcmp(verb->name, audited[i]) == 0;
         if (looks != (strcmp(r->method, "GET") == 0))
-            fail_msg("%s has the method %s", r->verb, r->method);
+            fail_msg("%s has the method %s", verb->name, r->method);
     }
 }
 
@@ -105,16 +110,16 @@ static void paths(void **state)
 }
 
 /* As the dispatcher does it. NULL: refused. */
-static json_t *decoded(const struct admin_route *route, struct slice target, struct slice body, struct err_detail *e)
+static json_t *decoded(const struct admin_verb *verb, struct slice target, struct slice body, struct err_detail *e)
 {
+    const struct admin_route *route = &verb->route;
     struct slice path = slice_first(target, slice_find(target, '?'));
     bool from_query = !admin_method_has_body(route->method);
     json_t *args = json_object();
     assert_true(route_path_matches(route->path, path));
     if ((from_query ? route_form_decode(slice_from(target, path.n + 1), true, args, e)
                     : route_json_decode(body, args, e)) == 0 &&
-        route_path_decode(route->path, path, args, e) == 0 &&
-        route_args_convert(admin_verb_find(route->verb), from_query, args, e) == 0)
+        route_path_decode(route->path, path, args, e) == 0 && route_args_convert(verb, from_query, args, e) == 0)
         return args;
     json_decref(args);
     return NULL;
@@ -155,7 +160,7 @@ static void arguments(void **state)
     };
     for (size_t i = 0; i < COUNT(rows); i++) {
         struct err_detail e = {{0}};
-        json_t *args = decoded(admin_route_find(rows[i].verb), slice_str(rows[i].target), slice_str(rows[i].body), &e);
+        json_t *args = decoded(admin_verb_find(rows[i].verb), slice_str(rows[i].target), slice_str(rows[i].body), &e);
         assert_string_equal(e.text, rows[i].error ? rows[i].error : "");
         if (rows[i].args)
             assert_json(args, rows[i].args);
@@ -191,19 +196,21 @@ static json_t *sample(const struct admin_arg *a)
 static void every_argument_arrives(void **state)
 {
     (void)state;
-    for (const struct admin_route *r = admin_routes; r < admin_routes + admin_route_n; r++) {
-        const struct admin_verb *verb = admin_verb_find(r->verb);
+    for (const struct admin_verb *verb = admin_verbs; verb < admin_verbs + admin_verb_n; verb++) {
+        const struct admin_route *r = &verb->route;
+        if (!r->method)
+            continue;
         json_t *sent = json_object(), *body;
         struct buf target = {0};
         struct err_detail e = {{0}};
         for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++)
             if (admin_route_accepts(verb, a))
                 json_object_set_new(sent, a->name, sample(a));
-        assert_int_equal(admin_route_request(r, sent, &target, &body, &e), 0);
+        assert_int_equal(admin_route_request(verb, r, sent, &target, &body, &e), 0);
         char *text = body ? json_dumps(body, 0) : NULL;
-        json_t *got = decoded(r, slice_from(buf_slice(&target), strlen(ADMIN_ROUTE_PREFIX)), slice_str(text), &e);
+        json_t *got = decoded(verb, slice_from(buf_slice(&target), strlen(ADMIN_ROUTE_PREFIX)), slice_str(text), &e);
         if (!json_equal(got, sent))
-            fail_msg("%s: the arguments differ. %s", r->verb, e.text);
+            fail_msg("%s: the arguments differ. %s", verb->name, e.text);
         free(text);
         json_decref(got);
         json_decref(sent);
@@ -215,12 +222,13 @@ static void every_argument_arrives(void **state)
 static void files_of_the_client(void **state)
 {
     (void)state;
+    const struct admin_verb *set = admin_verb_find("oidc set"), *show = admin_verb_find("user show");
     json_t *args = route_schema_load("{'domain':'d', 'ca_file':'', 'client_secret_file':'f', 'client_secret':'s'}"),
            *body;
     struct buf target = {0};
-    assert_int_equal(admin_route_request(admin_route_find("oidc set"), args, &target, &body, NULL), 0);
+    assert_int_equal(admin_route_request(set, &set->route, args, &target, &body, NULL), 0);
     assert_json(body, "{'ca':'', 'client_secret':'s'}");
-    assert_int_equal(admin_route_request(admin_route_find("user show"), args, &target, &body, NULL), ERR_INVALID);
+    assert_int_equal(admin_route_request(show, &show->route, args, &target, &body, NULL), ERR_INVALID);
     assert_null(body);
     json_decref(args);
     buf_close(&target);

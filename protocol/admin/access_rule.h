@@ -1,8 +1,6 @@
-/* The table of authorization rules, one for each operation. access.c interprets it. Pure. */
-#ifndef NODE_ADMIN_ACCESS_RULES_H
-#define NODE_ADMIN_ACCESS_RULES_H
-
-#include "protocol/admin/role.h"
+/* Who may run an operation, and on what. node/admin/access.c interprets a rule. Pure. */
+#ifndef PROTOCOL_ADMIN_ACCESS_RULE_H
+#define PROTOCOL_ADMIN_ACCESS_RULE_H
 
 #include <stdbool.h>
 
@@ -21,7 +19,8 @@ enum access_kind {
 };
 
 enum {
-    RULE_LOCAL = 1,     /* only for local principals */
+    RULE_LOCAL =
+        1, /* only for local principals: it uses the node's files or the socket's stream, or mailctl does the work */
     RULE_SENSITIVE = 2, /* needs principal.fresh, except in the form that only shows the present value */
     /* The handler limits its result to the principal's domains. Without this flag, a confined principal must give an argument that
      * confines the operation, and cannot run one that has no such argument. */
@@ -37,18 +36,13 @@ struct access_arg {
     bool required; /* from a confined principal, because its absence means all domains */
 };
 
+/* All zero: only administrators. */
 struct access_rule {
-    const char *verb;
     /* Sets of 1 << role, besides the administrator. `lookers` may use only the form that shows the present value. */
     unsigned roles, lookers;
     unsigned flags;
     struct access_arg args[RULE_ARGS_MAX];
     const char *free; /* arguments that may have any value, separated by spaces. All others are for administrators */
 };
-
-/* Ends with verb NULL. */
-extern const struct access_rule access_rules[];
-/* NULL: there is none. */
-const struct access_rule *access_rule_find(const char *verb);
 
 #endif
