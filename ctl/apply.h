@@ -1,4 +1,4 @@
-/* mailctl apply and export: conversations of several requests (node/admin/apply.c). */
+/* mailctl apply and export: conversations of several requests (node/admin/bulk/apply.c). */
 #ifndef CTL_APPLY_H
 #define CTL_APPLY_H
 

@@ -1,4 +1,4 @@
-/* Sends a Sieve script to a node, or fetches one, in the chunks that node/admin/sieve.c describes. Blocking; the
+/* Sends a Sieve script to a node, or fetches one, in the chunks that node/admin/sieve/sieve.c describes. Blocking; the
  * thread that owns the connection.
  *
  * Both return 0 with the node's last answer, which may be a refusal, or an error of connection_ask. */

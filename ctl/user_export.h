@@ -1,4 +1,4 @@
-/* mailctl user export: reads an account from the node in steps (node/admin/user_export.c), and writes it to a directory
+/* mailctl user export: reads an account from the node in steps (node/admin/mail/user_export.c), and writes it to a directory
  * (ctl/export/archive.h). */
 #ifndef CTL_USER_EXPORT_H
 #define CTL_USER_EXPORT_H

@@ -1,5 +1,5 @@
 #include "node/admin/admin.h"
-#include "node/admin/access.h"
+#include "node/admin/access/access.h"
 #include "node/admin/audit.h"
 
 #include "base/base64.h"
@@ -306,6 +306,15 @@ static void call_goes_on(struct task *t)
 void admin_synced_if_possible(struct admin_call *c, admin_handler *then)
 {
     barrier_begin(c, then, call_goes_on, 250);
+}
+
+void admin_status(struct admin_call *c, bool digests, int64_t timeout_ms, void (*run)(struct task *t))
+{
+    if (!admin_needs_member(c))
+        return;
+    c->status = (struct replication_status){
+        .task.run = run, .home = &c->host->loop->queue, .timeout_ms = timeout_ms, .digests = digests};
+    replication_status(c->host->services->replication, &c->status);
 }
 
 struct pause {

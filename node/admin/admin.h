@@ -4,8 +4,8 @@
 #define NODE_ADMIN_ADMIN_H
 
 #include "io/loop.h"
+#include "node/admin/access/principal.h"
 #include "node/admin/operation.h"
-#include "node/admin/principal.h"
 #include "node/backup/job.h"
 #include "node/auth/hashing.h"
 #include "node/config/config.h"
@@ -36,8 +36,6 @@ static inline bool admin_is_member(const struct admin_host *h)
 {
     return h->services->replication != NULL;
 }
-/* Which certificates this node shows, for domain dns and check of any node (QUESTION_CHAINS). */
-void admin_chains_answer(struct tls *t, const char *hostname, struct asked *a);
 #define ADMIN_GIVEN_UP_HINT                                                                                            \
     "to bring it back, run maild reset and rejoin the cluster. If it has mail that the cluster lacks, save that "      \
     "first with mailctl backup; see QUORUM LOSS in maild(8)"
@@ -102,9 +100,6 @@ json_t *admin_base64(struct slice bytes);
 json_t *admin_node_name(struct store_view *v, uint64_t id); /* "?" if it is no member */
 json_t *admin_texts(struct slice list);                     /* each but the last one ends with NUL */
 
-/* The arguments since and until, where they are given. False: the call has failed. */
-bool admin_times(struct admin_call *c, int64_t *since_ms, int64_t *until_ms);
-
 enum { ADMIN_ADDRESS_MAX = 640 };
 /* An address as it is stored: lower case, in out. */
 struct slice admin_lower(const char *address, char out[ADMIN_ADDRESS_MAX]);
@@ -121,10 +116,8 @@ uint32_t admin_format(const struct admin_call *c);
 void admin_synced(struct admin_call *c, admin_handler *then);
 /* For what is asked most when something is wrong: without a majority `then` comes all the same, a quarter of a second later. */
 void admin_synced_if_possible(struct admin_call *c, admin_handler *then);
-/* What all nodes tell, as far as they answer in time, in c->status; fails where this node is no member. cluster.c */
+/* What all nodes tell, as far as they answer in time, in c->status; fails where this node is no member. */
 void admin_status(struct admin_call *c, bool digests, int64_t timeout_ms, void (*run)(struct task *t));
-/* A `finish` for commands that end sessions: waits until all nodes have applied the command, and names those that have not. session.c */
-void admin_confirm_on_all(struct admin_call *c);
 /* `then` in so many milliseconds. */
 void admin_later(struct admin_call *c, unsigned ms, admin_handler *then);
 typedef struct Merlion__Command admin_command;

@@ -1,7 +1,7 @@
 /* Who changed what: each command that is more than a look, and how it ended. */
 #include "node/admin/audit.h"
 
-#include "node/admin/access.h"
+#include "node/admin/access/access.h"
 #include "node/trace/keys.h"
 #include "node/trace/trace.h"
 

@@ -1,7 +1,7 @@
 /* The table of handlers, in the order of admin_verbs. */
 #include "node/admin/operation.h"
 
-#include "base/mem.h"
+#include "base/err.h"
 #include "protocol/admin/verbs.h"
 
 #define OPERATION(id) extern admin_handler *const admin_operation_##id;

@@ -1,5 +1,5 @@
 /* Reads cluster settings, with the defaults of settings.def. Any thread. Validation and the mailctl commands are in
- * node/admin/settings.h. */
+ * node/admin/cluster/settings.h. */
 #ifndef NODE_SETTINGS_SETTINGS_H
 #define NODE_SETTINGS_SETTINGS_H
 

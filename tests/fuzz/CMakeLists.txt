@@ -55,7 +55,7 @@ set(filter_answer ${CMAKE_SOURCE_DIR}/node/inbound/filter/answer.c ${CMAKE_SOURC
 fuzz(filter protocol ${filter_answer})
 fuzz(milter protocol ${filter_answer} ${CMAKE_SOURCE_DIR}/node/inbound/filter/milter_packet.c)
 fuzz(ldap node)
-fuzz(api_token protocol ${node}/admin/token_record.c)
+fuzz(api_token protocol ${node}/admin/access/token_record.c)
 fuzz(spf protocol)
 fuzz(dmarc protocol)
 fuzz(report protocol)

@@ -1,4 +1,4 @@
-/* The endpoints "apply" and "user import": the steps of node/admin/apply.c in one request. Main thread; the file is decoded on
+/* The endpoints "apply" and "user import": the steps of node/admin/bulk/apply.c in one request. Main thread; the file is decoded on
  * a pool.
  *
  *   decode ──► text... ──► plan ──► lines... ──► passwords, lines... ──► run ──► lines... */

@@ -1,6 +1,6 @@
 /* The anonymous endpoints: one-time links, and a domain's branding. Main thread. */
 #include "base/hash.h"
-#include "node/admin/branding.h"
+#include "node/admin/domains/branding.h"
 #include "node/directory/credential.h"
 #include "node/directory/oidc/config.h"
 #include "node/http/api/link_redeem.h"

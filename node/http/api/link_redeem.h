@@ -1,4 +1,4 @@
-/* The anonymous endpoints for one-time links (node/admin/link_record.h). Main thread. */
+/* The anonymous endpoints for one-time links (node/admin/access/link_record.h). Main thread. */
 #ifndef NODE_HTTP_API_LINK_REDEEM_H
 #define NODE_HTTP_API_LINK_REDEEM_H
 

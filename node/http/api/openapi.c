@@ -1,5 +1,5 @@
 /* The API's OpenAPI 3.1 document, generated from the tables of verbs, routes and endpoints. */
-#include "node/admin/access.h"
+#include "node/admin/access/access.h"
 #include "node/http/api/request.h"
 #include "protocol/admin/route_schema.h"
 

@@ -1,7 +1,7 @@
 /* The life of an API request: the limits on requests in progress, and the ways to end one. */
 #include "node/http/api/request.h"
 
-#include "node/admin/access.h"
+#include "node/admin/access/access.h"
 #include "node/runtime/client.h"
 
 #include <stdarg.h>

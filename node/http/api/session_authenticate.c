@@ -3,7 +3,7 @@
 #include "base/base64.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "node/admin/credentials.h"
+#include "node/admin/access/credentials.h"
 #include "node/http/api/request.h"
 #include "node/http/api/session.h"
 

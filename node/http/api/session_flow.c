@@ -3,8 +3,8 @@
  *   password (login.h) ─► second factor (totp.h) ─► write (web_login_write.h) ─► cookie, audit record, answer */
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/admin/access/credentials.h"
 #include "node/admin/audit.h"
-#include "node/admin/credentials.h"
 #include "node/auth/session_credential.h"
 #include "node/http/api/session.h"
 #include "protocol/admin/display_name.h"

@@ -1,6 +1,6 @@
 #include "node/http/api/targets.h"
 
-#include "node/admin/access.h"
+#include "node/admin/access/access.h"
 #include "protocol/admin/route_args.h"
 
 enum { ENDPOINT_BODY_MAX = 64 * 1024, PREFIX_LENGTH = sizeof API_PREFIX - 1 };

@@ -2,8 +2,8 @@
 #include "tests/unit/store/support_state.h"
 
 #include "base/utf8.h"
-#include "node/admin/apply.h"
-#include "node/admin/settings.h"
+#include "node/admin/bulk/apply.h"
+#include "node/admin/cluster/settings.h"
 
 static const char hash[] =
     "$argon2id$v=19$m=19456,t=2,p=1$c29tZXNhbHRzb21lc2FsdA$c29tZXNhbHRzb21lc2FsdHNvbWVzYWx0c29tZXNhbHQ";

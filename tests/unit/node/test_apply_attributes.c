@@ -1,8 +1,8 @@
 /* The table of attribute fields in apply and export. This program links a table of its own, with every form of field. */
 #include "tests/unit/store/support_attributes.h"
 
-#include "node/admin/apply_type.h"
-#include "node/admin/attribute_fields.h"
+#include "node/admin/bulk/apply_type.h"
+#include "node/admin/bulk/attribute_fields.h"
 
 static const char *word_read(const char *given, struct buf *out)
 {

@@ -1,8 +1,8 @@
 /* Scripts, vacation replies and forwards in an accounts file, and the dates of a vacation. */
 #include "tests/unit/store/support_state.h"
 
-#include "node/admin/apply_type.h"
-#include "node/admin/vacation.h"
+#include "node/admin/bulk/apply_type.h"
+#include "node/admin/sieve/vacation.h"
 
 #define USERS "{\"domain\": \"example.org\"}\n{\"user\": \"ann@example.org\"}\n{\"user\": \"bob@example.org\"}\n"
 

@@ -1,5 +1,5 @@
 /* The criteria of mail search and mail purge, against summaries. */
-#include "node/admin/mail_query.h"
+#include "node/admin/mail/mail_query.h"
 #include "protocol/mime/summary.h"
 
 #include <setjmp.h>

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/admin/mentions.h"
+#include "node/admin/common/mentions.h"
 
 static void test_boundaries(void **state)
 {

@@ -1,7 +1,7 @@
 /* The table of cluster settings: defaults, validators, and agreement with the defaults of the state machine. */
 #include "tests/unit/store/support_queue.h"
 
-#include "node/admin/settings.h"
+#include "node/admin/cluster/settings.h"
 
 static struct store_view *view_open(struct fx *f)
 {

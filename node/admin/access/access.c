@@ -1,0 +1,386 @@
+#include "node/admin/access/access.h"
+
+#include "node/admin/access/credentials.h"
+#include "node/runtime/address.h"
+#include "store/domain_limits.h"
+#include "store/domains.h"
+#include "store/store.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+
+/* ---- domains and accounts ---- */
+
+static struct slice domain_of(struct slice address_or_domain)
+{
+    size_t at = address_or_domain.n;
+    while (at > 0 && address_or_domain.p[at - 1] != '@')
+        at--;
+    return slice_from(address_or_domain, at);
+}
+
+/* Empty if the name is too long for a domain. Valid as long as the view and `text`. */
+static struct slice primary_domain_of(struct store_view *v, struct slice address_or_domain, char text[ADDRESS_TEXT_MAX])
+{
+    struct slice domain = domain_of(address_or_domain);
+    if (domain.n == 0 || domain.n >= ADDRESS_TEXT_MAX || slice_find(domain, 0) < domain.n)
+        return SLICE_LITERAL("");
+    address_ascii(domain, text);
+    for (char *c = text; *c; c++)
+        *c = (char)tolower((unsigned char)*c);
+    return strlen(text) < PRINCIPAL_DOMAIN_SIZE ? store_domain_primary(v, slice_str(text)) : SLICE_LITERAL("");
+}
+
+bool access_covers(const struct principal *p, struct slice address_or_domain)
+{
+    if (!access_is_confined(p))
+        return true;
+    for (unsigned i = 0; p->role > ROLE_USER && i < p->domain_n; i++)
+        if (slice_ieq(domain_of(address_or_domain), slice_str(p->domains[i])))
+            return true;
+    return false;
+}
+
+bool access_reaches(struct store_view *v, const struct principal *p, struct slice address_or_domain)
+{
+    char text[ADDRESS_TEXT_MAX];
+    return !access_is_confined(p) || access_covers(p, primary_domain_of(v, address_or_domain, text));
+}
+
+bool access_knows(struct store_view *v, const struct principal *p, struct slice address)
+{
+    char own_text[ADDRESS_TEXT_MAX], text[ADDRESS_TEXT_MAX];
+    struct store_account own;
+    return access_reaches(v, p, address) ||
+           (store_account_get(v, p->account, &own) == 0 &&
+            slice_eq(primary_domain_of(v, own.address, own_text), primary_domain_of(v, address, text)));
+}
+
+/* Helpdesk and auditor each have rights that the other lacks, so neither is above the other. */
+static bool outranks(struct store_view *v, const struct principal *p, uint64_t account)
+{
+    struct principal other;
+    if (principal_of_account(v, account, &other) != 0)
+        return false;
+    if (other.role == ROLE_USER)
+        return p->role > ROLE_USER;
+    if (p->role != ROLE_DOMAIN_ADMINISTRATOR || other.role >= p->role || !access_is_confined(&other))
+        return false;
+    for (unsigned i = 0; i < other.domain_n; i++)
+        if (!access_reaches(v, p, slice_str(other.domains[i])))
+            return false;
+    return true;
+}
+
+bool access_manages(struct store_view *v, const struct principal *p, const struct store_account *account)
+{
+    return p->role == ROLE_ADMINISTRATOR || account->id == p->account ||
+           (access_reaches(v, p, account->address) && outranks(v, p, account->id));
+}
+
+/* ---- rules ---- */
+
+static bool has_role(unsigned roles, enum admin_role role)
+{
+    return (roles >> role & 1) != 0;
+}
+
+static const struct access_arg *arg_find(const struct access_rule *rule, const char *name)
+{
+    for (const struct access_arg *a = rule->args; a < rule->args + RULE_ARGS_MAX && a->name; a++)
+        if (strcmp(a->name, name) == 0)
+            return a;
+    return NULL;
+}
+
+static bool arg_is_free(const struct access_rule *rule, const char *name)
+{
+    for (struct slice rest = slice_str(rule->free); rest.n > 0;)
+        if (slice_eq(slice_word(&rest), slice_str(name)))
+            return true;
+    return false;
+}
+
+static bool role_may_run(const struct principal *p, const struct admin_verb *verb, const struct access_rule *rule)
+{
+    unsigned roles = rule->roles | (verb->looks_without_options ? rule->lookers : 0);
+    bool confinable = rule->args[0].name || (rule->flags & RULE_FILTERED);
+    return p->role > ROLE_USER && has_role(roles, p->role) && (confinable || !access_is_confined(p));
+}
+
+static bool owner_may_run(const struct principal *p, const struct access_rule *rule)
+{
+    return p->role != ROLE_NONE && p->account != 0 && has_role(rule->roles | rule->lookers, ROLE_USER);
+}
+
+bool access_may_run(const struct principal *p, const struct admin_verb *verb)
+{
+    const struct access_rule *rule = &verb->access;
+    if (rule->flags & RULE_LOCAL)
+        return p->local;
+    return p->role == ROLE_ADMINISTRATOR || role_may_run(p, verb, rule) || owner_may_run(p, rule);
+}
+
+bool access_is_local_only(const struct admin_verb *verb)
+{
+    return (verb->access.flags & RULE_LOCAL) != 0;
+}
+
+bool access_is_sensitive(const struct admin_verb *verb)
+{
+    return (verb->access.flags & RULE_SENSITIVE) != 0;
+}
+
+/* ---- arguments ---- */
+
+struct check {
+    struct store_view *view;
+    const struct principal *principal;
+    const struct admin_request *request;
+    const struct access_rule *rule;
+    bool looks;
+    struct arena arena;
+    struct err_detail *why;
+};
+
+static int out_of_reach(const struct check *k, const char *name)
+{
+    if (k->principal->role == ROLE_USER)
+        return err_set(k->why, ERR_DENIED, "%s must be your own address", name);
+    if (!access_is_confined(k->principal))
+        return err_set(k->why, ERR_DENIED, "%s must be an address or a domain", name);
+    return err_set(k->why, ERR_DENIED, "%s must be within your domains", name);
+}
+
+static struct slice without_detail(struct slice address, char plain[ADDRESS_TEXT_MAX])
+{
+    size_t at = slice_find(address, '@'), plus = slice_find(slice_first(address, at), '+');
+    snprintf(plain, ADDRESS_TEXT_MAX, "%.*s%.*s", (int)plus, (const char *)address.p, (int)(address.n - at),
+             (const char *)address.p + at);
+    return slice_str(plain);
+}
+
+/* An alias or a new user named ann+x@ would receive mail that is meant for ann@. */
+static bool account_behind(struct check *k, struct slice address, struct store_account *account_r)
+{
+    char plain[ADDRESS_TEXT_MAX];
+    return store_account_find(k->view, address, account_r) == 0 ||
+           store_account_find(k->view, without_detail(address, plain), account_r) == 0;
+}
+
+/* An alias with one target, such as a rename leaves behind, is another address of that user. A target outside the principal's
+ * domains does not count, because a denial would reveal that it exists. */
+static bool account_behind_alias(struct check *k, struct slice address, struct store_account *account_r)
+{
+    char plain[ADDRESS_TEXT_MAX];
+    struct slice targets;
+    if (store_account_find(k->view, address, account_r) == 0 ||
+        (store_alias_find(k->view, address, &targets) != 0 &&
+         store_alias_find(k->view, without_detail(address, plain), &targets) != 0))
+        return false;
+    struct slice first = slice_first(targets, slice_find(targets, 0));
+    return first.n + 1 >= targets.n && access_reaches(k->view, k->principal, first) &&
+           account_behind(k, first, account_r);
+}
+
+static int address_check(struct check *k, const struct access_arg *a, struct slice address)
+{
+    const struct principal *p = k->principal;
+    struct store_account account;
+    if (p->role == ROLE_USER) {
+        bool own = store_account_find(k->view, address, &account) == 0 && account.id == p->account;
+        return own ? 0 : out_of_reach(k, a->name);
+    }
+    if (!access_reaches(k->view, p, address))
+        return out_of_reach(k, a->name);
+    if (a->kind == ARG_MEMBER || (k->looks && !(k->rule->flags & RULE_CONTENT)))
+        return 0;
+    if (account_behind_alias(k, address, &account) && !access_manages(k->view, p, &account))
+        return err_set(k->why, ERR_DENIED, "%.*s leads only to %.*s, whose role is not below yours", (int)address.n,
+                       (const char *)address.p, (int)account.address.n, (const char *)account.address.p);
+    if (!account_behind(k, address, &account) || outranks(k->view, p, account.id))
+        return 0;
+    return err_set(k->why, ERR_DENIED, "the role of %.*s is not below yours", (int)account.address.n,
+                   (const char *)account.address.p);
+}
+
+static int domain_check(const struct check *k, const struct access_arg *a, struct slice domain)
+{
+    bool is_cluster = a->kind != ARG_DOMAIN && slice_eq(domain, SLICE_LITERAL("cluster"));
+    if (is_cluster ? access_is_confined(k->principal) : !access_reaches(k->view, k->principal, domain))
+        return out_of_reach(k, a->name);
+    if (!k->looks && (is_cluster || a->kind == ARG_OWNER))
+        return err_set(k->why, ERR_DENIED, "only an administrator can change this for all users of %s",
+                       is_cluster ? "the cluster" : "a domain");
+    return 0;
+}
+
+/* `value` is a JSON string, which is replaced with its canonical form. */
+static int name_check(struct check *k, const struct access_arg *a, json_t *value)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+    struct slice given = slice_make(json_string_value(value), json_string_length(value)), name;
+    bool is_address = slice_find(given, '@') < given.n;
+    if (a->kind == ARG_SESSION && !is_address)
+        return 0;
+    struct slice converted = slice_str(address_ascii(given, ascii));
+    bool valid =
+        is_address ? a->kind != ARG_DOMAIN && store_address_form(&k->arena, converted, &name)
+                   : a->kind != ARG_ADDRESS && a->kind != ARG_MEMBER && store_domain_form(&k->arena, converted, &name);
+    if (!valid)
+        return err_set(k->why, ERR_INVALID, "%s: not a valid %s", a->name,
+                       a->kind == ARG_DOMAIN ? "domain name" : "mail address");
+    json_string_setn_nocheck(value, (const char *)name.p, name.n);
+    return is_address ? address_check(k, a, name) : domain_check(k, a, name);
+}
+
+static int quota_check(const struct check *k, const json_t *value)
+{
+    char text[ADDRESS_TEXT_MAX];
+    struct slice domain = primary_domain_of(k->view, slice_str(admin_arg_string(k->request, "address")), text);
+    uint64_t quota = (uint64_t)json_integer_value(value);
+    uint64_t limit = store_domain_number(k->view, domain, DOMAIN_USER_QUOTA);
+    if (limit == 0 || (quota != 0 && quota <= limit))
+        return 0;
+    return err_set(k->why, ERR_DENIED,
+                   "only an administrator can give a user of this domain more than %" PRIu64 " bytes", limit);
+}
+
+static int value_check(struct check *k, const struct access_arg *a, json_t *value)
+{
+    if (a->kind == ARG_QUOTA)
+        return quota_check(k, value);
+    if (a->kind == ARG_ROLE)
+        return admin_role_parse(json_string_value(value)) <= k->principal->role
+                   ? 0
+                   : err_set(k->why, ERR_DENIED, "you cannot grant a role above your own");
+    if (!json_is_array(value))
+        return name_check(k, a, value);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < json_array_size(value); i++)
+        rc = name_check(k, a, json_array_get(value, i));
+    return rc;
+}
+
+/* In the order of the rule, so that a quota is compared only with the limit of a domain within reach. */
+static int args_check(struct check *k)
+{
+    const struct access_rule *rule = k->rule;
+    const char *name;
+    json_t *value;
+    json_object_foreach(k->request->args, name, value)
+    {
+        if (!arg_find(rule, name) && !arg_is_free(rule, name) && !json_is_false(value))
+            return err_set(k->why, ERR_DENIED, "only an administrator can use the argument %s", name);
+    }
+    bool filtered = (rule->flags & RULE_FILTERED) && k->principal->role != ROLE_USER;
+    for (const struct access_arg *a = rule->args; a < rule->args + RULE_ARGS_MAX && a->name; a++) {
+        value = json_object_get(k->request->args, a->name);
+        bool needed = access_is_confined(k->principal) && (a->required || (a == rule->args && !filtered));
+        int rc = value ? value_check(k, a, value) : needed ? out_of_reach(k, a->name) : 0;
+        if (rc)
+            return rc;
+    }
+    return 0;
+}
+
+/* ---- requests ---- */
+
+static bool only_shows(const struct admin_request *r)
+{
+    return r->verb->looks_without_options && admin_request_only_looks(r);
+}
+
+static int role_check(struct check *k, const struct principal *p)
+{
+    k->principal = p;
+    if (!has_role(k->rule->roles, p->role) && !only_shows(k->request))
+        return err_set(k->why, ERR_DENIED, "your role can see this but cannot change it");
+    return args_check(k);
+}
+
+/* The reason for a denial is that of the principal's role, if the role may run the operation at all. */
+static int roles_check(struct check *k, struct principal *p)
+{
+    struct err_detail ignored;
+    int rc = ERR_DENIED;
+    if (role_may_run(p, k->request->verb, k->rule)) {
+        rc = role_check(k, p);
+        k->why = &ignored;
+    }
+    if (rc != 0 && owner_may_run(p, k->rule)) {
+        struct principal owner = {.role = ROLE_USER, .account = p->account, .fresh = p->fresh, .confined = true};
+        memcpy(owner.name, p->name, sizeof owner.name);
+        int owner_rc = role_check(k, &owner);
+        if (owner_rc == 0)
+            *p = owner;
+        if (owner_rc == 0 || k->why != &ignored)
+            rc = owner_rc;
+    }
+    k->why = NULL;
+    k->principal = NULL;
+    return rc;
+}
+
+int access_check(struct store *store, struct principal *p, const struct admin_request *request, struct err_detail *e)
+{
+    const struct admin_verb *verb = request->verb;
+    if (!access_may_run(p, verb))
+        return err_set(e, ERR_DENIED,
+                       access_is_local_only(verb) ? "%s is available only with mailctl on a node"
+                                                  : "your role does not allow %s",
+                       verb->name);
+    if (p->local)
+        return 0;
+    if (p->role != ROLE_ADMINISTRATOR) {
+        struct check k = {.request = request, .rule = &verb->access, .why = e};
+        k.looks = admin_request_only_looks(request) || (k.rule->flags & RULE_METADATA);
+        int rc = store_view_open(store, &k.view);
+        if (rc)
+            return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
+        rc = roles_check(&k, p);
+        store_view_close(&k.view);
+        arena_close(&k.arena);
+        if (rc)
+            return rc;
+    }
+    if (access_is_sensitive(verb) && !p->fresh && !only_shows(request))
+        return err_set(e, ERR_DENIED, ACCESS_REAUTHENTICATE);
+    return 0;
+}
+
+/* ---- audit records ---- */
+
+/* Returns how many domains the value names. */
+static unsigned value_domains(const struct access_arg *a, const json_t *value,
+                              void (*each)(void *arg, struct slice domain), void *arg)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+    unsigned n = 0;
+    for (size_t i = 0; a->kind != ARG_ROLE && i < (json_is_array(value) ? json_array_size(value) : 1); i++) {
+        const char *name = json_string_value(json_is_array(value) ? json_array_get(value, i) : value);
+        if (!name || (a->kind == ARG_SESSION && !strchr(name, '@')))
+            continue;
+        struct slice domain = domain_of(slice_str(address_ascii(slice_str(name), ascii)));
+        each(arg, domain.n > 0 ? domain : SLICE_LITERAL("."));
+        n++;
+    }
+    return n;
+}
+
+/* What a confined principal wrote and was told belongs to its own domains, whatever it names. The error that another one got may
+ * name anything, so it belongs to none. */
+void access_request_domains(const struct principal *p, const struct admin_request *request, bool failed,
+                            void (*each)(void *arg, struct slice domain), void *arg)
+{
+    const struct access_rule *rule = &request->verb->access;
+    unsigned n = 0;
+    for (size_t i = 0; !failed && i < RULE_ARGS_MAX && rule->args[i].name; i++)
+        n += value_domains(&rule->args[i], json_object_get(request->args, rule->args[i].name), each, arg);
+    if (n > 0 || !access_is_confined(p))
+        return;
+    if (p->role == ROLE_USER)
+        each(arg, domain_of(slice_str(p->name)));
+    for (unsigned i = 0; i < p->domain_n; i++)
+        each(arg, slice_str(p->domains[i]));
+}

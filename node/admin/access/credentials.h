@@ -1,0 +1,14 @@
+/* The principals of API tokens and of users with a role. Any thread. */
+#ifndef NODE_ADMIN_CREDENTIALS_H
+#define NODE_ADMIN_CREDENTIALS_H
+
+#include "node/admin/access/principal.h"
+#include "store/store.h"
+
+/* 0, or ERR_DENIED for a token that is unknown, revoked or expired. now_ms: wall clock. */
+int principal_of_token(struct store_view *v, struct slice token, int64_t now_ms, struct principal *p_r);
+/* With the role granted to the account, or ROLE_USER; `fresh` is false. 0 or ERR_NOTFOUND. It does not check that the account
+ * may log in. */
+int principal_of_account(struct store_view *v, uint64_t account, struct principal *p_r);
+
+#endif

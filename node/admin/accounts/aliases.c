@@ -1,0 +1,215 @@
+/* mailctl alias. Main loop. */
+#include "node/admin/access/access_walk.h"
+#include "node/admin/accounts/sender_policy.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/common/text_check.h"
+#include "node/directory/directory.h"
+
+#include <stdio.h>
+
+enum { TARGETS_MAX = 1001 }; /* more than an alias may have: the state refuses them */
+
+/* 0, or the call has failed: nobody is there to get the mail, or it would go round. */
+static int target_check(struct admin_call *c, struct store_view *v, const char *target)
+{
+    uint64_t account;
+    unsigned n;
+    struct resolve_foreign elsewhere;
+    struct slice address = slice_str(target);
+    if (strpbrk(target, ", ") || !strchr(target, '@')) {
+        admin_fail(c, ERR_INVALID, "separate targets with spaces", "%s is not a mail address", target);
+        return ERR_INVALID;
+    }
+    if (!access_reaches(v, &c->principal, address))
+        return 0;
+    if (directory_resolve(v, address, &account, 1, &n, &elsewhere) == RESOLVE_UNKNOWN) {
+        admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
+                   "no such user or alias: %s", target);
+        return ERR_NOTFOUND;
+    }
+    if (store_alias_loops(v, slice_str(arg(c, "address")), address)) {
+        admin_fail(c, ERR_DENIED, "see: mailctl alias list", "alias loop: %s expands to %s", target, arg(c, "address"));
+        return ERR_DENIED;
+    }
+    return 0;
+}
+
+/* What it is now: others may add and remove targets at the same time. */
+static void alias_changed(struct admin_call *c, json_t *data)
+{
+    struct store_view *v;
+    struct slice targets;
+    char address[ADMIN_ADDRESS_MAX];
+    struct slice lower = admin_lower(arg(c, "address"), address);
+    if (store_view_open(c->host->services->store, &v))
+        return;
+    if (store_alias_find(v, lower, &targets) == 0) {
+        json_object_set_new(data, "targets", admin_texts(targets));
+        admin_list_options_show(v, lower, data);
+        admin_list_options_warn(c, v, lower, data);
+    }
+    store_view_close(&v);
+}
+
+static void alias_propose(struct admin_call *c, const char **targets, size_t n)
+{
+    COMMAND(AliasAdd, alias_add, ALIAS_ADD);
+    c->after = alias_changed;
+    op.keep = strcmp(c->request.verb->name, "alias add") == 0;
+    op.address = arg(c, "address");
+    op.n_targets = n;
+    op.targets = (char **)targets;
+    struct arena arena = {0};
+    bool valid = admin_list_options_take(c, &arena, &op);
+    if (valid && n == 0)
+        admin_list_options_propose(c, &arena, &op);
+    else if (valid)
+        admin_propose(c, &command, "address", "see: mailctl domain list, mailctl user list, mailctl alias list");
+    arena_close(&arena);
+}
+
+static void alias_add_now(struct admin_call *c)
+{
+    const char *targets[TARGETS_MAX];
+    size_t n = admin_arg_list(&c->request, "targets", targets, TARGETS_MAX);
+    struct store_view *v;
+    if (!text_check_argument(c, "address") || !text_check_argument(c, "targets"))
+        return;
+    int r = store_view_open(c->host->services->store, &v);
+    if (r) {
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+        return;
+    }
+    for (size_t i = 0; i < n && r == 0; i++)
+        r = target_check(c, v, targets[i]);
+    store_view_close(&v);
+    if (r == 0)
+        alias_propose(c, targets, n);
+}
+
+static void alias_add_begin(struct admin_call *c)
+{
+    if (strncmp(arg(c, "address"), "*@", 2) == 0) {
+        admin_fail(c, ERR_INVALID, "see: mailctl domain add --help",
+                   "an alias is a single address; use --catch-all for all unknown addresses of a domain");
+        return;
+    }
+    admin_synced(c, alias_add_now);
+}
+
+static void alias_removed(struct admin_call *c, json_t *data)
+{
+    char note[ADMIN_ADDRESS_MAX + 20];
+    admin_orphans_find(c, data);
+    snprintf(note, sizeof note, "Removed alias %s.", arg(c, "address"));
+    json_array_insert_new(json_object_get(data, "notes"), 0, json_string(note));
+}
+
+static void alias_remove_begin(struct admin_call *c)
+{
+    const char *targets[TARGETS_MAX];
+    COMMAND(AliasRemove, alias_remove, ALIAS_REMOVE);
+    op.address = arg(c, "address");
+    op.n_targets = admin_arg_list(&c->request, "targets", targets, TARGETS_MAX);
+    op.targets = (char **)targets;
+    c->after = op.n_targets ? alias_changed : alias_removed;
+    admin_propose(c, &command, "address", "see: mailctl alias list");
+}
+
+static bool alias_row(void *rows, struct slice address, struct slice targets)
+{
+    struct rows *r = rows;
+    if (r->domain.n && !slice_ieq(slice_from(address, slice_find(address, '@') + 1), r->domain))
+        return true;
+    json_t *row = json_pack("{s:o, s:o}", "address", admin_text(address), "targets", admin_texts(targets));
+    return admin_row_add(r, row, "address", address.n + 2 * targets.n + admin_list_options_show(r->view, address, row));
+}
+
+static void alias_fill(struct store_view *v, struct rows *rows)
+{
+    access_alias_each(v, rows->principal, rows->after, alias_row, rows);
+}
+
+static void alias_list_now(struct admin_call *c)
+{
+    admin_list_answer(c, "aliases", alias_fill);
+}
+
+static void alias_list(struct admin_call *c)
+{
+    admin_synced(c, alias_list_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define ALIAS_COLUMNS \
+    {{"address", "ALIAS", ADMIN_TEXT}, {"targets", "TARGETS", ADMIN_JOINED}, {"senders", "SENDERS", ADMIN_JOINED}, \
+     {"send_as", "SEND AS", ADMIN_JOINED}}
+#define LIST_OPTIONS \
+    {"senders", ADMIN_LIST, .variadic = true, \
+     .help = "who may send to it: `anyone` (the default), or any of `members`, `domain` and addresses"}, \
+    {"send_as", ADMIN_LIST, .variadic = true, \
+     .help = "who may send as it: `none`, or any of `members` and addresses (default: none if it was given " \
+             "--senders, otherwise members)"}
+#define ALIAS_RESULT "{address, targets:[string], senders:[string], send_as:[string]}"
+
+/* The handlers treat a target in another domain as a remote address. The result has all targets that the alias has
+ * now. */
+ADMIN_OPERATION(alias_add, 850, alias_add_begin,
+    .name = "alias add",
+    .summary = "Create an alias (forwarding address), or add targets",
+    .about = "Targets can be aliases themselves. A target is rejected if it has no recipient, or if it would create a "
+             "loop.\n\n"
+             "An alias can have up to 1000 targets, and up to 100,000 recipients through nested aliases.",
+    .examples = "mailctl alias add info@example.org ann@example.org bob@example.org\n"
+                "mailctl alias add info@example.org eve@example.org\n",
+    .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},
+             {"targets", ADMIN_LIST, REQUIRED, .idn = true,
+              .help = "addresses that receive the alias's mail"}, LIST_OPTIONS},
+    .manual = "guide/distribution-lists.md",
+    .columns = ALIAS_COLUMNS,
+    .route = {"POST", "/aliases", ALIAS_RESULT},
+    .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "targets senders send_as"})
+
+ADMIN_OPERATION(alias_set, 860, alias_add_begin,
+    .name = "alias set",
+    .summary = "Replace the targets of an alias, or restrict its senders",
+    .about = "Like `mailctl alias add`, but replaces the existing targets. Whatever is omitted stays as it is.\n\n"
+             "`--senders` and `--send-as` take all words up to the next option, so give the targets first. Senders "
+             "must be authenticated: local users by their login, others by SPF or DKIM for their From address.",
+    .examples = "mailctl alias set info@example.org eve@example.org\n"
+                "mailctl alias set all@example.org --senders members --send-as ann@example.org\n",
+    .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},
+             {"targets", ADMIN_LIST, .positional = true, .idn = true,
+              .help = "addresses that receive the alias's mail"},
+             LIST_OPTIONS},
+    .manual = "guide/distribution-lists.md",
+    .columns = ALIAS_COLUMNS,
+    .route = {"PATCH", "/aliases/{address}", ALIAS_RESULT},
+    .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "targets senders send_as"})
+
+ADMIN_OPERATION(alias_list, 870, alias_list,
+    .name = "alias list",
+    .looks = true,
+    .summary = "List the aliases",
+    .about = "",
+    .examples = "mailctl alias list\n",
+    .args = {{"domain", ADMIN_STRING, .positional = true, .idn = true, .help = "only aliases in this domain"}, AFTER},
+    .rows = "aliases",
+    .columns = ALIAS_COLUMNS,
+    .route = {"GET", "/aliases", "{aliases:[" ALIAS_RESULT "], after?}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "after"})
+
+ADMIN_OPERATION(alias_remove, 880, alias_remove_begin,
+    .name = "alias remove",
+    .summary = "Remove an alias, or some of its targets",
+    .about = "With targets, removes only those from the alias. Without targets, removes the alias itself.",
+    .examples = "mailctl alias remove info@example.org bob@example.org\nmailctl alias remove info@example.org\n",
+    .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},
+             {"targets", ADMIN_LIST, .positional = true, .idn = true, .help = "targets to remove from the alias"}},
+    .columns = ALIAS_COLUMNS,
+    .confirm = "Remove alias %s?",
+    .unasked = "targets",
+    .route = {"DELETE", "/aliases/{address}", "{address, targets?:[string], senders?:[string], send_as?:[string]}"},
+    .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "targets"})

@@ -1,0 +1,212 @@
+/* mailctl user invite, user reset-link and console link. Main loop. */
+#include "base/hash.h"
+#include "node/admin/access/link_record.h"
+#include "node/admin/accounts/link_url.h"
+#include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/common/text_check.h"
+#include "node/admin/domains/hosted.h"
+#include "node/admin/roles/roles.h"
+#include "node/auth/password.h"
+#include "protocol/admin/display_name.h"
+
+enum { HOUR_MS = 3600 * 1000, LIFETIME_MAX_DAYS = 30 };
+static const int64_t lifetime_hours[] = {[LINK_INVITE] = 168, [LINK_RESET] = 24, [LINK_ADMINISTRATOR] = 24};
+
+/* False: the call has failed. */
+static bool expiry_read(struct admin_call *c, enum link_kind kind, int64_t *ms_r)
+{
+    int64_t now_ms = replication_clock_ms(c->host->services->replication);
+    *ms_r = now_ms + lifetime_hours[kind] * HOUR_MS;
+    if (!admin_attributes_available(c) || !admin_expires_from_call(c, now_ms, ms_r))
+        return false;
+    if (*ms_r && *ms_r - now_ms <= (int64_t)LIFETIME_MAX_DAYS * 24 * HOUR_MS)
+        return true;
+    admin_fail(c, ERR_INVALID, NULL, "--expires: a link must expire within %d days", LIFETIME_MAX_DAYS);
+    return false;
+}
+
+static json_t *answer_make(const struct admin_call *c, struct store_view *v, enum link_kind kind, const char *secret)
+{
+    char origin[LINK_ORIGIN_SIZE];
+    bool console = kind == LINK_ADMINISTRATOR;
+    const char *unknown = console ? link_console_origin(c->host->config, c->host->services, v, origin)
+                                  : link_account_origin(c->host->config, c->host->services, v, origin);
+    json_t *path = json_sprintf("/%s/#/link/%s", console ? "admin" : "account", secret);
+    json_t *url = unknown ? json_null() : json_sprintf("%s%s", origin, json_string_value(path));
+    json_t *notes = unknown ? json_pack("[s, O]", unknown, path) : json_array();
+    return json_pack("{s:o, s:o, s:o}", "url", url, "path", path, "notes", notes);
+}
+
+static void console_answer_complete(struct admin_call *c)
+{
+    json_object_del(c->answer, "address");
+    admin_ok(c, c->answer);
+}
+
+/* Closes the view. account: NULL for the console link. */
+static void link_propose(struct admin_call *c, struct store_view **v, enum link_kind kind,
+                         const struct store_account *account, int64_t expires_ms)
+{
+    char secret[LINK_SECRET_SIZE];
+    struct buf record = {0};
+    link_generate(*v, kind, account, expires_ms, secret, &record);
+    json_t *answer = answer_make(c, *v, kind, secret);
+    mem_wipe(secret, sizeof secret);
+    json_object_set_new(answer, "expires_ms", json_integer(expires_ms));
+    if (account)
+        json_object_set_new(answer, "address", admin_text(account->address));
+    else
+        c->finish = console_answer_complete;
+    if (kind == LINK_INVITE && c->tries == 0 && (arg(c, "name")[0] || admin_arg_given(&c->request, "quota")))
+        json_array_append_new(json_object_get(answer, "notes"),
+                              json_string("The user already exists: the name and the quota are unchanged."));
+    store_view_close(v);
+    admin_answer_prepare(c, answer);
+    admin_attribute_set(c, link_owner(account ? account->id : 0), SLICE_LITERAL(LINK_ATTRIBUTE), buf_slice(&record),
+                        "address");
+    buf_close(&record);
+}
+
+static void user_link_make(struct admin_call *c, enum link_kind kind)
+{
+    struct store_view *v;
+    struct store_account a;
+    int64_t expires_ms;
+    if (!expiry_read(c, kind, &expires_ms) || admin_account_open(c, "address", &v, &a))
+        return;
+    const char *objection = link_objection(v, &a);
+    if (!objection) {
+        link_propose(c, &v, kind, &a, expires_ms);
+        return;
+    }
+    store_view_close(&v);
+    admin_fail(c, ERR_DENIED, "see: mailctl user show ADDRESS", "%s %s", arg(c, "address"), objection);
+}
+
+static void reset_now(struct admin_call *c)
+{
+    user_link_make(c, LINK_RESET);
+}
+
+static void console_now(struct admin_call *c)
+{
+    int64_t expires_ms;
+    struct store_view *v = expiry_read(c, LINK_ADMINISTRATOR, &expires_ms) ? admin_view_open(c) : NULL;
+    if (v)
+        link_propose(c, &v, LINK_ADMINISTRATOR, NULL, expires_ms);
+}
+
+/* ---- invitations ---- */
+
+static void invite_link_make(struct admin_call *c)
+{
+    user_link_make(c, LINK_INVITE);
+}
+
+/* The user gets a valid hash of a password that nobody knows. */
+static void invited_user_add(struct admin_call *c, struct slice name)
+{
+    uint8_t password[32];
+    Merlion__Attribute attribute = MERLION__ATTRIBUTE__INIT;
+    Merlion__Attribute *attributes = &attribute;
+    COMMAND(UserAdd, user_add, USER_ADD);
+    if (!text_check_argument(c, "address") || !admin_new_user_quota(c, &op.quota_bytes))
+        return;
+    random_bytes(password, sizeof password);
+    ENSURE(password_hash_random(slice_make(password, sizeof password), c->password) == 0);
+    mem_wipe(password, sizeof password);
+    attribute.name = (ProtobufCBinaryData){strlen(DISPLAY_NAME_ATTRIBUTE), (uint8_t *)DISPLAY_NAME_ATTRIBUTE};
+    attribute.value = (ProtobufCBinaryData){name.n, (uint8_t *)name.p};
+    op.attributes = &attributes;
+    op.n_attributes = name.n > 0;
+    op.address = arg(c, "address");
+    op.password = c->password;
+    c->tries++;
+    admin_propose_first(c, &command, "address", invite_link_make);
+}
+
+static void invite_now(struct admin_call *c)
+{
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_account a;
+    struct slice name;
+    int64_t expires_ms;
+    if (!display_name_parse(slice_str(arg(c, "name")), &name)) {
+        admin_fail(c, ERR_INVALID, "see: mailctl user name --help", "the display name must be " DISPLAY_NAME_RULE);
+        return;
+    }
+    struct store_view *v = expiry_read(c, LINK_INVITE, &expires_ms) ? admin_view_open(c) : NULL;
+    if (!v)
+        return;
+    bool exists = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
+    store_view_close(&v);
+    if (exists)
+        invite_link_make(c);
+    else
+        invited_user_add(c, name);
+}
+
+static void invite_begin(struct admin_call *c)
+{
+    admin_synced(c, invite_now);
+}
+
+static void reset_begin(struct admin_call *c)
+{
+    admin_synced(c, reset_now);
+}
+
+static void console_begin(struct admin_call *c)
+{
+    admin_synced(c, console_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define LINK_EXPIRES_ARG(otherwise) \
+    {"expires", ADMIN_STRING, .help = "a duration of up to 30d, or a time (UTC) (default: " otherwise ")"}
+#define LINK_COLUMNS {"url", "LINK", ADMIN_TEXT}, {"expires_ms", "EXPIRES", ADMIN_TIME}
+#define LINK_ABOUT \
+    "Merlion does not send the link: pass it on yourself. It works once. A password change, a lock, a change of the " \
+    "user's role or a newer link makes it void."
+#define LINK_RESULT "{address, id?:int, url:string|null, path, expires_ms:int}"
+
+ADMIN_OPERATION(user_invite, 660, invite_begin,
+    .name = "user invite",
+    .summary = "Add a user, and print a link with which the user chooses a password",
+    .about = "The user receives mail at once, but cannot log in before using the link. For an existing user, the "
+             "command only makes a new link.\n\n" LINK_ABOUT,
+    .manual = "guide/api-tokens.md",
+    .examples = "mailctl user invite ann@example.org --name \"Ann Tan\" --quota 10G\n",
+    .args = {ADDRESS_ARG, {"name", ADMIN_STRING, .empty_ok = true, .help = "the display name"},
+             {"quota", ADMIN_SIZE, .help = "the storage limit, such as 10G (default: the domain's)"},
+             LINK_EXPIRES_ARG("7d")},
+    .columns = {{"address", "USER", ADMIN_TEXT}, LINK_COLUMNS},
+    .route = {"POST", "/invitations", LINK_RESULT},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA)),
+               .free = "name expires"})
+
+ADMIN_OPERATION(user_reset_link, 670, reset_begin,
+    .name = "user reset-link",
+    .summary = "Print a link with which a user sets a new password",
+    .about = "The present password works until the link is used. The second factor and app passwords stay.\n\n" LINK_ABOUT,
+    .manual = "guide/api-tokens.md",
+    .examples = "mailctl user reset-link ann@example.org\n",
+    .args = {ADDRESS_ARG, LINK_EXPIRES_ARG("24h")},
+    .columns = {{"address", "USER", ADMIN_TEXT}, LINK_COLUMNS},
+    .route = {"POST", "/users/{address}/reset-link", LINK_RESULT},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "expires"})
+
+ADMIN_OPERATION(console_link, 1080, console_begin,
+    .name = "console link",
+    .summary = "Print a one-time link that makes an administrator of the admin console",
+    .about = "The link's page asks for an address and a password. It adds the domain and the user if they are "
+             "missing, and grants the role `administrator`. For an existing user, the password must be the user's.\n\n"
+             "The link works once, on a listener with `admin = yes`. A newer link makes it void.",
+    TOKEN_MANUAL,
+    .examples = "mailctl console link\n",
+    .args = {LINK_EXPIRES_ARG("24h")},
+    .columns = {LINK_COLUMNS},
+    .access = {.flags = RULE_LOCAL})

@@ -1,0 +1,205 @@
+/* The options --senders and --send-as of mailctl alias, and their fields in apply and export. */
+#include "node/admin/access/access.h"
+#include "node/admin/accounts/sender_policy.h"
+
+#include "node/admin/common/attributes.h"
+#include "node/runtime/address.h"
+
+#include <stdio.h>
+
+struct list_option {
+    const char *argument, *attribute;
+    const char *alone;       /* the keyword that cannot be combined */
+    const char *keywords[2]; /* the others */
+    const char *expected;
+};
+
+static const struct list_option options[] = {
+    {"senders",
+     ATTRIBUTE_LIST_SENDERS,
+     "anyone",
+     {"members", "domain"},
+     "anyone alone, or up to 100 of: members, domain, mail addresses"},
+    {"send_as", ATTRIBUTE_LIST_SEND_AS, "none", {"members"}, "none alone, or up to 100 of: members, mail addresses"},
+};
+enum { OPTION_COUNT = sizeof options / sizeof options[0] };
+
+static bool word_read(const struct list_option *option, const char *word, bool is_alone, struct buf *out)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+    struct arena arena = {0};
+    struct slice canonical = slice_str(word);
+    bool valid = is_alone && strcmp(word, option->alone) == 0;
+    for (size_t i = 0; i < 2 && option->keywords[i]; i++)
+        valid = valid || strcmp(word, option->keywords[i]) == 0;
+    if (!valid && !strpbrk(word, ", *"))
+        valid = store_address_form(&arena, slice_str(address_ascii(slice_str(word), ascii)), &canonical);
+    if (valid)
+        buf_append_slice(out, canonical);
+    arena_close(&arena);
+    return valid;
+}
+
+/* given: one word, or an array of them. */
+static const char *option_read(const struct list_option *option, const json_t *given, struct buf *out)
+{
+    size_t n = json_is_string(given) ? 1 : json_array_size(given);
+    if (n == 0 || n > LIST_WORDS_LIMIT)
+        return option->expected;
+    for (size_t i = 0; i < n; i++) {
+        const char *word = json_string_value(json_is_string(given) ? given : json_array_get(given, i));
+        if (i > 0)
+            buf_append_byte(out, 0);
+        if (!word || !word_read(option, word, n == 1, out))
+            return option->expected;
+    }
+    return NULL;
+}
+
+const char *list_senders_field_read(const json_t *given, struct buf *out)
+{
+    return option_read(&options[0], given, out);
+}
+
+const char *list_send_as_field_read(const json_t *given, struct buf *out)
+{
+    return option_read(&options[1], given, out);
+}
+
+static bool has_word(struct slice words, struct slice word)
+{
+    while (words.n > 0) {
+        size_t n = slice_find(words, 0);
+        if (slice_eq(slice_first(words, n), word))
+            return true;
+        words = slice_from(words, n + 1);
+    }
+    return false;
+}
+
+/* An address outside the principal's domains may stay, but cannot be added. False: the call has failed. */
+static bool send_as_check(struct admin_call *c, struct slice words)
+{
+    char alias[ADMIN_ADDRESS_MAX];
+    struct slice refused = {0};
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return false;
+    struct slice present = store_list_send_as(v, admin_lower(admin_arg_string(&c->request, "address"), alias));
+    while (words.n > 0 && refused.n == 0) {
+        struct slice word = slice_first(words, slice_find(words, 0));
+        if (slice_find(word, '@') < word.n && !access_reaches(v, &c->principal, word) && !has_word(present, word))
+            refused = word;
+        words = slice_from(words, word.n + 1);
+    }
+    store_view_close(&v);
+    if (refused.n > 0)
+        admin_fail(c, ERR_DENIED, "ask an administrator to add it", "send_as: %.*s is not within your domains",
+                   (int)refused.n, (const char *)refused.p);
+    return refused.n == 0;
+}
+
+static bool option_take(struct admin_call *c, const struct list_option *option, struct arena *a, Merlion__AliasAdd *op)
+{
+    const json_t *given = json_object_get(c->request.args, option->argument);
+    struct buf value = {0};
+    if (!given)
+        return true;
+    const char *expected = option_read(option, given, &value);
+    struct slice stored = arena_copy(a, buf_slice(&value));
+    buf_close(&value);
+    if (expected) {
+        admin_fail(c, ERR_INVALID, "separate the values with spaces, and give the targets before this option",
+                   "%s: expected %s", option == options ? "--senders" : "--send-as", expected);
+        return false;
+    }
+    if (option != options && !send_as_check(c, stored))
+        return false;
+    Merlion__Attribute *attribute = arena_alloc(a, sizeof *attribute);
+    merlion__attribute__init(attribute);
+    attribute->name = (ProtobufCBinaryData){strlen(option->attribute), (uint8_t *)option->attribute};
+    attribute->value = (ProtobufCBinaryData){stored.n, (uint8_t *)stored.p};
+    op->attributes[op->n_attributes++] = attribute;
+    return admin_attributes_available(c);
+}
+
+bool admin_list_options_take(struct admin_call *c, struct arena *a, Merlion__AliasAdd *op)
+{
+    op->attributes = arena_alloc(a, OPTION_COUNT * sizeof(Merlion__Attribute *));
+    for (size_t i = 0; i < OPTION_COUNT; i++)
+        if (!option_take(c, &options[i], a, op))
+            return false;
+    return true;
+}
+
+void admin_list_options_propose(struct admin_call *c, struct arena *a, const Merlion__AliasAdd *op)
+{
+    struct admin_scope scope;
+    Merlion__Command command;
+    if (op->n_attributes == 0) {
+        admin_fail(c, ERR_INVALID, "see: mailctl alias set --help", "specify targets, --senders or --send-as");
+        return;
+    }
+    if (!admin_scope_find(c, "address", SCOPE_ALIAS, &scope))
+        return;
+    Merlion__AttributesSet *set = attributes_command(a, &command);
+    for (size_t i = 0; i < op->n_attributes; i++) {
+        const Merlion__Attribute *given = op->attributes[i];
+        attributes_command_add(a, set, scope.owner, slice_make(given->name.data, given->name.len),
+                               slice_make(given->value.data, given->value.len));
+    }
+    admin_propose(c, &command, "address", "see: mailctl alias list");
+}
+
+static bool is_user_or_alias(struct store_view *v, struct slice address)
+{
+    struct store_account account;
+    struct slice targets;
+    return store_account_find(v, address, &account) == 0 || store_alias_find(v, address, &targets) == 0;
+}
+
+/* Why a word is unlikely to do what the operator wants, or NULL. */
+static const char *word_doubt(struct store_view *v, const struct principal *p, const struct list_option *option,
+                              struct slice word)
+{
+    char plain[LIST_ADDRESS_MAX];
+    size_t at = slice_find(word, '@');
+    size_t plus = slice_find(slice_first(word, at), '+');
+    if (at == word.n || !access_reaches(v, p, word))
+        return NULL;
+    if (!store_domain_is_ours(v, slice_from(word, at + 1)))
+        return option == options ? NULL : "is remote, and only users here can send as a list";
+    (void)snprintf(plain, sizeof plain, "%.*s%.*s", (int)plus, (const char *)word.p, (int)(word.n - at),
+                   (const char *)word.p + at);
+    if (is_user_or_alias(v, word) || is_user_or_alias(v, slice_str(plain)))
+        return NULL;
+    return option == options ? "is no user or alias, so it admits only relay clients" : "is no user or alias";
+}
+
+void admin_list_options_warn(const struct admin_call *c, struct store_view *v, struct slice alias, json_t *data)
+{
+    json_t *notes = json_array();
+    for (const struct list_option *option = options; option < options + OPTION_COUNT; option++) {
+        struct slice rest = option == options ? store_list_senders(v, alias) : store_list_send_as(v, alias);
+        while (rest.n > 0 && json_object_get(c->request.args, option->argument)) {
+            struct slice word = slice_first(rest, slice_find(rest, 0));
+            const char *doubt = word_doubt(v, &c->principal, option, word);
+            if (doubt)
+                json_array_append_new(notes,
+                                      json_sprintf("Warning: %.*s %s.", (int)word.n, (const char *)word.p, doubt));
+            rest = slice_from(rest, word.n + 1);
+        }
+    }
+    if (json_array_size(notes) > 0)
+        json_object_set(data, "notes", notes);
+    json_decref(notes);
+}
+
+size_t admin_list_options_show(struct store_view *v, struct slice alias, json_t *row)
+{
+    struct slice senders = store_list_senders(v, alias);
+    struct slice send_as = store_list_send_as(v, alias);
+    json_object_set_new(row, "senders", admin_texts(senders));
+    json_object_set_new(row, "send_as", admin_texts(send_as));
+    return 2 * (senders.n + send_as.n);
+}

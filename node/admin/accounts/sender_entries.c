@@ -1,0 +1,352 @@
+/* mailctl sender block, allow, remove and list. Main loop. */
+#include "node/admin/access/access_walk.h"
+#include "node/admin/accounts/sender_policy.h"
+
+#include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
+
+enum {
+    OTHER_ATTRIBUTES = 100, /* of an owner's limit, kept free for other features */
+    PAGE_WORK = 400,        /* entries and owners in one answer */
+    WIDE_BITS = 8,          /* a shorter network prefix gets a warning */
+};
+
+/* ---- apply and export ---- */
+
+const char *sender_entry_field_read(const json_t *given, struct buf *out)
+{
+    const char *action = json_string_value(given);
+    const char *comment = "";
+    if (!action && json_unpack((json_t *)given, "{s:s, s?s !}", "action", &action, "comment", &comment) != 0)
+        action = "";
+    if (strcmp(action, "block") != 0 && strcmp(action, "allow") != 0)
+        return "\"block\", \"allow\", or {\"action\": one of these, \"comment\": a string}";
+    struct sender_entry entry = {strcmp(action, "allow") == 0, slice_str(comment)};
+    return sender_entry_write(entry, out) ? NULL : SENDER_COMMENT_RULE;
+}
+
+json_t *sender_entry_field_write(struct slice stored)
+{
+    struct sender_entry entry = sender_entry_read(stored);
+    if (entry.comment.n == 0)
+        return json_string(sender_entry_action(entry));
+    return json_pack("{s:s, s:o}", "action", sender_entry_action(entry), "comment", admin_text(entry.comment));
+}
+
+/* ---- block, allow, remove ---- */
+
+struct edit {
+    struct admin_call *call;
+    struct store_view *view;
+    struct admin_scope scope;
+    struct arena arena;
+    Merlion__AttributesSet *set;
+    struct buf name, value; /* value is empty for a removal */
+    json_t *seen;           /* the canonical patterns */
+    size_t added;
+};
+
+/* False, here and below: the call has failed. */
+static bool pattern_add(struct edit *e, const char *given)
+{
+    struct slice old;
+    buf_clear(&e->name);
+    buf_append_str(&e->name, SENDER_ENTRY_PREFIX);
+    const char *expected = sender_pattern_read(given, &e->name);
+    if (expected) {
+        admin_fail(e->call, ERR_INVALID, "for example: eve@example.com, example.com or 192.0.2.0/24",
+                   "%.200s: expected %s", given, expected);
+        return false;
+    }
+    const char *name = arena_str(&e->arena, buf_slice(&e->name));
+    bool exists = store_attribute_get(e->view, e->scope.owner, slice_str(name), &old) == 0;
+    if (!exists && buf_len(&e->value) == 0) {
+        admin_fail(e->call, ERR_NOTFOUND, "see: mailctl sender list; name a user or domain with --for",
+                   "no entry %s for %s", given, e->scope.name);
+        return false;
+    }
+    if (json_object_get(e->seen, name))
+        return true;
+    json_object_set_new_nocheck(e->seen, name, json_true());
+    e->added += !exists;
+    attributes_command_add(&e->arena, e->set, e->scope.owner, slice_str(name), buf_slice(&e->value));
+    return true;
+}
+
+static bool changes_make(struct edit *e)
+{
+    struct admin_call *c = e->call;
+    const json_t *patterns = json_object_get(c->request.args, "senders");
+    struct sender_entry entry = {strcmp(c->request.verb->name, "sender allow") == 0, slice_str(arg(c, "comment"))};
+    uint32_t limit = store_attributes_max(e->scope.owner.kind) - OTHER_ATTRIBUTES;
+    if (json_array_size(patterns) > ATTRIBUTE_CHANGES_MAX) {
+        admin_fail(c, ERR_TOOBIG, "use mailctl apply for long lists", "at most %d senders at a time",
+                   ATTRIBUTE_CHANGES_MAX);
+        return false;
+    }
+    if (strcmp(c->request.verb->name, "sender remove") != 0 && !sender_entry_write(entry, &e->value)) {
+        admin_fail(c, ERR_INVALID, "use one short line", "--comment: expected " SENDER_COMMENT_RULE);
+        return false;
+    }
+    for (size_t i = 0; i < json_array_size(patterns); i++)
+        if (!pattern_add(e, json_string_value(json_array_get(patterns, i))))
+            return false;
+    if (e->added == 0 || store_attribute_count(e->view, e->scope.owner) + e->added <= limit)
+        return true;
+    admin_fail(c, ERR_QUOTA, "remove some, or block whole domains", "%s can have about %u entries", e->scope.name,
+               limit);
+    return false;
+}
+
+static json_t *row_new(struct slice scope, struct slice name, struct slice value)
+{
+    struct sender_entry entry = sender_entry_read(value);
+    return json_pack("{s:o, s:o, s:s, s:o}", "for", admin_text(scope), "sender",
+                     admin_text(slice_from(name, strlen(SENDER_ENTRY_PREFIX))), "action",
+                     value.n ? sender_entry_action(entry) : "removed", "comment", admin_text(entry.comment));
+}
+
+/* A pattern this wide is more often a mistake than a policy. */
+static void width_warn(json_t *data, struct slice pattern)
+{
+    uint64_t bits;
+    bool is_network = slice_find(pattern, '@') == pattern.n && slice_find(pattern, '/') < pattern.n;
+    const char *covered = NULL;
+    if (is_network && slice_u64(slice_from(pattern, slice_find(pattern, '/') + 1), 128, &bits) == 0 && bits < WIDE_BITS)
+        covered = "a large part of the Internet, or all of it";
+    else if (!is_network && slice_find(pattern, '@') == pattern.n && slice_find(pattern, '.') == pattern.n)
+        covered = "a whole top-level domain";
+    if (!covered)
+        return;
+    if (!json_object_get(data, "notes"))
+        json_object_set_new(data, "notes", json_array());
+    json_array_append_new(json_object_get(data, "notes"),
+                          json_sprintf("Warning: %.*s covers %s. To undo this, use mailctl sender remove.",
+                                       (int)pattern.n, (const char *)pattern.p, covered));
+}
+
+/* The answer shows the entries in their canonical form. */
+static void changes_show(struct admin_call *c, json_t *data)
+{
+    const json_t *patterns = json_object_get(c->request.args, "senders");
+    json_t *rows = json_array();
+    struct store_view *v;
+    struct admin_scope scope;
+    struct err_detail ignored;
+    struct buf name = {0};
+    json_object_clear(data);
+    json_object_set_new(data, "entries", rows);
+    if (store_view_open(c->host->services->store, &v) != 0)
+        return;
+    bool exists = admin_scope_parse(v, admin_arg_string(&c->request, "for"), SCOPE_ANY, &scope, &ignored) == 0;
+    for (size_t i = 0; exists && i < json_array_size(patterns); i++) {
+        struct slice value;
+        buf_clear(&name);
+        buf_append_str(&name, SENDER_ENTRY_PREFIX);
+        (void)sender_pattern_read(json_string_value(json_array_get(patterns, i)), &name);
+        (void)store_attribute_get(v, scope.owner, buf_slice(&name), &value);
+        json_array_append_new(rows, row_new(slice_str(scope.name), buf_slice(&name), value));
+        if (value.n > 0)
+            width_warn(data, slice_from(buf_slice(&name), strlen(SENDER_ENTRY_PREFIX)));
+    }
+    buf_close(&name);
+    store_view_close(&v);
+}
+
+static void change_now(struct admin_call *c)
+{
+    struct edit e = {.call = c};
+    Merlion__Command command;
+    if (!admin_attributes_available(c) || !admin_scope_find(c, "for", SCOPE_ANY, &e.scope) ||
+        !admin_list_open(c, &e.view))
+        return;
+    e.set = attributes_command(&e.arena, &command);
+    e.seen = json_object();
+    bool valid = changes_make(&e);
+    store_view_close(&e.view);
+    if (valid) {
+        c->after = changes_show;
+        admin_propose(c, &command, "for", NULL);
+    }
+    json_decref(e.seen);
+    buf_close(&e.name);
+    buf_close(&e.value);
+    arena_close(&e.arena);
+}
+
+static void change(struct admin_call *c)
+{
+    admin_synced(c, change_now);
+}
+
+/* ---- list ---- */
+
+/* The cursor of a page is [kind, account, domain, attribute name] as JSON text. */
+struct page {
+    struct store_view *view;
+    json_t *rows, *cursor;
+    struct attribute_owner owner;
+    struct slice scope;
+    unsigned work;
+};
+
+/* False: the page is full. */
+static bool page_advance(struct page *p, struct slice name)
+{
+    if (++p->work < PAGE_WORK)
+        return true;
+    p->cursor = json_pack("[i, I, o, o]", (int)p->owner.kind, (json_int_t)p->owner.account, admin_text(p->owner.name),
+                          admin_text(name));
+    return false;
+}
+
+static bool entry_list(void *arg, struct slice name, struct slice value)
+{
+    struct page *p = arg;
+    json_array_append_new(p->rows, row_new(p->scope, name, value));
+    return page_advance(p, name);
+}
+
+static void owner_continue(struct page *p, struct attribute_owner owner, struct slice after)
+{
+    struct store_account account;
+    p->owner = owner;
+    p->scope = owner.kind == OWNER_CLUSTER ? SLICE_LITERAL("cluster") : owner.name;
+    if (owner.kind == OWNER_ACCOUNT && store_account_get(p->view, owner.account, &account) == 0)
+        p->scope = account.address;
+    store_attribute_each(p->view, owner, SLICE_LITERAL(SENDER_ENTRY_PREFIX), after, entry_list, p);
+}
+
+static bool owner_list(void *arg, struct attribute_owner owner)
+{
+    struct page *p = arg;
+    p->owner = owner;
+    if (page_advance(p, SLICE_LITERAL("")))
+        owner_continue(p, owner, SLICE_LITERAL(""));
+    return !p->cursor;
+}
+
+static void page_fill(struct page *p, const struct admin_scope *scope, bool all, const json_t *cursor)
+{
+    struct attribute_owner owner = scope->owner;
+    json_int_t kind = json_integer_value(json_array_get(cursor, 0));
+    if (all && (kind == OWNER_DOMAIN || kind == OWNER_ACCOUNT))
+        owner = (struct attribute_owner){(enum attribute_owner_kind)kind,
+                                         (uint64_t)json_integer_value(json_array_get(cursor, 1)),
+                                         slice_str(json_string_value(json_array_get(cursor, 2)))};
+    owner_continue(p, owner, slice_str(json_string_value(json_array_get(cursor, 3))));
+    for (enum attribute_owner_kind next = OWNER_DOMAIN; all && !p->cursor && next <= OWNER_ACCOUNT; next++)
+        if (next >= owner.kind)
+            store_attribute_owner_each(p->view, next, next == owner.kind ? &owner : NULL, owner_list, p);
+}
+
+static bool confined_owner_list(void *arg, struct attribute_owner owner, struct slice name)
+{
+    owner.name = name; /* for the cursor: the walk goes by name */
+    return owner_list(arg, owner);
+}
+
+static void confined_page_fill(struct page *p, const struct principal *principal, const json_t *cursor)
+{
+    struct admin_scope last;
+    struct err_detail ignored;
+    const char *name = json_string_value(json_array_get(cursor, 2));
+    if (name && admin_scope_parse(p->view, name, SCOPE_DOMAIN | SCOPE_USER, &last, &ignored) == 0 &&
+        access_reaches(p->view, principal, slice_str(last.name))) {
+        last.owner.name = slice_str(last.name);
+        owner_continue(p, last.owner, slice_str(json_string_value(json_array_get(cursor, 3))));
+    }
+    if (!p->cursor)
+        access_owner_each(p->view, principal, slice_str(name), confined_owner_list, p);
+}
+
+static void list_now(struct admin_call *c)
+{
+    struct admin_scope scope;
+    struct page page = {0};
+    if (!admin_scope_find(c, "for", SCOPE_ANY, &scope) || !admin_list_open(c, &page.view))
+        return;
+    json_t *cursor = json_loads(arg(c, "after"), 0, NULL);
+    page.rows = json_array();
+    bool all = !admin_arg_given(&c->request, "for");
+    if (all && access_is_confined(&c->principal))
+        confined_page_fill(&page, &c->principal, cursor);
+    else
+        page_fill(&page, &scope, all, cursor);
+    store_view_close(&page.view);
+    json_decref(cursor);
+    json_t *data = json_pack("{s:o}", "entries", page.rows);
+    if (page.cursor) {
+        char text[4 * ADMIN_ADDRESS_MAX];
+        size_t n = json_dumpb(page.cursor, text, sizeof text, JSON_COMPACT);
+        json_object_set_new(data, "after", admin_text(slice_first(slice_make(text, sizeof text), n)));
+        json_decref(page.cursor);
+    }
+    admin_ok(c, data);
+}
+
+static void list(struct admin_call *c)
+{
+    admin_synced(c, list_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define SENDER_ARGS \
+    {"senders", ADMIN_LIST, REQUIRED, .help = "addresses, domains (with their subdomains) or networks"}, \
+    {"for", ADMIN_STRING, .help = "the user or domain whose entry it is (default: the cluster)"}
+#define SENDER_COMMENT {"comment", ADMIN_STRING, .help = "a note that mailctl sender list shows"}
+#define SENDER_TABLE \
+    .manual = "guide/block-and-allow.md", .rows = "entries", \
+    .columns = {{"for", "FOR", ADMIN_TEXT}, {"sender", "SENDER", ADMIN_TEXT}, {"action", "ACTION", ADMIN_TEXT}, \
+                {"comment", "COMMENT", ADMIN_TEXT}}
+#define SENDERS_FIELDS "entries:[{for, sender, action, comment}]"
+
+ADMIN_OPERATION(sender_block, 890, change,
+    .name = "sender block",
+    .summary = "Refuse mail from an address, domain or network",
+    .about = "Matches the envelope sender, the From address or the client's IP address of mail from other servers. "
+             "An existing entry for the same sender is replaced.\n\n"
+             "A user's entries take precedence over the domain's, and those over the cluster's. Among the entries of "
+             "one of them, the most specific one decides: an address, then a domain, then a network.",
+    .examples = "mailctl sender block spam.example 192.0.2.0/24 --comment \"ticket 4711\"\n"
+                "mailctl sender block eve@example.com --for ann@example.org\n",
+    .args = {SENDER_ARGS, SENDER_COMMENT},
+    SENDER_TABLE,
+    .route = {"POST", "/senders/block", "{" SENDERS_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders comment"})
+
+ADMIN_OPERATION(sender_allow, 900, change,
+    .name = "sender allow",
+    .summary = "Exempt a sender from greylisting, blocklists and Junk",
+    .about = "An address or domain must be authenticated by SPF or DKIM; a network needs only the client's IP "
+             "address. The entry also makes an exception to a less specific block. It never overrides a failed DMARC "
+             "check, a milter such as a virus scanner, or a rejection by the spam filter.",
+    .examples = "mailctl sender allow partner.example --for example.org\n",
+    .args = {SENDER_ARGS, SENDER_COMMENT},
+    SENDER_TABLE,
+    .route = {"POST", "/senders/allow", "{" SENDERS_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders comment"})
+
+ADMIN_OPERATION(sender_remove, 910, change,
+    .name = "sender remove",
+    .summary = "Remove block or allow entries",
+    .about = "",
+    .examples = "mailctl sender remove eve@example.com --for ann@example.org\n",
+    .args = {SENDER_ARGS},
+    SENDER_TABLE,
+    .route = {"DELETE", "/senders", "{" SENDERS_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders"})
+
+ADMIN_OPERATION(sender_list, 920, list,
+    .name = "sender list",
+    .looks = true,
+    .summary = "List blocked and allowed senders",
+    .about = "",
+    .examples = "mailctl sender list\nmailctl sender list --for ann@example.org\n",
+    .args = {{"for", ADMIN_STRING, .help = "only the entries of this user or domain, or of `cluster`"}, AFTER},
+    SENDER_TABLE,
+    .route = {"GET", "/senders", "{" SENDERS_FIELDS ", after?}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR | USER, .flags = RULE_FILTERED, ARGS(ARG("for", SCOPE)),
+               .free = "after"})

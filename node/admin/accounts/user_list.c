@@ -1,0 +1,396 @@
+/* mailctl user list: pages, searches and sorted lists. The users are scanned on the compute pool, in pieces. */
+#include "node/admin/access/access.h"
+#include "node/admin/accounts/user_row.h"
+#include "node/admin/common/mail.h"
+#include "node/runtime/address.h"
+#include "protocol/admin/display_name.h"
+#include "protocol/mime/keys.h"
+#include "store/attributes.h"
+#include "store/user_addresses.h"
+
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    LIMIT_MAX = 1000, /* rows: they fit into one answer */
+    SEARCH_MAX = 256, /* bytes */
+    /* The work of one piece, in sequential reads. A lookup by key costs about as much as LOOKUP_COST of them. */
+    PIECE_COST = 20000,
+    LOOKUP_COST = 25,
+};
+
+struct candidate {
+    uint64_t key, position, account; /* position: in the scan, which is by address */
+};
+
+/* Looking up the name of each user in the order of addresses is random access. A search that outlasts its first piece
+ * therefore reads all names in their stored order, and remembers the accounts that match. */
+enum name_pass { NAMES_LOOKED_UP, NAMES_BEING_READ, NAMES_READ };
+
+struct scan {
+    struct compute_job job;
+    struct admin_call *call;
+    const char *domains[PRINCIPAL_DOMAINS_MAX]; /* in order; "" is all */
+    unsigned domain_n;
+    const struct order *order; /* NULL: by address */
+    size_t limit;
+
+    struct buf needle, folded; /* as text_fold makes them */
+    struct buf ascii_needle;   /* with A-labels, as domains are stored; empty if that changes nothing */
+    enum name_pass names;
+    uint64_t names_after;
+    struct buf named; /* uint64_t, ascending: the accounts whose names match */
+
+    struct store_view *view; /* during a piece */
+    unsigned cost;           /* of the piece so far */
+    char after[ADMIN_ADDRESS_MAX];
+    int status;
+
+    struct rows page;
+    bool full, continues; /* the page takes no more rows; there is a further one */
+    uint64_t matched;
+    size_t best_n;
+    struct candidate best[2 * LIMIT_MAX];
+};
+
+/* ---- searching ---- */
+
+/* text_fold, with a shortcut for ASCII. */
+static void fold(struct slice text, struct buf *out)
+{
+    while (text.n > 0) {
+        uint8_t *lower = buf_reserve(out, text.n);
+        size_t n = 0;
+        for (; n < text.n && text.p[n] < 0x80; n++)
+            lower[n] = (uint8_t)(text.p[n] | ((uint8_t)(text.p[n] - 'A') < 26) << 5);
+        buf_commit(out, n);
+        text = slice_from(text, n);
+        for (n = 0; n < text.n && text.p[n] >= 0x80;)
+            n++;
+        if (n > 0)
+            text_fold(slice_first(text, n), out);
+        text = slice_from(text, n);
+    }
+}
+
+/* memmem would build a table for each of these short texts. */
+static bool contains(struct slice text, struct slice needle)
+{
+    if (!text.p || !needle.p || needle.n == 0)
+        return needle.n == 0;
+    for (size_t at = 0; at + needle.n <= text.n; at++)
+        if (text.p[at] == needle.p[0] && text.p[at + needle.n - 1] == needle.p[needle.n - 1] &&
+            memcmp(text.p + at, needle.p, needle.n) == 0)
+            return true;
+    return false;
+}
+
+static bool text_matches(struct scan *s, struct slice text)
+{
+    buf_clear(&s->folded);
+    fold(text, &s->folded);
+    return contains(buf_slice(&s->folded), buf_slice(&s->needle));
+}
+
+/* Addresses are stored in lower case, so one in ASCII is folded already. */
+static bool address_matches(struct scan *s, struct slice address)
+{
+    struct slice ascii = buf_slice(&s->ascii_needle);
+    uint8_t bits = 0;
+    for (size_t i = 0; i < address.n; i++)
+        bits |= address.p[i];
+    return (bits < 0x80 ? contains(address, buf_slice(&s->needle)) : text_matches(s, address)) ||
+           (ascii.n > 0 && contains(address, ascii));
+}
+
+static bool name_matches(struct scan *s, uint64_t account)
+{
+    struct slice name;
+    return store_attribute_get(s->view, owner_account(account), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name) == 0 &&
+           text_matches(s, name);
+}
+
+static bool name_read(void *arg, uint64_t account, struct slice name)
+{
+    struct scan *s = arg;
+    if (text_matches(s, name))
+        buf_append(&s->named, &account, sizeof account);
+    s->names_after = account;
+    s->cost += 2;
+    return s->cost < PIECE_COST;
+}
+
+static void names_read(struct scan *s)
+{
+    store_user_attribute_each(s->view, SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), s->names_after, name_read, s);
+    if (s->cost < PIECE_COST)
+        s->names = NAMES_READ;
+    s->job.more = true;
+}
+
+static int account_order(const void *left, const void *right)
+{
+    uint64_t a = *(const uint64_t *)left;
+    uint64_t b = *(const uint64_t *)right;
+    return (a > b) - (a < b);
+}
+
+static bool user_matches(struct scan *s, struct slice address, uint64_t account)
+{
+    struct slice named = buf_slice(&s->named);
+
+    if (buf_len(&s->needle) == 0 || address_matches(s, address))
+        return true;
+    if (s->names == NAMES_READ)
+        return named.n > 0 && bsearch(&account, named.p, named.n / sizeof account, sizeof account, account_order);
+    s->cost += LOOKUP_COST;
+    return name_matches(s, account);
+}
+
+/* ---- sorted: the users with the largest keys ---- */
+
+static uint64_t size_key(struct store_view *v, uint64_t account)
+{
+    struct store_account a;
+    return store_account_get(v, account, &a) == 0 ? a.used_bytes : 0;
+}
+
+/* One for each choice of --sort. */
+static const struct order {
+    const char *name;
+    uint64_t (*key)(struct store_view *v, uint64_t account);
+} orders[] = {
+    {"size", size_key},
+    {"last-login", user_last_login},
+};
+
+static int candidate_order(const void *left, const void *right)
+{
+    const struct candidate *a = left;
+    const struct candidate *b = right;
+    if (a->key != b->key)
+        return a->key > b->key ? -1 : 1;
+    return (a->position > b->position) - (a->position < b->position);
+}
+
+static void best_keep(struct scan *s)
+{
+    qsort(s->best, s->best_n, sizeof *s->best, candidate_order);
+    if (s->best_n >= s->limit) {
+        s->best_n = s->limit;
+        s->full = true;
+    }
+}
+
+static void candidate_add(struct scan *s, uint64_t account)
+{
+    struct candidate c = {s->order->key(s->view, account), s->matched++, account};
+
+    s->cost += LOOKUP_COST;
+    if (s->full && c.key <= s->best[s->limit - 1].key)
+        return;
+    s->best[s->best_n++] = c;
+    if (s->best_n == sizeof s->best / sizeof *s->best)
+        best_keep(s);
+}
+
+static void best_rows(struct scan *s)
+{
+    struct store_account a;
+    best_keep(s);
+    for (size_t i = 0; i < s->best_n; i++)
+        if (store_account_get(s->view, s->best[i].account, &a) == 0)
+            json_array_append_new(s->page.rows, user_row(s->view, &a));
+}
+
+/* ---- the scan ---- */
+
+static void row_add(struct scan *s, uint64_t account)
+{
+    struct store_account a;
+
+    s->continues = s->full;
+    if (s->full || store_account_get(s->view, account, &a) != 0)
+        return;
+    json_t *row = user_row(s->view, &a);
+    bool has_room =
+        admin_row_add(&s->page, row, "address", a.address.n + json_string_length(json_object_get(row, "name")));
+    s->full = !has_room || json_array_size(s->page.rows) == s->limit;
+}
+
+static bool user_visit(void *arg, struct slice address, uint64_t account)
+{
+    struct scan *s = arg;
+
+    if (user_matches(s, address, account))
+        (s->order ? candidate_add : row_add)(s, account);
+    s->job.more = !s->continues && ++s->cost >= PIECE_COST;
+    if (s->job.more)
+        snprintf(s->after, sizeof s->after, "%.*s", (int)address.n, (const char *)address.p);
+    return !s->job.more && !s->continues;
+}
+
+static void users_read(struct scan *s)
+{
+    for (unsigned i = 0; i < s->domain_n && !s->job.more && !s->continues; i++)
+        store_user_address_each(s->view, slice_str(s->domains[i]), slice_str(s->after), user_visit, s);
+    if (s->job.more && buf_len(&s->needle) > 0 && s->names == NAMES_LOOKED_UP)
+        s->names = NAMES_BEING_READ;
+    if (!s->job.more && s->order)
+        best_rows(s);
+}
+
+static void scan_work(struct compute_job *job)
+{
+    struct scan *s = container_of(job, struct scan, job);
+
+    job->more = false;
+    s->cost = 0;
+    s->status = store_view_open(s->call->host->services->store, &s->view);
+    if (s->status)
+        return;
+    (s->names == NAMES_BEING_READ ? names_read : users_read)(s);
+    store_view_close(&s->view);
+}
+
+static json_t *answer_of(const struct scan *s)
+{
+    json_t *data = json_pack("{s:O}", "users", s->page.rows);
+    size_t n = json_array_size(s->page.rows);
+
+    if (s->continues)
+        json_object_set(data, "after", json_object_get(json_array_get(s->page.rows, n - 1), "address"));
+    if (!s->order)
+        return data;
+    json_t *notes = json_array();
+    if (s->matched > s->limit)
+        json_array_append_new(notes,
+                              json_sprintf("Showing the first %zu of %llu users.", n, (unsigned long long)s->matched));
+    json_object_update_new(data, json_pack("{s:o, s:o}", "total", number(s->matched), "notes", notes));
+    return data;
+}
+
+static void scan_done(struct task *t)
+{
+    struct scan *s = container_of(t, struct scan, job.task);
+
+    if (s->status)
+        admin_fail(s->call, s->status, NULL, "cannot read the metadata store: %s", err_text(s->status));
+    else
+        admin_ok(s->call, answer_of(s));
+    json_decref(s->page.rows);
+    buf_close(&s->needle);
+    buf_close(&s->ascii_needle);
+    buf_close(&s->folded);
+    buf_close(&s->named);
+    mem_free(s);
+}
+
+/* ---- the command ---- */
+
+static int domain_order(const void *left, const void *right)
+{
+    return strcmp(*(const char *const *)left, *(const char *const *)right);
+}
+
+/* The users of domains that the actor may not see are never read. */
+static void domains_choose(struct scan *s)
+{
+    const struct principal *p = &s->call->principal;
+    const char *asked = arg(s->call, "domain");
+    bool confined = access_is_confined(p);
+
+    if (!confined || (asked[0] && access_covers(p, slice_str(asked))))
+        s->domains[s->domain_n++] = asked;
+    for (unsigned i = 0; confined && !asked[0] && i < p->domain_n; i++)
+        if (p->domains[i][0] && !lfind(&(const char *){p->domains[i]}, s->domains, &(size_t){s->domain_n},
+                                       sizeof *s->domains, domain_order))
+            s->domains[s->domain_n++] = p->domains[i];
+    qsort(s->domains, s->domain_n, sizeof *s->domains, domain_order);
+}
+
+/* False: the call has failed. */
+static bool arguments_check(struct admin_call *c)
+{
+    uint64_t limit = admin_arg_size(&c->request, "limit");
+    struct store_view *v;
+
+    if (admin_arg_given(&c->request, "limit") && (limit == 0 || limit > LIMIT_MAX)) {
+        admin_fail(c, ERR_INVALID, "to list all users, omit --sort and --limit", "--limit must be 1 to %d", LIMIT_MAX);
+        return false;
+    }
+    if (strlen(arg(c, "search")) > SEARCH_MAX) {
+        admin_fail(c, ERR_INVALID, NULL, "--search must be at most %d bytes long", SEARCH_MAX);
+        return false;
+    }
+    if (!admin_list_open(c, &v))
+        return false;
+    store_view_close(&v);
+    return true;
+}
+
+static void needles_make(struct scan *s, struct slice search)
+{
+    char text[ADDRESS_TEXT_MAX];
+    struct slice ascii = slice_str(address_ascii(search, text));
+
+    fold(search, &s->needle);
+    if (!slice_eq(ascii, search))
+        fold(ascii, &s->ascii_needle);
+}
+
+static void scan_start(struct admin_call *c)
+{
+    if (!arguments_check(c))
+        return;
+    struct scan *s = mem_zalloc(sizeof *s);
+    s->job = (struct compute_job){.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work};
+    s->call = c;
+    s->page.rows = json_array();
+    for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
+        if (strcmp(orders[i].name, arg(c, "sort")) == 0)
+            s->order = &orders[i];
+    s->limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : LIMIT_MAX;
+    if (!s->order)
+        snprintf(s->after, sizeof s->after, "%s", arg(c, "after"));
+    needles_make(s, slice_trim(slice_str(arg(c, "search"))));
+    domains_choose(s);
+    compute_submit(c->host->services->compute, &s->job);
+}
+
+static void user_list(struct admin_call *c)
+{
+    admin_synced(c, scan_start);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_list, 410, user_list,
+    .name = "user list",
+    .looks = true,
+    .summary = "List the users",
+    .about = "Lists all users by address, or the first ones with --limit (JSON: `after` is present if there are more). "
+             "With --sort, it lists the first 1000 in that order, or as many as --limit says (JSON: `total` counts "
+             "all).",
+    .examples = "mailctl user list\nmailctl user list example.org\nmailctl user list --search tan\n"
+                "mailctl user list --sort size --limit 20\n",
+    .args = {{"domain", ADMIN_STRING, .positional = true, .idn = true, .help = "only users of this domain"},
+             {"sort", ADMIN_STRING, .choices = "size last-login",
+              .help = "the order: `size` lists the largest accounts first, `last-login` the most recent logins"},
+             {"search", ADMIN_STRING, .empty_ok = true,
+              .help = "only users whose address or display name contains this text, ignoring case and accents"},
+             {"limit", ADMIN_COUNT, .help = "how many users to list, up to 1000"},
+             AFTER},
+    .rows = "users",
+    .columns = {{"address", "ADDRESS", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"used", "USED", ADMIN_BYTES},
+                {"quota", "QUOTA", ADMIN_QUOTA},
+                {"created_ms", "CREATED", ADMIN_TIME},
+                {"last_login_ms", "LAST LOGIN", ADMIN_TIME},
+                {"name", "NAME", ADMIN_TEXT}},
+    .route = {"GET", "/users", "{users:[{" USER_ROW_FIELDS "}], total?:int, after?}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "sort limit after search"})

@@ -1,0 +1,154 @@
+/* mailctl user show, and the row of a user in lists. Main loop. */
+#include "node/admin/access/access.h"
+#include "node/admin/accounts/user_row.h"
+#include "node/admin/common/account_fields.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/directory/directory_sync.h"
+#include "node/admin/sieve/sieve.h"
+#include "node/auth/activity.h"
+#include "node/auth/protocols.h"
+#include "protocol/admin/display_name.h"
+#include "store/domain_limits.h"
+
+#include <stdio.h>
+#include <time.h>
+
+uint64_t user_last_login(struct store_view *v, uint64_t account)
+{
+    struct activity activity;
+    activity_get(v, account, &activity);
+    return activity_last_login(&activity);
+}
+
+json_t *user_row(struct store_view *v, const struct store_account *a)
+{
+    struct slice name;
+    uint64_t last_login = user_last_login(v, a->id);
+    (void)store_attribute_get(v, owner_account(a->id), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name);
+    return json_pack("{s:o, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "address", admin_text(a->address), "id",
+                     number(a->id), "name", admin_text(name), "state", admin_state_names[a->state], "messages",
+                     number(a->messages), "used", number(a->used_bytes), "quota", number(a->quota_bytes), "created_ms",
+                     json_integer(a->created_ms), "last_login_ms",
+                     last_login ? number(last_login * 1000) : json_null());
+}
+
+static json_t *protocols_off(struct store_view *v, const struct store_account *a)
+{
+    json_t *names = json_array();
+    for (const struct login_protocol *p = login_protocols; p->name; p++)
+        if (protocol_state_of_user(v, a, p).off)
+            json_array_append_new(names, json_string(p->name));
+    return names;
+}
+
+/* Beside what counts in the quota. */
+static void deleted_show(struct store_view *v, const struct store_account *a, json_t *data)
+{
+    char days[32];
+    int n = a->keep_days == STORE_KEEP_AS_ALL ? (int)store_keep_days(v) : a->keep_days;
+    snprintf(days, sizeof days, "%d%s", n, a->keep_days == STORE_KEEP_AS_ALL ? "" : " (own)");
+    json_object_update_new(data, json_pack("{s:o, s:o, s:s, s:b}", "deleted_messages", number(a->kept_messages),
+                                           "deleted", number(a->kept_bytes), "retention", days, "held", a->held));
+}
+
+static void login_note(json_t *data, const struct activity_login *login, const char *client)
+{
+    char when[32];
+    struct tm tm = {0};
+    gmtime_r(&(time_t){login->time}, &tm);
+    strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
+    if (!json_object_get(data, "notes"))
+        json_object_set_new(data, "notes", json_array());
+    json_array_append_new(json_object_get(data, "notes"),
+                          json_sprintf("Last %s login: %s%s%s", login_protocols[login->protocol].name, when,
+                                       client[0] ? " from " : "", client));
+}
+
+static void logins_show(struct store_view *v, const struct store_account *a, json_t *data)
+{
+    struct activity activity;
+    json_t *logins = json_array();
+    activity_get(v, a->id, &activity);
+    for (const struct activity_login *l = activity.logins; l < activity.logins + ACTIVITY_PROTOCOLS; l++) {
+        char client[ACTIVITY_ADDRESS_TEXT];
+        if (l->time == 0)
+            continue;
+        activity_login_address(l, client);
+        json_array_append_new(logins, json_pack("{s:s, s:o, s:s}", "protocol", login_protocols[l->protocol].name,
+                                                "time_ms", number((uint64_t)l->time * 1000), "client", client));
+        login_note(data, l, client);
+    }
+    json_object_set_new(data, "last_logins", logins);
+}
+
+static void suspension_show(struct store_view *v, const struct store_account *a, json_t *data)
+{
+    bool suspended = store_account_suspended(v, a->id);
+    json_object_set_new(data, "domain_suspended", json_boolean(suspended));
+    if (suspended)
+        json_object_set_new(data, "notes",
+                            json_pack("[s]", "The domain is suspended, so the user cannot log in or send. "
+                                             "See: mailctl domain resume"));
+}
+
+/* Whether the principal's role allows changes to the account, besides those that users make to their own. */
+static bool is_manageable(struct store_view *v, const struct principal *p, const struct store_account *a)
+{
+    return p->role == ROLE_ADMINISTRATOR || (p->role > ROLE_AUDITOR && p->account != a->id && access_manages(v, p, a));
+}
+
+static void user_show_now(struct admin_call *c)
+{
+    struct store_view *v;
+    struct store_account a;
+    if (admin_account_open(c, "address", &v, &a))
+        return;
+    json_t *data = user_row(v, &a);
+    json_object_set_new(data, "quota_messages", number(a.quota_messages));
+    json_object_set_new(data, "protocols_off", protocols_off(v, &a));
+    json_object_set_new(data, "manageable", json_boolean(is_manageable(v, &c->principal, &a)));
+    a.held = a.held && access_sees_hold(&c->principal, a.id);
+    deleted_show(v, &a, data);
+    suspension_show(v, &a, data);
+    logins_show(v, &a, data);
+    admin_sieve_summarize(c, v, a.id, data);
+    admin_directory_user_show(v, &a, data);
+    store_view_close(&v);
+    admin_ok(c, data);
+}
+
+static void user_show(struct admin_call *c)
+{
+    admin_synced(c, user_show_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_show, 420, user_show,
+    .name = "user show",
+    .looks = true,
+    .summary = "Show a user's state, quota usage, last logins and retained mail",
+    .about = "",
+    .examples = "mailctl user show ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .columns = {{"address", "ADDRESS", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"used", "USED", ADMIN_BYTES},
+                {"quota", "QUOTA", ADMIN_QUOTA},
+                {"quota_messages", "MESSAGES ALLOWED", ADMIN_LIMIT},
+                {"created_ms", "CREATED", ADMIN_TIME},
+                {"deleted_messages", "DELETED MESSAGES", ADMIN_NUMBER},
+                {"deleted", "DELETED MAIL", ADMIN_BYTES},
+                {"retention", "DAYS THAT IT STAYS", ADMIN_TEXT},
+                {"held", "ON HOLD", ADMIN_TEXT},
+                {"name", "NAME", ADMIN_TEXT},
+                {"protocols_off", "PROTOCOLS OFF", ADMIN_JOINED},
+                {"source", "SOURCE", ADMIN_TEXT}},
+    .route = {"GET", "/users/{address}",
+              "{" USER_ROW_FIELDS ", quota_messages:int, deleted_messages:int, deleted:int, retention, held:bool, "
+              "manageable:bool, domain_suspended:bool, protocols_off:[string], last_logins:[{protocol, time_ms:int, client}], "
+              "script:string|null, vacation:string|null, forward:[string]|null, source, directory?:{id, state, "
+              "locked_by_sync:bool}}"},
+    .access = {.roles = STAFF | USER, BY_ADDRESS})

@@ -1,0 +1,28 @@
+/* The part of a trace or of the audit log that a confined principal may see. One thread at a time. */
+#ifndef NODE_ADMIN_ACCESS_TRACE_H
+#define NODE_ADMIN_ACCESS_TRACE_H
+
+#include "node/admin/access/access.h"
+#include "node/trace/trail.h"
+
+/* Adds a key for each name of the principal's domains: a search term for the notes that concern them. */
+void access_trace_term(struct store_view *v, const struct principal *p, struct keys *term);
+
+struct access_trace {
+    struct store_view *view;
+    const struct principal *principal;
+    struct keys submitted; /* transactions of the principal's users */
+    struct keys concerned; /* those, and the ones for its addresses */
+    struct keys known;     /* pairs of a transaction and a recipient that the principal could name itself */
+    struct note redacted;
+};
+
+/* The view, the principal and the steps must outlive it. */
+void access_trace_init(struct access_trace *t, struct store_view *v, const struct principal *p,
+                       const struct trail_step *steps, size_t n);
+void access_trace_close(struct access_trace *t);
+/* False: the step is hidden. Otherwise *redacted_r is the step without what concerns other domains, valid until the next call. */
+bool access_trace_redact(struct access_trace *t, const struct trail_step *step, struct trail_step *redacted_r);
+bool access_trace_shows_mailbox(const struct access_trace *t, uint64_t mailbox);
+
+#endif

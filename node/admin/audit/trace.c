@@ -1,0 +1,235 @@
+/* mailctl trace and audit: what all nodes noted, in the order of time. Questions go out from the main loop; answers are read, and
+ * what follows from them, on the compute pool. */
+#include "node/admin/audit/access_trace.h"
+#include "node/admin/audit/steps.h"
+#include "node/admin/common/moment.h"
+#include "node/runtime/address.h"
+
+#include <stdio.h>
+
+enum { WAIT_MS = 20000, WORDS_MAX = SEARCH_TERMS_MAX, TRAILS = 0x7261 /* one thread for all */ };
+
+struct trace_flow {
+    struct question question;
+    struct compute_job job;
+    struct admin_call *call;
+    struct trail *trail;
+    bool again; /* there is another question */
+    json_t *answer;
+    struct steps_context context;
+};
+
+/* ---- what is asked ---- */
+
+/* "example.com" or "@example.com", in either form of an international name. */
+static void domain_add(struct keys *keys, struct slice word)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+    bool marked = word.n > 0 && word.p[0] == '@';
+    struct slice domain = slice_from(word, marked);
+    if (slice_find(domain, '@') < domain.n || (!marked && slice_find(domain, '.') == domain.n))
+        return;
+    if (domain.n > 0 && domain.p[domain.n - 1] == '.')
+        domain.n--;
+    keys_add(keys, note_key_by_domain());
+    keys_add(keys, note_key_domain(domain));
+    keys_add(keys, note_key_domain(slice_str(address_ascii(domain, ascii))));
+}
+
+/* The commands that have these words in their name, such as "purge" or "mail purge". */
+static void commands_add(struct keys *keys, struct slice words)
+{
+    for (size_t i = 0; i < admin_verb_n; i++) {
+        struct slice name = slice_str(admin_verbs[i].name);
+        for (struct slice rest = name; rest.n > 0; rest = slice_from(rest, slice_find(rest, ' ') + 1)) {
+            if (!slice_istarts(rest, words) || (rest.n > words.n && rest.p[words.n] != ' '))
+                continue;
+            keys_add(keys, note_key_by_command());
+            keys_add(keys, note_key_text(NOTE_COMMAND, name));
+        }
+    }
+}
+
+/* An address, a domain, a Message-ID or the id of a transaction: whichever it is. */
+static void word_add(struct trace_flow *f, struct store_view *v, const char *text)
+{
+    struct keys *keys = trail_word(f->trail);
+    struct slice word = slice_str(text);
+    struct store_account a;
+    char lower[ADMIN_ADDRESS_MAX];
+    keys_add(keys, note_key_text(NOTE_FROM, word));
+    keys_add(keys, note_key_text(NOTE_MESSAGE_ID, word));
+    keys_add(keys, note_key_text(NOTE_ID, word));
+    if (f->context.audit)
+        commands_add(keys, word);
+    else
+        domain_add(keys, word);
+    if (!access_reaches(v, &f->call->principal, word) || store_account_find(v, admin_lower(text, lower), &a))
+        return;
+    keys_add(keys, note_key_number(NOTE_ACCOUNT, a.id));
+    trail_account(f->trail, a.id, a.address);
+}
+
+/* ---- rounds ---- */
+
+static void flow_free(struct trace_flow *f)
+{
+    question_close(&f->question);
+    trail_free(&f->trail);
+    mem_free(f);
+}
+
+static uint64_t inbox_find(void *arg, uint64_t account)
+{
+    struct store_view *v;
+    struct store_mailbox m;
+    if (store_view_open(arg, &v))
+        return 0;
+    uint64_t id = store_mailbox_find(v, account, SLICE_LITERAL("INBOX"), &m) ? 0 : m.id;
+    store_view_close(&v);
+    return id;
+}
+
+static void next_write(struct trace_flow *f)
+{
+    struct search_query q;
+    buf_clear(&f->question.ask);
+    f->again = trail_next(f->trail, &q);
+    if (f->again)
+        search_query_write(&q, &f->question.ask);
+    search_query_close(&q);
+}
+
+static void answers_read(struct compute_job *job)
+{
+    struct trace_flow *f = container_of(job, struct trace_flow, job);
+    struct question *q = &f->question;
+    for (unsigned i = 0; i < q->answer_n; i++) {
+        struct question_answer *a = &q->answers[i];
+        if (a->heard)
+            trail_take(f->trail, a->node, buf_slice(&a->bytes));
+        else if (q->without_n < REPLICATION_MEMBERS_MAX)
+            q->without[q->without_n++] = a->node;
+        buf_close(&a->bytes);
+    }
+    next_write(f);
+    if (!f->again)
+        f->answer = steps_json(f->trail, &f->context, q->without, q->without_n);
+}
+
+static void answers_done(struct task *t)
+{
+    struct trace_flow *f = container_of(t, struct trace_flow, job.task);
+    if (f->again) {
+        questions_ask(f->call->host->questions, &f->question);
+        return;
+    }
+    admin_ok(f->call, f->answer);
+    flow_free(f);
+}
+
+static void answered(struct task *t)
+{
+    struct trace_flow *f = container_of(t, struct trace_flow, question.task);
+    compute_submit(f->call->host->services->compute, &f->job);
+}
+
+static void trace_synced(struct admin_call *c)
+{
+    const char *words[WORDS_MAX + 1];
+    size_t n = admin_arg_list(&c->request, "what", words, WORDS_MAX + 1);
+    struct trail_config tc = {.since_ms = 0, .until_ms = INT64_MAX, .inbox = inbox_find};
+    struct store_view *v;
+    bool confined = access_is_confined(&c->principal); /* its domains are a term */
+    if (n + confined > WORDS_MAX) {
+        admin_fail(c, ERR_INVALID, NULL, "at most %d search terms are allowed", WORDS_MAX - confined);
+        return;
+    }
+    if (!admin_times(c, &tc.since_ms, &tc.until_ms))
+        return;
+    int r = store_view_open(c->host->services->store, &v);
+    if (r) {
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+        return;
+    }
+    struct trace_flow *f = mem_zalloc(sizeof *f);
+    tc.arg = c->host->services->store;
+    tc.audit = strcmp(c->request.verb->name, "audit") == 0;
+    f->call = c;
+    f->trail = trail_new(&tc);
+    f->context = (struct steps_context){.store = c->host->services->store,
+                                        .now_ms = replication_clock_ms(c->host->services->replication),
+                                        .audit = tc.audit,
+                                        .principal = &c->principal};
+    for (size_t i = 0; i < n; i++)
+        word_add(f, v, words[i]);
+    if (confined)
+        access_trace_term(v, &c->principal, trail_word(f->trail));
+    store_view_close(&v);
+    f->job = (struct compute_job){
+        .task.run = answers_done, .home = &c->host->loop->queue, .work = answers_read, .account = TRAILS};
+    f->question = (struct question){
+        .task.run = answered, .home = &c->host->loop->queue, .kind = QUESTION_TRACE, .wait_ms = WAIT_MS};
+    next_write(f);
+    questions_ask(c->host->questions, &f->question);
+}
+
+/* A note is of the node that did it, and so ahead of the others' states: by those, what was moved a moment ago would be gone. */
+static void trace(struct admin_call *c)
+{
+    admin_synced_if_possible(c, trace_synced);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(trace, 1500, trace,
+    .name = "trace",
+    .summary = "Track a message: delivery, rejection, bounce, deletion",
+    .about = "Message tracking shows one line per step: received or rejected, and why; SPF, DKIM and DMARC results; "
+             "delivered to which mailbox; relayed with which reply, or failed, and who was notified; read (or fetched "
+             "by POP3), moved or deleted by which session; restored by whom; and where the message is now.\n\n"
+             "Search by address, domain, Message-ID, or the ID that the sending server was given (`queued as ...`). "
+             "With several terms, such as sender and recipient, all must match. This separates forged mail from mail "
+             "with the same Message-ID.\n\n"
+             "Each node records its own steps and keeps them for `trace.days` days. All nodes are queried. Those that "
+             "do not answer are named, and their steps are missing. Times are UTC.",
+    .manual = "runbooks/missing-mail.md",
+    .examples = "mailctl trace ann@example.org --since 4h\nmailctl trace bob@example.com ann@example.org\n"
+                "mailctl trace '<20261222.4711@example.com>' --json\n",
+    .args = {{"what", ADMIN_LIST, REQUIRED, .idn = true,
+              .help = "up to 4 search terms: addresses, domains, Message-IDs or IDs"},
+             SINCE_UNTIL("messages received")},
+    .head = {{"silent", "NO ANSWER FROM", ADMIN_JOINED}},
+    .rows = "steps",
+    .columns = {{"time_ms", "TIME", ADMIN_MOMENT},
+                {"node", "NODE", ADMIN_TEXT},
+                {"id", "ID", ADMIN_TEXT},
+                {"step", "STEP", ADMIN_TEXT},
+                {"address", "WHO", ADMIN_TEXT},
+                {"what", "WHAT", ADMIN_TEXT}},
+    .route = {"GET", "/trace", "{steps:[{time_ms:int, node, id, step, address, what}], silent:[string]}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED | RULE_METADATA, .free = "what since until"})
+
+ADMIN_OPERATION(audit, 1510, trace,
+    .name = "audit",
+    .summary = "Show the audit log of mailctl commands on all nodes",
+    .about = "Shows who made changes or traced mail with mailctl, and the outcome. WHO is the user who logged in, "
+             "even under sudo(8). Passwords are not recorded. `mailctl audit unusual` shows unusual use of "
+             "accounts.\n\n"
+             "Each node records the commands that it received and keeps them for `audit.days` days. Times are UTC.",
+    .manual = "runbooks/missing-mail.md",
+    .examples = "mailctl audit --since 7d\nmailctl audit ann@example.org\nmailctl audit mail purge\n",
+    .args = {{"what", ADMIN_LIST, .positional = true,
+              .idn = true, .help = "only commands that have these terms in their name or as arguments, at most 4"},
+             SINCE_UNTIL("commands run")},
+    .looks = true,
+    .head = {{"silent", "NO ANSWER FROM", ADMIN_JOINED}},
+    .rows = "commands",
+    .columns = {{"time_ms", "TIME", ADMIN_MOMENT},
+                {"node", "NODE", ADMIN_TEXT},
+                {"who", "WHO", ADMIN_TEXT},
+                {"command", "COMMAND", ADMIN_TEXT},
+                {"outcome", "OUTCOME", ADMIN_TEXT}},
+    .route = {"GET", "/audit", "{commands:[{time_ms:int, node, who, command, outcome}], silent:[string]}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_FILTERED, .free = "what since until"})

@@ -1,0 +1,355 @@
+#include "node/admin/bulk/apply_attributes.h"
+
+#include "node/admin/bulk/apply_type.h"
+#include "node/admin/bulk/attribute_fields.h"
+#include "node/auth/web_login.h"
+#include "store/domain_limits.h"
+
+#include <stdlib.h>
+
+enum { ENTRIES_SHOWN = 5, VALUE_SHOWN = 300, COMMAND_BYTES = 512 * 1024 };
+
+/* By enum apply_kind. The cluster's line has APPLY_KINDS. */
+static const struct {
+    unsigned scope;
+    const char *word, *verb;
+} kinds[APPLY_KINDS + 1] = {[APPLY_DOMAIN] = {SCOPE_DOMAIN, "domain ", "domain set"},
+                            [APPLY_USER] = {SCOPE_USER, "user ", "user set"},
+                            [APPLY_ALIAS] = {SCOPE_ALIAS, "alias ", "alias set"},
+                            [APPLY_KINDS] = {SCOPE_CLUSTER, "", "cluster set"}};
+
+static json_t *value_json(const struct attribute_field *f, struct slice stored)
+{
+    return f->value_write ? f->value_write(stored) : admin_text(stored);
+}
+
+/* ---- reading ---- */
+
+bool apply_attribute_take(struct apply *a, struct apply_item *i, const char *name, const json_t *value,
+                          struct buf *known)
+{
+    for (const struct attribute_field *f = attribute_fields; f->name; f++) {
+        if (!(f->owners & kinds[i->kind].scope))
+            continue;
+        if (strcmp(f->name, name) != 0) {
+            buf_printf(known, "%s%s", buf_len(known) ? ", " : "", f->name);
+            continue;
+        }
+        if (!i->attributes) {
+            i->attributes = json_object();
+            json_array_append_new(a->line_objects, i->attributes);
+        }
+        json_object_set(i->attributes, name, (json_t *)value);
+        return true;
+    }
+    return false;
+}
+
+void apply_cluster_take(struct apply *a, unsigned line, json_t *object)
+{
+    if (a->cluster) {
+        apply_wrong(a, line, "the cluster is already declared on line %u", a->cluster->line);
+        return;
+    }
+    a->cluster = arena_alloc(&a->arena, sizeof *a->cluster);
+    *a->cluster = (struct apply_item){.kind = APPLY_KINDS, .line = line, .name = "cluster"};
+    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
+        const char *name = json_object_iter_key(at);
+        struct buf known = {0};
+        if (strcmp(name, "cluster") == 0) {
+            if (!json_is_true(json_object_iter_value(at)))
+                apply_wrong(a, line, "cluster: expected true");
+        } else if (!apply_attribute_take(a, a->cluster, name, json_object_iter_value(at), &known)) {
+            buf_append_byte(&known, 0);
+            apply_wrong(a, line, "unknown cluster field \"%s\"; valid fields: %s", name,
+                        (const char *)buf_slice(&known).p);
+        }
+        buf_close(&known);
+    }
+}
+
+/* ---- what a field declares ---- */
+
+struct edit {
+    struct slice name, value;
+};
+
+struct field_plan {
+    struct apply *a;
+    const struct apply_item *item;
+    const struct attribute_field *field;
+    json_t *wanted;   /* values by attribute name, both as they are stored: not UTF-8 */
+    struct buf edits; /* struct edit */
+};
+
+static struct slice stored_slice(const json_t *value)
+{
+    return slice_make(json_string_value(value), json_string_length(value));
+}
+
+/* entry NULL: the field has a single value. False: the error is recorded. */
+static bool wanted_add(struct field_plan *p, const char *entry, const json_t *given)
+{
+    const struct attribute_field *f = p->field;
+    struct buf name = {0};
+    struct buf value = {0};
+    buf_append_str(&name, f->attribute);
+    const char *expected = entry ? f->entry_read(entry, &name) : NULL;
+    if (!f->value_read)
+        buf_append_str(&value, ATTRIBUTE_LISTED);
+    else if (!expected && !json_is_null(given))
+        expected = f->value_read(given, &value);
+    if (!expected && (buf_len(&name) > ATTRIBUTE_NAME_MAX || buf_len(&value) > ATTRIBUTE_VALUE_MAX))
+        expected = "a shorter value";
+    buf_append_byte(&name, 0);
+    if (expected)
+        apply_wrong(p->a, p->item->line, "%s: %s: %.200s%sexpected %s", p->item->name, f->name, entry ? entry : "",
+                    entry ? ": " : "", expected);
+    else if (buf_len(&value))
+        json_object_set_new_nocheck(p->wanted, (const char *)buf_slice(&name).p,
+                                    json_stringn_nocheck((const char *)buf_slice(&value).p, buf_len(&value)));
+    buf_close(&name);
+    buf_close(&value);
+    return !expected;
+}
+
+static bool form_refuse(struct field_plan *p)
+{
+    apply_wrong(p->a, p->item->line, "%s: %s: expected %s", p->item->name, p->field->name,
+                p->field->value_read ? "an object" : "a list of strings");
+    return false;
+}
+
+static bool wanted_read(struct field_plan *p, json_t *given)
+{
+    const struct attribute_field *f = p->field;
+    if (!f->entry_read)
+        return wanted_add(p, NULL, given);
+    if (!json_is_null(given) && json_typeof(given) != (f->value_read ? JSON_OBJECT : JSON_ARRAY))
+        return form_refuse(p);
+    for (size_t n = 0; n < json_array_size(given); n++) {
+        const char *entry = json_string_value(json_array_get(given, n));
+        if (entry ? !wanted_add(p, entry, NULL) : !form_refuse(p))
+            return false;
+    }
+    for (void *at = json_object_iter(given); at; at = json_object_iter_next(given, at))
+        if (!wanted_add(p, json_object_iter_key(at), json_object_iter_value(at)))
+            return false;
+    if (f->entries_max == 0 || json_object_size(p->wanted) <= f->entries_max)
+        return true;
+    apply_wrong(p->a, p->item->line, "%s: %s: expected at most %u entries", p->item->name, f->name, f->entries_max);
+    return false;
+}
+
+/* ---- its difference from the state ---- */
+
+static void edit_add(struct field_plan *p, struct slice name, struct slice value)
+{
+    struct edit e = {arena_copy(&p->a->arena, name), arena_copy(&p->a->arena, value)};
+    buf_append(&p->edits, &e, sizeof e);
+}
+
+/* Plans the removal of what is not wanted, and takes what is there already out of `wanted`. */
+static bool stored_compare(void *arg, struct slice name, struct slice value)
+{
+    struct field_plan *p = arg;
+    char *key = mem_strndup(name);
+    const json_t *wanted = json_object_get(p->wanted, key);
+    if (!wanted)
+        edit_add(p, name, SLICE_LITERAL(""));
+    else if (slice_eq(stored_slice(wanted), value))
+        json_object_del(p->wanted, key);
+    mem_free(key);
+    return true;
+}
+
+static void edits_find(struct field_plan *p, struct store_view *v)
+{
+    struct admin_scope scope;
+    struct err_detail e;
+    struct slice value;
+    struct slice attribute = slice_str(p->field->attribute);
+    bool exists = admin_scope_parse(v, p->item->name, kinds[p->item->kind].scope, &scope, &e) == 0;
+    if (exists && p->field->entry_read)
+        store_attribute_each(v, scope.owner, attribute, SLICE_LITERAL(""), stored_compare, p);
+    else if (exists && store_attribute_get(v, scope.owner, attribute, &value) == 0)
+        stored_compare(p, attribute, value);
+    for (void *at = json_object_iter(p->wanted); at; at = json_object_iter_next(p->wanted, at))
+        edit_add(p, slice_str(json_object_iter_key(at)), stored_slice(json_object_iter_value(at)));
+}
+
+/* ---- commands ---- */
+
+struct chunk {
+    unsigned scope;
+    bool notify;
+    const struct edit *edits;
+    size_t n;
+};
+
+static Merlion__Command *chunk_command(const struct apply_change *change, struct store_view *v, struct arena *arena)
+{
+    const struct chunk *chunk = change->data;
+    struct admin_scope scope;
+    struct err_detail e;
+    if (admin_scope_parse(v, change->subject, chunk->scope, &scope, &e))
+        return NULL;
+    Merlion__Command *command = arena_alloc(arena, sizeof *command);
+    Merlion__AttributesSet *set = attributes_command(arena, command);
+    set->notify = chunk->notify;
+    for (size_t i = 0; i < chunk->n; i++)
+        attributes_command_add(arena, set, scope.owner, chunk->edits[i].name, chunk->edits[i].value);
+    if (slice_eq(chunk->edits[0].name, SLICE_LITERAL(DOMAIN_SUSPENDED)) && chunk->edits[0].value.n)
+        web_logins_end_domain(arena, set, scope.owner);
+    return command;
+}
+
+static void edit_describe(const struct attribute_field *f, const struct edit *e, struct buf *out)
+{
+    if (f->entry_read) {
+        buf_append_str(out, e->value.n ? " +" : " -");
+        admin_text_append(out, slice_from(e->name, strlen(f->attribute)));
+    } else if (e->value.n == 0) {
+        buf_append_str(out, " removed");
+    }
+    if (e->value.n && f->secret)
+        buf_append_str(out, " changed");
+    if (e->value.n == 0 || !f->value_read || f->secret)
+        return;
+    json_t *value = value_json(f, e->value);
+    char *text = json_is_string(value) ? NULL : json_dumps(value, JSON_ENCODE_ANY);
+    buf_append_byte(out, f->entry_read ? '=' : ' ');
+    admin_text_append(out, slice_first(text ? slice_str(text) : stored_slice(value), VALUE_SHOWN));
+    free(text);
+    json_decref(value);
+}
+
+static void chunk_add(struct field_plan *p, const struct edit *edits, size_t n)
+{
+    struct arena *arena = &p->a->arena;
+    struct chunk *chunk = arena_alloc(arena, sizeof *chunk);
+    struct buf text = {0};
+    *chunk = (struct chunk){kinds[p->item->kind].scope, p->field->notify,
+                            (const struct edit *)arena_copy(arena, slice_make(edits, n * sizeof *edits)).p, n};
+    buf_append_str(&text, p->field->name);
+    for (size_t i = 0; i < n && i < ENTRIES_SHOWN; i++)
+        edit_describe(p->field, &edits[i], &text);
+    if (n > ENTRIES_SHOWN)
+        buf_printf(&text, " and %zu more", n - ENTRIES_SHOWN);
+    const struct apply_change change = {.verb = kinds[p->item->kind].verb,
+                                        .subject = p->item->name,
+                                        .detail = arena_str(arena, buf_slice(&text)),
+                                        .line = p->item->line,
+                                        .first = edits[0].value.n == 0, /* removals make room */
+                                        .before_users = p->field->before_users,
+                                        .command = chunk_command,
+                                        .data = chunk};
+    apply_change_add(p->a, &change, "~ %s%s: %s", kinds[p->item->kind].word, change.subject, change.detail);
+    buf_close(&text);
+}
+
+static void chunks_add(struct field_plan *p)
+{
+    struct slice all = buf_slice(&p->edits);
+    const struct edit *edits = (const struct edit *)all.p;
+    size_t n = all.n / sizeof *edits;
+    for (size_t first = 0, end = 0; first < n; first = end) {
+        for (size_t bytes = 0; end < n && end - first < ATTRIBUTE_CHANGES_MAX && bytes < COMMAND_BYTES; end++)
+            bytes += edits[end].value.n;
+        chunk_add(p, edits + first, end - first);
+    }
+}
+
+static bool objection_show(struct field_plan *p, struct store_view *v)
+{
+    const struct attribute_field *f = p->field;
+    const json_t *wanted = json_object_get(p->wanted, f->attribute);
+    struct store_account account;
+    if (!f->objection || !wanted || store_account_find(v, slice_str(p->item->name), &account) != 0)
+        return false;
+    const char *why = f->objection(v, &account, stored_slice(wanted));
+    if (why)
+        buf_printf(&p->a->shown, "  user %s: \"%s\" is ignored: %s\n", p->item->name, f->name, why);
+    return why != NULL;
+}
+
+/* Returns whether the field is skipped until the upgrade is finalized. */
+static bool field_plan(struct field_plan *p, struct store_view *v, json_t *given)
+{
+    if (!wanted_read(p, given) || objection_show(p, v))
+        return false;
+    edits_find(p, v);
+    if (buf_len(&p->edits) == 0 || store_view_format(v) >= STORE_FORMAT_ATTRIBUTES)
+        chunks_add(p);
+    else if (p->field->advisory)
+        return true;
+    else
+        apply_wrong(p->a, p->item->line,
+                    "%s: \"%s\" needs format %d: upgrade all nodes, then run mailctl upgrade finalize", p->item->name,
+                    p->field->name, STORE_FORMAT_ATTRIBUTES);
+    return false;
+}
+
+void apply_attributes_plan(struct apply *a, struct store_view *v)
+{
+    for (const struct attribute_field *f = attribute_fields; f->name; f++) {
+        size_t skipped = 0;
+        for (size_t n = 0; n <= a->items.n; n++) {
+            const struct apply_item *item = n < a->items.n ? a->items.at[n] : a->cluster;
+            json_t *given = item ? json_object_get(item->attributes, f->name) : NULL;
+            if (!given)
+                continue;
+            struct field_plan p = {.a = a, .item = item, .field = f, .wanted = json_object()};
+            skipped += field_plan(&p, v, given);
+            json_decref(p.wanted);
+            buf_close(&p.edits);
+        }
+        if (skipped)
+            buf_printf(&a->shown, "  \"%s\" is ignored until mailctl upgrade finalize\n", f->name);
+    }
+}
+
+/* ---- export ---- */
+
+struct listing {
+    const struct attribute_field *field;
+    json_t *entries;
+};
+
+static bool entry_write(void *arg, struct slice name, struct slice value)
+{
+    const struct listing *l = arg;
+    json_t *entry = admin_text(slice_from(name, strlen(l->field->attribute)));
+    if (l->field->value_read)
+        json_object_set_new(l->entries, json_string_value(entry), value_json(l->field, value));
+    else
+        json_array_append(l->entries, entry);
+    json_decref(entry);
+    return true;
+}
+
+static void field_write(struct store_view *v, struct attribute_owner owner, const struct attribute_field *f,
+                        json_t *line)
+{
+    struct slice value;
+    if (!f->entry_read) {
+        if (store_attribute_get(v, owner, slice_str(f->attribute), &value) == 0)
+            json_object_set_new(line, f->name, value_json(f, value));
+        return;
+    }
+    struct listing l = {f, f->value_read ? json_object() : json_array()};
+    store_attribute_each(v, owner, slice_str(f->attribute), SLICE_LITERAL(""), entry_write, &l);
+    if (json_object_size(l.entries) + json_array_size(l.entries) > 0)
+        json_object_set(line, f->name, l.entries);
+    json_decref(l.entries);
+}
+
+json_t *apply_attributes_write(struct store_view *v, struct attribute_owner owner, bool hashes, json_t *line)
+{
+    if (store_attribute_count(v, owner) == 0)
+        return line;
+    for (const struct attribute_field *f = attribute_fields; f->name; f++)
+        if ((f->owners & 1U << owner.kind) && (hashes || !f->secret))
+            field_write(v, owner, f, line);
+    return line;
+}

@@ -1,0 +1,61 @@
+/* Checks of what an accounts file brings into the state as text: names, passwords and password hashes. Any thread. */
+#include "node/admin/bulk/apply.h"
+#include "node/admin/common/account_fields.h"
+#include "node/admin/common/text_check.h"
+#include "node/auth/foreign.h"
+#include "node/auth/policy.h"
+#include "protocol/admin/invisible.h"
+
+bool apply_names_check(struct apply *a, struct store_view *v, const struct apply_item *i)
+{
+    struct err_detail why = {{0}};
+    struct slice targets = {0};
+    struct store_domain domain;
+    int rc = text_check_name(v, i->name, &why);
+
+    if (rc == 0 && i->catch_all &&
+        (store_domain_find(v, slice_str(i->name), &domain) != 0 ||
+         !slice_ieq(domain.catch_all, slice_str(i->catch_all))))
+        rc = text_check_name(v, i->catch_all, &why);
+    if (i->kind == APPLY_ALIAS)
+        (void)store_alias_find(v, slice_str(i->name), &targets);
+    for (unsigned t = 0; rc == 0 && t < i->target_n; t++)
+        if (text_check_name(v, i->targets[t], &why) != 0 && !admin_targets_have(targets, slice_str(i->targets[t])))
+            rc = ERR_INVALID;
+    if (rc != 0)
+        apply_wrong(a, i->line, "%s", why.text);
+    return rc == 0;
+}
+
+/* Accepts what `user add --password-hash` accepts. As there, the password policy does not apply to a plaintext password
+ * from another server. */
+static int hash_convert(struct apply *a, struct apply_item *i, uint32_t format, struct err_detail *why)
+{
+    struct foreign_password taken;
+
+    if (foreign_take(i->hash, format, &taken, why) != 0)
+        return ERR_INVALID;
+    const char *text = arena_str(&a->arena, slice_str(taken.text));
+    mem_wipe((void *)(uintptr_t)i->hash, strlen(i->hash));
+    i->password = taken.plain ? text : NULL;
+    i->hash = taken.plain ? NULL : text;
+    mem_wipe(&taken, sizeof taken);
+    return 0;
+}
+
+bool apply_password_check(struct apply *a, struct store_view *v, struct apply_item *i, unsigned length)
+{
+    struct err_detail why = {{0}};
+    int rc = invisible_check(slice_str(i->hash ? i->hash : i->password), INVISIBLE_LINE,
+                             i->hash ? "the hash" : "the password", &why);
+
+    if (rc == 0 && i->hash)
+        rc = hash_convert(a, i, store_view_format(v), &why);
+    else if (rc == 0 && i->password && strlen(i->password) > PASSWORD_MAX)
+        rc = err_set(&why, ERR_INVALID, "the password must be at most %d bytes long", PASSWORD_MAX);
+    else if (rc == 0 && i->password)
+        rc = policy_check(slice_str(i->password), slice_str(i->name), length, &why);
+    if (rc != 0)
+        apply_wrong(a, i->line, "%s: %s", i->name, why.text);
+    return rc == 0;
+}

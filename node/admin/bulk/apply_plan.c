@@ -1,0 +1,663 @@
+/* What a declaration changes: each item against the state, and against the others, as what it leads to may be new as well. */
+#include "node/admin/access/access.h"
+#include "node/admin/bulk/apply_attributes.h"
+#include "node/admin/bulk/apply_hosted.h"
+#include "node/admin/bulk/apply_type.h"
+#include "node/admin/common/account_fields.h"
+#include "node/admin/directory/directory_sync.h"
+#include "node/auth/policy.h"
+#include "node/admin/cluster/settings.h"
+#include "node/admin/common/text_check.h"
+#include "protocol/admin/size.h"
+#include "store/domains.h"
+
+#include <stdio.h>
+
+struct planning {
+    struct apply *a;
+    struct store_view *v;
+    struct replication *r;
+    struct arena scratch; /* for one item */
+    size_t declared;      /* items of the file; those behind them are the state's, met on the way */
+    unsigned password_length;
+};
+
+static void change_add(struct planning *p, enum apply_step step, struct apply_item *item)
+{
+    apply_list_add(&p->a->changes[step], item);
+}
+
+/* ---- who gets mail, once all is as declared ---- */
+
+static struct slice domain_of(struct slice address)
+{
+    return slice_from(address, slice_find(address, '@') + 1);
+}
+
+/* To an importer, the domains beyond its reach are remote ones. */
+static bool is_hidden(struct planning *p, struct slice domain)
+{
+    return p->a->importer && !access_reaches(p->v, p->a->importer, domain);
+}
+
+static bool is_ours(struct planning *p, struct slice domain)
+{
+    if (is_hidden(p, domain))
+        return false;
+    return apply_find(p->a, APPLY_DOMAIN, domain) || store_domain_is_ours(p->v, domain);
+}
+
+static bool is_domain_alias(struct planning *p, struct slice domain)
+{
+    return !slice_eq(apply_domain_primary(p->a, p->v, domain), domain);
+}
+
+/* The spelling in the primary domain. False: it is no address, or in a domain alias that is pruned. */
+static bool primary_form(struct planning *p, const char *address, struct slice *full_r)
+{
+    struct slice full;
+    if (!store_address_form(&p->scratch, slice_str(address), &full))
+        return false;
+    struct slice domain = domain_of(full), primary = apply_domain_primary(p->a, p->v, domain);
+    size_t local_n = full.n - domain.n;
+    uint8_t *text = arena_alloc(&p->scratch, local_n + primary.n);
+    memcpy(text, full.p, local_n);
+    memcpy(text + local_n, primary.p, primary.n);
+    *full_r = slice_make(text, local_n + primary.n);
+    return slice_eq(primary, domain) || !p->a->prune || apply_find(p->a, APPLY_DOMAIN, domain);
+}
+
+static bool is_there(struct planning *p, struct slice address)
+{
+    struct store_account account;
+    struct slice targets;
+    if (apply_find(p->a, APPLY_USER, address))
+        return true;
+    if (store_account_find(p->v, address, &account) == 0)
+        return !p->a->prune_users;
+    return !p->a->prune && store_alias_find(p->v, address, &targets) == 0;
+}
+
+static bool has_catch_all(struct planning *p, struct slice domain)
+{
+    struct store_domain d;
+    const struct apply_item *i = apply_find(p->a, APPLY_DOMAIN, domain);
+    if (i && i->catch_all)
+        return strcmp(i->catch_all, "none") != 0;
+    return store_domain_find(p->v, domain, &d) == 0 && d.catch_all.n > 0;
+}
+
+/* Somebody has that address, with a detail or without. */
+static bool is_known(struct planning *p, struct slice full)
+{
+    struct slice local = slice_first(full, slice_find(full, '@'));
+    size_t plain = slice_find(local, '+');
+    if (is_there(p, full) || slice_eq(local, SLICE_LITERAL("postmaster")))
+        return true;
+    if (plain == local.n)
+        return false;
+    struct buf b = {0}; /* user+detail */
+    buf_append_slice(&b, slice_first(local, plain));
+    buf_append_byte(&b, '@');
+    buf_append_slice(&b, domain_of(full));
+    bool there = is_there(p, buf_slice(&b));
+    buf_close(&b);
+    return there;
+}
+
+/* To somebody here. by_catch_all: or to whoever gets the mail of unknown users. */
+static bool is_delivered(struct planning *p, const char *address, bool by_catch_all)
+{
+    struct slice full;
+    if (!primary_form(p, address, &full) || !is_ours(p, domain_of(full)))
+        return false;
+    return is_known(p, full) || (by_catch_all && has_catch_all(p, domain_of(full)));
+}
+
+/* What stays as it is may be wrong since long, and is no reason to refuse the rest; who is removed may be needed by it. */
+static bool is_checked(const struct planning *p, bool changed)
+{
+    return changed || p->a->prune;
+}
+
+static bool is_elsewhere(struct planning *p, const char *address)
+{
+    struct slice full;
+    return store_address_form(&p->scratch, slice_str(address), &full) && !is_ours(p, domain_of(full));
+}
+
+static bool domain_checked(struct planning *p, const struct apply_item *i)
+{
+    struct slice domain = domain_of(slice_str(i->name));
+    if (is_domain_alias(p, domain)) {
+        apply_wrong(p->a, i->line, "%s: the domain is an alias; use its primary domain", i->name);
+        return false;
+    }
+    if (is_ours(p, domain))
+        return true;
+    apply_wrong(p->a, i->line,
+                "%s: no such domain; add it with mailctl domain add, or declare it: {\"domain\": \"%.*s\"}", i->name,
+                (int)domain.n, (const char *)domain.p);
+    return false;
+}
+
+/* ---- domains ---- */
+
+static void domain_plan(struct planning *p, struct apply_item *i)
+{
+    struct store_domain d = {0};
+    if (apply_domain_alias_plan(p->a, p->v, i))
+        return;
+    bool known = store_domain_find(p->v, slice_str(i->name), &d) == 0;
+    struct slice wanted = slice_str(i->catch_all && strcmp(i->catch_all, "none") != 0 ? i->catch_all : "");
+    bool changed = i->catch_all && !slice_ieq(d.catch_all, wanted);
+    if (wanted.n && is_checked(p, changed) && !is_delivered(p, i->catch_all, false)) {
+        apply_wrong(p->a, i->line, "%s: the catch-all address %s is not a local user or alias", i->name, i->catch_all);
+        return;
+    }
+    if (!known)
+        change_add(p, APPLY_DOMAIN_ADD, i);
+    if (changed)
+        change_add(p, APPLY_CATCH_ALL, i);
+    i->twice = !known && changed;
+    if (!known)
+        buf_printf(&p->a->shown, "+ domain %s%s%s\n", i->name, changed ? ": catch-all " : "",
+                   changed ? i->catch_all : "");
+    else if (changed)
+        buf_printf(&p->a->shown, "~ domain %s: catch-all %.*s -> %s\n", i->name, d.catch_all.n ? (int)d.catch_all.n : 4,
+                   d.catch_all.n ? (const char *)d.catch_all.p : "none", i->catch_all);
+}
+
+/* ---- users ---- */
+
+static const char *size_text(uint64_t n, char out[24])
+{
+    struct buf b = {0};
+    size_write(n, &b);
+    snprintf(out, 24, "%.*s", (int)buf_len(&b), (const char *)buf_slice(&b).p);
+    buf_close(&b);
+    return n ? out : "none";
+}
+
+static const char *messages_text(uint64_t n, char out[24])
+{
+    snprintf(out, 24, "%llu", (unsigned long long)n);
+    return n == STORE_AS_ALL ? "default" : n ? out : "none";
+}
+
+static const char *kept_text(int days, bool held, char out[48])
+{
+    if (days == STORE_KEEP_AS_ALL)
+        snprintf(out, 48, "%s", held ? "legal hold" : "default");
+    else
+        snprintf(out, 48, held ? "legal hold, then %d days" : "%d days", days);
+    return out;
+}
+
+static void user_add_plan(struct planning *p, struct apply_item *i)
+{
+    char quota[24], messages[24], kept[48];
+    if (!apply_password_check(p->a, p->v, i, p->password_length))
+        return;
+    change_add(p, APPLY_USER_ADD, i);
+    if (!i->has_quota) {
+        i->quota = apply_default_quota(p->a, p->v, i->name);
+        i->has_quota = true;
+    }
+    int days = i->has_retention ? i->retention : STORE_KEEP_AS_ALL;
+    i->set_kept = i->twice = i->held || days != STORE_KEEP_AS_ALL;
+    if (i->set_kept)
+        change_add(p, APPLY_USER_SET, i);
+    buf_printf(&p->a->shown, "+ user %s: quota %s", i->name, size_text(i->quota, quota));
+    if (i->has_messages && i->messages != STORE_AS_ALL)
+        buf_printf(&p->a->shown, ", messages %s", messages_text(i->messages, messages));
+    buf_printf(&p->a->shown, "%s%s, %s\n", i->state > 0 ? ", " : "", i->state > 0 ? admin_state_names[i->state] : "",
+               i->hash       ? "password hash from the file"
+               : i->password ? "password from the file"
+                             : "generated password");
+    if (i->set_kept)
+        buf_printf(&p->a->shown, "  deleted mail retention: %s\n", kept_text(days, i->held, kept));
+}
+
+static void user_set_plan(struct planning *p, struct apply_item *i, const struct store_account *is)
+{
+    char was[48], now[48];
+    const char *comma = "";
+    int days = i->has_retention ? i->retention : is->keep_days;
+    bool held = i->has_held ? i->held : is->held;
+    i->set_kept = days != is->keep_days || held != is->held;
+    p->a->released += is->held && !held;
+    p->a->passwords_kept += i->password || (i->hash && !slice_eq(slice_str(i->hash), is->password));
+    i->set_quota = i->has_quota && i->quota != is->quota_bytes;
+    i->set_messages = i->has_messages && i->messages != is->own_messages;
+    i->set_state = i->state >= 0 && i->state != (int)is->state;
+    if (i->set_state && account_logs_in((enum account_state)i->state) && admin_directory_has_locked(p->v, is)) {
+        buf_printf(&p->a->shown, "  user %s: \"state\" is ignored: the directory sync has locked the user\n", i->name);
+        i->set_state = false;
+    }
+    if (!i->set_quota && !i->set_messages && !i->set_state && !i->set_kept)
+        return;
+    change_add(p, APPLY_USER_SET, i);
+    buf_printf(&p->a->shown, "~ user %s:", i->name);
+#define CHANGE(is_one, what, from, to)                                                                                 \
+    if (is_one) {                                                                                                      \
+        buf_printf(&p->a->shown, "%s " what "%s -> %s", comma, from, to);                                              \
+        comma = ",";                                                                                                   \
+    }
+    CHANGE(i->set_quota, "quota ", size_text(is->quota_bytes, was), size_text(i->quota, now))
+    CHANGE(i->set_messages, "messages ", messages_text(is->own_messages, was), messages_text(i->messages, now))
+    CHANGE(i->set_state, "", admin_state_names[is->state], admin_state_names[i->state])
+    CHANGE(i->set_kept, "deleted mail retention ", kept_text(is->keep_days, is->held, was), kept_text(days, held, now))
+#undef CHANGE
+    buf_printf(&p->a->shown, "\n");
+}
+
+/* A rename leaves an alias with the user as its only target. Without that alias, the file would add an empty account,
+ * and --prune-users would remove the real one. */
+static void user_is_alias(struct planning *p, const struct apply_item *i, struct slice targets)
+{
+    struct store_account account;
+    if (slice_find(targets, 0) == targets.n && store_account_find(p->v, targets, &account) == 0)
+        apply_wrong(p->a, i->line,
+                    "%s is an alias of the user %.*s: if the user was renamed, use that address in the file", i->name,
+                    (int)account.address.n, (const char *)account.address.p);
+    else
+        apply_wrong(p->a, i->line, "%s is an alias: remove it first with mailctl alias remove", i->name);
+}
+
+static void user_plan(struct planning *p, struct apply_item *i)
+{
+    struct store_account account;
+    struct slice targets;
+    if (!domain_checked(p, i))
+        return;
+    if (store_alias_find(p->v, slice_str(i->name), &targets) == 0)
+        user_is_alias(p, i, targets);
+    else if (store_account_find(p->v, slice_str(i->name), &account) == 0)
+        user_set_plan(p, i, &account);
+    else
+        user_add_plan(p, i);
+}
+
+/* ---- aliases ---- */
+
+enum { TARGETS_SHOWN = 5 };
+
+static bool item_has(const struct apply_item *i, struct slice one)
+{
+    for (unsigned t = 0; t < i->target_n; t++)
+        if (slice_ieq(slice_str(i->targets[t]), one))
+            return true;
+    return false;
+}
+
+static void target_show(struct planning *p, unsigned n, const char *sign, struct slice target)
+{
+    if (n < TARGETS_SHOWN)
+        buf_printf(&p->a->shown, "%s%s%.*s", n ? ", " : " ", sign, (int)target.n, (const char *)target.p);
+}
+
+/* New ones, then those that go; returns how many. */
+static unsigned targets_differ(struct planning *p, const struct apply_item *i, struct slice is, bool shown)
+{
+    unsigned n = 0;
+    for (unsigned t = 0; t < i->target_n; t++)
+        if (!admin_targets_have(is, slice_str(i->targets[t]))) {
+            if (shown)
+                target_show(p, n, is.n ? "+" : "", slice_str(i->targets[t]));
+            n++;
+        }
+    for (struct slice rest = is; rest.n;) {
+        struct slice target = slice_first(rest, slice_find(rest, 0));
+        rest = slice_from(rest, target.n + 1);
+        if (item_has(i, target))
+            continue;
+        if (shown)
+            target_show(p, n, "-", target);
+        n++;
+    }
+    return n;
+}
+
+static bool targets_checked(struct planning *p, const struct apply_item *i)
+{
+    for (unsigned t = 0; t < i->target_n; t++)
+        if (!is_delivered(p, i->targets[t], true) && !is_elsewhere(p, i->targets[t])) {
+            apply_wrong(p->a, i->line, "%s: the target %s is not an existing user or alias", i->name, i->targets[t]);
+            return false;
+        }
+    return true;
+}
+
+static void alias_plan(struct planning *p, struct apply_item *i)
+{
+    struct store_account account;
+    struct slice is = {0};
+    if (!domain_checked(p, i))
+        return;
+    if (store_account_find(p->v, slice_str(i->name), &account) == 0) {
+        apply_wrong(p->a, i->line, "%s is a user, not an alias", i->name);
+        return;
+    }
+    (void)store_alias_find(p->v, slice_str(i->name), &is);
+    unsigned n = targets_differ(p, i, is, false);
+    if (is_checked(p, n > 0) && !targets_checked(p, i))
+        return;
+    i->changed = n > 0;
+    if (n == 0)
+        return;
+    buf_printf(&p->a->shown, "%s alias %s:", is.n ? "~" : "+", i->name);
+    targets_differ(p, i, is, true);
+    if (n > TARGETS_SHOWN)
+        buf_printf(&p->a->shown, " and %u more", n - TARGETS_SHOWN);
+    buf_printf(&p->a->shown, "\n");
+}
+
+/* ---- the order of aliases: what they lead to comes first, and nothing may come round ---- */
+
+/* The alias at that address as it will be, or NULL: a user, or elsewhere. */
+static struct apply_item *alias_at(struct planning *p, const char *address)
+{
+    struct slice name, targets;
+    if (!primary_form(p, address, &name) || is_hidden(p, name))
+        return NULL;
+    struct apply_item *i = apply_find(p->a, APPLY_ALIAS, name);
+    if (i)
+        return i->kind == APPLY_ALIAS ? i : NULL;
+    if (p->a->prune || store_alias_find(p->v, name, &targets) != 0)
+        return NULL;
+    i = arena_alloc(&p->a->arena, sizeof *i);
+    *i = (struct apply_item){.kind = APPLY_ALIAS, .name = arena_str(&p->a->arena, name), .state = -1};
+    for (size_t at = 0; at < targets.n; at++)
+        i->target_n += targets.p[at] == 0;
+    i->targets = arena_alloc(&p->a->arena, ++i->target_n * sizeof *i->targets);
+    for (unsigned t = 0; t < i->target_n; t++) {
+        size_t n = slice_find(targets, 0);
+        i->targets[t] = arena_str(&p->a->arena, slice_first(targets, n));
+        targets = slice_from(targets, n + 1);
+    }
+    apply_item_add(p->a, i);
+    return i;
+}
+
+struct walk {
+    struct {
+        struct apply_item *item;
+        unsigned next; /* of its targets */
+    } * at;
+    size_t n, cap;
+};
+
+static void walk_enter(struct walk *w, struct apply_item *i)
+{
+    if (w->n == w->cap) {
+        w->cap = w->cap ? 2 * w->cap : 64;
+        w->at = mem_realloc(w->at, w->cap * sizeof *w->at);
+    }
+    i->seen = APPLY_ON_THE_WAY;
+    w->at[w->n].item = i;
+    w->at[w->n++].next = 0;
+}
+
+/* An alias that changes is to blame: without it there would be no circle. */
+static void circle_refuse(struct planning *p, const struct walk *w, const struct apply_item *round)
+{
+    for (size_t n = w->n; n > 0; n--) {
+        const struct apply_item *i = w->at[n - 1].item;
+        if (i->line && i->changed) {
+            apply_wrong(p->a, i->line, "%s: alias loop: its targets expand to the alias itself", i->name);
+            return;
+        }
+        if (i == round)
+            return; /* it was there before */
+    }
+}
+
+static void aliases_walk(struct planning *p, struct walk *w, struct apply_item *from)
+{
+    if (from->seen == APPLY_UNSEEN)
+        walk_enter(w, from);
+    while (w->n) {
+        struct apply_item *i = w->at[w->n - 1].item;
+        if (w->at[w->n - 1].next == i->target_n) {
+            i->seen = APPLY_SEEN;
+            if (i->changed)
+                change_add(p, APPLY_ALIAS_SET, i);
+            w->n--;
+            continue;
+        }
+        struct apply_item *to = alias_at(p, i->targets[w->at[w->n - 1].next++]);
+        if (to && to->seen == APPLY_UNSEEN)
+            walk_enter(w, to);
+        else if (to && to->seen == APPLY_ON_THE_WAY)
+            circle_refuse(p, w, to);
+    }
+}
+
+static void aliases_order(struct planning *p)
+{
+    struct walk w = {0};
+    for (size_t n = 0; n < p->declared; n++)
+        if (p->a->items.at[n]->kind == APPLY_ALIAS) {
+            aliases_walk(p, &w, p->a->items.at[n]);
+            arena_reset(&p->scratch);
+        }
+    mem_free(w.at);
+}
+
+static void share_plan(struct planning *p, struct apply_item *i)
+{
+    apply_share_plan(p->a, p->v, i);
+}
+
+/* ---- settings ---- */
+
+static bool somebody_here(struct planning *p, const char *address)
+{
+    return is_delivered(p, address, true);
+}
+
+static bool somebody(struct planning *p, const char *address)
+{
+    return somebody_here(p, address) || is_elsewhere(p, address);
+}
+
+bool apply_address_accepts(struct apply *a, struct store_view *v, const char *address)
+{
+    struct planning p = {.a = a, .v = v};
+    bool accepts = somebody(&p, address);
+    arena_close(&p.scratch);
+    return accepts;
+}
+
+/* As settings.c has it: all mail is more than a quota is for. */
+static bool somebody_without_quota(struct planning *p, const char *address)
+{
+    struct store_account is = {0};
+    struct slice full;
+    if (!somebody(p, address) || !primary_form(p, address, &full))
+        return false;
+    const struct apply_item *user = apply_find(p->a, APPLY_USER, full);
+    (void)store_account_find(p->v, full, &is);
+    return (user && user->has_quota ? user->quota : is.quota_bytes) == 0 &&
+           (user && user->has_messages && user->messages != STORE_AS_ALL ? user->messages : is.quota_messages) == 0;
+}
+
+static bool users_and_domains(struct planning *p, const char *words)
+{
+    for (struct slice rest = slice_trim(slice_str(words)); rest.n;) {
+        struct slice word = slice_first(rest, slice_find(rest, ' '));
+        bool is_user = slice_find(word, '@') < word.n;
+        if (is_domain_alias(p, is_user ? domain_of(word) : word) || !(is_user ? is_known(p, word) : is_ours(p, word)))
+            return false;
+        rest = slice_trim(slice_from(rest, word.n));
+    }
+    return true;
+}
+
+/* These name what the file itself may make. */
+static const struct {
+    const char *setting;
+    bool (*right)(struct planning *p, const char *value);
+    const char *wrong;
+} naming[] = {
+    {"postmaster", somebody_here, "postmaster must be the address of a local user or alias"},
+    {"journal.to", somebody_without_quota,
+     "journal.to must be a remote address, or a local address whose account has no quota"},
+    {"journal.of", users_and_domains, "journal.of must list local users and domains"},
+};
+
+static bool setting_checked(struct planning *p, const struct setting *known, const struct apply_item *i)
+{
+    struct err_detail why = {{0}};
+    const char *wrong = why.text;
+    bool right = true, names = false;
+    for (size_t n = 0; n < sizeof naming / sizeof naming[0]; n++)
+        if (strcmp(i->name, naming[n].setting) == 0) {
+            names = true;
+            right = !i->value[0] || naming[n].right(p, i->value);
+            wrong = naming[n].wrong;
+        }
+    if (!names && i->value[0])
+        right = known->check(p->v, i->name, slice_str(i->value), &why) == 0;
+    if (!right)
+        apply_wrong(p->a, i->line, "%s", wrong);
+    return right;
+}
+
+static void setting_plan(struct planning *p, struct apply_item *i)
+{
+    const struct setting *known = setting_find(i->name);
+    struct err_detail why = {{0}};
+    struct slice is = {0};
+    if (!known) {
+        apply_wrong(p->a, i->line, "no such setting: %s; see mailctl settings list", i->name);
+        return;
+    }
+    (void)store_setting_get(p->v, slice_str(i->name), &is);
+    if (setting_same(p->r, known, is, slice_str(i->value))) /* even if it has invisible characters */
+        return;
+    if (text_check_setting(i->name, i->value, &why) != 0) {
+        apply_wrong(p->a, i->line, "%s", why.text);
+        return;
+    }
+    if (setting_same(p->r, known, is, slice_str(i->value)) || !setting_checked(p, known, i))
+        return;
+    change_add(p, APPLY_SETTING_SET, i);
+    bool plain = !strstr(i->value, "password=") && !strchr(i->value, '\n');
+    buf_printf(&p->a->shown, "~ setting %s%s%.200s\n", i->name, plain ? ": " : "",
+               !plain        ? ""
+               : i->value[0] ? i->value
+                             : "the default");
+}
+
+/* ---- what the file does not have ---- */
+
+static struct apply_item *gone_new(struct planning *p, enum apply_kind kind, struct slice name)
+{
+    struct apply_item *i = arena_alloc(&p->a->arena, sizeof *i);
+    *i = (struct apply_item){.kind = kind, .name = arena_str(&p->a->arena, name), .state = -1};
+    return i;
+}
+
+/* Nobody is in it any more, unless a user stays. */
+static void domain_keep(struct planning *p, struct slice domain)
+{
+    if (!apply_find(p->a, APPLY_DOMAIN, domain))
+        apply_item_add(p->a, gone_new(p, APPLY_DOMAIN, domain));
+}
+
+static bool user_prune(void *arg, const struct store_account *account)
+{
+    struct planning *p = arg;
+    if (apply_find(p->a, APPLY_USER, account->address) || !p->a->prune_users) {
+        domain_keep(p, domain_of(account->address));
+        return true;
+    }
+    change_add(p, APPLY_USER_REMOVE, gone_new(p, APPLY_USER, account->address));
+    p->a->gone_messages += account->messages;
+    buf_printf(&p->a->shown, "- user %.*s with %llu messages\n", (int)account->address.n,
+               (const char *)account->address.p, (unsigned long long)account->messages);
+    return true;
+}
+
+static bool alias_prune(void *arg, struct slice address, struct slice targets)
+{
+    struct planning *p = arg;
+    (void)targets;
+    if (apply_find(p->a, APPLY_ALIAS, address)) {
+        domain_keep(p, domain_of(address));
+        return true;
+    }
+    change_add(p, APPLY_ALIAS_REMOVE, gone_new(p, APPLY_ALIAS, address));
+    buf_printf(&p->a->shown, "- alias %.*s\n", (int)address.n, (const char *)address.p);
+    return true;
+}
+
+static bool domain_prune(void *arg, const struct store_domain *d)
+{
+    struct planning *p = arg;
+    if (apply_find(p->a, APPLY_DOMAIN, d->name))
+        return true;
+    bool is_alias = store_domain_is_alias(p->v, d->name);
+    change_add(p, is_alias ? APPLY_DOMAIN_ALIAS_REMOVE : APPLY_DOMAIN_REMOVE, gone_new(p, APPLY_DOMAIN, d->name));
+    buf_printf(&p->a->shown, "- domain %s%.*s\n", is_alias ? "alias " : "", (int)d->name.n, (const char *)d->name.p);
+    return true;
+}
+
+static void prune(struct planning *p)
+{
+    struct apply *a = p->a;
+    if (p->declared == 0) {
+        apply_wrong(a, 0, "the file declares nothing: pruning would remove everything");
+        return;
+    }
+    for (size_t n = 0; n < p->declared; n++)
+        if (a->items.at[n]->kind == APPLY_USER || a->items.at[n]->kind == APPLY_ALIAS)
+            domain_keep(p, domain_of(slice_str(a->items.at[n]->name)));
+        else if (a->items.at[n]->kind == APPLY_DOMAIN)
+            domain_keep(p, apply_domain_primary(a, p->v, slice_str(a->items.at[n]->name)));
+    store_account_each(p->v, slice_make(NULL, 0), slice_make(NULL, 0), user_prune, p);
+    store_alias_each(p->v, slice_make(NULL, 0), alias_prune, p);
+    store_domain_each(p->v, slice_make(NULL, 0), domain_prune, p);
+    apply_shares_prune(a, p->v);
+    apply_types_prune(a, p->v);
+    if (a->changes[APPLY_USER_REMOVE].n > a->users_max)
+        apply_wrong(a, 0,
+                    "%zu users with %llu messages are not in the file, but --prune-users allows removing only %llu; "
+                    "check that the file is complete",
+                    a->changes[APPLY_USER_REMOVE].n, (unsigned long long)a->gone_messages,
+                    (unsigned long long)a->users_max);
+}
+
+/* ---- all ---- */
+
+static unsigned length_wanted(struct planning *p)
+{
+    const struct apply_item *i = apply_find(p->a, APPLY_SETTING, SLICE_LITERAL("password.length"));
+    uint64_t n;
+    return i && slice_u64(slice_str(i->value), POLICY_LENGTH_MAX, &n) == 0 ? (unsigned)n
+                                                                           : setting_password_length(p->v);
+}
+
+void apply_plan(struct apply *a, struct store_view *v, struct replication *r)
+{
+    static void (*const plans[])(struct planning * p, struct apply_item * i) = {domain_plan, user_plan, alias_plan,
+                                                                                share_plan, setting_plan};
+    struct planning p = {.a = a, .v = v, .r = r, .declared = a->items.n};
+    p.password_length = length_wanted(&p);
+    for (int kind = 0; kind < APPLY_KINDS; kind++)
+        for (size_t n = 0; n < p.declared; n++)
+            if ((int)a->items.at[n]->kind == kind && apply_names_check(a, v, a->items.at[n])) {
+                plans[kind](&p, a->items.at[n]);
+                arena_reset(&p.scratch);
+            }
+    aliases_order(&p);
+    apply_user_limits_check(a, v);
+    apply_attributes_plan(a, v);
+    apply_types_plan(a, v);
+    if (a->prune)
+        prune(&p);
+    arena_close(&p.scratch);
+    a->planned = a->error_n == 0;
+}

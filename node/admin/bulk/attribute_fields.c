@@ -1,0 +1,73 @@
+#include "node/admin/bulk/attribute_fields.h"
+
+#include "node/admin/accounts/sender_policy.h"
+#include "node/admin/bulk/apply_hosted.h"
+#include "node/admin/directory/directory.h"
+#include "node/admin/directory/oidc.h"
+#include "node/admin/domains/branding.h"
+#include "node/admin/domains/old_server.h"
+#include "node/admin/logins/app_passwords.h"
+#include "node/admin/mail/expiry_rules.h"
+#include "node/auth/protocols.h"
+#include "protocol/admin/display_name.h"
+#include "store/domain_limits.h"
+
+static const char *display_name_read(const json_t *given, struct buf *out)
+{
+    struct slice name;
+    if (!json_is_string(given) || !display_name_parse(slice_str(json_string_value(given)), &name))
+        return DISPLAY_NAME_RULE;
+    buf_append_slice(out, name);
+    return NULL;
+}
+
+static const char *protocol_read(const char *given, struct buf *out)
+{
+    for (const struct login_protocol *p = login_protocols; p->name; p++)
+        if (strcmp(p->name, given) == 0) {
+            buf_append_str(out, given);
+            return NULL;
+        }
+    return "imap, pop3, submission or managesieve";
+}
+
+static const char *on_off_read(const json_t *given, struct buf *out)
+{
+    const char *text = json_is_string(given) ? json_string_value(given) : "";
+    if (strcmp(text, "on") == 0 || strcmp(text, "off") == 0)
+        buf_append_str(out, text);
+    else if (strcmp(text, "default") != 0)
+        return "\"on\", \"off\" or \"default\"";
+    return NULL;
+}
+
+const struct attribute_field attribute_fields[] = {
+    {"name", SCOPE_USER, DISPLAY_NAME_ATTRIBUTE, .value_read = display_name_read, .advisory = true},
+    {"protocols", SCOPE_USER | SCOPE_DOMAIN, PROTOCOL_ATTRIBUTE_PREFIX, .entry_read = protocol_read,
+     .value_read = on_off_read, .notify = true},
+    {"app_passwords", SCOPE_USER, APP_PASSWORDS_ATTRIBUTE, .value_read = app_passwords_field_read,
+     .value_write = app_passwords_field_write, .objection = app_passwords_field_objection, .notify = true,
+     .secret = true},
+    {"app_password_policy", SCOPE_ANY, APP_PASSWORD_POLICY_ATTRIBUTE, .value_read = app_password_policy_field_read,
+     .notify = true},
+    {"expire", SCOPE_ANY, EXPIRY_PREFIX, .entry_read = expiry_mailbox_read, .value_read = expiry_days_read,
+     .value_write = expiry_days_write, .entries_max = EXPIRY_RULES_MAX},
+    {"old_server", SCOPE_DOMAIN, ATTRIBUTE_OLD_SERVER, .value_read = old_server_field_read},
+    {"oidc", SCOPE_DOMAIN, ATTRIBUTE_OIDC, .value_read = oidc_field_read, .value_write = oidc_field_write,
+     .notify = true},
+    {"directory", SCOPE_DOMAIN, ATTRIBUTE_LDAP, .value_read = directory_field_read,
+     .value_write = directory_field_write, .notify = true},
+    {"quota", SCOPE_DOMAIN, DOMAIN_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
+    {"user_quota", SCOPE_DOMAIN, DOMAIN_USER_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
+    {"max_users", SCOPE_DOMAIN, DOMAIN_MAX_USERS, .value_read = hosted_max_users_read,
+     .value_write = hosted_count_write, .before_users = true},
+    {"rate", SCOPE_DOMAIN, DOMAIN_RATE, .value_read = hosted_rate_read, .value_write = hosted_count_write},
+    {"suspended", SCOPE_DOMAIN, DOMAIN_SUSPENDED, .value_read = hosted_suspended_read, .notify = true},
+    {"senders", SCOPE_ALIAS, ATTRIBUTE_LIST_SENDERS, .value_read = list_senders_field_read, .value_write = admin_texts},
+    {"send_as", SCOPE_ALIAS, ATTRIBUTE_LIST_SEND_AS, .value_read = list_send_as_field_read, .value_write = admin_texts},
+    {"sender_rules", SCOPE_ANY, SENDER_ENTRY_PREFIX, .entry_read = sender_pattern_read,
+     .value_read = sender_entry_field_read, .value_write = sender_entry_field_write},
+    {"company", SCOPE_DOMAIN, BRANDING_COMPANY, .value_read = branding_company_read},
+    {"logo", SCOPE_DOMAIN, BRANDING_LOGO, .value_read = branding_logo_read, .value_write = admin_base64},
+    {0},
+};

@@ -1,0 +1,672 @@
+/* The cluster: init, join, members, leadership, status, verify. */
+#include "base/clock.h"
+#include "node/cluster/setting.h"
+#include "node/admin/admin.h"
+#include "node/admin/cluster/settings.h"
+#include "node/admin/storage/storage.h"
+#include "node/backup/age.h"
+#include "node/cluster/problems.h"
+#include "node/cluster/srs_setting.h"
+#include "node/cluster/upgrade.h"
+#include "store/command.pb-c.h"
+
+#include <stdio.h>
+
+static const char *arg(struct admin_call *c, const char *name)
+{
+    const char *value = admin_arg_string(&c->request, name);
+    return value && value[0] ? value : NULL;
+}
+
+/* ---- init and join ---- */
+
+static json_t *identity_json(struct admin_call *c)
+{
+    struct replication_now now;
+    char id[17];
+    replication_now(c->host->services->replication, &now);
+    snprintf(id, sizeof id, "%016llx", (unsigned long long)now.cluster_id);
+    return json_pack("{s:s, s:s}", "cluster", id, "name", c->host->config->name);
+}
+
+static bool is_member_already(struct admin_call *c)
+{
+    if (c->host->services->given_up)
+        return !admin_needs_member(c);
+    if (!admin_is_member(c->host))
+        return false;
+    admin_fail(c, ERR_EXISTS, "see: mailctl status", "this node is already a member of a cluster");
+    return true;
+}
+
+static void init_answer(struct admin_call *c, json_t *data)
+{
+    json_object_clear(data);
+    json_object_update_new(data, identity_json(c));
+}
+
+/* A leader answers a read: the cluster takes writes. SRS is turned on here rather than by the setting's default, which would change
+ * existing clusters. */
+static void init_done(struct admin_call *c)
+{
+    const struct setting *srs = setting_find("queue.srs");
+    struct setting_command set;
+    struct buf value = {0};
+    setting_keep(c->host->services->replication, srs, SLICE_LITERAL(SRS_SETTING_AUTO), &value);
+    setting_command(&set, srs->name, buf_slice(&value));
+    c->after = init_answer;
+    admin_propose(c, &set.command, "name", NULL);
+    buf_close(&value);
+}
+
+static void cluster_init(struct admin_call *c)
+{
+    const struct config *config = c->host->config;
+    struct err_detail e = {0};
+    if (is_member_already(c))
+        return;
+    int r = replication_cluster_init(config->data, config->name, &e);
+    if (r == 0)
+        r = c->host->become_member(c->host->node, &e);
+    if (r)
+        admin_fail(c, r, NULL, "%s", e.text);
+    else
+        admin_synced(c, init_done);
+}
+
+/* Other nodes are asked, which may take a while: on a thread of libuv's pool, which nobody else uses before a node is a
+ * member. */
+struct join_flow {
+    uv_work_t work;
+    struct admin_call *call;
+    char *token;
+    int status;
+    struct err_detail e;
+};
+
+static void join_work(uv_work_t *w)
+{
+    struct join_flow *f = container_of(w, struct join_flow, work);
+    const struct config *config = f->call->host->config;
+    f->status = replication_join(config->data, config->name, f->token, &f->e);
+}
+
+static void join_done(uv_work_t *w, int canceled)
+{
+    struct join_flow *f = container_of(w, struct join_flow, work);
+    struct admin_call *c = f->call;
+    int r = canceled ? ERR_CANCELED : f->status;
+    if (r == 0)
+        r = c->host->become_member(c->host->node, &f->e);
+    if (r)
+        admin_fail(c, r, "create a new token with: mailctl member add", "%s", f->e.text);
+    else
+        admin_ok(c, identity_json(c));
+    mem_wipe(f->token, strlen(f->token));
+    mem_free(f->token);
+    mem_free(f);
+}
+
+static void cluster_join(struct admin_call *c)
+{
+    if (is_member_already(c))
+        return;
+    struct join_flow *f = mem_zalloc(sizeof *f);
+    f->call = c;
+    f->token = mem_strdup(arg(c, "token") ? arg(c, "token") : "");
+    if (uv_queue_work(&c->host->loop->uv, &f->work, join_work, join_done) != 0)
+        join_done(&f->work, 1);
+}
+
+static bool member_row(const struct member_status *m)
+{
+    return m->name[0] != 0; /* else it was removed a moment ago */
+}
+
+static void renewal_note(struct admin_call *c, json_t *data)
+{
+    json_object_del(data, "renew");
+    if (strcmp(c->request.verb->name, "member remove") != 0)
+        return;
+    json_t *notes = json_array();
+    json_array_append_new(
+        notes,
+        json_string("The remaining nodes are renewing their certificates; mailctl status reports any that has not."));
+    json_array_append_new(notes, json_string("Next steps: change the smarthost passwords (settings set queue.routes) "
+                                             "and rotate the DKIM keys (domain sign DOMAIN --rotate)."));
+    json_object_set_new(data, "notes", notes);
+}
+
+/* Every node looks at that (replication_refresh). */
+static void cluster_renew(struct admin_call *c)
+{
+    struct setting_command renew;
+    char since[24];
+    snprintf(since, sizeof since, "%lld", (long long)replication_time_ms(c->host->services->replication));
+    setting_command(&renew, "member.renew", slice_str(since));
+    c->after = renewal_note;
+    admin_propose(c, &renew.command, strcmp(c->request.verb->name, "member remove") == 0 ? "name" : "renew",
+                  "see: mailctl status");
+}
+
+/* ---- status and verify ---- */
+
+static const char *role_name(int role)
+{
+    return role == 0 ? "standby" : role == 1 ? "voter" : role == 2 ? "spare" : "invited";
+}
+
+/* Null for a node that does not scrub, or did not answer. */
+static json_t *scrub_json(const struct member_status *m)
+{
+    const struct scrub_status *s = &m->scrub;
+    if (!s->enabled)
+        return json_null();
+    json_t *age = s->completed_ms <= 0
+                      ? json_null()
+                      : json_integer(m->clock_ms > s->completed_ms ? m->clock_ms - s->completed_ms : 0);
+    return json_pack("{s:I, s:I, s:o}", "checked", (json_int_t)s->checked, "total", (json_int_t)s->total, "age_ms",
+                     age);
+}
+
+static json_t *member_json(const struct replication_status *s, const struct member_status *m)
+{
+    char id[21];
+    snprintf(id, sizeof id, "%llu", (unsigned long long)m->id);
+    bool known = m->reachable || m->self;
+    uint64_t lag = s->commit > m->applied ? s->commit - m->applied : 0;
+    json_t *row = json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:I, s:s, s:s, s:s}", "name", m->name, "id", id, "role",
+                            role_name(m->role), "state", m->state, "leader", m->leader, "self", m->self, "term",
+                            (json_int_t)s->term, "version", m->version, "address", m->address, "zone", m->zone);
+    json_object_set_new(row, "applied", known ? json_integer((json_int_t)m->applied) : json_null());
+    json_object_set_new(row, "lag", known ? json_integer((json_int_t)lag) : json_null());
+    json_object_set_new(row, "missing", known ? json_integer((json_int_t)m->missing) : json_null());
+    json_object_set_new(row, "lost", known ? json_integer((json_int_t)m->lost) : json_null());
+    json_object_set_new(row, "uptime_ms", known ? json_integer(m->uptime_ms) : json_null());
+    json_object_set_new(row, "scrub", scrub_json(m));
+    return row;
+}
+
+/* All that is wrong, a line each: "n2: its clock is 75 s ahead …". A state is one word: what to do about it is beside it. */
+static void problem_add(void *arg, const char *node, const char *code, struct slice what)
+{
+    char text[1200];
+    struct problem_advice a = {.advice = ""};
+    snprintf(text, sizeof text, "%s: %.*s", node, (int)what.n, (const char *)what.p);
+    json_array_append_new(json_object_get(arg, "problems"), json_string(text));
+    json_array_append_new(json_object_get(arg, "codes"), json_string(code));
+    if (!memchr(what.p, ' ', what.n))
+        problem_explain(node, code, what, json_object_get(arg, "led") != NULL, &a);
+    json_array_append_new(json_object_get(arg, "advice"), json_string(a.advice));
+}
+
+static void status_got(struct task *t)
+{
+    struct admin_call *c = container_of(t, struct admin_call, status.task);
+    struct replication_status *s = &c->status;
+    char id[17];
+    snprintf(id, sizeof id, "%016llx", (unsigned long long)s->cluster_id);
+    json_t *members = json_array(), *wrong = json_pack("{s:[], s:[], s:[]}", "problems", "advice", "codes");
+    const char *leader = NULL;
+    for (unsigned i = 0; i < s->n; i++) {
+        if (!member_row(&s->members[i]))
+            continue;
+        json_array_append_new(members, member_json(s, &s->members[i]));
+        if (s->members[i].id == s->leader)
+            leader = s->members[i].name;
+    }
+    if (leader)
+        json_object_set_new(wrong, "led", json_true());
+    problems_find(s, c->host->services, problem_add, wrong);
+    char upgrade[512];
+    upgrade_tell(s, upgrade, sizeof upgrade);
+    json_t *data = json_pack("{s:s, s:I, s:I, s:I, s:s?, s:o, s:O, s:O, s:s}", "cluster", id, "term",
+                             (json_int_t)s->term, "commit", (json_int_t)s->commit, "format", (json_int_t)s->format,
+                             "leader", leader, "members", members, "problems", json_object_get(wrong, "problems"),
+                             "advice", json_object_get(wrong, "advice"), "upgrade", upgrade);
+    json_object_set(data, "codes", json_object_get(wrong, "codes"));
+    int64_t backup_age = backup_age_ms(c->host->services);
+    json_object_set_new(data, "backup_age_ms", backup_age < 0 ? json_null() : json_integer(backup_age));
+    json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
+    admin_ok(c, data);
+    json_decref(wrong);
+}
+
+static void status_synced(struct admin_call *c)
+{
+    admin_status(c, false, 1000, status_got);
+}
+
+static void status(struct admin_call *c)
+{
+    admin_synced_if_possible(c, status_synced);
+}
+
+static void verify_got(struct task *t)
+{
+    struct admin_call *c = container_of(t, struct admin_call, status.task);
+    struct replication_status *s = &c->status;
+    if (s->status) {
+        admin_fail(c, s->status, "see: mailctl status", "the digests could not be compared: %s", err_text(s->status));
+        return;
+    }
+    json_t *members = json_array();
+    bool same = true, complete = true;
+    uint64_t lost = 0;
+    const struct member_status *first = NULL;
+    for (unsigned i = 0; i < s->n; i++) {
+        const struct member_status *m = &s->members[i];
+        if (m->role < 0 || m->role == 2)
+            continue; /* invited ones and spares hold no replica that could be asked */
+        bool here = m->digest_index != 0;
+        char digest[33] = "";
+        if (here) {
+            snprintf(digest, sizeof digest, "%016llx%016llx", (unsigned long long)m->digest.hi,
+                     (unsigned long long)m->digest.lo);
+            if (!first)
+                first = m;
+            bool comparable = m->digest_index == first->digest_index;
+            same = same && (!comparable || (m->digest.hi == first->digest.hi && m->digest.lo == first->digest.lo));
+            complete = complete && comparable;
+        }
+        complete = complete && here;
+        lost = m->lost > lost ? m->lost : lost;
+        json_array_append_new(members, json_pack("{s:s, s:s, s:I, s:s}", "name", m->name, "digest", digest, "index",
+                                                 (json_int_t)m->digest_index, "state", here ? m->state : "no answer"));
+    }
+    admin_ok(c, json_pack("{s:b, s:b, s:b, s:I, s:I, s:o}", "same", same && complete, "differ", !same, "complete",
+                          complete, "index", (json_int_t)(first ? first->digest_index : 0), "lost", (json_int_t)lost,
+                          "members", members));
+}
+
+static void verify(struct admin_call *c)
+{
+    admin_status(c, true, 10000, verify_got);
+}
+
+/* ---- members ---- */
+
+static void invite(struct admin_call *c);
+
+static bool is_replacement(const struct admin_call *c)
+{
+    return strcmp(c->request.verb->name, "member replace") == 0;
+}
+
+static void member_done(struct task *t)
+{
+    struct admin_call *c = container_of(t, struct admin_call, member.task);
+    struct member_request *m = &c->member;
+    if (m->status && m->action == MEMBER_INVITE && is_replacement(c)) {
+        admin_fail(c, m->status, "invite the new node with: mailctl member add",
+                   "%s was removed, but %s could not be invited: %s", arg(c, "old"), arg(c, "name"),
+                   m->detail.text[0] ? m->detail.text : err_text(m->status));
+        return;
+    }
+    if (m->action == MEMBER_REMOVE && m->status == 0 && is_replacement(c)) {
+        invite(c);
+        return;
+    }
+    if (m->status) {
+        admin_fail(c, m->status, "see: mailctl status", "%s", m->detail.text[0] ? m->detail.text : err_text(m->status));
+        return;
+    }
+    if (m->action == MEMBER_REMOVE && admin_arg_bool(&c->request, "compromised")) {
+        cluster_renew(c);
+        return;
+    }
+    json_t *data = json_object();
+    if (m->action == LEADER_TRANSFER) {
+        json_object_set_new(data, "leader", json_string(m->name ? m->name : m->detail.text));
+    } else {
+        json_object_set_new(data, "name", json_string(m->name));
+        if (m->address)
+            json_object_set_new(data, "address", json_string(m->address));
+        if (arg(c, "role"))
+            json_object_set_new(data, "role", json_string(arg(c, "role")));
+        if (m->token)
+            json_object_set_new(data, "token", json_string(m->token));
+    }
+    mem_free(m->token);
+    admin_ok(c, data);
+}
+
+static void member_ask(struct admin_call *c, struct member_request m)
+{
+    if (!admin_needs_member(c))
+        return;
+    c->member = m;
+    c->member.task.run = member_done;
+    c->member.home = &c->host->loop->queue;
+    replication_member(c->host->services->replication, &c->member);
+}
+
+/* HOST:PORT, as far as can be told from here. */
+static bool address_right(struct admin_call *c)
+{
+    const char *address = arg(c, "address") ? arg(c, "address") : "", *colon = strrchr(address, ':');
+    uint64_t port = 0;
+    bool right = colon && colon > address && !strpbrk(address, "/ ") &&
+                 slice_u64(slice_str(colon + 1), 65534, &port) == 0 && port > 0;
+    if (!right)
+        admin_fail(c, ERR_INVALID, "example: mail2.example.org:7450", "%s: expected HOST:PORT, with a port below 65535",
+                   address);
+    return right;
+}
+
+static void invite(struct admin_call *c)
+{
+    member_ask(c,
+               (struct member_request){.action = MEMBER_INVITE, .name = arg(c, "name"), .address = arg(c, "address")});
+}
+
+static void member_add(struct admin_call *c)
+{
+    if (address_right(c))
+        invite(c);
+}
+
+/* Who would keep the new node from being invited once the old one is out; NULL: nobody. */
+static const struct member_status *namesake(struct admin_call *c)
+{
+    for (unsigned i = 0; i < c->status.n; i++) {
+        const struct member_status *m = &c->status.members[i];
+        if (member_row(m) && strcmp(m->name, arg(c, "old")) != 0 &&
+            (strcmp(m->name, arg(c, "name")) == 0 || strcmp(m->address, arg(c, "address")) == 0))
+            return m;
+    }
+    return NULL;
+}
+
+static const struct member_status *member_named(struct admin_call *c, const char *name)
+{
+    for (unsigned i = 0; i < c->status.n; i++)
+        if (strcmp(c->status.members[i].name, name) == 0)
+            return &c->status.members[i];
+    return NULL;
+}
+
+static bool answers(const struct member_status *m)
+{
+    return m->self || (m->reachable && strcmp(m->state, "no-answer") != 0);
+}
+
+/* A dead voter helps no majority: the rest needs as many of its nodes without it as with it, or fewer. So it goes first, and the
+ * new one may have its name and address. */
+static void replace_looked(struct task *t)
+{
+    struct admin_call *c = container_of(t, struct admin_call, status.task);
+    const struct member_status *old = member_named(c, arg(c, "old")), *other = namesake(c);
+    if (!old)
+        admin_fail(c, ERR_NOTFOUND,
+                   "see: mailctl member list; if the old node is already removed, use mailctl member add",
+                   "no such member: %s", arg(c, "old"));
+    else if (answers(old))
+        admin_fail(c, ERR_CONFLICT,
+                   "to replace a running node, add the new one with mailctl member add, then remove the old one with "
+                   "mailctl member remove",
+                   "%s is still running", old->name);
+    else if (other)
+        admin_fail(c, ERR_EXISTS, "see: mailctl member list", "%s already has that name or address", other->name);
+    else
+        member_ask(c, (struct member_request){.action = MEMBER_REMOVE,
+                                              .name = arg(c, "old"),
+                                              .force = admin_arg_bool(&c->request, "force")});
+}
+
+static void member_replace(struct admin_call *c)
+{
+    if (address_right(c))
+        admin_status(c, false, 3000, replace_looked);
+}
+
+static void member_readdress(struct admin_call *c)
+{
+    if (!address_right(c))
+        return;
+    member_ask(c,
+               (struct member_request){.action = MEMBER_ADDRESS, .name = arg(c, "name"), .address = arg(c, "address")});
+}
+
+static void member_remove(struct admin_call *c)
+{
+    member_ask(c, (struct member_request){
+                      .action = MEMBER_REMOVE, .name = arg(c, "name"), .force = admin_arg_bool(&c->request, "force")});
+}
+
+static void member_role(struct admin_call *c)
+{
+    const char *role = arg(c, "role");
+    int number = role && strcmp(role, "voter") == 0 ? 1 : role && strcmp(role, "spare") == 0 ? 2 : 0;
+    member_ask(c, (struct member_request){.action = MEMBER_ROLE, .name = arg(c, "name"), .role = number});
+}
+
+static void leader_transfer(struct admin_call *c)
+{
+    member_ask(c, (struct member_request){.action = LEADER_TRANSFER, .name = arg(c, "to")});
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define MEMBER_COLUMNS \
+    {{"name", "NODE", ADMIN_TEXT}, {"role", "ROLE", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, \
+     {"term", "TERM", ADMIN_NUMBER}, {"applied", "APPLIED", ADMIN_NUMBER}, {"lag", "LAG", ADMIN_NUMBER}, \
+     {"missing", "MISSING", ADMIN_NUMBER}, {"lost", "LOST", ADMIN_NUMBER}, {"version", "VERSION", ADMIN_TEXT}, \
+     {"uptime_ms", "UPTIME", ADMIN_DURATION}}
+#define STATUS_RESULT \
+    "{cluster, term:int, commit:int, format:int, leader:string|null, members:[{name, id, role, state, " \
+    "leader:bool, self:bool, term:int, version, address, zone, applied:int|null, lag:int|null, " \
+    "missing:int|null, lost:int|null, uptime_ms:int|null, scrub:{checked:int, total:int, " \
+    "age_ms:int|null}|null}], problems:[string], advice:[string], codes:[string], upgrade, " \
+    "backup_age_ms:int|null, storage:{enabled:bool, endpoint, region, bucket}|null}"
+
+/* Result: {cluster, name}. */
+ADMIN_OPERATION(cluster_init, 10, cluster_init,
+    .name = "cluster init",
+    .summary = "Create a new cluster with this node as its only member",
+    .about = "Creates this node's certificate and starts serving clients. Run it once, on the first node. All other "
+             "nodes join with a token: see `mailctl member add`.",
+    .manual = "guide/installation.md",
+    .examples = "mailctl cluster init\n",
+    .columns = {{"cluster", "CLUSTER", ADMIN_TEXT}, {"name", "NODE", ADMIN_TEXT}},
+    .access = {.flags = RULE_LOCAL})
+
+/* Result: {cluster, name}. */
+ADMIN_OPERATION(cluster_join, 20, cluster_join,
+    .name = "cluster join",
+    .summary = "Join this node to a cluster with a join token",
+    .about = "Run it on the new node, with maild running. It prompts for the token that `mailctl member add` printed "
+             "on an existing member, or reads it from standard input. The node then copies all metadata and mail; "
+             "follow its progress with `mailctl status --watch`.",
+    .manual = "guide/installation.md",
+    .examples = "mailctl cluster join\nssh n1 mailctl member add n2 mail2.example.org:7450 --json | jq -r .token | "
+                "mailctl cluster join\n",
+    .args = {{"token", ADMIN_TOKEN, REQUIRED,
+              .help = "deprecated, as is --token TOKEN, because other users can see a command line; omit it to be "
+                      "prompted, or to read the token from standard input"}},
+    .columns = {{"cluster", "CLUSTER", ADMIN_TEXT}, {"name", "NODE", ADMIN_TEXT}},
+    .wait = "until this node has caught up",
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(cluster_renew, 30, cluster_renew,
+    .name = "cluster renew",
+    .summary = "Rotate node certificates and the key that encrypts secrets",
+    .about = "Every node creates a new certificate, as it does automatically once a month, and secrets that are set "
+             "from then on are encrypted with a new key. This takes a few seconds.\n\n"
+             "Run it when a disk, a backup or a copy of a node's data directory may be compromised. The keys in that "
+             "copy then give no access to any node, and cannot decrypt secrets that are set later.\n\n"
+             "A node that is down renews when it returns, and its old certificate stays valid until then. If that "
+             "node is the compromised one, use `mailctl member remove --compromised`.",
+    .manual = "runbooks/compromised-node.md",
+    .examples = "mailctl cluster renew\n",
+    .done = "The nodes are renewing their certificates; mailctl status reports any node that has not. A node's old "
+            "certificate stays valid until it has renewed.\n",
+    .route = {"POST", "/cluster/renew", "{}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(status, 40, status,
+    .name = "status",
+    .looks = true,
+    .summary = "Show cluster health: leader, quorum, nodes and problems",
+    .about = "  NODE     the leader is marked with *, this node with @\n"
+             "  ROLE     `voter`, `standby` (replicates and serves clients, but does not vote), `spare` or `invited`\n"
+             "  STATE    `ok`, or why the node is not; `starting` until it listens for clients\n"
+             "  LAG      replication lag: log entries that the node has yet to apply\n"
+             "  MISSING  message bodies that the node has yet to fetch\n"
+             "  LOST     missing bodies that no reachable node has; those messages cannot be read. A node that is "
+             "down may have them, so bring it back. Otherwise `mailctl restore` repairs them from a backup\n\n"
+             "Problems are listed below the table, one per line: unreachable nodes, clock skew, blocked ports, "
+             "expiring certificates, diverged replicas, limits that differ between nodes (`state_max_mb`, "
+             "`message_size_mb`, `recipients`), or only a single copy of the mail after a recovery or restore.\n\n"
+             "The exit status is 1 if there are problems, and 4 if there is no leader, as during a failover or after "
+             "quorum loss. The age of the last successful backup is shown too, but does not affect the exit status.",
+    .manual = "guide/monitoring.md",
+    .examples = "mailctl status\nmailctl status --watch\nmailctl status --json\n",
+    .rows = "members",
+    .columns = MEMBER_COLUMNS,
+    .route = {"GET", "/cluster", STATUS_RESULT},
+    .access = {.roles = AUDITOR})
+
+ADMIN_OPERATION(member_list, 80, status,
+    .name = "member list",
+    .looks = true,
+    .summary = "List the nodes with their addresses",
+    .about = "Like `mailctl status`, but shows each node's ID, zone and peer address.",
+    .examples = "mailctl member list\n",
+    .rows = "members",
+    .columns = {{"name", "NODE", ADMIN_TEXT},
+                {"id", "ID", ADMIN_TEXT},
+                {"role", "ROLE", ADMIN_TEXT},
+                {"state", "STATE", ADMIN_TEXT},
+                {"zone", "ZONE", ADMIN_TEXT},
+                {"address", "ADDRESS", ADMIN_TEXT},
+                {"version", "VERSION", ADMIN_TEXT}},
+    .route = {"GET", "/members", STATUS_RESULT},
+    .access = {.roles = AUDITOR})
+
+ADMIN_OPERATION(member_add, 90, member_add,
+    .name = "member add",
+    .summary = "Invite a new node and print its join token",
+    .about = "The token can be used once and expires after a day. On the new node, start maild, run `mailctl cluster "
+             "join` and enter the token.\n\n"
+             "The node joins as a standby and copies all data. It is promoted when it has caught up and the cluster "
+             "needs another voter.",
+    .manual = "guide/installation.md",
+    .examples = "mailctl member add n2 mail2.example.org:7450\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the new node's name, as in its configuration"},
+             {"address", ADMIN_STRING, REQUIRED,
+              .help = "the new node's peer address, HOST:PORT, reachable from the other nodes"}},
+    .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, {"token", "TOKEN", ADMIN_TEXT}},
+    .done = "Next, run mailctl cluster join on the new node and enter the token.\n",
+    .wait = "until the node has joined and caught up",
+    .route = {"POST", "/members", "{name, address, token}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(member_remove, 100, member_remove,
+    .name = "member remove",
+    .summary = "Permanently remove a node from the cluster",
+    .about = "Refused if any message would be left on fewer than a majority of the nodes. --force overrides this "
+             "check and can lose mail. A removed node can return only as a new node, with a new token.\n\n"
+             "The removed node's disk holds all mail up to now, the password hashes, and the secrets in the settings. "
+             "With --compromised, the other nodes get new certificates and secrets that are set from then on are "
+             "encrypted with a new key, as with `mailctl cluster renew`. Afterwards, replace the exposed secrets:\n\n"
+             "  Smarthosts  set their passwords again: `mailctl settings set queue.routes`\n"
+             "  SRS         set `queue.srs` again, to `auto` or its domain\n"
+             "  ACME EAB    set `certificates.eab` again\n"
+             "  DKIM        `mailctl domain sign --rotate`\n"
+             "  TLS         `mailctl certificate renew --new-account`",
+    .manual = "runbooks/replace-a-node.md",
+    .examples = "mailctl member remove n3\nmailctl member remove n3 --yes\nmailctl member remove n3 --compromised\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
+             {"force", ADMIN_BOOL, .help = "remove the node even if mail may be lost"},
+             {"compromised", ADMIN_BOOL,
+              .help = "the node's disk may be compromised: also run mailctl cluster renew"}},
+    .confirm = "Remove node %s from the cluster?",
+    .done = "Removed node %s.\n",
+    .wait = "until the node has been removed",
+    .route = {"DELETE", "/members/{name}", "{name}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(member_replace, 110, member_replace,
+    .name = "member replace",
+    .summary = "Replace a failed node with a new machine",
+    .about = "Removes the failed node and invites the new one, which can have the same name and address. The other "
+             "nodes keep serving meanwhile: a node that is down does not contribute to the quorum anyway.\n\n"
+             "Refused while the old node is running. To move a running node, add the new machine and then remove the "
+             "old one. Also refused if any message would be left on fewer than a majority of the nodes; --force "
+             "overrides this check and can lose mail.",
+    .manual = "runbooks/replace-a-node.md",
+    .examples = "mailctl member replace n2 n2 mail2.example.org:7450\nmailctl member replace n2 n4 "
+                "mail4.example.org:7450\n",
+    .args = {{"old", ADMIN_STRING, REQUIRED, .help = "the failed node's name"},
+             {"name", ADMIN_STRING, REQUIRED, .help = "the new node's name, as in its configuration"},
+             {"address", ADMIN_STRING, REQUIRED,
+              .help = "the new node's peer address, HOST:PORT, reachable from the other nodes"},
+             {"force", ADMIN_BOOL, .help = "replace the node even if mail may be lost"}},
+    .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, {"token", "TOKEN", ADMIN_TEXT}},
+    .confirm = "Has %s failed permanently? It will be removed from the cluster, and can return only as a new node.",
+    .done = "Removed node %s. Next, run mailctl cluster join on the new node and enter the token.\n",
+    .wait = "until the node has joined and caught up",
+    .route = {"POST", "/members/{old}/replace", "{name, address, token}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(member_readdress, 120, member_readdress,
+    .name = "member readdress",
+    .summary = "Change a node's peer address",
+    .about = "A node that can reach the others announces its new address itself, when it restarts with a different "
+             "`[peer] advertise`. Use this command for a node that cannot.",
+    .manual = "runbooks/replace-a-node.md",
+    .examples = "mailctl member readdress n2 mail2.example.net:7450\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
+             {"address", ADMIN_STRING, REQUIRED, .help = "the node's new peer address, HOST:PORT"}},
+    .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}},
+    .route = {"PUT", "/members/{name}/address", "{name, address}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(member_role, 130, member_role,
+    .name = "member role",
+    .summary = "Make a node a voter, standby or spare",
+    .about = "  voter    counts toward the quorum\n"
+             "  standby  replicates and serves clients, but does not vote\n"
+             "  spare    does not vote, replicate or serve clients\n\n"
+             "A voter is demoted as soon as another member has taken its place. The command is refused if no member "
+             "is eligible.",
+    .manual = "guide/failover.md",
+    .examples = "mailctl member role n3 voter\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
+             {"role", ADMIN_STRING, REQUIRED, .choices = "voter standby spare", .help = "the node's new role"}},
+    .columns = {{"name", "NODE", ADMIN_TEXT}, {"role", "ROLE", ADMIN_TEXT}},
+    .wait = "until the node has the role",
+    .route = {"PUT", "/members/{name}/role", "{name, role}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(leader_transfer, 140, leader_transfer,
+    .name = "leader transfer",
+    .summary = "Transfer leadership to another node (manual failover)",
+    .about = "Without a name, the most suitable voter is chosen. Clients see only a pause of a few milliseconds.",
+    .manual = "guide/failover.md",
+    .examples = "mailctl leader transfer\nmailctl leader transfer n2\n",
+    .args = {{"to", ADMIN_STRING, .positional = true, .help = "the voter to become leader"}},
+    .columns = {{"leader", "LEADER", ADMIN_TEXT}},
+    .wait = "until another node is the leader",
+    .route = {"POST", "/cluster/leader/transfer", "{leader}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(verify, 1110, verify,
+    .name = "verify",
+    .looks = true,
+    .summary = "Check that all replicas are consistent",
+    .about = "Every node computes a digest of its replica at the same log index. The digests must be equal.\n\n"
+             "The exit status is 1 if they differ or if message bodies are lost, and 4 if some replicas could not be "
+             "compared.",
+    .manual = "runbooks/corruption.md",
+    .examples = "mailctl verify\n",
+    .rows = "members",
+    .columns = {{"name", "NODE", ADMIN_TEXT},
+                {"digest", "DIGEST", ADMIN_TEXT},
+                {"index", "INDEX", ADMIN_NUMBER},
+                {"state", "STATE", ADMIN_TEXT}},
+    .route = {"GET", "/cluster/consistency",
+              "{same:bool, differ:bool, complete:bool, index:int, lost:int, members:[{name, digest, index:int, state}]}"},
+    .access = {.roles = AUDITOR})

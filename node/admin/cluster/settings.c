@@ -1,0 +1,454 @@
+#include "node/cluster/setting.h"
+#include "node/admin/cluster/settings.h"
+
+#include "node/admin/admin.h"
+#include "node/admin/common/text_check.h"
+#include "node/auth/lockout.h"
+#include "node/auth/policy.h"
+#include "node/auth/unusual.h"
+#include "node/domain/access.h"
+#include "node/inbound/checks/checks.h"
+#include "node/outbound/queue/plan/settings.h"
+#include "node/relay/networks.h"
+#include "node/tls/certificates.h"
+#include "node/outbound/forward.h"
+#include "node/directory/directory.h"
+#include "node/directory/journal.h"
+#include "node/cluster/sealed.h"
+#include "node/trace/files.h"
+#include "protocol/backend.h"
+#include "protocol/smtp/warning.h"
+#include "protocol/smtp/sts.h"
+#include "store/command.pb-c.h"
+#include "store/domains.h"
+
+static const char *arg(struct admin_call *c, const char *name)
+{
+    const char *value = admin_arg_string(&c->request, name);
+    return value ? value : "";
+}
+
+/* ---- what a value may be ---- */
+
+static int postmaster_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    uint64_t accounts[RECIPIENT_ACCOUNTS_MAX];
+    unsigned n;
+    (void)name;
+    enum resolve found = directory_resolve(v, value, accounts, RECIPIENT_ACCOUNTS_MAX, &n, NULL);
+    if (found == RESOLVE_LOCAL || found == RESOLVE_OVERQUOTA || found == RESOLVE_MANY)
+        return 0;
+    return err_set(e, ERR_INVALID, "postmaster must be the address of a local user or alias: see mailctl user list");
+}
+
+static int domain_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    if (value.n == 0 || store_domain_is_ours(v, value))
+        return 0;
+    return err_set(e, ERR_INVALID, "%s must be a local domain: see mailctl domain list", name);
+}
+
+/* A node of an earlier release ignores all routes if one has a key that it does not know, and with them holds and TLS policies. */
+static int old_routes_check(struct slice value, struct err_detail *e)
+{
+    struct routes *routes;
+    int r = routes_new(value, slice_str(""), slice_str(""), &routes, e);
+    if (r == 0 && route_any_has_family(routes))
+        r = err_set(e, ERR_INVALID,
+                    "queue.routes: family= requires a finalized upgrade, because earlier releases would ignore all "
+                    "routes: see mailctl upgrade");
+    routes_free(&routes);
+    return r;
+}
+
+static int queue_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    if (strcmp(name, setting_name(SETTING_QUEUE_ROUTES)) == 0 && store_view_format(v) < STORE_FORMAT_DURABLE)
+        return old_routes_check(value, e);
+    return queue_setting_check(slice_str(name), value, e);
+}
+
+static int word_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    const char *const *words = setting_find(name)->words;
+    struct buf list = {0};
+    (void)v;
+    for (size_t i = 0; words[i]; i++)
+        if (slice_eq(value, slice_str(words[i])))
+            return 0;
+    for (size_t i = 0; words[i]; i++)
+        buf_printf(&list, "%s%s", i == 0 ? "" : words[i + 1] ? ", " : " or ", words[i]);
+    err_set(e, ERR_INVALID, "%s: expected %.*s", name, (int)buf_len(&list), (const char *)buf_slice(&list).p);
+    buf_close(&list);
+    return ERR_INVALID;
+}
+
+static int number_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    const struct setting *known = setting_find(name);
+    uint64_t n;
+    (void)v;
+    if (slice_u64(value, known->max, &n) == 0 && n >= known->min)
+        return 0;
+    return err_set(e, ERR_INVALID, "%s: expected a number from %llu to %llu (%s)", name, (unsigned long long)known->min,
+                   (unsigned long long)known->max, known->hint);
+}
+
+static int server_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct mail_access a;
+    (void)v;
+    (void)name;
+    return access_parse(value, &a, e);
+}
+
+static int warning_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    (void)v;
+    (void)name;
+    return warning_text_check(value, e);
+}
+
+static int sts_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct buf policy = {0};
+    (void)v;
+    (void)name;
+    int r = sts_policy_write(value, &policy, e);
+    buf_close(&policy);
+    return r;
+}
+
+static int certificates_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct certificates_wish *w = mem_alloc(sizeof *w);
+    (void)v;
+    (void)name;
+    int r = certificates_wish_parse(value, w, e);
+    mem_free(w);
+    return r;
+}
+
+static int eab_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct certificates_eab eab;
+    (void)v;
+    (void)name;
+    return certificates_eab_parse(value, &eab, e);
+}
+
+static int srs_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    (void)name;
+    return forward_setting_check(v, value, e);
+}
+
+/* Which nodes and zones there are, and when, is not for a setting to say. */
+static int names_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    (void)v;
+    for (size_t i = 0; i < value.n; i++)
+        if (value.p[i] < ' ' || value.p[i] == ',' || value.p[i] == ';')
+            return err_set(e, ERR_INVALID, "%s: expected node and zone names separated by spaces, most preferred first",
+                           name);
+    return 0;
+}
+
+static bool has_quota(struct store_view *v, const struct journal *j)
+{
+    struct store_account a;
+    for (unsigned i = 0; i < j->n; i++)
+        if (store_account_get(v, j->accounts[i], &a) == 0 && (a.quota_bytes || a.quota_messages))
+            return true;
+    return false;
+}
+
+/* An address here must be somebody's now, who has room for what everybody else removes: any user could fill a quota with mail
+ * to himself. */
+static int journal_to_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct arena a = {0};
+    struct slice address;
+    struct journal *j = mem_alloc(sizeof *j);
+    bool fits = store_address_form(&a, value, &address);
+    enum resolve found = fits ? journal_resolve(v, value, j) : RESOLVE_UNKNOWN;
+    bool limited = found == RESOLVE_OVERQUOTA || (found == RESOLVE_LOCAL && has_quota(v, j));
+    arena_close(&a);
+    mem_free(j);
+    if (limited)
+        return err_set(e, ERR_INVALID,
+                       "%s: the mailbox has a quota, which any user could fill by sending mail to themselves. Remove "
+                       "the quota first: mailctl user quota ADDRESS 0 --messages 0",
+                       name);
+    if (found == RESOLVE_MANY)
+        return err_set(e, ERR_INVALID, "%s: the address expands to more than %d users, the limit for a journal copy",
+                       name, RECIPIENT_ACCOUNTS_MAX);
+    if (found == RESOLVE_FOREIGN || found == RESOLVE_LOCAL)
+        return 0;
+    return err_set(e, ERR_INVALID, "%s must be a local or remote address that accepts mail", name);
+}
+
+static bool is_user_or_domain(struct store_view *v, struct slice word)
+{
+    struct store_account a;
+    if (store_domain_is_alias(v, slice_find(word, '@') < word.n ? slice_from(word, slice_find(word, '@') + 1) : word))
+        return false;
+    return slice_find(word, '@') < word.n ? store_account_find(v, word, &a) == 0 : store_domain_is_ours(v, word);
+}
+
+static int journal_of_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    for (struct slice rest = slice_trim(value); rest.n;) {
+        struct slice word = slice_first(rest, slice_find(rest, ' '));
+        if (!is_user_or_domain(v, word))
+            return err_set(e, ERR_INVALID, "%s: %.*s is not a local user or domain, or is spelled with a domain alias",
+                           name, (int)word.n, (const char *)word.p);
+        rest = slice_trim(slice_from(rest, word.n));
+    }
+    return 0;
+}
+
+const struct setting settings[] = {
+#define ONE_OF(...) .check = word_check, .words = {__VA_ARGS__, NULL}
+#define NUMBER(low, high, text) .check = number_check, .min = (low), .max = (high), .hint = (text)
+#define CUSTOM(function) .check = (function)
+#define SETTING(id, text, default_value, section, validator, help)                                                     \
+    {.name = (text), .otherwise = (default_value), validator},
+#include "protocol/admin/settings.def"
+#undef SETTING
+};
+const size_t setting_n = SETTING_COUNT;
+
+const struct setting *setting_find(const char *name)
+{
+    enum setting_id id;
+    return setting_lookup(slice_str(name), &id) ? &settings[id] : NULL;
+}
+
+unsigned setting_password_length(struct store_view *v)
+{
+    return (unsigned)setting_number(v, SETTING_PASSWORD_LENGTH, POLICY_LENGTH_MAX);
+}
+
+static bool has_secrets(const struct setting *known)
+{
+    return known == &settings[SETTING_QUEUE_ROUTES] || known == &settings[SETTING_QUEUE_SRS] ||
+           known == &settings[SETTING_CERTIFICATES_EAB];
+}
+
+void setting_keep(struct replication *r, const struct setting *known, struct slice value, struct buf *out)
+{
+    struct buf whole = {0};
+    if (known->check == srs_check)
+        forward_setting_write(value, &whole);
+    else
+        buf_append_slice(&whole, value);
+    if (has_secrets(known))
+        secret_seal_words(r, known->name, "password=", buf_slice(&whole), out);
+    else
+        buf_append_slice(out, buf_slice(&whole));
+    buf_wipe(&whole);
+}
+
+bool setting_same(struct replication *r, const struct setting *known, struct slice kept, struct slice value)
+{
+    struct buf a = {0}, b = {0};
+    if (known->check == srs_check && slice_eq(srs_setting_word(kept), slice_trim(value)))
+        return true; /* the domain alone: the secret stays */
+    if (slice_eq(kept, value) || !has_secrets(known))
+        return slice_eq(kept, value);
+    bool same = secret_open_words(r, known->name, "password=", kept, &a) == 0 &&
+                secret_open_words(r, known->name, "password=", value, &b) == 0 &&
+                slice_eq(buf_slice(&a), buf_slice(&b));
+    buf_wipe(&a);
+    buf_wipe(&b);
+    return same;
+}
+
+/* ---- commands ---- */
+
+/* Fails the call for a name that is none. */
+static const struct setting *setting_named(struct admin_call *c)
+{
+    const struct setting *known = setting_find(arg(c, "name"));
+    if (!known)
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl settings list; per-node options such as limits.* are in maild.conf",
+                   "no such setting: %s", arg(c, "name"));
+    return known;
+}
+
+/* NULL: the call has failed. */
+static struct store_view *view_open(struct admin_call *c)
+{
+    struct store_view *v = NULL;
+    int r = store_view_open(c->host->services->store, &v);
+    if (r)
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+    return r ? NULL : v;
+}
+
+static json_t *setting_json(struct store_view *v, const struct setting *known)
+{
+    struct slice value;
+    if (store_setting_get(v, slice_str(known->name), &value))
+        value = slice_make(NULL, 0);
+    return json_pack("{s:s, s:o, s:s}", "name", known->name, "value",
+                     json_stringn_nocheck(value.n ? (const char *)value.p : "", value.n), "default", known->otherwise);
+}
+
+#define SECTION(section, title, introduction) static const char section##_title[] = title;
+#define SETTING(id, name, otherwise, section, validator, help)
+#include "protocol/admin/settings.def"
+#undef SETTING
+
+/* In the order of `settings`. */
+static const struct {
+    const char *section, *help;
+} descriptions[] = {
+#define SETTING(id, name, otherwise, section, validator, help) {section##_title, help},
+#include "protocol/admin/settings.def"
+#undef SETTING
+};
+
+/* With what the admin console needs to offer the setting. */
+static json_t *described_json(struct store_view *v, size_t i)
+{
+    json_t *row = setting_json(v, &settings[i]), *choices = json_array();
+    for (const char *const *word = settings[i].words; *word; word++)
+        json_array_append_new(choices, json_string(*word));
+    json_object_update_new(row, json_pack("{s:s, s:s, s:o}", "section", descriptions[i].section, "help",
+                                          descriptions[i].help, "choices", choices));
+    return row;
+}
+
+static void settings_list_now(struct admin_call *c)
+{
+    struct store_view *v = view_open(c);
+    if (!v)
+        return;
+    json_t *rows = json_array();
+    for (size_t i = 0; i < setting_n; i++)
+        json_array_append_new(rows, described_json(v, i));
+    store_view_close(&v);
+    admin_ok(c, json_pack("{s:o}", "settings", rows));
+}
+
+static void settings_list(struct admin_call *c)
+{
+    admin_synced(c, settings_list_now);
+}
+
+static void settings_get_now(struct admin_call *c)
+{
+    struct store_view *v = view_open(c);
+    if (!v)
+        return;
+    json_t *data = setting_json(v, setting_find(arg(c, "name")));
+    store_view_close(&v);
+    admin_ok(c, data);
+}
+
+static void settings_get(struct admin_call *c)
+{
+    if (setting_named(c))
+        admin_synced(c, settings_get_now);
+}
+
+static void setting_propose(struct admin_call *c, const struct setting *known)
+{
+    struct buf kept = {0};
+    setting_keep(c->host->services->replication, known, slice_str(arg(c, "value")), &kept);
+    struct setting_command set;
+    setting_command(&set, known->name, buf_slice(&kept));
+    admin_propose(c, &set.command, "name", "see: mailctl settings list");
+    buf_wipe(&kept);
+}
+
+static void settings_set_now(struct admin_call *c)
+{
+    const struct setting *known = setting_find(arg(c, "name"));
+    struct err_detail why = {{0}};
+    struct store_view *v = view_open(c);
+    if (!v)
+        return;
+    int r = arg(c, "value")[0] ? known->check(v, known->name, slice_str(arg(c, "value")), &why) : 0; /* "": removed */
+    bool stays =
+        known->check == srs_check && srs_setting_stays(c->host->services->replication, v, slice_str(arg(c, "value")));
+    store_view_close(&v);
+    if (r)
+        admin_fail(c, ERR_INVALID, "see: mailctl settings list --help", "%s", why.text);
+    else if (stays)
+        admin_ok(c, json_pack("{s:s}", "name", known->name));
+    else
+        setting_propose(c, known);
+}
+
+/* False: the call has failed. */
+static bool value_clean(struct admin_call *c, const struct setting *known)
+{
+    struct err_detail why = {{0}};
+    char *value = mem_strdup(arg(c, "value"));
+    int r = text_check_setting(known->name, value, &why);
+    if (r == 0)
+        json_object_set_new(c->request.args, "value", json_string(value));
+    mem_wipe(value, strlen(value));
+    mem_free(value);
+    if (r)
+        admin_fail(c, r, NULL, "%s", why.text);
+    return r == 0;
+}
+
+static void settings_set(struct admin_call *c)
+{
+    const struct setting *known = setting_named(c);
+    if (!known || !value_clean(c, known))
+        return;
+    if (known->check == postmaster_check || known->check == journal_to_check)
+        json_object_set_new(c->request.args, "value", admin_ascii(json_object_get(c->request.args, "value")));
+    admin_synced(c, settings_set_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define SETTING_RESULT "{name, value, default}"
+
+/* `value` is "" where the setting is not set. */
+ADMIN_OPERATION(settings_list, 1120, settings_list,
+    .name = "settings list",
+    .looks = true,
+    .summary = "List the cluster settings with their values and defaults",
+    .about = settings_help,
+    .manual = "reference/settings.md",
+    .examples = "mailctl settings list\n",
+    .rows = "settings",
+    .columns = {{"name", "NAME", ADMIN_TEXT}, {"value", "VALUE", ADMIN_TEXT}, {"default", "DEFAULT", ADMIN_TEXT}},
+    .route = {"GET", "/settings", "{settings:[{name, value, default, section, help, choices:[string]}]}"},
+    .access = {.roles = AUDITOR})
+
+ADMIN_OPERATION(settings_get, 1130, settings_get,
+    .name = "settings get",
+    .looks = true,
+    .summary = "Show one setting",
+    .about = "",
+    .manual = "reference/settings.md",
+    .examples = "mailctl settings get postmaster\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the setting's name"}},
+    .columns = {{"name", "NAME", ADMIN_TEXT}, {"value", "VALUE", ADMIN_TEXT}, {"default", "DEFAULT", ADMIN_TEXT}},
+    .route = {"GET", "/settings/{name}", SETTING_RESULT},
+    .access = {.roles = AUDITOR, .free = "name"})
+
+ADMIN_OPERATION(settings_set, 1140, settings_set,
+    .name = "settings set",
+    .summary = "Change a setting on all nodes",
+    .about = "Several words are joined with spaces. An empty value restores the default. The value `-` is read from standard input, which keeps passwords "
+             "off the command line. `mailctl settings list --help` describes all settings.",
+    .manual = "reference/settings.md",
+    .examples = "mailctl settings set postmaster ann@example.org\n"
+                "mailctl settings set relay.networks 192.168.5.0/24 192.168.6.20\n"
+                "mailctl settings set queue.routes - <routes\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the setting's name"},
+             {"value", ADMIN_STRING, REQUIRED, .empty_ok = true, .help = "the new value"}},
+    .done = "Set %s.\n",
+    .route = {"PUT", "/settings/{name}", "{name, value?}"},
+    .access = {.flags = RULE_SENSITIVE})

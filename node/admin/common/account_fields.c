@@ -1,0 +1,22 @@
+#include "node/admin/common/account_fields.h"
+
+#include "store/store.h"
+
+const char *const admin_state_names[] = {"active", "locked", "no-login", "no-sending"};
+
+bool admin_messages_parse(const char *text, uint64_t *n_r)
+{
+    *n_r = STORE_AS_ALL;
+    return strcmp(text, "default") == 0 || slice_u64(slice_str(text), UINT32_MAX, n_r) == 0;
+}
+
+bool admin_targets_have(struct slice list, struct slice address)
+{
+    while (list.n > 0) {
+        size_t n = slice_find(list, 0);
+        if (slice_ieq(slice_first(list, n), address))
+            return true;
+        list = slice_from(list, n + 1);
+    }
+    return false;
+}

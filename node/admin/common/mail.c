@@ -1,0 +1,72 @@
+/* What the handlers for domains, users, aliases and mailboxes share. Main loop. */
+#include "node/admin/common/mail.h"
+
+#include "node/admin/common/referrers.h"
+
+enum { PIECE_OCTETS = 256 << 10 };
+
+bool admin_row_add(struct rows *r, json_t *row, const char *name, size_t octets)
+{
+    json_array_append_new(r->rows, row);
+    r->octets += octets + 200;
+    if (r->octets < PIECE_OCTETS)
+        return true;
+    r->last = json_string_value(json_object_get(row, name));
+    return false;
+}
+
+bool admin_list_open(struct admin_call *c, struct store_view **v_r)
+{
+    int r = store_view_open(c->host->services->store, v_r);
+    if (r) {
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+        return false;
+    }
+    if (arg(c, "domain")[0] && !store_domain_is_ours(*v_r, slice_str(arg(c, "domain")))) {
+        store_view_close(v_r);
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", arg(c, "domain"));
+        return false;
+    }
+    return true;
+}
+
+void admin_list_answer(struct admin_call *c, const char *key, void (*fill)(struct store_view *v, struct rows *rows))
+{
+    struct store_view *v;
+    if (!admin_list_open(c, &v))
+        return;
+    struct rows rows = {.rows = json_array(),
+                        .view = v,
+                        .principal = &c->principal,
+                        .domain = slice_str(arg(c, "domain")),
+                        .after = slice_str(arg(c, "after"))};
+    fill(v, &rows);
+    store_view_close(&v);
+    json_t *data = json_pack("{s:o}", key, rows.rows);
+    if (rows.last)
+        json_object_set_new(data, "after", json_string(rows.last));
+    admin_ok(c, data);
+}
+
+int admin_account_open(struct admin_call *c, const char *argument, struct store_view **v_r, struct store_account *a_r)
+{
+    char address[ADMIN_ADDRESS_MAX];
+    struct slice lower = admin_lower(arg(c, argument), address);
+    int r = store_view_open(c->host->services->store, v_r);
+    if (r == 0) {
+        r = store_account_find(*v_r, lower, a_r);
+        if (r)
+            store_view_close(v_r);
+    }
+    if (r)
+        admin_fail(c, r, "see: mailctl user list",
+                   r == ERR_NOTFOUND ? "no such user: %s" : "cannot read the metadata store to look up %s", address);
+    return r;
+}
+
+void admin_orphans_find(struct admin_call *c, json_t *data)
+{
+    json_t *found = referrers_find(c->host->services->store, &c->principal, arg(c, "address"));
+    json_object_set_new(data, "notes", referrers_notes(found, "still points to this address"));
+    json_decref(found);
+}

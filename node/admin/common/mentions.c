@@ -1,0 +1,139 @@
+/* Finds the places that spell out an address or a domain. */
+#include "node/admin/common/mentions.h"
+
+#include "node/admin/admin.h"
+#include "node/admin/common/referrers.h"
+#include "node/settings/settings.h"
+#include "store/attributes.h"
+#include "store/sieve.h"
+
+#include <ctype.h>
+
+struct search {
+    struct store_view *v;
+    struct slice name;
+    bool is_domain;
+    bool matched; /* among the attributes of one owner */
+    json_t *found;
+};
+
+static bool is_label_byte(uint8_t c)
+{
+    return isalnum(c) || c == '-' || c >= 0x80;
+}
+
+static bool stands_alone(struct slice text, size_t at, struct slice name)
+{
+    struct slice after = slice_from(text, at + name.n);
+    uint8_t before = at ? text.p[at - 1] : ' ';
+    bool is_address = slice_find(name, '@') < name.n;
+    if (is_label_byte(before) || (is_address && (before == '.' || before == '_' || before == '+')))
+        return false;
+    return after.n == 0 || !is_label_byte(after.p[after.n > 1 && after.p[0] == '.']);
+}
+
+bool mentions_in(struct slice text, struct slice name)
+{
+    for (size_t at = 0; name.n > 0 && at + name.n <= text.n; at++)
+        if (tolower(text.p[at]) == tolower(name.p[0]) && slice_istarts(slice_from(text, at), name) &&
+            stands_alone(text, at, name))
+            return true;
+    return false;
+}
+
+/* Takes the reference to name. False: the list is full. */
+static bool found_add(struct search *s, const char *kind, json_t *name)
+{
+    json_t *entry = json_pack("{s:s, s:o}", "kind", kind, "name", name);
+    bool wanted = json_array_size(s->found) < REFERRERS_MAX;
+    for (size_t i = 0; wanted && i < json_array_size(s->found); i++)
+        wanted = !json_equal(json_array_get(s->found, i), entry);
+    if (wanted)
+        json_array_append(s->found, entry);
+    json_decref(entry);
+    return json_array_size(s->found) < REFERRERS_MAX;
+}
+
+static json_t *account_name(struct store_view *v, uint64_t id)
+{
+    struct store_account a;
+    return store_account_get(v, id, &a) == 0 ? admin_text(a.address) : json_string("a removed user");
+}
+
+static bool alias_visit(void *arg, struct slice address, struct slice targets)
+{
+    struct search *s = arg;
+    return !mentions_in(targets, s->name) || found_add(s, "alias", admin_text(address));
+}
+
+static bool domain_visit(void *arg, const struct store_domain *d)
+{
+    struct search *s = arg;
+    return !mentions_in(d->catch_all, s->name) || found_add(s, "catch-all", admin_text(d->name));
+}
+
+static json_t *script_name(struct store_view *v, const struct script_owner *owner, struct slice name)
+{
+    json_t *of = owner->kind == SCRIPT_OWNER_ACCOUNT  ? account_name(v, owner->account)
+                 : owner->kind == SCRIPT_OWNER_DOMAIN ? admin_text(owner->domain)
+                                                      : json_string("the cluster");
+    json_t *script = admin_text(name);
+    json_t *both = json_sprintf("%s of %s", json_string_value(script), json_string_value(of));
+    json_decref(script);
+    json_decref(of);
+    return both;
+}
+
+static bool sieve_visit(void *arg, const struct store_sieve *sieve)
+{
+    struct search *s = arg;
+    struct store_forward forward;
+    struct store_script script;
+    struct slice text;
+    bool room = true;
+    if (s->is_domain && sieve->forward && store_forward_get(s->v, sieve->forward, &forward) == 0 &&
+        mentions_in(forward.targets, s->name))
+        room = found_add(s, "forward", account_name(s->v, sieve->owner.account));
+    for (struct slice rest = sieve->scripts; room && store_script_next(&rest, &script);)
+        if (store_script_text(s->v, script.version, &text) == 0 && mentions_in(text, s->name))
+            room = found_add(s, "script", script_name(s->v, &sieve->owner, script.name));
+    return room;
+}
+
+static bool attribute_visit(void *arg, struct slice name, struct slice value)
+{
+    struct search *s = arg;
+    s->matched = mentions_in(name, s->name) || mentions_in(value, s->name);
+    return !s->matched;
+}
+
+static bool owner_visit(void *arg, struct attribute_owner owner)
+{
+    struct search *s = arg;
+    s->matched = false;
+    store_attribute_each(s->v, owner, slice_make(NULL, 0), slice_make(NULL, 0), attribute_visit, s);
+    if (!s->matched)
+        return true;
+    return found_add(s, "options",
+                     owner.kind == OWNER_ACCOUNT   ? account_name(s->v, owner.account)
+                     : owner.kind == OWNER_CLUSTER ? json_string("the cluster")
+                                                   : admin_text(owner.name));
+}
+
+void mentions_find(struct store *store, const char *name, json_t *found)
+{
+    struct search s = {.name = slice_str(name), .is_domain = !strchr(name, '@'), .found = found};
+    if (store_view_open(store, &s.v))
+        return;
+    for (enum setting_id id = 0; id < SETTING_COUNT; id++)
+        if (mentions_in(setting_value(s.v, id), s.name))
+            found_add(&s, "setting", json_string(setting_name(id)));
+    if (s.is_domain) {
+        store_alias_each(s.v, slice_make(NULL, 0), alias_visit, &s);
+        store_domain_each(s.v, slice_make(NULL, 0), domain_visit, &s);
+    }
+    store_sieve_each(s.v, NULL, sieve_visit, &s);
+    for (enum attribute_owner_kind kind = OWNER_CLUSTER; kind <= OWNER_ALIAS; kind++)
+        store_attribute_owner_each(s.v, kind, NULL, owner_visit, &s);
+    store_view_close(&s.v);
+}

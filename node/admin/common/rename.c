@@ -1,0 +1,116 @@
+/* The common parts of the operations that rename. Main loop. */
+#include "node/admin/common/rename.h"
+
+#include "node/admin/common/referrers.h"
+#include "node/admin/common/text_check.h"
+#include "node/directory/sync/attributes.h"
+#include "store/domains.h"
+
+#include <stdio.h>
+
+char *rename_argument(const struct admin_call *c, const char *name)
+{
+    const char *value = admin_arg_string(&c->request, name);
+    return (char *)(value ? value : "");
+}
+
+void rename_begin(struct admin_call *c, admin_handler *then)
+{
+    static const char *const names[] = {"old", "new", "name", "domain"};
+    char lower[ADMIN_ADDRESS_MAX];
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        json_t *ascii = admin_ascii(json_object_get(c->request.args, names[i]));
+        if (ascii && json_string_length(ascii) < sizeof lower)
+            json_object_set_new(c->request.args, names[i], admin_text(admin_lower(json_string_value(ascii), lower)));
+        json_decref(ascii);
+    }
+    admin_synced(c, then);
+}
+
+bool rename_allowed(struct admin_call *c, const char *new_name)
+{
+    if (admin_format(c) >= STORE_FORMAT_RENAME)
+        return !new_name || text_check_argument(c, new_name);
+    admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+               "this command requires data format %d", STORE_FORMAT_RENAME);
+    return false;
+}
+
+struct scan {
+    struct compute_job job;
+    struct admin_call *call;
+    json_t *(*run)(const struct admin_call *c);
+    void (*then)(struct admin_call *c, json_t *found);
+    json_t *found;
+};
+
+static void scan_work(struct compute_job *job)
+{
+    struct scan *s = container_of(job, struct scan, job);
+    s->found = s->run(s->call);
+}
+
+static void scan_done(struct task *t)
+{
+    struct scan *s = container_of(t, struct scan, job.task);
+    s->then(s->call, s->found);
+    mem_free(s);
+}
+
+void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
+                 void (*then)(struct admin_call *c, json_t *found))
+{
+    if (!admin_is_member(c->host)) {
+        then(c, NULL);
+        return;
+    }
+    struct scan *s = mem_alloc(sizeof *s);
+    *s = (struct scan){.job = {.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work},
+                       .call = c,
+                       .run = scan,
+                       .then = then};
+    compute_submit(c->host->services->behind, &s->job);
+}
+
+static json_t *notes_of(json_t *answer)
+{
+    if (!json_object_get(answer, "notes"))
+        json_object_set_new(answer, "notes", json_array());
+    return json_object_get(answer, "notes");
+}
+
+void rename_note(json_t *answer, json_t *line)
+{
+    json_array_append_new(notes_of(answer), line);
+}
+
+void rename_remaining(struct admin_call *c, json_t *found, const char *name)
+{
+    char predicate[ADMIN_ADDRESS_MAX];
+    snprintf(predicate, sizeof predicate, "still refers to %s", name);
+    json_t *notes = referrers_notes(found, predicate);
+    json_array_extend(notes_of(c->answer), notes);
+    json_decref(notes);
+    if (!found)
+        rename_note(c->answer, json_sprintf("The node is stopping and did not check what still refers to %s.", name));
+    json_object_set_new(c->answer, "remaining", found ? found : json_null());
+}
+
+bool rename_has_identity_service(const struct admin_call *c, const char *domain)
+{
+    struct store_view *v;
+    if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v))
+        return false;
+    struct attribute_owner owner = owner_domain(store_domain_primary(v, slice_str(domain)));
+    bool has = sync_attribute(v, owner, ATTRIBUTE_LDAP).n > 0 || sync_attribute(v, owner, ATTRIBUTE_OIDC).n > 0;
+    store_view_close(&v);
+    return has;
+}
+
+void rename_identity_note(json_t *answer, const char *gone)
+{
+    rename_note(answer,
+                json_sprintf("The domain has a directory or an OIDC provider. Change any addresses in %s there: "
+                             "the sync treats such users as gone, and their tokens are refused.",
+                             gone));
+}

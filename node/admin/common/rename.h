@@ -1,0 +1,26 @@
+/* What the operations that rename users (user_rename.c) and domains (domain_rename.c, domain_alias.c) share. Main loop. */
+#ifndef NODE_ADMIN_RENAME_H
+#define NODE_ADMIN_RENAME_H
+
+#include "node/admin/admin.h"
+
+/* An address or a domain, in stored form after rename_begin. Empty if it was not given. */
+char *rename_argument(const struct admin_call *c, const char *name);
+/* Brings the arguments into stored form, waits for a read barrier and checks the format; then `then`, or the call fails. */
+void rename_begin(struct admin_call *c, admin_handler *then);
+/* For `then`: is the format active, and is that argument (NULL: none) acceptable as a new name? False: the call has failed. */
+bool rename_allowed(struct admin_call *c, const char *new_name);
+
+/* Runs `scan` on another thread, then `then`, which owns the result. That is NULL if the node is stopping. */
+void rename_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
+                 void (*then)(struct admin_call *c, json_t *found));
+/* Appends a line to the notes of an answer. Takes the reference. */
+void rename_note(json_t *answer, json_t *line);
+/* Adds what still refers to `name` to c->answer as "remaining", with notes. Takes the reference, which may be NULL. */
+void rename_remaining(struct admin_call *c, json_t *found, const char *name);
+/* Does the domain's directory or OIDC provider name its users by address? False if the store cannot be read. */
+bool rename_has_identity_service(const struct admin_call *c, const char *domain);
+/* Warns that such a service must stop using the name `gone`. */
+void rename_identity_note(json_t *answer, const char *gone);
+
+#endif

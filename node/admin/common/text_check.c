@@ -1,0 +1,61 @@
+#include "node/admin/common/text_check.h"
+
+#include "node/settings/settings.h"
+#include "protocol/admin/invisible.h"
+
+static bool name_exists(struct store_view *v, const char *name)
+{
+    char buffer[ADMIN_ADDRESS_MAX];
+    struct slice lower = admin_lower(name, buffer), targets;
+    struct store_account account;
+
+    if (!strchr(name, '@'))
+        return store_domain_is_ours(v, lower);
+    return store_account_find(v, lower, &account) == 0 || store_alias_find(v, lower, &targets) == 0;
+}
+
+int text_check_name(struct store_view *v, const char *name, struct err_detail *e)
+{
+    return invisible_check(slice_str(name), INVISIBLE_LINE, name, e) == 0 || name_exists(v, name) ? 0 : ERR_INVALID;
+}
+
+bool text_check_argument(struct admin_call *c, const char *argument)
+{
+    const json_t *value = json_object_get(c->request.args, argument);
+    struct err_detail why = {{0}};
+    struct store_view *v;
+
+    if (!admin_needs_member(c))
+        return false;
+    int rc = store_view_open(c->host->services->store, &v);
+    if (rc != 0) {
+        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
+        return false;
+    }
+    if (json_is_string(value))
+        rc = text_check_name(v, json_string_value(value), &why);
+    for (size_t i = 0; rc == 0 && i < json_array_size(value); i++)
+        rc = text_check_name(v, json_string_value(json_array_get(value, i)), &why);
+    store_view_close(&v);
+    if (rc != 0)
+        admin_fail(c, rc, "type it instead of pasting it", "%s", why.text);
+    return rc == 0;
+}
+
+int text_check_setting(const char *name, char *value, struct err_detail *e)
+{
+    const struct slice bom = SLICE_LITERAL("\ufeff");
+    size_t length = strlen(value), n = 0;
+
+    for (size_t i = 0; i < length; i++) {
+        if ((n == 0 || value[n - 1] == '\n') && slice_istarts(slice_make(value + i, length - i), bom))
+            i += bom.n - 1;
+        else if (value[i] != '\r')
+            value[n++] = value[i];
+        else if (value[i + 1] != '\n' && value[i + 1] != '\0')
+            value[n++] = '\n';
+    }
+    memset(value + n, 0, length - n);
+    bool prose = strcmp(name, setting_name(SETTING_QUOTA_TEXT)) == 0;
+    return invisible_check(slice_make(value, n), prose ? INVISIBLE_PROSE : INVISIBLE_LINES, name, e);
+}

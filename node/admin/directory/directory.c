@@ -1,0 +1,456 @@
+#include "node/admin/directory/directory.h"
+
+#include "node/admin/common/attributes.h"
+#include "node/cluster/sealed.h"
+#include "node/directory/ldap/diagnosis.h"
+#include "node/directory/ldap/service.h"
+#include "node/directory/ldap/stream.h"
+#include "store/command.pb-c.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define SET_HINT "see: mailctl directory set --help"
+
+/* The members of the stored object, and the arguments of directory set that are copied to them as they are. */
+static const struct {
+    const char *member, *argument;
+} members[] = {
+    {"preset", "preset"},
+    {"servers", "server"},
+    {"base", "base"},
+    {"bind_dn", "bind_dn"},
+    {"ca", "ca"},
+    {"user_filter", "user_filter"},
+    {"group_filter", "group_filter"},
+    {"group_base", "group_base"},
+    {"sync_interval", "sync_interval"},
+    {"cache_time", "cache_time"},
+    {"server_timeout", "server_timeout"},
+    {"bind_password", NULL},
+    {"plaintext", NULL},
+    {"map", NULL},
+};
+enum { MEMBER_N = sizeof members / sizeof *members };
+
+/* Validates, and appends the stored form. Equal objects give equal bytes, so apply sees no change in what export wrote. */
+static int object_store(const json_t *object, struct buf *out, struct err_detail *e)
+{
+    struct ldap_config config;
+    int rc = ldap_config_from_json(object, &config, e);
+    if (rc)
+        return rc;
+    ldap_config_close(&config);
+    char *text = json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS);
+    ENSURE(text);
+    buf_append_str(out, text);
+    free(text);
+    return 0;
+}
+
+/* ---- apply and export ---- */
+
+static int members_check(json_t *object, struct err_detail *e)
+{
+    const json_t *password = json_object_get(object, "bind_password");
+    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
+        size_t i = 0;
+        while (i < MEMBER_N && strcmp(members[i].member, json_object_iter_key(at)) != 0)
+            i++;
+        if (i == MEMBER_N)
+            return err_set(e, ERR_INVALID, "unknown member \"%.40s\"", json_object_iter_key(at));
+    }
+    if (password && !slice_eq(slice_first(slice_str(json_string_value(password)), 7), SLICE_LITERAL("sealed:")))
+        return err_set(e, ERR_INVALID, "bind_password must be the encrypted value that mailctl export prints");
+    return 0;
+}
+
+const char *directory_field_read(const json_t *given, struct buf *out)
+{
+    static _Thread_local struct err_detail expected;
+    struct err_detail why;
+    if (!json_is_object(given))
+        return "an object, or null";
+    if (members_check((json_t *)given, &why) == 0 && object_store(given, out, &why) == 0)
+        return NULL;
+    err_set(&expected, ERR_INVALID, "a valid configuration (%s)", why.text);
+    return expected.text;
+}
+
+json_t *directory_field_write(struct slice stored)
+{
+    json_t *object = json_loadb((const char *)stored.p, stored.n, 0, NULL);
+    return object ? object : admin_text(stored);
+}
+
+/* ---- the present configuration ---- */
+
+/* Appends nothing if the domain has no directory and that is allowed. False: the call has failed. */
+static bool stored_find(struct admin_call *c, bool required, struct admin_scope *scope_r, struct buf *out)
+{
+    struct store_view *v;
+    struct slice stored;
+    if (!admin_attributes_available(c) || !admin_scope_find(c, "domain", SCOPE_DOMAIN, scope_r))
+        return false;
+    int rc = store_view_open(c->host->services->store, &v);
+    if (rc) {
+        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
+        return false;
+    }
+    if (store_attribute_get(v, scope_r->owner, SLICE_LITERAL(ATTRIBUTE_LDAP), &stored) == 0)
+        buf_append_slice(out, stored);
+    store_view_close(&v);
+    if (buf_len(out) || !required)
+        return true;
+    admin_fail(c, ERR_NOTFOUND, SET_HINT, "%s has no directory", scope_r->name);
+    return false;
+}
+
+/* False: the call has failed. */
+static bool config_find(struct admin_call *c, struct admin_scope *scope_r, struct ldap_config *config_r)
+{
+    struct buf stored = {0};
+    struct err_detail why;
+    if (!stored_find(c, true, scope_r, &stored))
+        return false;
+    int rc = ldap_config_parse(buf_slice(&stored), config_r, &why);
+    buf_close(&stored);
+    if (rc)
+        admin_fail(c, rc, SET_HINT, "the stored configuration is invalid: %s", why.text);
+    return rc == 0;
+}
+
+static void stored_replace(struct admin_call *c, const struct admin_scope *scope, struct slice before,
+                           struct slice after)
+{
+    struct arena arena = {0};
+    Merlion__Command command;
+    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    set->notify = true;
+    attribute_change_expect(
+        &arena, attributes_command_add(&arena, set, scope->owner, SLICE_LITERAL(ATTRIBUTE_LDAP), after), before);
+    admin_propose(c, &command, "domain", NULL);
+    arena_close(&arena);
+}
+
+/* ---- directory set and remove ---- */
+
+/* Takes the reference. Empty text and false are the defaults, and are not stored. */
+static void member_update(json_t *object, const char *member, json_t *value)
+{
+    if (json_is_false(value) || (json_is_string(value) && json_string_length(value) == 0))
+        json_object_del(object, member);
+    else if (value)
+        json_object_set(object, member, value);
+    json_decref(value);
+}
+
+static int map_update(json_t *object, const json_t *pairs, struct err_detail *e)
+{
+    for (size_t i = 0; i < json_array_size(pairs); i++) {
+        const char *pair = json_string_value(json_array_get(pairs, i)), *equals = strchr(pair, '=');
+        if (!equals)
+            return err_set(e, ERR_INVALID, "--map %.60s: expected FIELD=ATTRIBUTE", pair);
+        if (!json_object_get(object, "map"))
+            json_object_set_new(object, "map", json_object());
+        char *field = mem_strndup(slice_make(pair, (size_t)(equals - pair)));
+        member_update(json_object_get(object, "map"), field, json_string(equals + 1));
+        mem_free(field);
+    }
+    if (json_object_size(json_object_get(object, "map")) == 0)
+        json_object_del(object, "map");
+    return 0;
+}
+
+static int password_update(struct admin_call *c, json_t *object, struct err_detail *e)
+{
+    struct replication *r = c->host->services->replication;
+    const char *password = admin_arg_string(&c->request, "password");
+    struct buf sealed = {0}, opened = {0};
+    if (!json_object_get(object, "bind_dn"))
+        json_object_del(object, "bind_password");
+    if (!password)
+        return 0;
+    secret_seal(r, LDAP_SEAL_NAME, slice_str(password), &sealed);
+    int rc = secret_open(r, LDAP_SEAL_NAME, buf_slice(&sealed), &opened); /* it may have been sealed already */
+    if (rc || !ldap_password_is_usable(buf_slice(&opened)))
+        rc = err_set(e, ERR_INVALID, "the password is too long, or was encrypted by another cluster");
+    member_update(object, "bind_password", admin_text(buf_slice(&sealed)));
+    buf_wipe(&opened);
+    buf_close(&sealed);
+    return rc;
+}
+
+static int object_update(struct admin_call *c, json_t *object, struct err_detail *e)
+{
+    const json_t *args = c->request.args;
+    const char *plaintext = admin_arg_string(&c->request, "plaintext");
+    const char *ca_file = admin_arg_string(&c->request, "ca_file");
+    for (size_t i = 0; i < MEMBER_N; i++)
+        if (members[i].argument)
+            member_update(object, members[i].member, json_incref(json_object_get(args, members[i].argument)));
+    if (ca_file && !*ca_file)
+        json_object_del(object, "ca");
+    if (plaintext)
+        member_update(object, "plaintext", json_boolean(strcmp(plaintext, "on") == 0));
+    if (!json_object_get(object, "preset") || !json_object_get(object, "servers") || !json_object_get(object, "base"))
+        return err_set(e, ERR_INVALID, "a new directory needs --preset, --server and --base");
+    int rc = map_update(object, json_object_get(args, "map"), e);
+    return rc ? rc : password_update(c, object, e);
+}
+
+static void set_answer(struct admin_call *c, json_t *data)
+{
+    const char *domain = admin_arg_string(&c->request, "domain");
+    json_object_set_new(data, "notes", json_pack("[s+]", "Check it with: mailctl directory test ", domain));
+}
+
+static void set_now(struct admin_call *c)
+{
+    struct admin_scope scope;
+    struct err_detail why;
+    struct buf before = {0}, after = {0};
+    if (!stored_find(c, false, &scope, &before))
+        return;
+    json_t *object = buf_len(&before) ? directory_field_write(buf_slice(&before)) : json_object();
+    c->after = set_answer;
+    if (object_update(c, object, &why) || object_store(object, &after, &why))
+        admin_fail(c, ERR_INVALID, SET_HINT, "%s", why.text);
+    else
+        stored_replace(c, &scope, buf_slice(&before), buf_slice(&after));
+    json_decref(object);
+    buf_close(&before);
+    buf_close(&after);
+}
+
+static void remove_now(struct admin_call *c)
+{
+    struct admin_scope scope;
+    struct buf before = {0};
+    if (stored_find(c, true, &scope, &before))
+        stored_replace(c, &scope, buf_slice(&before), SLICE_LITERAL(""));
+    buf_close(&before);
+}
+
+/* ---- directory show ---- */
+
+static json_t *config_json(const char *domain, const struct ldap_config *config)
+{
+    json_t *servers = json_array(), *map = json_array();
+    bool plaintext = false;
+    char trust[40] = "the system's trust store";
+    for (unsigned i = 0; i < config->server_n; i++) {
+        json_array_append_new(servers, json_string(config->servers[i].url));
+        plaintext = plaintext || config->servers[i].transport == LDAP_TRANSPORT_PLAIN;
+    }
+    for (int i = 0; i < LDAP_FIELD_COUNT; i++)
+        json_array_append_new(
+            map, json_pack("{s:s,s:s?}", "field", ldap_field_names[i], "attribute", config->attributes[i]));
+    if (config->ca)
+        snprintf(trust, sizeof trust, "%u from --ca-file", ldap_ca_count(config->ca));
+    return json_pack("{s:s,s:s,s:o,s:b,s:s,s:s?,s:s,s:s,s:s,s:s?,s:i,s:i,s:i,s:i,s:o}", "domain", domain, "preset",
+                     config->preset, "servers", servers, "plaintext", plaintext, "trust", trust, "bind_dn",
+                     config->bind_dn, "base", config->base, "user_filter", config->user_filter, "group_base",
+                     config->group_base, "group_filter", config->group_filter, "sync_interval_ms",
+                     (int)config->sync_interval_s * 1000, "cache_time_ms", (int)config->cache_s * 1000,
+                     "unstamped_cache_time_ms", (int)config->unstamped_cache_s * 1000, "server_timeout_ms",
+                     (int)config->timeout_s * 1000, "map", map);
+}
+
+static void show_now(struct admin_call *c)
+{
+    struct admin_scope scope;
+    struct ldap_config config;
+    if (!config_find(c, &scope, &config))
+        return;
+    admin_ok(c, config_json(scope.name, &config));
+    ldap_config_close(&config);
+}
+
+/* ---- directory test ---- */
+
+struct test {
+    struct ldap_job job;
+    struct task done;
+    struct admin_call *call;
+    struct task_queue *home;
+    struct admin_scope scope;
+    struct ldap_config config;
+    struct ldap_diagnosis diagnosis;
+    char address[2 * ADMIN_ADDRESS_MAX];
+    json_t *report;
+};
+
+static void test_free(struct test *t)
+{
+    ldap_config_close(&t->config);
+    mem_free(t);
+}
+
+static void test_done(struct task *task)
+{
+    struct test *t = container_of(task, struct test, done);
+    admin_ok(t->call, t->report);
+    test_free(t);
+}
+
+static void test_run(struct ldap_job *job, struct ldap_worker *worker)
+{
+    struct test *t = container_of(job, struct test, job);
+    t->report = ldap_diagnose(&t->diagnosis, worker->cancel);
+    task_post(t->home, &t->done);
+}
+
+static void test_now(struct admin_call *c)
+{
+    const char *user = admin_arg_string(&c->request, "user"), *password = admin_arg_string(&c->request, "password");
+    if (password && !user) {
+        admin_fail(c, ERR_INVALID, "see: mailctl directory test --help", "checking a password requires a USER");
+        return;
+    }
+    struct test *t = mem_alloc(sizeof *t);
+    *t = (struct test){.job.run = test_run, .done.run = test_done, .call = c, .home = &c->host->loop->queue};
+    if (!config_find(c, &t->scope, &t->config)) {
+        test_free(t);
+        return;
+    }
+    if (user && !strchr(user, '@'))
+        snprintf(t->address, sizeof t->address, "%.320s@%s", user, t->scope.name);
+    t->diagnosis = (struct ldap_diagnosis){.services = c->host->services,
+                                           .config = &t->config,
+                                           .domain = t->scope.name,
+                                           .address = t->address[0] ? t->address : user,
+                                           .password = password};
+    int rc = ldap_service_submit(c->host->services->ldap, &t->job);
+    if (rc == 0)
+        return;
+    admin_fail(c, rc, "try again", "cannot start the test: %s", err_text(rc));
+    test_free(t);
+}
+
+static void directory_set(struct admin_call *c)
+{
+    admin_synced(c, set_now);
+}
+
+static void directory_remove(struct admin_call *c)
+{
+    admin_synced(c, remove_now);
+}
+
+static void directory_show(struct admin_call *c)
+{
+    admin_synced(c, show_now);
+}
+
+static void directory_test(struct admin_call *c)
+{
+    admin_synced(c, test_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(directory_set, 790, directory_set,
+    .name = "directory set",
+    .summary = "Connect a domain to LDAP or Active Directory",
+    .about = "The domain's users, aliases and groups are then synchronized from the directory, and the directory checks "
+             "their passwords. The first call needs `--preset`, `--server` and `--base`. Later calls change only the "
+             "options that are given, and an empty value restores the default.\n\n"
+             "`ldap://` servers are reached with StartTLS. Certificates are always verified. With `--bind-dn`, the "
+             "service account's password is prompted for, or read from standard input; it is stored encrypted.\n\n"
+             "The fields of `--map` are id, address, aliases, name, quota, disabled, password_stamp and members. "
+             "`mailctl directory show` prints the preset's filters and attributes.",
+    .manual = "guide/directory.md",
+    .examples = "mailctl directory set example.org --preset ad --server ldaps://dc1.example.org ldaps://dc2.example.org "
+                "--base dc=example,dc=org --ca-file ca.pem --bind-dn merlion@example.org\n"
+                "mailctl directory set example.org --password-stdin < new-password.txt\n"
+                "mailctl directory set example.org --map quota=mailQuota --group-filter none\n",
+    .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"},
+             {"preset", ADMIN_STRING, .choices = "ad openldap", .help = "default filters and attributes"},
+             {"server", ADMIN_LIST, .variadic = true,
+              .help = "up to 8 URLs in order of preference: ldaps://HOST[:PORT] or ldap://HOST[:PORT]"},
+             {"base", ADMIN_STRING, .help = "the distinguished name below which to search"},
+             {"bind_dn", ADMIN_STRING, .empty_ok = true, .help = "the service account (default: search anonymously)"},
+             {"password", ADMIN_PASSWORD, .help = "the service account's password"},
+             {"ca_file", ADMIN_STRING, .empty_ok = true,
+              .help = "PEM file with the CA certificates to trust; it is copied to all nodes (default: the system's)"},
+             {"ca", ADMIN_STRING, .inner = true, .empty_ok = true, .help = "the contents of --ca-file"},
+             {"plaintext", ADMIN_STRING, .choices = "on off",
+              .help = "send passwords to ldap:// servers without TLS (default: off)"},
+             {"user_filter", ADMIN_STRING, .empty_ok = true, .help = "LDAP filter that selects the users"},
+             {"group_filter", ADMIN_STRING, .empty_ok = true, .help = "LDAP filter that selects the groups, or none"},
+             {"group_base", ADMIN_STRING, .empty_ok = true, .help = "where to search for groups (default: the base)"},
+             {"map", ADMIN_LIST, .variadic = true,
+              .help = "FIELD=ATTRIBUTE pairs; FIELD=none ignores a field, and FIELD= restores the preset's attribute"},
+             {"sync_interval", ADMIN_COUNT, .help = "seconds between syncs, or 0 for manual syncs only (default: 20)"},
+             {"cache_time", ADMIN_COUNT,
+              .help = "seconds for which an accepted password is not checked again, at most 3600 "
+                      "(default: 3600, or 300 for users without a password stamp)"},
+             {"server_timeout", ADMIN_COUNT, .help = "seconds to wait for a connection or a reply (default: 5)"}},
+    .done = "Configured the directory of %s.\n",
+    .route = {"PATCH", "/directories/{domain}", "{domain}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(directory_show, 800, directory_show,
+    .name = "directory show",
+    .looks = true,
+    .summary = "Show a domain's directory configuration",
+    .about = "Prints the configuration in effect, including the defaults of its preset. The bind password is not shown.",
+    .manual = "guide/directory.md",
+    .examples = "mailctl directory show example.org\n",
+    .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"}},
+    .head = {{"domain", "DOMAIN", ADMIN_TEXT},
+             {"preset", "PRESET", ADMIN_TEXT},
+             {"servers", "SERVERS", ADMIN_JOINED},
+             {"plaintext", "PLAINTEXT", ADMIN_TEXT},
+             {"trust", "TRUSTED CAS", ADMIN_TEXT},
+             {"bind_dn", "BIND DN", ADMIN_TEXT},
+             {"base", "BASE", ADMIN_TEXT},
+             {"user_filter", "USER FILTER", ADMIN_TEXT},
+             {"group_base", "GROUP BASE", ADMIN_TEXT},
+             {"group_filter", "GROUP FILTER", ADMIN_TEXT},
+             {"sync_interval_ms", "SYNC INTERVAL", ADMIN_DURATION},
+             {"cache_time_ms", "CACHE TIME", ADMIN_DURATION},
+             {"unstamped_cache_time_ms", "WITHOUT A STAMP", ADMIN_DURATION},
+             {"server_timeout_ms", "SERVER TIMEOUT", ADMIN_DURATION}},
+    .rows = "map",
+    .columns = {{"field", "FIELD", ADMIN_TEXT}, {"attribute", "ATTRIBUTE", ADMIN_TEXT}},
+    .route = {"GET", "/directories/{domain}",
+              "{domain, preset, servers:[string], plaintext:bool, trust, bind_dn:string|null, base, user_filter, "
+              "group_base, group_filter:string|null, sync_interval_ms:int, cache_time_ms:int, "
+              "unstamped_cache_time_ms:int, server_timeout_ms:int, map:[{field, attribute:string|null}]}"},
+    .access = {.roles = AUDITOR, BY_DOMAIN})
+
+ADMIN_OPERATION(directory_test, 810, directory_test,
+    .name = "directory test",
+    .summary = "Check a domain's directory step by step",
+    .about = "From this node, connects to each server, starts TLS, binds as the service account, and searches for users "
+             "and groups. With USER, it also shows how that entry is mapped. With `--login` or `--password-stdin`, it "
+             "then binds as the user; a wrong password counts towards the directory's lockout.\n\n"
+             "The exit status is 1 if a step failed.",
+    .manual = "guide/directory.md",
+    .examples = "mailctl directory test example.org\n"
+                "mailctl directory test example.org ann@example.org --login\n",
+    .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"},
+             {"user", ADMIN_STRING, .positional = true, .help = "an address to look up"},
+             {"login", ADMIN_BOOL, .help = "prompt for the user's password, and check it"},
+             {"password", ADMIN_PASSWORD, .help = "the user's password"}},
+    .rows = "steps",
+    .columns = {{"step", "STEP", ADMIN_TEXT}, {"result", "RESULT", ADMIN_TEXT}, {"detail", "DETAIL", ADMIN_TEXT}},
+    .route = {"POST", "/directories/{domain}/test",
+              "{failed:int, steps:[{step, result, detail, server:string|null, hint:string|null}]}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(directory_remove, 820, directory_remove,
+    .name = "directory remove",
+    .summary = "Disconnect a domain from its directory",
+    .about = "The sync stops, and directory passwords are no longer accepted. Accounts, aliases and mail stay. Give the "
+             "users local passwords with `mailctl user passwd`.",
+    .manual = "guide/directory.md",
+    .examples = "mailctl directory remove example.org\n",
+    .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"}},
+    .confirm = "The users of %s will no longer be able to log in with their directory passwords. Continue?",
+    .done = "Disconnected %s from its directory.\n",
+    .route = {"DELETE", "/directories/{domain}", "{domain}"},
+    .access = {.flags = RULE_SENSITIVE})

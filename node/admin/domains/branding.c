@@ -1,0 +1,130 @@
+/* mailctl domain branding, and its fields in apply and export. */
+#include "node/admin/domains/branding.h"
+
+#include "base/base64.h"
+#include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
+#include "protocol/admin/display_name.h"
+#include "store/domains.h"
+
+static bool starts_with(struct slice s, struct slice prefix)
+{
+    return s.n > prefix.n && memcmp(s.p, prefix.p, prefix.n) == 0;
+}
+
+const char *branding_logo_type(struct slice image)
+{
+    if (starts_with(image, SLICE_LITERAL("\x89PNG\r\n\x1a\n\0\0\0\rIHDR")))
+        return "image/png";
+    return starts_with(image, SLICE_LITERAL("\xff\xd8\xff")) ? "image/jpeg" : NULL;
+}
+
+const char *branding_company_read(const json_t *given, struct buf *out)
+{
+    struct slice name;
+    if (!json_is_string(given) || !display_name_parse(slice_str(json_string_value(given)), &name))
+        return DISPLAY_NAME_RULE;
+    buf_append_slice(out, name);
+    return NULL;
+}
+
+const char *branding_logo_read(const json_t *given, struct buf *out)
+{
+    size_t before = buf_len(out);
+    struct slice text = slice_str(json_string_value(given));
+    int rc = json_is_string(given) ? base64_decode(text, ATTRIBUTE_VALUE_MAX, out) : ERR_INVALID;
+    if (rc == ERR_TOOBIG)
+        return "an image of at most 64 KiB";
+    if (rc)
+        return "an image in base64";
+    return text.n == 0 || branding_logo_type(slice_from(buf_slice(out), before)) ? NULL : "a PNG or JPEG image";
+}
+
+static void branding_show(struct admin_call *c, json_t *data)
+{
+    struct store_view *v;
+    struct admin_scope scope;
+    struct err_detail e;
+    struct slice company;
+    struct slice logo;
+    if (store_view_open(c->host->services->store, &v))
+        return;
+    if (admin_scope_parse(v, arg(c, "name"), SCOPE_DOMAIN, &scope, &e) == 0) {
+        struct attribute_owner domain = owner_domain(store_domain_primary(v, scope.owner.name));
+        store_attribute_get(v, domain, SLICE_LITERAL(BRANDING_COMPANY), &company);
+        store_attribute_get(v, domain, SLICE_LITERAL(BRANDING_LOGO), &logo);
+        json_object_update_new(data, json_pack("{s:s, s:o, s:b}", "name", scope.name, "company",
+                                               company.n ? admin_text(company) : json_null(), "has_logo", logo.n > 0));
+    }
+    store_view_close(&v);
+}
+
+/* False: the call has failed. */
+static bool changes_add(struct admin_call *c, struct attribute_owner domain, struct arena *arena,
+                        Merlion__AttributesSet *set)
+{
+    static const struct {
+        const char *argument, *file_option, *attribute;
+        const char *(*read)(const json_t *given, struct buf *out);
+    } fields[] = {{"company", "", BRANDING_COMPANY, branding_company_read},
+                  {"logo", "logo_file", BRANDING_LOGO, branding_logo_read}};
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        struct buf value = {0};
+        const json_t *given = json_object_get(c->request.args, fields[i].argument);
+        if (!given && !admin_arg_given(&c->request, fields[i].file_option)) /* an empty path removes */
+            continue;
+        const char *expected = given ? fields[i].read(given, &value) : NULL;
+        attributes_command_add(arena, set, domain, slice_str(fields[i].attribute), buf_slice(&value));
+        buf_close(&value);
+        if (expected) {
+            admin_fail(c, ERR_INVALID, "see: mailctl domain branding --help", "%s: expected %s", fields[i].argument,
+                       expected);
+            return false;
+        }
+    }
+    return true;
+}
+
+static void branding_now(struct admin_call *c)
+{
+    struct admin_scope scope;
+    struct arena arena = {0};
+    Merlion__Command command;
+    if (!admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
+        return;
+    if (admin_request_only_looks(&c->request)) {
+        json_t *data = json_object();
+        branding_show(c, data);
+        admin_ok(c, data);
+        return;
+    }
+    c->after = branding_show;
+    if (admin_attributes_available(c) && changes_add(c, scope.owner, &arena, attributes_command(&arena, &command)))
+        admin_propose(c, &command, "name", "see: mailctl domain list");
+    arena_close(&arena);
+}
+
+static void branding_begin(struct admin_call *c)
+{
+    admin_synced(c, branding_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_branding, 290, branding_begin,
+    .name = "domain branding",
+    .looks_without_options = true,
+    .summary = "Set the company name and logo of a domain's web pages",
+    .about = "They are public: the login page shows them. An empty value removes one. Without options, the command "
+             "shows what is set.",
+    .manual = "guide/api-tokens.md",
+    .examples = "mailctl domain branding example.org --company \"Example Pte Ltd\" --logo-file logo.png\n"
+                "mailctl domain branding example.org --logo-file \"\"\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"company", ADMIN_STRING, .empty_ok = true, .help = "the company name"},
+             {"logo_file", ADMIN_STRING, .empty_ok = true, .help = "a PNG or JPEG image of up to 64 KiB"},
+             {"logo", ADMIN_STRING, .inner = true, .empty_ok = true, .help = "the PNG or JPEG image, in base64"}},
+    .columns = {{"name", "DOMAIN", ADMIN_TEXT}, {"company", "COMPANY", ADMIN_TEXT}, {"has_logo", "LOGO", ADMIN_TEXT}},
+    .route = {"PATCH", "/domains/{name}/branding", "{name, company:string|null, has_logo:bool}"},
+    .access = {.roles = DOMAIN_ADMIN, .lookers = AUDITOR, BY_NAME, .free = "company logo_file logo"})

@@ -1,0 +1,206 @@
+/* Keys that sign a domain's mail. */
+#include "base/clock.h"
+#include "node/admin/domains/dkim.h"
+#include "node/cluster/setting.h"
+#include "node/admin/admin.h"
+#include "node/domain/check.h"
+#include "node/outbound/dkim_keys.h"
+#include "store/command.pb-c.h"
+
+static const char *domain_of(struct admin_call *c)
+{
+    const char *name = admin_arg_string(&c->request, "name");
+    return name ? name : "";
+}
+
+/* ---- new keys ---- */
+
+struct making {
+    struct hashing_job job;
+    struct admin_call *call;
+    struct sign_key *made[2]; /* by kind */
+};
+
+static void keys_make(struct compute_job *job)
+{
+    struct making *m = container_of(job, struct making, job.job);
+    m->made[SIGN_RSA] = sign_key_make(SIGN_RSA);
+    m->made[SIGN_ED25519] = sign_key_make(SIGN_ED25519);
+}
+
+static void setting_propose(struct admin_call *c, const char *setting, struct slice value)
+{
+    struct setting_command keys;
+    setting_command(&keys, setting, value);
+    admin_propose(c, &keys.command, "name", NULL);
+}
+
+/* The setting's text of the domain, copied; or the call fails. */
+static bool keys_load(struct admin_call *c, char setting[300], struct buf *text_r)
+{
+    struct store_view *v;
+    struct slice domain = slice_str(domain_of(c)), text;
+    int r = store_view_open(c->host->services->store, &v);
+    if (r) {
+        admin_fail(c, r, NULL, "cannot read the metadata store: %s", err_text(r));
+        return false;
+    }
+    bool ours = store_domain_is_ours(v, domain) && dkim_keys_setting(domain, setting, 300);
+    if (ours && store_setting_get(v, slice_str(setting), &text) == 0)
+        buf_append_slice(text_r, text);
+    store_view_close(&v);
+    if (!ours)
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", domain_of(c));
+    return ours;
+}
+
+static void keys_made(struct task *t)
+{
+    struct making *m = container_of(t, struct making, job.job.task);
+    struct admin_call *c = m->call;
+    char setting[300];
+    struct buf old_text = {0}, text = {0};
+    if (m->job.status) {
+        admin_fail(c, m->job.status, NULL, "the node is too busy to generate keys: try again later");
+    } else if (keys_load(c, setting, &old_text)) {
+        dkim_keys_renew(c->host->services->replication, setting, buf_slice(&old_text), m->made, &text);
+        setting_propose(c, setting, buf_slice(&text));
+    }
+    buf_close(&old_text);
+    buf_close(&text);
+    sign_key_free(&m->made[0]);
+    sign_key_free(&m->made[1]);
+    mem_free(m);
+}
+
+void admin_dkim_generate(struct admin_call *c)
+{
+    struct making *m = mem_zalloc(sizeof *m);
+    m->call = c;
+    m->job = (struct hashing_job){.job = {.task.run = keys_made, .home = &c->host->loop->queue, .work = keys_make}};
+    hashing_submit(c->host->services->hashing, &m->job);
+}
+
+/* How many the domain has, and dkim_keys_have_room; or the call fails. */
+static bool keys_count(struct admin_call *c, unsigned *n_r, bool *room_r)
+{
+    char setting[300];
+    struct buf text = {0};
+    struct dkim_keys keys;
+    bool there = keys_load(c, setting, &text);
+    dkim_keys_read(buf_slice(&text), &keys);
+    *n_r = keys.n;
+    *room_r = dkim_keys_have_room(&keys, clock_wall_ms());
+    buf_close(&text);
+    return there;
+}
+
+static void published_found(void *arg, const struct list *findings)
+{
+    static const char hint[] =
+        "publish the records that mailctl domain dns prints; mailctl domain unsign deletes all keys";
+    struct admin_call *c = arg;
+    const struct domain_finding *needed = domain_key_needed(findings);
+    unsigned n;
+    bool room;
+    if (!admin_needs_member(c) || !keys_count(c, &n, &room))
+        return;
+    if (needed)
+        admin_fail(c, ERR_EXISTS, hint, "rotating would delete the DKIM key %s, and no newer key is published in DNS",
+                   needed->name);
+    else if (!room)
+        admin_fail(c, ERR_EXISTS, hint,
+                   "the DKIM keys of %s were rotated %d times within a week: another rotation would delete keys that "
+                   "may still be in use",
+                   domain_of(c), DKIM_KEYS_KEPT - 1);
+    else
+        admin_dkim_generate(c);
+}
+
+/* The oldest keys have to go: only DNS knows whether they still sign. */
+static void published_ask(struct admin_call *c)
+{
+    struct domain_records r;
+    struct err_detail e;
+    const struct domain_check_config config = {.loop = c->host->loop,
+                                               .services = c->host->services,
+                                               .resolvers = c->host->config->queue_resolvers,
+                                               .done = published_found,
+                                               .arg = c};
+    c->status.n = 0; /* no hosts */
+    int rc = domain_records_open(&r, c->host->services, domain_of(c), &c->status);
+    if (rc) {
+        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
+        return;
+    }
+    domain_records_keys_only(&r);
+    rc = domain_check_begin(&config, &r, &e);
+    if (rc)
+        admin_fail(c, rc, NULL, "%s", e.text);
+}
+
+static void sign_now(struct admin_call *c)
+{
+    unsigned n;
+    bool room;
+    if (!keys_count(c, &n, &room))
+        return;
+    if (n > 0 && !admin_arg_bool(&c->request, "rotate"))
+        admin_fail(c, ERR_EXISTS, "see: mailctl domain dns; use --rotate to generate new keys",
+                   "%s already has DKIM keys", domain_of(c));
+    else if (n == DKIM_KEYS_MAX)
+        published_ask(c);
+    else
+        admin_dkim_generate(c);
+}
+
+static void domain_sign(struct admin_call *c)
+{
+    admin_synced(c, sign_now);
+}
+
+static void unsign_now(struct admin_call *c)
+{
+    char setting[300];
+    struct buf text = {0};
+    if (keys_load(c, setting, &text))
+        setting_propose(c, setting, SLICE_LITERAL(""));
+    buf_close(&text);
+}
+
+static void domain_unsign(struct admin_call *c)
+{
+    admin_synced(c, unsign_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_sign, 190, domain_sign,
+    .name = "domain sign",
+    .summary = "Enable DKIM signing for a domain, or rotate its keys",
+    .about = "Generates an RSA and an Ed25519 DKIM key. Outbound mail is signed with a key only once its record is in "
+             "DNS, so mail is not affected while you publish the records.\n\n"
+             "--rotate generates new keys. Publish their records in addition to the old ones, and remove the old "
+             "records a week later.",
+    .manual = "guide/dkim.md",
+    .examples =
+        "mailctl domain sign example.org\nmailctl domain dns example.org\nmailctl domain sign example.org --rotate\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"rotate", ADMIN_BOOL,
+              .help = "generate new keys; the current ones stay in use until the new ones are published"}},
+    .done = "The DKIM keys are ready. Publish the records that mailctl domain dns %s prints.\n",
+    .route = {"POST", "/domains/{name}/dkim", "{name}"},
+    .access = {.roles = DOMAIN_ADMIN, BY_NAME, .free = "rotate"})
+
+ADMIN_OPERATION(domain_unsign, 200, domain_unsign,
+    .name = "domain unsign",
+    .summary = "Disable DKIM signing for a domain and delete its keys",
+    .about = "",
+    .manual = "guide/dkim.md",
+    .examples = "mailctl domain unsign example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
+    .confirm = "Delete the DKIM keys of %s?",
+    .done = "Mail from %s is no longer DKIM-signed.\n",
+    .route = {"DELETE", "/domains/{name}/dkim", "{name}"},
+    .access = {.roles = DOMAIN_ADMIN, BY_NAME})

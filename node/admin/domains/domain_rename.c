@@ -1,0 +1,191 @@
+/* mailctl domain rename: starts the rename, and reports its progress while the leader's Upkeep does the work. Main loop. */
+#include "base/clock.h"
+#include "node/admin/common/mentions.h"
+#include "node/admin/common/rename.h"
+#include "node/admin/roles/roles.h"
+#include "node/cluster/sealed.h"
+#include "node/outbound/dkim_keys.h"
+#include "store/command.pb-c.h"
+#include "store/domains.h"
+
+enum {
+    POLL_MS = 100,
+    STALL_MS = 60 * 1000, /* without any applied entry */
+    SETTING_BYTES = 300,
+};
+
+static bool is_running(const struct admin_call *c, struct store_view *v, struct store_domain_rename *r_r)
+{
+    return store_domain_rename_get(v, r_r) && slice_eq(r_r->from, slice_str(rename_argument(c, "old"))) &&
+           slice_eq(r_r->to, slice_str(rename_argument(c, "new")));
+}
+
+/* ---- waiting ---- */
+
+static json_t *remaining_find(const struct admin_call *c)
+{
+    json_t *found = json_array();
+    mentions_find(c->host->services->store, rename_argument(c, "old"), found);
+    return found;
+}
+
+static void report(struct admin_call *c, json_t *remaining)
+{
+    const char *old = rename_argument(c, "old");
+    const char *new = rename_argument(c, "new");
+    bool alias = !admin_arg_bool(&c->request, "no_alias");
+    json_object_update_new(c->answer, json_pack("{s:s, s:b}", "new", new, "alias", alias));
+    rename_note(c->answer, alias ? json_sprintf("%s is now an alias of %s.", old, new)
+                                 : json_sprintf("Mail for %s is no longer accepted.", old));
+    rename_note(c->answer, json_sprintf("Publish the records that mailctl domain dns %s prints.", new));
+    if (!alias && rename_has_identity_service(c, new))
+        rename_identity_note(c->answer, old);
+    rename_remaining(c, remaining, old);
+    admin_ok(c, c->answer);
+}
+
+static json_t *progress_of(const struct store_domain_rename *r)
+{
+    if (r->phase == RENAME_ADDRESSES)
+        return json_pack("{s:s, s:I}", "what", "moving addresses", "bodies", (json_int_t)r->moved);
+    return json_pack("{s:s}", "what", "updating aliases, catch-alls and forwards");
+}
+
+static void wait_poll(struct admin_call *c)
+{
+    struct store_domain_rename r;
+    struct store_view *v;
+    if (!admin_is_member(c->host) || clock_steady_ms() > c->deadline_ms ||
+        store_view_open(c->host->services->store, &v)) {
+        json_decref(c->answer);
+        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status; repeat the command to wait for the rename",
+                   "the rename has begun, but this node cannot follow it; the cluster completes it by itself");
+        return;
+    }
+    json_t *progress = is_running(c, v, &r) ? progress_of(&r) : NULL;
+    if (store_view_index(v) > c->index) {
+        c->index = store_view_index(v);
+        c->deadline_ms = clock_steady_ms() + STALL_MS;
+    }
+    store_view_close(&v);
+    if (!progress)
+        rename_scan(c, remaining_find, report);
+    else if (admin_progress(c, progress))
+        admin_later(c, POLL_MS, wait_poll);
+    else
+        admin_ok(c, c->answer); /* the client has gone */
+}
+
+static void wait_begin(struct admin_call *c)
+{
+    c->deadline_ms = clock_steady_ms() + STALL_MS;
+    wait_poll(c);
+}
+
+/* ---- starting ---- */
+
+/* A private key is encrypted for the name of its setting, so the state machine cannot copy it. */
+static int keys_reseal(const struct admin_call *c, struct store_view *v, struct buf *out)
+{
+    struct replication *r = c->host->services->replication;
+    char from[SETTING_BYTES];
+    char to[SETTING_BYTES];
+    struct slice text;
+    struct dkim_keys keys;
+    int rc = 0;
+    if (!dkim_keys_setting(slice_str(rename_argument(c, "old")), from, sizeof from) ||
+        !dkim_keys_setting(slice_str(rename_argument(c, "new")), to, sizeof to) ||
+        store_setting_get(v, slice_str(from), &text))
+        return 0;
+    dkim_keys_read(text, &keys);
+    for (unsigned i = 0; i < keys.n && rc == 0; i++) {
+        struct buf secret = {0};
+        struct buf sealed = {0};
+        rc = secret_open(r, from, keys.key[i].sealed, &secret);
+        if (rc == 0) {
+            secret_seal(r, to, buf_slice(&secret), &sealed);
+            keys.key[i].sealed = buf_slice(&sealed);
+            dkim_key_write(&keys.key[i], out);
+        }
+        buf_wipe(&secret);
+        buf_close(&sealed);
+    }
+    return rc;
+}
+
+static void rename_propose(struct admin_call *c, struct slice keys)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__DomainRename op = MERLION__DOMAIN_RENAME__INIT;
+    op.from = rename_argument(c, "old");
+    op.to = rename_argument(c, "new");
+    op.no_alias = admin_arg_bool(&c->request, "no_alias");
+    op.dkim_keys = (ProtobufCBinaryData){keys.n, (uint8_t *)keys.p};
+    command.op_case = MERLION__COMMAND__OP_DOMAIN_RENAME;
+    command.domain_rename = &op;
+    c->finish = wait_begin;
+    admin_propose(c, &command, "old", "see: mailctl domain list, mailctl domain alias list");
+}
+
+/* Is this rename running, or complete? After one with --no-alias, nothing tells the old name from a mistyped one. */
+static bool is_repeated(const struct admin_call *c, struct store_view *v)
+{
+    struct store_domain_rename r;
+    struct slice old = slice_str(rename_argument(c, "old"));
+    bool no_alias = admin_arg_bool(&c->request, "no_alias");
+    if (is_running(c, v, &r))
+        return r.no_alias == no_alias;
+    return !no_alias && !store_domain_rename_get(v, &r) && store_domain_is_alias(v, old) &&
+           slice_eq(store_domain_primary(v, old), slice_str(rename_argument(c, "new")));
+}
+
+static void rename_now(struct admin_call *c)
+{
+    struct buf keys = {0};
+    struct store_view *v = rename_allowed(c, "new") ? admin_view_open(c) : NULL;
+    if (!v)
+        return;
+    bool repeated = is_repeated(c, v);
+    int rc = repeated ? 0 : keys_reseal(c, v, &keys);
+    store_view_close(&v);
+    if (repeated) {
+        c->answer = json_pack("{s:s}", "old", rename_argument(c, "old"));
+        wait_begin(c);
+    } else if (rc) {
+        admin_fail(c, rc, "try again, or delete the keys with mailctl domain unsign",
+                   "cannot decrypt the DKIM keys of %s", rename_argument(c, "old"));
+    } else {
+        rename_propose(c, buf_slice(&keys));
+    }
+    buf_close(&keys);
+}
+
+static void rename_prepare(struct admin_call *c)
+{
+    admin_grants_prepare_rename(c, rename_argument(c, "old"), rename_argument(c, "new"), rename_now);
+}
+
+static void domain_rename(struct admin_call *c)
+{
+    rename_begin(c, rename_prepare);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_rename, 320, domain_rename,
+    .name = "domain rename",
+    .summary = "Change a domain's name, with all its users and aliases",
+    .about = "The new name must be free, or an alias of this domain. The old name becomes a domain alias. The "
+             "catch-all, Sieve scripts, DKIM keys and other options of the domain follow.\n\n"
+             "Addresses are moved in small steps. Meanwhile both spellings receive mail and log in. The cluster "
+             "completes the rename even if mailctl is interrupted or the leader fails; repeat the command to wait for "
+             "it. One domain is renamed at a time.",
+    .manual = "guide/renaming.md",
+    .examples = "mailctl domain rename example.org example.net\nmailctl domain dns example.net\n",
+    .args = {{"old", ADMIN_STRING, REQUIRED, .help = "the domain"},
+             {"new", ADMIN_STRING, REQUIRED, .help = "its new name"},
+             {"no_alias", ADMIN_BOOL, .help = "stop accepting mail for the old name when the rename is complete"}},
+    .done = "Renamed %s.\n",
+    .route = {"POST", "/domains/{old}/rename", "{old, new, alias:bool, " REMAINING_FIELDS "}"},
+    .access = {.flags = RULE_SENSITIVE})

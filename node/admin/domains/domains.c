@@ -1,0 +1,127 @@
+/* mailctl domain add, list and remove. Main loop. */
+#include "node/admin/access/access_walk.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/common/referrers.h"
+#include "node/admin/common/text_check.h"
+#include "node/directory/directory.h"
+#include "store/old_server.h"
+#include "store/domains.h"
+
+#include <stdio.h>
+
+static void domain_add_now(struct admin_call *c)
+{
+    struct store_view *v;
+    uint64_t account;
+    unsigned n;
+    const char *to = arg(c, "catch_all");
+    if (!text_check_argument(c, "name") || !text_check_argument(c, "catch_all"))
+        return;
+    if (to[0] && strcmp(to, "none") != 0 && store_view_open(c->host->services->store, &v) == 0) {
+        struct resolve_foreign elsewhere;
+        enum resolve found = directory_resolve(v, slice_str(to), &account, 1, &n, &elsewhere);
+        store_view_close(&v);
+        if (found == RESOLVE_UNKNOWN) {
+            admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
+                       "no such user or alias: %s", to);
+            return;
+        }
+    }
+    COMMAND(DomainAdd, domain_add, DOMAIN_ADD);
+    op.name = arg(c, "name");
+    op.catch_all = arg(c, "catch_all");
+    admin_propose(c, &command, "name", NULL);
+}
+
+static void domain_add_begin(struct admin_call *c)
+{
+    admin_synced(c, domain_add_now);
+}
+
+static void referrers_report(struct admin_call *c, json_t *data)
+{
+    char pattern[ADMIN_ADDRESS_MAX];
+    snprintf(pattern, sizeof pattern, "@%s", arg(c, "name"));
+    json_t *found = referrers_find(c->host->services->store, &c->principal, pattern);
+    json_object_set_new(data, "notes", referrers_notes(found, "still points into this domain, which is now remote"));
+    json_decref(found);
+}
+
+static void domain_remove_begin(struct admin_call *c)
+{
+    c->after = referrers_report;
+    COMMAND(DomainRemove, domain_remove, DOMAIN_REMOVE);
+    op.name = arg(c, "name");
+    admin_propose(c, &command, "name", "see: mailctl domain list, mailctl user list DOMAIN, mailctl alias list DOMAIN");
+}
+
+struct domain_rows {
+    struct store_view *v;
+    struct rows *rows;
+};
+
+static bool domain_row(void *arg, const struct store_domain *d)
+{
+    struct domain_rows *r = arg;
+    struct slice primary = store_domain_primary(r->v, d->name);
+    struct slice old_server = store_old_server(r->v, d->name);
+    json_t *row = json_pack("{s:o, s:o, s:o, s:o}", "name", admin_text(d->name), "catch_all", admin_text(d->catch_all),
+                            "old_server", admin_text(old_server), "alias_of",
+                            admin_text(slice_eq(primary, d->name) ? SLICE_LITERAL("") : primary));
+    return admin_row_add(r->rows, row, "name", d->name.n + d->catch_all.n + primary.n + old_server.n);
+}
+
+static void domain_fill(struct store_view *v, struct rows *rows)
+{
+    access_domain_each(v, rows->principal, rows->after, domain_row, &(struct domain_rows){v, rows});
+}
+
+static void domain_list_now(struct admin_call *c)
+{
+    admin_list_answer(c, "domains", domain_fill);
+}
+
+static void domain_list(struct admin_call *c)
+{
+    admin_synced(c, domain_list_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_add, 150, domain_add_begin,
+    .name = "domain add",
+    .summary = "Accept mail for a domain",
+    .about = "Mail to unknown users is delivered to the catch-all address, if the domain has one. To change that "
+             "address, add the domain again with --catch-all; `none` removes it.",
+    .examples = "mailctl domain add example.org\nmailctl domain add example.org --catch-all ann@example.org\n"
+                "mailctl domain add example.org --catch-all none\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"catch_all", ADMIN_STRING, .idn = true, .help = "address that gets mail for unknown users, or none"}},
+    .done = "Mail for %s is now accepted. Next: mailctl user add NAME@DOMAIN\n",
+    .route = {"POST", "/domains", "{name}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(domain_list, 160, domain_list,
+    .name = "domain list",
+    .looks = true,
+    .summary = "List the domains",
+    .about = "",
+    .examples = "mailctl domain list\n",
+    .args = {AFTER},
+    .rows = "domains",
+    .columns = {{"name", "DOMAIN", ADMIN_TEXT}, {"catch_all", "CATCH-ALL", ADMIN_TEXT},
+                {"alias_of", "ALIAS OF", ADMIN_TEXT}, {"old_server", "OLD SERVER", ADMIN_TEXT}},
+    .route = {"GET", "/domains", "{domains:[{name, catch_all, old_server, alias_of}], after?}"},
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, .free = "after"})
+
+ADMIN_OPERATION(domain_remove, 170, domain_remove_begin,
+    .name = "domain remove",
+    .summary = "Stop accepting mail for a domain",
+    .about = "Refused while the domain has users, aliases or domain aliases.",
+    .examples = "mailctl domain remove example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
+    .confirm = "Stop accepting mail for %s?",
+    .done = "Removed domain %s.\n",
+    .route = {"DELETE", "/domains/{name}", "{name}"},
+    .access = {.flags = RULE_SENSITIVE})

@@ -1,0 +1,309 @@
+/* mailctl domain limit, postmaster, suspend and resume. Main loop. */
+#include "node/admin/domains/hosted.h"
+
+#include "node/admin/access/access.h"
+#include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/common/text_check.h"
+#include "node/admin/logins/session.h"
+#include "node/auth/web_login.h"
+#include "node/directory/directory.h"
+#include "node/runtime/address.h"
+#include "store/domain_limits.h"
+#include "store/lists.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { POSTMASTER_MAX = sizeof "postmaster@" + ADMIN_ADDRESS_MAX };
+
+/* ---- limits ---- */
+
+static const struct limit {
+    const char *key; /* of the argument and in the answer */
+    const char *attribute;
+} limits[] = {
+    {"quota", DOMAIN_QUOTA},
+    {"user_quota", DOMAIN_USER_QUOTA},
+    {"max_users", DOMAIN_MAX_USERS},
+    {"rate", DOMAIN_RATE},
+    {NULL, NULL},
+};
+
+void admin_domain_limits_add(struct store_view *v, struct slice domain, json_t *data)
+{
+    for (const struct limit *l = limits; l->key; l++)
+        json_object_set_new(data, l->key, number(store_domain_number(v, domain, l->attribute)));
+}
+
+bool admin_new_user_quota(struct admin_call *c, uint64_t *quota_r)
+{
+    struct store_view *v;
+    char lower[ADMIN_ADDRESS_MAX];
+    struct slice address = admin_lower(arg(c, "address"), lower);
+    size_t at = slice_find(address, '@');
+    *quota_r = admin_arg_size(&c->request, "quota");
+    if (admin_arg_given(&c->request, "quota") || at == address.n)
+        return true;
+    if (!admin_list_open(c, &v))
+        return false;
+    *quota_r = store_domain_number(v, slice_from(address, at + 1), DOMAIN_USER_QUOTA);
+    store_view_close(&v);
+    return true;
+}
+
+static void limits_show(struct admin_call *c, json_t *data)
+{
+    struct store_view *v;
+    struct admin_scope scope;
+    struct err_detail e;
+    if (store_view_open(c->host->services->store, &v))
+        return;
+    if (admin_scope_parse(v, arg(c, "name"), SCOPE_DOMAIN, &scope, &e) == 0)
+        admin_domain_limits_add(v, scope.owner.name, data);
+    store_view_close(&v);
+}
+
+static void limits_propose(struct admin_call *c, struct attribute_owner domain)
+{
+    struct arena arena = {0};
+    Merlion__Command command;
+    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    for (const struct limit *l = limits; l->key; l++) {
+        char text[24] = "";
+        uint64_t value = admin_arg_size(&c->request, l->key);
+        if (value)
+            snprintf(text, sizeof text, "%" PRIu64, value);
+        if (admin_arg_given(&c->request, l->key))
+            attributes_command_add(&arena, set, domain, slice_str(l->attribute), slice_str(text));
+    }
+    c->after = limits_show;
+    admin_propose(c, &command, "name", "see: mailctl domain list");
+    arena_close(&arena);
+}
+
+static void limit_now(struct admin_call *c)
+{
+    struct admin_scope scope;
+    if (!admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
+        return;
+    if (admin_request_only_looks(&c->request)) {
+        json_t *data = json_pack("{s:s}", "name", arg(c, "name"));
+        limits_show(c, data);
+        admin_ok(c, data);
+    } else if (admin_arg_size(&c->request, "max_users") > DOMAIN_MAX_USERS_MAX) {
+        admin_fail(c, ERR_INVALID, "0 removes the limit", "--max-users must be at most %d", DOMAIN_MAX_USERS_MAX);
+    } else if (admin_attributes_available(c)) {
+        limits_propose(c, scope.owner);
+    }
+}
+
+static void domain_limit(struct admin_call *c)
+{
+    admin_synced(c, limit_now);
+}
+
+/* ---- the postmaster: the alias postmaster@DOMAIN, which resolution tries before the cluster's setting ---- */
+
+static struct slice postmaster_address(struct slice domain, char out[POSTMASTER_MAX])
+{
+    snprintf(out, POSTMASTER_MAX, "postmaster@%.*s", (int)domain.n, (const char *)domain.p);
+    return slice_str(out);
+}
+
+json_t *admin_domain_postmaster(struct store_view *v, struct slice domain)
+{
+    char text[POSTMASTER_MAX];
+    struct store_account user;
+    struct slice targets;
+    struct slice address = postmaster_address(domain, text);
+    if (store_account_find(v, address, &user) == 0)
+        return json_pack("[o]", admin_text(user.address));
+    return store_alias_find(v, address, &targets) == 0 ? admin_texts(targets) : json_array();
+}
+
+/* Does the address lead only to lists that refuse unknown senders? */
+static bool is_restricted(struct store_view *v, const char *address)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+    struct list_gate gate = {.sender = LIST_SENDER_ANONYMOUS};
+    struct resolve_foreign remote;
+    uint64_t account;
+    unsigned n;
+    enum resolve found =
+        store_resolve_gated(v, slice_str(address_ascii(slice_str(address), ascii)), &gate, &account, 1, &n, &remote);
+    return gate.denied[0] && found == RESOLVE_UNKNOWN;
+}
+
+/* `to` NULL: back to the default. False: the call has failed. */
+static bool postmaster_check(struct admin_call *c, struct store_view *v, const char *alias, const char *to)
+{
+    struct store_account user;
+    struct resolve_foreign remote;
+    uint64_t account;
+    unsigned n;
+    bool known = to && access_reaches(v, &c->principal, slice_str(to));
+    if (store_account_find(v, slice_str(alias), &user) == 0)
+        admin_fail(c, ERR_EXISTS, "to pass that user's mail on, see: mailctl user forward --help",
+                   "%s is a user, and so is the domain's postmaster", alias);
+    else if (to && (strpbrk(to, ", ") || !strchr(to, '@')))
+        admin_fail(c, ERR_INVALID, "specify one address, or default", "%s is not a mail address", to);
+    else if (known && directory_resolve(v, slice_str(to), &account, 1, &n, &remote) == RESOLVE_UNKNOWN)
+        admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list", "no such user or alias: %s", to);
+    else if (known && store_alias_loops(v, slice_str(alias), slice_str(to)))
+        admin_fail(c, ERR_DENIED, "see: mailctl alias list", "alias loop: %s expands to %s", to, alias);
+    else if (known && is_restricted(v, to))
+        admin_fail(c, ERR_DENIED, "name a user, or an alias that anyone may send to",
+                   "%s is a restricted list, but a postmaster must accept mail from anyone", to);
+    else
+        return true;
+    return false;
+}
+
+static void postmaster_set(struct admin_call *c, char *alias, char *to)
+{
+    COMMAND(AliasAdd, alias_add, ALIAS_ADD);
+    op.address = alias;
+    op.targets = &to;
+    op.n_targets = 1;
+    admin_propose(c, &command, "name", "see: mailctl domain list");
+}
+
+static void postmaster_remove(struct admin_call *c, char *alias)
+{
+    COMMAND(AliasRemove, alias_remove, ALIAS_REMOVE);
+    op.address = alias;
+    admin_propose(c, &command, "name", "see: mailctl domain list");
+}
+
+static void postmaster_now(struct admin_call *c)
+{
+    struct admin_scope scope;
+    struct store_view *v;
+    struct slice targets;
+    char alias[POSTMASTER_MAX];
+    char *to = strcmp(arg(c, "address"), "default") == 0 ? NULL : arg(c, "address");
+    if (!text_check_argument(c, "address") || !admin_scope_find(c, "name", SCOPE_DOMAIN, &scope) ||
+        !admin_list_open(c, &v))
+        return;
+    bool exists = store_alias_find(v, postmaster_address(scope.owner.name, alias), &targets) == 0;
+    bool valid = postmaster_check(c, v, alias, to);
+    store_view_close(&v);
+    if (!valid)
+        return;
+    if (to)
+        postmaster_set(c, alias, to);
+    else if (exists)
+        postmaster_remove(c, alias);
+    else
+        admin_ok(c, json_pack("{s:s, s:s}", "name", arg(c, "name"), "address", "default"));
+}
+
+static void domain_postmaster(struct admin_call *c)
+{
+    admin_synced(c, postmaster_now);
+}
+
+/* ---- suspension ---- */
+
+static void suspension_set(struct admin_call *c, const char *value)
+{
+    struct admin_scope scope;
+    struct arena arena = {0};
+    Merlion__Command command;
+    if (!admin_attributes_available(c) || !admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
+        return;
+    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    set->notify = true;
+    attributes_command_add(&arena, set, scope.owner, SLICE_LITERAL(DOMAIN_SUSPENDED), slice_str(value));
+    if (value[0])
+        web_logins_end_domain(&arena, set, scope.owner);
+    c->finish = admin_confirm_on_all;
+    admin_propose(c, &command, "name", "see: mailctl domain list");
+    arena_close(&arena);
+}
+
+static void suspend_now(struct admin_call *c)
+{
+    suspension_set(c, admin_arg_bool(&c->request, "defer_mail") ? SUSPENDED_DEFER : SUSPENDED_ACCEPT);
+}
+
+static void domain_suspend(struct admin_call *c)
+{
+    admin_synced(c, suspend_now);
+}
+
+static void resume_now(struct admin_call *c)
+{
+    suspension_set(c, "");
+}
+
+static void domain_resume(struct admin_call *c)
+{
+    admin_synced(c, resume_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_limit, 250, domain_limit,
+    .name = "domain limit",
+    .looks_without_options = true,
+    .summary = "Limit a domain's storage, users and outbound mail",
+    .about = "Changes only the limits that are given; 0 removes one. Without options, the command shows the limits. A limit "
+             "below the present usage deletes nothing.\n\n"
+             "At the storage quota, all users of the domain are treated as full. Usage is measured every few seconds, so "
+             "a domain can exceed its quota by what it stores in that time.",
+    .manual = "guide/hosted-domains.md",
+    .examples = "mailctl domain limit example.org --quota 50G --max-users 25 --user-quota 5G --rate 500\n"
+                "mailctl domain limit example.org --rate 0\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"quota", ADMIN_SIZE, .help = "storage for all users together, such as 50G"},
+             {"user_quota", ADMIN_SIZE, .help = "quota of new users who are added without one"},
+             {"max_users", ADMIN_COUNT, .help = "maximum number of users, up to 100000"},
+             {"rate", ADMIN_COUNT, .help = "remote recipients per hour, for all users together"}},
+    .columns = {{"name", "DOMAIN", ADMIN_TEXT},
+                {"quota", "QUOTA", ADMIN_QUOTA},
+                {"user_quota", "DEFAULT USER QUOTA", ADMIN_QUOTA},
+                {"max_users", "MAX USERS", ADMIN_LIMIT},
+                {"rate", "HOURLY LIMIT", ADMIN_LIMIT}},
+    .route = {"PATCH", "/domains/{name}/limits", "{name, " LIMITS_FIELDS "}"},
+    .access = {.lookers = DOMAIN_ADMIN | AUDITOR, BY_NAME})
+
+ADMIN_OPERATION(domain_postmaster, 260, domain_postmaster,
+    .name = "domain postmaster",
+    .summary = "Choose who gets the mail for a domain's postmaster",
+    .about = "Sets the alias postmaster@DOMAIN, which takes precedence over the cluster's setting `postmaster`. `default` "
+             "removes the alias.",
+    .manual = "guide/hosted-domains.md",
+    .examples = "mailctl domain postmaster example.org ann@example.org\nmailctl domain postmaster example.org default\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"address", ADMIN_STRING, REQUIRED, .idn = true,
+              .help = "a user, an alias, a remote address, or default"}},
+    .columns = {{"name", "DOMAIN", ADMIN_TEXT}, {"address", "POSTMASTER", ADMIN_TEXT}},
+    .route = {"PUT", "/domains/{name}/postmaster", "{name, address}"},
+    .access = {.roles = DOMAIN_ADMIN, BY_NAME, .free = "address"})
+
+ADMIN_OPERATION(domain_suspend, 270, domain_suspend,
+    .name = "domain suspend",
+    .summary = "Stop all logins and sending for a domain",
+    .about = "Closes the sessions of the domain's users on all nodes. Inbound mail is still delivered. With --defer-mail it "
+             "is temporarily rejected instead, and senders give up after some days. The users' own states do not change.",
+    .manual = "guide/hosted-domains.md",
+    .examples = "mailctl domain suspend example.org\nmailctl domain suspend example.org --defer-mail\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"defer_mail", ADMIN_BOOL, .help = "answer inbound mail with a temporary error"}},
+    .done = "Suspended %s. To undo this, use mailctl domain resume.\n",
+    .route = {"POST", "/domains/{name}/suspend", "{name, " UNREACHED "}"},
+    .access = {BY_NAME})
+
+ADMIN_OPERATION(domain_resume, 280, domain_resume,
+    .name = "domain resume",
+    .summary = "End the suspension of a domain",
+    .about = "Users who were locked individually stay locked.",
+    .manual = "guide/hosted-domains.md",
+    .examples = "mailctl domain resume example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
+    .done = "%s is active.\n",
+    .route = {"POST", "/domains/{name}/resume", "{name, " UNREACHED "}"},
+    .access = {BY_NAME})

@@ -1,0 +1,269 @@
+/* What a domain publishes in DNS, and whether it does. */
+#include "node/admin/domains/publish.h"
+#include "node/admin/admin.h"
+#include "node/domain/check.h"
+#include "node/domain/topology.h"
+#include "node/tls/tls.h"
+
+enum { WAIT_MS = 2000 };
+
+static const char *domain_of(struct admin_call *c)
+{
+    const char *name = admin_arg_string(&c->request, "name");
+    return name ? name : "";
+}
+
+/* Or the call fails. */
+static bool records_open(struct admin_call *c, struct domain_records *r)
+{
+    int rc = domain_records_open(r, c->host->services, domain_of(c), &c->status);
+    if (rc == ERR_NOTFOUND)
+        admin_fail(c, rc, "see: mailctl domain list", "no such domain: %s", domain_of(c));
+    else if (rc)
+        admin_fail(c, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
+    return rc == 0;
+}
+
+static json_t *record_text(const struct domain_record *r)
+{
+    struct buf line = {0};
+    domain_record_write(r, &line);
+    json_t *text = admin_text(buf_slice(&line));
+    buf_close(&line);
+    return text;
+}
+
+/* ---- each node may show other certificates ----
+ *
+ * QUESTION_CHAINS: the name that mail programs connect to. Answer, as in domain_shown: u8 lasts, u32 octets of own, own, clients. */
+
+void admin_chains_answer(struct tls *t, const char *hostname, struct asked *a)
+{
+    struct buf own = {0}, answer = {0};
+    char clients[256] = "";
+    memcpy(clients, a->bytes, a->n < sizeof clients ? a->n : 0);
+    buf_put_u8(&answer, tls_chain_write(t, hostname, &own));
+    buf_put_u32(&answer, (uint32_t)buf_len(&own));
+    buf_append_slice(&answer, buf_slice(&own));
+    if (clients[0])
+        tls_chain_write(t, clients, &answer);
+    asked_answer(&a, buf_slice(&answer));
+    buf_close(&own);
+    buf_close(&answer);
+}
+
+static struct domain_shown shown_by(const struct question *q, const struct member_status *m)
+{
+    for (unsigned i = 0; i < q->answer_n; i++) {
+        struct reader in = {.in = buf_slice(&q->answers[i].bytes)};
+        bool lasts = read_u8(&in);
+        uint32_t n = read_u32(&in);
+        if (q->answers[i].node == m->id && !in.failed)
+            return (struct domain_shown){m, slice_first(in.in, n), slice_from(in.in, n), lasts};
+    }
+    return (struct domain_shown){.node = m};
+}
+
+typedef void records_taker(struct admin_call *c, struct domain_records *r); /* takes them over */
+struct records_flow {
+    struct question question;
+    struct domain_records records;
+    struct admin_call *call;
+    records_taker *then;
+};
+
+static void chains_got(struct task *t)
+{
+    struct records_flow *f = container_of(t, struct records_flow, question.task);
+    const struct replication_status *s = &f->call->status;
+    struct domain_shown shown[REPLICATION_MEMBERS_MAX];
+    unsigned n = 0;
+    for (unsigned i = 0; i < s->n; i++)
+        if (s->members[i].hostname[0] && s->members[i].role >= 0)
+            shown[n++] = shown_by(&f->question, &s->members[i]);
+    if (n)
+        domain_records_tlsa_add(&f->records, shown, n);
+    f->then(f->call, &f->records);
+    question_close(&f->question);
+    mem_free(f);
+}
+
+static void topology_got(struct task *t)
+{
+    struct records_flow *f = container_of(t, struct records_flow, question.task);
+    struct question *q = &f->question;
+    domain_topology_add(&f->records, f->call->host->services, &f->call->status, q);
+    question_close(q);
+    q->task.run = chains_got;
+    q->kind = QUESTION_CHAINS;
+    if (f->records.clients)
+        buf_append_str(&q->ask, f->records.clients);
+    questions_ask(f->call->host->questions, q);
+}
+
+/* With the members' status in the call. */
+static void records_get(struct admin_call *c, records_taker *then)
+{
+    struct records_flow *f = mem_zalloc(sizeof *f);
+    struct question *q = &f->question;
+    if (!admin_needs_member(c) || !records_open(c, &f->records)) {
+        mem_free(f);
+        return;
+    }
+    f->call = c;
+    f->then = then;
+    *q = (struct question){
+        .task.run = topology_got, .home = &c->host->loop->queue, .kind = QUESTION_TOPOLOGY, .wait_ms = WAIT_MS};
+    for (unsigned i = 0; i < c->status.n; i++)
+        if (!c->status.members[i].hostname[0] && !c->status.members[i].self)
+            q->without[q->without_n++] = c->status.members[i].id;
+    questions_ask(c->host->questions, q);
+}
+
+/* ---- domain dns ---- */
+
+static void dns_print(struct admin_call *c, struct domain_records *r)
+{
+    json_t *rows = json_array();
+    for (unsigned i = 0; i < r->n; i++)
+        if (!r->list[i].unasked)
+            json_array_append_new(rows, json_pack("{s:o}", "record", record_text(&r->list[i])));
+    domain_records_close(r);
+    admin_ok(c, json_pack("{s:o}", "records", rows));
+}
+
+static void dns_got(struct task *t)
+{
+    records_get(container_of(t, struct admin_call, status.task), dns_print);
+}
+
+static void dns_now(struct admin_call *c)
+{
+    admin_status(c, false, 1000, dns_got); /* host names come from the members */
+}
+
+static void domain_dns(struct admin_call *c)
+{
+    admin_synced(c, dns_now);
+}
+
+/* ---- domain check ---- */
+
+static bool is_to_write(const struct domain_finding *f)
+{
+    return f->write && (f->state == FINDING_MISSING || f->state == FINDING_WRONG);
+}
+
+static json_t *finding_row(const struct domain_finding *f)
+{
+    json_t *row =
+        json_pack("{s:s, s:s, s:s}", "state", finding_state_names[f->state], "type", f->type, "name", f->name);
+    json_object_set_new(row, "what", admin_text(slice_str(f->what)));
+    json_object_set_new(row, "write", is_to_write(f) ? record_text(f->write) : json_null());
+    return row;
+}
+
+/* Behind the table, to be copied. */
+static json_t *notes_of(const struct list *findings, const unsigned *count)
+{
+    json_t *notes = json_array();
+    for (const struct list *it = findings->next; it != findings; it = it->next) {
+        const struct domain_finding *f = container_of(it, struct domain_finding, place);
+        if (!is_to_write(f))
+            continue;
+        if (json_array_size(notes) == 0) {
+            json_array_append_new(notes, json_string(""));
+            json_array_append_new(notes,
+                                  json_string("Publish these records, replacing the existing ones under these names:"));
+        }
+        json_array_append_new(notes, record_text(f->write));
+    }
+    if (count[FINDING_MISSING] + count[FINDING_WRONG] + count[FINDING_UNKNOWN] == 0)
+        json_array_append_new(notes, json_string("All DNS records that the domain needs are published."));
+    return notes;
+}
+
+static void found(void *arg, const struct list *findings)
+{
+    struct admin_call *c = arg;
+    unsigned count[FINDING_NOTE + 1] = {0};
+    json_t *rows = json_array();
+    for (const struct list *it = findings->next; it != findings; it = it->next) {
+        const struct domain_finding *f = container_of(it, struct domain_finding, place);
+        json_array_append_new(rows, finding_row(f));
+        count[f->state]++;
+    }
+    admin_ok(c, json_pack("{s:o, s:i, s:i, s:i, s:o}", "records", rows, "missing", (int)count[FINDING_MISSING], "wrong",
+                          (int)count[FINDING_WRONG], "unknown", (int)count[FINDING_UNKNOWN], "notes",
+                          notes_of(findings, count)));
+}
+
+static void check_begin(struct admin_call *c, struct domain_records *r)
+{
+    struct err_detail e;
+    const struct domain_check_config config = {.loop = c->host->loop,
+                                               .services = c->host->services,
+                                               .resolvers = c->host->config->queue_resolvers,
+                                               .ca_file = c->host->config->queue_ca_file,
+                                               .done = found,
+                                               .arg = c};
+    int rc = domain_check_begin(&config, r, &e);
+    if (rc)
+        admin_fail(c, rc, NULL, "%s", e.text);
+}
+
+static void check_got(struct task *t)
+{
+    records_get(container_of(t, struct admin_call, status.task), check_begin);
+}
+
+static void check_now(struct admin_call *c)
+{
+    admin_status(c, false, 1000, check_got);
+}
+
+static void domain_check(struct admin_call *c)
+{
+    admin_synced(c, check_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_dns, 210, domain_dns,
+    .name = "domain dns",
+    .looks = true,
+    .summary = "Print a domain's DNS records (MX, SPF, DKIM, DMARC)",
+    .about = "Prints the records to publish, in zone file format: MX, SPF, DKIM, DMARC, the records for mail client "
+             "autoconfiguration (see the setting `clients.server`), and MTA-STS and TLSA records where they apply.\n\n"
+             "Tighten the DMARC policy to `p=quarantine`, then `p=reject`, once `mailctl domain reports` shows that "
+             "all your mail passes.",
+    .manual = "guide/dns.md",
+    .examples = "mailctl domain dns example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
+    .rows = "records",
+    .columns = {{"record", "; RECORD", ADMIN_TEXT}},
+    .route = {"GET", "/domains/{name}/dns", "{records:[{record}]}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, BY_NAME})
+
+ADMIN_OPERATION(domain_check, 220, domain_check,
+    .name = "domain check",
+    .looks = true,
+    .summary = "Check a domain's published DNS records",
+    .about = "Looks up every record that `mailctl domain dns` prints, reports whether it is right, missing or wrong, "
+             "and shows what to publish. An equivalent record counts as right even if its text differs.\n\n"
+             "It also connects to port 25 of each MX host and reads the greeting. For each address that a node sends "
+             "from, it checks forward-confirmed reverse DNS (PTR), and that SPF allows it to send for the domain.\n\n"
+             "The exit status is 1 if a record is missing or wrong, and 4 if some DNS queries or connections got no "
+             "answer.",
+    .manual = "guide/dns.md",
+    .examples = "mailctl domain check example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
+    .rows = "records",
+    .columns = {{"state", "STATE", ADMIN_TEXT},
+                {"type", "TYPE", ADMIN_TEXT},
+                {"name", "NAME", ADMIN_TEXT},
+                {"what", "WHAT", ADMIN_TEXT}},
+    .route = {"GET", "/domains/{name}/dns/check",
+              "{missing:int, wrong:int, unknown:int, records:[{state, type, name, what, write:string|null}]}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, BY_NAME})

@@ -1,0 +1,313 @@
+/* Summarizes the DMARC and TLS reports that a domain has received. The scan runs in steps on the low-priority pool; between
+ * them the main loop checks that the client is still there, and fetches bodies that this node lacks. */
+#include "node/admin/admin.h"
+
+#include "base/clock.h"
+#include "node/admin/access/access.h"
+#include "node/admin/common/moment.h"
+#include "node/directory/directory.h"
+#include "node/domain/report_scan.h"
+#include "node/runtime/body_source.h"
+
+#include <stdio.h>
+
+enum {
+    DAYS_DEFAULT = 30,
+    LIMIT_DEFAULT = 20,
+    STEP_MS = 10,
+    PROGRESS_MS = 1000,
+    FETCH_MS = 5000,
+    SCAN_MINUTES_MAX = 5,
+};
+
+struct reports_call {
+    struct admin_call *call;
+    struct compute_job job;
+    struct body_get fetch;
+    struct report_scan scan;
+    char domain[ADMIN_ADDRESS_MAX], address[ADMIN_ADDRESS_MAX + 16];
+    int state;                        /* of the last step */
+    int64_t progress_ms, deadline_ms; /* steady */
+    json_t *result;
+};
+
+static void call_free(struct reports_call *r)
+{
+    report_scan_close(&r->scan);
+    report_summary_free(&r->scan.summary);
+    mem_free(r);
+}
+
+/* ---- the result: the pool ---- */
+
+static json_int_t total_of(const json_t *result, const char *list)
+{
+    return json_integer_value(json_object_get(json_object_get(result, "totals"), list));
+}
+
+static void setup_explain(const struct reports_call *r, json_t *notes)
+{
+    json_array_append_new(
+        notes, json_sprintf("No reports about %s for this period are in the mail of %s.", r->domain, r->address));
+    json_array_append_new(notes, json_string("Other servers send them daily if the domain publishes these records:"));
+    json_array_append_new(
+        notes, json_sprintf("  _dmarc.%s. IN TXT \"v=DMARC1; p=none; rua=mailto:%s\"", r->domain, r->address));
+    json_array_append_new(notes,
+                          json_sprintf("  _smtp._tls.%s. IN TXT \"v=TLSRPTv1; rua=mailto:%s\"", r->domain, r->address));
+    json_array_append_new(notes, json_string("If a DMARC record exists, keep its policy and add only the rua tag. If "
+                                             "rua names another address here, pass it with --address."));
+}
+
+static json_t *notes_of(const struct reports_call *r, const json_t *result)
+{
+    json_t *notes = json_array();
+    if (r->state != REPORT_SCAN_DONE)
+        json_array_append_new(notes, json_sprintf("INCOMPLETE: the scan stopped at its limit of %d reports or %d "
+                                                  "minutes. Choose a shorter period with --since.",
+                                                  REPORT_SUMMARY_REPORTS_MAX, SCAN_MINUTES_MAX));
+    else if (total_of(result, "reporters") + total_of(result, "unreadable") == 0)
+        setup_explain(r, notes);
+    if (json_integer_value(json_object_get(result, "unauthenticated")) && !r->scan.query.unauthenticated)
+        json_array_append_new(notes, json_string("Unauthenticated reports may be forged, so they are only listed by "
+                                                 "reporter. To count them, add --unauthenticated."));
+    return notes;
+}
+
+static void result_build(struct reports_call *r)
+{
+    const struct report_query *q = &r->scan.query;
+    json_t *summary = report_summary_json(r->scan.summary);
+    report_summary_free(&r->scan.summary);
+    r->result = json_pack("{s:o, s:o, s:I, s:o, s:b, s:o}", "domain", admin_text(slice_str(r->domain)), "address",
+                          admin_text(slice_str(r->address)), "since_ms", (json_int_t)q->since_ms, "until_ms",
+                          q->until_ms == INT64_MAX ? json_null() : json_integer(q->until_ms), "complete",
+                          r->state == REPORT_SCAN_DONE, "notes", notes_of(r, summary));
+    json_object_update(r->result, summary);
+    json_decref(summary);
+}
+
+static void step_run(struct compute_job *job)
+{
+    struct reports_call *r = container_of(job, struct reports_call, job);
+    int64_t end_ms = clock_steady_ms() + STEP_MS;
+    do
+        r->state = report_scan_step(&r->scan);
+    while (r->state == REPORT_SCAN_MORE && clock_steady_ms() < end_ms);
+    bool at_limit = end_ms > r->deadline_ms || report_summary_is_full(r->scan.summary);
+    if (r->state == REPORT_SCAN_DONE || (r->state >= 0 && at_limit))
+        result_build(r);
+}
+
+/* ---- between steps: the main loop ---- */
+
+/* False: the call has failed, and r is freed. */
+static bool is_still_wanted(struct reports_call *r)
+{
+    if (r->call->client && r->scan.services->behind && r->scan.services->replication)
+        return true;
+    admin_fail(r->call, ERR_CANCELED, NULL, "canceled");
+    call_free(r);
+    return false;
+}
+
+static void body_fetched(struct task *t)
+{
+    struct reports_call *r = container_of(t, struct reports_call, fetch.task);
+    if (r->fetch.status == 0 && !r->fetch.part)
+        r->scan.fetched = bytes_ref(r->fetch.body);
+    bytes_unref(&r->fetch.body);
+    if (!is_still_wanted(r))
+        return;
+    if (r->fetch.status && body_is_cold(r->scan.services, &r->fetch.hash)) {
+        admin_fail(r->call, ERR_UNAVAILABLE, "see: mailctl storage status", "cannot read a report from the bucket");
+        call_free(r);
+        return;
+    }
+    compute_submit(r->scan.services->behind, &r->job);
+}
+
+static void scan_continue(struct reports_call *r)
+{
+    if (clock_steady_ms() >= r->progress_ms) {
+        r->progress_ms = clock_steady_ms() + PROGRESS_MS;
+        admin_progress(r->call, json_pack("{s:s, s:I, s:I}", "what", "reading reports", "bodies",
+                                          (json_int_t)r->scan.messages, "bytes", (json_int_t)r->scan.bytes));
+    }
+    if (r->state == REPORT_SCAN_MORE) {
+        compute_submit(r->scan.services->behind, &r->job);
+        return;
+    }
+    r->fetch = (struct body_get){.task.run = body_fetched,
+                                 .home = r->job.home,
+                                 .hash = r->scan.missing,
+                                 .deadline_ms = clock_steady_ms() + FETCH_MS};
+    body_source_get(r->scan.services, &r->fetch, 0, REPORT_SCAN_MESSAGE_MAX);
+}
+
+static void step_done(struct task *t)
+{
+    struct reports_call *r = container_of(t, struct reports_call, job.task);
+    if (!r->result && r->state >= 0) {
+        if (is_still_wanted(r))
+            scan_continue(r);
+        return;
+    }
+    if (r->result)
+        admin_ok(r->call, r->result);
+    else
+        admin_fail(r->call, r->state, NULL, "cannot read the metadata store: %s", err_text(r->state));
+    call_free(r);
+}
+
+/* ---- arguments. False: the call has failed ---- */
+
+static bool query_read(struct reports_call *r)
+{
+    struct admin_call *c = r->call;
+    struct report_query *q = &r->scan.query;
+    const json_t *limit = json_object_get(c->request.args, "limit");
+    const int64_t period_ms = (int64_t)DAYS_DEFAULT * 24 * 3600 * 1000;
+    *q = (struct report_query){.domain = r->domain,
+                               .since_ms = INT64_MIN,
+                               .until_ms = INT64_MAX,
+                               .unauthenticated = json_is_true(json_object_get(c->request.args, "unauthenticated")),
+                               .limit = limit ? (size_t)json_integer_value(limit) : LIMIT_DEFAULT};
+    if (q->limit < 1 || q->limit > REPORT_SUMMARY_LIMIT_MAX) {
+        admin_fail(c, ERR_INVALID, NULL, "--limit must be between 1 and %d", REPORT_SUMMARY_LIMIT_MAX);
+        return false;
+    }
+    if (!admin_times(c, &q->since_ms, &q->until_ms))
+        return false;
+    int64_t now_ms = replication_clock_ms(r->scan.services->replication);
+    if (q->since_ms == INT64_MIN)
+        q->since_ms = (q->until_ms < now_ms ? q->until_ms : now_ms) - period_ms;
+    return true;
+}
+
+/* An alias or the postmaster may lead into another customer's domain. */
+static void accounts_confine(struct report_scan *s, struct store_view *v, const struct principal *p)
+{
+    struct store_account account;
+    unsigned kept = 0;
+    for (size_t i = 0; i < s->account_n; i++)
+        if (store_account_get(v, s->accounts[i], &account) == 0 && access_reaches(v, p, account.address))
+            s->accounts[kept++] = s->accounts[i];
+    s->account_n = kept;
+}
+
+static bool accounts_resolve(struct reports_call *r, struct store_view *v)
+{
+    static const char hint[] =
+        "reports are read from a local mailbox. Create one with mailctl user add or mailctl alias "
+        "add, or name the rua address with --address";
+    struct report_scan *s = &r->scan;
+    if (!store_domain_is_ours(v, slice_str(r->domain))) {
+        admin_fail(r->call, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", r->domain);
+        return false;
+    }
+    struct resolve_foreign *remote = mem_zalloc(sizeof *remote);
+    enum resolve found =
+        directory_resolve(v, slice_str(r->address), s->accounts, REPORT_SCAN_ACCOUNTS_MAX, &s->account_n, remote);
+    mem_free(remote);
+    if (found == RESOLVE_LOCAL)
+        accounts_confine(s, v, &r->call->principal);
+    if (found == RESOLVE_LOCAL && s->account_n > 0)
+        return true;
+    struct store_account account; /* a locked or full one gets no mail, but its reports can be read */
+    if (store_account_find(v, slice_str(r->address), &account) == 0) {
+        s->accounts[0] = account.id;
+        s->account_n = 1;
+        return true;
+    }
+    admin_fail(r->call, ERR_NOTFOUND, hint, "mail for %s is not delivered to a mailbox in this cluster", r->address);
+    return false;
+}
+
+static bool accounts_find(struct reports_call *r)
+{
+    struct store_view *v;
+    const char *address = admin_arg_string(&r->call->request, "address");
+    if (address) {
+        json_t *given = json_string(address), *ascii = admin_ascii(given);
+        admin_lower(json_string_value(ascii), r->address);
+        json_decref(given);
+        json_decref(ascii);
+    } else {
+        snprintf(r->address, sizeof r->address, "postmaster@%s", r->domain);
+    }
+    int rc = store_view_open(r->scan.services->store, &v);
+    if (rc) {
+        admin_fail(r->call, rc, NULL, "cannot read the metadata store: %s", err_text(rc));
+        return false;
+    }
+    bool found = accounts_resolve(r, v);
+    store_view_close(&v);
+    return found;
+}
+
+static void scan_begin(struct admin_call *c)
+{
+    if (admin_format(c) < STORE_FORMAT_DURABLE) {
+        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+                   "this command needs data format %d", STORE_FORMAT_DURABLE);
+        return;
+    }
+    struct reports_call *r = mem_zalloc(sizeof *r);
+    r->call = c;
+    r->scan.services = c->host->services;
+    admin_lower(admin_arg_string(&c->request, "name"), r->domain);
+    if (!query_read(r) || !accounts_find(r)) {
+        call_free(r);
+        return;
+    }
+    r->scan.summary = report_summary_new(&r->scan.query);
+    r->progress_ms = clock_steady_ms() + PROGRESS_MS;
+    r->deadline_ms = clock_steady_ms() + (int64_t)SCAN_MINUTES_MAX * 60 * 1000;
+    r->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
+    if (is_still_wanted(r))
+        compute_submit(r->scan.services->behind, &r->job);
+}
+
+static void domain_reports(struct admin_call *c)
+{
+    admin_synced(c, scan_begin);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define DMARC_FIELDS \
+    "messages:int, passed:int, failed:int, dkim_passed:int, spf_passed:int, delivered:int, quarantined:int, " \
+    "rejected:int"
+
+ADMIN_OPERATION(domain_reports, 300, domain_reports,
+    .name = "domain reports",
+    .summary = "Summarize the DMARC and TLS reports that a domain has received",
+    .about = "Reads the DMARC aggregate reports and TLS reports in the mailboxes of the domain's postmaster, where the "
+             "records of `mailctl domain dns` direct them. It shows how much mail in the domain's name passed or "
+             "failed DMARC, by source address and by reporter, and which TLS failures other servers saw. The default "
+             "period is 30 days. No message is changed.\n\n"
+             "A report that arrived twice counts once. A report from an unauthenticated sender is listed, but not "
+             "counted. Reports that cannot be read are listed with the reason.",
+    .manual = "guide/dmarc-reports.md",
+    .examples = "mailctl domain reports example.org\nmailctl domain reports example.org --since 7d --json\n"
+                "mailctl domain reports example.org --address dmarc@example.org\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             SINCE_UNTIL("reports about mail"),
+             {"address", ADMIN_STRING, .help = "the local address that receives the reports (default: postmaster@NAME)"},
+             {"unauthenticated", ADMIN_BOOL, .help = "also count reports whose sender passed neither DMARC nor DKIM"},
+             {"limit", ADMIN_COUNT, .help = "rows of each table (default 20; at most 2000 sources, and 100 other rows)"}},
+    .columns = {{"domain", "DOMAIN", ADMIN_TEXT},
+                {"address", "REPORTS TO", ADMIN_TEXT},
+                {"since_ms", "SINCE", ADMIN_TIME},
+                {"duplicates", "DUPLICATES", ADMIN_NUMBER},
+                {"unauthenticated", "UNAUTHENTICATED", ADMIN_NUMBER}},
+    .route = {"GET", "/domains/{name}/reports",
+              "{domain, address, since_ms:int, until_ms:int|null, complete:bool, dmarc:{reports:int, " DMARC_FIELDS "}, "
+              "tls:{reports:int, sessions:int, passed:int, failed:int}, duplicates:int, unauthenticated:int, "
+              "sources:[{source, " DMARC_FIELDS "}], reporters:[{reporter, organization, type, authenticated:bool, reports:int, "
+              "total:int, passed:int, failed:int}], tls_failures:[{type, host, sessions:int}], "
+              "unreadable:[{received_ms:int, user, mailbox, uid:int, file, error}], totals:{sources:int, reporters:int, "
+              "tls_failures:int, unreadable:int}}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_METADATA,
+               ARGS(ARG("name", DOMAIN), ARG("address", MEMBER)), .free = "since until unauthenticated limit"})

@@ -1,0 +1,291 @@
+/* Sessions of all nodes: seen, and ended. */
+#include "base/clock.h"
+#include "node/admin/logins/session.h"
+#include "node/admin/access/access.h"
+#include "node/admin/admin.h"
+#include "node/admin/logins/web_logins.h"
+#include "store/domains.h"
+
+#include <stdio.h>
+
+enum { WAIT_MS = 2000, CONFIRM_POLL_MS = 10 };
+
+struct sessions_flow {
+    struct question question;
+    struct session_choice choice;
+    struct admin_call *call;
+    int64_t asked_ms;
+    bool checking; /* the session is only listed, to learn whose it is before it is ended */
+};
+
+static bool is_visible(struct store_view *v, const struct principal *p, struct slice user)
+{
+    struct store_account a;
+    return access_reaches(v, p, user) || (store_account_find(v, user, &a) == 0 && a.id == p->account);
+}
+
+/* Returns how many there are. */
+static uint32_t rows_add(json_t *rows, struct store_view *v, const struct sessions_flow *f,
+                         const struct question_answer *a)
+{
+    struct reader in = {.in = buf_slice(&a->bytes)};
+    uint32_t n = read_u32(&in);
+    while (in.in.n > 0) {
+        struct session_row r;
+        session_row_read(&in, &r);
+        if (in.failed)
+            break;
+        if (!is_visible(v, &f->call->principal, r.user)) {
+            n--;
+            continue;
+        }
+        json_array_append_new(rows, json_pack("{s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "user", admin_text(r.user),
+                                              "protocol", admin_text(r.protocol), "address", admin_text(r.client),
+                                              "tls", admin_text(r.tls), "node", admin_node_name(v, a->node), "since_ms",
+                                              (json_int_t)(f->asked_ms - (int64_t)r.age_ms), "id", admin_text(r.id)));
+    }
+    return n;
+}
+
+static void flow_free(struct sessions_flow *f)
+{
+    question_close(&f->question);
+    mem_free(f);
+}
+
+static void question_send(struct sessions_flow *f);
+
+/* Narrows the choice to the owner of the listed session. False: the principal may not end it. */
+static bool owner_take(struct sessions_flow *f, struct store_view *v, const json_t *rows)
+{
+    struct store_account a;
+    const char *user = json_string_value(json_object_get(json_array_get(rows, 0), "user"));
+    if (!user || store_account_find(v, slice_str(user), &a) || !access_manages(v, &f->call->principal, &a))
+        return false;
+    f->choice.account = a.id;
+    return true;
+}
+
+static void sessions_got(struct task *t)
+{
+    struct sessions_flow *f = container_of(t, struct sessions_flow, question.task);
+    struct admin_call *c = f->call;
+    struct store_view *v;
+    json_t *rows = json_array(), *silent = json_array();
+    json_int_t n = 0;
+    int r = store_view_open(c->host->services->store, &v);
+    for (unsigned i = 0; r == 0 && i < f->question.answer_n; i++) {
+        const struct question_answer *a = &f->question.answers[i];
+        if (a->heard)
+            n += rows_add(rows, v, f, a);
+        else
+            json_array_append_new(silent, admin_node_name(v, a->node));
+    }
+    if (f->checking && (r != 0 || !owner_take(f, v, rows)))
+        n = 0;
+    if (r == 0)
+        store_view_close(&v);
+    if (f->checking && n > 0) {
+        json_decref(rows);
+        json_decref(silent);
+        question_close(&f->question);
+        f->checking = false;
+        question_send(f);
+        return;
+    }
+    if (n == 0 && f->choice.id[0]) {
+        json_decref(rows);
+        json_decref(silent);
+        admin_fail(c, ERR_NOTFOUND, "for a user, specify the full address; see: mailctl session list",
+                   "no such session: %s", f->choice.id);
+        flow_free(f);
+        return;
+    }
+    admin_ok(c, json_pack("{s:I, s:o, s:o}", "total", n, "silent", silent, "sessions", rows));
+    flow_free(f);
+}
+
+/* An address of a user, or a session's id. False when the call has failed. */
+static bool choose(struct admin_call *c, const char *who, struct session_choice *choice)
+{
+    struct store_view *v;
+    struct store_account a;
+    char address[ADMIN_ADDRESS_MAX];
+    if (!who || !who[0])
+        return true;
+    if (!strchr(who, '@')) {
+        snprintf(choice->id, sizeof choice->id, "%s", who);
+        return true;
+    }
+    int r = store_view_open(c->host->services->store, &v);
+    if (r == 0) {
+        r = store_account_find(v, admin_lower(who, address), &a);
+        choice->account = r ? 0 : a.id;
+        store_view_close(&v);
+    }
+    if (r)
+        admin_fail(c, r, "see: mailctl user list, mailctl session list", "no such user: %s", who);
+    return r == 0;
+}
+
+static bool is_kick(const struct admin_call *c)
+{
+    return strcmp(c->request.verb->name, "session kick") == 0;
+}
+
+static void question_send(struct sessions_flow *f)
+{
+    struct admin_call *c = f->call;
+    f->question = (struct question){
+        .task.run = sessions_got, .home = &c->host->loop->queue, .kind = QUESTION_SESSIONS, .wait_ms = WAIT_MS};
+    buf_put_u8(&f->question.ask, is_kick(c) && !f->checking);
+    session_choice_write(&f->question.ask, &f->choice);
+    questions_ask(c->host->questions, &f->question);
+}
+
+static void domain_choose(struct session_choice *choice, struct slice name)
+{
+    size_t used = strlen(choice->domains);
+    snprintf(choice->domains + used, sizeof choice->domains - used, "%.*s ", (int)name.n, (const char *)name.p);
+}
+
+/* The nodes filter, because they count all sessions but send only the first ones. */
+static void domains_choose(struct admin_call *c, struct session_choice *choice)
+{
+    struct store_view *v;
+    struct store_domain_rename rename;
+    domain_choose(choice, SLICE_LITERAL(".")); /* matches nothing; an empty list would match all */
+    for (unsigned i = 0; i < c->principal.domain_n; i++)
+        domain_choose(choice, slice_str(c->principal.domains[i]));
+    if (store_view_open(c->host->services->store, &v))
+        return;
+    if (store_domain_rename_get(v, &rename) && access_covers(&c->principal, rename.to))
+        domain_choose(choice, rename.from);
+    store_view_close(&v);
+}
+
+static void sessions_ask(struct admin_call *c)
+{
+    struct sessions_flow *f = mem_zalloc(sizeof *f);
+    f->call = c;
+    f->asked_ms = clock_wall_ms();
+    if (!choose(c, admin_arg_string(&c->request, "who"), &f->choice)) {
+        mem_free(f);
+        return;
+    }
+    if (access_is_confined(&c->principal) && !f->choice.account && !f->choice.id[0])
+        domains_choose(c, &f->choice);
+    f->checking = is_kick(c) && f->choice.id[0] && c->principal.role != ROLE_ADMINISTRATOR;
+    question_send(f);
+}
+
+static void sessions(struct admin_call *c)
+{
+    admin_synced(c, sessions_ask);
+}
+
+static void kick_synced(struct admin_call *c)
+{
+    admin_web_logins_end(c, "who", sessions_ask);
+}
+
+static void kick(struct admin_call *c)
+{
+    admin_synced(c, kick_synced);
+}
+
+/* ---- commands that end a user's sessions: each node does so when it applies them ---- */
+
+static void confirm_ask(struct admin_call *c);
+
+static bool is_unconfirmed(const struct admin_call *c, const struct member_status *m)
+{
+    bool has_replica = m->role == 0 || m->role == 1;
+    return has_replica && !m->self && m->name[0] && m->applied < c->index;
+}
+
+static void confirm_end(struct admin_call *c)
+{
+    json_t *unreached = json_array();
+    for (unsigned i = 0; i < c->status.n; i++) {
+        const struct member_status *m = &c->status.members[i];
+        if (!is_unconfirmed(c, m))
+            continue;
+        json_array_append_new(unreached, json_string(m->name));
+        if (!json_object_get(c->answer, "notes"))
+            json_object_set_new(c->answer, "notes", json_array());
+        json_array_append_new(json_object_get(c->answer, "notes"),
+                              json_sprintf("Could not reach %s: its sessions are closed when it applies the change, or "
+                                           "after quorum_timeout_s without a leader.",
+                                           m->name));
+    }
+    json_object_set_new(c->answer, "unreached", unreached);
+    admin_ok(c, c->answer);
+}
+
+/* Followers learn of a commit a moment after the leader. A node without a link is not waited for. */
+static void confirm_got(struct task *t)
+{
+    struct admin_call *c = container_of(t, struct admin_call, status.task);
+    bool lags = false;
+    for (unsigned i = 0; i < c->status.n; i++)
+        lags = lags || (is_unconfirmed(c, &c->status.members[i]) && c->status.members[i].reachable);
+    if (lags && admin_is_member(c->host) && clock_steady_ms() < c->deadline_ms)
+        admin_later(c, CONFIRM_POLL_MS, confirm_ask);
+    else
+        confirm_end(c);
+}
+
+static void confirm_ask(struct admin_call *c)
+{
+    if (admin_is_member(c->host))
+        admin_status(c, false, WAIT_MS, confirm_got);
+    else /* the node is stopping; the command has taken effect */
+        confirm_end(c);
+}
+
+void admin_confirm_on_all(struct admin_call *c)
+{
+    c->deadline_ms = clock_steady_ms() + WAIT_MS;
+    c->status.n = 0;
+    confirm_ask(c);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define SESSION_COLUMNS \
+    {{"user", "USER", ADMIN_TEXT}, {"protocol", "PROTOCOL", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, \
+     {"since_ms", "SINCE", ADMIN_TIME}, {"node", "NODE", ADMIN_TEXT}, {"tls", "TLS", ADMIN_TEXT}, \
+     {"id", "ID", ADMIN_TEXT}}
+#define SESSIONS_RESULT "{total:int, silent:[string], sessions:[{id, user, protocol, address, tls, node, since_ms:int}]}"
+
+ADMIN_OPERATION(session_list, 960, sessions,
+    .name = "session list",
+    .looks = true,
+    .summary = "List client sessions on all nodes",
+    .about = "Lists at most 1000 sessions per node, regardless of their age. Name a user to see all of that user's "
+             "sessions.",
+    .examples = "mailctl session list\nmailctl session list ann@example.org\nmailctl session list --json\n",
+    .args = {{"who", ADMIN_STRING, .positional = true,
+              .idn = true, .help = "only this user's sessions, or the session with this ID"}},
+    .head = {{"total", "SESSIONS", ADMIN_NUMBER}, {"silent", "NO ANSWER FROM", ADMIN_JOINED}},
+    .rows = "sessions",
+    .columns = SESSION_COLUMNS,
+    .route = {"GET", "/client-sessions", SESSIONS_RESULT},
+    .access = {.roles = STAFF | USER, .flags = RULE_FILTERED, ARGS(ARG("who", SESSION))})
+
+/* The result lists the sessions that were ended. */
+ADMIN_OPERATION(session_kick, 970, kick,
+    .name = "session kick",
+    .summary = "Disconnect client sessions on all nodes",
+    .about = "Naming a user also ends their web logins.\n\n"
+             "A client that has the password can reconnect immediately. To keep it out, use `mailctl user lock` or "
+             "`mailctl user passwd`.",
+    .examples = "mailctl session kick ann@example.org\nmailctl session kick 694431a2-1f\n",
+    .args = {{"who", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user to disconnect, or the ID of one session"}},
+    .head = {{"total", "ENDED", ADMIN_NUMBER}, {"silent", "NO ANSWER FROM", ADMIN_JOINED}},
+    .rows = "sessions",
+    .columns = SESSION_COLUMNS,
+    .route = {"DELETE", "/client-sessions/{who}", SESSIONS_RESULT},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, ARGS(ARG("who", SESSION))})

@@ -1,0 +1,234 @@
+#include "node/admin/logins/web_logins.h"
+
+#include "node/admin/common/attributes.h"
+#include "node/auth/protocols.h"
+#include "node/auth/web_login_write.h"
+
+#include <stdlib.h>
+
+struct removal {
+    struct web_login_write write;
+    struct admin_call *call;
+    admin_handler *then; /* NULL: the call ends with the result */
+};
+
+static int64_t now_ms(const struct admin_call *c)
+{
+    return replication_clock_ms(c->host->services->replication);
+}
+
+/* NULL: the call has failed. */
+static struct store_view *user_open(struct admin_call *c, struct admin_scope *user_r)
+{
+    return admin_scope_find(c, "address", SCOPE_USER, user_r) ? admin_view_open(c) : NULL;
+}
+
+static void rows_answer(struct admin_call *c, const struct admin_scope *user, json_t *rows)
+{
+    admin_ok(c, json_pack("{s:o, s:o}", "address", admin_text(slice_str(user->name)), "logins", rows));
+}
+
+/* ---- user web-login list ---- */
+
+static json_t *login_describe(const struct web_login *l)
+{
+    char id[WEB_LOGIN_ID_TEXT_SIZE];
+    web_login_id_format(l->id, id);
+    return json_pack("{s:s, s:I, s:I, s:I, s:s, s:s, s:s, s:b}", "id", id, "created_ms", (json_int_t)l->created_ms,
+                     "seen_ms", (json_int_t)l->seen_ms, "expires_ms", (json_int_t)web_login_expires_ms(l), "client",
+                     l->client, "agent", l->agent, "method", l->oidc ? "oidc" : "password", "privileged",
+                     l->privileged);
+}
+
+static void list_now(struct admin_call *c)
+{
+    struct admin_scope user;
+    struct web_logins list;
+    struct store_view *v = admin_attributes_available(c) ? user_open(c, &user) : NULL;
+    if (!v)
+        return;
+    web_logins_get(v, user.owner.account, now_ms(c), &list);
+    store_view_close(&v);
+    json_t *rows = json_array();
+    for (unsigned i = list.n; i > 0; i--)
+        json_array_append_new(rows, login_describe(&list.all[i - 1]));
+    rows_answer(c, &user, rows);
+}
+
+/* ---- user web-login remove ---- */
+
+static void removed(struct task *t)
+{
+    struct removal *r = container_of(t, struct removal, write.task);
+    struct admin_call *c = r->call;
+    int status = r->write.status;
+    if (r->then && (status == 0 || status == ERR_NOTFOUND))
+        r->then(c);
+    else if (status == 0)
+        admin_ok(c, json_pack("{s:s, s:I}", "address", admin_arg_string(&c->request, "address"), "removed",
+                              (json_int_t)r->write.removed));
+    else if (status == ERR_NOTFOUND)
+        admin_fail(c, status, "see: mailctl user web-login list", "no such web login");
+    else
+        admin_fail(c, status, "see: mailctl status", "cannot end the web logins: %s", err_text(status));
+    mem_free(r);
+}
+
+static void removal_start(struct admin_call *c, uint64_t account, uint64_t id, admin_handler *then)
+{
+    struct removal *r = mem_alloc(sizeof *r);
+    *r = (struct removal){.write = {.task.run = removed,
+                                    .home = &c->host->loop->queue,
+                                    .action = WEB_LOGIN_REMOVE,
+                                    .account = account,
+                                    .login.id = id},
+                          .call = c,
+                          .then = then};
+    web_login_write_start(c->host->services, &r->write);
+}
+
+static void remove_now(struct admin_call *c)
+{
+    struct admin_scope user;
+    const char *text = admin_arg_string(&c->request, "id");
+    uint64_t id = web_login_id_parse(slice_str(text));
+    if (text && id == 0)
+        admin_fail(c, ERR_INVALID, "see: mailctl user web-login list", "not the ID of a web login: %s", text);
+    else if (admin_attributes_available(c) && admin_scope_find(c, "address", SCOPE_USER, &user))
+        removal_start(c, user.owner.account, id, NULL);
+}
+
+/* The command itself reports a user who does not exist. */
+static void end_then(struct admin_call *c, const char *argument, bool only_if_locked, admin_handler *then)
+{
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_account a;
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return;
+    bool found = store_account_find(v, admin_lower(admin_arg_string(&c->request, argument), address), &a) == 0;
+    store_view_close(&v);
+    if (found && (only_if_locked ? !account_logs_in(a.state) : a.id != c->principal.account))
+        removal_start(c, a.id, 0, then);
+    else
+        then(c);
+}
+
+void admin_web_logins_end(struct admin_call *c, const char *argument, admin_handler *then)
+{
+    end_then(c, argument, false, then);
+}
+
+void admin_web_logins_end_if_locked(struct admin_call *c, admin_handler *then)
+{
+    end_then(c, "address", true, then);
+}
+
+/* ---- user logins ---- */
+
+enum { PROTOCOL_WEB = ACTIVITY_PROTOCOLS };
+
+static int newer_first(const void *left, const void *right)
+{
+    const struct activity_login *a = left;
+    const struct activity_login *b = right;
+    return (a->time < b->time) - (a->time > b->time);
+}
+
+static unsigned recent_read(struct store_view *v, uint64_t account,
+                            struct activity_login logins_r[WEB_HISTORY_MAX + ACTIVITY_PROTOCOLS])
+{
+    struct activity activity;
+    struct slice history;
+    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(WEB_HISTORY_ATTRIBUTE), &history);
+    unsigned n = web_history_decode(history, logins_r);
+    for (unsigned i = 0; i < n; i++)
+        logins_r[i].protocol = PROTOCOL_WEB;
+    activity_get(v, account, &activity);
+    for (unsigned i = 0; i < ACTIVITY_PROTOCOLS; i++)
+        if (activity.logins[i].time)
+            logins_r[n++] = activity.logins[i];
+    qsort(logins_r, n, sizeof *logins_r, newer_first);
+    return n;
+}
+
+static void recent_now(struct admin_call *c)
+{
+    struct admin_scope user;
+    struct activity_login logins[WEB_HISTORY_MAX + ACTIVITY_PROTOCOLS];
+    char client[ACTIVITY_ADDRESS_TEXT];
+    struct store_view *v = admin_attributes_available(c) ? user_open(c, &user) : NULL;
+    if (!v)
+        return;
+    unsigned n = recent_read(v, user.owner.account, logins);
+    store_view_close(&v);
+    json_t *rows = json_array();
+    for (const struct activity_login *l = logins; l < logins + n; l++)
+        json_array_append_new(rows, json_pack("{s:I, s:s, s:s}", "time_ms", (json_int_t)l->time * 1000, "protocol",
+                                              l->protocol == PROTOCOL_WEB ? "web" : login_protocols[l->protocol].name,
+                                              "client", activity_login_address(l, client)));
+    rows_answer(c, &user, rows);
+}
+
+static void web_login_list(struct admin_call *c)
+{
+    admin_synced(c, list_now);
+}
+
+static void web_login_remove(struct admin_call *c)
+{
+    admin_synced(c, remove_now);
+}
+
+static void user_logins(struct admin_call *c)
+{
+    admin_synced(c, recent_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_web_login_list, 630, web_login_list,
+    .name = "user web-login list",
+    .looks = true,
+    .summary = "List the browsers in which a user is logged in",
+    .about = "Lists the valid logins to the admin console and to self-service, newest first. SEEN is updated every "
+             "five minutes. ROLE says whether the login carries the user's role.",
+    .manual = "guide/web-logins.md",
+    .examples = "mailctl user web-login list ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .rows = "logins",
+    .columns = {{"id", "ID", ADMIN_TEXT}, {"created_ms", "CREATED", ADMIN_TIME}, {"seen_ms", "SEEN", ADMIN_TIME},
+                {"method", "METHOD", ADMIN_TEXT}, {"privileged", "ROLE", ADMIN_TEXT}, {"client", "CLIENT", ADMIN_TEXT},
+                {"agent", "BROWSER", ADMIN_TEXT}},
+    .route = {"GET", "/users/{address}/web-logins",
+              "{address, logins:[{id, created_ms:int, seen_ms:int, expires_ms:int, client, agent, method, "
+              "privileged:bool}]}"},
+    .access = {.roles = STAFF | USER, BY_ADDRESS})
+
+ADMIN_OPERATION(user_web_login_remove, 640, web_login_remove,
+    .name = "user web-login remove",
+    .summary = "End one or all of a user's web logins",
+    .about = "It takes effect on all nodes at once. Mail sessions stay connected; `mailctl session kick` ends both.",
+    .manual = "guide/web-logins.md",
+    .examples = "mailctl user web-login remove ann@example.org 5f0c2a9be41d7733\n"
+                "mailctl user web-login remove ann@example.org\n",
+    .args = {ADDRESS_ARG,
+             {"id", ADMIN_STRING, .positional = true, .help = "the login to end (default: all)"}},
+    .columns = {{"address", "USER", ADMIN_TEXT}, {"removed", "ENDED", ADMIN_NUMBER}},
+    .route = {"DELETE", "/users/{address}/web-logins", "{address, removed:int}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_ADDRESS, .free = "id"})
+
+ADMIN_OPERATION(user_logins, 650, user_logins,
+    .name = "user logins",
+    .looks = true,
+    .summary = "List a user's recent logins",
+    .about = "Lists the last ten web logins, and the last recorded login with each mail protocol, newest first. Mail "
+             "logins are recorded with a delay. Failed logins are only in the log.",
+    .manual = "guide/web-logins.md",
+    .examples = "mailctl user logins ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .rows = "logins",
+    .columns = {{"time_ms", "TIME", ADMIN_TIME}, {"protocol", "PROTOCOL", ADMIN_TEXT}, {"client", "CLIENT", ADMIN_TEXT}},
+    .route = {"GET", "/users/{address}/logins", "{address, logins:[{time_ms:int, protocol, client}]}"},
+    .access = {.roles = STAFF | USER, BY_ADDRESS})

@@ -1,0 +1,593 @@
+/* Deleted mail that can be had back: what there is, and the way back.
+ *
+ *        ┌───────────── a look at it, on the compute pool, until it has found as much as a command may touch ◄───┐
+ *        │                                                                                                       │
+ *        ├─ a deleted mailbox is still being put there ─► a step of that (Upkeep.keep) ──────────────────────────┤
+ *        ├─ found some ─► Undelete ──────────────────────────────────────────────────────────────────────────────┘
+ *        └─ came to the end ─► the answer
+ *
+ * What came back is not there any more, so who runs it again goes on where it ended. */
+#include "base/clock.h"
+#include "node/admin/admin.h"
+#include "node/admin/common/moment.h"
+#include "node/admin/refusal.h"
+#include "node/backup/message_index.h"
+#include "node/trace/trace.h"
+#include "protocol/mime/summary.h"
+#include "store/command.pb-c.h"
+
+#include <stdio.h>
+
+enum { LIST_DEFAULT = 100, LIST_MAX = 2000, LOOKS = 500, TELL_MS = 1000, RUN_MAX = 100 /* messages of one note */ };
+
+struct found {
+    Merlion__Kept which;
+    uint64_t mailbox; /* where it was */
+    json_t *row;      /* of its mailbox */
+    uint64_t size;
+};
+struct deleted {
+    struct admin_call *call;
+    struct compute_job job;
+    struct propose propose;
+    uint8_t *command;
+    uint64_t account;
+    bool is_list, dry_run;
+    char address[ADMIN_ADDRESS_MAX];
+    const char *mailbox, *message, *to; /* NULL: any, where it was */
+    bool mailbox_known;                 /* there is one of that name, or mail that was in one */
+    int64_t since_ms, until_ms;
+    uint64_t limit;
+
+    struct message_index target; /* what the mailbox `to` held at the start, tagged with INTERNALDATE */
+    struct store_kept after;     /* looked at last */
+    bool at_end;
+    int status;
+    uint64_t left; /* store_kept_left */
+    unsigned looks, n;
+    struct found found[STORE_STEP];
+    json_t *rows, *by_name;
+    uint64_t matched, came, came_bytes, full, present;
+    int64_t told_ms;
+};
+
+/* ---- the target of --to: a thread of the low-priority pool ---- */
+
+static bool target_add(void *arg, const struct store_message *m)
+{
+    message_index_add(arg, (struct message_entry){.email_id = m->email_id, .tag = (uint64_t)m->internal_ms});
+    return true;
+}
+
+/* A restore consumes the retained copies of mail that it puts back where it was (node/backup/retained.h), but not of mail that it
+ * puts elsewhere with --to. So the target may hold that mail already. */
+static void target_index(struct compute_job *job)
+{
+    struct deleted *d = container_of(job, struct deleted, job);
+    struct store_view *v;
+    struct store_account a;
+    struct store_mailbox m;
+    d->status = store_view_open(d->call->host->services->store, &v);
+    if (d->status)
+        return;
+    if (store_account_find(v, slice_str(d->address), &a) == 0 && store_mailbox_find(v, a.id, slice_str(d->to), &m) == 0)
+        store_message_each(v, m.id, 1, UINT32_MAX, target_add, &d->target);
+    store_view_close(&v);
+    message_index_sort(&d->target);
+}
+
+/* ---- the look: a thread of the pool ---- */
+
+static bool is_wanted(struct deleted *d, struct store_view *v, const struct store_kept *k)
+{
+    struct slice summary;
+    bool there = !d->mailbox || slice_eq(k->mailbox, slice_str(d->mailbox));
+    d->mailbox_known |= there;
+    if (!there || k->deleted_ms < d->since_ms || k->deleted_ms >= d->until_ms)
+        return false;
+    return !d->message ||
+           (store_summary(v, k->email_id, &summary) == 0 && mime_message_id_is(summary, slice_str(d->message)));
+}
+
+static json_t *field_text(struct slice summary, enum mime_field field)
+{
+    struct buf b = {0};
+    bool there = mime_summary_check(summary) == 0 && mime_summary_field(summary, field, &b);
+    json_t *value = there ? admin_text(buf_slice(&b)) : NULL;
+    buf_close(&b);
+    return value ? value : json_string("");
+}
+
+static void row_list(struct deleted *d, struct store_view *v, const struct store_kept *k)
+{
+    struct slice summary = {0};
+    if (d->matched++ >= d->limit || store_summary(v, k->email_id, &summary) != 0)
+        return;
+    json_array_append_new(
+        d->rows, json_pack("{s:I, s:o, s:I, s:I, s:o, s:o, s:o}", "deleted_ms", (json_int_t)k->deleted_ms, "mailbox",
+                           admin_text(k->mailbox), "size", (json_int_t)k->size, "received_ms",
+                           (json_int_t)k->internal_ms, "from", field_text(summary, MIME_FROM), "subject",
+                           field_text(summary, MIME_SUBJECT), "message_id", field_text(summary, MIME_MESSAGE_ID)));
+}
+
+static json_t *row_of(struct deleted *d, struct slice mailbox)
+{
+    char *name = mem_strndup(mailbox);
+    json_t *row = json_object_get(d->by_name, name);
+    if (!row) {
+        row = json_pack("{s:o, s:i, s:i}", "mailbox", admin_text(mailbox), "messages", 0, "size", 0);
+        json_object_set_new_nocheck(d->by_name, name, row);
+    }
+    mem_free(name);
+    return row;
+}
+
+static void row_count(json_t *row, uint64_t size)
+{
+    json_t *messages = json_object_get(row, "messages"), *bytes = json_object_get(row, "size");
+    json_integer_set(messages, json_integer_value(messages) + 1);
+    json_integer_set(bytes, json_integer_value(bytes) + (json_int_t)size);
+}
+
+struct look {
+    struct deleted *d;
+    struct store_view *v;
+};
+
+static bool look_at(void *arg, const struct store_kept *k)
+{
+    const struct look *l = arg;
+    struct deleted *d = l->d;
+    d->after.modseq = k->modseq;
+    d->after.uid = k->uid;
+    if (!is_wanted(d, l->v, k)) {
+        d->at_end = ++d->looks < LOOKS;
+        return d->at_end;
+    }
+    if (d->is_list) {
+        row_list(d, l->v, k);
+    } else if (!slice_eq(k->mailbox, slice_str(d->to ? d->to : "")) &&
+               message_index_take(&d->target, k->email_id, (uint64_t)k->internal_ms)) {
+        d->present++;
+    } else if (d->dry_run) {
+        row_count(row_of(d, k->mailbox), k->size);
+    } else {
+        struct found *f = &d->found[d->n++];
+        *f = (struct found){MERLION__KEPT__INIT, k->mailbox_id, row_of(d, k->mailbox), k->size};
+        f->which.modseq = k->modseq;
+        f->which.uid = k->uid;
+    }
+    d->at_end = ++d->looks < LOOKS && d->n < STORE_STEP;
+    return d->at_end;
+}
+
+static void look(struct compute_job *job)
+{
+    struct deleted *d = container_of(job, struct deleted, job);
+    struct look l = {.d = d};
+    struct store_account a = {0};
+    struct store_mailbox m;
+    d->status = store_view_open(d->call->host->services->store, &l.v);
+    if (d->status)
+        return;
+    d->status = store_account_find(l.v, slice_str(d->address), &a);
+    d->left = d->status ? 0 : store_kept_left(l.v, &a);
+    d->mailbox_known |= !d->mailbox || store_mailbox_find(l.v, a.id, slice_str(d->mailbox), &m) == 0;
+    d->looks = 0;
+    d->at_end = true;
+    if (d->status == 0 && !d->left)
+        store_kept_each(l.v, &a, &d->after, d->is_list, look_at, &l);
+    store_view_close(&l.v);
+    d->account = a.id;
+    job->more = !d->at_end && d->n < STORE_STEP;
+}
+
+/* ---- main loop ---- */
+
+static void look_on(struct deleted *d);
+
+static void finish(struct deleted *d)
+{
+    const char *name;
+    json_t *row;
+    json_object_foreach(d->by_name, name, row)
+    {
+        if (json_integer_value(json_object_get(row, "messages")))
+            json_array_append(d->rows, row);
+    }
+    json_t *data = json_pack("{s:O}", "mail", d->rows);
+    if (d->is_list) {
+        json_object_set_new(data, "shown", json_integer((json_int_t)json_array_size(d->rows)));
+        json_object_set_new(data, "matched", json_integer((json_int_t)d->matched));
+    }
+    json_t *notes = json_array();
+    if (d->present)
+        json_array_append_new(notes, json_sprintf("Messages skipped because %s already has them: %llu", d->to,
+                                                  (unsigned long long)d->present));
+    if (json_array_size(d->rows) == 0 && !d->present)
+        json_array_append_new(notes, json_string("No matching deleted mail is retained."));
+    else if (d->full)
+        json_array_append_new(notes, json_string("Some messages were not restored because their mailbox is full."));
+    if (json_array_size(notes))
+        json_object_set(data, "notes", notes);
+    json_decref(notes);
+    if (d->came)
+        log_event(LOG_INFO, "deleted mail brought back", LOG_S("user", d->address), LOG_U("messages", d->came));
+    admin_ok(d->call, data);
+}
+
+static const char *hint_of(const struct deleted *d, int status)
+{
+    return status == ERR_NOTFOUND
+               ? d->account ? "see: mailctl mailbox list, mailctl undelete list" : "see: mailctl user list"
+           : status == ERR_QUOTA || status == ERR_MESSAGES
+               ? "raise the quota (mailctl user quota), then run the command again to resume"
+               : "run the command again to resume";
+}
+
+static void end(struct deleted *d, int status, const char *why)
+{
+    if (status == 0)
+        finish(d);
+    else if (d->came)
+        admin_fail(d->call, status, hint_of(d, status), "%s; %llu messages were restored before the error", why,
+                   (unsigned long long)d->came);
+    else
+        admin_fail(d->call, status, hint_of(d, status), "%s", why);
+    json_decref(d->rows);
+    json_decref(d->by_name);
+    message_index_close(&d->target);
+    mem_free(d->command);
+    mem_free(d);
+}
+
+/* For mailctl trace. Messages `from` to `to` of those found came from one mailbox into one, and keep their order. */
+static void run_note(const struct deleted *d, const Merlion__Result *r, unsigned from, unsigned to)
+{
+    struct uid_set was = {0}, is = {0};
+    struct note n;
+    for (unsigned i = from; i < to; i++) {
+        uid_set_add(&was, d->found[i].which.uid, d->found[i].which.uid);
+        uid_set_add(&is, r->account_uid[i], r->account_uid[i]);
+    }
+    note_begin(&n, NOTE_CHANGED);
+    note_number(&n, NOTE_CHANGE, CHANGE_UNDELETED);
+    note_number(&n, NOTE_MAILBOX, d->found[from].mailbox);
+    note_text(&n, NOTE_USER, slice_str(d->address));
+    note_text(&n, NOTE_BY, slice_str(d->call->principal.name));
+    note_uids(&n, NOTE_UIDS, &was);
+    note_number(&n, NOTE_TARGET, r->account_mailbox[from]);
+    note_uids(&n, NOTE_UIDS_TO, &is);
+    trace_add(d->call->host->services->trace, &n);
+    uid_set_close(&was);
+    uid_set_close(&is);
+}
+
+static bool goes_on(const struct deleted *d, const Merlion__Result *r, unsigned from, unsigned i)
+{
+    return r->account_status[i] == 0 && i - from < RUN_MAX && d->found[i].mailbox == d->found[from].mailbox &&
+           r->account_mailbox[i] == r->account_mailbox[from] && d->found[i].which.uid > d->found[i - 1].which.uid &&
+           r->account_uid[i] > r->account_uid[i - 1];
+}
+
+static void result_note(const struct deleted *d, const Merlion__Result *r)
+{
+    unsigned n = d->n < r->n_account_status ? d->n : (unsigned)r->n_account_status;
+    if (!trace_wants(d->call->host->services->trace) || r->n_account_uid < n || r->n_account_mailbox < n)
+        return;
+    for (unsigned from = 0, to; from < n; from = to) {
+        for (to = from + 1; r->account_status[from] == 0 && to < n && goes_on(d, r, from, to);)
+            to++;
+        if (r->account_status[from] == 0)
+            run_note(d, r, from, to);
+    }
+}
+
+static void result_count(struct deleted *d, const Merlion__Result *r)
+{
+    for (unsigned i = 0; i < d->n && i < r->n_account_status; i++) {
+        if (r->account_status[i] == 0) {
+            row_count(d->found[i].row, d->found[i].size);
+            d->came++;
+            d->came_bytes += d->found[i].size;
+        }
+        d->full += r->account_status[i] == ERR_TOOBIG;
+    }
+}
+
+static void step_done(struct task *t)
+{
+    struct deleted *d = container_of(t, struct deleted, propose.task);
+    struct slice packed = bytes_slice(d->propose.result);
+    Merlion__Result *r = d->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
+    int status = d->propose.status ? d->propose.status : r ? r->status : ERR_PROTOCOL;
+    char why[256];
+    snprintf(why, sizeof why, "%s", r && r->text && r->text[0] ? admin_refusal_text(r->text) : err_text(status));
+    if (status == 0) {
+        result_count(d, r);
+        result_note(d, r);
+    }
+    if (r)
+        merlion__result__free_unpacked(r, NULL);
+    bytes_unref(&d->propose.result);
+    mem_free(d->command);
+    d->command = NULL;
+    d->n = 0;
+    if (status || (d->at_end && !d->left))
+        end(d, status, why);
+    else
+        look_on(d);
+}
+
+static void step(struct deleted *d, const Merlion__Command *c)
+{
+    size_t n = merlion__command__get_packed_size(c);
+    d->command = mem_alloc(n);
+    merlion__command__pack(c, d->command);
+    d->propose = (struct propose){
+        .task.run = step_done, .home = &d->call->host->loop->queue, .command = slice_make(d->command, n)};
+    replication_propose(d->call->host->services->replication, &d->propose);
+}
+
+static void mailbox_step(struct deleted *d)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__Upkeep op = MERLION__UPKEEP__INIT;
+    op.keep = d->left;
+    command.op_case = MERLION__COMMAND__OP_UPKEEP;
+    command.upkeep = &op;
+    step(d, &command);
+}
+
+static void undelete_step(struct deleted *d)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__Undelete op = MERLION__UNDELETE__INIT;
+    Merlion__Kept *list[STORE_STEP];
+    for (unsigned i = 0; i < d->n; i++)
+        list[i] = &d->found[i].which;
+    op.account = d->account;
+    op.kept = list;
+    op.n_kept = d->n;
+    op.mailbox = (char *)(uintptr_t)(d->to ? d->to : "");
+    command.op_case = MERLION__COMMAND__OP_UNDELETE;
+    command.undelete = &op;
+    step(d, &command);
+}
+
+static void looked(struct task *t)
+{
+    struct deleted *d = container_of(t, struct deleted, job.task);
+    if (d->status)
+        end(d, d->status, d->status == ERR_NOTFOUND ? "no such user" : err_text(d->status));
+    else if (d->left)
+        mailbox_step(d);
+    else if (d->n)
+        undelete_step(d);
+    else if (!d->mailbox_known)
+        end(d, ERR_NOTFOUND, "no such mailbox, and no deleted mail from a mailbox of that name");
+    else
+        end(d, 0, NULL);
+}
+
+static void look_on(struct deleted *d)
+{
+    int64_t now = clock_steady_ms();
+    if (now - d->told_ms >= TELL_MS) {
+        d->told_ms = now;
+        if (!admin_progress(d->call, json_pack("{s:s, s:I, s:I}", "what", "restoring deleted mail", "bodies",
+                                               (json_int_t)d->came, "bytes", (json_int_t)d->came_bytes))) {
+            end(d, ERR_CANCELED, "stopped");
+            return;
+        }
+    }
+    d->job.more = false;
+    compute_submit(d->call->host->services->compute, &d->job);
+}
+
+static void look_begin(struct task *t)
+{
+    struct deleted *d = container_of(t, struct deleted, job.task);
+    d->job = (struct compute_job){.task.run = looked, .home = &d->call->host->loop->queue, .work = look};
+    if (d->status)
+        end(d, d->status, err_text(d->status));
+    else
+        look_on(d);
+}
+
+/* ---- what is wanted ---- */
+
+/* False: the call has failed. What is deleted from now on is not looked at, or a client that deletes it again would keep us here. */
+static bool times_take(struct deleted *d)
+{
+    struct store_position p;
+    store_position(d->call->host->services->store, &p);
+    d->since_ms = INT64_MIN;
+    d->until_ms = p.time_ms + 1;
+    return admin_times(d->call, &d->since_ms, &d->until_ms);
+}
+
+static void begin(struct admin_call *c, bool is_list)
+{
+    uint64_t limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : LIST_DEFAULT;
+    if (limit > LIST_MAX) {
+        admin_fail(c, ERR_TOOBIG, NULL, "at most %d rows can be listed: filter by mailbox or time", LIST_MAX);
+        return;
+    }
+    struct deleted *d = mem_zalloc(sizeof *d);
+    d->call = c;
+    if (!times_take(d)) {
+        mem_free(d);
+        return;
+    }
+    d->is_list = is_list;
+    d->dry_run = admin_arg_bool(&c->request, "dry_run");
+    d->mailbox = admin_mailbox(admin_arg_string(&c->request, "mailbox"));
+    d->message = admin_arg_string(&c->request, "message");
+    d->to = admin_mailbox(admin_arg_string(&c->request, "to"));
+    d->limit = limit;
+    d->rows = json_array();
+    d->by_name = json_object();
+    d->told_ms = clock_steady_ms();
+    admin_lower(admin_arg_string(&c->request, "user"), d->address);
+    d->job = (struct compute_job){.task.run = look_begin, .home = &c->host->loop->queue, .work = target_index};
+    if (d->to)
+        compute_submit(c->host->services->behind, &d->job);
+    else
+        look_begin(&d->job.task);
+}
+
+static void list_now(struct admin_call *c)
+{
+    begin(c, true);
+}
+
+static void undelete_now(struct admin_call *c)
+{
+    begin(c, false);
+}
+
+static void list(struct admin_call *c)
+{
+    admin_synced(c, list_now);
+}
+
+static void undelete(struct admin_call *c)
+{
+    admin_synced(c, undelete_now);
+}
+
+/* ---- how long it stays ---- */
+
+static void user_set(struct admin_call *c, Merlion__UserSet *op)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    op->address = (char *)(uintptr_t)admin_arg_string(&c->request, "address");
+    command.op_case = MERLION__COMMAND__OP_USER_SET;
+    command.user_set = op;
+    admin_propose(c, &command, "address", "see: mailctl user list");
+}
+
+static void user_hold(struct admin_call *c)
+{
+    Merlion__UserSet op = MERLION__USER_SET__INIT;
+    op.has_held = op.held = true;
+    user_set(c, &op);
+}
+
+static void user_release(struct admin_call *c)
+{
+    Merlion__UserSet op = MERLION__USER_SET__INIT;
+    op.has_held = true;
+    user_set(c, &op);
+}
+
+static void user_retention(struct admin_call *c)
+{
+    Merlion__UserSet op = MERLION__USER_SET__INIT;
+    const char *days = admin_arg_string(&c->request, "days");
+    uint64_t n = 0;
+    op.has_keep_days = true;
+    op.keep_as_all = strcmp(days, "default") == 0;
+    if (!op.keep_as_all && slice_u64(slice_str(days), STORE_KEEP_MAX, &n)) {
+        admin_fail(c, ERR_INVALID, NULL, "%s: expected a number of days up to %d, or \"default\"", days,
+                   STORE_KEEP_MAX);
+        return;
+    }
+    op.keep_days = (uint32_t)n;
+    user_set(c, &op);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_hold, 440, user_hold,
+    .name = "user hold",
+    .summary = "Place a user on legal hold",
+    .about = "Until `mailctl user release`, everything that is deleted from the account or moved out of it is "
+             "retained, and the user cannot be removed.\n\n"
+             "The user notices nothing until the retained mail exceeds twice the quota. Saving and copying then fail "
+             "as over quota, while inbound mail is still accepted. `mailctl user show` shows the retained amount.",
+    .manual = "runbooks/undelete-and-legal-hold.md",
+    .examples = "mailctl user hold ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .done = "%s is on legal hold: all deleted mail is retained.\n",
+    .route = {"PUT", "/users/{address}/legal-hold", "{" USER_FIELDS "}"},
+    .access = {ADMINISTRATORS_ONLY})
+
+ADMIN_OPERATION(user_release, 450, user_release,
+    .name = "user release",
+    .summary = "Release a user from legal hold",
+    .about = "Deleted mail that is past its retention period is purged now.",
+    .manual = "runbooks/undelete-and-legal-hold.md",
+    .examples = "mailctl user release ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .confirm = "Release the legal hold on %s and purge deleted mail that is past its retention period?",
+    .done = "Released the legal hold on %s: deleted mail is purged after its retention period.\n",
+    .route = {"DELETE", "/users/{address}/legal-hold", "{" USER_FIELDS "}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(user_retention, 460, user_retention,
+    .name = "user retention",
+    .summary = "Set the retention period for a user's deleted mail",
+    .about = "During this period, `mailctl undelete` can restore the mail. Users without their own period follow the "
+             "setting `deleted.days`.\n\n"
+             "The period also applies to mail that is already deleted: shortening it permanently purges older deleted "
+             "mail at once, without confirmation, unless the user is under legal hold.",
+    .manual = "runbooks/undelete-and-legal-hold.md",
+    .examples = "mailctl user retention ann@example.org 90\nmailctl user retention ann@example.org default\n",
+    .args = {ADDRESS_ARG,
+             {"days", ADMIN_STRING, REQUIRED,
+              .help = "a number of days (0: purge immediately), or \"default\" for the setting deleted.days"}},
+    .columns = {{"address", "ADDRESS", ADMIN_TEXT}, {"days", "DAYS", ADMIN_TEXT}},
+    .route = {"PUT", "/users/{address}/retention", "{" USER_FIELDS ", days}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(undelete, 1580, undelete,
+    .name = "undelete",
+    .summary = "Restore deleted mail",
+    .about = "Each message returns to its original mailbox with its flags and date, and clients see it as new mail. A "
+             "deleted mailbox is recreated.\n\n"
+             "Deleted mail is retained for 14 days by default (see the setting `deleted.days`, and `mailctl user "
+             "retention`). Backups may have older mail: see `mailctl restore`.\n\n"
+             "An interrupted or repeated run resumes where it stopped. Mail that `mailctl restore` has already "
+             "restored is not added again, and --to skips messages that the target mailbox already has.",
+    .manual = "runbooks/undelete-and-legal-hold.md",
+    .examples = "mailctl undelete ann@example.org --since 2h\n"
+                "mailctl undelete ann@example.org --mailbox Projects --to Found\n"
+                "mailctl undelete ann@example.org --message '<20261218.4711@example.com>'\n",
+    .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"},
+             {"mailbox", ADMIN_STRING, .help = "only mail that was in this mailbox"},
+             SINCE_UNTIL("messages deleted"),
+             {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
+             {"to", ADMIN_STRING, .help = "restore into this mailbox (default: the original mailbox)"},
+             {"dry_run", ADMIN_BOOL, .help = "show what would be restored, and change nothing"}},
+    .rows = "mail",
+    .columns = {{"mailbox", "MAILBOX", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"size", "SIZE", ADMIN_BYTES}},
+    .route = {"POST", "/users/{user}/deleted-mail/restore", "{mail:[{mailbox, messages:int, size:int}]}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_USER, .free = "mailbox since until message to dry_run"})
+
+ADMIN_OPERATION(undelete_list, 1590, list,
+    .name = "undelete list",
+    .summary = "List deleted mail that can be restored",
+    .about = "The most recently deleted message is listed first.",
+    .manual = "runbooks/undelete-and-legal-hold.md",
+    .examples =
+        "mailctl undelete list ann@example.org\nmailctl undelete list ann@example.org --mailbox INBOX --since 1d\n",
+    .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"},
+             {"mailbox", ADMIN_STRING, .help = "only mail that was in this mailbox"},
+             SINCE_UNTIL("messages deleted"),
+             {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
+             {"limit", ADMIN_COUNT, .help = "maximum number of rows (default 100, at most 2000)"}},
+    .rows = "mail",
+    .columns = {{"deleted_ms", "DELETED", ADMIN_TIME},
+                {"mailbox", "MAILBOX", ADMIN_TEXT},
+                {"size", "SIZE", ADMIN_BYTES},
+                {"received_ms", "RECEIVED", ADMIN_TIME},
+                {"from", "FROM", ADMIN_TEXT},
+                {"subject", "SUBJECT", ADMIN_TEXT}},
+    .route = {"GET", "/users/{user}/deleted-mail",
+              "{mail:[{deleted_ms:int, " MESSAGE_FIELDS "}], shown:int, matched:int}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, BY_USER, .free = "mailbox since until message limit"})

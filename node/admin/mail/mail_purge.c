@@ -1,0 +1,573 @@
+/* mailctl mail purge, its reverse, mailctl undelete matching, and mailctl expire run. Main loop.
+ *
+ *   scan step (low-priority pool) ──► one Expunge or Undelete for each mailbox with hits ──► results
+ *        ▲                                  │
+ *        └── while few messages wait ◄──────┘
+ *
+ * Nothing is stored about a purge. What is done no longer matches, so running the command again resumes it. Its undo command
+ * names the range of log indexes in which it ran: the MODSEQ of each retained message tells the index that deleted it. */
+#include "base/clock.h"
+#include "node/admin/access/access.h"
+#include "node/admin/common/moment.h"
+#include "node/admin/mail/mail_tools.h"
+#include "node/admin/refusal.h"
+#include "node/trace/trace.h"
+#include "store/command.pb-c.h"
+
+enum {
+    IN_FLIGHT_MAX = STORE_STEP, /* messages in unanswered commands, above which the scan waits */
+    COMMIT_WAIT_MS = 60 * 1000, /* outlasts an election */
+    COMMAND_MESSAGES_MAX = 100, /* as many UIDs as fit into a trace record */
+    RETAINED_OVERHEAD = 1024,   /* bytes that a retained message counts besides its size (store/apply/kept.c) */
+    USERS_NAMED_MAX = 100,
+    USERS_IN_NOTE_MAX = 5,
+};
+
+enum purge_kind { PURGE_MATCHING, PURGE_UNDO, PURGE_EXPIRED };
+static const char *const outcomes[] = {
+    [PURGE_MATCHING] = "purged", [PURGE_UNDO] = "restored", [PURGE_EXPIRED] = "expired"};
+
+/* Users whom a note is about. */
+struct user_group {
+    json_t *named; /* the first USERS_NAMED_MAX */
+    uint64_t count, last_account;
+};
+
+struct purge {
+    struct admin_call *call;
+    struct compute_job job;
+    enum purge_kind kind;
+    struct mail_scan scan;
+    bool dry_run, is_scanning;
+    int scan_status, status;
+    struct err_detail error;
+    unsigned in_flight;
+    int64_t reported_ms;
+
+    uint64_t first_index, last_index; /* of its commands; last_index 0: none has been applied */
+    bool is_uncertain;                /* a command timed out, and may still be applied */
+    struct mail_position previous;    /* hit */
+    uint64_t retained_weight;         /* of that hit's account, with its hits so far */
+    uint64_t matched, bytes, mailboxes, users, changed;
+    struct user_group held, unretained, over_bound, full;
+};
+
+/* One replicated command: messages of one mailbox, by ascending UID. */
+struct change {
+    struct propose propose;
+    struct purge *purge;
+    uint8_t *packed;
+    char *address;
+    unsigned n;
+    struct mail_position at[];
+};
+
+static void purge_continue(struct purge *p);
+
+static void group_add(struct user_group *g, uint64_t account, struct slice address)
+{
+    if (g->last_account == account)
+        return;
+    g->last_account = account;
+    if (g->count++ < USERS_NAMED_MAX)
+        json_array_append_new(g->named, admin_text(address));
+}
+
+/* ---- commands ---- */
+
+static void change_done(struct task *t);
+
+static void command_propose(struct change *c, const Merlion__Command *command)
+{
+    const struct admin_host *host = c->purge->call->host;
+    size_t size = merlion__command__get_packed_size(command);
+    c->packed = mem_realloc(c->packed, size);
+    merlion__command__pack(command, c->packed);
+    c->propose = (struct propose){.task.run = change_done,
+                                  .home = &host->loop->queue,
+                                  .command = slice_make(c->packed, size),
+                                  .deadline_ms = clock_steady_ms() + COMMIT_WAIT_MS};
+    replication_propose(host->services->replication, &c->propose);
+}
+
+static void expunge_propose(struct change *c, uint32_t first_uid)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__Expunge op = MERLION__EXPUNGE__INIT;
+    Merlion__UidRange ranges[COMMAND_MESSAGES_MAX], *list[COMMAND_MESSAGES_MAX];
+    for (unsigned i = 0; i < c->n; i++) {
+        if (c->at[i].uid < first_uid)
+            continue;
+        merlion__uid_range__init(&ranges[i]);
+        ranges[i].first = ranges[i].last = c->at[i].uid;
+        list[op.n_uids++] = &ranges[i];
+    }
+    op.mailbox = c->at[0].mailbox;
+    op.uids = list;
+    op.even_undeleted = true;
+    command.op_case = MERLION__COMMAND__OP_EXPUNGE;
+    command.expunge = &op;
+    command_propose(c, &command);
+}
+
+static void undelete_propose(struct change *c)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__Undelete op = MERLION__UNDELETE__INIT;
+    Merlion__Kept kept[COMMAND_MESSAGES_MAX], *list[COMMAND_MESSAGES_MAX];
+    for (unsigned i = 0; i < c->n; i++) {
+        merlion__kept__init(&kept[i]);
+        kept[i].modseq = c->at[i].modseq;
+        kept[i].uid = c->at[i].uid;
+        list[i] = &kept[i];
+    }
+    op.account = c->at[0].account;
+    op.kept = list;
+    op.n_kept = c->n;
+    command.op_case = MERLION__COMMAND__OP_UNDELETE;
+    command.undelete = &op;
+    command_propose(c, &command);
+}
+
+static void change_begin(struct purge *p, const struct mail_hit *hits, unsigned n)
+{
+    struct change *c = mem_zalloc(sizeof *c + n * sizeof c->at[0]);
+    c->purge = p;
+    c->address = mem_strndup(hits[0].account.address);
+    c->n = n;
+    for (unsigned i = 0; i < n; i++)
+        c->at[i] = hits[i].at;
+    p->in_flight += n;
+    if (p->kind == PURGE_UNDO)
+        undelete_propose(c);
+    else
+        expunge_propose(c, 0);
+}
+
+/* For mailctl trace. target: the mailbox into which `before` was restored as `after`; 0: it was expunged. */
+static void change_trace(const struct change *c, const struct uid_set *before, uint64_t target,
+                         const struct uid_set *after)
+{
+    const struct admin_call *call = c->purge->call;
+    struct note n;
+    if (before->n == 0 || !call->client || !trace_wants(call->host->services->trace))
+        return;
+    note_begin(&n, NOTE_CHANGED);
+    note_number(&n, NOTE_CHANGE, target ? CHANGE_UNDELETED : CHANGE_EXPUNGED);
+    note_number(&n, NOTE_MAILBOX, c->at[0].mailbox);
+    note_text(&n, NOTE_USER, slice_str(c->address));
+    note_text(&n, NOTE_BY, slice_str(call->principal.name));
+    note_uids(&n, NOTE_UIDS, before);
+    if (target) {
+        note_number(&n, NOTE_TARGET, target);
+        note_uids(&n, NOTE_UIDS_TO, after);
+    }
+    trace_add(call->host->services->trace, &n);
+}
+
+static void result_count(struct change *c, const Merlion__Result *r)
+{
+    struct uid_set before = {0}, after = {0};
+    uint64_t target = 0;
+    for (size_t i = 0; i < r->n_uids; i++)
+        uid_set_add(&before, r->uids[i]->first, r->uids[i]->last);
+    for (size_t i = 0; i < c->n && i < r->n_account_status && i < r->n_account_uid && i < r->n_account_mailbox; i++) {
+        if (r->account_status[i] == ERR_TOOBIG)
+            group_add(&c->purge->full, c->at[0].account, slice_str(c->address));
+        if (r->account_status[i])
+            continue;
+        uid_set_add(&before, c->at[i].uid, c->at[i].uid);
+        uid_set_add(&after, r->account_uid[i], r->account_uid[i]);
+        target = r->account_mailbox[i];
+    }
+    c->purge->changed += uid_set_count(&before);
+    change_trace(c, &before, target, &after);
+    uid_set_close(&before);
+    uid_set_close(&after);
+}
+
+static void purge_stop(struct purge *p, int status, const char *why)
+{
+    if (p->status == 0)
+        p->status = err_set(&p->error, status, "%s", why && why[0] ? admin_refusal_text(why) : err_text(status));
+}
+
+static void change_done(struct task *t)
+{
+    struct change *c = container_of(t, struct change, propose.task);
+    struct purge *p = c->purge;
+    struct slice packed = bytes_slice(c->propose.result);
+    Merlion__Result *r = c->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
+    uint32_t next_uid = r && r->status == 0 ? r->next : 0;
+    p->is_uncertain |= c->propose.status == ERR_TIMEOUT;
+    if (r && c->propose.index > p->last_index)
+        p->last_index = c->propose.index;
+    if (!r)
+        purge_stop(p, c->propose.status ? c->propose.status : ERR_PROTOCOL, NULL);
+    else if (r->status == 0)
+        result_count(c, r);
+    else if (r->status == ERR_QUOTA || r->status == ERR_MESSAGES)
+        group_add(&p->full, c->at[0].account, slice_str(c->address));
+    else if (r->status != ERR_NOTFOUND) /* the mailbox or the user is gone, and the mail with it */
+        purge_stop(p, r->status, r->text);
+    if (r)
+        merlion__result__free_unpacked(r, NULL);
+    bytes_unref(&c->propose.result);
+    if (next_uid && p->call->client) {
+        expunge_propose(c, next_uid);
+        return;
+    }
+    p->in_flight -= c->n;
+    mem_free(c->packed);
+    mem_free(c->address);
+    mem_free(c);
+    purge_continue(p);
+}
+
+/* ---- the scan ---- */
+
+static void step_run(struct compute_job *job)
+{
+    struct purge *p = container_of(job, struct purge, job);
+    p->scan_status = mail_scan_step(&p->scan);
+}
+
+static void hit_count(struct purge *p, const struct mail_hit *h)
+{
+    const struct store_account *a = &h->account;
+    if (a->id != p->previous.account) {
+        p->users++;
+        p->retained_weight = a->kept_bytes + a->kept_messages * RETAINED_OVERHEAD;
+    }
+    p->mailboxes += h->at.mailbox != p->previous.mailbox;
+    p->previous = h->at;
+    p->matched++;
+    p->bytes += h->size;
+    p->retained_weight += h->size + RETAINED_OVERHEAD;
+    if (a->held && access_sees_hold(&p->call->principal, a->id))
+        group_add(&p->held, a->id, a->address);
+    else if (a->keep_days == 0)
+        group_add(&p->unretained, a->id, a->address);
+    else if (a->quota_bytes && p->retained_weight > a->quota_bytes)
+        group_add(&p->over_bound, a->id, a->address);
+}
+
+static void hits_change(struct purge *p)
+{
+    const struct mail_hit *hit = p->scan.hit;
+    for (unsigned first = 0, end = 1; first < p->scan.hit_n; first = end++) {
+        while (end < p->scan.hit_n && end - first < COMMAND_MESSAGES_MAX &&
+               hit[end].at.mailbox == hit[first].at.mailbox && hit[end].at.uid > hit[end - 1].at.uid)
+            end++;
+        change_begin(p, hit + first, end - first);
+    }
+}
+
+static void step_done(struct task *t)
+{
+    struct purge *p = container_of(t, struct purge, job.task);
+    p->is_scanning = false;
+    if (p->scan_status)
+        purge_stop(p, p->scan_status, NULL);
+    for (unsigned i = 0; i < p->scan.hit_n; i++)
+        hit_count(p, &p->scan.hit[i]);
+    if (!p->dry_run && p->status == 0 && p->call->client)
+        hits_change(p);
+    purge_continue(p);
+}
+
+/* ---- the result ---- */
+
+/* The log positions of the purge, as `undelete matching` takes them. */
+static json_t *range_json(const struct purge *p)
+{
+    unsigned long long first = p->first_index, last = p->last_index;
+    return p->is_uncertain ? json_sprintf("%llu-", first) : json_sprintf("%llu-%llu", first, last);
+}
+
+static void undo_write(const struct purge *p, struct buf *out)
+{
+    json_t *range = range_json(p);
+    const json_t *users = json_object_get(p->call->request.args, "user");
+    buf_printf(out, "mailctl undelete matching --purge %s", json_string_value(range));
+    json_decref(range);
+    for (size_t i = 0; i < json_array_size(users); i++)
+        shell_option_write("--user", json_string_value(json_array_get(users, i)), out);
+    shell_option_write("--domain", p->scan.domain, out);
+    mail_query_write(&p->scan.query, out);
+}
+
+static void group_write(const struct user_group *g, struct buf *out)
+{
+    for (size_t i = 0; i < g->count && i < USERS_IN_NOTE_MAX; i++)
+        buf_printf(out, "%s%s", i ? ", " : "", json_string_value(json_array_get(g->named, i)));
+    if (g->count > USERS_IN_NOTE_MAX)
+        buf_printf(out, " and %llu more", (unsigned long long)(g->count - USERS_IN_NOTE_MAX));
+}
+
+static void group_report(json_t *data, const char *key, const struct user_group *g, const char *text)
+{
+    struct buf note = {0};
+    json_object_set_new(data, key, json_pack("{s:I, s:O}", "count", (json_int_t)g->count, "users", g->named));
+    buf_append_str(&note, text);
+    group_write(g, &note);
+    if (g->count)
+        json_array_append_new(json_object_get(data, "notes"), admin_text(buf_slice(&note)));
+    buf_close(&note);
+}
+
+static void purge_report(const struct purge *p, json_t *data)
+{
+    struct buf undo = {0};
+    group_report(data, "held", &p->held,
+                 "On legal hold, so purged mail leaves their mailboxes but stays recoverable until the hold ends: ");
+    group_report(data, "unretained", &p->unretained,
+                 "Warning: the purge CANNOT BE UNDONE for these users, whose retention period is 0 days: ");
+    group_report(data, "over_retention_limit", &p->over_bound,
+                 "Warning: the purge MAY BE FINAL for these users. Their deleted mail exceeds their quota with it, so "
+                 "the oldest is removed permanently, which may include this mail: ");
+    if (p->changed)
+        undo_write(p, &undo);
+    json_object_set_new(data, "purge", p->changed ? range_json(p) : json_null());
+    json_t *command = p->changed ? admin_text(buf_slice(&undo)) : json_null();
+    if (p->changed)
+        json_array_append_new(json_object_get(data, "notes"), json_sprintf("To undo: %s", json_string_value(command)));
+    json_object_set_new(data, "undo", command);
+    buf_close(&undo);
+}
+
+static void succeed(const struct purge *p)
+{
+    json_t *notes = json_array();
+    json_t *data = json_pack("{s:I, s:I, s:I, s:I, s:I, s:b, s:o}", "messages", (json_int_t)p->matched, "size",
+                             (json_int_t)p->bytes, "mailboxes", (json_int_t)p->mailboxes, "users", (json_int_t)p->users,
+                             outcomes[p->kind], (json_int_t)p->changed, "dry_run", p->dry_run, "notes", notes);
+    mail_scan_notes(&p->scan, notes);
+    if (p->matched == 0)
+        json_array_append_new(
+            notes, json_string(p->scan.retained ? "No matching deleted mail is retained." : "No message matches."));
+    if (!p->dry_run && p->kind == PURGE_MATCHING && p->changed < p->matched)
+        json_array_append_new(notes, json_string("Some messages were moved or deleted during the purge. Run it again "
+                                                 "to find those that were moved."));
+    if (p->kind == PURGE_MATCHING)
+        purge_report(p, data);
+    admin_ok(p->call, data);
+}
+
+static void fail(const struct purge *p)
+{
+    struct buf hint = {0};
+    buf_append_str(&hint, "run the command again to resume");
+    if (p->kind == PURGE_MATCHING && (p->changed || p->is_uncertain)) {
+        buf_append_str(&hint, ". To undo this run: ");
+        undo_write(p, &hint);
+    }
+    buf_append_byte(&hint, '\0');
+    admin_fail(p->call, p->status, (const char *)buf_slice(&hint).p, "%s; messages %s before that: %llu", p->error.text,
+               outcomes[p->kind], (unsigned long long)p->changed);
+    buf_close(&hint);
+}
+
+static void purge_free(struct purge *p)
+{
+    mail_scan_close(&p->scan);
+    json_decref(p->held.named);
+    json_decref(p->unretained.named);
+    json_decref(p->over_bound.named);
+    json_decref(p->full.named);
+    mem_free(p);
+}
+
+static void purge_end(struct purge *p)
+{
+    if (p->status == 0 && p->full.count) {
+        struct buf users = {0};
+        group_write(&p->full, &users);
+        p->status = err_set(&p->error, ERR_QUOTA, "over quota, or the mailbox is full (see mailctl user quota): %.*s",
+                            (int)buf_len(&users), (const char *)buf_slice(&users).p);
+        buf_close(&users);
+    }
+    if (p->changed)
+        log_event(LOG_INFO, "matching mail changed", LOG_S("verb", p->call->request.verb->name),
+                  LOG_U("messages", p->changed), LOG_U("first_index", p->first_index),
+                  LOG_U("last_index", p->last_index));
+    if (p->status)
+        fail(p);
+    else
+        succeed(p);
+    purge_free(p);
+}
+
+static void purge_continue(struct purge *p)
+{
+    if (!p->call->client) /* also at shutdown, when the pool and replication are gone */
+        purge_stop(p, ERR_CANCELED, NULL);
+    if (p->is_scanning)
+        return;
+    mail_scan_progress(p->call, &p->scan, "messages examined", &p->reported_ms);
+    if (p->status == 0 && !p->scan.done && p->in_flight < IN_FLIGHT_MAX) {
+        p->is_scanning = true;
+        mail_scan_submit(&p->scan, &p->job);
+    } else if (p->in_flight == 0) {
+        purge_end(p);
+    }
+}
+
+/* ---- arguments ---- */
+
+/* "FIRST-LAST", or "FIRST-" from a purge that does not know its end. */
+static bool purge_range_parse(struct slice text, struct retained_range *r)
+{
+    size_t dash = slice_find(text, '-');
+    struct slice last = slice_from(text, dash + 1);
+    uint64_t max = INT64_MAX / ENTRY_COMMANDS_MAX;
+    return dash < text.n && slice_u64(slice_first(text, dash), max, &r->first_index) == 0 &&
+           (last.n == 0 || (slice_u64(last, max, &r->last_index) == 0 && r->first_index <= r->last_index));
+}
+
+/* Mail that is deleted from now on is left alone, or a client that deletes it again would keep the scan going. */
+static bool range_take(struct purge *p)
+{
+    struct admin_call *c = p->call;
+    const char *id = admin_arg_string(&c->request, "purge");
+    p->scan.range = (struct retained_range){.last_index = p->first_index - 1, .since_ms = INT64_MIN};
+    if (!id && !admin_arg_given(&c->request, "deleted_since")) {
+        admin_fail(c, ERR_INVALID, "see: mailctl undelete matching --help", "specify --purge or --deleted-since");
+        return false;
+    }
+    if (id && !purge_range_parse(slice_str(id), &p->scan.range)) {
+        admin_fail(c, ERR_INVALID, "copy the command from the output of mailctl mail purge",
+                   "--purge: %s is not a range such as 1200-1260", id);
+        return false;
+    }
+    return admin_time(c, "deleted_since", &p->scan.range.since_ms);
+}
+
+static bool criterion_check(struct purge *p)
+{
+    if (mail_query_has_criterion(&p->scan.query))
+        return true;
+    admin_fail(p->call, ERR_INVALID,
+               "specify at least one of --from, --message-id, --subject, --text, --since, --until",
+               "no criterion is given, so all mail would match");
+    return false;
+}
+
+static void begin(struct admin_call *c, enum purge_kind kind)
+{
+    struct store_position position;
+    struct purge *p = mem_zalloc(sizeof *p);
+    store_position(c->host->services->store, &position);
+    p->call = c;
+    p->kind = kind;
+    p->scan.retained = kind == PURGE_UNDO;
+    p->scan.expiry_ms = kind == PURGE_EXPIRED ? replication_clock_ms(c->host->services->replication) : 0;
+    p->dry_run = admin_arg_bool(&c->request, "dry_run");
+    p->first_index = position.index + 1;
+    p->reported_ms = clock_steady_ms();
+    p->held.named = json_array();
+    p->unretained.named = json_array();
+    p->over_bound.named = json_array();
+    p->full.named = json_array();
+    p->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
+    if (mail_scan_from_call(c, &p->scan) && (kind == PURGE_EXPIRED || criterion_check(p)) &&
+        (kind != PURGE_UNDO || range_take(p)))
+        purge_continue(p);
+    else
+        purge_free(p);
+}
+
+static void purge_begin(struct admin_call *c)
+{
+    begin(c, PURGE_MATCHING);
+}
+
+static void undelete_begin(struct admin_call *c)
+{
+    begin(c, PURGE_UNDO);
+}
+
+static void expire_begin(struct admin_call *c)
+{
+    begin(c, PURGE_EXPIRED);
+}
+
+static void purge(struct admin_call *c)
+{
+    admin_synced(c, purge_begin);
+}
+
+static void undelete(struct admin_call *c)
+{
+    admin_synced(c, undelete_begin);
+}
+
+static void expire(struct admin_call *c)
+{
+    admin_synced(c, expire_begin);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define MAIL_TOTALS \
+    {"messages", "MATCHING MESSAGES", ADMIN_NUMBER}, {"size", "SIZE", ADMIN_BYTES}, \
+        {"users", "USERS", ADMIN_NUMBER}
+#define MATCHED_FIELDS "messages:int, size:int, mailboxes:int, users:int, dry_run:bool"
+#define USER_GROUP_RESULT "{count:int, users:[string]}"
+
+ADMIN_OPERATION(mail_purge, 1530, purge,
+    .name = "mail purge",
+    .summary = "Remove matching messages from all or some accounts",
+    .about = "Takes the criteria of `mailctl mail search`, and needs at least one besides --user, --domain and "
+             "--mailbox. It shows how many messages match and asks for confirmation, unless --yes is given.\n\n"
+             "Purged mail is retained like other deleted mail, and the output has the `mailctl undelete matching` "
+             "command that restores it. The output warns about users for whom the purge is final, and names those on "
+             "legal hold, whose mail stays recoverable.\n\n"
+             "If the command is interrupted, run it again on any node.",
+    .manual = "guide/find-and-export-mail.md",
+    .examples = "mailctl mail purge --from billing@example.net --subject 'Your invoice' --dry-run\n"
+                "mailctl mail purge --message-id '<20261218.4711@example.net>' --yes\n",
+    .args = {MAIL_CRITERIA, {"dry_run", ADMIN_BOOL, .help = "show the count and the warnings, and change nothing"}},
+    .columns = {MAIL_TOTALS, {"mailboxes", "MAILBOXES", ADMIN_NUMBER}, {"purged", "PURGED", ADMIN_NUMBER}},
+    .confirm = "Purge the matching messages?",
+    .unasked = "dry_run",
+    .route = {"POST", "/mail/purge",
+              "{" MATCHED_FIELDS ", purged:int, held:" USER_GROUP_RESULT ", unretained:" USER_GROUP_RESULT ", over_retention_limit:" USER_GROUP_RESULT ", "
+              "purge:string|null, undo:string|null}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED | RULE_SENSITIVE, BY_USER_OR_DOMAIN,
+               .free = MAIL_CRITERIA_NAMES " dry_run"})
+
+ADMIN_OPERATION(expire_run, 1570, expire,
+    .name = "expire run",
+    .summary = "Apply the expiry rules now",
+    .about = "The leader does this once an hour.",
+    .manual = "guide/mailbox-expiry.md",
+    .examples = "mailctl expire run --dry-run\nmailctl expire run --user ann@example.org\n",
+    .args = {{"user", ADMIN_LIST, .help = "only this user's mail; may be repeated (default: all users)"},
+             {"domain", ADMIN_STRING, .help = "only the mail of this domain's users"},
+             {"dry_run", ADMIN_BOOL, .help = "show how much would expire, and change nothing"},
+             {"step", ADMIN_STRING, .inner = true, .choices = "timer", .help = "set by the node's hourly run"}},
+    .columns = {MAIL_TOTALS, {"mailboxes", "MAILBOXES", ADMIN_NUMBER}, {"expired", "EXPIRED", ADMIN_NUMBER}},
+    .route = {"POST", "/mail/expire", "{" MATCHED_FIELDS ", expired:int}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(undelete_matching, 1600, undelete,
+    .name = "undelete matching",
+    .summary = "Restore matching deleted mail of many users, such as a purge",
+    .about = "`mailctl mail purge` prints this command with the right options. If that output is lost, repeat the "
+             "purge's criteria with --deleted-since. That also restores matching mail that users deleted themselves "
+             "in that time.\n\n"
+             "Messages return as with `mailctl undelete`. Users who are over quota are named, and the others are "
+             "restored. An interrupted or repeated run resumes where it stopped.",
+    .manual = "guide/find-and-export-mail.md",
+    .examples = "mailctl undelete matching --purge 1200-1260 --from billing@example.net\n"
+                "mailctl undelete matching --deleted-since 2h --subject 'Your invoice' --dry-run\n",
+    .args = {{"purge", ADMIN_STRING, .help = "only mail deleted during this purge, as printed by `mailctl mail purge`"},
+             {"deleted_since", ADMIN_STRING, .help = "only mail deleted since this time, in the format of --since"},
+             MAIL_CRITERIA,
+             {"dry_run", ADMIN_BOOL, .help = "show how much would be restored, and change nothing"}},
+    .columns = {MAIL_TOTALS, {"restored", "RESTORED", ADMIN_NUMBER}},
+    .route = {"POST", "/mail/undelete", "{" MATCHED_FIELDS ", restored:int}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
+               .free = MAIL_CRITERIA_NAMES " purge deleted_since dry_run"})

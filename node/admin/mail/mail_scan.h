@@ -1,0 +1,78 @@
+/* A scan of many accounts for messages that match a query, in steps of a few milliseconds. Accounts and mailboxes are visited in
+ * the order of their ids, so that a rename does not disturb it. One thread at a time. */
+#ifndef NODE_ADMIN_MAIL_SCAN_H
+#define NODE_ADMIN_MAIL_SCAN_H
+
+#include "node/admin/access/principal.h"
+#include "node/admin/mail/body_range.h"
+#include "node/admin/mail/mail_query.h"
+#include "node/runtime/services.h"
+#include "protocol/mime/grams.h"
+
+/* The last message that was examined. All zero: the start. */
+struct mail_position {
+    uint64_t account, mailbox;
+    uint64_t modseq; /* of retained mail: the command that deleted it */
+    uint32_t uid;
+};
+
+/* Its slices are valid until the next step. */
+struct mail_hit {
+    struct mail_position at;
+    struct store_account account; /* without the password; keep_days is never STORE_KEEP_AS_ALL */
+    struct slice mailbox, summary;
+    struct body_hash hash;
+    uint64_t size;
+    int64_t received_ms;
+};
+
+/* Deleted mail, by the log index and the time of its deletion. */
+struct retained_range {
+    uint64_t first_index, last_index;
+    int64_t since_ms;
+};
+
+struct mail_scan {
+    /* Set by the caller, in a zeroed struct. */
+    struct services *services;
+    const struct principal *principal; /* only the accounts that it manages; NULL: all */
+    struct mail_query query;           /* prepared */
+    uint64_t *accounts;                /* ascending, on the heap, and the scan's from then on; NULL: all */
+    size_t account_n;
+    char *domain;  /* canonical, on the heap like accounts; NULL: all */
+    bool retained; /* scan `range` of the deleted mail instead of the mailboxes */
+    struct retained_range range;
+    int64_t expiry_ms; /* not 0: only mail that has expired at this time (expiry_rules.h) */
+    struct mail_position position;
+
+    /* Results of the last step, in the order of their positions. */
+    struct mail_hit hit[STORE_STEP];
+    unsigned hit_n;
+    bool done;
+    /* Totals. */
+    uint64_t examined, examined_bytes;
+    uint64_t unreadable; /* bodies that no reachable node has */
+
+    /* Private. hit[next .. candidate_n) wait for the text search. */
+    unsigned next, candidate_n, kept_n;
+    struct arena arena;
+    bool account_done, walk_done;
+    struct mail_scan_mailboxes {
+        uint64_t account, *id;
+        size_t n, cap;
+    } mailboxes;
+    struct grams_key grams;
+    struct bytes *index_block, *body;
+    struct slice index_entries;
+    uint64_t index_mailbox;
+    struct text_scan *text;
+    struct body_range range_read;
+};
+
+/* Opens at most one view. Blocks on the disk. Returns 0 or an error that ends the scan. */
+int mail_scan_step(struct mail_scan *s);
+/* On the main loop: submits the job that runs the next step, after fetching a body that the last step lacked. */
+void mail_scan_submit(struct mail_scan *s, struct compute_job *job);
+void mail_scan_close(struct mail_scan *s);
+
+#endif

@@ -1,0 +1,160 @@
+/* mailctl mail search. A call returns one page of results, and "after" says where the next one starts. The scan runs on the
+ * low-priority pool, and returns to the main loop after each step. */
+#include "base/clock.h"
+#include "node/admin/mail/mail_tools.h"
+#include "protocol/mime/summary.h"
+
+enum { PAGE_BYTES = 256 * 1024, FIELD_MAX = 1000 /* bytes that are shown */ };
+
+struct search {
+    struct admin_call *call;
+    struct compute_job job;
+    struct mail_scan scan;
+    int status;
+    json_t *rows;
+    size_t page_bytes;
+    uint64_t shown, limit;     /* over all pages */
+    struct mail_position last; /* of the last row */
+    bool has_more;
+    int64_t reported_ms;
+};
+
+/* ---- low-priority pool ---- */
+
+static json_t *field_text(struct slice summary, enum mime_field field)
+{
+    struct buf b = {0};
+    if (mime_summary_check(summary) == 0)
+        mime_summary_field(summary, field, &b);
+    struct slice all = buf_slice(&b), shown = slice_first(all, FIELD_MAX);
+    while (shown.n > 0 && shown.n < all.n && (all.p[shown.n] & 0xc0) == 0x80)
+        shown.n--;
+    json_t *text = admin_text(shown);
+    buf_close(&b);
+    return text;
+}
+
+static void row_add(struct search *s, const struct mail_hit *h)
+{
+    json_t *row =
+        json_pack("{s:o, s:o, s:I, s:I, s:I, s:o, s:o, s:o}", "user", admin_text(h->account.address), "mailbox",
+                  admin_text(h->mailbox), "uid", (json_int_t)h->at.uid, "received_ms", (json_int_t)h->received_ms,
+                  "size", (json_int_t)h->size, "from", field_text(h->summary, MIME_FROM), "subject",
+                  field_text(h->summary, MIME_SUBJECT), "message_id", field_text(h->summary, MIME_MESSAGE_ID));
+    s->page_bytes += json_dumpb(row, NULL, 0, JSON_COMPACT);
+    json_array_append_new(s->rows, row);
+    s->last = h->at;
+    s->shown++;
+}
+
+static void step_run(struct compute_job *job)
+{
+    struct search *s = container_of(job, struct search, job);
+    s->status = mail_scan_step(&s->scan);
+    for (unsigned i = 0; i < s->scan.hit_n && !s->has_more; i++) {
+        s->has_more = s->shown >= s->limit || s->page_bytes >= PAGE_BYTES;
+        if (!s->has_more)
+            row_add(s, &s->scan.hit[i]);
+    }
+}
+
+/* ---- main loop ---- */
+
+static void search_free(struct search *s)
+{
+    mail_scan_close(&s->scan);
+    json_decref(s->rows);
+    mem_free(s);
+}
+
+static json_t *page_make(const struct search *s)
+{
+    json_t *notes = json_array(), *data = json_pack("{s:O, s:o}", "mail", s->rows, "notes", notes);
+    mail_scan_notes(&s->scan, notes);
+    if (s->has_more && s->shown >= s->limit)
+        json_array_append_new(notes, json_string("More messages match: raise or omit --limit."));
+    else if (s->has_more)
+        json_object_set_new(data, "after",
+                            json_sprintf("%llu %llu %u %llu", (unsigned long long)s->last.account,
+                                         (unsigned long long)s->last.mailbox, s->last.uid,
+                                         (unsigned long long)s->shown));
+    else if (s->shown == 0)
+        json_array_append_new(notes, json_string("No message matches."));
+    return data;
+}
+
+static void step_done(struct task *t)
+{
+    struct search *s = container_of(t, struct search, job.task);
+    if (s->status || !s->call->client) {
+        int status = s->status ? s->status : ERR_CANCELED;
+        admin_fail(s->call, status, "see: mailctl status", "the search stopped: %s", err_text(status));
+        search_free(s);
+    } else if (s->has_more || s->scan.done) {
+        admin_ok(s->call, page_make(s));
+        search_free(s);
+    } else {
+        mail_scan_progress(s->call, &s->scan, "messages searched", &s->reported_ms);
+        mail_scan_submit(&s->scan, &s->job);
+    }
+}
+
+static bool cursor_take(struct search *s)
+{
+    struct slice rest = slice_str(admin_arg_string(&s->call->request, "after"));
+    struct mail_position *p = &s->scan.position;
+    uint64_t uid = 0;
+    if (rest.n &&
+        (slice_u64(slice_word(&rest), INT64_MAX, &p->account) || slice_u64(slice_word(&rest), INT64_MAX, &p->mailbox) ||
+         slice_u64(slice_word(&rest), UINT32_MAX, &uid) || slice_u64(slice_word(&rest), INT64_MAX, &s->shown))) {
+        admin_fail(s->call, ERR_INVALID, NULL, "\"after\" is not the value of a previous page");
+        return false;
+    }
+    p->uid = (uint32_t)uid;
+    return true;
+}
+
+static void search_begin(struct admin_call *c)
+{
+    struct search *s = mem_zalloc(sizeof *s);
+    s->call = c;
+    s->rows = json_array();
+    s->limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : UINT64_MAX;
+    s->reported_ms = clock_steady_ms();
+    s->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
+    if (mail_scan_from_call(c, &s->scan) && cursor_take(s))
+        step_done(&s->job.task);
+    else
+        search_free(s);
+}
+
+static void search(struct admin_call *c)
+{
+    admin_synced(c, search_begin);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(mail_search, 1520, search,
+    .name = "mail search",
+    .summary = "Find messages in all or some accounts",
+    .about = "A message must match all given criteria. Headers and bodies are decoded, and text is compared without "
+             "regard to case and accents. The search runs at low priority, and is recorded in the audit log.\n\n"
+             "Deleted mail is not searched: see `mailctl undelete list`.",
+    .manual = "guide/find-and-export-mail.md",
+    .examples = "mailctl mail search --from billing@example.net --since 2d\n"
+                "mailctl mail search --domain example.org --subject 'Your invoice' --limit 20\n"
+                "mailctl mail search --user ann@example.org --user bob@example.org --text 'contract 4711'\n",
+    .args = {MAIL_CRITERIA, {"limit", ADMIN_COUNT, .help = "stop after this many messages (default: list all)"}, AFTER},
+    .rows = "mail",
+    .columns = {{"user", "USER", ADMIN_TEXT},
+                {"mailbox", "MAILBOX", ADMIN_TEXT},
+                {"received_ms", "RECEIVED", ADMIN_TIME},
+                {"size", "SIZE", ADMIN_BYTES},
+                {"from", "FROM", ADMIN_TEXT},
+                {"subject", "SUBJECT", ADMIN_TEXT},
+                {"message_id", "MESSAGE-ID", ADMIN_TEXT}},
+    .route = {"POST", "/mail/search", "{mail:[{user, uid:int, " MESSAGE_FIELDS "}], after?}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
+               .free = MAIL_CRITERIA_NAMES " limit after"})

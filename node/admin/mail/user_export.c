@@ -1,0 +1,394 @@
+/* The node's side of mailctl user export: bounded reads, which mailctl (ctl/user_export.c) turns into files. The node keeps no state
+ * between them. Each runs on the low-priority pool with one view.
+ *
+ *   step       arguments                     result
+ *   run        address                       {"address","account","created_ms","ticket","messages","size",
+ *                                             "scripts":[{"name","version","size","active"}]}
+ *   mailboxes  after                         {"mailboxes":[{"id","name","selectable","subscribed","use","uidvalidity",
+ *                                             "uidnext"}],"more"}, sorted by name
+ *   messages   id, uid, end, offset          {"uidvalidity","keywords":[names],"messages":[{"uid","flags","keywords":[positions],
+ *                                             "received_ms","size","sha256","uidl","offset","data"}],"more"}
+ *   script     id (its version), offset      {"data"}
+ *
+ * `messages` starts at `offset` of the message `uid`, or at the next message if that one is gone, and stops before the UID `end`.
+ * "data" is base64, and null if the body is lost. Only the last message can be incomplete.
+ *
+ * Only `run` is audited. The other steps need its account and ticket, so that no mail is read without an audit record. */
+#include "base/base64.h"
+#include "node/admin/mail/body_range.h"
+#include "node/admin/mail/mail_tools.h"
+#include "store/sieve.h"
+
+#include <stdlib.h>
+
+enum {
+    DATA_MAX = 192 * 1024 /* bytes in one result */,
+    MESSAGES_MAX = 128,
+    MAILBOXES_MAX = 256,
+    KEYWORDS_IN_PAGE = 16384
+};
+
+struct export_step {
+    struct admin_call *call;
+    struct compute_job job;
+    int (*read)(struct export_step *x, struct store_view *v);
+    int status;
+    struct err_detail error;
+    json_t *data;
+    struct store_account account;
+    char ticket[2 * BODY_HASH_SIZE + 1];
+
+    /* messages */
+    struct body_hash hash[MESSAGES_MAX];
+    size_t planned_bytes, keyword_n;
+    uint64_t mailbox;
+    struct store_view *view;
+    size_t row, data_bytes; /* of the bodies that are in the result */
+    struct buf body;
+    struct body_range range;
+};
+
+static uint8_t ticket_key[32]; /* set once on the main loop, before the first step */
+
+static void ticket_make(struct export_step *x)
+{
+    uint8_t input[sizeof ticket_key + 8];
+    memcpy(input, ticket_key, sizeof ticket_key);
+    put_le64(input + sizeof ticket_key, x->account.id);
+    struct body_hash hash = body_hash_of(slice_make(input, sizeof input));
+    hex_encode(slice_make(hash.b, sizeof hash.b), x->ticket);
+}
+
+static uint64_t number(const struct export_step *x, const char *name)
+{
+    return admin_arg_size(&x->call->request, name);
+}
+
+static json_t *base64_text(struct slice bytes)
+{
+    struct buf b = {0};
+    base64_encode(bytes, &b);
+    json_t *text = json_stringn_nocheck(bytes.n ? (const char *)buf_slice(&b).p : "", buf_len(&b));
+    buf_close(&b);
+    return text;
+}
+
+/* ---- the account and its scripts ---- */
+
+static struct slice scripts_of(const struct export_step *x, struct store_view *v)
+{
+    struct store_sieve sieve;
+    store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = x->account.id}, &sieve);
+    return sieve.scripts;
+}
+
+static int account_read(struct export_step *x, struct store_view *v)
+{
+    const struct store_account *a = &x->account;
+    struct store_script s;
+    json_t *scripts = json_array();
+    for (struct slice rest = scripts_of(x, v); store_script_next(&rest, &s);)
+        json_array_append_new(scripts, json_pack("{s:o, s:I, s:I, s:b}", "name", admin_text(s.name), "version",
+                                                 (json_int_t)s.version, "size", (json_int_t)s.size, "active",
+                                                 s.role == SCRIPT_ACTIVE));
+    x->data = json_pack("{s:o, s:I, s:I, s:s, s:I, s:I, s:o}", "address", admin_text(a->address), "account",
+                        (json_int_t)a->id, "created_ms", (json_int_t)a->created_ms, "ticket", x->ticket, "messages",
+                        (json_int_t)a->messages, "size", (json_int_t)a->used_bytes, "scripts", scripts);
+    return 0;
+}
+
+static int script_read(struct export_step *x, struct store_view *v)
+{
+    struct store_script s;
+    struct slice text;
+    for (struct slice rest = scripts_of(x, v); store_script_next(&rest, &s);)
+        if (s.version == number(x, "id") && store_script_text(v, s.version, &text) == 0) {
+            x->data =
+                json_pack("{s:o}", "data", base64_text(slice_first(slice_from(text, number(x, "offset")), DATA_MAX)));
+            return 0;
+        }
+    return err_set(&x->error, ERR_BUSY, "a Sieve script changed during the export");
+}
+
+/* ---- mailboxes ---- */
+
+struct name_list {
+    struct slice after, *name;
+    size_t n, cap;
+    struct arena arena;
+};
+
+static bool name_collect(void *arg, const struct store_mailbox *m)
+{
+    struct name_list *l = arg;
+    if (slice_cmp(m->name, l->after) <= 0)
+        return true;
+    if (l->n == l->cap) {
+        l->cap = l->cap ? 2 * l->cap : 64;
+        l->name = mem_realloc(l->name, l->cap * sizeof *l->name);
+    }
+    l->name[l->n++] = arena_copy(&l->arena, m->name);
+    return true;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+struct mailbox_page {
+    const struct name_list *names;
+    size_t n; /* of the sorted names */
+    json_t *rows;
+};
+
+static bool mailbox_add(void *arg, const struct store_mailbox *m)
+{
+    struct mailbox_page *page = arg;
+    const struct slice *name = bsearch(&m->name, page->names->name, page->n, sizeof *name, by_name);
+    if (name)
+        json_array_set_new(page->rows, (size_t)(name - page->names->name),
+                           json_pack("{s:I, s:o, s:b, s:b, s:I, s:I, s:I}", "id", (json_int_t)m->id, "name",
+                                     admin_text(m->name), "selectable", m->selectable, "subscribed", m->subscribed,
+                                     "use", (json_int_t)m->use, "uidvalidity", (json_int_t)m->uidvalidity, "uidnext",
+                                     (json_int_t)m->uidnext));
+    return true;
+}
+
+static int mailboxes_read(struct export_step *x, struct store_view *v)
+{
+    struct name_list names = {.after = slice_str(admin_arg_string(&x->call->request, "after"))};
+    store_mailbox_each(v, x->account.id, name_collect, &names);
+    struct mailbox_page page = {&names, names.n < MAILBOXES_MAX ? names.n : MAILBOXES_MAX, json_array()};
+    for (size_t i = 0; i < page.n; i++)
+        json_array_append_new(page.rows, json_null());
+    if (names.n) {
+        qsort(names.name, names.n, sizeof *names.name, by_name);
+        store_mailbox_each(v, x->account.id, mailbox_add, &page);
+    }
+    x->data = json_pack("{s:o, s:b}", "mailboxes", page.rows, "more", page.n < names.n);
+    mem_free(names.name);
+    arena_close(&names.arena);
+    return 0;
+}
+
+/* ---- messages ---- */
+
+static bool uidl_add(void *row, uint32_t uid, struct slice uidl)
+{
+    (void)uid;
+    json_object_set_new(row, "uidl", admin_text(uidl));
+    return false;
+}
+
+static bool message_add(void *arg, const struct store_message *m)
+{
+    struct export_step *x = arg;
+    json_t *rows = json_object_get(x->data, "messages");
+    char sha256[2 * BODY_HASH_SIZE + 1];
+    size_t n = json_array_size(rows);
+    if (n == MESSAGES_MAX || x->planned_bytes >= DATA_MAX || x->keyword_n >= KEYWORDS_IN_PAGE) {
+        json_object_set_new(x->data, "more", json_true());
+        return false;
+    }
+    json_t *keywords = json_array();
+    KEYWORD_SET_EACH(slot, &m->keywords)
+        json_array_append_new(keywords, json_integer(slot));
+    uint64_t offset = m->uid == number(x, "uid") && number(x, "offset") < m->size ? number(x, "offset") : 0;
+    hex_encode(slice_make(m->hash.b, sizeof m->hash.b), sha256);
+    x->hash[n] = m->hash;
+    x->planned_bytes += m->size - offset;
+    x->keyword_n += json_array_size(keywords);
+    json_t *row = json_pack("{s:I, s:I, s:o, s:I, s:I, s:s, s:I}", "uid", (json_int_t)m->uid, "flags",
+                            (json_int_t)m->flags, "keywords", keywords, "received_ms", (json_int_t)m->internal_ms,
+                            "size", (json_int_t)m->size, "sha256", sha256, "offset", (json_int_t)offset);
+    store_uidl_each(x->view, x->mailbox, m->uid, m->uid, uidl_add, row);
+    json_array_append_new(rows, row);
+    return true;
+}
+
+/* A mailbox that is gone has UIDVALIDITY 0 and no messages. */
+static int messages_read(struct export_step *x, struct store_view *v)
+{
+    struct store_mailbox m;
+    uint64_t first = number(x, "uid"), end = number(x, "end");
+    if (first == 0 || end == 0 || first > UINT32_MAX || end > UINT32_MAX)
+        return err_set(&x->error, ERR_INVALID, "\"uid\" and \"end\" must be UIDs");
+    if (store_mailbox_get(v, number(x, "id"), &m) || m.account != x->account.id || !m.selectable)
+        m = (struct store_mailbox){0};
+    json_t *keywords = json_array();
+    for (unsigned slot = 0; slot < m.keywords.n; slot++)
+        json_array_append_new(keywords, admin_text(keyword_table_name(&m.keywords, slot)));
+    x->data = json_pack("{s:I, s:o, s:[], s:b}", "uidvalidity", (json_int_t)m.uidvalidity, "keywords", keywords,
+                        "messages", "more", false);
+    x->mailbox = m.id;
+    x->view = v;
+    if (m.id && first < end)
+        store_message_each(v, m.id, (uint32_t)first, (uint32_t)end - 1, message_add, x);
+    return 0;
+}
+
+static int body_copy(struct export_step *x, uint64_t from, size_t count)
+{
+    int rc = 0;
+    while (rc == 0 && buf_len(&x->body) < count) {
+        struct bytes *owner;
+        struct slice bytes;
+        rc = body_range_read(&x->range, x->call->host->services, &x->hash[x->row], from + buf_len(&x->body),
+                             count - buf_len(&x->body), &owner, &bytes);
+        if (rc == 0)
+            buf_append_slice(&x->body, bytes);
+        bytes_unref(&owner);
+    }
+    return rc;
+}
+
+/* ERR_BUSY: call it again after body_range_submit. */
+static int bodies_add(struct export_step *x)
+{
+    json_t *rows = json_object_get(x->data, "messages");
+    int rc = 0;
+    for (; x->row < json_array_size(rows) && rc == 0; x->row++) {
+        json_t *row = json_array_get(rows, x->row);
+        uint64_t offset = (uint64_t)json_integer_value(json_object_get(row, "offset"));
+        uint64_t left = (uint64_t)json_integer_value(json_object_get(row, "size")) - offset;
+        size_t room = DATA_MAX - x->data_bytes, count = left < room ? (size_t)left : room;
+        rc = body_copy(x, offset, count);
+        if (rc == ERR_BUSY)
+            return err_set(&x->error, rc, "stopped");
+        x->data_bytes += count;
+        json_object_set_new(row, "data", rc ? json_null() : base64_text(buf_slice(&x->body)));
+        buf_clear(&x->body);
+        if (count < left)
+            json_object_set_new(x->data, "more", json_true());
+        rc = rc == ERR_NOTFOUND ? 0 : rc;
+    }
+    return rc ? err_set(&x->error, ERR_UNAVAILABLE, "cannot fetch a message from another node or the bucket: %s",
+                        err_text(rc))
+              : 0;
+}
+
+/* ---- steps ---- */
+
+static int account_find(struct export_step *x, struct store_view *v)
+{
+    const struct admin_request *r = &x->call->request;
+    char address[ADMIN_ADDRESS_MAX];
+    struct slice lower = admin_lower(admin_arg_string(r, "address"), address);
+    bool is_first = x->read == account_read;
+    if (is_first ? store_account_find(v, lower, &x->account) : store_account_get(v, number(x, "account"), &x->account))
+        return err_set(&x->error, ERR_NOTFOUND, "no such user: %s", address);
+    ticket_make(x);
+    if (!is_first && !slice_eq(slice_str(x->ticket), slice_str(admin_arg_string(r, "ticket"))))
+        return err_set(&x->error, ERR_DENIED, "the export was not started on this node");
+    return 0;
+}
+
+static void step_run(struct compute_job *job)
+{
+    struct export_step *x = container_of(job, struct export_step, job);
+    struct store_view *v;
+    if (x->range.state == BODY_RANGE_FETCHED) {
+        x->status = bodies_add(x);
+        return;
+    }
+    x->status = store_view_open(x->call->host->services->store, &v);
+    if (x->status) {
+        err_set(&x->error, x->status, "cannot read the metadata store");
+        return;
+    }
+    x->status = account_find(x, v);
+    if (x->status == 0)
+        x->status = x->read(x, v);
+    store_view_close(&v);
+    if (x->status == 0 && x->read == messages_read)
+        x->status = bodies_add(x);
+}
+
+static void step_done(struct task *t)
+{
+    struct export_step *x = container_of(t, struct export_step, job.task);
+    if (x->range.state == BODY_RANGE_WANTED && x->call->client) {
+        body_range_submit(&x->range, x->call->host->services, &x->job);
+        return;
+    }
+    if (x->status)
+        admin_fail(x->call, x->status, NULL, "%s", x->error.text);
+    else
+        admin_ok(x->call, json_incref(x->data));
+    json_decref(x->data);
+    buf_close(&x->body);
+    body_range_close(&x->range);
+    mem_free(x);
+}
+
+static bool step_is(const struct admin_call *c, const char *name)
+{
+    return slice_eq(slice_str(admin_arg_string(&c->request, "step")), slice_str(name));
+}
+
+static void step_begin(struct admin_call *c)
+{
+    static bool has_key;
+    if (!c->client) { /* also at shutdown, when the pool is gone */
+        admin_fail(c, ERR_CANCELED, NULL, "stopped");
+        return;
+    }
+    if (!mail_tools_available(c))
+        return;
+    if (!has_key)
+        random_bytes(ticket_key, sizeof ticket_key);
+    has_key = true;
+    struct export_step *x = mem_zalloc(sizeof *x);
+    x->call = c;
+    x->read = step_is(c, "mailboxes")  ? mailboxes_read
+              : step_is(c, "messages") ? messages_read
+              : step_is(c, "script")   ? script_read
+                                       : account_read;
+    x->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
+    compute_submit(c->host->services->behind, &x->job);
+}
+
+static void user_export(struct admin_call *c)
+{
+    if (!step_is(c, "messages"))
+        admin_synced(c, step_begin);
+    else if (admin_needs_member(c))
+        step_begin(c);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_export, 540, user_export,
+    .name = "user export",
+    .summary = "Write a user's mail and Sieve scripts to a directory",
+    .about = "DIR must be new, empty, or an earlier export of the same user in the same format. It gets the layout of "
+             "a Dovecot home directory: the mail in `Maildir` (or `mail` for mbox), and the scripts in `sieve`. "
+             "mailctl writes the files, readable only by the user who runs it.\n\n"
+             "`mailctl import DIR` restores the same messages, mailboxes, UIDs, flags, keywords, dates and "
+             "subscriptions. The output says where a limit of the format applies, such as 26 keywords per Maildir.\n\n"
+             "Run the command again to resume an interrupted export, or to add new mail. Messages that are already "
+             "exported are not updated or removed.",
+    .manual = "guide/find-and-export-mail.md",
+    .examples = "mailctl user export ann@example.org /srv/leavers/ann\n"
+                "mailctl user export ann@example.org ann-mbox --format mbox\n",
+    .args = {ADDRESS_ARG,
+             {"dir", ADMIN_STRING, REQUIRED, .help = "the directory to write to"},
+             {"format", ADMIN_STRING, .choices = "maildir mbox", .help = "`maildir` (default) or `mbox`"},
+             {"step", ADMIN_STRING, .inner = true, .choices = "run mailboxes messages script", .help = "what to read"},
+             {"account", ADMIN_SIZE, .inner = true, .help = "from the first step"},
+             {"ticket", ADMIN_STRING, .inner = true, .help = "from the first step"},
+             {"id", ADMIN_SIZE, .inner = true, .help = "the mailbox or script"},
+             {"uid", ADMIN_SIZE, .inner = true, .help = "the first message"},
+             {"end", ADMIN_SIZE, .inner = true, .help = "the UID to stop before"},
+             {"offset", ADMIN_SIZE, .inner = true, .help = "the first byte"},
+             AFTER},
+    .columns = {{"address", "USER", ADMIN_TEXT},
+                {"path", "MAIL IN", ADMIN_TEXT},
+                {"mailboxes", "MAILBOXES", ADMIN_NUMBER},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"size", "SIZE", ADMIN_BYTES},
+                {"added", "ADDED BY THIS RUN", ADMIN_NUMBER},
+                {"scripts", "SIEVE SCRIPTS", ADMIN_NUMBER}},
+    .access = {.flags = RULE_LOCAL})

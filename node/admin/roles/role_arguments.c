@@ -1,0 +1,112 @@
+/* The arguments that the operations on roles, API tokens and links share. Main loop. */
+#include "base/hash.h"
+#include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/common/moment.h"
+#include "node/admin/roles/roles.h"
+#include "node/outbound/queue/plan/policy.h"
+#include "store/domains.h"
+
+static int domains_read(struct store_view *v, const struct admin_call *c, struct grant *g, struct err_detail *e)
+{
+    const json_t *given = json_object_get(c->request.args, "domain");
+    for (size_t i = 0; i < json_array_size(given); i++) {
+        struct admin_scope scope;
+        const char *text = json_string_value(json_array_get(given, i));
+        int rc = admin_scope_parse(v, text, SCOPE_DOMAIN, &scope, e);
+        if (rc == 0)
+            grant_add_domain(g, v, store_domain_primary(v, scope.owner.name));
+        /* Another customer's domain must look like one that does not exist. */
+        if (c->principal.confined && (rc || !grant_is_within(g, &c->principal)))
+            return err_set(e, ERR_DENIED, "%s is not one of your domains", text);
+        if (rc)
+            return rc;
+    }
+    return 0;
+}
+
+/* False: all domains have an id. */
+static bool ids_propose(struct admin_call *c, const struct grant *g, admin_handler *again)
+{
+    struct arena arena = {0};
+    Merlion__Command command;
+    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    for (unsigned i = 0; i < g->domain_n; i++) {
+        uint64_t id;
+        random_bytes(&id, sizeof id);
+        if (g->domains[i].id == 0)
+            domain_id_propose(&arena, set, slice_str(g->domains[i].name), id | 1);
+    }
+    bool missing = set->n_changes > 0;
+    if (missing && c->tries++ > 0)
+        admin_fail(c, ERR_CONFLICT, "try again", "a domain was changed at the same time, or has too many attributes");
+    else if (missing)
+        admin_propose_first(c, &command, "role", again);
+    arena_close(&arena);
+    return missing;
+}
+
+bool admin_grant_from_call(struct admin_call *c, struct grant *g_r, admin_handler *again)
+{
+    struct err_detail e;
+    struct store_view *v = admin_attributes_available(c) ? admin_view_open(c) : NULL;
+    if (!v)
+        return false;
+    size_t domain_n = json_array_size(json_object_get(c->request.args, "domain"));
+    int rc = grant_init(g_r, admin_arg_string(&c->request, "role"), domain_n, &e);
+    if (rc == 0)
+        rc = domains_read(v, c, g_r, &e);
+    store_view_close(&v);
+    if (rc == 0 && !grant_is_managed_by(g_r, &c->principal))
+        rc = err_set(&e, ERR_DENIED, "you cannot grant more than your own role in your own domains");
+    if (rc)
+        admin_fail(c, rc, rc == ERR_NOTFOUND ? "see: mailctl domain list" : "see: mailctl role grant --help", "%s",
+                   e.text);
+    return rc == 0 && !ids_propose(c, g_r, again);
+}
+
+static void answer_complete(struct admin_call *c, json_t *data)
+{
+    json_object_update(data, json_object_get(c->request.args, "answer"));
+}
+
+/* The members travel among the arguments, so that they are freed however the call ends. The audit record has only the arguments
+ * that the verb declares. */
+void admin_answer_prepare(struct admin_call *c, json_t *members)
+{
+    json_object_set_new(c->request.args, "answer", members);
+    c->after = answer_complete;
+}
+
+/* Unlike the queue's durations, a number of days may exceed a year. */
+static int duration_parse(struct slice text, int64_t *ms_r)
+{
+    enum { DAYS_MAX = 36500, DAY_MS = 24 * 3600 * 1000 };
+    uint64_t days;
+    if (text.n < 2 || text.p[text.n - 1] != 'd' || slice_u64(slice_first(text, text.n - 1), DAYS_MAX, &days))
+        return queue_duration_parse(text, ms_r);
+    *ms_r = (int64_t)days * DAY_MS;
+    return 0;
+}
+
+bool admin_expires_from_call(struct admin_call *c, int64_t now_ms, int64_t *ms_r)
+{
+    const char *text = admin_arg_string(&c->request, "expires");
+    int64_t duration_ms;
+    if (!text)
+        return true;
+    *ms_r = 0;
+    if (strcmp(text, "never") == 0)
+        return true;
+    if (duration_parse(slice_str(text), &duration_ms) == 0)
+        *ms_r = now_ms + duration_ms;
+    else if (strchr(text, '-') && !admin_time(c, "expires", ms_r))
+        return false;
+    if (*ms_r > now_ms)
+        return true;
+    admin_fail(
+        c, ERR_INVALID, NULL,
+        "--expires %s: expected a duration such as 12h or 90d, or a future time such as \"2030-06-30 18:00\" (UTC)",
+        text);
+    return false;
+}

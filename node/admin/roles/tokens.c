@@ -1,0 +1,232 @@
+/* mailctl token. Main loop. */
+#include "node/admin/access/token_record.h"
+#include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/roles/roles.h"
+#include "node/auth/app_password.h"
+#include "protocol/mime/keys.h"
+
+#define LIST_HINT "see: mailctl token list"
+
+static const int64_t DEFAULT_LIFETIME_MS = 90LL * 24 * 3600 * 1000;
+
+static int64_t now_ms(const struct admin_call *c)
+{
+    return replication_clock_ms(c->host->services->replication);
+}
+
+static json_t *row_make(struct slice name, const struct token_record *t, const struct grant *g, int64_t now)
+{
+    return json_pack("{s:o, s:s, s:o, s:s, s:I, s:o, s:o}", "name", admin_text(name), "role", admin_role_name(g->role),
+                     "domains", grant_domains_json(g), "state", token_record_expired(t, now) ? "expired" : "active",
+                     "created_ms", (json_int_t)t->created_ms, "created_by", admin_text(t->created_by), "expires_ms",
+                     t->expires_ms ? json_integer(t->expires_ms) : json_null());
+}
+
+static void change_propose(struct admin_call *c, struct slice key, struct slice before, struct slice after)
+{
+    struct arena arena = {0};
+    Merlion__Command command;
+    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    attribute_change_expect(&arena, attributes_command_add(&arena, set, owner_cluster(), key, after), before);
+    admin_propose(c, &command, "name", "another command changed this token at the same time; " LIST_HINT);
+    arena_close(&arena);
+}
+
+/* ---- add ---- */
+
+struct census {
+    struct buf wanted, folded; /* keys, as text_fold makes them */
+    unsigned n;
+    char taken[TOKEN_NAME_MAX + 1]; /* the name of a token that has the wanted key, or "" */
+};
+
+static bool token_count(void *arg, struct slice key, struct slice stored)
+{
+    struct census *s = arg;
+    struct slice name = slice_from(key, strlen(TOKEN_PREFIX));
+    (void)stored;
+    s->n++;
+    buf_clear(&s->folded);
+    text_fold(key, &s->folded);
+    if (slice_eq(buf_slice(&s->folded), buf_slice(&s->wanted)))
+        snprintf(s->taken, sizeof s->taken, "%.*s", (int)name.n, (const char *)name.p);
+    return !s->taken[0];
+}
+
+/* False: the call has failed. */
+static bool slot_check(struct admin_call *c, struct slice key)
+{
+    struct census s = {0};
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return false;
+    text_fold(key, &s.wanted);
+    store_attribute_each(v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_count, &s);
+    store_view_close(&v);
+    buf_close(&s.wanted);
+    buf_close(&s.folded);
+    if (s.taken[0])
+        admin_fail(c, ERR_EXISTS, "choose another name, or first run: mailctl token remove NAME",
+                   "there is already a token named \"%s\"", s.taken);
+    else if (s.n >= TOKENS_MAX)
+        admin_fail(c, ERR_QUOTA, "remove tokens that have expired or are unused; " LIST_HINT,
+                   "there are already %d tokens, which is the limit", TOKENS_MAX);
+    return !s.taken[0] && s.n < TOKENS_MAX;
+}
+
+static void add_now(struct admin_call *c)
+{
+    char key[TOKEN_KEY_SIZE];
+    char text[TOKEN_TEXT_SIZE];
+    struct grant g;
+    struct slice name = slice_str(arg(c, "name"));
+    struct token_record t = {.created_ms = now_ms(c), .created_by = slice_str(c->principal.name)};
+    t.expires_ms = t.created_ms + DEFAULT_LIFETIME_MS;
+    if (name.n > TOKEN_NAME_MAX || !app_password_name_valid(name)) {
+        admin_fail(c, ERR_INVALID, "see: mailctl token add --help",
+                   "the name must be one line of up to %d bytes, without spaces at the ends", TOKEN_NAME_MAX);
+        return;
+    }
+    if (!admin_expires_from_call(c, t.created_ms, &t.expires_ms) || !admin_grant_from_call(c, &g, add_now) ||
+        !slot_check(c, token_key(name, key)))
+        return;
+    struct buf grant = {0};
+    struct buf record = {0};
+    token_generate(name, text);
+    grant_encode(&g, &grant);
+    t.hash = body_hash_of(slice_str(text));
+    t.grant = buf_slice(&grant);
+    token_record_encode(&t, &record);
+    json_t *row = row_make(name, &t, &g, t.created_ms);
+    json_object_set_new(row, "token", json_string(text));
+    mem_wipe(text, sizeof text);
+    admin_answer_prepare(c, row);
+    change_propose(c, slice_str(key), SLICE_LITERAL(""), buf_slice(&record));
+    buf_close(&grant);
+    buf_close(&record);
+}
+
+/* ---- list and remove ---- */
+
+struct listing {
+    struct admin_call *call;
+    struct store_view *v;
+    json_t *rows;
+};
+
+static bool token_list(void *arg, struct slice key, struct slice stored)
+{
+    struct listing *l = arg;
+    struct token_record t;
+    struct grant g;
+    if (token_record_decode(stored, &t) && grant_decode(l->v, t.grant, &g) && grant_is_within(&g, &l->call->principal))
+        json_array_append_new(l->rows, row_make(slice_from(key, strlen(TOKEN_PREFIX)), &t, &g, now_ms(l->call)));
+    return true;
+}
+
+static void list_now(struct admin_call *c)
+{
+    struct listing l = {.call = c, .v = admin_view_open(c)};
+    if (!l.v)
+        return;
+    l.rows = json_array();
+    store_attribute_each(l.v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_list, &l);
+    store_view_close(&l.v);
+    admin_ok(c, json_pack("{s:o}", "tokens", l.rows));
+}
+
+static bool may_remove(struct store_view *v, const struct principal *p, struct slice stored)
+{
+    struct token_record t;
+    struct grant g;
+    return p->role == ROLE_ADMINISTRATOR ||
+           (token_record_decode(stored, &t) && grant_decode(v, t.grant, &g) && grant_is_managed_by(&g, p));
+}
+
+static void remove_now(struct admin_call *c)
+{
+    char text[TOKEN_KEY_SIZE];
+    struct slice stored;
+    struct buf before = {0};
+    struct slice key = token_key(slice_str(arg(c, "name")), text);
+    struct store_view *v = admin_attributes_available(c) ? admin_view_open(c) : NULL;
+    if (!v)
+        return;
+    if (key.n && store_attribute_get(v, owner_cluster(), key, &stored) == 0 && may_remove(v, &c->principal, stored))
+        buf_append_slice(&before, stored);
+    store_view_close(&v);
+    if (buf_len(&before))
+        change_propose(c, key, buf_slice(&before), SLICE_LITERAL(""));
+    else
+        admin_fail(c, ERR_NOTFOUND, LIST_HINT, "no such token: %s", arg(c, "name"));
+    buf_close(&before);
+}
+
+static void add_begin(struct admin_call *c)
+{
+    admin_synced(c, add_now);
+}
+
+static void list_begin(struct admin_call *c)
+{
+    admin_synced(c, list_now);
+}
+
+static void remove_begin(struct admin_call *c)
+{
+    admin_synced(c, remove_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define TOKEN_FIELDS "name, " GRANT_FIELDS ", state, created_ms:int, created_by, expires_ms:int|null"
+
+ADMIN_OPERATION(token_add, 1020, add_begin,
+    .name = "token add",
+    .summary = "Create a token for the HTTP API and mailctl --server",
+    .about = "The token is shown once (JSON: `token`); only its hash is stored. It works on every node. A cluster can "
+             "have 1000 tokens.",
+    TOKEN_MANUAL,
+    .examples = "mailctl token add laptop\n"
+                "mailctl token add billing --domain example.org --expires 365d\n"
+                "mailctl token add dashboard --role auditor --expires never\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "what the token is for; the audit log shows it as token:NAME"},
+             {"role", ADMIN_STRING, ROLE_CHOICES,
+              .help = "what the token may do (default: administrator; with --domain, domain-administrator)"},
+             ROLE_DOMAINS_ARG,
+             {"expires", ADMIN_STRING,
+              .help = "a duration (12h, 365d), a time such as \"2030-06-30 18:00\" (UTC), or `never` (default: 90d)"}},
+    .columns = {{"name", "NAME", ADMIN_TEXT}, ROLE_COLUMNS, {"expires_ms", "EXPIRES", ADMIN_TIME},
+                {"token", "TOKEN", ADMIN_TEXT}},
+    .done = "Copy the token now: it cannot be shown again.\n",
+    .route = {"POST", "/tokens", "{" TOKEN_FIELDS ", token}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(token_list, 1030, list_begin,
+    .name = "token list",
+    .looks = true,
+    .summary = "List the API tokens",
+    .about = "An expired token is listed until it is removed. In JSON, `domains` is null for a token that is not "
+             "confined.",
+    TOKEN_MANUAL,
+    .examples = "mailctl token list\n",
+    .rows = "tokens",
+    .columns = {{"name", "NAME", ADMIN_TEXT}, ROLE_COLUMNS, {"state", "STATE", ADMIN_TEXT},
+                {"created_ms", "CREATED", ADMIN_TIME}, {"created_by", "BY", ADMIN_TEXT},
+                {"expires_ms", "EXPIRES", ADMIN_TIME}},
+    .route = {"GET", "/tokens", "{tokens:[{" TOKEN_FIELDS "}]}"},
+    .access = {.roles = AUDITOR})
+
+ADMIN_OPERATION(token_remove, 1040, remove_begin,
+    .name = "token remove",
+    .summary = "Revoke an API token",
+    .about = "Every node refuses the token from then on.",
+    TOKEN_MANUAL,
+    .examples = "mailctl token remove laptop\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the token's name"}},
+    .columns = {{"name", "NAME", ADMIN_TEXT}},
+    .done = "Revoked the token %s.\n",
+    .route = {"DELETE", "/tokens/{name}", "{name}"},
+    .access = {.flags = RULE_SENSITIVE})

@@ -1,0 +1,287 @@
+/* mailctl sieve forwards: the targets of forwards, and of redirect and notify in the scripts that run. Each request
+ * scans one page of owners on the compute pool, one owner in each turn. */
+#include "node/admin/access/access_walk.h"
+#include "node/admin/sieve/forward.h"
+#include "node/admin/sieve/script_owner.h"
+#include "node/admin/sieve/sieve.h"
+#include "node/delivery/sieve/operator.h"
+#include "node/delivery/sieve/cache.h"
+#include "node/runtime/address.h"
+
+enum {
+    PAGE_OWNERS = 500,
+    PAGE_BYTES = 128 << 10,
+    ROW_BYTES = 120,
+    OWNER_ROWS_MAX = 200, /* with PAGE_BYTES, this keeps an answer below ADMIN_LINE_MAX */
+    TARGET_SHOWN_MAX = 384,
+    CACHE_BYTES = 16 << 20,
+};
+
+struct scan {
+    struct compute_job job;
+    struct admin_call *call;
+    struct sieve_cache *cache; /* for global scripts; the scan must not evict the scripts of deliveries */
+    struct named_owner only;   /* kind 0: all owners */
+    bool outside_only;
+    json_t *rows, *after;
+    size_t owners, bytes;
+    int status;
+};
+
+/* One owner's scripts, in the order in which includes are found. */
+struct walk {
+    struct scan *scan;
+    struct store_view *v;
+    const struct store_sieve *own;
+    struct store_sieve cluster;
+    struct slice owner;
+    json_t *listed; /* a set: each target is listed once */
+    struct pending {
+        struct store_script script;
+        bool global;
+    } pending[2 * STORE_SCRIPTS_MAX];
+    size_t count;
+};
+
+struct row {
+    const char *action, *scope;
+    struct slice target;
+    const struct pending *source; /* NULL: the forward */
+    uint32_t line;
+    bool by_user; /* sieve.redirect applies to it */
+};
+
+static const char *scope_of(const struct walk *w, struct slice address)
+{
+    char domain[ADDRESS_TEXT_MAX];
+    size_t at = address.n;
+    while (at > 0 && address.p[at - 1] != '@')
+        at--;
+    bool is_local = store_domain_is_ours(w->v, slice_str(address_ascii(slice_from(address, at), domain)));
+    return is_local && access_knows(w->v, &w->scan->call->principal, address) ? "local" : "outside";
+}
+
+static json_t *source_json(const struct pending *source)
+{
+    if (!source)
+        return json_null();
+    return json_sprintf("%s%.*s", source->global ? SCRIPT_OWNER_CLUSTER_NAME "/" : "", (int)source->script.name.n,
+                        (const char *)source->script.name.p);
+}
+
+static void row_add(struct walk *w, struct row r)
+{
+    if (w->scan->outside_only && strcmp(r.scope, "local") == 0)
+        return;
+    json_t *target = admin_text(slice_first(r.target, TARGET_SHOWN_MAX));
+    json_t *key = json_sprintf("%s %s", r.action, json_string_value(target));
+    bool is_new = json_object_size(w->listed) <= OWNER_ROWS_MAX && !json_object_get(w->listed, json_string_value(key));
+
+    if (is_new && json_object_size(w->listed) == OWNER_ROWS_MAX) {
+        r.scope = "unknown";
+        json_string_set(target, "(further targets are not listed)");
+    }
+    if (is_new) {
+        bool is_address = strcmp(r.scope, "local") == 0 || strcmp(r.scope, "outside") == 0;
+        bool blocked = is_address && r.by_user && sieve_forward_denied(w->v, r.target);
+        json_object_set_new(w->listed, json_string_value(key), json_true());
+        json_array_append_new(w->scan->rows,
+                              json_pack("{s:o, s:s, s:O, s:s, s:b, s:o, s:o}", "owner", admin_text(w->owner), "action",
+                                        r.action, "target", target, "scope", r.scope, "blocked", blocked, "script",
+                                        source_json(r.source), "line", r.line ? json_integer(r.line) : json_null()));
+        w->scan->bytes +=
+            w->owner.n + json_string_length(target) + (r.source ? r.source->script.name.n : 0) + ROW_BYTES;
+    }
+    json_decref(key);
+    json_decref(target);
+}
+
+static void script_enqueue(struct walk *w, const struct store_script *script, bool global)
+{
+    for (size_t i = 0; i < w->count; i++)
+        if (w->pending[i].script.version == script->version)
+            return;
+    if (script->version)
+        w->pending[w->count++] = (struct pending){*script, global};
+}
+
+static void reference_take(struct walk *w, const struct pending *source, const struct sieve_reference *r)
+{
+    struct store_script included;
+    if (r->kind != SIEVE_REFERENCE_INCLUDE)
+        row_add(w, (struct row){r->kind == SIEVE_REFERENCE_REDIRECT ? "redirect" : "notify",
+                                r->variable ? "variable" : scope_of(w, r->value), r->value, source, r->line,
+                                w->own->owner.kind == SCRIPT_OWNER_ACCOUNT});
+    else if ((r->global || w->own->owner.kind == SCRIPT_OWNER_ACCOUNT) &&
+             store_script_find(r->global ? &w->cluster : w->own, r->value, &included) == 0)
+        script_enqueue(w, &included, r->global);
+}
+
+static void script_scan(struct walk *w, const struct pending *source)
+{
+    struct sieve_script *script = sieve_cache_get(w->scan->cache, source->script.version);
+    struct sieve_error error;
+    struct slice text;
+    size_t count;
+
+    if (!script &&
+        (store_script_text(w->v, source->script.version, &text) != 0 || sieve_compile(text, &script, &error) != 0)) {
+        row_add(w, (struct row){"error", "unknown", SLICE_LITERAL("(the script does not compile)"), source, 0, false});
+        return;
+    }
+    if (source->global)
+        sieve_cache_put(w->scan->cache, source->script.version, script);
+    const struct sieve_reference *references = sieve_script_references(script, &count);
+    for (size_t i = 0; i < count; i++)
+        reference_take(w, source, &references[i]);
+    sieve_script_unref(&script);
+}
+
+static void owner_scan(struct scan *scan, struct store_view *v, const struct store_sieve *s)
+{
+    struct walk w = {.scan = scan, .v = v, .own = s, .owner = script_owner_name(v, &s->owner), .listed = json_object()};
+    struct store_forward forward;
+
+    (void)store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_CLUSTER}, &w.cluster);
+    if (s->forward && store_forward_get(v, s->forward, &forward) == 0)
+        while (forward.targets.n > 0) {
+            struct slice target = slice_str(forward_target_next(&forward.targets));
+            row_add(&w, (struct row){"forward", scope_of(&w, target), target, NULL, 0, forward.by_user});
+        }
+    script_enqueue(&w, &s->before, false);
+    script_enqueue(&w, &s->active, false);
+    script_enqueue(&w, &s->after, false);
+    for (size_t i = 0; i < w.count; i++)
+        script_scan(&w, &w.pending[i]);
+    json_decref(w.listed);
+}
+
+static bool first_take(void *arg, const struct store_sieve *s)
+{
+    *(struct store_sieve *)arg = *s;
+    return false;
+}
+
+struct next_owner {
+    struct scan *scan;
+    struct store_view *v;
+    json_t *name;
+};
+
+static bool next_owner_scan(void *arg, struct attribute_owner owner, struct slice name)
+{
+    struct next_owner *next = arg;
+    struct script_owner id = script_owner_of(owner);
+    struct store_sieve s;
+    if (store_sieve_get(next->v, &id, &s) == 0)
+        owner_scan(next->scan, next->v, &s);
+    next->name = admin_text(name);
+    return false;
+}
+
+/* Both steps scan the next owner, and return the cursor behind it, or NULL at the end. */
+static json_t *confined_step(struct scan *scan, struct store_view *v)
+{
+    struct next_owner next = {.scan = scan, .v = v};
+    access_owner_each(v, &scan->call->principal, slice_str(json_string_value(scan->after)), next_owner_scan, &next);
+    return next.name;
+}
+
+static json_t *step(struct scan *scan, struct store_view *v)
+{
+    struct store_sieve s = {0};
+    struct script_owner after;
+    if (scan->only.id.kind)
+        (void)store_sieve_get(v, &scan->only.id, &s);
+    else
+        store_sieve_each(v, script_owner_cursor_parse(json_string_value(scan->after), &after), first_take, &s);
+    if (s.owner.kind)
+        owner_scan(scan, v, &s);
+    return s.owner.kind && !scan->only.id.kind ? script_owner_cursor(&s.owner) : NULL;
+}
+
+static void scan_work(struct compute_job *job)
+{
+    struct scan *scan = container_of(job, struct scan, job);
+    struct store_view *v;
+
+    job->more = false;
+    scan->status = store_view_open(scan->call->host->services->store, &v);
+    if (scan->status != 0)
+        return;
+    bool confined = !scan->only.id.kind && access_is_confined(&scan->call->principal);
+    json_t *after = confined ? confined_step(scan, v) : step(scan, v);
+    json_decref(scan->after);
+    scan->after = after;
+    job->more = scan->after && ++scan->owners < PAGE_OWNERS && scan->bytes < PAGE_BYTES;
+    store_view_close(&v);
+}
+
+static void scan_done(struct task *t)
+{
+    struct scan *scan = container_of(t, struct scan, job.task);
+    if (scan->status != 0)
+        admin_fail(scan->call, scan->status, NULL, "cannot read the metadata store: %s", err_text(scan->status));
+    else
+        admin_ok(scan->call, json_pack("{s:O, s:O*}", "forwards", scan->rows, "after", scan->after));
+    json_decref(scan->rows);
+    json_decref(scan->after);
+    sieve_cache_free(&scan->cache);
+    mem_free(scan);
+}
+
+static void forwards_now(struct admin_call *c)
+{
+    struct scan *scan = mem_zalloc(sizeof *scan);
+    struct store_view *v;
+
+    if (!script_owner_open(c, "owner", &v, &scan->only)) {
+        mem_free(scan);
+        return;
+    }
+    store_view_close(&v);
+    scan->job = (struct compute_job){.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work};
+    scan->call = c;
+    scan->cache = sieve_cache_new(CACHE_BYTES);
+    scan->outside_only = admin_arg_bool(&c->request, "outside");
+    scan->rows = json_array();
+    scan->after = json_copy(json_object_get(c->request.args, "after"));
+    compute_submit(c->host->services->behind, &scan->job);
+}
+
+static void forwards(struct admin_call *c)
+{
+    admin_synced(c, forwards_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(sieve_forwards, 780, forwards,
+    .name = "sieve forwards",
+    .looks = true,
+    .summary = "List who forwards mail, and where",
+    .about = "Lists the targets of `mailctl user forward`, and of `redirect` and `notify` in active, before and after "
+             "scripts and the scripts that they include, in every rule that can run. SCOPE is:\n\n"
+             "  local     an address in one of the cluster's domains\n"
+             "  outside   an address in another domain\n"
+             "  variable  computed when the script runs, so it can be any address\n"
+             "  unknown   the script does not compile, or the owner has more than 200 targets\n\n"
+             "BLOCKED means that the setting `sieve.redirect` forbids the target. For aliases, see `mailctl alias list`.",
+    .manual = "guide/sieve.md",
+    .examples = "mailctl sieve forwards --outside\nmailctl sieve forwards ann@example.org\n",
+    .args = {{"owner", ADMIN_STRING, .positional = true, .idn = true, .help = "only this owner: " SIEVE_OWNER_HELP},
+             {"outside", ADMIN_BOOL, .help = "leave out local targets"},
+             AFTER},
+    .rows = "forwards",
+    .columns = {{"owner", "OWNER", ADMIN_TEXT},
+                {"action", "ACTION", ADMIN_TEXT},
+                {"target", "TARGET", ADMIN_TEXT},
+                {"scope", "SCOPE", ADMIN_TEXT},
+                {"blocked", "BLOCKED", ADMIN_TEXT},
+                {"script", "SCRIPT", ADMIN_TEXT},
+                {"line", "LINE", ADMIN_NUMBER}},
+    .route = {"GET", "/forwards",
+              "{forwards:[{owner, action, target, scope, blocked:bool, script:string|null, line:int|null}], after?}"},
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR | USER, .flags = RULE_FILTERED, ARGS(ARG("owner", OWNER)),
+               .free = "outside after"})

@@ -1,0 +1,173 @@
+/* mailctl backup status: the latest backups and verifications, from the audit logs of all nodes. Main loop. */
+#include "node/admin/storage/backup_status.h"
+
+#include "node/backup/age.h"
+#include "node/trace/trail.h"
+
+enum { WAIT_MS = 5000, ROWS_MAX = 50 };
+
+static const char *const counts[] = {"messages", "added_bytes", "lost", "damaged"};
+enum { COUNT_N = sizeof counts / sizeof counts[0] };
+
+struct inquiry {
+    struct question question;
+    struct admin_call *call;
+    struct trail *trail;
+};
+
+void admin_backup_result_record(struct admin_call *c, const json_t *answer)
+{
+    json_t *words = json_array();
+
+    if (answer)
+        json_array_append_new(words, json_sprintf("point=%s", json_string_value(json_object_get(answer, "point"))));
+    for (size_t i = 0; i < COUNT_N; i++)
+        if (json_object_get(answer, counts[i]))
+            json_array_append_new(words, json_sprintf("%s=%" JSON_INTEGER_FORMAT, counts[i],
+                                                      json_integer_value(json_object_get(answer, counts[i]))));
+    json_object_set_new(c->request.args, "audit_result", words);
+}
+
+/* Reads one of the words that admin_backup_result_record wrote. */
+static void result_read(struct slice word, json_t *row)
+{
+    struct slice name = slice_first(word, slice_find(word, '='));
+    struct slice value = slice_from(word, name.n + 1);
+    uint64_t n;
+
+    if (slice_eq(name, SLICE_LITERAL("point")))
+        json_object_set_new(row, "point", admin_text(value));
+    for (size_t i = 0; i < COUNT_N; i++)
+        if (slice_eq(name, slice_str(counts[i])) && slice_u64(value, INT64_MAX, &n) == 0)
+            json_object_set_new(row, counts[i], json_integer((json_int_t)n));
+}
+
+static const char *outcome_of(const json_t *row)
+{
+    if (json_is_string(json_object_get(row, "error")))
+        return "failed";
+    if (json_integer_value(json_object_get(row, "damaged")) > 0)
+        return "damaged";
+    return json_integer_value(json_object_get(row, "lost")) > 0 ? "incomplete" : "ok";
+}
+
+static json_t *row_of(struct store_view *v, const struct trail_step *step, const char *kind)
+{
+    struct slice error = note_field_find(&step->note, NOTE_REPLY).text;
+    struct note_field field;
+    json_t *row = json_pack("{s:o, s:I, s:s, s:o, s:o, s:n}", "node", admin_node_name(v, step->node), "time_ms",
+                            (json_int_t)step->note.time_ms, "kind", kind, "folder",
+                            admin_text(note_field_find(&step->note, NOTE_WORD).text), "error",
+                            error.n ? admin_text(error) : json_null(), "point");
+
+    for (size_t i = 0; i < COUNT_N; i++)
+        json_object_set_new(row, counts[i], json_null());
+    for (struct slice rest = step->note.fields; note_field_next(&rest, &field);)
+        if (field.tag == NOTE_OPTION)
+            result_read(field.text, row);
+    json_object_set_new(row, "outcome", json_string(outcome_of(row)));
+    return row;
+}
+
+static json_t *rows_of(struct store_view *v, struct trail *trail)
+{
+    const struct trail_step *steps;
+    json_t *rows = json_array();
+
+    for (size_t i = trail_steps(trail, &steps); i > 0 && json_array_size(rows) < ROWS_MAX; i--) {
+        struct slice command = note_field_find(&steps[i - 1].note, NOTE_COMMAND).text;
+        if (slice_eq(command, SLICE_LITERAL("backup")))
+            json_array_append_new(rows, row_of(v, &steps[i - 1], "backup"));
+        else if (slice_eq(command, SLICE_LITERAL("backup verify")))
+            json_array_append_new(rows, row_of(v, &steps[i - 1], "verify"));
+    }
+    return rows;
+}
+
+static json_t *answer_of(struct inquiry *inquiry, struct store_view *v)
+{
+    const struct question *q = &inquiry->question;
+    json_t *silent = json_array();
+
+    for (unsigned i = 0; i < q->without_n; i++)
+        json_array_append_new(silent, admin_node_name(v, q->without[i]));
+    for (unsigned i = 0; i < q->answer_n; i++)
+        if (q->answers[i].heard)
+            trail_take(inquiry->trail, q->answers[i].node, buf_slice(&q->answers[i].bytes));
+        else
+            json_array_append_new(silent, admin_node_name(v, q->answers[i].node));
+    json_t *notes = json_array();
+    for (size_t i = 0; i < json_array_size(silent); i++)
+        json_array_append_new(notes, json_sprintf("%s did not answer: its backups are not listed.",
+                                                  json_string_value(json_array_get(silent, i))));
+    return json_pack("{s:o, s:o, s:o}", "backups", rows_of(v, inquiry->trail), "silent", silent, "notes", notes);
+}
+
+static void answered(struct task *t)
+{
+    struct inquiry *inquiry = container_of(t, struct inquiry, question.task);
+    struct admin_call *c = inquiry->call;
+    struct store_view *v = admin_view_open(c);
+
+    if (v) {
+        json_t *data = answer_of(inquiry, v);
+        store_view_close(&v);
+        int64_t age_ms = backup_age_ms(c->host->services);
+        json_object_set_new(data, "backup_age_ms", age_ms < 0 ? json_null() : json_integer(age_ms));
+        admin_ok(c, data);
+    }
+    question_close(&inquiry->question);
+    trail_free(&inquiry->trail);
+    mem_free(inquiry);
+}
+
+static void status_ask(struct admin_call *c)
+{
+    struct inquiry *inquiry = mem_zalloc(sizeof *inquiry);
+    struct search_query query;
+
+    inquiry->call = c;
+    inquiry->trail = trail_new(&(struct trail_config){.until_ms = INT64_MAX, .audit = true});
+    inquiry->question = (struct question){
+        .task.run = answered, .home = &c->host->loop->queue, .kind = QUESTION_TRACE, .wait_ms = WAIT_MS};
+    struct keys *keys = trail_word(inquiry->trail);
+    keys_add(keys, note_key_by_command());
+    keys_add(keys, note_key_text(NOTE_COMMAND, SLICE_LITERAL("backup")));
+    keys_add(keys, note_key_text(NOTE_COMMAND, SLICE_LITERAL("backup verify")));
+    ENSURE(trail_next(inquiry->trail, &query));
+    search_query_write(&query, &inquiry->question.ask);
+    search_query_close(&query);
+    questions_ask(c->host->questions, &inquiry->question);
+}
+
+static void status(struct admin_call *c)
+{
+    admin_synced_if_possible(c, status_ask);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(backup_status, 1280, status,
+    .name = "backup status",
+    .looks = true,
+    .summary = "Show the latest backups and verifications of all nodes",
+    .about = "Lists the last 50 runs of `mailctl backup` and `mailctl backup verify` that the nodes' audit logs still "
+             "hold, newest first. OUTCOME is `ok`, `incomplete` (message bodies were lost before the backup), "
+             "`damaged` or `failed`.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl backup status\n",
+    .rows = "backups",
+    .columns = {{"time_ms", "TIME", ADMIN_TIME},
+                {"node", "NODE", ADMIN_TEXT},
+                {"kind", "KIND", ADMIN_TEXT},
+                {"outcome", "OUTCOME", ADMIN_TEXT},
+                {"point", "POINT", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"folder", "DIRECTORY", ADMIN_TEXT},
+                {"error", "ERROR", ADMIN_TEXT}},
+    .route = {"GET", "/backups",
+              "{backups:[{node, time_ms:int, kind, folder, outcome, error:string|null, point:string|null, "
+              "messages:int|null, added_bytes:int|null, lost:int|null, damaged:int|null}], silent:[string], "
+              "backup_age_ms:int|null}"},
+    .access = {.roles = AUDITOR})

@@ -1,0 +1,165 @@
+/* `storage key export`, `import` and `rotate`, on the command's thread. */
+#include "node/admin/storage/storage.h"
+
+#include "node/backup/bucket_state.h"
+#include "node/cluster/writes.h"
+
+enum { RECORD_WAIT_MS = 2000 };
+
+static void keys_describe(struct storage_command *c, const struct storage_keys *keys)
+{
+    json_object_set_new(c->answer, "keys", json_integer(keys->n));
+    json_object_set_new(c->answer, "key", json_sprintf("%08x", keys->keys[keys->n - 1].id));
+}
+
+static void keys_replace(struct storage_command *c, const struct storage_keys *keys, struct storage_change *change)
+{
+    buf_clear(&change->keys);
+    storage_keys_seal(keys, c->services->replication, &change->keys);
+    keys_describe(c, keys);
+}
+
+/* An export must also work without a quorum. If this fails, mailctl status keeps asking for one. */
+static void export_record(const struct storage_command *c)
+{
+    struct waiter w;
+    waiter_init(&w);
+    w.wait_ms = RECORD_WAIT_MS;
+    write_setting(c->services, &w, BACKUP_KEY_EXPORTED, slice_str(json_string_value(json_object_get(c->answer, "key"))),
+                  NULL);
+    waiter_close(&w);
+}
+
+static int export_work(struct storage_command *c, struct err_detail *e)
+{
+    struct storage_keys keys;
+    struct buf text = {0};
+    const int rc = storage_keys_ensure(c->services->storage, &keys, e);
+    if (rc)
+        return rc;
+    storage_keys_format(&keys, &text);
+    keys_describe(c, &keys);
+    json_object_set_new(c->answer, "text", admin_text(buf_slice(&text)));
+    buf_wipe(&text);
+    storage_keys_wipe(&keys);
+    export_record(c);
+    return 0;
+}
+
+static int rotate_edit(void *arg, struct storage_change *change, struct err_detail *e)
+{
+    struct storage_command *c = arg;
+    struct storage_keys keys;
+    int rc = storage_keys_open(change->present.keys, c->services->replication, &keys, e);
+    if (rc == 0)
+        rc = storage_keys_add(&keys, e);
+    if (rc == 0)
+        keys_replace(c, &keys, change);
+    storage_keys_wipe(&keys);
+    return rc;
+}
+
+static int rotate_work(struct storage_command *c, struct err_detail *e)
+{
+    return storage_change(c->services->storage, rotate_edit, c, e);
+}
+
+/* ---- import ---- */
+
+struct coverage {
+    struct storage_keys *keys;
+    struct err_detail *e;
+    int status;
+};
+
+static bool pack_is_covered(void *arg, const struct store_pack *p)
+{
+    struct coverage *coverage = arg;
+    uint8_t key[COLD_KEY_SIZE];
+    uint32_t id = p->key;
+    if (p->live_bodies && storage_keys_find(coverage->keys, &id, key, NULL))
+        coverage->status = err_set(coverage->e, ERR_INVALID, "the file lacks the key %08x, which cold mail needs", id);
+    mem_wipe(key, sizeof key);
+    return coverage->status == 0;
+}
+
+static int coverage_check(const struct storage_command *c, struct storage_keys *keys, struct err_detail *e)
+{
+    struct coverage coverage = {.keys = keys, .e = e};
+    struct store_view *v;
+    if (store_view_open(c->services->store, &v))
+        return err_set(e, ERR_UNAVAILABLE, "cannot read the metadata store");
+    store_pack_each(v, 0, pack_is_covered, &coverage);
+    store_view_close(&v);
+    return coverage.status;
+}
+
+/* The present keys come last, so that the newest of them stays in use. Those that cannot be decrypted are replaced. */
+static int import_edit(void *arg, struct storage_change *change, struct err_detail *e)
+{
+    struct storage_command *c = arg;
+    struct storage_keys keys;
+    struct storage_keys present;
+    int rc = storage_keys_parse(slice_str(json_string_value(json_object_get(c->args, "key"))), &keys, e);
+    if (rc == 0 && storage_keys_open(change->present.keys, c->services->replication, &present, NULL) == 0)
+        rc = storage_keys_append(&keys, &present, e);
+    if (rc == 0)
+        rc = coverage_check(c, &keys, e);
+    if (rc == 0)
+        keys_replace(c, &keys, change);
+    storage_keys_wipe(&keys);
+    storage_keys_wipe(&present);
+    return rc;
+}
+
+static int import_work(struct storage_command *c, struct err_detail *e)
+{
+    if (!json_object_get(c->args, "key"))
+        return err_set(e, ERR_INVALID, "--key-file is required");
+    return storage_change(c->services->storage, import_edit, c, e);
+}
+
+STORAGE_HANDLER(key_export_begin, admin_synced_if_possible, export_work)
+STORAGE_HANDLER(key_import_begin, admin_synced, import_work)
+STORAGE_HANDLER(key_rotate_begin, admin_synced, rotate_work)
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(storage_key_export, 1380, key_export_begin,
+    .name = "storage key export",
+    .summary = "Print the keys that encrypt cold mail and backups",
+    .about = "Keep the output secret, and outside the cluster and its bucket. If all nodes are lost, nothing in the "
+             "bucket can be decrypted without it. Export again after each `mailctl storage key rotate`.\n\n"
+             "If the cluster has no key yet, one is created.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage key export > storage.key\n",
+    .done = "",
+    .route = {"POST", "/storage/keys/export", "{keys:int, key, text}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(storage_key_import, 1390, key_import_begin,
+    .name = "storage key import",
+    .summary = "Add exported keys to the cluster",
+    .about = "For a cluster that was restored from a backup made with `--no-keys`, and so cannot decrypt its storage "
+             "keys. The file must contain every key that cold mail needs. Keys that the cluster has are kept.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage key import --key-file storage.key\n",
+    .args = {{"key_file", ADMIN_STRING, .help = "the output of mailctl storage key export"},
+             {"key", ADMIN_STRING, .inner = true, .help = "the contents of --key-file"}},
+    .columns = {{"keys", "KEYS", ADMIN_NUMBER}, {"key", "IN USE", ADMIN_TEXT}},
+    .route = {"POST", "/storage/keys/import", "{keys:int, key}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(storage_key_rotate, 1400, key_rotate_begin,
+    .name = "storage key rotate",
+    .summary = "Encrypt new packs and backups with a new key",
+    .about = "The older keys are kept, and existing packs stay readable. `mailctl storage compact` rewrites them with "
+             "the new key.\n\n"
+             "After the next encrypted backup, all its restore points need the new key, the older ones too.",
+    .manual = "guide/object-storage.md",
+    .examples = "mailctl storage key rotate\n",
+    .columns = {{"keys", "KEYS", ADMIN_NUMBER}, {"key", "IN USE", ADMIN_TEXT}},
+    .done = "Earlier exports lack the new key. Export again now: mailctl storage key export\n",
+    .route = {"POST", "/storage/keys/rotate", "{keys:int, key}"},
+    .access = {.flags = RULE_SENSITIVE})
