@@ -6,19 +6,20 @@
 #ifndef NODE_DELIVERY_FINGERPRINT_H
 #define NODE_DELIVERY_FINGERPRINT_H
 
+#include "base/gcm.h"
 #include "base/hash.h"
 
-enum { STORE_FORMAT_KEYED_FINGERPRINT = 3, FINGERPRINT_KEY_SIZE = 32 };
+enum { STORE_FORMAT_KEYED_FINGERPRINT = 3, FINGERPRINT_KEY_SIZE = GCM_KEY_SIZE };
 
 /* All zero is an empty SHA-256 digest. */
 struct fingerprint {
     struct body_hasher sha256;
-    void *gmac;
+    struct gcm gmac;
 };
 
 static inline bool fingerprint_has_begun(const struct fingerprint *f)
 {
-    return f->gmac || f->sha256.context;
+    return f->gmac.context || f->sha256.context;
 }
 /* Selects GMAC, before anything is fed. */
 void fingerprint_key_set(struct fingerprint *f, const uint8_t key[FINGERPRINT_KEY_SIZE]);

@@ -1,15 +1,15 @@
 /* A sealed secret: u8 1, u32 number of the key, 12 random octets, ciphertext, 16 octets that authenticate all, and the name. */
 #include "replication/identity/internal.h"
 
+#include "base/gcm.h"
 #include "base/hash.h"
 #include "base/mem.h"
 
 #include <inttypes.h>
-#include <openssl/evp.h>
 #include <pthread.h>
 #include <stdio.h>
 
-enum { FORMAT = 1, NONCE_N = 12, TAG_N = 16, HEAD_N = 1 + 4 + NONCE_N };
+enum { FORMAT = 1, NONCE_AT = 1 + 4, HEAD_N = NONCE_AT + GCM_NONCE_SIZE };
 
 struct seal {
     pthread_mutex_t lock;
@@ -150,12 +150,13 @@ void seal_kept_set(struct seal *s, unsigned n)
 
 /* ---- AES-256-GCM ---- */
 
-static void aead_begin(EVP_CIPHER_CTX *c, const struct seal_key *k, const uint8_t *head, struct slice name, int seals)
+static void aead_begin(struct gcm *g, const struct seal_key *k, const uint8_t *head, struct slice name,
+                       enum gcm_direction direction)
 {
-    int n;
-    ENSURE(c && EVP_CipherInit_ex(c, EVP_aes_256_gcm(), NULL, k->key, head + HEAD_N - NONCE_N, seals) == 1 &&
-           EVP_CipherUpdate(c, NULL, &n, head, HEAD_N - NONCE_N) == 1 &&
-           EVP_CipherUpdate(c, NULL, &n, name.p, (int)name.n) == 1);
+    gcm_init(g, k->key, direction);
+    gcm_begin(g, head + NONCE_AT);
+    gcm_authenticate(g, slice_make(head, NONCE_AT));
+    gcm_authenticate(g, name);
 }
 
 static void key_take(struct seal *s, struct seal_key *k_r)
@@ -182,39 +183,31 @@ struct body_hash seal_derive(struct seal *s, const char *purpose)
 void seal_close(struct seal *s, struct slice name, struct slice secret, struct buf *out)
 {
     struct seal_key key;
-    uint8_t head[HEAD_N] = {FORMAT}, tag[TAG_N];
-    uint8_t *text = mem_alloc(secret.n + 1);
-    EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
-    int n = 0;
+    struct gcm g;
+    uint8_t *head = buf_reserve(out, secret.n + SEAL_EXTRA);
     key_take(s, &key);
+    head[0] = FORMAT;
     put_le32(head + 1, key.number);
-    random_bytes(head + HEAD_N - NONCE_N, NONCE_N);
-    aead_begin(c, &key, head, name, 1);
-    ENSURE(EVP_CipherUpdate(c, text, &n, secret.p, (int)secret.n) == 1 && (size_t)n == secret.n &&
-           EVP_CipherFinal_ex(c, text + n, &n) == 1 && EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_GET_TAG, TAG_N, tag) == 1);
-    buf_append(out, head, sizeof head);
-    buf_append(out, text, secret.n);
-    buf_append(out, tag, sizeof tag);
-    EVP_CIPHER_CTX_free(c);
-    mem_free(text);
+    random_bytes(head + NONCE_AT, GCM_NONCE_SIZE);
+    aead_begin(&g, &key, head, name, GCM_ENCRYPT);
+    gcm_encrypt(&g, secret, head + HEAD_N);
+    gcm_tag(&g, head + HEAD_N + secret.n);
+    gcm_close(&g);
+    buf_commit(out, secret.n + SEAL_EXTRA);
     mem_wipe(&key, sizeof key);
 }
 
 static int text_open(const struct seal_key *k, struct slice name, struct slice sealed, struct buf *out)
 {
-    struct slice body = slice_first(slice_from(sealed, HEAD_N), sealed.n - SEAL_EXTRA);
-    uint8_t tag[TAG_N], *text = mem_alloc(body.n + 1);
-    EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
-    int n = 0, end = 0;
-    memcpy(tag, sealed.p + sealed.n - TAG_N, TAG_N);
-    aead_begin(c, k, sealed.p, name, 0);
-    bool good = EVP_CipherUpdate(c, text, &n, body.p, (int)body.n) == 1 &&
-                EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_SET_TAG, TAG_N, tag) == 1 &&
-                EVP_CipherFinal_ex(c, text + n, &end) == 1;
+    struct gcm g;
+    size_t n = sealed.n - SEAL_EXTRA;
+    uint8_t *text = mem_alloc(n + 1);
+    aead_begin(&g, k, sealed.p, name, GCM_DECRYPT);
+    bool good = gcm_decrypt(&g, slice_from(sealed, HEAD_N), text);
+    gcm_close(&g);
     if (good)
-        buf_append(out, text, body.n);
-    EVP_CIPHER_CTX_free(c);
-    mem_wipe(text, body.n);
+        buf_append(out, text, n);
+    mem_wipe(text, n);
     mem_free(text);
     return good ? 0 : ERR_CORRUPT;
 }

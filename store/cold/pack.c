@@ -1,19 +1,19 @@
 /* Encoding and decoding of packs (pack.h). */
 #include "store/cold/pack.h"
 
+#include "base/gcm.h"
 #include "store/bodies/record.h"
 
-#include <openssl/evp.h>
 #include <openssl/hmac.h>
 
 enum {
     PACK_MAGIC = 0x4b504c4d,
     PACK_VERSION = 1,
-    IV_SIZE = 12,
     SEALED_CHUNK = PACK_CHUNK + PACK_TAG,
     DIRECTORY_ENTRY = BODY_HASH_SIZE + 8,
     TRAILER_SIZE = 4,
 };
+_Static_assert((int)PACK_TAG == (int)GCM_TAG_SIZE, "a chunk ends with a whole tag");
 
 static void header_write(const struct store_pack *p, uint8_t out[PACK_HEADER_SIZE])
 {
@@ -55,20 +55,10 @@ static struct body_hash directory_label(uint32_t n)
     return label;
 }
 
-static EVP_CIPHER_CTX *cipher_new(const struct pack_key *key, int encrypt)
+static void chunk_begin(struct gcm *g, const struct body_hash *label, uint64_t offset)
 {
-    EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
-    if (!c || !EVP_CipherInit_ex(c, EVP_aes_256_gcm(), NULL, key->b, NULL, encrypt))
-        mem_lacking(0);
-    return c;
-}
-
-static void chunk_begin(EVP_CIPHER_CTX *c, const struct body_hash *label, uint64_t offset)
-{
-    uint8_t iv[IV_SIZE] = {0};
-    int n;
-    put_le64(iv, offset);
-    ENSURE(EVP_CipherInit_ex(c, NULL, NULL, NULL, iv, -1) && EVP_CipherUpdate(c, NULL, &n, label->b, BODY_HASH_SIZE));
+    gcm_begin_numbered(g, offset);
+    gcm_authenticate(g, slice_make(label->b, BODY_HASH_SIZE));
 }
 
 /* ---- writing ---- */
@@ -91,25 +81,25 @@ int pack_writer_init(struct pack_writer *w, const struct cold_access *a, const u
 /* Appends the concatenation of the parts, in chunks. */
 static void parts_seal(struct pack_writer *w, const struct body_hash *label, struct slice *parts, size_t total)
 {
-    EVP_CIPHER_CTX *c = cipher_new(&w->key, 1);
+    struct gcm g;
+    gcm_init(&g, w->key.b, GCM_ENCRYPT);
     while (total > 0) {
         size_t chunk = total < PACK_CHUNK ? total : PACK_CHUNK;
         uint8_t *out = buf_reserve(&w->data, chunk + PACK_TAG);
-        int n = 0;
-        chunk_begin(c, label, buf_len(&w->data));
-        for (size_t done = 0; done < chunk; done += (size_t)n) {
+        chunk_begin(&g, label, buf_len(&w->data));
+        for (size_t done = 0; done < chunk;) {
             while (parts->n == 0)
                 parts++;
-            size_t take = parts->n < chunk - done ? parts->n : chunk - done;
-            ENSURE(EVP_CipherUpdate(c, out + done, &n, parts->p, (int)take) && (size_t)n == take);
-            *parts = slice_from(*parts, take);
+            struct slice piece = slice_first(*parts, chunk - done);
+            gcm_encrypt(&g, piece, out + done);
+            *parts = slice_from(*parts, piece.n);
+            done += piece.n;
         }
-        ENSURE(EVP_CipherFinal_ex(c, out + chunk, &n) &&
-               EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_GET_TAG, PACK_TAG, out + chunk));
+        gcm_tag(&g, out + chunk);
         buf_commit(&w->data, chunk + PACK_TAG);
         total -= chunk;
     }
-    EVP_CIPHER_CTX_free(c);
+    gcm_close(&g);
 }
 
 void pack_writer_add(struct pack_writer *w, struct slice record)
@@ -172,16 +162,6 @@ int pack_span_of(const struct pack_entry *entry, uint64_t from, uint64_t count, 
     return 0;
 }
 
-static bool chunk_open(EVP_CIPHER_CTX *c, struct slice chunk, uint8_t *out)
-{
-    uint8_t tag[PACK_TAG];
-    size_t length = chunk.n - PACK_TAG;
-    int n;
-    memcpy(tag, chunk.p + length, PACK_TAG);
-    return EVP_CipherUpdate(c, out, &n, chunk.p, (int)length) &&
-           EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_SET_TAG, PACK_TAG, tag) && EVP_CipherFinal_ex(c, out + length, &n) > 0;
-}
-
 int pack_chunks_open(const struct pack_key *key, const struct body_hash *hash, uint64_t offset, struct slice chunks,
                      struct bytes **plain_r)
 {
@@ -189,14 +169,15 @@ int pack_chunks_open(const struct pack_key *key, const struct body_hash *hash, u
     if (chunks.n == 0 || (last > 0 && last <= PACK_TAG))
         return ERR_CORRUPT;
     struct bytes *plain = bytes_new(plain_length(chunks.n));
-    EVP_CIPHER_CTX *c = cipher_new(key, 0);
+    struct gcm g;
     bool good = true;
+    gcm_init(&g, key->b, GCM_DECRYPT);
     for (size_t at = 0; good && at < chunks.n; at += SEALED_CHUNK) {
         size_t n = chunks.n - at < SEALED_CHUNK ? chunks.n - at : SEALED_CHUNK;
-        chunk_begin(c, hash, offset + at);
-        good = chunk_open(c, slice_make(chunks.p + at, n), plain->p + at / SEALED_CHUNK * PACK_CHUNK);
+        chunk_begin(&g, hash, offset + at);
+        good = gcm_decrypt(&g, slice_make(chunks.p + at, n), plain->p + at / SEALED_CHUNK * PACK_CHUNK);
     }
-    EVP_CIPHER_CTX_free(c);
+    gcm_close(&g);
     if (!good) {
         bytes_unref(&plain);
         return ERR_CORRUPT;
