@@ -150,6 +150,7 @@ int repository_open(struct bucket *bucket, const struct backup_place *place, boo
     int rc = 0;
     r->bucket = bucket;
     r->place = *place;
+    repository_windows_init(r);
     for (unsigned copy = 0; copy < CATALOG_COPIES && rc == 0; copy++)
         rc = copy_load(r, copy, &exists, e);
     if (rc == 0 && !exists && !make)
@@ -172,8 +173,7 @@ void repository_close(struct repository **rp)
     *rp = NULL;
     if (!r)
         return;
-    for (unsigned i = 0; i < WINDOW_N; i++)
-        repository_window_drop(&r->windows[i]);
+    lru_close(&r->windows);
     buf_wipe(&r->pending);
     catalog_close(&r->catalog);
     mem_free(r);

@@ -2,21 +2,12 @@
 #ifndef STORE_BACKUP_REPOSITORY_INTERNAL_H
 #define STORE_BACKUP_REPOSITORY_INTERNAL_H
 
+#include "base/lru.h"
 #include "store/backup/catalog.h"
 #include "store/backup/cipher.h"
 #include "store/backup/repository.h"
 
-enum { CATALOG_COPIES = 3, OBJECT_NAME_SIZE = 48, WINDOW_N = 64 };
-
-/* Consecutive blocks of an object, as the bucket gave them. */
-struct window {
-    struct object_id object;
-    uint32_t first, count; /* blocks; count 0: unused */
-    struct bytes *stored;  /* NULL or too short if the object is missing or truncated */
-    uint32_t plain_block;  /* the block that `plain` holds, unless that is empty */
-    struct buf plain;
-    uint64_t used; /* when, in reads */
-};
+enum { CATALOG_COPIES = 3, OBJECT_NAME_SIZE = 48 };
 
 struct repository {
     struct bucket *bucket;
@@ -29,8 +20,7 @@ struct repository {
     struct catalog_header seen[CATALOG_COPIES]; /* of each copy when it was loaded */
     unsigned loaded_copy;
 
-    struct window windows[WINDOW_N];
-    uint64_t reads;
+    struct lru windows; /* repository_read.c */
 
     struct backup_owner owner;
     uint64_t writer;
@@ -54,6 +44,6 @@ int repository_put(struct repository *r, const char *name, struct slice data, st
 int repository_store_catalog(struct repository *r, bool last, struct err_detail *e);
 /* Uploads the pending data. */
 int repository_flush(struct repository *r, struct err_detail *e);
-void repository_window_drop(struct window *w);
+void repository_windows_init(struct repository *r);
 
 #endif

@@ -3,7 +3,15 @@
 
 #include <stdio.h>
 
-enum { AHEAD_FACTOR = 8, AHEAD_BLOCKS_MAX = 128, CACHE_BYTES = 32 << 20 };
+enum { AHEAD_FACTOR = 8, AHEAD_BLOCKS_MAX = 128, CACHE_BYTES = 32 << 20, CACHE_WINDOWS = 64 };
+
+/* Consecutive blocks of an object, as the bucket gave them. */
+struct window {
+    uint32_t first, count; /* blocks */
+    struct bytes *stored;  /* NULL or too short if the object is missing or truncated */
+    uint32_t plain_block;  /* the block that `plain` holds, unless that is empty */
+    struct buf plain;
+};
 
 /* ---- names ---- */
 
@@ -42,35 +50,30 @@ void repository_each(struct repository *r, const char *directory, void (*each)(v
 
 /* ---- the cache ---- */
 
-void repository_window_drop(struct window *w)
+/* One thread uses a repository, so the cache owns the only reference to a window, and readers borrow it. */
+static void *window_borrow(void *w)
 {
+    return w;
+}
+
+static void window_free(void *value)
+{
+    struct window *w = value;
     bytes_unref(&w->stored);
     buf_wipe(&w->plain);
-    *w = (struct window){0};
+    mem_free(w);
 }
 
-static bool is_of(const struct window *w, struct object_id id)
+void repository_windows_init(struct repository *r)
 {
-    return w->count && w->object.writer == id.writer && w->object.number == id.number;
+    static const struct lru_values windows = {window_borrow, window_free};
+    lru_init(&r->windows,
+             (struct lru_config){.values = &windows, .weight_max = CACHE_BYTES, .count_max = CACHE_WINDOWS});
 }
 
-/* Drops the least recently used windows until one is unused and `bytes` more fit. */
-static struct window *window_vacate(struct repository *r, uint64_t bytes)
+static struct lru_key window_key(const struct extent *x, uint32_t first, uint32_t count)
 {
-    for (;;) {
-        struct window *unused = NULL, *oldest = NULL;
-        uint64_t total = bytes;
-        for (struct window *w = r->windows; w < r->windows + WINDOW_N; w++) {
-            total += bytes_slice(w->stored).n;
-            if (!w->count)
-                unused = w;
-            else if (!oldest || w->used < oldest->used)
-                oldest = w;
-        }
-        if (!oldest || (unused && total <= CACHE_BYTES))
-            return unused;
-        repository_window_drop(oldest);
-    }
+    return lru_key_of(x->object.number, x->object.writer, first, first + count - 1);
 }
 
 /* `wanted` blocks from `block`, or more if they continue a window, which they then replace. */
@@ -79,25 +82,24 @@ static int window_fetch(struct repository *r, const struct extent *x, uint32_t b
 {
     char name[OBJECT_NAME_SIZE];
     uint32_t blocks = (x->size + CIPHER_BLOCK - 1) / CIPHER_BLOCK, count = wanted;
-    for (struct window *w = r->windows; w < r->windows + WINDOW_N; w++) {
-        if (!is_of(w, x->object) || w->first + w->count != block)
-            continue;
-        count = w->count * AHEAD_FACTOR > count ? w->count * AHEAD_FACTOR : count;
-        repository_window_drop(w);
+    const struct window *previous = block > 0 ? lru_get(&r->windows, window_key(x, block - 1, 1), NULL) : NULL;
+    if (previous) {
+        count = previous->count * AHEAD_FACTOR > count ? previous->count * AHEAD_FACTOR : count;
+        lru_remove(&r->windows, window_key(x, block - 1, 1));
     }
     count = count < AHEAD_BLOCKS_MAX ? count : AHEAD_BLOCKS_MAX;
     count = count < blocks - block ? count : blocks - block;
     uint64_t from = (uint64_t)block * CIPHER_STORED_BLOCK, size = (uint64_t)count * CIPHER_STORED_BLOCK;
     if (block + count == blocks)
         size = cipher_stored_size(x->size) - from;
-    struct window *w = *w_r = window_vacate(r, size);
+    struct window *w = mem_alloc(sizeof *w);
+    *w = (struct window){.first = block, .count = count};
+    lru_add(&r->windows, window_key(x, block, count), w, size); /* frees memory before the request takes more */
     repository_object_name(x->object, name);
     int rc = repository_get(r, name, from, size, &w->stored, e);
-    if (rc == 0) {
-        w->object = x->object;
-        w->first = block;
-        w->count = count;
-    }
+    if (rc)
+        lru_remove(&r->windows, window_key(x, block, 1));
+    *w_r = rc ? NULL : w;
     return rc;
 }
 
@@ -128,13 +130,10 @@ static int block_read(struct repository *r, const struct extent *x, uint32_t at,
                       struct err_detail *e)
 {
     uint32_t block = at / CIPHER_BLOCK;
-    struct window *w = r->windows;
+    struct window *w = lru_get(&r->windows, window_key(x, block, 1), NULL);
     int rc = 0;
-    while (w < r->windows + WINDOW_N && !(is_of(w, x->object) && block >= w->first && block < w->first + w->count))
-        w++;
-    if (w == r->windows + WINDOW_N)
+    if (!w)
         rc = window_fetch(r, x, block, (uint32_t)((at % CIPHER_BLOCK + wanted - 1) / CIPHER_BLOCK + 1), &w, e);
-    w->used = ++r->reads;
     if (rc == 0 && (buf_len(&w->plain) == 0 || w->plain_block != block))
         rc = block_decrypt(r, x, w, block, e);
     if (rc == 0)

@@ -1,19 +1,20 @@
 /* Reads of cold bodies (store/cold.h): ranged requests with read-ahead, through a cache. Any thread.
  * No view stays open during a request. A pack outlives its last body by hours, so a location stays good for a read. */
+#include "base/lru.h"
 #include "store/bodies/record.h"
 #include "store/cold/pack.h"
-#include "store/cold/range_cache.h"
 
 enum {
     AHEAD_HEADER = 2 * (PACK_CHUNK + PACK_TAG), /* for a read that may want only the message's header */
     AHEAD_BODY = 2 << 20,
     AHEAD_BULK = 8 << 20,
+    CACHED_RANGES_MAX = 2048,
 };
 
 struct cold_reader {
     struct store *store;
     struct cold_access access;
-    struct range_cache cache;
+    struct lru cache; /* ranges of packs, as the bucket gave them. Packs are immutable, so none goes stale */
     _Atomic uint64_t reads, cache_hits, suspect;
 };
 
@@ -35,14 +36,15 @@ struct cold_reader *cold_reader_new(struct store *s, const struct cold_access *a
     struct cold_reader *r = mem_zalloc(sizeof *r);
     r->store = s;
     r->access = *a;
-    range_cache_init(&r->cache, cache_bytes);
+    lru_init(&r->cache,
+             (struct lru_config){.values = &lru_bytes, .weight_max = cache_bytes, .count_max = CACHED_RANGES_MAX});
     return r;
 }
 
 void cold_reader_free(struct cold_reader **r)
 {
     if (*r)
-        range_cache_close(&(*r)->cache);
+        lru_close(&(*r)->cache);
     mem_free(*r);
     *r = NULL;
 }
@@ -54,8 +56,7 @@ uint64_t cold_reader_suspect_take(struct cold_reader *r)
 
 void cold_reader_stats(struct cold_reader *r, struct cold_reader_stats *st_r)
 {
-    *st_r =
-        (struct cold_reader_stats){atomic_load(&r->reads), atomic_load(&r->cache_hits), range_cache_bytes(&r->cache)};
+    *st_r = (struct cold_reader_stats){atomic_load(&r->reads), atomic_load(&r->cache_hits), lru_weight(&r->cache)};
 }
 
 static int read_begin(struct cold_read *c, const struct body_hash *hash)
@@ -89,7 +90,7 @@ static int read_end(struct cold_read *c, int rc)
     if (rc != ERR_CORRUPT)
         return rc;
     atomic_store(&r->suspect, c->pack.id);
-    range_cache_forget(&r->cache, c->pack.id); /* the next response may be right */
+    lru_remove(&r->cache, lru_key_of(c->pack.id, 0, 0, UINT64_MAX)); /* the next response may be right */
     return err_set(c->e, rc, "%s is missing or damaged", c->name);
 }
 
@@ -98,7 +99,7 @@ static int span_fetch(struct cold_read *c, const struct pack_span *span, struct 
 {
     struct cold_reader *r = c->reader;
     uint64_t at = span->offset;
-    *data_r = range_cache_get(&r->cache, c->pack.id, span->offset, span->length, &at);
+    *data_r = lru_get(&r->cache, lru_key_of(c->pack.id, 0, at, at + span->length - 1), &at);
     if (!*data_r) {
         uint64_t count = c->ahead < c->end - at ? c->ahead : c->end - at;
         struct bucket *bucket = r->access.bucket;
@@ -106,7 +107,9 @@ static int span_fetch(struct cold_read *c, const struct pack_span *span, struct 
         int rc = bucket->get(bucket, c->name, at, count > span->length ? count : span->length, data_r, c->e);
         if (rc)
             return rc == ERR_NOTFOUND ? ERR_CORRUPT : rc;
-        range_cache_put(&r->cache, c->pack.id, at, *data_r);
+        size_t n = (*data_r)->n;
+        if (n > 0 && n <= r->cache.config.weight_max / 2)
+            lru_add(&r->cache, lru_key_of(c->pack.id, 0, at, at + n - 1), *data_r, n);
     }
     *chunks_r = slice_make((*data_r)->p + (span->offset - at), span->length);
     return 0;
@@ -190,7 +193,7 @@ int cold_record_read(struct cold_reader *r, const struct body_hash *hash, bool b
     struct slice chunks;
     int rc = read_begin(&c, hash);
     if (bulk) {
-        c.ahead = r->cache.bytes_max / 2 < AHEAD_BULK ? r->cache.bytes_max / 2 : AHEAD_BULK;
+        c.ahead = r->cache.config.weight_max / 2 < AHEAD_BULK ? r->cache.config.weight_max / 2 : AHEAD_BULK;
         c.end = c.pack.bytes;
     }
     if (rc == 0)
