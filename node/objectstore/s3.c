@@ -2,11 +2,11 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "base/libcurl.h"
 #include "base/task.h"
 #include "node/objectstore/breaker.h"
 #include "node/objectstore/s3_connection.h"
 #include "node/objectstore/s3_response.h"
-#include "node/runtime/fetch.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -168,7 +168,7 @@ static int object_remove(struct bucket *b, const char *name, struct err_detail *
 struct s3 *s3_new(const struct storage_config *c, const struct s3_options *o)
 {
     struct s3 *s = mem_zalloc(sizeof *s);
-    fetch_library_init();
+    ENSURE(!libcurl_load());
     s->bucket = (struct bucket){.put = object_put, .get = object_get, .remove = object_remove};
     storage_config_copy(c, &s->config);
     if (o)

@@ -1,9 +1,9 @@
 #include "node/objectstore/s3_connection.h"
 
 #include "base/clock.h"
+#include "base/libcurl.h"
 #include "node/objectstore/s3_response.h"
 
-#include <curl/curl.h>
 #include <inttypes.h>
 #include <openssl/err.h>
 #include <stdio.h>
@@ -26,30 +26,20 @@ struct s3_connection {
     const struct s3_options *options;
     const _Atomic bool *canceled;
     CURLM *multi; /* keeps the connection between requests */
-    CURL *easy;
+    struct libcurl_request curl;
 
     /* Of the present request. */
     struct s3_response response;
-    struct curl_slist *headers;
     size_t header_bytes;
     bool head_complete;
-    const char *rejected_option;
-    char curl_error[CURL_ERROR_SIZE];
 };
 
-/* An option that libcurl does not take, such as a restriction, must never be ignored. */
-#define SET(c, option, value) option_check(c, #option, curl_easy_setopt((c)->easy, option, value))
-
-static void option_check(struct s3_connection *c, const char *option, CURLcode result)
-{
-    if (result != CURLE_OK)
-        c->rejected_option = option;
-}
+#define SET(c, option, value) LIBCURL_SET(&(c)->curl, option, value)
 
 static curl_off_t info_get(const struct s3_connection *c, CURLINFO what)
 {
     curl_off_t value = 0;
-    curl_easy_getinfo(c->easy, what, &value);
+    curl_easy_getinfo(c->curl.easy, what, &value);
     return value;
 }
 
@@ -59,11 +49,12 @@ static curl_off_t info_get(const struct s3_connection *c, CURLINFO what)
 static const char *header_get(const struct s3_connection *c, const char *name)
 {
     struct curl_header *header;
-    return curl_easy_header(c->easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value : NULL;
+    return curl_easy_header(c->curl.easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value : NULL;
 }
 
-static bool head_check(struct s3_connection *c, long status)
+static bool head_check(struct s3_connection *c)
 {
+    const long status = libcurl_info(&c->curl, CURLINFO_RESPONSE_CODE);
     uint64_t length;
     const bool has_length = slice_u64(slice_str(header_get(c, "Content-Length")), INT64_MAX, &length) == 0;
     const bool chunked = header_get(c, "Transfer-Encoding") != NULL;
@@ -75,16 +66,14 @@ static bool head_check(struct s3_connection *c, long status)
 static size_t header_received(const char *line, size_t size, size_t n, void *arg)
 {
     struct s3_connection *c = arg;
-    long status = 0;
     (void)size; /* always 1 */
     c->header_bytes += n;
     if (c->header_bytes > HEADERS_MAX) {
         c->response.error = err_set(&c->response.why, ERR_PROTOCOL, "the response headers are too long");
         return 0;
     }
-    curl_easy_getinfo(c->easy, CURLINFO_RESPONSE_CODE, &status);
-    const bool is_end = status >= 200 && n > 0 && (line[0] == '\r' || line[0] == '\n');
-    return !is_end || c->head_complete || head_check(c, status) ? n : 0;
+    const bool is_end = libcurl_headers_end(&c->curl, line, n);
+    return !is_end || c->head_complete || head_check(c) ? n : 0;
 }
 
 static size_t body_received(const char *data, size_t size, size_t n, void *arg)
@@ -96,20 +85,10 @@ static size_t body_received(const char *data, size_t size, size_t n, void *arg)
 
 /* ---- the request ---- */
 
-static void header_add(struct s3_connection *c, const char *name, const char *value)
-{
-    struct buf line = {0};
-    buf_printf(&line, "%s:%s%s%c", name, slice_str(value).n ? " " : "", value, 0);
-    c->headers = curl_slist_append(c->headers, (const char *)buf_slice(&line).p);
-    if (!c->headers)
-        mem_lacking(0);
-    buf_close(&line);
-}
-
 static void headers_make(struct s3_connection *c, const struct s3_request *r, const char *host, const char *path)
 {
+    struct curl_slist **headers = &c->curl.headers;
     char date[SIGV4_DATE_SIZE];
-    char range[64];
     struct buf authorization = {0};
     sigv4_date(clock_wall_ms(), date);
     const struct sigv4_header signed_headers[] = {
@@ -126,19 +105,15 @@ static void headers_make(struct s3_connection *c, const struct s3_request *r, co
     sigv4_authorization(&request, &authorization);
     buf_append_byte(&authorization, 0);
     for (size_t i = 0; i < request.header_n; i++)
-        header_add(c, signed_headers[i].name, signed_headers[i].value);
-    header_add(c, "Authorization", (const char *)buf_slice(&authorization).p);
+        libcurl_list_add(headers, "%s: %s", signed_headers[i].name, signed_headers[i].value);
+    libcurl_list_add(headers, "Authorization: %s", (const char *)buf_slice(&authorization).p);
     buf_close(&authorization);
-    if (r->method == S3_PUT) {
-        header_add(c, "Content-Type", "application/octet-stream");
-        header_add(c, "Expect", ""); /* do not wait for 100 Continue */
-    } else if (r->method == S3_GET && r->count != BUCKET_ALL) {
-        snprintf(range, sizeof range, "bytes=%" PRIu64 "-%" PRIu64, r->from, r->from + r->count - 1);
-        header_add(c, "Range", range);
-    } else if (r->method == S3_GET && r->from > 0) {
-        snprintf(range, sizeof range, "bytes=%" PRIu64 "-", r->from);
-        header_add(c, "Range", range);
-    }
+    if (r->method == S3_PUT)
+        libcurl_list_add(headers, "Content-Type: application/octet-stream");
+    else if (r->method == S3_GET && r->count != BUCKET_ALL)
+        libcurl_list_add(headers, "Range: bytes=%" PRIu64 "-%" PRIu64, r->from, r->from + r->count - 1);
+    else if (r->method == S3_GET && r->from > 0)
+        libcurl_list_add(headers, "Range: bytes=%" PRIu64 "-", r->from);
 }
 
 /* Bucket, prefix and name have no character that needs percent-encoding. */
@@ -158,7 +133,6 @@ static void request_configure(struct s3_connection *c, const struct s3_request *
     headers_make(c, r, host, (const char *)buf_slice(&url).p + path_at);
     SET(c, CURLOPT_URL, (const char *)buf_slice(&url).p);
     buf_close(&url);
-    SET(c, CURLOPT_HTTPHEADER, c->headers);
     SET(c, CURLOPT_CUSTOMREQUEST, method_names[r->method]);
     if (r->method == S3_PUT) {
         SET(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->content.n);
@@ -168,16 +142,8 @@ static void request_configure(struct s3_connection *c, const struct s3_request *
 
 static void connection_configure(struct s3_connection *c)
 {
-    SET(c, CURLOPT_ERRORBUFFER, c->curl_error);
-    SET(c, CURLOPT_NOSIGNAL, 1L);
+    libcurl_request_begin(&c->curl, "merlion");
     SET(c, CURLOPT_QUICK_EXIT, 1L); /* an aborted request does not wait for its DNS lookup */
-    SET(c, CURLOPT_PROTOCOLS_STR, "http,https");
-    SET(c, CURLOPT_FOLLOWLOCATION, 0L);
-    SET(c, CURLOPT_PROXY, "");
-    SET(c, CURLOPT_NETRC, (long)CURL_NETRC_IGNORED);
-    SET(c, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    SET(c, CURLOPT_PATH_AS_IS, 1L);
-    SET(c, CURLOPT_USERAGENT, "merlion");
     SET(c, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     SET(c, CURLOPT_MAXAGE_CONN, (long)IDLE_S);
     SET(c, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES);
@@ -186,9 +152,6 @@ static void connection_configure(struct s3_connection *c)
     SET(c, CURLOPT_HEADERDATA, c);
     SET(c, CURLOPT_WRITEFUNCTION, body_received);
     SET(c, CURLOPT_WRITEDATA, c);
-    SET(c, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
-    SET(c, CURLOPT_SSL_VERIFYPEER, 1L);
-    SET(c, CURLOPT_SSL_VERIFYHOST, 2L);
     if (c->config->ca) {
         struct curl_blob ca = {.data = c->config->ca, .len = strlen(c->config->ca), .flags = CURL_BLOB_NOCOPY};
         SET(c, CURLOPT_CAINFO, (const char *)NULL);
@@ -202,14 +165,13 @@ static void connection_configure(struct s3_connection *c)
 static int curl_failure(const struct s3_connection *c, CURLcode result, bool *retry_r, struct err_detail *e)
 {
     struct buf text = {0};
-    long cause = 0;
-    curl_easy_getinfo(c->easy, CURLINFO_OS_ERRNO, &cause);
+    const long cause = libcurl_info(&c->curl, CURLINFO_OS_ERRNO);
     if (result == CURLE_COULDNT_CONNECT && cause)
         buf_printf(&text, "cannot connect: %s", strerror((int)cause));
     else if (result == CURLE_UNSUPPORTED_PROTOCOL || result == CURLE_WEIRD_SERVER_REPLY)
         buf_append_str(&text, "the response is not HTTP");
     else
-        s3_text_append(slice_str(c->curl_error[0] ? c->curl_error : curl_easy_strerror(result)), CURL_TEXT_MAX, &text);
+        s3_text_append(slice_str(libcurl_error_text(&c->curl, result)), CURL_TEXT_MAX, &text);
     err_set(e, ERR_UNAVAILABLE, "%.*s", (int)buf_len(&text), (const char *)buf_slice(&text).p);
     buf_close(&text);
     *retry_r = result == CURLE_COULDNT_CONNECT || result == CURLE_SEND_ERROR || result == CURLE_RECV_ERROR ||
@@ -250,13 +212,13 @@ static int exchange(struct s3_connection *c, struct s3_request *r, struct err_de
 {
     const struct s3_response *response = &c->response;
     CURLcode result = CURLE_OK;
-    if (c->rejected_option)
-        return err_set(e, ERR_UNAVAILABLE, "libcurl rejects %s", c->rejected_option);
-    if (curl_multi_add_handle(c->multi, c->easy) != CURLM_OK)
+    if (libcurl_options_check(&c->curl, e))
+        return ERR_UNAVAILABLE;
+    if (curl_multi_add_handle(c->multi, c->curl.easy) != CURLM_OK)
         return err_set(e, ERR_UNAVAILABLE, "libcurl cannot start the request");
     const int rc =
         transfer(c, (int64_t)c->options->stall_ms * (r->method == S3_GET ? 1 : WRITE_STALL_FACTOR), &result, e);
-    curl_multi_remove_handle(c->multi, c->easy);
+    curl_multi_remove_handle(c->multi, c->curl.easy);
     if (rc)
         return rc;
     /* A server that refuses an upload may close the connection while the upload is still being sent. */
@@ -271,7 +233,6 @@ int s3_connection_run(struct s3_connection *c, struct s3_request *r, struct err_
     c->response = (struct s3_response){.method = r->method, .from = r->from, .count = r->count};
     c->header_bytes = 0;
     c->head_complete = false;
-    c->curl_error[0] = 0;
     r->retry = false;
     connection_configure(c);
     request_configure(c, r);
@@ -283,9 +244,7 @@ int s3_connection_run(struct s3_connection *c, struct s3_request *r, struct err_
     counters->received_bytes += (uint64_t)info_get(c, CURLINFO_SIZE_DOWNLOAD_T);
     counters->ranges_ignored += rc == 0 && c->response.range_ignored;
 
-    curl_easy_reset(c->easy);
-    curl_slist_free_all(c->headers);
-    c->headers = NULL;
+    libcurl_request_end(&c->curl);
     s3_response_close(&c->response);
     ERR_clear_error(); /* the thread's other users of OpenSSL read the same queue */
     return rc;
@@ -299,15 +258,14 @@ struct s3_connection *s3_connection_new(const struct storage_config *config, con
     c->options = o;
     c->canceled = canceled;
     c->multi = curl_multi_init();
-    c->easy = curl_easy_init();
-    if (!c->multi || !c->easy)
+    if (!c->multi)
         mem_lacking(0);
     return c;
 }
 
 void s3_connection_free(struct s3_connection **c)
 {
-    curl_easy_cleanup((*c)->easy);
+    libcurl_request_close(&(*c)->curl);
     curl_multi_cleanup((*c)->multi);
     ERR_clear_error();
     mem_free(*c);

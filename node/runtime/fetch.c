@@ -6,34 +6,12 @@
 #include "node/runtime/inside.h"
 
 #include <openssl/err.h>
-#include <stdio.h>
 
-/* An option that libcurl does not take, such as a restriction, must never be ignored. */
-#define SET(t, option, value) option_check(t, #option, curl_easy_setopt((t)->easy, option, value))
+#define SET(t, option, value) LIBCURL_SET(&(t)->curl, option, value)
 
 static const char malformed[] = "the web server's response is malformed or incomplete";
 static const char headers_too_long[] = "the web server's response headers are too long";
 static const char timed_out[] = "timed out waiting for a response";
-
-static void option_check(struct fetch_transfer *t, const char *option, CURLcode result)
-{
-    if (result != CURLE_OK && !t->error)
-        t->error = err_set(&t->why, ERR_UNAVAILABLE, "libcurl rejects %s: %s", option, curl_easy_strerror(result));
-}
-
-static void line_append(struct curl_slist **list, const char *line)
-{
-    *list = curl_slist_append(*list, line);
-    if (!*list)
-        mem_lacking(0);
-}
-
-static long info_get(const struct fetch_transfer *t, CURLINFO what)
-{
-    long value = 0;
-    curl_easy_getinfo(t->easy, what, &value);
-    return value;
-}
 
 static unsigned deadline_ms(const struct fetch *f)
 {
@@ -44,7 +22,7 @@ static unsigned deadline_ms(const struct fetch *f)
 
 static int status_error(struct fetch_transfer *t)
 {
-    long status = info_get(t, CURLINFO_RESPONSE_CODE);
+    long status = libcurl_info(&t->curl, CURLINFO_RESPONSE_CODE);
     if (status == 200 || t->request->any_status)
         return 0;
     return err_set(&t->why, ERR_UNAVAILABLE, "the web server responded with status %ld", status);
@@ -60,14 +38,14 @@ static int connect_error(struct fetch_transfer *t)
 {
     if (t->address_refused && !t->socket_opened)
         return err_set(&t->why, ERR_DENIED, "the web server has only private addresses");
-    int cause = (int)info_get(t, CURLINFO_OS_ERRNO);
+    int cause = (int)libcurl_info(&t->curl, CURLINFO_OS_ERRNO);
     return err_set(&t->why, ERR_UNAVAILABLE, "connect: %s", cause ? uv_strerror(-cause) : "the server is unreachable");
 }
 
 /* libcurl compares the name itself, after OpenSSL has accepted the chain. */
 static int certificate_error(struct fetch_transfer *t)
 {
-    long result = info_get(t, CURLINFO_SSL_VERIFYRESULT);
+    long result = libcurl_info(&t->curl, CURLINFO_SSL_VERIFYRESULT);
     if (result == X509_V_OK || result == X509_V_ERR_UNSPECIFIED)
         result = X509_V_ERR_HOSTNAME_MISMATCH;
     t->certificate_rejected = true;
@@ -76,7 +54,7 @@ static int certificate_error(struct fetch_transfer *t)
 
 static int result_error(struct fetch_transfer *t, CURLcode result)
 {
-    const char *detail = t->curl_error[0] ? t->curl_error : curl_easy_strerror(result);
+    const char *detail = libcurl_error_text(&t->curl, result);
     switch (result) {
     case CURLE_OK:
         return t->headers_complete ? 0 : err_set(&t->why, ERR_PROTOCOL, malformed);
@@ -109,10 +87,9 @@ static int result_error(struct fetch_transfer *t, CURLcode result)
 static void transfer_free(uv_handle_t *h)
 {
     struct fetch_transfer *t = h->data;
-    curl_easy_cleanup(t->easy);
+    libcurl_request_close(&t->curl);
     curl_share_cleanup(t->dns_cache);
     curl_url_cleanup(t->url);
-    curl_slist_free_all(t->headers);
     curl_slist_free_all(t->connect_to);
     curl_slist_free_all(t->resolve);
     curl_free(t->host);
@@ -128,7 +105,7 @@ void fetch_cancel(struct fetch *f)
         return;
     fetch_resolve_cancel(t);
     if (t->running)
-        curl_multi_remove_handle(t->client->multi, t->easy);
+        curl_multi_remove_handle(t->client->multi, t->curl.easy);
     ERR_clear_error(); /* closing TLS may leave errors, and the thread's other connections read the same queue */
     f->transfer = NULL;
     list_remove(&t->link);
@@ -138,8 +115,9 @@ void fetch_cancel(struct fetch *f)
 static void report(struct fetch_transfer *t)
 {
     struct fetch *f = t->request;
-    const struct fetch_response response = {
-        .status = (int)info_get(t, CURLINFO_RESPONSE_CODE), .body = buf_slice(&t->body), .handle = t->easy};
+    const struct fetch_response response = {.status = (int)libcurl_info(&t->curl, CURLINFO_RESPONSE_CODE),
+                                            .body = buf_slice(&t->body),
+                                            .handle = t->curl.easy};
     fetch_cancel(f);
     f->error = t->error;
     f->certificate_rejected = t->certificate_rejected;
@@ -214,12 +192,11 @@ static CURLcode trust_share(CURL *easy, void *ctx, void *trust)
 static size_t header_received(const char *line, size_t size, size_t n, void *arg)
 {
     struct fetch_transfer *t = arg;
-    long status = info_get(t, CURLINFO_RESPONSE_CODE);
     (void)size; /* always 1 */
     t->header_n += n;
     if (t->header_n > FETCH_HEADERS_MAX) {
         t->error = err_set(&t->why, ERR_PROTOCOL, headers_too_long);
-    } else if (status >= 200 && n > 0 && (line[0] == '\r' || line[0] == '\n')) {
+    } else if (libcurl_headers_end(&t->curl, line, n)) {
         t->headers_complete = true;
         t->error = status_error(t);
     }
@@ -257,7 +234,7 @@ void fetch_resume(struct fetch *f)
     if (!t || !t->paused)
         return;
     t->paused = false;
-    curl_easy_pause(t->easy, CURLPAUSE_CONT);
+    curl_easy_pause(t->curl.easy, CURLPAUSE_CONT);
 }
 
 /* ---- the start of a request ---- */
@@ -266,20 +243,17 @@ void fetch_resume(struct fetch *f)
  * looks a name up, and the URL's host still goes into SNI, the Host header and the certificate check. */
 void fetch_connect(struct fetch_transfer *t, const char *addresses)
 {
-    struct buf line = {0};
-    buf_printf(&line, "::server.invalid:%s%c", t->port, 0);
-    line_append(&t->connect_to, (const char *)buf_slice(&line).p);
-    buf_clear(&line);
-    buf_printf(&line, "server.invalid:%s:%s%c", t->port, addresses, 0);
-    line_append(&t->resolve, (const char *)buf_slice(&line).p);
-    buf_close(&line);
+    libcurl_list_add(&t->connect_to, "::server.invalid:%s", t->port);
+    libcurl_list_add(&t->resolve, "server.invalid:%s:%s", t->port, addresses);
     t->dns_cache = curl_share_init();
     if (!t->dns_cache || curl_share_setopt(t->dns_cache, CURLSHOPT_SHARE, CURL_LOCK_DATA_DNS) != CURLSHE_OK)
         mem_lacking(0);
     SET(t, CURLOPT_SHARE, t->dns_cache);
     SET(t, CURLOPT_CONNECT_TO, t->connect_to);
     SET(t, CURLOPT_RESOLVE, t->resolve);
-    t->running = !t->error && curl_multi_add_handle(t->client->multi, t->easy) == CURLM_OK;
+    if (!t->error)
+        t->error = libcurl_options_check(&t->curl, &t->why);
+    t->running = !t->error && curl_multi_add_handle(t->client->multi, t->curl.easy) == CURLM_OK;
     if (!t->running)
         fetch_fail(t, ERR_UNAVAILABLE, "libcurl cannot start the request");
 }
@@ -303,13 +277,6 @@ static int url_parse(struct fetch_transfer *t)
 static void connection_configure(struct fetch_transfer *t)
 {
     SET(t, CURLOPT_PRIVATE, t);
-    SET(t, CURLOPT_ERRORBUFFER, t->curl_error);
-    SET(t, CURLOPT_NOSIGNAL, 1L);
-    SET(t, CURLOPT_PROTOCOLS_STR, "http,https");
-    SET(t, CURLOPT_FOLLOWLOCATION, 0L);
-    SET(t, CURLOPT_PROXY, "");
-    SET(t, CURLOPT_NETRC, (long)CURL_NETRC_IGNORED);
-    SET(t, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     /* A connection or TLS session of another request was checked by that request's rules. */
     SET(t, CURLOPT_FRESH_CONNECT, 1L);
     SET(t, CURLOPT_FORBID_REUSE, 1L);
@@ -323,9 +290,6 @@ static void connection_configure(struct fetch_transfer *t)
 
 static void tls_configure(struct fetch_transfer *t)
 {
-    SET(t, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
-    SET(t, CURLOPT_SSL_VERIFYPEER, 1L);
-    SET(t, CURLOPT_SSL_VERIFYHOST, 2L);
     SET(t, CURLOPT_CAINFO, (const char *)NULL);
     SET(t, CURLOPT_CAPATH, (const char *)NULL);
     SET(t, CURLOPT_SSL_CTX_FUNCTION, trust_share);
@@ -335,19 +299,13 @@ static void tls_configure(struct fetch_transfer *t)
 static void headers_configure(struct fetch_transfer *t)
 {
     const struct fetch *f = t->request;
-    line_append(&t->headers, "Connection: close");
-    line_append(&t->headers, "Expect:"); /* do not wait for 100 Continue */
-    if (f->type) {
-        char line[256];
-        snprintf(line, sizeof line, "Content-Type: %s", f->type);
-        line_append(&t->headers, line);
-    }
+    libcurl_list_add(&t->curl.headers, "Connection: close");
+    if (f->type)
+        libcurl_list_add(&t->curl.headers, "Content-Type: %s", f->type);
     char *lines = mem_strdup(f->headers ? f->headers : ""), *rest = NULL;
     for (const char *line = strtok_r(lines, "\r\n", &rest); line; line = strtok_r(NULL, "\r\n", &rest))
-        line_append(&t->headers, line);
+        libcurl_list_add(&t->curl.headers, "%s", line);
     mem_free(lines);
-    SET(t, CURLOPT_HTTPHEADER, t->headers);
-    SET(t, CURLOPT_USERAGENT, "merlion");
     if (f->user) {
         SET(t, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
         SET(t, CURLOPT_USERNAME, f->user);
@@ -359,7 +317,6 @@ static void exchange_configure(struct fetch_transfer *t)
 {
     const struct fetch *f = t->request;
     SET(t, CURLOPT_CURLU, t->url);
-    SET(t, CURLOPT_PATH_AS_IS, 1L);
     if (f->type && f->read) {
         SET(t, CURLOPT_POST, 1L);
         SET(t, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)f->read_n);
@@ -383,9 +340,9 @@ void fetch_begin(struct fetch *f, struct fetch_client *client)
     f->transfer = t;
     t->request = f;
     t->client = client;
-    t->easy = curl_easy_init();
+    libcurl_request_begin(&t->curl, "merlion");
     t->url = curl_url();
-    if (!t->easy || !t->url)
+    if (!t->url)
         mem_lacking(0);
     list_append(&client->transfers, &t->link);
     uv_timer_init(client->timer.loop, &t->deadline);

@@ -68,8 +68,6 @@ struct fetch {
 struct fetch_client *fetch_client_new(uv_loop_t *loop);
 /* Cancels the requests in progress. The memory is freed when the loop has closed the handles. *client may be NULL. */
 void fetch_client_free(struct fetch_client **client);
-/* For other users of libcurl, before their first call of it. Any thread. */
-void fetch_library_init(void);
 
 /* Loads the CA certificates of ca_file (NULL: the system's) for fetch.trust. Parsing them is slow, so keep the result.
  * ERR_NOMEM, or ERR_INVALID if they cannot be read. The caller frees *ctx with SSL_CTX_free, also after an error. */

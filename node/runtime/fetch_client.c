@@ -4,8 +4,6 @@
 #include "base/mem.h"
 #include "base/task.h"
 
-#include <pthread.h>
-
 struct watched_socket {
     struct list link;
     struct fetch_client *client;
@@ -120,21 +118,9 @@ static int timer_changed(CURLM *multi, long ms, void *client)
 
 /* ---- the client ---- */
 
-/* There is no matching curl_global_cleanup: clients come and go on several threads until the process ends. */
-static void library_init(void)
-{
-    ENSURE(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
-}
-
-void fetch_library_init(void)
-{
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    pthread_once(&once, library_init);
-}
-
 struct fetch_client *fetch_client_new(uv_loop_t *loop)
 {
-    fetch_library_init();
+    ENSURE(!libcurl_load());
     struct fetch_client *c = mem_zalloc(sizeof *c);
     c->multi = curl_multi_init();
     if (!c->multi)

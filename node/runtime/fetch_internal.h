@@ -4,10 +4,9 @@
 #define NODE_RUNTIME_FETCH_INTERNAL_H
 
 #include "base/buf.h"
+#include "base/libcurl.h"
 #include "io/dns.h"
 #include "node/runtime/fetch.h"
-
-#include <curl/curl.h>
 
 struct fetch_client {
     CURLM *multi; /* NULL after fetch_client_free */
@@ -27,11 +26,11 @@ struct fetch_transfer {
     struct dns_lookup lookup;
     struct fetch_system_lookup *system_lookup;
 
-    CURL *easy;
+    struct libcurl_request curl;
     CURLU *url;
     CURLSH *dns_cache;
-    struct curl_slist *headers, *connect_to, *resolve;
-    bool running; /* easy is in the multi handle */
+    struct curl_slist *connect_to, *resolve;
+    bool running; /* curl is in the multi handle */
     bool paused;  /* `read` had no data */
     bool socket_opened, address_refused, certificate_rejected, headers_complete;
     size_t header_n, body_n; /* bytes received */
@@ -39,7 +38,6 @@ struct fetch_transfer {
 
     int error; /* the first failure, described by `why` */
     struct err_detail why;
-    char curl_error[CURL_ERROR_SIZE];
 };
 
 /* fetch_client.c: libcurl has a new socket with this descriptor. */
