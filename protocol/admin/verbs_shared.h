@@ -30,7 +30,6 @@
     {"virtual_host", ADMIN_BOOL, .help = "address the bucket as BUCKET.HOST"}, \
     {"path_style", ADMIN_BOOL, .help = "address the bucket as HOST/BUCKET (the default)"}
 #define SIEVE_OWNER_HELP "a user's address, a domain, or `cluster`"
-#define TOKEN_MANUAL .manual = "guide/api-tokens.md"
 #define ROLE_CHOICES .choices = "administrator domain-administrator helpdesk auditor"
 #define ROLE_DOMAINS_ARG {"domain", ADMIN_LIST, .help = "confine the role to this domain; can be given up to 16 times"}
 #define ROLE_COLUMNS {"role", "ROLE", ADMIN_TEXT}, {"domains", "DOMAINS", ADMIN_SUBSET}

@@ -285,7 +285,7 @@ ADMIN_OPERATION(user_import, 550, apply,
              "All rows are validated before anything is changed. Existing users keep their passwords. A new user "
              "without a password or hash gets a generated password, which is shown only once.\n\n"
              "To copy mail from another server, see `mailctl import`.",
-    .manual = "guide/api-bulk-changes.md",
+    .manual = "guide/http-api.md",
     .examples = "mailctl user import users.csv --dry-run\nmailctl user import users.csv --passwords new-passwords\n",
     .args = {{"file", ADMIN_STRING, REQUIRED, .help = "the CSV file, or - for standard input"},
              {"dry_run", ADMIN_BOOL, .help = "show what would change, and change nothing"},

@@ -118,7 +118,7 @@ ADMIN_OPERATION(domain_branding, 290, branding_begin,
     .summary = "Set the company name and logo of a domain's web pages",
     .about = "They are public: the login page shows them. An empty value removes one. Without options, the command "
              "shows what is set.",
-    .manual = "guide/api-tokens.md",
+    .manual = "guide/self-service.md",
     .examples = "mailctl domain branding example.org --company \"Example Pte Ltd\" --logo-file logo.png\n"
                 "mailctl domain branding example.org --logo-file \"\"\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},

@@ -101,7 +101,7 @@ ADMIN_OPERATION(domain_old_server, 310, old_server_set,
              "`451`.\n\n"
              "The host is used directly, without an MX lookup. `none` ends the migration; it is refused while mail "
              "for the server is queued. `mailctl domain list` shows the current server.",
-    .manual = "guide/staged-migration.md",
+    .manual = "guide/migration.md",
     .examples = "mailctl domain old-server example.org old.example.org\n"
                 "mailctl domain old-server example.org old.example.org:2525 --tls verify\n"
                 "mailctl domain old-server example.org none\n",

@@ -371,7 +371,7 @@ ADMIN_OPERATION(user_export, 540, user_export,
              "Run the command again to resume an interrupted export, or to add new mail. Messages that are already "
              "exported are not updated or removed.",
     .manual = "guide/find-and-export-mail.md",
-    .examples = "mailctl user export ann@example.org /srv/leavers/ann\n"
+    .examples = "mailctl user export ann@example.org /srv/ann\n"
                 "mailctl user export ann@example.org ann-mbox --format mbox\n",
     .args = {ADDRESS_ARG,
              {"dir", ADMIN_STRING, REQUIRED, .help = "the directory to write to"},

@@ -136,8 +136,9 @@ def sieve(node, admin):
 
 
 def manual(t, node, api):
-    with open(os.path.join(TOP, "docs", "guide", "api-bulk-changes.md")) as f:
-        recipes = re.findall(r"(?:^    .*\n)+", f.read(), re.M)
+    with open(os.path.join(TOP, "docs", "guide", "http-api.md")) as f:
+        section = f.read().split("## Imports, exports and Sieve scripts\n")[1].split("\n## ")[0]
+    recipes = re.findall(r"(?:^    .*\n)+", section, re.M)
     with open(os.path.join(t.dir, "users.csv"), "w") as f:
         f.write(TABLE)
     env = {**os.environ, "API": f"https://localhost:{node.port['https']}/api/v1", "TOKEN": api.token, "no_proxy": "*",

@@ -434,7 +434,7 @@ def recipes(w):
     with open(os.path.join(TOP, "docs", "guide", "roles.md")) as manual:
         for line in re.findall(r"^    mailctl (.*)", manual.read(), re.M):
             w.ctl(*shlex.split(line))
-    check(w.login(ANN).call("session show")["domains"] == [OWN], "the role of the manual")
+    check(w.login(BOB).call("session show")["domains"] == [OWN], "the role of the manual")
 
 
 def run(t):

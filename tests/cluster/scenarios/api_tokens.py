@@ -18,7 +18,7 @@ DOMAIN = "example.org"
 ANN, BOB, CAROL = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "carol"))
 NEW_PASSWORD = "violet kettle on the roof"
 PNG = base64.b64decode("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==")
-MANUAL = "".join(Path(TOP, "docs", "guide", page).read_text() for page in ("console.md", "api-tokens.md"))
+MANUAL = "".join(Path(TOP, "docs", "guide", page).read_text() for page in ("console.md", "roles.md", "http-api.md", "self-service.md"))
 
 
 class Laptop:

@@ -81,8 +81,8 @@ def race(attempts, meanwhile=lambda: None):
 
 
 def recipes(node):
-    with open(os.path.join(TOP, "docs", "guide", "second-factor.md")) as manual:
-        lines = re.findall(r"(?m)^    mailctl (.*)", manual.read())
+    with open(os.path.join(TOP, "docs", "guide", "web-logins.md")) as manual:
+        lines = re.findall(r"(?m)^    mailctl (user totp .*)", manual.read())
     enroll, confirm, verify, recover, show, renew, remove = [line.split() for line in lines]
     shown = node.ctl(*enroll).stdout
     app = App(re.search(r"otpauth://totp/example.org:ann%40example.org\?\S+", shown)[0])

@@ -218,7 +218,7 @@ def endings(a):
 
 def recipes(cluster):
     a = cluster.nodes[0]
-    show, remove, remove_all, recent, _ = [line.split() for line in re.findall(r"(?m)^    mailctl (.*)", manual())]
+    show, remove, remove_all, recent = [line.split() for line in re.findall(r"(?m)^    mailctl (user (?:web-login|logins) .*)", manual())]
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
         apis = list(pool.map(lambda node: logged_in(node, ANN), cluster.nodes * 2))
     ids = [api.call("session show")["id"] for api in apis]
