@@ -171,7 +171,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "A user is sending much more mail than usual"
-          description: "The password may be compromised. mailctl audit unusual sending names the user. See guide/unusual-use.md."
+          description: "The password may be compromised. mailctl audit unusual sending names the user. See guide/rate-limits.md."
       - alert: MerlionBucketFailing
         expr: merlion_storage_failing == 1
         for: 5m
@@ -212,7 +212,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The directory sync of {{ $value }} domains is stale"
-          description: "Mail is still delivered, but new and disabled users are not updated. mailctl directory status shows the error. See guide/directory-sync.md."
+          description: "Mail is still delivered, but new and disabled users are not updated. mailctl directory status shows the error. See guide/directory.md."
       - alert: MerlionDirectorySyncHeld
         expr: max by (job) (merlion_directory_sync_held) > 0
         for: 2m
@@ -240,7 +240,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "Brute-force attack: {{ $value | humanize }} failed logins per second"
-          description: "Login throttling delays these attempts progressively, and no user is locked out. To block the clients, see the section on fail2ban in guide/brute-force-protection.md."
+          description: "Login throttling delays these attempts progressively, and no user is locked out. To block the clients, see the section on fail2ban in guide/rate-limits.md."
       - alert: MerlionCertificateEnded
         expr: merlion_tls_certificate_not_after_seconds < time()
         for: 5m

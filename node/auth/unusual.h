@@ -1,4 +1,4 @@
-/* Detection of unusual use (docs/guide/unusual-use.md): merges pending activity into an account's record, and decides whether
+/* Detection of unusual use (docs/guide/rate-limits.md): merges pending activity into an account's record, and decides whether
  * the result is an event and whether it is worth a write. Pure. Times are as in activity.h. */
 #ifndef NODE_AUTH_UNUSUAL_H
 #define NODE_AUTH_UNUSUAL_H

@@ -40,7 +40,7 @@ struct report_unreadable {
 };
 void report_summary_add_unreadable(struct report_summary *s, const struct report_unreadable *u);
 
-/* The result, as docs/guide/dmarc-reports.md describes it; a new reference. Reporters' texts are escaped. Call it once. */
+/* The result, as docs/guide/dkim.md describes it; a new reference. Reporters' texts are escaped. Call it once. */
 json_t *report_summary_json(struct report_summary *s);
 
 #endif

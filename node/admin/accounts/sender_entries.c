@@ -298,7 +298,7 @@ static void list(struct admin_call *c)
     {"for", ADMIN_STRING, .help = "the user or domain whose entry it is (default: the cluster)"}
 #define SENDER_COMMENT {"comment", ADMIN_STRING, .help = "a note that mailctl sender list shows"}
 #define SENDER_TABLE \
-    .manual = "guide/block-and-allow.md", .rows = "entries", \
+    .manual = "guide/inbound-checks.md", .rows = "entries", \
     .columns = {{"for", "FOR", ADMIN_TEXT}, {"sender", "SENDER", ADMIN_TEXT}, {"action", "ACTION", ADMIN_TEXT}, \
                 {"comment", "COMMENT", ADMIN_TEXT}}
 #define SENDERS_FIELDS "entries:[{for, sender, action, comment}]"

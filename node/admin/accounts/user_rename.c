@@ -241,7 +241,7 @@ ADMIN_OPERATION(user_rename, 360, user_rename,
              "user as its only target.\n\n"
              "Aliases, catch-alls, forwards and settings that point to the old address follow. The output names what "
              "still refers to it, such as Sieve scripts.",
-    .manual = "guide/renaming.md",
+    .manual = "guide/users-and-quotas.md",
     .examples = "mailctl user rename ann@example.org ann.lee@example.org\n"
                 "mailctl user rename bob@example.org bob@example.com --no-alias\n",
     .args = {{"old", ADMIN_STRING, REQUIRED, .help = "the user's address"},

@@ -330,7 +330,7 @@ ADMIN_OPERATION(directory_sync, 830, directory_sync,
              "number to give to `--allow-removals`.\n\n"
              "A local account that can log in is adopted by the entry that has its address. Use `--adopt` for a locked "
              "local account, a local alias, or the account of an entry that was deleted and created again.",
-    .manual = "guide/directory-sync.md",
+    .manual = "guide/directory.md",
     .examples = "mailctl directory sync example.org --dry-run\n"
                 "mailctl directory sync example.org --allow-removals 120\n"
                 "mailctl directory sync example.org --adopt ann@example.org\n",
@@ -362,7 +362,7 @@ ADMIN_OPERATION(directory_status, 840, directory_status,
              "  stale    no sync has succeeded for four intervals\n"
              "  held     removals wait for confirmation\n\n"
              "With a domain, the output also lists the entries that were skipped, and the users whose locks are held.",
-    .manual = "guide/directory-sync.md",
+    .manual = "guide/directory.md",
     .examples = "mailctl directory status\nmailctl directory status example.org\n",
     .args = {{"domain", ADMIN_STRING, .positional = true, .help = "only this domain"}, AFTER},
     .rows = "directories",

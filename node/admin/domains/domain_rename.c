@@ -181,7 +181,7 @@ ADMIN_OPERATION(domain_rename, 320, domain_rename,
              "Addresses are moved in small steps. Meanwhile both spellings receive mail and log in. The cluster "
              "completes the rename even if mailctl is interrupted or the leader fails; repeat the command to wait for "
              "it. One domain is renamed at a time.",
-    .manual = "guide/renaming.md",
+    .manual = "guide/domains.md",
     .examples = "mailctl domain rename example.org example.net\nmailctl domain dns example.net\n",
     .args = {{"old", ADMIN_STRING, REQUIRED, .help = "the domain"},
              {"new", ADMIN_STRING, REQUIRED, .help = "its new name"},

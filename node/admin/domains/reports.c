@@ -289,7 +289,7 @@ ADMIN_OPERATION(domain_reports, 300, domain_reports,
              "period is 30 days. No message is changed.\n\n"
              "A report that arrived twice counts once. A report from an unauthenticated sender is listed, but not "
              "counted. Reports that cannot be read are listed with the reason.",
-    .manual = "guide/dmarc-reports.md",
+    .manual = "guide/dkim.md",
     .examples = "mailctl domain reports example.org\nmailctl domain reports example.org --since 7d --json\n"
                 "mailctl domain reports example.org --address dmarc@example.org\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},

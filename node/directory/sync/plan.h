@@ -1,5 +1,5 @@
 /* The directory sync's planner: a snapshot and a view of the store give the changes that make the two agree. Pure; any thread.
- * docs/guide/directory-sync.md has the rules.
+ * docs/guide/directory.md has the rules.
  *
  * A plan may be abandoned after any command: the next plan starts from that state and reaches the same result. */
 #ifndef NODE_DIRECTORY_SYNC_PLAN_H

@@ -1,4 +1,4 @@
-"""The recipes of docs/guide/directory-sync.md against slapd: changes to users and groups, a directory that is down, slow or
+"""The recipes of docs/guide/directory.md against slapd: changes to users and groups, a directory that is down, slow or
 lacks entries, and a leader that is killed during a sync."""
 import json
 import os

@@ -1,4 +1,4 @@
-"""The rules of docs/guide/mailbox-expiry.md: the most specific one wins, and a new leader applies them by itself."""
+"""The expiry rules of docs/guide/users-and-quotas.md: the most specific one wins, and a new leader applies them by itself."""
 import json
 
 from support.clock import Clock

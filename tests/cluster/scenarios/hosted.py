@@ -1,4 +1,4 @@
-"""The recipes of docs/guide/hosted-domains.md: limits, postmaster, suspension and the usage report, with a change of leader."""
+"""The recipes of docs/guide/domains.md: limits, postmaster, suspension and the usage report, with a change of leader."""
 import json
 import os
 import re
@@ -13,7 +13,7 @@ from support.submit import Submit, message
 
 DOMAIN, ANN, BOB = "example.org", "ann@example.org", "bob@example.org"
 OTHER, EVE = "neighbour.example", "eve@neighbour.example"
-with open(os.path.join(TOP, "docs", "guide", "hosted-domains.md")) as manual:
+with open(os.path.join(TOP, "docs", "guide", "domains.md")) as manual:
     MANUAL = manual.read()
 
 

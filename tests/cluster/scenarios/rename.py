@@ -1,4 +1,4 @@
-"""The recipes of docs/guide/renaming.md: renaming a user, a domain alias, and renaming a domain while the leader is killed.
+"""The manual's recipes for renaming a user, a domain alias, and renaming a domain while the leader is killed.
 python3-dkim verifies the signatures."""
 import json
 import os

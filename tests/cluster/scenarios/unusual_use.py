@@ -84,7 +84,7 @@ def run(t):
     no_write_per_login(cluster, bob)
     check(events(cluster) == [0, 0, 0], "events while learning")
 
-    recipe(a, "unusual-use.md", "Settings")
+    recipe(a, "rate-limits.md", "Settings for unusual use")
     check("expected a number" in a.ctl("settings", "set", "unusual.recipients", "many", ok=False).stderr, "a bad floor is accepted")
     for name, value in ("learning_days", "0"), ("recipients", "8"), ("download_mb", "1"):
         a.ctl("settings", "set", f"unusual.{name}", value)
@@ -110,7 +110,7 @@ def run(t):
     check("SEARCH 2" in repr(imap.do('SEARCH BODY "imap login from 127.0.9.1"')), "the notice lacks the address")
     rows = json.loads(c.ctl("audit", "unusual", ann, "--json").stdout)["commands"]
     check(sorted(r["command"] for r in rows) == sorted(f"unusual {kind} {ann}" for kind in KINDS), rows)
-    shown = recipe(a, "unusual-use.md", "Finding events")
+    shown = recipe(a, "rate-limits.md", "Finding events")
     check("9 recipients today" in shown and "127.0.9.1" in shown, shown)
     check(sum(len(re.findall("unusual use.*account=" + ann, n.log_text())) for n in cluster.nodes) == 3, "not one log line for each event")
     check(events(cluster) == [1, 1, 1], "an event was repeated")
