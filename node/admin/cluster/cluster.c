@@ -449,6 +449,9 @@ static void leader_transfer(struct admin_call *c)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
+#define JOIN_NEXT \
+    "Next, run merlion-setup --join on the new node and enter the token.\n" \
+    "Without merlion-setup, start maild there and run mailctl cluster join.\n"
 #define MEMBER_COLUMNS \
     {{"name", "NODE", ADMIN_TEXT}, {"role", "ROLE", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, \
      {"term", "TERM", ADMIN_NUMBER}, {"applied", "APPLIED", ADMIN_NUMBER}, {"lag", "LAG", ADMIN_NUMBER}, \
@@ -478,7 +481,8 @@ ADMIN_OPERATION(cluster_join, 20, cluster_join,
     .summary = "Join this node to a cluster with a join token",
     .about = "Run it on the new node, with maild running. It prompts for the token that `mailctl member add` printed "
              "on an existing member, or reads it from standard input. The node then copies all metadata and mail; "
-             "follow its progress with `mailctl status --watch`.",
+             "follow its progress with `mailctl status --watch`.\n\n"
+             "`merlion-setup --join` runs this command for you.",
     .manual = "guide/installation.md",
     .examples = "mailctl cluster join\nssh n1 mailctl member add n2 mail2.example.org:7450 --json | jq -r .token | "
                 "mailctl cluster join\n",
@@ -548,8 +552,9 @@ ADMIN_OPERATION(member_list, 80, status,
 ADMIN_OPERATION(member_add, 90, member_add,
     .name = "member add",
     .summary = "Invite a new node and print its join token",
-    .about = "The token can be used once and expires after a day. On the new node, start maild, run `mailctl cluster "
-             "join` and enter the token.\n\n"
+    .about = "The token can be used once and expires after a day. On the new node, run `merlion-setup --join` "
+             "and enter the token. It configures and starts maild, and then runs `mailctl cluster join`. Where maild "
+             "is set up in another way, start it and run that command yourself.\n\n"
              "The node joins as a standby and copies all data. It is promoted when it has caught up and the cluster "
              "needs another voter.",
     .manual = "guide/installation.md",
@@ -558,7 +563,7 @@ ADMIN_OPERATION(member_add, 90, member_add,
              {"address", ADMIN_STRING, REQUIRED,
               .help = "the new node's peer address, HOST:PORT, reachable from the other nodes"}},
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, {"token", "TOKEN", ADMIN_TEXT}},
-    .done = "Next, run mailctl cluster join on the new node and enter the token.\n",
+    .done = JOIN_NEXT,
     .wait = "until the node has joined and caught up",
     .route = {"POST", "/members", "{name, address, token}"},
     .access = {.flags = RULE_SENSITIVE})
@@ -592,7 +597,8 @@ ADMIN_OPERATION(member_replace, 110, member_replace,
     .name = "member replace",
     .summary = "Replace a failed node with a new machine",
     .about = "Removes the failed node and invites the new one, which can have the same name and address. The other "
-             "nodes keep serving meanwhile: a node that is down does not contribute to the quorum anyway.\n\n"
+             "nodes keep serving meanwhile: a node that is down does not contribute to the quorum anyway. On the new "
+             "node, run `merlion-setup --join` and enter the token, as after `mailctl member add`.\n\n"
              "Refused while the old node is running. To move a running node, add the new machine and then remove the "
              "old one. Also refused if any message would be left on fewer than a majority of the nodes; --force "
              "overrides this check and can lose mail.",
@@ -606,7 +612,7 @@ ADMIN_OPERATION(member_replace, 110, member_replace,
              {"force", ADMIN_BOOL, .help = "replace the node even if mail may be lost"}},
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT}, {"token", "TOKEN", ADMIN_TEXT}},
     .confirm = "Has %s failed permanently? It will be removed from the cluster, and can return only as a new node.",
-    .done = "Removed node %s. Next, run mailctl cluster join on the new node and enter the token.\n",
+    .done = "Removed node %s.\n" JOIN_NEXT,
     .wait = "until the node has joined and caught up",
     .route = {"POST", "/members/{old}/replace", "{name, address, token}"},
     .access = {.flags = RULE_SENSITIVE})
