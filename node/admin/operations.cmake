@@ -17,6 +17,8 @@ if(NOT CMAKE_SCRIPT_MODE_FILE)
     COMMENT "Collecting the declarations of administrative operations")
   add_custom_target(operations DEPENDS ${operations_out}/operations.stamp)
   add_dependencies(options operations)
+  add_test(NAME operations COMMAND ${CMAKE_SOURCE_DIR}/tests/operations)
+  set_tests_properties(operations PROPERTIES LABELS unit)
   return()
 endif()
 

@@ -90,6 +90,14 @@ static void get_changes_nothing(void **state)
     }
 }
 
+/* The handlers of both look the user up by the stored form of the address. */
+static void restores_convert_the_user(void **state)
+{
+    (void)state;
+    assert_true(admin_route_arg(admin_verb_find("restore"), "user")->idn);
+    assert_true(admin_route_arg(admin_verb_find("storage backup restore"), "user")->idn);
+}
+
 static void paths(void **state)
 {
     (void)state;
@@ -240,6 +248,7 @@ int main(void)
         cmocka_unit_test(notation),
         cmocka_unit_test(routes_fit_their_verbs),
         cmocka_unit_test(get_changes_nothing),
+        cmocka_unit_test(restores_convert_the_user),
         cmocka_unit_test(paths),
         cmocka_unit_test(arguments),
         cmocka_unit_test(long_query),
