@@ -9,7 +9,7 @@
 #include "node/admin/refusal.h"
 #include "node/admin/transport.h"
 #include "node/runtime/address.h"
-#include "store/command.pb-c.h"
+#include "node/runtime/proposal.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -21,7 +21,6 @@ static void call_free(struct admin_call *c)
 {
     admin_request_close(&c->request);
     mem_wipe(c->password, sizeof c->password);
-    mem_free(c->command);
     mem_free(c);
 }
 
@@ -355,20 +354,17 @@ static void arguments_show(const struct admin_call *c, json_t *data)
 }
 
 struct proposed {
-    struct propose propose;
+    struct proposal proposal;
     struct admin_call *call;
     char name_key[32];
     const char *hint;
 };
 
-static void call_proposed(struct task *t)
+static void call_proposed(struct proposal *proposal, int status, const Merlion__Result *r)
 {
-    struct proposed *p = container_of(t, struct proposed, propose.task);
+    struct proposed *p = container_of(proposal, struct proposed, proposal);
     struct admin_call *c = p->call;
-    struct slice packed = bytes_slice(p->propose.result);
-    Merlion__Result *r = p->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
-    if (p->propose.status || !r) {
-        int status = p->propose.status ? p->propose.status : ERR_PROTOCOL;
+    if (!r) {
         admin_fail(c, status, "see: mailctl status", "the command failed: %s", err_text(status));
     } else if (r->status) {
         admin_fail(c, r->status, p->hint, "%s",
@@ -383,15 +379,12 @@ static void call_proposed(struct task *t)
             c->after(c, data);
         log_event(LOG_INFO, "admin", LOG_S("verb", c->request.verb->name), LOG_S("object", name));
         c->answer = data;
-        c->index = p->propose.index;
+        c->index = proposal->propose.index;
         if (c->finish)
             c->finish(c);
         else
             admin_ok(c, data);
     }
-    if (r)
-        merlion__result__free_unpacked(r, NULL);
-    bytes_unref(&p->propose.result);
     mem_free(p);
 }
 
@@ -400,14 +393,8 @@ void admin_propose(struct admin_call *c, const admin_command *command, const cha
     if (!admin_needs_member(c))
         return;
     struct proposed *p = mem_zalloc(sizeof *p);
-    size_t n = merlion__command__get_packed_size(command);
-    c->command = mem_alloc(n);
-    merlion__command__pack(command, c->command);
     p->call = c;
     p->hint = hint;
     snprintf(p->name_key, sizeof p->name_key, "%s", name_key);
-    p->propose.task.run = call_proposed;
-    p->propose.home = &c->host->loop->queue;
-    p->propose.command = slice_make(c->command, n);
-    replication_propose(c->host->services->replication, &p->propose);
+    proposal_send(&p->proposal, c->host->services->replication, &c->host->loop->queue, command, 0, call_proposed);
 }

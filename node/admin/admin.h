@@ -53,7 +53,6 @@ struct admin_call {
     bool denied;                 /* by access_check: audited even if it would only have looked */
     /* Carriers: a call uses one at a time. */
     union {
-        struct propose propose;
         struct read_barrier barrier;
         struct member_request member;
         struct replication_status status;
@@ -67,8 +66,7 @@ struct admin_call {
     json_t *answer;
     uint64_t index;
     int64_t deadline_ms; /* for `finish` to use */
-    uint8_t *command;
-    unsigned tries; /* how often it looked again */
+    unsigned tries;      /* how often it looked again */
     int password_status;
     char password[192]; /* encoded */
 };

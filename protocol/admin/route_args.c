@@ -1,8 +1,8 @@
 #include "protocol/admin/route_args.h"
 
+#include "base/percent.h"
 #include "protocol/admin/size.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 /* ---- decoding ---- */
@@ -15,30 +15,16 @@ static struct slice piece_take(struct slice *rest, uint8_t separator)
     return piece;
 }
 
-static int hex_value(uint8_t c)
-{
-    return isdigit(c) ? c - '0' : tolower(c) - 'a' + 10;
-}
-
 /* RFC 3986 section 2.1. NULL for a malformed escape, a NUL, or invalid UTF-8. */
-static json_t *percent_decode(struct slice in, bool plus_is_space)
+static json_t *text_decode(struct slice in, bool plus_is_space)
 {
     struct buf out = {0};
     uint8_t *text = buf_reserve(&out, in.n + 1);
-    size_t n = 0, i = 0;
-    for (; in.p && i < in.n; i++) {
-        uint8_t c = in.p[i] == '+' && plus_is_space ? ' ' : in.p[i];
-        if (c == '%' && (in.n - i < 3 || !isxdigit(in.p[i + 1]) || !isxdigit(in.p[i + 2])))
-            break;
-        if (c == '%') {
-            c = (uint8_t)(hex_value(in.p[i + 1]) * 16 + hex_value(in.p[i + 2]));
-            i += 2;
-        }
-        if (c == 0)
-            break;
-        text[n++] = c;
-    }
-    json_t *value = i == in.n ? json_stringn((const char *)text, n) : NULL;
+    size_t n;
+    for (size_t i = 0; in.p && i < in.n; i++)
+        text[i] = in.p[i] == '+' && plus_is_space ? ' ' : in.p[i];
+    bool valid = percent_decode(slice_make(text, in.n), text, &n) && !memchr(text, 0, n);
+    json_t *value = valid ? json_stringn((const char *)text, n) : NULL;
     buf_wipe(&out);
     return value;
 }
@@ -64,7 +50,7 @@ int route_path_decode(const char *pattern, struct slice path, json_t *args, stru
         if (want.n == 0 || want.p[0] != '{')
             continue;
         snprintf(name, sizeof name, "%.*s", (int)want.n - 2, (const char *)want.p + 1);
-        json_t *value = percent_decode(got, false), *other = json_object_get(args, name);
+        json_t *value = text_decode(got, false), *other = json_object_get(args, name);
         if (!value)
             return err_set(e, ERR_INVALID, "%s: must be percent-encoded UTF-8", name);
         if (other && !json_equal(other, value)) {
@@ -99,7 +85,7 @@ int route_form_decode(struct slice form, bool lists, json_t *args, struct err_de
             return err_set(e, ERR_INVALID, "more than %d parameters", ROUTE_FIELDS_MAX);
         if (field.n == 0)
             continue;
-        json_t *name = percent_decode(piece_take(&field, '='), true), *value = percent_decode(field, true);
+        json_t *name = text_decode(piece_take(&field, '='), true), *value = text_decode(field, true);
         rc = name && value ? field_add(json_string_value(name), value, lists, args, e)
                            : err_set(e, ERR_INVALID, "parameters must be percent-encoded UTF-8");
         json_decref(name);

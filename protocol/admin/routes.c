@@ -1,6 +1,7 @@
 #include "protocol/admin/routes.h"
 
-#include <ctype.h>
+#include "base/percent.h"
+
 #include <stdio.h>
 
 const struct admin_route *admin_route_find(const char *verb)
@@ -53,13 +54,7 @@ static void value_encode(const json_t *value, struct buf *out)
         buf_printf(out, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
     else if (json_is_boolean(value))
         buf_append_str(out, json_is_true(value) ? "true" : "false");
-    for (const char *at = json_string_value(value); at && *at; at++) {
-        uint8_t c = (uint8_t)*at;
-        if (c < 0x80 && (isalnum(c) || strchr("-._~@", c)))
-            buf_append_byte(out, c);
-        else
-            buf_printf(out, "%%%02X", c);
-    }
+    percent_encode(slice_str(json_string_value(value)), PERCENT_UNRESERVED "@", out);
 }
 
 static int path_write(const char *path, json_t *args, struct buf *out, struct err_detail *e)

@@ -1,11 +1,10 @@
 /* mailctl user client-setup: the server settings for a user's mail clients. Main loop. */
 #include "node/admin/admin.h"
 
+#include "base/percent.h"
 #include "node/admin/common/mail.h"
 #include "node/auth/protocols.h"
 #include "node/domain/access.h"
-
-#include <ctype.h>
 
 /* For each protocol, implicit TLS comes first (RFC 8314). */
 static const struct {
@@ -42,10 +41,7 @@ static json_t *profile_path(struct slice address)
 {
     struct buf path = {0};
     buf_append_str(&path, "/mail.mobileconfig?emailaddress=");
-    for (size_t i = 0; i < address.n; i++) {
-        uint8_t c = address.p[i];
-        buf_printf(&path, c < 0x80 && (isalnum(c) || c == '-' || c == '.' || c == '_') ? "%c" : "%%%02X", c);
-    }
+    percent_encode(address, PERCENT_FORM, &path);
     json_t *text = admin_text(buf_slice(&path));
     buf_close(&path);
     return text;

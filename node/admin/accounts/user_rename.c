@@ -10,7 +10,7 @@
 #include "node/admin/logins/session.h"
 #include "node/auth/session_credential.h"
 #include "node/directory/address_tenure.h"
-#include "store/command.pb-c.h"
+#include "node/runtime/proposal.h"
 #include "store/domains.h"
 
 _Static_assert((int)REFERRERS_MAX <= (int)RENAME_REFERRERS_MAX, "all that are found fit into the command");
@@ -74,22 +74,21 @@ static void report(struct admin_call *c, json_t *remaining)
 /* ---- forwards ---- */
 
 struct forwards {
-    struct propose propose;
+    struct proposal proposal;
     struct admin_call *call;
     size_t next; /* among the referrers */
-    uint8_t *command;
 };
 
 static void forward_next(struct forwards *f);
 
 /* One that fails is found by the second search. */
-static void forward_done(struct task *t)
+static void forward_done(struct proposal *p, int status, const Merlion__Result *result)
 {
-    struct forwards *f = container_of(t, struct forwards, propose.task);
-    if (f->propose.status)
+    struct forwards *f = container_of(p, struct forwards, proposal);
+    (void)status;
+    (void)result;
+    if (p->propose.status)
         f->next = SIZE_MAX;
-    bytes_unref(&f->propose.result);
-    mem_free(f->command);
     forward_next(f);
 }
 
@@ -102,11 +101,8 @@ static void forward_propose(struct forwards *f, uint64_t account)
     op.to = rename_argument(f->call, "new");
     command.op_case = MERLION__COMMAND__OP_FORWARD_RETARGET;
     command.forward_retarget = &op;
-    f->command = mem_alloc(merlion__command__get_packed_size(&command));
-    f->propose = (struct propose){.task.run = forward_done,
-                                  .home = &f->call->host->loop->queue,
-                                  .command = slice_make(f->command, merlion__command__pack(&command, f->command))};
-    replication_propose(f->call->host->services->replication, &f->propose);
+    const struct admin_host *host = f->call->host;
+    proposal_send(&f->proposal, host->services->replication, &host->loop->queue, &command, 0, forward_done);
 }
 
 static void forward_next(struct forwards *f)

@@ -9,6 +9,7 @@
 #include "node/admin/refusal.h"
 #include "node/auth/password.h"
 #include "node/auth/web_login_write.h"
+#include "node/runtime/proposal.h"
 
 #include <stdio.h>
 
@@ -28,11 +29,11 @@ struct run {
 
 struct change {
     struct compute_job job;
-    struct propose propose;
+    struct proposal proposal;
     struct run *run;
     struct apply_item *item;
     enum apply_step step;
-    uint8_t *command;
+    size_t command_size;
     char hash[PASSWORD_HASH_MAX];
     int status; /* of hashing */
 };
@@ -61,8 +62,7 @@ static void change_end(struct change *c)
 {
     struct run *r = c->run;
     r->away--;
-    r->bytes -= c->propose.command.n;
-    mem_free(c->command);
+    r->bytes -= c->command_size;
     mem_free(c);
     go_on(r);
 }
@@ -129,30 +129,22 @@ static void result_take(struct change *c, const Merlion__Result *result)
     }
 }
 
-static void proposed(struct task *t)
+static void proposed(struct proposal *p, int status, const Merlion__Result *result)
 {
-    struct change *c = container_of(t, struct change, propose.task);
-    struct slice packed = bytes_slice(c->propose.result);
-    Merlion__Result *result = c->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
+    struct change *c = container_of(p, struct change, proposal);
     if (result)
         result_take(c, result);
     else if (!c->run->stopped)
-        c->run->stopped = c->propose.status ? c->propose.status : ERR_PROTOCOL;
-    if (result)
-        merlion__result__free_unpacked(result, NULL);
-    bytes_unref(&c->propose.result);
+        c->run->stopped = status;
     change_end(c);
 }
 
 static void command_submit(struct change *c, const Merlion__Command *command)
 {
     const struct admin_host *host = c->run->call->host;
-    size_t n = merlion__command__get_packed_size(command);
-    c->command = mem_alloc(n);
-    merlion__command__pack(command, c->command);
-    c->run->bytes += n;
-    c->propose = (struct propose){.task.run = proposed, .home = &host->loop->queue, .command = {c->command, n}};
-    replication_propose(host->services->replication, &c->propose);
+    c->command_size = merlion__command__get_packed_size(command);
+    c->run->bytes += c->command_size;
+    proposal_send(&c->proposal, host->services->replication, &host->loop->queue, command, 0, proposed);
 }
 
 /* False: nothing was proposed, and the error is recorded. */

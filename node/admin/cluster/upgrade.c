@@ -76,9 +76,7 @@ static void raise_to(struct admin_call *c, uint32_t format)
 static void emailids_kept(struct admin_call *c)
 {
     json_decref(c->answer);
-    mem_free(c->command);
     c->answer = NULL;
-    c->command = NULL;
     c->finish = NULL;
     raise_to(c, upgrade_look(&c->status).last->format);
 }

@@ -92,8 +92,6 @@ static void first_done(struct admin_call *c)
     json_decref(c->answer);
     c->answer = NULL;
     c->finish = NULL;
-    mem_free(c->command);
-    c->command = NULL;
     c->then(c);
 }
 

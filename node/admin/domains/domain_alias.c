@@ -40,8 +40,6 @@ static void added(struct admin_call *c)
     }
     /* The second command makes the same answer again. */
     json_decref(c->answer);
-    mem_free(c->command);
-    c->command = NULL;
     c->finish = NULL;
     admin_dkim_generate(c);
 }

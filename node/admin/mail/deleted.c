@@ -12,9 +12,9 @@
 #include "node/admin/common/moment.h"
 #include "node/admin/refusal.h"
 #include "node/backup/message_index.h"
+#include "node/runtime/proposal.h"
 #include "node/trace/trace.h"
 #include "protocol/mime/summary.h"
-#include "store/command.pb-c.h"
 
 #include <stdio.h>
 
@@ -29,8 +29,7 @@ struct found {
 struct deleted {
     struct admin_call *call;
     struct compute_job job;
-    struct propose propose;
-    uint8_t *command;
+    struct proposal proposal;
     uint64_t account;
     bool is_list, dry_run;
     char address[ADMIN_ADDRESS_MAX];
@@ -237,7 +236,6 @@ static void end(struct deleted *d, int status, const char *why)
     json_decref(d->rows);
     json_decref(d->by_name);
     message_index_close(&d->target);
-    mem_free(d->command);
     mem_free(d);
 }
 
@@ -295,23 +293,15 @@ static void result_count(struct deleted *d, const Merlion__Result *r)
     }
 }
 
-static void step_done(struct task *t)
+static void step_done(struct proposal *p, int status, const Merlion__Result *r)
 {
-    struct deleted *d = container_of(t, struct deleted, propose.task);
-    struct slice packed = bytes_slice(d->propose.result);
-    Merlion__Result *r = d->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
-    int status = d->propose.status ? d->propose.status : r ? r->status : ERR_PROTOCOL;
+    struct deleted *d = container_of(p, struct deleted, proposal);
     char why[256];
     snprintf(why, sizeof why, "%s", r && r->text && r->text[0] ? admin_refusal_text(r->text) : err_text(status));
     if (status == 0) {
         result_count(d, r);
         result_note(d, r);
     }
-    if (r)
-        merlion__result__free_unpacked(r, NULL);
-    bytes_unref(&d->propose.result);
-    mem_free(d->command);
-    d->command = NULL;
     d->n = 0;
     if (status || (d->at_end && !d->left))
         end(d, status, why);
@@ -321,12 +311,7 @@ static void step_done(struct task *t)
 
 static void step(struct deleted *d, const Merlion__Command *c)
 {
-    size_t n = merlion__command__get_packed_size(c);
-    d->command = mem_alloc(n);
-    merlion__command__pack(c, d->command);
-    d->propose = (struct propose){
-        .task.run = step_done, .home = &d->call->host->loop->queue, .command = slice_make(d->command, n)};
-    replication_propose(d->call->host->services->replication, &d->propose);
+    proposal_send(&d->proposal, d->call->host->services->replication, &d->call->host->loop->queue, c, 0, step_done);
 }
 
 static void mailbox_step(struct deleted *d)

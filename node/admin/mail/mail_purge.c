@@ -11,8 +11,8 @@
 #include "node/admin/common/moment.h"
 #include "node/admin/mail/mail_tools.h"
 #include "node/admin/refusal.h"
+#include "node/runtime/proposal.h"
 #include "node/trace/trace.h"
-#include "store/command.pb-c.h"
 
 enum {
     IN_FLIGHT_MAX = STORE_STEP, /* messages in unanswered commands, above which the scan waits */
@@ -54,9 +54,8 @@ struct purge {
 
 /* One replicated command: messages of one mailbox, by ascending UID. */
 struct change {
-    struct propose propose;
+    struct proposal proposal;
     struct purge *purge;
-    uint8_t *packed;
     char *address;
     unsigned n;
     struct mail_position at[];
@@ -75,19 +74,13 @@ static void group_add(struct user_group *g, uint64_t account, struct slice addre
 
 /* ---- commands ---- */
 
-static void change_done(struct task *t);
+static proposal_callback change_done;
 
 static void command_propose(struct change *c, const Merlion__Command *command)
 {
     const struct admin_host *host = c->purge->call->host;
-    size_t size = merlion__command__get_packed_size(command);
-    c->packed = mem_realloc(c->packed, size);
-    merlion__command__pack(command, c->packed);
-    c->propose = (struct propose){.task.run = change_done,
-                                  .home = &host->loop->queue,
-                                  .command = slice_make(c->packed, size),
-                                  .deadline_ms = clock_steady_ms() + COMMIT_WAIT_MS};
-    replication_propose(host->services->replication, &c->propose);
+    proposal_send(&c->proposal, host->services->replication, &host->loop->queue, command,
+                  clock_steady_ms() + COMMIT_WAIT_MS, change_done);
 }
 
 static void expunge_propose(struct change *c, uint32_t first_uid)
@@ -192,33 +185,27 @@ static void purge_stop(struct purge *p, int status, const char *why)
         p->status = err_set(&p->error, status, "%s", why && why[0] ? admin_refusal_text(why) : err_text(status));
 }
 
-static void change_done(struct task *t)
+static void change_done(struct proposal *proposal, int status, const Merlion__Result *r)
 {
-    struct change *c = container_of(t, struct change, propose.task);
+    struct change *c = container_of(proposal, struct change, proposal);
     struct purge *p = c->purge;
-    struct slice packed = bytes_slice(c->propose.result);
-    Merlion__Result *r = c->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
     uint32_t next_uid = r && r->status == 0 ? r->next : 0;
-    p->is_uncertain |= c->propose.status == ERR_TIMEOUT;
-    if (r && c->propose.index > p->last_index)
-        p->last_index = c->propose.index;
+    p->is_uncertain |= proposal->propose.status == ERR_TIMEOUT;
+    if (r && proposal->propose.index > p->last_index)
+        p->last_index = proposal->propose.index;
     if (!r)
-        purge_stop(p, c->propose.status ? c->propose.status : ERR_PROTOCOL, NULL);
+        purge_stop(p, status, NULL);
     else if (r->status == 0)
         result_count(c, r);
     else if (r->status == ERR_QUOTA || r->status == ERR_MESSAGES)
         group_add(&p->full, c->at[0].account, slice_str(c->address));
     else if (r->status != ERR_NOTFOUND) /* the mailbox or the user is gone, and the mail with it */
         purge_stop(p, r->status, r->text);
-    if (r)
-        merlion__result__free_unpacked(r, NULL);
-    bytes_unref(&c->propose.result);
     if (next_uid && p->call->client) {
         expunge_propose(c, next_uid);
         return;
     }
     p->in_flight -= c->n;
-    mem_free(c->packed);
     mem_free(c->address);
     mem_free(c);
     purge_continue(p);

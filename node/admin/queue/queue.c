@@ -2,7 +2,7 @@
 #include "base/clock.h"
 #include "node/admin/queue/queue.h"
 #include "node/admin/access/access.h"
-#include "store/command.pb-c.h"
+#include "node/runtime/proposal.h"
 
 enum { LIST_DEFAULT = 100, LIST_MAX = 2000, DESTINATIONS_SHOWN = 50 };
 
@@ -172,12 +172,11 @@ static void queue_show(struct admin_call *c)
 /* ---- hold, release, retry, cancel ---- */
 
 struct control {
-    struct propose propose;
+    struct proposal proposal;
     struct queue_scan *scan;
     Merlion__QueueControl__Action action;
     uint64_t changed;
     size_t at; /* of the ids found */
-    uint8_t *command;
 };
 
 static void control_next(struct control *k);
@@ -196,18 +195,11 @@ static void control_end(struct control *k, int status, const char *why)
     mem_free(k);
 }
 
-static void control_proposed(struct task *t)
+static void control_proposed(struct proposal *p, int status, const Merlion__Result *r)
 {
-    struct control *k = container_of(t, struct control, propose.task);
-    struct slice packed = bytes_slice(k->propose.result);
-    Merlion__Result *r = k->propose.status ? NULL : merlion__result__unpack(NULL, packed.n, packed.p);
-    int status = k->propose.status ? k->propose.status : r ? r->status : ERR_PROTOCOL;
-    if (r) {
+    struct control *k = container_of(p, struct control, proposal);
+    if (r)
         k->changed += r->id;
-        merlion__result__free_unpacked(r, NULL);
-    }
-    bytes_unref(&k->propose.result);
-    mem_free(k->command);
     if (status)
         control_end(k, status, err_text(status));
     else
@@ -246,12 +238,7 @@ static void control_next(struct control *k)
     op.items = ids;
     command.queue_control = &op;
     command.op_case = MERLION__COMMAND__OP_QUEUE_CONTROL;
-    size_t size = merlion__command__get_packed_size(&command);
-    k->command = mem_alloc(size);
-    merlion__command__pack(&command, k->command);
-    k->propose = (struct propose){
-        .task.run = control_proposed, .home = &c->host->loop->queue, .command = slice_make(k->command, size)};
-    replication_propose(c->host->services->replication, &k->propose);
+    proposal_send(&k->proposal, c->host->services->replication, &c->host->loop->queue, &command, 0, control_proposed);
 }
 
 static Merlion__QueueControl__Action action_of(const char *verb)
