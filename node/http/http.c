@@ -108,10 +108,12 @@ static const struct http_handler_ops route_ops = {.begin = route_begin, .end = r
 static void output_send(struct connection *c)
 {
     struct buf *out = &c->session->out;
-    if (buf_len(out) == 0 || stream_queued(c->stream) >= QUEUED_MAX)
+    size_t most = c->session->blocked ? STREAM_OUT_LOW : QUEUED_MAX; /* a stream waits for its client */
+    if (buf_len(out) == 0 || stream_queued(c->stream) >= most)
         return;
     stream_write(c->stream, buf_slice(out));
     buf_close(out);
+    c->session->ops->go_on(c->session);
 }
 
 static bool takes_input(const struct session *s)
@@ -186,7 +188,7 @@ static void connection_tick(struct connection *c, int64_t now)
     if (in + out != c->traffic || handler_works)
         c->active_ms = now;
     c->traffic = in + out;
-    http_session_tick(http_session_of(s));
+    http_session_tick(http_session_of(s), has_output);
     if (now - c->active_ms < (c->route ? READY_MS : s->ops->idle_timeout_ms(s)))
         return;
     if (has_output)

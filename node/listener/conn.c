@@ -287,7 +287,7 @@ static void session_tick(struct conn *c)
     if (http) {
         if (login_is_late(c))
             http_session_retire(http);
-        http_session_tick(http);
+        http_session_tick(http, stream_queued(c->stream) > 0);
     } else if (login_is_late(c)) {
         counter_add(c->all->timeouts, 1);
         enum listener_protocol p = c->listener->config.protocol;

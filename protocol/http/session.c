@@ -10,7 +10,7 @@ enum {
     HUNG_UP_MS = 10000,    /* a client that has closed its side may still wait this long for a response */
 };
 
-enum state { STATE_IDLE, STATE_HEAD, STATE_BODY, STATE_WAITING, STATE_STREAMING, STATE_CLOSING };
+enum state { STATE_IDLE, STATE_HEAD, STATE_BODY, STATE_WAITING, STATE_STREAMING, STATE_FLUSHING, STATE_CLOSING };
 
 struct http_session {
     struct session base; /* first */
@@ -22,7 +22,10 @@ struct http_session {
     int64_t deadline_ms; /* for the head, the body or a stream during a drain; 0: none */
     int64_t since_ms;    /* WAITING: its start; STREAMING: the last write */
     uint64_t body_bytes;
-    bool is_last; /* the connection is closed after this response */
+    uint64_t download_left; /* bytes */
+    bool is_download;       /* until the host has sent its last bytes, or the next request begins */
+    bool is_chunked;        /* the stream */
+    bool is_last;           /* the connection is closed after this response */
     bool is_draining;
     bool is_paused, owes_continue;
     bool is_event_stream;
@@ -43,7 +46,7 @@ static void move(struct http_session *s, enum state state)
 {
     s->state = state;
     s->deadline_ms = 0;
-    s->base.blocked = state == STATE_WAITING || state == STATE_STREAMING;
+    s->base.blocked = state == STATE_WAITING || state == STATE_STREAMING || state == STATE_FLUSHING;
     s->base.closing = state == STATE_CLOSING;
 }
 
@@ -83,7 +86,10 @@ static void head_write(struct http_session *s, const struct http_response *r, co
 static void response_end(struct http_session *s)
 {
     s->active = NULL;
-    move(s, s->is_last ? STATE_CLOSING : STATE_IDLE);
+    if (s->is_download && (s->is_last || s->base.hung_up)) /* a host gives a closed connection only seconds to flush */
+        move(s, STATE_FLUSHING);
+    else
+        move(s, s->is_last ? STATE_CLOSING : STATE_IDLE);
     http_parser_reset(s->parser);
     wake(s);
 }
@@ -143,11 +149,9 @@ static void reject(struct http_session *s, int status, const char *detail)
 
 /* ---- streams ---- */
 
-bool http_stream_begin(struct http_session *s, const struct http_response *r)
+static bool stream_begin(struct http_session *s, const struct http_response *r, const char *framing)
 {
-    bool is_chunked = request_of(s)->is_http_1_1;
-    s->is_last |= !is_chunked;
-    head_write(s, r, is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
+    head_write(s, r, framing);
     if (request_of(s)->is_head) {
         struct http_handler *h = s->active;
         response_end(s);
@@ -156,20 +160,36 @@ bool http_stream_begin(struct http_session *s, const struct http_response *r)
     }
     move(s, STATE_STREAMING);
     s->since_ms = now_ms(s);
-    if (s->is_draining)
+    if (s->is_draining && !s->is_download)
         s->deadline_ms = s->since_ms + HTTP_STREAM_GRACE_MS;
-    s->is_event_stream =
-        r->content_type && slice_istarts(slice_str(r->content_type), SLICE_LITERAL("text/event-stream"));
+    s->is_event_stream = !s->is_download && r->content_type &&
+                         slice_istarts(slice_str(r->content_type), SLICE_LITERAL("text/event-stream"));
     s->between_events = s->is_event_stream;
     wake(s);
     return true;
 }
 
+bool http_stream_begin(struct http_session *s, const struct http_response *r)
+{
+    s->is_chunked = request_of(s)->is_http_1_1;
+    s->is_last |= !s->is_chunked;
+    return stream_begin(s, r, s->is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
+}
+
+bool http_download_begin(struct http_session *s, const struct http_response *r, uint64_t length)
+{
+    char framing[48];
+    snprintf(framing, sizeof framing, "Content-Length: %llu\r\n", (unsigned long long)length);
+    s->is_chunked = false;
+    s->is_download = !request_of(s)->is_head;
+    s->download_left = length;
+    return stream_begin(s, r, framing);
+}
+
 bool http_stream_write(struct http_session *s, struct slice data)
 {
     struct buf *out = &s->base.out;
-    bool is_chunked = request_of(s)->is_http_1_1;
-    ENSURE(s->state == STATE_STREAMING);
+    ENSURE(s->state == STATE_STREAMING && (!s->is_download || data.n <= s->download_left));
     if (data.n == 0) /* an empty chunk would end the body */
         return true;
     if (buf_len(out) > HTTP_STREAM_BACKLOG_MAX) {
@@ -177,10 +197,12 @@ bool http_stream_write(struct http_session *s, struct slice data)
         cut(s);
         return false;
     }
-    if (is_chunked)
+    if (s->is_download)
+        s->download_left -= data.n;
+    if (s->is_chunked)
         buf_printf(out, "%zx\r\n", data.n);
     buf_append_slice(out, data);
-    if (is_chunked)
+    if (s->is_chunked)
         buf_append_str(out, "\r\n");
     s->since_ms = now_ms(s);
     s->between_events = s->is_event_stream && data.n >= 2 && memcmp(data.p + data.n - 2, "\n\n", 2) == 0;
@@ -188,10 +210,26 @@ bool http_stream_write(struct http_session *s, struct slice data)
     return true;
 }
 
+bool http_stream_has_room(const struct http_session *s)
+{
+    return buf_len(&s->base.out) < SESSION_OUT_LOW;
+}
+
+void http_stream_abort(struct http_session *s)
+{
+    s->active = NULL;
+    buf_close(&s->base.out);
+    cut(s);
+}
+
 void http_stream_end(struct http_session *s)
 {
     ENSURE(s->state == STATE_STREAMING);
-    if (request_of(s)->is_http_1_1)
+    if (s->is_download && s->download_left > 0) {
+        http_stream_abort(s);
+        return;
+    }
+    if (s->is_chunked)
         buf_append_str(&s->base.out, "0\r\n\r\n");
     response_end(s);
 }
@@ -199,16 +237,21 @@ void http_stream_end(struct http_session *s)
 /* Between events the stream ends in good order, and the client reconnects. Any other body is visibly incomplete. */
 static void stream_interrupt(struct http_session *s)
 {
-    if (s->between_events && request_of(s)->is_http_1_1)
+    if (s->between_events && s->is_chunked)
         buf_append_str(&s->base.out, "0\r\n\r\n");
     cut(s);
 }
 
-void http_session_tick(struct http_session *s)
+void http_session_tick(struct http_session *s, bool has_unsent)
 {
     int64_t now = now_ms(s);
+    bool is_flushed = !has_unsent && buf_len(&s->base.out) == 0;
+    if (s->state == STATE_FLUSHING && is_flushed)
+        cut(s);
     if (s->state == STATE_WAITING && s->base.hung_up && now - s->since_ms >= HUNG_UP_MS)
         cut(s);
+    if (s->state == STATE_IDLE && is_flushed)
+        s->is_download = false;
     if (s->state != STATE_STREAMING)
         return;
     if (s->deadline_ms && now >= s->deadline_ms)
@@ -281,6 +324,7 @@ static size_t head_input(struct http_session *s, struct slice in)
     if (s->deadline_ms == 0)
         s->deadline_ms = now_ms(s) + HTTP_HEAD_MS;
     s->state = STATE_HEAD;
+    s->is_download = false;
     int result = http_parser_head(s->parser, in, &used);
     if (result == HTTP_PARSE_DONE)
         request_begin(s);
@@ -330,6 +374,13 @@ static void do_nothing(struct session *base)
     (void)base;
 }
 
+static void on_go_on(struct session *base)
+{
+    struct http_session *s = session_of(base);
+    if (s->state == STATE_STREAMING && s->active->ops->drained && http_stream_has_room(s))
+        s->active->ops->drained(s->active);
+}
+
 static void on_timed_out(struct session *base)
 {
     struct http_session *s = session_of(base);
@@ -361,8 +412,8 @@ static void on_shutdown(struct session *base)
     struct http_session *s = session_of(base);
     s->is_last = s->is_draining = true;
     if (s->state == STATE_IDLE)
-        move(s, STATE_CLOSING);
-    else if (s->state == STATE_STREAMING)
+        move(s, s->is_download ? STATE_FLUSHING : STATE_CLOSING);
+    else if (s->state == STATE_STREAMING && !s->is_download)
         s->deadline_ms = now_ms(s) + HTTP_STREAM_GRACE_MS;
 }
 
@@ -370,7 +421,7 @@ static void on_shutdown(struct session *base)
 static int64_t on_idle_timeout_ms(struct session *base)
 {
     struct http_session *s = session_of(base);
-    return is_overdue(s) ? 1 : s->options.idle_ms;
+    return is_overdue(s) ? 1 : s->is_download ? HTTP_DOWNLOAD_STALL_MS : s->options.idle_ms;
 }
 
 static void on_close(struct session *base)
@@ -396,7 +447,7 @@ static void on_free(struct session *base)
 static const struct session_ops ops = {
     .protocol = "web",
     .input = on_input,
-    .go_on = do_nothing,
+    .go_on = on_go_on,
     .tls_started = do_nothing, /* TLS is on from the first byte, or never */
     .timed_out = on_timed_out,
     .shutdown = on_shutdown,

@@ -3,6 +3,7 @@
  *   IDLE ──► HEAD ──► begin() ──► BODY: body()... ──► end() ──► WAITING ──► http_respond ──────────────────► IDLE
  *                                                                      └──► http_stream_begin ──► STREAMING ──┘
  *
+ * A download is a stream whose length is known. If it is the connection's last response, FLUSHING follows until it is all sent.
  * A handler may respond at any time from begin() on. If the body has not been read by then, the connection is closed. */
 #ifndef PROTOCOL_HTTP_SESSION_H
 #define PROTOCOL_HTTP_SESSION_H
@@ -19,6 +20,8 @@ enum {
     HTTP_COMMENT_MS = 15000,           /* of silence in an event stream, until a comment is sent */
     HTTP_STREAM_GRACE_MS = 1000,       /* for a stream to end by itself when the server drains */
     HTTP_STREAM_BACKLOG_MAX = 4 << 20, /* unsent bytes of a stream, beyond which the client is disconnected */
+    /* For a download that makes no progress. The kernel shows progress only in steps of up to a megabyte or two. */
+    HTTP_DOWNLOAD_STALL_MS = 300000,
 };
 
 struct http_session;
@@ -35,6 +38,8 @@ struct http_handler_ops {
     void (*end)(struct http_handler *h, const struct http_request *r);
     /* The session has taken the request back: the client is gone, too slow or over a limit, or the server drains. May be NULL. */
     void (*abort)(struct http_handler *h);
+    /* The stream has room (http_stream_has_room). It may have had room before. May be NULL. */
+    void (*drained)(struct http_handler *h);
     void (*free)(struct http_handler *h); /* with the session; may be NULL */
     bool uses_problem_json;               /* for refusals (RFC 9457), in place of plain text */
 };
@@ -61,8 +66,9 @@ struct http_session *http_session_of(struct session *s); /* NULL for a session o
 
 /* ---- for hosts ---- */
 
-/* About once a second: keeps event streams alive, and ends those that have no client or must make way for a drain. */
-void http_session_tick(struct http_session *s);
+/* About once a second: keeps event streams alive, and ends those that have no client or must make way for a drain.
+ * has_unsent: the host holds output that the kernel has not taken yet. */
+void http_session_tick(struct http_session *s, bool has_unsent);
 /* The next response is the connection's last. */
 void http_session_retire(struct http_session *s);
 
@@ -80,7 +86,14 @@ void http_refuse(struct http_session *s, int status, const char *detail);
 
 /* A response of unknown length. False: abort() has been called, as the request was HEAD or the client does not read. */
 bool http_stream_begin(struct http_session *s, const struct http_response *r);
+/* The same with a Content-Length. A drain does not interrupt it. Ending it before `length` bytes are written aborts it. */
+bool http_download_begin(struct http_session *s, const struct http_response *r, uint64_t length);
 bool http_stream_write(struct http_session *s, struct slice data);
+/* Back-pressure: if false, the handler should write no more until drained(). */
+bool http_stream_has_room(const struct http_session *s);
 void http_stream_end(struct http_session *s);
+/* Drops the unsent output and closes the connection; abort() is not called. The client sees that the body is incomplete, unless
+ * it speaks HTTP/1.0 and the length is unknown. */
+void http_stream_abort(struct http_session *s);
 
 #endif

@@ -17,7 +17,8 @@ struct fixture {
     struct http_session *http;
     struct buf body;
     uint64_t body_max;
-    unsigned ends, aborts;
+    unsigned ends, aborts, drains;
+    bool has_unsent; /* the host's */
 };
 
 static struct fixture *fixture_of(struct http_handler *h)
@@ -61,10 +62,19 @@ static void on_abort(struct http_handler *h)
     fixture_of(h)->aborts++;
 }
 
+static void on_drained(struct http_handler *h)
+{
+    fixture_of(h)->drains++;
+}
+
 static void start_with(struct fixture *f, bool accepts_bare_lf)
 {
-    static const struct http_handler_ops ops = {
-        .begin = on_begin, .body = on_body, .end = on_end, .abort = on_abort, .uses_problem_json = true};
+    static const struct http_handler_ops ops = {.begin = on_begin,
+                                                .body = on_body,
+                                                .end = on_end,
+                                                .abort = on_abort,
+                                                .drained = on_drained,
+                                                .uses_problem_json = true};
     *f = (struct fixture){.handler.ops = &ops, .body_max = 10};
     client_init(&f->client);
     const struct http_session_options options = {.idle_ms = IDLE_MS, .accepts_bare_lf = accepts_bare_lf};
@@ -95,7 +105,7 @@ static void time_pass(struct fixture *f, int64_t ms)
 {
     struct session *s = f->client.session;
     f->client.now_ms += ms;
-    http_session_tick(f->http);
+    http_session_tick(f->http, f->has_unsent);
     if (s->ops->idle_timeout_ms(s) < IDLE_MS)
         s->ops->timed_out(s);
 }
@@ -400,6 +410,110 @@ static void a_drain_ends_streams_but_not_requests(void **state)
     finish(&f);
 }
 
+static void download_begin(struct fixture *f, const char *request, uint64_t length)
+{
+    start(f);
+    client_say(&f->client, request);
+    assert_true(http_download_begin(f->http, &(struct http_response){.status = 200}, length));
+}
+
+static int64_t idle_limit(struct fixture *f)
+{
+    return f->client.session->ops->idle_timeout_ms(f->client.session);
+}
+
+static void downloads_have_a_length_at_every_split(void **state)
+{
+    const struct slice body = SLICE_LITERAL("a\n\nbc");
+    struct fixture f;
+    (void)state;
+    for (size_t split = 0; split <= body.n; split++) {
+        download_begin(&f, GET("/later", "") NEXT, body.n);
+        assert_true(http_stream_write(f.http, slice_first(body, split)));
+        time_pass(&f, HTTP_COMMENT_MS);
+        assert_true(http_stream_write(f.http, slice_from(body, split)));
+        http_stream_end(f.http);
+        assert_non_null(strstr(output(&f), "Content-Length: 5\r\nConnection: keep-alive\r\n\r\na\n\nbcHTTP/1.1 200"));
+        assert_int_equal(idle_limit(&f), IDLE_MS);
+        finish(&f);
+    }
+    start(&f);
+    client_say(&f.client, "HEAD /later HTTP/1.1\r\nHost: x\r\n\r\n" NEXT);
+    assert_false(http_download_begin(f.http, &(struct http_response){.status = 200}, 5));
+    assert_non_null(strstr(output(&f), "Content-Length: 5\r\nConnection: keep-alive\r\n\r\nHTTP/1.1 200"));
+    assert_int_equal(f.aborts, 1);
+    finish(&f);
+}
+
+static void an_incomplete_body_never_looks_complete(void **state)
+{
+    struct fixture f;
+    (void)state;
+    for (size_t sent = 0; sent < 3; sent++) {
+        download_begin(&f, GET("/later", "") NEXT, 3);
+        assert_true(http_stream_write(f.http, slice_make("abc", sent)));
+        output(&f);
+        http_stream_end(f.http);
+        assert_string_equal(output(&f), ""); /* the next response would pass for the rest */
+        assert_true(f.client.session->closing && f.ends == 1);
+        finish(&f);
+    }
+    events_begin(&f, GET("/later", "") NEXT);
+    output(&f);
+    http_stream_abort(f.http);
+    assert_string_equal(output(&f), ""); /* no last chunk */
+    assert_true(f.client.session->closing && f.ends == 1);
+    finish(&f);
+    assert_int_equal(f.aborts, 0);
+}
+
+static void a_stream_has_room_when_its_client_reads(void **state)
+{
+    static const char piece[SESSION_OUT_LOW];
+    struct fixture f;
+    (void)state;
+    download_begin(&f, GET("/later", ""), 2 * sizeof piece);
+    assert_true(http_stream_has_room(f.http) && http_stream_write(f.http, slice_make(piece, sizeof piece)));
+    f.client.session->ops->go_on(f.client.session);
+    assert_true(!http_stream_has_room(f.http) && f.drains == 0);
+    output(&f);
+    assert_true(http_stream_has_room(f.http) && f.drains == 1);
+    assert_int_equal(idle_limit(&f), HTTP_DOWNLOAD_STALL_MS);
+    f.client.session->ops->timed_out(f.client.session);
+    assert_true(f.aborts == 1 && f.client.session->closing);
+    finish(&f);
+}
+
+/* Each reason for closing the connection waits until the host has sent the last byte. */
+static void the_end_of_a_download_is_flushed(void **state)
+{
+    enum { CLOSE_FIELD, HUNG_UP, DRAIN_DURING, DRAIN_AFTER, KEEP_ALIVE, CASES };
+    (void)state;
+    for (int i = 0; i < CASES; i++) {
+        struct fixture f;
+        download_begin(&f, i == CLOSE_FIELD ? GET("/later", "Connection: close\r\n") : GET("/later", ""), 1);
+        struct session *s = f.client.session;
+        s->hung_up = i == HUNG_UP;
+        if (i == DRAIN_DURING)
+            s->ops->shutdown(s);
+        time_pass(&f, HTTP_STREAM_GRACE_MS);
+        assert_true(http_stream_write(f.http, SLICE_LITERAL("a")));
+        http_stream_end(f.http);
+        if (i == DRAIN_AFTER)
+            s->ops->shutdown(s);
+        time_pass(&f, 1000);
+        assert_non_null(strstr(output(&f), "\r\n\r\na"));
+        f.has_unsent = true;
+        time_pass(&f, 60000);
+        assert_true(!s->closing && idle_limit(&f) == HTTP_DOWNLOAD_STALL_MS);
+        f.has_unsent = false;
+        time_pass(&f, 1000);
+        assert_true(i == KEEP_ALIVE ? !s->closing && idle_limit(&f) == IDLE_MS : s->closing);
+        finish(&f);
+        assert_int_equal(f.aborts, 0);
+    }
+}
+
 static void text_cannot_add_fields(void **state)
 {
     struct buf out = {0};
@@ -426,6 +540,10 @@ int main(void)
         cmocka_unit_test(streams_are_chunked_and_kept_alive),
         cmocka_unit_test(streams_without_a_reader_are_cut),
         cmocka_unit_test(a_drain_ends_streams_but_not_requests),
+        cmocka_unit_test(downloads_have_a_length_at_every_split),
+        cmocka_unit_test(an_incomplete_body_never_looks_complete),
+        cmocka_unit_test(a_stream_has_room_when_its_client_reads),
+        cmocka_unit_test(the_end_of_a_download_is_flushed),
         cmocka_unit_test(text_cannot_add_fields),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
