@@ -2,6 +2,7 @@
 #include "node/admin/bulk/apply.h"
 
 #include "node/admin/bulk/apply_import.h"
+#include "node/runtime/spool.h"
 #include "store/domains.h"
 
 #include <stdio.h>
@@ -40,6 +41,8 @@ static void lines_answer(struct admin_call *c, struct apply *a)
         piece.n--;
     json_t *data = json_pack("{s:o, s:b}", "text", json_stringn_nocheck(piece.n ? (const char *)piece.p : "", piece.n),
                              "more", piece.n < rest.n);
+    if (a->spool) /* of this piece and all that follow */
+        json_object_set_new(data, "size", json_integer((json_int_t)(rest.n + spool_unread(a->spool))));
     buf_consume(&a->out, piece.n);
     keep(c, a);
     admin_ok(c, data);
@@ -54,12 +57,12 @@ struct flow {
     int status;
 };
 
-static void flow_begin(struct admin_call *c, struct apply *a, void (*work)(struct compute_job *job),
-                       void (*done)(struct task *t))
+static void flow_begin(struct admin_call *c, struct apply *a, struct compute *pool,
+                       void (*work)(struct compute_job *job), void (*done)(struct task *t))
 {
     struct flow *f = mem_zalloc(sizeof *f);
     *f = (struct flow){.job = {.task.run = done, .home = &c->host->loop->queue, .work = work}, .call = c, .a = a};
-    compute_submit(c->host->services->behind, &f->job);
+    compute_submit(pool, &f->job);
 }
 
 /* NULL: the call has failed. */
@@ -71,7 +74,8 @@ static struct apply *flow_end(struct flow *f)
             admin_fail(f->call, f->status, "see: mailctl domain alias list",
                        "a domain is being renamed: try again when that is complete");
         else
-            admin_fail(f->call, f->status, NULL, "cannot read the metadata store: %s", err_text(f->status));
+            admin_fail(f->call, f->status, NULL, "cannot read the %s: %s",
+                       a->spool ? "export's temporary file" : "metadata store", err_text(f->status));
         apply_free(a);
         a = NULL;
     }
@@ -168,7 +172,7 @@ static void plan_now(struct admin_call *c)
     a->users_max = admin_arg_size(&c->request, "prune_users");
     a->prune = a->prune_users || admin_arg_bool(&c->request, "prune");
     a->importer = strcmp(c->request.verb->name, "user import") == 0 ? &c->principal : NULL;
-    flow_begin(c, a, plan_work, plan_done);
+    flow_begin(c, a, c->host->services->behind, plan_work, plan_done);
 }
 
 /* ---- steps ---- */
@@ -239,14 +243,25 @@ static void apply(struct admin_call *c)
 
 /* ---- export ---- */
 
+/* One byte more than a piece tells lines_answer that another one follows. */
+static void piece_work(struct compute_job *job)
+{
+    struct flow *f = container_of(job, struct flow, job);
+    f->status = spool_read(f->a->spool, PIECE_MAX + 1 - buf_len(&f->a->out), &f->a->out);
+}
+
+/* The export shows one state, and a slow client holds neither the view nor the memory for all of it. */
 static void export_work(struct compute_job *job)
 {
     struct flow *f = container_of(job, struct flow, job);
+    const struct config *config = f->call->host->config;
     struct store_view *v;
     if ((f->status = view_open(f, &v)) != 0)
         return;
+    f->a->spool = spool_new(config->data, 2 * config->disk_reserve);
     apply_write(f->a, v, admin_arg_bool(&f->call->request, "hashes"));
     store_view_close(&v);
+    piece_work(job);
 }
 
 static void export_done(struct task *t)
@@ -260,13 +275,15 @@ static void export_done(struct task *t)
 
 static void export_now(struct admin_call *c)
 {
-    flow_begin(c, apply_new("export"), export_work, export_done);
+    flow_begin(c, apply_new("export"), c->host->services->behind, export_work, export_done);
 }
 
 static void export(struct admin_call *c)
 {
     struct apply *a = admin_arg_bool(&c->request, "more") ? admin_kept_take(c, kept_free) : NULL;
-    if (a)
+    if (a && a->spool)
+        flow_begin(c, a, c->host->services->compute, piece_work, export_done);
+    else if (a)
         lines_answer(c, a);
     else
         admin_synced(c, export_now);

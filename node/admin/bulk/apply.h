@@ -102,6 +102,7 @@ struct apply {
     struct apply_list changes[APPLY_STEPS];
     struct buf errors, shown; /* lines for people */
     struct buf out;           /* lines that mailctl fetches, in pieces: those, new passwords, or an export */
+    struct spool *spool;      /* NULL, or what follows `out` in an export */
     unsigned error_n;
     uint64_t gone_messages;  /* of users that are removed */
     size_t released;         /* users whose deleted mail is not kept for ever any more */
@@ -171,7 +172,7 @@ struct apply_command {
 void apply_command(enum apply_step step, const struct apply_item *item, const char *hash, struct slice value,
                    struct apply_command *c);
 
-/* The state as such a file: into a->out. hashes: with those of passwords. Any thread. */
+/* The state as such a file: into a->spool if there is one, otherwise into a->out. hashes: with those of passwords. Any thread. */
 void apply_write(struct apply *a, struct store_view *v, bool hashes);
 
 /* Makes the changes; done when nothing is under way any more. stopped: why no more were begun, or 0; what the state refused is in

@@ -4,6 +4,7 @@
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/common/account_fields.h"
 #include "node/runtime/address.h"
+#include "node/runtime/spool.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/admin/size.h"
 
@@ -397,6 +398,7 @@ void apply_free(struct apply *a)
     buf_close(&a->errors);
     buf_close(&a->shown);
     buf_wipe(&a->out);
+    spool_free(&a->spool);
     arena_close(&a->arena);
     mem_free(a->file);
     mem_free(a);

@@ -1,6 +1,6 @@
 /* Shared mailboxes in a declaration: a line an account, with all its members and what each may. */
 #include "node/admin/accounts/share.h"
-#include "node/admin/bulk/apply.h"
+#include "node/admin/bulk/apply_type.h"
 #include "node/runtime/address.h"
 
 #include <stdio.h>
@@ -138,21 +138,15 @@ void apply_shares_prune(struct apply *a, struct store_view *v)
 /* ---- the state as such lines ---- */
 
 struct line {
-    struct buf *out;
+    struct apply *a;
     json_t *members; /* of: */
     char *account;
 };
 
 static void line_end(struct line *l)
 {
-    if (l->members && json_object_size(l->members) > 0) {
-        json_t *line = json_pack("{s:s, s:O}", "share", l->account, "members", l->members);
-        char *text = json_dumps(line, 0);
-        ENSURE(text);
-        buf_printf(l->out, "%s\n", text);
-        free(text);
-        json_decref(line);
-    }
+    if (l->members && json_object_size(l->members) > 0)
+        apply_line_write(l->a, json_pack("{s:s, s:O}", "share", l->account, "members", l->members));
     json_decref(l->members);
     mem_free(l->account);
     l->members = NULL;
@@ -178,7 +172,7 @@ static bool member_write(void *arg, struct slice address, const struct store_sha
 
 void apply_shares_write(struct apply *a, struct store_view *v)
 {
-    struct line l = {.out = &a->out};
+    struct line l = {.a = a};
     store_share_each(v, 0, NULL, member_write, &l);
     line_end(&l);
 }

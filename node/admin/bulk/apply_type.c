@@ -2,6 +2,7 @@
 
 #include "base/escape.h"
 #include "node/runtime/address.h"
+#include "node/runtime/spool.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -199,8 +200,13 @@ void apply_line_write(struct apply *a, json_t *object)
 {
     char *text = json_dumps(object, 0);
     ENSURE(text);
-    buf_append_str(&a->out, text);
-    buf_append_byte(&a->out, '\n');
+    size_t n = strlen(text);
+    text[n++] = '\n'; /* in place of the NUL */
+    if (a->spool)
+        spool_write(a->spool, slice_make(text, n));
+    else
+        buf_append(&a->out, text, n);
+    mem_wipe(text, n); /* it may have a password hash */
     free(text);
     json_decref(object);
 }

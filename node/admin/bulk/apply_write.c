@@ -8,36 +8,23 @@
 #include "protocol/admin/size.h"
 #include "store/domains.h"
 
-#include <stdlib.h>
-
 struct writing {
-    struct buf *out;
+    struct apply *a;
     struct store_view *v;
     bool hashes;
 };
-
-/* Takes the object. */
-static void line_write(struct writing *w, json_t *line)
-{
-    char *s = json_dumps(line, 0);
-    ENSURE(s);
-    buf_printf(w->out, "%s\n", s);
-    mem_wipe(s, strlen(s));
-    free(s);
-    json_decref(line);
-}
 
 static bool domain_write(void *arg, const struct store_domain *d)
 {
     struct writing *w = arg;
     if (store_domain_is_alias(w->v, d->name)) {
-        line_write(w, json_pack("{s:o, s:o}", "domain", admin_text(d->name), "alias_of",
-                                admin_text(store_domain_primary(w->v, d->name))));
+        apply_line_write(w->a, json_pack("{s:o, s:o}", "domain", admin_text(d->name), "alias_of",
+                                         admin_text(store_domain_primary(w->v, d->name))));
         return true;
     }
     json_t *line = json_pack("{s:o, s:o}", "domain", admin_text(d->name), "catch_all",
                              admin_text(d->catch_all.n ? d->catch_all : SLICE_LITERAL("none")));
-    line_write(w, apply_attributes_write(w->v, owner_domain(d->name), w->hashes, line));
+    apply_line_write(w->a, apply_attributes_write(w->v, owner_domain(d->name), w->hashes, line));
     return true;
 }
 
@@ -61,7 +48,7 @@ static bool user_write(void *arg, const struct store_account *a)
         json_object_set_new(line, "held", json_true());
     if (hashes)
         json_object_set_new(line, "hash", admin_text(a->password));
-    line_write(w, apply_attributes_write(w->v, owner_account(a->id), hashes, line));
+    apply_line_write(w->a, apply_attributes_write(w->v, owner_account(a->id), hashes, line));
     buf_close(&quota);
     return true;
 }
@@ -70,7 +57,7 @@ static bool alias_write(void *arg, struct slice address, struct slice targets)
 {
     struct writing *w = arg;
     json_t *line = json_pack("{s:o, s:o}", "alias", admin_text(address), "targets", admin_texts(targets));
-    line_write(w, apply_attributes_write(w->v, owner_alias(address), w->hashes, line));
+    apply_line_write(w->a, apply_attributes_write(w->v, owner_alias(address), w->hashes, line));
     return true;
 }
 
@@ -78,14 +65,14 @@ static void cluster_write(struct writing *w)
 {
     json_t *line = apply_attributes_write(w->v, owner_cluster(), w->hashes, json_pack("{s:b}", "cluster", true));
     if (json_object_size(line) > 1)
-        line_write(w, line);
+        apply_line_write(w->a, line);
     else
         json_decref(line);
 }
 
 void apply_write(struct apply *a, struct store_view *v, bool hashes)
 {
-    struct writing w = {&a->out, v, hashes};
+    struct writing w = {a, v, hashes};
     struct slice value;
     store_domain_each(v, slice_make(NULL, 0), domain_write, &w);
     store_account_each(v, slice_make(NULL, 0), slice_make(NULL, 0), user_write, &w);
@@ -98,7 +85,7 @@ void apply_write(struct apply *a, struct store_view *v, bool hashes)
         if (&settings[i] == setting_find("queue.srs") &&
             slice_eq(srs_setting_word(value), SLICE_LITERAL(SRS_SETTING_AUTO)))
             value = srs_setting_word(value);
-        line_write(&w, json_pack("{s:s, s:o}", "setting", settings[i].name, "value", admin_text(value)));
+        apply_line_write(a, json_pack("{s:s, s:o}", "setting", settings[i].name, "value", admin_text(value)));
     }
     cluster_write(&w);
     apply_types_write(a, v);
