@@ -112,7 +112,7 @@ struct node {
     struct admin *admin;
     struct admin_host admin_host;
     struct expiry_timer *expiry;
-    struct http_mount api_mount;
+    struct http_mount api_mounts[API_MOUNT_N];
     struct http_server *http_server;
     struct http *http;
     struct janitor *janitor;
@@ -789,12 +789,8 @@ static int workers_open(struct node *n)
 
 static void http_server_open(struct node *n)
 {
-    n->api_mount = (struct http_mount){.path = API_PREFIX "/*",
-                                       .surfaces = HTTP_SURFACE_ACCOUNT | HTTP_SURFACE_ADMIN,
-                                       .body_max_of = api_body_max,
-                                       .handle = api_handle,
-                                       .arg = &n->admin_host};
-    n->http_server = http_server_new(&n->loop, &n->api_mount, 1);
+    api_mounts_init(&n->admin_host, n->api_mounts);
+    n->http_server = http_server_new(&n->loop, n->api_mounts, API_MOUNT_N);
 }
 
 static int http_start(struct node *n, struct err_detail *e)

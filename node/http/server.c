@@ -1,5 +1,5 @@
-/* The session's side of the mounts: buffers a request, passes it to the main loop (call.c), and writes what comes back. On the
- * session's thread. */
+/* The session's side of the mounts: passes a request to its handler (call.c), reads as much of the body as that asks for, and
+ * writes what comes back. On the session's thread. */
 #include "node/http/internal.h"
 
 #include "node/runtime/client.h"
@@ -7,58 +7,27 @@
 
 #include <stdio.h>
 
+/* The state of the present request. */
+struct transfer {
+    uint64_t unread;   /* bytes of a body with a Content-Length */
+    size_t read_bytes; /* the piece of the body is passed on when it is this large; 0: no piece is being read */
+    bool has_piece;    /* the body's buffer holds a piece that the handler has seen */
+    bool is_chunked, has_whole_body;
+    bool is_streaming, wants_room;
+};
+
 struct mounts_handler {
     struct http_handler handler; /* first */
     struct http_server *server;
     unsigned surfaces;
     struct task_queue *home;
     struct exchange *exchange; /* of the present request */
+    struct transfer transfer;
 };
 
 static struct mounts_handler *mounts_of(struct http_handler *h)
 {
     return (struct mounts_handler *)(void *)h;
-}
-
-static void output_close(struct exchange_output *o)
-{
-    mem_free(o->content_type);
-    buf_wipe(&o->fields);
-    buf_wipe(&o->data);
-}
-
-void exchange_ref(struct exchange *x)
-{
-    atomic_fetch_add(&x->references, 1);
-}
-
-void exchange_unref(struct exchange *x)
-{
-    if (atomic_fetch_sub(&x->references, 1) > 1)
-        return;
-    buf_wipe(&x->head);
-    buf_wipe(&x->response_fields);
-    output_close(&x->output);
-    pthread_mutex_destroy(&x->lock);
-    mem_free(x);
-}
-
-bool exchange_notify(struct exchange *x)
-{
-    if (x->home && !x->is_posted) {
-        x->is_posted = true;
-        exchange_ref(x);
-        task_post(x->home, &x->deliver);
-    }
-    return x->home != NULL;
-}
-
-void exchange_body_release(struct exchange *x)
-{
-    buf_wipe(&x->body);
-    if (x->has_claim)
-        budget_leave(x->server->bodies, &x->claim);
-    x->has_claim = false;
 }
 
 /* From here on nothing is posted to the session's thread, which may end. */
@@ -70,35 +39,165 @@ static void let_go(struct mounts_handler *m)
     pthread_mutex_lock(&x->lock);
     x->home = NULL;
     pthread_mutex_unlock(&x->lock);
-    if (!x->is_dispatched)
-        exchange_body_release(x);
     exchange_unref(x);
+}
+
+static void abandon(struct mounts_handler *m)
+{
+    if (m->exchange->is_dispatched)
+        exchange_abandon(m->exchange);
+    let_go(m);
 }
 
 static void refuse(struct mounts_handler *m, int status, const char *detail)
 {
-    let_go(m);
+    abandon(m);
     http_refuse(m->handler.session, status, detail);
 }
 
-static void refuse_for_memory(struct mounts_handler *m)
+/* err: of exchange_claim_take. */
+static void refuse_for_memory(struct mounts_handler *m, int err)
 {
-    refuse(m, 503, "too many large requests are in progress; try again");
+    if (err == ERR_BUSY)
+        refuse(m, 429, "too many of your large requests are in progress; try again");
+    else
+        refuse(m, 503, "too many large requests are in progress; try again");
+}
+
+/* ---- the request body ---- */
+
+static void dispatch(struct mounts_handler *m)
+{
+    m->exchange->call.has_more_body = m->exchange->has_more_body;
+    int status = exchange_dispatch(m->exchange);
+    if (status)
+        refuse(m, status,
+               status == 429 ? "too many requests from this address are in progress; try again"
+                             : "too many requests are in progress; try again");
+}
+
+/* Gives the body's buffer to the handler, and stops reading. */
+static void piece_pass(struct mounts_handler *m)
+{
+    struct exchange *x = m->exchange;
+    http_body_pause(m->handler.session);
+    m->transfer.read_bytes = 0;
+    m->transfer.has_piece = x->is_dispatched;
+    x->has_more_body = !m->transfer.has_whole_body;
+    if (x->body_claim.exchange)
+        budget_keep(m->server->memory, &x->body_claim.claim);
+    if (x->body_claim.claim.revoked)
+        refuse_for_memory(m, ERR_UNAVAILABLE);
+    else if (x->is_dispatched)
+        exchange_resume(x);
+    else
+        dispatch(m);
+}
+
+/* Charges what the buffer holds, and refuses at once if the rest of the piece would not fit. False: it has refused. */
+static bool piece_begin(struct mounts_handler *m, size_t bytes)
+{
+    struct exchange *x = m->exchange;
+    struct transfer *t = &m->transfer;
+    if (t->has_piece)
+        buf_wipe(&x->body);
+    t->read_bytes = bytes;
+    exchange_claim_restart(x, &x->body_claim);
+    int rc = exchange_claim_take(&x->body_claim, buf_len(&x->body));
+    if (rc == 0)
+        rc = exchange_claim_check(&x->body_claim, t->unread < bytes ? t->unread : bytes);
+    if (rc)
+        refuse_for_memory(m, rc);
+    return rc == 0;
+}
+
+/* With a Content-Length, the last bytes wait for on_end, so that no empty piece follows them. */
+static bool piece_is_full(const struct mounts_handler *m)
+{
+    const struct transfer *t = &m->transfer;
+    return t->has_whole_body || (buf_len(&m->exchange->body) >= t->read_bytes && (t->is_chunked || t->unread > 0));
+}
+
+static void piece_read(struct mounts_handler *m, size_t bytes)
+{
+    if (!piece_begin(m, bytes))
+        return;
+    if (piece_is_full(m))
+        piece_pass(m);
+    else
+        http_body_resume(m->handler.session);
+}
+
+static void on_body(struct http_handler *h, struct slice data)
+{
+    struct mounts_handler *m = mounts_of(h);
+    int rc = exchange_claim_take(&m->exchange->body_claim, data.n);
+    if (rc) {
+        refuse_for_memory(m, rc);
+        return;
+    }
+    buf_append_slice(&m->exchange->body, data);
+    if (!m->transfer.is_chunked)
+        m->transfer.unread -= data.n;
+    if (piece_is_full(m))
+        piece_pass(m);
+}
+
+static void on_end(struct http_handler *h, const struct http_request *r)
+{
+    struct mounts_handler *m = mounts_of(h);
+    (void)r;
+    m->transfer.has_whole_body = true;
+    if (m->transfer.read_bytes || !m->exchange->is_dispatched)
+        piece_pass(m);
+}
+
+/* ---- the response ---- */
+
+static void on_drained(struct http_handler *h)
+{
+    struct mounts_handler *m = mounts_of(h);
+    if (m->transfer.wants_room)
+        exchange_resume(m->exchange);
+    m->transfer.wants_room = false;
+}
+
+/* If the session calls on_abort, the exchange is not this handler's any more. */
+static void stream_continue(struct mounts_handler *m, const struct http_response *head, const struct exchange_output *o)
+{
+    struct http_session *s = m->handler.session;
+    if (o->status &&
+        !(o->framing == EXCHANGE_DOWNLOAD ? http_download_begin(s, head, o->length) : http_stream_begin(s, head)))
+        return;
+    m->transfer.is_streaming = true;
+    if (!http_stream_write(s, buf_slice(&o->data)))
+        return;
+    m->transfer.wants_room |= o->wants_room;
+    if (o->is_complete) {
+        let_go(m);
+        http_stream_end(s);
+    } else if (http_stream_has_room(s)) {
+        on_drained(&m->handler);
+    }
 }
 
 static void output_write(struct mounts_handler *m, const struct exchange_output *o)
 {
     struct http_session *s = m->handler.session;
-    const struct http_response response = {o->status, o->content_type, buf_slice(&o->fields)};
-    if (o->is_revoked) {
-        refuse_for_memory(m);
-    } else if (o->status && !o->is_stream) {
+    const struct http_response head = {o->status, o->content_type, buf_slice(&o->fields)};
+    bool is_revoked = o->is_revoked && !o->is_complete;
+    if (o->is_aborted || (is_revoked && m->transfer.is_streaming)) {
+        abandon(m);
+        http_stream_abort(s);
+    } else if (is_revoked) {
+        refuse_for_memory(m, ERR_UNAVAILABLE);
+    } else if (o->status && o->framing == EXCHANGE_WHOLE) {
         let_go(m);
-        http_respond(s, &response, buf_slice(&o->data));
-    } else if ((!o->status || http_stream_begin(s, &response)) && http_stream_write(s, buf_slice(&o->data)) &&
-               o->is_complete) {
-        let_go(m);
-        http_stream_end(s);
+        http_respond(s, &head, buf_slice(&o->data));
+    } else if (o->status || m->transfer.is_streaming) {
+        stream_continue(m, &head, o);
+    } else {
+        piece_read(m, o->read_bytes);
     }
 }
 
@@ -112,18 +211,11 @@ static void deliver(struct task *t)
     pthread_mutex_unlock(&x->lock);
     if (x->handler)
         output_write(x->handler, &output);
-    output_close(&output);
+    exchange_output_close(&output);
     exchange_unref(x);
 }
 
-static void claim_revoked(struct budget_claim *claim)
-{
-    struct exchange *x = container_of(claim, struct exchange, claim);
-    pthread_mutex_lock(&x->lock);
-    x->output.is_revoked = true;
-    exchange_notify(x);
-    pthread_mutex_unlock(&x->lock);
-}
+/* ---- requests ---- */
 
 static struct exchange *exchange_new(struct mounts_handler *m, const struct http_mount *mount,
                                      const struct http_request *r)
@@ -134,6 +226,8 @@ static struct exchange *exchange_new(struct mounts_handler *m, const struct http
     pthread_mutex_init(&x->lock, NULL);
     x->server = m->server;
     x->mount = mount;
+    x->handler_queue = mount->on_worker ? m->home : m->server->main;
+    list_init(&x->link);
     x->client = client_number(slice_str(peer->address)) | 1; /* the budget treats 0 as nobody */
     x->handler = m;
     x->home = m->home;
@@ -147,6 +241,8 @@ static struct exchange *exchange_new(struct mounts_handler *m, const struct http
     x->call = (struct http_call){.method = r->method,
                                  .path = slice_first(head, r->path.n),
                                  .query = slice_first(slice_from(head, r->path.n), r->query.n),
+                                 .body = SLICE_LITERAL(""),
+                                 .home = x->handler_queue,
                                  .tls = peer->tls,
                                  .surfaces = m->surfaces};
     snprintf(x->call.client, sizeof x->call.client, "%s", peer->address);
@@ -180,54 +276,22 @@ static bool on_begin(struct http_handler *h, const struct http_request *r)
     if (!mount)
         return false;
     struct exchange *x = m->exchange = exchange_new(m, mount, r);
+    m->transfer = (struct transfer){.unread = r->length, .is_chunked = r->is_chunked};
     if (!r->is_chunked && r->length == 0)
         return true;
     h->body_max = body_limit(mount, r);
-    if (r->length <= h->body_max && !budget_has(m->server->bodies, x->client, r->length)) {
-        refuse_for_memory(m);
+    if (r->length > h->body_max) /* the session refuses it */
         return true;
-    }
-    budget_join(m->server->bodies, &x->claim, x->client, claim_revoked);
-    x->has_claim = true;
-    if (r->length <= HTTP_BODY_SMALL) /* growing would leave copies of a password behind */
-        buf_reserve(&x->body, r->length);
+    if (r->length > HTTP_BODY_SMALL)
+        piece_pass(m);
+    else if (piece_begin(m, HTTP_BODY_SMALL + 1))
+        buf_reserve(&x->body, r->length); /* growing would leave copies of a password behind */
     return true;
-}
-
-static void on_body(struct http_handler *h, struct slice piece)
-{
-    struct mounts_handler *m = mounts_of(h);
-    if (budget_take(m->server->bodies, &m->exchange->claim, piece.n))
-        buf_append_slice(&m->exchange->body, piece);
-    else
-        refuse_for_memory(m);
-}
-
-static void on_end(struct http_handler *h, const struct http_request *r)
-{
-    struct mounts_handler *m = mounts_of(h);
-    struct exchange *x = m->exchange;
-    (void)r;
-    if (x->has_claim)
-        budget_keep(m->server->bodies, &x->claim);
-    if (x->has_claim && x->claim.revoked) {
-        refuse_for_memory(m);
-        return;
-    }
-    x->call.body = buf_len(&x->body) ? buf_slice(&x->body) : SLICE_LITERAL("");
-    int status = exchange_dispatch(x);
-    if (status)
-        refuse(m, status,
-               status == 429 ? "too many requests from this address are in progress; try again"
-                             : "too many requests are in progress; try again");
 }
 
 static void on_abort(struct http_handler *h)
 {
-    struct mounts_handler *m = mounts_of(h);
-    if (m->exchange->is_dispatched)
-        exchange_abandon(m->exchange);
-    let_go(m);
+    abandon(mounts_of(h));
 }
 
 static void on_free(struct http_handler *h)
@@ -241,6 +305,7 @@ void http_server_attach(struct http_server *server, struct http_session *s, unsi
                                                 .body = on_body,
                                                 .end = on_end,
                                                 .abort = on_abort,
+                                                .drained = on_drained,
                                                 .free = on_free,
                                                 .uses_problem_json = true};
     struct mounts_handler *m = mem_alloc(sizeof *m);
@@ -268,8 +333,9 @@ struct http_server *http_server_new(struct loop *main_loop, const struct http_mo
     server->mounts = mounts;
     server->mount_n = mount_n;
     server->assets = http_assets_new();
-    server->bodies = budget_new(HTTP_BODIES_BUDGET);
+    server->memory = budget_new(HTTP_MEMORY_MAX);
     server->calls_by_address = conn_counts_new();
+    server->calls_by_account = conn_counts_new();
     list_init(&server->calls);
     return server;
 }
@@ -279,9 +345,10 @@ void http_server_free(struct http_server **server)
     if (!*server)
         return;
     LIST_EACH(it, tmp, &(*server)->calls) /* their handlers waited for something that has stopped */
-        http_call_stream_end(&container_of(it, struct exchange, link)->call);
+        http_call_abort(&container_of(it, struct exchange, link)->call);
     http_assets_free(&(*server)->assets);
-    budget_free(&(*server)->bodies);
+    budget_free(&(*server)->memory);
+    conn_counts_free(&(*server)->calls_by_account);
     conn_counts_free(&(*server)->calls_by_address);
     mem_free(*server);
     *server = NULL;

@@ -1,5 +1,5 @@
 /* What a node serves over HTTP besides autoconfiguration and the operator's routes: the assets, and the mounts, whose handlers
- * run on the main loop (call.h) whichever thread has the session. */
+ * (call.h) run on the main loop or on the session's thread. */
 #ifndef NODE_HTTP_SERVER_H
 #define NODE_HTTP_SERVER_H
 
@@ -9,17 +9,19 @@
 #include "protocol/http/session.h"
 
 enum {
-    HTTP_BODY_SMALL = 64 * 1024,           /* the most that a request without a credential may send */
-    HTTP_BODIES_BUDGET = 64 * 1024 * 1024, /* bytes of all buffered request bodies */
-    HTTP_CALLS_MAX = 2048,                 /* that handlers have not ended yet, streams included */
+    HTTP_BODY_SMALL = 64 * 1024,        /* read before the handler is called; the limit without a credential */
+    HTTP_MEMORY_MAX = 64 * 1024 * 1024, /* bytes of all buffered request bodies and reservations */
+    HTTP_MEMORY_PER_ACCOUNT_MAX = HTTP_MEMORY_MAX / 2,
+    HTTP_CALLS_MAX = 2048, /* that handlers have not ended yet, streams included */
     HTTP_CALLS_PER_ADDRESS_MAX = 256,
+    HTTP_CALLS_PER_ACCOUNT_MAX = 32,
 };
 
 struct http_server;
 
 /* The first mount that matches a request gets it. The mounts must outlive the server. */
 struct http_server *http_server_new(struct loop *main_loop, const struct http_mount *mounts, unsigned mount_n);
-/* Main thread. Every call is gone from here on, and new requests get 503. */
+/* Main thread. New requests get 503, and the calls on the main loop are gone. The others go with their connections. */
 void http_server_stop(struct http_server *server);
 /* After the main loop and the workers have ended. */
 void http_server_free(struct http_server **server);

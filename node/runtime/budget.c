@@ -3,6 +3,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/task.h"
+#include "node/runtime/budget_held.h"
 
 #include <pthread.h>
 
@@ -176,6 +177,14 @@ uint64_t budget_used(struct budget *b)
     uint64_t used = b->used;
     pthread_mutex_unlock(&b->lock);
     return used;
+}
+
+uint64_t budget_held(struct budget *b, uint64_t account)
+{
+    pthread_mutex_lock(&b->lock);
+    uint64_t held = held_by(*place(b, account));
+    pthread_mutex_unlock(&b->lock);
+    return held;
 }
 
 bool budget_used_over(struct budget *b, unsigned part)

@@ -1,41 +1,74 @@
-/* The endpoint "export": the pieces of the operation as one response. It has a length, unlike a stream, so that no client
- * takes a part of it for the whole and prunes the rest. Main thread. */
+/* The endpoint "export": fetches the pieces of the operation as fast as the client reads them. The response has a length, so that
+ * no client takes a part of it for the whole and prunes the rest. Main thread. */
 #include "node/http/api/bulk_sequence.h"
 
-struct download {
-    struct sequence sequence;
-    struct buf text; /* may have password hashes */
-};
+/* A piece has 128 KiB. The operation, its result and the connection each hold one or two. */
+enum { EXPORT_MEMORY = 1024 * 1024 };
 
-static void download_free(struct sequence *s)
+static void export_free(struct sequence *s)
 {
-    struct download *d = container_of(s, struct download, sequence);
-    buf_wipe(&d->text);
-    mem_free(d);
+    mem_free(s);
 }
 
-static void piece_take(struct sequence *s, json_t *data)
+/* The response has begun, so there is no way to tell the reason. */
+static void export_abort(struct sequence *s, int err, const char *text, const char *hint)
 {
-    struct download *d = container_of(s, struct download, sequence);
+    (void)err;
+    (void)text;
+    (void)hint;
+    http_call_abort(s->request->call);
+    sequence_end(s);
+}
 
-    buf_append_str(&d->text, json_string_value(json_object_get(data, "text")));
+static void piece_send(struct sequence *s, json_t *data);
+
+static void piece_fetch(struct http_call *call)
+{
+    if (call->gone)
+        export_abort(call->owner, ERR_CANCELED, NULL, NULL);
+    else
+        sequence_call(call->owner, "export", json_pack("{s:b}", "more", true), piece_send);
+}
+
+static void piece_send(struct sequence *s, json_t *data)
+{
+    struct http_call *call = s->request->call;
+    const json_t *text = json_object_get(data, "text");
+
+    http_call_stream_write(call, slice_make(json_string_value(text), json_string_length(text)));
     if (json_is_true(json_object_get(data, "more"))) {
-        sequence_call(s, "export", json_pack("{s:b}", "more", true), piece_take);
+        http_call_stream_wait(call, piece_fetch);
         return;
     }
-    http_call_respond(s->request->call, 200, "application/x-ndjson", buf_slice(&d->text));
+    http_call_stream_end(call);
     sequence_end(s);
+}
+
+static void response_begin(struct sequence *s, json_t *data)
+{
+    uint64_t size = (uint64_t)json_integer_value(json_object_get(data, "size"));
+
+    s->failed = export_abort;
+    s->request->call->owner = s;
+    http_call_download_begin(s->request->call, 200, "application/x-ndjson", size);
+    piece_send(s, data);
 }
 
 void bulk_export(struct api_request *r)
 {
-    struct download *d = mem_zalloc(sizeof *d);
     const char *hashes = json_object_get(r->args, "hashes") ? api_string(r, "hashes") : "false";
     bool with_hashes = hashes && strcmp(hashes, "true") == 0;
 
-    sequence_init(&d->sequence, r, download_free);
-    if (with_hashes || (hashes && strcmp(hashes, "false") == 0))
-        sequence_call(&d->sequence, "export", json_pack("{s:b}", "hashes", with_hashes), piece_take);
-    else
-        sequence_fail(&d->sequence, ERR_INVALID, "hashes must be true or false", NULL);
+    if (!with_hashes && (!hashes || strcmp(hashes, "false") != 0)) {
+        api_operation_failed(r, ERR_INVALID, "hashes must be true or false", NULL);
+        return;
+    }
+    int rc = http_call_reserve(r->call, EXPORT_MEMORY);
+    if (rc) {
+        api_operation_failed(r, rc, "too many large requests are in progress", "try again shortly");
+        return;
+    }
+    struct sequence *s = mem_zalloc(sizeof *s);
+    sequence_init(s, r, export_free);
+    sequence_call(s, "export", json_pack("{s:b}", "hashes", with_hashes), response_begin);
 }

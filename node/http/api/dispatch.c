@@ -1,5 +1,5 @@
-/* The steps of an API request: find its target, authenticate, decode the arguments, run. The body is parsed only after
- * authentication. */
+/* The steps of an API request: find its target, authenticate, read a large body, decode the arguments, run. The body is
+ * parsed only after authentication. */
 #include "node/admin/audit.h"
 #include "node/http/api/request.h"
 #include "protocol/admin/route_args.h"
@@ -79,7 +79,7 @@ static void decoding_done(struct task *task)
 static void decoding_start(struct api_request *r, bool is_form)
 {
     struct decoding *d = mem_zalloc(sizeof *d);
-    d->job = (struct compute_job){.task.run = decoding_done, .home = &r->host->loop->queue, .work = decoding_work};
+    d->job = (struct compute_job){.task.run = decoding_done, .home = r->call->home, .work = decoding_work};
     d->request = r;
     d->is_form = is_form;
     if (r->call->gone) { /* if the node is stopping, so is the pool */
@@ -114,13 +114,36 @@ static void endpoint_deny(struct api_request *r, const struct api_target *t)
     api_problem(r, 403, err_name(ERR_DENIED), NULL, "%s", why.text);
 }
 
-/* For a verb, admin_run makes this check. */
+static void authenticated(struct api_request *r);
+
+/* An upload can take long, and the credential may have been revoked meanwhile. */
+static void body_arrived(struct http_call *call)
+{
+    if (call->gone)
+        api_operation_failed(call->owner, ERR_UNAVAILABLE, "this node is closing its connections", "try another node");
+    else
+        api_authenticate(call->owner, authenticated);
+}
+
+/* While the request waits for its client, it counts against its account only, not among the requests of its class. */
+static void body_await(struct api_request *r)
+{
+    list_remove(&api_exchange_of(r)->link);
+    r->call->owner = r;
+    http_call_read(r->call, SIZE_MAX, body_arrived);
+}
+
+/* For a verb, admin_run checks the permission. */
 static void authenticated(struct api_request *r)
 {
     const struct api_target *t = &api_exchange_of(r)->target;
     if (t->endpoint && !api_target_allowed(t, &r->principal))
         endpoint_deny(r, t);
-    else if (api_request_admit(r, true))
+    else if (!api_request_admit(r, true))
+        return;
+    else if (r->call->has_more_body)
+        body_await(r);
+    else
         run(r);
 }
 
@@ -145,7 +168,7 @@ static void refuse_unknown(struct api_request *r)
     buf_close(&allow);
 }
 
-void api_handle(void *arg, struct http_call *call)
+static void api_handle(void *arg, struct http_call *call)
 {
     struct api_request *r = api_request_new(arg, call);
     struct api_target *t = &api_exchange_of(r)->target;
@@ -157,4 +180,32 @@ void api_handle(void *arg, struct http_call *call)
         run(r);
     else
         api_authenticate(r, authenticated);
+}
+
+/* These endpoints need no credential and respond before they return, so they are never among the requests in progress. */
+static void api_handle_on_worker(void *arg, struct http_call *call)
+{
+    struct api_request *r = api_request_new(arg, call);
+    struct api_target *t = &api_exchange_of(r)->target;
+    if (!api_target_find(call->method, call->path, t)) {
+        refuse_unknown(r);
+        return;
+    }
+    ENSURE(t->endpoint && t->endpoint->anonymous);
+    run(r);
+}
+
+void api_mounts_init(struct admin_host *host, struct http_mount mounts_r[API_MOUNT_N])
+{
+    static const char *const paths[API_MOUNT_N] = {API_PREFIX "/branding", API_PREFIX "/branding/logo",
+                                                   API_PREFIX "/openapi.json", API_PREFIX "/*"};
+    for (unsigned i = 0; i < API_MOUNT_N; i++) {
+        bool on_worker = i + 1 < API_MOUNT_N;
+        mounts_r[i] = (struct http_mount){.path = paths[i],
+                                          .surfaces = HTTP_SURFACE_ACCOUNT | HTTP_SURFACE_ADMIN,
+                                          .on_worker = on_worker,
+                                          .body_max_of = api_body_max,
+                                          .handle = on_worker ? api_handle_on_worker : api_handle,
+                                          .arg = host};
+    }
 }

@@ -1,5 +1,5 @@
 /* What the parts of the HTTP API share. Most routes run an administrative operation; the others are endpoints with a handler of
- * their own, which are dispatched and described in the OpenAPI document in the same way. Main thread. */
+ * their own, which are dispatched and described in the OpenAPI document in the same way. Main thread, except as api_mounts_init says. */
 #ifndef NODE_HTTP_API_ENDPOINT_H
 #define NODE_HTTP_API_ENDPOINT_H
 
@@ -27,7 +27,7 @@ struct api_endpoint {
     bool anonymous;  /* needs no credential */
     /* Otherwise: whoever may run this operation may call the endpoint. NULL: whoever is authenticated. */
     const char *needs;
-    size_t body_max; /* 0: the default */
+    size_t body_max; /* 0: the default, which an anonymous endpoint must keep */
     /* JSON Schema texts, with ' in place of "; NULL: no such body. For GET and DELETE, request_schema describes the query. A JSON
      * body is refused if it has a member that the schema lacks, or one of another type. */
     const char *request_schema, *response_schema;
@@ -63,8 +63,9 @@ json_t *api_operations_of(const struct principal *p);
  * r->principal. Calls `then`, possibly before it returns, or ends the request with a problem. */
 void api_authenticate(struct api_request *r, void (*then)(struct api_request *r));
 
-/* The handler of API_PREFIX "/" and below (struct http_mount). arg: the struct admin_host. */
-void api_handle(void *arg, struct http_call *call);
+/* The mounts of API_PREFIX "/" and below. The endpoints that every visitor loads run on the workers: dispatch.c lists them. */
+enum { API_MOUNT_N = 4 };
+void api_mounts_init(struct admin_host *host, struct http_mount mounts_r[API_MOUNT_N]);
 /* The largest body that this request may have. path: as in struct http_call. Any thread. */
 size_t api_body_max(const char *method, struct slice path);
 

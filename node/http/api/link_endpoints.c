@@ -1,4 +1,4 @@
-/* The anonymous endpoints: one-time links, and a domain's branding. Main thread. */
+/* The anonymous endpoints: one-time links, on the main thread, and a domain's branding, on the workers. */
 #include "base/hash.h"
 #include "node/admin/domains/branding.h"
 #include "node/directory/credential.h"

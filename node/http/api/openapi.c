@@ -3,6 +3,7 @@
 #include "node/http/api/request.h"
 #include "protocol/admin/route_schema.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 
 static const char skeleton[] =
@@ -171,7 +172,9 @@ static void operation_add(void *arg, const struct api_target *t)
     json_object_set_new(json_object_get(paths, path), method, operation);
 }
 
-static char *document_write(void)
+static char *document; /* made once, and kept */
+
+static void document_write(void)
 {
     json_t *root = checked(route_schema_load(skeleton));
     json_t *schemas = json_object_get(json_object_get(root, "components"), "schemas");
@@ -179,16 +182,14 @@ static char *document_write(void)
                         checked(route_schema_parse("{type, title, status:int, detail, code, hint?}")));
     json_object_set_new(schemas, "Events", checked(route_schema_load(events_schema)));
     api_targets_each(NULL, operation_add, json_object_get(root, "paths"));
-    char *text = json_dumps(root, JSON_COMPACT);
+    document = json_dumps(root, JSON_COMPACT);
     json_decref(root);
-    return text;
 }
 
 static void openapi(struct api_request *r)
 {
-    static char *document; /* made once, and kept */
-    if (!document)
-        document = document_write();
+    static pthread_once_t once = PTHREAD_ONCE_INIT; /* this runs on the workers */
+    pthread_once(&once, document_write);
     http_call_respond(r->call, 200, "application/json", slice_str(document));
     api_request_free(r);
 }

@@ -2,6 +2,7 @@
 #include "node/http/api/request.h"
 
 #include "node/admin/access/access.h"
+#include "base/hash.h"
 #include "node/runtime/client.h"
 
 #include <stdarg.h>
@@ -59,10 +60,10 @@ static enum request_class class_of(const struct api_exchange *x)
     return x->target.endpoint && x->target.endpoint->anonymous ? CLASS_ANONYMOUS : CLASS_AUTHENTICATING;
 }
 
-static bool same_client(const struct api_exchange *a, const struct api_exchange *b)
+/* A token has no account, and gets a budget of its own. */
+static uint64_t account_of(const struct principal *p)
 {
-    return a->authenticated ? strcmp(a->request.principal.name, b->request.principal.name) == 0
-                            : a->client == b->client;
+    return p->account ? p->account : checksum64(slice_str(p->name)) | 1;
 }
 
 bool api_request_admit(struct api_request *r, bool authenticated)
@@ -76,15 +77,16 @@ bool api_request_admit(struct api_request *r, bool authenticated)
         if (class_of(other) != class_of(x))
             continue;
         of_class++;
-        of_client += same_client(other, x);
+        of_client += other->client == x->client;
     }
-    if (of_client >= PER_CLIENT_MAX)
+    bool has_share = authenticated ? http_call_admit(r->call, account_of(&r->principal)) : of_client < PER_CLIENT_MAX;
+    if (!has_share)
         api_operation_failed(r, ERR_BUSY, "too many of your requests are in progress", "wait for one to finish");
     else if (of_class >= PER_CLASS_MAX)
         api_operation_failed(r, ERR_UNAVAILABLE, "this node has too many requests in progress", "try again shortly");
     else
         list_append(&in_progress, &x->link);
-    return of_client < PER_CLIENT_MAX && of_class < PER_CLASS_MAX;
+    return has_share && of_class < PER_CLASS_MAX;
 }
 
 /* ---- responses ---- */

@@ -64,6 +64,8 @@ static void target_check(void *arg, const struct api_target *t)
                              t->endpoint ? t->endpoint->response_schema : NULL};
     (void)arg;
     api_targets_each(NULL, pair_check, &copy);
+    if (t->endpoint && t->endpoint->anonymous) /* a larger body is read only for an account */
+        assert_int_equal(t->endpoint->body_max, 0);
     for (size_t i = 0; i < 2; i++) {
         json_t *schema = route_schema_load(schemas[i] ? schemas[i] : "{}");
         if (!schema)
