@@ -23,7 +23,9 @@ def recipe(title, parts=True, anywhere=False):
     where; mail1 does it."""
     text = chapter(title) if parts else chapter(title).split("\n### ")[0]
     found = re.findall(r"(?m)^    (?:(mail\d)# (.+)|((?:mailctl|certbot) .+))$", text)
-    return [(machine or "mail1", there or here) for machine, there, here in found if machine or anywhere]
+    steps = [(machine or "mail1", there or here) for machine, there, here in found if machine or anywhere]
+    assert steps, f"the chapter {title} has no commands"
+    return steps
 
 
 class Operator:

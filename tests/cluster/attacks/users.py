@@ -143,7 +143,7 @@ def guess_password(a):
     for t in running:
         t.join()
     a.say(f"{sum(judged)} guesses in 15 s")
-    check(sum(judged) <= 3 * 20 + 5, f"{sum(judged)} guesses at one account in 15 s")
+    check(0 < sum(judged) <= 3 * 20 + 5, f"{sum(judged)} guesses at one account in 15 s")
     lines = [line for n in a.cluster.nodes for line in n.log_text().splitlines() if "login failed" in line]
     check(any(f"account={user}" in line and "client=127." in line and "reason=" in line for line in lines),
           f"the log does not say whose account is guessed at: {lines[:2]}")
@@ -172,7 +172,7 @@ def probe_recipients(a):
     for t in threads:
         t.join()
     a.say(f"{sum(asked)} recipients tried in 8 s")
-    check(sum(asked) <= 100, f"{sum(asked)} recipients can be tried in 8 s")
+    check(0 < sum(asked) <= 100, f"{sum(asked)} recipients can be tried in 8 s")
 
 
 def take_all_places(a):

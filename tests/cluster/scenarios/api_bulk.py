@@ -215,4 +215,5 @@ def run(t):
     apply_and_export(node, admin)
     search(node, admin, customer)
     cluster.verify()
-    qr_code(t, node, admin)
+    with t.part("QR codes"):
+        qr_code(t, node, admin)

@@ -13,6 +13,7 @@ from pathlib import Path
 from support.api import Api, Problem
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.mail import Imap, ImapNo
+from support.manual import mailctl_lines
 
 DOMAIN = "example.org"
 ANN, BOB, CAROL = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "carol"))
@@ -48,7 +49,7 @@ class Laptop:
 
     def recipe(self, heading):
         said = ""
-        for line in re.findall(r"^    mailctl (.*)", MANUAL.split(f"## {heading}\n")[1].split("\n#")[0], re.M):
+        for line in mailctl_lines(MANUAL, heading):
             r = self.run(*shlex.split(line.replace("https://mail.example.org:8443", self.url)), MERLION_SOCKET=self.node.admin)
             check(r.returncode == 0, f"mailctl {line}: {r.stderr}")
             said += r.stdout

@@ -9,6 +9,7 @@ import smtplib
 
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.managesieve import ManageSieve, plain
+from support.manual import mailctl_lines
 
 ANN, BOB = "ann@example.org", "bob@example.org"
 PROTOCOLS = ["imap", "pop3", "submission", "managesieve"]
@@ -75,8 +76,7 @@ def listed(node, user=ANN):
 
 
 def recipe(node, heading):
-    section = MANUAL.split(f"## {heading}\n")[1].split("\n#")[0]
-    return "".join(node.ctl(*shlex.split(line)).stdout for line in re.findall(r"^    mailctl (.*)", section, re.M))
+    return "".join(node.ctl(*shlex.split(line)).stdout for line in mailctl_lines(MANUAL, heading))
 
 
 def use_and_revoke(cluster):

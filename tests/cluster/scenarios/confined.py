@@ -41,15 +41,18 @@ def attachments(t, cluster, user):
         text = base64.encodebytes(content).replace(b"\n", b"\r\n")
         Imap(cluster.nodes[0], user).append("Archive", b"Content-Type: application/octet-stream; name=%s\r\n"
                                             b"Content-Transfer-Encoding: base64\r\n\r\n%s" % (name.encode(), text))
-    wanted = {"SUBMARINE": b"* SEARCH 1", "zeppelin": b"* SEARCH 2" if shutil.which("pdftotext") else b"* SEARCH",
-              '"balloon & bas"': b"* SEARCH 3" if shutil.which("unzip") else b"* SEARCH"}
+    wanted = {"SUBMARINE": b"* SEARCH 1", "zeppelin": b"* SEARCH 2", '"balloon & bas"': b"* SEARCH 3"}
+    for word, program in ("zeppelin", "pdftotext"), ('"balloon & bas"', "unzip"):
+        if not shutil.which(program):
+            t.skip(f"attachments that need {program}", "it is not installed (dev/setup)")
+            wanted[word] = b"* SEARCH"
     for node in cluster.nodes:
         c = Imap(node, user)
         c.select("Archive")
         for word, answer in wanted.items():
             wait_for(lambda: c.do(f"SEARCH BODY {word}")[0][0].strip() == answer, 30, f"{node.name} does not find {word}")
         c.logout()
-    t.say("searched in attachments" + ("" if shutil.which("pdftotext") else ", PDF not, as there is no pdftotext"))
+    t.say("searched in attachments")
 
 
 def run(t):

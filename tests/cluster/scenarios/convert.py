@@ -210,7 +210,7 @@ def refusals(t, node, old):
 def owner_is_kept(t, node, old):
     os.chmod(t.dir, 0o755)
     if os.geteuid() != 0 or subprocess.run(["test", "-x", node.dir], user=NOBODY).returncode:
-        t.say("not checked: the owner of the files, which needs root and a TMPDIR that others can enter")
+        t.skip("file ownership", "it needs root and a TMPDIR that others can enter")
         return
     theirs = shutil.copytree(old, os.path.join(t.dir, "owned"))
     subprocess.run(["chown", "-R", f"{NOBODY}:{NOBODY}", theirs], check=True)

@@ -2,13 +2,13 @@
 import base64
 import json
 import os
-import re
 import shlex
 from concurrent.futures import ThreadPoolExecutor
 
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Proxy, Slapd, certificates_make
 from support.mail import Imap, ImapNo
+from support.manual import mailctl_lines
 
 DOMAIN, OTHER = "example.org", "example.net"
 ANN, ZOE = "ann@example.org", "zoe@example.net"
@@ -71,9 +71,9 @@ class World:
     def recipe(self, heading):
         """Runs the commands under a heading of the manual, against this server."""
         with open(os.path.join(TOP, "docs", "guide", "directory.md")) as manual:
-            section = manual.read().split(f"## {heading}\n")[1].split("\n#")[0].replace("\\\n", "")
+            lines = mailctl_lines(manual.read(), heading)
         local = {"ldaps://ldap1.example.org": self.slapd.tls_url, "ldap://ldap2.example.org": self.slapd.url, "ca.pem": self.slapd.ca}
-        for line in re.findall(r"^    mailctl (.*)", section, re.M):
+        for line in lines:
             words = [local.get(word, word) for word in shlex.split(line.split(" < ")[0])]
             self.node.ctl(*words, text=SERVICE_PASSWORD + "\n")
 

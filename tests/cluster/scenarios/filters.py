@@ -208,6 +208,7 @@ def hanging(t, mail, milter):
     for w in waiting:
         w.join()
     held = time.monotonic() - began
+    check(all(f"hanging-{i}" in mail.taken for i in range(8)), "mail that waited for the milter is refused")
     wait_for(lambda: "a milter is not responding" in mail.cluster.nodes[0].ctl("status", ok=False).stdout, 30, "status does not say it")
     began = time.monotonic()
     for i in range(20):
@@ -417,8 +418,12 @@ def run(t):
     scanned(t, mail, milter)
     if spamass.installed():
         replaced(t, mail)
+    else:
+        t.skip("spamass-milter", "spamass-milter or spamc is not installed (dev/setup)")
     if scanner:
         infected(t, mail, scanner)
+    elif not t.quick:
+        t.skip("ClamAV", "clamd or clamav-milter is not installed (dev/setup --clients)")
     if not t.quick:
         hanging(t, mail, milter)
     learnt(t, mail, companion)
@@ -430,4 +435,5 @@ def run(t):
     stopped(t, mail, mail.users[1])
     print(f"FILTERS taken={len(mail.taken)} lost=0 doubled=0")
     if not t.quick:
-        real(t, dns, milter)
+        with t.part("rspamd"):
+            real(t, dns, milter)

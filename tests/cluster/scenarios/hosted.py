@@ -9,6 +9,7 @@ from scenarios.sieve_delivery import World
 from scenarios.user_settings import LOGINS, is_closed
 from support.cluster import PASSWORD, TOP, Failure, check, wait_for
 from support.mail import Imap, ImapNo, Refused, Uncertain, until
+from support.manual import mailctl_lines
 from support.submit import Submit, message
 
 DOMAIN, ANN, BOB = "example.org", "ann@example.org", "bob@example.org"
@@ -23,8 +24,7 @@ def ask(w, *words):
 
 def recipe(w, heading):
     """Runs the commands of a section of the manual, and returns their output."""
-    section = MANUAL.split(f"## {heading}\n")[1].split("\n#")[0]
-    return "".join(w.ctl(*shlex.split(line)).stdout for line in re.findall(r"^    mailctl (.*)", section, re.M))
+    return "".join(w.ctl(*shlex.split(line)).stdout for line in mailctl_lines(MANUAL, heading))
 
 
 def refused(w, part, *words, text=PASSWORD + "\n"):

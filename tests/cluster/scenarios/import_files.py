@@ -172,6 +172,7 @@ def run(t):
     node, users = cluster.nodes[0], cluster.add_users(len(SOURCES) + 2)
     for source, user in zip(SOURCES, users):
         if source is dovecot_compressed and os.geteuid() != 0:
+            t.skip("Dovecot's compressed mail", "it needs root")
             continue
         path, want, uses = source(t.folder(source.__name__))
         imap = Imap(node, user)

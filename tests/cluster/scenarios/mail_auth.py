@@ -243,7 +243,8 @@ def run(t):
     refused("no newer key is published")
     print(f"MAIL-AUTH signed={total} unsigned=0 bad=0")
     if not t.quick:
-        many(t)
+        with t.part("unbound and rspamd"):
+            many(t)
 
 
 def t_count(state=[0]):

@@ -82,7 +82,8 @@ def wrong_from_the_start(t, cluster, clocks, user, later):
         s.send(user, [f"{names[-1]}@later.example"], message(names[-1], user, "them"))
         s.close()
         cluster.wait_well()
-        wait_for(lambda: all(row["attempts"] >= 2 for row in queue(wrong)), 60, lambda: f"not tried again: {queue(wrong)}")
+        wait_for(lambda: [row["attempts"] >= 2 for row in queue(wrong)] == [True] * len(names), 60,
+                 lambda: f"not tried again: {queue(wrong)}")
         nobody_told(cluster, user, f"{wrong.name} started {days} days off")
         clocks[wrong.name].advance(-days * DAY)
     arrive_once(later, names, cluster.nodes[0])

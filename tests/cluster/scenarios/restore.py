@@ -55,7 +55,7 @@ def hidden_directory(t, node):
     """mailctl runs in a mount namespace in which a directory is not the one that maild sees."""
     top, isolated = t.folder("private"), ["unshare", "--map-root-user", "--mount"]
     if subprocess.run([*isolated, "true"], capture_output=True).returncode:
-        t.say("SKIPPED: hidden directories, because mount namespaces are not available")
+        t.skip("hidden directories", "mount namespaces are not available")
         return
     mailctl = [os.path.join(t.build, "mailctl"), "--socket", node.admin]
     for words in ["backup", top], ["backup", top + "/new"], ["backup", "verify", top], ["backup", "list", top], ["restore", top]:

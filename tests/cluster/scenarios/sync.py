@@ -105,6 +105,6 @@ def run(t):
     kept(t, cluster, mbsync, users[0])
     if not t.quick and shutil.which("offlineimap"):
         kept(t, cluster, offlineimap, users[1])
-    else:
-        t.say("SKIPPED: offlineimap, which has its turn without --quick where it is installed (dev/setup --clients)")
+    elif not t.quick:
+        t.skip("offlineimap", "it is not installed (dev/setup --clients)")
     cluster.verify()

@@ -8,6 +8,7 @@ from pathlib import Path
 from scenarios.user_settings import LOGINS, ask
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.mail import Imap, Pop3, Smtp
+from support.manual import mailctl_lines
 from support.submit import Submit, message
 
 KINDS = "network", "sending", "download"
@@ -25,8 +26,8 @@ class From:
 
 def recipe(node, page, heading):
     """Runs the commands of a section of the manual, and returns their output."""
-    section = Path(TOP, "docs", "guide", page).read_text().split(f"## {heading}\n")[1].split("\n#")[0]
-    return "".join(node.ctl(*shlex.split(line, comments=True)).stdout for line in re.findall(r"^    mailctl (.*)", section, re.M))
+    lines = mailctl_lines(Path(TOP, "docs", "guide", page).read_text(), heading)
+    return "".join(node.ctl(*shlex.split(line, comments=True)).stdout for line in lines)
 
 
 def last_logins(node, user):

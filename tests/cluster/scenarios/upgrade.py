@@ -128,7 +128,9 @@ def attachments_follow_format(node, neighbor, sent):
 
 def releases_live_on(t):
     """What nodes of earlier releases left behind: this build has the same users, mail, UIDs, flags and secrets, and reads their backups."""
-    for archive in sorted(glob.glob(os.path.join(os.path.dirname(HERE), "releases", "*.tar.xz"))):
+    archives = sorted(glob.glob(os.path.join(os.path.dirname(HERE), "releases", "*.tar.xz")))
+    check(archives, "tests/cluster/releases has no archive")
+    for archive in archives:
         version = os.path.basename(archive)[:-len(".tar.xz")]
         folder = t.folder(version)
         subprocess.run(["tar", "-C", folder, "-xJf", archive], check=True)

@@ -8,6 +8,7 @@ import shlex
 from support.cluster import PASSWORD, TOP, Failure, check
 from support.mail import Imap, ImapNo, Pop3, Smtp, Wire
 from support.managesieve import ManageSieve, plain
+from support.manual import mailctl_lines
 
 ANN, BOB, SCANNER = "ann@example.org", "bob@example.org", "scanner@example.org"
 with open(os.path.join(TOP, "docs", "guide", "users-and-quotas.md")) as manual:
@@ -20,8 +21,7 @@ def ask(node, *words):
 
 def recipe(node, heading):
     """Runs the commands of a section of the manual, and returns the last one's output."""
-    section = MANUAL.split(f"## {heading}\n")[1].split("\n#")[0]
-    for line in re.findall(r"^    mailctl (.*)", section, re.M):
+    for line in mailctl_lines(MANUAL, heading):
         words = shlex.split(line, comments=True)
         said = node.ctl(*words, *["--password-stdin"] * (words[1] == "add"), text=PASSWORD + "\n").stdout
     return said

@@ -3,19 +3,17 @@ import concurrent.futures
 import json
 import os
 import re
-import shutil
 import subprocess
 
 from scenarios.totp import enrolled
 from support.api import COOKIE, PREFIX, Api
 from support.clock import Clock
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import PASSWORD, TOP, check, needs, wait_for
 from support.mail import Imap
 from support.restore import restored_node
 
 ANN, BOB, CY, ROOT = (f"{name}@example.org" for name in ("ann", "bob", "cy", "root"))
 NEW = "a rather different passphrase"
-ROUNDCUBE = "/var/lib/roundcube"
 DRIVER = """
 define('INSTALL_PATH', '/var/lib/roundcube/');
 require INSTALL_PATH . 'program/include/clisetup.php';
@@ -162,9 +160,7 @@ def password_change(a, b):
 
 
 def roundcube(t, node):
-    if not (shutil.which("php") and os.path.exists(f"{ROUNDCUBE}/plugins/password/drivers/httpapi.php")):
-        t.say("skipped: Roundcube's driver needs php-cli and roundcube-plugins")
-        return
+    needs("roundcube-core", "roundcube-plugins", "php-cli")
     folder = t.folder("roundcube")
     os.symlink("/etc/roundcube/defaults.inc.php", f"{folder}/defaults.inc.php")
     settings = re.search(r"(?s)```php\n(.*?)```", manual())[1].replace("mail.example.org", f"localhost:{node.port['web']}")
@@ -286,7 +282,8 @@ def run(t):
         step(a, b)
         t.say(step.__name__)
     refusals(a)
-    roundcube(t, b)
+    with t.part("Roundcube's password driver"):
+        roundcube(t, b)
     endings(a)
     recipes(cluster)
     t.say("endings and recipes")

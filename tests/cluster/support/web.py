@@ -133,9 +133,6 @@ class Page(Browser):
         self.ask("Page.reload")
         self.until("!window.beforeReload", "the page does not reload")
 
-    def clear_cookies(self):
-        self.ask("Network.clearBrowserCookies")
-
     def resize(self, size):
         self.size = size
         width, height = SIZES[size]
