@@ -1,5 +1,6 @@
 /* libraft in its loop: opening it, its state machine callbacks, the guards' events, noticing what changed. */
 #include "replication/core/core.h"
+#include "replication/raft/fail_fast.h"
 #include "replication/raft/message.h"
 #include "replication/raft/segments.h"
 
@@ -268,6 +269,7 @@ int core_raft_open(struct replication *r, struct err_detail *e)
     if ((rc = folder_make(r, e)) != 0 || (rc = bootstrap_again(r, e)) != 0 ||
         (rc = raft_segments_lengthen(r->raft_dir, e)) != 0)
         return rc;
+    raft_fail_fast();
     raft_guard_transport(&r->transport);
     if ((rc = raft_uv_init(&r->guard.io, &r->loop.uv, r->raft_dir, &r->transport)) != 0)
         return raft_error(r, e, "open the Raft log", rc);

@@ -1,6 +1,7 @@
 #include "replication/raft/offline.h"
 
 #include "replication/raft/descriptor.h"
+#include "replication/raft/fail_fast.h"
 #include "replication/raft/io.h"
 #include "replication/raft/segments.h"
 
@@ -28,6 +29,7 @@ static int offline_open(struct offline *o, const char *dir, uint64_t id, const c
         return rc;
     *o = (struct offline){.dir = dir, .fsm = {.version = 1}};
     ENSURE(uv_loop_init(&o->uv) == 0);
+    raft_fail_fast();
     raft_guard_transport(&o->transport);
     if ((rc = raft_uv_init(&o->io, &o->uv, dir, &o->transport)) == 0) {
         raft_uv_set_auto_recovery(&o->io, false);

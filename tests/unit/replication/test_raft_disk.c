@@ -1,10 +1,13 @@
 /* The guards around raft_uv, against the real one on a disk that fails: this program has an ftruncate and an unlink of
  * its own. Shows too that this libraft still says what the guard listens for. */
 #include "base/log.h"
+#include "replication/raft/fail_fast.h"
 #include "replication/raft/io.h"
 #include "replication/raft/segments.h"
 #include "tests/unit/support_folder.h"
 
+#include <dirent.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
@@ -20,7 +23,7 @@
 
 #include <cmocka.h>
 
-static atomic_int truncate_fails, unlink_fails, fatal;
+static atomic_int truncate_fails, unlink_fails, scandir_error, fatal;
 static struct raft_guard g;
 static struct raft_uv_transport transport;
 static struct mark mark;
@@ -49,6 +52,26 @@ int unlink(const char *name)
         return (int)syscall(SYS_unlink, name);
     errno = EIO;
     return -1;
+}
+
+int scandir64(const char *path, struct dirent64 ***list, int (*filter)(const struct dirent64 *),
+              int (*compare)(const struct dirent64 **, const struct dirent64 **)) /* libuv's */
+{
+    __typeof__(scandir64) *original;
+    *(void **)&original = dlsym(RTLD_NEXT, "scandir64");
+    errno = atomic_load(&scandir_error);
+    return errno ? -1 : original(path, list, filter, compare);
+}
+
+/* Without these, the sanitizers abort instead of refusing a huge allocation. */
+const char *__asan_default_options(void)
+{
+    return "allocator_may_return_null=1";
+}
+
+const char *__tsan_default_options(void)
+{
+    return __asan_default_options();
 }
 
 static int on_loaded(void *arg, uint64_t last, uint64_t term, uint64_t bytes)
@@ -106,6 +129,7 @@ static void open_disk(void)
     raft_guard_transport(&transport);
     g = (struct raft_guard){0};
     assert_int_equal(raft_segments_lengthen(dir, NULL), 0);
+    raft_fail_fast();
     assert_int_equal(raft_uv_init(&g.io, &loop, dir, &transport), 0);
     raft_guard_init(&g, &mark, &ev);
     raft_guard_watch(&g);
@@ -270,6 +294,49 @@ static void failed_write_is_told(void **state)
     assert_int_equal(status, 0);
 }
 
+static void expect_exit_70(pid_t child)
+{
+    int status;
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFEXITED(status));
+    assert_int_equal(WEXITSTATUS(status), 70);
+}
+
+static void failed_allocation_ends_the_process(void **state)
+{
+    const size_t huge = (size_t)1 << 62;
+    (void)state;
+    for (int kind = 0; kind < 5; kind++) {
+        pid_t child = fork();
+        if (child == 0) {
+            raft_fail_fast();
+            raft_free(kind == 0   ? raft_malloc(huge)
+                      : kind == 1 ? raft_calloc(1, huge)
+                      : kind == 2 ? raft_calloc(huge, 4)
+                      : kind == 3 ? raft_realloc(raft_malloc(8), huge)
+                                  : raft_aligned_alloc(4096, huge));
+            _exit(0);
+        }
+        expect_exit_70(child);
+    }
+}
+
+static void failed_listing_ends_the_process(void **state)
+{
+    static const int errors[] = {ENOMEM, EMFILE};
+    (void)state;
+    close_disk();
+    for (size_t i = 0; i < sizeof errors / sizeof *errors; i++) {
+        pid_t child = fork();
+        if (child == 0) {
+            atomic_store(&scandir_error, errors[i]);
+            open_disk();
+            _exit(0);
+        }
+        expect_exit_70(child);
+    }
+}
+
 /* An open segment that was left over holds older entries than the closed ones, and is loaded behind them. */
 static void segments_out_of_order_are_refused(void **state)
 {
@@ -328,6 +395,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(segment_not_closed_is_fatal, begin, end),
         cmocka_unit_test_setup_teardown(log_not_cut_is_fatal, begin, end),
         cmocka_unit_test(failed_write_is_told),
+        cmocka_unit_test(failed_allocation_ends_the_process),
+        cmocka_unit_test_setup_teardown(failed_listing_ends_the_process, begin, end),
         cmocka_unit_test_setup_teardown(short_segment_is_loaded, begin, end),
         cmocka_unit_test_setup_teardown(segments_out_of_order_are_refused, begin, end),
     };
