@@ -14,7 +14,7 @@ struct echo {
     bool stubborn, leaving, spins;
 };
 
-_Atomic int echo_alive, echo_drained, echo_tls_started;
+_Atomic int echo_alive, echo_drained, echo_tls_started, echo_waits;
 _Atomic unsigned echo_turns;
 _Atomic bool echo_rest;
 
@@ -58,6 +58,7 @@ static void wait_start(struct echo *e)
     uv_timer_start(t, waited, 100, 0);
     session_op_begin(&e->session, &e->op);
     e->session.blocked = true;
+    echo_waits++;
 }
 
 static void spin(struct echo *e)

@@ -9,6 +9,7 @@
 
 extern _Atomic int echo_alive, echo_drained, echo_tls_started;
 extern _Atomic unsigned echo_turns; /* of sessions that spin */
+extern _Atomic int echo_waits;      /* operations begun by WAIT, LOGIN and LOGOUT */
 extern _Atomic bool echo_rest;
 
 struct session *echo_session_new(enum listener_protocol p, struct session_host *h, struct backend *b,

@@ -156,8 +156,9 @@ static void blocked(void **state)
     hang_up(&c);
     c = dial(s.plain); /* vanishes during an operation */
     hear(&c, "hello");
+    int waits = echo_waits;
     say(&c, "WAIT\r\n");
-    usleep(20000);
+    wait_for(echo_waits > waits);
     struct linger reset = {.l_onoff = 1};
     setsockopt(c.fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
     hang_up(&c);

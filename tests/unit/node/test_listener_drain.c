@@ -16,8 +16,9 @@ static void drain(void **state)
     hear(&stubborn, "hello");
     say(&stubborn, "STUBBORN\r\nECHO x\r\n");
     hear(&stubborn, "x");
+    int waits = echo_waits;
     say(&busy, "WAIT\r\n");
-    usleep(20000);
+    wait_for(echo_waits > waits);
     wait_for(listeners_connections(s.listeners) == 5);
     struct order o;
     int64_t start = clock_steady_ms();

@@ -42,10 +42,11 @@ static void stalled(void **state)
     (void)state;
     stall_open(&s);
     snprintf(line, sizeof line, "BIG %d\n", BIG);
-    int fd = ask(&s, line, true); /* blocked amid its answer */
-    usleep(300000);
-    assert_int_equal(echo_alive, 1);
+    int64_t start = clock_steady_ms();
+    int fd = ask(&s, line, true);                     /* blocked amid its answer */
+    assert_int_equal(recv(fd, line, 1, MSG_PEEK), 1); /* the session has begun */
     assert_true(gone_within(CUT_MS + 30000));
+    assert_true(clock_steady_ms() - start >= CUT_MS - 10);
     close(fd);
     server_close(&s);
 }

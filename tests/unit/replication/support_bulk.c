@@ -4,7 +4,9 @@
 
 #include <stdlib.h>
 
-enum { CLUSTER = 5, DEAD_MS = 500 };
+/* A thread that waits for the CPU must not lose its link: a completed put does not send its copies again. Nodes that a test stops
+ * close their sockets, which is noticed at once. */
+enum { CLUSTER = 5, DEAD_MS = 60000 };
 
 struct task_queue home;
 unsigned done_n;
@@ -50,6 +52,7 @@ void dials_in_vain(struct cluster *c, unsigned at)
             peers[n++] = (struct bulk_peer){.id = k + 1, .voter = c->voter[k], .address = "127.0.0.1:1"};
     bulk_peers_set(c->n[at].bulk, peers, n, c->voter[at]);
     WAIT_UNTIL(bulk_unreached(c->n[at].bulk, ids) == NODES - 1, 20000);
+    links_wait(c);
 }
 
 static void on_nowhere(void *arg, const struct body_hash *hash)
@@ -204,11 +207,12 @@ void own_append(struct cluster *c, unsigned at, unsigned seed, size_t n, struct 
 void links_wait(struct cluster *c)
 {
     struct body_hash hash;
-    for (unsigned i = 0, seed = 1000000; i < NODES; i++)
-        for (bool all = false; !all;) {
-            assert_true(++seed < 1000100);
-            assert_int_equal(put_wait(c, i, seed, 10, 20000, &hash), 0);
-            int64_t end = clock_steady_ms() + 100;
+    static unsigned seed = 1000000; /* a body that the nodes have from an earlier call would prove nothing */
+    for (unsigned i = 0; i < NODES; i++)
+        for (unsigned all = false, ms = 50; !all; ms *= 2) {
+            assert_true(ms < 60000);
+            assert_int_equal(put_wait(c, i, ++seed, 10, 20000, &hash), 0);
+            int64_t end = clock_steady_ms() + ms;
             while (!all && clock_steady_ms() < end) {
                 usleep(2000);
                 all = true;

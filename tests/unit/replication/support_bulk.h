@@ -59,9 +59,9 @@ void deliver_all(struct fx *f, struct body_hash *hash, unsigned n, size_t size);
 
 #define WAIT_UNTIL(cond, ms)                                                                                           \
     do {                                                                                                               \
-        for (int64_t end_ = clock_steady_ms() + (ms); !(cond) && clock_steady_ms() < end_;)                            \
-            usleep(2000);                                                                                              \
-        assert_true(cond);                                                                                             \
+        for (int64_t end_ = clock_steady_ms() + (ms); !(cond); usleep(2000))                                           \
+            if (clock_steady_ms() > end_)                                                                              \
+                fail_msg("timed out: %s", #cond);                                                                      \
     } while (0)
 
 #endif

@@ -10,7 +10,7 @@ static void get_from_peers(void **state)
     struct bytes *body;
     for (unsigned holder = 1; holder < NODES; holder++) {
         own_append(c, holder, holder, 50000, &hash);
-        assert_int_equal(get_wait(c, 0, &hash, 20000, &body), 0);
+        assert_int_equal(get_wait(c, 0, &hash, 60000, &body), 0);
         body_expect(body, holder, 50000);
         bytes_unref(&body);
         assert_true(blob_has(c->n[0].blobs, &hash));
@@ -42,40 +42,29 @@ static void get_from_peers(void **state)
     bytes_unref(&g2.body);
 }
 
-/* Asks for a body, and appends it a little later. Returns the status of the request. */
-static int get_before_append(struct cluster *c, unsigned seed)
-{
-    struct body_hash hash;
-    struct bytes *record = record_make(seed, 2000, &hash);
-    struct body_get g = {
-        .task = {.run = completed}, .home = &home, .hash = hash, .deadline_ms = clock_steady_ms() + 30000};
-    struct blob_append a = {.task = {.run = completed}, .home = &home, .record = record};
-    done_n = 0;
-    bulk_body_get(c->n[0].bulk, &g);
-    usleep(80 * 1000);
-    blob_append(c->n[0].blobs, &a);
-    assert_true(wait_done(2, 60000));
-    if (g.status == 0)
-        body_expect(g.body, seed, 2000);
-    bytes_unref(&g.body);
-    bytes_unref(&record);
-    return g.status;
-}
-
-/* Read at once after it was delivered: the record out of the command is still on its way to the disk. */
+/* Read at once after it was delivered: the record out of the command is still on its way to the disk. The peers are down, so
+ * the request keeps trying however long the append takes. */
 static void own_append_overtakes(void **state)
 {
     struct cluster *c = *state;
+    struct body_hash hash, other = {{1}};
+    struct bytes *record = record_make(77, 2000, &hash), *none;
+    struct body_get g = {
+        .task = {.run = completed}, .home = &home, .hash = hash, .deadline_ms = clock_steady_ms() + 60000};
+    struct blob_append a = {.task = {.run = completed}, .home = &home, .record = record};
     for (int i = 1; i < NODES; i++)
         bulk_stop(&c->n[i].bulk);
-    for (int i = 1; i < NODES; i++)
-        c->n[i].address[0] = 0;
-    members_tell(c); /* alone */
-    /* The request gives up after BULK_GET_ROUNDS, and a busy disk can take longer than those for the append. */
-    int status = ERR_NOTFOUND;
-    for (unsigned seed = 77; seed < 97 && status == ERR_NOTFOUND; seed++)
-        status = get_before_append(c, seed);
-    assert_int_equal(status, 0);
+    bulk_body_get(c->n[0].bulk, &g);
+    /* Requests begin in order: when this one has ended, the first has looked for its body in vain. */
+    assert_int_equal(get_wait(c, 0, &other, 1, &none), ERR_UNAVAILABLE);
+    assert_int_equal(done_n, 1);
+    blob_append(c->n[0].blobs, &a);
+    assert_true(wait_done(3, 90000));
+    assert_int_equal(a.status, 0);
+    assert_int_equal(g.status, 0);
+    body_expect(g.body, 77, 2000);
+    bytes_unref(&g.body);
+    bytes_unref(&record);
 }
 
 /* Flips a byte in the middle of every segment's last record. */
@@ -114,7 +103,7 @@ static void damaged_copy_is_passed_over(void **state)
         own_append(c, 1, seed, 3000, &hash);
         own_append(c, 2, seed, 3000, &hash);
         segments_damage(c, 1, seed, 3000);
-        assert_int_equal(get_wait(c, 0, &hash, 20000, &body), 0);
+        assert_int_equal(get_wait(c, 0, &hash, 60000, &body), 0);
         body_expect(body, seed, 3000);
         bytes_unref(&body);
     }
@@ -133,12 +122,12 @@ static void missing_is_fetched(void **state)
         blob_missing_add(c->n[2].blobs, &hash[i]);
     blob_missing_add(c->n[2].blobs, &nowhere);
     bulk_missing_kick(c->n[2].bulk);
-    WAIT_UNTIL(blob_missing_count(c->n[2].blobs) == 1, 20000); /* one that nobody has holds up none */
+    WAIT_UNTIL(blob_missing_count(c->n[2].blobs) == 1, 60000); /* one that nobody has holds up none */
     for (unsigned i = 0; i < N; i++)
         assert_true(blob_has(c->n[2].blobs, &hash[i]));
     own_append(c, 0, 7777, 10, &nowhere);
     bulk_missing_kick(c->n[2].bulk);
-    WAIT_UNTIL(blob_missing_count(c->n[2].blobs) == 0, 20000);
+    WAIT_UNTIL(blob_missing_count(c->n[2].blobs) == 0, 60000);
 }
 
 static void damage_heals(void **state)
@@ -149,11 +138,11 @@ static void damage_heals(void **state)
     links_wait(c);
     assert_int_equal(put_wait(c, 0, 42, 20000, 20000, &hash), 0);
     for (unsigned i = 0; i < NODES; i++)
-        WAIT_UNTIL(blob_has(c->n[i].blobs, &hash), 20000);
+        WAIT_UNTIL(blob_has(c->n[i].blobs, &hash), 60000);
     segments_damage(c, 1, 42, 20000);
     assert_int_equal(blob_read(c->n[1].blobs, &hash, &body), ERR_CORRUPT);
     /* Nobody kicks. */
-    WAIT_UNTIL(blob_missing_count(c->n[1].blobs) == 0, 20000);
+    WAIT_UNTIL(blob_missing_count(c->n[1].blobs) == 0, 60000);
     assert_int_equal(blob_read(c->n[1].blobs, &hash, &body), 0);
     body_expect(body, 42, 20000);
     bytes_unref(&body);
@@ -168,7 +157,7 @@ static void references_are_rechecked(void **state)
     static struct body_hash hash[N];
     for (unsigned i = 0; i < N; i++)
         own_append(c, 1, i, 100, &hash[i]);
-    WAIT_UNTIL(!blob_recheck_needed(n->blobs), 20000); /* a new one is compared once */
+    WAIT_UNTIL(!blob_recheck_needed(n->blobs), 60000); /* a new one is compared once */
     deliver_all(&n->state, hash, N, 100);
     bulk_stop(&n->bulk);
     /* The folder as a crash leaves it: copied while in use. */
@@ -183,7 +172,7 @@ static void references_are_rechecked(void **state)
     bulk_up(c, 0);
     members_tell(c);
     WAIT_UNTIL(blob_has(n->blobs, &hash[N - 1]) && !blob_recheck_needed(n->blobs) && blob_missing_count(n->blobs) == 0,
-               20000);
+               60000);
     for (unsigned i = 0; i < N; i++)
         assert_true(blob_has(n->blobs, &hash[i]));
 }
@@ -198,12 +187,12 @@ static void missing_everywhere_is_told(void **state)
     bytes_unref(&record);
     blob_missing_add(c->n[0].blobs, &nowhere);
     bulk_missing_kick(c->n[0].bulk);
-    WAIT_UNTIL(atomic_load(&c->told_nowhere) >= 2 && atomic_load(&c->lost) == 1, 20000);
+    WAIT_UNTIL(atomic_load(&c->told_nowhere) >= 2 && atomic_load(&c->lost) == 1, 60000);
     assert_int_equal(blob_missing_count(c->n[0].blobs), 1);
     c->voter[0] = false;
     bulk_stop(&c->n[1].bulk); /* one of two voters, who may have it */
     members_tell(c);
-    WAIT_UNTIL(atomic_load(&c->lost) == 0, 20000);
+    WAIT_UNTIL(atomic_load(&c->lost) == 0, 60000);
     blob_missing_drop(c->n[0].blobs, &nowhere);
 }
 
@@ -213,13 +202,13 @@ static void unreached_are_named(void **state)
     struct cluster *c = *state;
     uint64_t ids[REPLICATION_MEMBERS_MAX];
     links_wait(c);
-    assert_int_equal(bulk_unreached(c->n[0].bulk, ids), 0);
+    WAIT_UNTIL(bulk_unreached(c->n[0].bulk, ids) == 0, 60000); /* after a slow handshake, from the next tick on */
     bulk_stop(&c->n[2].bulk);
-    WAIT_UNTIL(bulk_unreached(c->n[0].bulk, ids) == 1, 20000);
+    WAIT_UNTIL(bulk_unreached(c->n[0].bulk, ids) == 1, 60000);
     assert_int_equal(ids[0], 3);
     bulk_up(c, 2);
     members_tell(c);
-    WAIT_UNTIL(bulk_unreached(c->n[0].bulk, ids) == 0, 20000);
+    WAIT_UNTIL(bulk_unreached(c->n[0].bulk, ids) == 0, 60000);
 }
 
 /* A firewall, or a wrong address, keeps one node from connecting to the others: they do, and it works over that. */
@@ -232,8 +221,8 @@ static void one_way_is_enough(void **state)
     dials_in_vain(c, 0);
     assert_int_equal(put_wait(c, 0, 1, 3 * 1000 * 1000, 20000, &hash), 0);
     for (unsigned i = 0; i < NODES; i++)
-        WAIT_UNTIL(blob_has(c->n[i].blobs, &hash), 20000);
-    assert_int_equal(get_wait(c, 0, &behind, 20000, &body), 0);
+        WAIT_UNTIL(blob_has(c->n[i].blobs, &hash), 60000);
+    assert_int_equal(get_wait(c, 0, &behind, 60000, &body), 0);
     body_expect(body, 7, 70000);
     bytes_unref(&body);
 }
@@ -269,7 +258,7 @@ static void large_in_pieces(void **state)
     noted_missing(c, 2, &hash);
     for (unsigned i = 0; i < NODES; i += 2) {
         struct bytes *body;
-        WAIT_UNTIL(blob_has(c->n[i].blobs, &hash), 20000);
+        WAIT_UNTIL(blob_has(c->n[i].blobs, &hash), 60000);
         assert_int_equal(blob_read(c->n[i].blobs, &hash, &body), 0);
         assert_true(slice_eq(bytes_slice(body), bytes_slice(all)));
         bytes_unref(&body);

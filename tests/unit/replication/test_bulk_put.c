@@ -345,7 +345,9 @@ static void node_alone(void **state)
     assert_int_equal(put_wait(c, 0, 1, 1000, 20000, &hash), 0);
     assert_true(blob_has(c->n[0].blobs, &hash));
     memset(&hash, 7, sizeof(hash));
-    assert_int_equal(get_wait(c, 0, &hash, 2000, &body), ERR_NOTFOUND);
+    int64_t begin = clock_steady_ms();
+    assert_int_equal(get_wait(c, 0, &hash, 60000, &body), ERR_NOTFOUND);
+    assert_true(clock_steady_ms() - begin >= 1400); /* time for an append that is under way */
 }
 
 int main(void)

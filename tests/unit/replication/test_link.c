@@ -6,6 +6,7 @@
 #include "replication/links/frame.h"
 
 #include <netinet/in.h>
+#include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -175,7 +176,7 @@ static void dead_listener(void **state)
     (void)state;
     struct pair p;
     pair_open(&p);
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    int fd = socket(AF_INET, SOCK_STREAM, 0), accepted[2];
     struct sockaddr_in at = {.sin_family = AF_INET};
     socklen_t n = sizeof(at);
     at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
@@ -184,7 +185,16 @@ static void dead_listener(void **state)
     getsockname(fd, (struct sockaddr *)&at, &n);
     snprintf(p.address, sizeof(p.address), "127.0.0.1:%u", ntohs(at.sin_port));
     pair_dial(&p, 2, 1000);
-    test_loop_for(&p.loop, 5300); /* past the handshake's limit: it tries again */
+    for (int attempt = 0; attempt < 2; attempt++) { /* the second comes after the handshake's time limit */
+        for (int64_t end = clock_steady_ms() + 60000; poll(&(struct pollfd){fd, POLLIN, 0}, 1, 0) < 1;) {
+            assert_true(clock_steady_ms() < end);
+            test_loop_for(&p.loop, 10);
+        }
+        accepted[attempt] = accept(fd, NULL, NULL);
+    }
+    assert_int_equal(p.dialler.ups, 0);
+    close(accepted[0]);
+    close(accepted[1]);
     close(fd);
     link_listener_close(&p.listener);
     test_loop_for(&p.loop, 20);
