@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 enum { WRAPPED = 24 /* octets of a SubjectPublicKeyInfo of 2048 bits before the RSAPublicKey in it */ };
+enum { PARAMETERS = 17 }; /* offset of the algorithm's parameters, two octets */
 
 static void expect_good(const struct sign_key *k, struct slice public)
 {
@@ -45,20 +46,35 @@ static void published(void **state)
     }
 }
 
-/* Any octet of it changed: another key, or none. */
+/* Any octet of it changed: another key, or none. Only the algorithm's parameters (NULL) are ignored. */
 static void changed(void **state)
 {
     (void)state;
     struct sign_key *k = sign_key_make(SIGN_RSA), *p = NULL;
-    struct buf public = {0};
+    struct buf public = {0}, signature = {0};
+    const uint8_t hash[SIGN_HASH] = {1, 2, 3};
+    unsigned other_keys = 0;
     sign_key_public(k, &public);
+    sign_make(k, hash, &signature);
     for (size_t i = 0; i < buf_len(&public); i++)
         for (unsigned bit = 1; bit < 256; bit <<= 3) {
             public.base[i] ^= (uint8_t)bit;
-            if (sign_key_public_read(SIGN_RSA, buf_slice(&public), &p) == 0)
+            int status = sign_key_public_read(SIGN_RSA, buf_slice(&public), &p);
+            if (status == 0) {
+                bool is_same = sign_check(p, hash, buf_slice(&signature));
+                if (is_same != (i == PARAMETERS || i == PARAMETERS + 1))
+                    fail_msg("bit %#x of octet %zu is flipped, and the signature %s", bit, i,
+                             is_same ? "holds" : "fails");
+                other_keys += !is_same;
                 sign_key_free(&p);
+            } else {
+                assert_int_equal(status, ERR_INVALID);
+            }
             public.base[i] ^= (uint8_t)bit;
         }
+    assert_true(other_keys > 0);
+    expect_good(k, buf_slice(&public));
+    buf_close(&signature);
     buf_close(&public);
     sign_key_free(&k);
 }

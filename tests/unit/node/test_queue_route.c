@@ -212,6 +212,23 @@ static void test_address(void **state)
     assert_int_equal(route_address(SLICE_LITERAL("192.0.2.1"), 25, tiny, sizeof tiny), ERR_INVALID);
 }
 
+/* `others` is given both as sources and as hosts. A refusal must have a reason and no result. */
+static bool is_understood(const char *routes, const char *others)
+{
+    struct routes *r;
+    struct err_detail e = {{0}};
+    int status = routes_new(slice_str(routes), slice_str(others), slice_str(others), &r, &e);
+    if (status == 0) {
+        assert_non_null(r);
+    } else {
+        assert_int_equal(status, ERR_INVALID);
+        assert_null(r);
+        assert_non_null(strstr(e.text, "line "));
+    }
+    routes_free(&r);
+    return status == 0;
+}
+
 /* Every prefix of a rich table is understood or refused, and nothing else happens. */
 static void test_prefixes(void **state)
 {
@@ -219,12 +236,12 @@ static void test_prefixes(void **state)
     static const char text[] = "a host=[::1]:25 tls=wrapped user=u password=p source=::1; .b hold=yes\n* host=x:1\n";
     for (size_t n = 0; n < sizeof text; n++) {
         char *exact = mem_strndup(slice_make(text, n));
-        struct routes *r;
-        struct err_detail e;
-        routes_new(slice_str(exact), slice_str(exact), slice_str(exact), &r, &e);
-        routes_free(&r);
-        routes_new(slice_str(exact), (struct slice){0}, (struct slice){0}, &r, &e);
-        routes_free(&r);
+        is_understood(exact, exact);
+        bool understood = is_understood(exact, "");
+        if (n == 0 || text[n - 1] == '\n' || text[n - 1] == ';')
+            assert_true(understood);
+        else if (text[n - 1] == '[')
+            assert_false(understood);
         mem_free(exact);
     }
 }

@@ -47,9 +47,10 @@ static void works_again_and_again(void **state)
     struct rounds r = {.name = "short", .rest_s = 1, .work = work};
     atomic_store(&worked, 0);
     rounds_start(&r);
-    while (atomic_load(&worked) < 3)
+    for (int i = 0; i < 60000 && atomic_load(&worked) < 2; i++)
         usleep(1000);
     rounds_stop(&r);
+    assert_true(atomic_load(&worked) >= 2);
 }
 
 int main(void)

@@ -68,7 +68,7 @@ static void damaged(void **state)
 /* Fields of a note that is whole, but written by somebody who means harm, or by a later build. */
 static void any_fields(void **state)
 {
-    uint64_t d = 7;
+    uint64_t d = 7, found = 0;
     struct uid_set set = {0};
     uint64_t keys[NOTE_KEYS_MAX];
     (void)state;
@@ -81,10 +81,12 @@ static void any_fields(void **state)
         struct note_field f;
         while (note_field_next(&fields, &f)) {
             assert_true(f.text.n <= n);
-            note_field_keys(&f, keys);
+            assert_true(note_field_keys(&f, keys) <= NOTE_KEYS_MAX);
+            found++;
         }
         note_uids_read(slice_make(b, n), &set);
     }
+    assert_true(found > 0);
     uid_set_close(&set);
 }
 

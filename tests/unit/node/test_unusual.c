@@ -193,19 +193,32 @@ static void test_rate_limit_postpones(void **state)
     assert_string_equal(w.client, "203.0.113.1");
 }
 
+static bool is_known(uint64_t prefix)
+{
+    for (unsigned i = 0; i < w.stored.network_n; i++)
+        if (w.stored.networks[i].prefix == prefix)
+            return true;
+    return false;
+}
+
 static void test_network_list_is_bounded(void **state)
 {
     char address[32];
     (void)state;
     learn();
+    uint64_t in_use = w.stored.networks[0].prefix;
     for (unsigned i = 0; i < 100; i++) {
         snprintf(address, sizeof address, "10.0.%u.1", i);
         advance(HOUR);
         login(IMAP, address);
+        assert_true(is_known(in_use));
         login(POP3, "192.0.2.1"); /* in use, so it stays */
     }
     assert_int_equal(w.networks, 100);
     assert_int_equal(w.stored.network_n, ACTIVITY_NETWORKS_MAX);
+    struct activity_login oldest = activity_login_make(w.now, IMAP, SLICE_LITERAL("10.0.0.1"));
+    assert_false(is_known(activity_login_network(&oldest)));
+    assert_true(is_known(activity_login_network(&w.stored.logins[IMAP])));
 }
 
 static void test_floor_and_one_jump_a_day(void **state)

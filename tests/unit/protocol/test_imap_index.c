@@ -421,6 +421,7 @@ static void test_golden(void **state)
 static void test_damaged(void **state)
 {
     (void)state;
+    unsigned found = 0;
     for (unsigned i = 0; i < 20000; i++) {
         uint8_t b[64];
         size_t n = dice(&seed, sizeof b);
@@ -428,9 +429,10 @@ static void test_damaged(void **state)
             b[k] = (uint8_t)(dice(&seed, 3) ? 0 : dice(&seed, 256));
         struct slice in = slice_make(b, n);
         struct grams_entry e;
-        while (grams_entry_read(&in, &e))
+        for (; grams_entry_read(&in, &e); found++)
             assert_true(e.rest.n == 0 || (e.rest.p >= b && e.rest.p + e.rest.n <= b + n));
     }
+    assert_true(found > 0);
 }
 
 int main(void)

@@ -91,7 +91,7 @@ static void the_removed_stop_nobody(void **state)
     assert_string_equal(node_ask(&c, REMOVED, "read"), "ok");
     assert_string_equal(node_ask(&c, AWAY, "read"), "ok");
     cluster_stop(&c, AWAY);
-    cluster_leader(&c);
+    assert_true(cluster_leader(&c) >= 0);
     assert_int_equal(strncmp(node_ask(&c, 0, "remove n3"), "ok", 2), 0);
     cluster_kill(&c, REMOVED);
     recover(REMOVED);

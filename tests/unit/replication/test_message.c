@@ -322,6 +322,7 @@ static void garbage(void **state)
     (void)state;
     struct buf b = {0};
     uint64_t seed = 88172645463325252u;
+    unsigned accepted = 0;
     for (int i = 0; i < 20000; i++) {
         head_put(&b, 5, 3, 2, 4, 2);
         entry_put(&b, 3, RAFT_COMMAND, "aaaaaaaa", 8);
@@ -331,8 +332,11 @@ static void garbage(void **state)
             b.base[b.start + seed % buf_len(&b)] = (uint8_t)(seed >> 32);
         }
         buf_truncate(&b, buf_len(&b) - (seed >> 20) % 3);
-        decode_drop(&b);
+        int status = decode_drop(&b);
+        assert_true(status == 0 || status == ERR_PROTOCOL);
+        accepted += status == 0;
     }
+    assert_in_range(accepted, 1, 20000 / 2); /* two thirds are truncated */
     buf_close(&b);
 }
 
