@@ -20,8 +20,8 @@ enum {
 struct scan {
     struct compute_job job;
     struct admin_call *call;
-    struct sieve_cache *cache; /* for global scripts; the scan must not evict the scripts of deliveries */
-    struct named_owner only;   /* kind 0: all owners */
+    struct lru cache;        /* for global scripts; the scan must not evict the scripts of deliveries */
+    struct named_owner only; /* kind 0: all owners */
     bool outside_only;
     json_t *rows, *after;
     size_t owners, bytes;
@@ -119,7 +119,7 @@ static void reference_take(struct walk *w, const struct pending *source, const s
 
 static void script_scan(struct walk *w, const struct pending *source)
 {
-    struct sieve_script *script = sieve_cache_get(w->scan->cache, source->script.version);
+    struct sieve_script *script = sieve_cache_get(&w->scan->cache, source->script.version);
     struct sieve_error error;
     struct slice text;
     size_t count;
@@ -130,7 +130,7 @@ static void script_scan(struct walk *w, const struct pending *source)
         return;
     }
     if (source->global)
-        sieve_cache_put(w->scan->cache, source->script.version, script);
+        sieve_cache_put(&w->scan->cache, source->script.version, script);
     const struct sieve_reference *references = sieve_script_references(script, &count);
     for (size_t i = 0; i < count; i++)
         reference_take(w, source, &references[i]);
@@ -226,7 +226,7 @@ static void scan_done(struct task *t)
         admin_ok(scan->call, json_pack("{s:O, s:O*}", "forwards", scan->rows, "after", scan->after));
     json_decref(scan->rows);
     json_decref(scan->after);
-    sieve_cache_free(&scan->cache);
+    lru_close(&scan->cache);
     mem_free(scan);
 }
 
@@ -242,7 +242,7 @@ static void forwards_now(struct admin_call *c)
     store_view_close(&v);
     scan->job = (struct compute_job){.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work};
     scan->call = c;
-    scan->cache = sieve_cache_new(CACHE_BYTES);
+    sieve_cache_init(&scan->cache, CACHE_BYTES);
     scan->outside_only = admin_arg_bool(&c->request, "outside");
     scan->rows = json_array();
     scan->after = json_copy(json_object_get(c->request.args, "after"));

@@ -3,16 +3,14 @@
 #ifndef NODE_DELIVERY_SIEVE_CACHE_H
 #define NODE_DELIVERY_SIEVE_CACHE_H
 
+#include "base/lru.h"
 #include "protocol/sieve/sieve.h"
 
-struct sieve_cache;
-
-struct sieve_cache *sieve_cache_new(size_t bytes_max);
-void sieve_cache_free(struct sieve_cache **c); /* NULL is fine */
+/* The owner calls lru_close. lru_weight is the memory in use, in bytes. */
+void sieve_cache_init(struct lru *c, size_t bytes_max);
 /* A new reference, or NULL. */
-struct sieve_script *sieve_cache_get(struct sieve_cache *c, uint64_t version);
+struct sieve_script *sieve_cache_get(struct lru *c, uint64_t version);
 /* Takes its own reference, unless the version is cached already or the script alone exceeds the limit. */
-void sieve_cache_put(struct sieve_cache *c, uint64_t version, struct sieve_script *script);
-size_t sieve_cache_bytes(struct sieve_cache *c);
+void sieve_cache_put(struct lru *c, uint64_t version, struct sieve_script *script);
 
 #endif

@@ -18,14 +18,14 @@ enum {
 
 static double cache_bytes(void *arg)
 {
-    return (double)sieve_cache_bytes(arg);
+    return (double)lru_weight(arg);
 }
 
 struct sieve_service *sieve_service_new(size_t cache_bytes_max, struct metrics *m)
 {
     static const char runs[] = "Evaluations of a recipient's Sieve scripts";
     struct sieve_service *s = mem_zalloc(sizeof *s);
-    s->cache = sieve_cache_new(cache_bytes_max);
+    sieve_cache_init(&s->cache, cache_bytes_max);
     s->runs = metrics_counter(m, "merlion_sieve_runs_total", runs, "outcome=\"ok\"");
     s->errors = metrics_counter(m, "merlion_sieve_runs_total", runs, "outcome=\"error\"");
     for (unsigned kind = 0; kind < ACTION_KINDS; kind++) {
@@ -35,7 +35,7 @@ struct sieve_service *sieve_service_new(size_t cache_bytes_max, struct metrics *
         s->actions[kind] =
             metrics_counter(m, "merlion_sieve_actions_total", "Actions that Sieve scripts requested", labels);
     }
-    metrics_gauge(m, "merlion_sieve_cache_bytes", "Memory of compiled Sieve scripts", NULL, cache_bytes, s->cache);
+    metrics_gauge(m, "merlion_sieve_cache_bytes", "Memory of compiled Sieve scripts", NULL, cache_bytes, &s->cache);
     return s;
 }
 
@@ -44,7 +44,7 @@ void sieve_service_free(struct sieve_service **sp)
     struct sieve_service *s = *sp;
     *sp = NULL;
     if (s)
-        sieve_cache_free(&s->cache);
+        lru_close(&s->cache);
     mem_free(s);
 }
 

@@ -54,7 +54,7 @@ static int include(void *arg, struct slice name, bool global, struct sieve_scrip
     struct sieve_delivery *d = arg;
     if (must_yield(d))
         return ERR_BUSY;
-    int rc = sieve_script_load(d->services->sieve->cache, d->store, global ? 0 : current(d)->account, name, script_r);
+    int rc = sieve_script_load(&d->services->sieve->cache, d->store, global ? 0 : current(d)->account, name, script_r);
     d->evaluation.included_personal |= rc == 0 && !global;
     return rc;
 }
@@ -125,7 +125,7 @@ static bool prepare(struct sieve_delivery *d, struct visit *v)
     if (store_account_get(d->store, v->account, &account) != 0)
         return true;
     bool loaded =
-        sieve_sequence_load(s, d->services->sieve->cache, d->store, &d->arena, &account, d->now_ms, !d->on_loop);
+        sieve_sequence_load(s, &d->services->sieve->cache, d->store, &d->arena, &account, d->now_ms, !d->on_loop);
     d->needs_pool = d->on_loop && (!loaded || (sieve_sequence_needs(s) & NEEDS_POOL));
     if (!loaded || d->needs_pool)
         return false;

@@ -10,6 +10,7 @@
 #ifndef NODE_DELIVERY_SIEVE_INTERNAL_H
 #define NODE_DELIVERY_SIEVE_INTERNAL_H
 
+#include "base/lru.h"
 #include "node/delivery/sieve/blob.h"
 #include "node/delivery/sieve/delivery.h"
 #include "node/delivery/sieve/overlap.h"
@@ -24,7 +25,7 @@ enum {
 };
 
 struct sieve_service {
-    struct sieve_cache *cache;
+    struct lru cache; /* cache.h */
     struct counter *runs, *errors;
     struct counter *actions[ACTION_KINDS];
 };

@@ -71,7 +71,7 @@ static bool tests_envelope(struct sieve_delivery *d, uint64_t id)
     if (store_account_get(d->store, id, &account) != 0)
         return true;
     for (bool compile = false; !loaded && d->overlap.checks < CHECKS_MAX; compile = true) {
-        loaded = sieve_sequence_load(&s, d->services->sieve->cache, d->store, &d->arena, &account, d->now_ms, compile);
+        loaded = sieve_sequence_load(&s, &d->services->sieve->cache, d->store, &d->arena, &account, d->now_ms, compile);
         d->overlap.checks += compile ? COMPILE_CHECKS : 1;
     }
     bool tests = !loaded || (sieve_sequence_needs(&s) & (SIEVE_NEEDS_ENVELOPE | SIEVE_NEEDS_INCLUDES));

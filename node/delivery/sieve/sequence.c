@@ -80,7 +80,7 @@ static struct slice stage_name(struct arena *a, const struct source *s)
     return slice_make(name, n);
 }
 
-static int compile(struct sieve_cache *cache, struct store_view *v, enum sieve_position position, uint64_t version,
+static int compile(struct lru *cache, struct store_view *v, enum sieve_position position, uint64_t version,
                    struct sieve_script **script_r, struct sieve_error *error_r)
 {
     struct store_vacation vacation;
@@ -118,7 +118,7 @@ static void stage_add(struct sieve_sequence *s, enum sieve_position position, st
     s->stages[s->count++] = stage;
 }
 
-bool sieve_sequence_load(struct sieve_sequence *s, struct sieve_cache *cache, struct store_view *v, struct arena *a,
+bool sieve_sequence_load(struct sieve_sequence *s, struct lru *cache, struct store_view *v, struct arena *a,
                          const struct store_account *account, int64_t now_ms, bool may_compile)
 {
     struct owners owners;
@@ -156,7 +156,7 @@ void sieve_sequence_close(struct sieve_sequence *s)
     *s = (struct sieve_sequence){0};
 }
 
-int sieve_script_load(struct sieve_cache *cache, struct store_view *v, uint64_t account, struct slice name,
+int sieve_script_load(struct lru *cache, struct store_view *v, uint64_t account, struct slice name,
                       struct sieve_script **script_r)
 {
     const struct script_owner owner = {.kind = account ? SCRIPT_OWNER_ACCOUNT : SCRIPT_OWNER_CLUSTER,

@@ -29,7 +29,7 @@ struct sieve_sequence {
 
 /* Compiles at most one script, and none unless may_compile. False: another one is not cached; call it again, with any view.
  * Names are allocated in the arena. */
-bool sieve_sequence_load(struct sieve_sequence *s, struct sieve_cache *cache, struct store_view *v, struct arena *a,
+bool sieve_sequence_load(struct sieve_sequence *s, struct lru *cache, struct store_view *v, struct arena *a,
                          const struct store_account *account, int64_t now_ms, bool may_compile);
 /* enum sieve_need, of all stages. */
 unsigned sieve_sequence_needs(const struct sieve_sequence *s);
@@ -37,7 +37,7 @@ void sieve_sequence_close(struct sieve_sequence *s);
 
 /* For `include`: a script of the account, or of the cluster if account is 0. Returns 0 and a reference, ERR_NOTFOUND, or the
  * compiler's error. */
-int sieve_script_load(struct sieve_cache *cache, struct store_view *v, uint64_t account, struct slice name,
+int sieve_script_load(struct lru *cache, struct store_view *v, uint64_t account, struct slice name,
                       struct sieve_script **script_r);
 
 #endif

@@ -15,7 +15,7 @@ static struct sieve_script *compiled(struct slice source)
     return script;
 }
 
-static bool has(struct sieve_cache *c, uint64_t version)
+static bool has(struct lru *c, uint64_t version)
 {
     struct sieve_script *script = sieve_cache_get(c, version);
     bool found = script != NULL;
@@ -27,25 +27,26 @@ static void test_least_recently_used_is_evicted(void **state)
 {
     (void)state;
     struct sieve_script *script = compiled(SLICE_LITERAL("keep;"));
-    struct sieve_cache *c = sieve_cache_new(SIZE_MAX);
+    struct lru cache, *c = &cache;
+    sieve_cache_init(c, SIZE_MAX);
     sieve_cache_put(c, 1, script);
     sieve_cache_put(c, 1, script);
-    size_t one = sieve_cache_bytes(c);
-    sieve_cache_free(&c);
+    size_t one = lru_weight(c);
+    lru_close(c);
 
-    c = sieve_cache_new(2 * one);
+    sieve_cache_init(c, 2 * one);
     sieve_cache_put(c, 1, script);
     sieve_cache_put(c, 2, script);
     assert_true(has(c, 1));
     sieve_cache_put(c, 3, script);
     assert_true(has(c, 1) && !has(c, 2) && has(c, 3));
-    assert_int_equal(sieve_cache_bytes(c), 2 * one);
-    sieve_cache_free(&c);
+    assert_int_equal(lru_weight(c), 2 * one);
+    lru_close(c);
 
-    c = sieve_cache_new(one - 1);
+    sieve_cache_init(c, one - 1);
     sieve_cache_put(c, 1, script);
     assert_false(has(c, 1));
-    sieve_cache_free(&c);
+    lru_close(c);
     sieve_script_unref(&script);
 }
 
