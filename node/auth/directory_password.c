@@ -8,9 +8,8 @@
 #include "node/auth/internal.h"
 #include "node/auth/known.h"
 #include "node/auth/lockout.h"
-#include "node/runtime/proposal.h"
+#include "node/runtime/attribute_update.h"
 #include "node/settings/settings.h"
-#include "store/attributes.h"
 
 #include <pthread.h>
 
@@ -26,13 +25,12 @@ struct bind {
     struct login *first; /* waits like the others, so it outlives the bind */
     struct services *services;
     struct credential_check check;
-    struct proposal proposal;
-    struct arena arena; /* of the proposal */
-    void (*written)(struct bind *b, int status);
+    struct attribute_update update; /* of the lockout record */
+    enum lockout_decision decision;
     uv_timer_t timer;
     int64_t give_up_ms;
     uint32_t fingerprints[SECRETS_MAX];
-    unsigned fingerprint_n, record_tries;
+    unsigned fingerprint_n;
     uint32_t reserved; /* our lockout.pending; 0: none */
     enum lockout_trust trust;
     enum login_outcome outcome;
@@ -81,7 +79,6 @@ static void bind_closed(uv_handle_t *h)
         l->external.task.run = login_resume;
         task_post(login_home(l), &l->external.task);
     }
-    arena_close(&b->arena);
     mem_free(b);
 }
 
@@ -97,69 +94,53 @@ static void bind_end(struct bind *b, enum login_outcome outcome, const char *rea
 struct record {
     struct lockout_policy policy;
     struct lockout lockout;
-    struct slice stored; /* in the bind's arena */
     uint32_t now;
 };
 
-static bool record_read(struct bind *b, struct record *r)
+static void record_read(const struct bind *b, struct store_view *v, struct slice value, struct record *r)
 {
-    struct store_view *v;
-    struct slice value;
-    if (store_view_open(b->services->store, &v))
-        return false;
     uint64_t threshold = setting_number(v, SETTING_LOGINS_LOCKOUT_THRESHOLD, LOCKOUT_THRESHOLD_MAX);
     r->policy.threshold = threshold < LOCKOUT_THRESHOLD_MIN ? LOCKOUT_THRESHOLD_MIN : (uint32_t)threshold;
     r->policy.window_s = (uint32_t)setting_number(v, SETTING_LOGINS_LOCKOUT_MINUTES, LOCKOUT_MINUTES_MAX) * 60;
     r->now = cluster_now_s(b->services);
-    (void)store_attribute_get(v, owner_account(b->check.account), SLICE_LITERAL(LOCKOUT_ATTRIBUTE), &value);
-    arena_reset(&b->arena);
-    r->stored = arena_copy(&b->arena, value);
     r->lockout = lockout_read(value, directory_password_version(v, b->check.account), &r->policy, r->now);
-    store_view_close(&v);
-    return true;
 }
 
-static void record_written(struct proposal *p, int status, const Merlion__Result *result)
+static void record_write(struct bind *b, const struct record *r)
 {
-    struct bind *b = container_of(p, struct bind, proposal);
-    b->written(b, result ? status : ERR_UNAVAILABLE);
-}
-
-/* written gets ERR_CONFLICT if the record has changed since it was read. */
-static void record_write(struct bind *b, const struct record *r, void (*written)(struct bind *b, int status))
-{
-    Merlion__Command command;
     struct buf value = {0};
     lockout_write(&r->lockout, &value);
-    Merlion__AttributeChange *change =
-        attributes_command_add(&b->arena, attributes_command(&b->arena, &command), owner_account(b->check.account),
-                               SLICE_LITERAL(LOCKOUT_ATTRIBUTE), buf_slice(&value));
-    attribute_change_expect(&b->arena, change, r->stored);
+    attribute_update_write(&b->update, buf_slice(&value));
     buf_close(&value);
-    b->written = written;
-    proposal_send(&b->proposal, b->services->replication, b->check.home, &command, 0, record_written);
+}
+
+/* update: with its callbacks and rounds_max. */
+static void record_update(struct bind *b, const struct attribute_update *update)
+{
+    b->update = *update;
+    b->update.services = b->services;
+    b->update.home = b->check.home;
+    b->update.owner = owner_account(b->check.account);
+    b->update.name = LOCKOUT_ATTRIBUTE;
+    attribute_update_start(&b->update);
 }
 
 /* ---- after the bind ---- */
 
-static void result_record(struct bind *b);
-
 /* If the result cannot be recorded, a reservation stays and counts as a failure. */
-static void result_recorded(struct bind *b, int status)
+static void result_recorded(struct attribute_update *u, enum attribute_update_outcome outcome, int status)
 {
-    if (status == ERR_CONFLICT && ++b->record_tries < RECORD_TRIES)
-        result_record(b);
-    else
-        bind_end(b, b->outcome, b->check.reason);
+    struct bind *b = container_of(u, struct bind, update);
+    (void)outcome;
+    (void)status;
+    bind_end(b, b->outcome, b->check.reason);
 }
 
-static void result_record(struct bind *b)
+static int result_record(struct attribute_update *u, struct store_view *v, struct slice stored)
 {
+    struct bind *b = container_of(u, struct bind, update);
     struct record r;
-    if (!record_read(b, &r)) {
-        result_recorded(b, ERR_UNAVAILABLE);
-        return;
-    }
+    record_read(b, v, stored, &r);
     bool reserved = b->reserved && r.lockout.pending == b->reserved;
     if (reserved)
         r.lockout.pending = 0;
@@ -170,10 +151,9 @@ static void result_record(struct bind *b)
     else if (b->check.unanswered)
         lockout_add_unanswered(&r.lockout, &r.policy, b->trust, r.now);
     if (reserved || b->check.unanswered || b->outcome == LOGIN_WRONG_PASSWORD ||
-        (b->outcome == LOGIN_ACCEPTED && r.stored.n))
-        record_write(b, &r, result_recorded);
-    else
-        result_recorded(b, 0);
+        (b->outcome == LOGIN_ACCEPTED && stored.n))
+        record_write(b, &r);
+    return 0;
 }
 
 static void bind_answered(struct task *t)
@@ -185,7 +165,8 @@ static void bind_answered(struct task *t)
         known_add_for(b->services->known, &b->first->proof, b->check.cache_s, clock_steady_ms());
         guesses_password_add(b->services->guesses, b->check.account, b->first->proof.bytes, clock_steady_ms());
     }
-    result_record(b);
+    record_update(
+        b, &(struct attribute_update){.rounds_max = RECORD_TRIES, .decide = result_record, .done = result_recorded});
 }
 
 /* ---- before the bind ---- */
@@ -205,19 +186,6 @@ static void bind_wait(struct bind *b)
         bind_end(b, LOGIN_UNCHECKED, "another bind of this user is still under way");
 }
 
-static void bind_reserved(struct bind *b, int status)
-{
-    if (status == 0) {
-        ldap_password_check(b->services->ldap, &b->check);
-        return;
-    }
-    b->reserved = 0;
-    if (status == ERR_CONFLICT)
-        bind_wait(b);
-    else
-        bind_end(b, LOGIN_UNCHECKED, "the cluster cannot record the attempt");
-}
-
 static enum lockout_trust trust_get(const struct bind *b)
 {
     const struct login *l = b->first;
@@ -234,25 +202,26 @@ static enum lockout_decision decision_make(const struct bind *b, const struct re
     return lockout_decide(&r->lockout, &r->policy, b->trust, repeated, r->now);
 }
 
-static void bind_decide(struct bind *b)
+static int attempt_reserve(struct attribute_update *u, struct store_view *v, struct slice stored)
 {
+    struct bind *b = container_of(u, struct bind, update);
     struct record r;
-    if (known_has(b->services->known, &b->first->proof, clock_steady_ms())) { /* another bind was faster */
-        bind_end(b, LOGIN_ACCEPTED, NULL);
-        return;
-    }
-    if (!record_read(b, &r)) {
-        bind_end(b, LOGIN_UNCHECKED, "the store cannot be read");
-        return;
-    }
+    record_read(b, v, stored, &r);
     b->trust = trust_get(b);
-    switch (decision_make(b, &r)) {
-    case LOCKOUT_BIND:
-        ldap_password_check(b->services->ldap, &b->check);
-        break;
-    case LOCKOUT_RESERVE:
+    b->decision = decision_make(b, &r);
+    if (b->decision == LOCKOUT_RESERVE) {
         b->reserved = r.lockout.pending = r.now;
-        record_write(b, &r, bind_reserved);
+        record_write(b, &r);
+    }
+    return 0;
+}
+
+static void decision_follow(struct bind *b)
+{
+    switch (b->decision) {
+    case LOCKOUT_BIND:
+    case LOCKOUT_RESERVE:
+        ldap_password_check(b->services->ldap, &b->check);
         break;
     case LOCKOUT_WAIT:
         bind_wait(b);
@@ -264,6 +233,32 @@ static void bind_decide(struct bind *b)
         bind_end(b, LOGIN_THROTTLED, "another failed bind could lock the directory account");
         break;
     }
+}
+
+static void attempt_reserved(struct attribute_update *u, enum attribute_update_outcome outcome, int status)
+{
+    struct bind *b = container_of(u, struct bind, update);
+    (void)status;
+    if (outcome == ATTRIBUTE_UPDATE_DECIDED) {
+        decision_follow(b);
+        return;
+    }
+    b->reserved = 0;
+    if (outcome == ATTRIBUTE_UPDATE_CONTENDED)
+        bind_wait(b);
+    else
+        bind_end(b, LOGIN_UNCHECKED,
+                 outcome == ATTRIBUTE_UPDATE_UNREADABLE ? "the store cannot be read"
+                                                        : "the cluster cannot record the attempt");
+}
+
+static void bind_decide(struct bind *b)
+{
+    if (known_has(b->services->known, &b->first->proof, clock_steady_ms())) /* another bind was faster */
+        bind_end(b, LOGIN_ACCEPTED, NULL);
+    else
+        record_update(b,
+                      &(struct attribute_update){.rounds_max = 1, .decide = attempt_reserve, .done = attempt_reserved});
 }
 
 /* Adds the login to the bind for its password. Returns that bind if it is new. */

@@ -1,8 +1,4 @@
-/* Operations on a second factor, on the caller's thread:
- *
- *   read barrier ─► read the attribute ─► decide ─► unchanged ─────────────────► complete
- *        ▲                                   └────► compare-and-set ─► applied ─► complete
- *        └───────────────────────────────────────────────── conflict ◄─┘
+/* Operations on a second factor, on the caller's thread. Each is an attribute update behind a read barrier.
  *
  * A decision is revealed only after its write is applied. Parallel guesses therefore gain nothing: those that lose the race are
  * decided again, against the new count of failures. */
@@ -12,35 +8,19 @@
 #include "base/mem.h"
 #include "node/auth/web_login.h"
 #include "node/cluster/sealed.h"
-#include "node/runtime/proposal.h"
-#include "store/attributes.h"
+#include "node/runtime/attribute_update.h"
 
-enum { ROUNDS_MAX = 20, BARRIER_WAIT_MS = 10 * 1000 };
+enum { ROUNDS_MAX = 20 };
 
 /* Without the account id, which changes when a removed user is restored. */
 static const char seal_name[] = ATTRIBUTE_TOTP;
 
 struct operation {
-    struct services *services;
+    struct attribute_update update;
     struct totp_request *request;
-    unsigned rounds;
-    struct read_barrier barrier;
-    struct proposal proposal;
-    struct arena arena; /* of this round */
     int64_t now_ms;
     struct totp_state state;
-    int decision; /* the request's status once the state is committed */
 };
-
-static void complete(struct operation *op, int status)
-{
-    struct totp_request *r = op->request;
-
-    r->status = status;
-    arena_close(&op->arena);
-    mem_free(op);
-    r->task.run(&r->task);
-}
 
 /* ---- decisions: they change op->state, and return the request's status ---- */
 
@@ -51,8 +31,8 @@ static int enroll(struct operation *op)
 
     random_bytes(secret, sizeof secret);
     totp_base32(slice_make(secret, sizeof secret), op->request->secret);
-    secret_seal(op->services->replication, seal_name, slice_make(secret, sizeof secret), &sealed);
-    op->state.pending = arena_copy(&op->arena, buf_slice(&sealed));
+    secret_seal(op->update.services->replication, seal_name, slice_make(secret, sizeof secret), &sealed);
+    op->state.pending = arena_copy(&op->update.arena, buf_slice(&sealed));
     buf_close(&sealed);
     mem_wipe(secret, sizeof secret);
     return 0;
@@ -63,7 +43,7 @@ static int attempt(struct operation *op, struct slice sealed)
     struct totp_request *r = op->request;
     struct buf secret = {0};
 
-    if (!r->input.is_recovery_code && secret_open(op->services->replication, seal_name, sealed, &secret) != 0)
+    if (!r->input.is_recovery_code && secret_open(op->update.services->replication, seal_name, sealed, &secret) != 0)
         return err_set(&r->why, ERR_UNAVAILABLE, "cannot decrypt the TOTP secret: this node does not have its key");
     enum totp_outcome outcome = totp_attempt(&op->state, buf_slice(&secret), &r->input, op->now_ms);
     buf_wipe(&secret);
@@ -126,68 +106,7 @@ static int decide(struct operation *op, bool may_log_in)
     return 0;
 }
 
-/* ---- rounds ---- */
-
-static void round_start(struct operation *op);
-
-static void proposed(struct proposal *p, int rc, const Merlion__Result *result)
-{
-    struct operation *op = container_of(p, struct operation, proposal);
-    struct err_detail *why = &op->request->why;
-
-    (void)result;
-    if (rc == 0)
-        complete(op, op->decision);
-    else if (rc != ERR_CONFLICT)
-        complete(op, err_set(why, rc, "cannot update the second factor: %s", err_text(rc)));
-    else if (op->rounds < ROUNDS_MAX)
-        round_start(op);
-    else
-        complete(op, err_set(why, ERR_BUSY, "too many requests for this user at once"));
-}
-
-static bool ends_web_logins(const struct operation *op)
-{
-    const struct totp_request *r = op->request;
-
-    return r->by_other && op->decision == 0 && (r->action == TOTP_CONFIRM || r->action == TOTP_REMOVE);
-}
-
-static void propose(struct operation *op, struct slice before, struct slice after)
-{
-    Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&op->arena, &command);
-    Merlion__AttributeChange *change =
-        attributes_command_add(&op->arena, set, owner_account(op->request->account), slice_str(ATTRIBUTE_TOTP), after);
-
-    attribute_change_expect(&op->arena, change, before);
-    if (ends_web_logins(op))
-        attributes_command_add(&op->arena, set, owner_account(op->request->account), slice_str(WEB_LOGINS_ATTRIBUTE),
-                               SLICE_LITERAL(""));
-    proposal_send(&op->proposal, op->services->replication, op->request->home, &command, 0, proposed);
-}
-
-static int state_read(struct operation *op, struct slice *value_r, bool *may_log_in_r)
-{
-    struct totp_request *r = op->request;
-    struct store_view *v = NULL;
-    struct store_account account;
-    int rc = store_view_open(op->services->store, &v);
-
-    if (rc != 0)
-        return err_set(&r->why, rc, "cannot read the metadata store: %s", err_text(rc));
-    bool exists = store_account_get(v, r->account, &account) == 0;
-    *may_log_in_r = exists && account_logs_in(account.state);
-    if (store_attribute_get(v, owner_account(r->account), slice_str(ATTRIBUTE_TOTP), value_r) == 0)
-        *value_r = arena_copy(&op->arena, *value_r);
-    store_view_close(&v);
-    if (!exists)
-        return err_set(&r->why, ERR_NOTFOUND, "no such user");
-    rc = totp_state_decode(*value_r, &op->state);
-    if (rc != 0 && r->action != TOTP_REMOVE)
-        return err_set(&r->why, rc, "cannot read the user's second factor: %s", err_text(rc));
-    return 0;
-}
+/* ---- the update ---- */
 
 static struct totp_summary summary_of(const struct totp_state *s, int64_t now_ms)
 {
@@ -200,45 +119,68 @@ static struct totp_summary summary_of(const struct totp_state *s, int64_t now_ms
                                  .wait_ms = totp_wait_ms(s, now_ms)};
 }
 
-static void synced(struct task *t)
+static void state_write(struct operation *op, struct slice value, int decision)
 {
-    struct operation *op = container_of(t, struct operation, barrier.task);
-    struct slice before = {0};
-    struct buf after = {0};
-    bool may_log_in = false;
-    int rc = op->barrier.status != 0 || !op->services->replication
-                 ? err_set(&op->request->why, ERR_UNAVAILABLE, "no quorum: a majority of nodes is not responding")
-                 : state_read(op, &before, &may_log_in);
+    const struct totp_request *r = op->request;
+    Merlion__AttributesSet *set = attribute_update_write(&op->update, value);
 
-    if (rc != 0) {
-        complete(op, rc);
-        return;
-    }
-    op->now_ms = clock_wall_ms();
-    op->decision = decide(op, may_log_in);
-    op->request->summary = summary_of(&op->state, op->now_ms);
-    totp_state_encode(&op->state, &after);
-    if (slice_eq(before, buf_slice(&after)))
-        complete(op, op->decision);
-    else
-        propose(op, before, buf_slice(&after));
-    buf_close(&after);
+    if (r->by_other && decision == 0 && (r->action == TOTP_CONFIRM || r->action == TOTP_REMOVE))
+        attributes_command_add(&op->update.arena, set, op->update.owner, slice_str(WEB_LOGINS_ATTRIBUTE),
+                               SLICE_LITERAL(""));
 }
 
-static void round_start(struct operation *op)
+static int update_decide(struct attribute_update *u, struct store_view *v, struct slice before)
 {
-    op->rounds++;
-    arena_reset(&op->arena);
-    op->barrier = (struct read_barrier){
-        .task.run = synced, .home = op->request->home, .deadline_ms = clock_steady_ms() + BARRIER_WAIT_MS};
-    replication_read(op->services->replication, &op->barrier);
+    struct operation *op = container_of(u, struct operation, update);
+    struct totp_request *r = op->request;
+    struct store_account account;
+    struct buf after = {0};
+
+    if (store_account_get(v, r->account, &account) != 0)
+        return err_set(&r->why, ERR_NOTFOUND, "no such user");
+    int rc = totp_state_decode(before, &op->state);
+    if (rc != 0 && r->action != TOTP_REMOVE)
+        return err_set(&r->why, rc, "cannot read the user's second factor: %s", err_text(rc));
+    op->now_ms = clock_wall_ms();
+    rc = decide(op, account_logs_in(account.state));
+    r->summary = summary_of(&op->state, op->now_ms);
+    totp_state_encode(&op->state, &after);
+    if (!slice_eq(before, buf_slice(&after)))
+        state_write(op, buf_slice(&after), rc);
+    buf_close(&after);
+    return rc;
+}
+
+static void update_done(struct attribute_update *u, enum attribute_update_outcome outcome, int status)
+{
+    struct operation *op = container_of(u, struct operation, update);
+    struct totp_request *r = op->request;
+
+    if (outcome == ATTRIBUTE_UPDATE_NO_QUORUM)
+        err_set(&r->why, status, "no quorum: a majority of nodes is not responding");
+    else if (outcome == ATTRIBUTE_UPDATE_UNREADABLE)
+        err_set(&r->why, status, "cannot read the metadata store: %s", err_text(status));
+    else if (outcome == ATTRIBUTE_UPDATE_CONTENDED)
+        err_set(&r->why, status, "too many requests for this user at once");
+    else if (outcome == ATTRIBUTE_UPDATE_FAILED)
+        err_set(&r->why, status, "cannot update the second factor: %s", err_text(status));
+    r->status = status;
+    mem_free(op);
+    r->task.run(&r->task);
 }
 
 void totp_request_start(struct services *services, struct totp_request *request)
 {
     struct operation *op = mem_zalloc(sizeof *op);
 
-    op->services = services;
     op->request = request;
-    round_start(op);
+    op->update = (struct attribute_update){.services = services,
+                                           .home = request->home,
+                                           .owner = owner_account(request->account),
+                                           .name = ATTRIBUTE_TOTP,
+                                           .rounds_max = ROUNDS_MAX,
+                                           .synced = true,
+                                           .decide = update_decide,
+                                           .done = update_done};
+    attribute_update_start(&op->update);
 }

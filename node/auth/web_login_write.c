@@ -3,17 +3,14 @@
 #include "base/mem.h"
 #include "node/auth/link_attribute.h"
 #include "node/auth/session_credential.h"
-#include "node/runtime/proposal.h"
+#include "node/runtime/attribute_update.h"
 
 /* Each round has a winner, so this many writers of one account all succeed. */
 enum { ROUNDS_MAX = 50 };
 
 struct operation {
-    struct services *services;
+    struct attribute_update update;
     struct web_login_write *write;
-    unsigned rounds;
-    struct proposal proposal;
-    struct arena arena; /* of this round */
 };
 
 /* ---- decisions ---- */
@@ -73,7 +70,7 @@ int web_login_write_apply(struct web_login_write *w, struct web_logins *list, ui
     return 0;
 }
 
-/* ---- rounds ---- */
+/* ---- the update ---- */
 
 static void history_change_add(struct operation *op, struct store_view *v, Merlion__AttributesSet *set)
 {
@@ -82,7 +79,7 @@ static void history_change_add(struct operation *op, struct store_view *v, Merli
     struct buf after = {0};
     (void)store_attribute_get(v, owner, SLICE_LITERAL(WEB_HISTORY_ATTRIBUTE), &before);
     web_history_add(before, &op->write->login, &after);
-    attributes_command_add(&op->arena, set, owner, SLICE_LITERAL(WEB_HISTORY_ATTRIBUTE), buf_slice(&after));
+    attributes_command_add(&op->update.arena, set, owner, SLICE_LITERAL(WEB_HISTORY_ATTRIBUTE), buf_slice(&after));
     buf_close(&after);
 }
 
@@ -95,30 +92,26 @@ static bool link_is_void(struct store_view *v, uint64_t id)
            store_attribute_get(v, owner_account(id), SLICE_LITERAL(LINK_ATTRIBUTE), &link) == 0;
 }
 
-static void command_make(struct operation *op, struct store_view *v, struct slice before, struct slice after,
-                         Merlion__Command *command_r)
+static void list_write(struct operation *op, struct store_view *v, struct slice list)
 {
     const struct web_login_write *w = op->write;
-    Merlion__AttributesSet *set = attributes_command(&op->arena, command_r);
-    Merlion__AttributeChange *change =
-        attributes_command_add(&op->arena, set, owner_account(w->account), SLICE_LITERAL(WEB_LOGINS_ATTRIBUTE), after);
     /* Ending all logins must not lose a race against somebody who keeps logging in. */
-    if (w->action != WEB_LOGIN_REMOVE || w->login.id != 0)
-        attribute_change_expect(&op->arena, change, before);
+    bool ends_all = w->action == WEB_LOGIN_REMOVE && w->login.id == 0;
+    Merlion__AttributesSet *set =
+        ends_all ? attribute_update_overwrite(&op->update, list) : attribute_update_write(&op->update, list);
     if (w->action == WEB_LOGIN_ADD)
         history_change_add(op, v, set);
     if (link_is_void(v, w->account))
-        attributes_command_add(&op->arena, set, owner_account(w->account), SLICE_LITERAL(LINK_ATTRIBUTE),
+        attributes_command_add(&op->update.arena, set, op->update.owner, SLICE_LITERAL(LINK_ATTRIBUTE),
                                SLICE_LITERAL(""));
 }
 
-/* *command_r stays empty if nothing has to be written. */
-static int decide(struct operation *op, struct store_view *v, Merlion__Command *command_r)
+static int update_decide(struct attribute_update *u, struct store_view *v, struct slice before)
 {
+    struct operation *op = container_of(u, struct operation, update);
     struct web_login_write *w = op->write;
     struct store_account account;
     struct web_logins list;
-    struct slice before;
     struct buf after = {0};
     if (w->action != WEB_LOGIN_REMOVE && store_view_format(v) < STORE_FORMAT_ATTRIBUTES)
         return ERR_VERSION;
@@ -126,58 +119,35 @@ static int decide(struct operation *op, struct store_view *v, Merlion__Command *
         return ERR_NOTFOUND;
     if (w->password_version && w->password_version != account_password_version(v, &account))
         return ERR_DENIED;
-    (void)store_attribute_get(v, owner_account(w->account), SLICE_LITERAL(WEB_LOGINS_ATTRIBUTE), &before);
     web_logins_decode(before, &list);
     int rc =
-        web_login_write_apply(w, &list, web_login_stamp(v, &account), replication_clock_ms(op->services->replication));
+        web_login_write_apply(w, &list, web_login_stamp(v, &account), replication_clock_ms(u->services->replication));
     web_logins_encode(&list, &after);
     if (rc == 0 && (!slice_eq(before, buf_slice(&after)) || link_is_void(v, w->account)))
-        command_make(op, v, before, buf_slice(&after), command_r);
+        list_write(op, v, buf_slice(&after));
     buf_close(&after);
     return rc;
 }
 
-static void complete(struct operation *op, int status)
+static void update_done(struct attribute_update *u, enum attribute_update_outcome outcome, int status)
 {
+    struct operation *op = container_of(u, struct operation, update);
+    (void)outcome;
     op->write->status = status;
     task_post(op->write->home, &op->write->task);
-    arena_close(&op->arena);
     mem_free(op);
-}
-
-static void round_start(struct operation *op);
-
-static void proposed(struct proposal *p, int rc, const Merlion__Result *result)
-{
-    struct operation *op = container_of(p, struct operation, proposal);
-    (void)result;
-    if (rc == ERR_CONFLICT && op->rounds < ROUNDS_MAX)
-        round_start(op);
-    else
-        complete(op, rc == ERR_CONFLICT ? ERR_BUSY : rc);
-}
-
-static void round_start(struct operation *op)
-{
-    struct store_view *v = NULL;
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    op->rounds++;
-    arena_reset(&op->arena);
-    int rc = op->services->replication ? store_view_open(op->services->store, &v) : ERR_UNAVAILABLE;
-    if (rc == 0) {
-        rc = decide(op, v, &command);
-        store_view_close(&v);
-    }
-    if (command.op_case == MERLION__COMMAND__OP__NOT_SET)
-        complete(op, rc);
-    else
-        proposal_send(&op->proposal, op->services->replication, op->write->home, &command, 0, proposed);
 }
 
 void web_login_write_start(struct services *services, struct web_login_write *write)
 {
     struct operation *op = mem_zalloc(sizeof *op);
-    op->services = services;
     op->write = write;
-    round_start(op);
+    op->update = (struct attribute_update){.services = services,
+                                           .home = write->home,
+                                           .owner = owner_account(write->account),
+                                           .name = WEB_LOGINS_ATTRIBUTE,
+                                           .rounds_max = ROUNDS_MAX,
+                                           .decide = update_decide,
+                                           .done = update_done};
+    attribute_update_start(&op->update);
 }
