@@ -87,6 +87,17 @@ void admin_attribute_set(struct admin_call *c, struct attribute_owner owner, str
     arena_close(&arena);
 }
 
+void admin_attribute_replace(struct admin_call *c, const struct admin_attribute_replacement *r, const char *name_key)
+{
+    struct arena arena = {0};
+    Merlion__Command command;
+    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    set->notify = r->notify;
+    attribute_change_expect(&arena, attributes_command_add(&arena, set, r->owner, r->name, r->after), r->before);
+    admin_propose(c, &command, name_key, r->hint);
+    arena_close(&arena);
+}
+
 static void first_done(struct admin_call *c)
 {
     json_decref(c->answer);

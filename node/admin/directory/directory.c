@@ -123,14 +123,9 @@ static bool config_find(struct admin_call *c, struct admin_scope *scope_r, struc
 static void stored_replace(struct admin_call *c, const struct admin_scope *scope, struct slice before,
                            struct slice after)
 {
-    struct arena arena = {0};
-    Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
-    set->notify = true;
-    attribute_change_expect(
-        &arena, attributes_command_add(&arena, set, scope->owner, SLICE_LITERAL(ATTRIBUTE_LDAP), after), before);
-    admin_propose(c, &command, "domain", NULL);
-    arena_close(&arena);
+    const struct admin_attribute_replacement r = {
+        .owner = scope->owner, .name = SLICE_LITERAL(ATTRIBUTE_LDAP), .before = before, .after = after, .notify = true};
+    admin_attribute_replace(c, &r, "domain");
 }
 
 /* ---- directory set and remove ---- */

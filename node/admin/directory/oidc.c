@@ -66,16 +66,14 @@ static bool target_find(struct admin_call *c, bool must_be_configured, struct ta
 /* An empty value removes the configuration. */
 static void target_write(struct admin_call *c, const struct target *t, struct slice value)
 {
-    struct arena arena = {0};
-    Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
-    set->notify = true;
-    Merlion__AttributeChange *change =
-        attributes_command_add(&arena, set, t->scope.owner, SLICE_LITERAL(ATTRIBUTE_OIDC), value);
-    attribute_change_expect(&arena, change, buf_slice(&t->stored));
+    const struct admin_attribute_replacement r = {.owner = t->scope.owner,
+                                                  .name = SLICE_LITERAL(ATTRIBUTE_OIDC),
+                                                  .before = buf_slice(&t->stored),
+                                                  .after = value,
+                                                  .notify = true,
+                                                  .hint = "check mailctl oidc show, then try again"};
     c->finish = admin_confirm_on_all;
-    admin_propose(c, &command, "domain", "check mailctl oidc show, then try again");
-    arena_close(&arena);
+    admin_attribute_replace(c, &r, "domain");
 }
 
 /* ---- set ---- */

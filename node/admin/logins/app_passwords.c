@@ -53,21 +53,19 @@ static const struct app_password *named_find(struct admin_call *c, const struct 
 /* Replaces the user's list, unless another command has changed it meanwhile. notify: sessions may have to end. */
 static void list_propose(struct admin_call *c, const struct user *u, const struct app_passwords *list, bool notify)
 {
-    struct arena arena = {0};
     struct buf before = {0}, after = {0};
-    Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
-    set->notify = notify;
     app_passwords_encode(&u->list, &before);
     app_passwords_encode(list, &after);
-    attribute_change_expect(&arena,
-                            attributes_command_add(&arena, set, owner_account(u->account),
-                                                   SLICE_LITERAL(APP_PASSWORDS_ATTRIBUTE), buf_slice(&after)),
-                            buf_slice(&before));
-    admin_propose(c, &command, "address", "another command changed the user at the same time: try again");
+    const struct admin_attribute_replacement r = {.owner = owner_account(u->account),
+                                                  .name = SLICE_LITERAL(APP_PASSWORDS_ATTRIBUTE),
+                                                  .before = buf_slice(&before),
+                                                  .after = buf_slice(&after),
+                                                  .notify = notify,
+                                                  .hint =
+                                                      "another command changed the user at the same time: try again"};
+    admin_attribute_replace(c, &r, "address");
     buf_close(&before);
     buf_close(&after);
-    arena_close(&arena);
 }
 
 static json_t *row_make(const struct app_password *p, uint32_t last_used, uint32_t now)

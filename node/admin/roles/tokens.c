@@ -25,12 +25,13 @@ static json_t *row_make(struct slice name, const struct token_record *t, const s
 
 static void change_propose(struct admin_call *c, struct slice key, struct slice before, struct slice after)
 {
-    struct arena arena = {0};
-    Merlion__Command command;
-    Merlion__AttributesSet *set = attributes_command(&arena, &command);
-    attribute_change_expect(&arena, attributes_command_add(&arena, set, owner_cluster(), key, after), before);
-    admin_propose(c, &command, "name", "another command changed this token at the same time; " LIST_HINT);
-    arena_close(&arena);
+    const struct admin_attribute_replacement r = {
+        .owner = owner_cluster(),
+        .name = key,
+        .before = before,
+        .after = after,
+        .hint = "another command changed this token at the same time; " LIST_HINT};
+    admin_attribute_replace(c, &r, "name");
 }
 
 /* ---- add ---- */
