@@ -47,12 +47,15 @@ static int file_send(struct connection *c, const char *verb, bool dry_run, struc
     return remote_request(c, "POST", slice_str(target), c->remote->request, answer_r, e);
 }
 
-/* The notes are about the conversion of a table, which mailctl has done itself, and about passwords that are not used. */
+/* Older nodes have no such field, and give the number only in a note. */
 static json_int_t passwords_kept(const json_t *result)
 {
     static const char start[] = "The file's password or hash is not used for ";
     const json_t *notes = json_object_get(result, "notes");
+    const json_t *field = json_object_get(result, "passwords_kept");
     uint64_t n = 0;
+    if (field)
+        return json_integer_value(field);
     for (size_t i = 0; i < json_array_size(notes); i++) {
         struct slice note = slice_str(json_string_value(json_array_get(notes, i)));
         struct slice rest = slice_from(note, strlen(start));

@@ -202,6 +202,9 @@ static bool call_authorize(struct admin_call *c)
     if (c->principal.role != ROLE_ADMINISTRATOR && !admin_needs_member(c))
         return false;
     int rc = access_check(c->host->services->store, &c->principal, &c->request, &why);
+    c->client->needs_login = rc == ERR_STALE;
+    if (rc == ERR_STALE)
+        rc = ERR_DENIED;
     if (rc == 0 && !audit_has_room(c))
         rc = err_set(&why, ERR_BUSY, "too many changes for the audit log: try again in an hour");
     c->denied = rc != 0;
@@ -216,6 +219,7 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     admin_handler *run = admin_handler_of(request->verb);
     struct err_detail detail = {0};
     ENSURE(!client->call);
+    client->needs_login = false;
     int r = admin_args_check(request->verb, request->args, &detail);
     if (r) {
         admin_request_close(request);

@@ -28,6 +28,7 @@ struct admin_client {
     struct admin_call *call; /* in progress; NULL while the client is idle */
     void *kept;              /* admin_keep */
     void (*kept_free)(void *kept);
+    bool needs_login; /* the last call failed with ERR_DENIED only because principal.fresh is not set */
 };
 
 /* Starts an operation for an idle client. Consumes *request, whose verb is one of admin_verbs and whose args are an

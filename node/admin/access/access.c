@@ -345,7 +345,7 @@ int access_check(struct store *store, struct principal *p, const struct admin_re
             return rc;
     }
     if (access_is_sensitive(verb) && !p->fresh && !only_shows(request))
-        return err_set(e, ERR_DENIED, ACCESS_REAUTHENTICATE);
+        return err_set(e, ERR_STALE, "this change requires you to authenticate again");
     return 0;
 }
 

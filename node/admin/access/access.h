@@ -15,9 +15,8 @@ struct store_account;
 bool access_may_run(const struct principal *p, const struct admin_verb *verb);
 /* Is the operation refused to all but local principals? */
 bool access_is_local_only(const struct admin_verb *verb);
-/* Does the operation need principal.fresh? Without it, admin_run fails with ERR_DENIED and ACCESS_REAUTHENTICATE as its text. */
+/* Does the operation need principal.fresh? Without it, access_check returns ERR_STALE. */
 bool access_is_sensitive(const struct admin_verb *verb);
-#define ACCESS_REAUTHENTICATE "this change requires you to authenticate again"
 
 /* Does the principal's role hold in this domain, or in the domain of this address? For handlers that filter lists. */
 bool access_covers(const struct principal *p, struct slice address_or_domain);

@@ -47,8 +47,10 @@ static void deleted_show(struct store_view *v, const struct store_account *a, js
     char days[32];
     int n = a->keep_days == STORE_KEEP_AS_ALL ? (int)store_keep_days(v) : a->keep_days;
     snprintf(days, sizeof days, "%d%s", n, a->keep_days == STORE_KEEP_AS_ALL ? "" : " (own)");
-    json_object_update_new(data, json_pack("{s:o, s:o, s:s, s:b}", "deleted_messages", number(a->kept_messages),
-                                           "deleted", number(a->kept_bytes), "retention", days, "held", a->held));
+    json_object_update_new(data,
+                           json_pack("{s:o, s:o, s:s, s:i, s:b, s:b}", "deleted_messages", number(a->kept_messages),
+                                     "deleted", number(a->kept_bytes), "retention", days, "retention_days", n,
+                                     "retention_own", a->keep_days != STORE_KEEP_AS_ALL, "held", a->held));
 }
 
 static void login_note(json_t *data, const struct activity_login *login, const char *client)
@@ -148,6 +150,7 @@ ADMIN_OPERATION(user_show, 420, user_show,
                 {"source", "SOURCE", ADMIN_TEXT}},
     .route = {"GET", "/users/{address}",
               "{" USER_ROW_FIELDS ", quota_messages:int, deleted_messages:int, deleted:int, retention, held:bool, "
+              "retention_days:int, retention_own:bool, "
               "manageable:bool, domain_suspended:bool, protocols_off:[string], last_logins:[{protocol, time_ms:int, client}], "
               "script:string|null, vacation:string|null, forward:[string]|null, source, directory?:{id, state, "
               "locked_by_sync:bool}}"},

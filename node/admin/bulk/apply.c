@@ -2,6 +2,7 @@
 #include "node/admin/bulk/apply.h"
 
 #include "node/admin/bulk/apply_import.h"
+#include "node/admin/bulk/apply_record.h"
 #include "node/runtime/spool.h"
 #include "store/domains.h"
 
@@ -30,7 +31,7 @@ static struct apply *incoming(struct admin_call *c, struct apply *a)
 
 /* ---- lines, in pieces ---- */
 
-static void lines_answer(struct admin_call *c, struct apply *a)
+static struct slice piece_next(const struct apply *a)
 {
     struct slice rest = buf_slice(&a->out), piece = slice_first(rest, PIECE_MAX);
     while (piece.n < rest.n && piece.n > 0 && piece.p[piece.n - 1] != '\n')
@@ -39,13 +40,32 @@ static void lines_answer(struct admin_call *c, struct apply *a)
         piece = slice_first(rest, PIECE_MAX);
     while (piece.n < rest.n && (rest.p[piece.n] & 0xc0) == 0x80)
         piece.n--;
-    json_t *data = json_pack("{s:o, s:b}", "text", json_stringn_nocheck(piece.n ? (const char *)piece.p : "", piece.n),
-                             "more", piece.n < rest.n);
+    return piece;
+}
+
+/* Takes the reference to value, which stands for the piece. */
+static void piece_answer(struct admin_call *c, struct apply *a, struct slice piece, const char *key, json_t *value)
+{
+    size_t rest_n = buf_len(&a->out);
+    json_t *data = json_pack("{s:o, s:b}", key, value, "more", piece.n < rest_n);
     if (a->spool) /* of this piece and all that follow */
-        json_object_set_new(data, "size", json_integer((json_int_t)(rest.n + spool_unread(a->spool))));
+        json_object_set_new(data, "size", json_integer((json_int_t)(rest_n + spool_unread(a->spool))));
     buf_consume(&a->out, piece.n);
+    a->out_sent += piece.n;
     keep(c, a);
     admin_ok(c, data);
+}
+
+static void lines_answer(struct admin_call *c, struct apply *a)
+{
+    struct slice piece = piece_next(a);
+    piece_answer(c, a, piece, "text", json_stringn_nocheck(piece.n ? (const char *)piece.p : "", piece.n));
+}
+
+static void records_answer(struct admin_call *c, struct apply *a)
+{
+    struct slice piece = piece_next(a);
+    piece_answer(c, a, piece, "records", apply_records(a, a->out_sent, piece));
 }
 
 /* ---- the plan, and an export: both read much, behind all other work ---- */
@@ -154,11 +174,16 @@ static void plan_done(struct task *t)
     struct buf *lines = a->error_n ? &a->errors : &a->shown;
     buf_wipe(&a->out);
     a->out = *lines;
+    a->out_sent = 0;
     *lines = (struct buf){0};
     buf_clear(&a->errors);
     buf_clear(&a->shown);
     json_t *data = json_pack("{s:I, s:I, s:b, s:o}", "changes", (json_int_t)apply_count(a), "wrong",
                              (json_int_t)a->error_n, "passwords", apply_makes_passwords(a), "question", question(a));
+    if (a->error_n > 0) {
+        buf_close(&a->headings);
+        json_object_set(data, "error_details", a->error_details);
+    }
     if (a->passwords_kept > 0)
         json_object_set_new(data, "passwords_kept", json_integer((json_int_t)a->passwords_kept));
     keep(c, a);
@@ -213,6 +238,8 @@ static void step_take(struct admin_call *c, const char *step, struct apply *a)
 {
     if (strcmp(step, "lines") == 0) {
         lines_answer(c, a);
+    } else if (strcmp(step, "records") == 0) {
+        records_answer(c, a);
     } else if (!a->planned || (strcmp(step, "run") == 0 && apply_makes_passwords(a))) {
         apply_free(a);
         admin_fail(c, ERR_CONFLICT, NULL,
@@ -292,7 +319,8 @@ static void export(struct admin_call *c)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-/* apply_import.h checks what the principal may do with each line. */
+/* apply_import.h checks what the principal may do with each line. The steps are those of `apply`. In place of `lines` after a plan,
+ * `records` returns a piece of the changes as {records, more}: see apply_record.h. */
 ADMIN_OPERATION(user_import, 550, apply,
     .name = "user import",
     .summary = "Add and update users and aliases from a CSV file",
@@ -307,15 +335,16 @@ ADMIN_OPERATION(user_import, 550, apply,
     .args = {{"file", ADMIN_STRING, REQUIRED, .help = "the CSV file, or - for standard input"},
              {"dry_run", ADMIN_BOOL, .help = "show what would change, and change nothing"},
              {"passwords", ADMIN_STRING, .help = "append generated passwords to this file"},
-             {"step", ADMIN_STRING, .inner = true, .required = true, .choices = "text plan lines passwords run",
+             {"step", ADMIN_STRING, .inner = true, .required = true, .choices = "text plan lines records passwords run",
               .help = "the step to perform"},
              {"text", ADMIN_PASSWORD, .inner = true, .empty_ok = true, .help = "a chunk of the file"}},
     .done = "",
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = "file dry_run step text"})
 
 /* The steps come in this order, over one connection. `text`: no result. `plan`: {changes, wrong, passwords,
- * question}. `passwords`. `run`: {made, changes, wrong}. After each of the last three, `lines` returns a piece of
- * what it has to say, as {text, more}; of a plan, its changes or its errors. */
+ * question}, and where they apply, passwords_kept and error_details. `passwords`. `run`: {made, changes, wrong}.
+ * After each of the last three, `lines` returns a piece of what it has to say, as {text, more}; of a plan, its changes
+ * or its errors. */
 ADMIN_OPERATION(apply, 1630, apply,
     .name = "apply",
     .summary = "Provision domains, users, aliases and settings from a file",

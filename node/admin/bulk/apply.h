@@ -103,6 +103,9 @@ struct apply {
     struct buf errors, shown; /* lines for people */
     struct buf out;           /* lines that mailctl fetches, in pieces: those, new passwords, or an export */
     struct spool *spool;      /* NULL, or what follows `out` in an export */
+    size_t out_sent;          /* bytes of it that have been fetched */
+    struct buf headings;      /* of lines in `shown`: an array of apply_record.c */
+    json_t *error_details;    /* {line, code, name} for each line in `errors` */
     unsigned error_n;
     uint64_t gone_messages;  /* of users that are removed */
     size_t released;         /* users whose deleted mail is not kept for ever any more */
@@ -117,6 +120,9 @@ void apply_free(struct apply *a); /* wipes passwords; NULL is fine */
 
 /* "FILE:12: …" into errors. */
 void apply_wrong(struct apply *a, unsigned line, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* The same for an error that programs tell apart by its code. name: the address or domain that it is about. */
+void apply_wrong_coded(struct apply *a, unsigned line, const char *code, const char *name, const char *format, ...)
+    __attribute__((format(printf, 5, 6)));
 /* The text's lines into items. Any thread. */
 void apply_read(struct apply *a);
 /* Users and aliases share their names. NULL: the file does not declare it. */

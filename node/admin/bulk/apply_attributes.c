@@ -1,5 +1,6 @@
 #include "node/admin/bulk/apply_attributes.h"
 
+#include "node/admin/bulk/apply_record.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/bulk/attribute_fields.h"
 #include "node/auth/web_login.h"
@@ -12,11 +13,11 @@ enum { ENTRIES_SHOWN = 5, VALUE_SHOWN = 300, COMMAND_BYTES = 512 * 1024 };
 /* By enum apply_kind. The cluster's line has APPLY_KINDS. */
 static const struct {
     unsigned scope;
-    const char *word, *verb;
-} kinds[APPLY_KINDS + 1] = {[APPLY_DOMAIN] = {SCOPE_DOMAIN, "domain ", "domain set"},
-                            [APPLY_USER] = {SCOPE_USER, "user ", "user set"},
-                            [APPLY_ALIAS] = {SCOPE_ALIAS, "alias ", "alias set"},
-                            [APPLY_KINDS] = {SCOPE_CLUSTER, "", "cluster set"}};
+    const char *verb;
+} kinds[APPLY_KINDS + 1] = {[APPLY_DOMAIN] = {SCOPE_DOMAIN, "domain set"},
+                            [APPLY_USER] = {SCOPE_USER, "user set"},
+                            [APPLY_ALIAS] = {SCOPE_ALIAS, "alias set"},
+                            [APPLY_KINDS] = {SCOPE_CLUSTER, "cluster set"}};
 
 static json_t *value_json(const struct attribute_field *f, struct slice stored)
 {
@@ -244,7 +245,11 @@ static void chunk_add(struct field_plan *p, const struct edit *edits, size_t n)
                                         .before_users = p->field->before_users,
                                         .command = chunk_command,
                                         .data = chunk};
-    apply_change_add(p->a, &change, "~ %s%s: %s", kinds[p->item->kind].word, change.subject, change.detail);
+    if (p->item->kind == APPLY_KINDS)
+        buf_printf(&p->a->shown, "~ %s:", change.subject);
+    else
+        apply_heading_add(p->a, false, p->item->kind, change.subject);
+    apply_change_add(p->a, &change, " %s", change.detail);
     buf_close(&text);
 }
 

@@ -1,6 +1,7 @@
 /* What a declaration changes: each item against the state, and against the others, as what it leads to may be new as well. */
 #include "node/admin/access/access.h"
 #include "node/admin/bulk/apply_attributes.h"
+#include "node/admin/bulk/apply_record.h"
 #include "node/admin/bulk/apply_hosted.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/common/account_fields.h"
@@ -135,9 +136,9 @@ static bool domain_checked(struct planning *p, const struct apply_item *i)
     }
     if (is_ours(p, domain))
         return true;
-    apply_wrong(p->a, i->line,
-                "%s: no such domain; add it with mailctl domain add, or declare it: {\"domain\": \"%.*s\"}", i->name,
-                (int)domain.n, (const char *)domain.p);
+    apply_wrong_coded(p->a, i->line, "unknown-domain", i->name,
+                      "%s: no such domain; add it with mailctl domain add, or declare it: {\"domain\": \"%.*s\"}",
+                      i->name, (int)domain.n, (const char *)domain.p);
     return false;
 }
 
@@ -208,7 +209,8 @@ static void user_add_plan(struct planning *p, struct apply_item *i)
     i->set_kept = i->twice = i->held || days != STORE_KEEP_AS_ALL;
     if (i->set_kept)
         change_add(p, APPLY_USER_SET, i);
-    buf_printf(&p->a->shown, "+ user %s: quota %s", i->name, size_text(i->quota, quota));
+    apply_heading_add(p->a, true, APPLY_USER, i->name);
+    buf_printf(&p->a->shown, " quota %s", size_text(i->quota, quota));
     if (i->has_messages && i->messages != STORE_AS_ALL)
         buf_printf(&p->a->shown, ", messages %s", messages_text(i->messages, messages));
     buf_printf(&p->a->shown, "%s%s, %s\n", i->state > 0 ? ", " : "", i->state > 0 ? admin_state_names[i->state] : "",
@@ -238,7 +240,7 @@ static void user_set_plan(struct planning *p, struct apply_item *i, const struct
     if (!i->set_quota && !i->set_messages && !i->set_state && !i->set_kept)
         return;
     change_add(p, APPLY_USER_SET, i);
-    buf_printf(&p->a->shown, "~ user %s:", i->name);
+    apply_heading_add(p->a, false, APPLY_USER, i->name);
 #define CHANGE(is_one, what, from, to)                                                                                 \
     if (is_one) {                                                                                                      \
         buf_printf(&p->a->shown, "%s " what "%s -> %s", comma, from, to);                                              \
@@ -346,7 +348,7 @@ static void alias_plan(struct planning *p, struct apply_item *i)
     i->changed = n > 0;
     if (n == 0)
         return;
-    buf_printf(&p->a->shown, "%s alias %s:", is.n ? "~" : "+", i->name);
+    apply_heading_add(p->a, is.n == 0, APPLY_ALIAS, i->name);
     targets_differ(p, i, is, true);
     if (n > TARGETS_SHOWN)
         buf_printf(&p->a->shown, " and %u more", n - TARGETS_SHOWN);

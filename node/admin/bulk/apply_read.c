@@ -66,21 +66,38 @@ void apply_item_add(struct apply *a, struct apply_item *item)
     *slot_of(a, item->kind, slice_str(item->name)) = item;
 }
 
-void apply_wrong(struct apply *a, unsigned line, const char *format, ...)
+__attribute__((format(printf, 5, 0))) static void error_add(struct apply *a, unsigned line, const char *code,
+                                                            const char *name, const char *format, va_list ap)
 {
     char text[1024];
-    va_list ap;
     if (a->error_n++ >= ERRORS_SHOWN)
         return;
-    va_start(ap, format);
     vsnprintf(text, sizeof text, format, ap);
-    va_end(ap);
+    json_array_append_new(a->error_details,
+                          json_pack("{s:o, s:s?, s:o}", "line", line ? json_integer(line) : json_null(), "code", code,
+                                    "name", name ? admin_text(slice_str(name)) : json_null()));
     if (line)
         buf_printf(&a->errors, "%s:%u: ", a->file, line);
     else
         buf_printf(&a->errors, "%s: ", a->file);
     admin_text_append(&a->errors, slice_str(text)); /* it may have been cut inside a character */
     buf_append_byte(&a->errors, '\n');
+}
+
+void apply_wrong(struct apply *a, unsigned line, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    error_add(a, line, NULL, NULL, format, ap);
+    va_end(ap);
+}
+
+void apply_wrong_coded(struct apply *a, unsigned line, const char *code, const char *name, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    error_add(a, line, code, name, format, ap);
+    va_end(ap);
 }
 
 /* ---- fields: each returns NULL, or what is wanted instead ---- */
@@ -377,6 +394,7 @@ struct apply *apply_new(const char *file)
     a->line_objects = json_array();
     a->declared = json_object();
     a->pruned = json_object();
+    a->error_details = json_array();
     return a;
 }
 
@@ -397,6 +415,8 @@ void apply_free(struct apply *a)
     buf_wipe(&a->text);
     buf_close(&a->errors);
     buf_close(&a->shown);
+    buf_close(&a->headings);
+    json_decref(a->error_details);
     buf_wipe(&a->out);
     spool_free(&a->spool);
     arena_close(&a->arena);

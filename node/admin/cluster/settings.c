@@ -212,6 +212,7 @@ const struct setting settings[] = {
 #define ONE_OF(...) .check = word_check, .words = {__VA_ARGS__, NULL}
 #define NUMBER(low, high, text) .check = number_check, .min = (low), .max = (high), .hint = (text)
 #define CUSTOM(function) .check = (function)
+#define LINES(function) .check = (function), .multiline = true
 #define SETTING(id, text, default_value, section, validator, help)                                                     \
     {.name = (text), .otherwise = (default_value), validator},
 #include "protocol/admin/settings.def"
@@ -316,8 +317,9 @@ static json_t *described_json(struct store_view *v, size_t i)
     json_t *row = setting_json(v, &settings[i]), *choices = json_array();
     for (const char *const *word = settings[i].words; *word; word++)
         json_array_append_new(choices, json_string(*word));
-    json_object_update_new(row, json_pack("{s:s, s:s, s:o}", "section", descriptions[i].section, "help",
-                                          descriptions[i].help, "choices", choices));
+    json_object_update_new(row,
+                           json_pack("{s:s, s:s, s:o, s:b}", "section", descriptions[i].section, "help",
+                                     descriptions[i].help, "choices", choices, "multiline", settings[i].multiline));
     return row;
 }
 
@@ -423,7 +425,7 @@ ADMIN_OPERATION(settings_list, 1120, settings_list,
     .examples = "mailctl settings list\n",
     .rows = "settings",
     .columns = {{"name", "NAME", ADMIN_TEXT}, {"value", "VALUE", ADMIN_TEXT}, {"default", "DEFAULT", ADMIN_TEXT}},
-    .route = {"GET", "/settings", "{settings:[{name, value, default, section, help, choices:[string]}]}"},
+    .route = {"GET", "/settings", "{settings:[{name, value, default, section, help, choices:[string], multiline:bool}]}"},
     .access = {.roles = AUDITOR})
 
 ADMIN_OPERATION(settings_get, 1130, settings_get,

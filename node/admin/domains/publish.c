@@ -156,8 +156,8 @@ static bool is_to_write(const struct domain_finding *f)
 
 static json_t *finding_row(const struct domain_finding *f)
 {
-    json_t *row =
-        json_pack("{s:s, s:s, s:s}", "state", finding_state_names[f->state], "type", f->type, "name", f->name);
+    json_t *row = json_pack("{s:s, s:s?, s:s, s:s}", "state", finding_state_names[f->state], "code", f->code, "type",
+                            f->type, "name", f->name);
     json_object_set_new(row, "what", admin_text(slice_str(f->what)));
     json_object_set_new(row, "write", is_to_write(f) ? record_text(f->write) : json_null());
     return row;
@@ -265,5 +265,5 @@ ADMIN_OPERATION(domain_check, 220, domain_check,
                 {"name", "NAME", ADMIN_TEXT},
                 {"what", "WHAT", ADMIN_TEXT}},
     .route = {"GET", "/domains/{name}/dns/check",
-              "{missing:int, wrong:int, unknown:int, records:[{state, type, name, what, write:string|null}]}"},
+              "{missing:int, wrong:int, unknown:int, records:[{state, code:string|null, type, name, what, write:string|null}]}"},
     .access = {.roles = DOMAIN_ADMIN | AUDITOR, BY_NAME})

@@ -9,6 +9,7 @@ enum {
 };
 
 #define STRING "{'type':'string'}"
+#define OPTIONAL_STRING "{'type':['string','null']}"
 #define BOOLEAN "{'type':'boolean'}"
 #define COUNT "{'type':'integer','minimum':0}"
 #define LINES "{'type':'array','items':" STRING "}"
@@ -18,12 +19,16 @@ enum {
 #define FILE_OPTIONS                                                                                                   \
     "'file':{'type':'string','description':'The name of the file, for messages and the audit log'},"                   \
     "'dry_run':" BOOLEAN
-#define CHANGES                                                                                                        \
+#define OBJECTS(properties) "{'type':'array','items':{'type':'object','properties':{" properties "}}}"
+#define CHANGES(more)                                                                                                  \
     "{'type':'object','required':['changes','errors','notes','passwords','to_make','made','error_count'],"             \
     "'properties':{'changes':" LINES ",'errors':" LINES ",'notes':" LINES ",'to_make':" COUNT ","                      \
-    "'made':{'type':['integer','null']},'error_count':" COUNT ",'question':{'type':['string','null']},"                \
+    "'made':{'type':['integer','null']},'error_count':" COUNT ",'question':" OPTIONAL_STRING ","                       \
+    "'error_code':" OPTIONAL_STRING ",'error_details':" ERROR_DETAILS ",'passwords_kept':" COUNT more ","              \
     "'generates_passwords':" BOOLEAN ",'passwords':{'type':'array','items':{'type':'object',"                          \
     "'required':['address','password'],'properties':{'address':" STRING ",'password':" STRING "}}}}}"
+#define ERROR_DETAILS OBJECTS("'line':{'type':['integer','null']},'code':" OPTIONAL_STRING ",'name':" OPTIONAL_STRING)
+#define CHANGE_RECORDS OBJECTS("'action':" STRING ",'kind':" STRING ",'name':" STRING ",'detail':" STRING)
 #define SCRIPT "'owner':" STRING ",'name':" STRING ",'role':" STRING ",'size':" COUNT
 
 const struct api_endpoint api_bulk_endpoints[] = {
@@ -33,8 +38,8 @@ const struct api_endpoint api_bulk_endpoints[] = {
      .summary = "Add and update users and aliases from a CSV file, or preview the changes",
      .needs = "user import",
      .body_max = FILE_BODY_MAX,
-     .request_schema = ARGUMENTS("'csv':" STRING ",'csv_base64':" BASE64 "," FILE_OPTIONS),
-     .response_schema = CHANGES,
+     .request_schema = ARGUMENTS("'csv':" STRING ",'csv_base64':" BASE64 "," FILE_OPTIONS ",'records':" BOOLEAN),
+     .response_schema = CHANGES(",'change_records':" CHANGE_RECORDS),
      .run = bulk_user_import},
     {.name = "apply",
      .method = "POST",
@@ -44,7 +49,7 @@ const struct api_endpoint api_bulk_endpoints[] = {
      .body_max = FILE_BODY_MAX,
      .request_schema =
          ARGUMENTS("'text':" STRING ",'base64':" BASE64 "," FILE_OPTIONS ",'prune':" BOOLEAN ",'prune_users':" COUNT),
-     .response_schema = CHANGES,
+     .response_schema = CHANGES(""),
      .run = bulk_apply},
     {.name = "export",
      .method = "GET",

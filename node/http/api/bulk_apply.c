@@ -27,15 +27,15 @@ struct upload {
     struct sequence sequence;
     const struct endpoint_kind *kind;
     const char *file;
-    bool dry_run;
+    bool dry_run, wants_records;
     struct buf text; /* JSON Lines; has passwords */
     size_t sent;
     int status; /* of decoding */
     struct err_detail why;
 
-    json_t *result; /* without its three long arrays */
+    json_t *result; /* without its long arrays */
     /* The elements of those, as JSON text. They grow piece by piece, so that no loop turn serializes a whole array. */
-    struct buf changes, errors, passwords;
+    struct buf changes, errors, passwords, records;
     struct buf *into;   /* the one that is being fetched */
     struct buf partial; /* fetched text after the last line end */
     void (*fetched)(struct upload *u);
@@ -56,6 +56,7 @@ static void upload_free(struct sequence *s)
     buf_wipe(&u->partial);
     buf_close(&u->changes);
     buf_close(&u->errors);
+    buf_close(&u->records);
     json_decref(u->result);
     mem_free(u);
 }
@@ -110,10 +111,13 @@ static void body_build(struct upload *u)
 
     ENSURE(members);
     buf_wipe(&u->body);
-    buf_reserve(&u->body, buf_len(&u->changes) + buf_len(&u->errors) + buf_len(&u->passwords) + strlen(members) + 64);
+    buf_reserve(&u->body, buf_len(&u->changes) + buf_len(&u->errors) + buf_len(&u->passwords) + buf_len(&u->records) +
+                              strlen(members) + 96);
     array_write("changes", &u->changes, &u->body);
     array_write("errors", &u->errors, &u->body);
     array_write("passwords", &u->passwords, &u->body);
+    if (u->wants_records)
+        array_write("change_records", &u->records, &u->body);
     buf_printf(&u->body, ",%s}", members);
     free(members);
 }
@@ -137,8 +141,9 @@ static void result_send(struct upload *u)
     sequence_compute(&u->sequence, result_work, body_send);
 }
 
-static void error_send(struct upload *u, const char *text)
+static void error_send(struct upload *u, int err, const char *text)
 {
+    json_object_set_new(u->result, "error_code", json_string(err_name(err)));
     element_add(u, &u->errors, slice_str(text));
     if (number(u->result, "error_count") == 0)
         json_object_set_new(u->result, "error_count", json_integer(1));
@@ -177,18 +182,19 @@ static void run_done(struct sequence *s, json_t *data)
     struct upload *u = upload_of(s);
     json_object_set_new(u->result, "made", json_integer(number(data, "made")));
     json_object_set_new(u->result, "error_count", json_integer(number(data, "wrong")));
-    if (number(data, "wrong") > 0)
-        lines_fetch(u, "lines", &u->errors, result_send);
-    else
+    if (number(data, "wrong") == 0) {
         result_send(u);
+        return;
+    }
+    json_object_set_new(u->result, "error_code", json_string(err_name(ERR_CONFLICT)));
+    lines_fetch(u, "lines", &u->errors, result_send);
 }
 
 /* Some users may exist by now, so the client needs the result with their passwords. */
 static void run_failed(struct sequence *s, int err, const char *text, const char *hint)
 {
-    (void)err;
     (void)hint;
-    error_send(upload_of(s), text);
+    error_send(upload_of(s), err, text);
 }
 
 static void run_start(struct upload *u)
@@ -226,6 +232,20 @@ static void changes_fetched(struct upload *u)
         run_start(u);
 }
 
+static void records_take(struct sequence *s, json_t *data)
+{
+    struct upload *u = upload_of(s);
+    char *elements = json_dumps(json_object_get(data, "records"), JSON_COMPACT | JSON_EMBED);
+
+    ENSURE(elements);
+    buf_printf(&u->records, "%s%s", buf_len(&u->records) ? "," : "", elements);
+    free(elements);
+    if (json_is_true(json_object_get(data, "more")))
+        step_call(u, "records", json_object(), records_take);
+    else
+        changes_fetched(u);
+}
+
 static void invalid_refuse(struct sequence *s, json_t *data)
 {
     const char *lines = json_string_value(json_object_get(data, "text"));
@@ -247,6 +267,8 @@ static void planned(struct sequence *s, json_t *data)
 
     if (number(data, "wrong") > 0) {
         json_object_set(u->result, "error_count", json_object_get(data, "wrong"));
+        json_object_set(u->result, "error_details", json_object_get(data, "error_details"));
+        json_object_set_new(u->result, "error_code", json_string(err_name(ERR_INVALID)));
         if (u->dry_run)
             lines_fetch(u, "lines", &u->errors, result_send);
         else
@@ -256,12 +278,16 @@ static void planned(struct sequence *s, json_t *data)
     json_object_set(u->result, "to_make", json_object_get(data, "changes"));
     json_object_set(u->result, "question", json_object_get(data, "question"));
     json_object_set(u->result, "generates_passwords", json_object_get(data, "passwords"));
-    if (kept > 0)
+    json_object_set_new(u->result, "passwords_kept", json_integer(kept));
+    if (kept > 0) /* older versions of mailctl read the number from this sentence */
         json_array_append_new(json_object_get(u->result, "notes"),
                               json_sprintf("The file's password or hash is not used for %" JSON_INTEGER_FORMAT
                                            " existing user%s.",
                                            kept, kept == 1 ? "" : "s"));
-    lines_fetch(u, "lines", &u->changes, changes_fetched);
+    if (u->wants_records)
+        step_call(u, "records", json_object(), records_take);
+    else
+        lines_fetch(u, "lines", &u->changes, changes_fetched);
 }
 
 /* ---- the file ---- */
@@ -318,7 +344,7 @@ static void decoded(struct sequence *s, json_t *data)
     admin_text_append(&text, slice_str(u->why.text));
     buf_append_byte(&text, 0);
     if (u->dry_run)
-        error_send(u, (const char *)buf_slice(&text).p);
+        error_send(u, ERR_INVALID, (const char *)buf_slice(&text).p);
     else
         sequence_fail(s, ERR_INVALID, (const char *)buf_slice(&text).p, "nothing was changed");
     buf_close(&text);
@@ -346,9 +372,11 @@ static void upload_start(struct api_request *r, const struct endpoint_kind *kind
     sequence_init(s, r, upload_free);
     u->kind = kind;
     u->file = json_object_get(r->args, "file") ? api_string(r, "file") : kind->file;
-    u->result = json_pack("{s:[], s:i, s:i, s:i, s:n, s:b}", "notes", "to_make", 0, "made", 0, "error_count", 0,
-                          "question", "generates_passwords", false);
+    u->result =
+        json_pack("{s:[], s:i, s:i, s:i, s:n, s:b, s:i, s:n, s:[]}", "notes", "to_make", 0, "made", 0, "error_count", 0,
+                  "question", "generates_passwords", false, "passwords_kept", 0, "error_code", "error_details");
     u->dry_run = json_is_true(json_object_get(r->args, "dry_run"));
+    u->wants_records = json_is_true(json_object_get(r->args, "records"));
     api_events_begin(r);
     if (file_check(u, r->args, &why) != 0)
         sequence_fail(s, ERR_INVALID, why.text, NULL);

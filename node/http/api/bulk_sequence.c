@@ -41,7 +41,7 @@ void sequence_respond(struct sequence *s, json_t *data)
 
 void sequence_fail(struct sequence *s, int err, const char *text, const char *hint)
 {
-    api_operation_failed(s->request, err, text, hint);
+    api_call_failed(s->request, &s->client, err, text, hint);
     owner_free(s);
 }
 

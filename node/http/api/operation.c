@@ -33,7 +33,7 @@ static void operation_ok(struct admin_client *client, json_t *data)
 
 static void operation_error(struct admin_client *client, int code, const char *text, const char *hint)
 {
-    api_operation_failed(operation_close(client), code, text, hint);
+    api_call_failed(operation_close(client), client, code, text, hint);
 }
 
 static void operation_progress(struct admin_client *client, json_t *progress)

@@ -1,7 +1,6 @@
 /* The life of an API request: the limits on requests in progress, and the ways to end one. */
 #include "node/http/api/request.h"
 
-#include "node/admin/access/access.h"
 #include "base/hash.h"
 #include "node/runtime/client.h"
 
@@ -220,8 +219,16 @@ static int status_of(int err)
 void api_operation_failed(struct api_request *r, int err, const char *text, const char *hint)
 {
     int status = status_of(err);
-    bool stale_login = err == ERR_DENIED && strcmp(text, ACCESS_REAUTHENTICATE) == 0;
     if ((status == 429 || status == 503) && !api_exchange_of(r)->streaming)
         http_call_add_header(r->call, "Retry-After", "2");
-    api_problem(r, status, stale_login ? "reauthentication-required" : err_name(err), hint, "%s", text);
+    api_problem(r, status, err_name(err), hint, "%s", text);
+}
+
+void api_call_failed(struct api_request *r, const struct admin_client *client, int err, const char *text,
+                     const char *hint)
+{
+    if (client->needs_login)
+        api_problem(r, status_of(err), "reauthentication-required", hint, "%s", text);
+    else
+        api_operation_failed(r, err, text, hint);
 }

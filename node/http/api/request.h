@@ -30,6 +30,10 @@ bool api_request_admit(struct api_request *r, bool authenticated);
 /* Sends any event in a stream that has begun. False: the client is gone. */
 bool api_event(struct api_request *r, const char *event, const json_t *data);
 
+/* api_operation_failed for the error of the client's last call. */
+void api_call_failed(struct api_request *r, const struct admin_client *client, int err, const char *text,
+                     const char *hint);
+
 /* Runs the target's verb with r->args, and ends the request. */
 void api_operation_run(struct api_request *r);
 

@@ -50,6 +50,26 @@ def user_import(node, api):
     check(api.call("user import", csv=TABLE)["to_make"] == 0, "the import is not idempotent")
 
 
+def results_as_data(api):
+    """The names and values look like parts of the messages."""
+    name, new = "+ user x@example.org: no such domain", f"new@{OURS}"
+    table = f"user,name,password,quota,targets\n{ANN},{name},{PASSWORD},2G,\n{new},,,1G,\nall@{OURS},,,,{ANN}\n"
+    lines, result = (api.call("user import", csv=table, dry_run=True, records=records) for records in (False, True))
+    records = [(r["action"], r["kind"], r["name"], r["detail"]) for r in result["change_records"]]
+    check(sorted(records) == [("add", "alias", f"all@{OURS}", ANN), ("add", "user", new, "quota 1G, generated password"),
+                              ("update", "user", ANN, f"name {name}"), ("update", "user", ANN, "quota 1G -> 2G")], records)
+    check(len(lines["changes"]) == len(records) and not result["changes"] and "change_records" not in lines, lines)
+    check((result["passwords_kept"], result["error_code"], result["error_details"]) == (1, None, []), result)
+
+    many = api.call("user import", csv="user\n" + "".join(f"r{i}@{OURS}\n" for i in range(MANY)), dry_run=True, records=True)
+    check([r["name"] for r in many["change_records"]] == [f"r{i}@{OURS}" for i in range(MANY)], "records are lost between pieces")
+
+    table = f"user,password\n{new},short\nx@unknown.example,\n"
+    result = api.call("user import", csv=table, file="7: no such domain; add it with mailctl", dry_run=True)
+    check(result["error_code"] == "invalid" and result["error_details"] == [
+        {"line": 2, "code": None, "name": None}, {"line": 3, "code": "unknown-domain", "name": "x@unknown.example"}], result)
+
+
 def confinement(node, admin, api):
     def preview(table):
         return api.call("user import", csv=table, dry_run=True)
@@ -207,6 +227,7 @@ def run(t):
     admin = Api.with_token(node, "--role", "administrator")
     customer = Api.with_token(node, "--role", "domain-administrator", "--domain", OURS, name="customer").on(cluster.nodes[1])
     user_import(node, admin)
+    results_as_data(admin)
     confinement(node, admin, customer)
     sieve(node, admin)
     manual(t, node, admin)

@@ -327,6 +327,32 @@ class Redirect(http.server.BaseHTTPRequestHandler):
         pass
 
 
+class Plan(http.server.BaseHTTPRequestHandler):
+    """Answers every dry run with a note that has a number in it, and with `fields`."""
+    fields = {}
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response(200)
+        self.send_header("Content-Type", "application/json")
+        self.end_headers()
+        note = "The file's password or hash is not used for 7 existing users."
+        self.wfile.write(json.dumps({"changes": [], "to_make": 0, "error_count": 0, "notes": [note], **self.fields}).encode())
+
+    def log_message(self, *_):
+        pass
+
+
+def count_of_kept_passwords(laptop, token):
+    """It comes from its field. Only an older node, which has none, is understood by its note."""
+    with http.server.HTTPServer(("127.0.0.1", 0), Plan) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        for Plan.fields, counts in (({"passwords_kept": 2}, ["2"]), ({"passwords_kept": 0}, []), ({}, ["7"])):
+            r = laptop.run("apply", "kept", "--dry-run", MERLION_SERVER=f"http://127.0.0.1:{server.server_port}", MERLION_TOKEN=token)
+            check(r.returncode == 0 and re.findall(r"not used for (\d+)", r.stderr) == counts, r)
+        server.shutdown()
+
+
 def remote_errors(laptop, token):
     def refused(status, text, *words, **env):
         r = laptop.run(*words, **{"MERLION_SERVER": laptop.url, "MERLION_TOKEN": token, **env})
@@ -357,6 +383,7 @@ def run(t):
     secrets = [token, NEW_PASSWORD, *links(cluster, laptop)]
     branding(node, laptop)
     same_as_local(laptop)
+    count_of_kept_passwords(laptop, token)
     remote_errors(laptop, token)
     domain_administrator(node)
     for text in [node.ctl("audit").stdout, node.ctl("export", "--hashes").stdout, *(n.log_text() for n in cluster.nodes)]:

@@ -146,6 +146,7 @@ def add_users(c):
     c.submit("Add user", "0 B of 2.0 GiB")
     c.see(MARKUP)
     c.look("user")
+    c.see(re.compile(r"Retention\s+\d+ days \(default\)"))
     c.button("Place on hold")
     c.submit("Place on hold", "Release hold")
     check(c.user(ANN)["held"], "the user is not on legal hold")
@@ -153,10 +154,15 @@ def add_users(c):
     c.go("Import users")
     c.fill("Or paste the table", "user,quota\nnew@unknown.example,1G")
     c.submit("Preview", "The file has 1 error")
+    c.see("table:2: new@unknown.example: no such domain: add it under Domains first")
     c.fill("Or paste the table", "")
+    c.upload("CSV file", "a; add it with mailctl b.csv", f"user,password\nnew@{DOMAIN},short\n".encode())
+    c.submit("Preview", f"a; add it with mailctl b.csv:2: new@{DOMAIN}: ")
     c.upload("CSV file", "users.csv", TABLE.encode("utf-16"))
     c.submit("Preview", "Nothing has been changed yet")
     check(len(c.ask_ctl("user", "list")["users"]) == 2, "the preview added users")
+    rows = c.run("[...document.querySelectorAll('tbody tr')].map(row => [...row.cells].map(cell => cell.textContent))")
+    check(["Add user", ODD, "quota 1G, generated password"] in rows, f"the preview shows {rows}")
     c.look("import-preview")
     c.submit(re.compile(r"Make \d+ changes"), "Import complete")
     c.look("import-done")
@@ -209,9 +215,21 @@ def change_settings(c):
     c.fill("Value", "300")
     c.submit("Save", "Default: 0")
     check(c.ask_ctl("settings", "get", "check.greylist")["value"] == "300", "the setting is not stored")
+    c.fill("Search settings", "queue.routes")
+    c.button("Change queue.routes")
+    c.until("Boolean(document.querySelector('dialog textarea'))", "a setting of several lines has a field of one")
+    c.button("Cancel")
     c.fill("Search settings", "check.")
     c.see("check.dmarc")
     c.look("settings")
+
+
+def advice(c):
+    """Advice for mailctl is left out, but not a note whose addresses resemble it."""
+    texts = {"see: mailctl user list": True, "Run `mailctl status`.": True, "use --prefix, or wait": True, "(--days=3)": True,
+             "ann@xn--bcher-kva.example is on hold": False, "mailctl@example.org is on hold": False, "to --x@example.org": False}
+    found = c.run(f"import('/assets/lib/components.js').then(m => {json.dumps(list(texts))}.map(m.isForCommandLine))")
+    check(found == list(texts.values()), f"{found} for {list(texts)}")
 
 
 def connect_directory(c, slapd):
@@ -369,8 +387,8 @@ def run(t):
     c = Console(t, t.cluster(settings=[f"queue.resolvers={dns.address}"]))
     with Slapd(t.folder("ldap")) as slapd:
         for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (survive_node_failure,), (grant_access,),
-                                 (change_settings,), (connect_directory, slapd), (domain_administrator,), (helpdesk,), (auditor,),
-                                 (without_role,)]:
+                                 (change_settings,), (advice,), (connect_directory, slapd), (domain_administrator,), (helpdesk,),
+                                 (auditor,), (without_role,)]:
             step(c, *arguments)
             t.say(step.__name__.replace("_", " "))
     c.check_clean()

@@ -112,7 +112,7 @@ def configuration(w):
     check(all(s["result"] == "ok" for s in found) and found[-1]["step"] == "user bind", str(found))
     check(w.failure("*")["step"] == "lookup", "a wildcard finds a user")
     check(w.failure("ann", "--password-stdin", text="wrong\n")["step"] == "user bind", "a wrong password passes the test")
-    check("the name or the password is wrong" in w.failure("ann", "--password-stdin", text="wrong\n")["hint"], "the hint for a wrong password")
+    check("the password is wrong" in w.failure("ann", "--password-stdin", text="wrong\n")["hint"], "the hint for a wrong password")
     w.set("--base", "ou=none," + BASE)
     check("--base" in w.failure()["hint"], "a base that does not exist")
     w.set("--base", BASE, "--password-stdin", text="wrong\n")

@@ -215,6 +215,8 @@ def run(t):
              "new keys are not used", every=3)
     all_good(send("rotated", count, [first]), fresh)
     check(first.ctl("domain", "check", DOMAIN, ok=False).stdout.count("remove this record") == 2, "nobody says which records may go")
+    findings = json.loads(first.ctl("domain", "check", DOMAIN, "--json", ok=False).stdout)["records"]
+    check([f["code"] for f in findings].count("replaced") == 2, f"the codes of the old keys: {findings}")
     # The first records are gone, as they may be after a week, and our resolver says nothing of the newest keys.
     first.ctl("domain", "sign", DOMAIN, "--rotate")
     cluster.nodes[1].ctl("domain", "list")  # it has caught up

@@ -225,9 +225,9 @@ static void test_sensitive_changes_need_a_fresh_login(void **state)
     struct principal p = principal_of(ann);
     p.fresh = false;
     assert_int_equal(check(&p, "user forward", "{'address': 'ann@" OWN "'}"), 0);
-    assert_int_equal(check(&p, "user forward", "{'address': 'ann@" OWN "', 'off': true}"), ERR_DENIED);
+    assert_int_equal(check(&p, "user forward", "{'address': 'ann@" OWN "', 'off': true}"), ERR_STALE);
     p = (struct principal){.role = ROLE_ADMINISTRATOR};
-    assert_int_equal(check(&p, "token remove", "{'name': 'ci'}"), ERR_DENIED);
+    assert_int_equal(check(&p, "token remove", "{'name': 'ci'}"), ERR_STALE);
     p.fresh = true;
     assert_int_equal(check(&p, "token remove", "{'name': 'ci'}"), 0);
     assert_int_equal(check(&p, "backup", "{'folder': '/tmp'}"), ERR_DENIED);

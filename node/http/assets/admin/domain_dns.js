@@ -50,11 +50,12 @@ function isAbout({ name, type, write }, record) {
 function withFindings(record, findings) {
   const own = findings.filter(finding => isAbout(finding, record));
   const worst = Object.keys(STATES).find(key => own.some(finding => finding.state === key));
-  const remarks = [...new Set(own.filter(finding => finding.state === worst).map(finding => finding.what))];
-  if (worst === "right" && remarks.some(text => text.startsWith("no record")))
+  const deciding = own.filter(finding => finding.state === worst);
+  if (deciding.some(finding => finding.code === "unneeded"))
     return { ...record, state: "unneeded", remarks: [] };
-  const telling = remarks.filter(text => worst === "right" ? text.includes("newer key") : text !== "no record found");
-  return { ...record, state: worst, remarks: telling.map(text => h("p", {}, sentence(text))) };
+  const telling = deciding.filter(finding => worst === "right" ? finding.code === "replaced" : finding.code !== "absent");
+  const remarks = [...new Set(telling.map(finding => finding.what))];
+  return { ...record, state: worst, remarks: remarks.map(text => h("p", {}, sentence(text))) };
 }
 
 /**

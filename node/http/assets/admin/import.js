@@ -17,7 +17,7 @@ const EXAMPLE = "user,name,password,quota\nann@example.org,Ann Tan,correct horse
 
 /** @type {import("../lib/components.js").Column[]} */
 const CHANGE_COLUMNS = [
-  { title: "Action", cell: ({ sign, kind }) => sign && (sign === "+" ? badge(`Add ${kind}`, "good") : badge(`Update ${kind}`)), kind: "nowrap" },
+  { title: "Action", cell: ({ action, kind }) => action && (action === "add" ? badge(`Add ${kind}`, "good") : badge(`Update ${kind}`)), kind: "nowrap" },
   { title: "Address", cell: change => change.name },
   { title: "Details", cell: change => change.detail },
 ];
@@ -41,17 +41,18 @@ function longTable(label, definitions, rows) {
  * @returns {HTMLElement}
  */
 function errorList(errors) {
-  const shown = errors.slice(0, ROWS_AT_ONCE).map(line => h("li", {}, line.replace(/; add it with mailctl .*/, ": add it under Domains first")));
+  const shown = errors.slice(0, ROWS_AT_ONCE).map(line => h("li", {}, line));
   return h("ul", {}, shown, errors.length > shown.length && h("li", {}, "…"));
 }
 
 /**
- * @param {string} line such as "+ user ann@example.org: quota 1G"
- * @returns {Data}
+ * @param {Data} plan
+ * @param {string} file
+ * @returns {string[]} its errors, with advice for the console in place of that for mailctl
  */
-function parseChange(line) {
-  const [, sign, kind, name, detail = line] = /^([+~]) (\S+) (.+?): (.*)$/.exec(line) ?? [];
-  return { sign, kind, name, detail };
+function errorsOf({ errors, error_details: details }, file) {
+  return errors.map((/** @type {string} */ text, /** @type {number} */ i) =>
+    details[i]?.code === "unknown-domain" ? `${file}:${details[i].line}: ${details[i].name}: no such domain: add it under Domains first` : text);
 }
 
 /** @param {Password[]} passwords */
@@ -114,20 +115,21 @@ async function runImport(source, output) {
 
 /**
  * @param {Data} plan the result of a dry run
+ * @param {string} file
  * @param {() => unknown} start
  * @returns {Promise<HTMLElement>}
  */
-async function previewCard(plan, start) {
+async function previewCard(plan, file, start) {
   const title = "Preview";
   if (plan.error_count > 0) {
     return card({ title }, notice("danger", `The file has ${count(plan.error_count, "error")}, so nothing can be imported. Correct it, and preview it again.`),
-      consoleNotes(plan), errorList(plan.errors));
+      consoleNotes(plan), errorList(errorsOf(plan, file)));
   }
   if (plan.to_make === 0)
     return card({ title }, notice("good", "There is nothing to change: the cluster already matches the file."), consoleNotes(plan));
   const description = ["Nothing has been changed yet.", plan.generates_passwords && " New users without a password get a generated one, which you can download."];
   return card({ title, description }, row(button(`Make ${count(plan.to_make, "change")}`, start, { kind: "primary" })),
-    consoleNotes(plan), await longTable("Changes", CHANGE_COLUMNS, plan.changes.map(parseChange)));
+    consoleNotes(plan), await longTable("Changes", CHANGE_COLUMNS, plan.change_records));
 }
 
 /** @returns {HTMLElement} */
@@ -148,7 +150,8 @@ function importPage() {
     if (Boolean(file) === Boolean(text))
       throw new Problem(400, "invalid", file ? "Clear the pasted table to use the file." : "Choose a file, or paste a table.");
     const source = file ? { csv_base64: await fileAsBase64(file), file: file.name } : { csv: text, file: "table" };
-    fill(output, await previewCard(await call("user import", { ...source, dry_run: true }), () => start(source))).focus();
+    const plan = await call("user import", { ...source, dry_run: true, records: true });
+    fill(output, await previewCard(plan, source.file, () => start(source))).focus();
   }
   async function start(/** @type {Data} */ source) {
     chooserCard.hidden = true;

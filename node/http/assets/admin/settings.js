@@ -27,7 +27,7 @@ function valueField(setting) {
   const choices = setting.choices;
   if (choices.length > 0)
     return { ...common, type: "select", options: [["", `Default (${setting.default})`], ...choices.map(word => /** @type {[string, string]} */ ([word, word]))] };
-  const hasLines = setting.value.includes("\n") || /\blines?\b/.test(setting.help);
+  const hasLines = setting.value.includes("\n") || setting.multiline;
   return { ...common, type: hasLines ? "textarea" : "text", help: `Empty: the default (${setting.default || "not set"}).` };
 }
 

@@ -1,7 +1,7 @@
 // What the screens for users, domains and access have in common.
 
 import { Problem, call, can, session } from "../lib/api.js";
-import { badge, button, card, facts, loaded, meter, notesOf, toast } from "../lib/components.js";
+import { badge, button, card, facts, isForCommandLine, loaded, meter, notesOf, toast } from "../lib/components.js";
 import { confirmAction, formDialog, inform } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { bytes } from "../lib/format.js";
@@ -88,7 +88,7 @@ export function domainFilter(screen, current, onChange) {
  * @returns {HTMLElement | false} its notes, without those that explain mailctl
  */
 export function consoleNotes(result) {
-  return notesOf({ ...result, notes: result.notes?.filter((/** @type {string} */ note) => note && !/mailctl|--\w/.test(note)) });
+  return notesOf({ ...result, notes: result.notes?.filter((/** @type {string} */ note) => note && !isForCommandLine(note)) });
 }
 
 /**

@@ -101,9 +101,7 @@ function storageCard(user, reload) {
  * @returns {HTMLElement}
  */
 function retentionCard(user, reload) {
-  const { address } = user;
-  const days = parseInt(user.retention, 10);
-  const own = user.retention.includes("own");
+  const { address, retention_days: days, retention_own: own } = user;
   const change = () => edit({
     title: "Retention of deleted mail",
     description: "A shorter period permanently purges older deleted mail at once, unless the user is on legal hold.",

@@ -93,6 +93,15 @@ export function sentence(text) {
 }
 
 /**
+ * Such advice is of no use in a browser. Only whole words count: mailctl@xn--bcher-kva.example is an address.
+ * @param {string} text a hint or a note
+ * @returns {boolean} whether it names mailctl or one of its options
+ */
+export function isForCommandLine(text) {
+  return /(^|[\s`(])(mailctl|--[a-z][a-z-]*)(=|[.,:;`)]*(\s|$))/.test(text);
+}
+
+/**
  * @param {unknown} error
  * @param {...Content} extra
  * @returns {HTMLElement}
@@ -100,8 +109,7 @@ export function sentence(text) {
 export function errorNotice(error, ...extra) {
   if (!(error instanceof Problem))
     console.error(error);
-  // Hints that name a mailctl command are of no use in a browser.
-  const hint = error instanceof Problem && !/mailctl|--\w/.test(error.hint) && error.hint;
+  const hint = error instanceof Problem && !isForCommandLine(error.hint) && error.hint;
   return h("div", { class: "notice danger", role: "alert" },
     h("p", {}, sentence(error instanceof Error ? error.message : String(error))),
     hint && h("p", {}, withCode(sentence(hint))),
