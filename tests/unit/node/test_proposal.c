@@ -78,16 +78,15 @@ static void command_and_deadline_are_passed_on(void **state)
 static void only_an_applied_command_has_a_result(void **state)
 {
     struct {
-        int commit_status;
         struct bytes *packed;
-        int status;
+        int commit_status, status;
         uint64_t id;
     } cases[] = {
-        {0, result_pack(0, 7), 0, 7},
-        {0, result_pack(ERR_CONFLICT, 8), ERR_CONFLICT, 8},
-        {0, bytes_copy(SLICE_LITERAL("\xff")), ERR_PROTOCOL, 0},
-        {ERR_TIMEOUT, NULL, ERR_TIMEOUT, 0},
-        {ERR_NOSPACE, NULL, ERR_NOSPACE, 0},
+        {result_pack(0, 7), 0, 0, 7},
+        {result_pack(ERR_CONFLICT, 8), 0, ERR_CONFLICT, 8},
+        {bytes_copy(SLICE_LITERAL("\xff")), 0, ERR_PROTOCOL, 0},
+        {NULL, ERR_TIMEOUT, ERR_TIMEOUT, 0},
+        {NULL, ERR_NOSPACE, ERR_NOSPACE, 0},
     };
     const Merlion__Command command = upkeep_command();
     struct task_queue home;
