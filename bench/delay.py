@@ -10,8 +10,7 @@ from tables import number
 ROUND_TRIPS_MS = (0, 1, 2, 10)
 COMMANDS = {"store": "STORE", "append": "APPEND of 4 KB", "noop": "NOOP"}
 DELIVERIES = {"4k": ("4 KB delivery", 4096), "64k": ("64 KB delivery", 65536), "1m": ("1 MB delivery", 1 << 20)}
-LARGE = ("64k", "1m")  # not inline in the Raft entry: these may take one more round trip
-WANTED = {"leader": 1, "follower": 2}
+ROLES = ("leader", "follower")
 
 
 class DelayBench:
@@ -38,14 +37,14 @@ class DelayBench:
         return result
 
     def results(self, pings: list[float], rows: dict[str, list[dict[str, float]]]) -> None:
-        header = ["Operation", "Node", *(f"RTT {ping:.1f} ms" for ping in pings), "Round trips", "Target"]
+        header = ["Operation", "Node", *(f"RTT {ping:.1f} ms" for ping in pings), "Round trips"]
         for kind, label in {**COMMANDS, **{kind: label for kind, (label, _) in DELIVERIES.items()}}.items():
             for role, measured in rows.items():
                 medians = [row[kind] for row in measured]
-                slope, wanted = statistics.linear_regression(pings, medians).slope, WANTED[role] + (kind in LARGE)
-                self.report(f"delay_{role}_{kind}", slope, None, better="less", unit="RTT", note=f"wanted {wanted}")
+                slope = statistics.linear_regression(pings, medians).slope
+                self.report(f"delay_{role}_{kind}", slope, None, better="less", unit="RTT")
                 self.bench.tables.add("Round trips between data centers", header,
-                                      [label, role.capitalize(), *(number(ms, 1) for ms in medians), number(slope, 1), str(wanted)], 2)
+                                      [label, role.capitalize(), *(number(ms, 1) for ms in medians), number(slope, 1)], 2)
 
     def run(self) -> None:
         print(f"# delay: each node in its own network namespace, {', '.join(map(str, ROUND_TRIPS_MS))} ms of round trip added between "
@@ -59,7 +58,7 @@ class DelayBench:
             cluster.users("i", 1)
             cluster.users("u", 1)
             pings = []
-            rows: dict[str, list[dict[str, float]]] = {role: [] for role in WANTED}
+            rows: dict[str, list[dict[str, float]]] = {role: [] for role in ROLES}
             for network.round_trip_ms in ROUND_TRIPS_MS:
                 pings.append(network.ping())
                 leader = cluster.leader()

@@ -20,7 +20,7 @@ class ReloginBench:
 
     def __init__(self, bench: Any, servers: Any, failover: Any, mload: str, report: Callable[..., None]) -> None:
         self.bench, self.servers, self.failover, self.mload, self.report = bench, servers, failover, mload, report
-        self.kills = 1 if bench.a.quick else 3
+        self.kills = bench.rounds
 
     def kill_once(self, cluster: Any, groups: str) -> Any:
         leader = self.failover.wait_well(cluster) - 1
@@ -42,12 +42,11 @@ class ReloginBench:
         print(f"# relogin: {USERS} users in IDLE on the leader, which gets SIGKILL; until the last one is in IDLE on another node, "
               f"after TLS, LOGIN and SELECT; {self.kills} kills for each kind of client")
         with contextlib.closing(self.bench.cluster("relogin")) as cluster:
-            cluster.apply({"user": f"u{i + 1}@{self.servers.DOMAIN}", "password": self.servers.PASSWORD} for i in range(USERS))
+            cluster.users("u", USERS)
             for first, groups in GROUPS.items():
                 rows = [self.kill_once(cluster, groups) for _ in range(self.kills)]
                 seconds, resumed = [row["seconds"] for row in rows], min(row["resumed"] for row in rows)
-                self.report(f"relogin_{first.lower().replace('-', '')}", statistics.median(seconds), None, better="less", unit="s",
-                            note="wanted 1")
+                self.report(f"relogin_{first.lower().replace('-', '')}", statistics.median(seconds), None, better="less", unit="s")
                 self.bench.tables.add("Logins after a failover",
                                       ["Clients prefer", "Negotiated", "TLS sessions resumed", "Median, s", "Longest, s"],
                                       [first, rows[0]["group"].upper(), f"{resumed} of {USERS}", number(statistics.median(seconds), 2),

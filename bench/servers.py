@@ -108,8 +108,7 @@ class Merlion(Server):
         self.read_endpoints()
 
     def users(self, prefix, count):
-        for i in range(1, count + 1):
-            self.ctl(0, "user", "add", f"{prefix}{i}@{DOMAIN}", "--password-stdin", text=PASSWORD)
+        self.apply({"user": f"{prefix}{i}@{DOMAIN}", "password": PASSWORD} for i in range(1, count + 1))
 
     def apply(self, lines):
         self.ctl(0, "apply", "-", text="".join(json.dumps(line) + "\n" for line in lines))
@@ -157,7 +156,8 @@ class Merlion(Server):
             time.sleep(0.5)
         self.wait_quiet()
 
-    def version(self):
+    @staticmethod
+    def version():
         return run([os.path.join(BUILD, "maild"), "--version"]).strip()
 
     def close(self):
@@ -324,7 +324,8 @@ class Dovecot(Server):
             if reaped_cpu(self.master) == reaped:
                 return [running + reaped]
 
-    def version(self):
+    @staticmethod
+    def version():
         return "dovecot " + run(["dovecot", "--version"]).strip()
 
     def close(self):

@@ -3,6 +3,7 @@ import contextlib
 import imaplib
 import os
 import smtplib
+import statistics
 import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Callable
@@ -34,12 +35,16 @@ class SpaceBench:
     def __init__(self, bench: Any, servers: Any, report: Callable[..., None]) -> None:
         self.bench, self.servers, self.report = bench, servers, report
         self.each = MESSAGES // USERS // (5 if bench.a.quick else 1)
+        self.sent_mb = 0.0
+        self.messages: dict[tuple[int, int], bytes] = {}
 
     def address(self, user: int) -> str:
         return f"u{user + 1}@{self.servers.DOMAIN}"
 
     def message(self, user: int, position: int) -> bytes:
-        return corpus.message(position * USERS + user, self.address(user))
+        if (user, position) not in self.messages:  # generated once for all rounds
+            self.messages[user, position] = corpus.message(position * USERS + user, self.address(user))
+        return self.messages[user, position]
 
     def deliver(self, both: list[Any], user: int) -> int:
         """Returns the bytes that each server got."""
@@ -65,44 +70,43 @@ class SpaceBench:
                 if not (isinstance(row, tuple) and row[1].endswith(self.message(user, position))):
                     raise SystemExit(f"bench: {server.name}: message {position + 1} of {self.address(user)} differs from what was sent")
 
-    def results(self, sent: float, ours: Any, peer: Any) -> None:
-        def row(name: str, own: float, other: Any = None, compared: bool = False) -> None:
-            self.bench.tables.add("Disk use", ["Data", "One Merlion node, MB", "Dovecot with zstd, MB", "Ratio"],
-                                  [name, number(own, 1), number(other, 1), ratio(other, own) if compared else ""])
-
-        used = {name: allocated(os.path.join(ours.nodes[0]["data"], name)) for name in {**COUNTED, **NOT_COUNTED}}
-        theirs = {}
-        if peer:
-            mail = os.path.join(peer.dir, "mail")
-            theirs = {"bodies": allocated(mail, lambda name: name.startswith("u.")),
-                      "state": allocated(mail, lambda name: not name.startswith("u."))}
-        total, peer_total = sum(used[name] for name in COUNTED), sum(theirs.values()) or None
-        for name in used:
-            self.report(f"space_{name}", used[name], theirs.get(name), better="less", unit="MB")
-        self.report("space_total", total, peer_total, better="less", unit="MB", note="bodies + local + state; wanted: ratio 0.95")
-        for name, text in COUNTED.items():
-            row(f"{text} (`{name}`)", used[name], theirs.get(name))
-        row(f"**Total for {self.each * USERS:,} messages of {sent:,.0f} MB**", total, peer_total, compared=True)
-        for name, text in NOT_COUNTED.items():
-            row(f"Not in the total: {text} (`{name}`)", used[name])
-
-    def run(self) -> None:
-        a, directory = self.bench.a, os.path.join(self.bench.dir, "space")
-        print(f"# space: {self.each * USERS} messages (text, HTML, base64 attachments) for {USERS} users; allocated disk blocks")
-        with contextlib.ExitStack() as stack:
-            ours, peer = stack.enter_context(contextlib.closing(self.bench.cluster("space"))), None
-            if not a.no_peer:
-                peer = stack.enter_context(contextlib.closing(self.servers.Dovecot(directory, a.base_port + 180, ours.ca, ZSTD)))
-            both = [server for server in (peer, ours) if server]
-            for server in both:
-                server.users("u", USERS)
-            time.sleep(1)  # Dovecot looks at its file of users once a second
+    def measure(self) -> dict[str, dict[str, float]]:
+        """One round: MB by server and kind of data."""
+        with self.bench.new_servers(dovecot_settings=ZSTD):
+            both, ours = self.bench.both, self.bench.ours
             with ThreadPoolExecutor(USERS) as pool:
-                sent = sum(pool.map(lambda user: self.deliver(both, user), range(USERS)))
+                self.sent_mb = sum(pool.map(lambda user: self.deliver(both, user), range(USERS))) / 1e6
             ours.count("u", [self.each] * USERS)
             delivered = time.monotonic()
             for server in both:
                 for user in range(USERS):
                     self.verify(server, user)
             ours.finish_background_work(delivered)
-            self.results(sent / 1e6, ours, peer)
+            used = {name: allocated(os.path.join(ours.nodes[0]["data"], name)) for name in {**COUNTED, **NOT_COUNTED}}
+            theirs = {}
+            if not self.bench.a.no_peer:
+                mail = os.path.join(both[1].dir, "mail")
+                theirs = {"bodies": allocated(mail, lambda name: name.startswith("u.")),
+                          "state": allocated(mail, lambda name: not name.startswith("u."))}
+            return {"ours": used, "peer": theirs}
+
+    def results(self, used: dict[str, float], theirs: dict[str, float]) -> None:
+        def row(name: str, own: float, other: Any = None, compared: bool = False) -> None:
+            self.bench.tables.add("Disk use", ["Data", "One Merlion node, MB", "Dovecot with zstd, MB", "Ratio"],
+                                  [name, number(own, 1), number(other, 1), ratio(other, own) if compared else ""])
+
+        total, peer_total = sum(used[name] for name in COUNTED), sum(theirs.values()) or None
+        for name in used:
+            self.report(f"space_{name}", used[name], theirs.get(name), better="less", unit="MB")
+        self.report("space_total", total, peer_total, better="less", unit="MB", note="bodies + local + state")
+        for name, text in COUNTED.items():
+            row(f"{text} (`{name}`)", used[name], theirs.get(name))
+        row(f"**Total for {self.each * USERS:,} messages of {self.sent_mb:,.0f} MB**", total, peer_total, compared=True)
+        for name, text in NOT_COUNTED.items():
+            row(f"Not in the total: {text} (`{name}`)", used[name])
+
+    def run(self) -> None:
+        print(f"# space: {self.each * USERS} messages (text, HTML, base64 attachments) for {USERS} users; allocated disk blocks; "
+              f"{self.bench.rounds} rounds")
+        rounds = [self.measure() for _ in range(self.bench.rounds)]
+        self.results(*({name: statistics.median(r[side][name] for r in rounds) for name in rounds[0][side]} for side in ("ours", "peer")))

@@ -1,4 +1,4 @@
-"""Markdown tables that bench/run collects and prints at its end, in the form that docs/benchmarks.md has them."""
+"""Markdown tables that bench/run collects and prints at its end, for docs/benchmarks.md."""
 from typing import Optional, Sequence
 
 
