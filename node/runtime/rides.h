@@ -11,7 +11,7 @@
 
 enum {
     RIDES_RECORD_MAX = 24 * 1024,
-    RIDES_AT_ONCE_MAX = 128 * 1024, /* octets under way from this node (measured: docs/benchmarks.md) */
+    RIDES_AT_ONCE_MAX = 128 * 1024, /* octets under way from this node (docs/internals/replication.md) */
     RIDES_SPARING_MAX = 128 * 1024, /* octets a second, while the log is spared */
     RIDES_CATCH_UP_MS = 30 * 1000,  /* as long as it was away, and this at most */
 };

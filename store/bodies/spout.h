@@ -4,8 +4,8 @@
  *     │ was ░░░░░│▓▓▓▓▓▓▓▓▓▓│▓▓▓▓▓▓▓▓▓▓│░░░░      │      ░ through the cache, ▓ directly
  *
  * The cache is for the many small bodies, and fresh pages for a large one cost the kernel more than writing it
- * (docs/benchmarks.md). No page goes both ways, so whoever reads what was there before sees nothing stale. Nothing is durable
- * before the file is synced. One thread. */
+ * (docs/internals/storage.md). No page goes both ways, so whoever reads what was there before sees nothing stale. Nothing is
+ * durable before the file is synced. One thread. */
 #ifndef STORE_BODIES_SPOUT_H
 #define STORE_BODIES_SPOUT_H
 
