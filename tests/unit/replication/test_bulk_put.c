@@ -144,14 +144,14 @@ static void wrong_name_is_refused(void **state)
     struct bytes *body = body_make(7, 3000), *other = body_make(8, 3000);
     struct body_hash hash = body_hash_of(bytes_slice(other)), got;
     uint64_t size;
-    struct body_put p = {.task = {.run = completed}, .home = &home, .deadline_ms = clock_steady_ms() + 3000};
+    struct body_put p = {.task = {.run = completed}, .home = &home, .deadline_ms = clock_steady_ms() + 600000};
     links_wait(c);
     p.record = blob_encode(&hash, bytes_slice(body));
     assert_int_equal(blob_record_check(bytes_slice(p.record), &got, &size), 0);
     done_n = 0;
     bulk_body_put(c->n[0].bulk, &p);
-    assert_true(wait_done(1, 30000));
-    assert_int_not_equal(p.status, 0);
+    assert_true(wait_done(1, 30000)); /* by the refusals, not by the deadline */
+    assert_int_equal(p.status, ERR_UNAVAILABLE);
     assert_false(blob_has(c->n[1].blobs, &hash));
     assert_false(blob_has(c->n[2].blobs, &hash));
     bytes_unref(&p.record);
@@ -341,6 +341,9 @@ static void node_alone(void **state)
     struct cluster *c = *state;
     struct body_hash hash;
     struct bytes *body;
+    for (unsigned i = 0; i < NODES; i++) /* a link that comes up would start a request's next round early */
+        bulk_stop(&c->n[i].bulk);
+    bulk_up(c, 0);
     bulk_peers_set(c->n[0].bulk, NULL, 0, true);
     assert_int_equal(put_wait(c, 0, 1, 1000, 20000, &hash), 0);
     assert_true(blob_has(c->n[0].blobs, &hash));
