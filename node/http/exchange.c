@@ -1,8 +1,6 @@
 /* The lifetime of an exchange (internal.h), and the memory that it is charged for. Any thread. */
 #include "node/http/internal.h"
 
-#include "node/runtime/budget_held.h"
-
 static void claim_leave(struct exchange_claim *c)
 {
     if (c->exchange)

@@ -3,7 +3,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/task.h"
-#include "node/runtime/budget_held.h"
 
 #include <pthread.h>
 

@@ -33,5 +33,7 @@ void budget_keep(struct budget *b, struct budget_claim *c);                /* re
 void budget_leave(struct budget *b, struct budget_claim *c); /* gives back the rest. c->revoked stays as it is */
 /* Would a new claim get so much? Any thread. */
 bool budget_has(struct budget *b, uint64_t account, uint64_t octets);
+/* The bytes of all the account's claims. Any thread. */
+uint64_t budget_held(struct budget *b, uint64_t account);
 
 #endif
