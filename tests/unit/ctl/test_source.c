@@ -231,7 +231,7 @@ static void test_links(void **state)
         shell_in(dir, "ln -s real his; ln -s box hisbox; ln -s his by; chown -h 12345 his hisbox");
         static const char *const names[] = {"his", "by", "his/../real", "hisbox"};
         for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-            assert_int_equal(open_source(path_in(dir, names[i]), false, &s), ERR_DENIED);
+            assert_int_equal(open_source(path_in(dir, "%s", names[i]), false, &s), ERR_DENIED);
     }
     folder_remove(dir);
 }

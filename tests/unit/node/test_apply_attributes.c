@@ -19,7 +19,7 @@ const struct attribute_field attribute_fields[] = {
     {"note", SCOPE_USER | SCOPE_ALIAS, "note", .value_read = text_read, .advisory = true},
     {"list", SCOPE_CLUSTER, "note.list.", .entry_read = word_read, .entries_max = 1200},
     {"map", SCOPE_DOMAIN | SCOPE_USER, "note.map.", .entry_read = word_read, .value_read = text_read},
-    {NULL},
+    {0},
 };
 
 static void open_format(struct fx *f, uint32_t format)

@@ -143,7 +143,8 @@ static void only_one_login_outlives_a_new_password(void **state)
     struct web_login mine = login_at(NOW_MS);
     struct web_login other = login_at(NOW_MS);
     struct web_cookie cookie = web_cookie_generate(1);
-    struct web_login_write write = {.action = WEB_LOGIN_CARRY_OVER, .login = {mine.id, web_cookie_hash(&cookie)}};
+    struct web_login_write write = {.action = WEB_LOGIN_CARRY_OVER,
+                                    .login = {.id = mine.id, .cookie_hash = web_cookie_hash(&cookie)}};
     (void)state;
     assert_int_equal(apply(&list, WEB_LOGIN_ADD, &other, NOW_MS), 0);
     assert_int_equal(web_login_write_apply(&write, &list, STAMP + 2, NOW_MS), ERR_NOTFOUND);

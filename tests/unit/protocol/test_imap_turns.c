@@ -61,8 +61,8 @@ static struct fixture open_backend(size_t third)
 static const char *const commands[] = {
     "a SELECT INBOX\r\n",
     "b FETCH 1:* (FLAGS UID ENVELOPE)\r\n",
-    "c FETCH 2:4 (BODY.PEEK[HEADER.FIELDS (Subject X-Kind)] BINARY.PEEK[2]<3.5> BINARY.SIZE[2] "
-    "BINARY.PEEK[2]<0.3>)\r\n",
+    ("c FETCH 2:4 (BODY.PEEK[HEADER.FIELDS (Subject X-Kind)] BINARY.PEEK[2]<3.5> BINARY.SIZE[2] "
+     "BINARY.PEEK[2]<0.3>)\r\n"),
     "d SEARCH NOT TEXT secret3 BODY secret\r\n",
     "e SEARCH HEADER X-Kind odd OR SUBJECT \"number 1\" FROM ann5\r\n",
     "f SEARCH 2:9 NOT UID 4 KEYWORD none\r\n",

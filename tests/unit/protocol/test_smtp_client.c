@@ -180,8 +180,8 @@ static void tls_must(void **state)
         HELLO_TLS "C: STARTTLS\nS: 502 no\n"
                   "E: failed 1 0 4.7.10 TLS is required, but the server rejected STARTTLS: 502 no\nC: QUIT\nF:\n",
         HELLO "E: failed 1 0 4.7.10 TLS is required, but the server does not offer STARTTLS\nC: QUIT\nF:\n",
-        "S: 220 x\nC: EHLO c.test\nS: 502 what?\n"
-        "E: failed 1 0 4.7.10 TLS is required, but the server rejected EHLO\nC: QUIT\nF:\n",
+        ("S: 220 x\nC: EHLO c.test\nS: 502 what?\n"
+         "E: failed 1 0 4.7.10 TLS is required, but the server rejected EHLO\nC: QUIT\nF:\n"),
     };
     static const char *const none[] = {HELLO_TLS "E: ready\nC\n"};
 
