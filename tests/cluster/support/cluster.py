@@ -201,7 +201,7 @@ class Cluster:
         self.users, self.env = [], dict(os.environ, **(env or {}))
         if prepare:
             prepare(directory)
-        flag = {"dev": [], "release": ["--release"], "asan": ["--asan"]}[preset]
+        flag = [] if preset == "dev" else [f"--{preset}"]
         sets = [word for s in settings for word in ("--set", s)]
         self.run("up", "--nodes", str(nodes), "--base-port", str(base_port), *flag, *sets)
         self.nodes_read()
