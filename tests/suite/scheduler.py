@@ -7,6 +7,7 @@ priority, on whatever CPU time the live steps leave.
 Steps keep their files in memory where the machine has room. On a shared disk, one step's writes can stall another's fsync
 for seconds, and a node exits when a log write takes that long."""
 import contextlib
+import ctypes
 import dataclasses
 import os
 import shutil
@@ -20,6 +21,8 @@ LIVE_TIMEOUT_S = 3600
 BATCH_TIMEOUT_S = 3 * 3600  # includes the time in which live steps leave it no CPU
 FAILURE_LINES = 40
 MEMORY_FILESYSTEM, MEMORY_NEEDED = "/dev/shm", 8 << 30
+SKIPPED_PART = "SKIPPED PART: "
+PR_SET_CHILD_SUBREAPER = 36
 PRIVATE_NETWORK = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
 
 
@@ -35,6 +38,7 @@ class Step:
     outcome: str = ""  # ok, skipped or FAILED, once it has ended
     process: subprocess.Popen[bytes] | None = None
     started: float = 0
+    cpu_s: float = 0
 
 
 def lowest_priority() -> None:
@@ -49,6 +53,13 @@ def lowest_priority() -> None:
             time.sleep(0.1)
         except OSError:
             return
+
+
+def prepare(step: Step) -> None:
+    """In the step's shell. It adopts the daemons that the step starts, so their CPU time counts as its own."""
+    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1)
+    if not step.slots and not step.urgent:
+        lowest_priority()
 
 
 def memory_directory() -> str | None:
@@ -68,6 +79,7 @@ class Scheduler:
         self.logs, self.slots, self.batch_jobs = logs, slots, batch_jobs
         self.running: list[Step] = []
         self.reports: list[str] = []
+        self.skipped_parts = 0
         self.memory = None if "TMPDIR" in os.environ else memory_directory()
         works = subprocess.run([*PRIVATE_NETWORK, "true"], stderr=subprocess.DEVNULL).returncode == 0
         self.isolation = PRIVATE_NETWORK if works else []
@@ -79,9 +91,8 @@ class Scheduler:
         prefix = self.isolation if step.slots and not step.network else []
         environment = os.environ | {"TMPDIR": self.memory} if self.memory and not step.disk else None
         with open(self.log_of(step), "w") as log:
-            step.process = subprocess.Popen([*prefix, "sh", "-c", step.command], stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, start_new_session=True, env=environment,
-                                            preexec_fn=None if step.slots or step.urgent else lowest_priority)
+            step.process = subprocess.Popen([*prefix, "sh", "-c", f"{step.command}; exit $?"], stdin=subprocess.DEVNULL, stdout=log,
+                                            stderr=log, start_new_session=True, env=environment, preexec_fn=lambda: prepare(step))
         step.started = time.monotonic()
         self.running.append(step)
 
@@ -112,10 +123,13 @@ class Scheduler:
     def end(self, step: Step, passed: bool) -> None:
         with open(self.log_of(step), errors="replace") as log:
             lines = log.read().splitlines() or [""]
-        step.outcome = "FAILED" if not passed else "skipped" if "SKIPPED" in lines[-1] else "ok"
+        step.outcome = "FAILED" if not passed else "skipped" if "SKIPPED" in lines[-1].replace(SKIPPED_PART, "") else "ok"
         detail = lines[-1][:160] if passed else f"(log: {self.log_of(step)})"
-        line = f"{step.outcome:7} {step.name:28} {time.monotonic() - step.started:4.0f} s  {detail}"
+        line = f"{step.outcome:7} {step.name:28} {time.monotonic() - step.started:4.0f} s {step.cpu_s:4.0f} CPU s  {detail}"
         print(line, flush=True)
+        for part in (text.partition(SKIPPED_PART)[2] for text in lines if SKIPPED_PART in text):
+            print(f"skipped {step.name:28} part: {part[:160]}", flush=True)
+            self.skipped_parts += 1
         if not passed:
             self.reports.append("\n    ".join([line, *(text[:400] for text in lines[-FAILURE_LINES:])]))
         self.running.remove(step)
@@ -136,7 +150,10 @@ class Scheduler:
         for step in list(self.running):
             assert step.process
             timeout = LIVE_TIMEOUT_S if step.slots else BATCH_TIMEOUT_S
-            if step.process.poll() is not None:
+            pid, status, usage = os.wait4(step.process.pid, os.WNOHANG)
+            if pid:
+                step.process.returncode = os.waitstatus_to_exitcode(status)
+                step.cpu_s = usage.ru_utime + usage.ru_stime
                 self.end(step, step.process.returncode == 0)
             elif time.monotonic() - step.started > timeout:
                 self.stop(step)
@@ -158,6 +175,7 @@ class Scheduler:
             if self.memory:
                 shutil.rmtree(self.memory, ignore_errors=True)
         outcomes = [step.outcome for step in self.steps.values()]
-        print(*self.reports, f"Total time: {time.monotonic() - started:.0f} s", sep="\n")
-        print(f"{outcomes.count('ok')} passed, {outcomes.count('FAILED')} failed, {outcomes.count('skipped')} skipped")
+        cpu_s = sum(step.cpu_s for step in self.steps.values())
+        print(*self.reports, f"Total time: {time.monotonic() - started:.0f} s, {cpu_s:.0f} CPU s", sep="\n")
+        print(f"{outcomes.count('ok')} passed, {outcomes.count('FAILED')} failed, {outcomes.count('skipped') + self.skipped_parts} skipped")
         return "FAILED" not in outcomes

@@ -1,0 +1,132 @@
+"""Which steps belong to which paths: what the default run of dev/test adds for the files that have changed."""
+import glob
+import os
+import re
+import subprocess
+
+# The longest prefix of a changed file applies. A bare name is a scenario; "+" marks another step. Wildcards are allowed.
+STEPS_OF = {
+    ".clang-tidy": "+lint",
+    "CMake": "+package",
+    "base/": "bad-input",
+    "ctl/": "accounts api-tokens logs operator warnings",
+    "ctl/export/": "mail-tools",
+    "ctl/hand_in": "import-files migrate*",
+    "ctl/import": "import-files migrate*",
+    "ctl/source/": "import-files migrate*",
+    "deploy/": "+package balancer confined",
+    "dev/package": "+package",
+    "docs/guide/installation.md": "+package",
+    "docs/runbooks/": "+package",
+    "io/": "bad-input mail-checks tls-handshakes",
+    "jepsen-like/": "+jepsen-like",
+    "node/": "confined planned-move",
+    "node/admin/": "api-roles http-api operator",
+    "node/admin/access/": "api-roles api-tokens",
+    "node/admin/accounts/": "accounts rename sender-policy shared user-settings",
+    "node/admin/audit/": "trace",
+    "node/admin/bulk/": "accounts api-bulk api-streams",
+    "node/admin/cluster/": "operator runbook upgrade warnings",
+    "node/admin/directory/": "directory-* oidc",
+    "node/admin/domains/": "dmarc-reports hosted mail-auth rename",
+    "node/admin/logins/": "app-passwords cut-off totp web-logins",
+    "node/admin/mail/": "expiry mail-tools undelete",
+    "node/admin/queue/": "queue-rules",
+    "node/admin/roles/": "api-roles api-tokens",
+    "node/admin/sieve/": "sieve-admin",
+    "node/admin/storage/": "restore storage-commands",
+    "node/auth/": "app-passwords attack totp unusual-use web-logins*",
+    "node/backup/": "backup bucket-backup restore",
+    "node/cluster/": "cut-off operator reconnect",
+    "node/delivery/": "equal-mails lists sender-policy",
+    "node/delivery/sieve/": "sieve-*",
+    "node/directory/": "directory-*",
+    "node/directory/oidc/": "oidc *-sso",
+    "node/domain/": "hosted rename",
+    "node/http/": "api-streams page web-ports",
+    "node/http/api/": "api-* http-api web-logins*",
+    "node/http/assets/": "console* page self-service",
+    "node/import/": "import-files migrate*",
+    "node/inbound/": "dmarc-reports filters mail-checks",
+    "node/listener/": "balancer fair planned-move reconnect",
+    "node/mailstore/": "attachments neighbours rights shared",
+    "node/maintenance/": "deferred-check expiry scrub",
+    "node/objectstore/": "cold-mail object-storage storage-commands",
+    "node/offline/": "convert identifiers recover-guards skip-entry",
+    "node/outbound/": "conversion mail-auth mail-secure queue-*",
+    "node/relay/": "relay",
+    "node/runtime/": "fair unfinished",
+    "node/search/": "cold-mail webmail",
+    "node/senders/": "sender-policy",
+    "node/settings/": "accounts",
+    "node/tls/": "certificates tls-handshakes",
+    "node/trace/": "trace",
+    "protocol/": "bad-input",
+    "protocol/acme/": "certificates",
+    "protocol/admin/": "api-roles http-api",
+    "protocol/autoconfig/": "page",
+    "protocol/csv/": "accounts api-bulk",
+    "protocol/dkim/": "mail-auth mail-checks",
+    "protocol/dmarc/": "dmarc-reports mail-checks",
+    "protocol/http/": "api-streams web-ports",
+    "protocol/imap/": "+cost extensions imapflow imapsync many-keywords notify rights roundcube sogo sync thunderbird webmail",
+    "protocol/jwt/": "oidc",
+    "protocol/managesieve/": "roundcube-sieve",
+    "protocol/mime/": "+cost binary-mime conversion differential",
+    "protocol/pop3/": "differential",
+    "protocol/report/": "dmarc-reports",
+    "protocol/sasl/": "app-passwords oidc",
+    "protocol/sieve/": "+cost sieve-*",
+    "protocol/smtp/": "bad-input binary-mime differential queue-bounces",
+    "protocol/spf/": "mail-checks",
+    "replication/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer",
+    "store/": "+sim-mutants +fault flip-state full-store upgrade",
+    "store/backup/": "backup bucket-backup restore",
+    "store/cold/": "+sim-mutants cold-mail object-storage",
+    "store/convert/": "convert",
+    "tests/cluster/attacks/": "attack",
+    "tests/cluster/dialogues/": "extensions notify",
+    "tests/cluster/releases/": "convert upgrade",
+    "tests/cost/": "+cost",
+    "tests/fault/": "+fault",
+    "tests/fuzz/": "+fuzz",
+    "tests/package/": "+package",
+    "tests/sim/": "+sim-mutants",
+}
+SCENARIOS = "tests/cluster/scenarios/"
+SUPPORT = "tests/cluster/support/"
+CORE_SUPPORT = {SUPPORT + name for name in ("cluster.py", "mail.py")}  # most scenarios use them, those of the core too
+
+
+def changed(base: str) -> list[str]:
+    """Files that differ from the commit `base` in the working tree, new and deleted ones included."""
+    commands = ["git", "diff", "--name-only", "--no-renames", "-z", base], ["git", "ls-files", "-z", "--others", "--exclude-standard"]
+    return sorted({path for command in commands for path in subprocess.check_output(command, text=True).split("\0") if path})
+
+
+def patterns_of(row: str) -> list[str]:
+    return [word[1:] if word.startswith("+") else "cluster-" + word for word in row.split()]
+
+
+def uses(source: str, path: str) -> bool:
+    """Whether a scenario's source imports this module, or names this page of the manual."""
+    if path.startswith("docs/"):
+        return path in source
+    if not path.startswith((SUPPORT, SCENARIOS)) or path in CORE_SUPPORT:
+        return False
+    package, module = path.split("/")[-2], re.escape(os.path.splitext(os.path.basename(path))[0])
+    return bool(re.search(rf"^from ({package})?(\.{module} import| import .*\b{module}\b|\. import .*\b{module}\b)", source, re.M))
+
+
+def steps_for(files: list[str]) -> list[str]:
+    """Patterns of step names."""
+    patterns = set()
+    for path in files:
+        prefix = max((prefix for prefix in STEPS_OF if path.startswith(prefix)), key=len, default="")
+        patterns.update(patterns_of(STEPS_OF.get(prefix, "")))
+    for scenario in glob.glob(SCENARIOS + "*.py"):
+        with open(scenario) as f:
+            source = f.read()
+        if scenario in files or any(uses(source, path) for path in files):
+            patterns.add("cluster-" + os.path.basename(scenario)[:-3].replace("_", "-"))
+    return sorted(patterns)

@@ -1,0 +1,81 @@
+"""The steps of dev/test. A step is listed after those that it needs."""
+import os
+import subprocess
+import time
+
+from scheduler import Step
+
+CORES = len(os.sched_getaffinity(0))
+SLOTS = CORES + 1
+RELEASE, ASAN, TSAN = ("build",), ("build-asan",), ("build-tsan",)
+SANITIZERS = "ASAN_OPTIONS=detect_leaks=1:abort_on_error=1 UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
+
+FAST = ["layers", "format", "links", "man-config", "suite", "lint-changed", "reference", "interface", "unit"]
+# SMTP, submission, LMTP, IMAP, POP3, ManageSieve, HTTP, outbound SMTP, and a failover.
+CORE = ["sim", *(f"cluster-{name}" for name in ("clients", "read-your-writes", "managesieve", "http-api", "queue-exchange", "kill-leader"))]
+
+ASAN_SCENARIOS = ["clients", "bad-input", "kill-leader", "queue-exchange", "http-api"]
+TSAN_SCENARIOS = ["clients", "kill-leader", "queue-exchange", "http-api", "api-streams", "sieve-delivery", "cold-mail"]
+# These keep the CPUs busy, or compare latencies. Other scenarios take one slot.
+HEAVY_SCENARIOS = ["neighbours", "fair", "unfinished", "attachments", "reconnect", "queue-large", "lists", "attack", "object-storage"]
+
+
+def build(preset: str) -> str:
+    return f"cmake --preset {preset} && cmake --build --preset {preset} -j {CORES}"
+
+
+def scenarios() -> list[str]:
+    return subprocess.check_output(["tests/cluster/run", "--list", "--names"], text=True).split()
+
+
+def has_full_size(scenario: str) -> bool:
+    with open(f"tests/cluster/scenarios/{scenario.replace('-', '_')}.py") as f:
+        return ".quick" in f.read()
+
+
+def regular(base: str) -> list[Step]:
+    """Those of --all, and the lint of the files that have changed since the commit `base`."""
+    return [
+        Step("build", build("release"), urgent=True),
+        Step("layers", "tests/layers"),
+        Step("format", "tests/format"),
+        Step("links", "tests/links"),
+        Step("man-config", "tests/man-config"),
+        Step("suite", "tests/suite/test_suite.py"),
+        Step("build-asan", build("asan"), RELEASE),
+        Step("lint-changed", f"tests/lint --since {base} build/release", RELEASE),
+        Step("lint", "tests/lint build/release", RELEASE),
+        Step("reference", "dev/reference --check build/release", RELEASE, slots=1),
+        Step("interface", "tests/interface/run", RELEASE, slots=1),
+        Step("unit", "tests/suite/unit build/release 3", RELEASE, slots=2),
+        Step("unit-asan", f"{SANITIZERS} tests/suite/unit build/asan 3", ASAN, slots=3),
+        *(Step(f"cluster-{name}", f"tests/cluster/run --release --quick {name}", RELEASE,
+               slots=2 if name in HEAVY_SCENARIOS else 1) for name in scenarios()),
+        *(Step(f"asan-{name}", f"{SANITIZERS} tests/cluster/run --asan --quick {name}", ASAN, slots=2)
+          for name in ASAN_SCENARIOS),
+        Step("fault", "tests/fault/run --quick --build build/release", RELEASE, slots=2),
+        Step("package", "tests/package/run", RELEASE, slots=2, network=True, disk=True),
+        Step("jepsen-like", "jepsen-like/run --smoke --seed 1", RELEASE, slots=SLOTS, network=True, disk=True),
+        Step("sim", "tests/sim/run --seeds 1000", RELEASE),
+        Step("sim-mutants", "tests/sim/run --mutants", ("sim",)),
+        Step("fuzz", f"{SANITIZERS} tests/fuzz/run --fixed", ASAN),
+        Step("cost", "tests/cost/run", RELEASE),
+    ]
+
+
+def long() -> list[Step]:
+    seed = int(time.time())
+    return [
+        Step("lint-deep", "tests/lint --deep build/release", RELEASE),
+        Step("package-all", "tests/package/run --all", ("package",), slots=SLOTS, network=True, disk=True),
+        Step("jepsen-like-mutants", "jepsen-like/mutants", RELEASE, slots=SLOTS, network=True, disk=True),
+        Step("jepsen-like-explore", f"jepsen-like/run --smoke --seed {seed}", RELEASE, slots=SLOTS, network=True, disk=True),
+        Step("fault-explore", f"tests/fault/run --quick --build build/release --seed {seed}", RELEASE, slots=2),
+        Step("sim-explore", f"tests/sim/run --first-seed {seed} --seeds 4000", ("sim",)),
+        Step("fuzz-explore", f"{SANITIZERS} tests/fuzz/run --seconds 20", ("fuzz",)),
+        Step("build-tsan", build("tsan"), RELEASE),
+        Step("unit-tsan", "tests/suite/unit build/tsan 2 'io|store|replication|node'", TSAN, slots=SLOTS),
+        *(Step(f"tsan-{name}", f"tests/cluster/run --tsan --quick {name}", TSAN, slots=SLOTS) for name in TSAN_SCENARIOS),
+        *(Step(f"full-{name}", f"tests/cluster/run --release {name}", RELEASE, slots=SLOTS, disk=True)
+          for name in scenarios() if has_full_size(name)),
+    ]
