@@ -92,6 +92,7 @@ class Checkout:
     def commands_and_routes(self):
         return {*mailctl_entries(self.build / "mailctl"), *maild_entries(self.build / "maild"),
                 *(f"route http GET {path}" for path in re.findall(r'http_route\)\{"(/[^"]*)"', self.source("node/"))),
+                *(f"route http GET {path}" for path in re.findall(r'"(/[^"]*)", "[^"]*", HTTP_SURFACE_OPERATOR', self.source("node/"))),
                 *(f"route http GET {path}" for path in re.findall(r'"(/[^"]*)", "[^"]*", HTTP_SURFACE_OPERATOR', self.source("node/")))}
 
     def names(self):

@@ -241,7 +241,7 @@ def published(w, first):
         return json.loads(r.stdout)["records"]
     bare = asked(1)
     check(any(f["type"] == "DKIM" and f["state"] == "missing" and "_domainkey" in f["write"] for f in bare), f"nobody says what to write: {bare}")
-    check({f["code"] for f in bare if f["type"] in ("DKIM", "SPF", "DMARC")} == {"absent"}, f"the codes of missing records: {bare}")
+    check({f["code"] for f in bare if f["type"] in ("DKIM", "MX", "DMARC")} == {"absent"}, f"the codes of missing records: {bare}")
     for line in json.loads(first.ctl("domain", "dns", domain, "--json").stdout)["records"]:
         for name, record in zone_line(line["record"]).items():
             dns.setdefault(name, []).append(record)
