@@ -6,6 +6,7 @@
 
 #include <dlfcn.h>
 #include <raft.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -73,8 +74,9 @@ int uv_fs_scandir(uv_loop_t *loop, uv_fs_t *req, const char *path, int flags, uv
     if (n == UV_ENOMEM)
         mem_lacking(0);
     if (n < 0) {
-        log_event(LOG_ERROR, "ending the process", LOG_E("code", ERR_IO),
-                  LOG_S("why", "cannot list the Raft log's directory"));
+        char why[128];
+        snprintf(why, sizeof why, "cannot list the Raft log's directory: %s", uv_strerror(n));
+        log_event(LOG_ERROR, "ending the process", LOG_E("code", ERR_IO), LOG_S("why", why));
         _exit(EX_SOFTWARE);
     }
     return n;
