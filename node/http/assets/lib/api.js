@@ -1,6 +1,7 @@
 // The client of the HTTP API. Operations are called by name; their routes come with the session.
 
 const PREFIX = "/api/v1";
+const UNREAD_BODY_BYTES = 64 * 1024;
 const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a moment to notice that a node is gone
 
 /** @typedef {{method: string, path: string, readOnly?: boolean}} Route readOnly: the request changes nothing, whatever its method */
@@ -179,6 +180,9 @@ function sleep(ms) {
  * @returns {Promise<Data>}
  */
 export async function request(route, args = {}, { onProgress, signal } = {}) {
+  // A node refuses a large body of an expired login without reading it, and a browser then reports only a broken connection.
+  if (new Blob([encode(route, args).body ?? ""]).size > UNREAD_BODY_BYTES)
+    await request({ method: "GET", path: "/session" }, {}, { signal });
   for (let attempt = 0; ; attempt++) {
     try {
       return await send(route, args, signal, onProgress && ((_, data) => onProgress(data)));
