@@ -360,6 +360,12 @@ struct replication {
         bool proposing, too_many;
     } keys;
 
+    /* ---- refresh.c, on the thread that calls replication_refresh ---- */
+    struct {
+        bool has_begun;   /* this process has put a new key on disk */
+        int64_t renew_ms; /* the last `cluster renew` before that */
+    } renewal;
+
     /* ---- contact.c, steady clock ---- */
     int64_t judging_ms; /* as leader: since when silence counts */
     int64_t contact_tick_ms;

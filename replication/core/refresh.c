@@ -52,14 +52,24 @@ static int tell(struct replication *r, const char *address, const struct pin *pi
 
 struct record {
     bool joined, moved, old;
+    int64_t renew_ms;
 };
 
-static bool renewed_since(struct store_view *v, int64_t pinned_ms)
+/* The time of the last `cluster renew`; 0 if there was none. */
+static int64_t renew_ms_get(struct store_view *v)
 {
     struct slice value;
-    uint64_t since = 0;
-    return store_setting_get(v, SLICE_LITERAL("member.renew"), &value) != 0 ||
-           slice_u64(value, INT64_MAX, &since) != 0 || pinned_ms >= (int64_t)since;
+    uint64_t since;
+    bool is_set =
+        store_setting_get(v, SLICE_LITERAL("member.renew"), &value) == 0 && slice_u64(value, INT64_MAX, &since) == 0;
+    return is_set ? (int64_t)since : 0;
+}
+
+/* The record's time is that of a renewal's last step. The key was on disk seconds earlier, so it does not satisfy a
+ * `cluster renew` that came in between. */
+static bool is_overtaken(const struct replication *r, const struct record *k)
+{
+    return r->renewal.has_begun && r->renewal.renew_ms != k->renew_ms;
 }
 
 static int record_look(struct replication *r, struct record *k)
@@ -71,13 +81,14 @@ static int record_look(struct replication *r, struct record *k)
         return rc;
     k->joined = store_member_get(v, r->identity.node_id, &m) == 0 && m.instance == r->identity.instance;
     k->moved = k->joined && !slice_eq(m.address, slice_str(r->advertise));
+    k->renew_ms = renew_ms_get(v);
     k->old = k->joined && (m.pins.n != STORE_PIN_N || replication_time_ms(r) - m.pinned_ms > CERTIFICATE_MS ||
-                           !renewed_since(v, m.pinned_ms));
+                           m.pinned_ms < k->renew_ms || is_overtaken(r, k));
     store_view_close(&v);
     return 0;
 }
 
-static int certificate_renew(struct replication *r, struct err_detail *e)
+static int certificate_renew(struct replication *r, struct record k, struct err_detail *e)
 {
     struct pin both[2];
     char *pair;
@@ -94,7 +105,12 @@ static int certificate_renew(struct replication *r, struct err_detail *e)
     mem_free(pair);
     if (rc != 0)
         return rc;
+    r->renewal.has_begun = true;
+    r->renewal.renew_ms = k.renew_ms;
     usleep(SETTLE_MS * 1000);
+    rc = record_look(r, &k);
+    if (rc != 0 || is_overtaken(r, &k))
+        return rc; /* a record with both certificates makes it begin again, even after a restart */
     rc = tell(r, "", both, 1, e);
     if (rc == ERR_CLOSED) { /* the change closes the links that have the old certificate, possibly before the answer */
         usleep(SETTLE_MS * 1000);
@@ -129,5 +145,5 @@ int replication_refresh(struct replication *r, struct err_detail *e)
         log_event(LOG_INFO, "this node's address changed", LOG_S("to", r->advertise));
         rc = tell(r, r->advertise, NULL, 0, e);
     }
-    return rc == 0 && k.old ? certificate_renew(r, e) : rc;
+    return rc == 0 && k.old ? certificate_renew(r, k, e) : rc;
 }

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -423,6 +424,40 @@ static void secrets_get_another_key(void **state)
         cluster_stop(&c, i);
 }
 
+/* Gives node 0's key file a second name, which it keeps when the node replaces it. */
+static void key_copy(const char *name)
+{
+    char *key = mem_strdup(path_in(node_dir(&c, 0), "node/pair.pem"));
+    assert_int_equal(link(key, path_in(node_dir(&c, 0), "%s", name)), 0);
+    mem_free(key);
+}
+
+static bool key_is_replaced(const char *copy)
+{
+    struct stat st;
+    assert_int_equal(stat(path_in(node_dir(&c, 0), "%s", copy), &st), 0);
+    return st.st_nlink == 1;
+}
+
+static void renew_during_a_renewal_replaces_the_key_again(void **state)
+{
+    (void)state;
+    cluster_grow(&c, 3);
+    key_copy("first");
+    node_ask(&c, 0, "set member.renew %lld", (long long)clock_wall_ms());
+    node_tell(&c, 0, "refresh");
+    for (int i = 0; i < 2000 && !key_is_replaced("first"); i++)
+        nap(10);
+    assert_true(key_is_replaced("first"));
+
+    key_copy("second");
+    node_ask(&c, 1, "set member.renew %lld", (long long)clock_wall_ms());
+    node_answer(&c, 0);
+    for (int i = 0; i < 100 && !key_is_replaced("second"); i++, nap(100))
+        node_ask(&c, 0, "refresh");
+    assert_true(key_is_replaced("second"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -436,6 +471,7 @@ int main(void)
         CLUSTER_TEST(removed_member_stays_by_no_word, &c),
         CLUSTER_TEST(replaced_token_is_worthless, &c),
         CLUSTER_TEST(secrets_get_another_key, &c),
+        CLUSTER_TEST(renew_during_a_renewal_replaces_the_key_again, &c),
         CLUSTER_TEST(wrong_address_is_lived_with, &c),
         CLUSTER_TEST(transfer_is_tried_again, &c),
         CLUSTER_TEST(full_disk_gives_leadership_away, &c),
