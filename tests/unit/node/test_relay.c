@@ -183,17 +183,17 @@ static void only_unknown_recipients_are_final(void **state)
         struct smtp_client_recipient r;
         enum callout_result result;
     } cases[] = {
-        {{.outcome = {SMTP_DELIVERED, 250, "2.1.5", ""}}, CALLOUT_EXISTS},
-        {{.outcome = {SMTP_FAILED, 550, "5.1.1", ""}, .at_rcpt = true}, CALLOUT_UNKNOWN},
-        {{.outcome = {SMTP_FAILED, 550, "5.0.0", ""}, .at_rcpt = true}, CALLOUT_UNKNOWN},
-        {{.outcome = {SMTP_FAILED, 550, "5.4.1", ""}, .at_rcpt = true}, CALLOUT_UNKNOWN},
-        {{.outcome = {SMTP_FAILED, 0, "5.6.7", ""}}, CALLOUT_UNKNOWN},
-        {{.outcome = {SMTP_FAILED, 550, "5.1.1", ""}}, CALLOUT_DEFERRED}, /* to MAIL */
-        {{.outcome = {SMTP_FAILED, 550, "5.1.8", ""}, .at_rcpt = true}, CALLOUT_DEFERRED},
-        {{.outcome = {SMTP_FAILED, 550, "5.7.1", ""}, .at_rcpt = true}, CALLOUT_DEFERRED},
-        {{.outcome = {SMTP_FAILED, 552, "5.2.2", ""}, .at_rcpt = true}, CALLOUT_DEFERRED},
-        {{.outcome = {SMTP_FAILED, 530, "5.0.0", ""}, .at_rcpt = true}, CALLOUT_DEFERRED},
-        {{.outcome = {SMTP_DEFERRED, 450, "4.1.1", ""}, .at_rcpt = true}, CALLOUT_DEFERRED},
+        {{.outcome = {SMTP_DELIVERED, 250, .enhanced = "2.1.5"}}, CALLOUT_EXISTS},
+        {{.outcome = {SMTP_FAILED, 550, .enhanced = "5.1.1"}, .at_rcpt = true}, CALLOUT_UNKNOWN},
+        {{.outcome = {SMTP_FAILED, 550, .enhanced = "5.0.0"}, .at_rcpt = true}, CALLOUT_UNKNOWN},
+        {{.outcome = {SMTP_FAILED, 550, .enhanced = "5.4.1"}, .at_rcpt = true}, CALLOUT_UNKNOWN},
+        {{.outcome = {SMTP_FAILED, 0, .enhanced = "5.6.7"}}, CALLOUT_UNKNOWN},
+        {{.outcome = {SMTP_FAILED, 550, .enhanced = "5.1.1"}}, CALLOUT_DEFERRED}, /* to MAIL */
+        {{.outcome = {SMTP_FAILED, 550, .enhanced = "5.1.8"}, .at_rcpt = true}, CALLOUT_DEFERRED},
+        {{.outcome = {SMTP_FAILED, 550, .enhanced = "5.7.1"}, .at_rcpt = true}, CALLOUT_DEFERRED},
+        {{.outcome = {SMTP_FAILED, 552, .enhanced = "5.2.2"}, .at_rcpt = true}, CALLOUT_DEFERRED},
+        {{.outcome = {SMTP_FAILED, 530, .enhanced = "5.0.0"}, .at_rcpt = true}, CALLOUT_DEFERRED},
+        {{.outcome = {SMTP_DEFERRED, 450, .enhanced = "4.1.1"}, .at_rcpt = true}, CALLOUT_DEFERRED},
     };
     (void)state;
     for (size_t i = 0; i < COUNT(cases); i++)
