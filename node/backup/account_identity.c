@@ -19,7 +19,8 @@ static const char *setting_name(uint64_t id, char out[TEXT_MAX])
 static struct slice identity(struct store_view *v, const struct store_account *a, char out[TEXT_MAX])
 {
     struct slice inherited;
-    if (store_setting_get(v, slice_str(setting_name(a->id, out)), &inherited) == 0)
+    char name[TEXT_MAX];
+    if (store_setting_get(v, slice_str(setting_name(a->id, name)), &inherited) == 0)
         return inherited;
     snprintf(out, TEXT_MAX, "%" PRIu64 " %" PRId64, a->id, a->created_ms);
     return slice_str(out);

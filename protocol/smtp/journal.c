@@ -98,7 +98,8 @@ static void recipient_write(struct smtp *m, const struct smtp_recipient *r, size
 
     if (r->n + r->foreign_n <= *left) {
         *left -= r->n + r->foreign_n;
-        m->session.backend->delivery->addresses(m->session.backend, t->accounts + r->first, r->n, &who);
+        if (r->n > 0)
+            m->session.backend->delivery->addresses(m->session.backend, t->accounts + r->first, r->n, &who);
         for (size_t i = 0; i < r->foreign_n; i++) {
             buf_append_slice(&who, t->foreign[r->foreign_first + i].address);
             buf_append_byte(&who, 0);
