@@ -224,7 +224,7 @@ static void outcome_apply(struct model *m, struct model_item *i, struct model_le
 
 static void do_outcome(struct model *m)
 {
-    uint64_t id;
+    uint64_t id = 0;
     unsigned k;
     char how[8] = "", legs[512];
     struct model_leg *l = NULL;
