@@ -6,7 +6,7 @@ import time
 from scheduler import Step
 
 CORES = len(os.sched_getaffinity(0))
-SLOTS = CORES + 1
+SLOTS = 2 * CORES  # an ordinary scenario uses about half a core
 RELEASE, ASAN, TSAN = ("build",), ("build-asan",), ("build-tsan",)
 SANITIZERS = "ASAN_OPTIONS=detect_leaks=1:abort_on_error=1 UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
 
@@ -16,7 +16,7 @@ CORE = ["sim", *(f"cluster-{name}" for name in ("clients", "read-your-writes", "
 
 ASAN_SCENARIOS = ["clients", "bad-input", "kill-leader", "queue-exchange", "http-api"]
 TSAN_SCENARIOS = ["clients", "kill-leader", "queue-exchange", "http-api", "api-streams", "sieve-delivery", "cold-mail"]
-# These keep the CPUs busy, or compare latencies. Other scenarios take one slot.
+# These keep the CPUs busy, or compare latencies, so no two of them run together. Other scenarios take one slot.
 HEAVY_SCENARIOS = ["neighbours", "fair", "unfinished", "attachments", "reconnect", "queue-large", "lists", "attack", "object-storage"]
 
 
@@ -50,7 +50,7 @@ def regular(base: str) -> list[Step]:
         Step("unit", "tests/suite/unit build/release 3", RELEASE, slots=2),
         Step("unit-asan", f"{SANITIZERS} tests/suite/unit build/asan 3", ASAN, slots=3),
         *(Step(f"cluster-{name}", f"tests/cluster/run --release --quick {name}", RELEASE,
-               slots=2 if name in HEAVY_SCENARIOS else 1) for name in scenarios()),
+               slots=CORES + 1 if name in HEAVY_SCENARIOS else 1) for name in scenarios()),
         *(Step(f"asan-{name}", f"{SANITIZERS} tests/cluster/run --asan --quick {name}", ASAN, slots=2)
           for name in ASAN_SCENARIOS),
         Step("fault", "tests/fault/run --quick --build build/release", RELEASE, slots=2),
