@@ -131,9 +131,9 @@ static void read_run(struct task *t)
 static void step(struct push *u)
 {
     struct peer *p = u->peer;
-    if (u->piece && !u->reading)
+    if (!u->reading && u->piece)
         piece_send(u);
-    if (u->piece || u->reading || u->flying >= PIECES_EACH || p->pieces >= PIECES_MAX)
+    if (u->reading || u->piece || u->flying >= PIECES_EACH || p->pieces >= PIECES_MAX)
         return;
     if (u->last || !blob_draft_more(u->draft, u->from)) {
         list_remove(&u->item);

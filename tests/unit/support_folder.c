@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -41,6 +42,7 @@ static const char *root_folder(void)
 
 const char *path_in(const char *folder, const char *name, ...)
 {
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     static struct arena paths;
     char path[1200];
     va_list args;
@@ -49,12 +51,15 @@ const char *path_in(const char *folder, const char *name, ...)
     n += vsnprintf(path + n, sizeof path - (size_t)n, name, args);
     va_end(args);
     assert_true(n < (int)sizeof path);
-    return arena_str(&paths, slice_str(path));
+    pthread_mutex_lock(&lock);
+    const char *kept = arena_str(&paths, slice_str(path));
+    pthread_mutex_unlock(&lock);
+    return kept;
 }
 
 const char *folder_make(void)
 {
-    static unsigned made;
+    static _Atomic unsigned made;
     const char *folder = path_in(root_folder(), "%u", ++made);
     assert_int_equal(mkdir(folder, 0700), 0);
     return folder;

@@ -276,7 +276,7 @@ static json_t *job_answer(struct directory_sync *d, json_t *question, bool start
         job = sync_job_add(d, json_incref(question));
     job->asked_ms = clock_steady_ms();
     if (job->state != JOB_FINISHED)
-        return progress_answer(stages[job->run.stage], job->run.done, job->run.total);
+        return progress_answer(stages[atomic_load(&job->run.stage)], job->run.done, job->run.total);
     if (start)
         return result_answer(job);
     return json_pack("{s:o}", "data", page_make(job, (size_t)json_integer_value(json_object_get(question, "offset"))));
