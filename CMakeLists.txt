@@ -71,7 +71,10 @@ if(MERLION_ASAN)
 endif()
 if(MERLION_TSAN)
   target_compile_options(options INTERFACE -fsanitize=thread)
-  target_link_options(options INTERFACE -fsanitize=thread)
+  add_library(tsan_close OBJECT tests/tsan_close.c)
+  target_compile_definitions(tsan_close PRIVATE _GNU_SOURCE)
+  add_dependencies(options tsan_close)
+  target_link_options(options INTERFACE -fsanitize=thread $<TARGET_OBJECTS:tsan_close>)
 endif()
 
 # Commands: generated from store/command.proto; warnings in generated code are not ours.

@@ -9,7 +9,6 @@ CORES = len(os.sched_getaffinity(0))
 SLOTS = 2 * CORES  # an ordinary scenario uses about half a core
 RELEASE, ASAN, TSAN = ("build",), ("build-asan",), ("build-tsan",)
 SANITIZERS = "ASAN_OPTIONS=detect_leaks=1:abort_on_error=1 UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
-THREAD_SANITIZER = "TSAN_OPTIONS=suppressions=$PWD/tests/tsan-suppressions"
 
 FAST = ["layers", "format", "links", "man-config", "suite", "lint-changed", "reference", "interface", "unit"]
 # SMTP, submission, LMTP, IMAP, POP3, ManageSieve, HTTP, outbound SMTP, and a failover.
@@ -75,9 +74,8 @@ def long() -> list[Step]:
         Step("sim-explore", f"tests/sim/run --first-seed {seed} --seeds 4000", ("sim",)),
         Step("fuzz-explore", f"{SANITIZERS} tests/fuzz/run --seconds 20", ("fuzz",)),
         Step("build-tsan", build("tsan"), RELEASE),
-        Step("unit-tsan", f"{THREAD_SANITIZER} tests/suite/unit build/tsan 3 'io|store|replication|node'", TSAN, slots=SLOTS),
-        *(Step(f"tsan-{name}", f"{THREAD_SANITIZER} tests/cluster/run --tsan --quick {name}", TSAN, slots=2)
-          for name in TSAN_SCENARIOS),
+        Step("unit-tsan", "tests/suite/unit build/tsan 3 'io|store|replication|node'", TSAN, slots=SLOTS),
+        *(Step(f"tsan-{name}", f"tests/cluster/run --tsan --quick {name}", TSAN, slots=2) for name in TSAN_SCENARIOS),
         *(Step(f"full-{name}", f"tests/cluster/run --release {name}", RELEASE, slots=SLOTS, disk=True)
           for name in scenarios() if has_full_size(name)),
     ]
