@@ -161,6 +161,8 @@ foreach(name base protocol store io replication node ctl)
     add_library(${name}_support STATIC ${support})
     target_compile_definitions(${name}_support PRIVATE BUILD_FOLDER="${CMAKE_BINARY_DIR}" SOURCE_FOLDER="${CMAKE_SOURCE_DIR}")
     target_link_libraries(${name}_support PUBLIC ${name} PkgConfig::CMOCKA test_program)
+    # The test programs are almost a quarter of all source, and spend their time in the product's code: optimizing them does not pay.
+    set_source_files_properties(${tests} PROPERTIES COMPILE_OPTIONS "-O0;-U_FORTIFY_SOURCE")
     foreach(source ${tests})
       get_filename_component(test ${source} NAME_WE)
       add_executable(${test} ${source})
