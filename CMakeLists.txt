@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(merlion VERSION 0.4.0 LANGUAGES C)
+project(merlion VERSION 0.5.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -152,6 +152,9 @@ add_library(test_program INTERFACE)
 if(MOLD)
   target_link_options(test_program INTERFACE -fuse-ld=mold)
 endif()
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU") # these need the optimizer's analysis
+  set(unoptimized_warnings -Wno-maybe-uninitialized -Wno-format-truncation -Wno-format-overflow)
+endif()
 # tests/unit/FLOOR/test_*.c: one program each, linked with its floor and with what its tests share: support_*.c beside them
 # and, of all floors, in tests/unit.
 foreach(name base protocol store io replication node ctl)
@@ -162,7 +165,7 @@ foreach(name base protocol store io replication node ctl)
     target_compile_definitions(${name}_support PRIVATE BUILD_FOLDER="${CMAKE_BINARY_DIR}" SOURCE_FOLDER="${CMAKE_SOURCE_DIR}")
     target_link_libraries(${name}_support PUBLIC ${name} PkgConfig::CMOCKA test_program)
     # The test programs are almost a quarter of all source, and spend their time in the product's code: optimizing them does not pay.
-    set_source_files_properties(${tests} PROPERTIES COMPILE_OPTIONS "-O0;-U_FORTIFY_SOURCE")
+    set_source_files_properties(${tests} PROPERTIES COMPILE_OPTIONS "-O0;-U_FORTIFY_SOURCE;${unoptimized_warnings}")
     foreach(source ${tests})
       get_filename_component(test ${source} NAME_WE)
       add_executable(${test} ${source})

@@ -206,12 +206,71 @@ static void scrub_foot(const json_t *data, struct buf *out)
         buf_append_byte(out, '\n');
 }
 
+/* "Behind: n4 by 12s (3.1 MiB)" */
+static void lag_foot(const json_t *data, struct buf *out)
+{
+    size_t i, shown = 0;
+    json_t *member;
+
+    json_array_foreach(json_object_get(data, "members"), i, member)
+    {
+        json_int_t ms = json_integer_value(json_object_get(member, "lag_ms"));
+        if (ms <= 0)
+            continue;
+        buf_append_str(out, shown++ ? ", " : "\nBehind: ");
+        show_any(json_object_get(member, "name"), out);
+        buf_append_str(out, " by ");
+        show_duration(ms, out);
+        buf_append_str(out, " (");
+        show_bytes((uint64_t)json_integer_value(json_object_get(member, "lag_bytes")), out);
+        buf_append_byte(out, ')');
+    }
+    if (shown)
+        buf_append_byte(out, '\n');
+}
+
+/* "n5 serves no clients, sends no mail, hands leadership on" */
+static void duties_foot(const json_t *data, struct buf *out)
+{
+    static const char *const duties[][2] = {
+        {"clients", "serves no clients"}, {"deliveries", "sends no mail"}, {"lead", "hands leadership on"}};
+    size_t i;
+    json_t *member;
+
+    json_array_foreach(json_object_get(data, "members"), i, member)
+    {
+        unsigned shown = 0;
+        for (size_t k = 0; k < sizeof duties / sizeof duties[0]; k++) {
+            if (!json_is_false(json_object_get(json_object_get(member, "duties"), duties[k][0])))
+                continue;
+            buf_append_str(out, shown ? "," : "\n");
+            if (!shown++)
+                show_any(json_object_get(member, "name"), out);
+            buf_printf(out, " %s", duties[k][1]);
+        }
+        if (shown)
+            buf_append_byte(out, '\n');
+    }
+}
+
+static void zones_foot(const json_t *zones, struct buf *out)
+{
+    json_int_t count = json_integer_value(json_object_get(zones, "count"));
+    bool two = json_integer_value(json_object_get(zones, "required")) == 2;
+
+    if (count > 1 || two)
+        buf_printf(out, "\nZones: %lld, and acknowledge.zones is %d\n", (long long)count, two ? 2 : 1);
+}
+
 static void status_foot(const json_t *data, struct buf *out)
 {
     const json_t *problems = json_object_get(data, "problems");
     size_t i;
     json_t *problem;
 
+    lag_foot(data, out);
+    duties_foot(data, out);
+    zones_foot(json_object_get(data, "zones"), out);
     backup_foot(json_object_get(data, "backup_age_ms"), out);
     scrub_foot(data, out);
     storage_foot(json_object_get(data, "storage"), out);

@@ -27,7 +27,7 @@ groups:
           summary: "One more node failure will stop mail service"
           description: "mailctl status shows the unreachable nodes. Bring them back, or replace them with mailctl member remove and member add."
       - alert: MerlionNotReady
-        expr: merlion_ready == 0
+        expr: merlion_ready == 0 unless merlion_serves_clients == 0
         for: 5m
         labels: { severity: ticket }
         annotations:
@@ -59,6 +59,59 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
           description: "Synchronize it with NTP: timedatectl set-ntp true"
+
+      # ---- slow nodes and links ----
+      - alert: MerlionDiskStalled
+        expr: merlion_disk_stalled == 1
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} completes no writes"
+          description: "The node waits, and continues by itself when the disk responds. Check its storage: journalctl -k. See guide/failover.md."
+      - alert: MerlionNodeSlow
+        expr: merlion_slow == 1
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} is much slower than the other nodes ({{ $labels.cause }})"
+          description: "The other nodes do its work if they can, and it returns by itself. mailctl status shows the measurements. See guide/failover.md."
+      - alert: MerlionLinkSlow
+        expr: merlion_peer_link_slow == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The link from {{ $labels.instance }} to {{ $labels.peer }} is slow or loses packets"
+          description: "Check the network between the two nodes, including its MTU. See merlion_peer_round_trip_seconds."
+      - alert: MerlionBodyLinkStalled
+        expr: merlion_peer_body_link_stalled == 1
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Message bodies do not pass from {{ $labels.instance }} to {{ $labels.peer }}"
+          description: "The peer port works, but the port after it passes no full-sized packets. Check the firewall and the MTU."
+
+      # ---- zones ----
+      - alert: MerlionSecondZoneAway
+        expr: max by (job) (merlion_second_zone_away unless merlion_acknowledgement_degraded == 1) == 1
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "New mail is refused, because no second zone can store it"
+          description: "Bring the other zone back, or accept the risk with mailctl settings set acknowledge.zones 1. See guide/sites.md."
+      - alert: MerlionMailInOneZone
+        expr: max by (job) (merlion_one_zone_messages and merlion_one_zone_age_seconds > 60) > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} acknowledged messages are in one zone only"
+          description: "Losing that zone now loses them. Bring the other zone's nodes or the link to them back. See guide/sites.md."
+      - alert: MerlionPeerLags
+        expr: max by (job, peer) (merlion_peer_lag_seconds) > 900
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.peer }} is {{ $value | humanizeDuration }} behind"
+          description: "The node is down, or its link is too narrow for the mail volume. mailctl status shows the lag in bytes."
 
       # ---- data ----
       - alert: MerlionReplicasDiffer

@@ -61,6 +61,7 @@
 #include "node/maintenance/refresh.h"
 #include "node/maintenance/replicas.h"
 #include "node/maintenance/suspect.h"
+#include "node/maintenance/watchdog.h"
 #include "node/objectstore/monitor.h"
 #include "node/offline/restore.h"
 #include "replication/offline.h"
@@ -122,6 +123,7 @@ struct node {
     struct chores *chores;
     struct activity_writer *activity;
     struct checker *checker;
+    struct watchdog *watchdog;
     struct replicas *replicas;
     struct refresher *refresher;
     struct storage_monitor *storage_monitor;
@@ -141,12 +143,12 @@ struct node {
     uv_signal_t signals[3];
     enum serving serving;
     bool draining, stopping, told_ready;
+    bool queue_rests;
     bool check_deferred;
     bool healed; /* nothing is set aside any more */
     uint64_t memory_max;
     uint64_t stopped_users; /* who may log in and not send */
     int64_t load_next_ms;
-    int64_t alive_every_ms, alive_next_ms; /* 0: no watchdog waits for a word */
     int lock_fd;
 };
 
@@ -251,6 +253,12 @@ static void fatal(void *arg, int status, const char *why)
     process_end(status, why);
 }
 
+/* Nothing suggests damage, so the next start needs no full check. */
+static void disk_timed_out(void)
+{
+    process_end(ERR_TIMEOUT, "the disk has completed no write within disk_timeout_s");
+}
+
 static void state_damaged(void *arg, const char *what)
 {
     (void)what; /* it is in the log */
@@ -298,6 +306,9 @@ static int become_member(void *node, struct err_detail *e)
         .snapshot_trailing = c->snapshot_trailing,
         .voters_target = c->voters,
         .no_read_lease = !c->read_lease,
+        .no_lead = !c->lead,
+        .no_clients = !c->clients,
+        .no_deliveries = c->queue_deliveries == 0,
         .disk_reserve_bytes = c->disk_reserve,
         .state_max_bytes = c->state_max,
         .message_max_bytes = c->message_size_max,
@@ -318,6 +329,7 @@ static int become_member(void *node, struct err_detail *e)
     };
     int r = replication_start(&rc, n->services.store, n->services.blobs, &n->services.replication, e);
     if (r == 0 && replication_is_member(c->data)) {
+        watchdog_watch(n->watchdog, n->services.replication);
         tiering_start(&n->services, memory_share(n, COLD_CACHE), n->config->disk_reserve);
         n->refresher = refresher_start(&n->services);
         n->domain_meter = domain_meter_start(&n->services);
@@ -333,7 +345,7 @@ static int become_member(void *node, struct err_detail *e)
 
 static int listeners_start(struct node *n, struct err_detail *e)
 {
-    for (unsigned i = 0; i < n->config->listener_n; i++) {
+    for (unsigned i = 0; n->config->clients && i < n->config->listener_n; i++) {
         int r = listener_open(n->listeners, &n->config->listeners[i].listener, NULL, e);
         if (r)
             return r;
@@ -350,6 +362,7 @@ static void replication_end(struct node *n)
     domain_meter_stop(&n->domain_meter);
     directory_sync_stop(n->directory_sync);
     acme_stop(&n->acme);
+    watchdog_stop(&n->watchdog);
     if (n->services.replication)
         replication_stop(&n->services.replication);
 }
@@ -419,7 +432,8 @@ static void serving_open(struct node *n)
         process_end(r, e.text);
     }
     n->serving = SERVING_OPEN;
-    log_event(LOG_INFO, "serving clients", LOG_U("listeners", n->config->listener_n));
+    if (n->config->clients)
+        log_event(LOG_INFO, "serving clients", LOG_U("listeners", n->config->listener_n));
 }
 
 static void healed(struct node *n)
@@ -440,7 +454,7 @@ static void problems_tell(struct node *n, const struct replication_now *now)
     served_tick(n->served);
     member_problems_add(&found, PROBLEM_REPLICAS_DIFFER, "%s", replicas_problem(n->replicas));
     const char *code = tls_problem(n->tls, clock_wall_ms() / 1000, certificate, sizeof certificate);
-    if (code)
+    if (code && n->config->clients)
         member_problems_add(&found, code, "%s", certificate);
     checks_problem(n->services.checks, &found);
     relay_problem(n->services.relay, &found);
@@ -487,15 +501,14 @@ static void load_check(struct node *n)
         replication_memory_full(n->services.replication, full);
 }
 
-/* systemd ends a node that says nothing for a while (WatchdogSec), and starts it anew: one whose threads stand still. */
-static void alive_tell(struct node *n, const struct replication_now *now)
+/* A node that drains or is slow leaves outbound mail to the others. */
+static void queue_duty_check(struct node *n)
 {
-    int64_t ms = clock_steady_ms();
-    bool replicates = !n->services.replication || ms - now->ms < n->alive_every_ms;
-    if (n->alive_every_ms == 0 || ms < n->alive_next_ms || !replicates)
+    bool rests = n->draining || n->health.replication.unfit;
+    if (!n->services.queue || rests == n->queue_rests)
         return;
-    n->alive_next_ms = ms + n->alive_every_ms;
-    sd_notify(0, "WATCHDOG=1");
+    n->queue_rests = rests;
+    (rests ? queue_drain : queue_undrain)(n->services.queue);
 }
 
 static void check(uv_timer_t *t)
@@ -524,15 +537,16 @@ static void check(uv_timer_t *t)
     if (now.level && !n->healed)
         healed(n);
     load_check(n);
-    alive_tell(n, &now);
+    watchdog_beat(n->watchdog);
     bool in_touch = now.has_leader && now.clock_known && now.applied > 0;
     if (n->serving == SERVING_CLOSED && synced && in_touch && now.role != 2 && !n->draining)
         serving_open(n);
     else if (n->serving == SERVING_OPEN && (!synced || n->draining))
         serving_close(n);
     health_set(&n->health, n->services.replication != NULL, &now, n->serving == SERVING_OPEN, n->draining);
+    queue_duty_check(n);
     if (n->services.replication)
-        replication_listening(n->services.replication, n->serving == SERVING_OPEN);
+        replication_listening(n->services.replication, n->serving == SERVING_OPEN && n->config->clients);
     if (!n->told_ready && ((n->serving == SERVING_OPEN && now.writable) || !n->services.replication)) {
         n->told_ready = true;
         sd_notify(0, "READY=1");
@@ -551,8 +565,6 @@ static void node_drain(struct node *n)
         return;
     n->draining = true;
     log_event(LOG_INFO, "draining", LOG_S("why", n->stopping ? "stop" : "asked"));
-    if (n->services.queue)
-        queue_drain(n->services.queue);
     if (n->services.replication)
         replication_drain(n->services.replication, true);
     check(&n->check);
@@ -571,8 +583,6 @@ static void undrain_asked(void *node)
         return;
     n->draining = false;
     log_event(LOG_INFO, "draining no more");
-    if (n->services.queue)
-        queue_undrain(n->services.queue);
     if (n->services.replication)
         replication_drain(n->services.replication, false);
     check(&n->check);
@@ -740,7 +750,7 @@ static struct mail_access own_access(const struct config *c)
         if (a.port[service] == 0) /* of several the first */
             a.port[service] = l->port;
     }
-    if (!proxied && strchr(c->hostname, '.')) /* else it is no name that others know */
+    if (c->clients && !proxied && strchr(c->hostname, '.')) /* else it is no name that others know */
         snprintf(a.host, sizeof a.host, "%s", c->hostname);
     return a;
 }
@@ -795,7 +805,7 @@ static void http_server_open(struct node *n)
 
 static int http_start(struct node *n, struct err_detail *e)
 {
-    health_init(&n->health, n->metrics, &n->services);
+    health_init(&n->health, n->metrics, &n->services, n->config->clients);
     n->health_report = health_report_new(&(struct health_report_source){.services = &n->services,
                                                                         .home = &n->loop.queue,
                                                                         .node = n->config->name,
@@ -819,9 +829,6 @@ static void timers_start(struct node *n)
     uv_timer_init(&n->loop.uv, &n->check);
     n->check.data = n;
     uv_timer_start(&n->check, checked, 0, 0);
-    uint64_t watchdog_us;
-    if (sd_watchdog_enabled(0, &watchdog_us) > 0)
-        n->alive_every_ms = (int64_t)(watchdog_us / 1000 / 4);
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         uv_signal_init(&n->loop.uv, &n->signals[i]);
         n->signals[i].data = n;
@@ -920,6 +927,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     if ((r = data_open(n, e)) || (r = services_open(n, e)) || (r = workers_open(n)) || (r = http_start(n, e)))
         return r;
     n->services.cold_index = cold_index_open(&n->services, c->data, c->disk_reserve, n->metrics);
+    n->watchdog = watchdog_start(&(struct watchdog_config){c->data, c->disk_timeout_s, disk_timed_out});
     n->services.given_up = replication_given_up(c->data);
     if (n->services.given_up)
         fenced_start(n);

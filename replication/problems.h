@@ -10,6 +10,11 @@
 #define PROBLEM_CLOCK_SKEW "clock-skew"
 #define PROBLEM_PEER_PORT "peer-port-unreachable"
 #define PROBLEM_BODY_PORT "body-port-unreachable"
+#define PROBLEM_DISK_STALLED "disk-stalled"
+#define PROBLEM_SLOW_DISK "slow-disk"
+#define PROBLEM_SLOW_CPU "slow-cpu"
+#define PROBLEM_SLOW_LINK "slow-link"
+#define PROBLEM_BODY_LINK "body-link-stalled"
 
 /* Two parallel lists, as they are sent to other nodes. All zero: no problems. */
 struct member_problems {

@@ -41,8 +41,10 @@ struct replication_config {
     unsigned replace_after_ms; /* 60000: a voter silent for longer is replaced when a standby has caught up */
     unsigned prefer_after_ms; /* 60000: how long a leader leads before it hands over to one that the operator prefers */
     unsigned dead_after_ms;   /* 1000: a member silent for longer is in replication_now.dead */
-    bool no_read_lease;  /* the leader asks a majority for each read: this machine's steady clock may stand still */
-    unsigned format_max; /* as if this build knew no newer format; 0: all that it does. For tests of upgrades */
+    bool no_read_lease; /* the leader asks a majority for each read: this machine's steady clock may stand still */
+    bool no_lead;       /* it leads only until it can hand over */
+    bool no_clients, no_deliveries; /* only reported: member_status.limits */
+    unsigned format_max;         /* as if this build knew no newer format; 0: all that it does. For tests of upgrades */
     uint64_t disk_reserve_bytes; /* free space below which new mail is refused and leadership given away */
     uint64_t state_max_bytes;    /* of the state, above which new mail is refused; 0: the disk alone limits it */
     uint64_t message_max_bytes;  /* this and the next one are only reported: member_status.limits */
@@ -95,7 +97,7 @@ struct recovery {
                             highest index in it, has most */
     uint64_t acknowledged; /* more than last: its disk lost the end of the log */
     uint64_t applied;
-    int64_t time_ms; /* the state's: all that was acknowledged before is here */
+    int64_t time_ms; /* the state's, at `applied` */
     unsigned n;      /* the other members, as the state has them */
     struct recovery_member others[REPLICATION_MEMBERS_MAX];
 };
@@ -136,15 +138,16 @@ struct propose {
      */
     struct slice command;
     int64_t deadline_ms; /* steady clock; 0: write_wait_ms from now */
-    bool early; /* answer as soon as it is applied, a moment before this node's views show it (read barriers wait
+    bool early;    /* answer as soon as it is applied, a moment before this node's views show it (read barriers wait
                    for the views); false: the views show it */
-    int status; /* of getting it committed: 0; ERR_UNAVAILABLE, ERR_NOSPACE, ERR_TOOBIG, ERR_CANCELED: it did not
+    bool one_zone; /* exempt from the two-zone rule */
+    int status;    /* of getting it committed: 0; ERR_UNAVAILABLE, ERR_NOSPACE, ERR_TOOBIG, ERR_CANCELED: it did not
                    and will not take effect; ERR_TIMEOUT: not known, it may have or still may */
     struct bytes *result; /* status 0: packed merlion.Result; the caller unrefs */
     uint64_t index;       /* where it was applied */
     uint64_t seq;         /* its number among those of this node */
-    /* status 0: who votes by now, as a number. Another one than body_put said: a disk that counted may be gone, so the
-     * body is put once more before anybody is told that the write is done. */
+    /* status 0: who votes by now and whether two zones are required, as a number. Another one than body_put said: a disk that
+     * counted may be gone, or too few counted, so the body is put once more before anybody is told that the write is done. */
     uint64_t voters;
     void *impl;
 };
@@ -179,8 +182,9 @@ struct body_put {
      * says the same (merlion.Body). A body that is put once more is kept for the same command: it stays as it was set. */
     int64_t until_ms;
     int64_t deadline_ms;
-    int status;      /* 0: durable on a majority of voters */
+    int status;      /* 0: durable on a majority of voters, and in two zones if that is required */
     uint64_t voters; /* who they were: for propose.voters */
+    bool two_zones;  /* set by replication */
     void *impl;
 };
 void replication_body_put(struct replication *r, struct body_put *p);
@@ -264,6 +268,7 @@ struct member_load {
 struct member_limits {
     bool known; /* false: the node did not answer, or its release does not report them */
     uint64_t state_max_bytes, message_max_bytes, recipients_max;
+    bool no_clients, no_deliveries, no_lead; /* duties that it is relieved of; these may differ */
 };
 /* The background scrub of a node's message bodies. Times are by that node's wall clock. */
 struct scrub_status {
@@ -279,12 +284,15 @@ struct member_status {
     uint32_t format; /* the newest that its build knows; 0: nobody has heard of it yet */
     int role;        /* 0 standby, 1 voter, 2 spare, -1 invited */
     bool self, leader, reachable, serving;
+    bool cached;        /* a distant standby, which was not waited for: this is its last answer, seen_ms_ago */
+    int64_t lag_ms;     /* the age of the oldest change that it lacks; 0: less than 1.5 s */
+    uint64_t lag_bytes; /* of mail */
     uint64_t applied, last;
     uint64_t missing, lost; /* bodies of mail that are not there; of those, nobody has them */
     struct sum128 digest;   /* at digest_index */
     uint64_t digest_index;
     int64_t uptime_ms, seen_ms_ago; /* -1: never */
-    /* "ok", "starting", "syncing", "healing", "unreachable", "catching-up", "draining", "disk-full", "state-full", "memory-full", … */
+    /* "ok", "starting", "syncing", "healing", "unreachable", "catching-up", "draining", "disk-full", "state-full", "memory-full", "slow", … */
     char state[24];
     struct member_load load;
     struct member_limits limits;

@@ -230,5 +230,8 @@ struct blob_stats {
     int64_t oldest_write_ms; /* how long the oldest append has been under way; for the watchdog */
 };
 void blob_stats(struct blob_log *b, struct blob_stats *st_r);
+/* Times each write and sync of the log. */
+struct io_timer;
+struct io_timer *blob_sync_timer(struct blob_log *b);
 
 #endif

@@ -35,6 +35,7 @@ enum {
     STORE_FORMAT_DURABLE = 3,     /* the durability rules that docs/internals/formats.md lists for format 3 */
     STORE_FORMAT_WIDE = 3,        /* more keywords in a mailbox, and longer mailbox names */
     STORE_FORMAT_SIEVE = 3,       /* store/sieve.h */
+    STORE_FORMAT_ZONES = 4,       /* acknowledge.zones, and the leader's records of zones */
 };
 extern const uint32_t store_format_newest;
 /* DIR/format has the highest one that anything in the folder may be of, so that an earlier build touches nothing which it
@@ -188,6 +189,10 @@ struct store_position {
     int64_t time_ms;      /* the state machine's time */
 };
 void store_position(struct store *s, struct store_position *p_r); /* of the last commit; any thread */
+/* Running totals of the messages that commands have brought since the store was opened. Any thread. */
+void store_arrivals(const struct store *s, uint64_t *messages_r, uint64_t *bytes_r);
+/* Whether the open batch will cause store_events.cluster_changed. */
+bool store_batch_changes_cluster(const struct store *s);
 /* Reads everything and compares with the incremental digest: ERR_CORRUPT when they differ. Slow; any thread. */
 int store_scrub(struct store *s, struct sum128 *digest_r);
 
@@ -507,6 +512,7 @@ struct store_stats {
     uint64_t accounts, mailboxes, messages, bodies, body_bytes, used,
         map;                /* used, map: bytes of the state, and of the address space it lies in */
     uint64_t stopped_users; /* as store_stopped_users */
+    uint64_t allocated;     /* bytes of the state's file, including free pages */
 };
 void store_stats(struct store *s, struct store_stats *st_r);
 

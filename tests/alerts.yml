@@ -40,6 +40,38 @@ tests:
       - { series: 'process_max_fds{job="merlion",instance="n1"}', values: 262144x600 }
     promql_expr_test: [{ eval_time: 100m, expr: &firing 'count by (alertname) (ALERTS{alertstate="firing"})', exp_samples: [] }]
 
+  - name: a tiebreaker is never ready, and a slow node, a bad link and a stalled disk are named
+    interval: 30s
+    input_series:
+      - { series: 'merlion_ready{job="merlion",instance="n5"}', values: 0x60 }
+      - { series: 'merlion_serves_clients{job="merlion",instance="n5"}', values: 0x60 }
+      - { series: 'merlion_slow{job="merlion",instance="n1",cause="disk"}', values: 0x20 1x40 }
+      - { series: 'merlion_disk_stalled{job="merlion",instance="n1"}', values: 0x20 1x40 }
+      - { series: 'merlion_peer_link_slow{job="merlion",instance="n2",peer="n3"}', values: 0x20 1x40 }
+      - { series: 'merlion_peer_body_link_stalled{job="merlion",instance="n2",peer="n4"}', values: 0x20 1x40 }
+      - { series: 'merlion_peer_lag_seconds{job="merlion",instance="n2",peer="n4"}', values: 0x20 1000+30x40 }
+    promql_expr_test:
+      - { eval_time: 9m, expr: *firing, exp_samples: [] }
+      - eval_time: 20m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="MerlionNodeSlow"}', value: 1 }
+          - { labels: '{alertname="MerlionDiskStalled"}', value: 1 }
+          - { labels: '{alertname="MerlionLinkSlow"}', value: 1 }
+          - { labels: '{alertname="MerlionBodyLinkStalled"}', value: 1 }
+          - { labels: '{alertname="MerlionPeerLags"}', value: 1 }
+
+  - name: the second zone is away, and after ten minutes one zone acknowledges mail
+    interval: 30s
+    input_series:
+      - { series: 'merlion_second_zone_away{job="merlion",instance="n1"}', values: 1x60 }
+      - { series: 'merlion_acknowledgement_degraded{job="merlion",instance="n1"}', values: 0x20 1x40 }
+      - { series: 'merlion_one_zone_messages{job="merlion",instance="n1"}', values: 0x20 1+1x40 }
+      - { series: 'merlion_one_zone_age_seconds{job="merlion",instance="n1"}', values: 0x20 600+30x40 }
+    promql_expr_test:
+      - { eval_time: 5m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionSecondZoneAway"}', value: 1 }] }
+      - { eval_time: 20m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionMailInOneZone"}', value: 1 }] }
+
   - name: one of three nodes is gone
     interval: 30s
     input_series:

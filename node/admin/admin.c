@@ -10,6 +10,7 @@
 #include "node/admin/transport.h"
 #include "node/runtime/address.h"
 #include "node/runtime/proposal.h"
+#include "replication/health.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -72,6 +73,8 @@ void admin_fail(struct admin_call *c, int code, const char *hint, const char *fo
     va_start(ap, format);
     vsnprintf(text, sizeof text, format, ap);
     va_end(ap);
+    if ((code == ERR_UNAVAILABLE || code == ERR_TIMEOUT) && replication_zone_refuses(c->host->services->replication))
+        hint = "changes need two zones (acknowledge.zones), and the second one is away; see: mailctl status";
     admin_audit(c, text);
     log_event(LOG_INFO, "admin refused", LOG_S("verb", c->request.verb->name), LOG_E("code", code),
               LOG_S("error", text));
@@ -368,7 +371,9 @@ static void call_proposed(struct proposal *proposal, int status, const Merlion__
 {
     struct proposed *p = container_of(proposal, struct proposed, proposal);
     struct admin_call *c = p->call;
-    if (!r) {
+    if (!r && status == ERR_TIMEOUT) {
+        admin_fail(c, status, "see: mailctl status", "the command timed out, and may or may not have taken effect");
+    } else if (!r) {
         admin_fail(c, status, "see: mailctl status", "the command failed: %s", err_text(status));
     } else if (r->status) {
         admin_fail(c, r->status, p->hint, "%s",

@@ -35,8 +35,11 @@ static json_t *member_json(const struct replication_status *s, const struct memb
     json_t *row =
         json_pack("{s:s, s:s, s:s, s:b, s:b}", "name", m->name, "role", m->role < 0 ? "invited" : roles[m->role],
                   "state", m->state, "leads", m->id == s->leader, "answers", known);
+    json_object_update_new(row, json_pack("{s:s, s:I, s:I}", "zone", m->zone, "lag_ms", (json_int_t)m->lag_ms,
+                                          "lag_bytes", (json_int_t)m->lag_bytes));
     if (!known)
         return row;
+    json_object_set_new(row, "serves_clients", json_boolean(!m->limits.no_clients));
     json_object_set_new(row, "version", json_string(m->version));
     json_object_set_new(row, "behind", number(s->commit > m->applied ? s->commit - m->applied : 0));
     json_object_set_new(row, "missing", number(m->missing));

@@ -1,6 +1,7 @@
 #include "node/cluster/problems.h"
 
 #include "node/cluster/srs_setting.h"
+#include "node/cluster/zones.h"
 #include "node/directory/journal.h"
 #include "store/forwards.h"
 #include "store/queue.h"
@@ -63,6 +64,31 @@ static const struct remedy {
     {.code = "cluster-disk-full", .command = "mailctl status", .grave = true},
     {.code = "two-voters"},
     {.code = "zone-holds-quorum"},
+    {.code = PROBLEM_ONE_ZONE, .command = "mailctl member list", .grave = true},
+    {.code = PROBLEM_ZONE_AWAY, .command = "mailctl member list", .grave = true},
+    {.code = PROBLEM_DEGRADED, .command = "mailctl member list"},
+    {.code = "no-node-sends", .command = "mailctl queue list", .grave = true},
+    {.code = PROBLEM_DISK_STALLED,
+     .says = "has a stalled disk",
+     .advice = "The node acknowledges nothing that is not durable, and continues by itself when the disk responds. "
+               "Check the storage under its data directory. It exits after `disk_timeout_s`.",
+     .command = "journalctl -k -n 50",
+     .grave = true},
+    {.code = PROBLEM_SLOW_DISK,
+     .says = "has a slow disk",
+     .advice = "If other nodes are much faster, they take over its work until the disk has recovered. Check the "
+               "storage, and what else uses it.",
+     .command = "iostat -x 2"},
+    {.code = PROBLEM_SLOW_CPU,
+     .says = "gets too little CPU time",
+     .advice = "Other nodes take over its work until it has recovered. Check what else runs on the machine, its CPU "
+               "limits, swapping, and the steal time of a virtual machine.",
+     .command = "vmstat 2"},
+    {.code = PROBLEM_SLOW_LINK, .command = "mailctl member list"},
+    {.code = PROBLEM_BODY_LINK,
+     .advice = "The peer port works, but the port after it passes no full-sized packets. Check the firewall and the "
+               "MTU of the path between the two nodes.",
+     .command = "mailctl member list"},
     {.code = "limits-differ"},
     {.code = "node-certificate-not-renewed"},
     {.code = "journal-undeliverable", .command = "mailctl settings get journal.to", .grave = true},
@@ -301,9 +327,22 @@ static void places_judge(const struct replication_status *s, problem_each *each,
         unsigned here = voters_in(s, zone);
         if (zone[0] && is_first_of_zone(s, i) && here < voters && voters - here < voters / 2 + 1)
             each(arg, zone, "zone-holds-quorum",
-                 SLICE_LITERAL(
-                     "losing this zone loses the quorum and stops mail service: spread the nodes over three zones"));
+                 SLICE_LITERAL("losing this zone loses the quorum and stops mail service: spread the nodes over three "
+                               "zones, or add a tiebreaker in a third"));
     }
+}
+
+static void senders_judge(const struct replication_status *s, problem_each *each, void *arg)
+{
+    for (unsigned i = 0; i < s->n; i++) {
+        const struct member_status *m = &s->members[i];
+        if ((m->role == 0 || m->role == 1) && (m->self || m->reachable) && !m->limits.no_deliveries)
+            return;
+    }
+    if (voters_in(s, NULL) > 0 && s->leader != 0)
+        each(arg, "cluster", "no-node-sends",
+             SLICE_LITERAL("outbound mail waits, because every reachable node has deliveries = 0: start a node that "
+                           "sends, or remove that line from one maild.conf and restart the node"));
 }
 
 static const struct limit {
@@ -460,6 +499,8 @@ void problems_find(const struct replication_status *s, struct services *services
     space(services, each, arg);
     unrenewed(s, services, each, arg);
     places_judge(s, each, arg);
+    zones_problems_find(services->replication, each, arg);
+    senders_judge(s, each, arg);
     problems_find_limits(s, each, arg);
     journal(services, each, arg);
     queue_stuck(services, each, arg);

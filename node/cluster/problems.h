@@ -6,6 +6,9 @@
 #include "node/runtime/services.h"
 
 /* Codes of the problems that the modules of a node report through replication_problems. They never change. */
+#define PROBLEM_ONE_ZONE "mail-in-one-zone"
+#define PROBLEM_ZONE_AWAY "second-zone-away"
+#define PROBLEM_DEGRADED "acknowledgement-degraded"
 #define PROBLEM_REPLICAS_DIFFER "replicas-differ"
 #define PROBLEM_CERTIFICATE_SELF_SIGNED "certificate-self-signed"
 #define PROBLEM_CERTIFICATE_VALIDITY "certificate-validity"

@@ -2,8 +2,9 @@
 
 #include "base/clock.h"
 #include "base/list.h"
+#include "replication/health.h"
 
-enum { LIVES_MS = 2000 };
+enum { LIVES_MS = 2000, OPTIONAL_MS = 100 };
 
 /* Question: u64 serial, which the answer names, u8 kind, then what is asked. Answer: u64 serial, then what is said. */
 struct open {
@@ -11,6 +12,7 @@ struct open {
     struct questions *all;
     struct question *question;
     uint64_t serial;
+    int64_t optional_ms;
     int64_t lives_ms, deadline_ms; /* until then: to have the question, and to answer it */
 };
 
@@ -56,12 +58,24 @@ static void members_expect(struct questions *all, struct question *q)
     store_view_close(&v);
 }
 
+static void optional_mark(struct questions *all, struct question *q)
+{
+    struct replication_health h;
+    replication_health(all->services->replication, &h);
+    for (unsigned i = 0; i < q->answer_n; i++)
+        for (unsigned k = 0; k < h.peer_n; k++)
+            if (h.peers[k].id == q->answers[i].node)
+                q->answers[i].optional = h.peers[k].unused_standby;
+}
+
 static void open_check(struct open *o)
 {
     const struct question *q = o->question;
     int64_t now = clock_steady_ms();
     for (unsigned i = 0; i < q->answer_n; i++)
-        if (!q->answers[i].heard && now < (q->answers[i].lives ? o->deadline_ms : o->lives_ms))
+        if (!q->answers[i].heard && now < (q->answers[i].optional ? o->optional_ms
+                                           : q->answers[i].lives  ? o->deadline_ms
+                                                                  : o->lives_ms))
             return;
     list_remove(&o->item);
     task_post(q->home, &o->question->task);
@@ -109,10 +123,13 @@ void questions_ask(struct questions *all, struct question *q)
     *o = (struct open){.all = all,
                        .question = q,
                        .serial = ++all->serial,
+                       .optional_ms = now + OPTIONAL_MS,
                        .lives_ms = now + LIVES_MS,
                        .deadline_ms = now + q->wait_ms};
     list_append(&all->open, &o->item);
     members_expect(all, q);
+    if (q->about_users)
+        optional_mark(all, q);
     replication_now(all->services->replication, &self);
     answer_take(all, o->serial, self.id, NULL);
     buf_put_u8(&ask, TELL_QUESTION);

@@ -32,12 +32,14 @@ struct question {
     enum question_kind kind;
     struct buf ask; /* the caller's */
     int64_t wait_ms;
+    bool about_users; /* a standby that is down, or distant and unused, is waited for only briefly */
     uint64_t without[REPLICATION_MEMBERS_MAX]; /* nodes that are not waited for */
     unsigned without_n;
     struct question_answer {
         uint64_t node;
         bool lives; /* it has the question */
         bool heard;
+        bool optional;                  /* by about_users */
         struct buf bytes;               /* the caller's to close: question_close */
     } answers[REPLICATION_MEMBERS_MAX]; /* results */
     unsigned answer_n;

@@ -31,6 +31,7 @@ static const struct key keys[] = {
     KEY("node", "data", TEXT, data, 0, 4000),
     KEY("node", "hostname", TEXT, hostname, 0, 253),
     KEY("node", "zone", TEXT, zone, 0, 63),
+    KEY("node", "clients", YES_NO, clients, 0, 0),
     KEY("node", "log_level", LEVEL, log_level, 0, 0),
     KEY("node", "log_format", FORMAT, log_json, 0, 0),
     KEY("peer", "listen", TEXT, peer_listen, 0, 127),
@@ -39,6 +40,7 @@ static const struct key keys[] = {
     KEY("peer", "election_ms", NUMBER, election_ms, 50, 60000),
     KEY("peer", "quorum_timeout_s", NUMBER, quorum_timeout_s, 0, 86400),
     KEY("peer", "voters", NUMBER, voters, 1, 9),
+    KEY("peer", "lead", YES_NO, lead, 0, 0),
     KEY("peer", "read_lease", YES_NO, read_lease, 0, 0),
     KEY("admin", "socket", TEXT, admin_socket, 0, 107),
     KEY("http", "listen", TEXT, http_listen, 0, 127),
@@ -48,6 +50,7 @@ static const struct key keys[] = {
     KEY("store", "state_max_mb", BYTES_MB, state_max, 1, 1 << 30),
     KEY("store", "map_size_mb", IGNORED, state_max, 0, 0),
     KEY("store", "disk_reserve_mb", BYTES_MB, disk_reserve, 1, 1 << 24),
+    KEY("store", "disk_timeout_s", NUMBER, disk_timeout_s, 0, 31536000),
     KEY("store", "trace_mb", BYTES_MB, trace, 16, 1 << 20),
     KEY("store", "maintenance", YES_NO, maintenance, 0, 0),
     KEY("store", "search_index", YES_NO, search_index, 0, 0),
@@ -63,7 +66,7 @@ static const struct key keys[] = {
     KEY("filter", "controller", TEXT, filter_controller, 0, 127),
     KEY("queue", "resolvers", TEXT, queue_resolvers, 0, 1000),
     KEY("queue", "dnssec", YES_NO, queue_dnssec, 0, 0),
-    KEY("queue", "deliveries", NUMBER, queue_deliveries, 1, 10000),
+    KEY("queue", "deliveries", NUMBER, queue_deliveries, 0, 10000),
     KEY("queue", "ca_file", TEXT, queue_ca_file, 0, 4000),
     KEY("limits", "message_size_mb", BYTES_MB, message_size_max, 1, 1024),
     KEY("limits", "memory_mb", BYTES_MB, memory, 1, 1 << 30),
@@ -397,6 +400,8 @@ static void defaults(struct config *c)
     c->election_ms = 500;
     c->quorum_timeout_s = UINT_MAX; /* derived from election_ms */
     c->voters = 3;
+    c->clients = c->lead = true;
+    c->disk_timeout_s = 600;
     c->disk_reserve = (uint64_t)256 << 20;
     c->trace = (uint64_t)1024 << 20;
     c->search_index = true;

@@ -39,6 +39,8 @@ struct config {
     unsigned heartbeat_ms, election_ms, voters;
     unsigned quorum_timeout_s; /* without a leader, until client connections are closed; 0: never */
     bool read_lease;
+    bool clients, lead;      /* false: it opens no listeners; it leads only until it can hand over */
+    unsigned disk_timeout_s; /* of a stalled disk, until the process exits; 0: never */
     char *admin_socket;
     char *http_listen; /* NULL: none */
     bool http_admin;   /* that port also serves the admin console and the API */
@@ -62,7 +64,7 @@ struct config {
     uint64_t command_line, literal;        /* octets */
     char *queue_resolvers, *queue_ca_file; /* NULL: the system's */
     bool queue_dnssec;                     /* the resolvers validate */
-    unsigned queue_deliveries;             /* at once from this node */
+    unsigned queue_deliveries;             /* at once from this node; may be 0 */
     char *filter_rspamd;                   /* NULL: none */
     char *filter_milter;                   /* addresses with blanks between them; the same */
     char *filter_controller;               /* its worker that learns; the same */

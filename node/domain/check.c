@@ -194,7 +194,7 @@ static struct host *host_add(struct domain_check *c, const char *name, bool is_n
 static void hosts_ask(struct domain_check *c)
 {
     for (unsigned i = 0; i < c->records.host_n; i++)
-        host_add(c, c->records.hosts[i], true);
+        host_add(c, c->records.hosts[i], true)->sends |= !c->records.no_deliveries[i];
     if (c->records.clients)
         c->clients = host_add(c, c->records.clients, false);
     for (unsigned i = 0; i < c->host_n; i++) {

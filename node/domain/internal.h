@@ -17,6 +17,7 @@ struct host {
     char (*addresses)[DNS_ADDRESS_TEXT_MAX];
     unsigned n;
     bool is_node, unknown; /* unknown: DNS did not say */
+    bool sends;            /* a node that delivers outbound mail */
     bool is_gateway;       /* an MX host that is not ours, and that check.trusted lists */
 };
 bool host_has(const struct host *h, const char *address);

@@ -41,10 +41,12 @@ static void hosts_add(struct domain_records *r, struct replication_status *s)
     qsort(s->members, s->n, sizeof s->members[0], by_name); /* whichever node is asked */
     for (unsigned i = 0; i < s->n; i++) {
         const struct member_status *m = &s->members[i];
-        if (!m->name[0] || m->role < 0)
+        if (!m->name[0] || m->role < 0 || (m->limits.no_clients && m->limits.no_deliveries))
             continue;
         if (m->hostname[0]) {
             r->host_ids[r->host_n] = m->id;
+            r->no_clients[r->host_n] = m->limits.no_clients;
+            r->no_deliveries[r->host_n] = m->limits.no_deliveries;
             r->hosts[r->host_n++] = arena_str(&r->arena, slice_str(m->hostname));
         } else {
             snprintf(note, sizeof note, "%s is not responding: add its host name to these records too", m->name);
@@ -205,6 +207,8 @@ void domain_records_tlsa_add(struct domain_records *r, const struct domain_shown
     domain_note_add(
         r, "TLSA records require DNSSEC, and block inbound mail if the key changes: run certbot with --reuse-key");
     for (const struct domain_shown *s = shown; s < shown + n; s++) {
+        if (s->node->limits.no_clients)
+            continue;
         snprintf(note, sizeof note, "no TLSA for %s: %s %s", s->node->hostname, s->node->name,
                  s->own.n ? "needs a certificate for that name first" : "did not report its certificate");
         bool proxied = is_proxied(r, s->node);

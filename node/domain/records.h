@@ -50,6 +50,7 @@ struct domain_records {
     unsigned n;
     const char *hosts[REPLICATION_MEMBERS_MAX]; /* of nodes that answer: they say these names in EHLO */
     uint64_t host_ids[REPLICATION_MEMBERS_MAX];
+    bool no_clients[REPLICATION_MEMBERS_MAX], no_deliveries[REPLICATION_MEMBERS_MAX]; /* never both */
     unsigned host_n;
     const char *clients; /* where mail programs connect to; NULL: nobody has said it */
     bool own;            /* that is this node, as the operator names no other host: any node will do */

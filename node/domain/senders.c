@@ -83,7 +83,7 @@ void senders_find(struct domain_check *c)
         most += c->hosts[i].n;
     c->senders = arena_alloc(&c->records.arena, most * sizeof c->senders[0]);
     for (unsigned i = 0; i < c->host_n && !r->smarthost && !r->fixed_source; i++)
-        if (c->hosts[i].is_node)
+        if (c->hosts[i].sends)
             node_senders_add(c, &c->hosts[i]);
     for (unsigned i = 0; i < r->source_n; i++)
         if (!r->sources[i].host)

@@ -88,7 +88,7 @@ static void nodes_read(struct domain_records *r, const struct replication_status
     for (unsigned i = 0; i < r->host_n; i++) {
         struct reader in = {.in = answer_of(q, r->host_ids[i])};
         r->proxied[i] = in.in.n ? read_u8(&in) : self_proxied;
-        for (unsigned family = 0; family < 2; family++)
+        for (unsigned family = 0; family < 2 && !r->no_deliveries[i]; family++)
             source_add(r, arena_str(&r->arena, read_bytes(&in, INET6_ADDRSTRLEN)), r->hosts[i]);
     }
 }
@@ -143,6 +143,8 @@ static void inbound_add(struct domain_records *r)
 {
     bool any_proxied = false;
     for (unsigned i = 0; i < r->host_n; i++) {
+        if (r->no_clients[i])
+            continue;
         any_proxied = any_proxied || r->proxied[i];
         if (!r->proxied[i])
             mx_add(r, r->hosts[i]);
@@ -176,13 +178,13 @@ static void names_put(struct domain_records *r, struct buf *out)
     bool mx_are_nodes = r->host_n <= SPF_LOOKUPS_MAX && !domain_clients_is_balancer(r);
     unsigned lookups = 0;
     for (unsigned i = 0; i < r->host_n; i++)
-        mx_are_nodes = mx_are_nodes && !r->proxied[i];
+        mx_are_nodes = mx_are_nodes && !r->proxied[i] && !r->no_clients[i];
     if (mx_are_nodes) {
         buf_append_str(out, " mx");
         return;
     }
     for (unsigned i = 0; i < r->host_n; i++) {
-        bool spared = r->host_n > SPF_LOOKUPS_MAX && has_public_source(r, r->hosts[i]);
+        bool spared = r->no_deliveries[i] || (r->host_n > SPF_LOOKUPS_MAX && has_public_source(r, r->hosts[i]));
         if (!spared && strchr(r->hosts[i], '.') && lookups++ < SPF_LOOKUPS_MAX)
             buf_printf(out, " a:%s", r->hosts[i]);
     }

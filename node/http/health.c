@@ -1,6 +1,7 @@
 #include "node/http/health.h"
 
 #include "base/clock.h"
+#include "node/http/health_metrics.h"
 #include "node/relay/relay.h"
 
 enum { METRICS_MS = 25, METRICS_AT_ONCE = 4 }; /* made so often, and so many in a row */
@@ -57,6 +58,10 @@ void health_close(struct health *h)
 /* Why a node that serves reads refuses mail; NULL: it does not. merlion-setup recognizes these by the words "new mail". */
 static const char *full_reason(const struct health *h)
 {
+    if (h->replication.disk_stalled)
+        return "the disk is stalled: new mail waits";
+    if (replication_zone_refuses(h->services->replication))
+        return "no second zone can store new mail (acknowledge.zones)";
     if (h->now.others_full)
         return "no node accepts new mail, because too few have free disk space";
     if (h->now.disk_full)
@@ -66,23 +71,37 @@ static const char *full_reason(const struct health *h)
     return atomic_load(&h->services->memory_full) ? "memory limit reached (memory_mb): new mail is refused" : NULL;
 }
 
+/* NULL: it is not slow, or the others are no better. */
+static const char *slow_reason(const struct replication_health *h)
+{
+    static const char *const reasons[SLOW_CAUSES] = {
+        [SLOW_DISK] = "slow: its disk is much slower than the other nodes'",
+        [SLOW_CPU] = "slow: it gets much less CPU time than the other nodes",
+        [SLOW_LINK] = "slow: its links to the other nodes are slow or lose packets"};
+    return h->unresponsive ? "slow: replication is blocked, probably by the disk" : h->unfit ? reasons[h->cause] : NULL;
+}
+
 void health_set(struct health *h, bool member, const struct replication_now *now, bool serving, bool draining)
 {
     if (!h->services) /* without [http] nobody asks */
         return;
     h->now = *now;
+    replication_health(h->services->replication, &h->replication);
+    const char *slow = slow_reason(&h->replication);
     h->draining = member && draining;
     h->not_read_ready = !member            ? h->services->given_up ? REPLICATION_FENCED : "belongs to no cluster"
                         : draining         ? "draining"
                         : now->healing     ? "healing: rebuilding the corrupt metadata store"
                         : now->syncing     ? "syncing metadata from a peer"
                         : now->refused     ? "rejected by the cluster: see this node's log for the reason"
+                        : slow             ? slow
                         : now->stuck       ? "disk full: cannot apply changes from other nodes"
                         : !now->has_leader ? "no leader is known: no quorum"
                         : !now->writable
                             ? "no contact with the leader (or, on the leader, with a majority): writes would fail"
-                        : !serving ? "not serving yet"
-                                   : NULL;
+                        : !serving    ? "not serving yet"
+                        : !h->clients ? "serves no clients (clients = no)"
+                                      : NULL;
     h->not_ready = h->not_read_ready ? h->not_read_ready : full_reason(h);
 }
 
@@ -139,9 +158,10 @@ static double read_memory_full(void *arg)
     return atomic_load(&((struct services *)arg)->memory_full);
 }
 
-void health_init(struct health *h, struct metrics *m, struct services *s)
+void health_init(struct health *h, struct metrics *m, struct services *s, bool clients)
 {
-    *h = (struct health){.metrics = m, .services = s, .not_ready = "starting", .not_read_ready = "starting"};
+    *h = (struct health){
+        .metrics = m, .services = s, .clients = clients, .not_ready = "starting", .not_read_ready = "starting"};
     h->routes[0] = (struct http_route){"/healthz", healthz, h, NULL};
     h->routes[1] = (struct http_route){"/readyz", readyz, h, NULL};
     h->routes[2] = (struct http_route){"/metrics", metrics_route, h, NULL};
@@ -203,6 +223,9 @@ void health_init(struct health *h, struct metrics *m, struct services *s)
                   read_ready, &h->not_ready);
     metrics_gauge(m, "merlion_read_ready", "1 when /readyz/read reports ready: logins, reads and deletions succeed",
                   NULL, read_ready, &h->not_read_ready);
+    metrics_gauge(m, "merlion_serves_clients", "0 on a node with clients = no, which is never ready", NULL,
+                  read_bool_field, &h->clients);
+    health_metrics_add(m, &h->replication);
     metrics_gauge(m, "merlion_leader", "1 on the Raft leader", NULL, read_bool_field, &h->now.is_leader);
     metrics_gauge(m, "merlion_has_leader", "1 when a leader is known", NULL, read_bool_field, &h->now.has_leader);
     metrics_gauge(m, "merlion_syncing", "1 while this node copies the metadata store from a peer", NULL,

@@ -5,6 +5,7 @@
 #include "node/http/http.h"
 #include "node/runtime/metrics.h"
 #include "node/runtime/services.h"
+#include "replication/health.h"
 
 enum { HEALTH_ROUTES = 4 };
 
@@ -14,15 +15,16 @@ struct health {
     struct services *services;
     const char *not_ready;      /* why writes fail; NULL: they succeed */
     const char *not_read_ready; /* the same of logins, reads and deletions */
-    bool draining;
+    bool draining, clients;
     struct replication_now now;
+    struct replication_health replication;
     struct blob_stats blobs;
     struct store_stats store;
     struct buf text; /* of /metrics, as it was made last */
     int64_t paid_ms; /* steady: until then its making is paid for */
 };
 
-void health_init(struct health *h, struct metrics *m, struct services *s);
+void health_init(struct health *h, struct metrics *m, struct services *s, bool clients);
 void health_close(struct health *h);
 /* What the node knows of itself, some times a second. */
 void health_set(struct health *h, bool member, const struct replication_now *now, bool serving, bool draining);

@@ -10,6 +10,7 @@
 #include "node/runtime/disk_space.h"
 #include "node/runtime/rounds.h"
 #include "node/settings/settings.h"
+#include "replication/health.h"
 
 #include <stdio.h>
 
@@ -123,10 +124,13 @@ static bool policy_read(struct tiering *t, struct cold_policy *p, bool *recallin
         return false;
     store_tiering_get(v, &state);
     uint64_t local_mb = setting_number(v, SETTING_STORAGE_LOCAL_MB, UINT32_MAX);
+    struct replication_health health; /* a zone that lags still refers to packs that are unused here */
+    replication_health(t->services->replication, &health);
     *p = (struct cold_policy){
         .after_ms = (int64_t)setting_number(v, SETTING_STORAGE_AFTER_DAYS, DAYS_MAX) * DAY_MS,
         .hot_bytes = local_mb ? local_mb << 20 : UINT64_MAX,
-        .delete_ms = (int64_t)setting_number(v, SETTING_STORAGE_DELETE_AFTER_DAYS, DAYS_MAX) * DAY_MS,
+        .delete_ms =
+            (int64_t)setting_number(v, SETTING_STORAGE_DELETE_AFTER_DAYS, DAYS_MAX) * DAY_MS + health.zone_lag_ms,
         .pack_min = PACK_MIN,
         .pack_max = PACK_MAX,
     };

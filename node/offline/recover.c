@@ -2,6 +2,7 @@
 
 #include "node/listener/socket.h"
 #include "node/offline/folder.h"
+#include "replication/health.h"
 #include "replication/offline.h"
 #include "replication/replication.h"
 #include "store/bodies.h"
@@ -77,13 +78,17 @@ static void tell(const struct config *c, const struct recovery *r, const struct 
     char when[32];
     time_text(r->time_ms, when, sizeof when);
     printf("This node, %s, has the cluster's log up to entry %llu of term %llu.\n"
-           "Its last write was at %s. It has everything acknowledged until then; later writes may be missing.\n",
-           c->name, (unsigned long long)r->last, (unsigned long long)r->term, when);
+           "Its last write was at %s%s. It cannot know what other nodes acknowledged after that.\n",
+           c->name, (unsigned long long)r->last, (unsigned long long)r->term, when,
+           r->applied < r->last ? " or later" : "");
     if (r->acknowledged > r->last)
         printf("The end of its log is missing from the disk: it had acknowledged entries up to %llu.\n",
                (unsigned long long)r->acknowledged);
     printf("Message bodies: %llu in total, %llu missing on this node%s.\n", (unsigned long long)n->all,
            (unsigned long long)n->lacking, n->lacking ? " (lost unless another node's disk survives)" : "");
+    if (r->applied < r->last)
+        printf("This count ends at entry %llu. Later entries may refer to more missing bodies; --lead counts again.\n",
+               (unsigned long long)r->applied);
     if (replication_given_up(c->data))
         printf("WARNING: another node has been recovered and continues without this one. Recover this node only if "
                "that cluster is lost too.\n");
@@ -144,6 +149,34 @@ static int log_apply(const char *data, struct store *s, struct err_detail *e)
     return rc;
 }
 
+void recover_zones_tell(struct store *s)
+{
+    struct store_view *v;
+    struct slice zones;
+    if (store_view_open(s, &v) != 0)
+        return;
+    if (store_setting_get(v, SLICE_LITERAL(ZONES_SETTING), &zones) == 0 && slice_eq(zones, SLICE_LITERAL("2")))
+        printf("\nThis node alone cannot meet acknowledge.zones = 2, so it will refuse new mail and changes. To accept "
+               "them\n"
+               "before a node in another zone has joined, run: mailctl settings set acknowledge.zones 1\n");
+    store_view_close(&v);
+}
+
+/* With the whole log applied, this count is final. */
+static void outcome_tell(const struct config *c, struct store *s)
+{
+    struct count n = {0};
+    struct err_detail e = {""};
+    if (bodies_count(c, s, &n, &e) != 0)
+        printf("\nThe message bodies could not be counted: %s. Run maild check.\n", e.text);
+    else if (n.lacking)
+        printf("\nWARNING: %llu of %llu message bodies are missing, so those messages cannot be read. Restore them "
+               "from a\n"
+               "backup, or from a surviving disk (runbooks/quorum-loss.md).\n",
+               (unsigned long long)n.lacking, (unsigned long long)n.all);
+    recover_zones_tell(s);
+}
+
 static int take_over(const struct config *c)
 {
     struct store *s = NULL;
@@ -153,6 +186,8 @@ static int take_over(const struct config *c)
         rc = marker_set(c->data, true, &e);
     if (rc == 0)
         rc = replication_recover(c->data, c->peer_advertise, s, &e);
+    if (rc == 0)
+        outcome_tell(c, s);
     store_close(&s);
     if (rc || marker_set(c->data, false, &e))
         return refuse(e.text);

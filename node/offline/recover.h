@@ -17,4 +17,8 @@ int reset_command(const struct config *c, bool yes);
 /* Then the node must not start. */
 bool recover_is_unfinished(const char *data);
 
+struct store;
+/* Prints a note if acknowledge.zones will make the new single-node cluster refuse mail. */
+void recover_zones_tell(struct store *s);
+
 #endif

@@ -317,6 +317,8 @@ static void tell(const struct restoring *r)
     printf(
         "Start maild, then add nodes: mailctl member add NAME ADDRESS. Never start a node of the old cluster again.\n"
         "Mail that was queued at the time of the backup will be sent, possibly for the second time.\n" RECOVER_RENEWED);
+    if (r->store)
+        recover_zones_tell(r->store);
 }
 
 static int restore_from(const struct config *c, const struct backup_place *place, const struct restore_options *o)

@@ -32,6 +32,8 @@ struct family {
     struct list link, series;
     enum kind kind;
     char *name, *help;
+    metrics_family_writer *write; /* or NULL */
+    void *arg;
 };
 
 struct metrics {
@@ -135,6 +137,16 @@ void metrics_gauge(struct metrics *m, const char *name, const char *help, const 
     read_add(m, KIND_GAUGE, name, help, labels, value, arg);
 }
 
+void metrics_gauge_family(struct metrics *m, const char *name, const char *help, metrics_family_writer *write,
+                          void *arg)
+{
+    pthread_mutex_lock(&m->lock);
+    struct family *f = family_get(m, KIND_GAUGE, name, help);
+    f->write = write;
+    f->arg = arg;
+    pthread_mutex_unlock(&m->lock);
+}
+
 void metrics_counter_read(struct metrics *m, const char *name, const char *help, const char *labels,
                           double (*value)(void *arg), void *arg)
 {
@@ -223,21 +235,32 @@ static void histogram_write(struct buf *out, const struct family *f, const struc
     buf_printf(out, "%llu\n", (unsigned long long)total);
 }
 
-static void help_write(struct buf *out, const char *help)
+static void text_write(struct buf *out, const char *text, bool quoted)
 {
-    for (; *help; help++) {
-        if (*help == '\\' || *help == '\n')
+    for (; *text; text++) {
+        if (*text == '\\' || *text == '\n' || (quoted && *text == '"'))
             buf_append_byte(out, '\\');
-        buf_append_byte(out, *help == '\n' ? 'n' : (uint8_t)*help);
+        buf_append_byte(out, *text == '\n' ? 'n' : (uint8_t)*text);
     }
+}
+
+void metrics_sample_write(struct buf *out, const char *name, const char *label, const char *label_value, double value)
+{
+    buf_printf(out, "%s{%s=\"", name, label);
+    text_write(out, label_value, true);
+    buf_append_str(out, "\"} ");
+    number(out, value);
+    buf_append_byte(out, '\n');
 }
 
 static void family_write(struct buf *out, const struct family *f)
 {
     static const char *const types[] = {"counter", "counter", "gauge", "histogram"};
     buf_printf(out, "# HELP %s ", f->name);
-    help_write(out, f->help);
+    text_write(out, f->help, false);
     buf_printf(out, "\n# TYPE %s %s\n", f->name, types[f->kind]);
+    if (f->write)
+        f->write(f->arg, f->name, out);
     LIST_EACH(it, tmp, &f->series) {
         const struct series *s = container_of(it, struct series, link);
         if (f->kind == KIND_HISTOGRAM) {

@@ -22,6 +22,11 @@ struct counter *metrics_counter(struct metrics *m, const char *name, const char 
 /* The value is asked for at each output, on the thread of metrics_write. */
 void metrics_gauge(struct metrics *m, const char *name, const char *help, const char *labels,
                    double (*value)(void *arg), void *arg);
+/* A gauge whose labels come and go: at each output, `write` calls metrics_sample_write for every series. */
+typedef void metrics_family_writer(void *arg, const char *name, struct buf *out);
+void metrics_gauge_family(struct metrics *m, const char *name, const char *help, metrics_family_writer *write,
+                          void *arg);
+void metrics_sample_write(struct buf *out, const char *name, const char *label, const char *label_value, double value);
 /* A counter that is kept elsewhere and only read here. */
 void metrics_counter_read(struct metrics *m, const char *name, const char *help, const char *labels,
                           double (*value)(void *arg), void *arg);

@@ -1,6 +1,7 @@
 #include "node/runtime/proposal.h"
 
 #include "base/mem.h"
+#include "node/runtime/one_zone.h"
 #include "node/runtime/waiter.h"
 
 static int result_unpack(struct proposal *p, Merlion__Result **result_r)
@@ -33,7 +34,8 @@ void proposal_prepare(struct proposal *p, struct task_queue *home, const Merlion
     p->propose = (struct propose){.task.run = callback_run,
                                   .home = home,
                                   .command = slice_make(packed, merlion__command__pack(command, packed)),
-                                  .deadline_ms = deadline_ms};
+                                  .deadline_ms = deadline_ms,
+                                  .one_zone = one_zone_suffices(command)};
     p->done = done;
 }
 

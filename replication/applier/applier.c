@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-enum { HOUSEKEEPING_MS = 1000 };
+enum { HOUSEKEEPING_MS = 1000, MARK_SLOW_MS = 2000 };
 
 void applier_fail(struct applier *a, int status, const char *why)
 {
@@ -50,6 +50,17 @@ void applier_entries_free(struct applier_entry *e)
 
 /* ---- the thread ---- */
 
+/* On a slow disk it takes at most a fifth of the thread's time. */
+static void mark_keep(struct applier *a, int64_t now)
+{
+    if (!a->c.mark || now < a->mark_sync_ms)
+        return;
+    if (mark_sync(a->c.mark) != 0)
+        applier_fail(a, ERR_IO, "sync the acknowledged-index watermark");
+    int64_t took = clock_steady_ms() - now;
+    a->mark_sync_ms = now + took + 4 * (took < MARK_SLOW_MS ? took : MARK_SLOW_MS);
+}
+
 static void housekeeping(struct applier *a)
 {
     int64_t now = clock_steady_ms();
@@ -59,8 +70,8 @@ static void housekeeping(struct applier *a)
     pthread_mutex_unlock(&a->lock);
     applier_space_look(a);
     applier_bodies_retry(a);
-    if (a->c.mark && mark_sync(a->c.mark) != 0)
-        applier_fail(a, ERR_IO, "sync the acknowledged-index watermark");
+    applier_awaited_check(a);
+    mark_keep(a, clock_steady_ms());
     pthread_mutex_lock(&a->lock);
 }
 

@@ -18,6 +18,7 @@ enum {
     APPLIER_BATCH_BYTES = 4 * 1024 * 1024,
     APPLIER_DIGESTS = 32,
     APPLIER_NOWHERE = 64,
+    APPLIER_AWAITED = 1024,
 };
 
 struct applier_entry {
@@ -95,6 +96,9 @@ void applier_viewers_add(struct applier *a, int more);
 void applier_show(struct applier *a, uint64_t index);
 /* What views show. */
 uint64_t applier_applied(const struct applier *a);
+/* While bodies are missing: an index up to which none is. It may be a second old, and stands still while more than
+ * APPLIER_AWAITED are missing. */
+uint64_t applier_complete(const struct applier *a);
 uint64_t applier_pending(const struct applier *a); /* bodies under way to the blob log */
 uint64_t applier_refused(const struct applier *a); /* bodies that found no space yet */
 uint64_t applier_disk_free(const struct applier *a);

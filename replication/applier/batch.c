@@ -305,7 +305,8 @@ static int transact(struct applier *a, struct picked *b)
             store_batch_abort(a->c.store);
             return rc;
         }
-        if (a->batch_results && atomic_load(&a->viewers) == 0)
+        /* A new acknowledge.zones applies to the results after it, so the core must see it first. */
+        if (a->batch_results && atomic_load(&a->viewers) == 0 && !store_batch_changes_cluster(a->c.store))
             results_hand_over(a);
     }
     a->shown_ms = clock_steady_ms();

@@ -135,6 +135,7 @@ void applier_body_referenced(struct applier *a, const struct body_hash *hash, in
         record_append(a, hash, time_ms, record);
     } else {
         blob_missing_add(a->c.blobs, hash);
+        applier_awaited_add(a, hash);
         a->missing_seen = true;
     }
 }

@@ -8,6 +8,12 @@
 
 #include <pthread.h>
 
+struct awaited {
+    unsigned n;
+    struct body_hash hashes[APPLIER_AWAITED]; /* oldest first */
+    uint64_t indexes[APPLIER_AWAITED];
+};
+
 struct applier {
     struct applier_config c;
     pthread_t thread;
@@ -58,8 +64,10 @@ struct applier {
     unsigned checked;      /* references, after a copy */
     uint64_t blobs_wanted; /* blobs_issued when the snapshot's index was reached; 0: not reached */
     bool snapshot_reached;
+    int64_t mark_sync_ms; /* not before */
+    struct awaited awaited;
 
-    _Atomic uint64_t applied, disk_free, state_used, state_map;
+    _Atomic uint64_t applied, complete, disk_free, state_used, state_map;
     _Atomic bool waits;                        /* no space for the state */
     _Atomic uint64_t blobs_issued, blobs_done; /* bodies out of commands; all but unstored_n finish in order */
     _Atomic uint64_t refused_n;                /* in `refused`: issued, and not under way */
@@ -89,6 +97,10 @@ static inline bool applier_held_unwritten(const struct applier *a)
 {
     return a->held_put != a->held_to;
 }
+
+/* awaited.c */
+void applier_awaited_add(struct applier *a, const struct body_hash *hash);
+void applier_awaited_check(struct applier *a); /* each second */
 
 /* space.c */
 void applier_space_look(struct applier *a);

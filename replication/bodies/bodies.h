@@ -14,6 +14,7 @@ struct bulk_config {
     const char *listen; /* host:port of the BULK listener */
     struct blob_log *blobs;
     struct store *store;
+    const char *zone; /* this node's; may be NULL */
     unsigned dead_ms;
     void *arg;
     /* Any member may dial? Called on the bulk loop. */
@@ -32,11 +33,14 @@ struct bulk_peer {
     uint64_t id;
     char address[128]; /* of its BULK listener */
     bool voter;
+    char zone[64]; /* "": it counts for no zone */
 };
 /* The present members without this node, and whether this node votes itself. Any thread; copied. */
 void bulk_peers_set(struct bulk *b, const struct bulk_peer *peers, size_t n, bool self_voter);
 /* Members that could not be connected to for a while. Returns how many; any thread. */
 unsigned bulk_unreached(struct bulk *b, uint64_t ids_r[REPLICATION_MEMBERS_MAX]);
+/* Whether the member has answered nothing on a bulk link for some seconds. Any thread. */
+bool bulk_is_stalled(struct bulk *b, uint64_t id);
 /* Requests of replication.h; any thread. */
 void bulk_body_put(struct bulk *b, struct body_put *p);
 struct body_sending *bulk_body_ahead(struct bulk *b, struct blob_draft *d);

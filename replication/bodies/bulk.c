@@ -79,10 +79,21 @@ struct peer *bulk_peer_next(struct bulk *b, const uint64_t *but, unsigned n)
     return NULL;
 }
 
+struct peer *bulk_peer_best(struct bulk *b, const uint64_t *but, unsigned n)
+{
+    for (unsigned i = 0; i < b->peer_n; i++) {
+        struct peer *p = bulk_peer_next(b, but, n);
+        if (!p || (p->info.voter && !p->stalled))
+            return p;
+    }
+    return bulk_peer_next(b, but, n);
+}
+
 static void peer_up(void *arg, struct link *l, const struct link_hello *hello)
 {
     struct peer *p = arg;
     p->conn = serve_begin(p->b, l, hello);
+    stall_probe(p);
     put_peer_flush(p);
     get_peer_up(p->b);
 }
@@ -153,7 +164,7 @@ static void peer_add(struct bulk *b, const struct bulk_peer *info)
     struct peer *p = mem_zalloc(sizeof(*p));
     p->b = b;
     p->info = *info;
-    p->up_ms = clock_steady_ms();
+    p->up_ms = p->answered_ms = clock_steady_ms();
     list_init(&p->waiting);
     list_init(&p->ready);
     list_init(&p->idle);
@@ -263,6 +274,7 @@ static void ticked(uv_timer_t *t)
 {
     struct bulk *b = t->data;
     int64_t now = clock_steady_ms();
+    stall_tick(b, now);
     put_tick(b, now);
     get_tick(b, now);
     serve_tick(b, now);

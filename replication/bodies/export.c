@@ -1,7 +1,10 @@
 /* A state transfer, the giving end. The exporter thread makes a part, the loop sends it, the thread makes the next one:
  * at most one part lies here, and at most BULK_STATE_WINDOW is with the peer and not taken. The export holds an LMDB
- * read transaction: a peer that says nothing for BULK_STATE_STALL_MS loses it. */
+ * read transaction: a peer that says nothing for BULK_STATE_STALL_MS loses it. So does one that is so slow that the store, which
+ * cannot reuse its pages meanwhile, would fill the disk. */
 #include "replication/bodies/internal.h"
+
+enum { GROWTH_LOOK_MS = 1000, GROWTH_MIN = 1 << 30 };
 
 struct export
 {
@@ -12,7 +15,8 @@ struct export
     struct store_export *x;
     struct store_position position;
     uint64_t total, sent, taken;
-    int64_t moved_ms;
+    int64_t moved_ms, looked_ms;
+    uint64_t allocated;                /* store_stats at the last look */
     struct buf out;                    /* the part made last: filled by the thread */
     bool away, begun, full, done, end; /* full: out is to be sent; end: the thread is to close it */
     int status;
@@ -196,8 +200,32 @@ void export_ack(struct export *x, uint64_t request, uint64_t taken)
     export_push(x);
 }
 
+/* The store may hold as many free pages as used ones, or 1 GB if that is more, but never more than half of the free disk space. */
+static bool grows_too_much(struct export *x, int64_t now)
+{
+    struct store_stats st;
+    struct blob_stats disk;
+    if (now - x->looked_ms < GROWTH_LOOK_MS)
+        return false;
+    x->looked_ms = now;
+    store_stats(x->b->c.store, &st);
+    blob_stats(x->b->c.blobs, &disk);
+    bool grows = x->allocated != 0 && st.allocated > x->allocated;
+    uint64_t wasted = st.allocated - st.used, allowed = st.used > GROWTH_MIN ? st.used : GROWTH_MIN;
+    x->allocated = st.allocated;
+    return grows && (wasted > allowed || wasted > disk.free_bytes / 2);
+}
+
 void export_tick(struct export *x, int64_t now)
 {
+    const struct peer *p = bulk_peer_find(x->b, x->c->hello.node_id);
+    if (x->begun && !x->away && p && !p->info.voter && grows_too_much(x, now)) {
+        log_event(LOG_WARN, "state transfer is too slow for the rate of changes", LOG_U("to", p->info.id),
+                  LOG_U("sent", x->sent));
+        failed_send(x->c, x->request, ERR_TIMEOUT);
+        finish(x);
+        return;
+    }
     if (now - x->moved_ms >= BULK_STATE_STALL_MS && x->begun && !x->away) {
         log_event(LOG_WARN, "state transfer stalls", LOG_U("to", x->c->hello.node_id), LOG_U("sent", x->sent));
         failed_send(x->c, x->request, ERR_TIMEOUT);

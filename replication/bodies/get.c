@@ -25,6 +25,7 @@ struct get {
     enum get_state state;
     bool background, own_failed;
     unsigned round;
+    unsigned shift; /* missing.shift when it was asked for */
     int64_t retry_ms;
     uint64_t tried[BULK_PEERS_MAX];
     unsigned tried_n, absent_n;  /* absent: of those tried, that said they have none, or a damaged one */
@@ -219,7 +220,12 @@ static int record_take(struct get *g, struct slice payload)
 static void answered(void *arg, int status, struct slice payload)
 {
     struct get *g = arg;
+    struct peer *p = status == 0 ? bulk_peer_find(g->b, g->tried[g->tried_n - 1]) : NULL;
     g->state = GET_RESTING;
+    if (p)
+        stall_heard(p);
+    if (status == ERR_TIMEOUT && list_empty(&g->waiters))
+        missing_timed_out(g->b, g->shift);
     if (status == 0)
         status = record_take(g, payload);
     if (g->b->stopping) {
@@ -313,8 +319,9 @@ static bool piece_ask(struct get *g, struct peer *p)
     put_le64(head + BODY_HASH_SIZE, g->draft ? blob_draft_size(g->draft) : g->from);
     head[BODY_HASH_SIZE + 8] = list_empty(&g->waiters); /* hot only */
     struct link *l = p ? peer_link(p) : NULL;
-    if (!l ||
-        link_request(l, LINK_BODY_GET, slice_make(head, sizeof head), (struct slice){0}, BULK_GET_MS, answered, g))
+    g->shift = list_empty(&g->waiters) ? g->b->missing.shift : 0;
+    if (!l || link_request(l, LINK_BODY_GET, slice_make(head, sizeof head), (struct slice){0},
+                           (unsigned)BULK_GET_MS << g->shift, answered, g))
         return false;
     g->state = GET_ASKING;
     return true;
@@ -331,7 +338,7 @@ static void get_ask(struct get *g)
         bulk_read_post(b, &g->task);
         return;
     }
-    while (g->tried_n < BULK_PEERS_MAX && (p = bulk_peer_next(b, g->tried, g->tried_n))) {
+    while (g->tried_n < BULK_PEERS_MAX && (p = bulk_peer_best(b, g->tried, g->tried_n))) {
         g->tried[g->tried_n++] = p->info.id;
         if (piece_ask(g, p))
             return;

@@ -7,6 +7,7 @@
  *   get.c      body_get: asks peers in turn, verifies, appends
  *   missing.c  background fetch of what apply found missing
  *   recheck.c  all references compared with the bodies here, after a crash
+ *   stall.c    links that pass no data
  *   serve.c    the other end: what peers ask
  *   export.c   the other end of a state transfer
  *   import.c   state transfer into this node */
@@ -25,6 +26,8 @@ enum {
     BULK_TICK_MS = 50,        /* while anything is under way */
     BULK_UNREACHED_MS = 3000, /* without a link: worth a word to people */
     BULK_TICK_IDLE_MS = 500,  /* else: bodies found damaged by a reader are noticed that late */
+    BULK_STALLED_MS = 5000,   /* without an answer */
+    BULK_LATE_PUSHES_MAX = 8, /* to one peer, of large bodies that a majority has already */
     BULK_DEADLINE_MS = 30000,
     BULK_PUT_WINDOW = 16 * 1024 * 1024,   /* sent to one peer and not answered; one larger body goes alone */
     BULK_RECEIVE_MAX = 128 * 1024 * 1024, /* from one peer and not durable yet */
@@ -34,6 +37,7 @@ enum {
     BULK_READS_QUEUED_MAX = 1024,         /* of one peer */
     BULK_GET_WHOLE_MAX = 1024 * 1024,     /* of a record; larger ones are given in pieces */
     BULK_GET_MS = 5000,                   /* an answer with a body; then the next peer is asked */
+    BULK_GET_SHIFT_MAX = 3,               /* a standby on a narrow link doubles that so often */
     BULK_GET_ROUNDS = 5,                  /* every member asked that often, over 1.5 s, and has none: not found */
     BULK_MISSING_WINDOW = 32,             /* background fetches under way */
     BULK_MISSING_BATCH = 64,
@@ -56,6 +60,9 @@ struct peer {
     unsigned pieces;         /* under way */
     size_t window;           /* bytes of bodies sent and not answered */
     int64_t up_ms;           /* when its link was last up, or it became a peer */
+    unsigned late_pushes;
+    int64_t answered_ms; /* stall.c */
+    bool probing, stalled;
 };
 
 /* What a peer asks over one link. */
@@ -79,6 +86,8 @@ struct missing {
     bool in_round, more; /* more: begin the next batch after cursor */
     unsigned active, failed;
     unsigned backoff_ms;
+    unsigned shift;                      /* the timeout is doubled and the window halved so often */
+    bool timed_out;                      /* in this round */
     int64_t next_ms, logged_ms;          /* next_ms: of the next round; 0: none due */
     uint64_t fetched, lost, lost_before; /* lost: in this round, and in the last whole one */
     struct task fill, kick;              /* posted to our own queue, at most once at a time */
@@ -108,6 +117,8 @@ struct bulk {
     struct worker_thread readers[BULK_READERS], exporter, importer, checker;
     unsigned reader_next;
     _Atomic uint64_t unreached[REPLICATION_MEMBERS_MAX]; /* ids, 0 behind the last one */
+    _Atomic uint64_t stalled[REPLICATION_MEMBERS_MAX];   /* the same */
+    int64_t stall_tick_ms;
 };
 
 static inline void bulk_home(struct bulk *b, struct task *t)
@@ -118,6 +129,8 @@ static inline void bulk_home(struct bulk *b, struct task *t)
 void bulk_busy(struct bulk *b);
 /* The next peer in turn whose link is up and whose id is in none of the n in `but`; NULL: none. */
 struct peer *bulk_peer_next(struct bulk *b, const uint64_t *but, unsigned n);
+/* The same, but voters whose link works come first. */
+struct peer *bulk_peer_best(struct bulk *b, const uint64_t *but, unsigned n);
 /* The link to ask a peer over: the one dialled here or, behind a firewall that lets in one way alone, one that the peer
  * dialled; the same as long as it is up, as pieces of a body follow each other on it. NULL: none is up. */
 struct link *peer_link(struct peer *p);
@@ -165,7 +178,12 @@ void get_stop(struct bulk *b);
 void missing_init(struct bulk *b);
 /* status: 0, it is here now; ERR_NOTFOUND, nobody has it; else why not now. */
 void missing_done(struct bulk *b, const struct body_hash *hash, int status);
+void missing_timed_out(struct bulk *b, unsigned shift); /* a fetch that was asked for with that shift */
 void missing_tick(struct bulk *b, int64_t now);
+/* stall.c */
+void stall_heard(struct peer *p); /* it answered a request */
+void stall_probe(struct peer *p);
+void stall_tick(struct bulk *b, int64_t now);
 /* recheck.c */
 void recheck_init(struct bulk *b);
 void recheck_tick(struct bulk *b, int64_t now);

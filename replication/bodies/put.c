@@ -7,6 +7,8 @@
  * A complete put drops the copies that still wait: that member fetches the body when it finds it missing. So a member
  * that is behind holds no memory here past its window.
  *
+ * With the two-zone rule (body_put.two_zones) the copies must also be in two zones; a standby's counts for that.
+ *
  * A large one is not in memory: a push (push.c) takes its draft to a member, and may begin while that grows, before it is put. */
 #include "replication/bodies/internal.h"
 
@@ -36,6 +38,7 @@ struct copy {
     struct body_sending *put;
     struct peer *peer;
     struct push *push; /* of a draft, while it is sent */
+    bool late;         /* its push goes on after the put is complete */
 };
 
 static void put_unref(struct body_sending *u)
@@ -49,21 +52,26 @@ static void put_unref(struct body_sending *u)
 
 static void copy_free(struct copy *c)
 {
+    c->peer->late_pushes -= c->late;
     list_remove(&c->item);
     list_remove(&c->in_put);
     put_unref(c->put);
     mem_free(c);
 }
 
-/* Those that wait; what was sent ends with its answer. pushes: large ones that are under way, too. */
+/* Those that wait; what was sent ends with its answer. pushes: large ones that are under way, too. Each of those keeps its draft on
+ * this disk, so only a few may go on for a peer that is behind. */
 static void copies_end(struct body_sending *u, bool pushes)
 {
     LIST_EACH(it, next, &u->copies) {
         struct copy *c = container_of(it, struct copy, in_put);
-        if (c->push && pushes)
+        if (c->push && (pushes || c->peer->late_pushes >= BULK_LATE_PUSHES_MAX)) {
             push_drop(&c->push);
-        else if (list_empty(&c->item))
+        } else if (list_empty(&c->item)) {
+            c->late = c->push != NULL;
+            c->peer->late_pushes += c->late;
             continue;
+        }
         copy_free(c);
     }
 }
@@ -103,6 +111,23 @@ static int refusal(const struct body_sending *u)
     return u->failed == ERR_NOSPACE ? ERR_NOSPACE : ERR_UNAVAILABLE;
 }
 
+/* Whether two zones have it; with `possibly`, whether they still may. */
+static bool is_in_two_zones(const struct body_sending *u, bool possibly)
+{
+    const struct bulk *b = u->b;
+    bool own = u->own_done ? u->own.status == 0 : possibly;
+    const char *first = own && b->c.zone && b->c.zone[0] ? b->c.zone : NULL;
+    for (unsigned i = 0; i < b->peer_n; i++) {
+        const struct peer *p = b->peers[i];
+        if (!p->info.zone[0] || !(voted(u, p->info.id) || (possibly && !p->stalled && sends_to(u, p->info.id))))
+            continue;
+        if (first && strcmp(first, p->info.zone) != 0)
+            return true;
+        first = p->info.zone;
+    }
+    return false;
+}
+
 /* Counts by the present voters: membership may have changed under way. */
 static void put_check(struct body_sending *u)
 {
@@ -120,11 +145,11 @@ static void put_check(struct body_sending *u)
         votes += yes;
         possible += yes || sends_to(u, info->id);
     }
-    if (voters > 0 && votes >= voters / 2 + 1)
+    if (voters > 0 && votes >= voters / 2 + 1 && (!u->p->two_zones || is_in_two_zones(u, false)))
         put_complete(u, 0);
     else if (u->own_done && u->own.status != 0)
         put_complete(u, u->own.status); /* a full disk refuses mail, though others might take it */
-    else if (voters > 0 && possible < voters / 2 + 1)
+    else if ((voters > 0 && possible < voters / 2 + 1) || (u->p->two_zones && !is_in_two_zones(u, true)))
         put_complete(u, refusal(u));
 }
 
@@ -171,6 +196,8 @@ static void copy_answered(void *arg, int status, struct slice payload)
 {
     struct copy *c = arg;
     c->peer->window -= c->put->record->n;
+    if (status == 0)
+        stall_heard(c->peer);
     copy_ended(c, bulk_status(status, payload));
 }
 
@@ -184,7 +211,9 @@ static void copy_pushed(void *arg, int status)
 /* A large one takes as long as it takes, while it moves. */
 static void copy_moves(void *arg)
 {
-    struct body_sending *u = ((struct copy *)arg)->put;
+    struct copy *c = arg;
+    struct body_sending *u = c->put;
+    stall_heard(c->peer);
     int64_t least = clock_steady_ms() + BULK_DEADLINE_MS;
     u->deadline_ms = u->deadline_ms > least ? u->deadline_ms : least;
 }
@@ -387,6 +416,8 @@ void put_tick(struct bulk *b, int64_t now)
         struct body_sending *u = container_of(it, struct body_sending, item);
         if (u->deadline_ms <= now)
             put_complete(u, refusal(u));
+        else if (u->p->two_zones)
+            put_check(u);
     }
     for (unsigned i = 0; i < b->peer_n; i++)
         put_peer_flush(b->peers[i]);

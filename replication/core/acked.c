@@ -23,6 +23,8 @@ bool acked_take(struct replication *r, uint64_t id, const struct raft_append_ent
     if (p->acked_term != a->term)
         p->acked = 0;
     p->acked_term = a->term;
+    if (a->rejected != 0)
+        p->sent_end = 0;
     if (a->rejected == 0 && a->last_log_index > p->acked)
         p->acked = a->last_log_index;
     return a->rejected == 0 || a->rejected > p->acked;

@@ -28,17 +28,8 @@ static bool last_is_noted(struct store_view *v, uint64_t last)
 static void last_note(struct replication *r, uint64_t last, proposal_cb done)
 {
     char value[32];
-    Merlion__Setting s = MERLION__SETTING__INIT, *all[1] = {&s};
-    Merlion__Settings set = MERLION__SETTINGS__INIT;
-    Merlion__Command c = MERLION__COMMAND__INIT;
-    s.name = (char *)(uintptr_t) "member.last";
-    s.value.len = (size_t)snprintf(value, sizeof value, "%llu", (unsigned long long)last);
-    s.value.data = (uint8_t *)value;
-    set.n_set = 1;
-    set.set = all;
-    c.op_case = MERLION__COMMAND__OP_SETTINGS;
-    c.settings = &set;
-    membership_propose(r, &c, 0, done, NULL);
+    snprintf(value, sizeof value, "%llu", (unsigned long long)last);
+    membership_setting_propose(r, "member.last", value, 0, done, NULL);
 }
 
 static void other_remove(struct replication *r, uint64_t id, proposal_cb done)

@@ -9,7 +9,8 @@
 
 #include <stdlib.h>
 
-enum { REFUSED_MS = 300 }; /* a restart takes longer; a listener that is slow to come does not */
+enum { REFUSED_MS = 300 };   /* a restart takes longer; a listener that is slow to come does not */
+enum { STALLED_MS = 20000 }; /* a node whose disk is stalled has had time to give its leases back */
 
 void contact_heard(struct replication *r, struct peer *p)
 {
@@ -62,6 +63,8 @@ static bool dead(struct replication *r, const struct peer *p, int64_t now)
     if (!p->in_config)
         return false;
     if (p->refused_ms != 0 && now - p->refused_ms >= REFUSED_MS && !core_link(r, p->id))
+        return true;
+    if (report_is_fresh(p, now) && p->health.report.cause == SLOW_DISK && p->health.report.stalled_ms >= STALLED_MS)
         return true;
     if (heard < byte_ms)
         heard = byte_ms;

@@ -58,6 +58,7 @@ static void turn(struct replication *r)
     if (r->life == CORE_CLOSING || atomic_load(&r->failed))
         return;
     core_raft_turn(r);
+    elections_turn(r);
     duplicate_turn(r);
     if (!atomic_load(&r->admission_pending)) {
         member_requests_turn(r);
@@ -65,6 +66,7 @@ static void turn(struct replication *r)
         reads_turn(r);
     }
     commits_turn(r);
+    zone_rule_turn(r);
     raft_guard_flush(&r->guard);
     pace(r);
 }
@@ -93,6 +95,8 @@ static void tick(struct replication *r, int64_t now)
     core_sync_tick(r);
     status_applied(r, now);
     contact_tick(r, now);
+    lag_tick(r, now);
+    zone_rule_tick(r, now);
     lease_tick(r, now);
     gone_tick(r, now);
     tell_tick(r);
@@ -128,6 +132,8 @@ static void applier_has_news(void *arg)
     struct replication *r = arg;
     struct applier_news n;
     applier_take(r->applier, &n);
+    if (n.cluster_changed && r->life != CORE_CLOSING) /* first: results may be subject to a new acknowledge.zones */
+        core_peers_refresh(r);
     while (n.results) {
         struct applier_result *x = n.results;
         n.results = x->next;
@@ -137,8 +143,6 @@ static void applier_has_news(void *arg)
     }
     if (r->life == CORE_CLOSING)
         return;
-    if (n.cluster_changed)
-        core_peers_refresh(r);
     core_sync_news(r, &n);
     reads_applied(r);
     status_applied(r, clock_steady_ms());
@@ -313,6 +317,7 @@ static int bulk_begin(struct replication *r, struct err_detail *e)
                             .listen = address,
                             .blobs = r->blobs,
                             .store = r->store,
+                            .zone = r->zone,
                             .dead_ms = BULK_DEAD_MS,
                             .arg = r,
                             .hello_ok = core_hello_ok,
@@ -369,6 +374,7 @@ static void handles_start(struct replication *r)
     uv_prepare_start(&r->prepare, prepare_cb);
     uv_check_start(&r->check, check_cb);
     uv_timer_start(&r->tick, tick_cb, CORE_TICK_MS, CORE_TICK_MS);
+    reports_start(r);
 }
 
 /* The applier first (libraft hands entries over while it starts), then the log, then whoever may ask. */
@@ -479,6 +485,7 @@ static void close_begin(struct task *t)
     uv_close((uv_handle_t *)&r->check, NULL);
     uv_close((uv_handle_t *)&r->tick, NULL);
     uv_close((uv_handle_t *)&r->commits.timer, NULL);
+    uv_close((uv_handle_t *)&r->reports.timer, NULL);
     raft_close(&r->raft, raft_closed);
     loop_stop(&r->loop);
     sem_post(&s->done);
@@ -535,6 +542,7 @@ void replication_body_put(struct replication *r, struct body_put *p)
                 blob_draft_until(p->draft, p->until_ms);
         }
         p->voters = atomic_load(&r->voters);
+        p->two_zones = p->voters & ZONE_RULE_TOKEN_BIT;
         bulk_body_put(r->bulk, p);
         return;
     }

@@ -37,6 +37,11 @@
  *   tell.c                what members tell each other for their memories
  *   acked.c               what followers acknowledged, so that one that lost it learns of it
  *   space.c               full disks
+ *   reports.c             health reports and link probes between all members
+ *   slow.c                whether this node is much slower than the others
+ *   elections.c           elections among slow disks
+ *   zone_rule.c           acknowledgement in two zones
+ *   lag.c                 how far replicas and zones are behind
  *
  * struct replication has a section for each file. All may read it; only that file writes there. */
 #ifndef REPLICATION_CORE_CORE_H
@@ -48,12 +53,18 @@
 #include "replication/applier/applier.h"
 #include "replication/bodies/bodies.h"
 #include "replication/bodies/scrub.h"
+#include "replication/health.h"
+#include "replication/health/meters.h"
+#include "replication/health/report.h"
+#include "replication/health/timeline.h"
 #include "replication/raft/descriptor.h"
 #include "replication/raft/io.h"
 
 enum {
     CORE_TICK_MS = 20,
-    CORE_WATCHDOG_MS = 5000,                /* the oldest log write may take this long */
+    REPORT_MS = 600, /* between health reports; a multiple of an idle leader's heartbeat */
+    REPORT_FRESH_MS = 5000,
+    ZONE_RULE_TOKEN_BIT = 1,                /* of zone_rule_token: two zones are required */
     CORE_APPLIES_MAX = 4,                   /* entries under way, so that batches grow under load */
     CORE_APPLY_BYTES_MAX = 6 * 1024 * 1024, /* of them together: below a raft_uv segment of 8 MB */
     CORE_SEQ_WINDOW = 3000,                 /* requests from the oldest unfinished one to the newest */
@@ -103,10 +114,20 @@ struct rivalry {
     uint64_t incumbent, rival;
 };
 
+/* reports.c; steady clock. */
+struct peer_health_state {
+    struct report report;
+    int64_t report_ms; /* 0: none yet */
+    struct link_meter link;
+    int64_t probe_ms;  /* when the probe under way was sent; 0: none is */
+    int64_t linked_ms; /* since when there has been a control link; 0: there is none */
+    uint64_t incarnation;
+};
+
 struct peer {
     struct replication *r;
     uint64_t id;
-    char address[128];
+    char name[64], address[128];
     struct link *out;
     uint64_t serial; /* of `out`, for answers over it */
     bool up;         /* some link is */
@@ -121,6 +142,13 @@ struct peer {
     struct rivalry confirmed; /* duplicate.c: incarnations of it that ran at the same time */
     struct link_hello hello;
     struct peer_status status;
+    struct peer_health_state health;
+    /* status.c, of a standby: its last answer and the time of that, and whether it is being asked for the next one. */
+    struct member_status last_status;
+    int64_t last_status_ms;
+    bool polled;
+    uint64_t sent_end; /* peers.c: the last entry sent to a distant standby, and when */
+    int64_t sent_ms;
     uint64_t told_commit;       /* by us as leader, of this term */
     int64_t told_ms, wanted_ms; /* commits.c, steady clock: when that was; when it last asked for a write or a read */
     uint64_t acked_term, acked; /* acked.c */
@@ -135,7 +163,7 @@ struct peer {
     int64_t refused_ms; /* its address refuses connections since; 0: it does not */
 };
 
-enum proposal_state { PROPOSAL_WAITING, PROPOSAL_QUEUED, PROPOSAL_DELAYED, PROPOSAL_SENT };
+enum proposal_state { PROPOSAL_WAITING, PROPOSAL_QUEUED, PROPOSAL_DELAYED, PROPOSAL_SENT, PROPOSAL_HELD };
 typedef void (*proposal_cb)(struct replication *r, void *arg, int status, struct slice result);
 
 struct proposal {
@@ -156,7 +184,9 @@ struct proposal {
     struct slice body;     /* the caller's command */
     struct bytes *command; /* with id and time */
     int64_t deadline_ms, not_before_ms;
-    int64_t asked_us; /* steady clock: when p came */
+    int64_t asked_us;     /* steady clock: when p came */
+    struct bytes *result; /* held: this and the index where it was applied */
+    uint64_t index;
     struct proposal *hash_next;
 };
 
@@ -166,6 +196,7 @@ struct proposals {
     struct list queue;   /* to go out now */
     struct list delayed; /* to go out a little later */
     struct list sent;
+    struct list held;    /* applied, and not in two zones yet; by index */
     struct list pending; /* own with a seq, oldest first */
     struct proposal *bucket[PENDING_BUCKETS];
     uint64_t seq_next;
@@ -243,6 +274,51 @@ struct gone {
     int64_t next_ms;       /* steady clock: then this node stands for election */
 };
 
+/* Milliseconds in these four are steady-clock ones. */
+struct slow {
+    struct latency_window disk, cpu;
+    int64_t sampled_ms, waited_ms, stalled_ms;
+    int64_t leader_link_ms,
+        better_ms; /* since when the link to the leader is bad; since when a peer is better connected */
+    unsigned good_links;
+    struct hysteresis hold;
+    enum slow_cause cause;
+    bool unfit, stall_logged;
+    /* Any thread. */
+    struct io_timer probe;
+    _Atomic bool doubted;
+    _Atomic bool spaceless; /* raft.c: a log write may be waiting for free space */
+};
+
+struct elections {
+    uint64_t voted_term;
+    unsigned rounds; /* as candidate, since there was a leader */
+    bool has_vote;
+    struct raft_message vote; /* the last one granted */
+};
+
+struct zone_rule {
+    bool wanted, away, degraded, degraded_recorded;
+    int64_t degrade_after_ms, away_ms;
+    uint64_t index;
+    _Atomic bool refuses; /* any thread */
+};
+
+struct one_zone_record {
+    int64_t since_ms; /* the cluster's clock; 0: none */
+    uint64_t messages, bytes;
+};
+
+struct lag_state {
+    struct timeline timeline;
+    struct timeline_point newest, unenforced; /* unenforced: the last one without the two-zone rule */
+    uint64_t complete;
+    unsigned zones;
+    struct lag one_zone;
+    int64_t worst_ms, recorded_ms;
+    struct one_zone_record recorded, inherited; /* in the state now, and at the start */
+};
+
 enum core_life { CORE_RUNNING, CORE_HANDING_OVER, CORE_CLOSING };
 
 struct digest_wait {
@@ -314,7 +390,7 @@ struct replication {
     uint64_t inbound_serial;
     struct peer *peers[REPLICATION_MEMBERS_MAX];
     unsigned n_peers;
-    _Atomic uint64_t voters; /* core_voters_sum, once the bulk loop was told of them */
+    _Atomic uint64_t voters; /* zone_rule_token, once the bulk loop was told of them */
 
     int refused; /* why members do not let this node in; 0: one does, or nobody said so */
 
@@ -334,6 +410,17 @@ struct replication {
     uint64_t agreed;              /* the follower whose answer, no refusal, libraft is working on; 0: none */
     struct membership membership; /* membership.c and membership_request.c */
     struct gone gone;             /* gone.c */
+    struct slow slow;             /* slow.c */
+    struct elections elections;   /* elections.c */
+    struct zone_rule zone_rule;   /* zone_rule.c */
+    struct lag_state lag;         /* lag.c */
+
+    /* ---- reports.c ---- */
+    struct {
+        uv_timer_t timer;
+        int64_t due_ms; /* steady clock */
+    } reports;
+    struct replication_health health; /* now_lock */
 
     /* ---- sync.c ---- */
     _Atomic bool alone; /* the others are lost, and to be removed before anybody is let in (recover.c) */
@@ -405,7 +492,7 @@ static inline bool core_is_leader(struct replication *r)
     return r->started && raft_state(&r->raft) == RAFT_LEADER;
 }
 uint64_t core_leader(struct replication *r); /* 0: none known */
-/* Has something against being leader: full disk, state incomplete, draining. */
+/* Has something against being leader: full disk, state incomplete, draining, slow, or configured so. */
 bool core_unfit(const struct replication *r);
 /* It requests no votes in the first seconds without a leader, so that a fitter node can win. */
 bool core_defers_candidacy(const struct replication *r);
@@ -433,6 +520,11 @@ int core_peers_start(struct replication *r, struct err_detail *e);
 void core_peers_refresh(struct replication *r); /* members or Raft's configuration changed */
 void core_peers_close(struct replication *r);
 struct peer *core_peer(struct replication *r, uint64_t id);
+static inline bool peer_is_replica(const struct peer *p)
+{
+    return p->role == RAFT_VOTER || p->role == RAFT_STANDBY;
+}
+void core_bulk_tell(struct replication *r);                 /* who votes, and the zones */
 struct link *core_link(struct replication *r, uint64_t id); /* an up link for one-way frames; NULL */
 void core_send(struct replication *r, const struct raft_message *m);
 void core_send_hushed(struct replication *r, const struct raft_message *m); /* only a refusal is answered */
@@ -493,6 +585,7 @@ void proposals_turn(struct replication *r);
 void proposals_tick(struct replication *r, int64_t now);
 void proposals_leader_changed(struct replication *r);
 void proposals_result(struct replication *r, const struct applier_result *x);
+void proposals_release(struct replication *r, uint64_t index); /* completes those that are held, up to that index */
 void proposals_forwarded(struct replication *r, struct origin o, struct slice payload);
 void proposals_cancel(struct replication *r);
 bool proposals_open(const struct replication *r); /* is there any? */
@@ -568,6 +661,9 @@ bool core_alone_step(struct replication *r, struct store_view *v, proposal_cb do
 void membership_propose(struct replication *r, const struct Merlion__Command *c, int64_t deadline_ms, proposal_cb cb,
                         void *arg);
 
+void membership_setting_propose(struct replication *r, const char *name, const char *value, int64_t deadline_ms,
+                                proposal_cb cb, void *arg);
+
 /* ---- membership_request.c ---- */
 void member_requests_init(struct replication *r);
 void member_requests_turn(struct replication *r); /* begins what waits for its turn */
@@ -621,8 +717,58 @@ void core_space_tick(struct replication *r);
  * leader. */
 bool core_space_refuses(struct replication *r, struct slice command, bool forwarded);
 
+/* ---- reports.c ---- */
+void reports_start(struct replication *r);
+void reports_send(struct replication *r); /* now, because something has changed */
+void reports_peer_up(struct replication *r, struct peer *p, struct link *l, uint64_t incarnation);
+void report_heard(struct replication *r, struct peer *p, struct slice payload);
+bool report_is_fresh(const struct peer *p, int64_t now);
+/* Its round trips take so long that operators' commands do not wait for it. */
+bool peer_is_distant_standby(const struct peer *p, int64_t now);
+
+/* ---- slow.c ---- */
+void slow_beat(struct replication *r, int64_t now, int64_t late_ms); /* late_ms: how late the thread woke for it */
+void slow_report(struct replication *r, struct report *out);
+void slow_problems(struct replication *r, struct member_problems *out);
+int64_t slow_disks_ms(const struct replication *r); /* the write latency of the slowest voter */
+bool slow_link_is_slow(const struct peer *p, int64_t now);
+bool slow_body_link_is_stalled(struct replication *r, const struct peer *p, int64_t now);
+/* It has no fewer good links than this node. */
+bool slow_is_well_connected(const struct replication *r, const struct peer *p, int64_t now);
+/* As leader: a voter that has had more good links than this node for some seconds; 0: none. */
+uint64_t slow_better_leader(struct replication *r, int64_t now);
+
+/* ---- elections.c ---- */
+void elections_turn(struct replication *r);
+void elections_sent(struct replication *r, const struct raft_message *m);
+void elections_peer_up(struct replication *r, uint64_t id);
+
+/* ---- zone_rule.c ---- */
+bool zone_rule_is_enforced(const struct replication *r);
+void zone_rule_load(struct replication *r, struct store_view *v);
+void zone_rule_recall(struct replication *r, struct store_view *v, struct peer *p); /* its zone, as recorded */
+/* Stands for the disks that a body must be on: body_put.voters. */
+uint64_t zone_rule_token(struct replication *r);
+void zone_rule_turn(struct replication *r);
+void zone_rule_tick(struct replication *r, int64_t now);
+void zone_rule_told(struct replication *r, uint64_t index, bool away); /* by the leader */
+void zone_rule_index_told(struct replication *r, uint64_t index);
+/* As leader: brings one record up to date. False: all are. */
+bool zone_rule_records(struct replication *r, struct store_view *v, int64_t now);
+
+/* ---- lag.c ---- */
+void lag_load(struct replication *r, struct store_view *v);
+void lag_tick(struct replication *r, int64_t now);
+void lag_beat(struct replication *r, int64_t now);
+void lag_report(struct replication *r, struct report *out);
+struct lag lag_of_peer(const struct replication *r, const struct peer *p, int64_t now);
+struct lag lag_of_self(struct replication *r, int64_t now); /* as the leader sees it */
+bool lag_record(struct replication *r, int64_t now);        /* as zone_rule_records */
+
 /* ---- status.c ---- */
 void status_init(struct replication *r);
+bool status_is_listening(struct replication *r);
+void status_standbys_poll(struct replication *r, int64_t now);
 void status_poll(struct replication *r); /* every peer's, for membership */
 void status_asked(struct replication *r, struct origin o, struct slice payload);
 void status_digest_asked(struct replication *r, struct origin o, struct slice payload);

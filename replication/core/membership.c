@@ -54,17 +54,42 @@ void membership_propose(struct replication *r, const Merlion__Command *c, int64_
     mem_free(packed);
 }
 
+void membership_setting_propose(struct replication *r, const char *name, const char *value, int64_t deadline_ms,
+                                proposal_cb cb, void *arg)
+{
+    Merlion__Setting s = MERLION__SETTING__INIT, *all[1] = {&s};
+    Merlion__Settings set = MERLION__SETTINGS__INIT;
+    Merlion__Command c = MERLION__COMMAND__INIT;
+    s.name = (char *)(uintptr_t)name;
+    s.value = (ProtobufCBinaryData){strlen(value), (uint8_t *)(uintptr_t)value};
+    set.n_set = 1;
+    set.set = all;
+    c.op_case = MERLION__COMMAND__OP_SETTINGS;
+    c.settings = &set;
+    membership_propose(r, &c, deadline_ms, cb, arg);
+}
+
 /* ---- leadership ---- */
 
-static bool status_fresh(const struct peer *p, int64_t now)
+bool membership_status_is_fresh(const struct peer *p, int64_t now)
 {
     return p->up && p->status.known && now - p->status.at_ms < STATUS_FRESH_MS;
 }
 
 bool membership_heir_fit(const struct peer *p, int64_t now)
 {
-    return p->role == RAFT_VOTER && status_fresh(p, now) && !p->status.syncing && !p->status.disk_full &&
-           !p->status.draining;
+    const struct report *report = &p->health.report;
+    return p->role == RAFT_VOTER && membership_status_is_fresh(p, now) && !p->status.syncing && !p->status.disk_full &&
+           !p->status.draining && !report->no_lead && report->cause == SLOW_NONE && report->stalled_ms == 0;
+}
+
+/* Of those that can take over at once, the one that the operator prefers. */
+static bool is_better_heir(struct replication *r, const struct peer *p, const struct peer *best)
+{
+    uint64_t a = p->status.last, b = best->status.last;
+    unsigned rank = zone_rank(r, p->id), best_rank = zone_rank(r, best->id);
+    bool close = (a > b ? a - b : b - a) <= CAUGHT_UP_ENTRIES;
+    return close && rank != best_rank ? rank < best_rank : a > b;
 }
 
 static uint64_t heir(struct replication *r, bool fit)
@@ -75,7 +100,7 @@ static uint64_t heir(struct replication *r, bool fit)
         const struct peer *p = r->peers[i];
         if (p->role != RAFT_VOTER || !p->up || (fit && !membership_heir_fit(p, now)))
             continue;
-        if (!best || p->status.last > best->status.last)
+        if (!best || is_better_heir(r, p, best))
             best = p;
     }
     return best ? best->id : 0;
@@ -237,7 +262,7 @@ static bool dead_voter(const struct survey *s, const struct peer *p)
 /* What nobody has it will never get: that keeps no standby from taking a voter's place. */
 static bool caught_up(const struct survey *s, const struct peer *p)
 {
-    return status_fresh(p, s->now) && !p->status.syncing && !p->status.disk_full &&
+    return membership_status_is_fresh(p, s->now) && !p->status.syncing && !p->status.disk_full &&
            p->status.missing == p->status.lost &&
            p->status.applied + CAUGHT_UP_ENTRIES >= raft_commit_index(&s->r->raft) && p->status.applied > 0;
 }
@@ -334,6 +359,12 @@ static void record_set_done(struct replication *r, void *arg, int status, struct
     r->membership.proposing = false;
 }
 
+void membership_record(struct replication *r, const char *name, const char *value)
+{
+    r->membership.proposing = true;
+    membership_setting_propose(r, name, value, 0, record_set_done, NULL);
+}
+
 /* pins: NULL: as they are. */
 static void record_set(struct replication *r, uint64_t id, const char *name, const char *address, uint64_t instance,
                        uint32_t format, const char *version, const struct pin *pin)
@@ -411,7 +442,7 @@ static bool decide_records(struct survey *s)
     for (unsigned i = 0; i < r->n_peers; i++)
         if (record_note(s, r->peers[i]))
             return true;
-    return false;
+    return s->self_known && zone_rule_records(r, s->v, s->now);
 }
 
 void membership_leads(struct replication *r)
@@ -488,11 +519,10 @@ void membership_tick(struct replication *r, int64_t now)
             m->status_ms = now + POLL_MS;
         status_poll(r);
     }
-    if (core_unfit(r) && now >= m->unfit_ms) {
-        uint64_t to = heir(r, true);
+    uint64_t to = core_unfit(r) ? heir(r, true) : slow_better_leader(r, now);
+    if (to != 0 && now >= m->unfit_ms) {
         m->unfit_ms = now + UNFIT_RETRY_MS;
-        if (to != 0)
-            membership_transfer(r, to, NULL);
+        membership_transfer(r, to, NULL);
     }
     decide(r, now);
 }

@@ -39,10 +39,13 @@ void member_action_begin(struct member_wait *w);
 
 extern const char member_leader_changed[];
 
-/* ---- membership.c, for zones.c ---- */
+/* ---- membership.c, for the files about zones and slow nodes ---- */
 
 int membership_role_pinned(struct store_view *v, uint64_t id); /* by an operator; -1: none */
 bool membership_heir_fit(const struct peer *p, int64_t now);
+bool membership_status_is_fresh(const struct peer *p, int64_t now);
+/* Proposes a setting as the leader's next record. An empty value removes it. */
+void membership_record(struct replication *r, const char *name, const char *value);
 
 /* ---- zones.c ---- */
 
@@ -52,6 +55,8 @@ unsigned zone_voters(struct replication *r, uint64_t id);
  * too many? */
 bool zone_gains(struct replication *r, struct store_view *v, const struct peer *standby);
 bool zone_spares(struct replication *r, struct store_view *v, const struct peer *voter);
+/* A member's place in leader.prefer: the lower, the better. */
+unsigned zone_rank(struct replication *r, uint64_t id);
 /* To whom the operator would rather have the lead go, now; 0: nobody. */
 uint64_t zone_heir(struct replication *r, struct store_view *v, int64_t now);
 

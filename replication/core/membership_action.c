@@ -28,12 +28,18 @@ static int result_status(int status, struct slice result, char *text, size_t n)
 }
 
 /* Decided in this term, as all of a request: a result may come when its node has lost the lead, and has it again. */
-static void propose(struct member_wait *w, const Merlion__Command *c, proposal_cb cb)
+static bool term_lasts(struct member_wait *w)
 {
     if (w->term == raft_current_term(&w->r->raft))
+        return true;
+    member_request_finish(w, ERR_NOTLEADER, member_leader_changed, NULL);
+    return false;
+}
+
+static void propose(struct member_wait *w, const Merlion__Command *c, proposal_cb cb)
+{
+    if (term_lasts(w))
         membership_propose(w->r, c, w->deadline_ms, cb, member_ask_new(w));
-    else
-        member_request_finish(w, ERR_NOTLEADER, member_leader_changed, NULL);
 }
 
 static void committed(struct replication *r, void *arg, int status, struct slice result)
@@ -110,17 +116,8 @@ static void invited(struct replication *r, void *arg, int status, struct slice r
 
 static void setting_propose(struct member_wait *w, const char *name, const char *value, proposal_cb cb)
 {
-    Merlion__Setting s = MERLION__SETTING__INIT, *all[1] = {&s};
-    Merlion__Settings set = MERLION__SETTINGS__INIT;
-    Merlion__Command c = MERLION__COMMAND__INIT;
-    s.name = (char *)(uintptr_t)name;
-    s.value.data = (uint8_t *)(uintptr_t)value;
-    s.value.len = strlen(value);
-    set.n_set = 1;
-    set.set = all;
-    c.op_case = MERLION__COMMAND__OP_SETTINGS;
-    c.settings = &set;
-    propose(w, &c, cb);
+    if (term_lasts(w))
+        membership_setting_propose(w->r, name, value, w->deadline_ms, cb, member_ask_new(w));
 }
 
 static void last_propose(struct member_wait *w, proposal_cb cb)
@@ -379,6 +376,15 @@ static void transfer(struct member_wait *w)
         w->id = membership_best_heir(w->r);
     if (w->id == w->r->identity.node_id) {
         member_request_finish(w, 0, NULL, NULL);
+        return;
+    }
+    const struct peer *p = core_peer(w->r, w->id);
+    if (p && (p->health.report.no_lead || (p->up && p->health.report.cause != SLOW_NONE))) {
+        member_request_finish(w, ERR_CONFLICT,
+                              p->health.report.no_lead
+                                  ? "that node would hand leadership back at once: it has lead = no in maild.conf"
+                                  : "that node would hand leadership back at once, because it is slow",
+                              NULL);
         return;
     }
     int rc = membership_transfer(w->r, w->id, &w->transfer);

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-enum { CONTROL_DEAD_MS = 2000 };
+enum { CONTROL_DEAD_MS = 2000, RESEND_MS = 10000 };
 
 struct peer *core_peer(struct replication *r, uint64_t id)
 {
@@ -71,12 +71,28 @@ static void told_note(struct replication *r, uint64_t id, const struct raft_appe
     p->told_ms = clock_steady_ms();
 }
 
+/* While libraft probes, it repeats its entries at every heartbeat. On a narrow link the repeats would crowd out everything else. */
+static bool is_repeat(struct replication *r, const struct raft_message *m)
+{
+    struct peer *p = core_peer(r, m->server_id);
+    const struct raft_append_entries *a = &m->append_entries;
+    if (m->type != RAFT_APPEND_ENTRIES || a->n_entries == 0 || !p || p->role != RAFT_STANDBY)
+        return false;
+    int64_t now = clock_steady_ms();
+    uint64_t end = a->prev_log_index + a->n_entries;
+    if (end <= p->sent_end && now - p->sent_ms < RESEND_MS && peer_is_distant_standby(p, now))
+        return true;
+    p->sent_end = end;
+    p->sent_ms = now;
+    return false;
+}
+
 /* A peer that is down or slow costs nothing: its messages are dropped, Raft sends them again. hushed: of an AppendEntries
  * without entries, only a refusal is answered. */
 static void message_send(struct replication *r, const struct raft_message *m, bool hushed)
 {
     struct link *l = core_link(r, m->server_id);
-    if (!l || lost_asks(r) || atomic_load(&r->admission_pending))
+    if (!l || lost_asks(r) || atomic_load(&r->admission_pending) || is_repeat(r, m))
         return;
     if (m->type == RAFT_APPEND_ENTRIES)
         lease_committed(r, m->append_entries.leader_commit);
@@ -195,6 +211,14 @@ void core_frame(struct replication *r, struct link *l, uint64_t serial, uint8_t 
     case LINK_RIVAL:
         duplicate_rival_told(r, o, payload);
         break;
+    case LINK_REPORT:
+        if (p)
+            report_heard(r, p, payload);
+        break;
+    case LINK_ZONE_INDEX:
+        if (p && p->in_config)
+            zone_rule_index_told(r, read_u64(&(struct reader){.in = payload}));
+        break;
     default:
         break; /* of a newer build */
     }
@@ -212,6 +236,9 @@ static void peer_up(struct peer *p, struct link *l, const struct link_hello *hel
     contact_heard(p->r, p);
     kept_tell(p->r, p, l);
     core_roster_greet(p->r, l);
+    reports_peer_up(p->r, p, l, hello->incarnation);
+    elections_peer_up(p->r, p->id);
+    p->sent_end = 0;
     membership_poll_soon(p->r);
 }
 
@@ -389,15 +416,19 @@ static bool member_seen(void *arg, const struct store_member *m)
 {
     struct replication *r = arg;
     struct peer *p = peer_get(r, m->id, m->address);
-    if (p)
+    if (p) {
         p->is_member = true;
+        snprintf(p->name, sizeof p->name, "%.*s", (int)m->name.n, (const char *)m->name.p);
+    }
     return true;
 }
 
-static void bulk_told(struct replication *r)
+void core_bulk_tell(struct replication *r)
 {
     struct bulk_peer b[REPLICATION_MEMBERS_MAX];
     size_t n = 0;
+    if (atomic_load(&r->admission_pending) || r->life == CORE_CLOSING)
+        return;
     for (unsigned i = 0; i < r->n_peers; i++) {
         struct peer *p = r->peers[i];
         const char *colon = strrchr(p->address, ':');
@@ -406,10 +437,12 @@ static void bulk_told(struct replication *r)
         b[n] = (struct bulk_peer){.id = p->id, .voter = p->role == RAFT_VOTER};
         snprintf(b[n].address, sizeof b[n].address, "%.*s:%d", (int)(colon - p->address), p->address,
                  atoi(colon + 1) + 1);
+        if (peer_is_replica(p))
+            memcpy(b[n].zone, p->status.zone, sizeof b[n].zone);
         n++;
     }
     bulk_peers_set(r->bulk, b, n, core_is_voter(r, r->identity.node_id));
-    atomic_store(&r->voters, core_voters_sum(r));
+    atomic_store(&r->voters, zone_rule_token(r));
 }
 
 /* Who has no longer a certificate of ours is cut off, not only kept from coming back. */
@@ -443,6 +476,10 @@ void core_peers_refresh(struct replication *r)
     core_roster_refresh(r);
     if (store_view_open(r->store, &v) == 0) {
         store_member_each(v, member_seen, r);
+        for (unsigned i = 0; i < r->n_peers; i++)
+            zone_rule_recall(r, v, r->peers[i]);
+        zone_rule_load(r, v);
+        lag_load(r, v);
         store_view_close(&v);
     }
     roster_seen(r);
@@ -476,8 +513,7 @@ void core_peers_refresh(struct replication *r)
         i++;
     }
     links_recheck(r);
-    if (!atomic_load(&r->admission_pending))
-        bulk_told(r);
+    core_bulk_tell(r);
 }
 
 void core_peers_init(struct replication *r)

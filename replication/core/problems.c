@@ -90,6 +90,7 @@ void problems_write(struct replication *r, struct member_problems *out)
     clock_say(r, out);
     links_say(r, out);
     bodies_say(r, out);
+    slow_problems(r, out);
 }
 
 void replication_problems(struct replication *r, const struct member_problems *problems)

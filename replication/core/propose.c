@@ -5,6 +5,8 @@
  *                                             └── delayed ◄── leader changed, refused, lost ──┤
  *                          done ◄── our own applier meets the request id ◄────────────────────┘ sent
  *
+ * With the two-zone rule (zone_rule.c) a result is held until its entry is in two zones.
+ *
  * A command may be in the log twice after a retry: the store answers the second with the first one's result. While
  * applies are under way new proposals gather, and go down as one entry when one returns; an idle one goes at once.
  *
@@ -25,6 +27,7 @@ void proposals_init(struct replication *r)
     list_init(&s->queue);
     list_init(&s->delayed);
     list_init(&s->sent);
+    list_init(&s->held);
     list_init(&s->pending);
     s->seq_next = 1;
 }
@@ -49,26 +52,33 @@ static void proposal_free(struct proposal *x)
     list_remove(&x->item);
     list_remove(&x->order);
     bytes_unref(&x->command);
+    bytes_unref(&x->result);
     mem_free(x);
+}
+
+/* It is never sent again, and keeps no other proposal waiting. */
+static void pending_remove(struct replication *r, struct proposal *x)
+{
+    struct proposal **at = pending_slot(r, x->seq);
+    if (*at == x)
+        *at = x->hash_next;
+    list_remove(&x->order);
+    if (x->views)
+        applier_viewers_add(r->applier, -1);
+    x->views = false;
 }
 
 /* Completes an own proposal. result: a reference of the caller's, taken over by the request on success. */
 static void proposal_done(struct replication *r, struct proposal *x, int status, struct bytes *result, uint64_t index)
 {
-    if (x->seq) {
-        struct proposal **at = pending_slot(r, x->seq);
-        if (*at == x)
-            *at = x->hash_next;
-    }
-    if (x->views)
-        applier_viewers_add(r->applier, -1);
+    pending_remove(r, x);
     if (x->p) {
         struct propose *p = x->p;
         p->status = status;
         p->result = status == 0 ? bytes_ref(result) : NULL;
         p->index = index;
         p->seq = x->seq;
-        p->voters = core_voters_sum(r);
+        p->voters = zone_rule_token(r);
         p->impl = NULL;
         task_post(p->home, &p->task);
         if (status == 0 && r->c.committed)
@@ -87,13 +97,13 @@ static void proposal_done(struct replication *r, struct proposal *x, int status,
  * then nobody may be told that it did not. */
 static int status_without_result(const struct proposal *x, int status)
 {
-    return x->sent_to ? ERR_TIMEOUT : status;
+    return x->sent_to || x->state == PROPOSAL_HELD ? ERR_TIMEOUT : status;
 }
 
 static void state_set(struct replication *r, struct proposal *x, enum proposal_state state)
 {
     struct proposals *s = &r->proposals;
-    struct list *lists[] = {&s->waiting, &s->queue, &s->delayed, &s->sent};
+    struct list *lists[] = {&s->waiting, &s->queue, &s->delayed, &s->sent, &s->held};
     list_remove(&x->item);
     list_append(lists[state], &x->item);
     x->state = state;
@@ -165,6 +175,11 @@ static void waiting_admit(struct replication *r)
     }
 }
 
+static bool needs_two_zones(const struct replication *r, const struct proposal *x)
+{
+    return x->p && !x->p->one_zone && zone_rule_is_enforced(r);
+}
+
 static void proposal_enter(struct replication *r, struct proposal *x)
 {
     if (x->body.n + PROPOSE_TAIL_MAX > COMMAND_MAX) {
@@ -173,6 +188,8 @@ static void proposal_enter(struct replication *r, struct proposal *x)
         proposal_done(r, x, ERR_CANCELED, NULL, 0);
     } else if (core_space_refuses(r, x->body, false)) {
         proposal_done(r, x, ERR_NOSPACE, NULL, 0);
+    } else if (needs_two_zones(r, x) && r->zone_rule.away) {
+        proposal_done(r, x, ERR_UNAVAILABLE, NULL, 0);
     } else {
         if (x->deadline_ms == 0)
             x->deadline_ms = clock_steady_ms() + r->c.write_wait_ms;
@@ -543,8 +560,9 @@ void proposals_tick(struct replication *r, int64_t now)
         if (x->not_before_ms <= now)
             state_set(r, x, PROPOSAL_QUEUED);
     }
-    struct list *own[] = {&r->proposals.waiting, &r->proposals.queue, &r->proposals.delayed, &r->proposals.sent};
-    for (int i = 0; i < 4; i++) {
+    struct list *own[] = {&r->proposals.waiting, &r->proposals.queue, &r->proposals.delayed, &r->proposals.sent,
+                          &r->proposals.held};
+    for (int i = 0; i < 5; i++) {
         LIST_EACH(it2, tmp2, own[i]) {
             struct proposal *x = container_of(it2, struct proposal, item);
             if (!x->forwarded && x->deadline_ms <= now)
@@ -574,14 +592,33 @@ void proposals_leader_changed(struct replication *r)
 void proposals_result(struct replication *r, const struct applier_result *result)
 {
     struct proposal *x = pending_find(r, result->seq);
-    if (x)
+    if (!x)
+        return;
+    if (!needs_two_zones(r, x) || result->index <= r->zone_rule.index) {
         proposal_done(r, x, 0, result->result, result->index);
+        return;
+    }
+    pending_remove(r, x);
+    x->result = bytes_ref(result->result);
+    x->index = result->index;
+    state_set(r, x, PROPOSAL_HELD);
+}
+
+void proposals_release(struct replication *r, uint64_t index)
+{
+    while (!list_empty(&r->proposals.held)) {
+        struct proposal *x = container_of(r->proposals.held.next, struct proposal, item);
+        if (x->index > index)
+            return;
+        proposal_done(r, x, 0, x->result, x->index);
+    }
 }
 
 void proposals_cancel(struct replication *r)
 {
-    struct list *all[] = {&r->proposals.waiting, &r->proposals.queue, &r->proposals.delayed, &r->proposals.sent};
-    for (int i = 0; i < 4; i++) {
+    struct list *all[] = {&r->proposals.waiting, &r->proposals.queue, &r->proposals.delayed, &r->proposals.sent,
+                          &r->proposals.held};
+    for (int i = 0; i < 5; i++) {
         while (!list_empty(all[i])) {
             struct proposal *x = container_of(all[i]->next, struct proposal, item);
             if (x->forwarded)
@@ -595,5 +632,6 @@ void proposals_cancel(struct replication *r)
 bool proposals_open(const struct replication *r)
 {
     const struct proposals *s = &r->proposals;
-    return !list_empty(&s->waiting) || !list_empty(&s->queue) || !list_empty(&s->delayed) || !list_empty(&s->sent);
+    return !list_empty(&s->waiting) || !list_empty(&s->queue) || !list_empty(&s->delayed) || !list_empty(&s->sent) ||
+           !list_empty(&s->held);
 }

@@ -18,6 +18,7 @@ enum {
     INSTALL_TIMEOUT_MS = 5000,
     UNFIT_WAIT_MS = 5000,
     STALLED_FREE_BYTES = 32 * 1024 * 1024,
+    SPACELESS_MS = 5000, /* after space has returned */
     DISK_RETRY_MS = 1000 /* a new segment of the log, for which there was no space */
 };
 
@@ -42,14 +43,15 @@ static bool is_out_of_service(const struct replication *r)
 
 bool core_unfit(const struct replication *r)
 {
-    return r->disk_full || is_out_of_service(r);
+    return r->disk_full || r->slow.unfit || r->c.no_lead || is_out_of_service(r);
 }
 
-/* If most disks are below their reserve there is no better candidate to wait for, and only a leader can free space. */
+/* If most disks are below their reserve there is no better candidate to wait for, and only a leader can free space. A node
+ * with no_lead does not wait either: it may be the only survivor that has the whole log. */
 bool core_defers_candidacy(const struct replication *r)
 {
     bool disk_is_worse = r->disk_full && (!atomic_load(&r->others_full) || applier_waits(r->applier));
-    return disk_is_worse || is_out_of_service(r);
+    return disk_is_worse || r->slow.unfit || is_out_of_service(r);
 }
 
 /* ---- state machine ---- */
@@ -149,6 +151,7 @@ static void send_message(void *arg, const struct raft_message *m)
     if (m->type == RAFT_TIMEOUT_NOW)
         lease_handing_over(r);
     raft_guard_vote_correct(&r->raft, &corrected);
+    elections_sent(r, &corrected);
     /* With a heartbeat timeout of 1 ms (core_raft_start) libraft meets an answer that took as long with heartbeats, which
      * are answered in turn; commits.c tells what they would. */
     if (m->type != RAFT_APPEND_ENTRIES || m->append_entries.n_entries > 0 || m->server_id != r->agreed)
@@ -396,20 +399,18 @@ void core_raft_turn(struct replication *r)
     }
 }
 
-/* Without space raft_uv waits for a new segment by itself: nothing is lost, and ending would not help. */
-static void watchdog(struct replication *r)
+/* Without space raft_uv waits for a new segment by itself: the disk is not stalled then. */
+static void spaceless_look(struct replication *r)
 {
     int64_t now = clock_steady_ms();
     if (applier_disk_free(r->applier) < STALLED_FREE_BYTES || applier_waits(r->applier))
         r->spaceless_ms = now;
-    bool lately = r->spaceless_ms != 0 && now - r->spaceless_ms < CORE_WATCHDOG_MS;
-    if (!lately && raft_guard_oldest_ms(&r->guard) > CORE_WATCHDOG_MS)
-        core_fatal(r, ERR_IO, "a write to the Raft log took longer than 5 s");
+    atomic_store(&r->slow.spaceless, r->spaceless_ms != 0 && now - r->spaceless_ms < SPACELESS_MS);
 }
 
 void core_raft_tick(struct replication *r)
 {
-    watchdog(r);
+    spaceless_look(r);
     core_log_tick(r);
     core_space_tick(r);
 }

@@ -6,7 +6,8 @@
  *                load: u64 connections, taken, sent, free and all octets of its disk, u32 + zone,
  *                limits (since release 0.4.0): u64 bytes of the state, bytes of a message, recipients,
  *                scrub (since release 0.4.0): u8 enabled, u64 checked, total, i64 last complete pass, ms,
- *                u32 + the codes of the problems (since release 0.4.0; replication/problems.h)
+ *                u32 + the codes of the problems (since release 0.4.0; replication/problems.h),
+ *                u8 the duties that it is relieved of (since release 0.5.0)
  *   LINK_DIGEST  u64 index (0: the leader puts a marker into the log first)
  *     answer     u32 status, u64 index, u64 digest lo, hi
  *
@@ -17,6 +18,8 @@
 #include "replication/core/cluster_time.h"
 
 enum { STATUS_VERSION = 4, STATUS_MS = 2000, DIGEST_MS = 10000, ASK_SLACK_MS = 50 };
+enum { STANDBY_POLL_MS = 2000, STANDBY_STATUS_MS = 60000 };
+enum { NO_CLIENTS = 1, NO_DELIVERIES = 2, NO_LEAD = 4 };
 enum { FLAG_LEADER = 1, FLAG_SERVING = 2, FLAG_SYNCING = 4, FLAG_FULL = 8, FLAG_DRAINING = 16, FLAG_NEAR = 32 };
 
 struct status_wait {
@@ -31,7 +34,8 @@ struct status_wait {
 
 struct ask {
     struct replication *r;
-    uint64_t serial, peer; /* serial 0: membership's poll */
+    uint64_t serial, peer; /* serial 0: a poll */
+    bool standby_poll;
 };
 
 void status_init(struct replication *r)
@@ -45,7 +49,7 @@ static bool serving(struct replication *r)
     return !r->syncing && core_leader(r) != 0 && !atomic_load(&r->draining) && r->life == CORE_RUNNING;
 }
 
-static bool listening(struct replication *r)
+bool status_is_listening(struct replication *r)
 {
     pthread_mutex_lock(&r->now_lock);
     bool open = r->now.listening;
@@ -71,7 +75,9 @@ static const char *state_text(struct replication *r)
         return r->refused ? "refused" : "no-leader";
     if (applier_applied(r->applier) + 1024 < raft_commit_index(&r->raft))
         return "catching-up";
-    return listening(r) ? "ok" : "starting";
+    if (r->slow.unfit || r->slow.stalled_ms >= DISK_STALLED_MS)
+        return "slow";
+    return status_is_listening(r) || r->c.no_clients ? "ok" : "starting";
 }
 
 /* Some may have been found, or not be referred to any more, since they were counted. */
@@ -133,6 +139,8 @@ static void own_encode(struct replication *r, struct buf *b)
     buf_put_u64(b, scrub.total);
     buf_put_u64(b, (uint64_t)scrub.completed_ms);
     buf_put_bytes(b, slice_str(problems.codes));
+    buf_put_u8(b,
+               (uint8_t)(r->c.no_clients * NO_CLIENTS | r->c.no_deliveries * NO_DELIVERIES | r->c.no_lead * NO_LEAD));
 }
 
 static void text_copy(char *out, size_t n, struct slice s)
@@ -179,6 +187,10 @@ static int answer_decode(struct slice in, struct member_status *m, unsigned *fla
     }
     if (rd.in.n > 0)
         text_copy(m->problems.codes, sizeof m->problems.codes, read_bytes(&rd, sizeof m->problems.codes - 1));
+    uint8_t relieved = rd.in.n > 0 ? read_u8(&rd) : 0;
+    m->limits.no_clients = relieved & NO_CLIENTS;
+    m->limits.no_deliveries = relieved & NO_DELIVERIES;
+    m->limits.no_lead = relieved & NO_LEAD;
     m->leader = *flags_r & FLAG_LEADER;
     m->serving = *flags_r & FLAG_SERVING;
     return rd.failed || version != STATUS_VERSION ? ERR_PROTOCOL : 0;
@@ -289,18 +301,43 @@ void status_applied(struct replication *r, int64_t now)
 
 /* ---- asking others ---- */
 
+static void answer_fill(struct member_status *m, const struct member_status *got)
+{
+    m->applied = got->applied;
+    m->last = got->last;
+    m->missing = got->missing;
+    m->lost = got->lost;
+    m->uptime_ms = got->uptime_ms;
+    m->load = got->load;
+    m->limits = got->limits;
+    m->scrub = got->scrub;
+    m->clock_ms = got->clock_ms;
+    m->leader = got->leader;
+    m->serving = got->serving;
+    m->reachable = true;
+    m->seen_ms_ago = 0;
+    memcpy(m->version, got->version, sizeof m->version);
+    memcpy(m->state, got->state, sizeof m->state);
+    m->problems = got->problems;
+    memcpy(m->hostname, got->hostname, sizeof m->hostname);
+    memcpy(m->zone, got->zone, sizeof m->zone);
+}
+
 static void peer_answered(void *arg, int status, struct slice payload)
 {
     struct ask *a = arg;
     struct replication *r = a->r;
     struct peer *p = core_peer(r, a->peer);
     struct status_wait *w = a->serial ? wait_find(r, a->serial) : NULL;
+    if (p && a->standby_poll)
+        p->polled = false;
     mem_free(a);
     struct member_status got = {.id = 0};
     unsigned flags;
     int64_t clock_ms;
     if (status == 0 && answer_decode(payload, &got, &flags, &clock_ms) == 0 && p && got.id == p->id) {
-        bool clock_known = clock_ms > 0 && clock_ms < INT64_MAX / 4;
+        bool clock_known = clock_ms > 0 && clock_ms < INT64_MAX / 4, moved = strcmp(p->status.zone, got.zone) != 0;
+        got.clock_ms = clock_known ? clock_ms : 0;
         p->status = (struct peer_status){.known = true,
                                          .at_ms = clock_steady_ms(),
                                          .applied = got.applied,
@@ -316,38 +353,24 @@ static void peer_answered(void *arg, int status, struct slice payload)
                                          .draining = flags & FLAG_DRAINING};
         memcpy(p->status.zone, got.zone, sizeof p->status.zone);
         struct member_status *m = w ? member_of(w->s, got.id) : NULL;
-        if (m) {
-            m->applied = got.applied;
-            m->last = got.last;
-            m->missing = got.missing;
-            m->lost = got.lost;
-            m->uptime_ms = got.uptime_ms;
-            m->load = got.load;
-            m->limits = got.limits;
-            m->scrub = got.scrub;
-            m->clock_ms = clock_known ? clock_ms : 0;
-            m->leader = got.leader;
-            m->serving = got.serving;
-            m->reachable = true;
-            m->seen_ms_ago = 0;
-            memcpy(m->version, got.version, sizeof m->version);
-            memcpy(m->state, got.state, sizeof m->state);
-            m->problems = got.problems;
-            memcpy(m->hostname, got.hostname, sizeof m->hostname);
-            memcpy(m->zone, got.zone, sizeof m->zone);
-        }
+        if (m)
+            answer_fill(m, &got);
+        p->last_status = got;
+        p->last_status_ms = p->status.at_ms;
+        if (moved)
+            core_bulk_tell(r);
     }
     if (w)
         outstanding_less(w);
 }
 
-static bool peer_ask(struct replication *r, struct peer *p, uint64_t serial, unsigned timeout_ms)
+static bool peer_ask(struct replication *r, struct peer *p, uint64_t serial, unsigned timeout_ms, bool standby_poll)
 {
     struct link *l = core_link(r, p->id);
     if (!l)
         return false;
     struct ask *a = mem_zalloc(sizeof *a);
-    *a = (struct ask){r, serial, p->id};
+    *a = (struct ask){r, serial, p->id, standby_poll};
     struct buf payload = {0};
     acked_encode(r, p, buf_reserve(&payload, ACKED_BYTES));
     buf_commit(&payload, ACKED_BYTES);
@@ -365,7 +388,17 @@ static bool peer_ask(struct replication *r, struct peer *p, uint64_t serial, uns
 void status_poll(struct replication *r)
 {
     for (unsigned i = 0; i < r->n_peers; i++)
-        peer_ask(r, r->peers[i], 0, STATUS_MS);
+        peer_ask(r, r->peers[i], 0, STATUS_MS, false);
+}
+
+/* Keeps an answer of each standby at hand, for when it is too distant to wait for. */
+void status_standbys_poll(struct replication *r, int64_t now)
+{
+    for (unsigned i = 0; i < r->n_peers; i++) {
+        struct peer *p = r->peers[i];
+        if (p->role == RAFT_STANDBY && !p->polled && now - p->last_status_ms >= STANDBY_POLL_MS)
+            p->polled = peer_ask(r, p, 0, STANDBY_STATUS_MS, true);
+    }
 }
 
 static void peer_digest(void *arg, int status, struct slice payload)
@@ -400,7 +433,7 @@ static void digests_ask(struct status_wait *w, uint64_t index)
         if (!l)
             continue;
         struct ask *a = mem_zalloc(sizeof *a);
-        *a = (struct ask){r, w->serial, p->id};
+        *a = (struct ask){r, w->serial, p->id, false};
         if (link_request(l, LINK_DIGEST, slice_make(q, sizeof q), (struct slice){NULL, 0}, DIGEST_MS, peer_digest, a) ==
             0)
             w->outstanding++;
@@ -452,7 +485,7 @@ static void marker_ask(struct status_wait *w)
         w->outstanding += proposals_marker(r, (struct origin){0, w->serial}) == 0;
     } else if (l) {
         struct ask *a = mem_zalloc(sizeof *a);
-        *a = (struct ask){r, w->serial, core_leader(r)};
+        *a = (struct ask){r, w->serial, core_leader(r), false};
         if (link_request(l, LINK_DIGEST, slice_make(q, sizeof q), (struct slice){NULL, 0}, DIGEST_MS, leader_marked,
                          a) == 0)
             w->outstanding++;
@@ -480,7 +513,16 @@ static void self_fill(struct replication *r, struct member_status *m)
                                 .scrub = own_scrub(r),
                                 .clock_ms = clock_wall_ms(),
                                 .load = own_load(r)};
-    m->limits = (struct member_limits){true, r->c.state_max_bytes, r->c.message_max_bytes, r->c.recipients_max};
+    m->limits = (struct member_limits){true,
+                                       r->c.state_max_bytes,
+                                       r->c.message_max_bytes,
+                                       r->c.recipients_max,
+                                       r->c.no_clients,
+                                       r->c.no_deliveries,
+                                       r->c.no_lead};
+    struct lag lag = lag_of_self(r, clock_steady_ms());
+    m->lag_ms = lag.ms;
+    m->lag_bytes = lag.bytes;
     text_copy(m->name, sizeof m->name, slice_str(r->identity.name));
     text_copy(m->address, sizeof m->address, slice_str(r->advertise));
     text_copy(m->hostname, sizeof m->hostname, slice_str(r->hostname));
@@ -492,7 +534,10 @@ static void self_fill(struct replication *r, struct member_status *m)
 
 static void peer_fill(struct peer *p, struct member_status *m, int64_t now)
 {
+    struct lag lag = peer_is_replica(p) ? lag_of_peer(p->r, p, now) : (struct lag){0};
     *m = (struct member_status){.id = p->id,
+                                .lag_ms = lag.ms,
+                                .lag_bytes = lag.bytes,
                                 .format = p->hello.format_max,
                                 .role = p->in_config ? p->role : -1,
                                 .reachable = p->up,
@@ -549,6 +594,19 @@ static void table_fill(struct replication *r, struct replication_status *s)
     }
 }
 
+static bool last_answer_take(struct replication_status *s, const struct peer *p)
+{
+    int64_t now = clock_steady_ms();
+    struct member_status *m = member_of(s, p->id);
+    if (!m || s->digests || !p->up || !peer_is_distant_standby(p, now) || p->last_status_ms == 0 ||
+        now - p->last_status_ms > STANDBY_STATUS_MS)
+        return false;
+    answer_fill(m, &p->last_status);
+    m->cached = true;
+    m->seen_ms_ago = now - p->last_status_ms;
+    return true;
+}
+
 static void status_run(struct task *t)
 {
     struct status_wait *w = container_of(t, struct status_wait, task);
@@ -565,7 +623,8 @@ static void status_run(struct task *t)
     table_fill(r, w->s);
     w->outstanding = 1;
     for (unsigned i = 0; i < r->n_peers; i++)
-        w->outstanding += peer_ask(r, r->peers[i], w->serial, (unsigned)timeout);
+        if (!last_answer_take(w->s, r->peers[i]))
+            w->outstanding += peer_ask(r, r->peers[i], w->serial, (unsigned)timeout, false);
     if (w->s->digests)
         marker_ask(w);
     outstanding_less(w);
@@ -621,7 +680,8 @@ void status_now_update(struct replication *r)
 {
     int64_t now = clock_steady_ms();
     unsigned voters = core_voters(r), reachable = voters_reachable(r);
-    bool writable = problems_writable(r, now), stuck = applier_waits(r->applier);
+    bool writable = problems_writable(r, now);
+    bool stuck = applier_waits(r->applier) || (r->slow.unfit && r->slow.stalled_ms != 0);
     pthread_mutex_lock(&r->now_lock);
     struct replication_now *n = &r->now;
     if (writable && !stuck) {

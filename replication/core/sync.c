@@ -50,6 +50,8 @@ int core_fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
     raft_free(buf->base);
     store_position(r->store, &own);
     r->syncing = applier_restore(r->applier, index, &r->sync_min);
+    if (r->started && r->syncing) /* before the snapshot is acknowledged (zone_rule.c) */
+        reports_send(r);
     if (r->sync_min != 0)
         log_event(LOG_WARN, "state is behind, syncing from a peer", LOG_U("index", own.index),
                   LOG_U("wanted", r->sync_min));

@@ -77,6 +77,17 @@ static unsigned rank_of(struct replication *r, struct store_view *v, struct slic
     return store_member_get(v, id, &m) == 0 ? rank(wish, m.name, zone_of(r, id)) : UINT32_MAX;
 }
 
+unsigned zone_rank(struct replication *r, uint64_t id)
+{
+    struct store_view *v;
+    struct slice wish;
+    if (store_view_open(r->store, &v) != 0)
+        return 0;
+    unsigned place = store_setting_get(v, SLICE_LITERAL("leader.prefer"), &wish) == 0 ? rank_of(r, v, wish, id) : 0;
+    store_view_close(&v);
+    return place;
+}
+
 /* Whoever takes over is up as long as this node leads: one that ends again and again is left alone. So leadership moves at most
  * once in that time, and only to a better place. */
 uint64_t zone_heir(struct replication *r, struct store_view *v, int64_t now)
@@ -89,7 +100,8 @@ uint64_t zone_heir(struct replication *r, struct store_view *v, int64_t now)
     unsigned least = rank_of(r, v, wish, r->identity.node_id);
     for (unsigned i = 0; i < r->n_peers; i++) {
         const struct peer *p = r->peers[i];
-        if (!membership_heir_fit(p, now) || p->status.uptime_ms < (int64_t)r->prefer_after_ms ||
+        if (!membership_heir_fit(p, now) || !slow_is_well_connected(r, p, now) ||
+            p->status.uptime_ms < (int64_t)r->prefer_after_ms ||
             p->status.last + HEIR_BEHIND_MAX < raft_last_index(&r->raft))
             continue;
         unsigned other = rank_of(r, v, wish, p->id);

@@ -46,8 +46,10 @@ enum link_frame_type {
     LINK_KEPT = 14,   /* control: {u64 what I keep, u64 the most that you told me} (core/acked.c) */
     LINK_KEYS =
         15, /* control: the keys of secrets, as text -> LINK_ANSWER {u8 they are on disk, its own} (core/keys.c) */
-    LINK_RIVAL = 16,    /* control: {u64 incarnation} -> LINK_ANSWER {u8 the receiver insists} (core/duplicate.c) */
-    LINK_BODY_PUT = 20, /* bulk: a blob record -> LINK_ANSWER {i32 status} after it is durable */
+    LINK_RIVAL = 16,      /* control: {u64 incarnation} -> LINK_ANSWER {u8 the receiver insists} (core/duplicate.c) */
+    LINK_REPORT = 17,     /* control: a health report (health/report.h) */
+    LINK_ZONE_INDEX = 18, /* control: {u64 index} from the leader (core/zone_rule.c) */
+    LINK_BODY_PUT = 20,   /* bulk: a blob record -> LINK_ANSWER {i32 status} after it is durable */
     /* bulk: {hash, u64 from, u8 hot only (may be absent)} -> LINK_ANSWER {i32 status, u8 0, record}; {i32 0, u8 1, a piece} of a
      * large one. With hot only, the status of a body that is in the bucket is ERR_STALE */
     LINK_BODY_GET = 21,
@@ -121,6 +123,8 @@ int link_send(struct link *l, uint8_t type, struct slice a, struct slice b);
 typedef void (*link_answer_cb)(void *arg, int status, struct slice payload);
 int link_request(struct link *l, uint8_t type, struct slice a, struct slice b, unsigned timeout_ms, link_answer_cb cb,
                  void *arg);
+/* A request that any release answers at once. It needs a full-sized packet, so it fails on a path that drops those. */
+int link_probe(struct link *l, unsigned timeout_ms, link_answer_cb cb, void *arg);
 /* Never ERR_BUSY: whoever serves requests bounds how many of them it has open. */
 /* The same with a payload that is sent without being copied, behind a few bytes that are: takes a reference of its own. */
 int link_request_bytes(struct link *l, uint8_t type, struct slice head, struct bytes *payload, unsigned timeout_ms,

@@ -73,6 +73,12 @@ int link_request(struct link *l, uint8_t type, struct slice a, struct slice b, u
     return rv;
 }
 
+int link_probe(struct link *l, unsigned timeout_ms, link_answer_cb cb, void *arg)
+{
+    static const uint8_t padding[1500];
+    return link_request(l, LINK_PING, slice_make(padding, sizeof padding), (struct slice){0}, timeout_ms, cb, arg);
+}
+
 int link_request_bytes(struct link *l, uint8_t type, struct slice head, struct bytes *payload, unsigned timeout_ms,
                        link_answer_cb cb, void *arg)
 {

@@ -143,6 +143,9 @@ static void append_done(struct raft_io_append *req, int status)
     struct raft_guard *g = a->g;
     struct raft_io_append *outer = a->outer;
     list_remove(&a->item);
+    io_timer_end(&g->writes);
+    if (!list_empty(&g->appends))
+        io_timer_begin(&g->writes);
     if (status == 0 && a->last >= a->first) {
         int rc = mark_raise(g->mark, a->last, a->last_term);
         if (rc != 0)
@@ -171,6 +174,8 @@ static int guard_append(struct raft_io *io, struct raft_io_append *req, const st
                                .started_ms = clock_steady_ms()};
     a->req.data = a;
     req->cb = cb;
+    if (list_empty(&g->appends))
+        io_timer_begin(&g->writes);
     list_append(&g->appends, &a->item);
     g->next += n;
     int rc = g->inner.append(io, &a->req, entries, n, append_done);
@@ -224,7 +229,9 @@ static int guard_set_term(struct raft_io *io, raft_term term)
     struct raft_guard *g = guard_of(io);
     if (term == g->term)
         return 0;
+    io_timer_begin(&g->votes);
     int rc = g->inner.set_term(io, term);
+    io_timer_end(&g->votes);
     if (rc != 0)
         fatal(g, rc, "write the term");
     else
@@ -235,7 +242,9 @@ static int guard_set_term(struct raft_io *io, raft_term term)
 static int guard_set_vote(struct raft_io *io, raft_id id)
 {
     struct raft_guard *g = guard_of(io);
+    io_timer_begin(&g->votes);
     int rc = g->inner.set_vote(io, id);
+    io_timer_end(&g->votes);
     if (rc != 0)
         fatal(g, rc, "write the vote");
     return rc;

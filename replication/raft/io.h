@@ -17,6 +17,7 @@
 #ifndef REPLICATION_RAFT_IO_H
 #define REPLICATION_RAFT_IO_H
 
+#include "base/io_timer.h"
 #include "base/list.h"
 #include "base/slice.h"
 #include "replication/raft/mark.h"
@@ -47,8 +48,9 @@ struct raft_guard {
     uint64_t term;      /* on disk; 0: unknown */
     raft_io_recv_cb recv;
     raft_io_tick_cb tick;
-    struct list appends; /* under way, oldest first */
-    struct list sends;   /* taken, their callbacks owed */
+    struct list appends;           /* under way, oldest first */
+    struct list sends;             /* taken, their callbacks owed */
+    struct io_timer writes, votes; /* of the log; of term and vote, which block the thread */
     struct {
         struct raft_io_snapshot_put *req;
         const struct raft_snapshot *snapshot;

@@ -71,6 +71,8 @@ void batch_content_add(struct store *s, const Merlion__Body *body, uint64_t refs
         c.refs += refs;
         content_put(s, known, &c);
     }
+    atomic_fetch_add_explicit(&s->arrived, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(&s->arrived_bytes, body->size, memory_order_relaxed);
     if (s->events.body_referenced && !location_get(s, known, &(struct location_record){0}) && !s->failed)
         s->events.body_referenced(s->events.arg, &c.hash, s->st.time_ms, bytes_of(body->record));
 }

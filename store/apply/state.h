@@ -107,6 +107,7 @@ struct store {
     struct body_hash *freed;
     size_t freed_n, freed_cap;
     bool cluster_changed;
+    _Atomic uint64_t arrived, arrived_bytes; /* store_arrivals */
     struct buf sum_scratch, value, result;
 
     uint32_t expunge_records_max; /* EXPUNGE_RECORDS_MAX; tests make it small */

@@ -146,6 +146,17 @@ void store_position(struct store *s, struct store_position *p_r)
     pthread_mutex_unlock(&s->lock);
 }
 
+void store_arrivals(const struct store *s, uint64_t *messages_r, uint64_t *bytes_r)
+{
+    *messages_r = atomic_load(&s->arrived);
+    *bytes_r = atomic_load(&s->arrived_bytes);
+}
+
+bool store_batch_changes_cluster(const struct store *s)
+{
+    return s->cluster_changed;
+}
+
 uint64_t store_durable(const struct store *s)
 {
     return s->checkpoints ? checkpoints_index(s->checkpoints) : s->committed.index;
@@ -198,6 +209,7 @@ void store_stats(struct store *s, struct store_stats *st_r)
     mdb_env_stat(v->env->env, &stat);
     uint64_t used = info.me_last_pgno + 1, free_pages = pages_free(v->txn);
     st_r->map = info.me_mapsize;
+    st_r->allocated = used * stat.ms_psize;
     st_r->used = (used > free_pages ? used - free_pages : 0) * stat.ms_psize;
     store_view_close(&v);
 }

@@ -496,6 +496,11 @@ int blob_index_flush(struct blob_log *b)
     return index_flush(&b->index);
 }
 
+struct io_timer *blob_sync_timer(struct blob_log *b)
+{
+    return &b->sync_timer;
+}
+
 void blob_stats(struct blob_log *b, struct blob_stats *st_r)
 {
     struct statvfs fs;

@@ -2,6 +2,7 @@
 #ifndef STORE_BODIES_INTERNAL_H
 #define STORE_BODIES_INTERNAL_H
 
+#include "base/io_timer.h"
 #include "base/worker.h"
 #include "store/bodies/index.h"
 #include "store/bodies/segment.h"
@@ -40,6 +41,7 @@ struct blob_log {
 
     _Atomic bool failed; /* a sync failed: what is on disk is unknown, so nothing more may be acknowledged */
     _Atomic uint64_t appends, syncs, corrupt;
+    struct io_timer sync_timer;
     _Atomic uint64_t states;  /* counts blob_state_replaced */
     _Atomic uint64_t drafts;  /* numbers them */
     _Atomic uint64_t drafted; /* octets on disk of those that there are */

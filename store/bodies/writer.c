@@ -184,12 +184,14 @@ static int group_write(struct blob_log *b, struct group *g)
 static int group_sync(struct blob_log *b, struct group *g)
 {
     uint64_t end = atomic_load(&b->active->end);
+    io_timer_begin(&b->sync_timer);
     int err = group_write(b, g);
     if (!err && !b->o.no_sync) {
         atomic_fetch_add(&b->syncs, 1);
         if (fdatasync(b->active->fd) != 0)
             err = ERR_IO; /* the kernel may have dropped what it could not write: nothing can be said of it any more */
     }
+    io_timer_end(&b->sync_timer);
     /* What of it reached the file must not lie behind records of later groups, or be replayed. */
     if (err == ERR_NOSPACE && ftruncate(b->active->fd, (off_t)end) != 0)
         err = ERR_IO;

@@ -168,8 +168,11 @@ static void trace_synced(struct admin_call *c)
     store_view_close(&v);
     f->job = (struct compute_job){
         .task.run = answers_done, .home = &c->host->loop->queue, .work = answers_read, .account = TRAILS};
-    f->question = (struct question){
-        .task.run = answered, .home = &c->host->loop->queue, .kind = QUESTION_TRACE, .wait_ms = WAIT_MS};
+    f->question = (struct question){.task.run = answered,
+                                    .home = &c->host->loop->queue,
+                                    .kind = QUESTION_TRACE,
+                                    .wait_ms = WAIT_MS,
+                                    .about_users = true};
     next_write(f);
     questions_ask(c->host->questions, &f->question);
 }

@@ -8,6 +8,7 @@
 #include "node/cluster/problems.h"
 #include "node/cluster/srs_setting.h"
 #include "node/cluster/upgrade.h"
+#include "node/cluster/zones.h"
 #include "store/command.pb-c.h"
 
 #include <stdio.h>
@@ -169,6 +170,14 @@ static json_t *scrub_json(const struct member_status *m)
                      age);
 }
 
+static json_t *duties_json(const struct member_limits *l)
+{
+    if (!l->known)
+        return json_null();
+    return json_pack("{s:b, s:b, s:b}", "clients", !l->no_clients, "deliveries", !l->no_deliveries, "lead",
+                     !l->no_lead);
+}
+
 static json_t *member_json(const struct replication_status *s, const struct member_status *m)
 {
     char id[21];
@@ -184,6 +193,9 @@ static json_t *member_json(const struct replication_status *s, const struct memb
     json_object_set_new(row, "lost", known ? json_integer((json_int_t)m->lost) : json_null());
     json_object_set_new(row, "uptime_ms", known ? json_integer(m->uptime_ms) : json_null());
     json_object_set_new(row, "scrub", scrub_json(m));
+    json_object_set_new(row, "lag_ms", json_integer(m->lag_ms));
+    json_object_set_new(row, "lag_bytes", json_integer((json_int_t)m->lag_bytes));
+    json_object_set_new(row, "duties", duties_json(&m->limits));
     return row;
 }
 
@@ -228,6 +240,7 @@ static void status_got(struct task *t)
     int64_t backup_age = backup_age_ms(c->host->services);
     json_object_set_new(data, "backup_age_ms", backup_age < 0 ? json_null() : json_integer(backup_age));
     json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
+    json_object_set_new(data, "zones", zones_json(c->host->services->replication));
     admin_ok(c, data);
     json_decref(wrong);
 }
@@ -461,7 +474,9 @@ static void leader_transfer(struct admin_call *c)
     "{cluster, term:int, commit:int, format:int, leader:string|null, members:[{name, id, role, state, " \
     "leader:bool, self:bool, term:int, version, address, zone, applied:int|null, lag:int|null, " \
     "missing:int|null, lost:int|null, uptime_ms:int|null, scrub:{checked:int, total:int, " \
-    "age_ms:int|null}|null}], problems:[string], advice:[string], codes:[string], upgrade, " \
+    "age_ms:int|null}|null, lag_ms:int, lag_bytes:int, duties:{clients:bool, deliveries:bool, lead:bool}|null}], " \
+    "problems:[string], advice:[string], codes:[string], upgrade, zones:{count:int, required:int, away:bool, " \
+    "degraded:bool, one_zone:{messages:int, bytes:int, age_ms:int, since_ms:int|null, at_least:bool}}, " \
     "backup_age_ms:int|null, storage:{enabled:bool, endpoint, region, bucket}|null}"
 
 /* Result: {cluster, name}. */
@@ -520,7 +535,10 @@ ADMIN_OPERATION(status, 40, status,
              "  MISSING  message bodies that the node has yet to fetch\n"
              "  LOST     missing bodies that no reachable node has; those messages cannot be read. A node that is "
              "down may have them, so bring it back. Otherwise `mailctl restore` repairs them from a backup\n\n"
-             "Problems are listed below the table, one per line: unreachable nodes, clock skew, blocked ports, "
+             "Below the table are the nodes that are more than 1.5 s behind, in time and bytes, and the duties that nodes "
+             "are relieved of. A distant standby is not waited for: its row is its last answer.\n\n"
+             "Problems follow, one per line: unreachable or slow nodes and links, mail that is in one zone only, "
+             "clock skew, blocked ports, "
              "expiring certificates, diverged replicas, limits that differ between nodes (`state_max_mb`, "
              "`message_size_mb`, `recipients`), or only a single copy of the mail after a recovery or restore.\n\n"
              "The exit status is 1 if there are problems, and 4 if there is no leader, as during a failover or after "

@@ -15,6 +15,7 @@
 #include "node/directory/directory.h"
 #include "node/directory/journal.h"
 #include "node/cluster/sealed.h"
+#include "node/cluster/zones.h"
 #include "node/trace/files.h"
 #include "protocol/backend.h"
 #include "protocol/smtp/warning.h"

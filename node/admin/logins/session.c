@@ -136,8 +136,11 @@ static bool is_kick(const struct admin_call *c)
 static void question_send(struct sessions_flow *f)
 {
     struct admin_call *c = f->call;
-    f->question = (struct question){
-        .task.run = sessions_got, .home = &c->host->loop->queue, .kind = QUESTION_SESSIONS, .wait_ms = WAIT_MS};
+    f->question = (struct question){.task.run = sessions_got,
+                                    .home = &c->host->loop->queue,
+                                    .kind = QUESTION_SESSIONS,
+                                    .wait_ms = WAIT_MS,
+                                    .about_users = true};
     buf_put_u8(&f->question.ask, is_kick(c) && !f->checking);
     session_choice_write(&f->question.ask, &f->choice);
     questions_ask(c->host->questions, &f->question);
@@ -215,21 +218,27 @@ static void confirm_end(struct admin_call *c)
         if (!json_object_get(c->answer, "notes"))
             json_object_set_new(c->answer, "notes", json_array());
         json_array_append_new(json_object_get(c->answer, "notes"),
-                              json_sprintf("Could not reach %s: its sessions are closed when it applies the change, or "
+                              json_sprintf("%s %s: its sessions are closed when it applies the change, or "
                                            "after quorum_timeout_s without a leader.",
+                                           m->cached ? "Did not wait for the distant standby" : "Could not reach",
                                            m->name));
     }
     json_object_set_new(c->answer, "unreached", unreached);
     admin_ok(c, c->answer);
 }
 
-/* Followers learn of a commit a moment after the leader. A node without a link is not waited for. */
+static bool is_worth_waiting_for(const struct member_status *m)
+{
+    return m->reachable && !(m->cached && m->load.connections == 0);
+}
+
+/* Followers learn of a commit a moment after the leader. */
 static void confirm_got(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, status.task);
     bool lags = false;
     for (unsigned i = 0; i < c->status.n; i++)
-        lags = lags || (is_unconfirmed(c, &c->status.members[i]) && c->status.members[i].reachable);
+        lags = lags || (is_unconfirmed(c, &c->status.members[i]) && is_worth_waiting_for(&c->status.members[i]));
     if (lags && admin_is_member(c->host) && clock_steady_ms() < c->deadline_ms)
         admin_later(c, CONFIRM_POLL_MS, confirm_ask);
     else

@@ -45,7 +45,7 @@ struct queue_config {
     const char *resolvers;     /* "address[:port], …"; NULL: the system's */
     bool dnssec;               /* they validate, and can be trusted: DANE is used */
     const char *ca_file;       /* PEM to verify mail hosts with; NULL: the system's store */
-    unsigned deliveries;       /* 0: QUEUE_DELIVERIES_DEFAULT */
+    unsigned deliveries;       /* 0: this node sends no mail */
 };
 
 /* Starts the thread. Strings are copied. When replication runs. 0, or an error with detail and *q_r NULL. */

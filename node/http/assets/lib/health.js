@@ -19,7 +19,7 @@ const STATES = {
   "ok": "Serving mail", "starting": "Starting", "syncing": "Syncing from another node", "healing": "Rebuilding corrupt metadata",
   "catching-up": "Catching up", "draining": "Drained", "unreachable": "Unreachable", "no-answer": "Not responding",
   "invited": "Invited, has not joined yet", "refused": "Rejected by the cluster", "no-leader": "Waiting for quorum",
-  "disk-full": "Disk full", "state-full": "Metadata full", "memory-full": "Memory full",
+  "disk-full": "Disk full", "state-full": "Metadata full", "memory-full": "Memory full", "slow": "Slow: out of service",
 };
 
 /**
@@ -101,10 +101,12 @@ function nodeCard(name, nodeActions) {
       const { state, leads, role, answers } = member;
       head.show({ leads, role });
       actions.show({ name, state, leads, role, isLast });
-      fill(details, h("p", {}, badge(STATES[state] ?? state, state === "ok" ? "good" : answers ? "warning" : "danger")), answers && [
+      fill(details, h("p", {}, badge(state === "ok" && !member.serves_clients ? "Serves no clients" : STATES[state] ?? state, state === "ok" ? "good" : answers ? "warning" : "danger")), answers && [
         facts([
+          member.zone !== "" && ["Zone", member.zone],
           ["Clients", number(member.connections)],
           ["Up", `${duration(1000 * member.uptime_s)}, version ${member.version}`],
+          member.lag_ms > 0 && ["Lag", `${duration(member.lag_ms)}, ${bytes(member.lag_bytes)}`],
           member.behind > 100 && ["Behind", count(member.behind, "change")],
           member.missing > 0 && ["Missing", count(member.missing, "message body", "message bodies")],
           ["Disk", `${bytes(member.disk_free)} free of ${bytes(member.disk_size)}`],
@@ -127,10 +129,10 @@ function nodeList(nodeActions) {
   return {
     element: list.element,
     show(members) {
-      const serving = members.filter(member => member.state === "ok").length;
+      const serving = members.filter(member => member.state === "ok" && member.serves_clients).length;
       list.show(members.map(member => member.name));
       for (const member of members)
-        cardOf(member.name).show(member, serving <= 1);
+        cardOf(member.name).show(member, serving <= 1 && member.serves_clients !== false);
     },
   };
 }

@@ -12,7 +12,7 @@ static unsigned leases_share(const struct queue_plan *p)
 
 void queue_plan_init(struct queue_plan *p, unsigned deliveries)
 {
-    *p = (struct queue_plan){.nodes = 1, .deliveries_max = deliveries ? deliveries : QUEUE_DELIVERIES_DEFAULT};
+    *p = (struct queue_plan){.nodes = 1, .deliveries_max = deliveries};
     p->room.max = QUEUE_LEASES_PER_DELIVERY * p->deliveries_max;
     queue_settings_init(&p->settings);
     atomic_store(&p->lifetime_ms, p->settings.schedule.lifetime_ms);

@@ -6,7 +6,7 @@
 #include "node/outbound/queue/plan/room.h"
 #include "node/outbound/queue/plan/settings.h"
 
-enum { QUEUE_DELIVERIES_DEFAULT = 100, QUEUE_LEASES_PER_DELIVERY = 3 };
+enum { QUEUE_LEASES_PER_DELIVERY = 3 };
 
 struct queue_plan {
     struct queue_settings settings;
@@ -16,7 +16,7 @@ struct queue_plan {
     _Atomic int64_t lifetime_ms; /* the settings', for any thread */
 };
 
-void queue_plan_init(struct queue_plan *p, unsigned deliveries); /* 0: QUEUE_DELIVERIES_DEFAULT */
+void queue_plan_init(struct queue_plan *p, unsigned deliveries); /* 0: nothing is leased to this node */
 void queue_plan_close(struct queue_plan *p);
 /* Takes over settings and members as the view has them. What was found in p->settings.routes is void then. */
 void queue_plan_refresh(struct queue_plan *p, struct store_view *v);

@@ -1,0 +1,120 @@
+#include "node/cluster/zones.h"
+
+#include "replication/health.h"
+
+#include <stdio.h>
+#include <time.h>
+
+static struct lag exposure(const struct replication_health *h)
+{
+    return h->one_zone.messages ? h->one_zone : (struct lag){0};
+}
+
+/* In whole seconds, so that it does not change from one call to the next. */
+static int64_t since_ms(struct replication *r, const struct lag *lag)
+{
+    return (replication_clock_ms(r) - lag->ms) / 1000 * 1000;
+}
+
+json_t *zones_json(struct replication *r)
+{
+    struct replication_health h;
+    replication_health(r, &h);
+    struct lag lag = exposure(&h);
+    return json_pack("{s:i, s:i, s:b, s:b, s:{s:I, s:I, s:I, s:o, s:b}}", "count", (int)h.zones, "required",
+                     h.zones_wanted ? 2 : 1, "away", h.zone_away, "degraded", h.zone_degraded, "one_zone", "messages",
+                     (json_int_t)lag.messages, "bytes", (json_int_t)lag.bytes, "age_ms", (json_int_t)lag.ms, "since_ms",
+                     lag.messages ? json_integer(since_ms(r, &lag)) : json_null(), "at_least", lag.at_least);
+}
+
+/* ---- problems ---- */
+
+static void exposure_tell(struct replication *r, const struct lag *lag, problem_each *each, void *arg)
+{
+    char since[32] = "?";
+    char text[400];
+    struct tm tm;
+    time_t seconds = (time_t)(since_ms(r, lag) / 1000);
+    if (gmtime_r(&seconds, &tm))
+        (void)strftime(since, sizeof since, "%Y-%m-%d %H:%M UTC", &tm);
+    (void)snprintf(text, sizeof text,
+                   "%s%llu acknowledged message%s (%.1f MiB) %s in one zone only, since %s: losing that zone now loses "
+                   "this mail. Bring the other zone's nodes or the link to them back",
+                   lag->at_least ? "at least " : "", (unsigned long long)lag->messages, lag->messages == 1 ? "" : "s",
+                   (double)lag->bytes / (1 << 20), lag->messages == 1 ? "is" : "are", since);
+    each(arg, "cluster", PROBLEM_ONE_ZONE, slice_str(text));
+}
+
+void zones_problems_find(struct replication *r, problem_each *each, void *arg)
+{
+    struct replication_health h;
+    replication_health(r, &h);
+    if (h.zone_degraded)
+        each(
+            arg, "cluster", PROBLEM_DEGRADED,
+            SLICE_LITERAL("writes are acknowledged in one zone, as acknowledge.degrade_after_s allows: bring the other "
+                          "zone back. Two zones are required again once it has caught up"));
+    else if (h.zone_away)
+        each(arg, "cluster", PROBLEM_ZONE_AWAY,
+             SLICE_LITERAL("new mail and changes are refused, because no second zone can store them: bring the other "
+                           "zone back, or accept the risk with mailctl settings set acknowledge.zones 1"));
+    if (exposure(&h).ms >= ONE_ZONE_NOTICE_MS)
+        exposure_tell(r, &h.one_zone, each, arg);
+}
+
+/* ---- settings ---- */
+
+struct zone_search {
+    struct store_view *v;
+    struct slice first;
+    bool found_second;
+};
+
+static bool member_zone_take(void *arg, const struct store_member *m)
+{
+    struct zone_search *s = arg;
+    char name[64];
+    struct slice zone;
+    (void)snprintf(name, sizeof name, MEMBER_ZONE_SETTING, (unsigned long long)m->id);
+    if (store_setting_get(s->v, slice_str(name), &zone) != 0)
+        return true;
+    s->found_second = s->first.n != 0 && !slice_eq(s->first, zone);
+    s->first = zone;
+    return !s->found_second;
+}
+
+static int format_check(struct store_view *v, const char *name, struct err_detail *e)
+{
+    if (store_view_format(v) >= STORE_FORMAT_ZONES)
+        return 0;
+    return err_set(e, ERR_INVALID,
+                   "%s requires a finalized upgrade, because earlier releases would ignore it: see mailctl upgrade",
+                   name);
+}
+
+int zones_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    struct zone_search search = {.v = v};
+    bool two = slice_eq(value, SLICE_LITERAL("2"));
+    if (!two && !slice_eq(value, SLICE_LITERAL("1")))
+        return err_set(e, ERR_INVALID, "%s: expected 1 or 2", name);
+    int rc = format_check(v, name, e);
+    if (rc != 0 || !two)
+        return rc;
+    store_member_each(v, member_zone_take, &search);
+    if (search.found_second)
+        return 0;
+    return err_set(e, ERR_INVALID,
+                   "%s = 2 would refuse all mail, because the nodes are not in two zones: set [node] zone in each "
+                   "maild.conf, restart the nodes, and check with mailctl member list",
+                   name);
+}
+
+int zones_degrade_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+{
+    uint64_t seconds;
+    if (slice_u64(value, ZONES_DEGRADE_MAX_S, &seconds) != 0)
+        return err_set(e, ERR_INVALID, "%s: expected a number from 0 to %d (seconds; 0 means never)", name,
+                       ZONES_DEGRADE_MAX_S);
+    return format_check(v, name, e);
+}

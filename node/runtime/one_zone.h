@@ -1,0 +1,13 @@
+/* Which commands are exempt from acknowledge.zones (docs/guide/sites.md). Pure. */
+#ifndef NODE_RUNTIME_ONE_ZONE_H
+#define NODE_RUNTIME_ONE_ZONE_H
+
+#include "store/command.pb-c.h"
+
+#include <stdbool.h>
+
+/* True for what an operator needs while a zone is away (the setting itself, membership, locks and logins), and for the
+ * bookkeeping of the queue and the store, which acknowledges nothing. */
+bool one_zone_suffices(const Merlion__Command *command);
+
+#endif

@@ -1,0 +1,199 @@
+/* Health reports and link probes between all members. Core thread.
+ *
+ * At each beat a node measures itself, judges itself (slow.c) and the zones (zone_rule.c, lag.c), tells every peer, and publishes
+ * the result for other threads. A probe is a ping that needs a full-sized packet. Only one is under way to each peer, so a link that
+ * is simply down loses one probe, and does not count as slow when it returns. */
+#include "replication/core/core.h"
+
+#include "base/clock.h"
+
+enum {
+    PROBE_TIMEOUT_MS = 10000,
+    UNRESPONSIVE_MS = 3000,
+    DISTANT_MS = 50,          /* round trip */
+    DISTANT_PENDING_MS = 300, /* a probe that is still under way */
+};
+
+struct probe {
+    struct replication *r;
+    uint64_t peer;
+};
+
+bool report_is_fresh(const struct peer *p, int64_t now)
+{
+    return p->health.report_ms != 0 && now - p->health.report_ms < REPORT_FRESH_MS;
+}
+
+bool peer_is_distant_standby(const struct peer *p, int64_t now)
+{
+    const struct peer_health_state *h = &p->health;
+    return p->role == RAFT_STANDBY &&
+           (h->link.low_ms >= DISTANT_MS || (h->probe_ms != 0 && now - h->probe_ms >= DISTANT_PENDING_MS));
+}
+
+/* ---- probes ---- */
+
+static void probe_answered(void *arg, int status, struct slice payload)
+{
+    struct probe *probe = arg;
+    struct peer *p = core_peer(probe->r, probe->peer);
+    (void)payload;
+    mem_free(probe);
+    if (!p || p->health.probe_ms == 0)
+        return;
+    link_meter_add(&p->health.link, status == 0 ? clock_steady_ms() - p->health.probe_ms : LINK_PROBE_LOST);
+    p->health.probe_ms = 0;
+}
+
+static void probe_send(struct replication *r, struct peer *p, struct link *l, int64_t now)
+{
+    if (p->health.probe_ms != 0)
+        return;
+    struct probe *probe = mem_alloc(sizeof *probe);
+    *probe = (struct probe){r, p->id};
+    if (link_probe(l, PROBE_TIMEOUT_MS, probe_answered, probe) == 0)
+        p->health.probe_ms = now;
+    else
+        mem_free(probe);
+}
+
+/* ---- reports ---- */
+
+static void report_send(struct replication *r, const struct peer *p, struct link *l)
+{
+    struct report own = {.syncing = r->syncing,
+                         .no_lead = r->c.no_lead,
+                         .leads = core_is_leader(r),
+                         .zone_away = r->zone_rule.away,
+                         .zone_index = r->zone_rule.index};
+    struct lag lag = lag_of_peer(r, p, clock_steady_ms());
+    struct buf b = {0};
+    own.lag_ms = (uint64_t)lag.ms;
+    own.lag_bytes = lag.bytes;
+    slow_report(r, &own);
+    lag_report(r, &own);
+    report_encode(&own, &b);
+    link_send(l, LINK_REPORT, buf_slice(&b), (struct slice){NULL, 0});
+    buf_close(&b);
+}
+
+void reports_send(struct replication *r)
+{
+    for (unsigned i = 0; i < r->n_peers; i++) {
+        struct link *l = core_link(r, r->peers[i]->id);
+        if (l)
+            report_send(r, r->peers[i], l);
+    }
+}
+
+void reports_peer_up(struct replication *r, struct peer *p, struct link *l, uint64_t incarnation)
+{
+    if (incarnation != p->health.incarnation) { /* the probes that its restart lost say nothing about the link */
+        p->health.link.late = 0;
+        p->health.link.slow = false;
+        p->health.linked_ms = 0;
+    }
+    p->health.incarnation = incarnation;
+    report_send(r, p, l);
+}
+
+void report_heard(struct replication *r, struct peer *p, struct slice payload)
+{
+    struct report report;
+    if (report_decode(payload, &report) != 0)
+        return;
+    p->health.report = report;
+    p->health.report_ms = clock_steady_ms();
+    if (report.leads && p->id == core_leader(r))
+        zone_rule_told(r, report.zone_index, report.zone_away);
+}
+
+/* ---- for other threads ---- */
+
+static void peer_publish(struct replication *r, const struct peer *p, int64_t now, struct peer_health *out)
+{
+    const struct member_load *load = &p->last_status.load;
+    bool unused = p->last_status_ms != 0 && load->connections == 0 && load->taken == 0 && load->sent == 0;
+    *out = (struct peer_health){.id = p->id,
+                                .unused_standby =
+                                    p->up ? unused && peer_is_distant_standby(p, now) : p->role == RAFT_STANDBY,
+                                .link_slow = slow_link_is_slow(p, now),
+                                .body_link_stalled = slow_body_link_is_stalled(r, p, now),
+                                .round_trip_ms = p->health.link.last_ms,
+                                .lag = lag_of_peer(r, p, now)};
+    memcpy(out->name, p->name, sizeof out->name);
+}
+
+static void publish(struct replication *r, int64_t now)
+{
+    struct replication_health h = {.cause = r->slow.cause,
+                                   .unfit = r->slow.unfit,
+                                   .disk_ms = latency_sustained(&r->slow.disk),
+                                   .cpu_ms = latency_sustained(&r->slow.cpu),
+                                   .zones = r->lag.zones,
+                                   .zones_wanted = r->zone_rule.wanted,
+                                   .zone_away = r->zone_rule.away,
+                                   .zone_degraded = r->zone_rule.degraded,
+                                   .one_zone = r->lag.one_zone,
+                                   .zone_lag_ms = r->lag.worst_ms};
+    for (unsigned i = 0; i < r->n_peers; i++)
+        if (peer_is_replica(r->peers[i]))
+            peer_publish(r, r->peers[i], now, &h.peers[h.peer_n++]);
+    pthread_mutex_lock(&r->now_lock);
+    r->health = h;
+    pthread_mutex_unlock(&r->now_lock);
+}
+
+void replication_health(struct replication *r, struct replication_health *h_r)
+{
+    if (!r || !r->member) {
+        *h_r = (struct replication_health){.cause = SLOW_NONE};
+        return;
+    }
+    pthread_mutex_lock(&r->now_lock);
+    *h_r = r->health;
+    h_r->unresponsive = clock_steady_ms() - r->now.ms >= UNRESPONSIVE_MS;
+    pthread_mutex_unlock(&r->now_lock);
+    h_r->disk_stalled = replication_disk_wait_ms(r) >= DISK_STALLED_MS;
+}
+
+/* ---- the beat ---- */
+
+static void beat(uv_timer_t *t);
+
+static void beat_await(struct replication *r)
+{
+    int64_t now = clock_steady_ms();
+    r->reports.due_ms = clock_beat_ms(now + REPORT_MS / 4, REPORT_MS);
+    uv_update_time(&r->loop.uv);
+    uv_timer_start(&r->reports.timer, beat, (uint64_t)(r->reports.due_ms - now), 0);
+}
+
+static void beat(uv_timer_t *t)
+{
+    struct replication *r = container_of(t, struct replication, reports.timer);
+    int64_t now = clock_steady_ms();
+    if (r->life == CORE_CLOSING || atomic_load(&r->failed))
+        return;
+    slow_beat(r, now, now - r->reports.due_ms);
+    lag_beat(r, now);
+    reports_send(r);
+    for (unsigned i = 0; i < r->n_peers; i++) {
+        struct peer *p = r->peers[i];
+        struct link *l = peer_is_replica(p) ? core_link(r, p->id) : NULL;
+        if (!l || p->health.linked_ms == 0)
+            p->health.linked_ms = l ? now : 0;
+        if (l)
+            probe_send(r, p, l, now);
+    }
+    status_standbys_poll(r, now);
+    publish(r, now);
+    status_now_update(r);
+    beat_await(r);
+}
+
+void reports_start(struct replication *r)
+{
+    uv_timer_init(&r->loop.uv, &r->reports.timer);
+    beat_await(r);
+}
