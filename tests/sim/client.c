@@ -86,13 +86,18 @@ int client_propose(struct client *c, const Merlion__Command *command, Merlion__R
     struct propose p = {.task.run = client_done,
                         .home = &c->home,
                         .command = packed,
+                        .one_zone = c->one_zone,
                         .early = plan.early && !c->late && sim_chance(300000),
                         .deadline_ms = clock_steady_ms() + (int64_t)sim_between(500, 6000)};
     sim_trace("op %llu begins on host %u: %d", (unsigned long long)tag, sim_host_index(c->node->host),
               (int)command->op_case);
+    int64_t begun = sim_now_us();
     replication_propose(c->node->r, &p);
     client_wait(c);
     c->voters = p.voters;
+    c->index = p.index;
+    if (p.status == 0 && !p.one_zone)
+        zones_check_entry(p.index, begun);
     mem_free((void *)(uintptr_t)packed.p);
     Merlion__Result *r = p.status == 0 ? merlion__result__unpack(NULL, p.result->n, p.result->p) : NULL;
     /* "Too old to tell" is no answer. */

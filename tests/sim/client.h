@@ -11,6 +11,8 @@ struct client {
     pthread_cond_t wake;
     bool posted;
     bool late;                   /* its commands are answered when its node shows them */
+    bool one_zone;               /* its commands are exempt from the two-zone rule */
+    uint64_t index;              /* of the last one */
     uint64_t put_voters, voters; /* body_put's and propose's of the last ones */
     struct body_hash told;       /* of the last delivery whose answer arrived */
     bool has_told;

@@ -106,6 +106,7 @@ static void uids_any(struct client *c, uint64_t box, struct uid_pick *p)
 /* ---- bodies ---- */
 
 struct client_body {
+    int64_t put_us;
     Merlion__Body body;
     struct body_hash hash;
     struct bytes *record;
@@ -175,6 +176,7 @@ static int body_any(struct client *c, struct client_body *p)
         return 0;
     }
     p->ahead = true;
+    p->put_us = sim_now_us();
     int status = client_body_put(c, &p->hash, p->record, &p->body.until_ms);
     p->voters = c->put_voters;
     if (bucket_was_sent(&p->hash)) { /* its copies may be dropped meanwhile, and its last message be expunged */
@@ -192,6 +194,8 @@ static void body_end(struct client *c, struct client_body *p, int status)
         status = client_body_put(c, &p->hash, p->record, &p->body.until_ms);
     if (status == 0 && p->ahead)
         check_body_durable(&p->hash, p->body.until_ms);
+    if (status == 0 && p->ahead)
+        zones_check_body(&p->hash, p->body.until_ms, c->index, p->put_us);
     bytes_unref(&p->record);
 }
 

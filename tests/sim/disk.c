@@ -70,9 +70,11 @@ int64_t disk_sync_us(unsigned host)
     unsigned most = f->sync_max_us > SYNC_MIN_US ? f->sync_max_us : SYNC_CALM_US;
     if (sim_below(SLOW_EVERY) == 0)
         most *= 1 + (unsigned)sim_below(SLOW_TIMES);
+    if (f->stalled_until_us > sim_now_us())
+        return f->stalled_until_us - sim_now_us() + (int64_t)sim_between(SYNC_MIN_US, most);
     if (sim_chance(f->stall_ppm))
         return (int64_t)sim_between(STALL_MIN_MS, STALL_MAX_MS) * SIM_MS;
-    return (int64_t)sim_between(SYNC_MIN_US, most);
+    return f->sync_min_us + (int64_t)sim_between(SYNC_MIN_US, most);
 }
 
 bool disk_error(unsigned host)

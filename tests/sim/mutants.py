@@ -15,6 +15,7 @@ import sys
 import tempfile
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
+NEIGHBOURS = "25"  # seeds from the witness on, which mostly have the same plan
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
@@ -73,7 +74,7 @@ MUTANTS = {
                                                "        direct_write(s, last);\n        return;\n")],
     "read-before-follower-applied": [("replication/core/readindex.c", "if (w->index <= applied && !r->syncing)",
                                       "if (w->index <= (core_is_leader(r) ? applied : r->given_committed) && !r->syncing)")],
-    "body-quorum-of-one": [("replication/bodies/put.c", """votes >= voters / 2 + 1)""", """votes >= 1)""")],
+    "body-quorum-of-one": [("replication/bodies/put.c", "votes >= voters / 2 + 1 &&", "votes >= 1 &&")],
     "crash-leftovers-unsynced": [("store/bodies/recover.c", """    if (b->o.no_sync)
         return 0;
 """, """    if (s)
@@ -246,6 +247,17 @@ MUTANTS = {
                                 "blob_has(s->c.blobs, &c->hash) ? 0 : ERR_NOTFOUND;")],
     "start-trusts-the-index": [("store/bodies/reconcile.c", "if (place_account(files, &place[i]))",
                                 "if (place_account(files, &place[i]) || true)")],
+    # The two-zone rule (plan.two_zones).
+    "two-zones-forget-bodies": [("replication/bodies/put.c", "(!u->p->two_zones || is_in_two_zones(u, false))", "true")],
+    "two-zones-forget-the-log": [("replication/core/propose.c", "|| result->index <= r->zone_rule.index", "|| result->index")],
+    "two-zones-count-nodes": [("replication/core/zone_rule.c", " && strcmp(held[i].zone, held[k].zone) != 0", "")],
+    "zone-never-away": [("replication/core/zone_rule.c", "away = away && z->wanted;", "away = false;")],
+    "degraded-for-ever": [("replication/core/zone_rule.c", "? z->away || r->lag.one_zone.ms != 0", "? true")],
+    # Slow nodes (plan.slow).
+    "slow-leader-stays": [("replication/core/raft.c", "r->disk_full || r->slow.unfit ||", "r->disk_full ||")],
+    "slow-disks-not-compared": [("replication/core/slow.c", "theirs * TIMES_SLOWER <= own", "theirs >= 0")],
+    "slow-links-ignored": [("replication/core/slow.c", "return links ? SLOW_LINK : SLOW_NONE;", "return SLOW_NONE;")],
+    "elections-outrun-slow-disks": [("replication/core/core.c", "    elections_turn(r);\n", "")],
     # The guards around libraft.
     "stale-members-in-snapshot": [("replication/core/sync.c", """if (noted != 0 && noted <= raft_commit_index(&r->raft))
         return RAFT_BUSY;
@@ -305,7 +317,7 @@ def passes(build, seed):
 
 def hunt(binary, witness, seeds, jobs):
     """The run that found the fault, or the last one."""
-    for which in [["--first-seed", witness, "--seeds", "1"]] * bool(witness) + [["--seeds", seeds]]:
+    for which in [["--first-seed", witness, "--seeds", n] for n in ("1", NEIGHBOURS) if witness] + [["--seeds", seeds]]:
         run = subprocess.run([binary, "--stop", *which, "--jobs", jobs], capture_output=True, text=True)
         if run.returncode:
             break

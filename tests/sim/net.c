@@ -7,7 +7,13 @@
 
 #include <string.h>
 
-enum { DELAY_MIN_US = 200, DELAY_MAX_US = 1000, CRASH_SILENT_PPM = 500000 };
+enum {
+    DELAY_MIN_US = 200,
+    DELAY_MAX_US = 1000,
+    CRASH_SILENT_PPM = 500000,
+    RETRANSMIT_US = 200 * SIM_MS,
+    BULK_PORT = 7001
+};
 
 static const struct sim_net_faults calm = {.delay_min_us = DELAY_MIN_US, .delay_max_us = DELAY_MAX_US};
 static struct sim_net_faults faults[SIM_HOSTS_MAX][SIM_HOSTS_MAX];
@@ -166,6 +172,8 @@ static void launch(struct packet *p, const struct sim_net_faults *f)
 {
     struct net_side *d = &p->conn->side[p->to];
     int64_t now = sim_now_us(), at = now + (int64_t)sim_between(f->delay_min_us, f->delay_max_us);
+    for (int64_t wait = RETRANSMIT_US; f->retransmit_ppm && sim_chance(f->retransmit_ppm); wait *= 2)
+        at += wait;
     bool stray = p->kind == PACKET_DATA && p->type != LINK_HELLO && sim_chance(f->reorder_ppm);
     if (stray) {
         at += (int64_t)sim_below(f->delay_max_us + 1);
@@ -195,7 +203,8 @@ void net_send(struct net_conn *c, unsigned side, enum packet_kind kind, const st
     }
     /* TCP would bring what opens a connection again and again. */
     bool lost = frame && data.p[4] != LINK_HELLO && sim_chance(f->loss_ppm);
-    if (cuts[from][to] || lost)
+    c->side[side].blocked = c->side[side].blocked || (f->frame_max && data.n > f->frame_max);
+    if (cuts[from][to] || lost || c->side[side].blocked || (f->bodies_stalled && c->port == BULK_PORT))
         return;
     struct packet *p = packet_new(c, !side, kind, data);
     p->end = c->side[side].sent;

@@ -33,6 +33,7 @@ struct net_side {
     struct stream *stream; /* NULL: not there yet, closed, or its host died */
     unsigned host;
     int64_t last_at;      /* the latest packet arrives here then: the next one not before */
+    bool blocked;         /* by a frame that was too large: nothing from here arrives any more */
     uint64_t sent, acked; /* bytes of DATA from here, and how far the other side has them */
 };
 struct net_conn {

@@ -76,13 +76,15 @@ void script_main(void *arg)
     clients_begin();
     if (sim_chance(100000))
         fault_clone();
+    if (plan.two_zones)
+        sim_spawn(sim_host(0), "rule", zones_rule_set, NULL);
     faults_run();
     faults_heal();
     settle();
     scrub_check();
     one_more();
-    if (plan.low_disks) {
-        fault_low_disks();
+    if (plan.low_disks || plan.slow || plan.two_zones) {
+        (plan.low_disks ? fault_low_disks : plan.slow ? fault_slow : fault_zone_away)();
         settle();
     }
     last_look();

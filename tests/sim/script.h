@@ -9,7 +9,7 @@
 #define SIM_SCRIPT_H
 
 #include "base/err.h"
-#include "replication/replication.h"
+#include "replication/health.h"
 #include "store/bodies.h"
 #include "store/store.h"
 #include "tests/sim/check.h"
@@ -33,8 +33,8 @@ struct sim_node {
     bool damaged;                              /* its disk failed, or was changed: it may refuse to start */
     bool flipped;                              /* bits of its state were: it may have to set it aside */
     bool rotten;                               /* bits of its bodies were flipped: which, it knows when it reads them */
-    int64_t troubled_us; /* until then it may end by itself: its disk fails or is slow, or it was paused */
-    int64_t full_us;     /* until then it may fail to start: its disk is full */
+    int64_t troubled_us;                       /* until then it may end by itself: its disk fails */
+    int64_t full_us;                           /* until then it may fail to start: its disk is full */
     int64_t down_until_us;
     uint32_t format_max; /* of an older build; 0: this one's */
     uint64_t id, boot;   /* of its last start */
@@ -85,6 +85,8 @@ struct plan {
     bool hosted;      /* limits and suspension of domains */
     bool tiering;     /* bodies move to a faulty bucket, and back */
     bool low_disks;   /* in the end, elections while all disks are below their reserve */
+    bool slow;        /* in the end, one disk, link or CPU is slow for a long time */
+    bool two_zones;   /* acknowledge.zones is 2 */
     bool rename;      /* renames and domain aliases */
     bool wide;        /* more than 64 keywords, and mailbox names of up to 1,000 bytes */
     bool rights;      /* frequent changes of shares, ACLs and special use */
@@ -116,6 +118,7 @@ void node_wipe(struct sim_node *n);
 struct sim_node *node_any(enum node_state state);                       /* NULL: none */
 struct sim_node *node_leader(void);                                     /* who takes itself for it; NULL: none */
 bool node_now(const struct sim_node *n, struct replication_now *now_r); /* false: it does not run */
+const char *node_zone(const struct sim_node *n);                        /* NULL: none */
 void nodes_supervise(void);                                             /* starts what is down and due */
 extern bool script_clients;                                             /* sessions run on nodes that are up */
 extern bool script_queue;                                               /* the queue's runners, too */
@@ -178,6 +181,22 @@ void fault_clone(void); /* while no other fault is under way */
 
 /* ---- script_low_disks.c ---- */
 void fault_low_disks(void); /* while no other fault is under way */
+
+/* ---- script_progress.c ---- */
+int progress_write(struct sim_node *n); /* a body and a command; returns their status */
+/* Fails the run unless the node acknowledges a write within that time. */
+void progress_await(struct sim_node *n, int seconds, const char *when);
+struct replication_health node_health(const struct sim_node *n);
+
+/* ---- script_slow.c ---- */
+void fault_slow(void); /* while no other fault is under way */
+
+/* ---- script_zones.c ---- */
+void zones_rule_set(void *arg); /* a coroutine */
+void fault_zone_away(void);     /* while no other fault is under way */
+/* A write that began at begun_us is acknowledged now. */
+void zones_check_entry(uint64_t index, int64_t begun_us);
+void zones_check_body(const struct body_hash *hash, int64_t until_ms, uint64_t index, int64_t begun_us);
 
 /* ---- script.c ---- */
 void script_main(void *arg);

@@ -115,7 +115,6 @@ static void fault_pause(void)
         return;
     int64_t us = ms(100, plan.pause_max_ms);
     sim_counts.pauses++;
-    n->troubled_us = sim_now_us() + us + 8 * SIM_S;
     sim_host_pause(n->host, us);
 }
 
@@ -218,7 +217,8 @@ static void disk_mend(unsigned i, unsigned b)
 
 static void disk_faults(struct sim_node *n, struct sim_disk_faults f, int64_t us)
 {
-    *(f.full ? &n->full_us : &n->troubled_us) = sim_now_us() + us + 8 * SIM_S;
+    if (f.full || f.error_ppm)
+        *(f.full ? &n->full_us : &n->troubled_us) = sim_now_us() + us + 8 * SIM_S;
     sim_disk_faults(n->host, &f);
     fault_later(us, disk_mend, (unsigned)(n - nodes), 0);
 }
@@ -410,6 +410,8 @@ void plan_draw(void)
     plan.keep = !plan.tidy && sim_chance(500000);
     plan.hold_loop = !plan.tidy && sim_seed % 50 == 0; /* not drawn, so that other seeds keep their histories */
     plan.wide = sim_seed % 100000 >= 950 && sim_seed % 100000 < 1000; /* the same */
+    plan.two_zones = sim_seed % 100000 >= 470 && sim_seed % 100000 < 570;
+    plan.slow = sim_seed % 100000 >= 570 && sim_seed % 100000 < 625;
     plan.low_disks = sim_seed % 100000 >= 625 && sim_seed % 100000 < 725;
     plan.base64 = sim_seed % 100000 >= 725 && sim_seed % 100000 < 750;
     plan.hosted = sim_seed % 100000 >= 775 && sim_seed % 100000 < 800;
@@ -425,7 +427,7 @@ void plan_draw(void)
         plan.janitor_stalls_ppm = (unsigned)sim_below(500000);
     }
     plan.restore = sim_chance(100000);
-    plan.upgrade = sim_chance(150000);
+    plan.upgrade = sim_chance(150000) && !plan.two_zones;
     plan.old_format = (uint32_t)sim_between(STORE_FORMAT_FIRST, store_format_newest - 1);
     if (plan.upgrade)
         for (unsigned i = 0; i < NODES; i++)
@@ -448,8 +450,8 @@ void plan_draw(void)
     }
     if (!plan.collect) /* nobody minds */
         plan.weight[FAULT_HOURS] = 0;
-    if (sim_chance(400000)) {
-        plan.zones = (unsigned)sim_between(2, 3);
+    if (sim_chance(400000) || plan.two_zones) {
+        plan.zones = plan.two_zones ? 2 : (unsigned)sim_between(2, 3);
         plan.prefer_after_ms = (unsigned)sim_between(500, 10000);
     }
     plan.scrub_s = sim_chance(300000) ? (unsigned)sim_between(1, 4) : 0;

@@ -141,7 +141,7 @@ static int bodies_open(struct sim_node *n, const char *dir, struct blob_log **b_
 }
 
 /* The first voters share one, so that those who join later take places. */
-static const char *zone_of(const struct sim_node *n)
+const char *node_zone(const struct sim_node *n)
 {
     static const char *const names[] = {"a", "b", "c"};
     return plan.zones ? names[(unsigned)(n - nodes) / 2 % plan.zones] : NULL;
@@ -161,7 +161,7 @@ static int parts_open(struct sim_node *n, struct store **s_r, struct blob_log **
                                     .snapshot_trailing = plan.snapshot_trailing,
                                     .replace_after_ms = plan.replace_after_ms,
                                     .prefer_after_ms = plan.prefer_after_ms,
-                                    .zone = zone_of(n),
+                                    .zone = node_zone(n),
                                     .no_read_lease = !plan.read_lease,
                                     .format_max = n->format_max,
                                     .disk_reserve_bytes = RESERVE_BYTES,
@@ -238,6 +238,7 @@ static void start_run(void *arg)
     n->state = NODE_UP;
     sim_trace("host %u is up", sim_host_index(n->host));
     number_check(n);
+    replication_listening(r, true);
     if (script_queue)
         node_sessions(n);
 }

@@ -103,12 +103,14 @@ void sim_disk_crash(struct sim_host *h, bool power);
 void sim_disk_wipe(struct sim_host *h); /* a new machine under the same address */
 int64_t sim_disk_wiped_us(void);        /* when that was last; -1: never */
 struct sim_disk_faults {
-    unsigned sync_max_us; /* a sync takes up to that long: 100 … 50,000 */
-    unsigned bodies_us;   /* and one of bodies that much more, as on a disk of their own */
-    unsigned stall_ppm;   /* chance of a sync of 1–4 s */
-    unsigned error_ppm;   /* chance that a write or sync fails with EIO */
-    bool full;            /* ENOSPC for all that makes files grow, no space left in statvfs */
-    bool low;             /* statvfs shows less than the nodes' reserve, but writes succeed */
+    unsigned sync_max_us;     /* a sync takes up to that long: 100 … 50,000 */
+    unsigned sync_min_us;     /* and that much more */
+    int64_t stalled_until_us; /* no sync ends before this time */
+    unsigned bodies_us;       /* and one of bodies that much more, as on a disk of their own */
+    unsigned stall_ppm;       /* chance of a sync of 1–4 s */
+    unsigned error_ppm;       /* chance that a write or sync fails with EIO */
+    bool full;                /* ENOSPC for all that makes files grow, no space left in statvfs */
+    bool low;                 /* statvfs shows less than the nodes' reserve, but writes succeed */
     unsigned torn_ppm; /* at a power cut: chance, per file, that a part of what was not synced is there all the same */
 };
 void sim_disk_faults(struct sim_host *h, const struct sim_disk_faults *f); /* NULL: none */
@@ -130,7 +132,10 @@ struct sim_net_faults {
     unsigned loss_ppm;                   /* a frame vanishes; links stay up (one-way frames, requests time out) */
     unsigned reset_ppm;                  /* the link goes down instead */
     unsigned
-        duplicate_ppm;    /* of frames that a peer may send twice: Raft's, forwarded commands, read index, body puts */
+        duplicate_ppm; /* of frames that a peer may send twice: Raft's, forwarded commands, read index, body puts */
+    unsigned retransmit_ppm; /* packet loss as TCP shows it: the frame and all after it wait for a retransmission */
+    unsigned frame_max;   /* a larger frame blocks its connection, as on a path with too small an MTU; 0: none does */
+    bool bodies_stalled;  /* nothing passes on connections to the bulk port */
     unsigned reorder_ppm; /* the frame overtakes or is overtaken by up to delay_max */
 };
 void sim_net_faults(unsigned from, unsigned to, const struct sim_net_faults *f); /* NULL: 200–1,000 µs, no loss */
