@@ -1,6 +1,7 @@
 """What run does in namespaces of its own: scenario.py ROOT FOLDER PACKAGE..."""
 import contextlib
 import imaplib
+import json
 import os
 import re
 import shutil
@@ -49,7 +50,7 @@ class Owner(Operator):
         self.below, self.folder, self.debs, self.count = below, folder, debs, 0
 
     def answers(self, machine):
-        return {"by which the other nodes reach it": "", "Load balancers": NETWORK, **super().answers(machine)}
+        return {"by which the other nodes reach it": "", "Zone (": "", "Load balancers": NETWORK, **super().answers(machine)}
 
     def do(self, machine, command):
         """mailctl status ends with 1 as long as clients see certificates that nobody trusts."""
@@ -149,7 +150,7 @@ def records_behind_balancer(operator, zone):
 def records_without_balancer(operator, zone):
     m = operator.machines["mail1"]
     m.feed("mailctl settings set clients.server '' && systemctl stop maild && rm /etc/merlion/maild.conf &&"
-           " merlion-setup --host mail1.example.org", "")
+           " merlion-setup --host mail1.example.org --zone sg1", "")
     printed = zone.publish(m)
     check(zone.mx_hosts() == ["mail1.example.org"], f"records without a balancer:\n{printed}")
     zone.send("mail1.example.org", "directly")
@@ -321,6 +322,28 @@ def cluster_lost(operator):
     check(len(seen) == 2, f"the restored node shows {seen}")
 
 
+def tiebreaker(operator):
+    """It joins the one node that is left, so the cluster has two zones."""
+    mail1 = operator.machines["mail1"]
+    for options, reason in (("--tiebreaker --zone sg3", "requires --join and --zone"), ("--zone sg2", "with another zone"),
+                            ("--join --tiebreaker --zone sg1", "lacks [node] clients = no")):
+        *said, code = mail1.output(f"merlion-setup {options}; echo $?")
+        check(code == "1" and reason in " ".join(said), f"merlion-setup {options}: {said}")
+    operator.buy("mail4")
+    *steps, enforce = recipe("Add a tiebreaker")
+    said = [operator.do(operator.machines[name], command) for name, command in steps][-1]
+    check("It serves no clients" in said and "acknowledge.zones 2" in said, f"merlion-setup on a tiebreaker:\n{said}")
+    members = {m["name"]: m for m in json.loads(mail1.feed("mailctl status --json || [ $? = 1 ]", ""))["members"]}
+    check(members["mail4"]["zone"] == "sg3" and members["mail4"]["duties"] == dict.fromkeys(("clients", "deliveries", "lead"), False),
+          f"the tiebreaker: {members['mail4']}")
+    deadline = time.monotonic() + 10
+    while mail1.output(f"{enforce[1]}; echo $?")[-1] != "0":  # the leader has yet to record the second zone
+        check(time.monotonic() < deadline, f"{enforce[1]} is refused")
+        time.sleep(0.2)
+    check("acknowledge.zones" not in mail1.feed("merlion-setup", ""), "merlion-setup explains a choice that has been made")
+    say("a tiebreaker has joined")
+
+
 def main(below, folder, much, *debs):
     folder = os.path.join(folder, "machines")
     os.mkdir(folder)
@@ -346,6 +369,7 @@ def main(below, folder, much, *debs):
     nightly_backup(operator)
     cluster_lost(operator)
     records_without_balancer(operator, zone)
+    tiebreaker(operator)
     for m in operator.machines.values():
         m.end()
 
