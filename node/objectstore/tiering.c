@@ -213,6 +213,8 @@ static bool round_run(struct tiering *t)
             engine_end(t);
         return false;
     }
+    if (replication_zone_refuses(t->services->replication)) /* which is no fault of the bucket */
+        return false;
     if (!t->engine)
         engine_begin(t);
     int rc = cold_engine_step(t->engine, &policy, &more, &e);

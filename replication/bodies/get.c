@@ -25,7 +25,6 @@ struct get {
     enum get_state state;
     bool background, own_failed;
     unsigned round;
-    unsigned shift; /* missing.shift when it was asked for */
     int64_t retry_ms;
     uint64_t tried[BULK_PEERS_MAX];
     unsigned tried_n, absent_n;  /* absent: of those tried, that said they have none, or a damaged one */
@@ -224,8 +223,6 @@ static void answered(void *arg, int status, struct slice payload)
     g->state = GET_RESTING;
     if (p)
         stall_heard(p);
-    if (status == ERR_TIMEOUT && list_empty(&g->waiters))
-        missing_timed_out(g->b, g->shift);
     if (status == 0)
         status = record_take(g, payload);
     if (g->b->stopping) {
@@ -319,9 +316,11 @@ static bool piece_ask(struct get *g, struct peer *p)
     put_le64(head + BODY_HASH_SIZE, g->draft ? blob_draft_size(g->draft) : g->from);
     head[BODY_HASH_SIZE + 8] = list_empty(&g->waiters); /* hot only */
     struct link *l = p ? peer_link(p) : NULL;
-    g->shift = list_empty(&g->waiters) ? g->b->missing.shift : 0;
-    if (!l || link_request(l, LINK_BODY_GET, slice_make(head, sizeof head), (struct slice){0},
-                           (unsigned)BULK_GET_MS << g->shift, answered, g))
+    struct slice ask = slice_make(head, sizeof head);
+    bool patient =
+        !g->b->self_voter && list_empty(&g->waiters); /* asking again would fill a standby's link with duplicates */
+    if (!l || (patient ? link_request_patient(l, LINK_BODY_GET, ask, BULK_GET_MS, answered, g)
+                       : link_request(l, LINK_BODY_GET, ask, (struct slice){0}, BULK_GET_MS, answered, g)))
         return false;
     g->state = GET_ASKING;
     return true;

@@ -37,7 +37,6 @@ enum {
     BULK_READS_QUEUED_MAX = 1024,         /* of one peer */
     BULK_GET_WHOLE_MAX = 1024 * 1024,     /* of a record; larger ones are given in pieces */
     BULK_GET_MS = 5000,                   /* an answer with a body; then the next peer is asked */
-    BULK_GET_SHIFT_MAX = 3,               /* a standby on a narrow link doubles that so often */
     BULK_GET_ROUNDS = 5,                  /* every member asked that often, over 1.5 s, and has none: not found */
     BULK_MISSING_WINDOW = 32,             /* background fetches under way */
     BULK_MISSING_BATCH = 64,
@@ -86,8 +85,6 @@ struct missing {
     bool in_round, more; /* more: begin the next batch after cursor */
     unsigned active, failed;
     unsigned backoff_ms;
-    unsigned shift;                      /* the timeout is doubled and the window halved so often */
-    bool timed_out;                      /* in this round */
     int64_t next_ms, logged_ms;          /* next_ms: of the next round; 0: none due */
     uint64_t fetched, lost, lost_before; /* lost: in this round, and in the last whole one */
     struct task fill, kick;              /* posted to our own queue, at most once at a time */
@@ -178,7 +175,6 @@ void get_stop(struct bulk *b);
 void missing_init(struct bulk *b);
 /* status: 0, it is here now; ERR_NOTFOUND, nobody has it; else why not now. */
 void missing_done(struct bulk *b, const struct body_hash *hash, int status);
-void missing_timed_out(struct bulk *b, unsigned shift); /* a fetch that was asked for with that shift */
 void missing_tick(struct bulk *b, int64_t now);
 /* stall.c */
 void stall_heard(struct peer *p); /* it answered a request */

@@ -21,9 +21,6 @@ static void round_end(struct bulk *b)
     uint64_t left = blob_missing_count(b->c.blobs);
     int64_t now = clock_steady_ms();
     m->in_round = false;
-    if (!m->timed_out)
-        m->shift = 0;
-    m->timed_out = false;
     lost_tell(b);
     if (left == 0) {
         m->backoff_ms = 0;
@@ -60,7 +57,7 @@ static bool batch_next(struct bulk *b)
 static void fill(struct bulk *b)
 {
     struct missing *m = &b->missing;
-    while (m->in_round && m->active < (unsigned)BULK_MISSING_WINDOW >> m->shift) {
+    while (m->in_round && m->active < BULK_MISSING_WINDOW) {
         if (m->at >= m->n && !batch_next(b))
             break;
         m->active++;
@@ -92,15 +89,6 @@ void missing_done(struct bulk *b, const struct body_hash *hash, int status)
         return;
     m->fill_posted = true; /* from the loop, not from in here: a fetch may end within its beginning */
     bulk_home(b, &m->fill);
-}
-
-/* On a narrow link a full window takes longer than the timeout: every body would be sent, and none accepted. */
-void missing_timed_out(struct bulk *b, unsigned shift)
-{
-    struct missing *m = &b->missing;
-    m->timed_out = true;
-    if (!b->self_voter && shift == m->shift && shift < BULK_GET_SHIFT_MAX)
-        m->shift++;
 }
 
 void missing_tick(struct bulk *b, int64_t now)

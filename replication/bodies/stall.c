@@ -38,6 +38,13 @@ void stall_probe(struct peer *p)
         mem_free(probe);
 }
 
+/* On a narrow link a probe waits behind the data that shows that the link works. */
+static void data_note(struct peer *p, const struct link *l)
+{
+    if (l && link_data_ms(l) > p->answered_ms)
+        p->answered_ms = link_data_ms(l);
+}
+
 void stall_tick(struct bulk *b, int64_t now)
 {
     unsigned n = 0;
@@ -45,6 +52,8 @@ void stall_tick(struct bulk *b, int64_t now)
     b->stall_tick_ms = now;
     for (unsigned i = 0; i < b->peer_n; i++) {
         struct peer *p = b->peers[i];
+        data_note(p, p->link);
+        data_note(p, serve_link(b, p->info.id));
         if (paused && !p->stalled)
             p->answered_ms = now;
         if (now - p->answered_ms >= PROBE_EVERY_MS)

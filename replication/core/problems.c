@@ -8,7 +8,9 @@
 static void clock_say(struct replication *r, struct member_problems *out)
 {
     int64_t ahead = clock_wall_ms() - replication_clock_ms(r);
-    if (ahead > CLUSTER_TIME_SAY_MS || ahead < -CLUSTER_TIME_SAY_MS)
+    const struct peer *leader = core_peer(r, core_leader(r));
+    int64_t delay = leader ? leader->health.link.last_ms : 0; /* the cluster's time arrives late */
+    if (ahead > CLUSTER_TIME_SAY_MS + delay || ahead < -CLUSTER_TIME_SAY_MS)
         member_problems_add(out, PROBLEM_CLOCK_SKEW, "its clock is %lld s %s: synchronize it with NTP",
                             (long long)llabs(ahead) / 1000, ahead > 0 ? "ahead" : "behind");
 }

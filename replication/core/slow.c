@@ -90,10 +90,11 @@ bool slow_link_is_slow(const struct peer *p, int64_t now)
     return p->health.link.slow && now - p->heard_ms < SAMPLES_OLD_MS;
 }
 
+/* Only the receiver can tell a narrow link from a stalled one, so that is left to a standby. */
 bool slow_body_link_is_stalled(struct replication *r, const struct peer *p, int64_t now)
 {
-    return p->up && p->health.linked_ms != 0 && now - p->health.linked_ms >= BODY_LINK_GRACE_MS &&
-           bulk_is_stalled(r->bulk, p->id);
+    return p->up && p->role == RAFT_VOTER && p->health.linked_ms != 0 &&
+           now - p->health.linked_ms >= BODY_LINK_GRACE_MS && bulk_is_stalled(r->bulk, p->id);
 }
 
 static bool link_is_bad(struct replication *r, const struct peer *p, int64_t now)

@@ -180,7 +180,8 @@ void zone_rule_tick(struct replication *r, int64_t now)
     const struct timeline_point *waiting = timeline_after(&r->lag.timeline, r->zone_rule.index);
     bool away = !has_two_zones(r, now) || (waiting && now - waiting->ms >= LAG_AWAY_MS);
     /* A new leader has not heard the others yet. */
-    if (away == r->zone_rule.away || (away && now - r->judging_ms < (int64_t)r->c.dead_after_ms))
+    bool too_early = r->n_peers > 0 && !atomic_load(&r->alone) && now - r->judging_ms < (int64_t)r->c.dead_after_ms;
+    if (away == r->zone_rule.away || (away && too_early))
         return;
     away_set(r, away);
     reports_send(r);

@@ -55,6 +55,7 @@ struct link {
     uint64_t request_last;
     int64_t request_due_ms; /* no open request times out before */
     int64_t state_ms, seen_ms, sent_ms;
+    int64_t data_ms;  /* when a part of a large frame last arrived */
     int64_t alive_ms; /* seen_ms, or later: what the peer's silence is counted from */
     int logged;       /* status in the last line of the log; 1: none yet, 0: up */
 };
@@ -78,6 +79,7 @@ struct request {
     struct list item;
     uint64_t number;
     int64_t due_ms;
+    unsigned patience_ms; /* after link.data_ms; 0: due_ms is fixed */
     link_answer_cb cb;
     void *arg;
 };

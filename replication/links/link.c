@@ -53,6 +53,8 @@ static void requests_expire(struct link *l, int64_t now)
     for (size_t i = 0; i < LINK_BUCKETS; i++)
         LIST_EACH(it, next, &l->requests[i]) {
             struct request *r = container_of(it, struct request, item);
+            if (r->patience_ms != 0 && r->due_ms < l->data_ms + r->patience_ms)
+                r->due_ms = l->data_ms + r->patience_ms;
             if (r->due_ms <= now) {
                 list_remove(it);
                 list_append(&late, it);
@@ -481,6 +483,8 @@ static size_t on_read(void *arg, struct slice in)
     l->seen_ms = l->alive_ms = clock_steady_ms();
     if (l->state != LINK_STATE_HELLO && l->state != LINK_STATE_UP)
         return n; /* before the certificate was verified nothing is parsed */
+    if (n >= LINK_DATA_BYTES)
+        l->data_ms = l->seen_ms;
     if (l->header_n)
         in = frame_gather(l, in);
     if (in.n)
@@ -596,6 +600,11 @@ uint64_t link_peer(const struct link *l)
 uint64_t link_peer_incarnation(const struct link *l)
 {
     return l->peer_incarnation;
+}
+
+int64_t link_data_ms(const struct link *l)
+{
+    return l->data_ms;
 }
 
 int64_t link_seen_ms(const struct link *l)

@@ -115,6 +115,8 @@ void link_recheck(struct link *l);
 uint64_t link_peer(const struct link *l);
 uint64_t link_peer_incarnation(const struct link *l); /* of a link that is up */
 int64_t link_seen_ms(const struct link *l);           /* steady clock of the last received byte, 0: never */
+enum { LINK_DATA_BYTES = 4096 };                      /* more than pings and probes */
+int64_t link_data_ms(const struct link *l);           /* the same, of so many bytes at once */
 size_t link_queued(const struct link *l);
 /* One-way frame. ERR_CLOSED when down, ERR_BUSY over LINK_QUEUE_HIGH (nothing is queued then). parts are copied. */
 int link_send(struct link *l, uint8_t type, struct slice a, struct slice b);
@@ -123,6 +125,9 @@ int link_send(struct link *l, uint8_t type, struct slice a, struct slice b);
 typedef void (*link_answer_cb)(void *arg, int status, struct slice payload);
 int link_request(struct link *l, uint8_t type, struct slice a, struct slice b, unsigned timeout_ms, link_answer_cb cb,
                  void *arg);
+/* The same, but timeout_ms counts from link_data_ms: on a narrow link the answer may be behind many others. */
+int link_request_patient(struct link *l, uint8_t type, struct slice a, unsigned timeout_ms, link_answer_cb cb,
+                         void *arg);
 /* A request that any release answers at once. It needs a full-sized packet, so it fails on a path that drops those. */
 int link_probe(struct link *l, unsigned timeout_ms, link_answer_cb cb, void *arg);
 /* Never ERR_BUSY: whoever serves requests bounds how many of them it has open. */

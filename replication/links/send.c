@@ -48,10 +48,10 @@ int link_answer(struct link *l, uint64_t request, struct slice a, struct slice b
 }
 
 /* The request that was just sent under the next number. */
-static void request_await(struct link *l, unsigned timeout_ms, link_answer_cb cb, void *arg)
+static struct request *request_await(struct link *l, unsigned timeout_ms, link_answer_cb cb, void *arg)
 {
     uint64_t number = ++l->request_last;
-    struct request *r = mem_alloc(sizeof(*r));
+    struct request *r = mem_zalloc(sizeof(*r));
     r->number = number;
     r->due_ms = clock_steady_ms() + timeout_ms;
     r->cb = cb;
@@ -62,6 +62,7 @@ static void request_await(struct link *l, unsigned timeout_ms, link_answer_cb cb
         if (r->due_ms < l->timer_due_ms)
             link_timer_set(l);
     }
+    return r;
 }
 
 int link_request(struct link *l, uint8_t type, struct slice a, struct slice b, unsigned timeout_ms, link_answer_cb cb,
@@ -70,6 +71,15 @@ int link_request(struct link *l, uint8_t type, struct slice a, struct slice b, u
     int rv = link_send_numbered(l, type, l->request_last + 1, a, b);
     if (rv == 0)
         request_await(l, timeout_ms, cb, arg);
+    return rv;
+}
+
+int link_request_patient(struct link *l, uint8_t type, struct slice a, unsigned timeout_ms, link_answer_cb cb,
+                         void *arg)
+{
+    int rv = link_send_numbered(l, type, l->request_last + 1, a, (struct slice){0});
+    if (rv == 0)
+        request_await(l, timeout_ms, cb, arg)->patience_ms = timeout_ms;
     return rv;
 }
 
