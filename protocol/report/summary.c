@@ -24,7 +24,7 @@ struct row {
 struct table {
     json_t *index; /* a hash table from key to position */
     struct row *rows;
-    size_t n, max;
+    size_t n, capacity, max;
 };
 
 struct report_summary {
@@ -41,7 +41,7 @@ struct report_summary {
 
 static struct table table_make(size_t max)
 {
-    return (struct table){.index = json_object(), .rows = mem_alloc((max + 4) * sizeof(struct row)), .max = max};
+    return (struct table){.index = json_object(), .rows = mem_alloc(sizeof(struct row)), .capacity = 1, .max = max};
 }
 
 static void table_close(struct table *t)
@@ -68,6 +68,10 @@ static struct counts *table_get(struct report_summary *s, struct table *t, struc
     json_object_set_new_nocheck(t->index, key, json_integer((json_int_t)t->n));
     row.name = arena_str(&s->arena, slice_str(row.name));
     row.detail = arena_str(&s->arena, slice_str(row.detail));
+    if (t->n == t->capacity) {
+        t->capacity *= 2;
+        t->rows = mem_realloc(t->rows, t->capacity * sizeof *t->rows);
+    }
     t->rows[t->n] = row;
     return &t->rows[t->n++].counts;
 }
