@@ -10,6 +10,7 @@ enum { PLACES_MAX = 4, ADDRESS_BYTES = 40, DESTINATION_BYTES = 40 };
 struct recipient {
     char address[ADDRESS_BYTES];
     unsigned sent; /* times that a foreign host took it */
+    bool silent;   /* its submitter asked for no notice */
     bool gone;     /* an outcome that says so was committed */
 };
 struct leg {
@@ -116,6 +117,8 @@ static void item_add(uint64_t item, const Merlion__Deliver *d, const Merlion__Re
         memcpy(l->hash.b, d->body->hash.data, BODY_HASH_SIZE);
         l->size = d->body->size;
         l->is_report = q->flags & QUEUE_REPORT;
+        for (unsigned k = 0; k < l->n; k++)
+            l->at[k].silent = q->account != 0 && q->legs[i]->recipients[k]->notify == QUEUE_NOTIFY_NEVER;
         if (!q->lease || q->lease->until_ms <= model.time_ms)
             continue;
         holder_set(l, q->lease);
@@ -192,7 +195,7 @@ static void replies_take(struct leg *l, const Merlion__QueueLegOutcome *o)
             struct recipient *to = left[o->replies[i]->recipients[k]];
             if (o->replies[i]->kind == MERLION__QUEUE_REPLY__KIND__DEFERRED)
                 continue;
-            if (o->replies[i]->kind == MERLION__QUEUE_REPLY__KIND__FAILED && !may_fail) {
+            if (o->replies[i]->kind == MERLION__QUEUE_REPLY__KIND__FAILED && !may_fail && !to->silent) {
                 l->unreported = true;
                 continue;
             }
