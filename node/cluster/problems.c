@@ -30,7 +30,8 @@ static const struct remedy {
 } remedies[] = {
     {.code = "unreachable",
      .says = "is unreachable",
-     .advice = "The other nodes continue without it. Start it, and it catches up automatically. If the machine is "
+     .advice = "The other nodes continue without it. Start it, or check its network and disk if it runs, and it "
+               "catches up automatically. If the machine is "
                "lost, replace the node with `mailctl member replace`.",
      .command = "systemctl start maild"},
     {.code = "no-answer",
@@ -67,6 +68,7 @@ static const struct remedy {
     {.code = PROBLEM_ONE_ZONE, .command = "mailctl member list", .grave = true},
     {.code = PROBLEM_ZONE_AWAY, .command = "mailctl member list", .grave = true},
     {.code = PROBLEM_DEGRADED, .command = "mailctl member list"},
+    {.code = "no-node-serves", .command = "mailctl status", .grave = true},
     {.code = "no-node-sends", .command = "mailctl queue list", .grave = true},
     {.code = PROBLEM_DISK_STALLED,
      .says = "has a stalled disk",
@@ -332,14 +334,22 @@ static void places_judge(const struct replication_status *s, problem_each *each,
     }
 }
 
-static void senders_judge(const struct replication_status *s, problem_each *each, void *arg)
+static void duties_judge(const struct replication_status *s, problem_each *each, void *arg)
 {
+    bool serves = false, sends = false;
+    if (s->leader == 0 || voters_in(s, NULL) == 0)
+        return;
     for (unsigned i = 0; i < s->n; i++) {
         const struct member_status *m = &s->members[i];
-        if ((m->role == 0 || m->role == 1) && (m->self || m->reachable) && !m->limits.no_deliveries)
-            return;
+        bool works = (m->role == 0 || m->role == 1) && (m->self || m->reachable);
+        serves = serves || (works && !m->limits.no_clients);
+        sends = sends || (works && !m->limits.no_deliveries);
     }
-    if (voters_in(s, NULL) > 0 && s->leader != 0)
+    if (!serves)
+        each(arg, "cluster", "no-node-serves",
+             SLICE_LITERAL("no client is served, because every reachable node has clients = no: start a node that "
+                           "serves them, or remove that line from one maild.conf and restart the node"));
+    if (!sends)
         each(arg, "cluster", "no-node-sends",
              SLICE_LITERAL("outbound mail waits, because every reachable node has deliveries = 0: start a node that "
                            "sends, or remove that line from one maild.conf and restart the node"));
@@ -500,7 +510,7 @@ void problems_find(const struct replication_status *s, struct services *services
     unrenewed(s, services, each, arg);
     places_judge(s, each, arg);
     zones_problems_find(services->replication, each, arg);
-    senders_judge(s, each, arg);
+    duties_judge(s, each, arg);
     problems_find_limits(s, each, arg);
     journal(services, each, arg);
     queue_stuck(services, each, arg);

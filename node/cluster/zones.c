@@ -49,15 +49,21 @@ void zones_problems_find(struct replication *r, problem_each *each, void *arg)
 {
     struct replication_health h;
     replication_health(r, &h);
+    const char *remedy = h.zones < 2 ? "add a node in another zone, or check [node] zone in each maild.conf"
+                                     : "bring the other zone back";
+    char text[320];
     if (h.zone_degraded)
-        each(
-            arg, "cluster", PROBLEM_DEGRADED,
-            SLICE_LITERAL("writes are acknowledged in one zone, as acknowledge.degrade_after_s allows: bring the other "
-                          "zone back. Two zones are required again once it has caught up"));
-    else if (h.zone_away)
-        each(arg, "cluster", PROBLEM_ZONE_AWAY,
-             SLICE_LITERAL("new mail and changes are refused, because no second zone can store them: bring the other "
-                           "zone back, or accept the risk with mailctl settings set acknowledge.zones 1"));
+        (void)snprintf(text, sizeof text,
+                       "writes are acknowledged in one zone, as acknowledge.degrade_after_s allows: %s. Two zones are "
+                       "required again once it has caught up",
+                       remedy);
+    else
+        (void)snprintf(text, sizeof text,
+                       "new mail and changes are refused, because no second zone can store them: %s, or accept the "
+                       "risk with mailctl settings set acknowledge.zones 1",
+                       remedy);
+    if (h.zone_degraded || h.zone_away)
+        each(arg, "cluster", h.zone_degraded ? PROBLEM_DEGRADED : PROBLEM_ZONE_AWAY, slice_str(text));
     if (exposure(&h).ms >= ONE_ZONE_NOTICE_MS)
         exposure_tell(r, &h.one_zone, each, arg);
 }
@@ -66,6 +72,7 @@ void zones_problems_find(struct replication *r, problem_each *each, void *arg)
 
 struct zone_search {
     struct store_view *v;
+    struct slice except; /* the name of a member that does not count */
     struct slice first;
     bool found_second;
 };
@@ -76,11 +83,28 @@ static bool member_zone_take(void *arg, const struct store_member *m)
     char name[64];
     struct slice zone;
     (void)snprintf(name, sizeof name, MEMBER_ZONE_SETTING, (unsigned long long)m->id);
-    if (store_setting_get(s->v, slice_str(name), &zone) != 0)
+    if (slice_eq(m->name, s->except) || store_setting_get(s->v, slice_str(name), &zone) != 0)
         return true;
     s->found_second = s->first.n != 0 && !slice_eq(s->first, zone);
     s->first = zone;
     return !s->found_second;
+}
+
+const char *zones_departure_warning(struct store *s, const char *member)
+{
+    struct zone_search search = {.except = slice_str(member)};
+    struct slice zones;
+    if (store_view_open(s, &search.v) != 0)
+        return NULL;
+    bool wanted =
+        store_setting_get(search.v, SLICE_LITERAL(ZONES_SETTING), &zones) == 0 && slice_eq(zones, SLICE_LITERAL("2"));
+    store_member_each(search.v, member_zone_take, &search);
+    store_view_close(&search.v);
+    if (!wanted || search.found_second)
+        return NULL;
+    return "WARNING: no second zone is left, and acknowledge.zones is 2, so new mail and changes are refused. Add a "
+           "node "
+           "in another zone, or run: mailctl settings set acknowledge.zones 1";
 }
 
 static int format_check(struct store_view *v, const char *name, struct err_detail *e)

@@ -141,14 +141,17 @@ static void mx_add(struct domain_records *r, const char *host)
 
 static void inbound_add(struct domain_records *r)
 {
-    bool any_proxied = false;
+    bool any_proxied = false, any_serves = false;
     for (unsigned i = 0; i < r->host_n; i++) {
         if (r->no_clients[i])
             continue;
+        any_serves = true;
         any_proxied = any_proxied || r->proxied[i];
         if (!r->proxied[i])
             mx_add(r, r->hosts[i]);
     }
+    if (!any_serves)
+        domain_note_add(r, "the MX record is omitted: no node that responds serves clients (see mailctl status)");
     r->lacks_balancer = any_proxied && r->own;
     if (r->lacks_balancer)
         domain_note_add(r, "the MX record is omitted: " DOMAIN_BALANCER_HINT);

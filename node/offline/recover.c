@@ -174,6 +174,8 @@ static void outcome_tell(const struct config *c, struct store *s)
                "from a\n"
                "backup, or from a surviving disk (runbooks/quorum-loss.md).\n",
                (unsigned long long)n.lacking, (unsigned long long)n.all);
+    if (!c->clients || c->queue_deliveries == 0)
+        printf("\nWARNING: this node is the only one now. Remove clients = no and deliveries = 0 from %s.\n", c->path);
     recover_zones_tell(s);
 }
 

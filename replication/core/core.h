@@ -719,7 +719,8 @@ bool core_space_refuses(struct replication *r, struct slice command, bool forwar
 
 /* ---- reports.c ---- */
 void reports_start(struct replication *r);
-void reports_send(struct replication *r); /* now, because something has changed */
+void reports_refresh(struct replication *r); /* replication_health shows a change of members or settings at once */
+void reports_send(struct replication *r);    /* now, because something has changed */
 void reports_peer_up(struct replication *r, struct peer *p, struct link *l, uint64_t incarnation);
 void report_heard(struct replication *r, struct peer *p, struct slice payload);
 bool report_is_fresh(const struct peer *p, int64_t now);

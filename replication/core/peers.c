@@ -514,6 +514,7 @@ void core_peers_refresh(struct replication *r)
     }
     links_recheck(r);
     core_bulk_tell(r);
+    reports_refresh(r);
 }
 
 void core_peers_init(struct replication *r)

@@ -144,6 +144,15 @@ static void publish(struct replication *r, int64_t now)
     pthread_mutex_unlock(&r->now_lock);
 }
 
+void reports_refresh(struct replication *r)
+{
+    if (r->reports.due_ms == 0) /* the node is still starting */
+        return;
+    int64_t now = clock_steady_ms();
+    lag_beat(r, now);
+    publish(r, now);
+}
+
 void replication_health(struct replication *r, struct replication_health *h_r)
 {
     if (!r || !r->member) {

@@ -15,7 +15,7 @@ import sys
 import tempfile
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
-NEIGHBOURS = "25"  # seeds from the witness on, which mostly have the same plan
+PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(475, 1000)
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
@@ -315,10 +315,20 @@ def passes(build, seed):
     return subprocess.run([os.path.join(build, "tests/sim/sim"), seed], capture_output=True).returncode == 0
 
 
+def near(witness):
+    """The witness, and then ranges of seeds that have its plan (plan_draw in script_fault.c)."""
+    if not witness:
+        return []
+    first = int(witness) % PLAN_PERIOD // PLAN_BLOCK * PLAN_BLOCK
+    blocks = [(first + k * PLAN_PERIOD, PLAN_BLOCK) for k in range(20)] if first in PLANNED else []
+    return [(witness, 1), *blocks]
+
+
 def hunt(binary, witness, seeds, jobs):
     """The run that found the fault, or the last one."""
-    for which in [["--first-seed", witness, "--seeds", n] for n in ("1", NEIGHBOURS) if witness] + [["--seeds", seeds]]:
-        run = subprocess.run([binary, "--stop", *which, "--jobs", jobs], capture_output=True, text=True)
+    for first, count in [*near(witness), (1, seeds)]:
+        run = subprocess.run([binary, "--stop", "--first-seed", str(first), "--seeds", str(count), "--jobs", jobs],
+                             capture_output=True, text=True)
         if run.returncode:
             break
     return run

@@ -410,8 +410,8 @@ void plan_draw(void)
     plan.keep = !plan.tidy && sim_chance(500000);
     plan.hold_loop = !plan.tidy && sim_seed % 50 == 0; /* not drawn, so that other seeds keep their histories */
     plan.wide = sim_seed % 100000 >= 950 && sim_seed % 100000 < 1000; /* the same */
-    plan.two_zones = sim_seed % 100000 >= 470 && sim_seed % 100000 < 570;
-    plan.slow = sim_seed % 100000 >= 570 && sim_seed % 100000 < 625;
+    plan.two_zones = sim_seed % 100000 >= 475 && sim_seed % 100000 < 575;
+    plan.slow = sim_seed % 100000 >= 575 && sim_seed % 100000 < 625;
     plan.low_disks = sim_seed % 100000 >= 625 && sim_seed % 100000 < 725;
     plan.base64 = sim_seed % 100000 >= 725 && sim_seed % 100000 < 750;
     plan.hosted = sim_seed % 100000 >= 775 && sim_seed % 100000 < 800;

@@ -124,6 +124,16 @@ static bool member_row(const struct member_status *m)
     return m->name[0] != 0; /* else it was removed a moment ago */
 }
 
+static void departure_note(struct admin_call *c, json_t *data)
+{
+    const char *warning = zones_departure_warning(c->host->services->store, arg(c, "name"));
+    if (!warning)
+        return;
+    if (!json_object_get(data, "notes"))
+        json_object_set_new(data, "notes", json_array());
+    json_array_append_new(json_object_get(data, "notes"), json_string(warning));
+}
+
 static void renewal_note(struct admin_call *c, json_t *data)
 {
     json_object_del(data, "renew");
@@ -136,6 +146,7 @@ static void renewal_note(struct admin_call *c, json_t *data)
     json_array_append_new(notes, json_string("Next steps: change the smarthost passwords (settings set queue.routes) "
                                              "and rotate the DKIM keys (domain sign DOMAIN --rotate)."));
     json_object_set_new(data, "notes", notes);
+    departure_note(c, data);
 }
 
 /* Every node looks at that (replication_refresh). */
@@ -340,6 +351,8 @@ static void member_done(struct task *t)
         if (m->token)
             json_object_set_new(data, "token", json_string(m->token));
     }
+    if (m->action == MEMBER_REMOVE || (m->action == MEMBER_ROLE && m->role == 2))
+        departure_note(c, data);
     mem_free(m->token);
     admin_ok(c, data);
 }
@@ -608,7 +621,7 @@ ADMIN_OPERATION(member_remove, 100, member_remove,
     .confirm = "Remove node %s from the cluster?",
     .done = "Removed node %s.\n",
     .wait = "until the node has been removed",
-    .route = {"DELETE", "/members/{name}", "{name}"},
+    .route = {"DELETE", "/members/{name}", "{name, notes?:[string]}"},
     .access = {.flags = RULE_SENSITIVE})
 
 ADMIN_OPERATION(member_replace, 110, member_replace,
@@ -655,14 +668,14 @@ ADMIN_OPERATION(member_role, 130, member_role,
              "  standby  replicates and serves clients, but does not vote\n"
              "  spare    does not vote, replicate or serve clients\n\n"
              "A voter is demoted as soon as another member has taken its place. The command is refused if no member "
-             "is eligible.",
+             "is eligible. A standby or spare is not promoted automatically until you make it a voter again.",
     .manual = "guide/failover.md",
     .examples = "mailctl member role n3 voter\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .help = "the node's name"},
              {"role", ADMIN_STRING, REQUIRED, .choices = "voter standby spare", .help = "the node's new role"}},
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"role", "ROLE", ADMIN_TEXT}},
     .wait = "until the node has the role",
-    .route = {"PUT", "/members/{name}/role", "{name, role}"},
+    .route = {"PUT", "/members/{name}/role", "{name, role, notes?:[string]}"},
     .access = {.flags = RULE_SENSITIVE})
 
 ADMIN_OPERATION(leader_transfer, 140, leader_transfer,
