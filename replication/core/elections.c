@@ -31,7 +31,7 @@ void elections_turn(struct replication *r)
         return;
     uint64_t extra = WRITES_WAITED * (uint64_t)slow_disks_ms(r);
     extra = extra < EXTRA_MAX_MS ? extra : EXTRA_MAX_MS;
-    if (r->raft.voted_for == r->identity.node_id) {
+    if (r->raft.voted_for == r->identity.node_id && !core_defers_candidacy(r)) { /* else it may not have asked */
         e->rounds++;
         extra += backoff_ms(r);
     }
