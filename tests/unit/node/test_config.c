@@ -156,6 +156,23 @@ static void test_quorum_timeout(void **state)
     }
 }
 
+static void test_duties(void **state)
+{
+    (void)state;
+    struct config *c;
+    struct err_detail e;
+    assert_int_equal(load(MINIMAL, &c, &e), 0);
+    assert_true(c->clients && c->lead);
+    assert_int_equal(c->queue_deliveries, 100);
+    assert_int_equal(c->disk_timeout_s, 600);
+    config_free(&c);
+    assert_int_equal(load(MINIMAL "lead = no\n[node]\nclients = no\n[queue]\ndeliveries = 0\n", &c, &e), 0);
+    assert_false(c->clients || c->lead);
+    assert_int_equal(c->queue_deliveries, 0);
+    assert_int_equal(c->problem_n, 0);
+    config_free(&c);
+}
+
 static void test_bad(void **state)
 {
     (void)state;
@@ -169,7 +186,9 @@ static void test_bad(void **state)
         {MINIMAL "[limits]\nset_ranges = 999\n", ":7: set_ranges = 999: expected an integer from 1000 to 100000"},
         {MINIMAL "[limits]\nimap_idle_s = 1799\n", ":7: imap_idle_s = 1799: expected an integer from 1800 to 86400"},
         {MINIMAL "[limits]\nsearch_key = 100\n", "command_line_kb, literal_kb"}, /* the list is whole */
-        {MINIMAL "[queue]\ndeliveries = 0\n", ":7: deliveries = 0: expected an integer from 1 to 10000"},
+        {MINIMAL "[queue]\ndeliveries = -1\n", ":7: deliveries = -1: expected an integer from 0 to 10000"},
+        {MINIMAL "[store]\ndisk_timeout_s = soon\n", ":7: disk_timeout_s = soon: expected an integer from 0 to"},
+        {MINIMAL "lead = never\n", ":6: lead = never: expected yes or no"},
         {"[nod]\nname = n1\n", ":2: unknown section [nod]"},
         {"[node]\n\n# a comment\nlog_level = loud\n", ":4: log_level = loud: expected debug"},
         {"[node]\nthis is no pair\n", ":2: syntax error: expected [section] or NAME = VALUE"},
@@ -450,6 +469,7 @@ int main(void)
                                        cmocka_unit_test(test_good),
                                        cmocka_unit_test(test_web_surfaces),
                                        cmocka_unit_test(test_quorum_timeout),
+                                       cmocka_unit_test(test_duties),
                                        cmocka_unit_test(test_bad),
                                        cmocka_unit_test(test_layouts),
                                        cmocka_unit_test(test_long_lines),

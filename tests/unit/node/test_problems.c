@@ -77,14 +77,16 @@ static void collect(void *arg, const char *node, const char *code, struct slice 
 static void limits_that_differ(void **state)
 {
     (void)state;
+    const struct member_limits limits = {.known = true, .message_max_bytes = 50 << 20, .recipients_max = 1000};
     struct replication_status s = {.n = 3,
                                    .members = {{.name = "old"}, /* an earlier release, or no answer */
-                                               {.name = "n1", .limits = {true, 0, 50 << 20, 1000}},
-                                               {.name = "n2", .limits = {true, 0, 50 << 20, 1000}}}};
+                                               {.name = "n1", .limits = limits},
+                                               {.name = "n2", .limits = limits}}};
     struct buf found = {0};
     problems_find_limits(&s, collect, &found);
     assert_int_equal(buf_len(&found), 0);
-    s.members[2].limits = (struct member_limits){true, 1 << 20, 10 << 20, 100};
+    s.members[2].limits = (struct member_limits){
+        .known = true, .state_max_bytes = 1 << 20, .message_max_bytes = 10 << 20, .recipients_max = 100};
     problems_find_limits(&s, collect, &found);
     buf_append_byte(&found, 0);
     assert_string_equal((const char *)buf_slice(&found).p,

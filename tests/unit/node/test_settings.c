@@ -12,15 +12,21 @@ static struct store_view *view_open(struct fx *f)
 
 static void test_defaults_are_valid(void **state)
 {
+    struct fx f;
     (void)state;
+    fx_open(&f);
+    fx_format(&f, store_format_newest);
+    struct store_view *v = view_open(&f);
     for (enum setting_id id = 0; id < SETTING_COUNT; id++) {
         const struct setting *known = setting_find(setting_name(id));
         struct err_detail e = {{0}};
         assert_ptr_equal(known, &settings[id]);
-        if (setting_default(id).n && known->check(NULL, known->name, setting_default(id), &e))
+        if (setting_default(id).n && known->check(v, known->name, setting_default(id), &e))
             fail_msg("the default of %s is invalid: %s", known->name, e.text);
     }
     assert_null(setting_find("member.last"));
+    store_view_close(&v);
+    fx_close(&f);
 }
 
 static void test_validators(void **state)

@@ -99,7 +99,7 @@ static void paused_member_is_not_displaced(void **state)
 {
     (void)state;
     cluster_grow(&c, 3);
-    assert_true(cluster_digests_equal(&c, 1, 3)); /* a node that is paused for 5 s during a log write exits */
+    assert_true(cluster_digests_equal(&c, 1, 3));
     copy(1);
     kill(c.pid[1], SIGSTOP);
     shell_in(c.dir, "(sleep 5; kill -CONT %d) &", (int)c.pid[1]);
