@@ -13,6 +13,7 @@ import urllib.request
 from scenarios import backup
 from scenarios.planned_move import excused
 from support.cluster import PASSWORD, Failure, check, wait_for
+from support.health import holds_for, problems
 from support.ledger import Ledger
 from support.load import Load
 from support.mail import Imap
@@ -126,6 +127,37 @@ def attachments_follow_format(node, neighbor, sent):
     client.close()
 
 
+def zone_rule_refused(node):
+    """Releases before format 4 would acknowledge writes in one zone."""
+    for name, value in ("acknowledge.zones", "2"), ("acknowledge.degrade_after_s", "60"):
+        r = node.ctl("settings", "set", name, value, ok=False)
+        check(r.returncode and "requires a finalized upgrade" in r.stderr, f"{name} before format 4: {r.stdout}{r.stderr}")
+
+
+def zone_rule_set(node):
+    """The leader needs a moment to record the zones of the nodes."""
+    def attempt():
+        return node.ctl("settings", "set", "acknowledge.zones", "2", ok=False)
+    wait_for(lambda: attempt().returncode == 0, 30, lambda: f"acknowledge.zones after the upgrade: {attempt().stderr}", every=0.3)
+
+
+def gains_second_zone(cluster, user):
+    """A stopped node of an earlier release, after upgrade finalize."""
+    cluster.machines_add(1)
+    first, second = cluster.nodes
+    for node, zone in (first, "a"), (second, "b"):
+        node.configure("node", zone=zone)
+    first.start()
+    cluster.wait_well()
+    first.ctl("member", "readdress", first.name, f"{first.host}:{first.port['peer']}")  # the archive has another port
+    cluster.run("join", "2")
+    zone_rule_set(first)
+    Imap(first, user).append("INBOX", b"Subject: in two zones\r\n\r\ntext\r\n")
+    wait_for(lambda: cluster.status()["zones"]["required"] == 2, 30, "mailctl status does not show the rule")
+    for node in cluster.nodes:
+        node.stop()
+
+
 def releases_live_on(t):
     """What nodes of earlier releases left behind: this build has the same users, mail, UIDs, flags and secrets, and reads their backups."""
     archives = sorted(glob.glob(os.path.join(os.path.dirname(HERE), "releases", "*.tar.xz")))
@@ -146,6 +178,8 @@ def releases_live_on(t):
         if upgrade(node)["format"] < 3:
             r = node.ctl("settings", "set", "queue.routes", "held.example hold=yes; * family=ipv4", ok=False)
             check(r.returncode and "requires a finalized upgrade" in r.stderr, f"family= while {version} may return: {r.stdout}{r.stderr}")
+        if upgrade(node)["format"] < 4:
+            zone_rule_refused(node)
         deprecated_metrics_agree(node)
         before, attachments = upgrade(node), []
         attachments_follow_format(node, users[0], attachments)
@@ -158,6 +192,8 @@ def releases_live_on(t):
         check(said["damaged"] == 0 and said["lost"] == 0, f"a backup of {version}: {said}")
         node.ctl("restore", os.path.join(folder, "backup"), "--user", users[0], "--to", "Restored")
         node.stop()
+        if before["format"] == 3:
+            gains_second_zone(cluster, users[0])
         t.say(f"a node of {version} lives on: {sum(len(box[1]) for boxes in was['mail'].values() for box in boxes.values())} messages, and its backup")
 
 
@@ -188,16 +224,26 @@ def problems_cross_versions(t, old, new):
     t.say("both versions show each other's problems")
 
 
+def old_nodes_look_healthy(node):
+    """Earlier releases send no health reports. A stalled body link would be reported within 10 s."""
+    false_alarms = {"slow-link", "body-link-stalled", "mail-in-one-zone"}
+    holds_for(lambda: not false_alarms & dict(problems(node)).keys(), 12, lambda: f"with mixed versions: {problems(node)}")
+
+
 def run(t):
     releases_live_on(t)
     here = os.path.join(t.build, "maild")
     old = Build(t.args.old or here)
     new = Build(here if t.args.old else os.path.join(t.build, "jepsen-like", "maild-next"))
     problems_cross_versions(t, old, new)
-    cluster = t.cluster(env=old.env)
+    cluster = t.cluster(env=old.env, settings=["node.zone=a"])
     cluster.add_users(4)
     ledger = Ledger()
     n1, n2, n3 = cluster.nodes
+    n3.stop()
+    n3.configure("node", zone="b")
+    n3.start()
+    cluster.wait_well()
     before = upgrade(n1)
     with Load(cluster, ledger, smtp=2, append=2, pause=0.1 if t.quick else 0.02) as load:
         rolling = Rolling(t, cluster, load)
@@ -208,14 +254,19 @@ def run(t):
         newer = mixed["newest"] > mixed["format"]
         if newer:
             finalize_refused(n1, f"is running version {re.escape(old.version)}, which does not support format {mixed['newest']}")
+        if t.args.old:
+            old_nodes_look_healthy(n1)
         rolling.change(n2, new)
         rolling.change(n1, old)
         t.say(f"{old.version} and {new.version} run side by side, and {n1.name} went back")
         rolling.change(n1, new)
         rolling.change(n3, new, (lambda: finalize_refused(n1, f"{n3.name} is not responding")) if newer else None)
+        if before["format"] < 4:
+            zone_rule_refused(n2)
         done = json.loads(n2.ctl("upgrade", "finalize", "--yes", "--json").stdout)
         check(done["format"] == mixed["newest"], f"upgrade finalize: {done}")
         check(not cluster.status()["upgrade"], "mailctl status still speaks of an upgrade")
+        zone_rule_set(n2)
         load.run_for(0.5)
         load.end()
         rolling.check()
