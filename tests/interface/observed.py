@@ -257,6 +257,9 @@ def accounts(s):
                  "settings get no.such.setting"):
         s.ctl(line, 3)
     s.ctl("settings set queue.lifetime soon", 2)
+    if s.has("setting acknowledge.zones"):
+        s.ctl("settings set acknowledge.zones 1")
+        s.ctl("settings set acknowledge.zones 2", 2, "one zone")
     s.ctl(f"user remove {BOB}", 2, "no terminal")
     (s.dir / "accounts").write_text('{"user": "dee@example.org"}\n')
     for line in ("apply accounts --dry-run", "apply accounts --passwords generated", "export"):
@@ -411,6 +414,8 @@ def members(s, n1, n2, n3, n4):
     for line in ("member list", "cluster health", "upgrade", "upgrade finalize --yes", "verify", "member role n3 voter"):
         s.ctl(line)
     routes(s, n1, [entry.split()[-1] for entry in s.declared if entry.startswith("route http")])
+    poll(lambda: n1.request("/metrics")[2], lambda text: "{peer=" in text or "merlion_slow" not in text)
+    metrics(s, n1, label_values=False)
     s.maild("join --config n4.conf", text=invite(n4))
     s.ctl("member replace n4 n5 ADDRESS --yes", ADDRESS=n4.peer)
     s.ctl("member remove n5 --yes")
