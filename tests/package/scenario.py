@@ -215,12 +215,13 @@ def upgrade(operator, folder):
 
 
 def watchdog(operator):
-    """A node that stands still is started anew, here after two seconds."""
+    """A node that stands still is started anew, here after four seconds."""
     m = operator.machines["mail1"]
+    check(m.output("systemctl show --value -p StartLimitIntervalUSec maild") == ["0"], "systemd can give up restarting the node")
     m.feed("mkdir -p /run/systemd/system/maild.service.d && cat >/run/systemd/system/maild.service.d/soon.conf &&"
-           " systemctl daemon-reload && systemctl restart maild", "[Service]\nWatchdogSec=2\n")
+           " systemctl daemon-reload && systemctl restart maild", "[Service]\nWatchdogSec=4\n")
     before = m.output("pidof maild")
-    m.feed("sleep 3", "")
+    m.feed("sleep 5", "")
     check(m.output("pidof maild") == before, "the watchdog ends a node that is well")
     m.feed("kill -STOP $(pidof maild)", "")
     deadline = time.monotonic() + 30
