@@ -87,7 +87,8 @@ static void tell(const struct config *c, const struct recovery *r, const struct 
     printf("Message bodies: %llu in total, %llu missing on this node%s.\n", (unsigned long long)n->all,
            (unsigned long long)n->lacking, n->lacking ? " (lost unless another node's disk survives)" : "");
     if (r->applied < r->last)
-        printf("This count ends at entry %llu. Later entries may refer to more missing bodies; --lead counts again.\n",
+        printf("This count ends at entry %llu. Later entries may refer to more missing bodies; the recovery counts "
+               "them.\n",
                (unsigned long long)r->applied);
     if (replication_given_up(c->data))
         printf("WARNING: another node has been recovered and continues without this one. Recover this node only if "
