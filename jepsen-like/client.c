@@ -1,5 +1,6 @@
 #include "jepsen-like/workload.h"
 
+#include "jepsen-like/layout.h"
 #include "jepsen-like/nodes.h"
 
 #include <pthread.h>
@@ -11,6 +12,7 @@
 struct verdict verdict;
 atomic_bool clients_over;
 unsigned client_pace = 1;
+_Atomic char client_zone_preferred;
 
 bool client_over(void)
 {
@@ -28,15 +30,25 @@ uint64_t client_id_new(struct client *c)
     return (uint64_t)c->process << ID_SHIFT | ++c->last_id;
 }
 
+static bool node_suits(const struct client *c, unsigned node)
+{
+    char zone = client_zone_preferred;
+    return layout_serves_clients(node) && (!zone || c->process % 6 == 0 || layout_zone(node) == zone);
+}
+
 static unsigned node_random(struct client *c)
 {
-    return 1 + rng_below(&c->rng, nodes_count());
+    unsigned node;
+    do
+        node = 1 + rng_below(&c->rng, nodes_count());
+    while (!node_suits(c, node));
+    return node;
 }
 
 bool client_imap(struct client *c, const char *user, const char *mailbox)
 {
     /* Now and then another node, so that sessions do not stay where they are for ever. */
-    if (imap_usable(&c->imap) && rng_below(&c->rng, 100) == 0)
+    if (imap_usable(&c->imap) && (rng_below(&c->rng, 100) == 0 || !node_suits(c, c->imap.node)))
         imap_close(&c->imap);
     if ((imap_usable(&c->imap) || imap_open(&c->imap, node_random(c), user, COMMAND_TIMEOUT_MS)) &&
         (!mailbox || imap_select(&c->imap, mailbox, COMMAND_TIMEOUT_MS)))
@@ -48,7 +60,7 @@ bool client_imap(struct client *c, const char *user, const char *mailbox)
 
 bool client_smtp(struct client *c)
 {
-    if (c->smtp.c.fd >= 0 && (!conn_idle(&c->smtp.c) || rng_below(&c->rng, 30) == 0))
+    if (c->smtp.c.fd >= 0 && (!conn_idle(&c->smtp.c) || rng_below(&c->rng, 30) == 0 || !node_suits(c, c->smtp.node)))
         smtp_close(&c->smtp);
     if (c->smtp.c.fd >= 0 || smtp_open(&c->smtp, node_random(c), rng_below(&c->rng, 2), COMMAND_TIMEOUT_MS))
         return true;
@@ -58,7 +70,7 @@ bool client_smtp(struct client *c)
 
 bool client_submission(struct client *c, const char *user)
 {
-    if (c->smtp.c.fd >= 0 && (!conn_idle(&c->smtp.c) || rng_below(&c->rng, 30) == 0))
+    if (c->smtp.c.fd >= 0 && (!conn_idle(&c->smtp.c) || rng_below(&c->rng, 30) == 0 || !node_suits(c, c->smtp.node)))
         smtp_close(&c->smtp);
     if (c->smtp.c.fd >= 0 || smtp_open_submission(&c->smtp, node_random(c), user, COMMAND_TIMEOUT_MS))
         return true;

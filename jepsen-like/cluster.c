@@ -6,15 +6,42 @@
 
 enum { REMOVE_MS = 30000, CTL_NOT_FOUND = 3, CTL_EXISTS = 5 };
 
-json_t *cluster_status(void)
+json_t *cluster_status_of(unsigned node)
 {
     struct text out = {0};
     json_t *j = NULL;
-    for (unsigned node = 1; node <= nodes_count() && !j; node++)
-        if (node_running(node) && NODE_CTL(node, NULL, &out, "status", "--json") <= 1) /* 1: something is wrong */
-            j = json_loads(out.p, 0, NULL);
+    if (node_running(node) && NODE_CTL(node, NULL, &out, "status", "--json") <= 1) /* 1: something is wrong */
+        j = json_loads(out.p, 0, NULL);
     text_free(&out);
     return j;
+}
+
+json_t *cluster_status(void)
+{
+    json_t *j = NULL;
+    for (unsigned node = 1; node <= nodes_count() && !j; node++)
+        j = cluster_status_of(node);
+    return j;
+}
+
+void cluster_status_say(unsigned node)
+{
+    struct text out = {0};
+    NODE_CTL(node, NULL, &out, "status");
+    fputs(out.p, stderr);
+    text_free(&out);
+}
+
+bool cluster_status_names(const json_t *status, unsigned node, const char *codes)
+{
+    const json_t *problems = json_object_get(status, "problems");
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        const char *code = json_string_value(json_array_get(json_object_get(status, "codes"), i));
+        const char *text = json_string_value(json_array_get(problems, i));
+        if (code && text && name_in(code, codes) && strstr(text, node_name(node)))
+            return true;
+    }
+    return false;
 }
 
 static const char *member_text(const json_t *member, const char *name)
@@ -29,13 +56,20 @@ static unsigned member_number(const json_t *member)
     return name[0] == 'n' ? (unsigned)atoi(name + 1) : 0;
 }
 
-unsigned cluster_leader(void)
+unsigned cluster_status_leader(const json_t *status)
 {
-    json_t *j = cluster_status(), *m;
+    json_t *m;
     size_t i;
     unsigned leader = 0;
-    json_array_foreach(json_object_get(j, "members"), i, m) if (json_is_true(json_object_get(m, "leader"))) leader =
-        member_number(m);
+    json_array_foreach(json_object_get(status, "members"), i, m) if (json_is_true(json_object_get(m, "leader")))
+        leader = member_number(m);
+    return leader;
+}
+
+unsigned cluster_leader(void)
+{
+    json_t *j = cluster_status();
+    unsigned leader = cluster_status_leader(j);
     json_decref(j);
     return leader;
 }
@@ -67,6 +101,18 @@ bool cluster_version(unsigned node, char *version_r, size_t n)
     return found;
 }
 
+unsigned cluster_bodies_lost(void)
+{
+    json_t *status = cluster_status(), *members = json_object_get(status, "members");
+    json_int_t most = 0;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        json_int_t lost = json_integer_value(json_object_get(json_array_get(members, i), "lost"));
+        most = lost > most ? lost : most;
+    }
+    json_decref(status);
+    return (unsigned)most;
+}
+
 bool cluster_well(void)
 {
     json_t *j = cluster_status(), *m;
@@ -96,6 +142,13 @@ static void ctl_must(unsigned node, const char *input, struct text *out, const c
     }
     if (r)
         fail("mailctl %s %s on n%u: exit code %d: %s", words[0], words[1] ? words[1] : "", node, r, out->p);
+}
+
+void cluster_setting_set(const char *name, const char *value)
+{
+    struct text out = {0};
+    ctl_must(1, NULL, &out, (const char *const[]){"settings", "set", name, value, NULL});
+    text_free(&out);
 }
 
 static void node_join(unsigned through, unsigned node)

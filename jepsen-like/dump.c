@@ -7,8 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Messages are fetched so many UIDs at a time: a machine that is busy takes its time for each. */
-enum { TIMEOUT_MS = 60000, TRIES = 5, FETCH_UIDS = 500, HEAD_MAX = 1500 };
+/* Messages are fetched so many at a time: a machine that is busy takes its time for each. By sequence number, because
+ * a recovery leaves a gap of millions in the UIDs. */
+enum { TIMEOUT_MS = 60000, TRIES = 5, FETCH_MESSAGES = 500, HEAD_MAX = 1500 };
 
 static void mailbox_add(struct dump *d, const char *name)
 {
@@ -87,6 +88,15 @@ static void fetch_parse(struct dump *d, const char *mailbox, const struct text *
     text_free(&words);
 }
 
+/* "* 17 EXISTS" */
+static uint64_t exists_parse(const char *reply)
+{
+    const char *p = strstr(reply, " EXISTS");
+    while (p && p > reply && *p != '*')
+        p--;
+    return p ? strtoull(p + 1, NULL, 10) : 0;
+}
+
 static bool mailbox_dump(struct dump *d, struct imap *i, const char *name)
 {
     text_printf(&d->told, "MAILBOX %s\n", name);
@@ -94,9 +104,11 @@ static bool mailbox_dump(struct dump *d, struct imap *i, const char *name)
         return false;
     text_append(&d->told, i->reply.p, i->reply.n);
     uint64_t next = imap_number(i->reply.p, "UIDNEXT ");
-    for (uint64_t uid = 1; uid < next; uid += FETCH_UIDS) {
-        if (imap_command(i, TIMEOUT_MS, "UID FETCH %llu:%llu (FLAGS INTERNALDATE MODSEQ RFC822.SIZE BODY.PEEK[])",
-                         (unsigned long long)uid, (unsigned long long)(uid + FETCH_UIDS - 1)) != OUTCOME_OK)
+    unsigned long long exists = exists_parse(i->reply.p);
+    for (unsigned long long first = 1; first <= exists; first += FETCH_MESSAGES) {
+        unsigned long long last = exists - first < FETCH_MESSAGES ? exists : first + FETCH_MESSAGES - 1;
+        if (imap_command(i, TIMEOUT_MS, "FETCH %llu:%llu (UID FLAGS INTERNALDATE MODSEQ RFC822.SIZE BODY.PEEK[])",
+                         first, last) != OUTCOME_OK)
             return false;
         fetch_parse(d, name, &i->reply);
     }

@@ -38,6 +38,18 @@ size_t history_delivered(void)
     return n;
 }
 
+size_t history_delivered_since(uint64_t start, size_t bytes_min)
+{
+    size_t n = 0;
+    pthread_mutex_lock(&history.lock);
+    for (size_t i = 0; i < history.n; i++) {
+        const struct op *o = &history.ops[i];
+        n += o->kind == OP_DELIVER && o->outcome == OUTCOME_OK && o->start >= start && (size_t)o->b >= bytes_min;
+    }
+    pthread_mutex_unlock(&history.lock);
+    return n;
+}
+
 const struct op *history_ops(size_t *n_r)
 {
     *n_r = history.n;

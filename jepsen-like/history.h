@@ -5,7 +5,7 @@
 #include "jepsen-like/conn.h"
 
 enum op_kind {
-    OP_DELIVER,   /* key: id */
+    OP_DELIVER,   /* key: id, a: UID if it was told, b: bytes */
     OP_READ,      /* register. key: register, a: value, b: MODSEQ */
     OP_WRITE,     /* a: new value */
     OP_CAS,       /* a: expected, b: new, c: 1 when it took effect */
@@ -37,6 +37,8 @@ void history_add(const struct op *op);
 /* How many so far, and how many messages that were acknowledged. */
 size_t history_count(void);
 size_t history_delivered(void);
+/* Acknowledged OP_DELIVERs of at least that size that began at or after the time. */
+size_t history_delivered_since(uint64_t start, size_t bytes_min);
 
 /* Once no client runs any more. */
 const struct op *history_ops(size_t *n_r);

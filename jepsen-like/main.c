@@ -1,6 +1,7 @@
 /* The order of things: network, nodes, accounts, clients, faults, heal, dumps, checks, one line of result. */
 #include "jepsen-like/cluster.h"
 #include "jepsen-like/disk.h"
+#include "jepsen-like/layout.h"
 #include "jepsen-like/nemesis.h"
 #include "jepsen-like/net.h"
 #include "jepsen-like/options.h"
@@ -43,6 +44,8 @@ static struct {
 
 static bool wanted(const struct workload *w)
 {
+    if (!test.o.workload && layout->workloads)
+        return name_in(w->user, layout->workloads);
     return !test.o.workload || name_in(w->user, test.o.workload);
 }
 
@@ -171,11 +174,12 @@ static void tell_all(struct telling t[NODES_MAX + 1], const char *user)
 {
     for (unsigned node = 1; node <= nodes_count(); node++) {
         t[node] = (struct telling){.node = node, .user = user};
-        if (pthread_create(&t[node].thread, NULL, telling_run, &t[node]))
+        if (layout_serves_clients(node) && pthread_create(&t[node].thread, NULL, telling_run, &t[node]))
             fail("no thread for a dump");
     }
     for (unsigned node = 1; node <= nodes_count(); node++)
-        pthread_join(t[node].thread, NULL);
+        if (layout_serves_clients(node))
+            pthread_join(t[node].thread, NULL);
 }
 
 /* Against the first that told. Returns that one, NULL without. */
@@ -183,6 +187,8 @@ static struct telling *tellings_compare(struct telling t[NODES_MAX + 1], const c
 {
     struct telling *first = NULL;
     for (unsigned node = 1; node <= nodes_count(); node++) {
+        if (!layout_serves_clients(node))
+            continue; /* mailctl verify compares it */
         if (!t[node].told) {
             test.replicas_differ++;
             say("FOUND n%u cannot tell the mail of %s", node, user);
@@ -224,6 +230,7 @@ static void settle(void)
             say("FOUND not all nodes are well %d ms after the last fault:\n%s", SETTLE_MS, out.p);
             text_free(&out);
             test.replicas_differ++;
+            verdict.lost += cluster_bodies_lost(); /* no dump can be made then, so no workload counts them */
             return;
         }
     }
@@ -292,7 +299,7 @@ static int result_say(const struct nemesis_result *r)
     bool replicas = test.verified && !test.replicas_differ;
     bool upgrades = !upgrades_bad(r);
     bool pass = upgrades && !v->lost && !v->dup && !v->stale && !v->nonlinearizable && !v->unknown && replicas &&
-                !r->late && nodes_crashes() == 0 && !vacuous(&s, r);
+                !r->late && !r->unmet && nodes_crashes() == 0 && !vacuous(&s, r);
     uint64_t carried, dropped;
     net_counts(&carried, &dropped);
     say("packets carried %llu, dropped %llu; recovery p50 %u ms, max %u ms; nodes ended by themselves: %u, crashed: %u",
@@ -383,17 +390,21 @@ int main(int argc, char **argv)
                                   .maild = test.o.maild,
                                   .next = test.o.next,
                                   .dir = test.o.dir,
-                                  .n = test.o.nodes,
-                                  .voters = test.o.voters,
+                                  .n = layout->nodes,
+                                  .voters = layout->voters,
                                   .sync_lies = test.o.sync_lies,
                                   .disk_mb = test.disks ? test.o.disk_mb : 0};
     nodes_start(&nodes);
     cluster_make();
-    say("%u nodes serve", test.o.nodes);
+    say("%u nodes serve", layout->nodes);
     workloads_prepare();
     say("workloads are prepared");
-    for (unsigned node = 1; test.o.sync_lies && node <= test.o.nodes; node++)
+    for (unsigned node = 1; test.o.sync_lies && node <= layout->nodes; node++)
         disk_sync(node_disk(node)); /* so that a cut leaves a cluster to find losses in */
+    layout_zones_separate();
+    if (layout->two_zone_rule)
+        cluster_setting_set("acknowledge.zones", "2");
+    message_many_large = layout->zones != NULL;
     client_pace = test.o.pace;
     clients_start();
     faults_make(&r);

@@ -3,12 +3,18 @@
 #include <stdio.h>
 #include <string.h>
 
+enum { STREAMED_LINES = 50000 }; /* over 2 MiB */
+
+bool message_many_large;
+
 /* Most are small, some go past what rides inside a command. */
 static unsigned lines_random(struct rng *r)
 {
+    if (message_many_large && rng_below(r, 10) < 3)
+        return rng_below(r, 40) ? MESSAGE_LARGE_LINES : STREAMED_LINES;
     switch (rng_below(r, 20)) {
     case 0:
-        return 1200;
+        return MESSAGE_LARGE_LINES;
     case 1:
     case 2:
         return 150 + rng_below(r, 200);
@@ -19,8 +25,13 @@ static unsigned lines_random(struct rng *r)
 
 void message_make(struct text *out, const char *group, uint64_t id, struct rng *r)
 {
+    message_make_sized(out, group, id, lines_random(r), r);
+}
+
+void message_make_sized(struct text *out, const char *group, uint64_t id, unsigned lines, struct rng *r)
+{
     struct text body = {0};
-    for (unsigned n = lines_random(r); n; n--)
+    for (unsigned n = lines; n; n--)
         text_printf(&body, "%016llx %016llx %016llx\r\n", (unsigned long long)rng_next(r),
                     (unsigned long long)rng_next(r), (unsigned long long)rng_next(r));
     text_clear(out);

@@ -1,14 +1,16 @@
 #include "jepsen-like/nemesis_impl.h"
 
+#include "jepsen-like/layout.h"
 #include "jepsen-like/message.h"
 #include "jepsen-like/smtp.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-static const struct fault_list *const lists[] = {&faults_of_processes, &faults_of_network, &faults_of_members,
-                                                 &faults_of_disks};
+static const struct fault_list *const lists[] = {&faults_of_processes, &faults_of_network,  &faults_of_members,
+                                                 &faults_of_disks,     &faults_of_slowness, &faults_of_zones};
 enum { LISTS = sizeof lists / sizeof lists[0], FAULTS_MAX = 64, WHOLE_MAX_MS = 120000 };
 
 /* ---- what faults are made with ---- */
@@ -77,6 +79,17 @@ void nemesis_whole(struct nemesis *n)
         say("  whole again after %llu ms", (unsigned long long)((now_ns() - start) / NS_PER_MS));
 }
 
+void nemesis_unmet(struct nemesis *n, const char *format, ...)
+{
+    char line[900];
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(line, sizeof line, format, ap);
+    va_end(ap);
+    say("FOUND %s", line);
+    n->r->unmet++;
+}
+
 void nemesis_nothing(struct nemesis *n)
 {
     (void)n;
@@ -104,7 +117,7 @@ unsigned nemesis_recovery_ms(unsigned max_ms)
     uint64_t start = now_ns(), end = start + max_ms * NS_PER_MS;
     for (unsigned node = 1; node <= nodes_count();) {
         nodes_supervise();
-        if (nemesis_serves(node))
+        if (!layout_serves_clients(node) || nemesis_serves(node))
             node++;
         else if (now_ns() > end)
             return 0;
@@ -164,9 +177,13 @@ static void fault_run(struct nemesis *n, struct nemesis_result *r, const struct 
     uint64_t start = now_ns();
     n->victim = 0;
     memset(n->victims, 0, sizeof n->victims);
+    if (f->own_time)
+        say("%s", f->name);
     f->begin(n);
-    say("%s for %u ms%s%.0u", f->name, ms, n->victim ? ": n" : "", n->victim);
-    nemesis_wait(ms);
+    if (!f->own_time) {
+        say("%s for %u ms%s%.0u", f->name, ms, n->victim ? ": n" : "", n->victim);
+        nemesis_wait(ms);
+    }
     f->end(n);
     r->faults++;
     recovery_note(n, r, f->name);
@@ -176,7 +193,7 @@ static void fault_run(struct nemesis *n, struct nemesis_result *r, const struct 
 
 static bool wanted(const struct nemesis_options *o, const struct fault *f)
 {
-    if ((f->disks && !o->disks) || (f->next_build && !o->next_build))
+    if ((f->disks && !o->disks) || (f->next_build && !o->next_build) || f->zones != (layout->zones != NULL))
         return false;
     return o->only ? name_in(f->name, o->only) : !(f->long_only && o->smoke);
 }
@@ -193,7 +210,7 @@ static unsigned round_make(struct nemesis *n, const struct fault *order[FAULTS_M
                 order[j] = &lists[l]->faults[i];
             }
     if (k == 0)
-        fail("there is no fault with that name; --list-faults tells them");
+        fail("this layout has no fault with that name; --list-faults tells them");
     return k;
 }
 

@@ -14,7 +14,7 @@ struct nemesis_options {
     bool disks;           /* nodes have disks of their own */
     bool next_build;      /* there is one to upgrade to */
     bool smoke;           /* leave out faults that have a harder one of their kind */
-    const char *only;     /* names of faults, by commas, or NULL */
+    const char *only;     /* names of faults or shell patterns, by commas, or NULL */
     uint64_t seed;
 };
 
@@ -22,6 +22,7 @@ struct nemesis_result {
     bool out_of_time;                      /* ended before every fault came so often */
     unsigned faults, kinds, least;         /* made; kinds; how often the rarest came */
     unsigned late;                         /* recoveries that took longer than RECOVERY_MAX_MS */
+    unsigned unmet;                        /* expectations of slow faults and of the loss of a zone */
     unsigned upgrades, upgrade_wrong;      /* made; nodes that did not tell the new version */
     unsigned upgrade_ops, upgrade_refused; /* operations of clients meanwhile */
     unsigned recovery_p50_ms, recovery_p99_ms, recovery_max_ms;

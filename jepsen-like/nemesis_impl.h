@@ -25,12 +25,15 @@ struct fault {
     bool disks;      /* only where nodes have disks of their own */
     bool next_build; /* only where there is another build */
     bool long_only;  /* left out of --smoke, which has a harder one of its kind */
+    bool zones;      /* for layouts with zones, which have no other faults */
+    bool own_time;   /* begin returns when the fault has lasted long enough */
 };
 struct fault_list {
     const struct fault *faults;
     unsigned n;
 };
-extern const struct fault_list faults_of_processes, faults_of_network, faults_of_members, faults_of_disks;
+extern const struct fault_list faults_of_processes, faults_of_network, faults_of_members, faults_of_disks,
+    faults_of_slowness, faults_of_zones;
 
 unsigned nemesis_node(struct nemesis *n);
 unsigned nemesis_leader(struct nemesis *n); /* any node while none is known */
@@ -46,6 +49,8 @@ void nemesis_wait(unsigned ms);
 /* Waits until all members are well and enough of them vote. Before a node loses its data for good: a cluster that has
  * two voters, while a third one still fetches bodies, does not survive that, and does not promise to. */
 void nemesis_whole(struct nemesis *n);
+/* The cluster did not do what it must during a fault: says so, and the run fails. */
+void nemesis_unmet(struct nemesis *n, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void nemesis_nothing(struct nemesis *n);
 
 #endif

@@ -1,5 +1,6 @@
 #include "jepsen-like/net.h"
 
+#include "jepsen-like/nodes.h"
 #include "jepsen-like/util.h"
 
 #include <arpa/inet.h>
@@ -26,7 +27,7 @@ struct host {
 /* A packet that waits for its time. */
 struct held {
     uint64_t due;
-    unsigned to, n;
+    unsigned from, to, n;
     unsigned char *bytes;
 };
 
@@ -39,6 +40,8 @@ static struct {
     pthread_mutex_t shape_lock;
     struct net_shape shape;
     unsigned shape_nodes;
+    struct net_impairment control[NODES_MAX + 1][NODES_MAX + 1], bodies[NODES_MAX + 1][NODES_MAX + 1]; /* shape_lock */
+    atomic_uint distance_ms[NODES_MAX + 1][NODES_MAX + 1];
     atomic_uint_fast64_t carried, dropped;
     /* the switch's thread alone */
     struct held *heap;
@@ -114,14 +117,14 @@ static void held_swap(unsigned i, unsigned j)
     net.heap[j] = t;
 }
 
-static void held_add(uint64_t due, unsigned to, const unsigned char *bytes, unsigned n)
+static void held_add(uint64_t due, unsigned from, unsigned to, const unsigned char *bytes, unsigned n)
 {
     if (net.held_n == HELD_MAX) {
         net.dropped++;
         return;
     }
     unsigned i = net.held_n++;
-    net.heap[i] = (struct held){due, to, n, memcpy(xrealloc(NULL, n), bytes, n)};
+    net.heap[i] = (struct held){due, from, to, n, memcpy(xrealloc(NULL, n), bytes, n)};
     for (; i && net.heap[(i - 1) / 2].due > net.heap[i].due; i = (i - 1) / 2)
         held_swap(i, (i - 1) / 2);
 }
@@ -154,23 +157,40 @@ static bool chance(unsigned of_1000)
     return of_1000 && rng_below(&net.rng, 1000) < of_1000;
 }
 
-static void packet_shape(const struct net_shape *s, unsigned to, const unsigned char *bytes, unsigned n)
+static bool has_port(const unsigned char *bytes, unsigned n, unsigned port)
 {
-    if (chance(s->loss)) {
+    unsigned at = (bytes[0] & 15u) * 4;
+    return bytes[9] == IPPROTO_TCP && n >= at + 4 &&
+           (bytes[at] * 256u + bytes[at + 1] == port || bytes[at + 2] * 256u + bytes[at + 3] == port);
+}
+
+static struct net_impairment impairment_of(unsigned from, unsigned to, const unsigned char *bytes, unsigned n)
+{
+    pthread_mutex_lock(&net.shape_lock);
+    struct net_impairment how = has_port(bytes, n, NODE_PEER_PORT + 1) ? net.bodies[from][to] : net.control[from][to];
+    pthread_mutex_unlock(&net.shape_lock);
+    return how;
+}
+
+/* Between two nodes. */
+static void packet_shape(const struct net_shape *s, unsigned from, unsigned to, const unsigned char *bytes, unsigned n)
+{
+    struct net_impairment how = impairment_of(from, to, bytes, n);
+    if (chance(s->loss) || chance(how.loss) || (how.size_max && n > how.size_max)) {
         net.dropped++;
         return;
     }
-    uint64_t wait = (uint64_t)s->delay_ms * NS_PER_MS;
+    uint64_t wait = ((uint64_t)s->delay_ms + how.delay_ms + net.distance_ms[from][to]) * NS_PER_MS;
     if (s->jitter_ms)
         wait += rng_next(&net.rng) % (s->jitter_ms * NS_PER_MS);
     if (chance(s->reorder))
         wait += (2 + rng_below(&net.rng, 18)) * NS_PER_MS;
     if (wait)
-        held_add(now_ns() + wait, to, bytes, n);
+        held_add(now_ns() + wait, from, to, bytes, n);
     else
         packet_out(to, bytes, n);
     if (chance(s->duplicate))
-        held_add(now_ns() + wait + NS_PER_MS, to, bytes, n);
+        held_add(now_ns() + wait + NS_PER_MS, from, to, bytes, n);
 }
 
 static void packet_carry(unsigned from, const unsigned char *bytes, unsigned n, const struct net_shape *s,
@@ -184,7 +204,9 @@ static void packet_carry(unsigned from, const unsigned char *bytes, unsigned n, 
     if (net.cut[from][to])
         net.dropped++;
     else if (from <= nodes && to <= nodes)
-        packet_shape(s, to, bytes, n);
+        packet_shape(s, from, to, bytes, n);
+    else if (from <= NODES_MAX && to <= NODES_MAX)
+        packet_shape(&(struct net_shape){0}, from, to, bytes, n);
     else
         packet_out(to, bytes, n);
 }
@@ -212,7 +234,10 @@ static int held_serve(void)
         if (net.heap[0].due > now)
             return (int)((net.heap[0].due - now) / NS_PER_MS) + 1;
         struct held h = held_take();
-        packet_out(h.to, h.bytes, h.n);
+        if (net.cut[h.from][h.to])
+            net.dropped++;
+        else
+            packet_out(h.to, h.bytes, h.n);
         free(h.bytes);
     }
     return 100;
@@ -277,8 +302,26 @@ void net_shape_set(unsigned nodes, struct net_shape shape)
     pthread_mutex_unlock(&net.shape_lock);
 }
 
+void net_impair(unsigned from, unsigned to, unsigned ports, struct net_impairment how)
+{
+    pthread_mutex_lock(&net.shape_lock);
+    if (ports & NET_CONTROL)
+        net.control[from][to] = how;
+    if (ports & NET_BODIES)
+        net.bodies[from][to] = how;
+    pthread_mutex_unlock(&net.shape_lock);
+}
+
+void net_distance_set(unsigned from, unsigned to, unsigned ms)
+{
+    net.distance_ms[from][to] = ms;
+}
+
 void net_heal(void)
 {
+    for (unsigned from = 1; from <= NODES_MAX; from++)
+        for (unsigned to = 1; to <= NODES_MAX; to++)
+            net_impair(from, to, NET_CONTROL | NET_BODIES, (struct net_impairment){0});
     for (unsigned from = 0; from <= NET_HOSTS_MAX; from++)
         for (unsigned to = 0; to <= NET_HOSTS_MAX; to++)
             net.cut[from][to] = false;

@@ -19,7 +19,8 @@ void net_stop(void);
 /* From here on sockets of the calling thread belong to the host. Safe between fork and exec. Returns 0 or -1. */
 int net_enter(unsigned host);
 
-/* The rules may be changed at any time from any thread; they hold for the next packet. */
+/* The rules may be changed at any time from any thread; they hold for the next packet. A cut also drops
+ * the delayed packets that are still under way. */
 void net_cut(unsigned from, unsigned to, bool cut);
 
 struct net_shape {
@@ -29,7 +30,20 @@ struct net_shape {
 /* For every packet between the hosts 1..nodes; all zero is none. */
 void net_shape_set(unsigned nodes, struct net_shape shape);
 
-/* Removes all cuts and the shape. */
+/* Which connections between nodes: those of the peer port, and those of the port after it. */
+enum { NET_CONTROL = 1, NET_BODIES = 2 };
+struct net_impairment {
+    uint16_t delay_ms;
+    uint16_t loss;     /* of 1,000 packets */
+    uint16_t size_max; /* larger packets are dropped, and no ICMP error says so; 0: no limit */
+};
+/* For one direction between two nodes. ports: NET_CONTROL, NET_BODIES or both. */
+void net_impair(unsigned from, unsigned to, unsigned ports, struct net_impairment how);
+
+/* The usual delay in one direction between two nodes. Faults add to it, and net_heal keeps it. */
+void net_distance_set(unsigned from, unsigned to, unsigned ms);
+
+/* Removes all cuts, impairments and the shape. */
 void net_heal(void);
 
 /* Packets carried and dropped by a rule so far. */

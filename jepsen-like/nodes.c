@@ -1,6 +1,8 @@
 #include "jepsen-like/nodes.h"
 
+#include "jepsen-like/conn.h"
 #include "jepsen-like/disk.h"
+#include "jepsen-like/layout.h"
 #include "jepsen-like/net.h"
 #include "jepsen-like/shim.h"
 
@@ -29,7 +31,7 @@ struct node {
     struct shim *shim;
 };
 
-enum { RESTART_MS = 200, FREEZE_MS = 2000 };
+enum { RESTART_MS = 200, FREEZE_MS = 2000, READYZ_MS = 3000 };
 
 static struct {
     struct nodes_options o;
@@ -70,6 +72,24 @@ bool node_running(unsigned node)
     return all.nodes[node].pid != 0;
 }
 
+pid_t node_pid(unsigned node)
+{
+    return all.nodes[node].pid;
+}
+
+unsigned node_readyz(unsigned node)
+{
+    struct conn c = {.fd = -1};
+    struct text line = {0};
+    unsigned status = 0;
+    if (conn_open(&c, node, NODE_HTTP_PORT, READYZ_MS) &&
+        conn_print(&c, "GET /readyz HTTP/1.1\r\nHost: 10.77.0.%u\r\n\r\n", node) && conn_line(&c, &line) && line.n > 9)
+        status = (unsigned)strtoul(line.p + 9, NULL, 10); /* after "HTTP/1.1 " */
+    conn_close(&c);
+    text_free(&line);
+    return status;
+}
+
 /* ---- processes ---- */
 
 static void conf_write(unsigned node)
@@ -79,7 +99,13 @@ static void conf_write(unsigned node)
     if (!f)
         fail("%s cannot be written", n->conf);
     fprintf(f, "[node]\nname = %s\ndata = %s\nhostname = n%u.example\n", n->name, n->data, node);
+    if (layout_zone(node))
+        fprintf(f, "zone = %c\n", layout_zone(node));
+    if (node == layout->tiebreaker)
+        fputs("clients = no\n[queue]\ndeliveries = 0\n", f);
     fprintf(f, "[peer]\nlisten = 10.77.0.%u:%u\nvoters = %u\n", node, NODE_PEER_PORT, all.o.voters);
+    if (node == layout->tiebreaker)
+        fputs("lead = no\n", f);
     fprintf(f, "[admin]\nsocket = %s\n[http]\nlisten = 10.77.0.%u:%u\n", n->socket, node, NODE_HTTP_PORT);
     /* Few entries between snapshots: nodes that were away often need one. */
     fprintf(f, "[store]\ndisk_reserve_mb = 16\nsnapshot_threshold = 512\nsnapshot_trailing = 512\n"
@@ -307,6 +333,11 @@ void node_sync_fail(unsigned node, bool fails)
     all.nodes[node].shim->sync_fails = fails;
 }
 
+void node_sync_delay(unsigned node, unsigned ms)
+{
+    all.nodes[node].shim->sync_delay_ms = ms;
+}
+
 /* ---- mailctl ---- */
 
 enum { CTL_TIMEOUT_MS = 15000 };
@@ -328,18 +359,18 @@ static void output_read(int fd, pid_t pid, struct text *out)
     }
 }
 
-int nodes_ctl(unsigned node, const char *input, struct text *out, const char *const words[])
+/* In the node's host. */
+static int program_run(unsigned node, const char *const argv[], const char *input, struct text *out)
 {
-    const char *argv[24] = {all.mailctl, "--socket", all.nodes[node].socket, "--timeout", "10"};
-    unsigned n = 5;
     int to[2], from[2], status;
-    while (*words && n < 23)
-        argv[n++] = *words++;
     if (pipe2(to, O_CLOEXEC) || pipe2(from, O_CLOEXEC))
         fail("pipe: %s", strerror(errno));
     pid_t pid = fork();
-    if (pid == 0)
-        child_exec(all.mailctl, (char *const *)argv, environ, to[0], from[1], from[1]);
+    if (pid == 0) {
+        if (net_enter(node))
+            _exit(126);
+        child_exec(argv[0], (char *const *)argv, environ, to[0], from[1], from[1]);
+    }
     if (pid < 0)
         fail("fork: %s", strerror(errno));
     close(to[0]);
@@ -353,6 +384,21 @@ int nodes_ctl(unsigned node, const char *input, struct text *out, const char *co
     while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
         continue;
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+int nodes_ctl(unsigned node, const char *input, struct text *out, const char *const words[])
+{
+    const char *argv[24] = {all.mailctl, "--socket", all.nodes[node].socket, "--timeout", "10"};
+    unsigned n = 5;
+    while (*words && n < 23)
+        argv[n++] = *words++;
+    return program_run(node, argv, input, out);
+}
+
+int node_recover(unsigned node, struct text *out)
+{
+    const char *argv[] = {all.maild, "recover", "--lead", "--config", all.nodes[node].conf, NULL};
+    return program_run(node, argv, NULL, out);
 }
 
 const char *node_name(unsigned node)
@@ -373,10 +419,15 @@ static void folder_empty(const char *folder)
         fail("%s cannot be emptied: %s", folder, strerror(errno));
 }
 
+void node_data_delete(unsigned node)
+{
+    folder_empty(all.nodes[node].data);
+}
+
 void node_wipe(unsigned node)
 {
     struct node *n = &all.nodes[node];
-    folder_empty(n->data);
+    node_data_delete(node);
     snprintf(n->name, sizeof n->name, "n%u-%u", node, ++n->generation % 100000);
     conf_write(node);
 }

@@ -37,6 +37,9 @@ void node_wait(unsigned node, unsigned timeout_ms);
 /* Stops it as it stands, in the middle of whatever it does; SIGKILL ends it. */
 void node_freeze(unsigned node);
 bool node_running(unsigned node);
+pid_t node_pid(unsigned node); /* 0: it does not run */
+/* The HTTP status of its /readyz; 0: no answer. Any thread. */
+unsigned node_readyz(unsigned node);
 /* From its next start on it is of the other build, or of the first one. */
 void node_build_set(unsigned node, bool next);
 /* What maild --version of that build says. */
@@ -49,6 +52,8 @@ void node_clock_set(unsigned node, int seconds, int ppm);
 
 /* From now on syncs of the node fail, or no longer. */
 void node_sync_fail(unsigned node, bool fails);
+/* From now on each of its syncs takes so much longer. */
+void node_sync_delay(unsigned node, unsigned ms);
 
 /* Starts again what ended by itself. Call it often. A death by a signal is a crash: counted and said. */
 void nodes_supervise(void);
@@ -61,9 +66,14 @@ unsigned nodes_exits(void); /* ended by themselves with a code */
 int nodes_ctl(unsigned node, const char *input, struct text *out, const char *const words[]);
 #define NODE_CTL(node, input, out, ...) nodes_ctl((node), (input), (out), (const char *const[]){__VA_ARGS__, NULL})
 
+/* maild recover --lead on a node that does not run. Returns its exit code, with what it printed in out. */
+int node_recover(unsigned node, struct text *out);
+
 /* What it is called in the cluster: nN, and after node_wipe another name. */
 const char *node_name(unsigned node);
-/* Of a node that does not run: its data is gone, and it starts as another member. */
+/* Of a node that does not run: its data is gone. */
+void node_data_delete(unsigned node);
+/* The same, and it starts as another member. */
 void node_wipe(unsigned node);
 
 #endif

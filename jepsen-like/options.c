@@ -1,5 +1,6 @@
 #include "jepsen-like/options.h"
 
+#include "jepsen-like/layout.h"
 #include "jepsen-like/nemesis.h"
 
 #include <getopt.h>
@@ -13,7 +14,9 @@ static const char help[] =
     "  --smoke            about 5 minutes: every fault at least three times, short\n"
     "  --full             45 minutes\n"
     "  --seconds N        faults for so long\n"
-    "  --fault A,B        these faults alone        --list-faults tells the names\n"
+    "  --rounds N         every fault so many times\n"
+    "  --layout NAME      2+1 or 2+2+1: nodes in zones, one of which is destroyed (default: 5, without zones)\n"
+    "  --fault A,B        these faults alone, with wildcards as in 'slow-*'; --list-faults tells the names\n"
     "  --no-faults        none: the workloads alone\n"
     "  --workload A,B     of set reg tok sess pop life que: these alone\n"
     "  --seed N           of the faults' and clients' choices (default: the time)\n"
@@ -66,10 +69,10 @@ void options_parse(struct options *o, int argc, char **argv)
         {"dir", required_argument, NULL, 'd'},       {"help", no_argument, NULL, 'h'},
         {"list-faults", no_argument, NULL, 'l'},     {"maild", required_argument, NULL, 'm'},
         {"next", required_argument, NULL, 'N'},      {"busy", no_argument, NULL, 'B'},
-        {"unsafe-no-fsync", no_argument, NULL, 'u'}, {NULL, 0, NULL, 0},
+        {"unsafe-no-fsync", no_argument, NULL, 'u'}, {"rounds", required_argument, NULL, 'R'},
+        {"layout", required_argument, NULL, 'L'},    {NULL, 0, NULL, 0},
     };
-    *o = (struct options){
-        .build = "build/release", .dir = "build/jepsen-like", .nodes = 5, .voters = 3, .seed = (uint64_t)time(NULL)};
+    *o = (struct options){.build = "build/release", .dir = "build/jepsen-like", .seed = (uint64_t)time(NULL)};
     preset(o, &smoke);
     for (int c; (c = getopt_long(argc, argv, "", names, NULL)) != -1;) {
         switch (c) {
@@ -83,6 +86,16 @@ void options_parse(struct options *o, int argc, char **argv)
             o->smoke = false;
             o->seconds = (unsigned)atoi(optarg);
             o->rounds_min = o->delivered_min = 0;
+            break;
+        case 'R':
+            o->smoke = false;
+            o->seconds = o->seconds_max = 0;
+            o->rounds_min = (unsigned)atoi(optarg);
+            o->delivered_min = 0;
+            break;
+        case 'L':
+            if (!layout_choose(optarg))
+                fail("there is no layout %s; see --help", optarg);
             break;
         case 'F':
             o->fault = optarg;

@@ -9,7 +9,7 @@ struct options {
     const char *build, *dir;
     const char *maild; /* instead of the one in build; NULL: that */
     const char *next;  /* maild of another build; NULL: no upgrades */
-    unsigned seconds, seconds_max, nodes, voters, fault_ms, calm_ms, rounds_min, delivered_min, disk_mb, pace;
+    unsigned seconds, seconds_max, fault_ms, calm_ms, rounds_min, delivered_min, disk_mb, pace;
     uint64_t seed;
     const char *fault;    /* these alone, by commas; NULL: all */
     const char *workload; /* these users alone, by commas; NULL: all */

@@ -1,5 +1,6 @@
 #include "jepsen-like/util.h"
 
+#include <fnmatch.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,10 +80,11 @@ unsigned rng_below(struct rng *r, unsigned n)
 
 bool name_in(const char *name, const char *list)
 {
-    size_t n = strlen(name);
     for (const char *p = list; *p; p += p[0] == ',') {
         size_t k = strcspn(p, ",");
-        if (k == n && memcmp(p, name, n) == 0)
+        char pattern[100];
+        snprintf(pattern, sizeof pattern, "%.*s", (int)k, p);
+        if (fnmatch(pattern, name, 0) == 0)
             return true;
         p += k;
     }

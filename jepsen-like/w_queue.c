@@ -1,6 +1,7 @@
 /* Queue to sink: clients hand in mail for elsewhere at any node, authenticated, some of it for a local mailbox too.
  * What was acknowledged arrives at the sink (sink.h) at least once and whole, twice only where a death or a lost reply
  * explains it; what was refused, or never sent, does not. */
+#include "jepsen-like/layout.h"
 #include "jepsen-like/nemesis.h"
 #include "jepsen-like/nodes.h"
 #include "jepsen-like/sink.h"
@@ -167,7 +168,8 @@ static void submission_check(const struct op *op, bool there, const struct dump 
                 op->node);
     if (here > 1)
         finding(&v->dup, "submission %llx through n%u is %u times in its local mailbox", id, op->node, here);
-    if (op->outcome == OUTCOME_INFO && (here > 0) != there)
+    bool lost_with_zone = layout->two_zone_rule && there; /* it may have been sent before it was in two zones */
+    if (op->outcome == OUTCOME_INFO && (here > 0) != there && !lost_with_zone)
         finding(&v->nonlinearizable, "submission %llx through n%u took effect by half: here %u, there %d", id, op->node,
                 here, there);
 }

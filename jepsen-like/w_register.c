@@ -3,6 +3,8 @@
  * some seconds by all clients, so that what the checker must search stays small. */
 #include "jepsen-like/workload.h"
 
+#include "jepsen-like/layout.h"
+
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -150,12 +152,26 @@ static void register_say(const struct op *ops, size_t n, uint64_t reg)
                 (double)(ops[i].end - registers.start) / 1e6);
 }
 
+/* The two-zone rule holds back acknowledgements, not reads. So a client may see a write that was never acknowledged and is
+ * then lost with its zone. A refused compare-and-set is a read of an unknown value. */
+static bool may_be_rolled_back(const struct op *ops, size_t n, const struct op *op)
+{
+    if (!layout->two_zone_rule || op->outcome != OUTCOME_OK)
+        return false;
+    if (op->kind != OP_READ)
+        return op->kind == OP_CAS && !op->c;
+    for (size_t i = 0; i < n; i++)
+        if (ops[i].key == op->key && ops[i].kind != OP_READ && ops[i].b == op->a)
+            return ops[i].outcome == OUTCOME_INFO;
+    return false;
+}
+
 static void register_check(const struct op *ops, size_t n, uint64_t reg, struct verdict *v)
 {
     struct linear_op *history = xzalloc((n + 1) * sizeof *history);
     size_t k = 0;
     for (size_t i = 0; i < n; i++)
-        if (ops[i].key == reg && linear_make(&ops[i], &history[k]))
+        if (ops[i].key == reg && !may_be_rolled_back(ops, n, &ops[i]) && linear_make(&ops[i], &history[k]))
             k++;
     enum linear_result r = linear_check(history, k, 0, STATES_MAX);
     if (r == LINEAR_NO) {
@@ -203,7 +219,8 @@ static void check(const struct dump *d, struct verdict *v)
         finding(&v->lost, "%zu registers of %d are left", d->n, REGISTERS);
     for (uint64_t reg = 0; reg < REGISTERS; reg++) {
         register_check(ops, n, reg, v);
-        modseq_check(ops, n, reg, v);
+        if (!layout->two_zone_rule) /* a recovery changes every MODSEQ */
+            modseq_check(ops, n, reg, v);
     }
     free(ops);
 }

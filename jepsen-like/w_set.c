@@ -23,6 +23,7 @@ static void run(struct client *c)
         uint64_t id = client_id_new(c);
         message_make(&c->message, "set", id, &c->rng);
         struct op op = client_begin(c, OP_DELIVER, by_imap ? c->imap.node : c->smtp.node, id);
+        op.b = (int64_t)c->message.n;
         client_end(&op, by_imap ? append(c, &op)
                                 : smtp_deliver(&c->smtp, "set", c->message.p, c->message.n, COMMAND_TIMEOUT_MS));
         client_pause(c, op.outcome == OUTCOME_OK ? 80 : 200);

@@ -46,6 +46,8 @@ bool client_over(void);
 /* Between half and one and a half of it, client_pace times: long runs go slower, or nobody could check them. */
 void client_pause(struct client *c, unsigned ms);
 extern unsigned client_pace;
+/* While it is not 0, five clients of six use only the nodes of this zone. */
+extern _Atomic char client_zone_preferred;
 uint64_t client_id_new(struct client *c); /* unlike any other's */
 
 /* A usable session of the user with the mailbox selected (NULL: whichever), on the same node as before or a random new

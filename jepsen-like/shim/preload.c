@@ -70,8 +70,16 @@ time_t time(time_t *t_r)
     return now.tv_sec;
 }
 
+static void sync_delay(void)
+{
+    enum { STEP_MS = 20 };
+    for (uint64_t waited = 0; shim && waited < shim->sync_delay_ms; waited += STEP_MS)
+        usleep(STEP_MS * 1000);
+}
+
 static int sync_file(long number, int fd)
 {
+    sync_delay();
     if (shim && shim->sync_fails) {
         errno = EIO;
         return -1;
@@ -146,5 +154,12 @@ long syscall(long number, ...)
     if (number == SYS_io_submit && shim && shim->sync_lies)
         for (long i = 0; i < a[1]; i++)
             ((struct iocb **)(intptr_t)a[2])[i]->aio_rw_flags &= ~(unsigned)RWF_DSYNC;
+    if (number == SYS_io_submit && shim && shim->sync_delay_ms && a[1] > 0) {
+        if (((struct iocb **)(intptr_t)a[2])[0]->aio_rw_flags & RWF_NOWAIT) {
+            errno = EAGAIN; /* as from a busy disk: libraft submits the write again from a thread */
+            return -1;
+        }
+        sync_delay();
+    }
     return next(number, a[0], a[1], a[2], a[3], a[4], a[5]);
 }

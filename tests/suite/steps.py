@@ -18,6 +18,21 @@ ASAN_SCENARIOS = ["clients", "bad-input", "kill-leader", "queue-exchange", "http
 TSAN_SCENARIOS = ["clients", "kill-leader", "queue-exchange", "http-api", "api-streams", "sieve-delivery", "cold-mail"]
 # These keep the CPUs busy, or compare latencies, so no two of them run together. Other scenarios take one slot.
 HEAVY_SCENARIOS = ["neighbours", "fair", "unfinished", "attachments", "reconnect", "queue-large", "lists", "attack", "object-storage"]
+JEPSEN_SHORT = {
+    "two-sites": "--layout 2+1 --rounds 1 --fault zone-bodies-cut,zone-log-lag --workload set,reg --seed 1",
+    "tiebreaker": "--layout 2+2+1 --rounds 1 --fault zone-cut --workload set --seed 1",
+    "slow": "--rounds 1 --fault slow-disk-leader,slow-storage-pause --workload set --seed 1",
+}
+JEPSEN_LONG = {
+    "two-sites": "--layout 2+1 --rounds 1",
+    "tiebreaker": "--layout 2+2+1 --rounds 1",
+    "slow": "--rounds 1 --fault 'slow-*'",
+}
+
+
+def jepsen(name: str, options: str) -> str:
+    """A run that may share the machine with another: it builds nothing, and has its own directory."""
+    return f"jepsen-like/run --build build/release --dir build/jepsen-like-{name} {options}"
 
 
 def build(preset: str) -> str:
@@ -56,6 +71,8 @@ def regular(base: str) -> list[Step]:
         Step("fault", "tests/fault/run --quick --build build/release", RELEASE, slots=2),
         Step("package", "tests/package/run", RELEASE, slots=2, network=True, disk=True),
         Step("jepsen-like", "jepsen-like/run --smoke --seed 1", RELEASE, slots=SLOTS, network=True, disk=True),
+        *(Step(f"jepsen-like-{name}", jepsen(name, options), RELEASE, slots=2, network=True, disk=True)
+          for name, options in JEPSEN_SHORT.items()),
         Step("sim", "tests/sim/run --seeds 1000", RELEASE),
         Step("sim-mutants", "tests/sim/run --mutants", ("sim",)),
         Step("fuzz", f"{SANITIZERS} tests/fuzz/run --fixed", ASAN),
@@ -70,6 +87,8 @@ def long() -> list[Step]:
         Step("package-all", "tests/package/run --all", ("package",), slots=SLOTS, network=True, disk=True),
         Step("jepsen-like-mutants", "jepsen-like/mutants", RELEASE, slots=SLOTS, network=True, disk=True),
         Step("jepsen-like-explore", f"jepsen-like/run --smoke --seed {seed}", RELEASE, slots=SLOTS, network=True, disk=True),
+        *(Step(f"jepsen-like-full-{name}", jepsen(f"full-{name}", f"{options} --seed {seed}"), RELEASE, slots=SLOTS, network=True,
+               disk=True) for name, options in JEPSEN_LONG.items()),
         Step("fault-explore", f"tests/fault/run --quick --build build/release --seed {seed}", RELEASE, slots=2),
         Step("sim-explore", f"tests/sim/run --first-seed {seed} --seeds 4000", ("sim",)),
         Step("fuzz-explore", f"{SANITIZERS} tests/fuzz/run --seconds 20", ("fuzz",)),
