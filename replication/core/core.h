@@ -731,6 +731,8 @@ bool peer_is_distant_standby(const struct peer *p, int64_t now);
 void slow_beat(struct replication *r, int64_t now, int64_t late_ms); /* late_ms: how late the thread woke for it */
 void slow_report(struct replication *r, struct report *out);
 void slow_problems(struct replication *r, struct member_problems *out);
+/* From its last report, for a peer that is too slow to answer itself. */
+void slow_reported_problems(const struct peer *p, int64_t now, struct member_problems *out);
 int64_t slow_disks_ms(const struct replication *r); /* the write latency of the slowest voter */
 bool slow_link_is_slow(const struct peer *p, int64_t now);
 bool slow_body_link_is_stalled(struct replication *r, const struct peer *p, int64_t now);

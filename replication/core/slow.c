@@ -167,10 +167,10 @@ static enum slow_cause cause_find(struct replication *r, int64_t now)
 {
     struct slow *s = &r->slow;
     bool links = links_judge(r, now);
+    if (s->stalled_ms == 0 && is_slower(r, SLOW_CPU, latency_sustained(&s->cpu), now)) /* which delays syncs too */
+        return SLOW_CPU;
     if (is_slower(r, SLOW_DISK, longest(latency_sustained(&s->disk), s->stalled_ms), now))
         return SLOW_DISK;
-    if (is_slower(r, SLOW_CPU, latency_sustained(&s->cpu), now))
-        return SLOW_CPU;
     return links ? SLOW_LINK : SLOW_NONE;
 }
 
@@ -254,6 +254,18 @@ static void link_problems(struct replication *r, const struct peer *p, int64_t n
                             p->name);
 }
 
+void slow_reported_problems(const struct peer *p, int64_t now, struct member_problems *out)
+{
+    const struct report *report = &p->health.report;
+    if (!report_is_fresh(p, now))
+        return;
+    if (report->cause == SLOW_DISK)
+        member_problems_add(out, PROBLEM_SLOW_DISK, "its disk is slow: a sync takes %u ms", report->disk_ms);
+    else if (report->cause == SLOW_CPU)
+        member_problems_add(out, PROBLEM_SLOW_CPU, "it gets too little CPU time: its threads wake %u ms late",
+                            report->cpu_ms);
+}
+
 void slow_problems(struct replication *r, struct member_problems *out)
 {
     const struct slow *s = &r->slow;
@@ -265,7 +277,7 @@ void slow_problems(struct replication *r, struct member_problems *out)
                             (long long)s->stalled_ms / 1000);
     else if (s->cause == SLOW_DISK && disk_ms < DISK_FLOOR_MS / 2)
         member_problems_add(out, PROBLEM_SLOW_DISK, "its disk was slow until a moment ago%s", service);
-    else if (s->cause == SLOW_DISK || disk_ms >= DISK_SHOWN_MS)
+    else if (s->cause == SLOW_DISK || (s->cause != SLOW_CPU && disk_ms >= DISK_SHOWN_MS))
         member_problems_add(out, PROBLEM_SLOW_DISK, "its disk is slow%s: a sync takes %u ms", service, disk_ms);
     if (s->cause == SLOW_CPU)
         member_problems_add(out, PROBLEM_SLOW_CPU, "it gets too little CPU time%s: its threads wake %u ms late",

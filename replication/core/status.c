@@ -548,6 +548,7 @@ static void peer_fill(struct peer *p, struct member_status *m, int64_t now)
     text_copy(m->zone, sizeof m->zone, slice_str(p->status.zone));
     text_copy(m->version, sizeof m->version, slice_str(p->hello.version));
     text_copy(m->state, sizeof m->state, slice_str(!p->in_config ? "invited" : p->up ? "no-answer" : "unreachable"));
+    slow_reported_problems(p, now, &m->problems);
 }
 
 /* The build of one that this node has not met is what it was when another did. */

@@ -20,7 +20,7 @@ STEPS_OF = {
     "docs/guide/installation.md": "+package",
     "docs/runbooks/": "+package",
     "io/": "bad-input mail-checks tls-handshakes",
-    "jepsen-like/": "+jepsen-like",
+    "jepsen-like/": "+jepsen-like +jepsen-like-two-sites +jepsen-like-tiebreaker +jepsen-like-slow",
     "node/": "confined planned-move",
     "node/admin/": "api-roles http-api operator",
     "node/admin/access/": "api-roles api-tokens",
