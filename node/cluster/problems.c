@@ -64,7 +64,8 @@ static const struct remedy {
      .grave = true},
     {.code = "cluster-disk-full", .command = "mailctl status", .grave = true},
     {.code = "two-voters"},
-    {.code = "zone-holds-quorum"},
+    {.code = "zone-holds-quorum",
+     .advice = "Spread the nodes over three zones. A small tiebreaker is enough for the third."},
     {.code = PROBLEM_ONE_ZONE, .command = "mailctl member list", .grave = true},
     {.code = PROBLEM_ZONE_AWAY, .command = "mailctl member list", .grave = true},
     {.code = PROBLEM_DEGRADED, .command = "mailctl member list"},
@@ -329,8 +330,8 @@ static void places_judge(const struct replication_status *s, problem_each *each,
         unsigned here = voters_in(s, zone);
         if (zone[0] && is_first_of_zone(s, i) && here < voters && voters - here < voters / 2 + 1)
             each(arg, zone, "zone-holds-quorum",
-                 SLICE_LITERAL("losing this zone loses the quorum and stops mail service: spread the nodes over three "
-                               "zones, or add a tiebreaker in a third"));
+                 SLICE_LITERAL(
+                     "losing this zone loses the quorum and stops mail service: spread the nodes over three zones"));
     }
 }
 

@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import socket
+import stat
 import subprocess
 import time
 
@@ -46,11 +47,11 @@ def export_begin(node, port, api):
 
 
 def spools(node):
-    """The number of open files that O_TMPFILE has made."""
+    """The number of open files that O_TMPFILE has made, without the write-only one of the disk probe."""
     count = 0
     for path in glob.glob(f"/proc/{node.pid()}/fd/*"):
         with contextlib.suppress(FileNotFoundError):
-            count += os.path.basename(os.readlink(path)).startswith("#")
+            count += os.path.basename(os.readlink(path)).startswith("#") and bool(os.lstat(path).st_mode & stat.S_IRUSR)
     return count
 
 

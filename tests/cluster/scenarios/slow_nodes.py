@@ -93,9 +93,10 @@ def all_slow(site):
 
 
 def slow_node_is_named(slow, other):
+    # Writing the new term blocks its replication thread, so it is unreachable for a few syncs after the handover.
+    wait_for(lambda: other.cluster.members(other)[slow.name]["state"] == "slow", 30, "mailctl status does not show it as slow", every=0.2)
     texts = wait_problem(other, "slow-disk")
     check(len(texts) == 1 and slow.name in texts[0], f"mailctl status says {texts}")
-    check(other.cluster.members(other)[slow.name]["state"] == "slow", f"mailctl status shows {other.cluster.members(other)[slow.name]}")
     shown = wait_page_problem(other, "slow-disk")
     check(shown["node"] == slow.name and shown["advice"], f"the status page shows {shown}")
     for name in 'slow{cause="disk"}', "slow_out_of_service":
