@@ -25,7 +25,8 @@ static struct metrics *m;
 static struct job jobs[JOBS];
 static sem_t started, go, home_posted;
 static struct task_queue home;
-static int order[JOBS], order_n; /* of the work, by the one thread */
+static int order[JOBS]; /* of the work */
+static _Atomic int order_n;
 static int ended;
 
 static int let_at_wake; /* jobs that may end when something comes home */

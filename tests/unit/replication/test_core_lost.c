@@ -12,12 +12,14 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 static struct test_cluster c;
 
-static void recover(int i)
+static int recover_run(int i)
 {
     struct err_detail e = {""};
     char address[32];
@@ -26,10 +28,24 @@ static void recover(int i)
     struct store *s = NULL;
     struct blob_log *b = NULL;
     if (store_open(dir, &(struct store_options){0}, &s, &e) || blob_open(dir, &(struct blob_options){0}, &b, &e) ||
-        replication_log_apply(dir, s, b, &e) || replication_recover(dir, address, s, &e))
-        fail_msg("recover: %s", e.text);
+        replication_log_apply(dir, s, b, &e) || replication_recover(dir, address, s, &e)) {
+        print_error("recover: %s\n", e.text);
+        return 1;
+    }
     blob_close(&b);
     store_close(&s);
+    return 0;
+}
+
+/* In a process of its own: it starts libuv's threads, after which ThreadSanitizer would not let this one fork nodes. */
+static void recover(int i)
+{
+    int status;
+    pid_t child = fork();
+    if (child == 0)
+        _exit(recover_run(i));
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
 }
 
 /* Node i's log: it only grows when somebody leads. */
