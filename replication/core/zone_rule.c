@@ -158,12 +158,13 @@ static bool is_present(struct replication *r, const struct peer *p, int64_t now)
            !bulk_is_stalled(r->bulk, p->id);
 }
 
-static bool has_two_zones(struct replication *r, int64_t now)
+/* Of the replicas that are present, and have all entries and bodies up to `index`. */
+static bool has_two_zones(struct replication *r, int64_t now, uint64_t index)
 {
-    const char *first = r->zone[0] ? r->zone : NULL;
+    const char *first = r->zone[0] && r->lag.complete >= index ? r->zone : NULL;
     for (unsigned i = 0; i < r->n_peers; i++) {
         const struct peer *p = r->peers[i];
-        if (!is_present(r, p, now))
+        if (!is_present(r, p, now) || p->health.report.complete < index)
             continue;
         if (first && strcmp(first, p->status.zone) != 0)
             return true;
@@ -172,13 +173,23 @@ static bool has_two_zones(struct replication *r, int64_t now)
     return false;
 }
 
+/* The lag cannot tell that a zone has caught up, because it ignores the last second. */
+static void owed_update(struct replication *r)
+{
+    struct zone_rule *z = &r->zone_rule;
+    if (z->away || z->owed_term != raft_current_term(&r->raft))
+        z->owed_index = raft_last_index(&r->raft);
+    z->owed_term = raft_current_term(&r->raft);
+}
+
 void zone_rule_tick(struct replication *r, int64_t now)
 {
     if (!r->zone_rule.wanted || !core_is_leader(r))
         return;
     zone_rule_turn(r);
+    owed_update(r);
     const struct timeline_point *waiting = timeline_after(&r->lag.timeline, r->zone_rule.index);
-    bool away = !has_two_zones(r, now) || (waiting && now - waiting->ms >= LAG_AWAY_MS);
+    bool away = !has_two_zones(r, now, 0) || (waiting && now - waiting->ms >= LAG_AWAY_MS);
     /* A new leader has not heard the others yet. */
     bool too_early = r->n_peers > 0 && !atomic_load(&r->alone) && now - r->judging_ms < (int64_t)r->c.dead_after_ms;
     if (away == r->zone_rule.away || (away && too_early))
@@ -214,12 +225,17 @@ void zone_rule_recall(struct replication *r, struct store_view *v, struct peer *
     snprintf(p->status.zone, sizeof p->status.zone, "%.*s", (int)zone.n, zone.n ? (const char *)zone.p : "");
 }
 
+static bool has_caught_up(struct replication *r, int64_t now)
+{
+    owed_update(r);
+    return !r->zone_rule.away && r->lag.one_zone.ms == 0 && has_two_zones(r, now, r->zone_rule.owed_index);
+}
+
 static bool degraded_record(struct replication *r, int64_t now)
 {
     const struct zone_rule *z = &r->zone_rule;
     bool allowed = z->wanted && z->degrade_after_ms != 0;
-    bool due =
-        z->degraded_recorded ? z->away || r->lag.one_zone.ms != 0 : z->away && now - z->away_ms >= z->degrade_after_ms;
+    bool due = z->degraded_recorded ? !has_caught_up(r, now) : z->away && now - z->away_ms >= z->degrade_after_ms;
     if ((allowed && due) == z->degraded_recorded)
         return false;
     membership_record(r, DEGRADED_SETTING, z->degraded_recorded ? "" : "1");

@@ -252,7 +252,8 @@ MUTANTS = {
     "two-zones-forget-the-log": [("replication/core/propose.c", "|| result->index <= r->zone_rule.index", "|| result->index")],
     "two-zones-count-nodes": [("replication/core/zone_rule.c", " && strcmp(held[i].zone, held[k].zone) != 0", "")],
     "zone-never-away": [("replication/core/zone_rule.c", "away = away && z->wanted;", "away = false;")],
-    "degraded-for-ever": [("replication/core/zone_rule.c", "? z->away || r->lag.one_zone.ms != 0", "? true")],
+    "degraded-for-ever": [("replication/core/zone_rule.c", "? !has_caught_up(r, now)", "? true")],
+    "degraded-ends-early": [("replication/core/zone_rule.c", "now, r->zone_rule.owed_index)", "now, 0)")],
     # Slow nodes (plan.slow).
     "slow-leader-stays": [("replication/core/raft.c", "r->disk_full || r->slow.unfit ||", "r->disk_full ||")],
     "slow-disks-not-compared": [("replication/core/slow.c", "theirs * TIMES_SLOWER <= own", "theirs >= 0")],

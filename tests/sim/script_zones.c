@@ -120,17 +120,45 @@ static void zone_cut(const struct sim_node *survivor)
     }
 }
 
+static uint64_t other_zone_missing(const struct sim_node *survivor)
+{
+    uint64_t least = UINT64_MAX;
+    for (unsigned i = 0; i < NODES; i++)
+        if (nodes[i].state == NODE_UP && strcmp(node_zone(&nodes[i]), node_zone(survivor)) != 0 &&
+            blob_missing_count(nodes[i].blobs) < least)
+            least = blob_missing_count(nodes[i].blobs);
+    return least == UINT64_MAX ? 0 : least;
+}
+
+/* Directly after the first write in one zone, the other zone gets the log again, but no bodies. */
+static void return_without_bodies(const struct sim_node *survivor, uint64_t missing_before)
+{
+    faults_heal();
+    for (unsigned a = 0; a < NODES; a++)
+        for (unsigned b = 0; b < NODES; b++)
+            if (strcmp(node_zone(&nodes[a]), node_zone(&nodes[b])) != 0)
+                sim_net_faults(a + 1, b + 1, &(struct sim_net_faults){.bodies_stalled = true});
+    sim_sleep((int64_t)DEGRADE_S * SIM_S);
+    if (missing_before == 0 && other_zone_missing(survivor) > 0 && !node_health(survivor).zone_degraded)
+        sim_fail(&sim_counts.other, "acknowledgement is no longer degraded, and the second zone lacks bodies");
+}
+
 static void degrade_check(struct sim_node *survivor)
 {
     static struct change degrade = {ZONES_DEGRADE_SETTING, "3"};
     uint64_t index = rule_index;
+    const uint64_t missing_before = other_zone_missing(survivor);
     rule_index = 0;
     if (!change_make(survivor, &degrade))
         sim_fail(&sim_counts.other, "the setting cannot be changed in one zone");
     progress_await(survivor, DEGRADE_S + AWAY_S, "with acknowledge.degrade_after_s");
-    sim_sleep(SIM_S);
-    if (!node_health(survivor).zone_degraded)
-        sim_fail(&sim_counts.other, "one zone acknowledges writes, and the node does not say so");
+    if (sim_seed % 2) {
+        sim_sleep(SIM_S);
+        if (!node_health(survivor).zone_degraded)
+            sim_fail(&sim_counts.other, "one zone acknowledges writes, and the node does not say so");
+    } else {
+        return_without_bodies(survivor, missing_before);
+    }
     faults_heal();
     for (const int64_t until = sim_now_us() + (int64_t)BACK_S * SIM_S; node_health(survivor).zone_degraded;) {
         if (sim_now_us() > until)
