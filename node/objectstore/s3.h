@@ -20,11 +20,18 @@ struct s3_counters {
     _Atomic uint64_t ranges_ignored; /* ranged reads that the server answered with the whole object */
 };
 
+enum { S3_PATIENCE_MS = 5 * 60 * 1000 };
+
 /* What it points to must outlive the client. All zero is fine. */
 struct s3_options {
     struct s3_counters *counters;
     const _Atomic bool *canceled; /* once true, it acts as s3_cancel */
     unsigned stall_ms; /* a read fails after this long without progress, a write after three times that; 0: 10 s */
+    /* For background work and restores. While the server throttles or reports its own failure (408, 429, 5xx), a call backs off
+     * with jitter for up to this long. Such a client has no circuit breaker. 0: two quick retries. */
+    unsigned patience_ms;
+    void (*waiting)(void *arg); /* about once a second while a call backs off, on its thread; may be NULL */
+    void *arg;
 };
 
 struct s3;

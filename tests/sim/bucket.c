@@ -150,5 +150,5 @@ static int bucket_key(void *arg, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], str
     return 0;
 }
 
-static struct bucket bucket = {bucket_put, bucket_get, bucket_remove};
+static struct bucket bucket = {.put = bucket_put, .get = bucket_get, .remove = bucket_remove};
 const struct cold_access bucket_faulty = {.bucket = &bucket, .key = bucket_key};

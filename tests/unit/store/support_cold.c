@@ -59,7 +59,7 @@ static int memory_remove(struct bucket *bucket, const char *name, struct err_det
 
 void cold_bucket_init(struct cold_bucket *b)
 {
-    *b = (struct cold_bucket){.bucket = {memory_put, memory_get, memory_remove}};
+    *b = (struct cold_bucket){.bucket = {.put = memory_put, .get = memory_get, .remove = memory_remove}};
 }
 
 void cold_bucket_close(struct cold_bucket *b)

@@ -508,7 +508,7 @@ static void newest_count(void *count, const struct backup_point *p)
 static void test_encrypted_deaths(void **state)
 {
     struct bench *t = *state;
-    struct dying_bucket d = {.bucket = {dying_put, dying_get, dying_remove}};
+    struct dying_bucket d = {.bucket = {.put = dying_put, .get = dying_get, .remove = dying_remove}};
     unsigned deaths = 0;
     unsigned expected = 0;
     t->s.encrypt = t->s.full = true;
