@@ -122,7 +122,7 @@ floor(protocol base llhttp PkgConfig::UTF8 PkgConfig::IDN2 PkgConfig::JANSSON Pk
 floor(store base command ${LMDB_LIBRARY} PkgConfig::LZ4 PkgConfig::UTF8)
 floor(replication io store PkgConfig::RAFT)
 floor(node replication protocol PkgConfig::SYSTEMD PkgConfig::ARGON2 PkgConfig::ZLIB ${CRYPT_LIBRARY}
-      PkgConfig::CURL PkgConfig::LDAP PkgConfig::LBER PkgConfig::QRENCODE)
+      PkgConfig::CURL PkgConfig::EXPAT PkgConfig::LDAP PkgConfig::LBER PkgConfig::QRENCODE)
 # The web interface is built into the program: assets.def lists its files for node/http/assets.c.
 set(assets_folder ${CMAKE_SOURCE_DIR}/node/http/assets)
 file(GLOB_RECURSE assets CONFIGURE_DEPENDS ${assets_folder}/*.html ${assets_folder}/*.js ${assets_folder}/*.css ${assets_folder}/*.svg)

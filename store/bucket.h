@@ -53,7 +53,8 @@ struct bucket {
     int (*put_locked)(struct bucket *b, const char *name, struct slice data, const struct bucket_lock *lock,
                       struct err_detail *e);
     /* Locks the current version at least until lock->until_ms. A longer or stricter lock that it has already stays.
-     * ERR_NOTFOUND: the object is missing, or behind a delete marker. */
+     * ERR_NOTFOUND: the object is missing, or behind a delete marker. ERR_CONFLICT: its governance lock was extended, but the
+     * server does not turn it into a compliance lock; only a new upload gets one. */
     int (*retain)(struct bucket *b, const char *name, const struct bucket_lock *lock, struct err_detail *e);
 };
 

@@ -20,8 +20,9 @@ struct bucket_probe {
 /* Uses a client of its own; `canceled` as in s3_options. Returns the error of the first step that failed. */
 int bucket_probe_run(const struct storage_config *c, const _Atomic bool *canceled, struct bucket_probe *p_r,
                      struct err_detail *e);
-/* Does the server enforce Object Lock with these credentials? Writes a small object with a lock of a few seconds, reads the lock
- * back, extends it, and deletes the object. ERR_INVALID with the remedy in e if it does not; otherwise as store/bucket.h. */
+/* Does the server enforce Object Lock with these credentials? Writes a small object with a lock of a minute, reads the lock back,
+ * extends it, asks to destroy the version, deletes the object, and reads the version behind the delete marker.
+ * ERR_INVALID with the remedy in e if it does not, or if a permission is missing; otherwise as store/bucket.h. */
 int bucket_probe_lock(const struct storage_config *c, bool compliance, const _Atomic bool *canceled,
                       struct err_detail *e);
 

@@ -28,7 +28,8 @@ struct s3_options {
     const _Atomic bool *canceled; /* once true, it acts as s3_cancel */
     unsigned stall_ms; /* a read fails after this long without progress, a write after three times that; 0: 10 s */
     /* For background work and restores. While the server throttles or reports its own failure (408, 429, 5xx), a call backs off
-     * with jitter for up to this long. Such a client has no circuit breaker. 0: two quick retries. */
+     * with jitter for up to this long. Timeouts are then retried like broken connections, and there is no circuit
+     * breaker. 0: two quick retries. */
     unsigned patience_ms;
     void (*waiting)(void *arg); /* about once a second while a call backs off, on its thread; may be NULL */
     void *arg;
@@ -40,6 +41,8 @@ struct s3 *s3_new(const struct storage_config *c, const struct s3_options *o);
 /* No call may be running. NULL is fine. */
 void s3_free(struct s3 **s);
 struct bucket *s3_bucket(struct s3 *s);
+/* For requests that struct bucket does not offer (node/objectstore/s3_lock.h). */
+struct s3_caller *s3_caller(struct s3 *s);
 /* Running calls return ERR_CANCELED within a tenth of a second, and later ones at once. */
 void s3_cancel(struct s3 *s);
 

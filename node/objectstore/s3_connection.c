@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/libcurl.h"
 #include "node/objectstore/s3_response.h"
+#include "node/objectstore/s3_xml.h"
 
 #include <inttypes.h>
 #include <openssl/err.h>
@@ -17,6 +18,7 @@ enum {
     HEADERS_MAX = 64 * 1024,
     BUFFER_BYTES = 256 * 1024,
     CURL_TEXT_MAX = 160,
+    SIGNED_HEADERS_MAX = 7,
 };
 
 static const char *const method_names[S3_METHODS] = {"GET", "PUT", "DELETE"};
@@ -85,18 +87,31 @@ static size_t body_received(const char *data, size_t size, size_t n, void *arg)
 
 /* ---- the request ---- */
 
-static void headers_make(struct s3_connection *c, const struct s3_request *r, const char *host, const char *path)
+static void signed_headers_add(struct s3_connection *c, const struct s3_request *r, const char *host, const char *path)
 {
-    struct curl_slist **headers = &c->curl.headers;
     char date[SIGV4_DATE_SIZE];
+    char until[S3_TIME_SIZE];
+    struct sigv4_header headers[SIGNED_HEADERS_MAX];
     struct buf authorization = {0};
+    size_t n = 0;
     sigv4_date(clock_wall_ms(), date);
-    const struct sigv4_header signed_headers[] = {
-        {"host", host}, {"x-amz-content-sha256", r->content_hash}, {"x-amz-date", date}};
+    if (r->content_md5[0])
+        headers[n++] = (struct sigv4_header){"content-md5", r->content_md5};
+    headers[n++] = (struct sigv4_header){"host", host};
+    if (r->bypass)
+        headers[n++] = (struct sigv4_header){"x-amz-bypass-governance-retention", "true"};
+    headers[n++] = (struct sigv4_header){"x-amz-content-sha256", r->content_hash};
+    headers[n++] = (struct sigv4_header){"x-amz-date", date};
+    if (r->lock) {
+        s3_time_format(r->lock->until_ms, until);
+        headers[n++] = (struct sigv4_header){"x-amz-object-lock-mode", s3_lock_mode(r->lock)};
+        headers[n++] = (struct sigv4_header){"x-amz-object-lock-retain-until-date", until};
+    }
     const struct sigv4_request request = {.method = method_names[r->method],
                                           .path = path,
-                                          .headers = signed_headers,
-                                          .header_n = sizeof signed_headers / sizeof *signed_headers,
+                                          .query = r->query,
+                                          .headers = headers,
+                                          .header_n = n,
                                           .content_hash = r->content_hash,
                                           .date = date,
                                           .region = c->config->region,
@@ -104,12 +119,24 @@ static void headers_make(struct s3_connection *c, const struct s3_request *r, co
                                           .secret_key = c->config->secret_key};
     sigv4_authorization(&request, &authorization);
     buf_append_byte(&authorization, 0);
-    for (size_t i = 0; i < request.header_n; i++)
-        libcurl_list_add(headers, "%s: %s", signed_headers[i].name, signed_headers[i].value);
-    libcurl_list_add(headers, "Authorization: %s", (const char *)buf_slice(&authorization).p);
+    for (size_t i = 0; i < n; i++)
+        libcurl_list_add(&c->curl.headers, "%s: %s", headers[i].name, headers[i].value);
+    libcurl_list_add(&c->curl.headers, "Authorization: %s", (const char *)buf_slice(&authorization).p);
     buf_close(&authorization);
+}
+
+static void headers_make(struct s3_connection *c, const struct s3_request *r, const char *host, const char *path)
+{
+    struct curl_slist **headers = &c->curl.headers;
+    if (r->expect_continue) { /* the list holds only the line that turns this off */
+        curl_slist_free_all(*headers);
+        *headers = NULL;
+        libcurl_list_add(headers, "Expect: 100-continue");
+        SET(c, CURLOPT_HTTPHEADER, *headers);
+    }
+    signed_headers_add(c, r, host, path);
     if (r->method == S3_PUT)
-        libcurl_list_add(headers, "Content-Type: application/octet-stream");
+        libcurl_list_add(headers, "Content-Type: application/%s", r->document ? "xml" : "octet-stream");
     else if (r->method == S3_GET && r->count != BUCKET_ALL)
         libcurl_list_add(headers, "Range: bytes=%" PRIu64 "-%" PRIu64, r->from, r->from + r->count - 1);
     else if (r->method == S3_GET && r->from > 0)
@@ -129,8 +156,13 @@ static void request_configure(struct s3_connection *c, const struct s3_request *
     const size_t path_at = buf_len(&url);
     if (!config->virtual_host)
         buf_printf(&url, "/%s", config->bucket);
-    buf_printf(&url, "/%s%s%s%c", config->prefix, config->prefix[0] ? "/" : "", r->name, 0);
+    if (r->name)
+        buf_printf(&url, "/%s%s%s", config->prefix, config->prefix[0] ? "/" : "", r->name);
+    else if (config->virtual_host)
+        buf_append_byte(&url, '/');
+    *buf_reserve(&url, 1) = 0;
     headers_make(c, r, host, (const char *)buf_slice(&url).p + path_at);
+    buf_printf(&url, "%s%s%c", r->query ? "?" : "", r->query ? r->query : "", 0);
     SET(c, CURLOPT_URL, (const char *)buf_slice(&url).p);
     buf_close(&url);
     SET(c, CURLOPT_CUSTOMREQUEST, method_names[r->method]);
@@ -162,7 +194,17 @@ static void connection_configure(struct s3_connection *c)
 
 /* ---- the transfer ---- */
 
-static int curl_failure(const struct s3_connection *c, CURLcode result, bool *retry_r, struct err_detail *e)
+static const char *certificate_remedy(const struct s3_connection *c, const char *error)
+{
+    if (!strstr(error, "subject name")) /* libcurl has one code for both */
+        return "; a private CA needs --ca-file";
+    if (!c->config->virtual_host)
+        return "";
+    return strchr(c->config->bucket, '.') ? "; a wildcard does not cover a bucket name with dots: use --path-style"
+                                          : "; use --path-style, or a certificate for the bucket's host name";
+}
+
+static int curl_failure(const struct s3_connection *c, CURLcode result, enum s3_retry *retry_r, struct err_detail *e)
 {
     struct buf text = {0};
     const long cause = libcurl_info(&c->curl, CURLINFO_OS_ERRNO);
@@ -172,10 +214,15 @@ static int curl_failure(const struct s3_connection *c, CURLcode result, bool *re
         buf_append_str(&text, "the response is not HTTP");
     else
         s3_text_append(slice_str(libcurl_error_text(&c->curl, result)), CURL_TEXT_MAX, &text);
+    if (result == CURLE_PEER_FAILED_VERIFICATION)
+        buf_append_str(&text, certificate_remedy(c, libcurl_error_text(&c->curl, result)));
     err_set(e, ERR_UNAVAILABLE, "%.*s", (int)buf_len(&text), (const char *)buf_slice(&text).p);
     buf_close(&text);
-    *retry_r = result == CURLE_COULDNT_CONNECT || result == CURLE_SEND_ERROR || result == CURLE_RECV_ERROR ||
-               result == CURLE_GOT_NOTHING || result == CURLE_PARTIAL_FILE || result == CURLE_SSL_CONNECT_ERROR;
+    if (result == CURLE_COULDNT_CONNECT || result == CURLE_SEND_ERROR || result == CURLE_RECV_ERROR ||
+        result == CURLE_GOT_NOTHING || result == CURLE_PARTIAL_FILE || result == CURLE_SSL_CONNECT_ERROR)
+        *retry_r = S3_RETRY_BROKEN;
+    else if (result == CURLE_OPERATION_TIMEDOUT || result == CURLE_COULDNT_RESOLVE_HOST)
+        *retry_r = S3_RETRY_TIMED_OUT;
     return ERR_UNAVAILABLE;
 }
 
@@ -219,6 +266,8 @@ static int exchange(struct s3_connection *c, struct s3_request *r, struct err_de
     const int rc =
         transfer(c, (int64_t)c->options->stall_ms * (r->method == S3_GET ? 1 : WRITE_STALL_FACTOR), &result, e);
     curl_multi_remove_handle(c->multi, c->curl.easy);
+    if (rc == ERR_UNAVAILABLE)
+        r->retry = S3_RETRY_TIMED_OUT;
     if (rc)
         return rc;
     /* A server that refuses an upload may close the connection while the upload is still being sent. */
@@ -230,14 +279,17 @@ static int exchange(struct s3_connection *c, struct s3_request *r, struct err_de
 int s3_connection_run(struct s3_connection *c, struct s3_request *r, struct err_detail *e)
 {
     struct s3_counters *counters = c->options->counters;
-    c->response = (struct s3_response){.method = r->method, .from = r->from, .count = r->count};
+    c->response = (struct s3_response){.request = r};
     c->header_bytes = 0;
     c->head_complete = false;
-    r->retry = false;
+    r->retry = S3_RETRY_NEVER;
     connection_configure(c);
     request_configure(c, r);
 
     const int rc = exchange(c, r, e);
+    const curl_off_t retry_after_s = info_get(c, CURLINFO_RETRY_AFTER);
+    r->retry_after_ms = retry_after_s > 0 ? 1000 * (retry_after_s < INT32_MAX ? retry_after_s : INT32_MAX) : 0;
+    r->status = c->response.status;
     counters->requests[r->method]++;
     counters->errors[r->method] += rc && rc != ERR_NOTFOUND && rc != ERR_CANCELED;
     counters->sent_bytes += (uint64_t)info_get(c, CURLINFO_SIZE_UPLOAD_T);

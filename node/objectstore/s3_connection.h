@@ -2,19 +2,7 @@
 #ifndef NODE_OBJECTSTORE_S3_CONNECTION_H
 #define NODE_OBJECTSTORE_S3_CONNECTION_H
 
-#include "node/objectstore/s3.h"
-#include "node/objectstore/sigv4.h"
-
-struct s3_request {
-    enum s3_method method;
-    const char *name;
-    struct slice content; /* of a PUT */
-    char content_hash[SIGV4_HASH_SIZE];
-    uint64_t from, count; /* of a GET */
-
-    struct bytes *data; /* result of a GET */
-    bool retry;         /* result: it failed, and may succeed if it is repeated at once */
-};
+#include "node/objectstore/s3_request.h"
 
 struct s3_connection;
 /* All three outlive the connection. In o, counters and stall_ms are set. */

@@ -3,14 +3,13 @@
 #define NODE_OBJECTSTORE_S3_RESPONSE_H
 
 #include "base/buf.h"
-#include "node/objectstore/s3.h"
+#include "node/objectstore/s3_request.h"
 
 static const uint64_t S3_READ_MAX = UINT64_C(4) << 30; /* bytes of one read */
 
-/* Set the first three members, and zero the others. */
+/* Set the first member, and zero the others. */
 struct s3_response {
-    enum s3_method method;
-    uint64_t from, count; /* of a GET, as in store/bucket.h */
+    const struct s3_request *request;
 
     int error; /* the response is unusable, as `why` says */
     struct err_detail why;
@@ -28,8 +27,8 @@ struct s3_response {
 bool s3_response_head(struct s3_response *r, long status, int64_t length, const char *content_range, bool chunked);
 bool s3_response_body(struct s3_response *r, struct slice piece);
 /* The result, with the errors of store/bucket.h, after the transfer has ended or was aborted by one of the above.
- * *retry_r: the same request may succeed at once. *data_r is set only for a GET that succeeded. */
-int s3_response_end(struct s3_response *r, struct bytes **data_r, bool *retry_r, struct err_detail *e);
+ * *data_r is set only for a GET that succeeded. */
+int s3_response_end(struct s3_response *r, struct bytes **data_r, enum s3_retry *retry_r, struct err_detail *e);
 void s3_response_close(struct s3_response *r);
 
 /* Appends text of a server for operators: at most `max` printable ASCII characters. */

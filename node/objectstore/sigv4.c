@@ -46,7 +46,7 @@ static void string_to_sign(const struct sigv4_request *r, struct buf *out)
 {
     struct buf canonical = {0};
     char hash[SIGV4_HASH_SIZE];
-    buf_printf(&canonical, "%s\n%s\n\n", r->method, r->path);
+    buf_printf(&canonical, "%s\n%s\n%s\n", r->method, r->path, r->query ? r->query : "");
     for (size_t i = 0; i < r->header_n; i++)
         buf_printf(&canonical, "%s:%s\n", r->headers[i].name, r->headers[i].value);
     buf_append_byte(&canonical, '\n');

@@ -1,4 +1,4 @@
-/* AWS Signature Version 4 for S3 requests without a query string. Pure; any thread. */
+/* AWS Signature Version 4 for S3 requests. Pure; any thread. */
 #ifndef NODE_OBJECTSTORE_SIGV4_H
 #define NODE_OBJECTSTORE_SIGV4_H
 
@@ -18,6 +18,7 @@ struct sigv4_request {
     const char *content_hash; /* as in x-amz-content-sha256 */
     const char *date;         /* as in x-amz-date */
     const char *region, *access_key, *secret_key;
+    const char *query; /* NULL, or as it is sent: NAME=VALUE pairs, percent-encoded and sorted by name */
 };
 
 /* SHA-256 in hexadecimal. */

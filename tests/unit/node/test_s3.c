@@ -1,4 +1,4 @@
-/* The pure parts of the S3 client: signatures, the checks of responses, and the circuit breaker. */
+/* The pure parts of the S3 client: signatures, the checks of responses, back-off, and the circuit breaker. */
 #include "node/objectstore/breaker.h"
 #include "node/objectstore/s3_response.h"
 #include "node/objectstore/sigv4.h"
@@ -36,10 +36,17 @@ static void test_signatures_match_the_published_examples(void **state)
                                        {"range", "bytes=0-9"},
                                        {"x-amz-content-sha256", hash},
                                        {"x-amz-date", date}};
-    signature_check((struct sigv4_request){"GET", "/test.txt", get, COUNT(get), hash, date, NULL, NULL, NULL},
+    signature_check((struct sigv4_request){"GET", "/test.txt", get, COUNT(get), hash, date, NULL, NULL, NULL, NULL},
                     "AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request, "
                     "SignedHeaders=host;range;x-amz-content-sha256;x-amz-date, "
                     "Signature=f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41");
+
+    const struct sigv4_header list[] = {get[0], get[2], get[3]};
+    signature_check(
+        (struct sigv4_request){"GET", "/", list, COUNT(list), hash, date, NULL, NULL, NULL, "max-keys=2&prefix=J"},
+        "AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request, "
+        "SignedHeaders=host;x-amz-content-sha256;x-amz-date, "
+        "Signature=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
 
     sigv4_hash(SLICE_LITERAL("Welcome to Amazon S3."), hash);
     const struct sigv4_header put[] = {{"date", "Fri, 24 May 2013 00:00:00 GMT"},
@@ -47,10 +54,11 @@ static void test_signatures_match_the_published_examples(void **state)
                                        {"x-amz-content-sha256", hash},
                                        {"x-amz-date", date},
                                        {"x-amz-storage-class", "REDUCED_REDUNDANCY"}};
-    signature_check((struct sigv4_request){"PUT", "/test%24file.text", put, COUNT(put), hash, date, NULL, NULL, NULL},
-                    "AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request, "
-                    "SignedHeaders=date;host;x-amz-content-sha256;x-amz-date;x-amz-storage-class, "
-                    "Signature=98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd");
+    signature_check(
+        (struct sigv4_request){"PUT", "/test%24file.text", put, COUNT(put), hash, date, NULL, NULL, NULL, NULL},
+        "AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request, "
+        "SignedHeaders=date;host;x-amz-content-sha256;x-amz-date;x-amz-storage-class, "
+        "Signature=98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd");
 }
 
 enum { CHUNKED = -1, UNFRAMED = -2 };
@@ -64,12 +72,15 @@ struct exchange {
     const char *result; /* the data, or a part of the error's text */
 };
 
-static void exchange_check(enum s3_method method, const struct exchange *x, size_t piece, bool retry_expected)
+static void exchange_check(struct s3_request request, const struct exchange *x, size_t piece,
+                           enum s3_retry retry_expected)
 {
-    struct s3_response r = {.method = method, .from = x->from, .count = x->count};
+    struct s3_response r = {.request = &request};
     struct bytes *data = NULL;
     struct err_detail e = {{0}};
-    bool retry;
+    enum s3_retry retry;
+    request.from = x->from;
+    request.count = x->count;
     bool more = s3_response_head(&r, x->status, x->length < 0 ? -1 : x->length, x->range, x->length == CHUNKED);
     for (struct slice rest = slice_str(x->body); more && rest.n; rest = slice_from(rest, piece))
         more = s3_response_body(&r, slice_first(rest, piece));
@@ -112,42 +123,112 @@ static void test_only_the_requested_bytes_are_returned(void **state)
     (void)state;
     for (size_t i = 0; i < COUNT(cases); i++)
         for (size_t piece = 1; piece <= 10; piece++)
-            exchange_check(S3_GET, &cases[i], piece, false);
+            exchange_check((struct s3_request){.method = S3_GET}, &cases[i], piece, S3_RETRY_NEVER);
+    exchange_check((struct s3_request){.method = S3_GET, .document = true},
+                   &(struct exchange){0, all, 200, 9 << 20, NULL, "<", ERR_PROTOCOL, "too large"}, 1, S3_RETRY_NEVER);
 }
 
 static void test_errors_are_classified(void **state)
 {
+    const struct s3_request get = {.method = S3_GET};
+    const struct s3_request put = {.method = S3_PUT, .permission = "s3:PutObject"};
+    const struct s3_request get_lock = {.method = S3_GET, .document = true, .locking = true};
+    const struct s3_request put_locked = {.method = S3_PUT, .locking = true};
+    const enum s3_retry never = S3_RETRY_NEVER;
     const struct {
-        enum s3_method method;
+        struct s3_request request;
         long status;
         const char *body;
         int error;
-        bool retry;
+        enum s3_retry retry;
         const char *text;
     } cases[] = {
-        {S3_GET, 404, "<Error><Code>NoSuchKey</Code></Error>", ERR_NOTFOUND, false, "does not exist"},
-        {S3_GET, 404, "<Error><Code>NoSuchBucket</Code></Error>", ERR_DENIED, false, "the bucket does not exist"},
-        {S3_GET, 404, "<html>Not found</html>", ERR_DENIED, false, "does not serve"},
-        {S3_GET, 301, "", ERR_DENIED, false, "redirects"},
-        {S3_GET, 503, "<Code>SlowDown</Code>", ERR_UNAVAILABLE, true, "overloaded"},
-        {S3_GET, 403, "<Code>X</Code><Message>a\r\n\033[1m\xff", ERR_DENIED, false, "(HTTP 403 X: a   [1m?)"},
-        {S3_PUT, 200, "", 0, false, ""},
-        {S3_PUT, 200, "<Error><Code>InternalError</Code></Error>", ERR_UNAVAILABLE, true, "InternalError"},
-        {S3_PUT, 413, "", ERR_PROTOCOL, false, "size of uploads"},
-        {S3_DELETE, 204, "", 0, false, ""},
+        {get, 404, "<Error><Code>NoSuchKey</Code></Error>", ERR_NOTFOUND, never, "does not exist"},
+        {get, 404, "<Error><Code>NoSuchVersion</Code></Error>", ERR_NOTFOUND, never, "does not exist"},
+        {get, 404, "<Error><Code>NoSuchBucket</Code></Error>", ERR_DENIED, never, "the bucket does not exist"},
+        {get, 404, "<html>Not found</html>", ERR_DENIED, never, "does not serve"},
+        {get, 301, "", ERR_DENIED, never, "redirects"},
+        {get, 503, "<Code>SlowDown</Code>", ERR_UNAVAILABLE, S3_RETRY_THROTTLED, "overloaded"},
+        {get, 403, "<Code>X</Code><Message>a\r\n\033[1m\xff", ERR_DENIED, never, "(HTTP 403 X: a   [1m?)"},
+        {put, 200, "", 0, never, ""},
+        {put, 200, "<Error><Code>InternalError</Code></Error>", ERR_UNAVAILABLE, S3_RETRY_THROTTLED, "InternalError"},
+        {put, 429, "<Code>TooManyRequests</Code>", ERR_UNAVAILABLE, S3_RETRY_THROTTLED, "overloaded"},
+        {put, 400, "<Code>BadDigest</Code>", ERR_UNAVAILABLE, S3_RETRY_BROKEN, "damaged"},
+        {put, 403, "<Code>AccessDenied</Code>", ERR_DENIED, never, "allowed s3:PutObject"},
+        {put, 403, "<Code>QuotaExceeded</Code>", ERR_DENIED, never, "quota"},
+        {put, 400, "<Code>InvalidRequest</Code>", ERR_PROTOCOL, never, "unexpected"},
+        {put, 404, "<Code>NoSuchKey</Code>", ERR_PROTOCOL, never, "NoSuchKey"},
+        {put, 413, "", ERR_PROTOCOL, never, "size of uploads"},
+        {put_locked, 400, "<Code>InvalidRequest</Code>", ERR_DENIED, never, "has no Object Lock"},
+        {put_locked, 404, "<Code>ObjectLockConfigurationNotFoundError</Code>", ERR_DENIED, never, "has no Object Lock"},
+        {put_locked, 400, "<Code>InvalidRequest</Code><Message>must be in the future", ERR_DENIED, never, "clock"},
+        {put_locked, 400, "<Code>InvalidRequest</Code><Message>WORM protected", ERR_DENIED, never, "lock forbids"},
+        {get_lock, 404, "<Code>NoSuchObjectLockConfiguration</Code>", ERR_NOTFOUND, never, "no lock"},
+        {get_lock, 501, "<Code>NotImplemented</Code>", ERR_DENIED, never, "does not support Object Lock"},
+        {{.method = S3_DELETE}, 204, "", 0, never, ""},
     };
     (void)state;
     for (size_t i = 0; i < COUNT(cases); i++)
         exchange_check(
-            cases[i].method,
+            cases[i].request,
             &(struct exchange){0, 1, cases[i].status, CHUNKED, NULL, cases[i].body, cases[i].error, cases[i].text}, 7,
             cases[i].retry);
+}
+
+static void test_without_patience_a_call_ends_within_a_second(void **state)
+{
+    (void)state;
+    for (enum s3_retry kind = S3_RETRY_NEVER; kind <= S3_RETRY_THROTTLED; kind++) {
+        struct s3_backoff b = {0};
+        int64_t total_ms = 0;
+        unsigned retries = 0;
+        for (int64_t ms; (ms = s3_backoff_next(&b, kind, total_ms, 30000, 199)) >= 0; retries++)
+            total_ms += ms;
+        assert_int_equal(retries, kind == S3_RETRY_BROKEN || kind == S3_RETRY_THROTTLED ? S3_QUICK_RETRIES : 0);
+        assert_in_range(total_ms, 0, 500);
+    }
+}
+
+static void test_throttling_is_outlasted_with_few_requests(void **state)
+{
+    (void)state;
+    for (uint32_t random = 0; random < 20000; random += 1111) {
+        struct s3_backoff b = {.patience_ms = S3_PATIENCE_MS};
+        int64_t total_ms = 0;
+        unsigned retries = 0;
+        for (int64_t ms; (ms = s3_backoff_next(&b, S3_RETRY_THROTTLED, total_ms, 0, random)) >= 0; retries++) {
+            assert_in_range(ms, 1, S3_BACKOFF_MAX_MS);
+            total_ms += ms;
+        }
+        assert_int_equal(total_ms, S3_PATIENCE_MS);
+        assert_in_range(retries, 20, 40);
+    }
+}
+
+static void test_the_pause_follows_the_server_within_limits(void **state)
+{
+    struct s3_backoff b = {.patience_ms = S3_PATIENCE_MS};
+    (void)state;
+    assert_int_equal(s3_backoff_next(&b, S3_RETRY_THROTTLED, 0, 7000, 5), 7005);
+    assert_int_equal(s3_backoff_next(&b, S3_RETRY_THROTTLED, 0, 86400000, 0), S3_RETRY_AFTER_MAX_MS);
+    for (int round = 0; round < 3; round++) { /* a broken connection now and then does not end the wait */
+        assert_true(s3_backoff_next(&b, S3_RETRY_THROTTLED, 0, 0, 0) > 0);
+        assert_true(s3_backoff_next(&b, S3_RETRY_BROKEN, 0, 0, 0) > 0);
+        assert_true(s3_backoff_next(&b, S3_RETRY_TIMED_OUT, 0, 0, 0) > 0);
+    }
+    assert_int_equal(s3_backoff_next(&b, S3_RETRY_BROKEN, 0, 0, 0), -1);
+
+    b = (struct s3_backoff){.patience_ms = 3000};
+    for (int i = 0; i < S3_THROTTLED_RETRIES_MIN; i++)
+        assert_int_equal(s3_backoff_next(&b, S3_RETRY_THROTTLED, 10000, 60000, 0), 3000);
+    assert_int_equal(s3_backoff_next(&b, S3_RETRY_THROTTLED, 10000, 0, 0), -1);
 }
 
 static void test_an_ignored_range_takes_no_more_memory(void **state)
 {
     static const uint8_t piece[1 << 16];
-    struct s3_response r = {.method = S3_GET, .from = 100 * sizeof piece, .count = 10};
+    const struct s3_request request = {.method = S3_GET, .from = 100 * sizeof piece, .count = 10};
+    struct s3_response r = {.request = &request};
     (void)state;
     assert_true(s3_response_head(&r, 200, 64 << 20, NULL, false));
     for (int i = 0; i < 100; i++)
@@ -190,6 +271,9 @@ int main(void)
         cmocka_unit_test(test_signatures_match_the_published_examples),
         cmocka_unit_test(test_only_the_requested_bytes_are_returned),
         cmocka_unit_test(test_errors_are_classified),
+        cmocka_unit_test(test_without_patience_a_call_ends_within_a_second),
+        cmocka_unit_test(test_throttling_is_outlasted_with_few_requests),
+        cmocka_unit_test(test_the_pause_follows_the_server_within_limits),
         cmocka_unit_test(test_an_ignored_range_takes_no_more_memory),
         cmocka_unit_test(test_the_breaker_admits_one_probe),
     };
