@@ -1,20 +1,15 @@
 """mailctl storage against a real S3 server: bad input, a faulty bucket, TLS, keys, and moving to another bucket."""
 import base64
-import contextlib
 import json
 import os
 import random
-import select
-import socket
-import ssl
 import subprocess
-import threading
 
 from support import s3
 from support.cluster import TOP, check, wait_for
 from support.ldap import certificates_make
 from support.mail import Imap, Smtp
-from support.s3_proxy import Proxy
+from support.s3_proxy import tls_front
 
 USAGE, NOT_FOUND, UNAVAILABLE, REFUSED = 2, 3, 4, 5
 
@@ -111,26 +106,6 @@ def configuration(w):
         check(w.ask("set", "--endpoint", f"http://localhost:{b.proxy.port}", "--virtual-host")["virtual_host"], "no virtual host")
         check(b.proxy.count("PUT", "/eu/mail/test-") > b.proxy.count("PUT", "/mail/eu/mail/test-"), "the path names the bucket")
         w.ask("set", "--endpoint", b.endpoint, "--path-style")
-
-
-def tls_front(t, directory, port):
-    """Terminates TLS in front of a port. Returns its own port."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(f"{directory}/server.pem", f"{directory}/server.key")
-    listener = socket.create_server((s3.HOST, 0))
-
-    def serve(plain):
-        with contextlib.suppress(OSError), context.wrap_socket(plain, server_side=True) as client, \
-                socket.create_connection((s3.HOST, port)) as server:
-            while True:
-                for source in select.select([client, server], [], [])[0]:
-                    data = source.recv(1 << 16)  # more than a TLS record, so nothing stays buffered
-                    if not data:
-                        return
-                    (server if source is client else client).sendall(data)
-    threading.Thread(target=Proxy.accept, args=(listener, serve), daemon=True).start()
-    t.cleanups.append(lambda: (listener.shutdown(socket.SHUT_RDWR), listener.close()))
-    return listener.getsockname()[1]
 
 
 def tls(w):

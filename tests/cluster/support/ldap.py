@@ -65,14 +65,14 @@ def ldif_replace(dn, attributes):
     return line("dn", dn) + "changetype: modify\n" + "".join(changes) + "\n"
 
 
-def certificates_make(directory):
-    """ca.pem, and server.pem with server.key for 127.0.0.1 (and for no host name)."""
+def certificates_make(directory, names="IP:127.0.0.1"):
+    """ca.pem, and server.pem with server.key for these subject alternative names alone."""
     def request(name, *words):
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "30",
                         "-subj", f"/CN=Directory {name}", "-keyout", f"{name}.key", "-out", f"{name}.pem", *words],
                        cwd=directory, check=True, capture_output=True)
     request("ca")
-    request("server", "-CA", "ca.pem", "-CAkey", "ca.key", "-addext", "subjectAltName=IP:127.0.0.1",
+    request("server", "-CA", "ca.pem", "-CAkey", "ca.key", "-addext", f"subjectAltName={names}",
             "-addext", "basicConstraints=CA:FALSE")
     return os.path.join(directory, "ca.pem")
 

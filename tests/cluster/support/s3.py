@@ -2,9 +2,11 @@
 
     server = s3.start(t)                  # Garage, or $MERLION_TEST_S3=seaweedfs; raises Skipped if it is not installed
     bucket = server.bucket("mail")        # with a key of its own, behind a fault-injecting proxy (s3_proxy.py)
+    locked = s3.start(t, "seaweedfs").bucket("backup", lock=True)      # with versioning and Object Lock
     s3.storage_set(node, bucket)
     with bucket.proxy.fault("hang"): ...
 """
+import base64
 import datetime
 import hashlib
 import hmac
@@ -37,19 +39,22 @@ class Bucket:
         return ["--endpoint", self.endpoint, "--region", self.region, "--bucket", self.name, "--access-key", self.access_key,
                 *(["--prefix", prefix] if prefix else [])]
 
-    def request(self, method, name="", body=b"", query=None):
-        """Signed with Signature Version 4. Returns (status, body)."""
+    def request(self, method, name="", body=b"", query=None, headers=None, key=None):
+        """Signed with Signature Version 4. Header names are in lower case; key is another (access key, secret). Returns (status, body)."""
+        access_key, secret_key = key or (self.access_key, self.secret_key)
         now = datetime.datetime.now(datetime.timezone.utc).strftime("%Y%m%dT%H%M%SZ")
         path = urllib.parse.quote(f"/{self.name}/{name}" if name else f"/{self.name}")
         query = urllib.parse.urlencode(sorted((query or {}).items()), quote_via=urllib.parse.quote)
         digest = hashlib.sha256(body).hexdigest()
-        headers = {"host": f"{HOST}:{self.server.port}", "x-amz-content-sha256": digest, "x-amz-date": now}
+        md5 = {"content-md5": base64.b64encode(hashlib.md5(body).digest()).decode()} if body else {}
+        headers = dict(sorted({"host": f"{HOST}:{self.server.port}", "x-amz-content-sha256": digest, "x-amz-date": now, **md5,
+                               **(headers or {})}.items()))
         canonical = "\n".join([method, path, query, *(f"{k}:{v}" for k, v in headers.items()), "", ";".join(headers), digest])
         scope = f"{now[:8]}/{REGION}/s3/aws4_request"
-        signature = f"AWS4{self.secret_key}".encode()
+        signature = f"AWS4{secret_key}".encode()
         for part in [*scope.split("/"), f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{hashlib.sha256(canonical.encode()).hexdigest()}"]:
             signature = hmac.digest(signature, part.encode(), "sha256")
-        headers["authorization"] = (f"AWS4-HMAC-SHA256 Credential={self.access_key}/{scope}, SignedHeaders={';'.join(headers)}, "
+        headers["authorization"] = (f"AWS4-HMAC-SHA256 Credential={access_key}/{scope}, SignedHeaders={';'.join(headers)}, "
                                     f"Signature={signature.hex()}")
         connection = http.client.HTTPConnection(HOST, self.server.port, timeout=60)
         try:
@@ -82,6 +87,26 @@ class Bucket:
             if page.findtext("{*}IsTruncated") != "true":
                 return found
             query["continuation-token"] = page.findtext("{*}NextContinuationToken")
+
+    def versions(self, prefix=""):
+        """[(name, version id, is a delete marker)], by name and newest first."""
+        found, query = [], {"versions": "", "prefix": prefix}
+        while True:
+            page = ElementTree.fromstring(self.must("GET", query=query))
+            found += [(row.findtext("{*}Key"), row.findtext("{*}VersionId"), kind == "DeleteMarker")
+                      for row in page if (kind := row.tag.rpartition("}")[2]) in ("Version", "DeleteMarker")]
+            if page.findtext("{*}IsTruncated") != "true":
+                return found
+            query.update({"key-marker": page.findtext("{*}NextKeyMarker"), "version-id-marker": page.findtext("{*}NextVersionIdMarker")})
+
+    def retention(self, name, version=None):
+        """("GOVERNANCE" or "COMPLIANCE", the end in seconds since the epoch), or None if it has no lock or does not exist."""
+        status, data = self.request("GET", name, query={"retention": "", **({"versionId": version} if version else {})})
+        if status == 404:
+            return None
+        check(status == 200, f"the retention of {self.name}/{name}: {status} {data[:300]!r}")
+        lock = ElementTree.fromstring(data)
+        return lock.findtext("{*}Mode"), int(datetime.datetime.fromisoformat(lock.findtext("{*}RetainUntilDate")).timestamp())
 
     def writable(self):
         try:
@@ -148,12 +173,12 @@ class Server:
             bucket.proxy.close()
         self.kill()
 
-    def bucket(self, name):
-        """A new, empty bucket."""
+    def bucket(self, name, lock=False):
+        """A new, empty bucket. With lock, it has versioning and Object Lock, and its key cannot bypass governance locks."""
         number = len(self.buckets)
         bucket = Bucket(self, name, *self.keys[number], Proxy(self.base + 20 + 2 * number, self.port))
         self.buckets.append(bucket)
-        self.create(bucket)
+        self.create(bucket, lock)
         self.wait(bucket.writable)
         return bucket
 
@@ -197,7 +222,8 @@ class Garage(Server):
             self.admin("ApplyClusterLayout", {"version": 1})
         return super().listens()
 
-    def create(self, bucket):
+    def create(self, bucket, lock):
+        check(not lock, "Garage has no Object Lock")
         self.admin("ImportKey", {"accessKeyId": bucket.access_key, "secretAccessKey": bucket.secret_key, "name": bucket.name})
         made = self.admin("CreateBucket", {"globalAlias": bucket.name})
         self.admin("AllowBucketKey", {"bucketId": made["id"], "accessKeyId": bucket.access_key,
@@ -205,12 +231,14 @@ class Garage(Server):
 
 
 class SeaweedFS(Server):
-    """Every key may use every bucket."""
+    """Every key may use every bucket. Only admin_key may create buckets and bypass governance locks."""
     program = "weed"
 
     def configure(self):
-        identities = [{"name": access, "credentials": [{"accessKey": access, "secretKey": secret}], "actions": ["Admin"]}
-                      for access, secret in self.keys]
+        self.admin_key = ("GK" + secrets.token_hex(12), secrets.token_hex(32))
+        identities = [{"name": access, "credentials": [{"accessKey": access, "secretKey": secret}],
+                       "actions": ["Admin"] if access == self.admin_key[0] else ["Read", "Write", "List"]}
+                      for access, secret in [self.admin_key, *self.keys]]
         with open(os.path.join(self.dir, "s3.json"), "w") as f:
             json.dump({"identities": identities}, f)
 
@@ -221,8 +249,9 @@ class SeaweedFS(Server):
                 "-s3.localSocket=s3.sock", "-filer.localSocket=filer.sock",
                 *(f"-{name}={self.port + i}" for i, name in enumerate(services))]
 
-    def create(self, bucket):
-        self.wait(lambda: bucket.request("PUT")[0] in (200, 409))
+    def create(self, bucket, lock):
+        headers = {"x-amz-bucket-object-lock-enabled": "true"} if lock else {}
+        self.wait(lambda: bucket.request("PUT", headers=headers, key=self.admin_key)[0] in (200, 409))
 
 
 SERVERS = {"garage": Garage, "seaweedfs": SeaweedFS}

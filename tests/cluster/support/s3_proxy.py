@@ -13,6 +13,8 @@
 | hold      | stops in the middle of its body, or of the response's, until the fault ends    |
 | slow      | is answered after `seconds`                                                    |
 | 500, 503  | gets that status                                                               |
+| 429       | gets that status, and `seconds` as Retry-After                                 |
+| refuse    | gets 503 if it waits for 100 Continue, and is otherwise cut off like `down`    |
 | truncate  | gets half of the response's body                                               |
 | flip      | gets a response with one changed byte in every 4 KiB                           |
 | no-range  | loses its Range header, so the server sends the whole object with status 200   |
@@ -22,26 +24,28 @@
 """
 import collections
 import contextlib
+import select
 import socket
+import ssl
 import threading
 import time
 
 from support.cluster import wait_for
 
 HOST = "127.0.0.1"
-FAULTS = ("down", "hang", "hold", "slow", "500", "503", "truncate", "flip", "no-range", "redirect", "drop", "no-answer")
+FAULTS = ("down", "hang", "hold", "slow", "500", "503", "429", "refuse", "truncate", "flip", "no-range", "redirect", "drop", "no-answer")
 CHUNK = 1 << 18
-Request = collections.namedtuple("Request", "method path size range")
+Request = collections.namedtuple("Request", "method path size range host time")
 
 
 class Fault:
-    def __init__(self, kind, method, path, times, seconds):
+    def __init__(self, kind, method, path, times, seconds, size):
         assert kind in FAULTS, kind
         self.kind, self.method, self.path, self.times, self.seconds = kind, method, path, times, seconds
-        self.hits, self.reached, self.ended = 0, threading.Event(), threading.Event()
+        self.size, self.hits, self.reached, self.ended = size, 0, threading.Event(), threading.Event()
 
     def matches(self, request):
-        return self.method in (None, request.method) and self.path in request.path and self.hits != self.times
+        return self.method in (None, request.method) and self.path in request.path and request.size >= self.size and self.hits != self.times
 
     def wait(self, seconds=120):
         """Until a request suffers it."""
@@ -117,9 +121,9 @@ class Proxy:
         return sum(method in (None, r.method) and path in r.path for r in self.requests[:])
 
     @contextlib.contextmanager
-    def fault(self, kind, method=None, path="", times=None, seconds=1.0):
-        """For requests with this method whose path contains `path`: all, or the first `times`."""
-        fault = Fault(kind, method, path, times, seconds)
+    def fault(self, kind, method=None, path="", times=None, seconds=1.0, size=0):
+        """For requests with this method whose path contains `path`, with a body of at least `size`: all, or the first `times`."""
+        fault = Fault(kind, method, path, times, seconds, size)
         with self.lock:
             self.faults.append(fault)
         try:
@@ -163,7 +167,7 @@ class Proxy:
     def exchange(self, client):
         """One request. Returns whether the connection stays open."""
         first, fields = client.head()
-        request = Request(first[0], first[1], int(fields.get("content-length", 0)), fields.get("range"))
+        request = Request(first[0], first[1], int(fields.get("content-length", 0)), fields.get("range"), fields.get("host"), time.monotonic())
         fault = self.record(request)
         try:
             return self.handle(client, first, fields, request, fault)
@@ -176,13 +180,15 @@ class Proxy:
         kind = fault and fault.kind
         if kind == "hang":
             fault.block()
-        if kind in ("down", "hang"):
+        if kind == "refuse" and "expect" in fields:
+            self.answer(client, request, "503")
+        if kind in ("down", "hang", "refuse"):
             return False
         if fields.pop("expect", None):
             client.sock.sendall(b"HTTP/1.1 100 Continue\r\n\r\n")
-        if kind in ("500", "503", "redirect", "drop"):
+        if kind in ("500", "503", "429", "redirect", "drop"):
             client.copy(None, request.size)
-            self.answer(client, request, kind)
+            self.answer(client, request, kind, fault.seconds)
             return True
         if kind == "slow":
             time.sleep(fault.seconds)
@@ -196,12 +202,13 @@ class Proxy:
             client.copy(server, request.size - request.size // 2)
             return self.relay_response(server, client, request, fault)
 
-    def answer(self, client, request, kind):
+    def answer(self, client, request, kind, seconds=0):
         status, code = {"500": ("500", "InternalError"), "503": ("503", "SlowDown"), "redirect": ("307", "TemporaryRedirect"),
-                        "drop": ("200", None)}[kind]
+                        "429": ("429", "TooManyRequests"), "drop": ("200", None)}[kind]
         body = f"<Error><Code>{code}</Code><Message>Injected by the test</Message></Error>" if code and request.method != "HEAD" else ""
         location = {"location": f"http://{HOST}:{self.port + 1}{request.path}"} if kind == "redirect" else {}
-        client.send_head(["HTTP/1.1", status, code or "OK"], {"content-length": len(body), **location})
+        retry_after = {"retry-after": int(seconds)} if kind == "429" else {}
+        client.send_head(["HTTP/1.1", status, code or "OK"], {"content-length": len(body), **location, **retry_after})
         client.sock.sendall(body.encode())
 
     @staticmethod
@@ -221,3 +228,23 @@ class Proxy:
         if fields.get("transfer-encoding") == "chunked" and request.method != "HEAD":
             server.copy_chunked(client)
         return fields.get("connection") != "close"
+
+
+def tls_front(t, directory, port):
+    """Terminates TLS in front of a port, with server.pem and server.key of the directory. Returns its own port."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(f"{directory}/server.pem", f"{directory}/server.key")
+    listener = socket.create_server((HOST, 0))
+
+    def serve(plain):
+        with contextlib.suppress(OSError), context.wrap_socket(plain, server_side=True) as client, \
+                socket.create_connection((HOST, port)) as server:
+            while True:
+                for source in select.select([client, server], [], [])[0]:
+                    data = source.recv(1 << 16)  # more than a TLS record, so nothing stays buffered
+                    if not data:
+                        return
+                    (server if source is client else client).sendall(data)
+    threading.Thread(target=Proxy.accept, args=(listener, serve), daemon=True).start()
+    t.cleanups.append(lambda: (listener.shutdown(socket.SHUT_RDWR), listener.close()))
+    return listener.getsockname()[1]
