@@ -318,7 +318,9 @@ static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
         return json_integer_value(json_object_get(data, "damaged")) || lost ? CTL_FAILED : CTL_OK;
     if (strcmp(o->verb->name, "verify") == 0 && lost)
         return CTL_FAILED;
-    if ((strcmp(o->verb->name, "user export") == 0 || strcmp(o->verb->name, "storage backup restore") == 0) && lost)
+    if ((strcmp(o->verb->name, "user export") == 0 || strcmp(o->verb->name, "restore") == 0 ||
+         strcmp(o->verb->name, "storage backup restore") == 0) &&
+        lost)
         return CTL_FAILED;
     if (strcmp(o->verb->name, "domain check") == 0)
         return json_integer_value(json_object_get(data, "missing")) ||
@@ -326,7 +328,8 @@ static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
                    ? CTL_FAILED
                : json_integer_value(json_object_get(data, "unknown")) ? CTL_UNAVAILABLE
                                                                       : CTL_OK;
-    if (strcmp(o->verb->name, "oidc test") == 0 || strcmp(o->verb->name, "storage test") == 0)
+    if (strcmp(o->verb->name, "oidc test") == 0 || strcmp(o->verb->name, "storage test") == 0 ||
+        strcmp(o->verb->name, "backup drill") == 0)
         return json_is_true(json_object_get(data, "passed")) ? CTL_OK : CTL_FAILED;
     if (strcmp(o->verb->name, "directory test") == 0)
         return json_integer_value(json_object_get(data, "failed")) ? CTL_FAILED : CTL_OK;

@@ -157,15 +157,30 @@ static void status_head(const json_t *data, struct buf *out)
 }
 
 /* `age` is NULL if maild is of a release that does not report it. */
-static void backup_foot(const json_t *age, struct buf *out)
+static void age_foot(const char *title, const json_t *age, struct buf *out)
 {
     if (json_is_null(age)) {
-        buf_append_str(out, "\nLast backup: none recorded\n");
+        buf_printf(out, "%s: none recorded\n", title);
     } else if (age) {
-        buf_append_str(out, "\nLast backup: ");
+        buf_printf(out, "%s: ", title);
         show_duration(json_integer_value(age), out);
         buf_append_str(out, " ago\n");
     }
+}
+
+static void backup_foot(const json_t *data, struct buf *out)
+{
+    const char *drill_error = json_string_value(json_object_get(data, "drill_error"));
+    const char *damage = json_string_value(json_object_get(data, "backup_damage"));
+    const char *bucket_state = json_string_value(json_object_get(json_object_get(data, "bucket"), "state"));
+    age_foot("\nLast backup", json_object_get(data, "backup_age_ms"), out);
+    age_foot("Last successful restore drill", json_object_get(data, "drill_age_ms"), out);
+    if (bucket_state)
+        buf_printf(out, "Backups to the bucket: %s\n", bucket_state);
+    if (drill_error)
+        buf_printf(out, "The last restore drill FAILED: %s\n", drill_error);
+    if (damage)
+        buf_printf(out, "A backup found damage: %s\n", damage);
 }
 
 static void storage_foot(const json_t *storage, struct buf *out)
@@ -271,7 +286,7 @@ static void status_foot(const json_t *data, struct buf *out)
     lag_foot(data, out);
     duties_foot(data, out);
     zones_foot(json_object_get(data, "zones"), out);
-    backup_foot(json_object_get(data, "backup_age_ms"), out);
+    backup_foot(data, out);
     scrub_foot(data, out);
     storage_foot(json_object_get(data, "storage"), out);
     if (json_array_size(problems) > 0)
@@ -376,6 +391,8 @@ void show_data(const struct admin_verb *verb, const json_t *data, struct buf *ou
         verify_foot(data, out);
     if (strcmp(verb->name, "status") == 0)
         status_foot(data, out);
+    if (strcmp(verb->name, "backup status") == 0)
+        backup_foot(data, out);
     if (strcmp(verb->name, "domain reports") == 0)
         show_reports(data, out);
     if (strcmp(verb->name, "storage key export") == 0)

@@ -145,7 +145,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The last successful backup is {{ $value | humanizeDuration }} old"
-          description: "On the node that makes the backups: systemctl status merlion-backup.timer; journalctl -u merlion-backup."
+          description: "mailctl backup status shows the last runs. For a directory, on the node that makes the backups: systemctl status merlion-backup.timer; journalctl -u merlion-backup."
       - alert: MerlionBackupMissing
         expr: min by (job) (merlion_backup_age_seconds) == +Inf
         for: 36h
@@ -153,6 +153,25 @@ groups:
         annotations:
           summary: No backup of this cluster is recorded
           description: "On one node: systemctl enable --now merlion-backup.timer. See runbooks/backup-and-restore.md."
+      - alert: MerlionBackupDamaged
+        expr: max by (job) (merlion_backup_damage_found) == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: A backup found files or restore points missing or corrupt
+          description: "mailctl backup status says which. Remove the cause, then run mailctl backup drill: see runbooks/backup-and-restore.md."
+      - alert: MerlionBackupDrillFailed
+        expr: max by (job) (merlion_backup_drill_failed) == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: The last restore drill failed
+          description: "mailctl backup status says why. Take a backup, then run mailctl backup drill: see runbooks/backup-and-restore.md."
+      - alert: MerlionBackupDrillStale
+        expr: min by (job) (merlion_backup_drill_age_seconds) > 40 * 86400 < +Inf
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The last successful restore drill is {{ $value | humanizeDuration }} old"
+          description: "Run mailctl backup drill, or set backup.drill_days: see runbooks/backup-and-restore.md."
 
       # ---- capacity ----
       - alert: MerlionRefusesMail

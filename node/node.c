@@ -23,9 +23,10 @@
 #include "node/auth/hashing.h"
 #include "node/auth/known.h"
 #include "node/backup/age.h"
-#include "node/backup/in.h"
 #include "node/backup/job.h"
+#include "node/backup/records.h"
 #include "node/backup/schedule.h"
+#include "node/backup/scratch.h"
 #include "node/inbound/checks/checks.h"
 #include "node/http/api/endpoint.h"
 #include "node/http/health.h"
@@ -814,6 +815,7 @@ static int http_start(struct node *n, struct err_detail *e)
     if (!n->config->http_listen)
         return 0;
     backup_age_metrics(n->metrics, &n->services);
+    backup_records_metrics(n->metrics, &n->services);
     n->page = page_new(n->health_report, &n->http);
     memcpy(n->routes, n->health.routes, sizeof n->health.routes);
     n->routes[HEALTH_ROUTES] = page_route(n->page);
@@ -940,9 +942,9 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     n->checker = checker_start(n->services.store, n->services.blobs, c->check_interval_s, n->check_deferred, fatal, n);
     timers_start(n);
     n->jobs = jobs_new(&n->loop);
-    n->backup_schedule = backup_schedule_new(&n->services, &n->loop, c->name, c->data);
+    n->backup_schedule = backup_schedule_new(&n->services, &n->loop, c->name, c->data, c->disk_reserve);
     n->imports = imports_new(&n->loop, &n->services, c->message_size_max);
-    restore_clean(c->data);
+    scratch_clean(c->data);
     const struct admin_host host = {.services = &n->services,
                                     .jobs = n->jobs,
                                     .imports = n->imports,

@@ -224,6 +224,8 @@ int replication_refresh(struct replication *r, struct err_detail *e);
 void replication_seal(struct replication *r, struct slice name, struct slice secret, struct buf *out);
 /* ERR_UNAVAILABLE: its key is not here (yet); ERR_CORRUPT: never sealed here, or under another name. */
 int replication_open(struct replication *r, struct slice name, struct slice sealed, struct buf *out);
+/* The same without a running node. keys: the output of replication_keys. */
+int replication_open_with(struct slice keys, struct slice name, struct slice sealed, struct buf *out);
 /* A secret key for one purpose, equal on all members. It changes with the sealing key. False: not a member yet. */
 bool replication_key_derive(struct replication *r, const char *purpose, struct body_hash *key_r);
 

@@ -6,11 +6,14 @@
  *   DIR/points/TIME/           everything as it was at one moment: TIME.part until it is whole
  *       state.NNNN             the state (store_export), in pieces
  *       list.NNNN              where each of its bodies is
+ *       chunks.NNNN            instead of these two: where their chunks are in the packs (backup/chunks.h)
+ *       inventory              what the run found out about the packs and the other points (backup/inventory.h)
  *       keys                   what opens the state's secrets; may lack
  *       manifest               what there is, the last file written
  *   DIR/gathered.NNNN          bodies that wait for their point: a run that was cut short goes on from there
  *
- * A run copies new bodies first, in small steps, for as long as that takes. Then it takes the state in one view and copies
+ * A run begins by checking that all files are there, and reads a share of them. What is damaged is written again for the new
+ * point. It then copies new bodies, in small steps, for as long as that takes. Then it takes the state in one view and copies
  * the few bodies that came meanwhile; only during this does the node keep bodies that nobody refers to any more.
  *
  * Who removes a point's folder removes the point: the next run removes bodies that no point needs. A pack that is damaged
@@ -26,7 +29,9 @@
 #include "store/bucket.h"
 #include "store/store.h"
 
-enum { BACKUP_NAME = 32, BACKUP_KEY_SIZE = 32 };
+enum { BACKUP_NAME = 32, BACKUP_KEY_SIZE = 32, BACKUP_PATH = 64, STORE_FORMAT_BACKUP_CHECKS = 4 };
+
+struct backup_watch;
 
 /* Where a backup is. What it points to must outlive whatever is opened with it. */
 struct backup_place {
@@ -35,6 +40,10 @@ struct backup_place {
     /* As cold_access.key. NULL: there are no keys. A missing key gives ERR_STALE in the functions below. */
     int (*key)(void *arg, uint32_t *id, uint8_t key_r[BACKUP_KEY_SIZE], struct err_detail *e);
     void *key_arg;
+    /* For restores, which take what is missing or corrupt from another pack, or from an older version of its object. The watch
+     * follows that search. NULL: there is none. */
+    const struct backup_watch *salvage;
+    int64_t as_of_ms; /* not 0: read a versioned bucket as it was at that time of the server's clock */
 };
 const char *backup_place_name(const struct backup_place *place); /* for messages */
 
@@ -60,17 +69,34 @@ struct backup_owner {
     int (*fence)(void *arg, struct err_detail *e);
 };
 
+/* Which points remain (backup/retention.h). */
+struct backup_retention {
+    unsigned keep; /* 0: all */
+    bool
+        frequent; /* runs are more frequent than the interval: thin the points out, and keep one for each of `keep` intervals */
+    int64_t interval_ms, start_ms; /* intervals are counted from start_ms. interval_ms 0: there is no thinning */
+};
+
 struct backup_source {
     struct store *store;
     struct blob_log *blobs;
     uint64_t cluster_id;
-    unsigned keep;          /* points that remain, the newest ones; 0: all */
+    struct backup_retention retention;
+    bool (*may_prune)(void *arg); /* asked before points are removed; may be NULL */
+    int64_t now_ms;               /* wall clock */
+    int64_t verify_ms;            /* runs read all files once in this time; 0: never */
+    bool verify_all;              /* this run reads them all */
+    const char *last_point;       /* the newest one that was written to this place; NULL: not known */
+    bool chunked;                 /* store the metadata as chunks that points share. Needs STORE_FORMAT_BACKUP_CHECKS */
+    int64_t lock_ms; /* bucket only: all objects stay locked for at least this long after the run; 0: no Object Lock */
+    bool lock_compliance;
     uint64_t reserve_bytes; /* free space below which it stops, with ERR_NOSPACE: the mail's own disk may be the same */
     uint64_t pack_bytes;    /* of bodies in one file; 0: 256 MiB, or 64 MiB if encrypted */
     bool encrypt;           /* a new directory is encrypted, and a plain one refused */
     bool full;              /* reuse nothing of earlier points */
     bool refer_to_cold;     /* cold bodies are not copied */
-    const char *scratch;    /* a local directory for this run alone, created if need be; only used if encrypted */
+    const char *
+        scratch; /* a local directory for this run alone, created if need be; only used if encrypted. With `chunked`, a file stays there that spares the next run a download */
     struct backup_owner owner;
     struct backup_watch watch;
     void *arg;
@@ -89,9 +115,17 @@ struct backup_result {
     uint64_t bodies, added, added_bytes; /* of the point; written by this run */
     uint64_t lost;                       /* bodies that nobody has */
     uint64_t state_bytes;
-    unsigned removed; /* points, as `keep` says */
-    uint64_t cold;    /* of `bodies`, those that the point only refers to */
-    bool encrypted;   /* the next two are set only then */
+    uint64_t metadata_bytes;  /* written by this run */
+    unsigned removed, points; /* points that the retention has removed, and those that remain */
+    uint64_t verified_bytes;
+    uint64_t damaged_files;          /* missing, truncated or corrupt, and not found by an earlier run */
+    char first_damaged[BACKUP_PATH]; /* the file or the object */
+    unsigned damaged_points;         /* remaining points that depend on a damaged file; never the new one */
+    bool vanished;                   /* last_point is gone, and no later point is there */
+    int64_t locked_until_ms;
+    bool governance_remains; /* the server has refused to change older locks to compliance mode */
+    uint64_t cold;           /* of `bodies`, those that the point only refers to */
+    bool encrypted;
     int64_t
         refers_since_ms; /* the state's time of the oldest remaining point that refers to cold bodies; 0: none does */
     uint64_t undeleted;  /* unneeded objects that are left to the next run; e says why */
@@ -108,6 +142,7 @@ struct backup_point {
     struct store_position position; /* its digest is not told */
     uint64_t state_bytes, bodies, lost;
     uint64_t cold; /* of `bodies`, those that are only in the tiering bucket */
+    bool damaged;  /* only from backup_points: a run has found damage in a file that it needs */
 };
 /* All points, oldest first; one whose manifest is damaged comes with its name alone. */
 int backup_points(const struct backup_place *place, void (*each)(void *arg, const struct backup_point *p), void *arg,
@@ -119,6 +154,9 @@ int backup_open(const struct backup_place *place, const char *name, struct backu
 void backup_close(struct backup **b);
 const struct backup_point *backup_point(const struct backup *b);
 bool backup_is_encrypted(const struct backup *b);
+/* Has anything been read from another pack or an older version so far? */
+bool backup_was_salvaged(const struct backup *b);
+bool backup_used_versions(const struct backup *b); /* the latter alone */
 /* What opens the state's secrets. ERR_NOTFOUND: they were left out; ERR_CORRUPT. The caller wipes out. */
 int backup_keys(struct backup *b, struct buf *out, struct err_detail *e);
 /* Is the state whole? For who is about to do much before it is needed. */
@@ -130,6 +168,10 @@ int backup_state(struct backup *b, const char *data_dir, const struct backup_wat
  * ERR_CORRUPT. Any other error is a failure of the bucket, with its text in e. */
 int backup_body(struct backup *b, uint64_t email_id, const struct body_hash *hash, struct bytes **record_r,
                 struct err_detail *e);
+/* After backup_body has failed: the same from any other pack. The first call reads all packs that the point does not use, and
+ * needs backup_place.salvage. ERR_NOTFOUND, or a failure of the bucket. */
+int backup_body_elsewhere(struct backup *b, const struct body_hash *hash, struct bytes **record_r,
+                          struct err_detail *e);
 /* Every body that can be read, in the order of arrival. */
 struct backup_visitor {
     void *arg;

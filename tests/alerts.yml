@@ -171,6 +171,19 @@ tests:
       - { eval_time: 35h, expr: *firing, exp_samples: [] }
       - { eval_time: 37h, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionBackupMissing"}', value: 1 }] }
 
+  - name: a backup finds damage, a drill fails, and then drills stop
+    interval: 5m
+    input_series:
+      - { series: 'merlion_backup_damage_found{job="merlion",instance="n1"}', values: 0+0x11 1+0x11 0+0x60 }
+      - { series: 'merlion_backup_drill_failed{job="merlion",instance="n1"}', values: 0+0x23 1+0x11 0+0x48 }
+      - { series: 'merlion_backup_drill_age_seconds{job="merlion",instance="n1"}', values: Inf+0x35 3452400+300x48 }
+    promql_expr_test:
+      - { eval_time: 50m, expr: *firing, exp_samples: [] }
+      - { eval_time: 90m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionBackupDamaged"}', value: 1 }] }
+      - { eval_time: 150m, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionBackupDrillFailed"}', value: 1 }] }
+      - { eval_time: 210m, expr: *firing, exp_samples: [] }
+      - { eval_time: 5h, expr: *firing, exp_samples: [{ labels: '{alertname="MerlionBackupDrillStale"}', value: 1 }] }
+
   - name: a jump in sending, among logins from new networks
     interval: 1m
     input_series:

@@ -6,7 +6,9 @@
 #include "node/backup/bucket_state.h"
 #include "node/backup/out.h"
 #include "node/backup/place.h"
+#include "node/backup/records.h"
 #include "node/cluster/writes.h"
+#include "node/objectstore/probe.h"
 #include "store/tiering.h"
 
 #include <inttypes.h>
@@ -64,7 +66,9 @@ static int claim(void *arg, uint64_t found, uint64_t writer, struct err_detail *
     const size_t kept = (size_t)WRITERS_KEPT * WRITER_SIZE;
     r->rival = rc == 0 && found && known.n && !is_listed(known, found);
     if (r->rival)
-        rc = err_set(e, ERR_CONFLICT, "another cluster has written to the backup: see mailctl storage backup status");
+        rc = err_set(
+            e, ERR_CONFLICT,
+            "another cluster has written to the backup, or it was rolled back: see mailctl storage backup status");
     buf_put_u64(&writers, writer);
     buf_put_u64(&writers, found);
     buf_append(&writers, known.p, known.n < kept ? known.n : kept);
@@ -121,11 +125,6 @@ static int begin(struct run *r, struct err_detail *e)
     return rc ? rc : fence(r, e);
 }
 
-static bool inherits_damage(const struct run *r)
-{
-    return r->state.damaged && !r->order->full;
-}
-
 static void success_record(const struct run *r, const struct backup_result *b, json_t *result)
 {
     char hold[NUMBER_SIZE] = "";
@@ -138,11 +137,12 @@ static void success_record(const struct run *r, const struct backup_result *b, j
                                             {.name = BACKUP_FAILURE},
                                             {.name = BACKUP_ALIVE}};
     int rc = fence((void *)r, &why);
+    backup_run_record(r->services, &(struct backup_destination){.node = r->order->node}, b, r->order->full);
     if (rc == 0)
         rc = bucket_state_write(r->services, changes, sizeof changes / sizeof *changes, &why);
-    if (rc == 0 && r->order->full)
+    if (rc == 0 && r->state.damaged)
         rc = bucket_state_write(r->services, &(struct bucket_change){.name = BACKUP_DAMAGED}, 1, &why);
-    if (rc == 0 && b->lost == 0 && !inherits_damage(r))
+    if (rc == 0 && b->lost == 0)
         rc = backup_age_reset(r->services, &why);
     if (rc)
         log_event(LOG_WARN, "backup to the bucket not recorded", LOG_S("point", b->name), LOG_S("why", why.text));
@@ -160,12 +160,26 @@ static void failure_record(const struct run *r, int status, const struct err_det
     if (fence((void *)r, &ignored))
         return;
     json_t *error = json_string(e->text);
-    char *text = text_of(json_pack("{s:I, s:o}", "time_ms", (json_int_t)replication_clock_ms(r->services->replication),
-                                   "error", error ? error : json_string(err_text(status))));
+    char *text =
+        text_of(json_pack("{s:I, s:s, s:o}", "time_ms", (json_int_t)replication_clock_ms(r->services->replication),
+                          "node", r->order->node, "error", error ? error : json_string(err_text(status))));
     const struct bucket_change changes[] = {{.name = BACKUP_ALIVE},
                                             {r->rival ? BACKUP_RIVAL : BACKUP_FAILURE, slice_str(text)}};
     bucket_state_write(r->services, changes, status == ERR_CANCELED ? 1 : 2, &ignored);
     free(text);
+}
+
+/* Some servers accept a lock and ignore it. */
+static int lock_probe(const struct run *r, struct err_detail *e)
+{
+    struct storage_config config;
+    if (r->state.lock_ms == 0 || backup_record_number(r->state.result, "locked_until_ms"))
+        return 0;
+    int rc = storage_config_decode(buf_slice(&r->state.bucket), r->services->replication, &config, e);
+    if (rc == 0)
+        rc = bucket_probe_lock(&config, r->state.lock_compliance, &r->job->stop, e);
+    storage_config_close(&config);
+    return rc;
 }
 
 static int backup_make(struct run *r, json_t **result_r, struct err_detail *e)
@@ -173,15 +187,22 @@ static int backup_make(struct run *r, json_t **result_r, struct err_detail *e)
     struct node_place place;
     struct backup_result b;
     const struct backup_order order = {.place = &place.place,
-                                       .keep = inherits_damage(r) ? 0 : r->state.keep, /* older points may be intact */
+                                       .retention = r->state.retention,
+                                       .verify_all = r->order->verify_all || r->state.damaged,
+                                       .last_point = backup_record_text(r->state.result, "point"),
+                                       .lock_ms = r->state.lock_ms,
+                                       .lock_compliance = r->state.lock_compliance,
                                        .full = r->order->full,
                                        .refer_to_cold = r->state.refer_to_cold,
                                        .data = r->order->data,
                                        .scheduled = r->order->scheduled,
                                        .owner = {r, claim, fence}};
-    int rc = node_place_bucket(r->services, buf_slice(&r->state.bucket), &r->job->stop, &place, e);
+    const struct backup_watch watch = {r, step};
+    int rc = node_place_bucket(r->services, buf_slice(&r->state.bucket), &r->job->stop, &watch, &place, e);
     if (rc == 0)
-        rc = backup_out(r->services, &order, &(struct backup_watch){r, step}, &b, e);
+        rc = lock_probe(r, e);
+    if (rc == 0)
+        rc = backup_out(r->services, &order, &watch, &b, e);
     node_place_close(&place);
     if (rc) {
         failure_record(r, rc, e);
@@ -190,9 +211,11 @@ static int backup_make(struct run *r, json_t **result_r, struct err_detail *e)
     *result_r = backup_result_json(&b);
     json_object_set_new(*result_r, "time_ms", json_integer(r->started_ms));
     json_object_set_new(*result_r, "undeleted", json_integer((json_int_t)b.undeleted));
+    json_object_set_new(*result_r, "node", json_string(r->order->node));
+    json_object_set_new(*result_r, "locked_until_ms",
+                        b.locked_until_ms ? json_integer(b.locked_until_ms) : json_null());
     success_record(r, &b, *result_r);
-    if (inherits_damage(r))
-        json_object_set_new(*result_r, "notes", json_pack("[s]", BACKUP_DAMAGE_ADVICE));
+    backup_result_notes(&b, *result_r);
     return 0;
 }
 
@@ -201,7 +224,7 @@ static int may_start(const struct run *r, struct err_detail *e)
     const struct bucket_state *st = &r->state;
     struct node_place none;
     if (buf_len(&st->bucket) == 0)
-        return node_place_bucket(r->services, buf_slice(&st->bucket), NULL, &none, e);
+        return node_place_bucket(r->services, buf_slice(&st->bucket), NULL, &r->job->watch, &none, e);
     if (st->paused)
         return err_set(e, ERR_CONFLICT, "backups are paused, because %s: see mailctl storage backup resume --help",
                        st->paused);

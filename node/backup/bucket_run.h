@@ -10,7 +10,7 @@
 
 struct bucket_order {
     const char *node, *data; /* this node's name and data directory */
-    bool full;               /* as in backup_source */
+    bool full, verify_all;   /* as in backup_source */
     bool scheduled;          /* ERR_BUSY unless a run is still due */
 };
 /* On the thread of `job`. Records the outcome in the cluster, and logs it. *result_r: as BACKUP_RESULT. */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 enum {
+    MINUTE_MS = 60 * 1000,
     HOUR_MS = 3600 * 1000,
     RETRY_MS = 10 * 60 * 1000,
     DEAD_MS = 6 * BACKUP_HEARTBEAT_MS,
@@ -31,28 +32,45 @@ static int64_t time_of(const json_t *record)
     return json_integer_value(json_object_get(record, "time_ms"));
 }
 
-/* The first time after last_ms that is a whole number of intervals away from hour_utc on the first day of 1970. */
-static int64_t bucket_schedule_next(int64_t last_ms, unsigned every_hours, unsigned hour_utc)
+/* The first time after last_ms that is a whole number of intervals away from first_ms. */
+static int64_t time_after(int64_t last_ms, int64_t every_ms, int64_t first_ms)
 {
-    const int64_t every_ms = (int64_t)every_hours * HOUR_MS;
-    const int64_t first_ms = (int64_t)hour_utc * HOUR_MS;
     return last_ms < first_ms ? first_ms : first_ms + ((last_ms - first_ms) / every_ms + 1) * every_ms;
 }
 
 static int64_t next_of(struct store_view *v, const struct bucket_state *st, int64_t now_ms)
 {
-    const unsigned every = (unsigned)setting_number(v, SETTING_BACKUP_EVERY_HOURS, UINT16_MAX);
-    const unsigned hour = (unsigned)setting_number(v, SETTING_BACKUP_HOUR_UTC, 23);
-    if (every == 0 || st->paused)
+    const struct backup_retention *r = &st->retention;
+    const int64_t often_ms = (int64_t)setting_number(v, SETTING_BACKUP_EVERY_MINUTES, UINT16_MAX) * MINUTE_MS;
+    if (setting_number(v, SETTING_BACKUP_EVERY_HOURS, UINT16_MAX) == 0 || st->paused)
         return 0;
-    const int64_t due_ms = st->result ? bucket_schedule_next(time_of(st->result), every, hour) : now_ms;
-    return st->failure ? time_of(st->failure) + RETRY_MS : due_ms;
+    if (st->failure)
+        return time_of(st->failure) + RETRY_MS;
+    if (!st->result || st->damaged)
+        return now_ms;
+    const int64_t regular_ms = time_after(time_of(st->result), r->interval_ms, r->start_ms);
+    const int64_t further_ms = often_ms ? time_after(time_of(st->result), often_ms, r->start_ms) : regular_ms;
+    return further_ms < regular_ms ? further_ms : regular_ms;
+}
+
+/* While the schedule is off, thinning goes by the default interval. */
+static void policy_read(struct store_view *v, struct bucket_state *st)
+{
+    const uint64_t hours = setting_number(v, SETTING_BACKUP_EVERY_HOURS, UINT16_MAX);
+    st->retention = (struct backup_retention){
+        .keep = (unsigned)setting_number(v, SETTING_BACKUP_KEEP, UINT16_MAX),
+        .frequent = setting_number(v, SETTING_BACKUP_EVERY_MINUTES, UINT16_MAX) != 0,
+        .interval_ms = (int64_t)(hours ? hours : setting_default_number(SETTING_BACKUP_EVERY_HOURS)) * HOUR_MS,
+        .start_ms = (int64_t)setting_number(v, SETTING_BACKUP_HOUR_UTC, 23) * HOUR_MS};
+    st->lock_ms = (int64_t)setting_number(v, SETTING_BACKUP_LOCK_DAYS, UINT16_MAX) * 24 * HOUR_MS;
+    st->lock_compliance = setting_equals(v, SETTING_BACKUP_LOCK_MODE, "compliance");
+    st->refer_to_cold = setting_equals(v, SETTING_BACKUP_COLD_MAIL, "refer");
 }
 
 static void progress_read(struct store_view *v, struct bucket_state *st, int64_t now_ms)
 {
     if (value_of(v, BACKUP_RIVAL).n)
-        st->paused = "another cluster has written to the backup";
+        st->paused = "another cluster has written to the backup, or it was rolled back";
     else if (!slice_eq(value_of(v, BACKUP_RENEWAL), buf_slice(&st->renewal)))
         st->paused = "this cluster was restored or recovered";
     st->damaged = value_of(v, BACKUP_DAMAGED).n > 0;
@@ -96,8 +114,7 @@ int bucket_state_read(const struct services *s, struct bucket_state *st_r, struc
     buf_append_slice(&st_r->writers, value_of(v, BACKUP_WRITERS));
     buf_append_slice(&st_r->run, value_of(v, BACKUP_RUN));
     buf_append_slice(&st_r->renewal, value_of(v, "renewed.time"));
-    st_r->keep = (unsigned)setting_number(v, SETTING_BACKUP_KEEP, UINT16_MAX);
-    st_r->refer_to_cold = setting_equals(v, SETTING_BACKUP_COLD_MAIL, "refer");
+    policy_read(v, st_r);
     st_r->holds_packs = value_of(v, TIERING_BACKUP_HOLD).n > 0;
     if (buf_len(&st_r->bucket))
         progress_read(v, st_r, replication_clock_ms(s->replication));
@@ -115,6 +132,13 @@ void bucket_state_close(struct bucket_state *st)
     json_decref(st->result);
     json_decref(st->failure);
     *st = (struct bucket_state){0};
+}
+
+const char *bucket_state_name(const struct bucket_state *st)
+{
+    if (buf_len(&st->bucket) == 0)
+        return "off";
+    return st->paused ? "paused" : st->alive ? "running" : st->failure || st->damaged ? "failing" : "idle";
 }
 
 int bucket_state_write(struct services *s, const struct bucket_change *changes, size_t n, struct err_detail *e)

@@ -3,6 +3,7 @@
 #define NODE_BACKUP_BUCKET_STATE_H
 
 #include "node/runtime/services.h"
+#include "store/backup.h"
 
 #include <jansson.h>
 
@@ -14,11 +15,12 @@
 #define BACKUP_ALIVE "backup.alive"     /* JSON: node and time_ms of that run's last heartbeat, and its progress */
 #define BACKUP_RESULT "backup.result"   /* JSON: the last restore point */
 #define BACKUP_FAILURE "backup.failure" /* JSON: time_ms and error, if the last run failed */
-#define BACKUP_DAMAGED "backup.damaged" /* a restore point in which verify found damage that later ones inherit */
+#define BACKUP_DAMAGED                                                                                                 \
+    "backup.damaged" /* set when a drill or verify has found damage, until a run has read everything */
 #define BACKUP_KEY_EXPORTED "backup.key_exported" /* the id of the newest storage key at the last export, as %08x */
 
 #define BACKUP_DAMAGE_ADVICE                                                                                           \
-    "WARNING: the backup is damaged, and so are new restore points until you run: mailctl storage backup run --full"
+    "WARNING: the backup is damaged. The next one writes again what is missing: mailctl storage backup run"
 
 enum { BACKUP_HEARTBEAT_MS = 20 * 1000 };
 
@@ -29,12 +31,16 @@ struct bucket_state {
     json_t *alive;      /* NULL unless a run is under way */
     json_t *result, *failure;
     int64_t next_ms; /* when the schedule starts the next run, by the cluster's clock; 0: never */
-    unsigned keep;
+    struct backup_retention retention;
+    int64_t lock_ms; /* 0: no Object Lock */
+    bool lock_compliance;
     bool refer_to_cold, holds_packs, damaged;
 };
 /* Call bucket_state_close also after a failure. */
 int bucket_state_read(const struct services *s, struct bucket_state *st_r, struct err_detail *e);
 void bucket_state_close(struct bucket_state *st);
+/* `off`, `idle`, `running`, `failing` or `paused`. */
+const char *bucket_state_name(const struct bucket_state *st);
 /* Is there a bucket, and was the newest storage key never exported? The catalog, and so every restore point, needs that key. */
 bool bucket_key_is_unexported(const struct services *s, const struct bucket_state *st);
 

@@ -6,13 +6,13 @@
 #include "node/backup/retained.h"
 #include "node/backup/scripts.h"
 #include "node/backup/shares.h"
+#include "node/objectstore/storage.h"
+#include "node/runtime/body_source.h"
 #include "protocol/backend.h"
 #include "protocol/imap/text.h"
 #include "protocol/mime/summary.h"
 
-#include <ftw.h>
 #include <stdio.h>
-#include <sys/stat.h>
 
 enum { BATCH_MAX = 32, BATCH_BYTES = 8 << 20, BATCH_KEYWORDS = 2048 };
 
@@ -29,8 +29,9 @@ struct restoring {
     struct restore_result *result;
     struct err_detail *e;
     struct backup *backup;
-    struct store *store; /* the backup's */
-    struct store_view *view;
+    struct scratch scratch;
+    struct store_view *view; /* of that */
+    struct slice address;    /* of the account under way, in the backup */
     struct waiter waiter;
     struct repair repair;
     struct backup_progress progress;
@@ -221,6 +222,23 @@ static uint64_t live_email_id(struct restoring *r, const struct body_hash *hash)
     return known ? c.email_id : 0;
 }
 
+static int message_lose(struct restoring *r, const struct store_message *m)
+{
+    r->result->lost++;
+    losses_add(&r->result->losses, r->view, r->address, r->from->name, m);
+    return 0;
+}
+
+/* The cluster may have the body as that of a deleted message, or of another user's. */
+static int body_read(struct restoring *r, const struct body_hash *hash, struct bytes **record_r)
+{
+    if (blob_record_read(r->s->blobs, hash, record_r) == 0)
+        return 0;
+    int rc = repair_read(&r->repair, hash, record_r);
+    return rc == ERR_NOTFOUND && r->s->cold && r->s->cold->record(r->s->cold, hash, false, record_r, r->e) == 0 ? 0
+                                                                                                                : rc;
+}
+
 static int message_take(struct restoring *r, const struct store_message *m)
 {
     struct copied *c = &r->batch[r->n];
@@ -233,15 +251,12 @@ static int message_take(struct restoring *r, const struct store_message *m)
     uint64_t email_id = live_email_id(r, &m->hash);
     if (message_index_take(&r->present, email_id, 0)) {
         int rc = repair_body(&r->repair, &m->hash);
-        ++*(rc == ERR_NOTFOUND ? &r->result->lost : &r->result->present);
-        return rc == ERR_NOTFOUND ? 0 : rc;
+        r->result->present += rc == 0;
+        return rc == ERR_NOTFOUND ? message_lose(r, m) : rc;
     }
-    if (blob_record_read(r->s->blobs, &m->hash, &c->body.record) != 0) {
-        int rc = repair_read(&r->repair, &m->hash, &c->body.record);
-        r->result->lost += rc == ERR_NOTFOUND;
-        if (rc)
-            return rc == ERR_NOTFOUND ? 0 : rc;
-    }
+    int rc = body_read(r, &m->hash, &c->body.record);
+    if (rc)
+        return rc == ERR_NOTFOUND ? message_lose(r, m) : rc;
     r->undelete[r->n] = retained_take(&r->retained, r->name, email_id);
     r->bytes += c->body.record->n;
     r->keywords += keyword_set_count(&m->keywords);
@@ -289,7 +304,7 @@ static int mailbox_look(struct restoring *r)
     return 0;
 }
 
-/* One message, or one mailbox, comes into the mailbox that is named; all of them come below it. */
+/* One message, or one mailbox, comes into the mailbox that is named; its subfolders, or all mailboxes, come below it. */
 static int mailbox_name(struct restoring *r, struct slice from)
 {
     struct arena a = {0};
@@ -302,6 +317,8 @@ static int mailbox_name(struct restoring *r, struct slice from)
         buf_append_byte(&b, '/');
     if (!r->o->to || !one)
         buf_append_slice(&b, from);
+    else if (r->o->mailbox && !r->o->message)
+        buf_append_slice(&b, slice_from(from, strlen(r->o->mailbox)));
     int rc = imap_name_read(&a, true, buf_slice(&b), &name);
     if (rc == 0 && name.n >= sizeof r->name)
         rc = ERR_INVALID;
@@ -320,10 +337,20 @@ static bool is_part(const struct restore_order *o)
     return o->message || o->since_ms != INT64_MIN || o->until_ms != INT64_MAX;
 }
 
+static bool is_selected(struct restoring *r, struct slice name)
+{
+    struct slice top = slice_str(r->o->mailbox);
+    if (!r->o->mailbox || slice_eq(name, top))
+        return true;
+    bool below = name.n > top.n && name.p[top.n] == '/' && slice_eq(slice_first(name, top.n), top);
+    r->result->subfolders_left += below && !r->o->subfolders;
+    return below && r->o->subfolders;
+}
+
 static bool mailbox_next(void *arg, const struct store_mailbox *m)
 {
     struct restoring *r = arg;
-    if (!m->selectable || (r->o->mailbox && !slice_eq(m->name, slice_str(r->o->mailbox))))
+    if (!m->selectable || !is_selected(r, m->name))
         return true;
     r->from = m;
     if ((r->rc = mailbox_name(r, m->name)) == 0)
@@ -360,6 +387,7 @@ static int account_restore(struct restoring *r, const struct store_account *was)
 {
     if (r->account == 0 && (r->rc = account_make(r, was)) != 0)
         return r->rc;
+    r->address = was->address;
     r->retained = (struct retained){
         .services = r->s, .waiter = &r->waiter, .e = r->e, .account = r->account, .since_ms = r->o->since_ms};
     if ((r->rc = retained_load(&r->retained)) == 0)
@@ -412,45 +440,6 @@ static int accounts_restore(struct restoring *r)
     return r->rc;
 }
 
-/* ---- the backup's state ---- */
-
-static int entry_remove(const char *path, const struct stat *st, int type, struct FTW *where)
-{
-    (void)st, (void)type, (void)where;
-    return remove(path);
-}
-
-static void folder_name(const char *data, char *out, size_t n)
-{
-    snprintf(out, n, "%s/restore", data);
-}
-
-void restore_clean(const char *data)
-{
-    char path[4200];
-    folder_name(data, path, sizeof path);
-    nftw(path, entry_remove, 16, FTW_DEPTH | FTW_PHYS);
-}
-
-static int state_open(struct restoring *r)
-{
-    char path[4200];
-    struct store_import *i;
-    struct store_position p;
-    restore_clean(r->o->data);
-    folder_name(r->o->data, path, sizeof path);
-    if (mkdir(path, 0700) != 0)
-        return err_set(r->e, ERR_IO, "cannot create directory %s", path);
-    int rc = store_open(path, &(struct store_options){0}, &r->store, r->e);
-    if (rc == 0)
-        rc = backup_state(r->backup, path, r->w, &i, &p, r->e);
-    if (rc == 0)
-        rc = store_import_swap(r->store, &i, r->e);
-    if (rc == 0 && (rc = store_view_open(r->store, &r->view)) != 0)
-        err_set(r->e, rc, "cannot read the backup's metadata: %s", err_text(rc));
-    return rc;
-}
-
 int restore_in(struct services *s, const struct restore_order *o, const struct backup_watch *w,
                struct restore_result *result, struct err_detail *e)
 {
@@ -459,16 +448,23 @@ int restore_in(struct services *s, const struct restore_order *o, const struct b
     *result = (struct restore_result){0};
     waiter_init(&r->waiter);
     int rc = backup_open(o->place, o->point, &r->backup, e);
-    if (rc == 0 && (rc = state_open(r)) == 0) {
-        r->repair =
-            (struct repair){.services = s, .backup = r->backup, .store = r->store, .view = r->view, .watch = w, .e = e};
+    if (rc == 0 && (rc = scratch_open(&r->scratch, &o->scratch, r->backup, w, e)) == 0) {
+        r->view = r->scratch.view;
+        r->repair = (struct repair){.services = s,
+                                    .sources = {.backup = r->backup,
+                                                .store = r->scratch.store,
+                                                .cold = s->storage ? storage_access(s->storage) : NULL},
+                                    .view = r->view,
+                                    .watch = w,
+                                    .e = e};
+        losses_begin(&result->losses, o->scratch.data, LOSSES_OF_RESTORE);
         rc = repair_finish(&r->repair, accounts_restore(r));
+        losses_end(&result->losses);
+        result->salvaged = r->repair.sources.salvaged || backup_was_salvaged(r->backup);
         result->refers_to_cold = backup_point(r->backup)->cold > 0;
         result->repaired = r->repair.repaired;
     }
-    store_view_close(&r->view);
-    store_close(&r->store);
-    restore_clean(o->data);
+    scratch_close(&r->scratch);
     backup_close(&r->backup);
     waiter_close(&r->waiter);
     message_index_close(&r->present);

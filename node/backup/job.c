@@ -25,7 +25,9 @@ static bool step(void *arg, const struct backup_progress *p)
     pthread_mutex_unlock(&j->lock);
     if (worked >= WORK_US) {
         usleep((useconds_t)(RESTS * worked < REST_US_MAX ? RESTS * worked : REST_US_MAX));
-        j->since_us = clock_steady_us();
+        int64_t now = clock_steady_us();
+        j->rested_us += now - j->since_us - worked;
+        j->since_us = now;
     }
     return !atomic_load(&j->stop);
 }

@@ -22,7 +22,8 @@ struct job {
     _Atomic bool stop;
     pthread_mutex_t lock; /* progress */
     struct backup_progress progress;
-    int64_t since_us; /* it works since then */
+    int64_t since_us;  /* it works since then */
+    int64_t rested_us; /* in total; work may read it */
 };
 
 /* Main loop, all of it. */

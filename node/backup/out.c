@@ -1,8 +1,11 @@
 #include "node/backup/out.h"
 
 #include "base/clock.h"
+#include "node/backup/place.h"
+#include "node/backup/records.h"
 #include "node/runtime/body_source.h"
 #include "node/runtime/waiter.h"
+#include "node/settings/settings.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -77,6 +80,22 @@ static int keys(void *arg, struct buf *out, struct err_detail *e)
     return rc ? err_set(e, rc, "this node does not yet have the newest encryption key for the cluster's secrets") : 0;
 }
 
+static bool may_prune(void *s)
+{
+    return !node_place_is_read(s);
+}
+
+static int64_t verify_period_ms(struct services *s)
+{
+    struct store_view *v;
+    uint64_t days = setting_default_number(SETTING_BACKUP_VERIFY_DAYS);
+    if (store_view_open(s->store, &v) == 0) {
+        days = setting_number(v, SETTING_BACKUP_VERIFY_DAYS, UINT16_MAX);
+        store_view_close(&v);
+    }
+    return (int64_t)days * 24 * 3600 * 1000;
+}
+
 int backup_out(struct services *s, const struct backup_order *o, const struct backup_watch *w, struct backup_result *r,
                struct err_detail *e)
 {
@@ -86,23 +105,31 @@ int backup_out(struct services *s, const struct backup_order *o, const struct ba
     snprintf(scratch, sizeof scratch, "%s/backup.%s", o->data, o->scheduled ? "scheduled" : "manual");
     if (s->replication)
         replication_now(s->replication, &now);
-    const struct backup_source source = {.store = s->store,
-                                         .blobs = s->blobs,
-                                         .cluster_id = now.cluster_id,
-                                         .keep = o->keep,
-                                         .reserve_bytes = o->reserve_bytes,
-                                         .encrypt = o->encrypt,
-                                         .full = o->full,
-                                         .refer_to_cold =
-                                             o->refer_to_cold || !s->cold, /* a fenced node cannot reach the bucket */
-                                         .scratch = scratch,
-                                         .owner = o->owner,
-                                         .watch = *w,
-                                         .arg = s,
-                                         .hold = hold,
-                                         .fetch = fetch,
-                                         .cold = s->cold ? cold : NULL,
-                                         .keys = o->no_keys || !s->replication ? NULL : keys};
+    const struct backup_source source = {
+        .store = s->store,
+        .blobs = s->blobs,
+        .cluster_id = now.cluster_id,
+        .retention = o->retention,
+        .may_prune = may_prune,
+        .now_ms = s->replication ? replication_clock_ms(s->replication) : clock_wall_ms(),
+        .verify_ms = verify_period_ms(s),
+        .verify_all = o->verify_all,
+        .last_point = o->last_point,
+        .chunked = o->place->bucket && backup_records_are_active(s),
+        .lock_ms = o->lock_ms,
+        .lock_compliance = o->lock_compliance,
+        .reserve_bytes = o->reserve_bytes,
+        .encrypt = o->encrypt,
+        .full = o->full,
+        .refer_to_cold = o->refer_to_cold || !s->cold, /* a fenced node cannot reach the bucket */
+        .scratch = scratch,
+        .owner = o->owner,
+        .watch = *w,
+        .arg = s,
+        .hold = hold,
+        .fetch = fetch,
+        .cold = s->cold ? cold : NULL,
+        .keys = o->no_keys || !s->replication ? NULL : keys};
     int rc = backup_write(o->place, &source, r, e);
     rmdir(scratch);
     return rc;
@@ -110,8 +137,38 @@ int backup_out(struct services *s, const struct backup_order *o, const struct ba
 
 json_t *backup_result_json(const struct backup_result *r)
 {
-    return json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:b}", "point", r->name, "messages",
-                     (json_int_t)r->bodies, "cold", (json_int_t)r->cold, "added", (json_int_t)r->added, "added_bytes",
-                     (json_int_t)r->added_bytes, "state_bytes", (json_int_t)r->state_bytes, "lost", (json_int_t)r->lost,
-                     "removed", (json_int_t)r->removed, "encrypted", r->encrypted);
+    json_t *result =
+        json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:b}", "point", r->name, "messages", (json_int_t)r->bodies,
+                  "cold", (json_int_t)r->cold, "added", (json_int_t)r->added, "added_bytes", (json_int_t)r->added_bytes,
+                  "state_bytes", (json_int_t)r->state_bytes, "lost", (json_int_t)r->lost, "removed",
+                  (json_int_t)r->removed, "encrypted", r->encrypted);
+    json_object_update_new(result,
+                           json_pack("{s:I, s:I, s:I, s:I, s:I, s:b}", "points", (json_int_t)r->points,
+                                     "metadata_bytes", (json_int_t)r->metadata_bytes, "verified_bytes",
+                                     (json_int_t)r->verified_bytes, "damaged_files", (json_int_t)r->damaged_files,
+                                     "damaged_points", (json_int_t)r->damaged_points, "points_vanished", r->vanished));
+    return result;
+}
+
+void backup_result_notes(const struct backup_result *r, json_t *result)
+{
+    struct err_detail damage;
+    json_t *notes = json_array();
+    if (backup_damage_text(r, &damage))
+        json_array_append_new(notes,
+                              json_sprintf("WARNING: %s. The new restore point does not depend on them. Find out "
+                                           "what deletes or changes the backup.",
+                                           damage.text));
+    if (r->lost)
+        json_array_append_new(notes,
+                              json_sprintf("WARNING: this backup is incomplete, and removed no restore point. No "
+                                           "reachable node has the bodies of %llu messages; see mailctl status.",
+                                           (unsigned long long)r->lost));
+    if (r->governance_remains)
+        json_array_append_new(
+            notes, json_string("WARNING: the server keeps older objects in governance mode. For a restore "
+                               "point that is wholly in compliance mode: mailctl storage backup run --full"));
+    if (json_array_size(notes))
+        json_object_set(result, "notes", notes);
+    json_decref(notes);
 }

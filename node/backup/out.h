@@ -9,11 +9,14 @@
 
 struct backup_order {
     const struct backup_place *place;
-    const char *data;                  /* the node's data directory, for temporary files */
-    unsigned keep;                     /* points; 0: all */
+    const char *data; /* the node's data directory, for temporary files */
+    struct backup_retention retention;
     uint64_t reserve_bytes;            /* of free space, where it is written */
     bool no_keys;                      /* what opens the cluster's secrets is left out */
-    bool encrypt, full, refer_to_cold; /* these and owner: as in backup_source */
+    bool encrypt, full, refer_to_cold; /* these and the next: as in backup_source */
+    bool verify_all, lock_compliance;
+    int64_t lock_ms;
+    const char *last_point;
     struct backup_owner owner;
     bool scheduled; /* one such run may be under way beside an operator's */
 };
@@ -21,5 +24,7 @@ struct backup_order {
 int backup_out(struct services *s, const struct backup_order *o, const struct backup_watch *w, struct backup_result *r,
                struct err_detail *e);
 json_t *backup_result_json(const struct backup_result *r);
+/* Gives that result the run's warnings, if any, as `notes`. */
+void backup_result_notes(const struct backup_result *r, json_t *result);
 
 #endif

@@ -52,15 +52,8 @@ static int batch_store(struct repair *r)
 int repair_read(struct repair *r, const struct body_hash *hash, struct bytes **record_r)
 {
     struct store_content content;
-    if (store_content_get(r->view, hash, &content) != 0)
-        return ERR_NOTFOUND;
-    int rc = backup_body(r->backup, content.email_id, hash, record_r, r->e);
-    if (rc == ERR_NOTFOUND && content.pack && backup_point(r->backup)->cold) {
-        if (!r->packs)
-            r->packs = cold_reader_new(r->store, storage_access(r->services->storage), CACHE_BYTES);
-        rc = cold_record_read(r->packs, hash, false, record_r, r->e);
-    }
-    return rc == ERR_CORRUPT || rc == ERR_VERSION ? ERR_NOTFOUND : rc;
+    return store_content_get(r->view, hash, &content) ? ERR_NOTFOUND
+                                                      : body_sources_read(&r->sources, &content, record_r, r->e);
 }
 
 /* A bucket that cannot be reached says nothing about its packs. */
@@ -178,7 +171,7 @@ int repair_finish(struct repair *r, int status)
     if (status == 0)
         status = batch_store(r);
     batch_drop(r);
-    cold_reader_free(&r->packs);
+    body_sources_close(&r->sources);
     cold_reader_free(&r->present);
     return status;
 }

@@ -3,24 +3,22 @@
 #ifndef NODE_BACKUP_REPAIR_H
 #define NODE_BACKUP_REPAIR_H
 
+#include "node/backup/sources.h"
 #include "node/cluster/writes.h"
-#include "store/backup.h"
-#include "store/cold.h"
 
 enum { REPAIR_BATCH = 32 };
 
-/* The caller sets the first six members and zeroes the rest. */
+/* The caller sets the first five members and zeroes the rest. */
 struct repair {
     struct services *services;
-    struct backup *backup;
-    struct store *store;     /* the backup's metadata */
-    struct store_view *view; /* of that store */
+    struct body_sources sources;
+    struct store_view *view; /* of the backup's metadata */
     const struct backup_watch *watch;
     struct err_detail *e;
     uint64_t repaired; /* bodies that are on a majority of the voters again */
 
-    struct cold_reader *packs;   /* by the backup's metadata; created when it is first needed */
-    struct cold_reader *present; /* the same by the cluster's metadata. The node's cache could hide a lost pack */
+    struct cold_reader *
+        present; /* by the cluster's metadata; created when it is first needed. The node's cache could hide a lost pack */
     bool cold[REPAIR_BATCH];
     struct body_hash hash[REPAIR_BATCH];
     struct write_body body[REPAIR_BATCH];
@@ -28,7 +26,7 @@ struct repair {
     uint64_t bytes;
 };
 
-/* A body's record from the backup, or from the pack to which the backup refers. ERR_NOTFOUND: there is no intact copy.
+/* A body's record from any of the backup's sources. ERR_NOTFOUND: there is no intact copy.
  * Other errors have their text in e. */
 int repair_read(struct repair *r, const struct body_hash *hash, struct bytes **record_r);
 /* Verifies this node's or the bucket's copy of a body, and replaces it from the backup if it is absent or corrupt. ERR_NOTFOUND: the

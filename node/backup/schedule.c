@@ -3,9 +3,12 @@
 #include "base/clock.h"
 #include "node/backup/bucket_run.h"
 #include "node/backup/bucket_state.h"
+#include "node/backup/drill.h"
 #include "node/cluster/problems.h"
+#include "node/settings/settings.h"
 
-enum { PAUSE_MS = 5000 }; /* between two runs, in case that the outcome of the first could not be recorded */
+/* The pauses are for an outcome that could not be recorded. */
+enum { PAUSE_MS = 5000, DRILL_PAUSE_MS = 3600 * 1000, DAY_MS = 24 * 3600 * 1000 };
 
 struct backup_schedule {
     struct services *services;
@@ -13,6 +16,12 @@ struct backup_schedule {
     struct job job;
     struct bucket_order order;
     int64_t pause_ms; /* steady */
+
+    struct jobs *drill_jobs; /* and a long drill delays no backup */
+    struct job drill_job;
+    struct drill_order drill;
+    json_t *drilled; /* the record of the directory that is being drilled */
+    int64_t drill_pause_ms;
 };
 
 static void work(struct job *j)
@@ -34,12 +43,73 @@ static void done(struct job *j)
     container_of(j, struct backup_schedule, job)->pause_ms = clock_steady_ms() + PAUSE_MS;
 }
 
-struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loop, const char *node, const char *data)
+static void drill_work(struct job *j)
+{
+    struct backup_schedule *b = container_of(j, struct backup_schedule, drill_job);
+    struct node_place place;
+    struct err_detail e = {""};
+    json_t *result = NULL;
+    if (node_place_open(b->services, b->drill.destination.folder, &j->stop, &j->watch, &place, &e) == 0)
+        drill_run(b->services, &b->drill, &place, j, &result, &e);
+    else
+        drill_failure_record(b->services, &b->drill, e.text);
+    node_place_close(&place);
+    json_decref(result);
+}
+
+static void drill_done(struct job *j)
+{
+    struct backup_schedule *b = container_of(j, struct backup_schedule, drill_job);
+    json_decref(b->drilled);
+    b->drilled = NULL;
+}
+
+/* A failed drill is repeated after a day. */
+static bool drill_is_due(const struct services *s, int64_t now_ms)
+{
+    struct store_view *v;
+    if (store_view_open(s->store, &v) != 0)
+        return false;
+    const int64_t days = (int64_t)setting_number(v, SETTING_BACKUP_DRILL_DAYS, UINT16_MAX);
+    store_view_close(&v);
+    json_t *last = days ? backup_record_get(s, BACKUP_DRILL) : NULL;
+    const int64_t due_ms =
+        backup_record_number(last, "time_ms") + (backup_record_text(last, "error") ? 1 : days) * DAY_MS;
+    json_decref(last);
+    return days && now_ms >= due_ms;
+}
+
+static void drill_tick(struct backup_schedule *b, bool is_leader)
+{
+    const int64_t now_ms = replication_clock_ms(b->services->replication);
+    struct bucket_state st;
+    if (jobs_busy(b->drill_jobs) || now_ms < b->drill_pause_ms || !drill_is_due(b->services, now_ms))
+        return;
+    bool ours = bucket_state_read(b->services, &st, NULL) == 0 && is_leader && st.result;
+    if (buf_len(&st.bucket) == 0) {
+        json_t *all = backup_record_get(b->services, BACKUP_DIRECTORIES);
+        ours = slice_eq(slice_str(backup_record_text(json_array_get(all, 0), "node")), slice_str(b->order.node));
+        b->drilled = ours ? json_incref(json_array_get(all, 0)) : NULL;
+        json_decref(all);
+    }
+    bucket_state_close(&st);
+    if (!ours)
+        return;
+    b->drill_pause_ms = now_ms + DRILL_PAUSE_MS;
+    b->drill.destination.folder = backup_record_text(b->drilled, "folder");
+    b->drill_job = (struct job){.work = drill_work, .tick = tick, .done = drill_done};
+    job_start(b->drill_jobs, &b->drill_job);
+}
+
+struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loop, const char *node, const char *data,
+                                            uint64_t reserve_bytes)
 {
     struct backup_schedule *b = mem_zalloc(sizeof *b);
     b->services = s;
     b->jobs = jobs_new(loop);
     b->order = (struct bucket_order){.node = node, .data = data, .scheduled = true};
+    b->drill_jobs = jobs_new(loop);
+    b->drill = (struct drill_order){.destination.node = node, .scratch = {data, reserve_bytes, SCRATCH_SCHEDULE}};
     return b;
 }
 
@@ -54,8 +124,13 @@ static void problems_add(const struct services *s, const struct bucket_state *st
     else if (lost)
         member_problems_add(problems, PROBLEM_BACKUP_FAILING, "message bodies that the last backup lacks: %lld",
                             (long long)lost);
+    json_t *damage = buf_len(&st->bucket) && !st->paused ? backup_damage_get(s, BACKUP_BUCKET_DAMAGE) : NULL;
     if (st->damaged && !st->paused)
         member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "the backup in the bucket is damaged");
+    else if (damage)
+        member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "in the backup bucket, %s",
+                            backup_record_text(damage, "text"));
+    json_decref(damage);
     if (!st->paused && bucket_key_is_unexported(s, st))
         member_problems_add(problems, PROBLEM_BACKUP_KEY, "a restore would need a storage key that was never exported");
 }
@@ -64,7 +139,11 @@ void backup_schedule_tick(struct backup_schedule *b, const struct replication_no
                           struct member_problems *problems)
 {
     struct bucket_state st;
-    if (!now->is_leader || !now->clock_known || !b->services->storage)
+    if (!now->clock_known || !b->services->storage)
+        return;
+    if (now->writable)
+        drill_tick(b, now->is_leader);
+    if (!now->is_leader)
         return;
     if (bucket_state_read(b->services, &st, NULL) == 0)
         problems_add(b->services, &st, problems);
@@ -79,12 +158,15 @@ void backup_schedule_tick(struct backup_schedule *b, const struct replication_no
 void backup_schedule_stop(struct backup_schedule *b)
 {
     jobs_stop(b->jobs);
+    jobs_stop(b->drill_jobs);
 }
 
 void backup_schedule_free(struct backup_schedule **b)
 {
-    if (*b)
+    if (*b) {
         jobs_free(&(*b)->jobs);
+        jobs_free(&(*b)->drill_jobs);
+    }
     mem_free(*b);
     *b = NULL;
 }

@@ -1,4 +1,4 @@
-/* Starts backups to the bucket when they are due, and reports their problems. Main loop. */
+/* Starts backups to the bucket and restore drills when they are due, and reports the bucket's problems. Main loop. */
 #ifndef NODE_BACKUP_SCHEDULE_H
 #define NODE_BACKUP_SCHEDULE_H
 
@@ -6,9 +6,11 @@
 #include "node/runtime/services.h"
 
 struct backup_schedule;
-/* node and data: this node's name and data directory, which must outlive it. */
-struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loop, const char *node, const char *data);
-/* Called regularly on a member. Only the leader starts a run; one that is under way survives a change of leader. */
+/* node and data: this node's name and data directory, which must outlive it. reserve_bytes: disk_reserve_mb. */
+struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loop, const char *node, const char *data,
+                                            uint64_t reserve_bytes);
+/* Called regularly on a member. The leader starts backups and drills of the bucket, which survive a change of leader. Without a
+ * bucket, the node that made the last directory backup drills that. */
 void backup_schedule_tick(struct backup_schedule *b, const struct replication_now *now,
                           struct member_problems *problems);
 void backup_schedule_stop(struct backup_schedule *b);  /* as jobs_stop */

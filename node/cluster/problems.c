@@ -210,10 +210,10 @@ static const struct remedy {
                "resume`. Otherwise give this cluster another prefix with `mailctl storage backup set`.",
      .command = "mailctl storage backup resume --help"},
     {.code = PROBLEM_BACKUP_DAMAGED,
-     .says = "has a damaged backup in the bucket",
-     .advice = "Incremental backups depend on the same objects. Upload all mail again with `mailctl storage backup "
-               "run --full`, and check that no lifecycle rule expires objects.",
-     .command = "mailctl storage backup run --full"},
+     .says = "has found damage in the backup bucket",
+     .advice = "Backups write again what is missing, but older restore points stay damaged. Find out what deletes or "
+               "changes objects, such as a lifecycle rule. Then a successful `mailctl backup drill` ends this report.",
+     .command = "mailctl backup drill"},
     {.code = PROBLEM_BACKUP_KEY,
      .says = "encrypts backups with a key that was never exported",
      .advice = "If all nodes are lost, no restore point can be read without the newest storage key. Run `mailctl "

@@ -1,5 +1,6 @@
 #include "node/cluster/zones.h"
 
+#include "node/settings/settings.h"
 #include "replication/health.h"
 
 #include <stdio.h>
@@ -107,22 +108,13 @@ const char *zones_departure_warning(struct store *s, const char *member)
            "in another zone, or run: mailctl settings set acknowledge.zones 1";
 }
 
-static int format_check(struct store_view *v, const char *name, struct err_detail *e)
-{
-    if (store_view_format(v) >= STORE_FORMAT_ZONES)
-        return 0;
-    return err_set(e, ERR_INVALID,
-                   "%s requires a finalized upgrade, because earlier releases would ignore it: see mailctl upgrade",
-                   name);
-}
-
 int zones_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     struct zone_search search = {.v = v};
     bool two = slice_eq(value, SLICE_LITERAL("2"));
     if (!two && !slice_eq(value, SLICE_LITERAL("1")))
         return err_set(e, ERR_INVALID, "%s: expected 1 or 2", name);
-    int rc = format_check(v, name, e);
+    int rc = setting_format_check(v, name, STORE_FORMAT_ZONES, e);
     if (rc != 0 || !two)
         return rc;
     store_member_each(v, member_zone_take, &search);
@@ -140,5 +132,5 @@ int zones_degrade_setting_check(struct store_view *v, const char *name, struct s
     if (slice_u64(value, ZONES_DEGRADE_MAX_S, &seconds) != 0)
         return err_set(e, ERR_INVALID, "%s: expected a number from 0 to %d (seconds; 0 means never)", name,
                        ZONES_DEGRADE_MAX_S);
-    return format_check(v, name, e);
+    return setting_format_check(v, name, STORE_FORMAT_ZONES, e);
 }

@@ -322,3 +322,16 @@ int storage_config_decode(struct slice stored, struct replication *r, struct sto
     buf_wipe(&secret);
     return 0;
 }
+
+int storage_config_decode_with(struct slice stored, struct slice keys, struct storage_config *c_r, struct err_detail *e)
+{
+    struct buf secret = {0};
+    int rc = storage_config_decode(stored, NULL, c_r, e);
+    if (rc == 0 && (rc = replication_open_with(keys, SEAL_NAME, storage_config_sealed(stored), &secret)) != 0) {
+        storage_config_close(c_r);
+        err_set(e, rc, "cannot decrypt the bucket's secret key: %s", err_text(rc));
+    }
+    text_store(buf_slice(&secret), c_r->secret_key);
+    buf_wipe(&secret);
+    return rc;
+}

@@ -50,6 +50,9 @@ void storage_config_encode(const struct storage_config *c, struct replication *r
 /* With r NULL, the secret stays empty. ERR_VERSION, ERR_CORRUPT, or ERR_UNAVAILABLE while this node lacks the cluster's
  * key. *c_r is empty after a failure. */
 int storage_config_decode(struct slice stored, struct replication *r, struct storage_config *c_r, struct err_detail *e);
+/* The same with the keys of a backup (replication_open_with). */
+int storage_config_decode_with(struct slice stored, struct slice keys, struct storage_config *c_r,
+                               struct err_detail *e);
 /* The sealed secret within the stored form; empty if that is malformed. */
 struct slice storage_config_sealed(struct slice stored);
 

@@ -94,13 +94,17 @@ struct slice storage_keys_sealed(struct slice stored)
     return slice_from(stored, 1);
 }
 
-int storage_keys_open(struct slice sealed, struct replication *r, struct storage_keys *k_r, struct err_detail *e)
+/* With the keys of r, or without one with `keys`. */
+static int keys_open(struct slice sealed, struct replication *r, struct slice keys, struct storage_keys *k_r,
+                     struct err_detail *e)
 {
     struct buf plain = {0};
     k_r->n = 0;
     if (sealed.n == 0)
         return 0;
-    int rc = sealed.p[0] == VERSION ? replication_open(r, SEAL_NAME, storage_keys_sealed(sealed), &plain) : ERR_VERSION;
+    int rc = sealed.p[0] != VERSION ? ERR_VERSION
+             : r                    ? replication_open(r, SEAL_NAME, storage_keys_sealed(sealed), &plain)
+                                    : replication_open_with(keys, SEAL_NAME, storage_keys_sealed(sealed), &plain);
     if (rc == 0 && (buf_len(&plain) % CHECKED_SIZE || buf_len(&plain) / CHECKED_SIZE > STORAGE_KEYS_MAX))
         rc = ERR_CORRUPT;
     for (struct slice rest = buf_slice(&plain); rc == 0 && rest.n; rest = slice_from(rest, CHECKED_SIZE)) {
@@ -113,6 +117,16 @@ int storage_keys_open(struct slice sealed, struct replication *r, struct storage
                                                 "mailctl storage key import)"
                                               : err_text(rc))
               : 0;
+}
+
+int storage_keys_open(struct slice sealed, struct replication *r, struct storage_keys *k_r, struct err_detail *e)
+{
+    return keys_open(sealed, r, (struct slice){0}, k_r, e);
+}
+
+int storage_keys_open_with(struct slice sealed, struct slice keys, struct storage_keys *k_r, struct err_detail *e)
+{
+    return keys_open(sealed, NULL, keys, k_r, e);
 }
 
 /* ---- text ---- */

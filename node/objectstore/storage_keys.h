@@ -35,6 +35,8 @@ void storage_keys_seal(const struct storage_keys *k, struct replication *r, stru
 struct slice storage_keys_sealed(struct slice stored);
 /* An empty `sealed` gives no keys. ERR_VERSION, ERR_CORRUPT, or ERR_UNAVAILABLE while this node lacks the cluster's key. */
 int storage_keys_open(struct slice sealed, struct replication *r, struct storage_keys *k_r, struct err_detail *e);
+/* The same with the keys of a backup (replication_open_with). */
+int storage_keys_open_with(struct slice sealed, struct slice keys, struct storage_keys *k_r, struct err_detail *e);
 
 /* Appends a comment and one line for each key, with a checksum. The caller wipes out. */
 void storage_keys_format(const struct storage_keys *k, struct buf *out);

@@ -1,16 +1,19 @@
 /* In this order, so that one that was cut short can be run again and copies no body twice:
  *
- *   DIR/restoring ─► bodies ─► state ─► Raft's log ─► identity ─► DIR/restoring goes
+ *   DIR/restoring ─► bodies ─► state ─► bodies from other sources ─► Raft's log ─► identity ─► DIR/restoring goes
  */
 #include "node/offline/restore.h"
 
 #include "base/clock.h"
 #include "node/backup/bucket_state.h"
+#include "node/backup/losses.h"
+#include "node/backup/sources.h"
 #include "node/offline/appender.h"
 #include "node/offline/folder.h"
 #include "node/runtime/disk_space.h"
 #include "node/settings/settings.h"
 #include "node/offline/recover.h"
+#include "node/offline/restore_cold.h"
 #include "replication/replication.h"
 #include "store/backup.h"
 #include "store/tiering.h"
@@ -31,7 +34,15 @@ struct restoring {
     struct blob_log *blobs;
     struct store *store;
     struct appender *appender;
-    uint64_t lacking;
+    struct buf keys; /* of the cluster's secrets */
+    int keys_status;
+    struct restore_cold cold;
+    struct body_sources sources;
+    struct backup_progress progress;
+    int status;
+    struct buf lost; /* email ids */
+    uint64_t lost_cold;
+    struct losses losses;
     bool keep_cold, had_bucket, had_backup_bucket;
     int64_t told_ms;
     struct err_detail e;
@@ -49,7 +60,9 @@ static bool progress(void *arg, const struct backup_progress *p)
     if (now - r->told_ms < PROGRESS_MS)
         return true;
     r->told_ms = now;
-    if (p->total == 0)
+    if (p->total == 0 && p->bodies)
+        fprintf(stderr, "%s: %llu\n", p->what, (unsigned long long)p->bodies);
+    else if (p->total == 0)
         fprintf(stderr, "%s: %llu MB\n", p->what, (unsigned long long)(p->bytes >> 20));
     else
         fprintf(stderr, "%s: %llu of %llu, %llu MB\n", p->what, (unsigned long long)p->bodies,
@@ -185,16 +198,6 @@ static int bodies_restore(struct restoring *r, const struct backup_watch *w)
 
 /* ---- the state ---- */
 
-static bool body_check(void *arg, const struct store_content *c)
-{
-    struct restoring *r = arg;
-    if (!c->pack && !blob_has(r->blobs, &c->hash)) {
-        blob_missing_add(r->blobs, &c->hash);
-        r->lacking++;
-    }
-    return true;
-}
-
 /* The packs that were in use at the time of the backup are certain to exist only for the delay of deletion. */
 static int cold_settle(struct restoring *r, int64_t backup_ms)
 {
@@ -209,12 +212,8 @@ static int cold_settle(struct restoring *r, int64_t backup_ms)
     r->had_backup_bucket = store_setting_get(v, SLICE_LITERAL(BACKUP_BUCKET), &configured) == 0;
     store_view_close(&v);
     r->had_bucket = t.bucket.n > 0;
-    if (!r->had_bucket)
+    if (!r->had_bucket || !r->keep_cold)
         return 0;
-    if (!r->keep_cold) {
-        rc = store_packs_abandon(r->store);
-        return rc ? failed(r, rc, "cannot detach the bucket") : 0;
-    }
     if (backup_point(r->backup)->cold) /* the packs were held for it, and there is no other copy */
         return 0;
     if (clock_wall_ms() + START_MS - backup_ms > (delay_ms > TIERING_LINGER_MS ? delay_ms : TIERING_LINGER_MS))
@@ -236,23 +235,92 @@ static int state_restore(struct restoring *r, const struct backup_watch *w)
     return cold_settle(r, p.time_ms);
 }
 
-static int bodies_check(struct restoring *r)
+/* ---- what is still missing ---- */
+
+static bool packs_progress(void *arg, uint64_t packs)
+{
+    return progress(arg, &(struct backup_progress){.what = "checking the bucket for cold mail", .bodies = packs});
+}
+
+/* A bucket that cannot be read is reported, but stops no restore. */
+static int cold_open(struct restoring *r, struct store_view *v)
+{
+    struct err_detail *why = &r->sources.cold_error;
+    r->sources = (struct body_sources){.backup = r->backup, .store = r->store};
+    if (!r->had_bucket)
+        return 0;
+    if (r->keys_status)
+        err_set(why, 0, "the backup lacks the keys for its credentials");
+    else if (restore_cold_open(&r->cold, v, buf_slice(&r->keys), why) == 0 &&
+             (!r->keep_cold || restore_cold_check(&r->cold, v, packs_progress, r, why) == 0))
+        *why = (struct err_detail){""};
+    r->sources.cold = r->cold.s3 ? &r->cold.access : NULL;
+    if (buf_len(&r->cold.missing) && !backup_point(r->backup)->cold)
+        return err_set(
+            &r->e, ERR_NOTFOUND,
+            "packs are missing from the bucket for cold mail, but the backup has their mail: restore it without "
+            "--keep-cold");
+    return 0;
+}
+
+static bool body_complete(void *arg, const struct store_content *c)
+{
+    struct restoring *r = arg;
+    struct bytes *record = NULL;
+    if (c->pack && r->keep_cold) {
+        if (restore_cold_lacks(&r->cold, c->pack))
+            buf_put_u64(&r->lost, c->email_id);
+        return true;
+    }
+    if (blob_has(r->blobs, &c->hash))
+        return true;
+    int rc = body_sources_read(&r->sources, c, &record, &r->e);
+    if (rc == ERR_NOTFOUND) {
+        blob_missing_add(r->blobs, &c->hash);
+        buf_put_u64(&r->lost, c->email_id);
+        r->lost_cold += c->pack != 0;
+    } else if ((r->status = rc) == 0) {
+        r->progress.bytes += record->n;
+        r->status = appender_add(r->appender, record, &r->e);
+    }
+    bytes_unref(&record);
+    return r->status == 0 && progress(r, &r->progress);
+}
+
+static int bodies_complete(struct restoring *r)
 {
     struct store_view *v;
     int rc = store_view_open(r->store, &v);
     if (rc)
         return failed(r, rc, "cannot read the metadata store");
-    store_content_each(v, 0, body_check, r);
+    r->progress.what = "copying messages from other sources";
+    r->appender = appender_new(r->blobs);
+    if ((r->status = cold_open(r, v)) == 0)
+        store_content_each(v, 0, body_complete, r);
+    rc = appender_finish(&r->appender, r->status ? NULL : &r->e);
+    losses_begin(&r->losses, r->c->data, LOSSES_OF_RESTORE);
+    losses_add_bodies(&r->losses, v, buf_slice(&r->lost));
+    losses_end(&r->losses);
     store_view_close(&v);
+    body_sources_close(&r->sources);
+    if (r->status || rc)
+        return r->status ? r->status : rc;
+    if (r->had_bucket && !r->keep_cold && (rc = store_packs_abandon(r->store)) != 0)
+        return failed(r, rc, "cannot detach the bucket");
     return (rc = blob_index_flush(r->blobs)) ? failed(r, rc, "cannot write the body index") : 0;
+}
+
+static int keys_read(struct restoring *r)
+{
+    r->keys_status = backup_keys(r->backup, &r->keys, &r->e);
+    if (r->keys_status)
+        buf_wipe(&r->keys);
+    return r->keys_status == ERR_NOTFOUND || r->keys_status == ERR_CORRUPT ? 0 : r->keys_status;
 }
 
 static int cluster_restore(struct restoring *r)
 {
-    struct buf keys = {0};
-    int rc = backup_keys(r->backup, &keys, &r->e);
-    if (rc == ERR_NOTFOUND || rc == ERR_CORRUPT) {
-        buf_wipe(&keys);
+    if (r->keys_status) {
         printf("The keys for the cluster's secrets are missing or corrupt in the backup. Set the smarthost passwords\n"
                "again (mailctl settings set queue.routes), and rotate the DKIM keys (mailctl domain sign --rotate).\n"
                "Directory logins, opaque tokens and TOTP codes do not work until you set their secrets again (mailctl\n"
@@ -261,24 +329,20 @@ static int cluster_restore(struct restoring *r)
             puts("Cold mail and encrypted backups need mailctl storage key import, and each bucket needs its secret "
                  "key\n"
                  "again (mailctl storage set --access-key ID, storage backup set --access-key ID).");
-        rc = 0;
     }
     const struct replication_restored n = {.data_dir = r->c->data,
                                            .name = r->c->name,
                                            .advertise = r->c->peer_advertise,
                                            .cluster_id = backup_point(r->backup)->cluster_id,
-                                           .keys = buf_slice(&keys)};
-    if (rc == 0)
-        rc = replication_restore(&n, r->store, &r->e);
-    buf_wipe(&keys);
-    return rc;
+                                           .keys = buf_slice(&r->keys)};
+    return replication_restore(&n, r->store, &r->e);
 }
 
 /* ---- all of it ---- */
 
 static int restore(struct restoring *r, const struct backup_place *place, const char *point)
 {
-    const struct backup_watch w = {r, progress};
+    const struct backup_watch w = *place->salvage;
     int rc = backup_open(place, point, &r->backup, &r->e);
     if (rc == 0 && backup_point(r->backup)->cold)
         r->keep_cold = true;
@@ -292,9 +356,26 @@ static int restore(struct restoring *r, const struct backup_place *place, const 
         rc = bodies_restore(r, &w);
     if (rc == 0 && !r->keep_cold)
         rc = state_restore(r, &w);
-    if (rc == 0 && (rc = bodies_check(r)) == 0)
+    if (rc == 0 && (rc = keys_read(r)) == 0 && (rc = bodies_complete(r)) == 0)
         rc = cluster_restore(r);
     return rc;
+}
+
+static void losses_tell(const struct restoring *r)
+{
+    const char *cold_error = r->sources.cold_error.text;
+    if (r->sources.salvaged || backup_was_salvaged(r->backup))
+        puts("The restore point is damaged. Other copies were used: older versions of objects, other files or cold "
+             "mail.");
+    if (buf_len(&r->lost))
+        printf("%zu message bodies are missing or corrupt in the backup, and are lost (see mailctl status).\n%s\n",
+               buf_len(&r->lost) / sizeof(uint64_t), r->losses.summary.text);
+    if (cold_error[0] && r->keep_cold)
+        printf("The bucket for cold mail was not checked: %s\n", cold_error);
+    else if (cold_error[0] && r->lost_cold)
+        printf("The bucket for cold mail may have %llu of them, but cannot be read: %s\n"
+               "To get them, run maild reset, and restore again with --keep-cold or when that bucket is back.\n",
+               (unsigned long long)r->lost_cold, cold_error);
 }
 
 static void tell(const struct restoring *r)
@@ -302,9 +383,7 @@ static void tell(const struct restoring *r)
     const struct backup_point *p = backup_point(r->backup);
     printf("%s is now a single-node cluster, restored to %s: %llu messages.\n", r->c->name, p->name,
            (unsigned long long)p->bodies);
-    if (r->lacking)
-        printf("%llu message bodies are missing or corrupt in the backup, and are lost (see mailctl status).\n",
-               (unsigned long long)r->lacking);
+    losses_tell(r);
     if (r->had_bucket)
         puts(r->keep_cold
                  ? "Cold mail stays in the bucket: check it with mailctl storage test --packs.\n"
@@ -321,11 +400,13 @@ static void tell(const struct restoring *r)
         recover_zones_tell(r->store);
 }
 
-static int restore_from(const struct config *c, const struct backup_place *place, const struct restore_options *o)
+static int restore_from(const struct config *c, struct backup_place *place, const struct restore_options *o)
 {
     struct restoring *r = mem_zalloc(sizeof *r);
     r->keep_cold = o->keep_cold;
     r->c = c;
+    const struct backup_watch watch = {r, progress};
+    place->salvage = &watch;
     int rc = restore(r, place, o->point);
     store_close(&r->store);
     if (r->blobs)
@@ -334,9 +415,23 @@ static int restore_from(const struct config *c, const struct backup_place *place
         tell(r);
     if (rc)
         fprintf(stderr, "maild: %s\n", r->e.text);
+    bool incomplete = buf_len(&r->lost) || r->keys_status == ERR_CORRUPT;
+    bool tampered = rc == 0 && !o->as_of && backup_used_versions(r->backup);
+    if (tampered)
+        fputs("WARNING: objects in the bucket were deleted or overwritten, and were read from their kept versions. If "
+              "an\n"
+              "intruder did that, this restore point may be forged or outdated: restore with --as-of and an earlier "
+              "time.\n",
+              stderr);
+    else if (place->bucket && !o->as_of &&
+             (rc ? rc == ERR_NOTFOUND || rc == ERR_CORRUPT || rc == ERR_STALE : incomplete))
+        fputs("If the bucket keeps versions and was tampered with, add --as-of with a time before that.\n", stderr);
+    restore_cold_close(&r->cold);
+    buf_wipe(&r->keys);
+    buf_close(&r->lost);
     backup_close(&r->backup);
     mem_free(r);
-    return rc ? RESTORE_FAILED : RESTORE_DONE;
+    return rc ? RESTORE_FAILED : incomplete ? RESTORE_INCOMPLETE : tampered ? RESTORE_TAMPERED : RESTORE_DONE;
 }
 
 int restore_command(const struct config *c, const struct restore_options *o)

@@ -5,7 +5,14 @@
 #include "node/config/config.h"
 #include "node/offline/restore_source.h"
 
-enum { RESTORE_DONE = 0, RESTORE_FAILED = 1, RESTORE_USAGE = 2 };
+enum {
+    RESTORE_DONE = 0,
+    RESTORE_FAILED = 1,
+    RESTORE_USAGE = 2,
+    /* The node can start after these two. */
+    RESTORE_INCOMPLETE = 3, /* mail or secrets are lost */
+    RESTORE_TAMPERED = 4,   /* the point is whole, but whoever deleted or overwrote objects may also have written it */
+};
 
 /* Becomes the owner of the data directory once it has read the keys. */
 int restore_command(const struct config *c, const struct restore_options *o);

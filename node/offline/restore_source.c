@@ -1,5 +1,8 @@
 #include "node/offline/restore_source.h"
 
+#include "base/clock.h"
+#include "node/admin/common/moment.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -10,7 +13,7 @@ bool restore_option_take(struct restore_options *o, int argc, char **argv, int *
         const char *name, **value;
     } options[] = {{"--point", &o->point},           {"--key-file", &o->key_file}, {"--endpoint", &o->endpoint},
                    {"--region", &o->region},         {"--bucket", &o->bucket},     {"--prefix", &o->prefix},
-                   {"--access-key", &o->access_key}, {"--ca-file", &o->ca_file}};
+                   {"--access-key", &o->access_key}, {"--ca-file", &o->ca_file},   {"--as-of", &o->as_of}};
     const char *word = argv[*i];
     bool *flag = strcmp(word, "--keep-cold") == 0      ? &o->keep_cold
                  : strcmp(word, "--virtual-host") == 0 ? &o->virtual_host
@@ -63,6 +66,12 @@ static int secret_read(struct storage_config *c, struct err_detail *e)
     return rc;
 }
 
+static void waiting(void *arg)
+{
+    (void)arg;
+    (void)fputs("waiting for the bucket, which is overloaded\n", stderr);
+}
+
 static int bucket_open(const struct restore_options *o, struct restore_source *s, struct err_detail *e)
 {
     const char *const fields[][2] = {{"endpoint", o->endpoint},
@@ -82,7 +91,7 @@ static int bucket_open(const struct restore_options *o, struct restore_source *s
     if (rc == 0)
         rc = storage_config_check(&config, e);
     if (rc == 0) {
-        s->s3 = s3_new(&config, NULL);
+        s->s3 = s3_new(&config, &(struct s3_options){.patience_ms = S3_PATIENCE_MS, .waiting = waiting});
         s->place.bucket = s3_bucket(s->s3);
     }
     storage_config_close(&config);
@@ -98,6 +107,13 @@ int restore_source_open(const struct restore_options *o, struct restore_source *
         return err_set(e, ERR_INVALID,
                        bucket ? "restore takes either a directory or a bucket; see maild --help"
                               : "restore requires the backup directory or bucket; see maild --help");
+    if (o->as_of && !bucket)
+        return err_set(e, ERR_INVALID, "--as-of needs a versioned bucket. To select a restore point, use --point");
+    if (o->as_of && (moment_parse(o->as_of, clock_wall_ms(), &s_r->place.as_of_ms) || s_r->place.as_of_ms <= 0))
+        return err_set(
+            e, ERR_INVALID,
+            "--as-of: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" (UTC)",
+            o->as_of);
     if (o->key_file && storage_keys_read_file(o->key_file, &s_r->keys, e))
         return ERR_INVALID;
     return bucket ? bucket_open(o, s_r, e) : 0;

@@ -8,7 +8,7 @@
 
 /* From the command line; NULL: not given. */
 struct restore_options {
-    const char *folder, *point, *key_file;
+    const char *folder, *point, *as_of, *key_file;
     const char *endpoint, *region, *bucket, *prefix, *access_key, *ca_file;
     bool virtual_host, keep_cold;
 };

@@ -302,7 +302,7 @@ struct zone_rule {
     int64_t degrade_after_ms, away_ms;
     uint64_t index;
     uint64_t owed_index, owed_term; /* as leader: what the second zone must have before the degraded state ends */
-    _Atomic bool refuses; /* any thread */
+    _Atomic bool refuses;           /* any thread */
 };
 
 struct one_zone_record {

@@ -292,6 +292,8 @@ int pieces_write(struct pieces *p, uint64_t at, struct slice s, struct err_detai
 int pieces_read(struct pieces *p, uint64_t at, void *out, size_t n, struct err_detail *e)
 {
     uint8_t *to = out;
+    if (p->read)
+        return p->read(p->arg, at, out, n, e);
     while (n) {
         size_t part = piece_part(at, n);
         int rc = piece_open(p, (uint32_t)(at / PIECE_MAX), e);
@@ -325,4 +327,17 @@ void pieces_remove(struct pieces *p)
         if (!file_remove(p->dir, name))
             return;
     }
+}
+
+void pieces_rename(struct pieces *p, const char *to)
+{
+    char old[64], new[64];
+    struct pieces target = {.dir = p->dir, .name = to};
+    uint32_t i = 0;
+    pieces_close(p, NULL);
+    pieces_remove(&target);
+    do {
+        piece_name(p, i, old, sizeof old);
+        piece_name(&target, i++, new, sizeof new);
+    } while (file_rename(p->dir, old, new, NULL) == 0);
 }

@@ -62,6 +62,9 @@ struct pieces {
     bool open;
     uint32_t number;
     struct file file;
+    /* Set if the stream is not in such files: it replaces pieces_read. */
+    int (*read)(void *arg, uint64_t at, void *out, size_t n, struct err_detail *e);
+    void *arg;
 };
 /* In a repository, only at the end. */
 int pieces_write(struct pieces *p, uint64_t at, struct slice s, struct err_detail *e);
@@ -71,5 +74,7 @@ uint64_t pieces_size(struct pieces *p);
 /* What was written is durable then. */
 int pieces_close(struct pieces *p, struct err_detail *e);
 void pieces_remove(struct pieces *p);
+/* Replaces the stream of that name. Not atomic. */
+void pieces_rename(struct pieces *p, const char *to);
 
 #endif

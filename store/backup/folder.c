@@ -184,6 +184,28 @@ int backup_manifest(const struct backup_folder *f, const char *name, struct mani
     return rc ? manifest_fail(name, rc == ERR_VERSION ? rc : ERR_CORRUPT, e) : 0;
 }
 
+int backup_inventory_load(const struct backup_folder *f, const char *name, struct inventory *i_r)
+{
+    struct buf stored = {0};
+    struct folder dir;
+    int rc = folder_open(&f->points, name, false, &dir, NULL);
+    if (rc == 0 && (rc = file_get(&dir, "inventory", MANIFEST_MAX, &stored, NULL)) == 0)
+        rc = inventory_read(buf_slice(&stored), i_r);
+    buf_close(&stored);
+    folder_close(&dir);
+    return rc;
+}
+
+void backup_inventory(const struct backup_folder *f, struct inventory *i_r)
+{
+    size_t n;
+    char *names = backup_names(f, &n, NULL);
+    *i_r = (struct inventory){0};
+    while (n && backup_inventory_load(f, names + --n * BACKUP_NAME, i_r) != 0)
+        continue;
+    mem_free(names);
+}
+
 static struct backup_point point_of(const char *name, const struct manifest *m)
 {
     struct backup_point p = {
@@ -206,13 +228,17 @@ int backup_points(const struct backup_place *place, void (*each)(void *arg, cons
     if (rc)
         return rc;
     char *names = backup_names(&f, &n, e);
+    struct inventory inventory;
+    backup_inventory(&f, &inventory);
     for (size_t i = 0; i < n; i++) {
         struct manifest m = {0};
-        backup_manifest(&f, names + i * BACKUP_NAME, &m, NULL);
+        bool corrupt = backup_manifest(&f, names + i * BACKUP_NAME, &m, NULL) == ERR_CORRUPT;
         struct backup_point p = point_of(names + i * BACKUP_NAME, &m);
+        p.damaged = corrupt || inventory_affects(&inventory, p.name, &m);
         each(arg, &p);
         manifest_close(&m);
     }
+    inventory_close(&inventory);
     mem_free(names);
     rc = repository_status(f.repository, 0, e);
     backup_folder_close(&f);
@@ -235,7 +261,13 @@ static int point_open(struct backup *b, const char *name, struct err_detail *e)
     b->state = (struct pieces){.dir = &b->dir, .name = "state"};
     b->list = (struct pieces){.dir = &b->dir, .name = "list"};
     b->packs = (struct pack_reader){.dir = &b->folder->bodies};
-    if (pieces_size(&b->state) != b->manifest.state || pieces_size(&b->list) != b->manifest.bodies * ENTRY_SIZE)
+    b->salvage.packs = &b->packs;
+    b->salvage.manifest = &b->manifest;
+    if (b->manifest.chunks)
+        chunks_open(&b->chunks, &b->dir, &b->salvage, &b->state, &b->list);
+    if (b->manifest.chunks
+            ? pieces_size(&b->chunks.index) != b->manifest.chunks * ENTRY_SIZE
+            : pieces_size(&b->state) != b->manifest.state || pieces_size(&b->list) != b->manifest.bodies * ENTRY_SIZE)
         return err_set(e, ERR_CORRUPT, "restore point %s is incomplete: files are missing or truncated", name);
     return 0;
 }
@@ -255,6 +287,7 @@ int backup_open(const struct backup_place *place, const char *name, struct backu
     struct backup *b = mem_zalloc(sizeof *b);
     size_t n;
     b->folder = &b->own;
+    b->salvage.watch = place->salvage;
     int rc = backup_folder_open(&b->own, place, BACKUP_READ, e);
     char *names = rc ? NULL : backup_names(b->folder, &n, e);
     if (rc == 0 && n == 0)
@@ -276,6 +309,8 @@ void backup_close(struct backup **bp)
         return;
     pieces_close(&b->state, NULL);
     pieces_close(&b->list, NULL);
+    chunks_close(&b->chunks);
+    salvage_close(&b->salvage);
     pack_reader_close(&b->packs);
     manifest_close(&b->manifest);
     folder_close(&b->dir);
@@ -291,4 +326,14 @@ const struct backup_point *backup_point(const struct backup *b)
 bool backup_is_encrypted(const struct backup *b)
 {
     return b->folder->repository != NULL;
+}
+
+bool backup_was_salvaged(const struct backup *b)
+{
+    return b->salvage.used || backup_used_versions(b);
+}
+
+bool backup_used_versions(const struct backup *b)
+{
+    return repository_was_salvaged(b->folder->repository);
 }

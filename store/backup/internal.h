@@ -3,10 +3,13 @@
 #define STORE_BACKUP_INTERNAL_H
 
 #include "store/backup.h"
+#include "store/backup/chunks.h"
 #include "store/backup/directory_bucket.h"
+#include "store/backup/inventory.h"
 #include "store/backup/manifest.h"
 #include "store/backup/pack.h"
 #include "store/backup/repository.h"
+#include "store/backup/salvage.h"
 
 /* Must not be moved while it is open. */
 struct backup_folder {
@@ -27,6 +30,10 @@ void backup_folder_close(struct backup_folder *f); /* harmless after a failed op
 /* Names of whole points, oldest first: n of them, each BACKUP_NAME bytes. mem_free. */
 char *backup_names(const struct backup_folder *f, size_t *n_r, struct err_detail *e);
 int backup_manifest(const struct backup_folder *f, const char *name, struct manifest *m_r, struct err_detail *e);
+/* ERR_NOTFOUND: the point has none. ERR_CORRUPT, ERR_VERSION. */
+int backup_inventory_load(const struct backup_folder *f, const char *name, struct inventory *i_r);
+/* That of the newest point that has an intact one; all zero if none has. */
+void backup_inventory(const struct backup_folder *f, struct inventory *i_r);
 /* Removes what no point needs, nor the first entries of DIR/gathered, and what is unfinished. Returns the highest number that
  * a pack has, or had: none comes twice, as lists may still name one that was removed for its damage. */
 uint32_t backup_sweep(struct backup_folder *f, uint64_t gathered);
@@ -38,7 +45,10 @@ struct backup {
     struct backup_point point;
     struct manifest manifest;
     struct pieces state, list;
+    uint64_t next; /* for list_search */
     struct pack_reader packs;
+    struct chunks chunks; /* what `state` and `list` read, if the point has chunks */
+    struct salvage salvage;
 };
 /* As backup_open, in a folder that outlives the point. */
 int backup_open_in(const struct backup_folder *f, const char *name, struct backup **b_r, struct err_detail *e);

@@ -1,5 +1,6 @@
 #include "store/backup/list.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 void entry_write(const struct entry *e, uint8_t out[ENTRY_SIZE])
@@ -22,6 +23,23 @@ bool entry_read(const uint8_t in[ENTRY_SIZE], struct entry *e_r)
     return true;
 }
 
+static int by_hash(const void *a, const void *b)
+{
+    return memcmp(((const struct entry *)a)->hash.b, ((const struct entry *)b)->hash.b, BODY_HASH_SIZE);
+}
+
+void entries_sort(struct buf *entries)
+{
+    if (buf_len(entries))
+        qsort(entries->base, buf_len(entries) / sizeof(struct entry), sizeof(struct entry), by_hash);
+}
+
+const struct entry *entries_find(const struct buf *entries, const struct body_hash *hash)
+{
+    const struct entry key = {.hash = *hash};
+    return buf_len(entries) ? bsearch(&key, entries->base, buf_len(entries) / sizeof key, sizeof key, by_hash) : NULL;
+}
+
 /* ---- reading ---- */
 
 void list_reader_init(struct list_reader *r, struct pieces *p, uint64_t n)
@@ -41,6 +59,10 @@ int list_peek(struct list_reader *r, struct entry *e_r)
         r->from = r->at;
         r->held = left < ENTRIES_AT_ONCE ? (unsigned)left : ENTRIES_AT_ONCE;
         int rc = pieces_read(r->pieces, r->from * ENTRY_SIZE, r->block, (size_t)r->held * ENTRY_SIZE, NULL);
+        if (rc) { /* the damage may begin after this entry */
+            r->held = 1;
+            rc = pieces_read(r->pieces, r->from * ENTRY_SIZE, r->block, ENTRY_SIZE, NULL);
+        }
         if (rc) {
             r->held = 0;
             return rc;
@@ -57,17 +79,27 @@ bool list_find(struct list_reader *r, uint64_t id, const struct body_hash *hash,
     return rc == 0 && e_r->email_id == id && body_hash_eq(&e_r->hash, hash);
 }
 
-int list_search(struct pieces *p, uint64_t n, uint64_t id, struct entry *e_r)
+static bool entry_get(struct pieces *p, uint64_t at, struct entry *e_r)
 {
     uint8_t raw[ENTRY_SIZE];
+    return pieces_read(p, at * ENTRY_SIZE, raw, sizeof raw, NULL) == 0 && entry_read(raw, e_r);
+}
+
+int list_search(struct pieces *p, uint64_t n, uint64_t id, uint64_t *next, struct entry *e_r)
+{
     uint64_t low = 0;
+    if (*next < n && entry_get(p, *next, e_r) && e_r->email_id == id) {
+        ++*next;
+        return 0;
+    }
     while (low < n) {
         uint64_t middle = low + (n - low) / 2;
-        int rc = pieces_read(p, middle * ENTRY_SIZE, raw, sizeof raw, NULL);
-        if (rc || !entry_read(raw, e_r))
+        if (!entry_get(p, middle, e_r))
             return ERR_CORRUPT;
-        if (e_r->email_id == id)
+        if (e_r->email_id == id) {
+            *next = middle + 1;
             return 0;
+        }
         if (e_r->email_id < id)
             low = middle + 1;
         else

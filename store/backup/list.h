@@ -20,6 +20,10 @@ struct entry {
 void entry_write(const struct entry *e, uint8_t out[ENTRY_SIZE]);
 bool entry_read(const uint8_t in[ENTRY_SIZE], struct entry *e_r); /* false: damaged */
 
+/* For an array of struct entry in memory. The second needs a sorted one, and returns NULL if the hash is not there. */
+void entries_sort(struct buf *entries);
+const struct entry *entries_find(const struct buf *entries, const struct body_hash *hash);
+
 /* Reads a list from its beginning on. */
 struct list_reader {
     struct pieces *pieces; /* NULL: an empty list */
@@ -33,8 +37,9 @@ void list_reader_init(struct list_reader *r, struct pieces *p, uint64_t n);
 int list_peek(struct list_reader *r, struct entry *e_r);
 /* Goes on to the first entry that is not before id, over damaged ones. Is it that body's? */
 bool list_find(struct list_reader *r, uint64_t id, const struct body_hash *hash, struct entry *e_r);
-/* By halves, among n entries. 0, ERR_NOTFOUND, ERR_CORRUPT. */
-int list_search(struct pieces *p, uint64_t n, uint64_t id, struct entry *e_r);
+/* By halves, among n entries. The one at *next is tried first, and *next is set to the one after the match. 0, ERR_NOTFOUND,
+ * ERR_CORRUPT. */
+int list_search(struct pieces *p, uint64_t n, uint64_t id, uint64_t *next, struct entry *e_r);
 
 /* Writes one; entries may be written anew in their place. */
 struct list_writer {

@@ -6,8 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define HEADING "merlion backup 1"
-#define HEADING_COLD "merlion backup 2"
+#define HEADING "merlion backup"
 
 enum { CHECKSUM_LINE = 9 + 16 + 1 }; /* "checksum ", digits, LF */
 
@@ -16,18 +15,14 @@ static const struct {
     const char *name;
     size_t place;
 } fields[] = {
-    {"cluster", offsetof(struct manifest, cluster)},
-    {"index", offsetof(struct manifest, index)},
-    {"term", offsetof(struct manifest, term)},
-    {"time", offsetof(struct manifest, time_ms)},
-    {"format", offsetof(struct manifest, format)},
-    {"state", offsetof(struct manifest, state)},
-    {"bodies", offsetof(struct manifest, bodies)},
-    {"lost", offsetof(struct manifest, lost)},
-    {"keys", offsetof(struct manifest, keys)},
-    {"cold", offsetof(struct manifest, cold)}, /* only with HEADING_COLD */
+    {"cluster", offsetof(struct manifest, cluster)}, {"index", offsetof(struct manifest, index)},
+    {"term", offsetof(struct manifest, term)},       {"time", offsetof(struct manifest, time_ms)},
+    {"format", offsetof(struct manifest, format)},   {"state", offsetof(struct manifest, state)},
+    {"bodies", offsetof(struct manifest, bodies)},   {"lost", offsetof(struct manifest, lost)},
+    {"keys", offsetof(struct manifest, keys)},       {"cold", offsetof(struct manifest, cold)}, /* from version 2 on */
+    {"chunks", offsetof(struct manifest, chunks)},                                              /* from version 3 on */
 };
-enum { FIELD_N = sizeof fields / sizeof fields[0] };
+enum { VERSION_MAX = 3, FIELD_N = sizeof fields / sizeof fields[0] };
 
 void manifest_close(struct manifest *m)
 {
@@ -76,8 +71,9 @@ void manifest_pack_add(struct manifest *m, uint32_t number, uint64_t bytes)
 void manifest_write(const struct manifest *m, struct buf *out)
 {
     size_t start = buf_len(out);
-    buf_append_str(out, m->cold ? HEADING_COLD "\n" : HEADING "\n");
-    for (size_t i = 0; i < (m->cold ? FIELD_N : FIELD_N - 1); i++)
+    unsigned version = m->chunks ? 3 : m->cold ? 2 : 1;
+    buf_printf(out, HEADING " %u\n", version);
+    for (size_t i = 0; i < FIELD_N - VERSION_MAX + version; i++)
         buf_printf(out, "%s %" PRIu64 "\n", fields[i].name,
                    *(const uint64_t *)(const void *)((const char *)m + fields[i].place));
     for (size_t i = 0; i < m->pack_n; i++)
@@ -126,12 +122,11 @@ int manifest_read(struct slice text, struct manifest *m_r)
     if (text.n < CHECKSUM_LINE || !checksum_right(text))
         return ERR_CORRUPT;
     struct slice rest = slice_first(text, text.n - CHECKSUM_LINE);
-    struct slice heading = line_take(&rest);
-    bool cold = slice_eq(heading, SLICE_LITERAL(HEADING_COLD));
-    if (!cold && !slice_eq(heading, SLICE_LITERAL(HEADING)))
+    uint64_t version;
+    if (!number_take(line_take(&rest), HEADING, VERSION_MAX, &version) || version == 0)
         return ERR_VERSION;
     bool right = true;
-    for (size_t i = 0; right && i < (cold ? FIELD_N : FIELD_N - 1); i++)
+    for (size_t i = 0; right && i < FIELD_N - VERSION_MAX + version; i++)
         right = number_take(line_take(&rest), fields[i].name, UINT64_MAX,
                             (uint64_t *)(void *)((char *)&m + fields[i].place));
     while (right && rest.n)

@@ -1,5 +1,7 @@
 #include "store/backup/pack.h"
 
+#include "store/bodies/record.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,20 +15,36 @@ static void pack_name(uint32_t number, const char *end, char out[NAME_ROOM])
 
 /* ---- those that are there ---- */
 
+static uint32_t number_of(const char *name)
+{
+    char *end;
+    unsigned long number = strtoul(name, &end, 10);
+    return number <= UINT32_MAX && strcmp(end, ".pack") == 0 ? (uint32_t)number : 0;
+}
+
+void pack_path(uint32_t number, char path_r[FILE_PATH])
+{
+    snprintf(path_r, FILE_PATH, "bodies/%08u.pack", number);
+}
+
+uint32_t pack_number(const char *path)
+{
+    return strncmp(path, "bodies/", strlen("bodies/")) == 0 ? number_of(path + strlen("bodies/")) : 0;
+}
+
 static void pack_note(void *arg, const char *name)
 {
     struct packs *p = arg;
-    char *end;
-    unsigned long number = strtoul(name, &end, 10);
-    if (number == 0 || number > UINT32_MAX || strcmp(end, ".pack") != 0)
+    uint32_t number = number_of(name);
+    if (number == 0)
         return;
     if (number > p->last)
-        p->last = (uint32_t)number;
+        p->last = number;
     if (p->n == p->cap) {
         p->cap = p->cap ? 2 * p->cap : 64;
         p->files = mem_realloc(p->files, p->cap * sizeof *p->files);
     }
-    p->files[p->n++] = (struct pack_file){(uint32_t)number, file_size(p->dir, name)};
+    p->files[p->n++] = (struct pack_file){number, file_size(p->dir, name)};
 }
 
 static int by_number(const void *a, const void *b)
@@ -194,4 +212,21 @@ int pack_read(struct pack_reader *r, const struct entry *place, struct bytes **r
     }
     *record_r = record;
     return 0;
+}
+
+int pack_scan(struct pack_reader *r, struct entry *place)
+{
+    uint8_t raw[RECORD_HEADER_SIZE];
+    struct record_header h;
+    struct bytes *record = NULL;
+    int rc = pack_open(r, place->pack);
+    if (rc || place->offset == r->size)
+        return rc ? rc : ERR_NOTFOUND;
+    if (file_read_at(&r->file, place->offset, raw, sizeof raw, NULL) != 0 || record_header_parse(raw, &h) != 0)
+        return ERR_CORRUPT;
+    place->hash = h.hash;
+    place->length = (uint32_t)record_length(&h);
+    rc = pack_read(r, place, &record);
+    bytes_unref(&record);
+    return rc;
 }

@@ -26,6 +26,8 @@ struct packs {
 int packs_look(struct packs *p, const struct folder *dir, struct err_detail *e);
 void packs_close(struct packs *p);                           /* not the folder */
 uint64_t packs_size(const struct packs *p, uint32_t number); /* 0: it is not there */
+void pack_path(uint32_t number, char path_r[FILE_PATH]);     /* from the backup's root */
+uint32_t pack_number(const char *path);                      /* the reverse; 0: it is no pack */
 void pack_remove(const struct folder *dir, uint32_t number);
 
 /* Writes the next ones. A pack has its name when it is whole and durable. */
@@ -53,6 +55,9 @@ struct pack_reader {
 };
 /* Whole, and of that name. ERR_CORRUPT; ERR_VERSION. */
 int pack_read(struct pack_reader *r, const struct entry *place, struct bytes **record_r);
+/* Without a list: checks the record at place->pack and place->offset, and sets its hash and length. The first one is at
+ * PACK_HEADER, and the next at offset + length. ERR_NOTFOUND at the end of the pack; ERR_CORRUPT; ERR_VERSION. */
+int pack_scan(struct pack_reader *r, struct entry *place);
 void pack_reader_close(struct pack_reader *r);
 
 #endif

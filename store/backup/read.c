@@ -13,6 +13,8 @@ int backup_keys(struct backup *b, struct buf *out, struct err_detail *e)
 {
     size_t start = buf_len(out);
     int rc = file_get(&b->dir, "keys", KEYS_MAX, out, e);
+    if (rc == ERR_NOTFOUND && b->manifest.keys)
+        rc = err_set(e, ERR_CORRUPT, "the encryption keys for the cluster's secrets are missing");
     if (rc == 0 && checksum64(slice_from(buf_slice(out), start)) != b->manifest.keys)
         rc = err_set(e, ERR_CORRUPT, "the encryption keys for the cluster's secrets are corrupt");
     return rc;
@@ -77,7 +79,8 @@ int backup_body(struct backup *b, uint64_t email_id, const struct body_hash *has
                 struct err_detail *failure)
 {
     struct entry e;
-    int rc = list_search(&b->list, b->manifest.bodies, email_id, &e);
+    int rc = list_search(&b->list, b->manifest.bodies, email_id, &b->next, &e);
+    b->salvage.list_damaged |= rc == ERR_CORRUPT;
     if (rc == 0 && !body_hash_eq(&e.hash, hash))
         rc = ERR_CORRUPT;
     if (rc == 0 && e.pack == 0)
@@ -85,6 +88,11 @@ int backup_body(struct backup *b, uint64_t email_id, const struct body_hash *has
     if (rc == 0)
         rc = pack_read(&b->packs, &e, record_r);
     return rc ? repository_status(b->folder->repository, rc, failure) : 0;
+}
+
+int backup_body_elsewhere(struct backup *b, const struct body_hash *hash, struct bytes **record_r, struct err_detail *e)
+{
+    return salvage_read(&b->salvage, hash, record_r, e);
 }
 
 struct walk {
@@ -103,6 +111,7 @@ static int walk_one(struct walk *k, struct list_reader *list)
     struct entry entry;
     struct bytes *record = NULL;
     int rc = list_peek(list, &entry);
+    k->b->salvage.list_damaged |= rc != 0;
     if (rc)
         entry = (struct entry){0};
     else if (k->wanted && !k->wanted(k->arg, &entry.hash))

@@ -48,18 +48,24 @@ void repository_object_name(struct object_id id, char name_r[OBJECT_NAME_SIZE])
     (void)snprintf(name_r, OBJECT_NAME_SIZE, "backup-data/%016" PRIx64 "-%08" PRIx32, id.writer, id.number);
 }
 
-int repository_get(struct repository *r, const char *name, uint64_t from, uint64_t count, struct bytes **data_r,
-                   struct err_detail *e)
+static int object_get(struct bucket *b, const char *name, const char *version, uint64_t from, uint64_t count,
+                      struct bytes **data_r, struct err_detail *e)
+{
+    return version ? b->get_version(b, name, version, from, count, data_r, e) : b->get(b, name, from, count, data_r, e);
+}
+
+int repository_get(struct repository *r, const char *name, const char *version, uint64_t from, uint64_t count,
+                   struct bytes **data_r, struct err_detail *e)
 {
     struct err_detail why = {{0}};
     struct bytes *whole = NULL;
     *data_r = NULL;
     if (r->failure)
         return repository_status(r, 0, e);
-    int rc = r->bucket->get(r->bucket, name, from, count, data_r, &why);
+    int rc = object_get(r->bucket, name, version, from, count, data_r, &why);
     /* A truncated object and a faulty response look the same. The whole object tells them apart. */
     if (rc == ERR_PROTOCOL && count != BUCKET_ALL &&
-        (rc = r->bucket->get(r->bucket, name, 0, BUCKET_ALL, &whole, &why)) == 0 && from < whole->n)
+        (rc = object_get(r->bucket, name, version, 0, BUCKET_ALL, &whole, &why)) == 0 && from < whole->n)
         *data_r = bytes_copy(slice_make(whole->p + from, count < whole->n - from ? count : whole->n - from));
     bytes_unref(&whole);
     return rc == 0 || rc == ERR_NOTFOUND || rc == ERR_CORRUPT ? 0 : repository_fail(r, rc, &why, e);
@@ -80,9 +86,11 @@ int repository_put(struct repository *r, const char *name, struct slice data, st
         int rc = fence(r, e);
         if (rc)
             return rc;
-        if ((rc = r->bucket->put(r->bucket, name, data, &why)) != 0)
+        rc = r->lock.until_ms ? r->bucket->put_locked(r->bucket, name, data, &r->lock, &why)
+                              : r->bucket->put(r->bucket, name, data, &why);
+        if (rc)
             return repository_fail(r, rc, &why, e);
-        if ((rc = repository_get(r, name, 0, BUCKET_ALL, &stored, e)) != 0)
+        if ((rc = repository_get(r, name, NULL, 0, BUCKET_ALL, &stored, e)) != 0)
             return rc;
         bool same = slice_eq(bytes_slice(stored), data);
         bytes_unref(&stored);
@@ -95,7 +103,7 @@ int repository_put(struct repository *r, const char *name, struct slice data, st
 
 /* ---- loading ---- */
 
-static void copy_name(unsigned copy, char name_r[OBJECT_NAME_SIZE])
+void repository_copy_name(unsigned copy, char name_r[OBJECT_NAME_SIZE])
 {
     (void)snprintf(name_r, OBJECT_NAME_SIZE, "backup-catalog.%u", copy);
 }
@@ -116,30 +124,67 @@ static int copy_decrypt(struct repository *r, struct slice stored, struct catalo
     return rc;
 }
 
-/* Takes a copy if it is the newest so far. A corrupt copy is skipped, but not one that needs a missing key or a later
- * release: an older copy would silently hide restore points. */
-static int copy_load(struct repository *r, unsigned copy, bool *exists, struct err_detail *e)
+/* Takes a copy if it is the newest so far. A corrupt copy is skipped, but not a newer one that needs a missing key, nor one
+ * of a later release: an older copy would silently hide restore points. */
+static int copy_load(struct repository *r, unsigned copy, const char *version, bool *exists, struct err_detail *e)
 {
     char name[OBJECT_NAME_SIZE];
     struct bytes *stored;
-    struct catalog catalog;
+    struct catalog catalog = {0};
     struct catalog_header *h = &r->seen[copy];
-    copy_name(copy, name);
-    int rc = repository_get(r, name, 0, BUCKET_ALL, &stored, e);
+    repository_copy_name(copy, name);
+    int rc = repository_get(r, name, version, 0, BUCKET_ALL, &stored, e);
+    r->bad_copy[copy] = true;
     if (!stored)
         return rc;
     *exists = true;
     if ((rc = catalog_header_read(bytes_slice(stored), h)) == ERR_VERSION)
         err_set(e, rc, "the backup was written by a later version of Merlion");
-    if (rc == 0 && catalog_header_is_newer(h, &r->header) &&
-        (rc = copy_decrypt(r, bytes_slice(stored), h, &catalog, e)) == 0) {
+    const bool newer = rc == 0 && catalog_header_is_newer(h, &r->header);
+    if (rc == 0)
+        rc = copy_decrypt(r, bytes_slice(stored), h, &catalog, e);
+    if (rc == 0 && newer) {
         catalog_close(&r->catalog);
         r->catalog = catalog;
         r->header = *h;
         r->loaded_copy = copy;
+    } else {
+        catalog_close(&catalog);
     }
     bytes_unref(&stored);
-    return rc == ERR_CORRUPT ? 0 : rc;
+    r->bad_copy[copy] = rc == ERR_CORRUPT;
+    return rc == ERR_CORRUPT || (rc == ERR_STALE && !newer) ? 0 : rc;
+}
+
+/* The newest authentic version of a copy. */
+static int copy_salvage(struct repository *r, unsigned copy, bool *exists, struct err_detail *e)
+{
+    char name[OBJECT_NAME_SIZE];
+    struct buf ids = {0};
+    repository_copy_name(copy, name);
+    int rc = repository_versions_list(r, name, &ids, e);
+    r->bad_copy[copy] = true;
+    for (struct slice s = buf_slice(&ids); rc == 0 && s.n && r->bad_copy[copy]; s = slice_from(s, slice_find(s, 0) + 1))
+        rc = copy_load(r, copy, (const char *)s.p, exists, e);
+    buf_close(&ids);
+    return rc;
+}
+
+static int catalog_load(struct repository *r, bool *exists, struct err_detail *e)
+{
+    int rc = 0;
+    for (unsigned copy = 0; copy < CATALOG_COPIES && rc == 0 && !r->place.as_of_ms; copy++)
+        rc = copy_load(r, copy, NULL, exists, e);
+    if (rc || r->header.generation || (!r->place.salvage && !r->place.as_of_ms))
+        return rc;
+    for (unsigned copy = 0; copy < CATALOG_COPIES && rc == 0; copy++)
+        rc = copy_salvage(r, copy, exists, e);
+    r->salvaged = !r->place.as_of_ms;
+    if (rc == 0 && !*exists && r->place.as_of_ms)
+        rc = err_set(e, ERR_NOTFOUND,
+                     "%s keeps no version of a backup from that time or earlier; --as-of needs versioning",
+                     backup_place_name(&r->place));
+    return rc;
 }
 
 int repository_open(struct bucket *bucket, const struct backup_place *place, bool make, struct repository **r_r,
@@ -147,12 +192,11 @@ int repository_open(struct bucket *bucket, const struct backup_place *place, boo
 {
     struct repository *r = mem_zalloc(sizeof *r);
     bool exists = false;
-    int rc = 0;
     r->bucket = bucket;
     r->place = *place;
     repository_windows_init(r);
-    for (unsigned copy = 0; copy < CATALOG_COPIES && rc == 0; copy++)
-        rc = copy_load(r, copy, &exists, e);
+    repository_versions_init(r);
+    int rc = catalog_load(r, &exists, e);
     if (rc == 0 && !exists && !make)
         rc = err_set(e, ERR_NOTFOUND, "%s: no backup found%s", backup_place_name(place),
                      place->bucket ? " with that prefix" : "");
@@ -174,6 +218,7 @@ void repository_close(struct repository **rp)
     if (!r)
         return;
     lru_close(&r->windows);
+    lru_close(&r->versions);
     buf_wipe(&r->pending);
     catalog_close(&r->catalog);
     mem_free(r);
@@ -201,8 +246,8 @@ static int rival_check(struct repository *r, const struct catalog_header *ours, 
         char name[OBJECT_NAME_SIZE];
         struct bytes *stored;
         struct catalog_header h;
-        copy_name(copy, name);
-        int rc = repository_get(r, name, 0, CATALOG_HEADER_SIZE, &stored, e);
+        repository_copy_name(copy, name);
+        int rc = repository_get(r, name, NULL, 0, CATALOG_HEADER_SIZE, &stored, e);
         if (rc)
             return rc;
         bool rival = catalog_header_read(bytes_slice(stored), &h) == 0 && h.writer != r->writer &&
@@ -259,7 +304,7 @@ int repository_store_catalog(struct repository *r, bool last, struct err_detail 
     /* The copy that was loaded may be the only intact one, so it is replaced last. */
     for (unsigned i = 1; i <= CATALOG_COPIES && rc == 0; i++) {
         char name[OBJECT_NAME_SIZE];
-        copy_name((r->loaded_copy + i) % CATALOG_COPIES, name);
+        repository_copy_name((r->loaded_copy + i) % CATALOG_COPIES, name);
         if ((rc = rival_check(r, &h, e)) == 0)
             rc = repository_put(r, name, buf_slice(&stored), e);
     }

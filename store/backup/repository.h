@@ -31,6 +31,24 @@ uint64_t repository_size(struct repository *r, const char *path); /* 0 if it doe
 void repository_each(struct repository *r, const char *directory, void (*each)(void *arg, const char *name), void *arg);
 int repository_read(struct repository *r, const char *path, uint64_t at, void *out, size_t n, struct err_detail *e);
 
+/* Has anything been read from an older version of its object? r may be NULL. */
+bool repository_was_salvaged(const struct repository *r);
+
+/* ---- the objects as a whole ---- */
+
+struct repository_survey {
+    void *arg;
+    bool (*wanted)(void *arg, const char *path);
+    void (*damaged)(void *arg, const char *path, const char *object); /* path "": a copy of the catalog */
+};
+/* Finds the objects that are missing or have the wrong size. Those that a listing does not vouch for cost a request each. */
+int repository_survey(struct repository *r, const struct repository_survey *s, const struct backup_watch *watch,
+                      struct err_detail *e);
+/* Later writes carry this lock. extend: all existing objects get it too. The bucket must implement locks.
+ * ERR_CONFLICT: all are locked, but the server keeps some in governance mode. */
+int repository_lock(struct repository *r, const struct bucket_lock *lock, bool extend, const struct backup_watch *watch,
+                    struct err_detail *e);
+
 /* ---- changes ---- */
 
 /* Comes before any change. Writes nothing. ERR_CONFLICT: the repository belongs to another cluster. */

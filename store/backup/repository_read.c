@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-enum { AHEAD_FACTOR = 8, AHEAD_BLOCKS_MAX = 128, CACHE_BYTES = 32 << 20, CACHE_WINDOWS = 64 };
+enum { AHEAD_FACTOR = 8, AHEAD_BLOCKS_MAX = 128, CACHE_BYTES = 32 << 20, CACHE_WINDOWS = 512 };
 
 /* Consecutive blocks of an object, as the bucket gave them. */
 struct window {
@@ -96,7 +96,10 @@ static int window_fetch(struct repository *r, const struct extent *x, uint32_t b
     *w = (struct window){.first = block, .count = count};
     lru_add(&r->windows, window_key(x, block, count), w, size); /* frees memory before the request takes more */
     repository_object_name(x->object, name);
-    int rc = repository_get(r, name, from, size, &w->stored, e);
+    const char *version;
+    int rc = repository_version(r, x->object, &version, e);
+    if (rc == 0)
+        rc = repository_get(r, name, version, from, size, &w->stored, e);
     if (rc)
         lru_remove(&r->windows, window_key(x, block, 1));
     *w_r = rc ? NULL : w;
@@ -141,6 +144,18 @@ static int block_read(struct repository *r, const struct extent *x, uint32_t at,
     return rc;
 }
 
+static int block_read_any_version(struct repository *r, const struct extent *x, uint32_t at, size_t wanted,
+                                  struct slice *plain_r, struct err_detail *e)
+{
+    int rc = block_read(r, x, at, wanted, plain_r, e);
+    while (rc == ERR_CORRUPT && repository_version_next(r, x->object)) {
+        lru_remove(&r->windows, window_key(x, 0, UINT32_MAX));
+        rc = block_read(r, x, at, wanted, plain_r, e);
+        r->salvaged = r->salvaged || rc == 0;
+    }
+    return repository_status(r, rc, e);
+}
+
 int repository_read(struct repository *r, const char *path, uint64_t at, void *out, size_t n, struct err_detail *e)
 {
     uint8_t *to = out;
@@ -150,7 +165,7 @@ int repository_read(struct repository *r, const char *path, uint64_t at, void *o
         const struct extent *x = catalog_find(&r->catalog, path, at);
         if (!x)
             return err_set(e, ERR_CORRUPT, "%s: file is missing or truncated", path);
-        if ((rc = block_read(r, x, (uint32_t)(at - x->offset), n, &plain, e)) != 0)
+        if ((rc = block_read_any_version(r, x, (uint32_t)(at - x->offset), n, &plain, e)) != 0)
             break;
         ENSURE(plain.p && plain.n);
         size_t part = plain.n < n ? plain.n : n;

@@ -1,12 +1,13 @@
 /* One run of a backup:
  *
+ *   inspect  what is there already (inspect.c), and extend its locks
  *   gather   new bodies, in the order of arrival, by short views; each pack that is finished is noted in DIR/gathered
  *   take     under hold, one view: the state, and a list of its bodies with gaps where one is not in a pack yet
  *   fill     the gaps
  *   finish   manifest, the point's name; then what no point needs goes
  *
  * A body is known by its email id and its hash: both, as a cluster that was recovered or restored gives ids again. */
-#include "store/backup/internal.h"
+#include "store/backup/run.h"
 #include "store/tiering.h"
 
 #include <stdio.h>
@@ -14,32 +15,9 @@
 #include <sys/statvfs.h>
 #include <time.h>
 
-#define POINT_NAME "%Y%m%dT%H%M%SZ"
-enum { LOOK_MAX = 256, STATE_STEP = 1 << 20, LIST_STEP = 4096, REPOSITORY_PACK_MAX = 64 << 20 };
+enum { LOOK_MAX = 256, LIST_STEP = 4096, REPOSITORY_PACK_MAX = 64 << 20, SMALL_SHARE = 4, SMALL_PACKS_MAX = 128 };
 
-struct run {
-    const struct backup_source *s;
-    struct backup_result *result;
-    struct err_detail *e;
-    struct backup_folder folder;
-    struct backup_progress progress;
-    struct packs packs;
-    struct packer packer;
-    char newest[BACKUP_NAME]; /* point; "": none */
-    struct backup *last;      /* that one, opened; NULL: none, or it is damaged */
-    struct list_writer gathered;
-    uint64_t after;        /* email id: so far a run before gathered */
-    struct buf waiting;    /* entries of the pack being written */
-    struct folder dir;     /* of the new point */
-    struct folder scratch; /* holds its list until that is complete, as a repository's files cannot be changed */
-    char part[BACKUP_NAME + 8];
-    struct manifest manifest;
-    struct list_writer list;
-    struct buf gaps;    /* u64 each: places in the list */
-    bool source_failed; /* the run ends because of the tiering bucket, so what was copied is worth keeping */
-};
-
-static int step(struct run *r, const char *what)
+int run_step(struct run *r, const char *what)
 {
     struct statvfs st;
     r->progress.what = what;
@@ -81,6 +59,8 @@ static int body_copy(struct run *r, struct entry *place, bool far, bool *finishe
     place->pack = 0;
     *finished_r = false;
     int rc = body_read(r, &place->hash, far, &record);
+    if (rc && far && r->previous && backup_body(r->previous, place->email_id, &place->hash, &record, NULL) == 0)
+        rc = 0; /* the backup has the last copy */
     r->source_failed = rc && rc != ERR_NOTFOUND;
     if (rc)
         return r->source_failed ? rc : 0;
@@ -195,9 +175,9 @@ static int gather_all(struct run *r, struct list_reader *last)
         for (unsigned i = 0; i < l.n && rc == 0; i++) {
             struct entry *e = &l.found[i];
             if ((l.cold[i] && r->s->refer_to_cold) || list_find(last, e->email_id, &e->hash, &known))
-                rc = i ? 0 : step(r, "copying messages");
+                rc = i ? 0 : run_step(r, "copying messages");
             else if ((rc = gather_one(r, e)) == 0)
-                rc = step(r, "copying messages");
+                rc = run_step(r, "copying messages");
         }
         if (rc || l.n < LOOK_MAX)
             break;
@@ -234,13 +214,19 @@ struct taking {
     int rc;
 };
 
+static bool is_small(const struct run *r, uint32_t pack)
+{
+    return packs_size(&r->packs, pack) < r->packer.max / SMALL_SHARE;
+}
+
 /* Is it in a pack that is to stay? Of one that is mostly unneeded its bodies move on, so that it can go with the points
  * that need the rest. */
-static bool is_kept(const struct run *r, const struct entry *e)
+bool run_may_reuse(const struct run *r, const struct entry *e)
 {
     uint64_t size = packs_size(&r->packs, e->pack);
     const struct pack_use *use = r->last ? manifest_pack(&r->last->manifest, e->pack) : NULL;
-    return e->pack && e->offset + e->length <= size && (!use || use->bytes >= size / 2);
+    return e->pack && e->offset + e->length <= size && !manifest_pack(&r->inventory.damaged, e->pack) &&
+           (!use || (use->bytes >= size / 2 && !(r->merges && is_small(r, e->pack))));
 }
 
 static bool take_one(void *arg, const struct store_content *c)
@@ -252,8 +238,8 @@ static bool take_one(void *arg, const struct store_content *c)
         r->manifest.cold++;
         return true;
     }
-    bool known = (list_find(&t->last, c->email_id, &c->hash, &e) && is_kept(r, &e)) ||
-                 (list_find(&t->gathered, c->email_id, &c->hash, &e) && is_kept(r, &e));
+    bool known = (list_find(&t->last, c->email_id, &c->hash, &e) && run_may_reuse(r, &e)) ||
+                 (list_find(&t->gathered, c->email_id, &c->hash, &e) && run_may_reuse(r, &e));
     if (known) {
         manifest_pack_add(&r->manifest, e.pack, e.length);
     } else {
@@ -262,7 +248,7 @@ static bool take_one(void *arg, const struct store_content *c)
     }
     t->rc = list_add(&r->list, &e, r->e);
     if (t->rc == 0 && ++t->steps % LIST_STEP == 0)
-        t->rc = step(r, "listing messages");
+        t->rc = run_step(r, "listing messages");
     return t->rc == 0;
 }
 
@@ -280,31 +266,12 @@ static int list_take(struct run *r, struct store_view *v)
     return rc;
 }
 
-static int state_take(struct run *r, struct store_export *x)
-{
-    struct pieces p = {.dir = &r->dir, .name = "state", .writes = true};
-    struct buf b = {0};
-    bool done = false;
-    int rc = 0;
-    while (rc == 0 && !done) {
-        if ((rc = store_export_next(x, STATE_STEP, &b, &done)) != 0)
-            err_set(r->e, rc, "cannot read the metadata store: %s", err_text(rc));
-        else if ((rc = pieces_write(&p, r->manifest.state, buf_slice(&b), r->e)) == 0)
-            rc = step(r, "copying accounts and mailboxes");
-        r->manifest.state += buf_len(&b);
-        buf_truncate(&b, 0);
-    }
-    buf_close(&b);
-    int closed = pieces_close(&p, r->e);
-    return rc ? rc : closed;
-}
-
 /* By the state's time, and behind all others: names say which one is the newest. */
 static int point_make(struct run *r, int64_t time_ms)
 {
-    struct tm tm = {0};
+    struct tm tm;
     char *name = r->result->name;
-    time_t at = (time_t)(time_ms / 1000), newest = strptime(r->newest, POINT_NAME, &tm) ? timegm(&tm) : 0;
+    time_t at = (time_t)(time_ms / 1000), newest = (time_t)(point_time_ms(r->newest) / 1000);
     if (at <= newest)
         at = newest + 1;
     if (!gmtime_r(&at, &tm) || !strftime(name, BACKUP_NAME, POINT_NAME, &tm))
@@ -331,7 +298,7 @@ static int take(struct run *r)
             (struct pieces){.dir = r->folder.repository ? &r->scratch : &r->dir, .name = "list", .writes = true};
         pieces_remove(&r->list.pieces);
         if ((rc = list_take(r, store_export_view(x))) == 0)
-            rc = state_take(r, x);
+            rc = run_state_write(r, x);
     }
     store_export_end(&x);
     return rc;
@@ -357,42 +324,19 @@ static int gap_fill(struct run *r, uint64_t at)
     return list_put(&r->list, at, &e, r->e);
 }
 
+/* Bodies and chunks of metadata get separate packs, because chunks are outdated much sooner. */
 static int fill(struct run *r)
 {
-    int rc = 0;
+    if (buf_len(&r->gaps) == 0)
+        return 0;
+    int rc = packer_finish(&r->packer, r->e);
     for (struct slice s = buf_slice(&r->gaps); s.n && rc == 0; s = slice_from(s, 8))
         if ((rc = gap_fill(r, get_le64(s.p))) == 0)
-            rc = step(r, "copying messages");
+            rc = run_step(r, "copying messages");
     return rc ? rc : packer_finish(&r->packer, r->e);
 }
 
 /* ---- finish ---- */
-
-static void prune(struct run *r)
-{
-    size_t n, gone = 0;
-    char *names = backup_names(&r->folder, &n, NULL);
-    while (r->s->keep && n - gone > r->s->keep && folder_drop(&r->folder.points, names + gone * BACKUP_NAME, NULL) == 0)
-        gone++;
-    r->result->removed += (unsigned)gone;
-    mem_free(names);
-}
-
-static int64_t oldest_reference(const struct run *r)
-{
-    size_t n;
-    int64_t time_ms = 0;
-    char *names = backup_names(&r->folder, &n, NULL);
-    for (size_t i = 0; i < n; i++) {
-        struct manifest m = {0};
-        if (backup_manifest(&r->folder, names + i * BACKUP_NAME, &m, NULL) == 0 && m.cold &&
-            (time_ms == 0 || (int64_t)m.time_ms < time_ms))
-            time_ms = (int64_t)m.time_ms;
-        manifest_close(&m);
-    }
-    mem_free(names);
-    return time_ms;
-}
 
 /* In a plain directory the new point is safe by now. In a repository it comes with the commit, as the pruning does. */
 static int clean(struct run *r)
@@ -400,35 +344,17 @@ static int clean(struct run *r)
     struct repository *repository = r->folder.repository;
     list_close(&r->gathered, NULL);
     pieces_remove(&r->gathered.pieces);
-    prune(r);
+    run_prune(r);
     backup_sweep(&r->folder, 0);
+    run_points_count(r);
     if (!repository)
         return 0;
-    r->result->refers_since_ms = oldest_reference(r);
     int rc = repository_commit(repository, true, r->e);
     if (rc)
         return rc;
     r->result->undeleted = repository_collect(repository, true, &r->s->watch, r->e);
     repository_commit(repository, true, NULL); /* only spares the next run the same deletions */
     return 0;
-}
-
-static int list_upload(struct run *r)
-{
-    struct pieces from = {.dir = &r->scratch, .name = "list"}, to = {.dir = &r->dir, .name = "list", .writes = true};
-    uint8_t *part = mem_alloc(STATE_STEP);
-    uint64_t size = r->list.n * ENTRY_SIZE;
-    int rc = 0;
-    for (uint64_t at = 0; at < size && rc == 0; at += STATE_STEP) {
-        size_t n = size - at < STATE_STEP ? (size_t)(size - at) : STATE_STEP;
-        if ((rc = pieces_read(&from, at, part, n, r->e)) == 0 &&
-            (rc = pieces_write(&to, at, slice_make(part, n), r->e)) == 0)
-            rc = step(r, "listing messages");
-    }
-    pieces_close(&from, NULL);
-    pieces_close(&to, NULL);
-    mem_free(part);
-    return rc;
 }
 
 static int keys_put(struct run *r)
@@ -449,9 +375,11 @@ static int finish(struct run *r)
     r->manifest.bodies = r->list.n;
     int rc = list_close(&r->list, r->e);
     if (rc == 0 && r->folder.repository)
-        rc = list_upload(r);
+        rc = run_list_write(r);
     if (rc == 0)
         rc = keys_put(r);
+    if (rc == 0)
+        rc = run_inventory_write(r);
     manifest_write(&r->manifest, &text);
     if (rc == 0)
         rc = file_keep(&r->dir, "manifest", buf_slice(&text), r->e);
@@ -464,17 +392,48 @@ static int finish(struct run *r)
 static int last_open(struct run *r, const struct backup_place *place)
 {
     size_t n;
+    int rc = ERR_CORRUPT;
     char *names = backup_names(&r->folder, &n, r->e);
     if (n)
         memcpy(r->newest, names + (n - 1) * BACKUP_NAME, BACKUP_NAME);
+    while (n && rc == ERR_CORRUPT)
+        rc = backup_open_in(&r->folder, names + --n * BACKUP_NAME, &r->previous, r->e);
     mem_free(names);
-    int rc = n ? backup_open_in(&r->folder, r->newest, &r->last, r->e) : 0;
-    if (r->last && r->last->point.cluster_id != r->s->cluster_id)
+    if (r->previous && r->previous->point.cluster_id != r->s->cluster_id)
         return err_set(r->e, ERR_CONFLICT, "%s contains backups of another cluster: specify a different directory",
                        backup_place_name(place));
-    if (r->s->full)
-        backup_close(&r->last);
+    r->list_copy = (struct pieces){.dir = &r->scratch, .name = "previous"};
+    if (r->previous && r->scratch.local)
+        r->previous->chunks.list_copy = &r->list_copy;
+    r->last = r->s->full ? NULL : r->previous;
+    backup_inventory(&r->folder, &r->inventory);
     return rc == ERR_CORRUPT ? 0 : rc; /* all is copied once more */
+}
+
+/* The end of the locks advances in steps of half their length, so that objects are not locked again by every run. */
+static int lock(struct run *r)
+{
+    const struct backup_source *s = r->s;
+    const struct bucket_lock before = r->inventory.lock;
+    r->inventory.lock = (struct bucket_lock){0};
+    if (s->lock_ms == 0)
+        return 0;
+    int64_t stride_ms = s->lock_ms / 2;
+    r->inventory.lock = (struct bucket_lock){(s->now_ms / stride_ms + 1) * stride_ms + s->lock_ms, s->lock_compliance};
+    r->result->locked_until_ms = r->inventory.lock.until_ms;
+    bool extend = r->inventory.lock.until_ms > before.until_ms || s->lock_compliance > before.compliance;
+    int rc = repository_lock(r->folder.repository, &r->inventory.lock, extend, &s->watch, r->e);
+    r->result->governance_remains = rc == ERR_CONFLICT;
+    return rc == ERR_CONFLICT ? 0 : rc;
+}
+
+/* Frequent runs leave many small packs, which would slow down a restore and make every catalog longer. */
+static bool has_many_small_packs(const struct run *r)
+{
+    size_t small = 0;
+    for (size_t i = 0; r->last && i < r->last->manifest.pack_n; i++)
+        small += is_small(r, r->last->manifest.packs[i].number);
+    return small >= SMALL_PACKS_MAX;
 }
 
 static int begin(struct run *r, const struct backup_place *place)
@@ -485,10 +444,11 @@ static int begin(struct run *r, const struct backup_place *place)
     r->result->encrypted = repository != NULL;
     if (repository && (rc = repository_begin(repository, s->cluster_id, &s->owner, r->e)) == 0)
         rc = folder_open(NULL, s->scratch, true, &r->scratch, r->e);
-    if (rc || (rc = last_open(r, place)) != 0)
+    ENSURE(rc || !s->chunked || repository);
+    if (rc || (rc = last_open(r, place)) != 0 || (rc = run_inspect(r)) != 0 || (rc = lock(r)) != 0)
         return rc;
     if (repository)
-        prune(r); /* a lower `keep` is the only way to make room there */
+        run_prune(r); /* a lower `keep` is the only way to make room there */
     r->after = gathered_end(r);
     uint64_t pack_max = repository ? REPOSITORY_PACK_MAX : PACK_MAX;
     r->packer = (struct packer){.dir = &r->folder.bodies,
@@ -505,8 +465,10 @@ static int run_all(struct run *r, const struct backup_place *place)
     r->gathered.pieces = (struct pieces){.dir = &r->folder.dir, .name = "gathered", .writes = true};
     if (rc || (rc = gather(r)) != 0)
         return rc;
+    packs_close(&r->packs);
     if ((rc = packs_look(&r->packs, &r->folder.bodies, r->e)) != 0)
         return rc;
+    r->merges = r->s->chunked && has_many_small_packs(r);
     r->s->hold(r->s->arg, true);
     if ((rc = take(r)) == 0)
         rc = fill(r);
@@ -526,6 +488,8 @@ int backup_write(const struct backup_place *place, const struct backup_source *s
     result->cold = r.manifest.cold;
     result->lost = r.manifest.lost;
     result->state_bytes = r.manifest.state;
+    result->metadata_bytes = s->chunked ? r.chunks.written_bytes + buf_len(&r.chunks.index)
+                                        : r.manifest.state + r.manifest.bodies * ENTRY_SIZE;
     result->added = r.progress.bodies;
     result->added_bytes = r.progress.bytes;
     packer_drop(&r.packer);
@@ -535,7 +499,10 @@ int backup_write(const struct backup_place *place, const struct backup_source *s
     buf_close(&r.waiting);
     buf_close(&r.gaps);
     manifest_close(&r.manifest);
-    backup_close(&r.last);
+    chunk_writer_close(&r.chunks);
+    inventory_close(&r.inventory);
+    backup_close(&r.previous);
+    pieces_close(&r.list_copy, NULL);
     if (r.scratch.local)
         pieces_remove(&(struct pieces){.dir = &r.scratch, .name = "list"});
     folder_close(&r.scratch);

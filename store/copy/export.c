@@ -1,6 +1,8 @@
 #include "store/copy/stream.h"
 #include "store/tables/env.h"
 
+enum { CHUNK_MIN = 6 * 1024, CHUNK_EXTRA = 6 * 1024 /* on average */ };
+
 struct store_export {
     struct store_view *view;
     struct store_position position;
@@ -102,7 +104,7 @@ static void block_close(struct store_export *x)
     buf_clear(&x->block);
 }
 
-static int block_make(struct store_export *x)
+static int block_make(struct store_export *x, bool chunk)
 {
     enum table t;
     struct slice key, value;
@@ -120,6 +122,9 @@ static int block_make(struct store_export *x)
             return ERR_TOOBIG;
         record_put(&x->block, t, key, value);
         x->records++;
+        if (chunk && buf_len(&x->block) >= CHUNK_MIN &&
+            checksum64(key) % CHUNK_EXTRA < STREAM_RECORD_HEAD + key.n + value.n)
+            break;
     }
     block_close(x);
     return 0;
@@ -128,7 +133,7 @@ static int block_make(struct store_export *x)
 int store_export_next(struct store_export *x, size_t max, struct buf *out, bool *done_r)
 {
     while (buf_len(&x->out) < max && !x->ended) {
-        int rc = block_make(x);
+        int rc = block_make(x, false);
         if (rc)
             return rc;
     }
@@ -137,6 +142,15 @@ int store_export_next(struct store_export *x, size_t max, struct buf *out, bool 
     buf_consume(&x->out, part.n);
     *done_r = x->ended && buf_len(&x->out) == 0;
     return 0;
+}
+
+int store_export_chunk(struct store_export *x, struct buf *out, bool *done_r)
+{
+    int rc = buf_len(&x->out) || x->ended ? 0 : block_make(x, true);
+    buf_append_slice(out, buf_slice(&x->out));
+    buf_truncate(&x->out, 0);
+    *done_r = x->ended;
+    return rc;
 }
 
 struct store_view *store_export_view(struct store_export *x)

@@ -9,6 +9,7 @@
 #ifndef STORE_COPY_STREAM_H
 #define STORE_COPY_STREAM_H
 
+#include "store/store.h"
 #include "store/tables/schema.h"
 
 enum {
@@ -21,5 +22,9 @@ enum {
     STREAM_VALUE_MAX = (1 << 28) + (1 << 16),
     STREAM_BLOCK_MAX = STREAM_VALUE_MAX + STREAM_BLOCK + STREAM_RECORD_HEAD + KEY_MAX,
 };
+
+/* Instead of store_export_next: appends the header, or else the next block. Blocks are about 12 KiB, and end after records that
+ * are chosen by their keys. Two exports of nearly the same state therefore consist of nearly the same chunks. */
+int store_export_chunk(struct store_export *x, struct buf *out, bool *done_r);
 
 #endif

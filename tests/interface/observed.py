@@ -305,6 +305,8 @@ def storage(s):
         s.ctl("storage backup set --endpoint URL --region here --bucket mail --access-key key", text="secret\n", URL=url)
         for line in ("run", "list", "verify", f"restore --user {ANN}", "status", "resume --yes", "remove --yes"):
             s.ctl("storage backup " + line)
+            if line == "run":
+                s.ctl("backup status")
     s.ctl("storage key import --key-file -", text=(s.ctl("storage key export") or {}).get("text", ""))
     s.ctl("storage compact", 5, "tiering is off")
     s.ctl("storage test", 1, "the bucket is down")
@@ -331,7 +333,7 @@ def mail(s, node):
     with smtplib.LMTP("127.0.0.1", node.port["lmtp"], "client.example", timeout=TIMEOUT_S) as lmtp:
         lmtp.sendmail(BOB, [ANN], MESSAGE)
     for line in (f"mailbox list {ANN}", f"mailbox status {ANN} INBOX", "backup saved", "backup list saved", "backup verify saved",
-                 "backup status", f"user client-setup {ANN}", "user list --search example --limit 1",
+                 "backup drill saved", "backup status", f"user client-setup {ANN}", "user list --search example --limit 1",
                  f"restore saved --user {ANN} --to Restored"):
         s.ctl(line)
     imap = imaplib.IMAP4_SSL("127.0.0.1", node.port["imap"], ssl_context=s.tls, timeout=TIMEOUT_S)

@@ -3,7 +3,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/log.h"
 
-enum { SET_WITHIN_MS = 8000, AWAY_S = 10, DEGRADE_S = 3, BACK_S = 30, REFUSAL_US = 400 * SIM_MS, VOTER = 1 };
+enum { SET_WITHIN_MS = 8000, AWAY_S = 10, DEGRADE_S = 3, BACK_S = 30, ACTS = 20, REFUSAL_US = 400 * SIM_MS, VOTER = 1 };
 
 static uint64_t rule_index; /* the rule holds for entries after this one; 0: for none */
 
@@ -130,9 +130,27 @@ static uint64_t other_zone_missing(const struct sim_node *survivor)
     return least == UINT64_MAX ? 0 : least;
 }
 
-/* Directly after the first write in one zone, the other zone gets the log again, but no bodies. */
-static void return_without_bodies(const struct sim_node *survivor, uint64_t missing_before)
+static int sessions_act(struct sim_node *n, void *arg)
 {
+    struct client *c = client_new(n);
+    (void)arg;
+    n->clients++;
+    for (unsigned i = 0; i < ACTS; i++) {
+        n->busy++;
+        n->between++;
+        client_act(c);
+        n->between--;
+        n->busy--;
+    }
+    n->clients--;
+    client_free(&c);
+    return 0;
+}
+
+/* Directly after the first write in one zone, the other zone gets the log again, but no bodies. */
+static void return_without_bodies(struct sim_node *survivor, uint64_t missing_before)
+{
+    node_call(survivor, sessions_act, NULL, (int64_t)BACK_S * SIM_S);
     faults_heal();
     for (unsigned a = 0; a < NODES; a++)
         for (unsigned b = 0; b < NODES; b++)

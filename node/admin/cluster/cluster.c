@@ -4,7 +4,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/storage/storage.h"
-#include "node/backup/age.h"
+#include "node/backup/records.h"
 #include "node/cluster/problems.h"
 #include "node/cluster/srs_setting.h"
 #include "node/cluster/upgrade.h"
@@ -248,8 +248,7 @@ static void status_got(struct task *t)
                              "leader", leader, "members", members, "problems", json_object_get(wrong, "problems"),
                              "advice", json_object_get(wrong, "advice"), "upgrade", upgrade);
     json_object_set(data, "codes", json_object_get(wrong, "codes"));
-    int64_t backup_age = backup_age_ms(c->host->services);
-    json_object_set_new(data, "backup_age_ms", backup_age < 0 ? json_null() : json_integer(backup_age));
+    backup_summary_add(c->host->services, data);
     json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
     json_object_set_new(data, "zones", zones_json(c->host->services->replication));
     admin_ok(c, data);
@@ -490,7 +489,8 @@ static void leader_transfer(struct admin_call *c)
     "age_ms:int|null}|null, lag_ms:int, lag_bytes:int, duties:{clients:bool, deliveries:bool, lead:bool}|null}], " \
     "problems:[string], advice:[string], codes:[string], upgrade, zones:{count:int, required:int, away:bool, " \
     "degraded:bool, one_zone:{messages:int, bytes:int, age_ms:int, since_ms:int|null, at_least:bool}}, " \
-    "backup_age_ms:int|null, storage:{enabled:bool, endpoint, region, bucket}|null}"
+    "backup_age_ms:int|null, drill_age_ms:int|null, drill_error:string|null, backup_damage:string|null, " \
+    "storage:{enabled:bool, endpoint, region, bucket}|null}"
 
 /* Result: {cluster, name}. */
 ADMIN_OPERATION(cluster_init, 10, cluster_init,
@@ -555,7 +555,7 @@ ADMIN_OPERATION(status, 40, status,
              "expiring certificates, diverged replicas, limits that differ between nodes (`state_max_mb`, "
              "`message_size_mb`, `recipients`), or only a single copy of the mail after a recovery or restore.\n\n"
              "The exit status is 1 if there are problems, and 4 if there is no leader, as during a failover or after "
-             "quorum loss. The age of the last successful backup is shown too, but does not affect the exit status.",
+             "quorum loss. The ages of the last successful backup and restore drill are shown too, but do not affect the exit status.",
     .manual = "guide/monitoring.md",
     .examples = "mailctl status\nmailctl status --watch\nmailctl status --json\n",
     .rows = "members",

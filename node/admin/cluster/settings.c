@@ -73,10 +73,9 @@ static int word_check(struct store_view *v, const char *name, struct slice value
 {
     const char *const *words = setting_find(name)->words;
     struct buf list = {0};
-    (void)v;
     for (size_t i = 0; words[i]; i++)
         if (slice_eq(value, slice_str(words[i])))
-            return 0;
+            return setting_format_check(v, name, setting_find(name)->format, e);
     for (size_t i = 0; words[i]; i++)
         buf_printf(&list, "%s%s", i == 0 ? "" : words[i + 1] ? ", " : " or ", words[i]);
     err_set(e, ERR_INVALID, "%s: expected %.*s", name, (int)buf_len(&list), (const char *)buf_slice(&list).p);
@@ -88,9 +87,8 @@ static int number_check(struct store_view *v, const char *name, struct slice val
 {
     const struct setting *known = setting_find(name);
     uint64_t n;
-    (void)v;
     if (slice_u64(value, known->max, &n) == 0 && n >= known->min)
-        return 0;
+        return setting_format_check(v, name, known->format, e);
     return err_set(e, ERR_INVALID, "%s: expected a number from %llu to %llu (%s)", name, (unsigned long long)known->min,
                    (unsigned long long)known->max, known->hint);
 }
@@ -212,6 +210,7 @@ static int journal_of_check(struct store_view *v, const char *name, struct slice
 const struct setting settings[] = {
 #define ONE_OF(...) .check = word_check, .words = {__VA_ARGS__, NULL}
 #define NUMBER(low, high, text) .check = number_check, .min = (low), .max = (high), .hint = (text)
+#define FROM_FORMAT(n) , .format = (n)
 #define CUSTOM(function) .check = (function)
 #define LINES(function) .check = (function), .multiline = true
 #define SETTING(id, text, default_value, section, validator, help)                                                     \

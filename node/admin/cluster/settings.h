@@ -14,6 +14,7 @@ struct setting {
     const char *words[4]; /* ONE_OF: the valid values, then NULL */
     uint64_t min, max;    /* NUMBER: the valid range */
     const char *hint;     /* NUMBER: the unit and special values, for the error message */
+    uint32_t format;      /* FROM_FORMAT */
     bool multiline;       /* LINES: the value may have several lines */
 };
 extern const struct setting settings[]; /* from protocol/admin/settings.def */

@@ -6,7 +6,7 @@
 #include <time.h>
 
 /* How long ago, as 90s, 10m, 4h, 2d; or a day, or a time of day behind it, as tables show them: UTC. */
-static int moment_parse(const char *text, int64_t now_ms, int64_t *ms_r)
+int moment_parse(const char *text, int64_t now_ms, int64_t *ms_r)
 {
     static const char *const formats[] = {"%Y-%m-%d", "%Y-%m-%d %H:%M", "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M:%S",
                                           "%Y-%m-%dT%H:%M:%S"};

@@ -1,12 +1,15 @@
-/* mailctl backup status: the latest backups and verifications, from the audit logs of all nodes. Main loop. */
+/* mailctl backup status: the latest directory backups and verifications from the audit logs of all nodes, and the bucket's last run
+ * and the last drill from the cluster's records. Main loop. */
 #include "node/admin/storage/backup_status.h"
 
-#include "node/backup/age.h"
+#include "node/backup/bucket_state.h"
+#include "node/backup/records.h"
+#include "node/objectstore/storage_config.h"
 #include "node/trace/trail.h"
 
 enum { WAIT_MS = 5000, ROWS_MAX = 50 };
 
-static const char *const counts[] = {"messages", "added_bytes", "lost", "damaged"};
+static const char *const counts[] = {"messages", "added_bytes", "lost", "damaged", "damaged_files", "points"};
 enum { COUNT_N = sizeof counts / sizeof counts[0] };
 
 struct inquiry {
@@ -66,7 +69,59 @@ static json_t *row_of(struct store_view *v, const struct trail_step *step, const
         if (field.tag == NOTE_OPTION)
             result_read(field.text, row);
     json_object_set_new(row, "outcome", json_string(outcome_of(row)));
+    json_object_set(row, "destination", json_object_get(row, "folder"));
     return row;
+}
+
+static const char *or_empty(const char *text)
+{
+    return text ? text : "";
+}
+
+/* Inserts a record of the cluster among the rows, which are newest first. A record without a folder is of the bucket. */
+static void record_insert(json_t *rows, const json_t *record, const char *kind, const char *bucket)
+{
+    const int64_t time_ms = backup_record_number(record, "time_ms");
+    const char *folder = backup_record_text(record, "folder");
+    size_t at = 0;
+    if (!record)
+        return;
+    json_t *row = json_pack("{s:s, s:I, s:s, s:s, s:s, s:s?, s:s?}", "node",
+                            or_empty(backup_record_text(record, "node")), "time_ms", (json_int_t)time_ms, "kind", kind,
+                            "folder", or_empty(folder), "destination", folder ? folder : bucket, "error",
+                            backup_record_text(record, "error"), "point", backup_record_text(record, "point"));
+    for (size_t i = 0; i < COUNT_N; i++) {
+        json_t *count = json_object_get(record, counts[i]);
+        json_object_set(row, counts[i], count ? count : json_null());
+    }
+    json_object_set_new(row, "outcome", json_string(outcome_of(row)));
+    while (at < json_array_size(rows) && backup_record_number(json_array_get(rows, at), "time_ms") > time_ms)
+        at++;
+    json_array_insert_new(rows, at, row);
+}
+
+static void records_add(const struct services *s, json_t *data)
+{
+    json_t *rows = json_object_get(data, "backups");
+    json_t *drill = backup_record_get(s, BACKUP_DRILL);
+    struct storage_config config = {0};
+    struct bucket_state st;
+    char bucket[3 * STORAGE_TEXT_SIZE] = "the bucket";
+    const bool configured = bucket_state_read(s, &st, NULL) == 0 && buf_len(&st.bucket);
+    if (configured && storage_config_decode(buf_slice(&st.bucket), NULL, &config, NULL) == 0)
+        (void)snprintf(bucket, sizeof bucket, "s3://%s%s%s", config.bucket, config.prefix[0] ? "/" : "", config.prefix);
+    record_insert(rows, st.result, "backup", bucket);
+    record_insert(rows, st.failure, "backup", bucket);
+    record_insert(rows, drill, "drill", bucket);
+    json_object_set_new(data, "bucket",
+                        configured
+                            ? json_pack("{s:s, s:s, s:o?}", "destination", bucket, "state", bucket_state_name(&st),
+                                        "next_ms", st.next_ms && !st.alive ? json_integer(st.next_ms) : NULL)
+                            : json_null());
+    backup_summary_add(s, data);
+    storage_config_close(&config);
+    bucket_state_close(&st);
+    json_decref(drill);
 }
 
 static json_t *rows_of(struct store_view *v, struct trail *trail)
@@ -112,8 +167,7 @@ static void answered(struct task *t)
     if (v) {
         json_t *data = answer_of(inquiry, v);
         store_view_close(&v);
-        int64_t age_ms = backup_age_ms(c->host->services);
-        json_object_set_new(data, "backup_age_ms", age_ms < 0 ? json_null() : json_integer(age_ms));
+        records_add(c->host->services, data);
         admin_ok(c, data);
     }
     question_close(&inquiry->question);
@@ -151,9 +205,10 @@ static void status(struct admin_call *c)
 ADMIN_OPERATION(backup_status, 1280, status,
     .name = "backup status",
     .looks = true,
-    .summary = "Show the latest backups and verifications of all nodes",
-    .about = "Lists the last 50 runs of `mailctl backup` and `mailctl backup verify` that the nodes' audit logs still "
-             "hold, newest first. OUTCOME is `ok`, `incomplete` (message bodies were lost before the backup), "
+    .summary = "Show the latest backups, verifications and drills, of directories and the bucket",
+    .about = "Lists the last backup to the bucket, the last restore drill, and the last 50 runs of `mailctl backup` and "
+             "`mailctl backup verify` that the nodes' audit logs still hold, newest first. POINTS is the number of restore "
+             "points that the destination had afterwards. OUTCOME is `ok`, `incomplete` (message bodies were lost before the backup), "
              "`damaged` or `failed`.",
     .manual = "runbooks/backup-and-restore.md",
     .examples = "mailctl backup status\n",
@@ -164,10 +219,12 @@ ADMIN_OPERATION(backup_status, 1280, status,
                 {"outcome", "OUTCOME", ADMIN_TEXT},
                 {"point", "POINT", ADMIN_TEXT},
                 {"messages", "MESSAGES", ADMIN_NUMBER},
-                {"folder", "DIRECTORY", ADMIN_TEXT},
+                {"points", "POINTS", ADMIN_NUMBER},
+                {"destination", "DESTINATION", ADMIN_TEXT},
                 {"error", "ERROR", ADMIN_TEXT}},
     .route = {"GET", "/backups",
-              "{backups:[{node, time_ms:int, kind, folder, outcome, error:string|null, point:string|null, "
-              "messages:int|null, added_bytes:int|null, lost:int|null, damaged:int|null}], silent:[string], "
-              "backup_age_ms:int|null}"},
+              "{backups:[{node, time_ms:int, kind, folder, destination, outcome, error:string|null, point:string|null, "
+              "messages:int|null, added_bytes:int|null, lost:int|null, damaged:int|null, damaged_files:int|null, "
+              "points:int|null}], silent:[string], bucket:{destination, state, next_ms:int|null}|null, "
+              "backup_age_ms:int|null, drill_age_ms:int|null, drill_error:string|null, backup_damage:string|null}"},
     .access = {.roles = AUDITOR})

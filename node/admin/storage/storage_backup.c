@@ -1,8 +1,9 @@
 /* `storage backup set`, `status`, `resume` and `remove`, on the command's thread. The commands that read or write the
- * backup itself are in backup.c. */
+ * backup itself are in backup.c and backup_restore.c. */
 #include "node/admin/storage/storage.h"
 
 #include "node/backup/bucket_state.h"
+#include "node/backup/records.h"
 #include "node/objectstore/probe.h"
 #include "store/backup.h"
 
@@ -85,11 +86,12 @@ static int config_commit(struct storage_command *c, const struct bucket_state *s
         {.name = BACKUP_ALIVE},
         {.name = BACKUP_RESULT},
         {.name = BACKUP_DAMAGED},
+        {.name = BACKUP_BUCKET_DAMAGE},
         {BACKUP_WRITERS, buf_len(&st->writers) ? buf_slice(&st->writers) : slice_make(nobody, sizeof nobody)},
         {BACKUP_RENEWAL, buf_slice(&st->renewal)},
         {.name = BACKUP_RIVAL},
     };
-    enum { CHANGES_ALWAYS = 3, CHANGES_IF_MOVED = 5 };
+    enum { CHANGES_ALWAYS = 3, CHANGES_IF_MOVED = 6 };
     const size_t n = empty || buf_len(&st->bucket) == 0 ? sizeof changes / sizeof *changes
                      : moved                            ? CHANGES_IF_MOVED
                                                         : CHANGES_ALWAYS;
@@ -126,13 +128,6 @@ static int set_work(struct storage_command *c, struct err_detail *e)
 
 /* ---- status ---- */
 
-static const char *state_name(const struct bucket_state *st)
-{
-    if (buf_len(&st->bucket) == 0)
-        return "off";
-    return st->paused ? "paused" : st->alive ? "running" : st->failure || st->damaged ? "failing" : "idle";
-}
-
 static void member_copy(json_t *to, const char *name, const json_t *from, const char *source)
 {
     json_t *value = json_object_get(from, source);
@@ -159,6 +154,11 @@ static void status_explain(struct storage_command *c, const struct bucket_state 
         storage_command_note(c, "The last backup failed: %s", error);
     if (st->damaged)
         storage_command_note(c, BACKUP_DAMAGE_ADVICE);
+    json_t *damage = backup_damage_get(c->services, BACKUP_BUCKET_DAMAGE);
+    if (damage)
+        storage_command_note(c, "WARNING: a backup found that %s. A successful mailctl backup drill ends this report.",
+                             backup_record_text(damage, "text"));
+    json_decref(damage);
     if (bucket_key_is_unexported(c->services, st))
         storage_command_note(c, "WARNING: a restore needs the newest storage key. Save it: mailctl storage key export");
     if (json_integer_value(json_object_get(st->result, "undeleted")))
@@ -167,7 +167,8 @@ static void status_explain(struct storage_command *c, const struct bucket_state 
 
 static int status_work(struct storage_command *c, struct err_detail *e)
 {
-    static const char *const counts[] = {"point", "messages", "cold", "added_bytes", "lost"};
+    static const char *const counts[] = {"point", "messages", "cold",           "added_bytes",
+                                         "lost",  "points",   "locked_until_ms"};
     struct bucket_state st;
     struct storage_config config = {0};
     int rc = bucket_state_read(c->services, &st, e);
@@ -175,7 +176,7 @@ static int status_work(struct storage_command *c, struct err_detail *e)
         rc = storage_config_decode(buf_slice(&st.bucket), NULL, &config, e);
     if (rc == 0) {
         json_object_update_new(c->answer, storage_config_json(&config));
-        json_object_set_new(c->answer, "state", json_string(state_name(&st)));
+        json_object_set_new(c->answer, "state", json_string(bucket_state_name(&st)));
         json_object_set_new(c->answer, "next_ms", st.next_ms && !st.alive ? json_integer(st.next_ms) : json_null());
         for (size_t i = 0; i < sizeof counts / sizeof *counts; i++)
             member_copy(c->answer, counts[i], st.result, counts[i]);
@@ -209,10 +210,11 @@ static int resume_work(struct storage_command *c, struct err_detail *e)
 
 static int remove_work(struct storage_command *c, struct err_detail *e)
 {
-    static const struct bucket_change changes[] = {
-        {.name = BACKUP_BUCKET},  {.name = BACKUP_RENEWAL}, {.name = BACKUP_RIVAL},
-        {.name = BACKUP_RUN},     {.name = BACKUP_ALIVE},   {.name = BACKUP_RESULT},
-        {.name = BACKUP_FAILURE}, {.name = BACKUP_DAMAGED}, {.name = TIERING_BACKUP_HOLD}};
+    static const struct bucket_change changes[] = {{.name = BACKUP_BUCKET},       {.name = BACKUP_RENEWAL},
+                                                   {.name = BACKUP_RIVAL},        {.name = BACKUP_RUN},
+                                                   {.name = BACKUP_ALIVE},        {.name = BACKUP_RESULT},
+                                                   {.name = BACKUP_FAILURE},      {.name = BACKUP_DAMAGED},
+                                                   {.name = TIERING_BACKUP_HOLD}, {.name = BACKUP_BUCKET_DAMAGE}};
     struct bucket_state st;
     int rc = bucket_state_read(c->services, &st, e);
     if (rc == 0)
@@ -235,7 +237,8 @@ ADMIN_OPERATION(storage_backup_set, 1410, set_begin,
     .summary = "Back up the cluster to an S3-compatible bucket",
     .about = "The first call needs `--endpoint`, `--region`, `--bucket` and `--access-key`. It tests the bucket, and the "
              "leader starts the first backup. Later ones are incremental, and follow the settings `backup.every_hours`, "
-             "`backup.hour_utc` and `backup.keep`. Cold mail need not be in use, and may be at another provider.\n\n"
+             "`backup.every_minutes`, `backup.hour_utc` and `backup.keep`. `backup.lock_days` protects them with S3 Object Lock. "
+             "Cold mail need not be in use, and may be at another provider.\n\n"
              "The secret key is prompted for, or read from standard input. Later calls change only the options that are "
              "given.\n\n"
              "Backups are encrypted with the storage keys. Keep the output of `mailctl storage key export` outside the "
@@ -267,10 +270,12 @@ ADMIN_OPERATION(storage_backup_status, 1420, status_begin,
                 {"messages", "MESSAGES", ADMIN_NUMBER},
                 {"cold", "REFERRED TO", ADMIN_NUMBER},
                 {"lost", "LOST", ADMIN_NUMBER},
+                {"points", "POINTS", ADMIN_NUMBER},
+                {"locked_until_ms", "LOCKED UNTIL", ADMIN_TIME},
                 {"next_ms", "NEXT", ADMIN_TIME}},
     .route = {"GET", "/storage/backup",
               "{state, " BUCKET_PLACE_FIELDS ", point:string|null, last_ms:int|null, messages:int|null, cold:int|null, added_bytes:int|null, "
-              "lost:int|null, error:string|null, next_ms:int|null}"},
+              "lost:int|null, points:int|null, locked_until_ms:int|null, error:string|null, next_ms:int|null}"},
     .access = {ADMINISTRATORS_ONLY})
 
 ADMIN_OPERATION(storage_backup_resume, 1470, resume_begin,

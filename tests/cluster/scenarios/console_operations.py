@@ -135,6 +135,10 @@ def records(t, page, node, admin):
     node.ctl("backup", t.folder("backup"))
     page.reload()
     page.see("The last complete backup was taken")
+    page.see("No restore drill has proven this backup yet")
+    node.ctl("backup", "drill")
+    page.reload()
+    page.see("A restore drill last passed")
     page.audit("backups")
 
     open_screen(page, "Audit log")

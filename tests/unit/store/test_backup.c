@@ -296,7 +296,7 @@ static void test_keep(void **state)
     uint64_t before = packs_bytes(t->dir);
     fx_expunge(&t->f, t->inbox, "1:29,31:59", true);
     fx_upkeep(&t->f);
-    t->s.keep = 1;
+    t->s.retention.keep = 1;
     run_well(t, t->dir);
     assert_true(t->r.removed == 1 && t->r.bodies == 2);
     assert_int_equal(backup_points(AT(t->dir), points_count, &n, &t->e), 0);
@@ -512,7 +512,7 @@ static void test_encrypted_deaths(void **state)
     unsigned deaths = 0;
     unsigned expected = 0;
     t->s.encrypt = t->s.full = true;
-    t->s.keep = 1;
+    t->s.retention.keep = 1;
     t->s.pack_bytes = 0;
     t->s.scratch = folder_make();
     mail(t, 1, 10);

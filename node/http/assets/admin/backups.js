@@ -1,23 +1,42 @@
-// The latest backups and their outcomes. Taking one needs a node's file system, so that is left to mailctl.
+// The latest backups and restore drills. They take long and may need a node's file system, so starting one is left to mailctl.
 
 import { call } from "../lib/api.js";
-import { badge, card, copyable, empty, loaded, notesOf, notice, page, table } from "../lib/components.js";
+import { badge, card, copyable, empty, facts, loaded, notesOf, notice, page, table } from "../lib/components.js";
 import { duration, number, time } from "../lib/format.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 
-const OVERDUE_MS = 2 * 24 * 3600 * 1000;
+const DAY_MS = 24 * 3600 * 1000;
+const BACKUP_OVERDUE_MS = 1.5 * DAY_MS;
+const DRILL_OVERDUE_MS = 40 * DAY_MS;
 
 /**
- * @param {Data[]} runs the newest first
- * @returns {HTMLElement | false}
+ * @param {Data} result
+ * @returns {(HTMLElement | false)[]}
  */
-function summary(runs) {
-  const last = runs.find(run => run.kind === "backup" && run.outcome === "ok");
-  if (!last)
-    return runs.length > 0 && notice("danger", "No complete backup is on record.");
-  const age = Date.now() - last.time_ms;
-  return notice(age > OVERDUE_MS ? "warning" : "good", `The last complete backup was taken ${duration(age)} ago, on ${last.node}.`);
+function summary({ backups, backup_age_ms: backupAge, drill_age_ms: drillAge, drill_error: drillError, backup_damage: damage }) {
+  if (backupAge === null)
+    return [backups.length > 0 && notice("danger", "No complete backup is on record.")];
+  return [
+    notice(backupAge > BACKUP_OVERDUE_MS ? "warning" : "good", `The last complete backup was taken ${duration(backupAge)} ago.`),
+    Boolean(damage) && notice("danger", `A backup found damage: ${damage}.`),
+    Boolean(drillError) && notice("danger", `The last restore drill failed: ${drillError}.`),
+    typeof drillAge === "number"
+      ? notice(drillAge > DRILL_OVERDUE_MS || drillError ? "warning" : "good", `A restore drill last passed ${duration(drillAge)} ago.`)
+      : notice("warning", "No restore drill has proven this backup yet."),
+  ];
+}
+
+/**
+ * @param {Data} bucket
+ * @returns {HTMLElement}
+ */
+function bucketCard(bucket) {
+  return card({ title: "Backup bucket" }, facts([
+    ["Destination", bucket.destination],
+    ["State", badge(bucket.state, ["idle", "running"].includes(bucket.state) ? "good" : "danger")],
+    ["Next backup", bucket.next_ms ? time(bucket.next_ms) : bucket.state !== "running" && "Not scheduled"],
+  ]));
 }
 
 /** @type {import("../lib/shell.js").Screen} */
@@ -25,18 +44,19 @@ export const backupsScreen = {
   id: "backups",
   title: "Backups",
   needs: "backup status",
-  render: () => page({ title: "Backups", description: "The latest backups and verifications of all nodes." },
+  render: () => page({ title: "Backups", description: "The latest backups, verifications and restore drills." },
     loaded(async () => {
       const result = await call("backup status");
-      return [notesOf(result), summary(result.backups), card({}, table("Backups", [
+      return [notesOf(result), summary(result), Boolean(result.bucket) && bucketCard(result.bucket), card({}, table("Backups", [
         { title: "Time", kind: "nowrap", cell: run => time(run.time_ms) },
         { title: "Node", kind: "nowrap", cell: run => run.node },
         { title: "Kind", kind: "nowrap", cell: run => run.kind },
         { title: "Outcome", cell: run => [badge(run.outcome, run.outcome === "ok" ? "good" : "danger"), " ", run.error] },
-        { title: "Directory", cell: run => run.folder },
+        { title: "Destination", cell: run => run.destination ?? run.folder },
         { title: "Messages", kind: "number", cell: run => typeof run.messages === "number" && number(run.messages) },
-      ], result.backups, empty("No backup is on record", "Replication does not protect against the loss of the whole cluster.")))];
-    }),
-    card({ title: "Take a backup", description: "A backup is written to a directory of a node, so it is started on that node." },
-      copyable("mailctl backup /var/lib/merlion-backup --keep 14", "command"))),
+      ], result.backups, empty("No backup is on record", "Replication does not protect against the loss of the whole cluster."))),
+      card({ title: "Take a backup and prove it", description: "Run these commands on a node." },
+        copyable(result.bucket ? "mailctl storage backup run" : "mailctl backup /var/lib/merlion-backup --keep 14", "backup command"),
+        copyable("mailctl backup drill", "drill command"))];
+    })),
 };

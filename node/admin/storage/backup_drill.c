@@ -1,0 +1,72 @@
+/* mailctl backup drill. */
+#include "node/admin/storage/backup_flow.h"
+#include "node/backup/bucket_state.h"
+#include "node/backup/drill.h"
+
+static void drill_work(struct flow *f)
+{
+    const struct drill_order o = {.destination = f->destination, .scratch = f->scratch, .point = flow_arg(f, "point")};
+    f->status = drill_run(f->services, &o, &f->place, &f->job, &f->answer, &f->e);
+    if (f->status == ERR_NOSPACE)
+        f->hint = "free some disk space, or run the drill on another node";
+}
+
+static bool has_bucket(const struct services *s)
+{
+    struct bucket_state st;
+    const bool configured = bucket_state_read(s, &st, NULL) == 0 && buf_len(&st.bucket);
+    bucket_state_close(&st);
+    return configured;
+}
+
+static void drill_synced(struct admin_call *c)
+{
+    const struct services *s = c->host->services;
+    if (!admin_arg_given(&c->request, "folder") && !has_bucket(s)) {
+        json_t *last = backup_directory_get(s, &(struct backup_destination){.node = c->host->config->name});
+        if (!last) {
+            admin_fail(c, ERR_NOTFOUND, "name the directory, on the node that has it; see: mailctl backup status",
+                       "there is no backup bucket, and no directory backup of this node is on record");
+            return;
+        }
+        json_object_set(c->request.args, "folder", json_object_get(last, "folder"));
+        json_decref(last);
+    }
+    flow_begin(c, drill_work, NULL);
+}
+
+static void drill(struct admin_call *c)
+{
+    admin_synced_if_possible(c, drill_synced);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+/* Result: {point, passed, messages, bytes, lost, salvaged, restore_ms, losses_file, notes}. */
+ADMIN_OPERATION(backup_drill, 1275, drill,
+    .name = "backup drill",
+    .looks = true,
+    .summary = "Prove that a backup can be restored",
+    .about = "Restores a restore point's metadata into a temporary directory, and reads and checks every message without "
+             "keeping it. That includes cold mail to which the point only refers. The drill sends no mail, and writes to "
+             "no backup and no bucket. The node needs free space for the metadata, and twice `disk_reserve_mb`.\n\n"
+             "LOST counts the message bodies that a restore would lose; `drill-losses.csv` in the node's data directory lists "
+             "their messages. SALVAGED counts those that are damaged in the backup, but intact elsewhere. RESTORE TIME is the "
+             "time that the drill worked: a restore on this machine takes about as long, unless its disk is slower than "
+             "the backup.\n\n"
+             "The exit status is 1 if anything is lost or damaged. `mailctl status` shows the outcome, unless --point is "
+             "given. To run drills regularly, set `backup.drill_days`.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl backup drill\nmailctl backup drill /var/lib/merlion-backup --point 20261218T030000Z\n",
+    .args = {{"folder", ADMIN_PATH, .positional = true,
+              .help = "the backup directory (default: the backup bucket, or else this node's last directory)"},
+             {"point", ADMIN_STRING, .help = "a restore point from the backup's list (default: the newest)"}},
+    .columns = {{"point", "POINT", ADMIN_TEXT},
+                {"passed", "PASSED", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"bytes", "READ", ADMIN_BYTES},
+                {"lost", "LOST", ADMIN_NUMBER},
+                {"salvaged", "SALVAGED", ADMIN_NUMBER},
+                {"restore_ms", "RESTORE TIME", ADMIN_DURATION}},
+    .access = {.flags = RULE_LOCAL})

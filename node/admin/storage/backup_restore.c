@@ -1,0 +1,158 @@
+/* The commands that restore mail from a backup into the running cluster. */
+#include "node/admin/storage/backup_flow.h"
+#include "node/backup/in.h"
+
+enum { SKIPPED_LISTED_MAX = 200 }; /* keeps the answer below ADMIN_LINE_MAX */
+
+/* ---- on the job's thread ---- */
+
+struct skipped {
+    json_t *notes;
+    json_int_t n;
+};
+
+static void skipped_add(void *arg, struct slice address)
+{
+    struct skipped *s = arg;
+    if (s->n++ < SKIPPED_LISTED_MAX)
+        json_array_append_new(s->notes, json_pack("s+%+", "Skipped ", (const char *)address.p, address.n,
+                                                  ": the address now belongs to a different account or to an alias."));
+}
+
+static const char reused_hint[] = "If the user was removed and added again, and is the same person, restore with "
+                                  "--user ADDRESS --into-new-account. An alias must be removed first.";
+
+static void result_explain(struct flow *f, const struct restore_order *o, const struct restore_result *r, bool skipped)
+{
+    if (skipped)
+        flow_note(f, json_string(reused_hint));
+    if (r->subfolders_left)
+        flow_note(f, json_sprintf("Subfolders that were not restored: %llu. To include them, add --subfolders.",
+                                  (unsigned long long)r->subfolders_left));
+    if (r->salvaged)
+        flow_note(f,
+                  json_string("The restore point is damaged. Other copies were used: older versions of objects, other "
+                              "files or cold mail."));
+    if (r->losses.messages)
+        flow_note(f, json_string(r->losses.summary.text));
+    if (r->lost && r->refers_to_cold)
+        flow_note(f, json_string("This restore point only refers to cold mail, and packs may be missing. See: mailctl "
+                                 "storage test --packs"));
+    if (!o->point && r->restored + r->present + r->lost + r->repaired + r->subfolders_left == 0 && !r->account_made &&
+        !skipped)
+        flow_note(f, json_string("The newest restore point has no such mail. Select an earlier one with --point."));
+    if (f->status == ERR_CONFLICT)
+        f->hint = reused_hint;
+    if (f->status == ERR_UNAVAILABLE && r->refers_to_cold)
+        f->hint = "this restore point also needs the bucket for cold mail; see: mailctl storage test";
+}
+
+static void restore_work(struct flow *f)
+{
+    char address[ADMIN_ADDRESS_MAX] = "";
+    struct skipped skipped = {.notes = json_array()};
+    if (flow_arg(f, "user"))
+        admin_lower(flow_arg(f, "user"), address);
+    const struct restore_order o = {.place = &f->place.place,
+                                    .point = flow_arg(f, "point"),
+                                    .account = address[0] ? address : NULL,
+                                    .mailbox = admin_mailbox(flow_arg(f, "mailbox")),
+                                    .subfolders = flow_flag(f, "subfolders"),
+                                    .message = flow_arg(f, "message"),
+                                    .to = flow_arg(f, "to"),
+                                    .since_ms = f->since_ms,
+                                    .until_ms = f->until_ms,
+                                    .scratch = f->scratch,
+                                    .into_new_account = flow_flag(f, "into_new_account"),
+                                    .skipped = skipped_add,
+                                    .arg = &skipped};
+    struct restore_result r;
+    f->place.place.salvage = &f->place.reading;
+    f->status = restore_in(f->services, &o, &f->place.reading, &r, &f->e);
+    log_event(LOG_INFO, "restored from a backup", LOG_S("user", address), LOG_U("messages", r.restored),
+              LOG_E("status", f->status));
+    f->answer =
+        json_pack("{s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:s?, s:o}", "restored", (json_int_t)r.restored, "present",
+                  (json_int_t)r.present, "repaired", (json_int_t)r.repaired, "lost", (json_int_t)r.lost, "account_made",
+                  r.account_made, "skipped_users", skipped.n, "subfolders_left_out", (json_int_t)r.subfolders_left,
+                  "losses_file", r.losses.messages ? r.losses.path : NULL, "notes", skipped.notes);
+    result_explain(f, &o, &r, skipped.n > 0);
+}
+
+/* ---- main loop ---- */
+
+static void restore_synced(struct admin_call *c)
+{
+    flow_begin(c, restore_work, NULL);
+}
+
+static void restore(struct admin_call *c)
+{
+    const bool mailbox = admin_arg_given(&c->request, "mailbox");
+    if ((mailbox || admin_arg_given(&c->request, "message")) && !admin_arg_given(&c->request, "user"))
+        admin_fail(c, ERR_INVALID, "add --user ADDRESS", "--mailbox and --message require --user");
+    else if (!mailbox && admin_arg_bool(&c->request, "subfolders"))
+        admin_fail(c, ERR_INVALID, "add --mailbox NAME", "--subfolders requires --mailbox");
+    else
+        admin_synced(c, restore_synced);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define RESTORE_ARGS \
+    {"user", ADMIN_STRING, .idn = true, .help = "the user's email address (default: all users)"}, \
+    {"mailbox", ADMIN_STRING, .help = "only this mailbox"}, \
+    {"subfolders", ADMIN_BOOL, .help = "with --mailbox: also the mailboxes below it"}, \
+    {"message", ADMIN_STRING, .help = "only the message with this Message-ID"}, \
+    SINCE_UNTIL("messages saved to their mailbox"), \
+    {"to", ADMIN_STRING, \
+    .help = "restore into this mailbox; for a whole user, it becomes the parent of all restored mailboxes"}, \
+    {"point", ADMIN_STRING, .help = "a restore point from the backup's list (default: the newest)"}, \
+    {"into_new_account", ADMIN_BOOL, \
+    .help = "restore even if the address now belongs to a different account"}
+#define RESTORE_COLUMNS \
+    {"restored", "RESTORED", ADMIN_NUMBER}, \
+    {"present", "THERE ALREADY", ADMIN_NUMBER}, \
+    {"repaired", "BODIES REPAIRED", ADMIN_NUMBER}, \
+    {"lost", "NOT IN THE BACKUP", ADMIN_NUMBER}, \
+    {"skipped_users", "USERS SKIPPED", ADMIN_NUMBER}
+
+/* Result: {restored, present, repaired, lost, account_made, skipped_users, subfolders_left_out, losses_file, notes}. */
+ADMIN_OPERATION(restore, 1290, restore,
+    .name = "restore",
+    .summary = "Restore users, a mailbox or a message from a backup",
+    .about = "Adds missing mail to the running cluster and changes nothing that exists. Messages that are already in "
+             "the mailbox are not duplicated. Removed users and mailboxes are recreated. During the restore, the node "
+             "needs free disk space for the backup's metadata (STATE in `mailctl backup list`).\n\n"
+             "--since and --until select by the time a message was saved to its mailbox, not by its date. "
+             "--mailbox leaves out subfolders, and says so, unless --subfolders is given.\n\n"
+             "The exit status is 1 if a message could not be restored. `restore-losses.csv` in the node's data directory "
+             "then lists them.\n\n"
+             "Mail belongs to an account, not to its address. If the address now belongs to a different account, a "
+             "restore of all users skips it and says so, and --user is refused. --into-new-account overrides that.\n\n"
+             "To restore a whole cluster, see `maild restore` in maild(8).",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl restore /var/lib/merlion-backup --user ann@example.org\n"
+                "mailctl restore /var/lib/merlion-backup --user ann@example.org --mailbox INBOX --to Restored\n"
+                "mailctl restore /var/lib/merlion-backup --user ann@example.org --mailbox Projects --subfolders\n"
+                "mailctl restore /var/lib/merlion-backup --user ann@example.org --message "
+                "'<20261218.4711@example.com>'\n",
+    .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"},
+             RESTORE_ARGS},
+    .columns = {RESTORE_COLUMNS},
+    .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(storage_backup_restore, 1460, restore,
+    .name = "storage backup restore",
+    .summary = "Restore users, a mailbox or a message from the backup bucket",
+    .about = "The same as `mailctl restore`, but from the bucket: it adds missing mail to the running cluster, and "
+             "changes nothing that exists. The exit status is 1 if a message could not be restored.\n\n"
+             "In a versioned bucket, objects that were deleted or overwritten are read from their kept versions. If the "
+             "list of restore points itself was replaced, use --as-of.\n\n"
+             "To restore a whole cluster, see `maild restore` in maild(8).",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl storage backup restore --user ann@example.org --mailbox INBOX --to Restored\n",
+    .args = {RESTORE_ARGS, BACKUP_AS_OF},
+    .columns = {RESTORE_COLUMNS},
+    .access = {.flags = RULE_LOCAL})

@@ -1,0 +1,78 @@
+"""A backup under Object Lock on SeaweedFS survives everything that the cluster's own key can do to it."""
+import os
+import time
+
+from scenarios.object_storage import expunge_all
+from support import s3
+from support.backups import TAMPERED, Backups
+from support.cluster import check
+from support.s3_mail import KB
+
+DAY = 86400
+RUN = ("storage", "backup", "run")
+
+
+def locked(b, days):
+    """Every object is, and the server enforces it."""
+    until = b.ask(*RUN)["locked_until_ms"] // 1000
+    check(until >= time.time() + days * DAY - 600, f"locked until {until} with backup.lock_days {days}")
+    for name in b.bucket.objects("backup-"):
+        check(b.bucket.retention(name) == ("COMPLIANCE", until), f"{name} has the lock {b.bucket.retention(name)}, not until {until}")
+
+
+def attack(b):
+    """Overwrites half of the objects, deletes the others, and tries to destroy their versions."""
+    for number, name in enumerate(sorted(b.bucket.objects("backup-"))):
+        version = next(version for key, version, marker in b.bucket.versions(name) if key == name and not marker)
+        status = b.bucket.request("DELETE", name, query={"versionId": version})[0]
+        check(status == 403, f"the deletion of a locked version of {name}: {status}")
+        if number % 2:
+            b.bucket.put(name, os.urandom(len(b.bucket.get(name))))
+        else:
+            b.bucket.delete(name)
+
+
+def unlockable_bucket(t, server):
+    b = Backups(t, server.bucket("plain"))
+    b.set("backup.lock_days", "1")
+    r = b.node.ctl(*RUN, ok=False)
+    check(r.returncode and "Object Lock" in r.stderr, f"a bucket without Object Lock: {r.stdout}{r.stderr}")
+    b.wait_code("backup-failing")
+    b.node.kill()
+
+
+def run(t):
+    server = s3.start(t, "seaweedfs")
+    unlockable_bucket(t, server)
+    b = Backups(t, server.bucket("backup", lock=True))
+    b.set("backup.keep", "2")
+    b.set("backup.lock_mode", "compliance")
+    b.deliver(b.ann, 3, 100 * KB)
+    b.ask(*RUN)
+    for days in 1, 4:  # the first locks the earlier objects, the second extends their locks; both prune
+        b.set("backup.lock_days", str(days))
+        b.deliver(b.bob, 1, 10 * KB)
+        locked(b, days)
+    b.set("backup.lock_days", "1")
+    b.set("backup.lock_mode", "governance")
+    b.ask(*RUN)
+    t.say("all objects are locked, and their locks are extended")
+
+    time.sleep(1)  # --as-of and the server's times have whole seconds
+    before = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime())
+    time.sleep(1)
+    attack(b)
+    check("kept versions" in b.restore(code=TAMPERED), "the restore does not say that the backup was damaged")
+    t.say("from the kept versions: " + b.mail.check_all([b.node]))
+
+    for name in b.bucket.objects("backup-"):  # the attacker now replaces the backup with an authentic one without the mail
+        b.bucket.delete(name)
+    b.node.ctl("user", "retention", b.ann, "0", "--yes")
+    expunge_all(b.node, b.ann)
+    b.node.ctl("storage", "backup", "resume", "--yes")
+    check(b.ask(*RUN)["points"] == 1 and len(b.ask("storage", "backup", "list", "--as-of", before)["points"]) == 2, "list --as-of")
+    check(b.ask("storage", "backup", "restore", "--user", b.ann, "--as-of", before)["restored"] == 3, "storage backup restore --as-of")
+    check("no version" in b.restore("--as-of", "2020-01-01", code=1), "a time before the first backup")
+    check("invalid time" in b.restore("--as-of", "yesterday", code=2), "an invalid time")
+    b.restore("--as-of", before)
+    t.say("as of the time before the attack: " + b.mail.check_all([b.node]))
