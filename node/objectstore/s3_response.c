@@ -153,7 +153,8 @@ struct verdict {
     const char *meaning;
 };
 
-#define NO_LOCK "the bucket has no Object Lock; enable it, or create a bucket with it"
+/* SeaweedFS gives the same answer to a lock that would end in the past. */
+#define NO_LOCK "the bucket has no Object Lock; enable it (if it is enabled, check this node's clock)"
 
 /* For requests that need Object Lock. They take precedence over the general ones. */
 static const struct verdict lock_verdicts[] = {
