@@ -54,6 +54,8 @@ STEPS_OF = {
     "node/maintenance/": "deferred-check expiry scrub",
     "node/maintenance/watchdog": "+package slow-nodes",
     "node/objectstore/": "cold-mail object-storage storage-commands",
+    "node/objectstore/probe": "s3-client storage-commands",
+    "node/objectstore/s3": "bucket-backup cold-mail object-storage s3-client storage-commands",
     "node/offline/": "convert identifiers recover-guards skip-entry",
     "node/offline/recover": "identifiers recover-guards site-runbooks",
     "node/outbound/": "conversion mail-auth mail-secure queue-*",
