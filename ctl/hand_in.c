@@ -29,7 +29,7 @@ void handing_report(struct handing *x, struct report_entry e)
 {
     e.user = x->h->who->account;
     e.mailbox = x->run.box ? x->run.box->name : NULL;
-    x->h->refused += e.kind != REPORT_NOTE && e.kind != REPORT_WAITING;
+    x->h->refused += e.kind != REPORT_NOTE && e.kind != REPORT_WAITING && e.kind != REPORT_DELETIONS;
     x->h->skipped += e.kind == REPORT_MESSAGE ? 1 : e.messages;
     x->h->skipped_folders += e.kind == REPORT_FOLDER;
     x->h->is_partial |= e.kind != REPORT_NOTE;
@@ -57,6 +57,15 @@ static void count_report(struct handing *x, enum report_kind kind, json_int_t n,
                        (struct report_entry){.kind = kind, .messages = kind == REPORT_FOLDER ? n : 0, .reason = text});
 }
 
+/* A file or directory that is left out counts as one message, because nobody knows how many it holds. */
+static void file_skip(struct handing *x)
+{
+    if (hand_in_is_imap(x->h->who))
+        return;
+    x->h->found++;
+    x->h->skipped++;
+}
+
 static void source_event(void *arg, enum source_event event, const char *what, const char *why)
 {
     struct handing *x = arg;
@@ -64,9 +73,11 @@ static void source_event(void *arg, enum source_event event, const char *what, c
         return;
     x->h->found += event == SOURCE_DELETED && !x->is_reading; /* else it is listed, and counted already */
     x->h->discarded += event == SOURCE_DELETED;
-    handing_report(x, (struct report_entry){.kind = event == SOURCE_SKIPPED ? REPORT_FOLDER : REPORT_NOTE,
-                                            .origin = what,
-                                            .reason = why});
+    if (event == SOURCE_SKIPPED)
+        file_skip(x);
+    bool is_loss = event == SOURCE_SKIPPED || event == SOURCE_DEGRADED;
+    handing_report(x,
+                   (struct report_entry){.kind = is_loss ? REPORT_FOLDER : REPORT_NOTE, .origin = what, .reason = why});
 }
 
 /* Messages that were found, and are in no other count yet. */
@@ -122,7 +133,7 @@ static int tell(struct handing *x, json_t *line)
     return rc;
 }
 
-static int interrupted(struct handing *x)
+int handing_interrupted(struct handing *x)
 {
     return atomic_load(x->h->stop) ? err_set(&x->h->e, ERR_CANCELED, "interrupted: run the import again to resume") : 0;
 }
@@ -256,7 +267,7 @@ static int new_take(void *arg, const struct source_message *m, const struct sour
             x->run.skipped_uid = 0;
         rc = rc ? rc : message_send(x, m, text);
     }
-    return rc ? rc : interrupted(x);
+    return rc ? rc : handing_interrupted(x);
 }
 
 static bool takes_late(const struct handing *x)
@@ -279,7 +290,7 @@ static int late_take(void *arg, const struct source_message *m, const struct sou
         message_report(x, REPORT_WAITING, m, text,
                        "an earlier run missed this message and passed its UID: --last imports it with a new UID");
     }
-    return rc ? rc : interrupted(x);
+    return rc ? rc : handing_interrupted(x);
 }
 
 /* A dry run does not download messages. */
@@ -313,6 +324,16 @@ static size_t first_from(const struct source *s, uint32_t next)
     return low;
 }
 
+void handing_late_add(struct handing *x, size_t position)
+{
+    if (x->late_n == x->late_cap) {
+        x->late_cap = x->late_cap ? 2 * x->late_cap : 64;
+        x->late = mem_realloc(x->late, x->late_cap * sizeof *x->late);
+    }
+    x->late[x->late_n++] = position;
+    x->h->earlier--;
+}
+
 static void late_note(struct handing *x, const json_t *lacks)
 {
     size_t i;
@@ -320,19 +341,12 @@ static void late_note(struct handing *x, const json_t *lacks)
     json_array_foreach(lacks, i, uid)
     {
         size_t at = first_from(x->source, (uint32_t)json_integer_value(uid));
-        if (at == x->source->message_n)
-            continue;
-        if (x->late_n == x->late_cap) {
-            x->late_cap = x->late_cap ? 2 * x->late_cap : 64;
-            x->late = mem_realloc(x->late, x->late_cap * sizeof *x->late);
-        }
-        x->late[x->late_n++] = at;
-        x->h->earlier--;
+        if (at < x->source->message_n)
+            handing_late_add(x, at);
     }
 }
 
-/* The messages below `next` were taken over before. A mailbox that is empty now may as well be one that cannot be read: nothing is
- * removed for that. */
+/* The messages below `next` were taken over before. */
 static int follow(struct handing *x, uint32_t next, bool follows)
 {
     const struct source *s = x->source;
@@ -387,6 +401,34 @@ static int new_hand_in(struct handing *x, size_t known)
     return rc;
 }
 
+/* The first `known` messages, which earlier runs have passed. */
+static int earlier_hand_in(struct handing *x, const json_t *target, uint32_t next, size_t known)
+{
+    uint32_t kept = x->run.keeps ? next : (uint32_t)json_integer_value(json_object_get(target, "kept"));
+    bool follows;
+    if (x->dry && !json_is_true(json_object_get(target, "dry")))
+        return 0;
+    int rc = handing_deletions_check(x, target, known, &follows);
+    if (rc == 0)
+        rc = follow(x, kept, follows);
+    if (rc == 0 && x->run.must_recheck && !is_unread(x))
+        rc = handing_recheck(x, first_from(x->source, kept), known);
+    return rc;
+}
+
+/* The UID at which the next run starts; 0: where this run's messages end. */
+static uint32_t end_uid(const struct handing *x)
+{
+    const struct source *s = x->source;
+    if (x->run.skipped_uid)
+        return x->run.skipped_uid;
+    if (s->is_incomplete)
+        return 0;
+    if (x->run.keeps)
+        return s->uidnext;
+    return s->message_n ? s->message[s->message_n - 1].uid + 1 : 0; /* a partial copy has the whole one's UIDNEXT */
+}
+
 /* target: the node's answer to "mailbox"; NULL if it cannot be asked. */
 static int messages_hand_in(struct handing *x, const json_t *target)
 {
@@ -395,17 +437,15 @@ static int messages_hand_in(struct handing *x, const json_t *target)
     uint32_t next = r->uidvalidity ? (uint32_t)json_integer_value(json_object_get(target, "next")) : 0;
     size_t known = first_from(s, next);
     json_int_t added = x->h->added;
-    int rc = 0;
     r->keeps = r->uidvalidity && !json_is_false(json_object_get(target, "keeps"));
     r->sends = !x->dry || json_is_true(json_object_get(target, "compares"));
     x->h->earlier += (json_int_t)known;
     x->late_n = 0;
-    if (!x->dry || json_is_true(json_object_get(target, "dry")))
-        rc = follow(x, r->keeps ? next : (uint32_t)json_integer_value(json_object_get(target, "kept")),
-                    json_is_true(json_object_get(target, "follows")) && !s->is_incomplete && !r->is_doubtful);
+    r->must_retry = r->uidvalidity && !r->keeps && s->is_incomplete && hand_in_is_imap(x->h->who);
+    int rc = earlier_hand_in(x, target, next, known);
     if (rc == 0)
         rc = new_hand_in(x, known);
-    uint32_t end = r->skipped_uid ? r->skipped_uid : s->is_incomplete ? 0 : s->uidnext; /* 0: UIDNEXT stays */
+    uint32_t end = end_uid(x);
     if (rc == 0) {
         added = r->keeps ? x->h->added : added;
         rc = late_hand_in(x);
@@ -443,6 +483,8 @@ static int selected_hand_in(struct handing *x)
     if (rc)
         return rc;
     x->h->mailboxes++;
+    if (s->message_n == 0)
+        handing_empty_report(x, a.data);
     if (s->uidvalidity)
         rc = handing_verify(x, a.data, first_from(s, (uint32_t)number_of(&a, "next")));
     if (rc == 0 && x->run.uidvalidity != s->uidvalidity) {
@@ -478,9 +520,9 @@ static int mailbox_hand_in(struct handing *x, const struct source_mailbox *m)
 {
     struct hand_in *h = x->h;
     x->run = (struct mailbox_run){.box = m};
-    int rc = interrupted(x);
-    if (rc == 0)
-        rc = source_select(x->source, m, &h->e);
+    int rc = handing_interrupted(x);
+    if (rc == 0 && (rc = source_select(x->source, m, &h->e)) != 0)
+        file_skip(x);
     if (rc == 0)
         rc = selected_hand_in(x);
     if (rc == 0) {

@@ -31,6 +31,7 @@ struct hand_in {
     json_int_t discarded; /* deleted at the source */
 
     json_int_t mailboxes, added_bytes, changed, removed;
+    json_int_t not_removed;     /* messages that stay although the source lacks them */
     json_int_t scripts;         /* Sieve scripts that were added */
     json_int_t unnumbered;      /* waiting messages that the old server has not assigned a UID */
     json_int_t skipped_folders; /* folders and files that were left behind, wholly or partly */

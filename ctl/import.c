@@ -21,6 +21,9 @@ struct work {
     struct hand_in *of; /* one an account */
     _Atomic size_t next;
     _Atomic unsigned running;
+    pthread_mutex_t lock;                   /* for `active` */
+    pthread_cond_t ended;                   /* an element of `active` was cleared */
+    const struct hand_in *active[JOBS_MAX]; /* taken by a worker; NULL: a free slot */
     struct import_progress progress;
     struct import_report report;
 };
@@ -32,11 +35,34 @@ static void stop(int signal_number)
     atomic_store(&stopped, true);
 }
 
+/* Two sources of one user must not run at once: both would take an empty mailbox for their own. */
+static bool must_wait(const struct work *w, const struct hand_in *h)
+{
+    for (size_t k = 0; k < JOBS_MAX; k++)
+        if (w->active[k] && w->active[k] < h && strcasecmp(w->active[k]->who->account, h->who->account) == 0)
+            return true;
+    return false;
+}
+
 static void *worker(void *arg)
 {
     struct work *w = arg;
-    for (size_t i; !atomic_load(&stopped) && (i = atomic_fetch_add(&w->next, 1)) < w->accounts.n;)
-        hand_in(&w->of[i]);
+    pthread_mutex_lock(&w->lock);
+    for (size_t i; !atomic_load(&stopped) && (i = atomic_fetch_add(&w->next, 1)) < w->accounts.n;) {
+        size_t slot = 0;
+        while (w->active[slot])
+            slot++;
+        w->active[slot] = &w->of[i];
+        while (must_wait(w, &w->of[i]))
+            pthread_cond_wait(&w->ended, &w->lock);
+        pthread_mutex_unlock(&w->lock);
+        if (!atomic_load(&stopped))
+            hand_in(&w->of[i]);
+        pthread_mutex_lock(&w->lock);
+        w->active[slot] = NULL;
+        pthread_cond_broadcast(&w->ended);
+    }
+    pthread_mutex_unlock(&w->lock);
     atomic_fetch_sub(&w->running, 1);
     return NULL;
 }
@@ -151,13 +177,13 @@ static bool is_dry(const struct options *o)
 static json_t *row_json(const struct hand_in *h)
 {
     bool is_unread = is_dry(h->o) && hand_in_is_imap(h->who);
-    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "user",
+    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "user",
                      report_string(h->who->account), "mailboxes", h->mailboxes, "found", h->found, "messages", h->added,
                      "bytes", is_unread ? json_null() : json_integer(h->added_bytes), "present", h->present,
                      "already_present", h->present + h->earlier, "changed", h->changed, "removed", h->removed,
-                     "waiting", h->waiting, "discarded", h->discarded, "skipped", h->skipped, "skipped_folders",
-                     h->skipped_folders, "refused", h->refused, "scripts", h->scripts, "error",
-                     report_string(h->status ? h->e.text : ""));
+                     "not_removed", h->not_removed, "waiting", h->waiting, "discarded", h->discarded, "skipped",
+                     h->skipped, "skipped_folders", h->skipped_folders, "refused", h->refused, "scripts", h->scripts,
+                     "error", report_string(h->status ? h->e.text : ""));
 }
 
 static bool is_plain(const char *hash)
@@ -190,6 +216,10 @@ static json_t *summary_json(const struct work *w, const json_t *rows, bool whole
     if (removed)
         buf_printf(&b, " %s %lld message%s that the source no longer has.", is_dry(w->o) ? "Would remove" : "Removed",
                    removed, removed == 1 ? "" : "s");
+    json_int_t kept = total(rows, "not_removed");
+    if (kept)
+        buf_printf(&b, " %s %lld message%s that the source lacks.", is_dry(w->o) ? "Would keep" : "Kept", kept,
+                   kept == 1 ? "" : "s");
     if (!whole)
         buf_printf(&b, " The import %s incomplete: see above.", is_dry(w->o) ? "would be" : "is");
     if (is_dry(w->o))
@@ -275,7 +305,7 @@ static int uidl_check(const char *format, struct err_detail *e)
 
 int import_run(const struct options *o, json_t **data_r, struct err_detail *detail)
 {
-    struct work w = {.o = o};
+    struct work w = {.o = o, .lock = PTHREAD_MUTEX_INITIALIZER, .ended = PTHREAD_COND_INITIALIZER};
     const struct sigaction on_stop = {.sa_handler = stop, .sa_flags = SA_RESTART | (int)SA_RESETHAND};
     int rc = uidl_check(arg(o, "uidl"), detail);
     if (rc == 0)

@@ -21,7 +21,8 @@ enum report_kind {
     REPORT_FOLDER,   /* a folder or file was skipped, or the rest of one */
     REPORT_KEYWORDS, /* keywords were lost */
     REPORT_SCRIPT,   /* a Sieve script was skipped */
-    REPORT_WAITING   /* a message has missed its UID, and needs --last */
+    REPORT_WAITING,  /* a message has missed its UID, and needs --last */
+    REPORT_DELETIONS /* the deletions of a mailbox were not applied, and need a decision */
 };
 
 /* Everything but kind, user and reason is optional. */

@@ -24,6 +24,7 @@ struct maildir_index {
     struct file *at;
     size_t n, cap;
     struct arena paths;
+    bool lacks_part; /* "cur" or "new" does not exist */
 };
 struct selection {
     struct tree *t;
@@ -31,6 +32,7 @@ struct selection {
     struct maildir_index files;
     struct buf list_text, keyword_text;
     struct uidlist list;
+    uint32_t last_listed; /* the highest UID in the list */
     bool is_courier;
     struct slice letters[UIDLIST_KEYWORDS];
     struct courier_keywords courier;
@@ -83,6 +85,7 @@ static int part_list(int root, const char *path, struct maildir_index *files, st
         files->at[files->n++] = (struct file){.path = kept, .name = maildir_name_parse(file_name(kept))};
     }
     listing_close(&l);
+    files->lacks_part |= error == ENOENT;
     return error == ENOENT ? 0 : error;
 }
 
@@ -151,7 +154,7 @@ static void list_read(struct selection *x, const char *path, uint64_t max, struc
     int rc = file_read(x->t->root, path, max, out, NULL);
     if (rc && rc != ERR_NOTFOUND) {
         buf_clear(out);
-        tree_report(x->t, SOURCE_SKIPPED, path, "cannot read it (%s): the messages are imported without it",
+        tree_report(x->t, SOURCE_DEGRADED, path, "cannot read it (%s): the messages are imported without it",
                     err_text(rc));
     }
 }
@@ -198,11 +201,31 @@ static void uids_assign(struct selection *x)
         struct file *f = file_find(&x->files, e.file);
         if (e.uid >= x->list.uidnext)
             x->list.uidnext = e.uid + 1;
+        if (e.uid > x->last_listed)
+            x->last_listed = e.uid;
         if (!f || f->uid)
             continue;
         f->uid = e.uid;
         f->uidl = x->t->s.pop3 ? uidl_of(&x->t->s, &x->list, &e) : NULL;
     }
+}
+
+/* Copies proceed by name, so an interrupted one lacks the newest files, or the end of the list. A listed message without a file
+ * proves nothing on its own, because servers keep expunged messages in the list for a while. */
+static uint32_t cut_uid_of(const struct selection *x)
+{
+    struct slice text = buf_slice(&x->list_text);
+    uint32_t last = 0;
+    bool has_unnumbered = false;
+    if (!x->list.uidvalidity)
+        return 0;
+    if (x->files.lacks_part)
+        return 1;
+    for (size_t i = 0; i < x->files.n; i++) {
+        last = x->files.at[i].uid > last ? x->files.at[i].uid : last;
+        has_unnumbered |= x->files.at[i].uid == 0;
+    }
+    return last < x->last_listed || has_unnumbered || text.p[text.n - 1] != '\n' ? last + 1 : 0;
 }
 
 static void courier_uidls_assign(struct selection *x)
@@ -340,6 +363,7 @@ int maildir_select(struct tree *t, const struct folder *f, struct err_detail *e)
     if (rc == 0) {
         twins_drop(t, &x.files);
         uids_assign(&x);
+        t->s.cut_uid = cut_uid_of(&x);
         list_read(&x, path_of(&x, "dovecot-keywords"), SMALL_MAX, &letters);
         keywords_parse(buf_slice(&letters), x.letters);
         if (x.is_courier)

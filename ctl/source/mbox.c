@@ -107,8 +107,9 @@ static int mbox_select(struct source *s, const struct source_mailbox *box, struc
     m->selected = m->takeout.mailbox ? &m->takeout.mailbox[strtoul(box->where, NULL, 10)] : NULL;
     s->uidvalidity = m->index.uidvalidity;
     s->uidnext = m->index.uidnext;
+    s->cut_uid = m->index.cut_uid;
     for (size_t i = 0; s->uidvalidity && i < m->index.finding_n; i++)
-        s->is_incomplete |= m->index.finding[i].event == SOURCE_SKIPPED;
+        s->is_incomplete |= m->index.finding[i].event == SOURCE_SKIPPED || m->index.finding[i].event == SOURCE_DEGRADED;
     for (size_t i = 0; i < (m->selected ? m->selected->entry_n : m->index.entry_n); i++)
         message_add(m, entry_of(m, i));
     return 0;

@@ -169,7 +169,7 @@ static uint64_t body_pass(struct scan *s, const struct status_fields *fields, st
         line_pass(s, NULL);
     bool is_last = s->at == s->f->size && !s->f->damage;
     if (is_last && has_length && end > s->at && !s->empty_n && !s->has_wrong_length)
-        mbox_index_note(s->x, SOURCE_SKIPPED, m->line,
+        mbox_index_note(s->x, SOURCE_DEGRADED, m->line,
                         "the file is truncated: the last message is imported without its last %llu bytes",
                         (unsigned long long)(end - s->at));
     else if (is_last && !s->has_line_end)
@@ -208,6 +208,7 @@ static void uids_finish(struct scan *s)
         for (size_t i = 0; i < x->entry_n; i++)
             x->entry[i].uid = 0;
     } else if (x->uidvalidity) {
+        x->cut_uid = s->last_stored_uid + 1;
         x->uidnext = (s->last_uid > s->base_uid ? s->last_uid : s->base_uid) + 1;
     }
 }

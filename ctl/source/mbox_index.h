@@ -29,6 +29,7 @@ struct mbox_finding {
 struct mbox_index {
     unsigned kinds;                /* enum status_kinds: the fields that are this file's, and not the messages' */
     uint32_t uidvalidity, uidnext; /* 0: the messages have no UIDs */
+    uint32_t cut_uid;              /* follows the last X-UID: a file that is cut between two messages looks whole */
     struct mbox_entry *entry;      /* in file order, which is also UID order */
     size_t entry_n, entry_cap;
     struct mbox_finding *finding;

@@ -118,7 +118,7 @@ int source_select(struct source *s, const struct source_mailbox *m, struct err_d
     s->keyword_n = 0;
     s->is_incomplete = false;
     s->pop3 = slice_ieq(slice_str(m->name), SLICE_LITERAL("INBOX"));
-    s->uidvalidity = s->uidnext = 0;
+    s->uidvalidity = s->uidnext = s->cut_uid = 0;
     int rc = s->ops->select(s, m, e);
     if (rc == 0)
         source_messages_sort(s);
@@ -177,7 +177,7 @@ _Static_assert(KEYWORDS_MAX == 1024, "source_keyword names the limit");
 static void keyword_lose(struct source *s, const char *why)
 {
     if (!s->has_lost_keyword)
-        source_report(&s->config, SOURCE_SKIPPED, s->selected ? s->selected->name : s->config.from, why);
+        source_report(&s->config, SOURCE_DEGRADED, s->selected ? s->selected->name : s->config.from, why);
     s->has_lost_keyword = true;
 }
 

@@ -45,7 +45,8 @@ typedef int source_each(void *arg, const struct source_message *m, const struct 
 enum source_event {
     SOURCE_NOTE,    /* nothing is lost, but the operator should know */
     SOURCE_DELETED, /* a message that the user had deleted is left out, as intended */
-    SOURCE_SKIPPED  /* a file or folder that may hold mail is left behind: the import exits non-zero */
+    SOURCE_SKIPPED, /* a file or folder that may hold mail is left behind: the import exits non-zero */
+    SOURCE_DEGRADED /* mail is imported without a part, such as keywords or its end: the import exits non-zero */
 };
 /* what names a file, folder or message, and may hold any bytes. Both strings are valid during the call. */
 typedef void source_reporter(void *arg, enum source_event event, const char *what, const char *why);
@@ -89,7 +90,9 @@ struct source {
     const char *keyword[KEYWORDS_MAX];
     unsigned keyword_n;
     bool is_incomplete; /* message[] is known to lack messages, which has been reported */
-    size_t waiting;     /* messages that the old server has not numbered: they are left out */
+    uint32_t
+        cut_uid;    /* a message from this UID on that message[] lacks may have been lost by a partial copy; 0: none */
+    size_t waiting; /* messages that the old server has not numbered: they are left out */
 };
 
 int source_open(const struct source_config *c, struct source **s_r, struct err_detail *e);

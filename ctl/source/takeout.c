@@ -101,7 +101,7 @@ static uint32_t mailbox_of_label(struct sorting *s, uint32_t number)
         return l->mailbox;
     if (s->t->names.n >= (l->role == GMAIL_USER ? USER_MAILBOXES_MAX : SOURCE_MAILBOXES_MAX - 2)) {
         if (is_news(l))
-            mbox_index_note(s->x, SOURCE_SKIPPED, 0,
+            mbox_index_note(s->x, SOURCE_DEGRADED, 0,
                             "too many labels: the mail of \"%s\" is imported without that label",
                             (const char *)label.p);
         return NO_MAILBOX;

@@ -72,6 +72,7 @@ static void selection_copy(struct source *to, const struct source *from)
     to->keyword_n = from->keyword_n;
     to->uidvalidity = from->uidvalidity;
     to->uidnext = from->uidnext;
+    to->cut_uid = from->cut_uid;
     to->waiting = from->waiting;
     to->is_incomplete = from->is_incomplete;
 }

@@ -456,14 +456,12 @@ static bool has_maildir_parts(const struct directory *d)
 }
 
 /* Files in "tmp" are unfinished deliveries, but one that is named like a saved message may be the user's. */
-static void tmp_report(const struct directory *d)
+static void tmp_report(struct directory *d)
 {
     for (size_t i = 0; i < d->listing.n; i++)
-        if (name_is_message(d->listing.at[i].name)) {
-            tree_report(d->t, SOURCE_NOTE, d->path,
+        if (name_is_message(d->listing.at[i].name))
+            tree_report(d->t, SOURCE_SKIPPED, path_of(d, d->listing.at[i].name),
                         "files in \"tmp\" of a Maildir are not imported: if this is a folder of mail, rename it");
-            return;
-        }
 }
 
 static void directory_walk(struct directory *d)

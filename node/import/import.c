@@ -49,9 +49,9 @@ static int line_answer(struct importing *i, json_t *line)
     static const struct {
         const char *member;
         int (*run)(struct importing *i, json_t *line, json_t **answer_r);
-    } lines[] = {
-        {"messages", messages_line}, {"mailbox", mailbox_line},     {"follow", follow_line}, {"late", late_line},
-        {"shared", shared_line},     {"unvisited", unvisited_line}, {"end", end_line}};
+    } lines[] = {{"messages", messages_line}, {"mailbox", mailbox_line}, {"follow", follow_line},
+                 {"late", late_line},         {"shared", shared_line},   {"unvisited", unvisited_line},
+                 {"end", end_line},           {"survey", survey_line}};
     json_t *answer = NULL;
     int rc = err_set(&i->e, ERR_PROTOCOL, "unknown import request");
     for (size_t k = 0; k < sizeof lines / sizeof lines[0]; k++)
@@ -107,6 +107,7 @@ static void import_free(struct import *im)
     close(i->stream.fd);
     buf_close(&i->stream.in);
     mem_free(i->present);
+    mem_free(i->owned);
     json_decref(i->visited);
     mem_free(im);
 }

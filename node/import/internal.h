@@ -4,6 +4,7 @@
 
 #include "node/cluster/writes.h"
 #include "node/import/import.h"
+#include "node/import/loss.h"
 #include "protocol/admin/codec.h"
 #include "protocol/admin/import.h"
 #include "protocol/backend.h"
@@ -40,10 +41,15 @@ struct importing {
     const char *(*refusal_text)(const char *text); /* for e.text, before it is sent */
     struct budget_claim claim;
     json_t *visited; /* an object whose keys are the names of the mailboxes that were opened */
+    /* The email ids of all the account's mail, also of retained deleted mail, ascending. Read when first needed. */
+    uint64_t *owned;
+    size_t owned_n, owned_cap;
+    bool has_owned;
 
     uint64_t mailbox;               /* 0: none yet */
     uint32_t origin;                /* its UIDVALIDITY over there; 0: messages have no UIDs */
     uint32_t kept;                  /* messages with a UID below this one have the same UID here */
+    struct import_loss loss;        /* of the survey under way */
     bool renumbers;                 /* new messages do not keep their UIDs, so a refused one leaves no gap */
     bool must_retry;                /* such a message was refused: the position in the source stays before it */
     bool dry;                       /* nothing is changed */
@@ -74,6 +80,7 @@ int messages_line(struct importing *i, json_t *line, json_t **answer_r);
 int follow_line(struct importing *i, json_t *line, json_t **answer_r);
 int late_line(struct importing *i, json_t *line, json_t **answer_r);
 int shared_line(struct importing *i, json_t *line, json_t **answer_r);
+int survey_line(struct importing *i, json_t *line, json_t **answer_r);
 int unvisited_line(struct importing *i, json_t *line, json_t **answer_r);
 
 /* A message of the source that an earlier run should have imported. */
@@ -83,7 +90,7 @@ struct import_sample {
     unsigned hash_n;
     struct slice summary;
 };
-/* Whether the mailbox has that message: "same", "different" or "unknown". */
-const char *import_sample_verdict(const struct importing *i, const struct import_sample *s);
+/* Whether the mailbox has that message: "same", "different", "moved" or "unknown" (protocol/admin/import.h). */
+const char *import_sample_verdict(struct importing *i, const struct import_sample *s);
 
 #endif

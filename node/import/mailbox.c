@@ -96,7 +96,7 @@ static int use_free(struct importing *i, uint32_t *use)
 struct target {
     uint64_t id; /* 0: there is none */
     uint64_t highest_modseq;
-    uint32_t uidvalidity, uidnext;
+    uint32_t uidvalidity, uidnext, exists;
     bool subscribed, has_origin;
     struct store_origin origin;
 };
@@ -114,6 +114,7 @@ static int look(struct importing *i, struct slice name, struct target *t_r)
                                .highest_modseq = m.highest_modseq,
                                .uidvalidity = m.uidvalidity,
                                .uidnext = m.uidnext,
+                               .exists = m.exists,
                                .subscribed = m.subscribed};
         t_r->has_origin = store_origin_get(v, m.id, &t_r->origin) == 0;
     }
@@ -121,10 +122,15 @@ static int look(struct importing *i, struct slice name, struct target *t_r)
     return 0;
 }
 
+/* Whether the mailbox has a source's UIDs, and nothing but imports has changed it. */
+static bool mirrors(const struct target *t)
+{
+    return t->has_origin && t->origin.keeps && t->origin.next == t->uidnext && t->origin.modseq == t->highest_modseq;
+}
+
 static bool follows(const struct importing *i, const struct target *t)
 {
-    return i->origin && t->has_origin && t->origin.uidvalidity == i->origin && t->origin.keeps &&
-           t->origin.next == t->uidnext && t->origin.modseq == t->highest_modseq;
+    return i->origin && t->origin.uidvalidity == i->origin && mirrors(t);
 }
 
 static int origin_tell(struct importing *i, uint32_t uidnext)
@@ -215,6 +221,8 @@ static json_t *target_json(const struct importing *i, const struct target *t)
         json_object_set_new(answer, "kept", json_integer(i->kept));
     if (next > 1)
         json_object_set_new(answer, "verifies", json_true());
+    if (t->has_origin && t->origin.next > 1)
+        json_object_set_new(answer, "mirrored", json_integer(mirrors(t) ? t->exists : 0));
     if (i->dry) {
         json_object_set_new(answer, "dry", json_true());
         json_object_set_new(answer, "compares", json_boolean(i->present_n > 0));

@@ -11,12 +11,19 @@
  *         "dry":true answers look: the lines below are answered as usual but change nothing. With "compares":true, messages
  *         are recognized by their content, so it is worth sending them. Releases before 0.4.0 send none of the three
  *         "verifies":true, if next is above 1: the node answers "shared" and "sample". Releases before 0.4.0 do not
+ *         "mirrored":40, if UIDs were taken over before: the number of messages if only imports have changed the mailbox, else
+ *         0. The node answers "survey". Releases before 0.5.0 do not
  *   {"shared":[17,18,…]}
  *       at most IMPORT_FOLLOW_MAX UIDs below next
  *       ► {"at":[0,…]}   positions of those that the mailbox has, or that it can only recognize by content
  *   {"messages":[{…}],"sample":true}
  *       one message with such a UID, which is compared and not stored
- *       ► {"verdict":"same"}   or "different", or "unknown"
+ *       ► {"verdict":"same"}   or "different". If the mailbox may have had it: "moved" if the account has it elsewhere or
+ *         retains it as deleted (since 0.5.0), else "unknown"
+ *   {"survey":[17,18,…],"from":1,"to":4000}
+ *       what the source has of the UIDs from `from` to `to`, at most IMPORT_FOLLOW_MAX. Changes nothing
+ *       ► {"missing":3,"last_missing":16,"large":false}   the messages that "follow" would expunge, the highest of their UIDs,
+ *         and whether they are too many (node/import/loss.h); all since the last line with from 1
  *   {"messages":[{"size":812,"uid":17,"flags":1,"keywords":["$Forwarded"],"time_ms":1734,"uidl":"…"}]}
  *       at most IMPORT_MESSAGES_MAX, by ascending UID, in CRLF lines. flags: enum message_flag. An optional "earlier" is the
  *       hash, in hex, of the text that releases before 0.4.0 made of the same message

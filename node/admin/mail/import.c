@@ -80,6 +80,10 @@ ADMIN_OPERATION(import, 1490, import,
         "has been changed on this cluster or the source does not match the one imported earlier. Without UIDs, it "
         "applies neither, and mail that was moved or deleted on this cluster is imported again. "
         "You can interrupt an import at any time; the next run resumes it.\n\n"
+        "A source is recognized by its messages, not by its path. Another source for the same mailbox only adds "
+        "mail. If a source looks like a partial copy or lacks much of a mailbox, nothing is deleted from that "
+        "mailbox, and the exit status is 1. Check the source, and add --allow-deletions if its user deleted that "
+        "mail. A source that is empty, damaged or an older copy never deletes mail.\n\n"
         "Every run ends with a report of the messages found, imported, already present and skipped, which names each "
         "skipped message and folder. The exit status is 1 if anything was left behind, except for new mail that the "
         "old server has not assigned a UID yet.\n\n"
@@ -104,6 +108,8 @@ ADMIN_OPERATION(import, 1490, import,
              {"jobs", ADMIN_COUNT, .help = "number of users to import in parallel (default 2, at most 8)"},
              {"last", ADMIN_BOOL,
               .help = "final run, after the old server has stopped: also import mail that has no UID yet"},
+             {"allow_deletions", ADMIN_BOOL,
+              .help = "apply the source's deletions even if it looks like a partial copy or lacks much of a mailbox"},
              {"dry_run", ADMIN_BOOL, .help = "show what would be imported and skipped, and change nothing"},
              {"insecure", ADMIN_BOOL,
               .help = "skip certificate verification, and allow remote connections without TLS"},

@@ -27,10 +27,10 @@ class Session(socketserver.StreamRequestHandler):
         elif command.startswith("EXAMINE"):
             return self.examine(command.split('"')[1])
         elif command.startswith("UID FETCH 1:*"):
-            self.wfile.write(b"".join(b"* %d FETCH (UID %d FLAGS ())\r\n" % (uid, uid) for uid in self.mailbox))
+            self.wfile.write(b"".join(b"* %d FETCH (UID %d FLAGS (%s))\r\n" % (uid, uid, self.server.flags) for uid in self.mailbox))
         elif command.startswith("UID FETCH"):
             first, last = map(int, re.search(r"(\d+):(\d+)", command).groups())
-            results = [self.fetch(uid, "BODY" in command) for uid in range(first, last + 1)]
+            results = [self.fetch(uid, "BODY" in command) for uid in range(first, last + 1) if uid in self.mailbox]
             return "OK done" if all(results) else "NO some messages are unreadable"
         return "OK done"
 
@@ -40,11 +40,12 @@ class Session(socketserver.StreamRequestHandler):
             raise ConnectionError
         if self.mailbox == "no":
             return "NO [SERVERBUG] broken index"
-        self.wfile.write(b"* %d EXISTS\r\n* OK [UIDVALIDITY 77] x\r\n* OK [UIDNEXT %d] x\r\n" % (len(self.mailbox), len(self.mailbox) + 1))
+        uidnext = self.server.uidnext or len(self.mailbox) + 1
+        self.wfile.write(b"* %d EXISTS\r\n* OK [UIDVALIDITY 77] x\r\n* OK [UIDNEXT %d] x\r\n" % (len(self.mailbox), uidnext))
         return "OK done"
 
     def fetch(self, uid, wants_text):
-        fault, text, head = self.mailbox[uid], text_of(uid), b"* %d FETCH (UID %d" % (uid, uid)
+        fault, text, head = self.mailbox[uid], text_of(self.server.numbers.get(uid, uid)), b"* %d FETCH (UID %d" % (uid, uid)
         if fault == "expunged":
             return True
         if not wants_text:
@@ -65,13 +66,16 @@ class Session(socketserver.StreamRequestHandler):
 
 
 class FaultyImap(socketserver.ThreadingTCPServer):
-    """mailboxes: {name: {UID from 1 on: fault or None}}, or {name: "no" or "drop"} for one that cannot be opened."""
+    """mailboxes: {name: {UID from 1 on: fault or None}}, or {name: "no" or "drop"} for one that cannot be opened.
+
+    numbers: {UID: number of its text}, if not the UID. uidnext is needed if UIDs have gaps. flags: those of every message."""
 
     daemon_threads = True
 
-    def __init__(self, mailboxes):
+    def __init__(self, mailboxes, numbers=None, uidnext=None, flags=""):
         super().__init__(("127.0.0.1", 0), Session)
         self.mailboxes, self.fetched, self.resume = mailboxes, 0, threading.Event()
+        self.numbers, self.uidnext, self.flags = numbers or {}, uidnext, flags.encode()
         self.url = f"imap://127.0.0.1:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 

@@ -253,7 +253,33 @@ static void test_saved_message_in_tmp(void **state)
     (void)state;
     tree_message(dir, "cur/1.eml", "a");
     tree_message(dir, "tmp/2.eml", "b");
-    tree_expect(dir, "INBOX: a", "note tmp: files in");
+    tree_expect(dir, "INBOX: a", "skipped tmp/2.eml: files in");
+}
+
+/* From which UID on a missing message may be the fault of the copy. */
+static void test_partial_copies(void **state)
+{
+    static const struct {
+        const char *list, *change;
+        uint32_t cut_uid;
+    } cases[] = {
+        {"3 V7 N9\n2 :a\n4 :b\n", "true", 0},
+        {"3 V7 N9\n2 :a\n4 :b\n", "rm cur/a", 0},
+        {"3 V7 N9\n2 :a\n4 :b\n", "rm cur/b", 3},
+        {"3 V7 N9\n2 :a\n4 :b\n", "rmdir new", 1},
+        {"3 V7 N9\n2 :a\n", "true", 3},
+        {"3 V7 N9\n2 :a\n4 :b\n5", "true", 5},
+        {"", "rmdir new", 0},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const char *dir = folder_make();
+        tree_message(dir, "cur/a", "a");
+        tree_message(dir, "cur/b", "b");
+        tree_file(dir, "dovecot-uidlist", cases[i].list);
+        shell_in(dir, "mkdir new && %s", cases[i].change);
+        assert_int_equal(tree_import(dir)->source->cut_uid, cases[i].cut_uid);
+    }
 }
 
 static void test_maildirfolder(void **state)
@@ -356,6 +382,7 @@ int main(void)
         cmocka_unit_test(test_left_out),
         cmocka_unit_test(test_names),
         cmocka_unit_test(test_saved_message_in_tmp),
+        cmocka_unit_test(test_partial_copies),
         cmocka_unit_test(test_maildirfolder),
         cmocka_unit_test(test_limits),
         cmocka_unit_test(test_inbox_as_folder),
