@@ -29,7 +29,8 @@ def virtual_host_over_tls(w):
     own, foreign = w.t.folder("own"), w.t.folder("foreign")
     ca, foreign_ca = certificates_make(own, "DNS:mail.localhost"), certificates_make(foreign, "DNS:mail.localhost")
     port = tls_front(w.t, own, w.proxy.port)
-    options = ["--endpoint", f"https://localhost:{port}", "--region", w.bucket.region, "--access-key", w.bucket.access_key, "--virtual-host"]
+    options = ["--endpoint", f"https://localhost:{port}", "--region", w.bucket.region, "--access-key", w.bucket.access_key,
+               "--virtual-host"]
     for words, remedy in ((["--bucket", "mail"], "needs --ca-file"), (["--bucket", "mail", "--ca-file", foreign_ca], "needs --ca-file"),
                           (["--bucket", "other", "--ca-file", ca], "certificate for the bucket's host name"),
                           (["--bucket", "eu.mail", "--ca-file", ca], "with dots")):

@@ -167,7 +167,8 @@ class Proxy:
     def exchange(self, client):
         """One request. Returns whether the connection stays open."""
         first, fields = client.head()
-        request = Request(first[0], first[1], int(fields.get("content-length", 0)), fields.get("range"), fields.get("host"), time.monotonic())
+        request = Request(first[0], first[1], int(fields.get("content-length", 0)), fields.get("range"),
+                          fields.get("host"), time.monotonic())
         fault = self.record(request)
         try:
             return self.handle(client, first, fields, request, fault)

@@ -48,9 +48,10 @@ static int serve(struct s3_caller *c, struct s3_request *r, struct err_detail *e
     struct buf line = {0};
     buf_printf(&line, "%s %s?%s ", methods[r->method], r->name ? r->name : "", r->query ? r->query : "");
     buf_append_slice(&line, r->content);
-    buf_append_byte(&line, 0);
-    if (!step->request || !strstr((const char *)buf_slice(&line).p, step->request))
-        fail_msg("unexpected request: %s", (const char *)buf_slice(&line).p);
+    char *text = mem_strndup(buf_slice(&line));
+    if (!step->request || !strstr(text, step->request))
+        fail_msg("unexpected request: %s", text);
+    mem_free(text);
     buf_close(&line);
     r->status = step->status;
     r->data = step->body ? bytes_copy(slice_str(step->body)) : NULL;
@@ -70,11 +71,11 @@ static void scripts_run(const struct script *scripts, size_t n, int (*run)(struc
         struct server s = {.caller = {.call = serve, .prefix = "eu"}, .next = scripts[i].steps};
         struct err_detail e = {{0}};
         const int rc = run(&s, &e);
-        buf_append_byte(&s.visited, 0);
-        const char *visited = (const char *)buf_slice(&s.visited).p;
+        char *visited = mem_strndup(buf_slice(&s.visited));
         if (rc != scripts[i].error || s.next->request ||
             (rc ? !strstr(e.text, scripts[i].result) : strcmp(visited, scripts[i].result) != 0))
             fail_msg("script %zu: %s, %s, visited: %s", i, err_name(rc), e.text, visited);
+        mem_free(visited);
         buf_close(&s.visited);
     }
 }
