@@ -422,6 +422,7 @@ int replication_start(const struct replication_config *c, struct store *s, struc
     if (rc == 0)
         rc = duplicate_start(r, e);
     if (rc == 0) {
+        trust_get(r->identity.trust, &r->kept_roster);
         trust_invited_set(r->identity.trust, core_invited, r);
         rc = member_start(r, e);
     }

@@ -75,12 +75,13 @@ bool core_roster_names(struct replication *r, uint64_t id)
     return newest->n == 0 || roster_find(newest, id) != NULL;
 }
 
-/* For a start without a state. */
+/* For a start without a state. A state that is being rebuilt from the log passes through old rosters, which must not replace the
+ * kept one: after a crash the node would refuse the peers that it needs in order to finish. */
 void core_roster_keep(struct replication *r)
 {
     struct roster own;
     struct err_detail e = {0};
-    if (!own_roster(r, &own) || roster_same(&own, &r->kept_roster))
+    if (!own_roster(r, &own) || own.index < r->kept_roster.index || roster_same(&own, &r->kept_roster))
         return;
     if (identity_roster_keep(r->data_dir, &own, &e) == 0)
         r->kept_roster = own;

@@ -114,6 +114,9 @@ def run(t):
              lambda: f"they are not renewed: {rows(first)}", every=0.2)
     before = shown(first, MAIL, authority.ca)
     check(key_shown(first, MAIL, authority.ca) == key, "a renewal has another key, which no TLSA record names")
+    # The nodes' own certificates are due as well. A node that is reconnecting with its new one may miss the next challenge.
+    wait_for(lambda: all("this node has a new certificate" in n.log_text() for n in cluster.nodes), 60, "a node keeps its old certificate")
+    cluster.wait_well()
     check("TLSA" in first.ctl("certificate", "renew", MAIL, "--new-account").stdout, "nobody warns of TLSA records")
     wait_for(lambda: shown(first, MAIL, authority.ca) not in (None, before), 30, lambda: f"mailctl certificate renew: {authority.issued}")
     check(key_shown(first, MAIL, authority.ca) != key, "a key that was stolen stays")

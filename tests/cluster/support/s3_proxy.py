@@ -93,12 +93,15 @@ class Peer:
             count -= got
 
     def copy_chunked(self, to):
+        """Returns the size of the body."""
+        size = 0
         while True:
             line = self.line()
             to.sock.sendall(line)
             self.copy(to, int(line, 16) + 2)
+            size += int(line, 16)
             if int(line, 16) == 0:
-                return
+                return size
 
     def close(self):
         self.file.close()
@@ -110,7 +113,7 @@ class Proxy:
 
     def __init__(self, port, server_port):
         self.port, self.server_port = port, server_port
-        self.requests, self.faults, self.redirected = [], [], 0
+        self.requests, self.faults, self.redirected, self.response_bytes = [], [], 0, 0
         self.lock, self.listeners = threading.Lock(), []
         for number, handler in (port, self.serve), (port + 1, self.count_redirect):
             self.listeners.append(socket.create_server((HOST, number), backlog=256))
@@ -212,14 +215,15 @@ class Proxy:
         client.send_head(["HTTP/1.1", status, code or "OK"], {"content-length": len(body), **location, **retry_after})
         client.sock.sendall(body.encode())
 
-    @staticmethod
-    def relay_response(server, client, request, fault):
+    def relay_response(self, server, client, request, fault):
         kind = fault and fault.kind
         first, fields = server.head()
         if kind == "no-answer":
             return False
         client.send_head(first, fields)
         size = 0 if request.method == "HEAD" else int(fields.get("content-length", 0))
+        with self.lock:
+            self.response_bytes += size
         server.copy(client, size // 2, flip=kind == "flip")
         if kind == "truncate":
             return False
@@ -227,7 +231,9 @@ class Proxy:
             fault.block()
         server.copy(client, size - size // 2, flip=kind == "flip")
         if fields.get("transfer-encoding") == "chunked" and request.method != "HEAD":
-            server.copy_chunked(client)
+            size = server.copy_chunked(client)
+            with self.lock:
+                self.response_bytes += size
         return fields.get("connection") != "close"
 
 

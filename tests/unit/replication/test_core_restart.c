@@ -257,12 +257,14 @@ static void lost_state_is_made_anew(void **state)
             int leader = cluster_leader(&c), victim = round ? leader : (leader + 1) % 3, other = (victim + 1) % 3;
             cluster_kill(&c, victim);
             state_lose(victim);
+            shell_in(node_dir(&c, victim), "ln -f node/members members.before");
             acked += load(other, 100);
             assert_true(cluster_start(&c, victim));
             assert_string_equal(node_ask(&c, victim, "read"), "ok");
             assert_int_equal(field(node_ask(&c, victim, "count"), "count"), acked);
             assert_string_equal(node_ask(&c, victim, "scrub"), "ok");
             assert_true(cluster_digests_equal(&c, victim, 3));
+            shell_in(node_dir(&c, victim), "test node/members -ef members.before"); /* no older roster replaced it */
         }
         for (int i = 0; i < 3; i++)
             cluster_stop(&c, i);
