@@ -82,6 +82,36 @@ int cold_engine_step(struct cold_engine *g, const struct cold_policy *p, bool *m
  * and those that can be read, are then moved to a new pack. */
 int cold_engine_scrub(struct cold_engine *g, uint64_t *id, uint64_t *bytes_r, struct err_detail *e);
 
+/* ---- claims on packs that another cluster may use (store/cold/claim.c) ---- */
+
+enum {
+    STORE_FORMAT_CLAIM = 4,
+    COLD_QUIET_MS = 2 * 3600 * 1000, /* a running cluster writes to the bucket twice in this time */
+};
+
+/* Times are the cluster's. */
+struct cold_claim {
+    enum cold_claim_state { COLD_CLAIM_NONE, COLD_CLAIM_PENDING, COLD_CLAIM_COMPLETE, COLD_CLAIM_CANCELED } state;
+    int64_t began_ms, ends_ms; /* of the grace period. An outage near its end extends it */
+    int64_t life_ms;           /* when another cluster's last sign of life was noticed; 0: never */
+};
+/* Any thread. */
+void cold_claim_get(struct store_view *v, struct cold_claim *c_r);
+/* Begins a claim, which the leader's engine completes after grace_ms. A pending claim is kept. COLD_CLAIM_NONE with 0: no
+ * pack is shared. Works on any node. ERR_CONFLICT: c_r->life_ms is less than COLD_QUIET_MS ago. ERR_VERSION before
+ * STORE_FORMAT_CLAIM. Otherwise the errors of store/bucket.h and of `propose`. */
+int cold_engine_claim(struct cold_engine *g, int64_t grace_ms, struct cold_claim *c_r, struct err_detail *e);
+
+/* The owner object of a cluster that uses the bucket, or once did. */
+struct cold_owner {
+    uint64_t lineage, token;
+    int64_t modified_ms; /* as in struct bucket_object */
+};
+typedef void cold_owner_visit(void *arg, const struct cold_owner *o);
+/* Both: any thread. The listing may be out of date. *token_r is 0 if there is no such object. */
+int cold_owners_each(struct bucket *b, cold_owner_visit *each, void *arg, struct err_detail *e);
+int cold_owner_token(struct bucket *b, uint64_t lineage, uint64_t *token_r, struct err_detail *e);
+
 struct cold_engine_stats {
     uint64_t packs_written, packs_compacted, packs_deleted, bodies_recalled;
 };

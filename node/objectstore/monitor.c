@@ -49,6 +49,7 @@ enum figure {
 struct figures {
     uint64_t of[FIGURES];
     char error[256]; /* if FAILING */
+    bool claim_canceled;
 };
 
 struct storage_monitor {
@@ -108,7 +109,9 @@ static void state_read(struct store *s, struct store_view *v, struct figures *f)
 {
     struct store_tiering t;
     struct store_pack oldest = {0};
+    struct cold_claim claim;
     store_tiering_get(v, &t);
+    cold_claim_get(v, &claim);
     if (t.packs)
         store_pack_each(v, 0, first_take, &oldest);
     const int64_t completed_ms = storage_scrub_completed_ms(v);
@@ -121,7 +124,8 @@ static void state_read(struct store *s, struct store_view *v, struct figures *f)
     f->of[PACK_BYTES] = t.pack_bytes;
     f->of[LIVE_BYTES] = t.live_bytes;
     f->of[DAMAGED] = storage_damaged_each(v, NULL, NULL);
-    f->of[SHARED] = t.packs && oldest.id < t.shared_below;
+    f->of[SHARED] = t.packs && oldest.id < t.shared_below && claim.state != COLD_CLAIM_PENDING;
+    f->claim_canceled = claim.state == COLD_CLAIM_CANCELED;
     f->of[SCRUB_AGE] = t.packs && age_ms > 0 ? (uint64_t)age_ms / 1000 : 0;
 }
 
@@ -197,7 +201,8 @@ static const struct {
     [PACK_BYTES] = {"merlion_storage_pack_bytes", "Size of the packs in the bucket.", ""},
     [LIVE_BYTES] = {"merlion_storage_live_bytes", "The part of the packs' size that still holds mail.", ""},
     [DAMAGED] = {"merlion_storage_damaged_packs", "Packs with mail that the scrub found missing or corrupt.", ""},
-    [SHARED] = {"merlion_storage_shared", "1 if packs are kept because another cluster may use them.", ""},
+    [SHARED] = {"merlion_storage_shared",
+                "1 if packs are kept because another cluster may use them, and no claim is pending.", ""},
     [SCRUB_AGE] = {"merlion_storage_scrub_age_seconds",
                    "Time since the scrub last verified all packs, or since the oldest was written. 0 without packs.",
                    ""},
@@ -335,8 +340,10 @@ void storage_monitor_tick(struct storage_monitor *m, bool is_leader, struct memb
         member_problems_add(problems, PROBLEM_STORAGE_DAMAGED, "packs in the bucket are missing or corrupt: %llu",
                             (unsigned long long)f.of[DAMAGED]);
     if (f.of[SHARED])
-        member_problems_add(problems, PROBLEM_STORAGE_SHARED,
-                            "packs are not deleted, because a restored or cloned cluster may use them");
+        member_problems_add(problems, PROBLEM_STORAGE_SHARED, "%s",
+                            f.claim_canceled
+                                ? "packs are not deleted: another cluster wrote to the bucket, which canceled the claim"
+                                : "packs are not deleted, because a restored or cloned cluster may use them");
     if (f.of[RECALL_BLOCKED])
         member_problems_add(problems, PROBLEM_STORAGE_RECALL_BLOCKED,
                             "cold mail cannot be brought back, because a node lacks the disk space");

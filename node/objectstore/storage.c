@@ -111,6 +111,15 @@ static int object_remove(struct bucket *b, const char *name, struct err_detail *
     return rc;
 }
 
+static int objects_list(struct bucket *b, const char *prefix, bucket_object_visit *each, void *arg,
+                        struct err_detail *e)
+{
+    struct client *c = client_get(b, e);
+    const int rc = c ? s3_bucket(c->s3)->list(s3_bucket(c->s3), prefix, each, arg, e) : ERR_UNAVAILABLE;
+    client_unref(&c);
+    return rc;
+}
+
 void storage_health(struct storage *st, struct s3_health *h_r)
 {
     struct client *c = client_get(&st->bucket, NULL);
@@ -197,7 +206,6 @@ static int change_commit(const struct storage *st, const struct storage_change *
     set.bucket = binary_of(&change->bucket);
     set.keys = binary_of(&change->keys);
     set.rewrite = change->rewrite;
-    set.claim = change->claim;
     command.op_case = MERLION__COMMAND__OP_TIERING_SET;
     command.tiering_set = &set;
     waiter_init(&waiter);
@@ -226,8 +234,8 @@ static int change_try(struct storage *st, storage_edit *edit, void *arg, bool *o
     buf_append_slice(&change.keys, t->keys);
     if (rc == 0)
         rc = edit(arg, &change, e);
-    if (rc == 0 && (change.rewrite || change.claim || change.enabled != t->enabled ||
-                    !slice_eq(buf_slice(&change.bucket), t->bucket) || !slice_eq(buf_slice(&change.keys), t->keys))) {
+    if (rc == 0 && (change.rewrite || change.enabled != t->enabled || !slice_eq(buf_slice(&change.bucket), t->bucket) ||
+                    !slice_eq(buf_slice(&change.keys), t->keys))) {
         rc = change_commit(st, &change, e);
         *outdated_r = rc == ERR_CONFLICT;
     }
@@ -294,7 +302,7 @@ int storage_job_start(struct storage *st, struct storage_job *j)
 struct storage *storage_new(struct services *s)
 {
     struct storage *st = mem_zalloc(sizeof *st);
-    st->bucket = (struct bucket){.put = object_put, .get = object_get, .remove = object_remove};
+    st->bucket = (struct bucket){.put = object_put, .get = object_get, .remove = object_remove, .list = objects_list};
     st->access = (struct cold_access){.bucket = &st->bucket, .arg = st, .key = key_get};
     st->services = s;
     pthread_mutex_init(&st->lock, NULL);

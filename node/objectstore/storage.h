@@ -30,7 +30,7 @@ struct storage_change {
     struct store_tiering present;
     bool enabled;
     struct buf bucket, keys;
-    bool rewrite, claim; /* as in TieringSet (store/command.proto) */
+    bool rewrite; /* as in TieringSet (store/command.proto) */
 };
 typedef int storage_edit(void *arg, struct storage_change *change, struct err_detail *e);
 /* Calls `edit`, which may block, and commits what it has changed. Starts over if the record changed meanwhile. Blocks.

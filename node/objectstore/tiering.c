@@ -19,12 +19,19 @@ enum {
     PACK_MAX = 64 << 20,
     DAY_MS = 24 * 3600 * 1000,
     DAYS_MAX = 36500,
+    GRACE_DAYS_MIN = 1,
     WRITE_WAIT_MS = 5000,
     RETRY_MS = 3000,
     SUSPECT_EVERY_MS = 10000, /* each costs the leader the download of a pack */
     DISKS_EVERY_MS = 2000,
     DISKS_WAIT_MS = 500,
     RECALL_SHARE = 8, /* mail comes back only while this share of each disk is free */
+};
+
+/* What an engine needs of its thread. */
+struct engine_host {
+    struct services *services;
+    struct waiter *waiter;
 };
 
 struct tiering {
@@ -35,6 +42,7 @@ struct tiering {
 
     /* the thread's own */
     struct waiter waiter;
+    struct engine_host host;
     struct cold_engine *engine;       /* NULL unless this node is the leader */
     struct cold_engine_stats earlier; /* of the engines before it */
     struct tiering_scrub scrub;
@@ -51,31 +59,45 @@ struct tiering {
 
 static int host_propose(void *arg, const Merlion__Command *c, Merlion__Result **r_r, struct err_detail *e)
 {
-    struct tiering *t = arg;
-    return write_command(t->services, &t->waiter, c, r_r, NULL, e);
+    const struct engine_host *h = arg;
+    return write_command(h->services, h->waiter, c, r_r, NULL, e);
 }
 
 static int host_recall(void *arg, struct bytes *const *records, size_t n, int64_t until_ms, const Merlion__Command *c,
                        struct err_detail *e)
 {
-    struct tiering *t = arg;
+    const struct engine_host *h = arg;
     struct write_body *bodies = mem_zalloc(n * sizeof *bodies);
     for (size_t i = 0; i < n; i++)
         bodies[i] = (struct write_body){.record = records[i], .put.until_ms = until_ms};
-    int rc = write_bodies_then_command(t->services, &t->waiter, bodies, n, c, e);
+    int rc = write_bodies_then_command(h->services, h->waiter, bodies, n, c, e);
     mem_free(bodies);
     return rc;
 }
 
 static int64_t host_time(void *arg)
 {
-    return replication_time_ms(((struct tiering *)arg)->services->replication);
+    return replication_time_ms(((struct engine_host *)arg)->services->replication);
 }
 
 static void host_random(void *arg, void *out, size_t n)
 {
     (void)arg;
     random_bytes(out, n);
+}
+
+static struct cold_engine *engine_new(struct engine_host *h)
+{
+    struct services *s = h->services;
+    const struct cold_host host = {.store = s->store,
+                                   .blobs = s->blobs,
+                                   .access = *storage_access(s->storage),
+                                   .arg = h,
+                                   .propose = host_propose,
+                                   .recall = host_recall,
+                                   .time_ms = host_time,
+                                   .random = host_random};
+    return cold_engine_new(&host);
 }
 
 /* ---- policy ---- */
@@ -178,20 +200,6 @@ static void outcome_note(struct tiering *t, const char *why, bool recall_blocked
         log_event(LOG_INFO, "tiering works again");
 }
 
-static void engine_begin(struct tiering *t)
-{
-    struct services *s = t->services;
-    const struct cold_host host = {.store = s->store,
-                                   .blobs = s->blobs,
-                                   .access = *storage_access(s->storage),
-                                   .arg = t,
-                                   .propose = host_propose,
-                                   .recall = host_recall,
-                                   .time_ms = host_time,
-                                   .random = host_random};
-    t->engine = cold_engine_new(&host);
-}
-
 static void engine_end(struct tiering *t)
 {
     t->earlier = stats_total(t);
@@ -216,7 +224,7 @@ static bool round_run(struct tiering *t)
     if (replication_zone_refuses(t->services->replication)) /* which is no fault of the bucket */
         return false;
     if (!t->engine)
-        engine_begin(t);
+        t->engine = engine_new(&t->host);
     int rc = cold_engine_step(t->engine, &policy, &more, &e);
     if (rc == 0 && !more)
         rc = tiering_scrub_step(&t->scrub, t->services, &t->waiter, t->engine, &e);
@@ -253,6 +261,7 @@ void tiering_start(struct services *s, size_t cache_bytes, uint64_t disk_reserve
     t->free_min = disk_free_minimum(disk_reserve);
     t->disks_hot_bytes = UINT64_MAX;
     t->rounds = (struct rounds){.name = "tiering", .rest_s = 1, .work = rounds_run, .arg = t};
+    t->host = (struct engine_host){s, &t->waiter};
     waiter_init(&t->waiter);
     t->waiter.wait_ms = WRITE_WAIT_MS;
     pthread_mutex_init(&t->lock, NULL);
@@ -291,4 +300,23 @@ void tiering_status(struct tiering *t, struct tiering_status *st_r)
     *st_r = t->status;
     pthread_mutex_unlock(&t->lock);
     cold_reads_stats(t->reads, &st_r->reader, &st_r->read_errors);
+}
+
+int tiering_claim(struct services *s, struct cold_claim *claim_r, struct err_detail *e)
+{
+    struct store_view *v;
+    struct waiter waiter;
+    struct engine_host host = {s, &waiter};
+    *claim_r = (struct cold_claim){0};
+    int rc = store_view_open(s->store, &v);
+    if (rc)
+        return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
+    const uint64_t days = setting_number(v, SETTING_STORAGE_DELETE_AFTER_DAYS, DAYS_MAX);
+    store_view_close(&v);
+    waiter_init(&waiter);
+    struct cold_engine *engine = engine_new(&host);
+    rc = cold_engine_claim(engine, (int64_t)(days > GRACE_DAYS_MIN ? days : GRACE_DAYS_MIN) * DAY_MS, claim_r, e);
+    cold_engine_free(&engine);
+    waiter_close(&waiter);
+    return rc;
 }

@@ -25,6 +25,9 @@ struct tiering_status {
 };
 void tiering_status(struct tiering *t, struct tiering_status *st_r);
 
+/* cold_engine_claim, with a grace period of storage.delete_after_days and at least one day. Blocks. */
+int tiering_claim(struct services *s, struct cold_claim *claim_r, struct err_detail *e);
+
 /* Internal settings that the scrub of packs keeps, in decimal. */
 #define TIERING_SCRUB_COMPLETED "storage.scrub_completed" /* the end of the last complete pass, ms since the epoch */
 #define TIERING_SCRUB_POSITION "storage.scrub_position"   /* the last pack id that the present pass has checked */

@@ -36,6 +36,7 @@ int engine_refresh(struct cold_engine *g)
     if (rc)
         return rc;
     store_tiering_get(v, &g->state);
+    sharing_read(v, &g->state, &g->sharing);
     store_view_close(&v);
     g->state.bucket.p = g->state.keys.p = NULL;
     g->now_ms = g->host.time_ms(g->host.arg);

@@ -6,6 +6,9 @@
 #include "store/cold/pack.h"
 #include "store/command.pb-c.h"
 
+#define NOTICE_NAME "shared"
+#define OWNER_PREFIX "owner-"
+
 enum {
     MINUTE_MS = 60 * 1000,
     HOUR_MS = 60 * MINUTE_MS,
@@ -25,6 +28,23 @@ struct upload {
     int64_t begun_ms;
 };
 
+/* What claim.c keeps in the replicated state. All zero: no record. */
+struct sharing {
+    struct watch_record {
+        int64_t digest;      /* of the notice, this cluster's lineage and the tokens of all others */
+        int64_t life_ms;     /* the first survey with that digest */
+        int64_t resumed_ms;  /* the first survey after the last gap */
+        int64_t surveyed_ms; /* the last one that was recorded */
+    } watch;
+    struct claim_record {
+        int64_t digest, life_ms; /* of the watch that it rests on */
+        int64_t began_ms, ends_ms;
+        int64_t below; /* it covers the packs with lower ids */
+    } claim;
+    bool format_active;
+    bool has_shared, has_claimed; /* a pack exists below shared_below, or below claim.below */
+};
+
 struct cold_engine {
     struct cold_host host;
     struct cold_engine_stats stats;
@@ -32,6 +52,7 @@ struct cold_engine {
     /* of the present round */
     const struct cold_policy *policy;
     struct store_tiering state; /* without its slices */
+    struct sharing sharing;
     int64_t now_ms;
     bool more;
     struct err_detail *e;
@@ -58,11 +79,13 @@ struct cold_engine {
     struct body_hash linger_cursor;
     /* ownership.c */
     int64_t rotated_ms;
+    /* claim.c */
+    int64_t watch_retry_ms;
 };
 
 /* engine.c */
 int engine_view(struct cold_engine *g, struct store_view **v_r);
-/* Reads `state` again. */
+/* Reads `state` and `sharing` again. */
 int engine_refresh(struct cold_engine *g);
 /* Commits the command, and refreshes. */
 int engine_propose(struct cold_engine *g, const Merlion__Command *c);
@@ -86,5 +109,25 @@ int reclaim_step(struct cold_engine *g);
 /* ownership.c: looks for another cluster on the same packs. Afterwards state.shared_below is current. */
 int ownership_check(struct cold_engine *g);
 bool ownership_due(const struct cold_engine *g);
+/* Marks all packs that exist as shared. */
+int ownership_share(struct cold_engine *g);
+/* *n_r is 0 if the object does not exist. A damaged one gives some other number, as if a clone had written it. */
+int owner_number_read(struct bucket *bucket, const char *name, uint64_t *n_r, struct err_detail *e);
+/* Reads it back. */
+int owner_number_write(struct cold_engine *g, const char *name, uint64_t n);
+
+/* owners.c */
+void owner_name(uint64_t lineage, char name_r[PACK_NAME_SIZE]);
+/* As cold_owners_each. *has_marker_r: the listing had that name, which begins with OWNER_PREFIX or is NULL. */
+int owners_each(struct bucket *b, const char *marker, bool *has_marker_r, cold_owner_visit *each, void *arg,
+                struct err_detail *e);
+
+/* claim.c */
+void sharing_read(struct store_view *v, const struct store_tiering *t, struct sharing *s_r);
+/* Watches for other clusters, and completes or cancels a claim. deleting: packs are about to be deleted, which is
+ * allowed only if this succeeds. */
+int claim_step(struct cold_engine *g, bool deleting);
+/* A claim in a restored or recovered state was made by another cluster. */
+int claim_discard(struct cold_engine *g);
 
 #endif

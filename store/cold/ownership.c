@@ -8,14 +8,13 @@
  *                  starts a new lineage. Every other cluster sees that the value has changed.
  *
  * Both are read before every deletion. A pack is deleted no sooner than three hours after it became empty, so a clone that
- * runs is noticed in time. A false alarm only keeps packs until the operator claims them. */
+ * runs is noticed in time. A false alarm only keeps packs until the operator claims them (claim.c). */
 #include "store/cold/internal.h"
 
 #include "base/log.h"
 
 #include <stdio.h>
 
-#define NOTICE_NAME "shared"
 enum { ROTATE_MS = HOUR_MS, NUMBER_TEXT = 17 };
 
 static uint64_t number_new(struct cold_engine *g)
@@ -25,13 +24,11 @@ static uint64_t number_new(struct cold_engine *g)
     return n | 1;
 }
 
-/* 0 if the object does not exist. A damaged one gives some other number, as if a clone had written it. */
-static int number_read(struct cold_engine *g, const char *name, uint64_t *n_r)
+int owner_number_read(struct bucket *bucket, const char *name, uint64_t *n_r, struct err_detail *e)
 {
-    struct bucket *bucket = g->host.access.bucket;
     struct bytes *data = NULL;
     uint8_t number[sizeof *n_r];
-    int rc = bucket->get(bucket, name, 0, BUCKET_ALL, &data, g->e);
+    int rc = bucket->get(bucket, name, 0, BUCKET_ALL, &data, e);
     *n_r = 0;
     if (rc)
         return rc == ERR_NOTFOUND ? 0 : rc;
@@ -45,16 +42,16 @@ static int number_read(struct cold_engine *g, const char *name, uint64_t *n_r)
 static int number_expect(struct cold_engine *g, const char *name, uint64_t expected, uint64_t *n_r)
 {
     uint64_t again;
-    int rc = number_read(g, name, n_r);
+    int rc = owner_number_read(g->host.access.bucket, name, n_r, g->e);
     if (rc || *n_r == expected)
         return rc;
-    rc = number_read(g, name, &again);
+    rc = owner_number_read(g->host.access.bucket, name, &again, g->e);
     if (rc == 0 && again != *n_r)
         rc = err_set(g->e, ERR_UNAVAILABLE, "the bucket returns changing contents for %s", name);
     return rc;
 }
 
-static int number_write(struct cold_engine *g, const char *name, uint64_t n)
+int owner_number_write(struct cold_engine *g, const char *name, uint64_t n)
 {
     struct bucket *bucket = g->host.access.bucket;
     char text[NUMBER_TEXT + 1];
@@ -62,22 +59,17 @@ static int number_write(struct cold_engine *g, const char *name, uint64_t n)
     (void)snprintf(text, sizeof text, "%016llx\n", (unsigned long long)n);
     int rc = bucket->put(bucket, name, slice_make(text, NUMBER_TEXT), g->e);
     if (rc == 0)
-        rc = number_read(g, name, &back);
+        rc = owner_number_read(bucket, name, &back, g->e);
     if (rc == 0 && back != n)
         rc = err_set(g->e, ERR_CORRUPT, "the bucket accepted %s, but does not return what was written", name);
     return rc;
 }
 
-static void token_name(const struct cold_engine *g, char name_r[PACK_NAME_SIZE])
-{
-    (void)snprintf(name_r, PACK_NAME_SIZE, "owner-%016llx", (unsigned long long)g->state.lineage);
-}
-
 static int token_write(struct cold_engine *g)
 {
     char name[PACK_NAME_SIZE];
-    token_name(g, name);
-    return number_write(g, name, g->state.token);
+    owner_name(g->state.lineage, name);
+    return owner_number_write(g, name, g->state.token);
 }
 
 static int owner_commit(struct cold_engine *g, uint64_t lineage, uint64_t token, uint64_t notice, bool shared)
@@ -105,7 +97,7 @@ static int lineage_begin(struct cold_engine *g, uint64_t notice, bool shared)
 static int others_tell(struct cold_engine *g, bool shared)
 {
     uint64_t notice = number_new(g);
-    int rc = number_write(g, NOTICE_NAME, notice);
+    int rc = owner_number_write(g, NOTICE_NAME, notice);
     return rc ? rc : lineage_begin(g, notice, shared);
 }
 
@@ -114,7 +106,7 @@ static int token_check(struct cold_engine *g)
     const struct store_tiering *t = &g->state;
     char name[PACK_NAME_SIZE];
     uint64_t found;
-    token_name(g, name);
+    owner_name(g->state.lineage, name);
     int rc = number_expect(g, name, t->token, &found);
     bool current = found == t->token;
     if (rc || (current && g->now_ms - g->rotated_ms < ROTATE_MS))
@@ -135,8 +127,10 @@ int ownership_check(struct cold_engine *g)
 {
     const struct store_tiering *t = &g->state;
     uint64_t notice;
-    if (t->announce)
-        return others_tell(g, false);
+    if (t->announce) {
+        int discarded = claim_discard(g);
+        return discarded ? discarded : others_tell(g, false);
+    }
     int rc = number_expect(g, NOTICE_NAME, t->notice, &notice);
     if (rc || t->lineage == 0)
         return rc ? rc : lineage_begin(g, notice, false);
@@ -145,6 +139,11 @@ int ownership_check(struct cold_engine *g)
         rc = owner_commit(g, t->lineage, t->token, notice, true);
     }
     return rc ? rc : token_check(g);
+}
+
+int ownership_share(struct cold_engine *g)
+{
+    return owner_commit(g, g->state.lineage, g->state.token, g->state.notice, true);
 }
 
 bool ownership_due(const struct cold_engine *g)

@@ -81,6 +81,8 @@ static int packs_reclaim(struct cold_engine *g)
     int rc = expired_find(&x);
     if (rc == 0 && x.n > 0)
         rc = ownership_check(g);
+    if (rc == 0)
+        rc = claim_step(g, x.n > 0);
     for (unsigned i = 0; rc == 0 && i < x.n; i++) {
         rc = pack_delete(g, &x.packs[i]);
         g->more = g->more || (rc == 0 && x.n == DELETIONS_MAX);

@@ -2,6 +2,7 @@
 #include "node/admin/storage/storage.h"
 
 #include <stdarg.h>
+#include <time.h>
 
 enum { TICK_MS = 1000 };
 
@@ -93,6 +94,15 @@ void storage_command_note(struct storage_command *c, const char *format, ...)
     va_end(args);
 }
 
+const char *storage_time_text(int64_t ms, char text_r[STORAGE_TIME_SIZE])
+{
+    const time_t seconds = (time_t)((ms + 999) / 1000);
+    struct tm tm;
+    if (!gmtime_r(&seconds, &tm) || !strftime(text_r, STORAGE_TIME_SIZE, "%Y-%m-%d %H:%M:%S UTC", &tm))
+        text_r[0] = '\0';
+    return text_r;
+}
+
 int storage_command_no_bucket(struct storage_command *c, struct err_detail *e)
 {
     c->hint = "see: mailctl storage set --help";
@@ -110,12 +120,6 @@ static int on_edit(void *arg, struct storage_change *change, struct err_detail *
 static int off_edit(void *arg, struct storage_change *change, struct err_detail *e)
 {
     change->enabled = false;
-    return change->present.bucket.n ? 0 : storage_command_no_bucket(arg, e);
-}
-
-static int claim_edit(void *arg, struct storage_change *change, struct err_detail *e)
-{
-    change->claim = true;
     return change->present.bucket.n ? 0 : storage_command_no_bucket(arg, e);
 }
 
@@ -159,11 +163,6 @@ static int off_work(struct storage_command *c, struct err_detail *e)
     return storage_change(c->services->storage, off_edit, c, e);
 }
 
-static int claim_work(struct storage_command *c, struct err_detail *e)
-{
-    return storage_change(c->services->storage, claim_edit, c, e);
-}
-
 static int compact_work(struct storage_command *c, struct err_detail *e)
 {
     return storage_change(c->services->storage, compact_edit, c, e);
@@ -178,7 +177,6 @@ STORAGE_HANDLER(off_begin, admin_synced, off_work)
 STORAGE_HANDLER(on_begin, admin_synced, on_work)
 STORAGE_HANDLER(remove_begin, admin_synced, remove_work)
 STORAGE_HANDLER(compact_begin, admin_synced, compact_work)
-STORAGE_HANDLER(claim_begin, admin_synced, claim_work)
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
@@ -228,17 +226,4 @@ ADMIN_OPERATION(storage_compact, 1360, compact_begin,
     .examples = "mailctl storage compact\n",
     .done = "All packs are being rewritten; follow it with mailctl storage status.\n",
     .route = {"POST", "/storage/compact", "{}"},
-    .access = {.flags = RULE_SENSITIVE})
-
-ADMIN_OPERATION(storage_claim, 1370, claim_begin,
-    .name = "storage claim",
-    .summary = "Declare that no other cluster uses the packs",
-    .about = "After a restore, a recovery or the discovery of a clone, two clusters may refer to the same packs, so "
-             "neither deletes them. Run this on the cluster that remains, once the other one is permanently gone.\n\n"
-             "If the other cluster is still in use, it loses the cold mail that this one deletes.",
-    .manual = "guide/object-storage.md",
-    .examples = "mailctl storage claim\n",
-    .confirm = "Any other cluster that still uses these packs will lose mail. Claim them?",
-    .done = "This cluster now deletes the packs that it no longer needs.\n",
-    .route = {"POST", "/storage/claim", "{}"},
     .access = {.flags = RULE_SENSITIVE})

@@ -39,6 +39,9 @@ void storage_operation_start(struct admin_call *call, storage_work *work);
         barrier(call, name##_synced);                                                                                  \
     }
 void storage_command_note(struct storage_command *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+enum { STORAGE_TIME_SIZE = 32 };
+/* For messages: in UTC, rounded up to a second. Returns text_r. */
+const char *storage_time_text(int64_t ms, char text_r[STORAGE_TIME_SIZE]);
 /* ERR_NOTFOUND with a hint. */
 int storage_command_no_bucket(struct storage_command *c, struct err_detail *e);
 
@@ -47,5 +50,11 @@ int storage_command_config(struct storage_command *c, struct slice stored, struc
                            bool *moved_r, struct err_detail *e);
 struct bucket_probe;
 void storage_quirks_note(struct storage_command *c, const struct storage_config *config, const struct bucket_probe *p);
+
+/* storage_claim.c. Adds "claim" and "claim_ends_ms" to the answer. */
+struct cold_claim;
+void storage_claim_describe(struct storage_command *c, const struct cold_claim *claim);
+/* Adds a note if the claim is pending or canceled. */
+void storage_claim_explain(struct storage_command *c, const struct cold_claim *claim);
 
 #endif

@@ -105,6 +105,12 @@ struct setup {
     struct s3 *s3;
     struct relocation relocation;
     bool enabled, key_created;
+
+    /* Other clusters at the new place. */
+    uint64_t lineage; /* this cluster's; 0: it has no previous place */
+    unsigned others;
+    int64_t others_ms; /* their last write, by the server's clock; 0: not known */
+    struct err_detail others_error;
 };
 
 static void setup_reset(struct setup *s)
@@ -151,6 +157,43 @@ static int packs_check(struct setup *s, const struct store_tiering *t, bool move
     return ERR_CONFLICT;
 }
 
+/* An owner object that was copied from the previous place tells nothing about the new one. */
+static void other_count(void *arg, const struct cold_owner *o)
+{
+    struct setup *s = arg;
+    struct bucket *previous = storage_access(s->command->services->storage)->bucket;
+    uint64_t token = 0;
+    if (o->lineage == s->lineage)
+        return;
+    if (s->lineage && cold_owner_token(previous, o->lineage, &token, NULL) == 0 && token == o->token)
+        return;
+    s->others++;
+    s->others_ms = o->modified_ms > s->others_ms ? o->modified_ms : s->others_ms;
+}
+
+static void others_find(struct setup *s, const struct store_tiering *t)
+{
+    struct err_detail why = {""};
+    s->lineage = t->lineage;
+    const int rc = cold_owners_each(s3_bucket(s->s3), other_count, s, &why);
+    if (rc)
+        err_set(&s->others_error, rc, "%s", why.text[0] ? why.text : err_text(rc));
+}
+
+static void others_note(const struct setup *s)
+{
+    char when[STORAGE_TIME_SIZE];
+    if (s->others)
+        storage_command_note(
+            s->command,
+            "WARNING: another cluster uses this bucket and prefix, or did so earlier (last write: %s). "
+            "While it runs, mailctl storage claim is refused. Give each cluster its own --prefix.",
+            s->others_ms ? storage_time_text(s->others_ms, when) : "unknown");
+    else if (s->others_error.text[0])
+        storage_command_note(s->command, "WARNING: cannot check whether another cluster uses this prefix: %s",
+                             s->others_error.text);
+}
+
 static int key_create(struct setup *s, struct buf *sealed, struct err_detail *e)
 {
     struct storage_keys keys = {0};
@@ -178,6 +221,8 @@ static int set_edit(void *arg, struct storage_change *change, struct err_detail 
         rc = key_create(s, &change->keys, e);
     if (rc) /* it is the bucket that denies, not this cluster */
         return rc == ERR_DENIED || rc == ERR_PROTOCOL ? ERR_INVALID : rc;
+    if (moved)
+        others_find(s, &change->present);
     c->hint = "see: mailctl storage status";
     s->enabled = change->enabled = change->enabled || change->present.bucket.n == 0;
     buf_clear(&change->bucket);
@@ -197,6 +242,7 @@ static void set_answer(struct setup *s)
     if (s->relocation.damaged)
         storage_command_note(
             c, "WARNING: packs that are reported as damaged were not checked. See: mailctl storage status");
+    others_note(s);
     storage_quirks_note(c, &s->config, &s->probe);
     if (!s->enabled)
         storage_command_note(c, "Tiering stays off. To turn it on: mailctl storage on");
@@ -233,7 +279,8 @@ ADMIN_OPERATION(storage_set, 1300, set_begin,
              "The secret key is prompted for, or read from standard input, and is stored encrypted. No redirect is "
              "followed, and no proxy is used.\n\n"
              "Later calls change only the options that are given, and need no restart. A different endpoint, bucket or "
-             "prefix is accepted only if every pack that holds mail can be read there.\n\n"
+             "prefix is accepted only if every pack that holds mail can be read there. The command warns if "
+             "another cluster uses that prefix.\n\n"
              "The bucket has the only copy of cold mail. `mailctl storage test` says what the provider must guarantee.",
     .manual = "guide/object-storage.md",
     .examples = "mailctl storage set --endpoint https://s3.example.org --region garage --bucket mail --access-key GK31c2f218\n"

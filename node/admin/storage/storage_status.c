@@ -146,6 +146,7 @@ static int status_work(struct storage_command *c, struct err_detail *e)
 {
     struct census census = {0};
     const struct store_tiering *t = &census.tiering;
+    struct cold_claim claim;
     struct store_view *v;
     const int rc = store_view_open(c->services->store, &v);
     if (rc)
@@ -169,8 +170,11 @@ static int status_work(struct storage_command *c, struct err_detail *e)
     number_set(c, "damaged_packs", storage_damaged_each(v, damaged_add, damaged));
     json_object_set_new(c->answer, "damaged", damaged);
     json_object_set_new(c->answer, "scrubbed_ms", scrubbed_ms ? json_integer(scrubbed_ms) : json_null());
+    cold_claim_get(v, &claim);
+    storage_claim_describe(c, &claim);
     policy_explain(c, v, t);
     packs_explain(c, v, &census);
+    storage_claim_explain(c, &claim);
     problems_explain(c);
     store_view_close(&v);
     return 0;
@@ -222,8 +226,8 @@ ADMIN_OPERATION(storage_status, 1310, storage_status,
              "  SHARED    packs that a restored or cloned cluster may use; see `mailctl storage claim`\n"
              "  DAMAGED   packs with mail that the scrub found missing or corrupt\n"
              "  SCRUBBED  when all packs were last verified\n\n"
-             "Notes below say what tiering is doing, and which node has problems. The command makes no request to the "
-             "bucket; `mailctl storage test` does.",
+             "Notes below say what tiering is doing, when the grace period of a claim ends, and which node has problems. "
+             "The command makes no request to the bucket; `mailctl storage test` does.",
     .manual = "guide/object-storage.md",
     .examples = "mailctl storage status\nmailctl storage status --json\n",
     .columns = {{"enabled", "TIERING", ADMIN_TEXT},
@@ -246,5 +250,6 @@ ADMIN_OPERATION(storage_status, 1310, storage_status,
     .route = {"GET", "/storage",
               "{configured:bool, " BUCKET_FIELDS ", keys:int, key:string|null, hot_bytes:int, cold_bodies:int, cold_bytes:int, packs:int, "
               "pack_bytes:int, live_bytes:int, empty_packs:int, shared_packs:int, rewriting_packs:int, old_key_packs:int, "
-              "damaged_packs:int, damaged:[string], scrubbed_ms:int|null, problems:[{node, code, text, advice}]}"},
+              "damaged_packs:int, damaged:[string], scrubbed_ms:int|null, claim:string|null, claim_ends_ms:int|null, "
+              "problems:[{node, code, text, advice}]}"},
     .access = {ADMINISTRATORS_ONLY})

@@ -325,11 +325,9 @@ class Scenario:
         self.t.say("all nodes destroyed and restored from the bucket and the key: " + self.mail.check_all(self.nodes))
 
     def twins(self):
-        """Both clusters delete nearly all mail. Neither may delete a pack, until one is gone and the other claims them."""
+        """Both clusters delete nearly all mail. Neither may delete a pack, even after a new claim."""
         first = self.nodes[0]
         self.wait_status(lambda s: self.idle(), "the restored cluster does not settle")
-        first.ctl("storage", "claim", "--yes")
-        self.wait_status(lambda s: not s["shared_packs"], "claimed packs stay shared")
         twin, shared = self.twin, set(self.packs())
         notices = self.proxy.count("PUT", "/shared")
         self.restore(twin)
@@ -338,14 +336,17 @@ class Scenario:
         for node in first, twin:
             self.wait_status(lambda s: s["empty_packs"] and s["cold_bytes"] < 48 * MB, "deleted mail stays in its packs", node)
         self.hours_pass(4, clusters=2)
-        for node in first, twin:
-            self.wait_status(lambda s: s["shared_packs"], "the other cluster is not noticed", node)
+        check("a restored or cloned cluster uses the bucket" in "".join(node.log_text() for node in self.nodes),
+              "the other cluster is not noticed")
         check(shared <= set(self.packs()), f"shared packs were deleted: {shared - set(self.packs())}")
         self.mail.check_all([twin])
         twin.stop()
+        r = first.ctl("storage", "claim", "--yes", ok=False)
+        check(r.returncode and "try again after" in r.stderr, f"a claim right after the other cluster's last write: {r.stdout}{r.stderr}")
+        self.hours_pass(2.1)
         first.ctl("storage", "claim", "--yes")
-        wait_for(lambda: shared - set(self.packs()), self.patience, "claimed empty packs are not deleted", every=0.3)
-        self.t.say("two clusters on one bucket delete no shared pack until one claims them")
+        check(s3.storage_status(first)["claim"] == "pending" and self.idle() and shared <= set(self.packs()), "a claim has no grace period")
+        self.t.say("two clusters on one bucket delete no shared pack, and neither does a new claim")
 
     def turn_off(self):
         cold = self.wait_status(lambda s: s["cold_bodies"], "no mail is cold")["cold_bytes"]

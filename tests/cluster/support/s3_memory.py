@@ -2,6 +2,7 @@
 import contextlib
 import http.server
 import threading
+import urllib.parse
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -16,9 +17,18 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.server.objects[self.path] = self.rfile.read(int(self.headers["Content-Length"]))
         self.answer(200)
 
+    def listing(self, url):
+        top = url.path.rstrip("/") + "/"
+        prefix = top + urllib.parse.parse_qs(url.query).get("prefix", [""])[0]
+        rows = "".join(f"<Contents><Key>{name.removeprefix(top)}</Key><Size>{len(data)}</Size></Contents>"
+                       for name, data in sorted(self.server.objects.copy().items()) if name.startswith(prefix))
+        self.answer(200, f"<ListBucketResult><IsTruncated>false</IsTruncated>{rows}</ListBucketResult>".encode())
+
     def do_GET(self):
-        data = self.server.objects.get(self.path)
-        if data is None:
+        url, data = urllib.parse.urlsplit(self.path), self.server.objects.get(self.path)
+        if "list-type=2" in url.query:
+            self.listing(url)
+        elif data is None:
             self.answer(404, b"<Error><Code>NoSuchKey</Code></Error>")
         elif "Range" in self.headers:
             first, last = map(int, self.headers["Range"].removeprefix("bytes=").split("-"))

@@ -57,9 +57,30 @@ static int memory_remove(struct bucket *bucket, const char *name, struct err_det
     return 0;
 }
 
+static int memory_list(struct bucket *bucket, const char *prefix, bucket_object_visit *each, void *arg,
+                       struct err_detail *e)
+{
+    struct cold_bucket *b = container_of(bucket, struct cold_bucket, bucket);
+    if (b->down || b->denies_listings)
+        return err_set(e, b->down ? ERR_UNAVAILABLE : ERR_DENIED, "no listing");
+    for (unsigned i = 0; i < COLD_OBJECTS_MAX; i++)
+        if (b->objects[i].data && !(b->listing_frozen && !b->objects[i].listed) &&
+            strncmp(b->objects[i].name, prefix, strlen(prefix)) == 0)
+            each(arg, &(struct bucket_object){.name = b->objects[i].name});
+    return 0;
+}
+
+void cold_bucket_listing_freeze(struct cold_bucket *b)
+{
+    b->listing_frozen = true;
+    for (unsigned i = 0; i < COLD_OBJECTS_MAX; i++)
+        b->objects[i].listed = b->objects[i].data != NULL;
+}
+
 void cold_bucket_init(struct cold_bucket *b)
 {
-    *b = (struct cold_bucket){.bucket = {.put = memory_put, .get = memory_get, .remove = memory_remove}};
+    *b = (struct cold_bucket){
+        .bucket = {.put = memory_put, .get = memory_get, .remove = memory_remove, .list = memory_list}};
 }
 
 void cold_bucket_close(struct cold_bucket *b)

@@ -13,13 +13,16 @@ struct cold_bucket {
     struct {
         char name[PACK_NAME_SIZE];
         struct bytes *data;
+        bool listed; /* while listing_frozen */
     } objects[COLD_OBJECTS_MAX];
     unsigned gets, puts; /* of packs */
-    bool down, drops_writes, damages_reads;
+    bool down, drops_writes, damages_reads, denies_listings, listing_frozen;
 };
 void cold_bucket_init(struct cold_bucket *b);
 void cold_bucket_close(struct cold_bucket *b);
 struct bytes **cold_bucket_object(struct cold_bucket *b, const char *name); /* *result NULL: none */
+/* Listings omit the objects that are created from now on, until listing_frozen is cleared. */
+void cold_bucket_listing_freeze(struct cold_bucket *b);
 unsigned cold_bucket_packs(const struct cold_bucket *b);
 
 struct cold_node {
