@@ -4,16 +4,19 @@
 #include "tests/sim/tiering.h"
 
 enum { FAULT_PPM = 40000, SLOW_PPM = 50000, FAST_MS = 40, SLOW_MS = 2500, OUTAGE_PPM = 5000, OUTAGE_MS = 3000 };
+enum { LAGGING_PPM = 300000, LAG_MIN_MS = 5 * 3600 * 1000, LAG_MAX_MS = 15 * 3600 * 1000 };
 
 struct object {
     struct object *next;
     char name[PACK_NAME_SIZE];
     struct bytes *data;
+    int64_t created_ms; /* hours_skipped_ms; -1: before the other cluster, and in every listing */
 };
 
 static struct object *objects;
 static struct buf sent; /* hashes */
 static int64_t down_until_us;
+static int64_t listing_lag_ms;
 
 static struct object **object_find(const char *name)
 {
@@ -51,17 +54,24 @@ static void sent_note(struct slice data)
     mem_free(entries);
 }
 
+/* A claim takes many requests in a row, and would hardly ever complete at the full rates. */
+static bool trouble(unsigned ppm)
+{
+    return script_clients && sim_chance(plan.claims ? ppm / 8 : ppm);
+}
+
 static bool fault(void)
 {
-    return script_clients && sim_chance(FAULT_PPM);
+    return trouble(FAULT_PPM);
 }
 
 /* One way of a request. False: it is lost. */
 static bool travel(void)
 {
-    sim_sleep((int64_t)sim_below(script_clients && sim_chance(SLOW_PPM) ? SLOW_MS : FAST_MS) * SIM_MS);
-    if (script_clients && sim_chance(OUTAGE_PPM))
+    sim_sleep((int64_t)sim_below(trouble(SLOW_PPM) ? SLOW_MS : plan.claims ? FAST_MS / 4 : FAST_MS) * SIM_MS);
+    if (trouble(OUTAGE_PPM))
         down_until_us = sim_now_us() + (int64_t)sim_below(OUTAGE_MS) * SIM_MS;
+    other_cluster_turn();
     return sim_now_us() >= down_until_us && !fault();
 }
 
@@ -76,17 +86,23 @@ static void bit_flip(struct bytes *data)
     data->p[at] ^= (uint8_t)(1U << sim_below(8));
 }
 
-static void object_store(const char *name, struct slice data)
+void bucket_object_set(const char *name, struct slice data)
 {
     struct object **at = object_find(name);
     if (!*at) {
         *at = mem_zalloc(sizeof **at);
         (void)snprintf((*at)->name, PACK_NAME_SIZE, "%s", name);
+        (*at)->created_ms = other_cluster_exists() ? hours_skipped_ms() : -1;
     }
     bytes_unref(&(*at)->data);
     (*at)->data = bytes_copy(data);
+}
+
+static void object_store(const char *name, struct slice data)
+{
+    bucket_object_set(name, data);
     if (fault())
-        bit_flip((*at)->data);
+        bit_flip((*object_find(name))->data);
 }
 
 static int bucket_put(struct bucket *b, const char *name, struct slice data, struct err_detail *e)
@@ -130,6 +146,7 @@ static int bucket_remove(struct bucket *b, const char *name, struct err_detail *
     if (!travel())
         return lost(e);
     sim_trace("bucket: remove %s", name);
+    other_cluster_check_removal(name);
     struct object **at = object_find(name);
     struct object *o = *at;
     if (o) {
@@ -137,6 +154,18 @@ static int bucket_remove(struct bucket *b, const char *name, struct err_detail *
         bytes_unref(&o->data);
         mem_free(o);
     }
+    return travel() ? 0 : lost(e);
+}
+
+static int bucket_list(struct bucket *b, const char *prefix, bucket_object_visit *each, void *arg, struct err_detail *e)
+{
+    (void)b;
+    if (!travel())
+        return lost(e);
+    for (const struct object *o = objects; o; o = o->next)
+        if (strncmp(o->name, prefix, strlen(prefix)) == 0 &&
+            (o->created_ms < 0 || o->created_ms + listing_lag_ms <= hours_skipped_ms()))
+            each(arg, &(struct bucket_object){.name = o->name});
     return travel() ? 0 : lost(e);
 }
 
@@ -152,3 +181,9 @@ static int bucket_key(void *arg, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], str
 
 static struct bucket bucket = {.put = bucket_put, .get = bucket_get, .remove = bucket_remove};
 const struct cold_access bucket_faulty = {.bucket = &bucket, .key = bucket_key};
+
+void bucket_listing_enable(void)
+{
+    bucket.list = bucket_list;
+    listing_lag_ms = sim_chance(LAGGING_PPM) ? (int64_t)sim_between(LAG_MIN_MS, LAG_MAX_MS) : 0;
+}

@@ -12,6 +12,7 @@ enum {
     OFF_PPM = 500000,
     ON_PPM = 30000,
     SCRUB_PPM = 50000,
+    CLAIM_PPM = 300000,
     CACHE_BYTES = 16 * 1024,
 };
 
@@ -74,17 +75,30 @@ static void operator_act(struct client *c)
     if (store_view_open(c->node->store, &v) != 0)
         return;
     store_tiering_get(v, &t);
+    if (plan.claims)
+        other_cluster_restore(v);
     store_view_close(&v);
     if (t.version > 0 && !sim_chance(t.enabled ? OPERATOR_PPM : ON_PPM))
         return;
     set.version = t.version;
-    set.enabled = !t.enabled || !sim_chance(OFF_PPM);
+    set.enabled = !t.enabled || !sim_chance(plan.claims ? OFF_PPM / 4 : OFF_PPM);
     set.bucket = set.keys = (ProtobufCBinaryData){1, opaque};
     set.rewrite = t.enabled && set.enabled;
-    set.claim = true;
+    set.claim = !plan.claims; /* ends false alarms at once */
     command.op_case = MERLION__COMMAND__OP_TIERING_SET;
     command.tiering_set = &set;
     host_propose(c, &command, NULL, NULL);
+}
+
+/* As `mailctl storage claim`, on any node and whether or not the other cluster is gone. */
+static void operator_claim(const struct cold_host *host)
+{
+    struct cold_engine *engine = cold_engine_new(host);
+    struct cold_claim claim;
+    struct err_detail e = {""};
+    int rc = cold_engine_claim(engine, CLAIM_GRACE_MS, &claim, &e);
+    sim_trace("claim in state %d: %s", (int)claim.state, rc ? e.text : "ok");
+    cold_engine_free(&engine);
 }
 
 /* A read gives the right bytes or an error. */
@@ -141,6 +155,8 @@ void client_tiering_run(void *arg)
     while (n->state == NODE_UP && script_clients) {
         operator_act(c);
         engine_round(n, engine, &policy);
+        if (plan.claims && n->state == NODE_UP && sim_chance(CLAIM_PPM))
+            operator_claim(&host);
         if (n->state == NODE_UP)
             cold_read(reader);
         sim_sleep((int64_t)sim_below(REST_MS) * SIM_MS);

@@ -15,7 +15,7 @@ import sys
 import tempfile
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
-PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(475, 1000)
+PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(450, 1000)
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
@@ -27,6 +27,9 @@ MUTANTS = {
     "local-copy-dropped-while-hot": [("store/bodies/collect.c", " && c->is_cold(c->arg, hash)", "")],
     "live-pack-deleted": [("store/cold/reclaim.c", "p->live_bodies == 0 && p->used_ms", "p->used_ms"),
                           ("store/apply/op_tiering.c", "    if (p->live_bodies > 0)\n", "    if (false)\n")],
+    "claim-ignores-tokens": [("store/cold/claim.c", "digest_add(s, o->lineage, o->token);", "digest_add(s, o->lineage, 0);")],
+    "claim-without-grace": [("store/cold/claim.c", "g->now_ms + grace_ms,", "g->now_ms,")],
+    "claim-trusts-old-listing": [("store/cold/claim.c", "held && !life && !s.has_marker", "false")],
     "recalled-copy-dropped": [("store/cold/recall.c", "deadline_ms + TIERING_LINGER_MS;", "deadline_ms;")],
     "compaction-moves-wrong-offset": [("store/cold/upload.c", "u->writer.entries[i].offset;",
                                        "u->writer.entries[u->sources ? 0 : i].offset;")],

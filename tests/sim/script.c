@@ -1,5 +1,6 @@
 /* A seed's history, from the first start to the last look. */
 #include "tests/sim/script.h"
+#include "tests/sim/tiering.h"
 
 enum { SETTLE_S = 60, LOOK_MS = 100, LOOKS_MAX = 20 };
 
@@ -8,6 +9,10 @@ bool script_finished;
 static void clients_begin(void)
 {
     script_clients = script_queue = true;
+    if (plan.claims) {
+        bucket_listing_enable();
+        sim_spawn(sim_host(0), "hours", other_cluster_clock_run, NULL);
+    }
     for (unsigned i = 0; i < NODES; i++)
         if (nodes[i].state == NODE_UP)
             node_sessions(&nodes[i]);

@@ -84,6 +84,7 @@ struct plan {
     bool base64;      /* bodies have base64 lines */
     bool hosted;      /* limits and suspension of domains */
     bool tiering;     /* bodies move to a faulty bucket, and back */
+    bool claims;      /* tiering, with another cluster on the bucket and an operator who claims its packs */
     bool low_disks;   /* in the end, elections while all disks are below their reserve */
     bool slow;        /* in the end, one disk, link or CPU is slow for a long time */
     bool two_zones;   /* acknowledge.zones is 2 */
@@ -157,6 +158,8 @@ void fault_cut(unsigned from, unsigned to, int64_t us); /* hosts' indexes */
 /* ---- script_bodies.c: what only bodies mind ---- */
 void janitor_run(void *arg); /* frees their space, as node/maintenance/janitor.c does; arg is the node */
 void fault_hours(void);
+void hours_skip(int64_t ms); /* on all wall clocks, up to a total of 20 hours */
+int64_t hours_skipped_ms(void);
 void fault_power_notice(void);
 void fault_body_sent(void);   /* a command that refers to one is proposed now */
 void fault_notice_sent(void); /* and one with a notice */

@@ -85,15 +85,24 @@ void janitor_run(void *arg)
 static bool hours_awaited, power_awaited;
 static int64_t hours_passed_ms;
 
-static void hours_pass(unsigned a, unsigned b)
+int64_t hours_skipped_ms(void)
 {
-    (void)a, (void)b;
-    int64_t ms = (int64_t)sim_between(HOURS_MIN_MS, HOURS_MAX_MS);
+    return hours_passed_ms;
+}
+
+void hours_skip(int64_t ms)
+{
     if (hours_passed_ms + ms > HOURS_ALL_MS)
         return;
     hours_passed_ms += ms;
     sim_trace("hours pass");
     sim_clocks_skip(ms);
+}
+
+static void hours_pass(unsigned a, unsigned b)
+{
+    (void)a, (void)b;
+    hours_skip((int64_t)sim_between(HOURS_MIN_MS, HOURS_MAX_MS));
 }
 
 static void majority_goes(unsigned a, unsigned b)

@@ -419,7 +419,8 @@ void plan_draw(void)
     plan.rights = sim_seed % 100000 >= 900 && sim_seed % 100000 < 950;
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
     plan.attributes = sim_seed % 100000 >= 825 && sim_seed % 100000 < 850;
-    plan.tiering = sim_seed % 100000 >= 750 && sim_seed % 100000 < 775;
+    plan.claims = sim_seed % 100000 >= 450 && sim_seed % 100000 < 475;
+    plan.tiering = plan.claims || (sim_seed % 100000 >= 750 && sim_seed % 100000 < 775);
     plan.collect = plan.collect || plan.tiering;
     if (plan.collect) {
         plan.segment_bytes = (unsigned)sim_between(4, sim_chance(500000) ? 8 : 64) << 10;
@@ -446,7 +447,8 @@ void plan_draw(void)
         plan.tidy = sim_chance(600000);
         plan.keep = plan.keep && !plan.tidy;
         plan.hold_loop = false;
-        plan.weight[FAULT_HOURS] += 4;
+        plan.trouble_us *= plan.claims ? 2 : 1;
+        plan.weight[FAULT_HOURS] = plan.claims ? 0 : plan.weight[FAULT_HOURS] + 4; /* other_cluster_clock_run */
     }
     if (!plan.collect) /* nobody minds */
         plan.weight[FAULT_HOURS] = 0;
