@@ -697,7 +697,7 @@ void status_now_update(struct replication *r)
     n->syncing = r->syncing;
     n->level = !r->syncing && applier_applied(r->applier) >= r->level_index;
     n->healing = r->healing && !n->level;
-    n->refused = r->refused;
+    n->refused = n->is_leader ? 0 : r->refused; /* a restored node is refused by the members that it removes */
     n->term = raft_current_term(&r->raft);
     n->commit = raft_commit_index(&r->raft);
     n->role = raft_role(&r->raft);

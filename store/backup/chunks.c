@@ -89,6 +89,7 @@ static int state_read(void *arg, uint64_t at, void *out, size_t n, struct err_de
     uint8_t *to = out;
     int rc = chunks_load(c, e);
     while (n && rc == 0) {
+        ENSURE(c->entries);
         const size_t position = position_of(c, at);
         if (position == c->source->manifest->chunks)
             return err_set(e, ERR_CORRUPT, "the restore point's metadata is truncated");

@@ -110,12 +110,8 @@ class Scenario:
         r = subprocess.run([os.path.join(self.t.build, "maild"), "restore", "--config", self.copy.conf, "--keep-cold", backup],
                            text=True, capture_output=True, env=self.cluster.env)
         check(r.returncode == 0, f"maild restore: {r.stdout}{r.stderr}")
-        for node in self.cluster.nodes:  # a test copy must not reach the original's nodes, which would reject it
-            node.stop()
-        self.copy.start()
+        self.copy.start()  # it dials the original's nodes, which refuse it
         wait_for(lambda: "this node alone is the cluster" in self.copy.log_text() and self.copy.ready(), 120, "the copy does not serve")
-        for node in self.cluster.nodes:
-            node.start()
         self.cluster.wait_well()
         expunge_all(self.copy, self.user)
         self.wait_status(self.copy, lambda s: s["empty_packs"] and not s["cold_bodies"], "deleted mail stays in its packs")
