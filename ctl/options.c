@@ -104,6 +104,32 @@ static json_t *path_absolute(const char *text)
     return json_sprintf("%s/%s", here, text);
 }
 
+/* One character was added, left out or replaced, or two neighbors were swapped. */
+static bool is_misspelling(const char *text, const char *word)
+{
+    while (*text && *text == *word)
+        text++, word++;
+    if (!*text || !*word)
+        return strlen(text) + strlen(word) == 1;
+    return strcmp(text + 1, word) == 0 || strcmp(text, word + 1) == 0 || strcmp(text + 1, word + 1) == 0 ||
+           (text[0] == word[1] && text[1] == word[0] && strcmp(text + 2, word + 2) == 0);
+}
+
+/* `mailctl backup dril` must not write all mail into a new directory. Short subcommands are too close to ordinary names. */
+static int misspelling_refuse(const struct admin_verb *verb, const char *path, struct err_detail *detail)
+{
+    enum { SUBCOMMAND_MIN = 5 };
+    const size_t n = strlen(verb->name);
+
+    for (size_t i = 0; i < admin_verb_n; i++) {
+        const char *name = admin_verbs[i].name;
+        if (strlen(name) > n + SUBCOMMAND_MIN && strncmp(name, verb->name, n) == 0 && name[n] == ' ' &&
+            is_misspelling(path, name + n + 1) && access(path, F_OK) != 0)
+            return err_set(detail, ERR_INVALID, "did you mean mailctl %s? For a new directory, write ./%s", name, path);
+    }
+    return 0;
+}
+
 static int arg_set(struct options *o, const struct admin_arg *a, const char *text, struct err_detail *detail)
 {
     char name[64];
@@ -116,6 +142,8 @@ static int arg_set(struct options *o, const struct admin_arg *a, const char *tex
             return err_set(detail, ERR_INVALID, "%s: %s is not a number", name, text);
         value = json_integer((json_int_t)size);
     } else if (a->type == ADMIN_PATH) {
+        if (misspelling_refuse(o->verb, text, detail) != 0)
+            return ERR_INVALID;
         value = path_absolute(text);
     } else if (a->type == ADMIN_SIZE) {
         if (size_parse(text, &size) != 0)

@@ -139,6 +139,16 @@ void drill_failure_record(struct services *s, const struct drill_order *o, const
     record(s, o, NULL, error, NULL);
 }
 
+static json_t *remedy(const struct drill *d, const struct drill_order *o)
+{
+    if (o->destination.folder)
+        return json_sprintf("To write again what is damaged: mailctl backup %s --verify", o->destination.folder);
+    if (backup_used_versions(d->backup))
+        return json_string("Objects were deleted or overwritten. If that may be an attack, follow the runbook \"Backup "
+                           "and restore\". Otherwise run mailctl storage backup run.");
+    return json_string("The next backup checks everything, and writes again what is damaged.");
+}
+
 static json_t *conclude(const struct drill *d, struct services *s, const struct drill_order *o, int64_t restore_ms)
 {
     struct err_detail failure;
@@ -149,8 +159,7 @@ static json_t *conclude(const struct drill *d, struct services *s, const struct 
     if (o->point || !s->replication)
         return result;
     if (found_damage(d))
-        json_array_append_new(notes,
-                              json_string("The next backup checks everything, and writes again what is damaged."));
+        json_array_append_new(notes, remedy(d, o));
     if (backup_check_record(s, &o->destination, found_damage(d), o->scratch.user == SCRATCH_COMMAND, &why) != 0 ||
         record(s, o, result, error, &why) != 0)
         json_array_append_new(notes, json_pack("s+", "mailctl status does not show this drill: ", why.text));

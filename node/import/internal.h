@@ -89,7 +89,11 @@ struct import_sample {
     struct body_hash hash[3]; /* of the texts under which it may be stored */
     unsigned hash_n;
     struct slice summary;
+    struct body_hash
+        cut[2]; /* of its beginning, at the size of the stored message: as it is, and with a line end added */
 };
+/* The size of the stored message that a sample is compared with, or 0. */
+uint64_t import_sample_stored_size(struct importing *i, uint32_t uid);
 /* Whether the mailbox has that message: "same", "different", "moved" or "unknown" (protocol/admin/import.h). */
 const char *import_sample_verdict(struct importing *i, const struct import_sample *s);
 

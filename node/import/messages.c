@@ -15,6 +15,12 @@ enum { MEMORY_WAIT_US = 50 * 1000, MEMORY_WAITS = 600 };
 /* Which of a message's keywords are stored. KEEP_KNOWN: those that the mailbox already has. */
 enum keep { KEEP_ALL, KEEP_KNOWN, KEEP_NONE };
 
+/* The hash of the first bytes of a message. */
+struct beginning {
+    uint64_t left;
+    struct body_hasher hasher;
+};
+
 struct incoming {
     json_t *told; /* what mailctl said of it; the line's */
     struct stage_result stage;
@@ -22,6 +28,7 @@ struct incoming {
     uint64_t size;             /* as announced; once it is read, as stored */
     struct body_hash original; /* before any repair; only where the mailbox is searched for it */
     bool taken;                /* it is to be stored */
+    struct beginning cut[2];   /* of a sample: see struct import_sample */
 };
 struct batch {
     struct importing *i;
@@ -63,6 +70,14 @@ static void blocks_feed(struct stage *stage, struct buf *bytes, bool is_end)
     }
 }
 
+static void beginning_feed(struct beginning *b, struct slice octets)
+{
+    const struct slice part = slice_first(octets, b->left);
+    if (part.n)
+        body_hasher_feed(&b->hasher, part);
+    b->left -= part.n;
+}
+
 static int message_read(struct importing *i, struct incoming *m, bool is_searched)
 {
     struct store_position position;
@@ -81,6 +96,8 @@ static int message_read(struct importing *i, struct incoming *m, bool is_searche
             break;
         if (is_searched)
             body_hasher_feed(&original, octets);
+        beginning_feed(&m->cut[0], octets);
+        beginning_feed(&m->cut[1], octets);
         mime_repair_feed(&repair, octets, &repaired);
         if (repair.size > BLOB_BODY_MAX)
             buf_clear(&repaired);
@@ -318,13 +335,23 @@ static int sample_compare(struct importing *i, json_t *told, json_t **answer_r)
     struct incoming m = {.size = (uint64_t)json_integer_value(json_object_get(told, "size"))};
     if (m.size == 0 || m.size > i->message_max)
         return err_set(&i->e, ERR_PROTOCOL, "the sample is empty or too large");
+    const struct slice line_end = SLICE_LITERAL("\r\n");
+    const uint32_t uid = (uint32_t)json_integer_value(json_object_get(told, "uid"));
+    const uint64_t stored = import_sample_stored_size(i, uid);
+    if (stored > line_end.n && stored + line_end.n < m.size) {
+        m.cut[0].left = stored;
+        m.cut[1].left = stored - line_end.n;
+    }
     int rc = memory_take(i, m.size);
     if (rc == 0)
         rc = message_read(i, &m, true);
+    body_hasher_feed(&m.cut[1].hasher, line_end);
+    const struct body_hash cut[] = {body_hasher_end(&m.cut[0].hasher), body_hasher_end(&m.cut[1].hasher)};
     if (rc == 0) {
-        struct import_sample s = {.uid = (uint32_t)json_integer_value(json_object_get(told, "uid")),
+        struct import_sample s = {.uid = uid,
                                   .hash = {m.stage.name, m.original},
-                                  .summary = buf_slice(&m.stage.summary)};
+                                  .summary = buf_slice(&m.stage.summary),
+                                  .cut = {cut[0], cut[1]}};
         s.hash_n = hex_decode(slice_str(text_of(told, "earlier")), s.hash[2].b, BODY_HASH_SIZE) == 0 ? 3 : 2;
         *answer_r = json_pack("{s:s}", "verdict", import_sample_verdict(i, &s));
     }

@@ -96,7 +96,19 @@ static const char *absent_verdict(struct importing *i, struct store_view *v, con
 
 /* ---- samples ---- */
 
-/* The Message-ID suffices, because a server may send another text over IMAP than it has in its files. */
+uint64_t import_sample_stored_size(struct importing *i, uint32_t uid)
+{
+    struct store_view *v;
+    struct store_message m;
+    if (uid >= i->kept || store_view_open(i->services->store, &v) != 0)
+        return 0;
+    const uint64_t size = store_message_get(v, i->mailbox, uid, &m) == 0 ? m.size : 0;
+    store_view_close(&v);
+    return size;
+}
+
+/* The Message-ID suffices, because a server may send another text over IMAP than it has in its files. But the stored message must
+ * not be a mere beginning, which a truncated copy of the source leaves. */
 static const char *uid_verdict(struct importing *i, struct store_view *v, const struct import_sample *s)
 {
     struct store_message m;
@@ -107,6 +119,8 @@ static const char *uid_verdict(struct importing *i, struct store_view *v, const 
     for (unsigned k = 0; k < s->hash_n; k++)
         if (body_hash_eq(&m.hash, &s->hash[k]))
             return "same";
+    if (body_hash_eq(&m.hash, &s->cut[0]) || body_hash_eq(&m.hash, &s->cut[1]))
+        return "different";
     bool is_same = store_summary(v, m.email_id, &summary) == 0 && summary.n && s->summary.n &&
                    mime_summary_field(summary, MIME_MESSAGE_ID, &ours) &&
                    mime_summary_field(s->summary, MIME_MESSAGE_ID, &theirs) && buf_len(&ours) &&

@@ -400,6 +400,27 @@ static void tell(const struct restoring *r)
         recover_zones_tell(r->store);
 }
 
+struct alternative {
+    const char *tried;
+    char name[BACKUP_NAME];
+};
+
+static void alternative_note(void *arg, const struct backup_point *p)
+{
+    struct alternative *a = arg;
+    if (p->cluster_id && (!a->tried || strcmp(p->name, a->tried) < 0))
+        memcpy(a->name, p->name, sizeof a->name);
+}
+
+/* Names the newest restore point before the damaged one. */
+static void alternative_tell(const struct restoring *r, const struct backup_place *place, const char *point)
+{
+    struct alternative a = {.tried = r->backup ? backup_point(r->backup)->name : point};
+    struct err_detail ignored;
+    if (backup_points(place, alternative_note, &a, &ignored) == 0 && a.name[0])
+        (void)fprintf(stderr, "To try the previous restore point, add --point %s\n", a.name);
+}
+
 static int restore_from(const struct config *c, struct backup_place *place, const struct restore_options *o)
 {
     struct restoring *r = mem_zalloc(sizeof *r);
@@ -415,6 +436,8 @@ static int restore_from(const struct config *c, struct backup_place *place, cons
         tell(r);
     if (rc)
         fprintf(stderr, "maild: %s\n", r->e.text);
+    if (rc == ERR_CORRUPT || (rc == ERR_NOTFOUND && !r->backup && !o->point))
+        alternative_tell(r, place, o->point);
     bool incomplete = buf_len(&r->lost) || r->keys_status == ERR_CORRUPT;
     bool tampered = rc == 0 && !o->as_of && backup_used_versions(r->backup);
     if (tampered)

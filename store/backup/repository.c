@@ -203,8 +203,11 @@ int repository_open(struct bucket *bucket, const struct backup_place *place, boo
     if (rc == 0 && exists && r->header.generation == 0)
         rc = err_set(e, ERR_CORRUPT,
                      "%s: cannot decrypt the backup: the storage keys are those of another cluster, or all copies of "
-                     "its catalog are corrupt",
-                     backup_place_name(place));
+                     "its catalog are corrupt%s",
+                     backup_place_name(place),
+                     !make           ? ""
+                     : place->bucket ? ". Keep it, and continue with mailctl storage backup set --prefix NEW"
+                                     : ". Keep it, and back up to a new directory");
     *r_r = r;
     if (rc)
         repository_close(r_r);

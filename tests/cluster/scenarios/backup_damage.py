@@ -217,6 +217,21 @@ def subfolders(b, place):
     check(counts() == {name: 1 for name in ("P", "P/a", "P/a/b", "To", "To/a", "To/a/b")}, f"with --subfolders: {counts()}")
 
 
+def damaged_metadata(b, place):
+    previous = b.ask(*place.run)["point"]
+    b.deliver(b.ann, 1, KB)
+    newest = b.ask(*place.run)["point"]
+    changed(b, place, f"points/{newest}/state.0000")
+    check(f"--point {previous}" in b.restore(code=1, source=[place.name]), "a failed restore does not name the previous point")
+    b.restore("--point", previous, source=[place.name])
+
+
+def misspelled_subcommand(b):
+    for word in "dril", "stats", "verfiy":
+        r = b.node.ctl("backup", word, ok=False)
+        check(r.returncode == 2 and "did you mean" in r.stderr and not os.path.exists(word), f"mailctl backup {word}: {r.stderr}")
+
+
 def restores(t, server):
     b, cold = Backups(t, server.bucket("other")), server.bucket("mail")
     place = Bucket(b.bucket)
@@ -251,5 +266,7 @@ def run(t):
     drills(b, places, clock)
     frequent_backups(b, clock)
     subfolders(b, places[1])
+    misspelled_subcommand(b)
+    damaged_metadata(b, places[1])
     disk_reserve(b)
     restores(t, server)

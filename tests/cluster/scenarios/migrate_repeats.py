@@ -227,6 +227,23 @@ def partial_copy_first(node, user, sources, kind, uids):
     expect(node, user, [0, *range(2, 101)])
 
 
+def cut_message_first(node, user, sources, missing):
+    """The first copy ended in the middle of its last message, which has a Message-ID."""
+    whole, cut = sources.mbox(own((1, 2, 3))), sources.mbox({})
+    with open(whole, "rb") as f:
+        text = f.read().replace(b"number 3\n", b"number 3\nMessage-ID: <3@x.example>\n") + b"second line\nlast line\n\n"
+    for path, content in (whole, text), (cut, text[:-len(missing)]):
+        with open(path, "wb") as f:
+            f.write(content)
+    node.ctl("import", cut, "--user", user, ok=False)
+    for added in 1, 0:
+        run_import(node, whole, user, status=0, messages=added, already_present=3 - added)
+    client = Imap(node, user)
+    check(sum(b"last line" in text for _, text in client.fetch_all("INBOX")[1]) == 1, f"{user}: the complete message is missing")
+    client.logout()
+    expect(node, user, [1, 2, 3, 3])
+
+
 def left_out(node, user, sources):
     path = sources.maildir(own((1,)))
     os.symlink(sources.path(), os.path.join(path, ".Linked"))
@@ -248,7 +265,7 @@ CASES = [
     *((ordinary_deletions, kind) for kind in ("maildir", "mbox", "imap")),
     (damaged_maildir,), (loss_with_new_mail,), (local_mail, "copy"), (local_mail, "deliver"), (emptied_here, False), (emptied_here, True),
     (partial_copy_first, "mbox", range(1, 4)), (partial_copy_first, "maildir", [uid for uid in range(1, 101) if uid != 10]),
-    (left_out,),
+    (cut_message_first, "last line\n\n"), (cut_message_first, "line\nlast line\n\n"), (left_out,),
 ]
 
 
