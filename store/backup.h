@@ -33,6 +33,8 @@ enum { BACKUP_NAME = 32, BACKUP_KEY_SIZE = 32, BACKUP_PATH = 64, STORE_FORMAT_BA
 
 struct backup_watch;
 
+#define BACKUP_AS_OF_FUTURE "--as-of is in the future: give a time before the bucket was tampered with, in UTC"
+
 /* Where a backup is. What it points to must outlive whatever is opened with it. */
 struct backup_place {
     const char *dir;       /* plain or encrypted */

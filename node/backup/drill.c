@@ -146,7 +146,8 @@ static json_t *remedy(const struct drill *d, const struct drill_order *o)
     if (backup_used_versions(d->backup))
         return json_string("Objects were deleted or overwritten. If that may be an attack, follow the runbook \"Backup "
                            "and restore\". Otherwise run mailctl storage backup run.");
-    return json_string("The next backup checks everything, and writes again what is damaged.");
+    return json_string(o->point ? "To write again what is damaged: mailctl storage backup run --verify"
+                                : "The next backup checks everything, and writes again what is damaged.");
 }
 
 static json_t *conclude(const struct drill *d, struct services *s, const struct drill_order *o, int64_t restore_ms)
@@ -156,10 +157,10 @@ static json_t *conclude(const struct drill *d, struct services *s, const struct 
     const char *error = failure_text(d, &failure) ? failure.text : NULL;
     json_t *result = result_of(d, restore_ms, error);
     json_t *notes = json_object_get(result, "notes");
-    if (o->point || !s->replication)
-        return result;
     if (found_damage(d))
         json_array_append_new(notes, remedy(d, o));
+    if (o->point || !s->replication)
+        return result;
     if (backup_check_record(s, &o->destination, found_damage(d), o->scratch.user == SCRATCH_COMMAND, &why) != 0 ||
         record(s, o, result, error, &why) != 0)
         json_array_append_new(notes, json_pack("s+", "mailctl status does not show this drill: ", why.text));

@@ -88,20 +88,6 @@ static int directory_record(struct services *s, const struct backup_destination 
     return rc;
 }
 
-/* A directory that is not on record is a copy, which no run will repair. */
-static int directory_suspect(struct services *s, const struct backup_destination *d, bool suspect, struct err_detail *e)
-{
-    json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
-    json_t *entry = json_array_get(all, directory_index(all, d));
-    int rc = 0;
-    if (entry && json_is_true(json_object_get(entry, "suspect")) != suspect) {
-        json_object_set_new(entry, "suspect", json_boolean(suspect));
-        rc = backup_record_set(s, BACKUP_DIRECTORIES, all, e);
-    }
-    json_decref(all);
-    return rc;
-}
-
 /* ---- damage ---- */
 
 bool backup_damage_text(const struct backup_result *r, struct err_detail *text_r)
@@ -154,6 +140,22 @@ void backup_run_record(struct services *s, const struct backup_destination *d, c
         rc = directory_record(s, d, r->name, &why);
     if (rc)
         log_event(LOG_WARN, "backup not recorded", LOG_S("point", r->name), LOG_S("why", why.text));
+}
+
+/* A directory that is not on record is a copy, which no run will repair. */
+static int directory_suspect(struct services *s, const struct backup_destination *d, bool suspect, struct err_detail *e)
+{
+    json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
+    json_t *entry = json_array_get(all, directory_index(all, d));
+    int rc = 0;
+    if (entry && json_is_true(json_object_get(entry, "suspect")) != suspect) {
+        json_object_set_new(entry, "suspect", json_boolean(suspect));
+        rc = backup_record_set(s, BACKUP_DIRECTORIES, all, e);
+    }
+    if (rc == 0 && entry && suspect)
+        rc = damage_record(s, d, "a drill or a verification found files missing or corrupt", e);
+    json_decref(all);
+    return rc;
 }
 
 static int bucket_suspect(struct services *s, bool suspect, struct err_detail *e)

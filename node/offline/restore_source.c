@@ -114,6 +114,8 @@ int restore_source_open(const struct restore_options *o, struct restore_source *
             e, ERR_INVALID,
             "--as-of: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" (UTC)",
             o->as_of);
+    if (s_r->place.as_of_ms > clock_wall_ms())
+        return err_set(e, ERR_INVALID, BACKUP_AS_OF_FUTURE);
     if (o->key_file && storage_keys_read_file(o->key_file, &s_r->keys, e))
         return ERR_INVALID;
     return bucket ? bucket_open(o, s_r, e) : 0;

@@ -1,5 +1,6 @@
 #include "node/admin/storage/backup_flow.h"
 
+#include "base/clock.h"
 #include "node/admin/common/moment.h"
 #include "node/admin/refusal.h"
 
@@ -109,6 +110,10 @@ void flow_begin(struct admin_call *c, flow_work *work, flow_report *report)
     int64_t as_of_ms = INT64_MIN;
     if (!admin_times(c, &since_ms, &until_ms) || !admin_time(c, "as_of", &as_of_ms))
         return;
+    if (as_of_ms > clock_wall_ms()) {
+        admin_fail(c, ERR_INVALID, NULL, BACKUP_AS_OF_FUTURE);
+        return;
+    }
     if (jobs_busy(c->host->jobs)) {
         admin_fail(c, ERR_BUSY, "try again when it has finished",
                    "a backup or restore is already running on this node");

@@ -143,6 +143,8 @@ def drill_finds_losses(b, place):
     check("restore" not in os.listdir(b.node.data), "a drill leaves its scratch directory")
     check("drill FAILED" in b.node.ctl("status", ok=False).stdout, "status hides the failed drill")
     wait_metric(b.node, "backup_drill_failed", lambda value: value == 1)
+    if isinstance(place, Directory):
+        check(place.name in b.ask("status", code=None)["backup_damage"], "status does not name the damaged directory")
     old = drill["point"]
     check(b.ask(*place.run)["verified_bytes"] > 0, "the backup after a failed drill does not read everything")
     drill = b.ask("backup", "drill", *place.drill, "--point", old, code=1)

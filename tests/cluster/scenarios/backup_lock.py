@@ -74,5 +74,6 @@ def run(t):
     check(b.ask("storage", "backup", "restore", "--user", b.ann, "--as-of", before)["restored"] == 3, "storage backup restore --as-of")
     check("no version" in b.restore("--as-of", "2020-01-01", code=1), "a time before the first backup")
     check("invalid time" in b.restore("--as-of", "yesterday", code=2), "an invalid time")
+    check("in the future" in b.restore("--as-of", "2099-01-01", code=2), "a future time hides the attack")
     b.restore("--as-of", before)
     t.say("as of the time before the attack: " + b.mail.check_all([b.node]))
