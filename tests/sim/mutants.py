@@ -256,7 +256,7 @@ MUTANTS = {
     "two-zones-count-nodes": [("replication/core/zone_rule.c", " && strcmp(held[i].zone, held[k].zone) != 0", "")],
     "zone-never-away": [("replication/core/zone_rule.c", "away = away && z->wanted;", "away = false;")],
     "degraded-for-ever": [("replication/core/zone_rule.c", "? !has_caught_up(r, now)", "? true")],
-    "degraded-ends-early": [("replication/core/zone_rule.c", "now, r->zone_rule.owed_index)", "now, 0)")],
+    "degraded-ends-early": [("replication/core/zone_rule.c", "? !has_caught_up(r, now)", "? z->away")],
     # Slow nodes (plan.slow).
     "slow-leader-stays": [("replication/core/raft.c", "r->disk_full || r->slow.unfit ||", "r->disk_full ||")],
     "slow-disks-not-compared": [("replication/core/slow.c", "theirs * TIMES_SLOWER <= own", "theirs >= 0")],

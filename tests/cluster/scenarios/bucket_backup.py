@@ -122,7 +122,7 @@ class Scenario:
         self.wait_problem("backup-damaged")
         result = self.backup("run")
         check(result["damaged_files"] == 1 and result["added"] and not result["lost"], f"a backup on top of a damaged one: {result}")
-        check("missing or corrupt" in self.backup("status")["notes"][0], "the repair hides the damage")
+        check("missing or corrupt" in " ".join(self.backup("status")["notes"]), "the repair hides the damage")
         self.backup("run", "--full")
         self.wait_problem("backup-damaged", present=False)
         self.backup("verify")
