@@ -52,9 +52,9 @@ ADMIN_OPERATION(backup_drill, 1275, drill,
              "keeping it. That includes cold mail to which the point only refers. The drill sends no mail, and writes to "
              "no backup and no bucket. The node needs free space for the metadata, and twice `disk_reserve_mb`.\n\n"
              "LOST counts the message bodies that a restore would lose; `drill-losses.csv` in the node's data directory lists "
-             "their messages. SALVAGED counts those that are damaged in the backup, but intact elsewhere. RESTORE TIME is the "
-             "time that the drill worked: a restore on this machine takes about as long, unless its disk is slower than "
-             "the backup.\n\n"
+             "their messages. SALVAGED counts those that are damaged in the backup, but intact elsewhere. MIN RESTORE TIME is "
+             "the time that reading everything and restoring the metadata took. A restore also writes the messages to "
+             "disk: if the backup is on a fast disk or network, expect three to five times as long.\n\n"
              "The exit status is 1 if anything is lost or damaged. `mailctl status` shows the outcome, unless --point is "
              "given. To run drills regularly, set `backup.drill_days`.",
     .manual = "runbooks/backup-and-restore.md",
@@ -68,5 +68,5 @@ ADMIN_OPERATION(backup_drill, 1275, drill,
                 {"bytes", "READ", ADMIN_BYTES},
                 {"lost", "LOST", ADMIN_NUMBER},
                 {"salvaged", "SALVAGED", ADMIN_NUMBER},
-                {"restore_ms", "RESTORE TIME", ADMIN_DURATION}},
+                {"restore_ms", "MIN RESTORE TIME", ADMIN_DURATION}},
     .access = {.flags = RULE_LOCAL})
