@@ -133,16 +133,6 @@ static double read_scrub_age(void *arg)
     return since && since < now ? (double)(now - since) / 1000 : 0;
 }
 
-static double read_u64_field(void *arg)
-{
-    return (double)*(const uint64_t *)arg;
-}
-
-static double read_bool_field(void *arg)
-{
-    return *(const bool *)arg;
-}
-
 static double read_in_flight(void *arg)
 {
     return (double)budget_used(((struct services *)arg)->budget);
@@ -209,7 +199,7 @@ void health_init(struct health *h, struct metrics *m, struct services *s, bool c
     };
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
         (numbers[i].counter ? metrics_counter_read : metrics_gauge)(m, numbers[i].name, numbers[i].help, NULL,
-                                                                    read_u64_field, numbers[i].field);
+                                                                    metrics_read_u64, numbers[i].field);
     metrics_gauge(m, "merlion_raft_oldest_write_seconds", "Age of the oldest pending write to the Raft log", NULL,
                   read_seconds, &h->now.oldest_write_ms);
     metrics_gauge(m, "merlion_scrub_age_seconds", "Time since the last complete scrub pass, or since the first began",
@@ -224,17 +214,17 @@ void health_init(struct health *h, struct metrics *m, struct services *s, bool c
     metrics_gauge(m, "merlion_read_ready", "1 when /readyz/read reports ready: logins, reads and deletions succeed",
                   NULL, read_ready, &h->not_read_ready);
     metrics_gauge(m, "merlion_serves_clients", "0 on a node with clients = no, which is never ready", NULL,
-                  read_bool_field, &h->clients);
+                  metrics_read_bool, &h->clients);
     health_metrics_add(m, &h->replication);
-    metrics_gauge(m, "merlion_leader", "1 on the Raft leader", NULL, read_bool_field, &h->now.is_leader);
-    metrics_gauge(m, "merlion_has_leader", "1 when a leader is known", NULL, read_bool_field, &h->now.has_leader);
+    metrics_gauge(m, "merlion_leader", "1 on the Raft leader", NULL, metrics_read_bool, &h->now.is_leader);
+    metrics_gauge(m, "merlion_has_leader", "1 when a leader is known", NULL, metrics_read_bool, &h->now.has_leader);
     metrics_gauge(m, "merlion_syncing", "1 while this node copies the metadata store from a peer", NULL,
-                  read_bool_field, &h->now.syncing);
-    metrics_gauge(m, "merlion_disk_full", "1 while new mail is rejected for lack of disk space", NULL, read_bool_field,
-                  &h->now.disk_full);
+                  metrics_read_bool, &h->now.syncing);
+    metrics_gauge(m, "merlion_disk_full", "1 while new mail is rejected for lack of disk space", NULL,
+                  metrics_read_bool, &h->now.disk_full);
     metrics_gauge(m, "merlion_state_full",
-                  "1 while new mail is rejected because the metadata store is at its size limit", NULL, read_bool_field,
-                  &h->now.state_full);
+                  "1 while new mail is rejected because the metadata store is at its size limit", NULL,
+                  metrics_read_bool, &h->now.state_full);
     metrics_gauge(m, "merlion_upkeep_pending", "1 while background cleanup of deleted data is pending", NULL,
                   read_upkeep, s);
     metrics_gauge(m, "merlion_memory_full", "1 while new mail is rejected for lack of memory", NULL, read_memory_full,

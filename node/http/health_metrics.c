@@ -1,15 +1,5 @@
 #include "node/http/health_metrics.h"
 
-static double read_flag(void *arg)
-{
-    return *(const bool *)arg;
-}
-
-static double read_count(void *arg)
-{
-    return (double)*(const uint64_t *)arg;
-}
-
 static double read_latency(void *arg)
 {
     return *(const uint32_t *)arg / 1000.0;
@@ -67,21 +57,22 @@ void health_metrics_add(struct metrics *m, struct replication_health *h)
         double (*read)(void *arg);
         void *field;
     } gauges[] = {
-        {"merlion_slow_out_of_service", "1 while this node leaves its work to faster ones", read_flag, &h->unfit},
-        {"merlion_disk_stalled", "1 while a write has been waiting for the disk for 5 s or more", read_flag,
+        {"merlion_slow_out_of_service", "1 while this node leaves its work to faster ones", metrics_read_bool,
+         &h->unfit},
+        {"merlion_disk_stalled", "1 while a write has been waiting for the disk for 5 s or more", metrics_read_bool,
          &h->disk_stalled},
         {"merlion_disk_latency_seconds", "Sustained latency of a durable write", read_latency, &h->disk_ms},
         {"merlion_cpu_latency_seconds", "Sustained delay until a thread that is due gets CPU time", read_latency,
          &h->cpu_ms},
-        {"merlion_one_zone_messages", "Acknowledged messages that only one of several zones has", read_count,
+        {"merlion_one_zone_messages", "Acknowledged messages that only one of several zones has", metrics_read_u64,
          &h->one_zone.messages},
-        {"merlion_one_zone_bytes", "Estimated size of those messages", read_count, &h->one_zone.bytes},
+        {"merlion_one_zone_bytes", "Estimated size of those messages", metrics_read_u64, &h->one_zone.bytes},
         {"merlion_one_zone_age_seconds", "How long the second zone has been behind, while there are such messages",
          read_age, &h->one_zone},
-        {"merlion_second_zone_away", "1 while acknowledge.zones is 2 and no second zone can store writes", read_flag,
-         &h->zone_away},
+        {"merlion_second_zone_away", "1 while acknowledge.zones is 2 and no second zone can store writes",
+         metrics_read_bool, &h->zone_away},
         {"merlion_acknowledgement_degraded", "1 while acknowledge.degrade_after_s lets one zone acknowledge writes",
-         read_flag, &h->zone_degraded},
+         metrics_read_bool, &h->zone_degraded},
     };
     for (size_t i = 0; i < sizeof gauges / sizeof gauges[0]; i++)
         metrics_gauge(m, gauges[i].name, gauges[i].help, NULL, gauges[i].read, gauges[i].field);

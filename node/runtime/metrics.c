@@ -301,3 +301,13 @@ uint64_t metrics_sum(struct metrics *m, const char *name, const char *label)
     pthread_mutex_unlock(&m->lock);
     return sum;
 }
+
+double metrics_read_u64(void *arg)
+{
+    return (double)*(const uint64_t *)arg;
+}
+
+double metrics_read_bool(void *arg)
+{
+    return *(const bool *)arg;
+}

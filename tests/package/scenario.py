@@ -323,6 +323,16 @@ def cluster_lost(operator):
     check(len(seen) == 2, f"the restored node shows {seen}")
 
 
+def encrypted_backup_restored(operator):
+    m = operator.machines["mail1"]
+    m.feed("mailctl backup /var/lib/merlion-backup/encrypted --encrypt && mailctl storage key export > /root/storage.key", "")
+    m.feed("systemctl stop maild && maild reset --yes", "")
+    *said, code = m.output("merlion-setup --restore --endpoint http://127.0.0.1:9000 --bucket backup; echo $?")
+    check(code == "1" and "from a bucket requires --key-file" in " ".join(said), f"a restore from a bucket without keys: {said}")
+    m.feed("merlion-setup --restore /var/lib/merlion-backup/encrypted --key-file /root/storage.key", "")
+    check(len(seen := subjects(m.address)) == 2, f"the node that was restored from an encrypted backup shows {seen}")
+
+
 def tiebreaker(operator):
     """It joins the one node that is left, so the cluster has two zones."""
     mail1 = operator.machines["mail1"]
@@ -369,6 +379,7 @@ def main(below, folder, much, *debs):
     majority_lost(operator)
     nightly_backup(operator)
     cluster_lost(operator)
+    encrypted_backup_restored(operator)
     records_without_balancer(operator, zone)
     tiebreaker(operator)
     for m in operator.machines.values():

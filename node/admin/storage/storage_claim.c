@@ -94,5 +94,6 @@ ADMIN_OPERATION(storage_claim, 1370, claim_begin,
     .manual = "guide/object-storage.md",
     .examples = "mailctl storage claim\n",
     .confirm = "A stopped cluster that still needs these packs will lose mail after the grace period. Claim them?",
+    .columns = {{"claim", "CLAIM", ADMIN_TEXT}, {"claim_ends_ms", "GRACE PERIOD ENDS", ADMIN_TIME}},
     .route = {"POST", "/storage/claim", "{claim:string|null, claim_ends_ms:int|null}"},
     .access = {.flags = RULE_SENSITIVE})
