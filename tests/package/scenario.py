@@ -351,7 +351,8 @@ def tiebreaker(operator):
     while mail1.output(f"{enforce[1]}; echo $?")[-1] != "0":  # the leader has yet to record the second zone
         check(time.monotonic() < deadline, f"{enforce[1]} is refused")
         time.sleep(0.2)
-    check("acknowledge.zones" not in mail1.feed("merlion-setup", ""), "merlion-setup explains a choice that has been made")
+    said = mail1.feed("merlion-setup", "")  # it may warn that the new node cannot store mail yet
+    check("set acknowledge.zones 2" not in said, f"merlion-setup explains a choice that has been made:\n{said}")
     say("a tiebreaker has joined")
 
 
