@@ -11,7 +11,10 @@
 
 #include "store/store.h"
 
-enum { STORE_FORMAT_RENAME = 3 };
+enum {
+    STORE_FORMAT_RENAME = 3,
+    STORE_FORMAT_TENURE = 4, /* store_domain_since_ms */
+};
 enum {
     DOMAIN_ALIASES_MAX = 100,    /* of one domain */
     RENAME_REFERRERS_MAX = 1000, /* UserRename.aliases and .catch_alls together */
@@ -24,6 +27,8 @@ bool store_domain_is_alias(struct store_view *v, struct slice name);
 struct slice store_address_primary(struct store_view *v, struct arena *a, struct slice address);
 /* The aliases of a domain, separated by spaces. */
 struct slice store_domain_aliases(struct store_view *v, struct slice name);
+/* The state time at which a domain or domain alias got this name. 0: it is not recorded. */
+int64_t store_domain_since_ms(struct store_view *v, struct slice name);
 
 /* In this order. The numbers are stored. */
 enum rename_phase { RENAME_ADDRESSES = 1, RENAME_TARGETS, RENAME_CATCH_ALLS, RENAME_FORWARDS };

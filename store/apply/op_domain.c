@@ -3,12 +3,33 @@
 #include "store/apply/sieve_state.h"
 #include "store/queue.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 /* Domains. */
 
 bool domain_known(struct store *s, struct slice domain)
 {
     struct slice v;
     return batch_get(s, TABLE_DOMAIN, domain, &v);
+}
+
+void domain_tenure_begin(struct store *s, struct slice name)
+{
+    struct key k;
+    char now[24];
+    if (s->st.format < STORE_FORMAT_TENURE || domain_known(s, name))
+        return;
+    snprintf(now, sizeof now, "%" PRId64, s->st.time_ms);
+    batch_setting_put(s, key_domain_setting(&k, SINCE_PREFIX, name), slice_str(now));
+}
+
+void domain_name_drop(struct store *s, struct slice name)
+{
+    struct key k;
+    batch_del(s, TABLE_DOMAIN, name);
+    if (s->st.format >= STORE_FORMAT_TENURE)
+        batch_setting_put(s, key_domain_setting(&k, SINCE_PREFIX, name), slice_make(NULL, 0));
 }
 
 static int domain_add_check(struct store *s, const Merlion__DomainAdd *d, struct slice *name_r,
@@ -47,6 +68,7 @@ void op_domain_add(struct store *s, const Merlion__Command *c, Merlion__Result *
         op_refuse(r, rc, why);
         return;
     }
+    domain_tenure_begin(s, name);
     struct buf *b = batch_value(s);
     record_bytes_write(b, catch_all);
     batch_put(s, TABLE_DOMAIN, name, buf_slice(b));
@@ -78,7 +100,7 @@ void op_domain_remove(struct store *s, const Merlion__Command *c, Merlion__Resul
     } else if (domain_used(s, name)) {
         op_refuse(r, ERR_CONFLICT, "the domain still has users or aliases");
     } else {
-        batch_del(s, TABLE_DOMAIN, name);
+        domain_name_drop(s, name);
         scripts_drop(s, (struct script_owner){.kind = SCRIPT_OWNER_DOMAIN, .domain = name});
         attributes_drop(s, owner_domain(name));
         s->cluster_changed = true;

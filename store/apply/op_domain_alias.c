@@ -97,6 +97,7 @@ static void list_change(struct store *s, struct slice domain, struct slice alias
 void domain_alias_link(struct store *s, struct slice alias, struct slice domain)
 {
     struct key k;
+    domain_tenure_begin(s, alias);
     batch_string_put(s, TABLE_DOMAIN, alias, key_domain_setting(&k, "@", domain));
     list_change(s, domain, alias, true);
 }
@@ -105,7 +106,7 @@ void domain_alias_drop(struct store *s, struct slice alias)
 {
     struct key k;
     list_change(s, domain_string_primary(batch_string(s, TABLE_DOMAIN, alias)), alias, false);
-    batch_del(s, TABLE_DOMAIN, alias);
+    domain_name_drop(s, alias);
     batch_setting_put(s, key_domain_setting(&k, "dkim.", alias), slice_make(NULL, 0));
 }
 

@@ -116,6 +116,7 @@ void op_domain_rename(struct store *s, const Merlion__Command *c, Merlion__Resul
         op_refuse(r, rc, why);
         return;
     }
+    domain_tenure_begin(s, t.to);
     batch_string_put(s, TABLE_DOMAIN, t.to, batch_string(s, TABLE_DOMAIN, t.from));
     retarget_catch_all(s, &t, t.to);
     scripts_domain_move(s, t.from, t.to);

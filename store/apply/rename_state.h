@@ -8,6 +8,12 @@
 
 op_function op_user_rename, op_domain_alias_add, op_domain_alias_remove, op_domain_rename, op_forward_retarget;
 
+/* ---- op_domain.c ---- */
+/* Call before a name gets its record in table domain. Records the time, unless the name has such a record already. */
+void domain_tenure_begin(struct store *s, struct slice name);
+/* Removes the record of a domain or domain alias, and its time. */
+void domain_name_drop(struct store *s, struct slice name);
+
 /* ---- op_domain_alias.c ---- */
 struct table_reader batch_reader(struct store *s);
 /* A record of table domain or setting; empty if there is none. */

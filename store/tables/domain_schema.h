@@ -4,6 +4,7 @@
  *   table    key             string
  *   domain   ALIAS           "@" and the primary domain, in place of a catch-all
  *   setting  aliases.DOMAIN  the domain's aliases, separated by spaces
+ *   setting  since.NAME      store_domain_since_ms in decimal, from STORE_FORMAT_TENURE on
  *   setting  domain.rename   phase u8, no_alias u8, moved u64, from, to, cursor */
 #ifndef STORE_TABLES_DOMAIN_SCHEMA_H
 #define STORE_TABLES_DOMAIN_SCHEMA_H
@@ -13,6 +14,7 @@
 
 #define RENAME_SETTING SLICE_LITERAL("domain.rename")
 #define ALIASES_PREFIX "aliases."
+#define SINCE_PREFIX "since."
 
 /* A view or a batch. */
 struct table_reader {

@@ -1,6 +1,7 @@
 #include "node/admin/access/access.h"
 
 #include "node/admin/access/credentials.h"
+#include "node/directory/domain_tenure.h"
 #include "node/runtime/address.h"
 #include "store/domain_limits.h"
 #include "store/domains.h"
@@ -45,6 +46,12 @@ bool access_reaches(struct store_view *v, const struct principal *p, struct slic
 {
     char text[ADDRESS_TEXT_MAX];
     return !access_is_confined(p) || access_covers(p, primary_domain_of(v, address_or_domain, text));
+}
+
+bool access_reached_at(struct store_view *v, const struct principal *p, struct slice address_or_domain, int64_t time_ms)
+{
+    return !access_is_confined(p) ||
+           (access_reaches(v, p, address_or_domain) && time_ms >= domain_tenure_start_ms(v, address_or_domain));
 }
 
 bool access_knows(struct store_view *v, const struct principal *p, struct slice address)

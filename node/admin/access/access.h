@@ -23,6 +23,9 @@ bool access_covers(const struct principal *p, struct slice address_or_domain);
 
 /* The same, but a domain alias counts as its primary domain. */
 bool access_reaches(struct store_view *v, const struct principal *p, struct slice address_or_domain);
+/* The same for a record from that time: none from before the domain's present owner got the name. */
+bool access_reached_at(struct store_view *v, const struct principal *p, struct slice address_or_domain,
+                       int64_t time_ms);
 /* May it learn whether the address exists? The same, and also in the domain of its own account. */
 bool access_knows(struct store_view *v, const struct principal *p, struct slice address);
 /* Must lists be filtered for it? */
