@@ -54,6 +54,7 @@ bool one_zone_suffices(const Merlion__Command *command)
     case MERLION__COMMAND__OP_QUEUE_OUTCOME:
     case MERLION__COMMAND__OP_QUEUE_VOID:
     case MERLION__COMMAND__OP_UPKEEP:
+    case MERLION__COMMAND__OP_AUDIT_APPEND:
     case MERLION__COMMAND__OP_TOLD_ONLY:
         return true;
     case MERLION__COMMAND__OP_SETTINGS:

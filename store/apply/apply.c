@@ -1,5 +1,6 @@
 #include "base/log.h"
 #include "store/apply/attribute_state.h"
+#include "store/apply/audit_state.h"
 #include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/apply/tiering_state.h"
@@ -42,6 +43,7 @@ static const struct {
     OP(QUEUE_CONTROL, op_queue_control),
     OP(UPKEEP, op_upkeep),
     OP(TOLD_ONLY, op_told),
+    OP_SINCE(AUDIT_APPEND, op_audit_append, STORE_FORMAT_AUDIT),
     OP(UNDELETE, op_undelete),
     OP(SHARE, op_share),
     OP(SET_RIGHTS, op_set_rights),
@@ -201,7 +203,9 @@ static void execute(struct store *s, const Merlion__Command *c)
     case REQUEST_NEW:
         break;
     }
+    uint32_t audit_days = audit_command_begin(s, c);
     run(s, c, &r);
+    audit_command_end(s, c, &r, audit_days);
     struct slice packed = result_pack(s, &r);
     batch_request_put(s, &id, c->id->answered, packed);
     answer(s, &id, packed);

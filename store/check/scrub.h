@@ -36,6 +36,8 @@ void scrub_sieve(struct scrub *c);
 /* scrub_attributes.c */
 uint64_t scrub_attribute_rows(struct scrub *c, uint64_t holder); /* returns their number */
 void scrub_attributes(struct scrub *c);                          /* after the chores */
+/* scrub_audit.c */
+void scrub_audit(struct scrub *c);
 /* scrub_tiering.c */
 void scrub_tiering(struct scrub *c);
 /* scrub_queue.c */

@@ -56,6 +56,8 @@ static const char *const names[TABLE_N] = {
     [TABLE_PACK] = "pack",
     [TABLE_LOCATION] = "location",
     [TABLE_LINGER] = "linger",
+    [TABLE_AUDIT] = "audit",
+    [TABLE_AUDIT_ID] = "audit_id",
 };
 
 const char *table_name(enum table t)

@@ -113,6 +113,9 @@ enum table {
     TABLE_PACK,
     TABLE_LOCATION,
     TABLE_LINGER,
+    /* store/tables/audit_schema.h */
+    TABLE_AUDIT,
+    TABLE_AUDIT_ID,
     TABLE_N
 };
 const char *table_name(enum table t);

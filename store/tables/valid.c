@@ -1,4 +1,5 @@
 #include "store/tables/attribute_schema.h"
+#include "store/tables/audit_schema.h"
 #include "store/tables/queue_schema.h"
 #include "store/tables/sieve_schema.h"
 #include "store/tables/tiering_schema.h"
@@ -14,7 +15,7 @@ static const uint8_t key_length[TABLE_N] = {
     [TABLE_ORIGIN] = 8,         [TABLE_UIDL] = 12,        [TABLE_KEPT] = 20,       [TABLE_OLDEST] = 17,
     [TABLE_SHARE] = 16,         [TABLE_SHARED] = 16,      [TABLE_READER] = 16,     [TABLE_NOTE] = 9,
     [TABLE_RIGHTS] = 16,        [TABLE_SCRIPT] = 8,       [TABLE_SIEVE_KEY] = 25,  [TABLE_SIEVE_EXPIRY] = 33,
-    [TABLE_SIEVE_COUNT] = 8,    [TABLE_SIEVE_DUE] = 16,
+    [TABLE_SIEVE_COUNT] = 8,    [TABLE_SIEVE_DUE] = 16,   [TABLE_AUDIT] = 8,       [TABLE_AUDIT_ID] = 8,
 };
 
 static bool key_valid(enum table t, struct slice key)
@@ -172,6 +173,9 @@ bool record_valid(enum table t, struct slice key, struct slice value)
     case TABLE_LOCATION:
     case TABLE_LINGER:
         return record_tiering_valid(t, key, value);
+    case TABLE_AUDIT:
+    case TABLE_AUDIT_ID:
+        return record_audit_valid(t, key, value);
     case TABLE_N:
         return false;
     default:

@@ -63,6 +63,8 @@ static void run_new(struct walk *w, const Merlion__Command *c, const struct mode
     uint64_t sum = checksum64(res->packed);
     model_request_add(res->node, res->boot, res->seq, c->id->answered, sum);
     op_executed(c, w->index, r, sum);
+    if (plan.audit)
+        model_audit_run(c, r);
     if (!too_late(c))
         model_run(c, r, w->index * ENTRY_COMMANDS_MAX + w->place);
     else if (r->status != ERR_STALE)

@@ -60,6 +60,10 @@ void model_forward_set(const struct run *run);
 bool model_sieve_deliver(const struct run *run); /* false: it is refused */
 void check_sieve_same(struct store_view *v);
 
+/* ---- check_audit.c ---- */
+void model_audit_run(const Merlion__Command *c, const Merlion__Result *r); /* before the rest of the model */
+void check_audit_same(struct store_view *v);
+
 /* ---- check_attributes.c ---- */
 void model_attributes_run(const struct run *run); /* sees every command */
 void check_attributes_same(struct store_view *v);

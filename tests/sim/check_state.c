@@ -299,6 +299,8 @@ void check_whole(struct store_view *v)
     check_queue_same(v);
     if (plan.sieve)
         check_sieve_same(v);
+    if (plan.audit)
+        check_audit_same(v);
     if (plan.attributes)
         check_attributes_same(v);
     touched_since = (model.frontier + 1) * ENTRY_COMMANDS_MAX;

@@ -82,7 +82,13 @@ int client_propose(struct client *c, const Merlion__Command *command, Merlion__R
     if (c->node->state != NODE_UP)
         return ERR_CANCELED;
     uint64_t tag = check_op_begin();
-    struct slice packed = tagged(command, tag);
+    Merlion__Command recorded = *command;
+    Merlion__AuditEvent event;
+    if (plan.audit) {
+        client_audit_event(&event, tag);
+        recorded.audit = &event;
+    }
+    struct slice packed = tagged(&recorded, tag);
     struct propose p = {.task.run = client_done,
                         .home = &c->home,
                         .command = packed,

@@ -31,6 +31,10 @@ void client_body_free(struct client_body **b);
 /* ---- client_sieve.c: needs an account ---- */
 void client_sieve(struct client *c);
 
+/* ---- client_audit.c ---- */
+void client_audit(struct client *c);
+void client_audit_event(Merlion__AuditEvent *e, uint64_t id);
+
 /* ---- client_attributes.c: needs an account ---- */
 void client_attributes(struct client *c);
 

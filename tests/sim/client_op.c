@@ -9,7 +9,7 @@
 enum { NAMES = 4, UIDS_MAX = 256, INLINE_MAX = 6 * 1024, FINGERPRINT = 16, TIDY_PPM = 200000 };
 
 enum { HOLD_LOOP_PPM = 400000, HOLD_QUOTA = 6 };
-enum { RIGHTS_PPM = 300000, SIEVE_PPM = 400000, ATTRIBUTES_PPM = 500000, SPECIAL_USES = 7 };
+enum { RIGHTS_PPM = 300000, SIEVE_PPM = 400000, ATTRIBUTES_PPM = 500000, AUDIT_PPM = 200000, SPECIAL_USES = 7 };
 enum { BODIES_KNOWN = 1024, BODIES_AGAIN = 32 };
 static uint64_t body_serial;
 static struct {
@@ -745,6 +745,10 @@ void client_act(struct client *c)
     }
     if (plan.attributes && model.account_n > 0 && sim_chance(ATTRIBUTES_PPM)) {
         client_attributes(c);
+        return;
+    }
+    if (plan.audit && sim_chance(AUDIT_PPM)) {
+        client_audit(c);
         return;
     }
     if (plan.rights && sim_chance(RIGHTS_PPM)) {

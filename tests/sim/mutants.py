@@ -15,7 +15,7 @@ import sys
 import tempfile
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
-PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(450, 1000)
+PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(425, 1000)
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
@@ -233,6 +233,13 @@ MUTANTS = {
     "attributes-of-alias-inherited": [("store/apply/op_alias.c", "    attributes_drop(s, owner_alias(address));\n", "")],
     "attributes-of-domain-inherited": [("store/apply/op_domain.c", "        attributes_drop(s, owner_domain(name));\n", "")],
     "attributes-not-purged": [("store/apply/chore.c", " && prefix_drop(s, TABLE_ATTRIBUTE, part, &left)", "")],
+    # Format 4: the audit log (plan.audit).
+    "audit-record-too-early": [("store/apply/op_audit.c", "s->st.format >= STORE_FORMAT_AUDIT &&", "s->st.format >= STORE_FORMAT_FIRST &&")],
+    "audit-refusal-recorded-as-done": [("store/apply/op_audit.c", "        if (r->status)\n", "        if (false)\n")],
+    "audit-retry-recorded-again": [("store/apply/apply.c", "    case REQUEST_REPEAT:\n",
+                                    "    case REQUEST_REPEAT:\n        audit_command_end(s, c, &r, audit_command_begin(s, c));\n")],
+    "audit-upload-recorded-again": [("store/apply/op_audit.c", "if (id_find(s, record.id) || ", "if (")],
+    "audit-shortening-reaches-back": [("store/apply/op_audit.c", "    if (days_now < days)\n", "    if (false)\n")],
     # Recovery and restore.
     "uidvalidity-not-renewed": [("store/apply/renew.c", "    m->r.uidvalidity = uidvalidity;\n", "")],
     "emailid-not-renewed": [("store/apply/renew.c", "    s->st.next_email = id_renewed(&r, s->st.next_email);\n", "")],

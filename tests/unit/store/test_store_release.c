@@ -515,6 +515,33 @@ static void tiering(struct fx *f)
     assert_int_equal(fx_run(f, &c_delete), 0);
 }
 
+static void audit(struct fx *f)
+{
+    Merlion__AuditEvent event = MERLION__AUDIT_EVENT__INIT;
+    Merlion__AuditAppend append = MERLION__AUDIT_APPEND__INIT;
+    Merlion__DomainAdd domain = MERLION__DOMAIN_ADD__INIT;
+    ProtobufCBinaryData *texts[] = {&event.who,    &event.client,  &event.command, &event.outcome,
+                                    &event.detail, &event.domains, &event.keys};
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        *texts[i] = (ProtobufCBinaryData){i + 1, (uint8_t *)text("abcdefg")};
+    event.time_ms = f->time_ms;
+    event.minor = true;
+    append.events = (Merlion__AuditEvent *[]){&event, &event};
+    append.n_events = 2;
+    domain.name = text("audited.org");
+    COMMAND(alone, audit_append, AUDIT_APPEND, append);
+    COMMAND(add, domain_add, DOMAIN_ADD, domain);
+    add.audit = &event;
+    event.id = 0x101;
+    assert_int_equal(fx_run(f, &alone), 0);
+    event.id = 0x201;
+    assert_int_equal(fx_run(f, &add), 0);
+    assert_int_equal(fx_run(f, &add), ERR_EXISTS);
+    assert_int_equal(fx_setting(f, "audit.days", "1", false), 0);
+    f->time_ms += (int64_t)366 * 24 * 3600 * 1000;
+    fx_upkeep(f);
+}
+
 static void log_make(struct buf *log)
 {
     struct qx q;
@@ -535,6 +562,7 @@ static void log_make(struct buf *log)
     attributes(&q.f);
     renames(&q.f);
     tiering(&q.f);
+    audit(&q.f);
     qx_close(&q);
 }
 
