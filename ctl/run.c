@@ -3,6 +3,7 @@
 #include "base/escape.h"
 #include "base/mem.h"
 #include "ctl/apply.h"
+#include "ctl/audit_dump.h"
 #include "ctl/bucket_secret.h"
 #include "ctl/complete.h"
 #include "ctl/connection.h"
@@ -524,8 +525,13 @@ static const struct {
     const char *verb;
     enum ctl_exit (*run)(const struct options *o);
 } own_work[] = {
-    {"import", import},           {"sieve check", ctl_sieve_check}, {"sieve get", ctl_sieve_get},
-    {"sieve put", ctl_sieve_put}, {"sieve test", ctl_sieve_test},   {"user export", user_export},
+    {"import", import},
+    {"sieve check", ctl_sieve_check},
+    {"sieve get", ctl_sieve_get},
+    {"sieve put", ctl_sieve_put},
+    {"sieve test", ctl_sieve_test},
+    {"user export", user_export},
+    {"audit dump", ctl_audit_dump},
 };
 
 static enum ctl_exit verb_run(struct options *o)

@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/clock.h"
+#include "base/escape.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "ctl/connection.h"
@@ -376,6 +377,26 @@ static int archive_fill(struct user_export *x, json_t **data_r)
     return rc;
 }
 
+/* Tells the audit log how the export ended. The node has recorded its own errors. */
+static void outcome_report(struct user_export *x, int rc, const json_t *data)
+{
+    struct admin_answer answer;
+    struct err_detail ignored;
+    struct buf why = {0};
+    json_t *args = json_object();
+    if (rc)
+        escape_text(slice_str(x->error->text), ESCAPE_LINE, &why);
+    else if (number(data, "lost") > 0)
+        buf_append_str(&why, "incomplete: message bodies are lost");
+    if (buf_len(&why) > 0)
+        json_object_set_new(args, "error", json_stringn((const char *)buf_slice(&why).p, buf_len(&why)));
+    buf_close(&why);
+    x->error = &ignored;
+    if (ask(x, "end", args, &answer) == 0)
+        admin_answer_close(&answer);
+    x->error = NULL;
+}
+
 int user_export_run(const struct options *o, json_t **data_r, struct err_detail *e)
 {
     struct user_export x = {.options = o, .error = e, .extra_subscriptions = json_array()};
@@ -384,6 +405,8 @@ int user_export_run(const struct options *o, json_t **data_r, struct err_detail 
         rc = ask(&x, "run", json_object(), &x.account);
     if (rc == 0) {
         rc = archive_fill(&x, data_r);
+        if (!x.node_failed)
+            outcome_report(&x, rc, rc ? NULL : *data_r);
         admin_answer_close(&x.account);
     }
     connection_close(&x.connection);

@@ -47,6 +47,7 @@
 #include "node/sessions.h"
 #include "node/search/texts/attached.h"
 #include "node/search/texts/texts.h"
+#include "node/trace/audit_upload.h"
 #include "node/trace/trace.h"
 #include "node/maintenance/activity_writer.h"
 #include "node/maintenance/check.h"
@@ -127,6 +128,7 @@ struct node {
     struct watchdog *watchdog;
     struct replicas *replicas;
     struct refresher *refresher;
+    struct audit_upload *audit_upload;
     struct storage_monitor *storage_monitor;
     struct domain_meter *domain_meter;
     struct directory_sync *directory_sync;
@@ -332,6 +334,7 @@ static int become_member(void *node, struct err_detail *e)
     if (r == 0 && replication_is_member(c->data)) {
         watchdog_watch(n->watchdog, n->services.replication);
         tiering_start(&n->services, memory_share(n, COLD_CACHE), n->config->disk_reserve);
+        n->audit_upload = audit_upload_start(&n->services);
         n->refresher = refresher_start(&n->services);
         n->domain_meter = domain_meter_start(&n->services);
         directory_sync_start(n->directory_sync);
@@ -359,6 +362,7 @@ static void replication_end(struct node *n)
     if (n->services.queue)
         queue_stop(n->services.queue);
     activity_writer_stop(&n->activity);
+    audit_upload_stop(&n->audit_upload);
     refresher_stop(&n->refresher);
     domain_meter_stop(&n->domain_meter);
     directory_sync_stop(n->directory_sync);

@@ -9,8 +9,8 @@
 #include "node/admin/refusal.h"
 #include "node/admin/transport.h"
 #include "node/runtime/address.h"
-#include "node/runtime/proposal.h"
 #include "replication/health.h"
+#include "store/audit.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -42,7 +42,7 @@ int admin_take(struct admin_call *c, struct buf *read_r)
         admin_fail(c, ERR_INVALID, "use mailctl", "%s is not available through this interface", c->request.verb->name);
         return -1;
     }
-    admin_audit(c, NULL);
+    audit_call_end(c, AUDIT_STARTED, NULL);
     struct admin_client *client = call_detach(c);
     call_free(c);
     return client ? client->transport->take_stream(client, read_r) : -1;
@@ -50,7 +50,7 @@ int admin_take(struct admin_call *c, struct buf *read_r)
 
 void admin_ok(struct admin_call *c, json_t *data)
 {
-    admin_audit(c, NULL);
+    audit_call_end(c, NULL, data);
     struct admin_client *client = call_detach(c);
     if (client)
         client->transport->ok(client, data);
@@ -75,9 +75,9 @@ void admin_fail(struct admin_call *c, int code, const char *hint, const char *fo
     va_end(ap);
     if ((code == ERR_UNAVAILABLE || code == ERR_TIMEOUT) && replication_zone_refuses(c->host->services->replication))
         hint = "changes need two zones (acknowledge.zones), and the second one is away; see: mailctl status";
-    admin_audit(c, text);
+    audit_call_end(c, text, NULL);
     log_event(LOG_INFO, "admin refused", LOG_S("verb", c->request.verb->name), LOG_E("code", code),
-              LOG_S("error", text));
+              LOG_S("error", text), LOG_S("actor", c->principal.name), LOG_S("client", c->address));
     struct admin_client *client = call_detach(c);
     if (client)
         client->transport->error(client, code, text, hint);
@@ -208,8 +208,10 @@ static bool call_authorize(struct admin_call *c)
     c->client->needs_login = rc == ERR_STALE;
     if (rc == ERR_STALE)
         rc = ERR_DENIED;
-    if (rc == 0 && !audit_has_room(c))
-        rc = err_set(&why, ERR_BUSY, "too many changes for the audit log: try again in an hour");
+    c->client->retry_after_s = rc == 0 ? audit_share_wait_s(c) : 0;
+    if (c->client->retry_after_s > 0)
+        rc = err_set(&why, ERR_BUSY, "too many changes for the audit log: try again in %u minutes",
+                     c->client->retry_after_s / 60 + 1);
     c->denied = rc != 0;
     if (rc)
         admin_fail(c, rc, NULL, "%s", why.text);
@@ -223,6 +225,7 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     struct err_detail detail = {0};
     ENSURE(!client->call);
     client->needs_login = false;
+    client->retry_after_s = 0;
     int r = admin_args_check(request->verb, request->args, &detail);
     if (r) {
         admin_request_close(request);
@@ -237,9 +240,11 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     call->principal = *actor;
     call->host = host;
     call->client = client;
+    call->audit.self_service = client->self_service;
+    (void)snprintf(call->address, sizeof call->address, "%s", client->address ? client->address : "local");
     client->call = call;
     if (call_authorize(call))
-        run(call);
+        audit_call_run(call, run);
 }
 
 /* ---- what handlers go through ---- */
@@ -381,12 +386,14 @@ static void call_proposed(struct proposal *proposal, int status, const Merlion__
     } else {
         const char *name = admin_arg_string(&c->request, p->name_key);
         json_t *data = json_pack("{s:s}", p->name_key, name ? name : "");
+        audit_call_applied(c);
         if (r->id)
             json_object_set_new(data, "id", json_integer((json_int_t)r->id));
         arguments_show(c, data);
         if (c->after)
             c->after(c, data);
-        log_event(LOG_INFO, "admin", LOG_S("verb", c->request.verb->name), LOG_S("object", name));
+        log_event(LOG_INFO, "admin", LOG_S("verb", c->request.verb->name), LOG_S("object", name),
+                  LOG_S("actor", c->principal.name), LOG_S("client", c->address));
         c->answer = data;
         c->index = proposal->propose.index;
         if (c->finish)
@@ -405,5 +412,5 @@ void admin_propose(struct admin_call *c, const admin_command *command, const cha
     p->call = c;
     p->hint = hint;
     snprintf(p->name_key, sizeof p->name_key, "%s", name_key);
-    proposal_send(&p->proposal, c->host->services->replication, &c->host->loop->queue, command, 0, call_proposed);
+    audit_call_propose(c, &p->proposal, command, call_proposed);
 }

@@ -51,6 +51,13 @@ struct admin_call {
     struct admin_client *client; /* NULL after the client has disconnected */
     struct principal principal;  /* the actor, as authenticated by the transport */
     bool denied;                 /* by access_check: audited even if it would only have looked */
+    char address[64];            /* of the client, or "local" */
+    struct {                     /* audit.c */
+        uint64_t id;             /* of the last record; 0: none yet */
+        enum { AUDIT_OPEN, AUDIT_PROPOSED, AUDIT_APPLIED } state;
+        bool more_follows; /* admin_propose_first: the next proposal does not complete the call */
+        bool self_service; /* admin_client */
+    } audit;
     /* Carriers: a call uses one at a time. */
     union {
         struct read_barrier barrier;
@@ -80,11 +87,6 @@ bool admin_progress(struct admin_call *c, json_t *progress);
 /* Ends the call without an answer: its connection is the caller's, blocking, with what was read behind the request. -1: mailctl went
  * away, or the transport has no stream and the call has failed. */
 int admin_take(struct admin_call *c, struct buf *read_r);
-/* For mailctl audit: the call has ended, why NULL if well. audit.c */
-void admin_audit(const struct admin_call *c, const char *why);
-/* One of many changes that the call makes, as the command that makes it alone. */
-void admin_audit_part(const struct admin_call *c, const char *command, const char *const *words, size_t word_n,
-                      const char *why);
 /* What a connection keeps between its requests, one thing: freed with it, or at once when mailctl went away. */
 void admin_keep(struct admin_call *c, void *kept, void (*free)(void *kept));
 /* NULL: nothing was kept with that function. */

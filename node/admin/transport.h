@@ -22,13 +22,20 @@ struct admin_transport {
 };
 
 /* A sequence of calls, one at a time. `apply` and `export` take several calls and keep their state here in between.
- * The transport embeds this struct, zeroes it and sets `transport`; it only reads the other fields. */
+ * The transport embeds this struct, zeroes it and sets the first three fields; it only reads the others. */
 struct admin_client {
     const struct admin_transport *transport;
+    const char *address; /* the network address, valid during admin_run; NULL on the admin socket */
+    bool
+        self_service; /* a user's own change, although it runs with more rights: it has a user's share of the audit log */
     struct admin_call *call; /* in progress; NULL while the client is idle */
     void *kept;              /* admin_keep */
     void (*kept_free)(void *kept);
-    bool needs_login; /* the last call failed with ERR_DENIED only because principal.fresh is not set */
+    bool needs_login;       /* the last call failed with ERR_DENIED only because principal.fresh is not set */
+    unsigned retry_after_s; /* the last call failed with ERR_BUSY, and would fail again for so long; or 0 */
+    const struct admin_verb
+        *transfer; /* an operation of several calls that is under way (audit_rules.h), and its record */
+    uint64_t transfer_id;
 };
 
 /* Starts an operation for an idle client. Consumes *request, whose verb is one of admin_verbs and whose args are an

@@ -219,6 +219,20 @@ unsigned files_write(struct files *f)
     return lost;
 }
 
+static bool directory_sync(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool synced = fd >= 0 && fsync(fd) == 0;
+    if (fd >= 0)
+        close(fd);
+    return synced;
+}
+
+bool files_sync(struct files *f)
+{
+    return f->fd >= 0 && fdatasync(f->fd) == 0 && directory_sync(f->folder);
+}
+
 void files_prune(struct files *f, unsigned days, int64_t now_ms)
 {
     struct numbers all = numbers_read(f->folder, f->name);

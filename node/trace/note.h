@@ -62,12 +62,15 @@ enum note_tag {
     NOTE_BEYOND,  /* UIDS was too long: from this UID to the end of the mailbox it may be about any */
     NOTE_BY,
     NOTE_COMMAND,
-    NOTE_WORD,   /* what the command names; found by it */
-    NOTE_OPTION, /* what the next WORD is */
-    NOTE_TLS,    /* of the connection: version, cipher, by what the host is known */
-    NOTE_SINCE,  /* ms */
-    NOTE_SIEVE,  /* in MAIL and MORE, after ACCOUNT: an action of that account's scripts, or their error */
-    NOTE_DOMAIN, /* in ADMIN: a domain that the command concerns; found by it */
+    NOTE_WORD,    /* what the command names; found by it */
+    NOTE_OPTION,  /* what the next WORD is */
+    NOTE_TLS,     /* of the connection: version, cipher, by what the host is known */
+    NOTE_SINCE,   /* ms */
+    NOTE_SIEVE,   /* in MAIL and MORE, after ACCOUNT: an action of that account's scripts, or their error */
+    NOTE_DOMAIN,  /* in ADMIN: a domain that the command concerns; found by it */
+    NOTE_EVENT,   /* in ADMIN: its id in the replicated audit log (audit_event.h) */
+    NOTE_MINOR,   /* in ADMIN: a record that may be dropped (audit_event.h) */
+    NOTE_IF_DONE, /* in ADMIN, before DOMAIN: the command concerns these domains only if its outcome is "done" */
     NOTE_TAGS,
 };
 enum note_change {

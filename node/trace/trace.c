@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/wait.h"
+#include "node/trace/audit_event.h"
 #include "node/trace/files.h"
 #include "node/trace/search.h"
 #include "node/settings/settings.h"
@@ -16,7 +17,9 @@ enum {
     SETTINGS_MS = 5000,
     PRUNE_MS = 10 * 60 * 1000,
     HOUR_MS = 60 * 60 * 1000,
-    WAITING_MAX = 8 << 20, /* octets of notes that the thread has not seen yet */
+    DAY_MS = 24 * HOUR_MS,
+    MINOR_DAILY_MAX = 16 << 10, /* bytes of a source's minor audit notes that are replicated */
+    WAITING_MAX = 8 << 20,      /* octets of notes that the thread has not seen yet */
     SOURCES = 4096,
     SOURCE_SHARE = 256,   /* of its stream's octets, in an hour */
     PIECE_MS = 5,         /* of a search */
@@ -51,10 +54,14 @@ struct trace {
     _Atomic bool disk_full;
     struct counter *unseen, *unwritten, *beyond;    /* notes lost, by why */
     _Atomic uint32_t spent[TRACE_STREAMS][SOURCES]; /* octets in this hour, by a hash of who */
+    _Atomic uint32_t audit_spent[SOURCES];          /* the same of TRACE_ADMIN, in this day */
+    _Atomic int64_t hour_ms, day_ms;                /* when these end */
+    _Atomic uint64_t audit_written;
     uint64_t source_max[TRACE_STREAMS];
     /* the thread's */
     struct files *files[TRACE_STREAMS];
-    int64_t settings_ms, prune_ms, hour_ms;
+    int64_t settings_ms, prune_ms;
+    uint64_t audit_added;
     size_t spared;
     int64_t gap_first_ms, gap_last_ms; /* notes that found no room; first 0: none */
 };
@@ -95,12 +102,17 @@ void trace_disk_full(struct trace *t, bool full)
     atomic_store(&t->disk_full, full);
 }
 
+static size_t source_slot(uint64_t source)
+{
+    return source * 0x9e3779b97f4a7c15U >> 52;
+}
+
 /* NULL: there is no limit. Only streams where some could push out others have one. */
 static _Atomic uint32_t *spent_of(struct trace *t, enum trace_stream stream, uint64_t source)
 {
     if (source == 0 || (stream != TRACE_CHANGES && stream != TRACE_REFUSED && stream != TRACE_ADMIN))
         return NULL;
-    return &t->spent[stream][source * 0x9e3779b97f4a7c15U >> 52];
+    return &t->spent[stream][source_slot(source)];
 }
 
 bool trace_has_share(struct trace *t, enum note_kind kind, uint64_t source)
@@ -108,6 +120,17 @@ bool trace_has_share(struct trace *t, enum note_kind kind, uint64_t source)
     enum trace_stream stream = stream_of(kind);
     _Atomic uint32_t *spent = t ? spent_of(t, stream, source) : NULL;
     return !spent || atomic_load_explicit(spent, memory_order_relaxed) < t->source_max[stream];
+}
+
+int64_t trace_audit_wait_ms(struct trace *t, uint64_t source, bool daily)
+{
+    if (!t || source == 0)
+        return 0;
+    bool day_spent = daily && atomic_load(&t->audit_spent[source_slot(source)]) >= t->source_max[TRACE_ADMIN];
+    if (!day_spent && trace_has_share(t, NOTE_ADMIN, source))
+        return 0;
+    int64_t left = atomic_load(day_spent ? &t->day_ms : &t->hour_ms) - clock_steady_ms();
+    return (left > 0 ? left : 0) + SETTINGS_MS + WRITE_MS; /* the thread may sleep so long */
 }
 
 /* ---- what finds no room ---- */
@@ -154,6 +177,7 @@ static void files_write_all(struct trace *t)
 {
     for (unsigned i = 0; i < TRACE_STREAMS; i++)
         lose(t, files_write(t->files[i]));
+    atomic_store(&t->audit_written, t->audit_added);
 }
 
 /* ---- */
@@ -163,6 +187,7 @@ static void waiting_keep(struct task *task)
     struct waiting *w = container_of(task, struct waiting, task);
     struct trace *t = w->trace;
     atomic_fetch_sub(&t->waiting, sizeof *w + w->n);
+    t->audit_added += w->stream == TRACE_ADMIN;
     if (days_of(t, w->stream) > 0 && has_room(t, w->n))
         files_add(t->files[w->stream], slice_make(w->note, w->n), w->time_ms);
     else if (days_of(t, w->stream) > 0)
@@ -186,6 +211,8 @@ void trace_add_always(struct trace *t, struct note *n)
     _Atomic uint32_t *spent = spent_of(t, stream, n->source);
     if (spent)
         atomic_fetch_add_explicit(spent, (uint32_t)whole.n, memory_order_relaxed);
+    if (spent && stream == TRACE_ADMIN)
+        atomic_fetch_add(&t->audit_spent[source_slot(n->source)], (uint32_t)whole.n);
     struct waiting *w = mem_alloc(size);
     *w = (struct waiting){
         .task.run = waiting_keep, .trace = t, .time_ms = now, .stream = stream, .n = (uint16_t)whole.n};
@@ -193,9 +220,20 @@ void trace_add_always(struct trace *t, struct note *n)
     task_post(&t->queue, &w->task);
 }
 
+/* An audit note that has a share may be dropped. False: it has no room to say so. */
+static bool minor_mark(struct trace *t, struct note *n)
+{
+    if (!t || n->kind != NOTE_ADMIN || n->source == 0)
+        return true;
+    size_t before = n->n;
+    bool local = atomic_load(&t->audit_spent[source_slot(n->source)]) >= MINOR_DAILY_MAX;
+    note_number(n, NOTE_MINOR, local ? AUDIT_MINOR_LOCAL : AUDIT_MINOR);
+    return n->n > before;
+}
+
 void trace_add(struct trace *t, struct note *n)
 {
-    if (trace_has_share(t, n->kind, n->source))
+    if (trace_has_share(t, n->kind, n->source) && minor_mark(t, n))
         trace_add_always(t, n);
     else
         counter_add(t->beyond, 1);
@@ -228,6 +266,11 @@ static void upkeep(struct trace *t)
         for (unsigned i = 0; i < TRACE_STREAMS; i++)
             for (unsigned k = 0; k < SOURCES; k++)
                 atomic_store_explicit(&t->spent[i][k], 0, memory_order_relaxed);
+    }
+    if (now >= t->day_ms) {
+        t->day_ms = now + DAY_MS;
+        for (unsigned k = 0; k < SOURCES; k++)
+            atomic_store(&t->audit_spent[k], 0);
     }
     if (now < t->prune_ms)
         return;
@@ -331,6 +374,44 @@ void trace_free(struct trace **tp)
     pthread_cond_destroy(&t->cond);
     pthread_mutex_destroy(&t->lock);
     mem_free(t);
+}
+
+/* ---- audit notes ---- */
+
+static void commit_write(struct task *task)
+{
+    struct trace_commit *c = container_of(task, struct trace_commit, write);
+    struct trace *t = c->trace;
+    struct files *f = t->files[TRACE_ADMIN];
+    int64_t now = replication_clock_ms(t->services->replication);
+    if (days_of(t, TRACE_ADMIN) > 0) {
+        lose(t, files_write(f));
+        files_add(f, note_end(c->note, now), now);
+        t->audit_added++;
+        unsigned lost = files_write(f);
+        lose(t, lost);
+        c->failed = lost > 0 || !files_sync(f);
+    }
+    task_post(c->home, &c->task);
+}
+
+void trace_commit(struct trace *t, struct trace_commit *c)
+{
+    c->trace = t;
+    c->failed = false;
+    c->write.run = commit_write;
+    task_post(&t->queue, &c->write);
+    tell(t, &t->hurry);
+}
+
+uint64_t trace_audit_written(const struct trace *t)
+{
+    return atomic_load(&t->audit_written);
+}
+
+struct files_reader *trace_audit_read(const struct trace *t)
+{
+    return files_read(t->folder, trace_stream_names[TRACE_ADMIN]);
 }
 
 /* ---- searching ---- */

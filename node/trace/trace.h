@@ -35,6 +35,23 @@ bool trace_has_share(struct trace *t, enum note_kind kind, uint64_t source);
 /* trace_add for a note that counts towards its source's share but is kept beyond it. */
 void trace_add_always(struct trace *t, struct note *n);
 
+/* 0, or how long it is until that source has a share of the audit log again. daily: the share is for a day, not an hour. */
+int64_t trace_audit_wait_ms(struct trace *t, uint64_t source, bool daily);
+
+/* Writes an audit note, and syncs it to disk. Any thread. */
+struct trace_commit {
+    struct task task; /* set run, and home */
+    struct task_queue *home;
+    struct note *note; /* the caller's, until it is done */
+    bool failed;       /* result. False too if no audit log is kept */
+    struct trace *trace;
+    struct task write;
+};
+void trace_commit(struct trace *t, struct trace_commit *c);
+/* A number that changes after audit notes have reached their files, and a reader of those (files.h). Any thread. */
+uint64_t trace_audit_written(const struct trace *t);
+struct files_reader *trace_audit_read(const struct trace *t);
+
 /* Looks for something in this node's notes, those of a moment ago too. */
 struct trace_search {
     struct task task; /* set run, and home */

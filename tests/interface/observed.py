@@ -353,6 +353,7 @@ def mail(s, node):
     s.ctl("mail purge --yes", 2, "no criterion")
     s.ctl(f"trace {ANN}", until=lambda data: data["steps"])
     s.ctl("audit", until=lambda data: data["commands"])
+    s.ctl("audit verify")
 
 
 def sieve(s):

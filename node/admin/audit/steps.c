@@ -373,43 +373,14 @@ static void now_row(struct rows *r, const struct trail_place *p)
     row_add(r, NULL, p->mail, there ? "is now in" : "is gone from", &who, &what);
 }
 
-/* ---- operators ---- */
-
-static void admin_row(struct rows *r, const struct trail_step *s)
-{
-    struct slice fields = s->note.fields, reply = note_field_find(&s->note, NOTE_REPLY).text;
-    struct note_field f;
-    struct buf who = {0}, what = {0}, outcome = {0};
-    admin_text_append(&who, note_field_find(&s->note, NOTE_BY).text);
-    while (note_field_next(&fields, &f)) {
-        if (f.tag != NOTE_COMMAND && f.tag != NOTE_WORD && f.tag != NOTE_OPTION)
-            continue;
-        bool quoted = f.tag == NOTE_WORD && slice_find(f.text, ' ') < f.text.n;
-        buf_append_str(&what, buf_len(&what) ? " " : "");
-        buf_append_str(&what, quoted ? "'" : "");
-        admin_text_append(&what, f.text);
-        buf_append_str(&what, quoted ? "'" : "");
-    }
-    admin_text_append(&outcome, reply.n ? reply : SLICE_LITERAL("done"));
-    if (!has_room(r, &what, &outcome)) {
-        buf_close(&who);
-        buf_close(&what);
-        buf_close(&outcome);
-        return;
-    }
-    json_array_append_new(r->all, json_pack("{s:I, s:o, s:o, s:o, s:o}", "time_ms", (json_int_t)s->note.time_ms, "node",
-                                            node_name(r, s->node), "who", text_json(&who), "command", text_json(&what),
-                                            "outcome", text_json(&outcome)));
-}
-
 /* ---- */
 
 static void step_rows(struct rows *r, const struct trail_step *s)
 {
     static void (*const run[])(struct rows *, const struct trail_step *) = {
-        [NOTE_MAIL] = mail_rows,      [NOTE_MORE] = mail_rows,    [NOTE_REFUSED] = refused_row,
-        [NOTE_SENT] = sent_row,       [NOTE_NOTICE] = notice_row, [NOTE_SAVED] = saved_row,
-        [NOTE_CHANGED] = change_rows, [NOTE_ADMIN] = admin_row,   [NOTE_IMPORTED] = imported_row,
+        [NOTE_MAIL] = mail_rows,      [NOTE_MORE] = mail_rows,        [NOTE_REFUSED] = refused_row,
+        [NOTE_SENT] = sent_row,       [NOTE_NOTICE] = notice_row,     [NOTE_SAVED] = saved_row,
+        [NOTE_CHANGED] = change_rows, [NOTE_IMPORTED] = imported_row,
     };
     if (s->note.kind < sizeof run / sizeof run[0] && run[s->note.kind])
         run[s->note.kind](r, s);
@@ -452,12 +423,12 @@ static void time_say(int64_t ms, struct buf *out)
     buf_append_str(out, text);
 }
 
-static void gaps_say(const struct rows *r, json_t *notes)
+void steps_gaps_say(const struct trail *t, struct store_view *v, json_t *notes)
 {
     const struct trail_gap *gaps;
-    for (size_t i = 0, n = trail_gaps(r->trail, &gaps); i < n; i++) {
+    for (size_t i = 0, n = trail_gaps(t, &gaps); i < n; i++) {
         struct buf text = {0};
-        json_t *node = node_name(r, gaps[i].node);
+        json_t *node = admin_node_name(v, gaps[i].node);
         buf_append_str(&text, json_string_value(node));
         buf_append_str(&text, " wrote no trace records from ");
         time_say(gaps[i].first_ms, &text);
@@ -474,14 +445,10 @@ static void notes_say(const struct rows *r, unsigned silent_n, json_t *notes)
     if (silent_n)
         json_array_append_new(notes, json_string("Records from nodes that did not respond are not shown."));
     if (json_array_size(r->all) == 0 && !silent_n && json_array_size(notes) == 0)
-        json_array_append_new(notes,
-                              json_string(r->context->audit ? "No matching command found in the audit log."
-                                                            : "No matching mail found within the retention period of "
-                                                              "trace records (mailctl settings get trace.days)."));
+        json_array_append_new(notes, json_string("No matching mail found within the retention period of "
+                                                 "trace records (mailctl settings get trace.days)."));
     if (r->octets > OCTETS_MAX || trail_has_more(r->trail))
-        json_array_append_new(
-            notes,
-            json_string("More records match: narrow the search with --since and --until, or add a search term."));
+        json_array_append_new(notes, json_string(STEPS_MORE_NOTE));
 }
 
 json_t *steps_json(struct trail *t, const struct steps_context *c, const uint64_t *silent, unsigned silent_n)
@@ -492,9 +459,9 @@ json_t *steps_json(struct trail *t, const struct steps_context *c, const uint64_
         (access_is_confined(c->principal) ? confined_rows : all_rows)(&r);
         for (unsigned i = 0; i < silent_n; i++)
             json_array_append_new(names, node_name(&r, silent[i]));
-        gaps_say(&r, notes);
+        steps_gaps_say(t, r.view, notes);
         store_view_close(&r.view);
     }
     notes_say(&r, silent_n, notes);
-    return json_pack("{s:o, s:o, s:o}", "silent", names, c->audit ? "commands" : "steps", r.all, "notes", notes);
+    return json_pack("{s:o, s:o, s:o}", "silent", names, "steps", r.all, "notes", notes);
 }

@@ -1,4 +1,4 @@
-/* The answer of mailctl trace and audit: a row for each thing that happened. Any thread. */
+/* The answer of mailctl trace: a row for each thing that happened. Any thread. */
 #ifndef NODE_ADMIN_STEPS_H
 #define NODE_ADMIN_STEPS_H
 
@@ -8,10 +8,12 @@
 struct steps_context {
     struct store *store;
     int64_t now_ms;
-    bool audit;
     const struct principal *principal; /* who asks */
 };
 /* silent: nodes that did not answer. */
 json_t *steps_json(struct trail *t, const struct steps_context *c, const uint64_t *silent, unsigned silent_n);
+/* Adds a note for each period in which a node lost records. */
+void steps_gaps_say(const struct trail *t, struct store_view *v, json_t *notes);
+#define STEPS_MORE_NOTE "More records match: narrow the search with --since and --until, or add a search term."
 
 #endif

@@ -1,4 +1,4 @@
-/* mailctl trace and audit: what all nodes noted, in the order of time. Questions go out from the main loop; answers are read, and
+/* mailctl trace: what all nodes noted, in the order of time. Questions go out from the main loop; answers are read, and
  * what follows from them, on the compute pool. */
 #include "node/admin/audit/access_trace.h"
 #include "node/admin/audit/steps.h"
@@ -36,20 +36,6 @@ static void domain_add(struct keys *keys, struct slice word)
     keys_add(keys, note_key_domain(slice_str(address_ascii(domain, ascii))));
 }
 
-/* The commands that have these words in their name, such as "purge" or "mail purge". */
-static void commands_add(struct keys *keys, struct slice words)
-{
-    for (size_t i = 0; i < admin_verb_n; i++) {
-        struct slice name = slice_str(admin_verbs[i].name);
-        for (struct slice rest = name; rest.n > 0; rest = slice_from(rest, slice_find(rest, ' ') + 1)) {
-            if (!slice_istarts(rest, words) || (rest.n > words.n && rest.p[words.n] != ' '))
-                continue;
-            keys_add(keys, note_key_by_command());
-            keys_add(keys, note_key_text(NOTE_COMMAND, name));
-        }
-    }
-}
-
 /* An address, a domain, a Message-ID or the id of a transaction: whichever it is. */
 static void word_add(struct trace_flow *f, struct store_view *v, const char *text)
 {
@@ -60,10 +46,7 @@ static void word_add(struct trace_flow *f, struct store_view *v, const char *tex
     keys_add(keys, note_key_text(NOTE_FROM, word));
     keys_add(keys, note_key_text(NOTE_MESSAGE_ID, word));
     keys_add(keys, note_key_text(NOTE_ID, word));
-    if (f->context.audit)
-        commands_add(keys, word);
-    else
-        domain_add(keys, word);
+    domain_add(keys, word);
     if (!access_reaches(v, &f->call->principal, word) || store_account_find(v, admin_lower(text, lower), &a))
         return;
     keys_add(keys, note_key_number(NOTE_ACCOUNT, a.id));
@@ -154,12 +137,10 @@ static void trace_synced(struct admin_call *c)
     }
     struct trace_flow *f = mem_zalloc(sizeof *f);
     tc.arg = c->host->services->store;
-    tc.audit = strcmp(c->request.verb->name, "audit") == 0;
     f->call = c;
     f->trail = trail_new(&tc);
     f->context = (struct steps_context){.store = c->host->services->store,
                                         .now_ms = replication_clock_ms(c->host->services->replication),
-                                        .audit = tc.audit,
                                         .principal = &c->principal};
     for (size_t i = 0; i < n; i++)
         word_add(f, v, words[i]);
@@ -213,26 +194,3 @@ ADMIN_OPERATION(trace, 1500, trace,
                 {"what", "WHAT", ADMIN_TEXT}},
     .route = {"GET", "/trace", "{steps:[{time_ms:int, node, id, step, address, what}], silent:[string]}"},
     .access = {.roles = STAFF, .flags = RULE_FILTERED | RULE_METADATA, .free = "what since until"})
-
-ADMIN_OPERATION(audit, 1510, trace,
-    .name = "audit",
-    .summary = "Show the audit log of mailctl commands on all nodes",
-    .about = "Shows who made changes or traced mail with mailctl, and the outcome. WHO is the user who logged in, "
-             "even under sudo(8). Passwords are not recorded. `mailctl audit unusual` shows unusual use of "
-             "accounts.\n\n"
-             "Each node records the commands that it received and keeps them for `audit.days` days. Times are UTC.",
-    .manual = "runbooks/missing-mail.md",
-    .examples = "mailctl audit --since 7d\nmailctl audit ann@example.org\nmailctl audit mail purge\n",
-    .args = {{"what", ADMIN_LIST, .positional = true,
-              .idn = true, .help = "only commands that have these terms in their name or as arguments, at most 4"},
-             SINCE_UNTIL("commands run")},
-    .looks = true,
-    .head = {{"silent", "NO ANSWER FROM", ADMIN_JOINED}},
-    .rows = "commands",
-    .columns = {{"time_ms", "TIME", ADMIN_MOMENT},
-                {"node", "NODE", ADMIN_TEXT},
-                {"who", "WHO", ADMIN_TEXT},
-                {"command", "COMMAND", ADMIN_TEXT},
-                {"outcome", "OUTCOME", ADMIN_TEXT}},
-    .route = {"GET", "/audit", "{commands:[{time_ms:int, node, who, command, outcome}], silent:[string]}"},
-    .access = {.roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_FILTERED, .free = "what since until"})

@@ -3,6 +3,7 @@
  *
  *   change ──(a new user's password)──► hashed ──► proposed ──► done ──► the next one */
 #include "base/clock.h"
+#include "node/admin/audit.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/account_fields.h"
@@ -36,6 +37,7 @@ struct change {
     size_t command_size;
     char hash[PASSWORD_HASH_MAX];
     int status; /* of hashing */
+    struct note record;
 };
 
 static const char *change_name(const struct change *c)
@@ -68,7 +70,7 @@ static void change_end(struct change *c)
 }
 
 /* So that mailctl audit ANN tells of it, however it was done. */
-static void audit(const struct change *c, const char *why)
+static void record_begin(struct change *c)
 {
     const struct apply_item *i = c->item;
     const char *words[1 + TARGETS_NOTED] = {i->name};
@@ -105,7 +107,7 @@ static void audit(const struct change *c, const char *why)
     if (c->step == APPLY_USER_SET && i->set_kept && i->has_held)
         words[n++] = i->held ? "held" : "not held";
     snprintf(command, sizeof command, "apply: %s", change_name(c));
-    admin_audit_part(c->run->call, command, words, n, why);
+    audit_part_begin(c->run->call, command, words, n, &c->record);
 }
 
 /* Somebody else may have done the same meanwhile. */
@@ -121,10 +123,11 @@ static void result_take(struct change *c, const Merlion__Result *result)
     if (result->status == 0 || is_done_already(c, result->status)) {
         r->a->made += !apply_is_second(c->item, c->step);
         log_event(LOG_INFO, "admin", LOG_S("verb", "apply"), LOG_S("change", change_name(c)),
-                  LOG_S("object", c->item->name));
-        audit(c, NULL);
+                  LOG_S("object", c->item->name), LOG_S("actor", r->call->principal.name),
+                  LOG_S("client", r->call->address));
+        audit_part_end(r->call, &c->record, NULL);
     } else {
-        audit(c, admin_refusal_text(result->text));
+        audit_part_end(r->call, &c->record, admin_refusal_text(result->text));
         apply_wrong(r->a, c->item->line, "%s: %s", c->item->name, admin_refusal_text(result->text));
     }
 }
@@ -141,10 +144,10 @@ static void proposed(struct proposal *p, int status, const Merlion__Result *resu
 
 static void command_submit(struct change *c, const Merlion__Command *command)
 {
-    const struct admin_host *host = c->run->call->host;
     c->command_size = merlion__command__get_packed_size(command);
     c->run->bytes += c->command_size;
-    proposal_send(&c->proposal, host->services->replication, &host->loop->queue, command, 0, proposed);
+    record_begin(c);
+    audit_propose(c->run->call, &c->record, &c->proposal, command, proposed);
 }
 
 /* False: nothing was proposed, and the error is recorded. */

@@ -110,5 +110,6 @@ void admin_propose_first(struct admin_call *c, const admin_command *command, con
 {
     c->then = then;
     c->finish = first_done;
+    c->audit.more_follows = true;
     admin_propose(c, command, name_key, NULL);
 }

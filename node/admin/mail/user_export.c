@@ -9,11 +9,13 @@
  *   messages   id, uid, end, offset          {"uidvalidity","keywords":[names],"messages":[{"uid","flags","keywords":[positions],
  *                                             "received_ms","size","sha256","uidl","offset","data"}],"more"}
  *   script     id (its version), offset      {"data"}
+ *   end        error, if it failed           none
  *
  * `messages` starts at `offset` of the message `uid`, or at the next message if that one is gone, and stops before the UID `end`.
  * "data" is base64, and null if the body is lost. Only the last message can be incomplete.
  *
- * Only `run` is audited. The other steps need its account and ticket, so that no mail is read without an audit record. */
+ * The audit log records the start before `run`, and the outcome at `end` or at the first step that fails. The other steps need the
+ * account and ticket of `run`, so that no mail is read without a record. */
 #include "base/base64.h"
 #include "node/admin/mail/body_range.h"
 #include "node/admin/mail/mail_tools.h"
@@ -351,7 +353,12 @@ static void step_begin(struct admin_call *c)
 
 static void user_export(struct admin_call *c)
 {
-    if (!step_is(c, "messages"))
+    const char *error = admin_arg_string(&c->request, "error");
+    if (step_is(c, "end") && error)
+        admin_fail(c, ERR_CANCELED, NULL, "%s", error);
+    else if (step_is(c, "end"))
+        admin_ok(c, NULL);
+    else if (!step_is(c, "messages"))
         admin_synced(c, step_begin);
     else if (admin_needs_member(c))
         step_begin(c);
@@ -376,7 +383,8 @@ ADMIN_OPERATION(user_export, 540, user_export,
     .args = {ADDRESS_ARG,
              {"dir", ADMIN_STRING, REQUIRED, .help = "the directory to write to"},
              {"format", ADMIN_STRING, .choices = "maildir mbox", .help = "`maildir` (default) or `mbox`"},
-             {"step", ADMIN_STRING, .inner = true, .choices = "run mailboxes messages script", .help = "what to read"},
+             {"step", ADMIN_STRING, .inner = true, .choices = "run mailboxes messages script end", .help = "what to read"},
+             {"error", ADMIN_STRING, .inner = true, .help = "why the export failed"},
              {"account", ADMIN_SIZE, .inner = true, .help = "from the first step"},
              {"ticket", ADMIN_STRING, .inner = true, .help = "from the first step"},
              {"id", ADMIN_SIZE, .inner = true, .help = "the mailbox or script"},

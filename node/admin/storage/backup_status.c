@@ -6,6 +6,7 @@
 #include "node/backup/records.h"
 #include "node/objectstore/storage_config.h"
 #include "node/trace/trail.h"
+#include "store/audit.h"
 
 enum { WAIT_MS = 5000, ROWS_MAX = 50 };
 
@@ -131,6 +132,8 @@ static json_t *rows_of(struct store_view *v, struct trail *trail)
 
     for (size_t i = trail_steps(trail, &steps); i > 0 && json_array_size(rows) < ROWS_MAX; i--) {
         struct slice command = note_field_find(&steps[i - 1].note, NOTE_COMMAND).text;
+        if (slice_eq(note_field_find(&steps[i - 1].note, NOTE_REPLY).text, SLICE_LITERAL(AUDIT_STARTED)))
+            continue;
         if (slice_eq(command, SLICE_LITERAL("backup")))
             json_array_append_new(rows, row_of(v, &steps[i - 1], "backup"));
         else if (slice_eq(command, SLICE_LITERAL("backup verify")))

@@ -104,6 +104,7 @@ void sequence_init(struct sequence *s, struct api_request *r, void (*free)(struc
     s->request = r;
     s->free = free;
     s->client.transport = &transport;
+    s->client.address = r->call->client;
     s->job = (struct compute_job){.task.run = resume, .home = &r->host->loop->queue};
 }
 

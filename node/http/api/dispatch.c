@@ -110,7 +110,7 @@ static void endpoint_deny(struct api_request *r, const struct api_target *t)
     struct err_detail why;
     err_set(&why, ERR_DENIED, "the role %s may not run %s", admin_role_name(r->principal.role), t->name);
     if (t->endpoint->needs)
-        audit_denial(r->host, &r->principal, admin_verb_find(t->endpoint->needs), t->name, why.text);
+        audit_denial(r->host, &r->principal, r->call->client, admin_verb_find(t->endpoint->needs), t->name, why.text);
     api_problem(r, 403, err_name(ERR_DENIED), NULL, "%s", why.text);
 }
 

@@ -120,6 +120,7 @@ static void operation_next(struct redemption *x)
     }
     struct principal actor = {.role = ROLE_ADMINISTRATOR, .fresh = true};
     snprintf(actor.name, sizeof actor.name, "link:%s", x->kind == LINK_ADMINISTRATOR ? "console" : x->address);
+    x->client.address = x->request->call->client;
     admin_run(x->request->host, &x->client, &actor, &x->operations[x->operations_begun++]);
 }
 

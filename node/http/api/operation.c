@@ -63,6 +63,7 @@ void api_operation_run(struct api_request *r)
     struct principal actor = r->principal; /* the request may end before admin_run returns */
     r->args = NULL;
     o->client.transport = &transport;
+    o->client.address = r->call->client;
     o->request = r;
     uv_timer_init(&r->host->loop->uv, &o->grace);
     o->grace.data = o;

@@ -216,12 +216,17 @@ static int status_of(int err)
     }
 }
 
-void api_operation_failed(struct api_request *r, int err, const char *text, const char *hint)
+static void failure_respond(struct api_request *r, int err, const char *text, const char *hint, unsigned retry_after_s)
 {
     int status = status_of(err);
     if ((status == 429 || status == 503) && !api_exchange_of(r)->streaming)
-        http_call_add_header(r->call, "Retry-After", "2");
+        http_call_add_header(r->call, "Retry-After", "%u", retry_after_s ? retry_after_s : 2);
     api_problem(r, status, err_name(err), hint, "%s", text);
+}
+
+void api_operation_failed(struct api_request *r, int err, const char *text, const char *hint)
+{
+    failure_respond(r, err, text, hint, 0);
 }
 
 void api_call_failed(struct api_request *r, const struct admin_client *client, int err, const char *text,
@@ -230,5 +235,5 @@ void api_call_failed(struct api_request *r, const struct admin_client *client, i
     if (client->needs_login)
         api_problem(r, status_of(err), "reauthentication-required", hint, "%s", text);
     else
-        api_operation_failed(r, err, text, hint);
+        failure_respond(r, err, text, hint, client->retry_after_s);
 }

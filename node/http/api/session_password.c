@@ -92,6 +92,8 @@ static void change_start(struct session_flow *f)
                                                       "password", json_string_nocheck(api_string(r, "password")))};
     struct change *change = mem_zalloc(sizeof *change);
     change->client.transport = &transport;
+    change->client.address = r->call->client;
+    change->client.self_service = true;
     change->flow = f;
     snprintf(actor.name, sizeof actor.name, "%.*s", (int)sizeof actor.name - 1, f->check.address);
     admin_run(r->host, &change->client, &actor, &request);

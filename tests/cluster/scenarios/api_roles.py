@@ -93,7 +93,7 @@ EXPECTED = {
     "queue list": ("DHA*", {}), "queue show": ("DHA*", {"id": "0"}), "queue stats": ("HA", {}),
     "queue flush": ("D*", {"domain": "none.example"}), "queue hold": ("D*", {"ids": ["0"]}), "queue release": ("D*", {"ids": ["0"]}),
     "queue retry": ("D*", {"ids": ["0"]}), "queue cancel": ("D*", {"ids": ["0"]}),
-    "trace": ("DHA*", {"what": ["far.example"]}), "audit": ("DA*", {}),
+    "trace": ("DHA*", {"what": ["far.example"]}), "audit": ("DA*", {}), "audit dump": ("A", {}), "audit verify": ("A", {}),
     "mail search": ("D", {"user": ["$user"]}), "mail purge": ("D", {"user": ["$user"], "subject": "none"}),
     "undelete matching": ("D", {"user": ["$user"], "subject": "none", "deleted_since": "1d"}),
     "undelete": ("DHU", {"user": "$user"}), "undelete list": ("DU", {"user": "$user"}),

@@ -141,6 +141,23 @@ def zone_rule_set(node):
     wait_for(lambda: attempt().returncode == 0, 30, lambda: f"acknowledge.zones after the upgrade: {attempt().stderr}", every=0.3)
 
 
+def audit_is_local(node, name):
+    """Before format 4, a change is audited on its node only."""
+    node.ctl("domain", "add", name)
+    check(f"domain add {name}" in node.ctl("audit", name).stdout, f"no audit record of {name}")
+    r = node.ctl("audit", "verify", ok=False)
+    check(r.returncode and "requires a finalized upgrade" in r.stderr, f"audit verify before format 4: {r.stdout}{r.stderr}")
+
+
+def audit_is_replicated(node, *names):
+    """After it, the chain has the earlier records, once each."""
+    def counts():
+        chain = [json.loads(line)["command"] for line in node.ctl("audit", "dump").stdout.splitlines()]
+        return [chain.count(f"domain add {name}") for name in names]
+    wait_for(lambda: set(counts()) == {1}, 60, lambda: f"audit records of {names}: {counts()}", every=0.3)
+    node.ctl("audit", "verify")
+
+
 def gains_second_zone(cluster, user):
     """A stopped node of an earlier release, after upgrade finalize."""
     cluster.machines_add(1)
@@ -180,11 +197,14 @@ def releases_live_on(t):
             check(r.returncode and "requires a finalized upgrade" in r.stderr, f"family= while {version} may return: {r.stdout}{r.stderr}")
         if upgrade(node)["format"] < 4:
             zone_rule_refused(node)
+            audit_is_local(node, "audited.example")
         deprecated_metrics_agree(node)
         before, attachments = upgrade(node), []
         attachments_follow_format(node, users[0], attachments)
         node.ctl("upgrade", "finalize", "--yes")
         attachments_follow_format(node, users[0], attachments)
+        if before["format"] < 4:
+            audit_is_replicated(node, "audited.example")
         if before["format"] < before["newest"]:
             check(f'"raising the command format" from={before["format"]} to={before["newest"]}' in node.log_text(), node.log_tail())
         backup.same(was["mail"], json.loads(json.dumps(backup.everything(node, users))), f"a finalized node of {version}")  # with EMAILIDs
@@ -257,7 +277,10 @@ def run(t):
         if t.args.old:
             old_nodes_look_healthy(n1)
         rolling.change(n2, new)
+        n1.ctl("domain", "add", "upgraded.example")
         rolling.change(n1, old)
+        n1.ctl("domain", "add", "rolled-back.example")
+        check("domain add upgraded.example" in n1.ctl("audit").stdout, "an audit record is unreadable after a rollback")
         t.say(f"{old.version} and {new.version} run side by side, and {n1.name} went back")
         rolling.change(n1, new)
         rolling.change(n3, new, (lambda: finalize_refused(n1, f"{n3.name} is not responding")) if newer else None)
@@ -266,6 +289,7 @@ def run(t):
         done = json.loads(n2.ctl("upgrade", "finalize", "--yes", "--json").stdout)
         check(done["format"] == mixed["newest"], f"upgrade finalize: {done}")
         check(not cluster.status()["upgrade"], "mailctl status still speaks of an upgrade")
+        audit_is_replicated(n2, "upgraded.example", "rolled-back.example")
         zone_rule_set(n2)
         load.run_for(0.5)
         load.end()

@@ -89,8 +89,9 @@ def logins(api):
         api.call(f"user totp {verb}", **bob)
     api.call("token add", name="short", role="auditor", domain=[DOMAIN], expires="never")
     api.call("role grant", role="helpdesk", **bob)
-    for operation, key in (("token list", "tokens"), ("role list", "roles"), ("audit", "commands")):
+    for operation, key in (("token list", "tokens"), ("role list", "roles"), ("audit", "commands"), ("audit dump", "records")):
         rows(api, operation, key)
+    api.call("audit verify")
     api.call("token remove", name="short")
     api.call("role revoke", **bob)
 

@@ -22,6 +22,7 @@ export const auditScreen = {
         { title: "Who", cell: entry => entry.who },
         { title: "Action", cell: entry => h("code", {}, entry.command) },
         { title: "Outcome", cell: entry => entry.outcome === "done" ? badge("done", "good") : entry.outcome },
+        { title: "From", kind: "nowrap", cell: entry => entry.client },
         { title: "Node", kind: "nowrap", cell: entry => entry.node },
       ], result.commands.reverse(), empty("No entry matches"))];
     });
