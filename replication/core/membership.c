@@ -451,6 +451,9 @@ void membership_leads(struct replication *r)
     m->from_term = raft_current_term(&r->raft);
     m->from_index = raft_last_index(&r->raft);
     m->led_ms = clock_steady_ms();
+    /* The clocks that it saw as a follower can be older than the cluster time that its predecessor sent. */
+    for (unsigned i = 0; i < r->n_peers; i++)
+        r->peers[i]->status.clock_known = false;
     membership_poll_soon(r);
 }
 

@@ -48,6 +48,8 @@ def run(t):
     check(rules(node) == wanted, f"after export and apply: {rules(node)}")
     check(ask(node, "expire", "run")["expired"] == 0, "new mail expires")
 
+    for member in cluster.nodes:  # the next leader must not go by the clocks that it sees here
+        member.ctl("status", ok=False)
     clock.advance(3 * DAY_S)
     wait_for(lambda: ask(node, "expire", "run", "--dry-run")["messages"] == 5 or "Spam" not in counts(node, plain), 60, "nothing is due")
     c = Imap(node, plain)
@@ -59,6 +61,8 @@ def run(t):
                 held: {"INBOX": 2, "Trash": 1, "Spam": 1, "News": 1}, other: {"INBOX": 2, "Trash": 1}}
     wait_for(lambda: {user: counts(node, user) for user in expected} == expected, 60,
              lambda: f"after the new leader's run: {[counts(node, user) for user in expected]}")
+    complaints = [line for member in cluster.nodes if member is not leader for line in member.log_text().splitlines() if "clock is wrong" in line]
+    check(not complaints, f"the clocks agree: {complaints}")
     leader.start()
     node.ctl("expire", "remove", exempt, "Trash")
     check(ask(node, "expire", "run", "--user", exempt)["expired"] == 1, "the cluster's rule does not apply again")
