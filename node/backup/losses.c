@@ -1,5 +1,6 @@
 #include "node/backup/losses.h"
 
+#include "base/utc.h"
 #include "protocol/mime/summary.h"
 #include "store/queue.h"
 
@@ -7,7 +8,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 enum { USERS_NAMED = 3, ID_SIZE = 8 };
@@ -72,12 +72,9 @@ static void user_end(struct losses *l)
 static void row_write(struct losses *l, struct store_view *v, struct slice user, const char *state,
                       struct slice mailbox, const struct store_message *m)
 {
-    const time_t seconds = (time_t)(m->internal_ms / 1000);
-    struct tm utc;
     struct buf line = {0};
-    char received[32] = "";
-    if (gmtime_r(&seconds, &utc))
-        (void)strftime(received, sizeof received, "%Y-%m-%dT%H:%M:%SZ", &utc);
+    char received[UTC_TEXT_SIZE];
+    utc_text(m->internal_ms, UTC_RFC3339, received);
     field_append(&line, user, ",");
     buf_printf(&line, "%s,", state);
     field_append(&line, mailbox, ",");

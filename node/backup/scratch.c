@@ -1,23 +1,18 @@
 #include "node/backup/scratch.h"
 
+#include "base/tree.h"
+
 #include <errno.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-enum { DEPTH = 16, MB_SHIFT = 20 };
-
-static int entry_remove(const char *path, const struct stat *st, int type, struct FTW *where)
-{
-    (void)st, (void)type, (void)where;
-    return remove(path);
-}
+enum { MB_SHIFT = 20 };
 
 static void path_clear(const char *data, enum scratch_user user, char path_r[PATH_MAX])
 {
     (void)snprintf(path_r, PATH_MAX, "%s/%s", data, user == SCRATCH_COMMAND ? "restore" : "drill");
-    nftw(path_r, entry_remove, DEPTH, FTW_DEPTH | FTW_PHYS);
+    tree_remove(path_r);
 }
 
 void scratch_clean(const char *data)
@@ -81,6 +76,6 @@ void scratch_close(struct scratch *s)
     store_view_close(&s->view);
     store_close(&s->store);
     if (s->path[0])
-        nftw(s->path, entry_remove, DEPTH, FTW_DEPTH | FTW_PHYS);
+        tree_remove(s->path);
     s->path[0] = 0;
 }

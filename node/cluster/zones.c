@@ -1,10 +1,10 @@
 #include "node/cluster/zones.h"
 
+#include "base/utc.h"
 #include "node/settings/settings.h"
 #include "replication/health.h"
 
 #include <stdio.h>
-#include <time.h>
 
 static struct lag exposure(const struct replication_health *h)
 {
@@ -32,12 +32,9 @@ json_t *zones_json(struct replication *r)
 
 static void exposure_tell(struct replication *r, const struct lag *lag, problem_each *each, void *arg)
 {
-    char since[32] = "?";
+    char since[UTC_TEXT_SIZE];
     char text[400];
-    struct tm tm;
-    time_t seconds = (time_t)(since_ms(r, lag) / 1000);
-    if (gmtime_r(&seconds, &tm))
-        (void)strftime(since, sizeof since, "%Y-%m-%d %H:%M UTC", &tm);
+    utc_text(since_ms(r, lag), UTC_MINUTE, since);
     (void)snprintf(text, sizeof text,
                    "%s%llu acknowledged message%s (%.1f MiB) %s in one zone only, since %s: losing that zone now loses "
                    "this mail. Bring the other zone's nodes or the link to them back",

@@ -5,6 +5,8 @@
 #include "node/offline/convert.h"
 
 #include "base/clock.h"
+#include "base/tree.h"
+#include "base/utc.h"
 #include "node/offline/appender.h"
 #include "node/offline/folder.h"
 #include "protocol/mime/record.h"
@@ -15,16 +17,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
-enum { PATH_BYTES = 4400, DEPTH = 16, PROGRESS_MS = 1000, COPY_BYTES = 1 << 24, LOG_SPACE = 48 << 20 };
+enum { PATH_BYTES = 4400, PROGRESS_MS = 1000, COPY_BYTES = 1 << 24, LOG_SPACE = 48 << 20 };
 
 /* In the order in which they are moved. While DATA/converting exists, "format" shows that the others are converted ones. */
 static const char *const parts[] = {"format", "state", "bodies", "local", "raft", "raft.mark", "node"};
@@ -65,17 +65,6 @@ static bool has(const char *dir, const char *name)
 static int failed(struct conversion *x, const char *what, const char *path)
 {
     return err_set(&x->e, ERR_IO, "cannot %s %s: %s", what, path, strerror(errno));
-}
-
-static int entry_remove(const char *path, const struct stat *st, int type, struct FTW *where)
-{
-    (void)st, (void)type, (void)where;
-    return remove(path);
-}
-
-static bool tree_remove(const char *path)
-{
-    return nftw(path, entry_remove, DEPTH, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT;
 }
 
 /* Copies the file of that name from the old directory, if it exists. */
@@ -316,11 +305,8 @@ static void report_write(struct conversion *x, const struct survey *s)
     struct buf *out = &x->report;
     struct store_stats n;
     struct slice routes;
-    struct tm tm;
-    char when[32] = "?";
-    time_t seconds = (time_t)(x->info.time_ms / 1000);
-    if (gmtime_r(&seconds, &tm))
-        strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S UTC", &tm);
+    char when[UTC_TEXT_SIZE];
+    utc_text(x->info.time_ms, UTC_SECOND, when);
     store_stats(x->store, &n);
     buf_printf(out,
                "Converted %s into %s: %llu users, %llu mailboxes, %llu messages, %llu queued messages, %llu bodies "

@@ -1,5 +1,6 @@
 #include "node/offline/recover.h"
 
+#include "base/utc.h"
 #include "node/listener/socket.h"
 #include "node/offline/folder.h"
 #include "replication/health.h"
@@ -12,7 +13,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 static int refuse(const char *why)
@@ -50,14 +50,6 @@ static int bodies_count(const struct config *c, struct store *s, struct count *n
     return rc;
 }
 
-static void time_text(int64_t ms, char *out, size_t n)
-{
-    time_t seconds = (time_t)(ms / 1000);
-    struct tm tm;
-    if (!gmtime_r(&seconds, &tm) || !strftime(out, n, "%Y-%m-%d %H:%M:%S UTC", &tm))
-        snprintf(out, n, "?");
-}
-
 /* Returns how many others answer. occupied: the address on which this process listens, or "". A restored node has the
  * record of its predecessor at that address until it has removed the old members. */
 static unsigned members_tell(const struct recovery *r, const char *occupied)
@@ -75,8 +67,8 @@ static unsigned members_tell(const struct recovery *r, const char *occupied)
 
 static void tell(const struct config *c, const struct recovery *r, const struct count *n)
 {
-    char when[32];
-    time_text(r->time_ms, when, sizeof when);
+    char when[UTC_TEXT_SIZE];
+    utc_text(r->time_ms, UTC_SECOND, when);
     printf("This node, %s, has the cluster's log up to entry %llu of term %llu.\n"
            "Its last write was at %s%s. It cannot know what other nodes acknowledged after that.\n",
            c->name, (unsigned long long)r->last, (unsigned long long)r->term, when,

@@ -5,6 +5,7 @@
 #include "node/offline/restore.h"
 
 #include "base/clock.h"
+#include "base/tree.h"
 #include "node/backup/bucket_state.h"
 #include "node/backup/losses.h"
 #include "node/backup/sources.h"
@@ -89,12 +90,6 @@ bool restore_is_unfinished(const char *data)
     return has(data, "restoring");
 }
 
-static int entry_remove(const char *path, const struct stat *st, int type, struct FTW *where)
-{
-    (void)st, (void)type, (void)where;
-    return remove(path);
-}
-
 static int file_touch(struct restoring *r, const char *name)
 {
     char path[4200];
@@ -133,7 +128,7 @@ static int folder_prepare(struct restoring *r)
                            "with maild reset --config %s",
                            data, r->c->path);
         path_of(r->c, parts[i], path, sizeof path);
-        nftw(path, entry_remove, DEPTH, FTW_DEPTH | FTW_PHYS);
+        tree_remove(path);
     }
     return file_touch(r, "restoring");
 }

@@ -1,6 +1,7 @@
 #include "protocol/acme/internal.h"
 
 #include "base/base64.h"
+#include "base/utc.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -56,12 +57,10 @@ int acme_chain_read(const struct acme_key *k, const char *name, struct slice pem
 int acme_certificate_check(const struct acme_certificate *c, int64_t now_ms, struct err_detail *e)
 {
     bool over = c->ends_ms <= now_ms;
-    char day[16];
-    struct tm tm;
-    time_t at = (time_t)((over ? c->ends_ms : c->from_ms) / 1000);
+    char day[UTC_TEXT_SIZE];
     if (!over && c->from_ms <= now_ms + CLOCKS_MS)
         return 0;
-    strftime(day, sizeof day, "%Y-%m-%d", gmtime_r(&at, &tm));
+    utc_text(over ? c->ends_ms : c->from_ms, UTC_DAY, day);
     return err_set(e, ERR_PROTOCOL, "the issued certificate %s %s: check the clocks of this node and of the CA",
                    over ? "expired on" : "is not valid before", day);
 }

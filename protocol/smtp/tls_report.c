@@ -3,13 +3,13 @@
 #include "base/base64.h"
 #include "base/hash.h"
 #include "base/percent.h"
+#include "base/utc.h"
 #include "protocol/smtp/trace.h"
 
 #include <ctype.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 enum { DETAILS_MAX = 50, DAY_S = 24 * 3600, BASE64_LINE = 76 };
 
@@ -125,13 +125,6 @@ static json_t *text_json(struct slice s)
     return json_stringn_nocheck(s.n ? (const char *)s.p : "", s.n);
 }
 
-static void time_write(int64_t s, char out[32])
-{
-    time_t t = (time_t)s;
-    struct tm tm;
-    strftime(out, 32, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&t, &tm));
-}
-
 /* Its lines, and those of them that name mail hosts. */
 static json_t *policy_json(const struct slice column[COLUMNS])
 {
@@ -207,13 +200,13 @@ void tls_report_identify(struct tls_report *r)
 
 void tls_report_json(const struct tls_report *r, struct buf *out)
 {
-    char begin[32], end[32], contact[300];
+    char begin[UTC_TEXT_SIZE], end[UTC_TEXT_SIZE], contact[300];
     size_t details = 0;
     json_t *policies = json_array();
     for (size_t at = 0; at < r->n;)
         json_array_append_new(policies, policy_report(r, &at, &details));
-    time_write(r->day_ms / 1000, begin);
-    time_write(r->day_ms / 1000 + DAY_S - 1, end);
+    utc_text(r->day_ms, UTC_RFC3339, begin);
+    utc_text(r->day_ms + (DAY_S - 1) * INT64_C(1000), UTC_RFC3339, end);
     snprintf(contact, sizeof contact, "postmaster@%s", r->submitter);
     json_t *all = json_pack("{s:s, s:{s:s, s:s}, s:s, s:s, s:o}", "organization-name", r->submitter, "date-range",
                             "start-datetime", begin, "end-datetime", end, "contact-info", contact, "report-id", r->id,

@@ -3,18 +3,18 @@
 #include "replication/core/new_log.h"
 
 #include "base/clock.h"
+#include "base/tree.h"
 #include "replication/applier/held.h"
 #include "replication/raft/mark.h"
 #include "replication/raft/offline.h"
 
 #include <errno.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { PATH_BYTES = 4200, DEPTH = 4, CHECKPOINT_WAIT_MS = 600 * 1000, POLL_US = 10 * 1000 };
+enum { PATH_BYTES = 4200, CHECKPOINT_WAIT_MS = 600 * 1000, POLL_US = 10 * 1000 };
 
 /* Two renewals must not share a second, so this waits for the one that it uses. */
 static int64_t next_second(void)
@@ -37,19 +37,13 @@ static int state_renew(struct store *s, struct store_position *p_r, struct err_d
     return rc ? err_set(e, rc, "cannot renew the UIDVALIDITY values: %s", err_text(rc)) : 0;
 }
 
-static int entry_remove(const char *path, const struct stat *st, int type, struct FTW *where)
-{
-    (void)st, (void)type, (void)where;
-    return remove(path);
-}
-
 static int old_log_remove(const char *data_dir, const char *path, struct err_detail *e)
 {
     struct held held;
     if (held_open(&held, data_dir) == 0)
         held_remove(&held);
     held_close(&held);
-    if ((nftw(path, entry_remove, DEPTH, FTW_DEPTH | FTW_PHYS) != 0 && errno != ENOENT) || mkdir(path, 0700) != 0)
+    if (!tree_remove(path) || mkdir(path, 0700) != 0)
         return err_set(e, err_from_errno(errno), "cannot replace %s: %s", path, strerror(errno));
     return 0;
 }

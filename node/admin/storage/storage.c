@@ -2,7 +2,6 @@
 #include "node/admin/storage/storage.h"
 
 #include <stdarg.h>
-#include <time.h>
 
 enum { TICK_MS = 1000 };
 
@@ -94,13 +93,9 @@ void storage_command_note(struct storage_command *c, const char *format, ...)
     va_end(args);
 }
 
-const char *storage_time_text(int64_t ms, char text_r[STORAGE_TIME_SIZE])
+const char *storage_time_text(int64_t ms, char text_r[UTC_TEXT_SIZE])
 {
-    const time_t seconds = (time_t)((ms + 999) / 1000);
-    struct tm tm;
-    if (!gmtime_r(&seconds, &tm) || !strftime(text_r, STORAGE_TIME_SIZE, "%Y-%m-%d %H:%M:%S UTC", &tm))
-        text_r[0] = '\0';
-    return text_r;
+    return utc_text(ms + 999, UTC_SECOND, text_r);
 }
 
 int storage_command_no_bucket(struct storage_command *c, struct err_detail *e)

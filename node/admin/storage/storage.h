@@ -2,6 +2,7 @@
 #ifndef NODE_ADMIN_STORAGE_H
 #define NODE_ADMIN_STORAGE_H
 
+#include "base/utc.h"
 #include "node/admin/admin.h"
 #include "node/objectstore/storage.h"
 
@@ -39,9 +40,8 @@ void storage_operation_start(struct admin_call *call, storage_work *work);
         barrier(call, name##_synced);                                                                                  \
     }
 void storage_command_note(struct storage_command *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
-enum { STORAGE_TIME_SIZE = 32 };
 /* For messages: in UTC, rounded up to a second. Returns text_r. */
-const char *storage_time_text(int64_t ms, char text_r[STORAGE_TIME_SIZE]);
+const char *storage_time_text(int64_t ms, char text_r[UTC_TEXT_SIZE]);
 /* ERR_NOTFOUND with a hint. */
 int storage_command_no_bucket(struct storage_command *c, struct err_detail *e);
 

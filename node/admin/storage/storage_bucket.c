@@ -182,7 +182,7 @@ static void others_find(struct setup *s, const struct store_tiering *t)
 
 static void others_note(const struct setup *s)
 {
-    char when[STORAGE_TIME_SIZE];
+    char when[UTC_TEXT_SIZE];
     if (s->others)
         storage_command_note(
             s->command,

@@ -14,8 +14,8 @@ void storage_claim_describe(struct storage_command *c, const struct cold_claim *
 
 void storage_claim_explain(struct storage_command *c, const struct cold_claim *claim)
 {
-    char began[STORAGE_TIME_SIZE];
-    char when[STORAGE_TIME_SIZE];
+    char began[UTC_TEXT_SIZE];
+    char when[UTC_TEXT_SIZE];
     if (claim->state == COLD_CLAIM_PENDING)
         storage_command_note(c,
                              "The shared packs are claimed. None is deleted before the grace period ends at %s. If "
@@ -42,8 +42,8 @@ static int bucket_require(struct storage_command *c, struct err_detail *e)
 
 static int refusal_explain(struct storage_command *c, int rc, const struct cold_claim *claim, struct err_detail *e)
 {
-    char noticed[STORAGE_TIME_SIZE];
-    char retry[STORAGE_TIME_SIZE];
+    char noticed[UTC_TEXT_SIZE];
+    char retry[UTC_TEXT_SIZE];
     if (rc == ERR_CONFLICT) {
         c->hint = "a running cluster writes to the bucket every hour. Stop the other cluster permanently first";
         return err_set(e, rc,
