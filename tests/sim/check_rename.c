@@ -99,13 +99,16 @@ static void references_each(void (*each)(struct place *p, struct place from, str
 
 /* ---- commands: each returns whether it is accepted, and then has taken effect ---- */
 
-static bool domain_add(const Merlion__DomainAdd *c)
+static bool domain_add(const Merlion__DomainAdd *c, bool store_accepted)
 {
     unsigned d = domain_of(c->name);
     struct place catch_all = reference(c->catch_all);
     if (catch_all.domain && catch_all.domain != d && !domains[catch_all.domain].primary)
         return false;
-    if (domains[d].primary && (!is_primary(d) || !catch_all.domain || is_same(catch_all, domains[d].catch_all)))
+    /* Until a running rename reaches the catch-all, its new spelling counts as a change. */
+    bool is_respelled = store_accepted && catch_all.domain == running.to;
+    bool is_change = catch_all.domain && (is_respelled || !is_same(catch_all, domains[d].catch_all));
+    if (domains[d].primary && (!is_primary(d) || !is_change))
         return false;
     bool has_old_server = check_format() >= STORE_FORMAT_ATTRIBUTES && c->n_attributes && c->attributes[0]->value.len;
     if (has_old_server && is_running(d))
@@ -234,7 +237,7 @@ static int is_accepted(const struct run *run)
     bool active = check_format() >= STORE_FORMAT_RENAME;
     switch (c->op_case) {
     case MERLION__COMMAND__OP_DOMAIN_ADD:
-        return domain_of(c->domain_add->name) ? domain_add(c->domain_add) : -1;
+        return domain_of(c->domain_add->name) ? domain_add(c->domain_add, run->r->status == 0) : -1;
     case MERLION__COMMAND__OP_DOMAIN_REMOVE:
         return domain_of(c->domain_remove->name) ? domain_remove(domain_of(c->domain_remove->name)) : -1;
     case MERLION__COMMAND__OP_USER_ADD:
