@@ -2,6 +2,7 @@
 #include "store/apply/domain_limits.h"
 #include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
+#include "store/apply/address_release.h"
 
 #include <stdio.h>
 
@@ -180,5 +181,6 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
     attributes_drop(s, owner_account(a->id));
     quota_weigh(s, a);
     domain_users_remove(s, a->r.address);
+    address_release(s, a->r.address);
     batch_account_del(s, a);
 }

@@ -1,5 +1,6 @@
 #include "store/apply/attribute_state.h"
 #include "store/apply/rename_state.h"
+#include "store/apply/address_release.h"
 
 /* Aliases. Whoever adds or removes some targets says these alone, so that two operators at a time undo nothing of each other. */
 
@@ -172,6 +173,7 @@ static void alias_del(struct store *s, struct slice address)
     struct key k;
     batch_del(s, TABLE_ADDRESS, key_address(&k, address));
     attributes_drop(s, owner_alias(address));
+    address_release(s, address);
 }
 
 void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)

@@ -1,5 +1,6 @@
 #include "base/log.h"
 #include "store/apply/state.h"
+#include "store/apply/address_release.h"
 
 /* What the cluster knows of itself: settings, members, the active format. */
 
@@ -195,6 +196,9 @@ void op_format_raise(struct store *s, const Merlion__Command *c, Merlion__Result
     } else if (format > s->st.format && !members_support(s, format)) {
         op_refuse(r, ERR_CONFLICT, "a member does not support that format");
     } else {
+        bool had_releases = s->st.format >= STORE_FORMAT_ADDRESS_RELEASE;
         format_begin(s, format);
+        if (!had_releases)
+            address_release(s, SLICE_LITERAL(""));
     }
 }

@@ -1,5 +1,6 @@
 /* The commands that add and remove domain aliases. Applier thread. */
 #include "store/apply/rename_state.h"
+#include "store/apply/address_release.h"
 
 static const char is_alias[] = "the domain is an alias: use its primary domain";
 
@@ -99,6 +100,7 @@ void domain_alias_link(struct store *s, struct slice alias, struct slice domain)
     struct key k;
     batch_string_put(s, TABLE_DOMAIN, alias, key_domain_setting(&k, "@", domain));
     list_change(s, domain, alias, true);
+    address_release(s, alias);
 }
 
 void domain_alias_drop(struct store *s, struct slice alias)
@@ -106,6 +108,7 @@ void domain_alias_drop(struct store *s, struct slice alias)
     struct key k;
     list_change(s, domain_string_primary(batch_string(s, TABLE_DOMAIN, alias)), alias, false);
     batch_del(s, TABLE_DOMAIN, alias);
+    address_release(s, alias);
     batch_setting_put(s, key_domain_setting(&k, "dkim.", alias), slice_make(NULL, 0));
 }
 

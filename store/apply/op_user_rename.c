@@ -3,6 +3,7 @@
 #include "store/apply/attribute_state.h"
 #include "store/apply/domain_limits.h"
 #include "store/apply/rename_state.h"
+#include "store/apply/address_release.h"
 
 enum {
     RETARGET_WORK_MAX = 50 * 1000
@@ -117,7 +118,9 @@ void op_user_rename(struct store *s, const Merlion__Command *c, Merlion__Result 
         return;
     }
     t.from = a->r.address;
+    address_release(s, t.from);
     if (batch_get(s, TABLE_ADDRESS, key_address(&k, t.to), &value)) {
+        address_release(s, t.to);
         attributes_drop(s, owner_alias(t.to));
         batch_del(s, TABLE_ADDRESS, key_address(&k, t.to));
     }

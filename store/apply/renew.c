@@ -13,7 +13,6 @@
 
 #include <stdio.h>
 
-#define RENEWED_TIME "renewed.time"       /* seconds */
 #define RENEWED_ACCOUNT "renewed.account" /* accounts below this id existed then */
 
 enum {

@@ -355,6 +355,7 @@ void extra_put(struct store *s, uint64_t account, enum table t, struct slice key
 void notes_drop(struct store *s, const struct mailbox *m);
 uint64_t notes_octets(struct store *s, const struct mailbox *m); /* of what notes_copy copies */
 void notes_copy(struct store *s, const struct mailbox *from, const struct mailbox *to);
+#define RENEWED_TIME "renewed.time" /* a setting: the last recovery or restore, in seconds */
 /* renew.c: did the account exist at a recovery or restore? */
 bool account_renewed(struct store *s, const struct account *a);
 /* skip.c */

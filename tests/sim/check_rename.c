@@ -2,6 +2,7 @@
  * no lookup may reveal; only the spelling of stored addresses may be the old one until Upkeep reports the end. */
 #include "tests/sim/rename.h"
 
+#include "store/address_release.h"
 #include "store/attributes.h"
 #include "store/domains.h"
 #include "store/lists.h"
@@ -29,6 +30,12 @@ static struct {
     unsigned from, to; /* 0: none is running */
     bool no_alias;
 } running;
+/* By the spelling of an address: who had it after the last command, and when it last changed hands, in seconds. */
+static struct holder {
+    uint64_t account;
+    bool is_alias;
+    int64_t released;
+} holders[NAMES][RENAME_LOCALS];
 
 static const char *const names[NAMES] = {"", "r0.test", "r1.test", "r2.test", "sim.test", "sim2.test"};
 
@@ -258,6 +265,19 @@ static int is_accepted(const struct run *run)
     }
 }
 
+static void releases_note(const struct run *run)
+{
+    for (unsigned d = 1; d < NAMES; d++)
+        for (unsigned l = 0; l < RENAME_LOCALS; l++) {
+            struct holder *h = &holders[d][l];
+            const struct entry *e = entry_at((struct place){d, l});
+            if ((h->account && h->account != e->account) || (h->is_alias && !e->target.domain))
+                h->released = run->c->time_ms / 1000;
+            h->account = e->account;
+            h->is_alias = e->target.domain != 0;
+        }
+}
+
 bool model_rename_run(const struct run *run)
 {
     if (run->r->renamed)
@@ -267,6 +287,7 @@ bool model_rename_run(const struct run *run)
         sim_fail(&sim_counts.other, "command %d at %llu must be %s: %s", (int)run->c->op_case,
                  (unsigned long long)(run->modseq / ENTRY_COMMANDS_MAX), accepted ? "accepted" : "refused",
                  run->r->text);
+    releases_note(run);
     return accepted >= 0;
 }
 
@@ -297,6 +318,13 @@ static void entry_same(struct store_view *v, struct place p)
     (void)store_account_find(v, text_of(p, text), &a);
     expect(a.id == e->account, v, "account", text);
     expect(!a.id || is_spelled(a.address, (struct place){domains[p.domain].primary, p.local}), v, "address", text);
+    /* As a token's address is checked: in its own spelling, and in the primary domain. */
+    char primary[TEXT];
+    struct place stored = {domains[p.domain].primary ? domains[p.domain].primary : p.domain, p.local};
+    int64_t released = holders[p.domain][p.local].released;
+    expect(store_address_released(v, slice_str(text)) >= released ||
+               store_address_released(v, text_of(stored, primary)) >= released,
+           v, "time of release", text);
     (void)store_alias_find(v, slice_str(text), &targets);
     expect(is_spelled(targets, e->target), v, "target", text);
     if (is_primary(p.domain) && e->target.domain) {

@@ -201,6 +201,7 @@ MUTANTS = {
                                          "st->work += key.n;")],
     "domain-rename-chains-aliases": [("store/apply/op_domain_rename.c", "if (!slice_eq(alias, t->to))", "if (false)")],
     "user-rename-keeps-declined-alias": [("store/apply/op_user_rename.c", "if (!c->user_rename->no_alias)", "if (true)")],
+    "removal-not-recorded-as-release": [("store/apply/op_account.c", "    address_release(s, a->r.address);\n", "")],
     "rename-keeps-old-list-senders": [("store/apply/retarget.c", "if (value.n == 0 || !retarget_list(s, t, value, &value))",
                                        "if (value.n == 0 || !retarget_list(s, t, value, &value) || work)")],
     "domain-with-old-server-renamed": [("store/apply/op_domain_rename.c", "if (batch_attribute_get(s, owner_domain(t_r->from),",

@@ -1,9 +1,11 @@
 /* Renaming users and domains, and domain aliases. fx_close also scrubs the store. */
+#include "store/address_release.h"
 #include "store/attributes.h"
 #include "store/domains.h"
 #include "store/lists.h"
 #include "store/old_server.h"
 #include "store/sieve.h"
+#include "store/tables/schema.h"
 #include "tests/unit/store/support_attributes.h"
 
 enum { ANN = 1, BOB, EVE };
@@ -569,6 +571,76 @@ static void test_scrub_finds_a_wrong_alias_list(void **state)
     fx_discard(&f);
 }
 
+/* ---- released addresses ---- */
+
+static int64_t released(struct fx *f, const char *address)
+{
+    struct store_view *v;
+    assert_int_equal(store_view_open(f->s, &v), 0);
+    int64_t time = store_address_released(v, slice_str(address));
+    store_view_close(&v);
+    return time;
+}
+
+/* Lets an hour pass, and returns the new time in seconds. */
+static int64_t later(struct fx *f)
+{
+    f->time_ms += (int64_t)3600 * 1000;
+    return f->time_ms / 1000;
+}
+
+static void test_releases_are_recorded(void **state)
+{
+    struct fx f;
+    (void)state;
+    fx_open(&f);
+    fx_format(&f, STORE_FORMAT_ADDRESS_RELEASE);
+    fx_domain(&f, "x.org", NULL);
+    fx_user(&f, "ann@x.org", 0);
+    int64_t now = later(&f);
+    assert_int_equal(user_rename(&f, "ann@x.org", "bea@x.org", true), 0);
+    assert_true(released(&f, "ann@x.org") >= now);
+    assert_int_equal(released(&f, "bea@x.org"), 0);
+    now = later(&f);
+    assert_int_equal(domain_alias(&f, "x.net", "x.org"), 0);
+    assert_true(released(&f, "any@x.net") >= now);
+    now = later(&f);
+    assert_int_equal(domain_alias_remove(&f, "x.net"), 0);
+    assert_true(released(&f, "any@x.net") >= now);
+    assert_int_equal(released(&f, "any@x.org"), 0);
+    now = later(&f);
+    assert_int_equal(domain_rename(&f, "x.org", "z.org", false), 0);
+    assert_true(released(&f, "any@x.org") >= now && released(&f, "ann@z.org") >= now);
+    assert_int_equal(released(&f, "any@y.org"), 0);
+    fx_upkeep(&f);
+    now = later(&f);
+    assert_int_equal(store_renew(f.s, now, 1), 0);
+    assert_true(released(&f, "any@y.org") >= now);
+    fx_close(&f);
+}
+
+static void test_releases_before_the_format_are_unknown(void **state)
+{
+    struct fx f;
+    Merlion__MemberSet member = MERLION__MEMBER_SET__INIT;
+    Merlion__FormatRaise raise = MERLION__FORMAT_RAISE__INIT;
+    COMMAND(upgrade, member_set, MEMBER_SET, member);
+    COMMAND(finalize, format_raise, FORMAT_RAISE, raise);
+    (void)state;
+    setup(&f);
+    uint64_t settings = fx_records(&f, TABLE_SETTING);
+    assert_int_equal(user_rename(&f, "ann@x.org", "bea@x.org", true), 0);
+    assert_int_equal(fx_records(&f, TABLE_SETTING), settings);
+    assert_int_equal(released(&f, "any@x.org"), INT64_MAX);
+    member.id = 1;
+    member.format_max = raise.format = STORE_FORMAT_ADDRESS_RELEASE;
+    assert_int_equal(fx_run(&f, &upgrade), 0);
+    int64_t now = later(&f);
+    assert_int_equal(fx_run(&f, &finalize), 0);
+    assert_in_range(released(&f, "any@x.org"), now, now + 60);
+    fx_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -583,6 +655,8 @@ int main(void)
         cmocka_unit_test(test_administration_during_a_domain_rename),
         cmocka_unit_test(test_old_server_and_rename_exclude_each_other),
         cmocka_unit_test(test_list_senders_follow),
+        cmocka_unit_test(test_releases_are_recorded),
+        cmocka_unit_test(test_releases_before_the_format_are_unknown),
         cmocka_unit_test(test_scrub_finds_a_wrong_alias_list),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,17 @@
+/* When an address last ceased to be somebody's: its user was removed or renamed, it was removed as an alias, or its domain was
+ * renamed, or became or ceased to be a domain alias. Any thread.
+ *
+ * The times are kept in a fixed number of internal settings, by a hash of the name, so they need no expiry. A collision can only make
+ * an address look released later than it was. */
+#ifndef STORE_ADDRESS_RELEASE_H
+#define STORE_ADDRESS_RELEASE_H
+
+#include "store/store.h"
+
+enum { STORE_FORMAT_ADDRESS_RELEASE = 4 };
+
+/* Seconds since the epoch, never earlier than the truth; 0: it never was. The activation of the format, a restore and a recovery
+ * count for every address, because what preceded them is not known. INT64_MAX below that format. address: canonical. */
+int64_t store_address_released(struct store_view *v, struct slice address);
+
+#endif

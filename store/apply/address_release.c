@@ -1,0 +1,50 @@
+#include "store/apply/address_release.h"
+
+#include "base/hash.h"
+#include "store/apply/rename_state.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define RELEASED_ALL "released.all"
+
+enum { KEY_SIZE = sizeof "released.ffff" };
+
+static struct slice key_of(struct slice name, char key_r[KEY_SIZE])
+{
+    if (name.n == 0)
+        return SLICE_LITERAL(RELEASED_ALL);
+    struct body_hash hash = body_hash_of(name);
+    snprintf(key_r, KEY_SIZE, "released.%02x%02x", hash.b[0], hash.b[1]);
+    return slice_str(key_r);
+}
+
+void address_release(struct store *s, struct slice name)
+{
+    char key[KEY_SIZE];
+    char time[24];
+    if (s->st.format < STORE_FORMAT_ADDRESS_RELEASE)
+        return;
+    snprintf(time, sizeof time, "%" PRId64, s->st.time_ms / 1000 + 1);
+    batch_setting_put(s, key_of(name, key), slice_str(time));
+}
+
+static int64_t later_of(int64_t time, struct store_view *v, struct slice key)
+{
+    struct slice value;
+    uint64_t stored = 0;
+    if (store_setting_get(v, key, &value) == 0 && slice_u64(value, INT64_MAX, &stored) != 0)
+        return INT64_MAX;
+    return (int64_t)stored > time ? (int64_t)stored : time;
+}
+
+int64_t store_address_released(struct store_view *v, struct slice address)
+{
+    char key[KEY_SIZE];
+    if (store_view_format(v) < STORE_FORMAT_ADDRESS_RELEASE)
+        return INT64_MAX;
+    int64_t time = later_of(0, v, SLICE_LITERAL(RELEASED_ALL));
+    time = later_of(time, v, SLICE_LITERAL(RENEWED_TIME));
+    time = later_of(time, v, key_of(address_domain(address), key));
+    return later_of(time, v, key_of(address, key));
+}
