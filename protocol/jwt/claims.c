@@ -122,7 +122,8 @@ static const char *verified_check(const struct validation *v)
 static const char *user_check(const struct validation *v)
 {
     const json_t *user = claim_get(v, v->policy->user_claim);
-    if (text_of(user).n == 0)
+    v->result->lacks_user = text_of(user).n == 0;
+    if (v->result->lacks_user)
         return "the token lacks the claim that names the user";
     v->result->user = json_string_value(user);
     return NULL;
@@ -140,4 +141,16 @@ const char *claims_check(const json_t *claims, enum claims_source source, const 
     for (size_t i = 0; i < sizeof checks / sizeof checks[0] && !refusal; i++)
         refusal = checks[i](&v);
     return refusal;
+}
+
+bool claims_add_userinfo(json_t *claims, const json_t *userinfo, const char *user_claim)
+{
+    const char *const names[] = {user_claim, "email_verified"};
+    const json_t *subject = json_object_get(claims, "sub");
+    if (text_of(subject).n == 0 || !json_equal(subject, json_object_get(userinfo, "sub")))
+        return false;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (json_object_get(userinfo, names[i]))
+            json_object_set(claims, names[i], json_object_get(userinfo, names[i]));
+    return true;
 }

@@ -23,11 +23,16 @@ struct claims_policy {
 struct claims_result {
     const char *user;   /* points into the claims */
     int64_t lifetime_s; /* what remains; INT32_MAX if the token does not expire */
+    bool lacks_user;    /* the only reason for the refusal is that no claim names the user */
     const char *claim;  /* after a refusal: the claim that caused it */
 };
 
 /* NULL if the claims are acceptable at the time now_s; otherwise why not, as a static string. */
 const char *claims_check(const json_t *claims, enum claims_source source, const struct claims_policy *policy,
                          int64_t now_s, struct claims_result *result_r);
+
+/* Copies the user claim and email_verified from a UserInfo response into a token's claims. False, without a change: the two do not
+ * have the same `sub` (OpenID Connect Core 5.3.2). */
+bool claims_add_userinfo(json_t *claims, const json_t *userinfo, const char *user_claim);
 
 #endif

@@ -114,30 +114,19 @@ static json_t *request_finish(struct flow *f, const char *name, const struct fet
 static void id_token_checked(struct token_check *c)
 {
     struct flow *f = container_of(c, struct flow, check);
+    f->authorization->check.issued_s = f->id_token.issued_s;
     if (f->id_token.status == 0)
         f->authorization->check.account = f->id_token.account;
     flow_end(f, f->id_token.status, f->id_token.reason);
 }
 
-static void claim_copy(json_t *to, const json_t *from, const char *name)
-{
-    json_t *value = json_object_get(from, name);
-    if (value)
-        json_object_set(to, name, value);
-}
-
-/* Core 5.3.2: the response counts only if it is about the ID token's subject. */
 static void userinfo_fetched(struct fetch *fetch, const struct fetch_response *response, const char *why)
 {
     struct flow *f = container_of(fetch, struct flow, exchange.fetch);
-    json_t *claims = f->check.jwt.claims;
     json_t *info = request_finish(f, "userinfo", response, why);
     if (!info)
         return;
-    if (json_equal(json_object_get(info, "sub"), json_object_get(claims, "sub"))) {
-        claim_copy(claims, info, f->provider->config.policy.user_claim);
-        claim_copy(claims, info, "email_verified");
-    }
+    (void)claims_add_userinfo(f->check.jwt.claims, info, f->provider->config.policy.user_claim);
     json_decref(info);
     token_check_run(&f->check, f->provider);
 }

@@ -32,9 +32,11 @@ void token_check_end(struct token_check *c, int status, const char *reason)
     if (status == 0) {
         int64_t remaining_s = c->expires_s - clock_wall_ms() / 1000 - 1;
         c->credential->account = c->account;
+        c->credential->issued_s = c->issued_s;
         c->credential->cache_s = (uint32_t)(remaining_s > CACHE_S ? CACHE_S : remaining_s > 0 ? remaining_s : 0);
     }
     jwt_close(&c->jwt);
+    json_decref(c->nameless);
     c->done(c);
 }
 
@@ -121,11 +123,13 @@ static const char *account_match(struct token_check *c, struct store_view *v, co
         return "the token is for an unknown user";
     if (c->credential->account && c->credential->account != account.id)
         return "the token is for another user";
-    if (json_is_number(issued) && !address_tenure_covers_token(v, &account, json_number_value(issued))) {
+    double issued_s = json_number_value(issued);
+    if (json_is_number(issued) && !address_tenure_covers_token(v, &account, slice_str(c->address), issued_s)) {
         result->claim = "iat";
         return "the token was issued before the account got its address";
     }
     c->account = account.id;
+    c->issued_s = issued_s > 0 && issued_s < UINT32_MAX ? (int64_t)issued_s : 0;
     return NULL;
 }
 
@@ -162,14 +166,25 @@ static const char *id_token_claims_check(const struct token_check *c, int64_t no
     return NULL;
 }
 
-/* False: the check has ended. */
-static bool claims_accept(struct token_check *c, const json_t *claims, enum claims_source source)
+static enum claims_source source_of(const struct token_check *c)
+{
+    if (c->is_jwt)
+        return CLAIMS_JWT;
+    return oidc_config_is_google(&c->provider->config) ? CLAIMS_TOKENINFO : CLAIMS_INTROSPECTION;
+}
+
+/* False: the check has ended. True also if only the user is missing, the first time: then c->nameless is set. */
+static bool claims_accept(struct token_check *c, const json_t *claims)
 {
     struct claims_result result;
     struct store_view *v;
     int64_t now_s = clock_wall_ms() / 1000;
     const char *refusal = c->nonce ? id_token_claims_check(c, now_s, &result)
-                                   : claims_check(claims, source, &c->provider->config.policy, now_s, &result);
+                                   : claims_check(claims, source_of(c), &c->provider->config.policy, now_s, &result);
+    if (result.lacks_user && !c->nonce && !c->nameless) {
+        c->nameless = json_deep_copy(claims);
+        return true;
+    }
     if (!refusal) {
         if (store_view_open(c->provider->context->services->store, &v) != 0) {
             token_check_end(c, ERR_UNAVAILABLE, "cannot read the metadata store");
@@ -194,6 +209,38 @@ static void refresh_await(struct token_check *c, void (*done)(struct refresh_wai
         fail_temporarily(c, rc);
 }
 
+/* ---- UserInfo ---- */
+
+static void userinfo_got(struct introspection *i, int status, const json_t *userinfo)
+{
+    struct token_check *c = container_of(i, struct token_check, introspection);
+    if (status == ERR_DENIED) {
+        token_check_end(c, status, "the token does not name the user, and the provider's UserInfo endpoint refuses it");
+    } else if (status != 0) {
+        fail_temporarily(c, status);
+    } else if (!claims_add_userinfo(c->nameless, userinfo, c->provider->config.policy.user_claim)) {
+        evidence_set(c, userinfo, "sub");
+        token_check_end(c, ERR_DENIED, "UserInfo is not about the token's subject");
+    } else if (claims_accept(c, c->nameless)) {
+        token_check_end(c, 0, NULL);
+    }
+}
+
+/* The provider vouches for the claims, by its signature or by introspection. */
+static void claims_verified(struct token_check *c)
+{
+    if (!c->nameless) {
+        token_check_end(c, 0, NULL);
+    } else if (c->provider->userinfo_endpoint.url && json_is_string(json_object_get(c->nameless, "sub"))) {
+        c->introspection =
+            (struct introspection){.userinfo = true, .token = c->credential->secret, .done = userinfo_got};
+        provider_introspect(c->provider, &c->introspection);
+    } else {
+        evidence_set(c, c->nameless, c->provider->config.policy.user_claim);
+        token_check_end(c, ERR_DENIED, "the token lacks the claim that names the user");
+    }
+}
+
 /* ---- JWTs ---- */
 
 static void keys_refreshed(struct refresh_wait *w, int status);
@@ -206,8 +253,10 @@ static void signature_check(struct token_check *c, bool keys_are_fresh)
     } else if (rc == ERR_NOTFOUND) {
         evidence_set(c, c->jwt.header, "kid");
         token_check_end(c, ERR_DENIED, "the token is not signed with a key of the provider");
+    } else if (rc != 0) {
+        token_check_end(c, rc, "the token's signature is invalid");
     } else {
-        token_check_end(c, rc, rc ? "the token's signature is invalid" : NULL);
+        claims_verified(c);
     }
 }
 
@@ -226,7 +275,7 @@ static void jwt_check(struct token_check *c)
     if (refusal) {
         evidence_set(c, c->jwt.header, c->jwt.algorithm ? "typ" : "alg");
         token_check_end(c, ERR_DENIED, refusal);
-    } else if (claims_accept(c, c->jwt.claims, CLAIMS_JWT)) {
+    } else if (claims_accept(c, c->jwt.claims)) {
         signature_check(c, false);
     }
 }
@@ -236,17 +285,21 @@ static void jwt_check(struct token_check *c)
 static void introspected(struct introspection *i, int status, const json_t *claims)
 {
     struct token_check *c = container_of(i, struct token_check, introspection);
-    enum claims_source source = oidc_config_is_google(&c->provider->config) ? CLAIMS_TOKENINFO : CLAIMS_INTROSPECTION;
     if (status == ERR_DENIED)
         token_check_end(c, status, "the provider reports that the token is not active");
     else if (status != 0)
         fail_temporarily(c, status);
-    else if (claims_accept(c, claims, source))
-        token_check_end(c, 0, NULL);
+    else if (claims_accept(c, claims))
+        claims_verified(c);
 }
 
+/* UserInfo cannot stand in: it answers for the tokens of every application of the provider. */
 static void introspect(struct token_check *c)
 {
+    if (!c->provider->introspection_endpoint.url && !oidc_config_is_google(&c->provider->config)) {
+        token_check_end(c, ERR_DENIED, "the token is not a JWT, and the provider has no introspection endpoint");
+        return;
+    }
     c->introspection = (struct introspection){.token = c->credential->secret, .done = introspected};
     provider_introspect(c->provider, &c->introspection);
 }

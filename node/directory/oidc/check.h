@@ -3,7 +3,8 @@
  *   JWT      header ─► claims ─► user ─► signature, after a refresh of the keys if its key is unknown
  *   opaque   discovery, if it is still needed ─► introspection ─► claims ─► user
  *
- * A JWT's claims come before its signature, so that a token for somebody else causes no request. */
+ * A JWT's claims come before its signature, so that a token for somebody else causes no request. If an access token is valid
+ * in every other respect but does not name its user, UserInfo is asked last. */
 #ifndef NODE_DIRECTORY_OIDC_CHECK_H
 #define NODE_DIRECTORY_OIDC_CHECK_H
 
@@ -26,7 +27,8 @@ struct token_check {
     struct provider *provider;
     struct jwt jwt;
     uint64_t account;
-    int64_t expires_s;
+    int64_t expires_s, issued_s;
+    json_t *nameless; /* the claims, while they lack only the user */
     struct refresh_wait wait;
     struct introspection introspection;
 };

@@ -1,5 +1,5 @@
-/* Token introspection (RFC 7662), and Google's tokeninfo endpoint. A provider gets a few requests at a time; the others wait
- * in its queue for a limited time. OIDC thread. */
+/* Token introspection (RFC 7662), Google's tokeninfo endpoint, and UserInfo. A provider gets a few requests at a time; the others
+ * wait in its queue for a limited time. OIDC thread. */
 #include "node/directory/oidc/provider.h"
 
 #include "base/clock.h"
@@ -15,9 +15,35 @@ static const char *text_finish(struct buf *text)
     return (const char *)buf_slice(text).p;
 }
 
-static const char *endpoint_url(const struct provider *p)
+static bool is_tokeninfo(const struct introspection *i)
 {
-    return oidc_config_is_google(&p->config) ? google_tokeninfo : p->introspection_endpoint.url;
+    return !i->userinfo && oidc_config_is_google(&i->provider->config);
+}
+
+static const struct endpoint *endpoint_of(const struct introspection *i)
+{
+    return i->userinfo ? &i->provider->userinfo_endpoint : &i->provider->introspection_endpoint;
+}
+
+static const char *endpoint_url(const struct introspection *i)
+{
+    return is_tokeninfo(i) ? google_tokeninfo : endpoint_of(i)->url;
+}
+
+static void outcome_record(const struct introspection *i, const char *why)
+{
+    provider_record(i->provider, i->userinfo ? REQUEST_USERINFO : REQUEST_INTROSPECTION, endpoint_url(i), why);
+}
+
+/* RFC 6750 3.1: these three statuses are about the token. */
+static int userinfo_read(const struct fetch_response *response, json_t **claims_r, struct err_detail *e)
+{
+    if (response->status == 400 || response->status == 401 || response->status == 403)
+        return ERR_DENIED;
+    if (response->status != 200)
+        return err_set(e, ERR_UNAVAILABLE, "HTTP status %d", response->status);
+    *claims_r = jwt_object_parse(response->body);
+    return *claims_r ? 0 : err_set(e, ERR_UNAVAILABLE, "the response is not a JSON object");
 }
 
 static int response_read(const struct provider *p, const struct fetch_response *response, json_t **claims_r,
@@ -41,8 +67,10 @@ static void request_done(struct fetch *f, const struct fetch_response *response,
     struct provider *p = i->provider;
     struct err_detail e;
     json_t *claims = NULL;
-    int rc = response ? response_read(p, response, &claims, &e) : err_set(&e, ERR_UNAVAILABLE, "%s", why);
-    provider_record(p, REQUEST_INTROSPECTION, endpoint_url(p), rc == ERR_UNAVAILABLE ? e.text : NULL);
+    int rc = !response     ? err_set(&e, ERR_UNAVAILABLE, "%s", why)
+             : i->userinfo ? userinfo_read(response, &claims, &e)
+                           : response_read(p, response, &claims, &e);
+    outcome_record(i, rc == ERR_UNAVAILABLE ? e.text : NULL);
     list_remove(&i->link);
     p->running_n--;
     queue_run(p);
@@ -50,12 +78,11 @@ static void request_done(struct fetch *f, const struct fetch_response *response,
     json_decref(claims);
 }
 
-static void tokeninfo_send(struct provider *p, struct introspection *i)
+static void bearer_send(struct provider *p, struct introspection *i)
 {
     struct buf header = {0};
     buf_printf(&header, "Authorization: Bearer %.*s\r\n", (int)i->token.n, (const char *)i->token.p);
     i->fetch.headers = text_finish(&header);
-    i->fetch.public_only = true;
     provider_fetch(p, &i->fetch);
     buf_wipe(&header);
 }
@@ -66,7 +93,6 @@ static void introspection_send(struct provider *p, struct introspection *i, stru
     buf_append_str(&body, "token_type_hint=access_token&token=");
     percent_encode(i->token, PERCENT_FORM, &body);
     i->fetch.post = buf_slice(&body);
-    i->fetch.public_only = p->introspection_endpoint.public_only;
     provider_fetch_as_client(p, &i->fetch, secret);
     buf_wipe(&body);
 }
@@ -74,17 +100,18 @@ static void introspection_send(struct provider *p, struct introspection *i, stru
 /* Returns NULL, or why no request can be made. */
 static const char *request_begin(struct provider *p, struct introspection *i)
 {
-    i->fetch = (struct fetch){.url = endpoint_url(p),
+    i->fetch = (struct fetch){.url = endpoint_url(i),
+                              .public_only = is_tokeninfo(i) || endpoint_of(i)->public_only,
                               .type = "application/x-www-form-urlencoded",
                               .body_max = PROVIDER_INTROSPECTION_MAX,
                               .any_status = true,
                               .done = request_done};
-    if (oidc_config_is_google(&p->config)) {
-        tokeninfo_send(p, i);
+    if (!is_tokeninfo(i) && !endpoint_of(i)->allowed)
+        return i->fetch.url ? "not an https URL" : "the discovery document no longer has the endpoint";
+    if (i->userinfo || is_tokeninfo(i)) {
+        bearer_send(p, i);
         return NULL;
     }
-    if (!p->introspection_endpoint.allowed)
-        return i->fetch.url ? "not an https URL" : "the discovery document has no introspection_endpoint";
     struct buf secret = {0};
     int rc = oidc_secret_open(p->context->services->replication, &p->config, &secret);
     if (rc == 0)
@@ -112,7 +139,7 @@ static void queue_run(struct provider *p)
         }
         const char *why = request_begin(p, i);
         if (why) {
-            provider_record(p, REQUEST_INTROSPECTION, endpoint_url(p), why);
+            outcome_record(i, why);
             i->done(i, ERR_UNAVAILABLE, NULL);
             continue;
         }

@@ -95,7 +95,9 @@ static void keys_report(struct probe *p)
         buf_printf(&text, "%s %.64s", i ? "," : ":", id[0] ? id : "(no id)");
     }
     buf_append_byte(&text, 0);
-    step_add(p, "keys", n > 0 || provider->config.client_id ? 0 : ERR_UNAVAILABLE, (const char *)buf_slice(&text).p);
+    bool introspects = provider->config.client_id &&
+                       (provider->introspection_endpoint.url || oidc_config_is_google(&provider->config));
+    step_add(p, "keys", n > 0 || introspects ? 0 : ERR_UNAVAILABLE, (const char *)buf_slice(&text).p);
     buf_close(&text);
 }
 
@@ -113,6 +115,11 @@ static void refreshed(struct refresh_wait *w, int status)
     step_add(p, "discovery", 0, text.text);
     keys_report(p);
     if (!provider->config.client_id || oidc_config_is_google(&provider->config)) {
+        token_try(p);
+        return;
+    }
+    if (!provider->introspection_endpoint.url) {
+        step_add(p, "introspection", 0, "the provider has no introspection endpoint, so only JWTs are accepted");
         token_try(p);
         return;
     }

@@ -10,6 +10,8 @@
 
 enum { DISCOVERY_URL_MAX = OIDC_URL_MAX + 64 };
 
+const char *const provider_request_names[PROVIDER_REQUESTS] = {"discovery", "keys", "introspection", "userinfo"};
+
 struct provider *provider_new(struct provider_context *context, const char *domain, struct slice stored)
 {
     struct oidc_config config;
@@ -82,7 +84,7 @@ void provider_free(struct provider **provider)
 
 bool provider_is_failing(const struct provider *p)
 {
-    return p->refresh_failed || p->failure[REQUEST_INTROSPECTION].text[0];
+    return p->refresh_failed || p->failure[REQUEST_INTROSPECTION].text[0] || p->failure[REQUEST_USERINFO].text[0];
 }
 
 /* ---- requests ---- */
@@ -126,17 +128,17 @@ void provider_fetch_as_client(struct provider *p, struct fetch *f, struct slice 
 
 void provider_record(struct provider *p, enum provider_request kind, const char *url, const char *why)
 {
-    static const char *const names[PROVIDER_REQUESTS] = {"discovery", "keys", "introspection"};
+    const char *name = provider_request_names[kind];
     bool was_failing = p->failure[kind].text[0] != 0;
     counter_add(why ? p->context->failed[kind] : p->context->succeeded[kind], 1);
     p->failure[kind].text[0] = 0;
     if (why)
         err_set(&p->failure[kind], 0, "%.200s%s%s", url ? url : "", url ? ": " : "", why);
     if (why && !was_failing)
-        log_event(LOG_WARN, "OIDC request failed", LOG_S("domain", p->domain), LOG_S("request", names[kind]),
+        log_event(LOG_WARN, "OIDC request failed", LOG_S("domain", p->domain), LOG_S("request", name),
                   LOG_S("why", p->failure[kind].text));
     else if (!why && was_failing)
-        log_event(LOG_INFO, "OIDC requests succeed again", LOG_S("domain", p->domain), LOG_S("request", names[kind]));
+        log_event(LOG_INFO, "OIDC requests succeed again", LOG_S("domain", p->domain), LOG_S("request", name));
 }
 
 /* ---- the refresh ---- */
@@ -201,6 +203,11 @@ static int document_read(struct provider *p, struct slice text, struct err_detai
         endpoint_read(p, document, "token_endpoint", &p->token_endpoint);
         endpoint_read(p, document, "userinfo_endpoint", &p->userinfo_endpoint);
         p->discovered = true;
+        /* No request will clear the failure of an endpoint that is gone. */
+        if (!p->introspection_endpoint.url && !oidc_config_is_google(&p->config))
+            p->failure[REQUEST_INTROSPECTION].text[0] = 0;
+        if (!p->userinfo_endpoint.url)
+            p->failure[REQUEST_USERINFO].text[0] = 0;
     }
     json_decref(document);
     return rc;

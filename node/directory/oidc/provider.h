@@ -1,5 +1,5 @@
 /* One domain's OpenID provider as this node knows it: its discovered endpoints (OpenID Connect Discovery 1.0), its cached
- * signing keys, and its introspection requests (RFC 7662). All limits apply to each provider separately. OIDC thread.
+ * signing keys, and its introspection (RFC 7662) and UserInfo requests. All limits apply to each provider separately. OIDC thread.
  *
  * A refresh fetches the discovery document and then the keys. A failed one leaves the previous results in place. */
 #ifndef NODE_DIRECTORY_OIDC_PROVIDER_H
@@ -22,7 +22,8 @@ enum {
     PROVIDER_INTROSPECTION_MAX = 64 * 1024 /* bytes of a response */
 };
 
-enum provider_request { REQUEST_DISCOVERY, REQUEST_KEYS, REQUEST_INTROSPECTION, PROVIDER_REQUESTS };
+enum provider_request { REQUEST_DISCOVERY, REQUEST_KEYS, REQUEST_INTROSPECTION, REQUEST_USERINFO, PROVIDER_REQUESTS };
+extern const char *const provider_request_names[PROVIDER_REQUESTS];
 
 /* What all providers share. */
 struct provider_context {
@@ -56,7 +57,7 @@ struct provider {
     int64_t refreshed_ms; /* steady time at which the last one ended; 0: none has */
     struct list waiters;
     unsigned waiter_n;
-    /* Introspection. */
+    /* Introspection and UserInfo requests for access tokens. */
     struct list queued, running;
     unsigned queued_n, running_n;
     /* Web logins. */
@@ -89,6 +90,7 @@ int provider_refresh_wait(struct provider *p, struct refresh_wait *w);
 void provider_maintain(struct provider *p);
 
 struct introspection {
+    bool userinfo; /* asks the UserInfo endpoint (OpenID Connect Core 5.3), which says nothing about the audience */
     struct slice token; /* only characters of a b64token (RFC 6750 2.1) */
     /* status: 0, with claims that are valid during the call; ERR_DENIED, ERR_UNAVAILABLE or ERR_BUSY. May run inside
      * provider_introspect. */
@@ -98,7 +100,7 @@ struct introspection {
     struct fetch fetch;
     int64_t queued_ms;
 };
-/* The provider must be discovered, or be Google. */
+/* The provider must have that endpoint, or for introspection be Google. */
 void provider_introspect(struct provider *p, struct introspection *i);
 
 /* ---- for introspection.c and authorization.c ---- */

@@ -307,7 +307,6 @@ static double failing_read(void *arg)
 
 static void metrics_register(struct oidc_service *s, struct metrics *m)
 {
-    static const char *const kinds[PROVIDER_REQUESTS] = {"discovery", "keys", "introspection"};
     static const char checks[] = "merlion_oidc_checks_total";
     static const char checks_help[] = "Access tokens checked, by result";
     static const char requests[] = "merlion_oidc_requests_total";
@@ -317,9 +316,9 @@ static void metrics_register(struct oidc_service *s, struct metrics *m)
     s->refused = metrics_counter(m, checks, checks_help, "result=\"refused\"");
     s->unavailable = metrics_counter(m, checks, checks_help, "result=\"unavailable\"");
     for (size_t i = 0; i < PROVIDER_REQUESTS; i++) {
-        snprintf(labels, sizeof labels, "kind=\"%s\",result=\"ok\"", kinds[i]);
+        snprintf(labels, sizeof labels, "kind=\"%s\",result=\"ok\"", provider_request_names[i]);
         s->context.succeeded[i] = metrics_counter(m, requests, requests_help, labels);
-        snprintf(labels, sizeof labels, "kind=\"%s\",result=\"failed\"", kinds[i]);
+        snprintf(labels, sizeof labels, "kind=\"%s\",result=\"failed\"", provider_request_names[i]);
         s->context.failed[i] = metrics_counter(m, requests, requests_help, labels);
     }
     metrics_gauge(m, "merlion_oidc_providers_failing",

@@ -113,6 +113,74 @@ def bare_names(node, ours):
     node.ctl("oidc", "set", "example.org", "--claim", "email", "--bare-names", "off")
 
 
+def expect_reason(node, token, user, wanted):
+    found = steps(node, token=token, user=user)["token"]
+    check(wanted in found, f"expected '{wanted}': {found}")
+
+
+def address_in_userinfo(node, ours):
+    def nameless(**options):
+        return ours.token(ANN, claims={"email": None, "email_verified": True}, **options)
+
+    def thin():
+        return nameless(format="opaque", audience=None, scope="openid email mail")
+    answers = {"JWT accepted": {"sub": ANN, "email": ANN}, "not about the token's subject": {"sub": BOB, "email": ANN},
+               "sub is missing": {"email": ANN}, "another user": {"sub": ANN, "email": BOB}, "another domain": {"sub": ANN, "email": EVE},
+               "not verified": {"sub": ANN, "email": ANN, "email_verified": False}, "lacks the claim": {"sub": ANN}}
+    tokens = {wanted: nameless() for wanted in answers}
+    ours.call("set", userinfo={tokens[wanted]: answer for wanted, answer in answers.items()})
+    for wanted, token in tokens.items():
+        expect_reason(node, token, ANN, wanted)
+    expect_reason(node, nameless(), ANN, "UserInfo endpoint refuses it")
+    before = ours.requests("/me")
+    expect_reason(node, with_claims(tokens["JWT accepted"], jti="forged"), ANN, "signature is invalid")
+    expect_reason(node, nameless(audience="wiki"), ANN, "another audience")
+    expect_reason(node, thin(), ANN, "another audience")
+    check(ours.requests("/me") == before, "UserInfo is asked about a token that is refused anyway")
+
+    node.ctl("oidc", "set", "example.org", "--audience", "mail", "--audience", "webmail")
+    for token in tokens["JWT accepted"], thin():
+        before = ours.requests("/me")
+        for protocol in PROTOCOLS:
+            expect("accepted", f"the address from UserInfo on {protocol}", node, ANN, token, protocol)
+        check(ours.requests("/me") == before + 1, f"{ours.requests('/me') - before} UserInfo requests for one token")
+    ours.call("set", mode="down")
+    expect("temporary", "UserInfo is down", node, ANN, nameless())
+    ours.call("set", mode="up")
+    expect("accepted", "UserInfo is back", node, ANN, thin())
+
+    ours.call("set", discovery={"introspection_endpoint": None})
+    node.ctl("oidc", "set", "example.org", "--audience", "webmail", "--audience", "mail", "--audience", "unused")  # discovers again
+    found, before = steps(node, token=ours.token(ANN)), ours.requests("/me")
+    check(all(step.startswith("ok") for step in found.values()), f"without introspection: {found}")
+    expect("refused", "an opaque token without introspection", node, ANN, thin())
+    check(ours.requests("/me") == before, "UserInfo has stood in for introspection")
+    ours.call("set", discovery={})
+    node.ctl("oidc", "set", "example.org", "--audience", "mail")
+
+
+def backdated_tokens(node, ours):
+    """As those of Entra ID. Each token is issued after the change that it is checked against, and dated five minutes back."""
+    def add(user):
+        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+
+    def too_old(user, age=300):
+        expect_reason(node, ours.token(user, age=age), user, "before the account got its address")
+    new, renamed, alias = (f"{name}@example.org" for name in ("new", "renamed", "sales"))
+    add(new)
+    for form in "jwt", "opaque":
+        expect("accepted", f"a backdated {form} token at a new address", node, new, ours.token(new, format=form, age=300))
+    too_old(new, 3600)
+    node.ctl("user", "rename", new, renamed, "--no-alias")
+    expect("accepted", "a backdated token after a rename to a new address", node, renamed, ours.token(renamed, age=300))
+    node.ctl("user", "remove", renamed, "--yes")
+    node.ctl("alias", "add", alias, ANN)
+    node.ctl("alias", "remove", alias, "--yes")
+    for user in new, renamed, alias:
+        add(user)
+        too_old(user)
+
+
 def discovery_guard(node, ours, theirs):
     """`theirs` stands for any other server on a private address."""
     before = theirs.requests()
@@ -243,6 +311,9 @@ def run(t):
     outage(node, ours, theirs)
     t.say("outage")
     bare_names(node, ours)
+    address_in_userinfo(node, ours)
+    backdated_tokens(node, ours)
+    t.say("UserInfo and backdated tokens")
     renamed_user(node, ours)
     users_from_ldap(t, cluster, theirs)
     t.say("users from LDAP")

@@ -46,7 +46,8 @@ class Provider:
             return self.call("log") is not None
 
     def token(self, user, **options):
-        """Options: format (jwt, opaque), audience, scope, lifetime, alg, claims."""
+        """Options: format (jwt, opaque), audience (None: a token for UserInfo), scope, lifetime, alg, claims,
+        age (by which iat is dated back)."""
         return self.call("token", user=user, **options)
 
     def requests(self, path=""):

@@ -19,7 +19,7 @@ function newKey(alg) {
 class Realm {
     constructor(port) {
         this.issuer = `${options.cert ? "https" : "http"}://localhost:${port}`;
-        this.state = { mode: "up", discovery: {} };
+        this.state = { mode: "up", discovery: {}, userinfo: {} };
         this.requests = [];
         this.held = [];
         this.claims = new Map();
@@ -56,19 +56,26 @@ class Realm {
             await next();
             if (context.path === "/.well-known/openid-configuration")
                 Object.assign(context.body, this.state.discovery);
+            // This provider's own UserInfo takes no token that has an audience, and so no JWT; that of others does.
+            const answer = context.path === "/me" && this.state.userinfo[context.get("Authorization").replace("Bearer ", "")];
+            if (answer)
+                Object.assign(context, { status: 200, body: answer });
         });
         this.handler = this.provider.callback();
     }
 
     // An access token as the token endpoint would issue it, without the login in a browser.
-    async token({ user, format = "jwt", audience = "mail", scope = "mail", lifetime = 600, alg = this.keys[0].alg, claims = {} }) {
+    async token({ user, format = "jwt", audience = "mail", scope = "mail", lifetime = 600, alg = this.keys[0].alg, claims = {}, age = 0 }) {
         const grant = new this.provider.Grant({ accountId: user, clientId: "webmail" });
         grant.addResourceScope(RESOURCE, scope);
+        if (!audience)
+            grant.addOIDCScope("openid email");
         const grantId = await grant.save();
         this.claims.set(grantId, claims);
-        const resourceServer = new this.provider.ResourceServer(RESOURCE, { scope, audience, accessTokenFormat: format, jwt: { sign: { alg } } });
+        const resourceServer = audience && new this.provider.ResourceServer(RESOURCE, { scope, audience, accessTokenFormat: format, jwt: { sign: { alg } } });
         const client = await this.provider.Client.find("webmail");
-        return new this.provider.AccessToken({ accountId: user, client, grantId, scope, resourceServer, expiresIn: lifetime }).save();
+        const iat = Math.floor(Date.now() / 1000) - age;
+        return new this.provider.AccessToken({ accountId: user, client, grantId, scope, ...audience && { resourceServer }, expiresIn: lifetime, iat }).save();
     }
 
     async revoke({ token }) {

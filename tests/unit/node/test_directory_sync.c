@@ -359,7 +359,7 @@ static bool covers_token(struct rig *r, uint64_t id, int64_t issued)
     struct store_account a;
     assert_int_equal(store_view_open(r->f.s, &v), 0);
     assert_int_equal(store_account_get(v, id, &a), 0);
-    bool covers = address_tenure_covers_token(v, &a, (double)issued);
+    bool covers = address_tenure_covers_token(v, &a, a.address, (double)issued);
     store_view_close(&v);
     return covers;
 }
