@@ -41,6 +41,8 @@ void second_factor_roles_format(unsigned roles, struct buf *out)
 unsigned second_factor_roles_of(struct store_view *v, struct attribute_owner owner)
 {
     struct slice value;
+    if (store_view_format(v) < STORE_FORMAT_SECOND_FACTOR) /* a restore may have brought the attribute */
+        return 0;
     (void)store_attribute_get(v, owner, SLICE_LITERAL(SECOND_FACTOR_ATTRIBUTE), &value);
     return second_factor_roles_parse(value);
 }

@@ -25,6 +25,7 @@ void second_factor_roles_format(unsigned roles, struct buf *out);
 /* What the cluster or a domain itself requires. */
 unsigned second_factor_roles_of(struct store_view *v, struct attribute_owner owner);
 
+/* Uses only the id and the address of the account. */
 bool second_factor_required(struct store_view *v, const struct store_account *a);
 /* A second factor that cannot be read counts as one. An unconfirmed enrollment does not. */
 bool second_factor_enrolled(struct store_view *v, uint64_t account);

@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "node/auth/web_login.h"
+#include "node/auth/second_factor.h"
 #include "node/cluster/sealed.h"
 #include "node/runtime/attribute_update.h"
 
@@ -98,6 +98,8 @@ static int decide(struct operation *op, bool may_log_in)
         totp_recovery_generate(s, r->recovery_codes);
         break;
     case TOTP_REMOVE:
+        if (r->required && !r->by_other)
+            return err_set(&r->why, ERR_CONFLICT, "a second factor is required, so you cannot remove your own");
         *s = (struct totp_state){0};
         break;
     default:
@@ -119,7 +121,27 @@ static struct totp_summary summary_of(const struct totp_state *s, int64_t now_ms
                                  .wait_ms = totp_wait_ms(s, now_ms)};
 }
 
-static void state_write(struct operation *op, struct slice value, int decision)
+/* Only this login: another one, made with the password alone, gains nothing from the enrollment. */
+static void login_mark(struct operation *op, struct store_view *v, Merlion__AttributesSet *set)
+{
+    struct arena *a = &op->update.arena;
+    struct slice name = SLICE_LITERAL(WEB_LOGINS_ATTRIBUTE);
+    struct slice before;
+    struct web_logins list;
+    struct buf after = {0};
+
+    (void)store_attribute_get(v, op->update.owner, name, &before);
+    web_logins_decode(before, &list);
+    struct web_login *login = web_logins_find(&list, op->request->login);
+    if (!login || store_view_format(v) < STORE_FORMAT_SECOND_FACTOR)
+        return;
+    login->second_factor = true;
+    web_logins_encode(&list, &after);
+    attribute_change_expect(a, attributes_command_add(a, set, op->update.owner, name, buf_slice(&after)), before);
+    buf_close(&after);
+}
+
+static void state_write(struct operation *op, struct store_view *v, struct slice value, int decision)
 {
     const struct totp_request *r = op->request;
     Merlion__AttributesSet *set = attribute_update_write(&op->update, value);
@@ -127,6 +149,8 @@ static void state_write(struct operation *op, struct slice value, int decision)
     if (r->by_other && decision == 0 && (r->action == TOTP_CONFIRM || r->action == TOTP_REMOVE))
         attributes_command_add(&op->update.arena, set, op->update.owner, slice_str(WEB_LOGINS_ATTRIBUTE),
                                SLICE_LITERAL(""));
+    else if (decision == 0 && r->action == TOTP_CONFIRM)
+        login_mark(op, v, set);
 }
 
 static int update_decide(struct attribute_update *u, struct store_view *v, struct slice before)
@@ -142,11 +166,12 @@ static int update_decide(struct attribute_update *u, struct store_view *v, struc
     if (rc != 0 && r->action != TOTP_REMOVE)
         return err_set(&r->why, rc, "cannot read the user's second factor: %s", err_text(rc));
     op->now_ms = clock_wall_ms();
+    r->required = second_factor_required(v, &account);
     rc = decide(op, account_logs_in(account.state));
     r->summary = summary_of(&op->state, op->now_ms);
     totp_state_encode(&op->state, &after);
     if (!slice_eq(before, buf_slice(&after)))
-        state_write(op, buf_slice(&after), rc);
+        state_write(op, v, buf_slice(&after), rc);
     buf_close(&after);
     return rc;
 }

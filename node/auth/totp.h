@@ -33,10 +33,12 @@ struct totp_request {
     uint64_t account;
     struct totp_input input; /* CONFIRM, VERIFY */
     bool by_other;           /* not the user's own request: CONFIRM and REMOVE then end the user's web logins */
+    uint64_t login; /* CONFIRM: the user's own web login, which has thereby presented the second factor; 0: none */
 
     /*   ERR_DENIED       the code is wrong or used up, or the account may not log in
      *   ERR_BUSY         too many wrong codes, or too many requests for this account at once
      *   ERR_NOTFOUND     no such account, or it has no second factor (CONFIRM: no enrollment)
+     *   ERR_CONFLICT     REMOVE by a user of whom a second factor is required
      *   ERR_INVALID      CONFIRM with a recovery code
      *   ERR_UNAVAILABLE  no quorum, or the secret cannot be decrypted on this node
      *   ERR_TIMEOUT      the change may have been made; a code is not accepted, but may be used up */
@@ -45,6 +47,7 @@ struct totp_request {
     bool user_locked; /* the reason for ERR_DENIED */
     /* With status 0. */
     struct totp_summary summary;
+    bool required;                                                     /* of this user (second_factor.h) */
     char secret[TOTP_SECRET_LENGTH + 1];                               /* ENROLL: in base32 */
     char recovery_codes[TOTP_RECOVERY_CODES][TOTP_RECOVERY_TEXT_SIZE]; /* CONFIRM, RENEW_RECOVERY */
 };

@@ -173,8 +173,14 @@ def first_cluster(operator, folder, zone):
 
 
 def twice(machines):
+    policy = "mailctl user totp policy cluster"
+    said = machines["mail1"].feed(f"{policy} --json", "")
+    check('"administrator"' in said, f"a new cluster requires no second factor of administrators:\n{said}")
+    machines["mail1"].feed(f"{policy} none", "")
     said = machines["mail1"].feed("merlion-setup", "")
     check("is left unchanged" in said and "serves mail" in said, f"merlion-setup a second time:\n{said}")
+    said = machines["mail1"].feed(f"merlion-setup --new && {policy} --json", "")
+    check('"administrator"' not in said, f"merlion-setup has changed the policy of an existing cluster:\n{said}")
     say("merlion-setup again: nothing changes")
 
 

@@ -311,6 +311,7 @@ static int roles_check(struct check *k, struct principal *p)
     if (rc != 0 && owner_may_run(p, k->rule)) {
         struct principal owner = {.role = ROLE_USER, .account = p->account, .fresh = p->fresh, .confined = true};
         memcpy(owner.name, p->name, sizeof owner.name);
+        owner.login = p->login;
         int owner_rc = role_check(k, &owner);
         if (owner_rc == 0)
             *p = owner;

@@ -2,6 +2,7 @@
 #include "node/admin/access/access.h"
 #include "node/admin/accounts/user_row.h"
 #include "node/admin/common/mail.h"
+#include "node/auth/second_factor.h"
 #include "node/runtime/address.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/mime/keys.h"
@@ -35,6 +36,7 @@ struct scan {
     unsigned domain_n;
     const struct order *order; /* NULL: by address */
     size_t limit;
+    const char *totp; /* the choice of --totp; "": any user */
 
     struct buf needle, folded; /* as text_fold makes them */
     struct buf ascii_needle;   /* with A-labels, as domains are stored; empty if that changes nothing */
@@ -148,6 +150,17 @@ static bool user_matches(struct scan *s, struct slice address, uint64_t account)
     return name_matches(s, account);
 }
 
+static bool totp_matches(struct scan *s, struct slice address, uint64_t account)
+{
+    if (!s->totp[0])
+        return true;
+    s->cost += 4 * LOOKUP_COST;
+    if (strcmp(s->totp, "missing") == 0 &&
+        !second_factor_required(s->view, &(struct store_account){.id = account, .address = address}))
+        return false;
+    return second_factor_enrolled(s->view, account) == (strcmp(s->totp, "on") == 0);
+}
+
 /* ---- sorted: the users with the largest keys ---- */
 
 static uint64_t size_key(struct store_view *v, uint64_t account)
@@ -223,7 +236,7 @@ static bool user_visit(void *arg, struct slice address, uint64_t account)
 {
     struct scan *s = arg;
 
-    if (user_matches(s, address, account))
+    if (user_matches(s, address, account) && totp_matches(s, address, account))
         (s->order ? candidate_add : row_add)(s, account);
     s->job.more = !s->continues && ++s->cost >= PIECE_COST;
     if (s->job.more)
@@ -348,6 +361,7 @@ static void scan_start(struct admin_call *c)
     s->job = (struct compute_job){.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work};
     s->call = c;
     s->page.rows = json_array();
+    s->totp = arg(c, "totp");
     for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
         if (strcmp(orders[i].name, arg(c, "sort")) == 0)
             s->order = &orders[i];
@@ -375,12 +389,15 @@ ADMIN_OPERATION(user_list, 410, user_list,
              "With --sort, it lists the first 1000 in that order, or as many as --limit says (JSON: `total` counts "
              "all).",
     .examples = "mailctl user list\nmailctl user list example.org\nmailctl user list --search tan\n"
-                "mailctl user list --sort size --limit 20\n",
+                "mailctl user list --sort size --limit 20\nmailctl user list --totp missing\n",
     .args = {{"domain", ADMIN_STRING, .positional = true, .idn = true, .help = "only users of this domain"},
              {"sort", ADMIN_STRING, .choices = "size last-login",
               .help = "the order: `size` lists the largest accounts first, `last-login` the most recent logins"},
              {"search", ADMIN_STRING, .empty_ok = true,
               .help = "only users whose address or display name contains this text, ignoring case and accents"},
+             {"totp", ADMIN_STRING, .choices = "on off missing",
+              .help = "only users with a second factor (`on`), without one (`off`), or without one although it is "
+                      "required of them (`missing`)"},
              {"limit", ADMIN_COUNT, .help = "how many users to list, up to 1000"},
              AFTER},
     .rows = "users",
@@ -393,4 +410,4 @@ ADMIN_OPERATION(user_list, 410, user_list,
                 {"last_login_ms", "LAST LOGIN", ADMIN_TIME},
                 {"name", "NAME", ADMIN_TEXT}},
     .route = {"GET", "/users", "{users:[{" USER_ROW_FIELDS "}], total?:int, after?}"},
-    .access = {.roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "sort limit after search"})
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "sort limit after search totp"})

@@ -7,6 +7,7 @@
 #include "node/admin/domains/branding.h"
 #include "node/admin/domains/old_server.h"
 #include "node/admin/logins/app_passwords.h"
+#include "node/admin/logins/totp_policy.h"
 #include "node/admin/mail/expiry_rules.h"
 #include "node/auth/protocols.h"
 #include "protocol/admin/display_name.h"
@@ -50,6 +51,8 @@ const struct attribute_field attribute_fields[] = {
      .secret = true},
     {"app_password_policy", SCOPE_ANY, APP_PASSWORD_POLICY_ATTRIBUTE, .value_read = app_password_policy_field_read,
      .notify = true},
+    {"totp_required", SCOPE_CLUSTER | SCOPE_DOMAIN, SECOND_FACTOR_ATTRIBUTE, .value_read = totp_policy_field_read,
+     .value_write = totp_policy_field_write, .format = STORE_FORMAT_SECOND_FACTOR, .notify = true},
     {"expire", SCOPE_ANY, EXPIRY_PREFIX, .entry_read = expiry_mailbox_read, .value_read = expiry_days_read,
      .value_write = expiry_days_write, .entries_max = EXPIRY_RULES_MAX},
     {"old_server", SCOPE_DOMAIN, ATTRIBUTE_OLD_SERVER, .value_read = old_server_field_read},

@@ -33,6 +33,7 @@ static Merlion__Command *set_command(const struct apply_change *change, struct s
     Merlion__Command *command = arena_alloc(arena, sizeof *command);
     Merlion__AttributesSet *set = attributes_command(arena, command);
     if (w->role.n) {
+        set->notify = true; /* the role may require a second factor */
         grant_build(w, v, &g);
         for (struct grant_domain *d = g.domains; d < g.domains + g.domain_n; d++)
             if (d->id == 0) {

@@ -74,6 +74,7 @@ static json_t *answer_of(const struct totp_call *t)
     switch (r->action) {
     case TOTP_SHOW:
         summary_add(&r->summary, data);
+        json_object_set_new(data, "required", json_boolean(r->required));
         break;
     case TOTP_ENROLL:
         secret_add(t, data);
@@ -100,6 +101,8 @@ static const char *hint_of(int status)
     case ERR_INVALID:
     case ERR_DENIED:
         return "use the next code of the app, check the device's clock, and see: mailctl user totp show";
+    case ERR_CONFLICT:
+        return "to move to another device, enroll again";
     case ERR_BUSY:
         return "see: mailctl user totp show";
     case ERR_UNAVAILABLE:
@@ -168,6 +171,7 @@ static void request_start(struct admin_call *c)
     r->home = &c->host->loop->queue;
     r->account = t->user.owner.account;
     r->by_other = c->principal.account != r->account;
+    r->login = c->principal.login;
     totp_request_start(c->host->services, r);
 }
 
@@ -233,6 +237,7 @@ ADMIN_OPERATION(user_totp_show, 600, totp_run,
     .looks = true,
     .summary = "Show the state of a user's second factor",
     .about = "  ENABLED      a confirmed secret is in effect\n"
+             "  REQUIRED     by `mailctl user totp policy`\n"
              "  PENDING      an enrollment waits for `mailctl user totp confirm`\n"
              "  WRONG CODES  since the last accepted one\n"
              "  WAIT         until the next code is checked\n\n"
@@ -240,12 +245,13 @@ ADMIN_OPERATION(user_totp_show, 600, totp_run,
     .manual = "guide/web-logins.md",
     .examples = "mailctl user totp show ann@example.org\n",
     .args = {ADDRESS_ARG},
-    .columns = {{"address", "USER", ADMIN_TEXT}, {"enabled", "ENABLED", ADMIN_TEXT}, {"pending", "PENDING", ADMIN_TEXT},
+    .columns = {{"address", "USER", ADMIN_TEXT}, {"enabled", "ENABLED", ADMIN_TEXT},
+                {"required", "REQUIRED", ADMIN_TEXT}, {"pending", "PENDING", ADMIN_TEXT},
                 {"confirmed_ms", "CONFIRMED", ADMIN_TIME}, {"last_used_ms", "LAST USED", ADMIN_TIME},
                 {"recovery_codes_left", "RECOVERY CODES LEFT", ADMIN_NUMBER}, {"failures", "WRONG CODES", ADMIN_NUMBER},
                 {"wait_ms", "WAIT", ADMIN_DURATION}},
     .route = {"GET", "/users/{address}/totp",
-              "{address, enabled:bool, pending:bool, confirmed_ms:int|null, last_used_ms:int|null, "
+              "{address, enabled:bool, required:bool, pending:bool, confirmed_ms:int|null, last_used_ms:int|null, "
               "recovery_codes_left:int, failures:int, wait_ms:int}"},
     .access = {.roles = STAFF | USER, BY_ADDRESS})
 
@@ -267,7 +273,9 @@ ADMIN_OPERATION(user_totp_remove, 620, totp_run,
     .name = "user totp remove",
     .summary = "Remove a user's second factor",
     .about = "Deletes the secret, the recovery codes, an unconfirmed enrollment and the count of wrong codes. It "
-             "succeeds also if the user has none of these.",
+             "succeeds also if the user has none of these.\n\n"
+             "Where a second factor is required, users cannot remove their own, and set up a new one at their next "
+             "web login.",
     .manual = "guide/web-logins.md",
     .examples = "mailctl user totp remove ann@example.org\n",
     .args = {ADDRESS_ARG},

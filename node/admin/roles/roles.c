@@ -104,6 +104,7 @@ static void role_set(struct admin_call *c, const struct grant *g)
     if (!s.v)
         return;
     s.set = attributes_command(&arena, &command);
+    s.set->notify = true; /* the role may require a second factor, which ends mail sessions that used the password */
     int rc = changes_add(c, &s, g, &e);
     store_view_close(&s.v);
     if (rc)

@@ -2,6 +2,7 @@
  * parsed only after authentication. */
 #include "node/admin/audit.h"
 #include "node/http/api/request.h"
+#include "node/http/api/session.h"
 #include "protocol/admin/route_args.h"
 #include "protocol/admin/route_schema.h"
 
@@ -137,7 +138,9 @@ static void body_await(struct api_request *r)
 static void authenticated(struct api_request *r)
 {
     const struct api_target *t = &api_exchange_of(r)->target;
-    if (t->endpoint && !api_target_allowed(t, &r->principal))
+    if (r->principal.must_enroll && !api_target_allowed(t, &r->principal))
+        session_enrollment_demand(r);
+    else if (t->endpoint && !api_target_allowed(t, &r->principal))
         endpoint_deny(r, t);
     else if (!api_request_admit(r, true))
         return;

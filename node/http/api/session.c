@@ -20,6 +20,13 @@ static void login_add(struct session_flow *f)
     session_write(f, WEB_LOGIN_ADD, session_finish);
 }
 
+static void login_begin(struct api_request *r)
+{
+    struct session_flow *f = session_flow_new(r, "session create");
+    f->may_enroll = true;
+    session_credentials_check(f, api_string(r, "address"), "password", true, login_add);
+}
+
 /* A page of another origin could otherwise log the browser in to an account of its author's choice. It cannot send JSON without
  * a CORS preflight, which is never granted. */
 static void session_create(struct api_request *r)
@@ -28,8 +35,7 @@ static void session_create(struct api_request *r)
     if (!slice_ieq(slice_trim(slice_first(type, slice_find(type, ';'))), SLICE_LITERAL("application/json")))
         api_problem(r, 415, "invalid", NULL, "the body must be application/json");
     else if (session_origin_check(r))
-        session_credentials_check(session_flow_new(r, "session create"), api_string(r, "address"), "password", true,
-                                  login_add);
+        login_begin(r);
 }
 
 static void login_refresh(struct session_flow *f)
@@ -40,8 +46,10 @@ static void login_refresh(struct session_flow *f)
 static void session_reauthenticate(struct api_request *r)
 {
     struct session_flow *f = session_flow_of_login(r, "session reauthenticate");
-    if (f)
-        session_credentials_check(f, r->principal.name, "password", true, login_refresh);
+    if (!f)
+        return;
+    f->may_enroll = r->principal.must_enroll;
+    session_credentials_check(f, r->principal.name, "password", true, login_refresh);
 }
 
 static void login_removed(struct session_flow *f)
@@ -73,6 +81,7 @@ static const char session_schema[] =
     "{'type':'object','required':['name','role','domains','fresh','login','operations'],'properties':{"
     "'id':" STRING ",'address':" STRING ",'name':" STRING ",'role':" STRING ",'csrf':" STRING ","
     "'domains':{'type':['array','null'],'items':" STRING "},'fresh':{'type':'boolean'},'totp':{'type':'boolean'},"
+    "'totp_required':{'type':'boolean'},'must_enroll':{'type':'boolean'},"
     "'password':{'enum':['local','directory']},'login':{'enum':['password','oidc','token']},"
     "'operations':{'type':'object','additionalProperties':{'type':'object','required':['method','path'],"
     "'properties':{'method':" STRING ",'path':" STRING "}}}}}";

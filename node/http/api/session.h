@@ -38,6 +38,9 @@ struct session_flow {
     const char *command; /* for the audit log */
     session_step *then;
     bool with_code;
+    bool
+        may_enroll; /* the result is a login that is confined to the enrollment, if its user lacks a required second factor */
+    bool second_factor; /* for web_login.second_factor, once the credentials are accepted */
     bool password_changed;
     bool console; /* after an OIDC login, the browser returns to the console */
     struct login_request check;
@@ -55,6 +58,8 @@ struct api_request *session_flow_free(struct session_flow *f);
 /* Checks the password in that argument, and then, if asked to and the user has a second factor, the argument "code". */
 void session_credentials_check(struct session_flow *f, const char *address, const char *argument, bool with_code,
                                session_step *then);
+/* Ends the request with 403: its user must first set up a second factor. */
+void session_enrollment_demand(struct api_request *r);
 /* Fills in f->write and f->cookie for a new login. */
 void session_login_prepare(struct session_flow *f, uint64_t account, bool oidc);
 /* Runs f->write, and `then` whatever its status is. */

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "node/admin/access/credentials.h"
 #include "node/admin/audit.h"
+#include "node/auth/second_factor.h"
 #include "node/auth/session_credential.h"
 #include "node/http/api/session.h"
 #include "protocol/admin/display_name.h"
@@ -51,6 +52,12 @@ static void credentials_refuse(struct session_flow *f, const char *code, const c
         session_unauthorized(r, code, NULL, text);
 }
 
+void session_enrollment_demand(struct api_request *r)
+{
+    api_problem(r, 403, "enrollment-required", "log in to self-service or the console, and set up an authenticator app",
+                "a second factor is required, and you have none yet");
+}
+
 static void throttled_refuse(struct session_flow *f, int64_t wait_s)
 {
     struct api_request *r = session_flow_free(f);
@@ -75,13 +82,11 @@ static void code_checked(struct task *t)
         session_unavailable(session_flow_free(f));
 }
 
-/* A second factor that cannot be read counts as one. */
-static bool has_second_factor(struct store_view *v, uint64_t account)
+/* Where a second factor is required, a password alone only leads to its enrollment. */
+static bool password_alone_suffices(const struct session_flow *f, struct store_view *v)
 {
-    struct slice value;
-    struct totp_state state;
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(ATTRIBUTE_TOTP), &value);
-    return totp_state_decode(value, &state) != 0 || state.secret.n > 0;
+    struct store_account a;
+    return f->may_enroll || (store_account_get(v, f->check.account, &a) == 0 && !second_factor_required(v, &a));
 }
 
 static void code_check(struct session_flow *f)
@@ -93,10 +98,14 @@ static void code_check(struct session_flow *f)
         session_unavailable(session_flow_free(f));
         return;
     }
-    bool required = has_second_factor(v, f->check.account);
+    bool enrolled = second_factor_enrolled(v, f->check.account);
+    bool suffices = password_alone_suffices(f, v);
+    f->second_factor = enrolled && store_view_format(v) >= STORE_FORMAT_SECOND_FACTOR;
     store_view_close(&v);
-    if (!required) {
+    if (!enrolled && suffices) {
         f->then(f);
+    } else if (!enrolled) {
+        session_enrollment_demand(session_flow_free(f));
     } else if (code.n == 0) {
         credentials_refuse(f, "totp-required", "a code of the authenticator app, or a recovery code, is required");
     } else if (!totp_input_parse(code, &f->totp.input)) {
@@ -184,6 +193,7 @@ void session_login_prepare(struct session_flow *f, uint64_t account, bool oidc)
                                     replication_clock_ms(r->host->services->replication));
     f->write.login.privileged = (r->call->surfaces & HTTP_SURFACE_ADMIN) && has_role(r, account);
     f->write.login.oidc = oidc;
+    f->write.login.second_factor = f->second_factor;
 }
 
 static void written(struct task *t)
@@ -283,9 +293,11 @@ static json_t *login_describe(const struct api_request *r, struct store_view *v,
     web_login_id_format(login->id, id);
     hex_encode(slice_make(login->csrf, sizeof login->csrf), csrf);
     json_t *data = json_pack("{s:s, s:o, s:o, s:s, s:b, s:s, s:s}", "id", id, "address", admin_text(a.address), "name",
-                             admin_text(name), "csrf", csrf, "totp", has_second_factor(v, account), "password",
+                             admin_text(name), "csrf", csrf, "totp", second_factor_enrolled(v, account), "password",
                              account_uses_directory(v, &a, NULL) ? "directory" : "local", "login",
                              login->oidc ? "oidc" : "password");
+    json_object_set_new(data, "totp_required", json_boolean(second_factor_required(v, &a)));
+    json_object_set_new(data, "must_enroll", json_boolean(p.must_enroll));
     json_object_update_new(data, principal_describe(&p));
     return data;
 }

@@ -57,8 +57,20 @@ bool api_target_find(const char *method, struct slice path, struct api_target *t
     return t_r->path != NULL;
 }
 
+static bool serves_enrollment(const struct api_target *t)
+{
+    static const char *const names[] = {"session show", "session end", "session reauthenticate", "user totp enroll",
+                                        "user totp confirm"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(t->name, names[i]) == 0)
+            return true;
+    return t->endpoint && t->endpoint->anonymous;
+}
+
 bool api_target_allowed(const struct api_target *t, const struct principal *p)
 {
+    if (p->must_enroll && !serves_enrollment(t))
+        return false;
     if (t->verb)
         return access_may_run(p, t->verb);
     const struct admin_verb *needed = t->endpoint->needs ? admin_verb_find(t->endpoint->needs) : NULL;

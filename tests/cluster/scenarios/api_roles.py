@@ -74,6 +74,7 @@ EXPECTED = {
     "user app-password policy": ("D", {"scope": "$user", "policy": "default"}),
     "user totp show": ("DHAU=", USER), "user totp enroll": ("DU", USER), "user totp confirm": ("DU", {**USER, "code": "?"}),
     "user totp verify": ("DHU", {**USER, "code": "?"}), "user totp recovery-codes": ("DU", USER), "user totp remove": ("DHU", USER),
+    "user totp policy": ("", {"scope": "$domain", "roles": ["none"]}), "user totp policy show": ("DHA", {"scope": "$domain"}),
     "user web-login list": ("DHAU=", USER), "user web-login remove": ("DHU", {**USER, "id": "0"}),
     "session list": ("DHAU=", {"who": "$user"}), "session kick": ("DHU", {"who": "$user"}),
 

@@ -486,10 +486,60 @@ def two_step(w, page):
     equal(w.json("user", "totp", "show", ANN)["enabled"], False)
 
 
+def enroll_as_required(w, page):
+    """From the page that demands it. Returns the recovery codes."""
+    page.find("heading", "Set up two-step verification")
+    equal(page.controls("navigation"), [])
+    page.click("button", "Set up")
+    page.find("image", "QR code for your authenticator app")
+    page.fill("Code from the app", w.code(page.run("document.querySelector('dialog code').textContent").replace(" ", "")))
+    page.click("button", "Turn on")
+    page.find("dialog", "Save your recovery codes")
+    recovery = re.findall(r"\b[A-Z2-7]{4}(?:-[A-Z2-7]{4}){3}\b", page.text())
+    w.confirm("Close")
+    return recovery
+
+
+def sign_in(page, address, password):
+    page.fill("Email address", address)
+    page.fill("Password", password)
+    page.click("button", "Sign in")
+
+
+def required_two_step(w, page):
+    """First for a login that is open in self-service, then for a new one in the console."""
+    w.ctl("user", "totp", "policy", DOMAIN, "all")
+    page.click("link", "App passwords")
+    page.find("heading", "Set up two-step verification")
+    w.audit("enrollment")
+    enroll_as_required(w, page)
+    w.go("Two-step verification")
+    page.see("Your organization requires it")
+    equal(page.controls("button", "Turn off"), [])
+    page.click("button", "Sign out")
+    page.find("button", "Sign in")
+
+    w.ctl("role", "grant", BOB, "administrator")
+    page.open(f"{w.origin}/admin/#/access")
+    sign_in(page, BOB, PASSWORD)
+    recovery = enroll_as_required(w, page)
+    page.find("link", CAROL)
+    page.click("button", "Change who needs two-step verification")
+    page.tick("Helpdesk")
+    page.audit("console-second-factor")
+    w.confirm("Save")
+    equal(w.json("user", "totp", "policy", "cluster")["roles"], ["helpdesk"])
+    page.click("button", "Sign out")
+    sign_in(page, BOB, PASSWORD)
+    page.fill("Verification code", recovery[0])
+    page.press("Enter")
+    page.find("link", "Roles and tokens")
+
+
 def run(t):
     w = World(t)
     for task in (invitation, client_setup, out_of_office, forwarding, filters, foreign_scripts, senders, deleted_mail, overview,
-                 app_passwords_and_devices, password_change, reset_link, two_step):
+                 app_passwords_and_devices, password_change, reset_link, two_step, required_two_step):
         task(w, w.page)
         w.page.check_clean()
         t.say(task.__name__.replace("_", " "))

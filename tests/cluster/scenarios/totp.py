@@ -82,7 +82,7 @@ def race(attempts, meanwhile=lambda: None):
 
 def recipes(node):
     with open(os.path.join(TOP, "docs", "guide", "web-logins.md")) as manual:
-        lines = re.findall(r"(?m)^    mailctl (user totp .*)", manual.read())
+        lines = re.findall(r"(?m)^    mailctl (user totp (?!policy).*)", manual.read())
     enroll, confirm, verify, recover, show, renew, remove = [line.split() for line in lines]
     shown = node.ctl(*enroll).stdout
     app = App(re.search(r"otpauth://totp/example.org:ann%40example.org\?\S+", shown)[0])

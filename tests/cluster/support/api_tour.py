@@ -87,6 +87,8 @@ def logins(api):
     api.call("user totp verify", code=api.call("user totp recovery-codes", **bob)["recovery_codes"][0]["code"], **bob)
     for verb in ("show", "remove", "show"):
         api.call(f"user totp {verb}", **bob)
+    api.call("user totp policy", scope=DOMAIN, roles=["none"])
+    api.call("user totp policy show", scope="cluster")
     api.call("token add", name="short", role="auditor", domain=[DOMAIN], expires="never")
     api.call("role grant", role="helpdesk", **bob)
     for operation, key in (("token list", "tokens"), ("role list", "roles"), ("audit", "commands")):

@@ -1,11 +1,11 @@
 // App passwords: one for each device, revocable separately.
 
-import { call } from "../lib/api.js";
+import { call, reword } from "../lib/api.js";
 import { badge, button, card, copyable, empty, loaded, page, table, toast } from "../lib/components.js";
 import { confirmAction, formDialog, inform } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { time } from "../lib/format.js";
-import { me, protocolName, reword } from "./common.js";
+import { me, protocolName } from "./common.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 

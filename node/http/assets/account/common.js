@@ -45,14 +45,3 @@ export function link(text, screen) {
 export function invalid(text) {
   return new Problem(400, "invalid", text);
 }
-
-/**
- * The server words its errors for operators.
- * @param {Record<string, string>} texts replacements by error code
- * @returns {(error: unknown) => never} a handler for `catch`
- */
-export function reword(texts) {
-  return error => {
-    throw error instanceof Problem && texts[error.code] ? new Problem(error.status, error.code, texts[error.code]) : error;
-  };
-}

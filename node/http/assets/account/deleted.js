@@ -1,11 +1,11 @@
 // Restoring the user's own deleted mail.
 
-import { call } from "../lib/api.js";
+import { call, reword } from "../lib/api.js";
 import { button, card, empty, loaded, page, row, searchBox, stack, table, toast } from "../lib/components.js";
 import { formDialog } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
 import { count, number, time } from "../lib/format.js";
-import { folderName, me, reword } from "./common.js";
+import { folderName, me } from "./common.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 

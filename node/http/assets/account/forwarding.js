@@ -1,11 +1,11 @@
 // Forwarding all mail to other addresses.
 
-import { call } from "../lib/api.js";
+import { call, reword } from "../lib/api.js";
 import { button, card, loaded, notice, page, toast } from "../lib/components.js";
 import { confirmAction } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { form } from "../lib/forms.js";
-import { invalid, link, me, reword } from "./common.js";
+import { invalid, link, me } from "./common.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 

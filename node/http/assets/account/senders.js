@@ -1,9 +1,9 @@
 // The user's own blocked and allowed senders.
 
-import { call } from "../lib/api.js";
+import { call, reword } from "../lib/api.js";
 import { button, card, empty, loaded, page, table, toast } from "../lib/components.js";
 import { confirmAction, formDialog } from "../lib/dialogs.js";
-import { invalid, me, reword } from "./common.js";
+import { invalid, me } from "./common.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 

@@ -6,6 +6,7 @@ import { formDialog, inform } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { time } from "../lib/format.js";
 import { href } from "../lib/shell.js";
+import { secondFactorCard } from "./second_factor.js";
 import { ROLES, canAs, destroy, edit, muted, twoLines } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -124,5 +125,6 @@ export const accessScreen = {
   id: "access",
   title: "Roles and tokens",
   needs: "role list",
-  render: () => page({ title: "Roles and tokens" }, rolesCard(), can("token list") && tokensCard()),
+  render: () => page({ title: "Roles and tokens" }, rolesCard(), session().domains === null && secondFactorCard("cluster"),
+    can("token list") && tokensCard()),
 };

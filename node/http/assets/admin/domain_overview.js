@@ -5,6 +5,7 @@ import { badge, button, card, columns, facts, figures, loaded, notice, stack } f
 import { h } from "../lib/dom.js";
 import { bytes, number } from "../lib/format.js";
 import { href, navigate } from "../lib/shell.js";
+import { secondFactorCard } from "./second_factor.js";
 import { actionsCard, canAs, destroy, edit, muted, protocolsCard, report, twoLines } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -161,7 +162,7 @@ export function overviewTab(name) {
       ]),
       columns(
         stack(limitsCard(domain, reload), protocolsCard("domain protocols", { name: domain.name }, canAs("domain protocols", "administrator"))),
-        stack(addressesCard(domain, reload), domainAliasesCard(domain, reload), suspendOrRemoveCard(domain, reload))),
+        stack(addressesCard(domain, reload), domainAliasesCard(domain, reload), secondFactorCard(domain.name), suspendOrRemoveCard(domain, reload))),
     ];
   });
 }

@@ -15,6 +15,7 @@ const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a
  * @property {string[] | null} domains null if the role holds in all domains
  * @property {string} csrf
  * @property {boolean} totp
+ * @property {boolean} must_enroll the login can only set up a second factor
  * @property {"local" | "directory"} password
  * @property {"password" | "oidc"} login
  * @property {Record<string, Route>} operations
@@ -43,8 +44,19 @@ export class Problem extends Error {
   }
 }
 
+/**
+ * The server words its errors for operators.
+ * @param {Record<string, string>} texts replacements by error code
+ * @returns {(error: unknown) => never} a handler for `catch`
+ */
+export function reword(texts) {
+  return error => {
+    throw error instanceof Problem && texts[error.code] ? new Problem(error.status, error.code, texts[error.code]) : error;
+  };
+}
+
 /** What the shell does when the server wants a credential. `reauthenticate` resolves to false if the user declines. */
-export const hooks = { sessionEnded: () => {}, reauthenticate: () => Promise.resolve(false) };
+export const hooks = { sessionEnded: () => {}, enrollmentRequired: () => {}, reauthenticate: () => Promise.resolve(false) };
 
 /** @type {Session | null} */
 let current = null;
@@ -223,6 +235,8 @@ export async function call(operation, args = {}, options = {}) {
   } catch (error) {
     if (error instanceof Problem && error.status === 401)
       await checkSession();
+    if (error instanceof Problem && error.code === "enrollment-required")
+      hooks.enrollmentRequired();
     if (!(error instanceof Problem) || error.code !== "reauthentication-required")
       throw error;
     if (!await hooks.reauthenticate())

@@ -3,6 +3,7 @@
 import { Problem, can, hooks, request, session, setSession } from "./api.js";
 import { button, empty, errorNotice, page } from "./components.js";
 import { fill, h } from "./dom.js";
+import { enrollmentPage } from "./enrollment.js";
 import { brand, fetchBranding, linkPage, loginPage, reauthenticate } from "./login.js";
 
 /**
@@ -53,6 +54,7 @@ class Shell {
     this.leaving = new AbortController();
     /** @type {{screens: Screen[], main: HTMLElement, sidebar: HTMLElement, menu: HTMLElement} | null} */
     this.frame = null;
+    this.enrolling = false;
   }
 
   /** Stops what the present screen does in the background. */
@@ -67,6 +69,7 @@ class Shell {
   showAlone(content) {
     this.leave();
     this.frame = null;
+    this.enrolling = false;
     document.title = this.application.title;
     fill(this.root, content).querySelector("input")?.focus();
   }
@@ -113,7 +116,13 @@ class Shell {
   }
 
   showFrame() {
-    const { address, role } = session();
+    const { address, role, must_enroll } = session();
+    if (must_enroll) {
+      if (!this.enrolling) // each refused request of a screen leads here, and must not close the dialog
+        this.showAlone(enrollmentPage(() => this.start(), () => this.signOut()));
+      this.enrolling = true;
+      return;
+    }
     if (this.application.needsRole && role === "user") {
       this.showWithoutRole();
       return;
@@ -171,7 +180,8 @@ class Shell {
 /** @param {Application} application */
 export function start(application) {
   const shell = new Shell(application);
-  hooks.sessionEnded = () => shell.frame && shell.showLogin("Your session has ended, and unsaved changes were not made. Sign in again.");
+  hooks.sessionEnded = () => (shell.frame || shell.enrolling) && shell.showLogin("Your session has ended, and unsaved changes were not made. Sign in again.");
+  hooks.enrollmentRequired = () => void shell.start();
   hooks.reauthenticate = reauthenticate;
   window.addEventListener("hashchange", () => shell.showScreen());
   shell.start();

@@ -1,0 +1,135 @@
+/* mailctl user totp policy: of whom a second factor is required. Main loop. */
+#include "node/admin/logins/totp_policy.h"
+
+#include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/logins/session.h"
+
+#define EXPECTED "all, none, or any of administrator, domain-administrator, helpdesk and auditor"
+
+/* ---- JSON forms ---- */
+
+/* False: a name is unknown, or "none" is not alone. */
+static bool roles_read(const json_t *names, unsigned *roles_r)
+{
+    *roles_r = 0;
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        struct slice name = slice_str(json_string_value(json_array_get(names, i)));
+        unsigned named = second_factor_word_parse(name);
+        if (!named)
+            return json_array_size(names) == 1 && slice_eq(name, SLICE_LITERAL("none"));
+        *roles_r |= named;
+    }
+    return json_is_array(names);
+}
+
+const char *totp_policy_field_read(const json_t *given, struct buf *out)
+{
+    unsigned roles;
+    if (!roles_read(given, &roles))
+        return "a list with " EXPECTED;
+    second_factor_roles_format(roles, out);
+    return NULL;
+}
+
+json_t *totp_policy_field_write(struct slice stored)
+{
+    json_t *names = json_array();
+    for (struct slice word = slice_word(&stored); word.n > 0; word = slice_word(&stored))
+        json_array_append_new(names, admin_text(word));
+    return names;
+}
+
+static json_t *roles_write(unsigned roles)
+{
+    struct buf words = {0};
+    second_factor_roles_format(roles, &words);
+    json_t *names = totp_policy_field_write(buf_slice(&words));
+    buf_close(&words);
+    return names;
+}
+
+/* ---- the command ---- */
+
+static void policy_show(struct admin_call *c, json_t *data)
+{
+    struct store_view *v;
+    struct admin_scope scope;
+    struct err_detail e;
+    if (store_view_open(c->host->services->store, &v))
+        return;
+    if (admin_scope_parse(v, arg(c, "scope"), SCOPE_CLUSTER | SCOPE_DOMAIN, &scope, &e) == 0) {
+        unsigned own = second_factor_roles_of(v, scope.owner);
+        json_object_update_new(data,
+                               json_pack("{s:s, s:o, s:o}", "scope", scope.name, "roles", roles_write(own), "effective",
+                                         roles_write(own | second_factor_roles_of(v, owner_cluster()))));
+    }
+    store_view_close(&v);
+}
+
+static void policy_set(struct admin_call *c, struct attribute_owner owner, unsigned roles)
+{
+    struct arena arena = {0};
+    struct buf words = {0};
+    Merlion__Command command;
+    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    set->notify = true;
+    second_factor_roles_format(roles, &words);
+    attributes_command_add(&arena, set, owner, SLICE_LITERAL(SECOND_FACTOR_ATTRIBUTE), buf_slice(&words));
+    c->after = policy_show;
+    c->finish = admin_confirm_on_all;
+    admin_propose(c, &command, "scope", NULL);
+    buf_close(&words);
+    arena_close(&arena);
+}
+
+static void policy_now(struct admin_call *c)
+{
+    struct admin_scope scope;
+    unsigned roles;
+    const json_t *names = json_object_get(c->request.args, "roles");
+    if (!admin_scope_find(c, "scope", SCOPE_CLUSTER | SCOPE_DOMAIN, &scope))
+        return;
+    if (!names) {
+        json_t *data = json_object();
+        policy_show(c, data);
+        admin_ok(c, data);
+    } else if (!roles_read(names, &roles)) {
+        admin_fail(c, ERR_INVALID, "see: mailctl user totp policy --help", "roles: expected " EXPECTED);
+    } else if (admin_format(c) < STORE_FORMAT_SECOND_FACTOR) {
+        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+                   "requiring a second factor needs a finalized upgrade to data format %d", STORE_FORMAT_SECOND_FACTOR);
+    } else {
+        policy_set(c, scope.owner, roles);
+    }
+}
+
+static void policy_begin(struct admin_call *c)
+{
+    admin_synced(c, policy_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_totp_policy, 625, policy_begin,
+    .name = "user totp policy",
+    .looks_without_options = true,
+    .summary = "Require a second factor of some roles, or of all users",
+    .about = "The roles replace those that the scope required before; without any, the command shows them. A user needs a "
+             "second factor if the cluster or the user's own domain requires it.\n\n"
+             "Such a user's web logins with a password can do nothing but set one up. Mail protocols accept only app "
+             "passwords and tokens from them, and their sessions that logged in with the password are closed on all "
+             "nodes. Single sign-on and API tokens are not affected.\n\n"
+             "`mailctl user list --totp missing` lists who has yet to enroll.",
+    .manual = "guide/web-logins.md",
+    .examples = "mailctl user totp policy cluster administrator domain-administrator\n"
+                "mailctl user totp policy example.org all\n"
+                "mailctl user totp policy example.org none\n"
+                "mailctl user totp policy example.org\n",
+    .args = {{"scope", ADMIN_STRING, REQUIRED, .idn = true, .help = "a domain or `cluster`"},
+             {"roles", ADMIN_LIST, .positional = true,
+              .help = "`all` users, `none`, or any of the roles administrator, domain-administrator, helpdesk and auditor"}},
+    .columns = {{"scope", "FOR", ADMIN_TEXT}, {"roles", "SET HERE", ADMIN_JOINED}, {"effective", "REQUIRED OF", ADMIN_JOINED}},
+    .route = {"PATCH", "/totp-policies/{scope}", "{scope, roles:[string], effective:[string], unreached?:[string]}"},
+    .access = {.lookers = STAFF, .flags = RULE_SENSITIVE, ARGS(ARG("scope", OWNER))})

@@ -1,0 +1,12 @@
+/* The field "totp_required" of mailctl apply and export, for attribute_fields.h. Any thread. */
+#ifndef NODE_ADMIN_TOTP_POLICY_H
+#define NODE_ADMIN_TOTP_POLICY_H
+
+#include "node/auth/second_factor.h"
+
+#include <jansson.h>
+
+const char *totp_policy_field_read(const json_t *given, struct buf *out);
+json_t *totp_policy_field_write(struct slice stored);
+
+#endif
