@@ -284,14 +284,14 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The directory sync of {{ $value }} domains is stale"
-          description: "Mail is still delivered, but new and disabled users are not updated. mailctl directory status shows the error. See guide/directory.md."
+          description: "Mail for unknown addresses is deferred, and new and disabled users are not updated. mailctl directory status shows the error. See guide/directory.md."
       - alert: MerlionDirectorySyncHeld
         expr: max by (job) (merlion_directory_sync_held) > 0
         for: 2m
         labels: { severity: ticket }
         annotations:
           summary: "Suspiciously many entries are missing from a directory"
-          description: "The sync holds the removals, and may lock nobody meanwhile. Repair the directory, or confirm the removals as mailctl directory status explains."
+          description: "The sync holds the removals, and does not lock missing users meanwhile. Repair the directory, or confirm the removals as mailctl directory status explains."
       - alert: MerlionDirectoryEntriesSkipped
         expr: max by (job) (merlion_directory_sync_skipped) > 0
         for: 1h

@@ -190,14 +190,14 @@ static const struct remedy {
      .command = "mailctl user list"},
     {.code = PROBLEM_DIRECTORY_STALE,
      .says = "cannot sync a directory",
-     .advice = "Mail is still delivered, but users who were added or disabled in the directory are not updated. Check "
-               "the directory servers with `mailctl directory test`.",
+     .advice = "Mail for unknown addresses is deferred, and users who were added or disabled in the directory are not "
+               "updated. Check the directory servers with `mailctl directory test`.",
      .command = "mailctl directory status"},
     {.code = PROBLEM_DIRECTORY_HELD,
      .says = "holds the removals of a directory sync",
      .advice =
          "Suspiciously many entries are missing from a directory. Repair the directory or its filters, or confirm "
-         "the removals. Until then, the sync may lock nobody.",
+         "the removals. Until then, missing users are not locked.",
      .command = "mailctl directory status"},
     {.code = PROBLEM_BACKUP_FAILING,
      .says = "has no complete new backup in the bucket",

@@ -121,6 +121,8 @@ void backend_recipient(struct backend *b, struct slice address, struct recipient
     found(&l, &elsewhere, r);
     if (!more)
         sender_recipient_check(v, &gate, own_literal_strip(address), r);
+    if (r->kind == RECIPIENT_UNKNOWN && directory_is_outdated(v, address))
+        r->kind = RECIPIENT_UNSURE;
     arena_close(&arena);
     store_view_close(&v);
     if (more) {

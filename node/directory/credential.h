@@ -15,10 +15,15 @@ struct oidc_service;
 /* Of a domain: its configuration, as JSON. */
 #define ATTRIBUTE_LDAP "directory.ldap"
 #define ATTRIBUTE_OIDC "directory.oidc"
+/* Of a domain while its sync fails, so that the directory may have addresses that the cluster lacks. */
+#define ATTRIBUTE_DIRECTORY_FAILING "directory.failing"
 /* Of an account that a directory manages: its objectGUID or entryUUID, as text. Accounts without it stay local. */
 #define ATTRIBUTE_DIRECTORY_ID "directory.id"
 /* Of such an account: changes when the directory reports a new password. Cached logins depend on it. */
 #define ATTRIBUTE_DIRECTORY_PASSWORD_STAMP "directory.password-stamp"
+
+/* Client certificates, the field "enabled", and the sync's records of failures and of the reasons for locks. */
+enum { STORE_FORMAT_DIRECTORY_STATUS = 4 };
 
 /* The caller's, with everything that it points to, until the task runs. The task always runs, once, and never inside the call. */
 struct credential_check {

@@ -1,9 +1,12 @@
 #include "node/directory/directory.h"
 
+#include "node/directory/credential.h"
 #include "node/runtime/address.h"
 #include "node/settings/settings.h"
+#include "store/attributes.h"
 #include "store/domains.h"
 
+#include <jansson.h>
 #include <stdio.h>
 
 static void default_domain_append(struct store_view *v, char *name, size_t size)
@@ -44,4 +47,32 @@ struct store_list *directory_list_begin(struct store_view *v, struct slice addre
 {
     char text[ADDRESS_TEXT_MAX];
     return store_list_begin(v, slice_str(address_ascii(address, text)), max, remote_r);
+}
+
+/* With manual syncs, nothing would end the failure. */
+static bool is_synced_periodically(struct slice config)
+{
+    json_t *object = json_loadb((const char *)config.p, config.n, 0, NULL);
+    const json_t *interval = json_object_get(object, "sync_interval");
+    bool periodic = !interval || json_integer_value(interval) > 0;
+    json_decref(object);
+    return periodic;
+}
+
+bool directory_is_outdated(struct store_view *v, struct slice address)
+{
+    char text[ADDRESS_TEXT_MAX];
+    struct arena a = {0};
+    struct slice canonical, failing, config;
+    bool outdated = false;
+    if (store_attributes_in_use(v, OWNER_DOMAIN) &&
+        store_address_form(&a, slice_str(address_ascii(address, text)), &canonical)) {
+        struct slice domain = store_domain_primary(v, slice_from(canonical, slice_find(canonical, '@') + 1));
+        outdated =
+            store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_FAILING), &failing) == 0 &&
+            store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(ATTRIBUTE_LDAP), &config) == 0 &&
+            is_synced_periodically(config);
+    }
+    arena_close(&a);
+    return outdated;
 }

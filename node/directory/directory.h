@@ -18,4 +18,7 @@ enum resolve directory_resolve(struct store_view *v, struct slice address, uint6
 struct store_list *directory_list_begin(struct store_view *v, struct slice address, unsigned max,
                                         struct resolve_foreign *remote_r);
 
+/* Is the directory sync of this recipient's domain failing? An unknown address may then be that of a new user. */
+bool directory_is_outdated(struct store_view *v, struct slice address);
+
 #endif

@@ -11,7 +11,7 @@ static void entry_check(const struct ldap_config *config, struct slice in)
     for (int i = 0; i < LDAP_QUERY_ATTRIBUTES; i++)
         values[i] = (struct ldap_values){two, 2};
     ldap_record_read(config, &(struct ldap_entry){"cn=x", values}, 0, &a, &record);
-    ENSURE(record.alias_n <= 3 && slice_find(record.id, 0) == record.id.n);
+    ENSURE(record.primary_n <= record.address_n && record.address_n <= 4 && slice_find(record.id, 0) == record.id.n);
     arena_close(&a);
 }
 

@@ -284,14 +284,16 @@ static bool field_plan(struct field_plan *p, struct store_view *v, json_t *given
     if (!wanted_read(p, given) || objection_show(p, v))
         return false;
     edits_find(p, v);
-    if (buf_len(&p->edits) == 0 || store_view_format(v) >= STORE_FORMAT_ATTRIBUTES)
+    const json_t *wanted = json_object_get(p->wanted, p->field->attribute);
+    uint32_t format = p->field->format && wanted ? p->field->format(stored_slice(wanted)) : STORE_FORMAT_ATTRIBUTES;
+    if (buf_len(&p->edits) == 0 || store_view_format(v) >= format)
         chunks_add(p);
     else if (p->field->advisory)
         return true;
     else
         apply_wrong(p->a, p->item->line,
-                    "%s: \"%s\" needs format %d: upgrade all nodes, then run mailctl upgrade finalize", p->item->name,
-                    p->field->name, STORE_FORMAT_ATTRIBUTES);
+                    "%s: \"%s\" needs format %u: upgrade all nodes, then run mailctl upgrade finalize", p->item->name,
+                    p->field->name, format);
     return false;
 }
 

@@ -56,7 +56,7 @@ const struct attribute_field attribute_fields[] = {
     {"oidc", SCOPE_DOMAIN, ATTRIBUTE_OIDC, .value_read = oidc_field_read, .value_write = oidc_field_write,
      .notify = true},
     {"directory", SCOPE_DOMAIN, ATTRIBUTE_LDAP, .value_read = directory_field_read,
-     .value_write = directory_field_write, .notify = true},
+     .value_write = directory_field_write, .format = directory_field_format, .notify = true},
     {"quota", SCOPE_DOMAIN, DOMAIN_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
     {"user_quota", SCOPE_DOMAIN, DOMAIN_USER_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
     {"max_users", SCOPE_DOMAIN, DOMAIN_MAX_USERS, .value_read = hosted_max_users_read,

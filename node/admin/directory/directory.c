@@ -2,6 +2,7 @@
 
 #include "node/admin/common/attributes.h"
 #include "node/cluster/sealed.h"
+#include "node/directory/ldap/client_cert.h"
 #include "node/directory/ldap/diagnosis.h"
 #include "node/directory/ldap/service.h"
 #include "node/directory/ldap/stream.h"
@@ -27,6 +28,8 @@ static const struct {
     {"sync_interval", "sync_interval"},
     {"cache_time", "cache_time"},
     {"server_timeout", "server_timeout"},
+    {"client_cert", "client_cert"},
+    {"client_key", NULL},
     {"bind_password", NULL},
     {"plaintext", NULL},
     {"map", NULL},
@@ -52,7 +55,7 @@ static int object_store(const json_t *object, struct buf *out, struct err_detail
 
 static int members_check(json_t *object, struct err_detail *e)
 {
-    const json_t *password = json_object_get(object, "bind_password");
+    static const char *const secrets[] = {"bind_password", "client_key"};
     for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
         size_t i = 0;
         while (i < MEMBER_N && strcmp(members[i].member, json_object_iter_key(at)) != 0)
@@ -60,8 +63,11 @@ static int members_check(json_t *object, struct err_detail *e)
         if (i == MEMBER_N)
             return err_set(e, ERR_INVALID, "unknown member \"%.40s\"", json_object_iter_key(at));
     }
-    if (password && !slice_eq(slice_first(slice_str(json_string_value(password)), 7), SLICE_LITERAL("sealed:")))
-        return err_set(e, ERR_INVALID, "bind_password must be the encrypted value that mailctl export prints");
+    for (size_t i = 0; i < sizeof secrets / sizeof *secrets; i++) {
+        const json_t *secret = json_object_get(object, secrets[i]);
+        if (secret && !slice_eq(slice_first(slice_str(json_string_value(secret)), 7), SLICE_LITERAL("sealed:")))
+            return err_set(e, ERR_INVALID, "%s must be the encrypted value that mailctl export prints", secrets[i]);
+    }
     return 0;
 }
 
@@ -75,6 +81,14 @@ const char *directory_field_read(const json_t *given, struct buf *out)
         return NULL;
     err_set(&expected, ERR_INVALID, "a valid configuration (%s)", why.text);
     return expected.text;
+}
+
+uint32_t directory_field_format(struct slice stored)
+{
+    struct ldap_config config;
+    uint32_t format = ldap_config_parse(stored, &config, NULL) ? STORE_FORMAT_ATTRIBUTES : ldap_config_format(&config);
+    ldap_config_close(&config);
+    return format;
 }
 
 json_t *directory_field_write(struct slice stored)
@@ -176,6 +190,36 @@ static int password_update(struct admin_call *c, json_t *object, struct err_deta
     return rc;
 }
 
+static void client_key_update(struct admin_call *c, json_t *object)
+{
+    const char *key = admin_arg_string(&c->request, "client_key");
+    const char *cert_file = admin_arg_string(&c->request, "client_cert_file");
+    struct buf sealed = {0};
+    if (cert_file && !*cert_file)
+        json_object_del(object, "client_cert");
+    if (!json_object_get(object, "client_cert"))
+        json_object_del(object, "client_key");
+    if (!key)
+        return;
+    secret_seal(c->host->services->replication, LDAP_KEY_SEAL_NAME, slice_str(key), &sealed);
+    member_update(object, "client_key", admin_text(buf_slice(&sealed)));
+    buf_close(&sealed);
+}
+
+/* Only if the call gives one of the two, so that other options can be changed while the key cannot be decrypted. */
+static int client_key_check(struct admin_call *c, struct slice stored, struct err_detail *e)
+{
+    struct ldap_config config;
+    if (!admin_arg_given(&c->request, "client_cert") && !admin_arg_given(&c->request, "client_key"))
+        return 0;
+    int rc = ldap_config_parse(stored, &config, e);
+    config.bind_password = NULL;
+    if (rc == 0 && config.client_cert && (rc = ldap_config_unseal(&config, c->host->services->replication, e)) == 0)
+        rc = ldap_client_cert_check(&config, e);
+    ldap_config_close(&config);
+    return rc;
+}
+
 static int object_update(struct admin_call *c, json_t *object, struct err_detail *e)
 {
     const json_t *args = c->request.args;
@@ -190,6 +234,7 @@ static int object_update(struct admin_call *c, json_t *object, struct err_detail
         member_update(object, "plaintext", json_boolean(strcmp(plaintext, "on") == 0));
     if (!json_object_get(object, "preset") || !json_object_get(object, "servers") || !json_object_get(object, "base"))
         return err_set(e, ERR_INVALID, "a new directory needs --preset, --server and --base");
+    client_key_update(c, object);
     int rc = map_update(object, json_object_get(args, "map"), e);
     return rc ? rc : password_update(c, object, e);
 }
@@ -209,8 +254,13 @@ static void set_now(struct admin_call *c)
         return;
     json_t *object = buf_len(&before) ? directory_field_write(buf_slice(&before)) : json_object();
     c->after = set_answer;
-    if (object_update(c, object, &why) || object_store(object, &after, &why))
+    if (object_update(c, object, &why) || object_store(object, &after, &why) ||
+        client_key_check(c, buf_slice(&after), &why))
         admin_fail(c, ERR_INVALID, SET_HINT, "%s", why.text);
+    else if (admin_format(c) < directory_field_format(buf_slice(&after)))
+        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+                   "a client certificate or --map enabled requires a finalized upgrade to data format %d",
+                   STORE_FORMAT_DIRECTORY_STATUS);
     else
         stored_replace(c, &scope, buf_slice(&before), buf_slice(&after));
     json_decref(object);
@@ -228,6 +278,16 @@ static void remove_now(struct admin_call *c)
 }
 
 /* ---- directory show ---- */
+
+static void client_cert_show(const struct ldap_config *config, json_t *data)
+{
+    struct ldap_client_cert cert;
+    if (config->client_cert)
+        ldap_client_cert_describe(config, &cert);
+    json_object_set_new(data, "client_cert", config->client_cert ? json_string(cert.subject) : json_null());
+    json_object_set_new(data, "client_cert_expires_ms",
+                        config->client_cert ? json_integer(cert.expires_ms) : json_null());
+}
 
 static json_t *config_json(const char *domain, const struct ldap_config *config)
 {
@@ -258,7 +318,9 @@ static void show_now(struct admin_call *c)
     struct ldap_config config;
     if (!config_find(c, &scope, &config))
         return;
-    admin_ok(c, config_json(scope.name, &config));
+    json_t *data = config_json(scope.name, &config);
+    client_cert_show(&config, data);
+    admin_ok(c, data);
     ldap_config_close(&config);
 }
 
@@ -353,14 +415,16 @@ ADMIN_OPERATION(directory_set, 790, directory_set,
              "their passwords. The first call needs `--preset`, `--server` and `--base`. Later calls change only the "
              "options that are given, and an empty value restores the default.\n\n"
              "`ldap://` servers are reached with StartTLS. Certificates are always verified. With `--bind-dn`, the "
-             "service account's password is prompted for, or read from standard input; it is stored encrypted.\n\n"
-             "The fields of `--map` are id, address, aliases, name, quota, disabled, password_stamp and members. "
+             "service account's password is prompted for, or read from standard input; it is stored encrypted. So is "
+             "the key of a client certificate, which servers such as Google Secure LDAP require.\n\n"
+             "The fields of `--map` are id, address, aliases, name, quota, disabled, enabled, password_stamp and members. "
              "`mailctl directory show` prints the preset's filters and attributes.",
     .manual = "guide/directory.md",
     .examples = "mailctl directory set example.org --preset ad --server ldaps://dc1.example.org ldaps://dc2.example.org "
                 "--base dc=example,dc=org --ca-file ca.pem --bind-dn merlion@example.org\n"
                 "mailctl directory set example.org --password-stdin < new-password.txt\n"
-                "mailctl directory set example.org --map quota=mailQuota --group-filter none\n",
+                "mailctl directory set example.org --map quota=mailQuota --group-filter none\n"
+                "mailctl directory set example.org --client-cert-file client.crt --client-key-file client.key\n",
     .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"},
              {"preset", ADMIN_STRING, .choices = "ad openldap", .help = "default filters and attributes"},
              {"server", ADMIN_LIST, .variadic = true,
@@ -371,6 +435,11 @@ ADMIN_OPERATION(directory_set, 790, directory_set,
              {"ca_file", ADMIN_STRING, .empty_ok = true,
               .help = "PEM file with the CA certificates to trust; it is copied to all nodes (default: the system's)"},
              {"ca", ADMIN_STRING, .inner = true, .empty_ok = true, .help = "the contents of --ca-file"},
+             {"client_cert_file", ADMIN_STRING, .empty_ok = true,
+              .help = "PEM file with a TLS client certificate and its chain; an empty value removes it and its key"},
+             {"client_cert", ADMIN_STRING, .inner = true, .empty_ok = true, .help = "the contents of --client-cert-file"},
+             {"client_key_file", ADMIN_STRING, .help = "PEM file with that certificate's private key, without a passphrase"},
+             {"client_key", ADMIN_PASSWORD, .inner = true, .help = "the contents of --client-key-file"},
              {"plaintext", ADMIN_STRING, .choices = "on off",
               .help = "send passwords to ldap:// servers without TLS (default: off)"},
              {"user_filter", ADMIN_STRING, .empty_ok = true, .help = "LDAP filter that selects the users"},
@@ -391,7 +460,8 @@ ADMIN_OPERATION(directory_show, 800, directory_show,
     .name = "directory show",
     .looks = true,
     .summary = "Show a domain's directory configuration",
-    .about = "Prints the configuration in effect, including the defaults of its preset. The bind password is not shown.",
+    .about = "Prints the configuration in effect, including the defaults of its preset. The bind password and the client key are "
+             "not shown.",
     .manual = "guide/directory.md",
     .examples = "mailctl directory show example.org\n",
     .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"}},
@@ -401,6 +471,8 @@ ADMIN_OPERATION(directory_show, 800, directory_show,
              {"plaintext", "PLAINTEXT", ADMIN_TEXT},
              {"trust", "TRUSTED CAS", ADMIN_TEXT},
              {"bind_dn", "BIND DN", ADMIN_TEXT},
+             {"client_cert", "CLIENT CERTIFICATE", ADMIN_TEXT},
+             {"client_cert_expires_ms", "EXPIRES", ADMIN_TIME},
              {"base", "BASE", ADMIN_TEXT},
              {"user_filter", "USER FILTER", ADMIN_TEXT},
              {"group_base", "GROUP BASE", ADMIN_TEXT},
@@ -413,6 +485,7 @@ ADMIN_OPERATION(directory_show, 800, directory_show,
     .columns = {{"field", "FIELD", ADMIN_TEXT}, {"attribute", "ATTRIBUTE", ADMIN_TEXT}},
     .route = {"GET", "/directories/{domain}",
               "{domain, preset, servers:[string], plaintext:bool, trust, bind_dn:string|null, base, user_filter, "
+              "client_cert:string|null, client_cert_expires_ms:int|null, "
               "group_base, group_filter:string|null, sync_interval_ms:int, cache_time_ms:int, "
               "unstamped_cache_time_ms:int, server_timeout_ms:int, map:[{field, attribute:string|null}]}"},
     .access = {.roles = AUDITOR, BY_DOMAIN})

@@ -237,7 +237,7 @@ bool admin_directory_has_locked(struct store_view *v, const struct store_account
            account_uses_directory(v, account, NULL);
 }
 
-/* A held sync does not record that an entry is disabled or absent. Empty: the entry's state is not known. */
+/* A held sync does not record that an entry is absent. Empty: the entry's state is not known. */
 static struct slice entry_state(struct store_view *v, const struct store_account *account)
 {
     struct slice domain = slice_from(account->address, slice_find(account->address, '@') + 1);
@@ -257,17 +257,21 @@ void admin_directory_user_show(struct store_view *v, const struct store_account 
         return;
     struct slice state = entry_state(v, account);
     bool locked = admin_directory_has_locked(v, account);
+    struct slice reason = sync_attribute(v, owner_account(account->id), ATTRIBUTE_DIRECTORY_REASON);
+    bool out = state.n && !slice_eq(state, SLICE_LITERAL("enabled"));
+    reason = out && reason.n ? reason : state;
     json_object_set_new(data, "directory",
-                        json_pack("{s:o, s:o, s:b}", "id", admin_text(id), "state",
-                                  admin_text(state.n ? state : SLICE_LITERAL("unknown")), "locked_by_sync", locked));
+                        json_pack("{s:o, s:o, s:o, s:b}", "id", admin_text(id), "state",
+                                  admin_text(state.n ? state : SLICE_LITERAL("unknown")), "reason",
+                                  out ? admin_text(reason) : json_null(), "locked_by_sync", locked));
     if (!json_object_get(data, "notes"))
         json_object_set_new(data, "notes", json_array());
     json_t *note;
     if (state.n)
         note = json_sprintf("The sync last recorded the directory entry %.*s as %.*s.%s", (int)id.n, (const char *)id.p,
-                            (int)state.n, (const char *)state.p, locked ? " The sync has locked the user." : "");
+                            (int)reason.n, (const char *)reason.p, locked ? " The sync has locked the user." : "");
     else if (managed)
-        note = json_string("The sync holds removals, so the directory entry may be disabled or gone: see mailctl "
+        note = json_string("The sync holds removals, so the directory entry may be gone: see mailctl "
                            "directory status DOMAIN.");
     else
         note = json_string("The account came from a directory that is no longer connected.");
@@ -276,10 +280,10 @@ void admin_directory_user_show(struct store_view *v, const struct store_account 
 
 void admin_directory_user_detach(struct arena *a, struct Merlion__AttributesSet *set, uint64_t account)
 {
-    static const char *const names[] = {ATTRIBUTE_DIRECTORY_ID,    ATTRIBUTE_DIRECTORY_PASSWORD_STAMP,
-                                        ATTRIBUTE_DIRECTORY_STATE, ATTRIBUTE_DIRECTORY_LOCK,
-                                        ATTRIBUTE_DIRECTORY_QUOTA, ATTRIBUTE_DIRECTORY_RENAME,
-                                        LOCKOUT_ATTRIBUTE};
+    static const char *const names[] = {ATTRIBUTE_DIRECTORY_ID,     ATTRIBUTE_DIRECTORY_PASSWORD_STAMP,
+                                        ATTRIBUTE_DIRECTORY_STATE,  ATTRIBUTE_DIRECTORY_LOCK,
+                                        ATTRIBUTE_DIRECTORY_QUOTA,  ATTRIBUTE_DIRECTORY_RENAME,
+                                        ATTRIBUTE_DIRECTORY_REASON, LOCKOUT_ATTRIBUTE};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         attributes_command_add(a, set, owner_account(account), slice_str(names[i]), slice_str(""));
 }
@@ -326,7 +330,7 @@ ADMIN_OPERATION(directory_sync, 830, directory_sync,
     .about = "The leader syncs each directory at its configured interval. This command runs a sync at once, from any "
              "node, and lists the changes and the entries that were skipped. It continues if the leader changes.\n\n"
              "Users who are disabled or no longer in the directory are locked, never removed. If the directory's answer "
-             "lacks suspiciously many entries, additions are applied, removals are held, and the command fails with the "
+             "lacks suspiciously many entries, additions and disabled entries are applied, removals are held, and the command fails with the "
              "number to give to `--allow-removals`.\n\n"
              "A local account that can log in is adopted by the entry that has its address. Use `--adopt` for a locked "
              "local account, a local alias, or the account of an entry that was deleted and created again.",

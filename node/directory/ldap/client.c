@@ -157,7 +157,7 @@ static int tls_start(struct ldap_client *c, struct err_detail *e)
     int rc = c->server->transport == LDAP_TRANSPORT_STARTTLS ? starttls_request(c, e) : 0;
     if (rc)
         return rc;
-    ldap_stream_start_tls(&c->stream, c->server->host, c->config->ca);
+    ldap_stream_start_tls(&c->stream, c->server->host, c->config);
     return stream_status(c, e);
 }
 
@@ -178,30 +178,20 @@ int ldap_client_connect(const struct ldap_config *config, unsigned server, const
     if (rc == 0)
         rc = tls_start(c, e);
     failed_r->verify_result = c->stream.verify_result;
+    failed_r->certificate_requested = c->stream.certificate_requested;
     if (rc)
         ldap_client_free(client_r);
     return rc;
 }
 
-int ldap_client_open(const struct ldap_config *config, struct slice password, const struct ldap_cancel *cancel,
+int ldap_client_open(const struct ldap_config *config, unsigned server, const struct ldap_cancel *cancel,
                      struct ldap_client **client_r, struct err_detail *e)
 {
-    struct buf failures = {0};
-    int rc = ERR_UNAVAILABLE;
-    for (unsigned i = 0; i < config->server_n && rc && rc != ERR_CANCELED; i++) {
-        struct err_detail why;
-        struct ldap_connect_failure failure;
-        rc = ldap_client_connect(config, i, cancel, 0, client_r, &failure, &why);
-        if (rc == 0 && (rc = ldap_client_bind_service(*client_r, password, &why)))
-            ldap_client_free(client_r);
-        if (rc)
-            buf_printf(&failures, "%s%s: %s", i ? "; " : "", config->servers[i].url, why.text);
-    }
-    if (rc)
-        rc = err_set(e, rc == ERR_CANCELED ? rc : ERR_UNAVAILABLE, "%.*s", (int)buf_len(&failures),
-                     (const char *)buf_slice(&failures).p);
-    buf_close(&failures);
-    return rc;
+    struct ldap_connect_failure failure;
+    int rc = ldap_client_connect(config, server, cancel, 0, client_r, &failure, e);
+    if (rc == 0 && (rc = ldap_client_bind_service(*client_r, e)))
+        ldap_client_free(client_r);
+    return rc == 0 || rc == ERR_CANCELED ? rc : ERR_UNAVAILABLE;
 }
 
 void ldap_client_free(struct ldap_client **client)
@@ -217,9 +207,9 @@ void ldap_client_free(struct ldap_client **client)
     mem_free(c);
 }
 
-const char *ldap_client_url(const struct ldap_client *client)
+bool ldap_client_certificate_requested(const struct ldap_client *client)
 {
-    return client->server->url;
+    return client->stream.certificate_requested;
 }
 
 void ldap_client_set_deadline(struct ldap_client *client, int64_t deadline_ms)
@@ -229,7 +219,13 @@ void ldap_client_set_deadline(struct ldap_client *client, int64_t deadline_ms)
 
 /* ---- binds ---- */
 
-static int bind_status(int code)
+/* 389 Directory Server, and so FreeIPA, names the state of an account only in the diagnostic message. */
+static bool concerns_account(const char *reply)
+{
+    return strstr(reply, "Account ") || strstr(reply, "permanently locked") || strstr(reply, "failed logins");
+}
+
+static int bind_status(int code, const char *reply)
 {
     switch (code) {
     case LDAP_SUCCESS:
@@ -238,25 +234,27 @@ static int bind_status(int code)
     case LDAP_INAPPROPRIATE_AUTH:   /* the entry has no password */
     case LDAP_CONSTRAINT_VIOLATION: /* 389 Directory Server: locked out */
         return ERR_DENIED;
-    case LDAP_BUSY:
-    case LDAP_UNAVAILABLE:
-        return ERR_BUSY;
+    case LDAP_UNWILLING_TO_PERFORM:
+        return concerns_account(reply) ? ERR_BUSY : ERR_PROTOCOL;
     default:
         return ERR_PROTOCOL;
     }
 }
 
-static int bind_send(struct ldap_client *c, const char *dn, struct slice password, struct err_detail *e)
+static int bind_send(struct ldap_client *c, const char *dn, const char *mechanism, struct slice password,
+                     struct err_detail *e)
 {
     struct berval credentials = {.bv_len = password.n, .bv_val = (char *)password.p};
+    struct err_detail why = {{0}};
     int id, rc = ldap_client_request_begin(c, e);
     c->bind_result = 0;
     if (rc)
         return rc;
-    int code = ldap_sasl_bind(c->session, dn, LDAP_SASL_SIMPLE, &credentials, NULL, NULL, &id);
-    rc = code ? ldap_client_request_failed(c, code, e) : reply_wait(c, id, LDAP_RES_BIND, &code, e);
+    int code = ldap_sasl_bind(c->session, dn, mechanism, &credentials, NULL, NULL, &id);
+    rc = code ? ldap_client_request_failed(c, code, &why) : reply_wait(c, id, LDAP_RES_BIND, &code, &why);
     c->bind_result = rc ? 0 : code;
-    return rc ? rc : bind_status(code);
+    rc = rc ? rc : bind_status(code, why.text);
+    return rc ? err_set(e, rc, "%s", why.text) : 0;
 }
 
 bool ldap_password_is_usable(struct slice password)
@@ -271,15 +269,20 @@ int ldap_client_bind(struct ldap_client *client, const char *dn, struct slice pa
         return err_set(e, ERR_DENIED, "the entry has no name");
     if (!ldap_password_is_usable(password))
         return err_set(e, ERR_DENIED, "the password is empty, too long or contains a NUL");
-    return bind_send(client, dn, password, e);
+    return bind_send(client, dn, LDAP_SASL_SIMPLE, password, e);
 }
 
-int ldap_client_bind_service(struct ldap_client *client, struct slice password, struct err_detail *e)
+int ldap_client_bind_service(struct ldap_client *client, struct err_detail *e)
 {
+    const struct ldap_config *config = client->config;
     struct err_detail why;
-    const char *dn = client->config->bind_dn;
-    int rc = dn ? ldap_client_bind(client, dn, password, &why) : bind_send(client, "", SLICE_LITERAL(""), &why);
-    return rc ? err_set(e, rc, "%s bind: %s", dn ? "service" : "anonymous", why.text) : 0;
+    int rc = config->bind_dn
+                 ? ldap_client_bind(client, config->bind_dn, buf_slice(&config->unsealed_password), &why)
+                 : bind_send(client, "", config->client_cert ? "EXTERNAL" : LDAP_SASL_SIMPLE, SLICE_LITERAL(""), &why);
+    if (!config->bind_dn && config->client_cert && client->bind_result == LDAP_AUTH_METHOD_NOT_SUPPORTED)
+        rc = bind_send(client, "", LDAP_SASL_SIMPLE, SLICE_LITERAL(""), &why); /* a proxy may have ended TLS */
+    const char *kind = config->bind_dn || config->client_cert ? "service" : "anonymous";
+    return rc ? err_set(e, rc, "%s bind: %s", kind, why.text) : 0;
 }
 
 int ldap_client_bind_result(const struct ldap_client *client)

@@ -2,7 +2,8 @@
  *
  *   {"preset": "ad", "servers": ["ldaps://dc1.example.org"], "base": "dc=example,dc=org", "bind_dn": "...",
  *    "bind_password": "sealed:...", "ca": "PEM", "plaintext": true, "user_filter": "(...)", "group_filter": "none",
- *    "group_base": "...", "map": {"quota": "mailQuota"}, "sync_interval": 20, "cache_time": 300, "server_timeout": 5}
+ *    "group_base": "...", "map": {"quota": "mailQuota"}, "sync_interval": 20, "cache_time": 300, "server_timeout": 5,
+ *    "client_cert": "PEM", "client_key": "sealed:..."}
  *
  * Unknown members are ignored, so that a later release can add some. */
 #include "node/directory/ldap/config.h"
@@ -13,12 +14,12 @@
 
 #include <ldap.h>
 
-enum { TEXT_MAX = 4096, HOST_MAX = 253, ATTRIBUTE_MAX = 128 };
+enum { TEXT_MAX = 4096, CLIENT_PEM_MAX = 12 * 1024, HOST_MAX = 253, ATTRIBUTE_MAX = 128 };
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define DIGITS "0123456789"
 
-const char *const ldap_field_names[LDAP_FIELD_COUNT] = {"id",    "address",  "aliases",        "name",
-                                                        "quota", "disabled", "password_stamp", "members"};
+const char *const ldap_field_names[LDAP_FIELD_COUNT] = {"id",       "address",        "aliases", "name",   "quota",
+                                                        "disabled", "password_stamp", "members", "enabled"};
 
 static const struct preset {
     const char *name, *user_filter, *group_filter;
@@ -138,6 +139,23 @@ static int account_read(const struct reading *r)
     return rc;
 }
 
+static int client_cert_read(const struct reading *r)
+{
+    struct ldap_config *c = r->config;
+    int rc = text_read(r, "client_cert", CLIENT_PEM_MAX, &c->client_cert);
+    if (rc || (rc = text_read(r, "client_key", CLIENT_PEM_MAX, &c->client_key)))
+        return rc;
+    if (!c->client_cert != !c->client_key)
+        return err_set(r->e, ERR_INVALID, "%s",
+                       c->client_cert ? "a client certificate needs its key" : "a client key needs its certificate");
+    if (c->client_cert && ldap_ca_count(c->client_cert) == 0)
+        return err_set(r->e, ERR_INVALID, "client_cert: expected certificates in PEM format, and no private key");
+    for (unsigned i = 0; c->client_cert && i < c->server_n; i++)
+        if (c->servers[i].transport == LDAP_TRANSPORT_PLAIN)
+            return err_set(r->e, ERR_INVALID, "a client certificate needs TLS: turn plaintext off");
+    return 0;
+}
+
 /* ---- what is searched ---- */
 
 static int dn_read(const struct reading *r, const char *key, const char **dn_r)
@@ -197,7 +215,7 @@ static int mapping_read(const struct reading *r, const char *key, const char *at
     if (field == LDAP_FIELD_COUNT)
         return err_set(
             r->e, ERR_INVALID,
-            "map: expected the fields id, address, aliases, name, quota, disabled, password_stamp or members");
+            "map: expected the fields id, address, aliases, name, quota, disabled, password_stamp, members or enabled");
     size_t n = attribute ? strspn(attribute, LETTERS DIGITS "-") : 0;
     if (n == 0 || n > ATTRIBUTE_MAX || attribute[n])
         return err_set(r->e, ERR_INVALID, "map: %s: expected the name of an attribute, or none", key);
@@ -235,8 +253,8 @@ int ldap_config_from_json(const json_t *object, struct ldap_config *config_r, st
     const struct reading r = {object, config_r, e};
     int rc;
     *config_r = (struct ldap_config){.sync_interval_s = 20, .cache_s = 3600, .unstamped_cache_s = 300, .timeout_s = 5};
-    if ((rc = preset_read(&r)) || (rc = servers_read(&r)) || (rc = account_read(&r)) || (rc = searches_read(&r)) ||
-        (rc = seconds_read(&r, "sync_interval", 0, 86400, &config_r->sync_interval_s)) ||
+    if ((rc = preset_read(&r)) || (rc = servers_read(&r)) || (rc = account_read(&r)) || (rc = client_cert_read(&r)) ||
+        (rc = searches_read(&r)) || (rc = seconds_read(&r, "sync_interval", 0, 86400, &config_r->sync_interval_s)) ||
         (rc = seconds_read(&r, "cache_time", 0, 3600, &config_r->cache_s)) ||
         (rc = seconds_read(&r, "server_timeout", 1, 60, &config_r->timeout_s)))
         ldap_config_close(config_r);
@@ -264,15 +282,32 @@ int ldap_config_load(struct store_view *v, struct slice domain, struct ldap_conf
 
 void ldap_config_close(struct ldap_config *config)
 {
+    buf_wipe(&config->unsealed_password);
+    buf_wipe(&config->unsealed_key);
     arena_close(&config->arena);
     *config = (struct ldap_config){0};
 }
 
-int ldap_config_password(const struct ldap_config *config, struct replication *r, struct buf *out, struct err_detail *e)
+uint32_t ldap_config_format(const struct ldap_config *config)
 {
-    int rc = config->bind_password ? secret_open(r, LDAP_SEAL_NAME, slice_str(config->bind_password), out) : 0;
-    if (rc)
-        err_set(e, rc, "cannot decrypt the bind password: %s",
+    return config->client_cert || config->attributes[LDAP_FIELD_ENABLED] ? STORE_FORMAT_DIRECTORY_STATUS
+                                                                         : STORE_FORMAT_ATTRIBUTES;
+}
+
+static int secret_unseal(struct replication *r, const char *seal_name, const char *sealed, const char *what,
+                         struct buf *out, struct err_detail *e)
+{
+    int rc = sealed && buf_len(out) == 0 ? secret_open(r, seal_name, slice_str(sealed), out) : 0;
+    if (rc) {
+        buf_wipe(out);
+        err_set(e, rc, "cannot decrypt the %s: %s", what,
                 rc == ERR_UNAVAILABLE ? "this node does not have its key" : "it was not encrypted by this cluster");
+    }
     return rc;
+}
+
+int ldap_config_unseal(struct ldap_config *config, struct replication *r, struct err_detail *e)
+{
+    int rc = secret_unseal(r, LDAP_SEAL_NAME, config->bind_password, "bind password", &config->unsealed_password, e);
+    return rc ? rc : secret_unseal(r, LDAP_KEY_SEAL_NAME, config->client_key, "client key", &config->unsealed_key, e);
 }

@@ -13,8 +13,9 @@ struct replication;
 
 enum { LDAP_SERVERS_MAX = 8 };
 
-/* The name under which the bind password is sealed. It does not include the domain, which can be renamed. */
+/* The names under which the bind password and the client key are sealed. They do not include the domain, which can be renamed. */
 #define LDAP_SEAL_NAME ATTRIBUTE_LDAP
+#define LDAP_KEY_SEAL_NAME ATTRIBUTE_LDAP ".key"
 
 enum ldap_transport { LDAP_TRANSPORT_LDAPS, LDAP_TRANSPORT_STARTTLS, LDAP_TRANSPORT_PLAIN };
 struct ldap_server {
@@ -34,6 +35,7 @@ enum ldap_field {
     LDAP_FIELD_DISABLED,
     LDAP_FIELD_PASSWORD_STAMP,
     LDAP_FIELD_MEMBERS, /* of a group: distinguished names */
+    LDAP_FIELD_ENABLED,
     LDAP_FIELD_COUNT
 };
 extern const char *const ldap_field_names[LDAP_FIELD_COUNT];
@@ -45,8 +47,11 @@ struct ldap_config {
     struct ldap_server servers[LDAP_SERVERS_MAX];
     unsigned server_n;         /* at least 1; in order of preference */
     const char *ca;            /* PEM; NULL: the system's trust store */
-    const char *bind_dn;       /* NULL: searches are anonymous */
+    const char *bind_dn;       /* NULL: searches are anonymous, or use the client certificate's identity */
     const char *bind_password; /* sealed; set if and only if bind_dn is */
+    const char *client_cert;   /* PEM, with its chain; NULL: none */
+    const char *client_key;    /* sealed; set if and only if client_cert is */
+    struct buf unsealed_password, unsealed_key; /* after ldap_config_unseal */
     const char *base;
     const char *group_base; /* the same as base unless configured */
     const char *user_filter;
@@ -67,8 +72,10 @@ int ldap_config_parse(struct slice stored, struct ldap_config *config_r, struct 
 int ldap_config_load(struct store_view *v, struct slice domain, struct ldap_config *config_r, struct err_detail *e);
 void ldap_config_close(struct ldap_config *config);
 
-/* Appends the bind password, or nothing if searches are anonymous; buf_wipe it. Errors as secret_open, explained in e. */
-int ldap_config_password(const struct ldap_config *config, struct replication *r, struct buf *out,
-                         struct err_detail *e);
+/* The data format from which all nodes understand the configuration. */
+uint32_t ldap_config_format(const struct ldap_config *config);
+
+/* Decrypts the bind password and the client key, unless that is done. Closing wipes them. Errors as secret_open, explained in e. */
+int ldap_config_unseal(struct ldap_config *config, struct replication *r, struct err_detail *e);
 
 #endif

@@ -7,10 +7,10 @@
 
 struct ldap_diagnosis {
     const struct services *services;
-    const struct ldap_config *config;
-    const char *domain;   /* canonical */
-    const char *address;  /* a user to look up, or NULL */
-    const char *password; /* to bind as that user, or NULL */
+    struct ldap_config *config; /* the diagnosis unseals it */
+    const char *domain;         /* canonical */
+    const char *address;        /* a user to look up, or NULL */
+    const char *password;       /* to bind as that user, or NULL */
 };
 
 /* {"steps": [{"step", "result": "ok", "warning" or "failed", "detail", "server", "hint"}], "failed": count, "notes": [hint]} */

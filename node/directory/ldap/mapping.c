@@ -4,9 +4,9 @@
 #include "protocol/admin/size.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
-enum { ID_MAX = 255, ACCOUNT_DISABLE = 2, ACCOUNT_LOCKOUT = 0x10 /* bits of userAccountControl */ };
-#define SECONDS_1601_TO_1970 INT64_C(11644473600)
+enum { ID_MAX = 255, ACCOUNT_LOCKOUT = 0x10 /* a bit of userAccountControl */ };
 
 static bool is_named(const char *attribute, const char *name)
 {
@@ -23,59 +23,84 @@ static struct ldap_query query_make(const char *base, const char *filter, const 
 
 struct ldap_query ldap_users_query(const struct ldap_config *config, const char *attributes[LDAP_QUERY_ATTRIBUTES])
 {
-    for (int i = 0; i < LDAP_FIELD_COUNT; i++)
-        attributes[i] = i == LDAP_FIELD_MEMBERS ? NULL : config->attributes[i];
-    bool active_directory = is_named(attributes[LDAP_FIELD_DISABLED], "userAccountControl");
-    attributes[LDAP_QUERY_EXPIRES] = active_directory ? "accountExpires" : NULL;
-    attributes[LDAP_QUERY_LOCKOUT] = NULL;
+    for (int i = 0; i < LDAP_QUERY_ATTRIBUTES; i++)
+        attributes[i] = i < LDAP_FIELD_COUNT && i != LDAP_FIELD_MEMBERS ? config->attributes[i] : NULL;
+    for (int i = 0; i < LDAP_STATUS_ATTRIBUTES && config->attributes[LDAP_FIELD_DISABLED]; i++)
+        attributes[LDAP_QUERY_STATUS + i] = ldap_status_attributes[i];
     return query_make(config->base, config->user_filter, attributes);
 }
 
 struct ldap_query ldap_groups_query(const struct ldap_config *config, const char *attributes[LDAP_QUERY_ATTRIBUTES])
 {
-    for (int i = 0; i < LDAP_FIELD_COUNT; i++)
-        attributes[i] = config->attributes[i];
-    attributes[LDAP_FIELD_QUOTA] = attributes[LDAP_FIELD_DISABLED] = NULL;
-    attributes[LDAP_FIELD_PASSWORD_STAMP] = attributes[LDAP_QUERY_EXPIRES] = attributes[LDAP_QUERY_LOCKOUT] = NULL;
+    for (int i = 0; i < LDAP_QUERY_ATTRIBUTES; i++)
+        attributes[i] = i <= LDAP_FIELD_NAME || i == LDAP_FIELD_MEMBERS ? config->attributes[i] : NULL;
+    if (is_named(attributes[LDAP_FIELD_MEMBERS], "member"))
+        attributes[LDAP_QUERY_UNIQUE_MEMBERS] = "uniqueMember";
     return query_make(config->group_base, config->group_filter, attributes);
 }
 
 /* ---- values ---- */
 
-static struct slice first_value(const struct ldap_entry *entry, int field)
+/* Of several values, the longest: the full name, or the largest number. Ties are decided bytewise. */
+static struct slice single_value(const struct ldap_entry *entry, int field)
 {
-    return entry->attributes[field].n ? entry->attributes[field].values[0] : SLICE_LITERAL("");
+    const struct ldap_values *all = &entry->attributes[field];
+    struct slice best = SLICE_LITERAL("");
+    for (size_t i = 0; i < all->n; i++)
+        if (all->values[i].n > best.n || (all->values[i].n == best.n && slice_cmp(all->values[i], best) > 0))
+            best = all->values[i];
+    return best;
 }
 
-static struct slice id_read(struct slice value)
+static struct slice id_read(const struct ldap_entry *entry)
 {
+    struct slice value = single_value(entry, LDAP_FIELD_ID);
     for (size_t i = 0; i < value.n; i++)
         if (value.p[i] < ' ' || value.p[i] > '~')
             return SLICE_LITERAL("");
-    return value.n <= ID_MAX ? value : SLICE_LITERAL("");
+    return value.n <= ID_MAX && entry->attributes[LDAP_FIELD_ID].n == 1 ? value : SLICE_LITERAL("");
 }
 
 /* proxyAddresses has values such as "smtp:ann@example.org", "SIP:ann@example.org" and "X500:/o=Example". */
-static void alias_add(struct ldap_record *r, struct slice value)
+static void address_add(struct ldap_record *r, struct slice value, bool typed)
 {
     const struct slice smtp = SLICE_LITERAL("smtp:");
     if (slice_istarts(value, smtp))
         value = slice_from(value, smtp.n);
     value = slice_trim(value);
-    if (value.n && slice_find(value, ':') == value.n && !slice_ieq(value, r->address))
-        r->aliases[r->alias_n++] = value;
+    if (value.n && (!typed || slice_find(value, ':') == value.n))
+        r->addresses[r->address_n++] = value;
+}
+
+/* Exchange marks the primary address with upper case. */
+static bool is_marked_primary(struct slice value)
+{
+    const struct slice mark = SLICE_LITERAL("SMTP:");
+    return slice_eq(slice_first(value, mark.n), mark);
+}
+
+static int address_compare(const void *a, const void *b)
+{
+    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
 }
 
 static void addresses_read(const struct ldap_entry *entry, struct arena *a, struct ldap_record *r)
 {
     const struct ldap_values *own = &entry->attributes[LDAP_FIELD_ADDRESS];
     const struct ldap_values *more = &entry->attributes[LDAP_FIELD_ALIASES];
-    r->address = slice_trim(first_value(entry, LDAP_FIELD_ADDRESS));
-    r->aliases = arena_alloc(a, (own->n + more->n + 1) * sizeof *r->aliases);
-    for (size_t i = 1; i < own->n; i++)
-        alias_add(r, own->values[i]);
+    r->addresses = arena_alloc(a, (own->n + more->n + 1) * sizeof *r->addresses);
+    for (size_t i = 0; i < own->n; i++)
+        if (is_marked_primary(own->values[i]))
+            address_add(r, own->values[i], true);
+    size_t marked_n = r->address_n;
+    for (size_t i = 0; i < own->n; i++)
+        if (!is_marked_primary(own->values[i]))
+            address_add(r, own->values[i], own->n > 1);
+    r->primary_n = marked_n ? marked_n : r->address_n;
     for (size_t i = 0; i < more->n; i++)
-        alias_add(r, more->values[i]);
+        address_add(r, more->values[i], true);
+    qsort(r->addresses, r->primary_n, sizeof *r->addresses, address_compare);
+    qsort(r->addresses + r->primary_n, r->address_n - r->primary_n, sizeof *r->addresses, address_compare);
 }
 
 static bool quota_read(const char *attribute, struct slice value, uint64_t *bytes_r)
@@ -89,51 +114,46 @@ static bool quota_read(const char *attribute, struct slice value, uint64_t *byte
     return true;
 }
 
-static bool is_disabled(const char *attribute, struct slice value)
+static enum ldap_status values_status(const char *attribute, const struct ldap_values *all, int64_t now_ms)
 {
-    static const char *const words[] = {"true", "yes", "1", "disabled", "inactive", "locked"};
-    uint64_t flags;
-    if (is_named(attribute, "userAccountControl"))
-        return slice_u64(value, UINT32_MAX, &flags) == 0 && (flags & ACCOUNT_DISABLE);
-    /* slapo-ppolicy(5): any other time is a lockout after wrong passwords, which anybody can cause. */
-    if (is_named(attribute, "pwdAccountLockedTime"))
-        return slice_istarts(value, SLICE_LITERAL("00000101"));
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-        if (slice_ieq(value, slice_str(words[i])))
-            return true;
-    return false;
+    enum ldap_status status = LDAP_ENABLED;
+    for (size_t i = 0; i < all->n && status == LDAP_ENABLED; i++)
+        status = ldap_status_read(attribute, all->values[i], now_ms);
+    return status;
 }
 
-static bool is_disabled_unknown(const char *attribute, struct slice value)
+static enum ldap_status status_read(const struct ldap_config *config, const struct ldap_entry *entry, int64_t now_ms)
 {
-    uint64_t flags;
-    return is_named(attribute, "userAccountControl") && slice_u64(value, UINT32_MAX, &flags) != 0;
-}
-
-/* accountExpires counts 100 ns since 1601; 0 and INT64_MAX mean never. */
-static bool has_expired(struct slice value, int64_t now_ms)
-{
-    uint64_t ticks;
-    return slice_u64(value, INT64_MAX, &ticks) == 0 && ticks > 0 &&
-           (int64_t)(ticks / 10000000) - SECONDS_1601_TO_1970 <= now_ms / 1000;
+    const struct ldap_values *enabled = &entry->attributes[LDAP_FIELD_ENABLED];
+    enum ldap_status status = enabled->n ? LDAP_DISABLED : LDAP_ENABLED;
+    for (size_t i = 0; i < enabled->n && status != LDAP_ENABLED; i++)
+        status = ldap_status_read_enabled(enabled->values[i]);
+    if (status == LDAP_ENABLED)
+        status =
+            values_status(config->attributes[LDAP_FIELD_DISABLED], &entry->attributes[LDAP_FIELD_DISABLED], now_ms);
+    for (int i = 0; i < LDAP_STATUS_ATTRIBUTES && status == LDAP_ENABLED; i++)
+        status = values_status(ldap_status_attributes[i], &entry->attributes[LDAP_QUERY_STATUS + i], now_ms);
+    return status;
 }
 
 void ldap_record_read(const struct ldap_config *config, const struct ldap_entry *entry, int64_t now_ms, struct arena *a,
                       struct ldap_record *record_r)
 {
+    const struct ldap_values *members = &entry->attributes[LDAP_FIELD_MEMBERS];
+    uint64_t flags;
     *record_r = (struct ldap_record){
-        .id = id_read(first_value(entry, LDAP_FIELD_ID)),
-        .name = first_value(entry, LDAP_FIELD_NAME),
-        .password_stamp = first_value(entry, LDAP_FIELD_PASSWORD_STAMP),
-        .disabled = is_disabled(config->attributes[LDAP_FIELD_DISABLED], first_value(entry, LDAP_FIELD_DISABLED)) ||
-                    has_expired(first_value(entry, LDAP_QUERY_EXPIRES), now_ms),
-        .disabled_unknown =
-            is_disabled_unknown(config->attributes[LDAP_FIELD_DISABLED], first_value(entry, LDAP_FIELD_DISABLED)),
+        .id = id_read(entry),
+        .name = single_value(entry, LDAP_FIELD_NAME),
+        .password_stamp = single_value(entry, LDAP_FIELD_PASSWORD_STAMP),
+        .status = status_read(config, entry, now_ms),
+        .control_missing = is_named(config->attributes[LDAP_FIELD_DISABLED], "userAccountControl") &&
+                           slice_u64(single_value(entry, LDAP_FIELD_DISABLED), UINT32_MAX, &flags) != 0,
+        .enabled_missing = config->attributes[LDAP_FIELD_ENABLED] && entry->attributes[LDAP_FIELD_ENABLED].n == 0,
         .disabled_missing = config->remapped[LDAP_FIELD_DISABLED] && entry->attributes[LDAP_FIELD_DISABLED].n == 0,
-        .members = entry->attributes[LDAP_FIELD_MEMBERS],
+        .members = members->n ? *members : entry->attributes[LDAP_QUERY_UNIQUE_MEMBERS],
     };
     record_r->has_quota =
-        quota_read(config->attributes[LDAP_FIELD_QUOTA], first_value(entry, LDAP_FIELD_QUOTA), &record_r->quota);
+        quota_read(config->attributes[LDAP_FIELD_QUOTA], single_value(entry, LDAP_FIELD_QUOTA), &record_r->quota);
     addresses_read(entry, a, record_r);
 }
 
@@ -146,16 +166,16 @@ void ldap_query_lockout_add(const struct ldap_config *config, const char *attrib
 
 bool ldap_entry_is_locked_out(const struct ldap_config *config, const struct ldap_entry *entry)
 {
-    struct slice value = first_value(entry, LDAP_QUERY_LOCKOUT);
+    struct slice value = single_value(entry, LDAP_QUERY_LOCKOUT);
     uint64_t flags;
     if (is_named(config->preset, "ad"))
         return slice_u64(value, UINT32_MAX, &flags) == 0 && (flags & ACCOUNT_LOCKOUT);
-    return value.n && !is_disabled("pwdAccountLockedTime", value);
+    return value.n && ldap_status_read("pwdAccountLockedTime", value, 0) == LDAP_ENABLED;
 }
 
 uint32_t ldap_record_cache_s(const struct ldap_config *config, const struct ldap_record *record)
 {
-    bool stamp_is_synced = record->password_stamp.n && config->sync_interval_s && !record->disabled_unknown;
+    bool stamp_is_synced = record->password_stamp.n && config->sync_interval_s && !record->control_missing;
     uint32_t most = stamp_is_synced ? config->cache_s : config->unstamped_cache_s;
     return most - (uint32_t)(checksum64(record->id) % (most / 4 + 1));
 }

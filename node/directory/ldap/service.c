@@ -11,8 +11,8 @@
 #include <pthread.h>
 
 enum {
-    CHECK_TIMEOUTS = 3,         /* a check, with its time in the queue, takes at most this many times the timeout */
-    RETRY_MS = 2000,            /* until a failed server is tried again, if no other server works */
+    CHECK_TIMEOUTS = 3, /* a check takes at most this many times the timeout, and one more for each further server */
+    RETRY_MS = 2000,    /* until a failed server is tried again, if no other server works */
     RETRY_PREFERRED_MS = 60000, /* the same while another server works */
 };
 
@@ -48,12 +48,13 @@ struct login {
     struct ldap_worker *worker;
     struct connection *connection;
     int64_t queued_ms, deadline_ms;
-    struct buf service_password, filter;
+    struct buf filter;
     struct arena arena;
+    bool declined; /* the last bind was answered with "busy" or "unavailable" */
     /* What the search found. */
     unsigned entry_n;
     const char *dn;
-    bool disabled;
+    bool disabled, enabled_missing;
     uint32_t cache_s;
 };
 
@@ -159,7 +160,7 @@ static int state_read(struct login *l, struct store_view *v)
 static int login_prepare(struct login *l)
 {
     const struct services *services = l->service->services;
-    const struct ldap_config *config = &l->connection->config;
+    struct ldap_config *config = &l->connection->config;
     struct store_view *v;
     if (atomic_load(&l->worker->cancel->requested) || store_view_open(services->store, &v) != 0)
         return fail(l->check, ERR_UNAVAILABLE, "the node is not serving");
@@ -167,11 +168,12 @@ static int login_prepare(struct login *l)
     store_view_close(&v);
     if (rc)
         return rc;
-    l->deadline_ms = l->queued_ms + config->timeout_s * (int64_t)1000 * CHECK_TIMEOUTS;
-    if (clock_steady_ms() >= l->deadline_ms)
+    int64_t timeout_ms = config->timeout_s * (int64_t)1000;
+    l->deadline_ms = l->queued_ms + timeout_ms * (CHECK_TIMEOUTS + config->server_n - 1);
+    if (clock_steady_ms() >= l->queued_ms + timeout_ms * CHECK_TIMEOUTS)
         return fail(l->check, ERR_BUSY, "too many logins are waiting for the directory");
-    if (ldap_config_password(config, services->replication, &l->service_password, NULL) != 0)
-        return fail(l->check, ERR_UNAVAILABLE, "cannot decrypt the directory's bind password");
+    if (ldap_config_unseal(config, services->replication, NULL) != 0)
+        return fail(l->check, ERR_UNAVAILABLE, "cannot decrypt the directory's bind password or client key");
     return 0;
 }
 
@@ -183,7 +185,8 @@ static int entry_found(void *arg, const struct ldap_entry *entry)
         return 0;
     ldap_record_read(&l->connection->config, entry, clock_wall_ms(), &l->arena, &record);
     l->dn = arena_str(&l->arena, slice_str(entry->dn));
-    l->disabled = record.disabled;
+    l->disabled = record.status != LDAP_ENABLED;
+    l->enabled_missing = record.enabled_missing;
     l->cache_s = ldap_record_cache_s(&l->connection->config, &record);
     l->check->locked_out = ldap_entry_is_locked_out(&l->connection->config, entry);
     l->check->password_stamp = record.password_stamp.n ? checksum64(record.password_stamp) : 0;
@@ -203,7 +206,7 @@ static int entry_search(struct login *l, struct err_detail *e)
     query.arg = l;
     l->entry_n = 0;
     ldap_client_set_deadline(c->client, l->deadline_ms);
-    int rc = ldap_client_bind_service(c->client, buf_slice(&l->service_password), e);
+    int rc = ldap_client_bind_service(c->client, e);
     if (rc || (rc = ldap_client_search(c->client, &query, e)))
         ldap_client_free(&c->client);
     return rc;
@@ -223,30 +226,14 @@ static int server_search(struct login *l, unsigned server)
         if (rc == 0)
             rc = entry_search(l, &e);
     }
-    server_report(l, server, rc, &e);
+    if (rc)
+        server_report(l, server, rc, &e);
     return rc;
 }
 
-static int servers_search(struct login *l)
+/* Returns 0 if the entry's password is to be checked. */
+static int entry_check(struct login *l)
 {
-    static const int64_t pauses_ms[] = {RETRY_PREFERRED_MS, RETRY_MS};
-    bool tried[LDAP_SERVERS_MAX] = {false};
-    for (size_t pass = 0; pass < sizeof pauses_ms / sizeof *pauses_ms; pass++)
-        for (unsigned i = 0; i < l->connection->config.server_n && clock_steady_ms() < l->deadline_ms; i++) {
-            if (tried[i] || !server_claim(l, i, pauses_ms[pass]))
-                continue;
-            tried[i] = true;
-            if (server_search(l, i) == 0)
-                return 0;
-        }
-    return fail(l->check, ERR_UNAVAILABLE, "the directory is unavailable");
-}
-
-/* The password is sent once, to one server: a retry could count twice towards the directory's lockout. */
-static int user_bind(struct login *l)
-{
-    struct connection *c = l->connection;
-    struct err_detail e;
     if (l->entry_n != 1) /* a wrong filter or mapping may be the cause; the sync locks those who have left */
         return fail(l->check, ERR_UNAVAILABLE,
                     l->entry_n ? "several directory entries have this id"
@@ -254,23 +241,64 @@ static int user_bind(struct login *l)
     l->check->disabled = l->disabled;
     if (l->disabled)
         return fail(l->check, ERR_DENIED, "disabled in the directory");
-    if (l->check->lookup_only)
-        return fail(l->check, ERR_DENIED, "the password was not sent");
-    int rc = ldap_client_bind(c->client, l->dn, l->check->secret, &e);
+    if (l->enabled_missing) /* as above */
+        return fail(l->check, ERR_UNAVAILABLE, "the directory entry lacks the attribute of --map enabled");
+    return l->check->lookup_only ? fail(l->check, ERR_DENIED, "the password was not sent") : 0;
+}
+
+/* Sets the check's result. Returns 0, or how the server has failed. */
+static int user_bind(struct login *l, struct err_detail *e)
+{
+    struct connection *c = l->connection;
+    int rc = ldap_client_bind(c->client, l->dn, l->check->secret, e);
+    int code = ldap_client_bind_result(c->client);
+    l->check->locked_out |= code == LDAP_CONSTRAINT_VIOLATION;
+    l->declined = code == LDAP_BUSY || code == LDAP_UNAVAILABLE;
     if (rc == 0) {
+        l->check->status = 0;
+        l->check->reason = NULL;
         l->check->cache_s = l->cache_s;
         return 0;
     }
-    l->check->locked_out |= ldap_client_bind_result(c->client) == LDAP_CONSTRAINT_VIOLATION;
-    if (rc == ERR_DENIED)
-        return fail(l->check, ERR_DENIED, "the directory refused the password");
-    l->check->unanswered = rc != ERR_BUSY && rc != ERR_PROTOCOL;
-    ldap_client_free(&c->client);
-    if (rc == ERR_PROTOCOL) /* it may concern this user alone */
-        log_event(LOG_WARN, "directory bind failed", LOG_S("dn", l->dn), LOG_S("why", e.text));
+    if (rc == ERR_DENIED) {
+        fail(l->check, ERR_DENIED, "the directory refused the password");
+        return 0;
+    }
+    if (rc == ERR_BUSY || rc == ERR_PROTOCOL)
+        log_event(LOG_WARN, "directory bind failed", LOG_S("dn", l->dn), LOG_S("why", e->text));
     else
-        server_report(l, c->server, rc, &e);
-    return fail(l->check, ERR_UNAVAILABLE, "the directory did not check the password");
+        l->check->unanswered = true;
+    fail(l->check, ERR_UNAVAILABLE, "the directory did not check the password");
+    ldap_client_free(&c->client);
+    return rc == ERR_BUSY ? 0 : rc;
+}
+
+/* Returns whether the check is over. A server that is silent may have counted the password towards its lockout, so the next one
+ * gets it only if it is known to have been right. "No such entry" is an answer too: the next server may be out of date. */
+static bool server_ask(struct login *l, unsigned server)
+{
+    struct err_detail e;
+    if (server_search(l, server) != 0)
+        return false;
+    int rc = entry_check(l) == 0 ? user_bind(l, &e) : 0;
+    /* A reply other than "busy" or "unavailable" may concern this user alone. */
+    server_report(l, server, rc == ERR_PROTOCOL && !l->declined ? 0 : rc, &e);
+    return rc == 0 || (rc != ERR_PROTOCOL && !l->check->repeatable);
+}
+
+static void servers_ask(struct login *l)
+{
+    static const int64_t pauses_ms[] = {RETRY_PREFERRED_MS, RETRY_MS};
+    bool tried[LDAP_SERVERS_MAX] = {false};
+    fail(l->check, ERR_UNAVAILABLE, "the directory is unavailable");
+    for (size_t pass = 0; pass < sizeof pauses_ms / sizeof *pauses_ms; pass++)
+        for (unsigned i = 0; i < l->connection->config.server_n && clock_steady_ms() < l->deadline_ms; i++) {
+            if (tried[i] || !server_claim(l, i, pauses_ms[pass]))
+                continue;
+            tried[i] = true;
+            if (server_ask(l, i))
+                return;
+        }
 }
 
 static void login_run(struct ldap_job *job, struct ldap_worker *worker)
@@ -282,10 +310,9 @@ static void login_run(struct ldap_job *job, struct ldap_worker *worker)
     }
     l->worker = worker;
     l->connection = worker->kept;
-    if (login_prepare(l) == 0 && servers_search(l) == 0)
-        user_bind(l);
+    if (login_prepare(l) == 0)
+        servers_ask(l);
     finish(l->service, l->check);
-    buf_wipe(&l->service_password);
     buf_close(&l->filter);
     arena_close(&l->arena);
     mem_free(l);

@@ -1,6 +1,7 @@
 #include "node/directory/ldap/stream.h"
 
 #include "base/clock.h"
+#include "node/directory/ldap/client_cert.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -226,10 +227,20 @@ static int tls_wait(struct ldap_stream *s, int result)
     return ldap_stream_fail(s, ERR_UNAVAILABLE, closed);
 }
 
-int ldap_stream_start_tls(struct ldap_stream *s, const char *host, const char *ca)
+static int certificate_request_note(SSL *tls, void *stream)
+{
+    (void)tls;
+    ((struct ldap_stream *)stream)->certificate_requested = true;
+    return 1;
+}
+
+int ldap_stream_start_tls(struct ldap_stream *s, const char *host, const struct ldap_config *config)
 {
     int result;
-    s->tls = tls_new(host, ca);
+    s->tls = tls_new(host, config->ca);
+    SSL_set_cert_cb(s->tls, certificate_request_note, s);
+    if (config->client_cert && ldap_client_cert_use(config, s->tls, &s->why) != 0)
+        s->status = ERR_UNAVAILABLE;
     ENSURE(SSL_set_fd(s->tls, s->fd));
     ERR_clear_error();
     while (s->status == 0 && (result = SSL_connect(s->tls)) != 1)

@@ -17,11 +17,12 @@ struct ldap_stream {
     struct err_detail why;            /* its reason */
     bool is_resolved;                 /* the name lookup has succeeded */
     long verify_result;               /* X509_V_OK, or why the certificate was rejected */
+    bool certificate_requested;       /* the server has asked for a client certificate */
 };
 
 int ldap_stream_connect(struct ldap_stream *s, const char *host, uint16_t port);
-/* Verifies the chain against `ca` (PEM; NULL: the system's trust store), and the name or IP address `host`. */
-int ldap_stream_start_tls(struct ldap_stream *s, const char *host, const char *ca);
+/* Verifies the chain against config->ca, and the name or IP address `host`. Offers the configuration's client certificate. */
+int ldap_stream_start_tls(struct ldap_stream *s, const char *host, const struct ldap_config *config);
 int ldap_stream_read(struct ldap_stream *s, void *p, size_t max, size_t *n_r); /* at least one byte */
 int ldap_stream_write(struct ldap_stream *s, struct slice bytes);
 /* Records a failure, unless there is one already, and returns the recorded one. */

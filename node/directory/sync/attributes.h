@@ -9,6 +9,8 @@
 #define ATTRIBUTE_DIRECTORY_STATE "directory.state"
 #define DIRECTORY_DISABLED "disabled"
 #define DIRECTORY_ABSENT "absent"
+/* Of an account whose entry is disabled because of a date: "expired" or "not-yet-valid". */
+#define ATTRIBUTE_DIRECTORY_REASON "directory.reason"
 
 /* Of an account that the sync has locked: the state to restore. The sync lifts no lock without it. */
 #define ATTRIBUTE_DIRECTORY_LOCK "directory.lock"
@@ -18,7 +20,7 @@
 /* Of an account whose quota came from the directory. */
 #define ATTRIBUTE_DIRECTORY_QUOTA "directory.quota"
 
-/* Of an account during a rename: its old local part. UserRename leaves an alias without attributes, and this identifies
+/* Of an account during a rename: its old local part, or its old address if the domain changes. UserRename leaves an alias without attributes, and this identifies
  * that alias as the sync's if the leader fails before it is marked. */
 #define ATTRIBUTE_DIRECTORY_RENAME "directory.rename"
 

@@ -264,10 +264,12 @@ static enum sync_step rename_announce(const struct step *s)
 {
     const struct sync_change *c = s->change;
     Merlion__AttributesSet *set = attributes_command(s->arena, s->command);
+    struct slice from = slice_str(c->address);
+    bool same_domain = slice_eq(domain_of(from), domain_of(slice_str(c->to)));
     address_tenure_restart(s->arena, set, s->account.id);
     if (!c->no_alias)
         attributes_command_add(s->arena, set, owner_account(s->account.id), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_RENAME),
-                               slice_make(c->address, strcspn(c->address, "@")));
+                               same_domain ? slice_first(from, slice_find(from, '@')) : from);
     return SYNC_STEP_COMMAND;
 }
 

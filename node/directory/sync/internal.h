@@ -9,14 +9,24 @@
 
 struct place;
 
-/* An account of the domain. */
+/* Another domain with the same directory (plan_siblings.c). */
+struct sibling {
+    struct sibling *next;
+    const char *domain;
+    bool same_servers; /* not just some of them */
+    bool same_entries; /* its searches find the same users */
+    bool unique_ids;   /* the server assigns them */
+};
+
+/* An account of the domain, or of a sibling. */
 struct user {
     struct user *next;
     struct store_account account;
     struct place *place;
-    const char *id;          /* NULL: local */
-    struct subject *subject; /* NULL: local, or absent from the directory */
-    const char *final;       /* its address after the plan */
+    const char *id;                /* NULL: local */
+    struct subject *subject;       /* NULL: local, or absent from the directory */
+    const char *final;             /* its address after the plan */
+    const struct sibling *sibling; /* NULL: it is in this domain. Otherwise it has a place only if it moves here */
 };
 
 /* An entry of the snapshot. */
@@ -27,15 +37,20 @@ struct subject {
     struct place *wanted; /* its primary address, if that is in the domain */
     struct place **extra; /* its further addresses */
     size_t extra_n;
-    bool frozen;       /* the entry is faulty: its addresses stay as they are */
-    struct user *user; /* NULL: it has no account yet, or is a group */
-    const char *final; /* its address after the plan, which may be in another domain; NULL: none */
+    enum ldap_status status;
+    const char *status_unknown; /* why, or NULL */
+    bool guest;                 /* its account or list is in a sibling, and it has only further addresses here */
+    bool frozen;                /* the entry is faulty: its addresses stay as they are */
+    struct user *user;          /* NULL: it has no account yet, or is a group */
+    const char *final;          /* its address after the plan, which may be in another domain; NULL: none */
     /* groups */
     struct subject **members;
     size_t member_n;
     const struct subject *visited_by; /* these two: while a group is expanded */
     struct subject *next_pending;
-    struct place *list; /* the alias that is its list so far */
+    struct place *list;       /* the alias that is its list so far */
+    const char *sibling_list; /* the same in a sibling, which it is leaving */
+    bool members_reported;
 };
 
 /* An alias that names an address, or an account that forwards to it. */
@@ -43,6 +58,12 @@ struct referrer {
     struct referrer *next;
     struct place *alias;
     uint64_t account;
+};
+
+/* The entries that ask for one address. */
+struct claims {
+    struct subject *incumbent, *primary, *last;
+    unsigned primary_n, n;
 };
 
 /* An address in the domain: what has it, and what asks for it. */
@@ -55,9 +76,7 @@ struct place {
     const char *owner;    /* with kind: the id of its entry */
     struct referrer *referrers;
     bool retargeted; /* a rename changes its targets */
-    /* claims */
-    struct subject *incumbent, *primary, *claimant;
-    unsigned primary_n, claim_n;
+    struct claims enabled, disabled;
     bool assigned; /* the plan has decided what it becomes */
 };
 
@@ -74,7 +93,10 @@ struct planner {
     struct sync_change **change_end[SYNC_PHASES];
     struct sync_skip **skip_end;
     size_t user_n;
-    bool referrers_loaded;
+    /* Loaded on demand. */
+    struct sibling *first_sibling;
+    struct sync_map siblings, sibling_users, primaries; /* by domain, id and address */
+    bool referrers_loaded, siblings_loaded, sibling_users_loaded, primaries_loaded;
     size_t list_work; /* memberships that were expanded */
 };
 
@@ -84,6 +106,11 @@ static inline struct slice target_next(struct slice *targets)
     struct slice target = slice_first(*targets, slice_find(*targets, 0));
     *targets = slice_from(*targets, target.n + 1);
     return target;
+}
+
+static inline struct slice domain_of(struct slice address)
+{
+    return slice_from(address, slice_find(address, '@') + 1);
 }
 
 static inline bool place_is(const struct place *place, const char *kind)
@@ -105,16 +132,38 @@ void planner_referrers_load(struct planner *p);
 struct place *planner_place(struct planner *p, struct slice address); /* creates it */
 struct place *planner_target(struct planner *p, struct slice target); /* in any spelling; NULL: unknown */
 bool planner_leads_only_to(struct planner *p, const struct place *alias, const struct user *user);
+bool planner_is_absent(const struct planner *p, const struct user *user); /* according to an earlier sync */
+
+/* plan_siblings.c */
+const struct sibling *planner_siblings(struct planner *p); /* the first */
+const struct sibling *planner_sibling(struct planner *p, struct slice address);
+struct user *planner_sibling_user(struct planner *p, const char *id);
+
+/* plan_primary.c */
+struct entry_address {
+    struct slice given, canonical;
+    enum { ADDRESS_NONE, ADDRESS_BAD, ADDRESS_FOREIGN, ADDRESS_SERVED } class;
+};
+struct entry_address planner_address(struct planner *p, struct slice given);
+/* user: the subject's account, here or in a sibling, or NULL. */
+struct entry_address planner_primary(struct planner *p, const struct subject *s, const struct user *user);
+/* Is it a managed alias of that entry, in any domain? kind NULL: of any kind. */
+bool planner_alias_is(const struct planner *p, struct slice address, const char *kind, const char *id);
 
 /* plan_entries.c: reads the snapshot, and decides between entries that ask for the same address. */
 void planner_entries_load(struct planner *p, const struct sync_snapshot *snapshot);
+void planner_entries_read(struct planner *p);
 struct subject *place_winner(const struct place *place);
 /* Why the subject cannot have the address, or NULL. It does not consider whether a present user moves away from it. */
 const char *planner_obstacle(struct planner *p, const struct place *place, const struct subject *s);
 
 /* plan_users.c */
 void planner_users(struct planner *p);
-/* Renames the account of someone who has left, to free the address. */
+/* Only the locks of disabled entries. It needs planner_entries_load, but not planner_entries_read. */
+void planner_disabled_users(struct planner *p);
+/* Has the user left, or is the entry disabled while an enabled one has its address? */
+bool user_gives_way(const struct user *user);
+/* Renames the account of such a user, to free the address. */
 void planner_evict(struct planner *p, struct user *user);
 
 /* plan_aliases.c */

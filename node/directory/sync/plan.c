@@ -82,8 +82,16 @@ static void planner_run(struct planner p, const struct sync_snapshot *snapshot)
         p.change_end[i] = &p.plan->changes[i];
     planner_state_load(&p);
     planner_entries_load(&p, snapshot);
-    planner_users(&p);
-    planner_aliases(&p);
+    if (p.options->incomplete) {
+        planner_disabled_users(&p);
+    } else {
+        planner_entries_read(&p);
+        planner_users(&p);
+        planner_aliases(&p);
+    }
+    sync_map_close(&p.siblings);
+    sync_map_close(&p.sibling_users);
+    sync_map_close(&p.primaries);
     sync_map_close(&p.places);
     sync_map_close(&p.users);
     sync_map_close(&p.subjects);
@@ -125,6 +133,8 @@ void sync_plan_make(struct store_view *v, const struct sync_snapshot *snapshot, 
     struct slice stored = sync_attribute(v, owner_domain(slice_str(options->domain)), ATTRIBUTE_DIRECTORY_HOLD);
     bool was_held = stored.n > 0;
     planner_run(p, snapshot);
+    if (options->incomplete)
+        return;
     const struct sync_removals removals = plan_r->removals;
     const struct sync_removals managed = plan_r->managed;
     struct sync_removals baseline;

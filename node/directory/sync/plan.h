@@ -27,7 +27,7 @@ enum sync_phase {
     SYNC_PHASES
 };
 
-enum { SYNC_ATTRIBUTES_MAX = 8, SYNC_HELD_LOCKS_KEPT = 50 };
+enum { SYNC_ATTRIBUTES_MAX = 9, SYNC_HELD_LOCKS_KEPT = 50 };
 
 /* Everything that it points to belongs to the plan. */
 struct sync_change {
@@ -69,7 +69,8 @@ struct sync_options {
     uint64_t removals_allowed; /* the operator has confirmed so many (sync_removals_total) */
     const char *const *adopt;  /* canonical addresses, or the domain: to be taken over although that is not automatic */
     size_t adopt_n;
-    bool preview; /* include the removals even if they are held */
+    bool preview;    /* include the removals even if they are held */
+    bool incomplete; /* a search has failed: only lock the users whose entries were read and are disabled */
 };
 
 struct sync_removals {
@@ -80,7 +81,7 @@ static inline size_t sync_removals_total(const struct sync_removals *r)
     return r->users + r->aliases + r->members;
 }
 
-/* Users who can still log in because their locks are held. */
+/* Missing users who can still log in because their locks are held. */
 struct sync_held_locks {
     size_t n;
     const char *addresses[SYNC_HELD_LOCKS_KEPT]; /* of the first ones */
@@ -99,7 +100,7 @@ struct sync_plan {
     /* What the snapshot lacks, and out of how many. If that is suspicious, the removals are held: not part of the plan. */
     struct sync_removals removals, managed;
     bool held;
-    struct sync_held_locks held_disabled, held_absent;
+    struct sync_held_locks held_absent;
     struct sync_map failed; /* sync_change_failed */
 };
 

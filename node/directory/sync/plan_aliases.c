@@ -12,6 +12,7 @@ enum {
     LIST_TARGETS_MAX = 1000,         /* the store's limit for an alias */
     PART_TARGETS_MEAN = 500,         /* at most; members are spread by hash, so that one change rewrites one part */
     LIST_WORK_MAX = 5 * 1000 * 1000, /* memberships in all expanded groups */
+    MEMBERS_NAMED_MAX = 1000,        /* of those that one group's list lacks */
 };
 
 /* ---- sets of addresses: a buffer of pointers ---- */
@@ -69,8 +70,8 @@ static void restrictions_plan(struct planner *p, struct sync_change *c, const st
 {
     struct slice senders = {0};
     struct slice send_as = slice_str(s && s->entry->group ? "none" : "");
-    if (c->phase == SYNC_LIST_SET && s && s->list) {
-        const struct attribute_owner old = owner_alias(slice_str(s->list->address));
+    if (c->phase == SYNC_LIST_SET && s && (s->list || s->sibling_list)) {
+        const struct attribute_owner old = owner_alias(slice_str(s->list ? s->list->address : s->sibling_list));
         senders = sync_attribute(p->view, old, ATTRIBUTE_LIST_SENDERS);
         send_as = sync_attribute(p->view, old, ATTRIBUTE_LIST_SEND_AS);
     }
@@ -116,6 +117,29 @@ static void members_resolve(struct planner *p, struct subject *group)
     }
 }
 
+static const char *member_omission(const struct subject *member)
+{
+    if (!member)
+        return "no entry of that name matches the user filter or the group filter";
+    return member->entry->group || member->final ? NULL : "it has no usable address";
+}
+
+/* groupOfNames needs a member, so an empty group often has one with an empty name. */
+static void omissions_report(struct planner *p, struct subject *group)
+{
+    const struct ldap_values *members = &group->entry->record.members;
+    size_t n = 0;
+    for (size_t i = 0; i < members->n && !group->members_reported; i++) {
+        struct slice name = members->values[i];
+        const char *why = name.n ? member_omission(sync_map_get(&p->subjects_by_dn, name)) : NULL;
+        if (why && n++ < MEMBERS_NAMED_MAX)
+            planner_skip(p, group, "the member %.*s is left out: %s", (int)name.n, (const char *)name.p, why);
+    }
+    if (n > MEMBERS_NAMED_MAX)
+        planner_skip(p, group, "%zu more members are left out", n - MEMBERS_NAMED_MAX);
+    group->members_reported = true;
+}
+
 /* False: LIST_WORK_MAX is exhausted. */
 static bool members_expand(struct planner *p, struct subject *group, struct buf *set)
 {
@@ -123,8 +147,9 @@ static bool members_expand(struct planner *p, struct subject *group, struct buf 
     group->visited_by = group;
     group->next_pending = NULL;
     while (pending && p->list_work <= LIST_WORK_MAX) {
-        const struct subject *next = pending;
+        struct subject *next = pending;
         pending = pending->next_pending;
+        omissions_report(p, next);
         p->list_work += next->member_n;
         for (size_t i = 0; i < next->member_n; i++) {
             struct subject *member = next->members[i];
@@ -253,13 +278,13 @@ static bool place_acquire(struct planner *p, struct place *place, const struct s
     if (!place->kind && planner_leads_only_to(p, place, s->user) && !planner_may_adopt(p, place))
         return false; /* a local alias does the same already */
     const char *obstacle = planner_obstacle(p, place, s);
-    if (!obstacle && holder && holder->subject && holder->final == place->address)
+    if (!obstacle && holder && !user_gives_way(holder) && holder->final == place->address)
         obstacle = "belongs to another user";
     if (obstacle) {
         planner_skip(p, s, "%s %s", place->address, obstacle);
         return false;
     }
-    if (holder && !holder->subject)
+    if (holder && user_gives_way(holder))
         planner_evict(p, holder);
     return place->assigned = true;
 }
@@ -268,9 +293,10 @@ static bool place_acquire(struct planner *p, struct place *place, const struct s
 static void addresses_acquire(struct planner *p, struct subject *s)
 {
     size_t n = 0;
-    if (s->entry->group && place_acquire(p, s->wanted, s))
+    bool list = s->entry->group && !s->guest;
+    if (list && place_acquire(p, s->wanted, s))
         s->final = s->wanted->address;
-    else if (s->entry->group)
+    else if (list)
         s->frozen = true;
     for (size_t i = 0; s->final && i < s->extra_n; i++)
         if (place_acquire(p, s->extra[i], s))
@@ -285,11 +311,17 @@ static void leftover_plan(struct planner *p, struct place *place)
     const struct subject *s = sync_map_get(&p->subjects, slice_str(place->owner));
     const struct user *user = sync_map_get(&p->users, slice_str(place->owner));
     bool part = place_is(place, DIRECTORY_ALIAS_PART);
-    bool present = s && s->wanted && s->final;
+    bool present = s && (s->wanted || s->guest) && s->final;
     if ((s && s->frozen) || (user && !user->subject)) /* those who have left still receive mail */
         return;
     if (present && (place_is(place, DIRECTORY_ALIAS_FORMER) || place_is(place, DIRECTORY_ALIAS_LIST))) {
         alias_plan(p, place, DIRECTORY_ALIAS_FORMER, s->id, &s->final, 1);
+        return;
+    }
+    const struct user *away =
+        !user && (!s || place_is(place, DIRECTORY_ALIAS_FORMER)) ? planner_sibling_user(p, place->owner) : NULL;
+    if (away) { /* as above, for an account in a sibling */
+        alias_plan(p, place, place->kind, place->owner, &away->final, 1);
         return;
     }
     p->plan->removals.aliases += !part;
@@ -314,7 +346,7 @@ void planner_aliases(struct planner *p)
     for (struct subject *s = p->first_subject; s; s = s->next) {
         if (s->entry->group)
             members_resolve(p, s);
-        if (s->wanted)
+        if (s->wanted || s->guest)
             addresses_acquire(p, s);
     }
     for (struct subject *s = p->first_subject; s; s = s->next) {

@@ -33,6 +33,12 @@ bool planner_leads_only_to(struct planner *p, const struct place *alias, const s
            planner_target(p, alias->targets) == user->place;
 }
 
+bool planner_is_absent(const struct planner *p, const struct user *user)
+{
+    return slice_eq(sync_attribute(p->view, owner_account(user->account.id), ATTRIBUTE_DIRECTORY_STATE),
+                    SLICE_LITERAL(DIRECTORY_ABSENT));
+}
+
 static bool user_load(void *arg, const struct store_account *account)
 {
     struct planner *p = arg;
@@ -58,7 +64,7 @@ static bool user_load(void *arg, const struct store_account *account)
 static bool alias_load(void *arg, struct slice address, struct slice targets)
 {
     struct planner *p = arg;
-    if (!slice_eq(slice_from(address, slice_find(address, '@') + 1), slice_str(p->options->domain)))
+    if (!slice_eq(domain_of(address), slice_str(p->options->domain)))
         return false;
     struct place *place = planner_place(p, address);
     struct slice mark = sync_attribute(p->view, owner_alias(address), ATTRIBUTE_DIRECTORY_ALIAS);
@@ -71,16 +77,29 @@ static bool alias_load(void *arg, struct slice address, struct slice targets)
     return true;
 }
 
+/* The alias that a move from a sibling has left there. */
+static const char *sibling_former_find(struct planner *p, const struct user *u, struct slice address)
+{
+    struct slice targets;
+    bool unmarked = store_alias_find(p->view, address, &targets) == 0 && slice_eq(targets, u->account.address) &&
+                    sync_attribute(p->view, owner_alias(address), ATTRIBUTE_DIRECTORY_ALIAS).n == 0;
+    return unmarked ? arena_str(p->arena, address) : NULL;
+}
+
 static void rename_complete(struct planner *p, const struct user *u)
 {
     struct slice local = sync_attribute(p->view, owner_account(u->account.id), ATTRIBUTE_DIRECTORY_RENAME);
-    if (local.n == 0)
+    if (local.n == 0 || slice_eq(local, u->account.address)) /* a sibling's sync is moving the account */
         return;
-    struct place *old = planner_place(
-        p, slice_str(planner_format(p, "%.*s@%s", (int)local.n, (const char *)local.p, p->options->domain)));
     struct sync_change *c = planner_change(p, SYNC_UPDATE, u->place->address, u->id);
     c->detail = "interrupted rename";
     planner_attribute(p, c, ATTRIBUTE_DIRECTORY_RENAME, slice_str(""));
+    if (domain_of(local).n) {
+        c->former = sibling_former_find(p, u, local);
+        return;
+    }
+    struct place *old = planner_place(
+        p, slice_str(planner_format(p, "%.*s@%s", (int)local.n, (const char *)local.p, p->options->domain)));
     if (!old->kind && planner_leads_only_to(p, old, u)) {
         old->kind = DIRECTORY_ALIAS_FORMER;
         old->owner = u->id;
@@ -127,19 +146,46 @@ static void referrers_add(struct planner *p, struct slice targets, struct referr
     }
 }
 
-void planner_referrers_load(struct planner *p)
+static bool forward_load(void *arg, const struct store_account *account)
 {
+    struct planner *p = arg;
     struct store_sieve sieve;
     struct store_forward forward;
+    const struct script_owner owner = {.kind = SCRIPT_OWNER_ACCOUNT, .account = account->id};
+    if (store_sieve_get(p->view, &owner, &sieve) == 0 && sieve.forward &&
+        store_forward_get(p->view, sieve.forward, &forward) == 0)
+        referrers_add(p, forward.targets, (struct referrer){.account = account->id});
+    return true;
+}
+
+struct sibling_scan {
+    struct planner *planner;
+    const char *domain;
+};
+
+static bool sibling_alias_load(void *arg, struct slice address, struct slice targets)
+{
+    const struct sibling_scan *scan = arg;
+    if (!slice_eq(domain_of(address), slice_str(scan->domain)))
+        return false;
+    struct place *alias = arena_alloc(scan->planner->arena, sizeof *alias);
+    alias->address = arena_str(scan->planner->arena, address);
+    referrers_add(scan->planner, targets, (struct referrer){.alias = alias});
+    return true;
+}
+
+void planner_referrers_load(struct planner *p)
+{
     if (p->referrers_loaded)
         return;
     p->referrers_loaded = true;
+    for (const struct sibling *s = planner_siblings(p); s; s = s->next) {
+        store_alias_each(p->view, slice_str(planner_format(p, "@%s", s->domain)), sibling_alias_load,
+                         &(struct sibling_scan){p, s->domain});
+        store_account_each(p->view, slice_str(s->domain), slice_str(""), forward_load, p);
+    }
     for (struct place *place = p->first_place; place; place = place->next)
         referrers_add(p, place->targets, (struct referrer){.alias = place});
-    for (const struct user *u = p->first_user; u; u = u->next) {
-        const struct script_owner owner = {.kind = SCRIPT_OWNER_ACCOUNT, .account = u->account.id};
-        if (store_sieve_get(p->view, &owner, &sieve) == 0 && sieve.forward &&
-            store_forward_get(p->view, sieve.forward, &forward) == 0)
-            referrers_add(p, forward.targets, (struct referrer){.account = u->account.id});
-    }
+    for (const struct user *u = p->first_user; u; u = u->next)
+        forward_load(p, &u->account);
 }

@@ -136,9 +136,9 @@ static bool are_unlocks_suspicious(const struct planner *p)
 {
     size_t n = 0;
     for (const struct subject *s = p->first_subject; s; s = s->next) {
-        if (!s->entry->group && (!s->entry->record.disabled_missing || s->entry->record.disabled))
+        if (!s->entry->group && !s->entry->record.disabled_missing)
             return false;
-        n += is_locked_as_disabled(p, s->user);
+        n += !s->status && is_locked_as_disabled(p, s->user);
     }
     return n >= SUSPICIOUS_UNLOCKS;
 }
@@ -150,36 +150,71 @@ static void held_lock_add(struct sync_held_locks *locks, const struct user *u)
     locks->n++;
 }
 
+static void state_plan(struct update *update, const char *state, enum ldap_status status)
+{
+    bool dated = status > LDAP_DISABLED && store_view_format(update->planner->view) >= STORE_FORMAT_DIRECTORY_STATUS;
+    update_attribute(update, ATTRIBUTE_DIRECTORY_STATE, slice_str(state), state[0] ? state : "enabled");
+    update_attribute(update, ATTRIBUTE_DIRECTORY_REASON, slice_str(dated ? ldap_status_names[status] : ""),
+                     dated ? ldap_status_names[status] : NULL);
+}
+
+/* Nothing holds this lock back: unlike a missing entry, a disabled one is no accident of a search. Returns whether it applies. */
+static bool disabled_plan(struct update *update)
+{
+    static const char *const reasons[LDAP_STATUSES] = {[LDAP_DISABLED] = "disabled in the directory",
+                                                       [LDAP_EXPIRED] = "expired in the directory",
+                                                       [LDAP_NOT_YET_VALID] = "not yet valid in the directory"};
+    const struct user *u = update->user;
+    /* An entry that has lost its address is not the user's subject. */
+    const struct subject *s = u->subject ? u->subject : sync_map_get(&update->planner->subjects, slice_str(u->id));
+    if (!s || !s->status)
+        return false;
+    lock_plan(update->planner, u, reasons[s->status]);
+    if (u->subject || !planner_is_absent(update->planner, u))
+        state_plan(update, DIRECTORY_DISABLED, s->status);
+    return true;
+}
+
+static void enabled_plan(struct update *update, const struct subject *s)
+{
+    if (update->planner->hold_unlocks && is_locked_as_disabled(update->planner, update->user)) {
+        planner_skip(update->planner, s,
+                     "stays locked, because no entry has the attribute of --map disabled: correct that, or "
+                     "use mailctl user unlock");
+        return;
+    }
+    unlock_plan(update);
+    state_plan(update, "", LDAP_ENABLED);
+}
+
 static void user_plan(struct planner *p, const struct user *u)
 {
     struct update update = {.planner = p, .user = u};
     const struct subject *s = u->subject;
-    if (attribute_of(p, u, ATTRIBUTE_DIRECTORY_STATE).n == 0) {
-        p->plan->managed.users++;
-        p->plan->removals.users += !s;
-    }
-    if (s && s->entry->record.disabled_unknown)
-        return;
     if (s && !s->frozen)
         profile_plan(&update, s);
-    if (s && !s->entry->record.disabled) {
-        if (s->frozen)
-            return;
-        if (p->hold_unlocks && is_locked_as_disabled(p, u)) {
-            planner_skip(p, s,
-                         "stays locked, because no entry has the attribute of --map disabled: correct that, or "
-                         "use mailctl user unlock");
-            return;
-        }
-        unlock_plan(&update);
-        update_attribute(&update, ATTRIBUTE_DIRECTORY_STATE, slice_str(""), "enabled");
-    } else if (!p->hold_users) {
-        const char *state = s ? DIRECTORY_DISABLED : DIRECTORY_ABSENT;
-        lock_plan(p, u, s ? "disabled in the directory" : "no longer in the directory");
-        update_attribute(&update, ATTRIBUTE_DIRECTORY_STATE, slice_str(state), state);
-    } else if (account_logs_in(u->account.state)) {
-        held_lock_add(s ? &p->plan->held_disabled : &p->plan->held_absent, u);
+    bool disabled = disabled_plan(&update);
+    if (attribute_of(p, u, ATTRIBUTE_DIRECTORY_STATE).n == 0) {
+        p->plan->managed.users++;
+        p->plan->removals.users += !s && !disabled;
     }
+    if (disabled || (s && s->frozen))
+        return;
+    if (s) {
+        enabled_plan(&update, s);
+    } else if (!p->hold_users) {
+        lock_plan(p, u, "no longer in the directory");
+        state_plan(&update, DIRECTORY_ABSENT, LDAP_ENABLED);
+    } else if (account_logs_in(u->account.state)) {
+        held_lock_add(&p->plan->held_absent, u);
+    }
+}
+
+void planner_disabled_users(struct planner *p)
+{
+    for (const struct user *u = p->first_user; u; u = u->next)
+        if (u->id)
+            disabled_plan(&(struct update){.planner = p, .user = u});
 }
 
 /* ---- renames ---- */
@@ -232,6 +267,12 @@ static struct sync_change *user_move(struct planner *p, enum sync_phase phase, s
     return c;
 }
 
+bool user_gives_way(const struct user *u)
+{
+    const struct subject *s = u->subject, *winner = place_winner(u->place);
+    return !s || (s->status && s->wanted == u->place && winner && winner != s);
+}
+
 void planner_evict(struct planner *p, struct user *u)
 {
     const char *address = u->place->address;
@@ -242,6 +283,9 @@ void planner_evict(struct planner *p, struct user *u)
     const char *dot = n == 0 || address[n - 1] == '.' ? "" : ".";
     user_move(p, SYNC_VACATE, u,
               planner_format(p, "%.*s%sleft-%" PRIu64 "@%s", (int)n, address, dot, u->account.id, p->options->domain));
+    planner_place(p, slice_str(u->final))->assigned = true; /* it may be an alias from an earlier eviction */
+    if (u->subject)
+        u->subject->final = u->final;
 }
 
 /* ---- who gets which address ---- */
@@ -275,13 +319,13 @@ static void addresses_decide(struct planner *p)
             continue;
         const struct user *holder = s->wanted->user;
         const char *obstacle = planner_obstacle(p, s->wanted, s);
-        if (!obstacle && holder && holder->subject && !is_moving(holder->subject))
+        if (!obstacle && holder && !user_gives_way(holder) && !is_moving(holder->subject))
             obstacle = "belongs to another user";
         if (obstacle)
             subject_block(p, s, obstacle);
     }
     for (struct subject *s = p->first_subject; s; s = s->next)
-        if (is_moving(s) && !s->user && max && p->user_n++ >= max)
+        if (is_moving(s) && (!s->user || s->user->sibling) && max && p->user_n++ >= max)
             subject_block(p, s, "is not created: the domain has reached its maximum number of users");
 }
 
@@ -292,9 +336,9 @@ static void add_plan(struct planner *p, const struct subject *s)
     c->detail = planner_format(p, "%s", s->entry->dn);
     planner_attribute(p, c, ATTRIBUTE_DIRECTORY_ID, slice_str(s->id));
     profile_plan(&(struct update){.planner = p, .change = c}, s);
-    if (s->entry->record.disabled) {
+    if (s->status) {
         c->state = ACCOUNT_NO_LOGIN;
-        planner_attribute(p, c, ATTRIBUTE_DIRECTORY_STATE, SLICE_LITERAL(DIRECTORY_DISABLED));
+        state_plan(&(struct update){.planner = p, .change = c}, DIRECTORY_DISABLED, s->status);
         planner_attribute(p, c, ATTRIBUTE_DIRECTORY_LOCK, SLICE_LITERAL(DIRECTORY_LOCK_ACTIVE));
     }
     if (in_use)
@@ -304,6 +348,8 @@ static void add_plan(struct planner *p, const struct subject *s)
 static void move_plan(struct planner *p, const struct subject *s)
 {
     const struct subject *successor = place_winner(s->user->place);
+    if (s->user->sibling && planner_is_absent(p, s->user)) /* or the sibling would fetch it back */
+        state_plan(&(struct update){.planner = p, .user = s->user}, "", LDAP_ENABLED);
     if (successor && is_moving(successor) && successor->wanted == s->user->place)
         user_move(p, SYNC_VACATE, s->user, temporary_address(p, s->id));
     user_move(p, SYNC_RENAME, s->user, s->final)->adopts = s->wanted->targets.n && !s->wanted->kind;
@@ -323,7 +369,7 @@ void planner_users(struct planner *p)
         if (!is_moving(s))
             continue;
         s->wanted->assigned = true;
-        if (s->wanted->user && !s->wanted->user->subject)
+        if (s->wanted->user && user_gives_way(s->wanted->user))
             planner_evict(p, s->wanted->user);
         if (s->user)
             move_plan(p, s);

@@ -1,10 +1,10 @@
 #include "node/directory/sync/run.h"
 
-#include "base/clock.h"
 #include "base/escape.h"
 #include "base/log.h"
 #include "node/cluster/writes.h"
 #include "node/auth/password.h"
+#include "node/directory/sync/read.h"
 #include "node/runtime/proposal.h"
 #include "node/runtime/waiter.h"
 #include "node/trace/trace.h"
@@ -14,7 +14,6 @@
 #include <stdio.h>
 
 enum {
-    READ_MS = 15 * 60 * 1000, /* for all searches together */
     BARRIER_MS = 10 * 1000,
     /* Other writes wait for one batch at most. The weight of a change is 1, and 1 more for so many addresses in it. */
     BATCH_WEIGHT = 128,
@@ -29,69 +28,6 @@ json_t *sync_text(const char *text)
     json_t *string = json_string((const char *)buf_slice(&escaped).p);
     buf_close(&escaped);
     return string;
-}
-
-/* ---- reading ---- */
-
-struct reading {
-    struct sync_run *run;
-    const struct ldap_config *config;
-    struct sync_snapshot *snapshot;
-    struct arena scratch;
-    int64_t now_ms;
-    bool groups, full;
-};
-
-static int entry_take(void *arg, const struct ldap_entry *entry)
-{
-    struct reading *r = arg;
-    struct ldap_record record;
-    ldap_record_read(r->config, entry, r->now_ms, &r->scratch, &record);
-    int rc = sync_snapshot_add(r->snapshot, entry->dn, r->groups, &record);
-    arena_reset(&r->scratch);
-    r->run->done = r->snapshot->n;
-    r->full = rc != 0;
-    return rc;
-}
-
-static int search(struct reading *r, struct ldap_client *client, bool groups)
-{
-    const char *attributes[LDAP_QUERY_ATTRIBUTES];
-    struct ldap_query query =
-        groups ? ldap_groups_query(r->config, attributes) : ldap_users_query(r->config, attributes);
-    query.each = entry_take;
-    query.arg = r;
-    r->groups = groups;
-    int rc = ldap_client_search(client, &query, &r->run->error);
-    if (r->full)
-        err_set(&r->run->error, rc, "the entries exceed %d MB: narrow the filters", SYNC_SNAPSHOT_BYTES_MAX >> 20);
-    else if (rc == ERR_NOTFOUND)
-        err_set(&r->run->error, rc, "the directory does not have %s, or hides it from the service account: check %s",
-                query.base, groups ? "--group-base" : "--base");
-    return rc;
-}
-
-static int directory_read(struct sync_run *run, const struct ldap_config *config, struct sync_snapshot *snapshot)
-{
-    struct replication *replication = run->services->replication;
-    struct reading r = {
-        .run = run, .config = config, .snapshot = snapshot, .now_ms = replication_clock_ms(replication)};
-    struct ldap_client *client = NULL;
-    struct buf password = {0};
-    run->stage = SYNC_READING;
-    int rc = ldap_config_password(config, replication, &password, &run->error);
-    if (rc == 0)
-        rc = ldap_client_open(config, buf_slice(&password), &run->cancel, &client, &run->error);
-    buf_wipe(&password);
-    if (rc == 0) {
-        ldap_client_set_deadline(client, clock_steady_ms() + READ_MS);
-        rc = search(&r, client, false);
-    }
-    if (rc == 0 && config->group_filter)
-        rc = search(&r, client, true);
-    ldap_client_free(&client);
-    arena_close(&r.scratch);
-    return rc;
 }
 
 /* ---- the store ---- */
@@ -160,8 +96,9 @@ static void skip_report(struct sync_run *run, const char *object, const char *re
         json_array_append_new(run->skips, sync_text(line));
 }
 
-static void held_locks_report(struct sync_run *run, const struct sync_held_locks *locks, const char *why)
+static void held_locks_report(struct sync_run *run, const struct sync_held_locks *locks)
 {
+    static const char why[] = "no longer in the directory";
     char line[512];
     for (size_t i = 0; i < locks->n && i < SYNC_HELD_LOCKS_KEPT; i++) {
         snprintf(line, sizeof line, "Not locked yet: %s is %s", locks->addresses[i], why);
@@ -296,7 +233,7 @@ static int plan_execute(struct session *s)
 /* ---- the whole ---- */
 
 /* New accounts get a valid hash of a password that nobody knows. */
-static int plan_make(struct session *s, const struct sync_snapshot *snapshot)
+static int plan_make(struct session *s, const struct sync_snapshot *snapshot, bool incomplete)
 {
     struct sync_run *run = s->run;
     struct sync_options options = run->options;
@@ -307,6 +244,7 @@ static int plan_make(struct session *s, const struct sync_snapshot *snapshot)
            password_hash_random(slice_make(secret, sizeof secret), hash) == 0);
     mem_wipe(secret, sizeof secret);
     options.password = hash;
+    options.incomplete = incomplete;
     int rc = barrier_wait(s);
     if (rc || (rc = view_open(s, &v)))
         return rc;
@@ -318,8 +256,7 @@ static int plan_make(struct session *s, const struct sync_snapshot *snapshot)
     run->held = s->plan.held;
     run->removals = s->plan.removals;
     run->managed = s->plan.managed;
-    held_locks_report(run, &s->plan.held_disabled, "disabled in the directory");
-    held_locks_report(run, &s->plan.held_absent, "no longer in the directory");
+    held_locks_report(run, &s->plan.held_absent);
     return 0;
 }
 
@@ -330,7 +267,49 @@ static int config_load(struct session *s, struct ldap_config *config_r)
     if (rc || (rc = view_open(s, &v)))
         return rc;
     store_view_close(&v);
-    return ldap_config_parse(buf_slice(&s->config), config_r, &s->run->error);
+    rc = ldap_config_parse(buf_slice(&s->config), config_r, &s->run->error);
+    return rc ? rc : ldap_config_unseal(config_r, s->run->services->replication, &s->run->error);
+}
+
+/* Closes the snapshot before it writes. */
+static int snapshot_apply(struct session *s, struct sync_snapshot *snapshot, bool incomplete)
+{
+    int rc = plan_make(s, snapshot, incomplete);
+    sync_snapshot_close(snapshot);
+    return rc ? rc : plan_execute(s);
+}
+
+/* Tells all nodes, and the next leader, whether the sync fails. It writes only when that changes. */
+static void failure_record(struct session *s, bool failing)
+{
+    const struct attribute_owner owner = owner_domain(slice_str(s->run->options.domain));
+    struct store_view *v;
+    if (buf_len(&s->config) == 0 || view_open(s, &v))
+        return;
+    bool changes = store_view_format(v) >= STORE_FORMAT_DIRECTORY_STATUS &&
+                   failing != (sync_attribute(v, owner, ATTRIBUTE_DIRECTORY_FAILING).n > 0);
+    store_view_close(&v);
+    if (!changes)
+        return;
+    struct arena arena = {0};
+    struct proposal proposal;
+    Merlion__Command command;
+    attributes_command_add(&arena, attributes_command(&arena, &command), owner,
+                           SLICE_LITERAL(ATTRIBUTE_DIRECTORY_FAILING), slice_str(failing ? "1" : ""));
+    proposal_begin(&proposal, s->run->services->replication, &s->waiter, &command, 0);
+    waiter_wait(&s->waiter);
+    (void)proposal_end(&proposal, NULL); /* the next sync tries again */
+    arena_close(&arena);
+}
+
+/* What a failed sync still does. Its error stays that of the failure. */
+static void failure_handle(struct session *s, struct sync_snapshot *part)
+{
+    const struct err_detail error = s->run->error;
+    failure_record(s, true);
+    if (part->n)
+        (void)snapshot_apply(s, part, true);
+    s->run->error = error;
 }
 
 int sync_run(struct sync_run *run)
@@ -338,21 +317,24 @@ int sync_run(struct sync_run *run)
     struct session s = {.run = run};
     struct ldap_config config = {0};
     struct sync_snapshot snapshot = {0};
+    bool writes = !run->options.preview;
     run->skips = json_array();
     run->held_locks = json_array();
     waiter_init(&s.waiter);
     int rc = config_load(&s, &config);
     if (rc == 0)
-        rc = directory_read(run, &config, &snapshot);
-    if (rc == 0)
-        rc = plan_make(&s, &snapshot);
-    sync_snapshot_close(&snapshot);
+        rc = sync_read(run, &config, &snapshot);
     ldap_config_close(&config);
     if (rc == 0)
-        rc = plan_execute(&s);
-    if (rc == 0 && s.plan.users == 0 && s.plan.unusable && s.plan.skips && !run->held && !run->options.preview)
+        rc = snapshot_apply(&s, &snapshot, false);
+    if (rc == 0 && s.plan.users == 0 && s.plan.unusable && s.plan.skips && !run->held && writes)
         rc = err_set(&run->error, ERR_INVALID, "every user entry was skipped, such as %.200s: %s", s.plan.skips->dn,
                      s.plan.skips->reason);
+    if (rc == 0 && writes)
+        failure_record(&s, false);
+    else if (rc != ERR_CANCELED && rc != ERR_NOTLEADER && writes)
+        failure_handle(&s, &snapshot);
+    sync_snapshot_close(&snapshot);
     sync_plan_close(&s.plan);
     buf_close(&s.config);
     waiter_close(&s.waiter);

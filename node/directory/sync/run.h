@@ -29,7 +29,8 @@ struct sync_run {
 };
 
 /* Returns 0, also if some entries were skipped or removals are held; or an error, explained in run->error. After ERR_NOTLEADER,
- * ERR_CANCELED and errors of replication, a part of the changes may have been made. */
+ * ERR_CANCELED and errors of replication, a part of the changes may have been made. After a failed search, the disabled entries that
+ * it has returned are locked. */
 int sync_run(struct sync_run *run);
 
 /* Text from a directory as a JSON string, with invalid UTF-8 and control characters escaped. */

@@ -241,7 +241,10 @@ def connect_directory(c, slapd):
     c.fill_all({"Servers": slapd.tls_url, "Base DN": BASE, "Service account": SERVICE, "Password of the service account": SERVICE_PASSWORD,
                 "Seconds between syncs": "0"})
     c.choose_file("CA certificates", slapd.ca)
+    c.choose_file("Client certificate", slapd.dir + "/client.pem")
+    c.choose_file("Key of the client certificate", slapd.dir + "/client.key")
     c.submit("Save", "Only by hand")
+    c.see("CN=Directory client, valid until")
     c.button("Test the directory")
     c.see("The test passed")
     c.look("directory-test")

@@ -49,10 +49,10 @@ class World:
     def user(self, name):
         return self.answer("user", "show", at(name))
 
-    def send(self, name):
+    def send(self, name, domain=DOMAIN):
         self.sent += 1
         s = Smtp(self.node, "lmtp")
-        s.send("sam@far.example", [at(name)], f"Subject: message {self.sent}\r\n\r\ntext\r\n".encode())
+        s.send("sam@far.example", [f"{name}@{domain}"], f"Subject: message {self.sent}\r\n\r\ntext\r\n".encode())
         s.quit()
 
 
@@ -96,6 +96,9 @@ def changes(w):
     w.send("a")
     check((w.user("bob")["messages"], w.user("ann")["messages"]) == (3, 1), "the mail did not follow a swap")
     s.rename("ann", "lee", at("lee"))
+    skips = [c["detail"] for c in w.sync("--dry-run")["changes"] if c["action"] == "skip"]
+    check(len(skips) == 1 and s.dn("ann") in skips[0], f"a member that names no entry: {skips}")
+    s.modify(s.group_dn("team"), member=[s.dn("lee"), s.group_dn("inner")])
     for uid in "user1", "user2":
         s.disable(uid)
     w.sync()
@@ -129,6 +132,10 @@ def changes(w):
 def missing_entries(w):
     before = w.users()
     w.slapd.tool("ldapdelete", *(w.slapd.dn(f"user{i}") for i in range(9, USERS + 1)))
+    w.slapd.disable("user8")
+    w.sync_fails(5, "--allow-removals 12")
+    check(w.user("user8")["state"] == "no-login", "the hold protects a disabled user")
+    w.slapd.enable("user8")
     w.sync_fails(5, "--allow-removals 12")
     check(w.users() == before and w.status()["state"] == "held", "half an answer has locked users")
     check(f"Not locked yet: {at('user9')}" in w.ctl("directory", "status", DOMAIN).stdout, "the held locks are not listed")
@@ -222,6 +229,32 @@ def outage(w):
     wait_for(lambda: "directory-sync-stale" not in w.problems(), 30, "the problem stays")
 
 
+def dates(w):
+    w.slapd.modify(w.slapd.dn("user6"), pwdEndTime="20200101000000Z")
+    w.slapd.modify(w.slapd.dn("user7"), pwdStartTime="29990101000000Z")
+    w.slapd.modify(w.slapd.dn("user8"), pwdAccountLockedTime="20200101000000Z")  # as after wrong passwords
+    w.sync()
+    found = [(u["state"], u["directory"]["reason"]) for u in map(w.user, ("user6", "user7", "user8"))]
+    check(found == [("no-login", "expired"), ("no-login", "not-yet-valid"), ("active", None)], str(found))
+
+
+def second_domain(w):
+    w.ctl("domain", "add", "example.edu")
+    w.slapd.add_user("kim", at("kim"), mailLocalAddress="sales@example.edu")
+    w.sync()
+    w.slapd.configure(w.node, "example.edu", "--sync-interval", "0", "--server-timeout", "30", servers=[w.proxy.url])
+    w.ctl("directory", "sync", "example.edu")
+    check("sales@example.edu" in w.ctl("alias", "list").stdout, "no alias in the second domain")
+    w.send("sales", "example.edu")
+    w.slapd.modify(w.slapd.dn("kim"), mail=["kim@home.example", "kim@example.edu"])
+    w.ctl("directory", "sync", "example.edu")
+    w.sync()
+    w.send("kim")
+    kim = w.answer("user", "show", "kim@example.edu")
+    check(kim["messages"] == 2, f"the account has not moved: {kim}")
+    until(lambda: Imap(w.node, "kim@example.edu"), 60).close()
+
+
 def other_domain(w):
     w.ctl("domain", "add", "example.net")
     r = w.ctl("user", "rename", at("lee"), "lee@example.net", ok=False)
@@ -239,6 +272,7 @@ def run(t):
     with Slapd(os.path.join(t.dir, "slapd")) as slapd:
         slapd.add_many_users(USERS, DOMAIN)
         w = World(t, slapd)
-        for part in (first_sync, changes, missing_entries, old_export, slow_directory, killed_leader, outage, other_domain):
+        for part in (first_sync, changes, missing_entries, old_export, slow_directory, killed_leader, outage, dates, second_domain,
+                     other_domain):
             part(w)
             t.say(part.__name__)

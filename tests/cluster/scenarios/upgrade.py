@@ -134,6 +134,16 @@ def zone_rule_refused(node):
         check(r.returncode and "requires a finalized upgrade" in r.stderr, f"{name} before format 4: {r.stdout}{r.stderr}")
 
 
+def directory_options_refused(node, domain):
+    """Releases before format 4 would find the configuration invalid."""
+    r = node.ctl("directory", "set", domain, "--preset", "ad", "--server", "ldaps://127.0.0.1:1", "--base", "dc=x", "--sync-interval", "0",
+                 "--map", "enabled=active", ok=False)
+    check(r.returncode and "requires a finalized upgrade" in r.stderr, f"--map enabled before format 4: {r.stdout}{r.stderr}")
+    config = {"preset": "ad", "servers": ["ldaps://127.0.0.1:1"], "base": "dc=x", "sync_interval": 0, "map": {"enabled": "active"}}
+    r = node.ctl("apply", "-", "--yes", text=json.dumps({"domain": domain, "directory": config}) + "\n", ok=False)
+    check(r.returncode and "needs format 4" in r.stdout + r.stderr, f"apply before format 4: {r.stdout}{r.stderr}")
+
+
 def zone_rule_set(node):
     """The leader needs a moment to record the zones of the nodes."""
     def attempt():
@@ -180,6 +190,7 @@ def releases_live_on(t):
             check(r.returncode and "requires a finalized upgrade" in r.stderr, f"family= while {version} may return: {r.stdout}{r.stderr}")
         if upgrade(node)["format"] < 4:
             zone_rule_refused(node)
+            directory_options_refused(node, users[0].split("@")[1])
         deprecated_metrics_agree(node)
         before, attachments = upgrade(node), []
         attachments_follow_format(node, users[0], attachments)

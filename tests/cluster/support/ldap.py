@@ -1,4 +1,4 @@
-"""A private OpenLDAP server on loopback, and a TCP proxy that makes it slow or cuts its replies."""
+"""A private OpenLDAP server on loopback, and TCP proxies that make it slow, cut its replies or fail its requests."""
 import base64
 import os
 import re
@@ -30,6 +30,7 @@ TLSCertificateKeyFile {dir}/server.key
 # As Active Directory does, accept a name with an empty password as an anonymous bind.
 allow bind_anon_dn
 sizelimit {limits}
+{more}
 database mdb
 directory {dir}/db
 maxsize 1073741824
@@ -66,7 +67,7 @@ def ldif_replace(dn, attributes):
 
 
 def certificates_make(directory, names="IP:127.0.0.1"):
-    """ca.pem, and server.pem with server.key for these subject alternative names alone."""
+    """ca.pem, and server.pem with server.key for these subject alternative names alone, and client.pem with client.key."""
     def request(name, *words):
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "30",
                         "-subj", f"/CN=Directory {name}", "-keyout", f"{name}.key", "-out", f"{name}.pem", *words],
@@ -74,16 +75,18 @@ def certificates_make(directory, names="IP:127.0.0.1"):
     request("ca")
     request("server", "-CA", "ca.pem", "-CAkey", "ca.key", "-addext", f"subjectAltName={names}",
             "-addext", "basicConstraints=CA:FALSE")
+    request("client", "-CA", "ca.pem", "-CAkey", "ca.key", "-addext", "basicConstraints=CA:FALSE")
     return os.path.join(directory, "ca.pem")
 
 
 class Slapd:
     """Users are uid=UID,ou=people and groups cn=NAME,ou=groups. Use it in a `with` statement, which starts and stops it.
-    `limits` is slapd's sizelimit; by default only paged searches get more than 500 entries."""
+    `limits` is slapd's sizelimit; by default only paged searches get more than 500 entries.
+    With `client_certs`, TLS needs the certificate client.pem of the directory."""
 
-    def __init__(self, directory, limits="size.soft=500 size.hard=500 size.prtotal=unlimited"):
+    def __init__(self, directory, limits="size.soft=500 size.hard=500 size.prtotal=unlimited", client_certs=False):
         needs("slapd", "ldap-utils")
-        self.dir, self.process = directory, None
+        self.dir, self.process, self.client_certs = directory, None, client_certs
         base = free_base(3)
         self.port, self.tls_port = base + 1, base + 2
         self.url, self.tls_url = f"ldap://127.0.0.1:{self.port}", f"ldaps://127.0.0.1:{self.tls_port}"
@@ -106,7 +109,8 @@ class Slapd:
     def limits_set(self, limits):
         """Takes effect at the next start."""
         with open(self.conf, "w") as f:
-            f.write(CONF.format(dir=self.dir, base=BASE, admin=ADMIN, limits=limits))
+            more = f"TLSCACertificateFile {self.ca}\nTLSVerifyClient demand" if self.client_certs else ""
+            f.write(CONF.format(dir=self.dir, base=BASE, admin=ADMIN, limits=limits, more=more))
 
     def start(self):
         with open(self.log, "ab") as log:
@@ -238,5 +242,36 @@ class Proxy(Forward):
                 if limit is not None and sent >= limit:
                     break
             target.shutdown(socket.SHUT_RDWR)
+        except OSError:
+            pass
+
+
+class FailingProxy(Proxy):
+    """For plain LDAP. `fault` is None or (text, action), for each request that contains the text. The action is an LDAP result
+    code to answer a bind with, "hang", or "drop": the server gets the request, and the client loses the connection."""
+
+    def __init__(self, port):
+        self.fault, self.hits = None, 0
+        super().__init__(port, "ldap")
+
+    def pump(self, source, target):
+        if source.getsockname()[1] != self.port:
+            return super().pump(source, target)
+        try:
+            while data := source.recv(65536):
+                text, action = self.fault or (None, None)
+                if text is None or text.encode() not in data:
+                    target.sendall(data)
+                    continue
+                self.hits += 1
+                if action == "drop":
+                    source.shutdown(socket.SHUT_RDWR)
+                    target.sendall(data)
+                    target.shutdown(socket.SHUT_WR)
+                    return
+                if action != "hang":  # a bind is shorter than 128 bytes, so its id starts at the third
+                    reply = data[2:4 + data[3]] + bytes([0x61, 7, 0x0a, 1, action, 4, 0, 4, 0])
+                    source.sendall(bytes([0x30, len(reply)]) + reply)
+            target.shutdown(socket.SHUT_WR)
         except OSError:
             pass

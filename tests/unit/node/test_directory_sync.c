@@ -69,29 +69,33 @@ static struct slice address_of(struct rig *r, struct slice word)
 }
 
 /* "ID ADDRESS OPTION...". An ID that starts with "g" is a group's. "-": none. Options: +ALIAS, >MEMBER, =QUOTA, ~NAME, *STAMP,
- * /NAME for the DN (default: the id), "!" for disabled, "?" if that is unknown, and "_" if its remapped attribute is missing. */
+ * /NAME for the DN (default: the id), "!" for disabled, "?" if that is unknown, "_" if its remapped attribute is missing, "^" if that of "enabled" is, "%" for expired, and &ADDRESS for a further value of
+ * the address attribute (before any +ALIAS). */
 static void line_add(struct rig *r, struct slice line)
 {
-    static struct slice aliases[WORDS_MAX];
+    static struct slice addresses[WORDS_MAX];
     static struct slice members[WORDS_MAX];
     struct slice name = slice_word(&line);
     struct slice address = slice_word(&line);
-    struct ldap_record record = {.aliases = aliases, .members.values = members};
+    struct ldap_record record = {.addresses = addresses, .members.values = members};
     bool group = name.p[0] == 'g';
     record.id = name.p[0] == '-' ? slice_str("") : name;
-    record.address = address.p[0] == '-' ? slice_str("") : address_of(r, address);
+    addresses[0] = address_of(r, address);
+    record.address_n = record.primary_n = address.p[0] != '-';
     for (struct slice word = slice_word(&line); word.n; word = slice_word(&line)) {
         struct slice value = slice_from(word, 1);
-        if (word.p[0] == '+')
-            aliases[record.alias_n++] = address_of(r, value);
+        if (word.p[0] == '+' || word.p[0] == '&')
+            addresses[record.address_n++] = address_of(r, value);
+        record.primary_n += word.p[0] == '&';
         if (word.p[0] == '>')
             members[record.members.n++] = affixed(r, "CN=", value, ", DC=A");
         if (word.p[0] == '=')
             record.has_quota = slice_u64(value, UINT64_MAX, &record.quota) == 0;
         record.name = word.p[0] == '~' ? value : record.name;
         record.password_stamp = word.p[0] == '*' ? value : record.password_stamp;
-        record.disabled |= word.p[0] == '!';
-        record.disabled_unknown |= word.p[0] == '?';
+        record.status = word.p[0] == '!' ? LDAP_DISABLED : word.p[0] == '%' ? LDAP_EXPIRED : record.status;
+        record.enabled_missing |= word.p[0] == '^';
+        record.control_missing |= word.p[0] == '?';
         record.disabled_missing |= word.p[0] == '_';
         name = word.p[0] == '/' ? value : name;
     }
@@ -383,11 +387,62 @@ static void an_unknown_state_changes_no_lock(void **state)
 {
     struct rig *r = *state;
     synced(r, "1 ann +a; 2 bob !; 3 eve; g1 all >1 >2");
-    EXPECT("1 ann +a ?; 2 bob ?; 3 eve ! ?; 4 joe ?; g1 all >1 >2 ?", "ann#1 bob#2(no-login) eve#3 a>ann all>ann,bob");
+    EXPECT("1 ann +a ?; 2 bob ?; 3 eve ?; 4 joe ?; g1 all >1 >2 ?", "ann#1 bob#2(no-login) eve#3 a>ann all>ann,bob");
     assert_int_equal(r->plan.skip_n, 4);
     assert_non_null(strstr(skips(r), "cn=4,dc=a: userAccountControl is missing"));
     assert_false(r->plan.held);
     EXPECT("1 ann +a; 2 bob; 3 eve; 4 joe; g1 all >1 >2", "ann#1 bob#2 eve#3 joe#4 a>ann all>ann,bob");
+    EXPECT("1 ann ?; 2 bob ? %; 3 eve ?; 4 joe ?; g1 all >1", "ann#1 bob#2(no-login) eve#3 joe#4 a>ann all>ann");
+}
+
+static void a_missing_enabled_attribute_locks_unless_all_lack_it(void **state)
+{
+    struct rig *r = *state;
+    EXPECT("1 ann; 2 bob; 3 eve ^", "ann#1 bob#2 eve#3(no-login)");
+    EXPECT("1 ann ^; 2 bob ^; 3 eve ^", "ann#1 bob#2 eve#3(no-login)");
+    assert_non_null(strstr(skips(r), "no entry has the attribute of --map enabled"));
+    EXPECT("1 ann ^; 2 bob; 3 eve", "ann#1(no-login) bob#2 eve#3");
+}
+
+static void the_reason_for_a_lock_waits_for_its_format(void **state)
+{
+    struct rig *r = *state;
+    EXPECT("1 ann %", "ann#1(no-login)");
+    assert_string_equal(fx_attributes(&r->f, "1", "directory.r", ""), "");
+    Merlion__FormatRaise op = MERLION__FORMAT_RAISE__INIT;
+    COMMAND(c, format_raise, FORMAT_RAISE, op);
+    op.format = STORE_FORMAT_DIRECTORY_STATUS;
+    fx_format(&r->f, op.format);
+    assert_int_equal(fx_run(&r->f, &c), 0);
+    synced(r, "1 ann %");
+    assert_string_equal(fx_attributes(&r->f, "1", "directory.r", ""), "directory.reason=expired");
+    EXPECT("1 ann", "ann#1");
+    assert_string_equal(fx_attributes(&r->f, "1", "", ""), "directory.id=1");
+}
+
+static void the_order_of_addresses_means_nothing(void **state)
+{
+    struct rig *r = *state;
+    fx_user(&r->f, "tan@a.org", 0);
+    EXPECT("1 b &a; 2 bob@c.org &bob; 3 info &zoe; 4 info &yan; 5 al &kim.lee /KimLee; 6 t &tan",
+           "a#2 bob#3 kim.lee#6 tan#1 yan#5 zoe#4 al>kim.lee b>a t>tan");
+    EXPECT("1 a &b &0; 2 bob &bob@c.org &a..b; 3 zoe &info; 4 yan; 5 kim.lee &al /Al; 6 tan &t",
+           "a#2 bob#3 kim.lee#6 tan#1 yan#5 zoe#4 0>a al>kim.lee b>a info>zoe t>tan");
+    assert_non_null(strstr(synced(r, "1 a; 2 bob; 3 info &z; 4 yan; 5 kim.lee; 6 tan; g1 staff &all >1"), "all>a "));
+    assert_non_null(strstr(synced(r, "1 a; 2 bob; 3 info; 4 yan; 5 kim.lee; 6 tan; g1 aa &all >1"), "aa>all all>a "));
+}
+
+static void a_disabled_duplicate_gives_way(void **state)
+{
+    struct rig *r = *state;
+    EXPECT("1 ann !; 2 ann; 3 bob +sales; 4 eve", "ann#1 bob#2 eve#3 sales>bob");
+    assert_string_equal(fx_attributes(&r->f, "1", "", ""), "directory.id=2");
+    r->accepted = "ann bob sales";
+    /* Two enabled entries do not decide between them. */
+    EXPECT("2 ann !; 5 ann; 6 ann; 3 bob +sales !; 4 eve +sales", "ann#1(no-login) bob#2(no-login) eve#3 sales>eve");
+    EXPECT("2 ann !; 5 ann; 3 bob !; 4 eve +sales +bob",
+           "ann#4 ann.left-1#1(no-login) bob.left-2#2(no-login) eve#3 bob>eve sales>eve");
+    EXPECT("2 ann; 5 ann; 3 bob; 4 eve +sales", "ann#4 ann.left-1#1 bob#2 eve#3 bob.left-2>bob sales>eve");
 }
 
 static void local_accounts_are_adopted(void **state)
@@ -472,7 +527,8 @@ static void the_domains_user_limit_holds(void **state)
     fx_attribute_set(&r->f, "a.org", DOMAIN_MAX_USERS, "2");
     EXPECT("1 ann; 2 bob; 3 eve +e; g1 all >1 >3", "ann#1 bob#2 all>ann");
     assert_string_equal(skips(r),
-                        "cn=3,dc=a: eve@a.org is not created: the domain has reached its maximum number of users;");
+                        "cn=3,dc=a: eve@a.org is not created: the domain has reached its maximum number of users; "
+                        "cn=g1,dc=a: the member cn=3,dc=a is left out: it has no usable address;");
 }
 
 /* ---- renames ---- */
@@ -525,6 +581,114 @@ static void a_leavers_address_is_reused_without_the_mail(void **state)
            "ann#5 ann.left-1#1(no-login) bob#2 eve#3 joe#4 bob.left-2>bob info>ann.left-1");
 }
 
+/* ---- one directory for several domains ---- */
+
+#define DIRECTORY(servers, more) "{\"base\":\"dc=a\",\"preset\":\"openldap\",\"servers\":[" servers "]" more "}"
+#define SERVER "\"ldaps://one\""
+
+static void directories_set(struct rig *r, const char *a, const char *b)
+{
+    fx_attribute_set(&r->f, "a.org", ATTRIBUTE_LDAP, a);
+    fx_attribute_set(&r->f, "b.org", ATTRIBUTE_LDAP, b);
+}
+
+/* The domains sync in turn, from `first` on, until nothing changes. */
+static const char *both_synced(struct rig *r, const char *first, const char *directory)
+{
+    r->options.domain = first;
+    for (unsigned syncs = 0, quiet = 0; quiet < 2; syncs++) {
+        plan(r, directory);
+        execute(r);
+        if (r->refused || syncs == 11)
+            fail_msg("%zu refused in sync %u of %s: %s", r->refused, syncs, directory, shown(r));
+        quiet = r->plan.change_n ? 0 : quiet + 1;
+        r->options.domain = strcmp(r->options.domain, "a.org") == 0 ? "b.org" : "a.org";
+    }
+    return shown(r);
+}
+
+static void addresses_in_a_sibling_lead_to_the_account(void **state)
+{
+    struct rig *r = *state;
+    directories_set(r, DIRECTORY(SERVER, ""), DIRECTORY(SERVER, ""));
+    assert_string_equal(both_synced(r, "b.org", "1 ann +x@b.org; 2 bob@b.org &bob; 3 eve; g1 all +all@b.org >1"),
+                        "ann#1 bob#2 eve#3 all>ann all@b.org>all bob@b.org>bob x@b.org>ann");
+    assert_true(sends_as(r, 1, "x@b.org"));
+    r->options.domain = "a.org";
+    synced(r, "1 bob +x@b.org; 2 ann; 3 eve"); /* without a sync of b.org */
+    assert_string_equal(receivers(r, "x@b.org"), "1");
+    assert_string_equal(both_synced(r, "b.org", "2 ann; 3 eve; 4 bob"),
+                        "ann#2 bob#4 bob.left-1#1(no-login) eve#3 x@b.org>bob.left-1");
+}
+
+/* The leader fails after each command in turn. */
+static void an_account_moves_to_a_sibling(void **state)
+{
+    static const char after[] = "1 ann@b.org +a; 2 bob; g1 all >1 >2";
+    (void)state;
+    bool complete = false;
+    for (size_t n = 0; !complete; n++) {
+        void *fixture;
+        setup(&fixture);
+        struct rig *r = fixture;
+        directories_set(r, DIRECTORY(SERVER, ""), DIRECTORY(SERVER, ""));
+        both_synced(r, "a.org", "1 ann +a +ann@b.org; 2 bob; g1 all >1 >2");
+        fx_alias(&r->f, "info@a.org", "ann@a.org", NULL);
+        r->accepted = "ann ann@b.org a info all";
+        r->options.domain = "a.org";
+        EXPECT(after, "ann#1 bob#2 a>ann all>ann,bob info>ann ann@b.org>ann");
+        assert_non_null(strstr(skips(r), "the sync of b.org does that"));
+        r->options.domain = "b.org";
+        r->commands_max = n;
+        plan(r, after);
+        execute(r);
+        complete = r->commands < n;
+        r->commands_max = SIZE_MAX;
+        assert_string_equal(both_synced(r, "a.org", after),
+                            "bob#2 ann@b.org#1 a>ann@b.org all>ann@b.org,bob ann>ann@b.org info>ann@b.org");
+        assert_string_equal(fx_attributes(&r->f, "ann@a.org", "", ""), "directory.alias=former 1");
+        assert_string_equal(fx_attributes(&r->f, "1", "directory.", ""), "directory.id=1");
+        teardown(&fixture);
+    }
+}
+
+static void a_list_moves_to_a_sibling_with_its_restrictions(void **state)
+{
+    struct rig *r = *state;
+    directories_set(r, DIRECTORY(SERVER, ""), DIRECTORY(SERVER, ""));
+    synced(r, "1 ann; g1 all >1");
+    fx_attribute_set(&r->f, "all@a.org", ATTRIBUTE_LIST_SENDERS, "members");
+    assert_string_equal(both_synced(r, "a.org", "1 ann; g1 all@b.org +all >1"), "ann#1 all>all@b.org all@b.org>ann");
+    assert_string_equal(fx_attributes(&r->f, "all@b.org", "list.", ""), "list.send_as=none list.senders=members");
+}
+
+/* The directory of b.org claims the id of an account in a.org, and addresses there. */
+static void another_directory_takes_nothing(void **state)
+{
+    static const struct {
+        const char *a, *b, *result;
+    } rows[] = {
+        {DIRECTORY(SERVER, ""), DIRECTORY("\"ldaps://two\"", ""), "ann#1 ann@b.org#2"},
+        {DIRECTORY(SERVER, ""), DIRECTORY("\"ldaps://two\"," SERVER, ""), "ann#1 ann@b.org>ann"},
+        {DIRECTORY(SERVER, ""), "{\"base\":\"dc=b\",\"preset\":\"openldap\",\"servers\":[" SERVER "]}",
+         "ann#1 ann@b.org#2"},
+        {DIRECTORY(SERVER, ""), DIRECTORY(SERVER, ",\"map\":{\"id\":\"uid\"}"), "ann#1 ann@b.org#2"},
+        {DIRECTORY(SERVER, ",\"map\":{\"id\":\"uid\"}"),
+         DIRECTORY(SERVER, ",\"bind_dn\":\"cn=b\",\"map\":{\"id\":\"uid\"}"), "ann#1 ann@b.org#2"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        void *fixture;
+        setup(&fixture);
+        struct rig *r = fixture;
+        directories_set(r, rows[i].a, rows[i].b);
+        synced(r, "1 ann");
+        r->options.domain = "b.org";
+        EXPECT("1 ann@b.org +ann +sales; 2 boss", rows[i].result);
+        teardown(&fixture);
+    }
+}
+
 /* ---- groups ---- */
 
 static void nested_groups_are_expanded(void **state)
@@ -532,9 +696,20 @@ static void nested_groups_are_expanded(void **state)
     struct rig *r = *state;
     EXPECT("1 ann; 2 bob; 3 x@c.org; g1 one +uno >1 >g2 >9; g2 - >2 >g3; g3 three >3 >g1 >g3; g4 empty +none >g4",
            "ann#1 bob#2 one>ann,bob,x@c.org three>ann,bob,x@c.org uno>one");
+    assert_string_equal(skips(r),
+                        "cn=g1,dc=a: the member cn=9,dc=a is left out: no entry of that name matches the user "
+                        "filter or the group filter;");
     assert_false(sends_as(r, 1, "one@a.org"));
     assert_false(sends_as(r, 1, "uno@a.org"));
     EXPECT("1 ann; 2 bob; g1 one +uno; g4 empty >2", "ann#1 bob#2 empty>bob");
+}
+
+static void members_are_found_in_any_spelling_or_reported(void **state)
+{
+    struct rig *r = *state;
+    EXPECT("1 a /\u00c9mile; 2 b /Zoe\u0308; 3 c /\u00d6; 4 -; g1 all >\u00e9mile >ZO\u00cb >\\c3\\b6 >4; g2 - >9",
+           "a#1 b#2 c#3 all>a,b,c");
+    assert_string_equal(skips(r), "cn=g1,dc=a: the member cn=4,dc=a is left out: it has no usable address;");
 }
 
 static void a_list_keeps_its_restrictions(void **state)
@@ -580,15 +755,15 @@ static void mass_departures_are_held(void **state)
     }
 }
 
-static void a_held_sync_only_adds(void **state)
+static void a_held_sync_removes_nothing(void **state)
 {
     static const char half[] = "1 ann !; 2 bobby; 5 new; 6 eve; 7 other +j; g1 all >2 >5";
     struct rig *r = *state;
     synced(r, "1 ann +a; 2 bob; 3 eve; 4 joe +j; g1 all >2 >3; g2 few >4");
-    EXPECT(half, "ann#1 bobby#2 eve#3 joe#4 new#5 other#6 a>ann all>bobby,eve,new bob>bobby few>joe j>joe");
+    EXPECT(half, "ann#1(no-login) bobby#2 eve#3 joe#4 new#5 other#6 a>ann all>bobby,eve,new bob>bobby few>joe j>joe");
     assert_true(r->plan.held); /* although only 2 of 6 users are missing by now */
-    assert_true(r->plan.held_disabled.n == 1 && r->plan.held_absent.n == 2);
-    assert_string_equal(r->plan.held_disabled.addresses[0], "ann@a.org");
+    assert_int_equal(r->plan.held_absent.n, 2);
+    assert_string_equal(r->plan.held_absent.addresses[0], "eve@a.org");
     assert_int_equal(sync_removals_total(&r->plan.removals), 5);
     r->options.removals_allowed = 4;
     plan(r, half);
@@ -602,6 +777,16 @@ static void a_held_sync_only_adds(void **state)
                  "all>bobby,new bob>bobby j>other");
     assert_false(r->plan.held);
     assert_string_equal(fx_attributes(&r->f, "a.org", "", ""), "");
+}
+
+static void disabled_users_are_locked_whatever_is_missing(void **state)
+{
+    struct rig *r = *state;
+    synced(r, "1 a; 2 b; 3 c +x; 4 d; 5 e !; 6 f; 7 h; 8 i");
+    EXPECT("1 a@c.org !; 2 b; 5 e !", "a#1(no-login) b#2 c#3 d#4 e#5(no-login) f#6 h#7 i#8 x>c");
+    assert_true(r->plan.held);
+    r->options.incomplete = true;
+    EXPECT("2 bob !; 3 c; 5 e; 9 new", "a#1(no-login) b#2(no-login) c#3 d#4 e#5(no-login) f#6 h#7 i#8 x>c");
 }
 
 static void missing_groups_are_held_but_leavers_are_locked(void **state)
@@ -695,6 +880,32 @@ static void random_directories_converge(void **state)
     }
 }
 
+/* The same with two domains and several values of the address attribute. No entry gets a second account. */
+static void random_siblings_converge(void **state)
+{
+    static const char *const domains[] = {"a.org", "b.org"};
+    struct rig *r = *state;
+    uint64_t seed = 1;
+    directories_set(r, DIRECTORY(SERVER, ""), DIRECTORY(SERVER, ""));
+    r->options.removals_allowed = 100;
+    for (unsigned round = 0; round < 200; round++) {
+        struct buf b = {0};
+        for (unsigned id = 1; id <= 6; id++) {
+            if (draw(&seed, 6) == 0)
+                continue;
+            buf_printf(&b, "%s%u", id > 5 ? "g" : "", id);
+            for (const char *kind = " &+"; *kind; kind++) {
+                buf_printf(&b, " %cx%u", *kind, draw(&seed, 12));
+                buf_printf(&b, "@%s", domains[draw(&seed, 2)]);
+            }
+            buf_printf(&b, " >1 >2 %s;", draw(&seed, 6) ? "" : "!");
+        }
+        const char *result = both_synced(r, domains[draw(&seed, 2)], buf_text(r, &b));
+        if (strstr(result, "dirsync") || strstr(result, "#6"))
+            fail_msg("round %u: %s", round, result);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -705,6 +916,10 @@ int main(void)
         TEST(a_mistyped_attribute_unlocks_nobody),
         TEST(tokens_do_not_follow_an_address),
         TEST(an_unknown_state_changes_no_lock),
+        TEST(a_missing_enabled_attribute_locks_unless_all_lack_it),
+        TEST(the_reason_for_a_lock_waits_for_its_format),
+        TEST(the_order_of_addresses_means_nothing),
+        TEST(a_disabled_duplicate_gives_way),
         TEST(local_accounts_are_adopted),
         TEST(recreated_entries_are_adopted_on_request),
         TEST(local_aliases_are_not_replaced),
@@ -715,15 +930,22 @@ int main(void)
         TEST(a_blocked_rename_blocks_those_behind_it),
         TEST(forwards_follow_a_swap),
         TEST(a_leavers_address_is_reused_without_the_mail),
+        TEST(addresses_in_a_sibling_lead_to_the_account),
+        cmocka_unit_test(an_account_moves_to_a_sibling),
+        TEST(a_list_moves_to_a_sibling_with_its_restrictions),
+        cmocka_unit_test(another_directory_takes_nothing),
         TEST(nested_groups_are_expanded),
+        TEST(members_are_found_in_any_spelling_or_reported),
         TEST(a_list_keeps_its_restrictions),
         TEST(a_large_group_is_split),
         TEST(mass_departures_are_held),
-        TEST(a_held_sync_only_adds),
+        TEST(a_held_sync_removes_nothing),
+        TEST(disabled_users_are_locked_whatever_is_missing),
         TEST(missing_groups_are_held_but_leavers_are_locked),
         TEST(changes_after_planning_are_respected),
         cmocka_unit_test(an_interrupted_sync_converges),
         TEST(random_directories_converge),
+        TEST(random_siblings_converge),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,6 +41,8 @@ static void config_refuses_bad_input(void **state)
         "{\"base\":\"example.org\"}",
         "{\"bind_dn\":\"cn=x\"}",
         "{\"ca\":\"text\"}",
+        "{\"client_key\":\"sealed:x\"}",
+        "{\"client_cert\":\"text\",\"client_key\":\"sealed:x\"}",
         "{\"user_filter\":\"a=b\"}",
         "{\"user_filter\":\"(a)\"}",
         "{\"user_filter\":\"(a=b))(|(c=*)\"}",
@@ -93,61 +95,98 @@ static void filters_are_escaped(void **state)
     ldap_config_close(&c);
 }
 
-static void values_are_interpreted(void **state)
+/* The entry that a server returns to the query for users, if it has these attributes: "NAME=VALUE NAME=VALUE". */
+static struct ldap_record record_make(const char *changes, const char *stored, struct arena *a)
+{
+    enum { VALUES_MAX = 8 };
+    const char *requested[LDAP_QUERY_ATTRIBUTES];
+    struct ldap_values values[LDAP_QUERY_ATTRIBUTES] = {{0}};
+    struct ldap_config config;
+    struct ldap_record record;
+    assert_int_equal(config_make(changes, &config), 0);
+    ldap_users_query(&config, requested);
+    for (size_t i = 0; i < LDAP_QUERY_ATTRIBUTES; i++) {
+        struct slice *found = arena_alloc(a, VALUES_MAX * sizeof *found);
+        values[i].values = found;
+        for (struct slice rest = slice_str(stored); rest.n;) {
+            struct slice pair = slice_word(&rest);
+            struct slice value = slice_from(pair, slice_find(pair, '=') + 1);
+            if (slice_ieq(slice_first(pair, slice_find(pair, '=')), slice_str(requested[i])))
+                found[values[i].n++] = slice_str(arena_str(a, value));
+        }
+    }
+    ldap_record_read(&config, &(struct ldap_entry){"cn=x", values}, 10000, a, &record); /* 10 s after 1970 */
+    ldap_config_close(&config);
+    return record;
+}
+
+#define OPENLDAP "{\"preset\":\"openldap\"}"
+#define MAP(field, attribute) "{\"map\":{\"" field "\":\"" attribute "\"}}"
+
+static void statuses_are_interpreted(void **state)
 {
     static const struct {
-        int field;
-        const char *attribute, *value;
-        bool disabled;
-        uint32_t quota;
+        const char *config, *entry;
+        enum ldap_status status;
     } cases[] = {
-        {LDAP_FIELD_DISABLED, "userAccountControl", "66048", false, 0},
-        {LDAP_FIELD_DISABLED, "userAccountControl", "66050", true, 0},
-        {LDAP_FIELD_DISABLED, "pwdAccountLockedTime", "000001010000Z", true, 0},
-        {LDAP_FIELD_DISABLED, "pwdAccountLockedTime", "20260101000000Z", false, 0},
-        {LDAP_FIELD_DISABLED, "nsAccountLock", "TRUE", true, 0},
-        {LDAP_FIELD_DISABLED, "nsAccountLock", "FALSE", false, 0},
-        {LDAP_QUERY_EXPIRES, NULL, "0", false, 0},
-        {LDAP_QUERY_EXPIRES, NULL, "9223372036854775807", false, 0},
-        {LDAP_QUERY_EXPIRES, NULL, "116444736100000000", true, 0}, /* 10 s after 1970 */
-        {LDAP_QUERY_EXPIRES, NULL, "116444736110000000", false, 0},
-        {LDAP_FIELD_QUOTA, "mailQuota", "2G", false, 2ULL << 30},
-        {LDAP_FIELD_QUOTA, "mailQuota", "plenty", false, 0},
-        {LDAP_FIELD_QUOTA, "mDBOverHardQuotaLimit", "3", false, 3072},
+        {"{}", "userAccountControl=66048", LDAP_ENABLED},
+        {"{}", "userAccountControl=66050", LDAP_DISABLED},
+        {"{}", "userAccountControl=528 lockoutTime=1", LDAP_ENABLED},
+        {"{}", "accountExpires=0", LDAP_ENABLED},
+        {"{}", "accountExpires=9223372036854775807", LDAP_ENABLED},
+        {"{}", "accountExpires=116444736100000000", LDAP_EXPIRED},
+        {"{}", "accountExpires=116444736110000000", LDAP_ENABLED},
+        {OPENLDAP, "pwdAccountLockedTime=000001010000Z", LDAP_DISABLED},
+        {OPENLDAP, "pwdAccountLockedTime=19700101000001Z", LDAP_ENABLED},
+        {OPENLDAP, "pwdEndTime=19700101000010Z", LDAP_EXPIRED},
+        {OPENLDAP, "pwdEndTime=000001010000Z", LDAP_EXPIRED},
+        {OPENLDAP, "pwdEndTime=19700101000011.5Z", LDAP_ENABLED},
+        {OPENLDAP, "pwdEndTime=197001010130+0130", LDAP_EXPIRED},
+        {OPENLDAP, "pwdEndTime=1970010100-01", LDAP_ENABLED},
+        {OPENLDAP, "pwdEndTime=soonZ", LDAP_ENABLED},
+        {OPENLDAP, "pwdStartTime=19700101000010Z", LDAP_ENABLED},
+        {OPENLDAP, "pwdStartTime=19700101000011Z", LDAP_NOT_YET_VALID},
+        {OPENLDAP, "nsAccountLock=True", LDAP_DISABLED},
+        {OPENLDAP, "nsAccountLock=FALSE krbLoginFailedCount=9 krbPasswordExpiration=19700101000001Z", LDAP_ENABLED},
+        {OPENLDAP, "krbPrincipalExpiration=19700101000001Z", LDAP_EXPIRED},
+        {OPENLDAP, "krbPrincipalExpiration=19700101000000Z", LDAP_ENABLED},
+        {OPENLDAP, "ak-active=false", LDAP_DISABLED},
+        {OPENLDAP, "ak-active=TRUE", LDAP_ENABLED},
+        {MAP("disabled", "ak-active"), "ak-active=true", LDAP_ENABLED},
+        {MAP("disabled", "none"), "userAccountControl=2 nsAccountLock=true", LDAP_ENABLED},
+        {MAP("disabled", "tag"), "tag=staff tag=locked", LDAP_DISABLED},
+        {MAP("enabled", "tag"), "tag=staff tag=active", LDAP_ENABLED},
+        {MAP("enabled", "tag"), "tag=FALSE", LDAP_DISABLED},
+        {MAP("enabled", "tag"), "tag=TRUE userAccountControl=2", LDAP_DISABLED},
     };
     struct arena a = {0};
     (void)state;
     for (size_t i = 0; i < COUNT(cases); i++) {
-        struct ldap_config config = {0};
-        struct ldap_values values[LDAP_QUERY_ATTRIBUTES] = {{0}};
-        struct slice value = slice_str(cases[i].value);
-        struct ldap_record record;
-        if (cases[i].attribute)
-            config.attributes[cases[i].field] = cases[i].attribute;
-        values[cases[i].field] = (struct ldap_values){&value, 1};
-        ldap_record_read(&config, &(struct ldap_entry){"cn=x", values}, 10000, &a, &record);
-        assert_int_equal(record.disabled, cases[i].disabled);
-        assert_int_equal(record.has_quota ? record.quota : 0, cases[i].quota);
+        enum ldap_status status = record_make(cases[i].config, cases[i].entry, &a).status;
+        if (status != cases[i].status)
+            fail_msg("%s %s: %s", cases[i].config, cases[i].entry, ldap_status_names[status]);
     }
+    assert_true(record_make("{}", "", &a).control_missing);
+    assert_false(record_make("{}", "userAccountControl=512", &a).control_missing);
+    assert_false(record_make(MAP("disabled", "nsAccountLock"), "", &a).control_missing);
+    assert_true(record_make(MAP("enabled", "tag"), "", &a).enabled_missing);
     arena_close(&a);
 }
 
-static void a_missing_account_control_is_noticed(void **state)
+static void values_are_interpreted(void **state)
 {
-    struct ldap_config config = {.attributes[LDAP_FIELD_DISABLED] = "userAccountControl"};
-    struct ldap_values values[LDAP_QUERY_ATTRIBUTES] = {{0}};
-    const struct ldap_entry entry = {"cn=x", values};
-    const struct slice enabled = SLICE_LITERAL("512");
-    struct ldap_record record;
     struct arena a = {0};
     (void)state;
-    ldap_record_read(&config, &entry, 0, &a, &record);
-    assert_true(record.disabled_unknown);
-    ldap_record_read(&(struct ldap_config){.attributes[LDAP_FIELD_DISABLED] = "nsAccountLock"}, &entry, 0, &a, &record);
-    assert_false(record.disabled_unknown);
-    values[LDAP_FIELD_DISABLED] = (struct ldap_values){&enabled, 1};
-    ldap_record_read(&config, &entry, 0, &a, &record);
-    assert_false(record.disabled_unknown);
+    assert_int_equal(record_make(MAP("quota", "mailQuota"), "mailQuota=2G", &a).quota, 2ULL << 30);
+    assert_false(record_make(MAP("quota", "mailQuota"), "mailQuota=plenty", &a).has_quota);
+    assert_int_equal(record_make(MAP("quota", "mDBOverHardQuotaLimit"), "mDBOverHardQuotaLimit=3", &a).quota, 3072);
+    assert_string_equal(record_make(OPENLDAP, "cn=Ann cn=AnnLee", &a).name.p, "AnnLee");
+    assert_string_equal(record_make(OPENLDAP, "cn=AnnLee cn=Ann", &a).name.p, "AnnLee");
+    assert_int_equal(record_make(MAP("id", "uid"), "uid=a uid=b", &a).id.n, 0);
+    struct ldap_record r = record_make(MAP("address", "proxyAddresses"),
+                                       "proxyAddresses=smtp:a@x proxyAddresses=SIP:b@x proxyAddresses=SMTP:c@x", &a);
+    assert_int_equal(r.primary_n, 1);
+    assert_string_equal(r.addresses[0].p, "c@x");
     arena_close(&a);
 }
 
@@ -279,7 +318,7 @@ static void search_check(const struct reply *replies, int status, const char *va
              ntohs(address.sin_port));
     assert_int_equal(config_make(changes, &config), 0);
     assert_int_equal(pthread_create(&thread, NULL, serve, &s), 0);
-    assert_int_equal(ldap_client_open(&config, SLICE_LITERAL(""), &s.cancel, &client, NULL), 0);
+    assert_int_equal(ldap_client_open(&config, 0, &s.cancel, &client, NULL), 0);
     assert_int_equal(ldap_client_bind(client, "cn=x", SLICE_LITERAL(""), NULL), ERR_DENIED);
     assert_int_equal(ldap_client_bind(client, "cn=x", SLICE_LITERAL("a\0b"), NULL), ERR_DENIED);
     const struct ldap_query query = {"dc=x",      "(a=b)", (const char *[]){"member"}, 1, .each = values_append,
@@ -328,14 +367,10 @@ static void incomplete_results_are_errors(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(config_refuses_bad_input),
-        cmocka_unit_test(config_reads_servers_and_overrides),
-        cmocka_unit_test(filters_are_escaped),
-        cmocka_unit_test(values_are_interpreted),
-        cmocka_unit_test(a_missing_account_control_is_noticed),
-        cmocka_unit_test(cache_times_are_spread),
-        cmocka_unit_test(pages_and_ranges_are_joined),
-        cmocka_unit_test(incomplete_results_are_errors),
+        cmocka_unit_test(config_refuses_bad_input),    cmocka_unit_test(config_reads_servers_and_overrides),
+        cmocka_unit_test(filters_are_escaped),         cmocka_unit_test(values_are_interpreted),
+        cmocka_unit_test(statuses_are_interpreted),    cmocka_unit_test(cache_times_are_spread),
+        cmocka_unit_test(pages_and_ranges_are_joined), cmocka_unit_test(incomplete_results_are_errors),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,7 +4,7 @@ import { call, can } from "../lib/api.js";
 import { button, card, empty, facts, loaded, notice, pagedTable, row, sentence, spinner, stack } from "../lib/components.js";
 import { confirmAction } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
-import { count, duration, number } from "../lib/format.js";
+import { count, duration, number, time } from "../lib/format.js";
 import { showTest } from "./directory_test.js";
 import { consoleNotes, destroy, edit, muted, orMissing, stateBadge } from "./shared.js";
 
@@ -47,6 +47,8 @@ function configure(domain, config, reload) {
     { name: "bind_dn", label: "Service account", value: config?.bind_dn, keepEmpty: true, help: "Its bind DN. Empty: search anonymously." },
     { name: "password", label: "Password of the service account", type: "password", help: config?.bind_dn && "Empty: unchanged." },
     { name: "ca", label: "CA certificates", type: "file", help: `A PEM file. Without one: ${config ? "unchanged" : "the system's trust store"}.` },
+    { name: "client_cert", label: "Client certificate", type: "file", help: `A PEM file, if the servers require one.${config?.client_cert ? " Without a file: unchanged." : ""}` },
+    { name: "client_key", label: "Key of the client certificate", type: "file", help: "A PEM file without a passphrase. It is stored encrypted." },
     { name: "user_filter", label: "User filter", value: config?.user_filter, keepEmpty: true, help },
     { name: "group_filter", label: "Group filter", value: config && (config.group_filter ?? "none"), keepEmpty: true, help: `${help} “none”: no groups.` },
     { name: "map", label: "Attributes to change", type: "list", help: "One FIELD=ATTRIBUTE per line, such as quota=mailQuota." },
@@ -54,7 +56,8 @@ function configure(domain, config, reload) {
   ];
   async function save(/** @type {Data} */ values) {
     const changed = fields.filter(({ name, value }) => String(values[name] ?? "") !== String(value ?? "")).map(({ name }) => [name, values[name]]);
-    return call("directory set", { domain, ...Object.fromEntries(changed), ca: await values.ca?.text() });
+    const files = { ca: await values.ca?.text(), client_cert: await values.client_cert?.text(), client_key: await values.client_key?.text() };
+    return call("directory set", { domain, ...Object.fromEntries(changed), ...files });
   }
   return edit({ title: `LDAP directory of ${domain}`, fields, submit: "Save", onSubmit: save, done: "Saved the directory." }, reload);
 }
@@ -73,9 +76,17 @@ function configCard(domain, config, reload) {
     action: () => call("directory remove", { domain }),
     done: "Disconnected the directory.",
   }, reload);
+  const removeCertificate = () => destroy({
+    title: "Remove the client certificate?",
+    description: "Its key is removed too. Servers that require a certificate will refuse logins and the sync.",
+    submit: "Remove",
+    action: () => call("directory set", { domain, client_cert: "" }),
+    done: "Removed the client certificate.",
+  }, reload);
   const actions = [
     can("directory test") && button("Test", () => showTest("Test of the directory", "directory test", domain), { small: true, label: "Test the directory" }),
     can("directory set") && button("Change", () => configure(domain, config, reload), { small: true, label: "Change the directory" }),
+    can("directory set") && config.client_cert !== null && button("Remove certificate", removeCertificate, { small: true }),
     can("directory remove") && button("Disconnect", disconnect, { kind: "danger", small: true }),
   ];
   /** @type {Data[]} */
@@ -86,7 +97,8 @@ function configCard(domain, config, reload) {
       ["Kind", PRESETS[config.preset]],
       ["Servers", config.servers.join(", ")],
       ["Base DN", config.base],
-      ["Service account", config.bind_dn ?? muted("Anonymous")],
+      ["Service account", config.bind_dn ?? muted(config.client_cert === null ? "Anonymous" : "That of the client certificate")],
+      config.client_cert !== null && ["Client certificate", `${config.client_cert}, valid until ${time(config.client_cert_expires_ms)}`],
       ["User filter", h("code", {}, config.user_filter)],
       ["Group filter", config.group_filter ? h("code", {}, config.group_filter) : muted("No groups")],
       ["Attributes", h("code", {}, map.filter(item => item.attribute).map(item => `${item.field}=${item.attribute}`).join(" "))],
