@@ -42,7 +42,7 @@ bool planner_alias_is(const struct planner *p, struct slice address, const char 
 {
     struct slice mark = sync_attribute(p->view, owner_alias(address), ATTRIBUTE_DIRECTORY_ALIAS);
     size_t space = slice_find(mark, ' ');
-    return id && slice_eq(slice_from(mark, space + 1), slice_str(id)) &&
+    return id && mark.p && slice_eq(slice_from(mark, space + 1), slice_str(id)) &&
            (!kind || slice_eq(slice_first(mark, space), slice_str(kind)));
 }
 

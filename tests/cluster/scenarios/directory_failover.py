@@ -133,7 +133,8 @@ def client_certificate(w):
     w.set("--server", w.slapd.tls_url, w.slapd.url, "--plaintext", "off", "--sync-interval", "0")
     check("--client-cert-file" in w.failure()["hint"], f"without a certificate: {w.failure()}")
     for options, reason in [([cert], "needs its key"), ([cert, "--client-key-file", w.slapd.dir + "/server.key"], "does not belong"),
-                            ([cert, "--client-key-file", cert], "expected a private key"), ([key, "--client-key-file", key], "no private key"),
+                            ([cert, "--client-key-file", cert], "expected a private key"),
+                            ([key, "--client-key-file", key], "no private key"),
                             ([cert, "--client-key-file", key, "--plaintext", "on"], "needs TLS")]:
         r = w.set("--client-cert-file", *options, ok=False)
         check(r.returncode == 2 and reason in r.stderr, f"{options}: {r.stderr}")
