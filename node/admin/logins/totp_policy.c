@@ -40,6 +40,12 @@ json_t *totp_policy_field_write(struct slice stored)
     return names;
 }
 
+uint32_t totp_policy_field_format(struct slice stored)
+{
+    (void)stored;
+    return STORE_FORMAT_SECOND_FACTOR;
+}
+
 static json_t *roles_write(unsigned roles)
 {
     struct buf words = {0};

@@ -8,5 +8,6 @@
 
 const char *totp_policy_field_read(const json_t *given, struct buf *out);
 json_t *totp_policy_field_write(struct slice stored);
+uint32_t totp_policy_field_format(struct slice stored);
 
 #endif
