@@ -33,6 +33,7 @@ struct recipient {
     uint64_t *accounts; /* after aliases, catch-all, subaddress; no account twice. The session's to free */
     /* LOCAL: aliases may lead elsewhere too (then n may be 0): addresses, a NUL after each. */
     unsigned foreign_n;
+    bool crossed; /* by way of an alias in another domain than that of the address */
     size_t foreign_bytes;
     char foreign[RECIPIENT_FOREIGN_BYTES];
 };
@@ -42,6 +43,8 @@ struct foreign_recipient {
     struct slice orcpt;   /* RFC 3461 4.2, empty: none given */
     uint32_t notify;      /* RFC 3461 4.1: NEVER 1, SUCCESS 2, FAILURE 4, DELAY 8; 0: not given */
     struct slice alias;   /* of mail without a submitter: the RCPT address that forwards to it */
+    struct slice via;     /* the local address that was named and expanded to it; empty: it was named itself */
+    bool crossed;         /* as in struct recipient */
 };
 
 /* The recipients of a list that is too long to be looked through at once. */
@@ -80,6 +83,7 @@ struct delivery_address {
 /* One of write.accounts. */
 struct delivery_target {
     const char *address; /* the RCPT address that led to it. NULL: the copy is not incoming mail, and no script runs */
+    uint32_t notify;     /* of that RCPT, as in struct foreign_recipient */
     bool refusable;      /* the session can refuse the message for this account alone */
     bool junk;           /* for this account, though not for all */
     char *rejection;     /* result, if refusable: a script rejected it with this reply text. The session frees it */

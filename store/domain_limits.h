@@ -2,7 +2,7 @@
  * recipient resolution interpret. Any thread. Domain names are canonical; a domain alias has the values of its primary domain.
  *
  * No command updates a domain's storage total. The leader measures it (node/maintenance/domain_meter.h), and writes
- * DOMAIN_MEASURED only when the domain reaches its quota or drops below it. */
+ * DOMAIN_MEASURED only when the domain crosses its quota or one of the allowances (store/waiting.h). */
 #ifndef STORE_DOMAIN_LIMITS_H
 #define STORE_DOMAIN_LIMITS_H
 

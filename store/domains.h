@@ -13,8 +13,11 @@
 
 enum {
     STORE_FORMAT_RENAME = 3,
-    STORE_FORMAT_TENURE = 4, /* store_domain_since_ms */
+    STORE_FORMAT_TENURE = 4, /* store_domain_since_ms, and the rule below */
 };
+/* An attribute of a domain to which a role or a token has been confined (node/admin/access/role_grant.h). Its aliases, catch-all and
+ * forwards do not follow the rename of another domain's user, because its staff would learn the new address. */
+#define DOMAIN_ID_ATTRIBUTE "domain-id"
 enum {
     DOMAIN_ALIASES_MAX = 100,    /* of one domain */
     RENAME_REFERRERS_MAX = 1000, /* UserRename.aliases and .catch_alls together */

@@ -53,10 +53,19 @@ enum {
     QUEUE_OPERATOR =
         256, /* sent by an operator's Sieve rule: not held while its account is locked. Only apply sets it */
     QUEUE_RELAYED = 512, /* submitted by a client in relay.networks, without an account. From format 3 on */
+    QUEUE_LOCAL = 1024,  /* a copy for a full account (store/waiting.h). Only apply sets it */
 };
+enum { STORE_FORMAT_VIA = 4 }; /* store_queue_recipient.via and .crossed */
 enum { QUEUE_NOTIFY_NEVER = 1, QUEUE_NOTIFY_SUCCESS = 2, QUEUE_NOTIFY_FAILURE = 4, QUEUE_NOTIFY_DELAY = 8 };
 enum queue_leg_state { QUEUE_WAITING, QUEUE_LEASED, QUEUE_HELD };
 
+/* How a QUEUE_LOCAL item is stored once there is room. */
+struct queue_place {
+    uint64_t mailbox;
+    int64_t internal_ms;
+    uint32_t flags;
+    struct slice keywords; /* each after its length in one byte */
+};
 struct store_queue_item {
     uint64_t id;
     struct slice sender, envid, session; /* session: the transaction's id */
@@ -67,11 +76,14 @@ struct store_queue_item {
     uint32_t skip, legs; /* legs: left */
     int64_t received_ms, expires_ms;
     bool held, canceled; /* canceled: goes with the outcome of the leases that are out */
+    struct queue_place place;
 };
 struct store_queue_recipient {
     struct slice address, orcpt;
     uint32_t notify;
     struct slice alias; /* the local address whose postmaster receives the message if it fails; empty: none */
+    struct slice via;   /* the local address that was named and expanded to this one; empty: none */
+    bool crossed;       /* by way of an alias in another domain than that of `via` */
 };
 /* Does this NOTIFY ask for a failure notice (RFC 3461 4.1)? */
 static inline bool queue_notice_failed(uint32_t notify)
@@ -112,6 +124,7 @@ struct store_queue_destination {
     uint64_t waiting, held;
     uint32_t leased;
     int64_t first_due_ms; /* INT64_MAX: nothing waits */
+    uint64_t local_bytes; /* of its QUEUE_LOCAL items */
 };
 struct store_queue_totals {
     uint64_t items, recipients, bytes, waiting, leased, held;
@@ -148,6 +161,13 @@ void store_queue_due_from(struct store_view *v, int64_t from_ms, struct slice fr
                           bool (*each)(void *arg, const struct store_queue_destination *d), void *arg);
 /* The item of the first leg that waits there. */
 int store_queue_first(struct store_view *v, struct slice destination, struct store_queue_item *i_r);
+/* The items of the legs that wait there, earliest due first. */
+void store_queue_waiting_each(struct store_view *v, struct slice destination,
+                              bool (*each)(void *arg, const struct store_queue_item *i), void *arg);
+int store_queue_destination(struct store_view *v, struct slice name, struct store_queue_destination *d_r);
+/* Those whose names start with the prefix, behind `after` (empty: from the first). */
+void store_queue_destination_from(struct store_view *v, struct slice prefix, struct slice after,
+                                  bool (*each)(void *arg, const struct store_queue_destination *d), void *arg);
 void store_queue_destination_each(struct store_view *v,
                                   bool (*each)(void *arg, const struct store_queue_destination *d), void *arg);
 /* Leases, of one node or all (0). */
@@ -156,7 +176,7 @@ void store_queue_lease_each(struct store_view *v, uint64_t node,
                                          uint32_t leg),
                             void *arg);
 void store_queue_totals(struct store_view *v, struct store_queue_totals *t_r);
-/* Can the account's INBOX store a notice? Quotas do not apply to notices; the limits of the mailbox itself do. */
+/* Can the account's INBOX store a notice? Notices may exceed a quota by its allowance (store/waiting.h). */
 bool store_queue_notice_fits(struct store_view *v, const struct store_account *a);
 
 #endif

@@ -293,6 +293,7 @@ struct resolve_foreign {
     char text[96 * 1024];
     size_t n;
     unsigned count;
+    bool crossed; /* the lookup passed an alias or catch-all of another domain than the address's */
 };
 /* RESOLVE_LOCAL: there are accounts or foreign targets, or both; RESOLVE_FOREIGN: the address itself is elsewhere. More
  * than there is room for is RESOLVE_MANY. foreign may be NULL: there is room for none. */

@@ -3,7 +3,8 @@
 #include "base/log.h"
 #include "node/mailstore/command/command_queue.h"
 #include "node/directory/journal.h"
-#include "store/queue.h"
+#include "node/settings/settings.h"
+#include "store/waiting.h"
 #include "protocol/backend_delivery.h"
 
 static Merlion__Enqueue *enqueue(struct arena *a, const struct write *w, const struct journal *j)
@@ -36,8 +37,18 @@ static Merlion__Deliver *deliver(struct arena *a, const struct write *w, const s
     return d;
 }
 
+/* A report for a full member of the archive waits, and like any report it is never given up. */
+static Merlion__Waiting *waiting(struct store_view *v, struct arena *a, const struct write *w, int64_t late_ms)
+{
+    struct foreign_recipient named = {.address = slice_trim(setting_value(v, SETTING_JOURNAL_TO)),
+                                      .notify = QUEUE_NOTIFY_NEVER};
+    Merlion__Waiting *m = command_waiting_pack(a, &(struct write){.session = w->session}, &named, 1, late_ms);
+    m->envelope->flags |= QUEUE_NOTICE | QUEUE_JOURNAL;
+    return m;
+}
+
 Merlion__Deliver *journal_pack(struct services *s, struct arena *a, const struct write *w,
-                               const struct command_body *body, int *status_r)
+                               const struct command_body *body, int64_t lifetime_ms, int *status_r)
 {
     Merlion__Deliver *d = NULL;
     struct store_view *v;
@@ -48,6 +59,8 @@ Merlion__Deliver *journal_pack(struct services *s, struct arena *a, const struct
         d = deliver(a, w, j);
         d->required = journal_is_required(v);
         d->body = command_body_pack(a, body);
+        if (j->n > 0 && store_view_format(v) >= STORE_FORMAT_WAITING)
+            d->waiting = waiting(v, a, w, replication_time_ms(s->replication) + lifetime_ms);
     } else {
         log_event(LOG_ERROR, "no copy for the journal: nobody can take it", LOG_B("id", w->session));
         *status_r = journal_is_required(v) ? ERR_NOSPACE : 0;

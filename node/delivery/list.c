@@ -35,6 +35,7 @@ static void found(struct store_list **l, const struct resolve_foreign *elsewhere
     memcpy(r->foreign, elsewhere->text, elsewhere->n);
     r->foreign_bytes = elsewhere->n;
     r->foreign_n = elsewhere->count;
+    r->crossed = elsewhere->crossed;
 }
 
 /* What comes back for a sender whose mail was sent on: he is elsewhere, and gets it. */

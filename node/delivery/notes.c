@@ -131,6 +131,8 @@ void notes_delivered(struct trace *t, const struct notes_delivery *d, const stru
             continue; /* a copy for which the quota had no room, which is no retry */
         room_make(t, &n, d, ROOM);
         note_number(&n, NOTE_ACCOUNT, part->accounts[i]);
+        if (status == 0 && i < o->place_n && o->places[i].waits)
+            status = NOTE_STATUS_WAITS;
         if (status)
             note_number(&n, NOTE_STATUS, (uint64_t)-status);
         else if (i < o->place_n && o->places[i].mailbox)

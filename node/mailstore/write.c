@@ -19,6 +19,7 @@
 #include "node/delivery/notes.h"
 #include "node/mailstore/pace.h"
 #include "node/delivery/parts.h"
+#include "node/delivery/waiting.h"
 #include "node/delivery/places.h"
 #include "node/delivery/sieve/delivery.h"
 #include "node/outbound/queue/queue.h"
@@ -337,7 +338,7 @@ static void part_end(struct write_flow *f, const struct command_outcome *o)
     d->again_of = d->sieve_as_of = 0;
     d->sieve_rounds = 0;
     for (size_t i = 0; i < o->place_n; i++)
-        if (o->places[i].uid)
+        if (o->places[i].uid || o->places[i].waits)
             d->waits = 0;
     part_note(f, o);
 }
@@ -386,8 +387,7 @@ static struct Merlion__Enqueue *flow_enqueue(struct write_flow *f, struct arena 
     Merlion__Enqueue *e = command_enqueue_pack(a, f->w);
     struct store_position position;
     store_position(s->store, &position);
-    if (position.format < STORE_FORMAT_DURABLE)
-        command_aliases_drop(e);
+    command_enqueue_downgrade(e, position.format);
     struct slice *destinations = arena_alloc(a, e->n_legs * sizeof *destinations);
     for (size_t i = 0; i < e->n_legs; i++)
         destinations[i] = slice_str(e->legs[i]->destination);
@@ -420,7 +420,8 @@ static void flow_propose(struct write_flow *f)
     }
     struct command_parts parts = {.bodies = bodies, .step = f->steps};
     if (is_journaled(f))
-        parts.journal = journal_pack(f->worker->services, &a, w, &bodies[1], &status);
+        parts.journal = journal_pack(f->worker->services, &a, w, &bodies[1],
+                                     queue_lifetime_ms(f->worker->services->queue), &status);
     if (status) {
         arena_close(&a);
         mem_free(bodies);
@@ -441,6 +442,8 @@ static void flow_propose(struct write_flow *f)
         parts.told_n = d->told_n;
         parts.again = d->waits > 0;
         parts.again_of = d->again_of;
+        parts.waiting =
+            waiting_pack(f->worker->services, &a, w, &d->part, queue_lifetime_ms(f->worker->services->queue));
         parts.places = d->places.names ? d->places.names + (d->part.accounts - w->accounts) : NULL;
     }
     Merlion__Command command;

@@ -5,6 +5,7 @@
 #include "node/cluster/writes.h"
 #include "node/runtime/rounds.h"
 #include "store/domain_limits.h"
+#include "store/waiting.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -92,12 +93,18 @@ static int publish(struct domain_meter *m, const char *domain, uint64_t bytes)
     return rc;
 }
 
+/* How many of the limits have been reached. */
+static int level_of(uint64_t bytes, uint64_t quota)
+{
+    return (bytes >= quota) + (bytes >= allowance_bytes(quota)) + (bytes >= allowance_trash(quota));
+}
+
 static int domain_measure(struct domain_meter *m, const struct reading *r)
 {
     struct store_domain_usage u = {0};
     int rc = r->quota ? usage_read(m, r->name, &u) : 0;
     bool full = r->quota && u.bytes >= r->quota;
-    if (rc || u.renaming || (full ? r->measured >= r->quota : r->measured == 0))
+    if (rc || u.renaming || (full ? level_of(r->measured, r->quota) == level_of(u.bytes, r->quota) : r->measured == 0))
         return rc;
     rc = publish(m, r->name, full ? u.bytes : 0);
     if (rc == 0 && full)

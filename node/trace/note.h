@@ -70,6 +70,8 @@ enum note_tag {
     NOTE_DOMAIN, /* in ADMIN: a domain that the command concerns; found by it */
     NOTE_TAGS,
 };
+/* The STATUS of an account whose copy waits in the queue until it has room. No delivery fails with this code. */
+#define NOTE_STATUS_WAITS ERR_BUSY
 enum note_change {
     CHANGE_READ = 1,
     CHANGE_UNREAD,

@@ -14,8 +14,9 @@ enum access_kind {
     ARG_SCOPE,   /* ARG_ADDRESS or ARG_DOMAIN; an unconfined role may also look at "cluster" */
     ARG_OWNER,   /* ARG_SCOPE, but a domain is only for looking: a change would reach users who are not subordinates */
     ARG_SESSION, /* ARG_ADDRESS, or a session ID, whose owner the handler checks */
-    ARG_ROLE,    /* a role that is not above the principal's */
-    ARG_QUOTA,   /* at most the default user quota of the domain of the argument "address" */
+    ARG_POSTMASTER, /* ARG_DOMAIN, and postmaster@ in it as ARG_ADDRESS */
+    ARG_ROLE,       /* a role that is not above the principal's */
+    ARG_QUOTA,      /* at most the default user quota of the domain of the argument "address" */
 };
 
 enum {

@@ -222,6 +222,10 @@ static void recipient_add(struct smtp_transaction *t, const struct candidate *c,
         added->foreign_all[added->foreign_all_n++] = foreign_add(t, target, orcpt, c->params.notify);
         rest = slice_from(rest, target.n + 1);
     }
+    for (size_t i = foreign_first; r->kind != RECIPIENT_FOREIGN && i < t->foreign_n; i++) {
+        t->foreign[i].via = slice_str(added->address);
+        t->foreign[i].crossed = r->crossed;
+    }
     t->recipients[t->recipient_n - 1].foreign_first = foreign_first;
     t->recipients[t->recipient_n - 1].foreign_n = t->foreign_n - foreign_first;
 }

@@ -46,8 +46,10 @@ static void targets_fill(struct smtp *m, bool only_direct)
             if (t->address)
                 address_add(m, t, r);
             t->refusable = (t->refusable || !t->address) && is_sole_subject(m, r);
-            if (!t->address)
+            if (!t->address) {
                 t->address = r->address;
+                t->notify = r->notify;
+            }
         }
     }
 }

@@ -38,6 +38,16 @@ int domain_storage_check(struct store *s, struct slice address, const char **why
     return ERR_QUOTA;
 }
 
+uint64_t domain_quota(struct store *s, struct slice address)
+{
+    return number_of(s, owner_of(s, address), DOMAIN_QUOTA);
+}
+
+uint64_t domain_measured(struct store *s, struct slice address)
+{
+    return number_of(s, owner_of(s, address), DOMAIN_MEASURED);
+}
+
 bool domain_suspended(struct store *s, struct slice address)
 {
     return value_of(s, owner_of(s, address), DOMAIN_SUSPENDED).n > 0;

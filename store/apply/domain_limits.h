@@ -6,6 +6,8 @@
 #include "store/apply/state.h"
 
 int domain_storage_check(struct store *s, struct slice address, const char **why_r); /* ERR_QUOTA */
+uint64_t domain_quota(struct store *s, struct slice address);                        /* DOMAIN_QUOTA */
+uint64_t domain_measured(struct store *s, struct slice address);                     /* DOMAIN_MEASURED */
 bool domain_suspended(struct store *s, struct slice address);
 /* The same for an envelope sender, which may be any text. */
 bool domain_of_sender_suspended(struct store *s, struct slice sender);

@@ -187,3 +187,14 @@ int batch_keywords(struct store *s, struct mailbox *m, char *const *names, size_
     }
     return 0;
 }
+
+struct keyword_set batch_keywords_packed(struct store *s, struct mailbox *m, struct slice names)
+{
+    struct keyword_set taken = {0};
+    while (names.n > 0 && names.n > names.p[0]) {
+        struct slice name = slice_make(names.p + 1, names.p[0]);
+        (void)batch_keyword(s, m, name, &taken);
+        names = slice_from(names, 1 + name.n);
+    }
+    return taken;
+}

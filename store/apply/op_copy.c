@@ -4,7 +4,7 @@
  * not at all: one that takes more than a step is gathered in a part of its own that no mailbox has (CHORE_STAGED), and
  * the last step gives that part to the target. */
 
-enum { FLAG_BIT_SEEN = 1, FLAG_BIT_FLAGGED = 4 }; /* protocol/backend.h enum message_flag */
+enum { FLAG_BIT_SEEN = 1, FLAG_BIT_FLAGGED = 4, USE_TRASH = 6 }; /* protocol/backend.h */
 
 /* The target's slot for each keyword of the source that one of the messages has. 0, or ERR_TOOBIG. */
 static int keyword_map(struct store *s, const struct mailbox *from, struct mailbox *to, const struct message_list *list,
@@ -159,12 +159,18 @@ static bool takes_references(const struct store *s, const struct copy *c)
     return c->command->move && (c->from->r.account == c->to->r.account || s->st.format < STORE_FORMAT_DURABLE);
 }
 
+/* Clients without MOVE delete a message by copying it to Trash before they expunge it. */
+static bool is_deletion(const struct copy *c)
+{
+    return c->from->r.account == c->to->r.account && c->to->r.use == USE_TRASH && c->from != c->to;
+}
+
 static int copy_check(struct store *s, struct copy *c, const char **why_r)
 {
     uint64_t bytes = list_bytes(&c->list) + c->staged.r.bytes, n = c->list.n + (uint64_t)c->staged.r.exists;
     bool within = c->command->move && c->from->r.account == c->to->r.account;
     const struct account *a = batch_account(s, c->to->r.account);
-    int rc = within ? 0 : quota_check(s, a, bytes, n, why_r);
+    int rc = within || (is_deletion(c) && quota_trash_fits(s, a, bytes, n)) ? 0 : quota_check(s, a, bytes, n, why_r);
     if (rc == 0 && !within)
         rc = quota_hold_check(s, a, why_r);
     if (rc)

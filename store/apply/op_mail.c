@@ -29,15 +29,16 @@ void message_deliver(struct store *s, struct mailbox *m, struct store_message *m
 struct given {
     uint64_t mailbox;
     uint32_t uid;
+    bool waits;
 };
 
-/* 0, or why this account does not get it. Its quota is not asked: RCPT did (store_resolve), and by now the answer to
- * the client is one for all recipients, so a copy refused here would be lost. What is over is at most what was under
- * way, and what comes over an alias to others too. */
-static int deliver_one(struct store *s, uint64_t id, const Merlion__Place *place, struct store_message msg,
+/* 0, or why this account does not get it. The answer to the client is one for all recipients, so a copy that was refused for the
+ * quota would be lost: it waits instead. */
+static int deliver_one(struct store *s, const Merlion__Deliver *d, size_t at, struct store_message msg,
                        struct given *given)
 {
-    struct account *a = batch_account(s, id);
+    const Merlion__Place *place = d->n_places ? d->places[at] : NULL;
+    struct account *a = batch_account(s, d->accounts[at]);
     struct mailbox *m = !a ? NULL : place ? mailbox_place(s, a, place) : batch_mailbox(s, a->r.inbox);
     if (!m)
         return ERR_NOTFOUND;
@@ -49,8 +50,14 @@ static int deliver_one(struct store *s, uint64_t id, const Merlion__Place *place
     }
     if (mailbox_full(m, 1))
         return ERR_QUOTA; /* not the message's fault: its sender tries again */
-    message_deliver(s, m, &msg);
-    *given = (struct given){m->id, msg.uid};
+    enum admission admission = copy_admission(s, d, at, a);
+    if (admission == COPY_REFUSED)
+        return ERR_QUOTA;
+    if (admission == COPY_WAITS)
+        copy_wait(s, d, at, d->body, &(struct queue_place){.mailbox = m->id, .internal_ms = msg.internal_ms});
+    else
+        message_deliver(s, m, &msg);
+    *given = (struct given){m->id, msg.uid, admission == COPY_WAITS};
     return 0;
 }
 
@@ -101,7 +108,8 @@ int deliver_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
     *why_r = "a delivery is to 1 to 1000 accounts";
     if (d->n_accounts == 0 && !d->enqueue)
         return ERR_INVALID;
-    return d->enqueue ? enqueue_check(s, d, metered, why_r) : 0;
+    rc = waiting_check(s, d, why_r);
+    return rc == 0 && d->enqueue ? enqueue_check(s, d, metered, why_r) : rc;
 }
 
 bool has_account(const uint64_t *list, size_t n, uint64_t account)
@@ -129,8 +137,10 @@ uint64_t accounts_deliver(struct store *s, const Merlion__Deliver *d, const uint
         if (has_account(have, have_n, d->accounts[i]))
             continue;
         struct given given = {0};
-        status[i] = deliver_one(s, d->accounts[i], d->n_places ? d->places[i] : NULL, msg, &given);
-        delivered += given.uid != 0;
+        status[i] = deliver_one(s, d, i, msg, &given);
+        delivered += given.uid != 0 || given.waits;
+        if (r && given.waits)
+            result_waits(s, r, d->n_accounts, i);
         if (r)
             r->account_uid[i] = given.uid;
         if (r && (d->n_places || r->n_account_mailbox))
@@ -158,7 +168,7 @@ uint64_t deliver_run(struct store *s, Merlion__Deliver *d, int32_t *status, Merl
 /* A retry that finds everybody served brings nothing: the first one had its report. */
 bool deliver_brought_any(const Merlion__Result *r)
 {
-    bool any = r->id != 0;
+    bool any = r->id != 0 || r->n_account_waits > 0;
     for (size_t i = 0; i < r->n_account_uid && !any; i++)
         any = r->account_uid[i] != 0;
     for (size_t i = 0; i < r->n_sieve && !any; i++)

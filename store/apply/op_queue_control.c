@@ -1,4 +1,5 @@
 #include "store/apply/queue_state.h"
+#include "store/waiting.h"
 
 /* An operator's commands. What is leased is left to its holder: its outcome, or its end, meets the item's new state. */
 
@@ -81,7 +82,8 @@ static int control_check(struct store *s, const Merlion__QueueControl *q, const 
 {
     uint64_t legs = 0;
     *why_r = "unknown action";
-    if ((unsigned)q->action > MERLION__QUEUE_CONTROL__ACTION__CANCEL)
+    bool delivers = q->action == MERLION__QUEUE_CONTROL__ACTION__DELIVER && s->st.format >= STORE_FORMAT_WAITING;
+    if ((unsigned)q->action > MERLION__QUEUE_CONTROL__ACTION__CANCEL && !delivers)
         return ERR_INVALID;
     *why_r = "at most 1000 items at once";
     if (q->n_items > QUEUE_CONTROL_MAX)
@@ -102,6 +104,10 @@ void op_queue_control(struct store *s, const Merlion__Command *c, Merlion__Resul
     int rc = control_check(s, q, &why);
     if (rc) {
         op_refuse(r, rc, why);
+        return;
+    }
+    if (q->action == MERLION__QUEUE_CONTROL__ACTION__DELIVER) {
+        waiting_deliver(s, q, r);
         return;
     }
     for (size_t n = 0; n < q->n_items; n++) {

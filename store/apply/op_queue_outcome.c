@@ -1,4 +1,5 @@
 #include "store/apply/queue_state.h"
+#include "store/waiting.h"
 
 /* What became of leases: QueueOutcome. */
 
@@ -237,6 +238,9 @@ static void leg_untried(struct store *s, const Merlion__QueueLegOutcome *o, stru
 static bool notice_deliver(struct store *s, Merlion__Deliver *d, Merlion__Result *r)
 {
     struct arena *a = &s->command_arena;
+    uint64_t version;
+    if (s->st.format >= STORE_FORMAT_WAITING && retry_unsure(s, d, &version))
+        return true;          /* the same notice, about the copy for another member of the list */
     Merlion__Result own = *r; /* the UIDs of a notice are not part of the outcome's result */
     own.account_uid = arena_alloc(a, (d->n_accounts + 1) * sizeof *own.account_uid);
     own.account_mailbox = arena_alloc(a, (d->n_accounts + 1) * sizeof *own.account_mailbox);

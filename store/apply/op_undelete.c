@@ -31,18 +31,6 @@ static struct mailbox *home_of(struct store *s, struct account *a, const char *w
     return mailbox_place(s, a, &place);
 }
 
-/* One for which the mailbox has no place any more stays behind. */
-static struct keyword_set keywords_back(struct store *s, struct mailbox *m, struct slice names)
-{
-    struct keyword_set taken = {0};
-    while (names.n > 0 && names.n > names.p[0]) {
-        struct slice name = slice_make(names.p + 1, names.p[0]);
-        (void)batch_keyword(s, m, name, &taken);
-        names = slice_from(names, 1 + name.n);
-    }
-    return taken;
-}
-
 static int message_back(struct store *s, struct account *a, const Merlion__Undelete *u, const Merlion__Kept *which,
                         uint32_t *uid_r, uint64_t *mailbox_r)
 {
@@ -59,7 +47,7 @@ static int message_back(struct store *s, struct account *a, const Merlion__Undel
     /* A row from before format 3 has no numeric_id, but its message was saved before it was deleted. */
     bool numeric_id = r.numeric_id || r.time_ms < batch_numeric_until(s);
     struct store_message msg = {.flags = r.flags & ~(uint32_t)FLAG_BIT_DELETED,
-                                .keywords = keywords_back(s, m, r.keywords),
+                                .keywords = batch_keywords_packed(s, m, r.keywords),
                                 .internal_ms = r.internal_ms,
                                 .save_ms = s->st.time_ms,
                                 .size = r.size,

@@ -90,16 +90,27 @@ static int rename_check(struct store *s, const Merlion__UserRename *u, struct ac
                                                                                                         : 0;
 }
 
+/* Do the references from this domain follow the rename? */
+static bool follows(struct store *s, const struct retarget *t, struct slice domain)
+{
+    struct slice id;
+    if (s->st.format < STORE_FORMAT_TENURE)
+        return true;
+    domain = arena_copy(&s->command_arena, domain_primary(batch_reader(s), domain));
+    return slice_eq(domain, address_domain(t->from)) || slice_eq(domain, address_domain(t->to)) ||
+           !batch_attribute_get(s, owner_domain(domain), SLICE_LITERAL(DOMAIN_ID_ATTRIBUTE), &id);
+}
+
 static void referrers_retarget(struct store *s, const Merlion__UserRename *u, const struct retarget *t)
 {
     struct key k;
     struct slice name;
     size_t work = 0;
     for (size_t i = 0; i < u->n_aliases && work < RETARGET_WORK_MAX; i++)
-        if (address_check(&s->command_arena, slice_str(u->aliases[i]), &name))
+        if (address_check(&s->command_arena, slice_str(u->aliases[i]), &name) && follows(s, t, address_domain(name)))
             work += retarget_alias(s, t, key_address(&k, batch_address_stored(s, name)));
     for (size_t i = 0; i < u->n_catch_alls; i++)
-        if (domain_check(&s->command_arena, slice_str(u->catch_alls[i]), &name))
+        if (domain_check(&s->command_arena, slice_str(u->catch_alls[i]), &name) && follows(s, t, name))
             retarget_catch_all(s, t, name);
     retarget_settings(s, t);
 }
@@ -136,10 +147,11 @@ void op_user_rename(struct store *s, const Merlion__Command *c, Merlion__Result 
 void op_forward_retarget(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     const Merlion__ForwardRetarget *f = c->forward_retarget;
+    const struct account *a = batch_account(s, f->account);
     struct retarget t;
     if (!address_check(&s->command_arena, slice_str(f->from), &t.from) ||
         !address_check(&s->command_arena, slice_str(f->to), &t.to))
         op_refuse(r, ERR_INVALID, "not a mail address");
-    else if (!retarget_forward(s, &t, f->account))
+    else if ((a && !follows(s, &t, address_domain(a->r.address))) || !retarget_forward(s, &t, f->account))
         op_refuse(r, ERR_NOTFOUND, "the user has no forward to this address");
 }

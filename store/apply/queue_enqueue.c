@@ -26,6 +26,19 @@ static const char *alias_of(const struct store *s, const Merlion__QueueRecipient
     return s->st.format >= STORE_FORMAT_DURABLE ? r->alias : "";
 }
 
+static const char *via_of(const struct store *s, const Merlion__QueueRecipient *r)
+{
+    return s->st.format >= STORE_FORMAT_VIA ? r->via : "";
+}
+
+bool queue_recipient_valid(const struct store *s, const Merlion__QueueRecipient *r)
+{
+    bool never = r->notify & QUEUE_NOTIFY_NEVER;
+    return text_valid(r->address, 1, QUEUE_ADDRESS_MAX) && text_valid(r->orcpt, 0, QUEUE_ADDRESS_MAX) &&
+           text_valid(alias_of(s, r), 0, QUEUE_ADDRESS_MAX) && text_valid(via_of(s, r), 0, QUEUE_ADDRESS_MAX) &&
+           !(r->notify & ~(uint32_t)NOTIFY_KNOWN) && (!never || r->notify == QUEUE_NOTIFY_NEVER);
+}
+
 static int leg_check(const struct store *s, const Merlion__QueueLeg *l, size_t *recipients, const char **why_r)
 {
     *why_r = "not a destination";
@@ -39,14 +52,9 @@ static int leg_check(const struct store *s, const Merlion__QueueLeg *l, size_t *
     if (l->n_recipients > RECIPIENTS_MAX || *recipients > RECIPIENTS_MAX)
         return ERR_TOOBIG;
     *why_r = "not a recipient";
-    for (size_t i = 0; i < l->n_recipients; i++) {
-        const Merlion__QueueRecipient *r = l->recipients[i];
-        bool never = r->notify & QUEUE_NOTIFY_NEVER;
-        if (!text_valid(r->address, 1, QUEUE_ADDRESS_MAX) || !text_valid(r->orcpt, 0, QUEUE_ADDRESS_MAX) ||
-            !text_valid(alias_of(s, r), 0, QUEUE_ADDRESS_MAX) || (r->notify & ~(uint32_t)NOTIFY_KNOWN) ||
-            (never && r->notify != QUEUE_NOTIFY_NEVER))
+    for (size_t i = 0; i < l->n_recipients; i++)
+        if (!queue_recipient_valid(s, l->recipients[i]))
             return ERR_INVALID;
-    }
     return 0;
 }
 
@@ -128,21 +136,26 @@ static void rate_count(struct store *s, uint64_t account, size_t recipients)
 
 /* ---- */
 
-int enqueue_check(struct store *s, const Merlion__Deliver *d, bool metered, const char **why_r)
+int envelope_check(const struct store *s, const Merlion__Deliver *d, const Merlion__Enqueue *q, const char **why_r)
 {
-    const Merlion__Enqueue *q = d->enqueue;
-    size_t recipients;
-    int rc = legs_check(s, q, &recipients, why_r);
-    if (rc)
-        return rc;
     uint32_t flags_known = FLAGS_KNOWN | (s->st.format >= STORE_FORMAT_DURABLE ? QUEUE_RELAYED : 0);
     *why_r = "not an envelope";
     if (!text_valid(d->sender, 0, QUEUE_ADDRESS_MAX) || !text_valid(q->envid, 0, QUEUE_TEXT_MAX) ||
         !text_valid(q->id, 0, QUEUE_TEXT_MAX) || (q->flags & ~flags_known))
         return ERR_INVALID;
     *why_r = "more is left out than the message has";
-    if (q->skip > d->body->size)
-        return ERR_INVALID;
+    return q->skip > d->body->size ? ERR_INVALID : 0;
+}
+
+int enqueue_check(struct store *s, const Merlion__Deliver *d, bool metered, const char **why_r)
+{
+    const Merlion__Enqueue *q = d->enqueue;
+    size_t recipients;
+    int rc = legs_check(s, q, &recipients, why_r);
+    if (rc == 0)
+        rc = envelope_check(s, d, q, why_r);
+    if (rc)
+        return rc;
     *why_r = "notices are nobody's";
     if (!metered && q->account)
         return ERR_INVALID;
@@ -165,40 +178,41 @@ bool queue_holder_read(const Merlion__QueueHolder *in, struct queue_holder *h)
     return true;
 }
 
-static void recipients_pack(const struct store *s, const Merlion__QueueLeg *l, struct buf *b)
+void queue_recipient_pack(const struct store *s, const Merlion__QueueRecipient *in, struct buf *b)
 {
-    for (size_t i = 0; i < l->n_recipients; i++) {
-        const Merlion__QueueRecipient *in = l->recipients[i];
-        struct store_queue_recipient r = {slice_str(in->address), slice_str(in->orcpt), in->notify,
-                                          slice_str(alias_of(s, in))};
-        queue_recipient_put(b, &r);
-    }
+    struct store_queue_recipient r = {.address = slice_str(in->address),
+                                      .orcpt = slice_str(in->orcpt),
+                                      .notify = in->notify,
+                                      .alias = slice_str(alias_of(s, in)),
+                                      .via = slice_str(via_of(s, in))};
+    r.crossed = r.via.n > 0 && in->crossed;
+    queue_recipient_put(b, &r);
 }
 
-static struct store_queue_item item_of(struct store *s, const Merlion__Deliver *d)
+struct store_queue_item queue_item_of(struct store *s, const char *sender, const Merlion__Body *body,
+                                      const Merlion__Enqueue *q)
 {
-    const Merlion__Enqueue *q = d->enqueue;
     struct store_queue_item i = {
         .id = batch_queue(s)->next_item++,
-        .sender = slice_str(d->sender),
+        .sender = slice_str(sender),
         .envid = slice_str(q->envid),
         .session = slice_str(q->id),
         .flags = q->flags,
         .account = q->account,
-        .size = d->body->size,
+        .size = body->size,
         .skip = q->skip,
         .legs = (uint32_t)q->n_legs,
         .received_ms = s->st.time_ms,
         .expires_ms = q->expires_ms,
     };
-    memcpy(i.hash.b, d->body->hash.data, BODY_HASH_SIZE);
+    memcpy(i.hash.b, body->hash.data, BODY_HASH_SIZE);
     return i;
 }
 
 uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result *r)
 {
     const Merlion__Enqueue *q = d->enqueue;
-    struct store_queue_item i = item_of(s, d);
+    struct store_queue_item i = queue_item_of(s, d->sender, d->body, q);
     struct queue_holder h;
     size_t recipients = 0;
     struct buf packed = {0};
@@ -220,7 +234,8 @@ uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result
             l.l.until_ms = h.until_ms;
         }
         buf_clear(&packed);
-        recipients_pack(s, in, &packed);
+        for (size_t k = 0; k < in->n_recipients; k++)
+            queue_recipient_pack(s, in->recipients[k], &packed);
         l.recipients = buf_slice(&packed);
         queue_leg_add(s, &l);
         if (leased)

@@ -158,6 +158,8 @@ void queue_leg_remove(struct store *s, struct store_queue_item *i, struct queue_
     struct key k;
     batch_queue(s)->late -= l->l.warned && (i->flags & QUEUE_JOURNAL);
     batch_queue(s)->unreported -= l->l.unreported;
+    if (i->flags & QUEUE_LOCAL)
+        batch_destination(s, l->l.destination)->r.local_bytes -= i->size;
     history_drop(s, l);
     leave(s, &l->l);
     batch_del(s, TABLE_QUEUE_LEG, key_queue_leg(&k, l->l.item, l->l.leg));

@@ -64,6 +64,23 @@ int enqueue_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
 uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result *r);
 /* A holder that can hold something now: named, and not over. */
 bool queue_holder_read(const Merlion__QueueHolder *in, struct queue_holder *h);
+/* The parts of those, for waiting.c. queue_item_of takes the next id. */
+bool queue_recipient_valid(const struct store *s, const Merlion__QueueRecipient *r);
+int envelope_check(const struct store *s, const Merlion__Deliver *d, const Merlion__Enqueue *q, const char **why_r);
+void queue_recipient_pack(const struct store *s, const Merlion__QueueRecipient *in, struct buf *b);
+struct store_queue_item queue_item_of(struct store *s, const char *sender, const Merlion__Body *body,
+                                      const Merlion__Enqueue *q);
+
+/* ---- waiting.c: `at` is an index into d->accounts ---- */
+int waiting_check(struct store *s, const Merlion__Deliver *d, const char **why_r);
+enum admission { COPY_STORED, COPY_WAITS, COPY_REFUSED };
+enum admission copy_admission(struct store *s, const Merlion__Deliver *d, size_t at, const struct account *a);
+/* After COPY_WAITS. The reference to the body is the caller's to add. */
+void copy_wait(struct store *s, const Merlion__Deliver *d, size_t at, const Merlion__Body *body,
+               const struct queue_place *place);
+/* Marks one of n accounts in Result.account_waits. */
+void result_waits(struct store *s, Merlion__Result *r, size_t n, size_t at);
+void waiting_deliver(struct store *s, const Merlion__QueueControl *q, Merlion__Result *r);
 
 /* ---- op_mail.c ---- */
 int deliver_check(struct store *s, const Merlion__Deliver *d, bool metered, const char **why_r);

@@ -1,5 +1,6 @@
 #include "store/apply/domain_limits.h"
 #include "store/apply/state.h"
+#include "store/waiting.h"
 
 /* What an account may have, and that its user hears of it in time.
  *
@@ -45,6 +46,20 @@ int quota_check(struct store *s, const struct account *a, uint64_t bytes, uint64
     if (!fits(a->usage.messages, n, account_messages_max(s, a)))
         return ERR_MESSAGES;
     return bytes || n ? domain_storage_check(s, a->r.address, why_r) : 0;
+}
+
+bool quota_trash_fits(struct store *s, const struct account *a, uint64_t bytes, uint64_t n)
+{
+    return s->st.format >= STORE_FORMAT_WAITING && fits(a->usage.bytes, bytes, allowance_trash(a->r.quota)) &&
+           fits(a->usage.messages, n, allowance_trash(account_messages_max(s, a))) &&
+           fits(domain_measured(s, a->r.address), bytes, allowance_trash(domain_quota(s, a->r.address)));
+}
+
+bool quota_within_allowance(struct store *s, const struct account *a)
+{
+    return fits(a->usage.bytes, 1, allowance_bytes(a->r.quota)) &&
+           fits(a->usage.messages, 1, allowance_messages(account_messages_max(s, a))) &&
+           fits(domain_measured(s, a->r.address), 1, allowance_bytes(domain_quota(s, a->r.address)));
 }
 
 int quota_hold_check(struct store *s, const struct account *a, const char **why_r)

@@ -22,6 +22,7 @@ struct run {
 /* One account within it. */
 struct recipient {
     const Merlion__Deliver *deliver;
+    size_t at;                   /* in its accounts */
     const Merlion__Place *place; /* NULL: INBOX */
     struct account *account;
     Merlion__SieveResult *result;
@@ -92,6 +93,22 @@ static void keywords_add(struct store *s, struct mailbox *m, const Merlion__Siev
             (void)batch_keyword(s, m, slice_str(st->keywords[i]), slots);
 }
 
+/* As queue_place.keywords. Those for which it has no room are left out. */
+static struct slice keywords_pack(struct store *s, const Merlion__SieveStore *st)
+{
+    uint8_t *packed = arena_alloc(&s->command_arena, st->n_keywords ? QUEUE_KEYWORDS_MAX : 1);
+    size_t n = 0;
+    for (size_t i = 0; i < st->n_keywords; i++) {
+        struct slice name = slice_str(st->keywords[i]);
+        if (!keyword_check(name) || name.n > UINT8_MAX || name.n >= QUEUE_KEYWORDS_MAX - n)
+            continue;
+        packed[n] = (uint8_t)name.n;
+        memcpy(packed + n + 1, name.p, name.n);
+        n += 1 + name.n;
+    }
+    return slice_make(packed, n);
+}
+
 static int copy_store(struct run *run, struct recipient *to, const Merlion__SieveStore *st, struct mailbox *m,
                       Merlion__SieveStored *out)
 {
@@ -111,9 +128,15 @@ static int copy_store(struct run *run, struct recipient *to, const Merlion__Siev
     uint32_t rights = mailbox_rights(s, m);
     msg.email_id = batch_email_id(s, body);
     msg.flags = st->flags & FLAGS_KNOWN & flags_allowed(rights);
-    if (rights & STORE_RIGHT_WRITE)
-        keywords_add(s, m, st, &msg.keywords);
-    message_deliver(s, m, &msg);
+    out->waits = is_first && copy_admission(s, to->deliver, to->at, to->account) == COPY_WAITS;
+    if (out->waits) {
+        copy_wait(s, to->deliver, to->at, body,
+                  &(struct queue_place){m->id, msg.internal_ms, msg.flags, keywords_pack(s, st)});
+    } else {
+        if (rights & STORE_RIGHT_WRITE)
+            keywords_add(s, m, st, &msg.keywords);
+        message_deliver(s, m, &msg);
+    }
     body_reference(run, body, 1);
     out->mailbox = m->id;
     out->uid = msg.uid;
@@ -156,6 +179,8 @@ static int send_check(struct store *s, const struct account *a, const Merlion__S
         return ERR_DENIED;
     if (send->deliver->enqueue)
         send->deliver->enqueue->account = a->id;
+    if (send->deliver->waiting && send->deliver->waiting->envelope)
+        send->deliver->waiting->envelope->account = a->id;
     return deliver_check(s, send->deliver, true, why_r);
 }
 
@@ -226,6 +251,7 @@ static void scripted_deliver(struct run *run, const Merlion__Deliver *d, size_t 
 {
     size_t at = account_mention(d, d->sieve[i]->account);
     struct recipient to = {.deliver = d,
+                           .at = at,
                            .place = d->n_places ? d->places[at] : NULL,
                            .account = batch_account(run->s, d->accounts[at]),
                            .result = r->sieve[i]};
@@ -237,6 +263,8 @@ static void scripted_deliver(struct run *run, const Merlion__Deliver *d, size_t 
         r->account_uid[at] = to.own->uid;
         r->account_mailbox[at] = to.own->mailbox;
     }
+    if (to.own && to.own->waits)
+        result_waits(run->s, r, d->n_accounts, at);
 }
 
 static void level_deliver(struct run *run, Merlion__Deliver *d, Merlion__Result *r)

@@ -355,6 +355,8 @@ void extra_put(struct store *s, uint64_t account, enum table t, struct slice key
 void notes_drop(struct store *s, const struct mailbox *m);
 uint64_t notes_octets(struct store *s, const struct mailbox *m); /* of what notes_copy copies */
 void notes_copy(struct store *s, const struct mailbox *from, const struct mailbox *to);
+/* keywords.c: names that each follow their length in one byte. One for which the mailbox has no place is left out. */
+struct keyword_set batch_keywords_packed(struct store *s, struct mailbox *m, struct slice names);
 /* renew.c: did the account exist at a recovery or restore? */
 bool account_renewed(struct store *s, const struct account *a);
 /* skip.c */
@@ -364,6 +366,9 @@ bool skip_listed(const struct store *s, uint32_t place); /* of the entry under w
 bool batch_setting(struct store *s, const char *name, struct slice *value_r); /* false and empty: not set */
 /* May it have so much more? 0, ERR_QUOTA or ERR_MESSAGES. */
 int quota_check(struct store *s, const struct account *a, uint64_t bytes, uint64_t n, const char **why_r);
+/* The same with the allowance for Trash, and whether one more message fits that for the postmaster (store/waiting.h). */
+bool quota_trash_fits(struct store *s, const struct account *a, uint64_t bytes, uint64_t n);
+bool quota_within_allowance(struct store *s, const struct account *a);
 /* May a client save or copy mail into the account? A legal hold retains all that is deleted, so the account's own writes
  * stop once that exceeds twice its quota. Deliveries and operators are not affected. 0 or ERR_QUOTA. */
 int quota_hold_check(struct store *s, const struct account *a, const char **why_r);

@@ -7,7 +7,8 @@
 struct tally {
     struct queue_state_record q; /* counted */
     uint64_t legs, history, destinations_waiting;
-    uint64_t sums[3]; /* over legs minus over destinations, by state */
+    uint64_t sums[3];   /* over legs minus over destinations, by state */
+    uint64_t local_sum; /* the same for local_bytes */
 };
 
 static uint64_t name_sum(struct slice name)
@@ -45,6 +46,8 @@ static bool leg_check(struct walk *w, const struct queue_leg_record *r)
     w->t->q.late += l->warned && (w->item->flags & QUEUE_JOURNAL);
     w->t->q.unreported += l->unreported;
     w->t->sums[l->state] += name_sum(l->destination);
+    if (w->item->flags & QUEUE_LOCAL)
+        w->t->local_sum += w->item->size * name_sum(l->destination);
     w->t->history += r->history;
     w->t->legs++;
     w->legs++;
@@ -106,6 +109,7 @@ static bool destination_check(void *arg, const struct store_queue_destination *d
     q->t->sums[QUEUE_WAITING] -= d->waiting * name_sum(d->name);
     q->t->sums[QUEUE_LEASED] -= d->leased * name_sum(d->name);
     q->t->sums[QUEUE_HELD] -= d->held * name_sum(d->name);
+    q->t->local_sum -= d->local_bytes * name_sum(d->name);
     return true;
 }
 
@@ -120,7 +124,8 @@ static void totals_check(struct scrub *c, const struct tally *t)
                      q.waiting == t->q.waiting && q.leased == t->q.leased && q.held == t->q.held &&
                      q.late == t->q.late && q.unreported == t->q.unreported,
                  "totals of the queue", 0);
-    scrub_expect(c, t->sums[0] == 0 && t->sums[1] == 0 && t->sums[2] == 0, "counts of destinations", 0);
+    scrub_expect(c, t->sums[0] == 0 && t->sums[1] == 0 && t->sums[2] == 0 && t->local_sum == 0,
+                 "counts of destinations", 0);
     scrub_expect(c, c->count[TABLE_QUEUE_LEG] == t->legs, "leg without item", 0);
     scrub_expect(c, c->count[TABLE_QUEUE_ATTEMPT] == t->history, "attempts", 0);
     scrub_expect(c, c->count[TABLE_QUEUE_DUE] == t->q.waiting, "stray due index", 0);

@@ -90,12 +90,27 @@ static const struct field item_fields[] = {U32(I, flags),
 void record_queue_item_write(struct buf *b, const struct store_queue_item *r)
 {
     fields_write(b, item_fields, r);
+    if (!(r->flags & QUEUE_LOCAL))
+        return;
+    buf_put_u64(b, r->place.mailbox);
+    buf_put_u64(b, (uint64_t)r->place.internal_ms);
+    buf_put_u32(b, r->place.flags);
+    buf_put_bytes(b, r->place.keywords);
 }
 
 bool record_queue_item_read(struct slice v, struct store_queue_item *r)
 {
+    struct reader in = {.in = v};
     r->id = 0;
-    return fields_read_all(v, item_fields, r) && r->legs > 0 && r->legs <= RECIPIENTS_MAX;
+    r->place = (struct queue_place){0};
+    fields_read(&in, item_fields, r);
+    if (!in.failed && (r->flags & QUEUE_LOCAL)) {
+        r->place.mailbox = read_u64(&in);
+        r->place.internal_ms = (int64_t)read_u64(&in);
+        r->place.flags = read_u32(&in);
+        r->place.keywords = read_bytes(&in, QUEUE_KEYWORDS_MAX);
+    }
+    return !in.failed && in.in.n == 0 && r->legs > 0 && r->legs <= RECIPIENTS_MAX;
 }
 
 #define L struct queue_leg_record
@@ -113,15 +128,18 @@ void record_queue_leg_write(struct buf *b, const struct queue_leg_record *r)
         buf_put_u8(b, 1);
 }
 
-enum { RECIPIENT_HAS_ALIAS = 0x80 }; /* in the notify byte */
+enum { RECIPIENT_HAS_ALIAS = 0x80, RECIPIENT_HAS_VIA = 0x40, RECIPIENT_CROSSED = 0x20 }; /* in the notify byte */
 
 void queue_recipient_put(struct buf *b, const struct store_queue_recipient *r)
 {
     buf_put_bytes(b, r->address);
     buf_put_bytes(b, r->orcpt);
-    buf_put_u8(b, (uint8_t)(r->notify | (r->alias.n ? RECIPIENT_HAS_ALIAS : 0)));
+    buf_put_u8(b, (uint8_t)(r->notify | (r->alias.n ? RECIPIENT_HAS_ALIAS : 0) | (r->via.n ? RECIPIENT_HAS_VIA : 0) |
+                            (r->crossed ? RECIPIENT_CROSSED : 0)));
     if (r->alias.n)
         buf_put_bytes(b, r->alias);
+    if (r->via.n)
+        buf_put_bytes(b, r->via);
 }
 
 bool queue_recipient_take(struct reader *in, struct store_queue_recipient *r)
@@ -129,8 +147,10 @@ bool queue_recipient_take(struct reader *in, struct store_queue_recipient *r)
     r->address = read_bytes(in, QUEUE_ADDRESS_MAX);
     r->orcpt = read_bytes(in, QUEUE_ADDRESS_MAX);
     uint8_t notify = read_u8(in);
-    r->notify = notify & ~(uint32_t)RECIPIENT_HAS_ALIAS;
+    r->notify = notify & ~(uint32_t)(RECIPIENT_HAS_ALIAS | RECIPIENT_HAS_VIA | RECIPIENT_CROSSED);
     r->alias = notify & RECIPIENT_HAS_ALIAS ? read_bytes(in, QUEUE_ADDRESS_MAX) : SLICE_LITERAL("");
+    r->via = notify & RECIPIENT_HAS_VIA ? read_bytes(in, QUEUE_ADDRESS_MAX) : SLICE_LITERAL("");
+    r->crossed = notify & RECIPIENT_CROSSED;
     return !in->failed;
 }
 
@@ -205,12 +225,18 @@ static const struct field destination_fields[] = {U64(D, waiting), U64(D, held),
 void record_destination_write(struct buf *b, const struct store_queue_destination *r)
 {
     fields_write(b, destination_fields, r);
+    if (r->local_bytes)
+        buf_put_u64(b, r->local_bytes);
 }
 
 bool record_destination_read(struct slice v, struct store_queue_destination *r)
 {
+    struct reader in = {.in = v};
     r->name = slice_make(NULL, 0);
-    return fields_read_all(v, destination_fields, r) && r->first_due_ms >= 0;
+    fields_read(&in, destination_fields, r);
+    bool has_bytes = in.in.n > 0;
+    r->local_bytes = has_bytes ? read_u64(&in) : 0;
+    return !in.failed && in.in.n == 0 && has_bytes == (r->local_bytes > 0) && r->first_due_ms >= 0;
 }
 
 #define S struct queue_state_record

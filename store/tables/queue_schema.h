@@ -16,7 +16,8 @@
  *
  * Format 3 adds three fields that are written only when set, so other records keep their bytes: a recipient's alias
  * (announced by the top bit of its notify byte), a leg's `unreported` (a last byte of 1) and the total of those (a last
- * u64). */
+ * u64). Format 4 adds, in the same way, a recipient's `via` and `crossed` (two more bits of its notify byte), the `place` of an
+ * item with QUEUE_LOCAL, and a destination's `local_bytes` (a last u64). */
 #ifndef STORE_TABLES_QUEUE_SCHEMA_H
 #define STORE_TABLES_QUEUE_SCHEMA_H
 
@@ -26,8 +27,9 @@
 enum {
     QUEUE_DESTINATION_MAX = 255, /* bytes of a destination's name */
     QUEUE_ADDRESS_MAX = 512,
-    QUEUE_TEXT_MAX = 255, /* names, ids, addresses of hosts */
-    QUEUE_DUE_TAIL = 20,  /* bytes of a queue_due key after the destination's NUL */
+    QUEUE_TEXT_MAX = 255,      /* names, ids, addresses of hosts */
+    QUEUE_KEYWORDS_MAX = 4096, /* bytes of queue_place.keywords */
+    QUEUE_DUE_TAIL = 20,       /* bytes of a queue_due key after the destination's NUL */
 };
 
 /* ---- keys ---- */

@@ -155,3 +155,9 @@ bool shared_name_split(struct slice name, struct slice *address_r, struct slice 
     *inner_r = slice_from(rest, address_r->n + 1);
     return slice_find(*address_r, '@') < address_r->n;
 }
+
+bool address_is_postmaster(struct slice address)
+{
+    struct slice local = slice_first(address, slice_find(address, '@'));
+    return slice_ieq(slice_first(local, slice_find(local, '+')), SLICE_LITERAL("postmaster"));
+}

@@ -174,7 +174,7 @@ void store_queue_reply_each(struct store_view *v, uint64_t item, uint32_t leg, u
 
 /* ---- destinations ---- */
 
-static int destination_get(struct store_view *v, struct slice name, struct store_queue_destination *d_r)
+int store_queue_destination(struct store_view *v, struct slice name, struct store_queue_destination *d_r)
 {
     struct slice value;
     if (name.n == 0 || name.n > QUEUE_DESTINATION_MAX || !view_get(v, TABLE_DESTINATION, name, &value))
@@ -200,40 +200,64 @@ void store_queue_due_from(struct store_view *v, int64_t from_ms, struct slice fr
     struct table_cursor *c = view_cursor(v, TABLE_QUEUE_NEXT);
     for (bool has = cursor_seek(c, key_queue_next(&k, from_ms, from), &key, &value);
          has && (int64_t)get_be64(key.p) <= until_ms; has = cursor_next(c, &key, &value))
-        if (destination_get(v, slice_from(key, 8), &d) == 0 && !each(arg, &d))
+        if (store_queue_destination(v, slice_from(key, 8), &d) == 0 && !each(arg, &d))
             break;
     view_cursor_close(c);
 }
 
-int store_queue_first(struct store_view *v, struct slice destination, struct store_queue_item *i_r)
+void store_queue_waiting_each(struct store_view *v, struct slice destination,
+                              bool (*each)(void *arg, const struct store_queue_item *i), void *arg)
 {
     struct key k;
     struct slice key, value, name;
     struct queue_due due;
+    struct store_queue_item i;
     if (destination.n == 0 || destination.n > QUEUE_DESTINATION_MAX)
-        return ERR_NOTFOUND;
+        return;
     struct slice prefix = key_queue_due_prefix(&k, destination);
     struct table_cursor *c = view_cursor(v, TABLE_QUEUE_DUE);
-    bool there =
-        cursor_seek(c, prefix, &key, &value) && key_starts(key, prefix) && key_queue_due_read(key, &name, &due);
+    for (bool has = cursor_seek(c, prefix, &key, &value); has && key_starts(key, prefix);
+         has = cursor_next(c, &key, &value))
+        if (!key_queue_due_read(key, &name, &due) || store_queue_item(v, due.item, &i) || !each(arg, &i))
+            break;
     view_cursor_close(c);
-    return there ? store_queue_item(v, due.item, i_r) : ERR_NOTFOUND;
 }
 
-void store_queue_destination_each(struct store_view *v,
+static bool first_take(void *arg, const struct store_queue_item *i)
+{
+    *(struct store_queue_item *)arg = *i;
+    return false;
+}
+
+int store_queue_first(struct store_view *v, struct slice destination, struct store_queue_item *i_r)
+{
+    i_r->id = 0;
+    store_queue_waiting_each(v, destination, first_take, i_r);
+    return i_r->id ? 0 : ERR_NOTFOUND;
+}
+
+void store_queue_destination_from(struct store_view *v, struct slice prefix, struct slice after,
                                   bool (*each)(void *arg, const struct store_queue_destination *d), void *arg)
 {
     struct slice key, value;
     struct store_queue_destination d;
     struct table_cursor *c = view_cursor(v, TABLE_DESTINATION);
-    for (bool has = cursor_seek(c, slice_make(NULL, 0), &key, &value); has; has = cursor_next(c, &key, &value)) {
-        if (key.n > QUEUE_DESTINATION_MAX || !view_whole(v, TABLE_DESTINATION, record_destination_read(value, &d)))
+    for (bool has = cursor_seek(c, after.n ? after : prefix, &key, &value);
+         has && (prefix.n == 0 || key_starts(key, prefix)); has = cursor_next(c, &key, &value)) {
+        if (slice_eq(key, after) || key.n > QUEUE_DESTINATION_MAX ||
+            !view_whole(v, TABLE_DESTINATION, record_destination_read(value, &d)))
             continue;
         d.name = key;
         if (!each(arg, &d))
             break;
     }
     view_cursor_close(c);
+}
+
+void store_queue_destination_each(struct store_view *v,
+                                  bool (*each)(void *arg, const struct store_queue_destination *d), void *arg)
+{
+    store_queue_destination_from(v, slice_make(NULL, 0), slice_make(NULL, 0), each, arg);
 }
 
 /* ---- leases, totals ---- */
@@ -280,15 +304,4 @@ void store_queue_totals(struct store_view *v, struct store_queue_totals *t_r)
                                        .late = q.late,
                                        .unreported = q.unreported};
     store_queue_item_each(v, 0, oldest_take, &t_r->oldest_ms);
-}
-
-/* ---- notices ---- */
-
-bool store_queue_notice_fits(struct store_view *v, const struct store_account *a)
-{
-    struct key k;
-    struct slice value;
-    struct mailbox_record inbox;
-    return view_get(v, TABLE_MAILBOX, key_u64(&k, a->inbox), &value) &&
-           view_whole(v, TABLE_MAILBOX, record_mailbox_read(value, &inbox)) && !record_mailbox_full(&inbox, 1);
 }

@@ -4,6 +4,7 @@
 #include "store/views/address.h"
 #include "store/views/journal.h"
 #include "store/views/list_policy.h"
+#include "store/waiting.h"
 
 #include <stdlib.h>
 
@@ -48,6 +49,9 @@ struct store_list {
     bool journaled;               /* mail of some that were met is copied */
     bool locked;                  /* a locked account was met */
     bool room;                    /* somebody can take it: not all are full */
+    bool allowance;               /* somebody can take it as postmaster */
+    bool jammed;                  /* a full account was met, for which no more copies can wait or be bounced */
+    uint64_t home;                /* hash of the domain of the address itself */
     bool elsewhere;               /* the address itself is in no domain of ours */
     bool truncated;
     struct resolve_foreign *foreign;
@@ -93,17 +97,6 @@ static void account_keep(struct store_list *l, uint64_t id, struct slice address
     l->found++;
 }
 
-/* It can take one more. */
-static bool has_room(struct store_view *v, const struct store_account *a)
-{
-    struct key k;
-    struct slice value;
-    struct mailbox_record inbox;
-    return !store_account_full(a) && !store_domain_full(v, address_domain(a->address)) &&
-           view_get(v, TABLE_MAILBOX, key_u64(&k, a->inbox), &value) &&
-           view_whole(v, TABLE_MAILBOX, record_mailbox_read(value, &inbox)) && !record_mailbox_full(&inbox, 1);
-}
-
 static void account_add(struct store_list *l, struct store_view *v, uint64_t id)
 {
     struct store_account a;
@@ -113,7 +106,10 @@ static void account_add(struct store_list *l, struct store_view *v, uint64_t id)
         l->locked = true;
         return;
     }
-    l->room = l->room || has_room(v, &a);
+    bool has_room = store_account_has_room(v, &a);
+    l->room |= has_room;
+    l->allowance |= has_room || (!l->allowance && store_account_within_allowance(v, &a));
+    l->jammed |= !has_room && store_waiting_jammed(v, id);
     account_keep(l, id, a.address);
 }
 
@@ -194,6 +190,14 @@ static bool is_new(struct store_list *l, struct slice address)
     return true;
 }
 
+/* The targets belong to the domain of `owner`. */
+static void targets_push(struct store_list *l, struct slice owner, struct slice targets)
+{
+    if (l->foreign && checksum64(address_domain(owner)) != l->home)
+        l->foreign->crossed = true;
+    step_push(l, STEP_TARGETS, targets);
+}
+
 /* The user or the alias of this name. */
 static bool name_look_up(struct store_list *l, struct store_view *v, struct slice address)
 {
@@ -205,17 +209,10 @@ static bool name_look_up(struct store_list *l, struct store_view *v, struct slic
     else if (record.kind == ADDRESS_USER)
         account_add(l, v, record.account);
     else if (!l->gate || list_gate_admits(l->gate, v, &l->arena, address))
-        step_push(l, STEP_TARGETS, record.targets);
+        targets_push(l, address, record.targets);
     else
         l->denied++;
     return true;
-}
-
-/* With a detail or without. */
-static bool is_postmaster(struct slice address)
-{
-    struct slice local = slice_first(address, slice_find(address, '@'));
-    return slice_ieq(slice_first(local, slice_find(local, '+')), SLICE_LITERAL("postmaster"));
 }
 
 /* What nobody else of the domain gets. */
@@ -223,7 +220,7 @@ static void catch_all(struct store_list *l, struct store_view *v, struct slice a
 {
     struct store_domain d;
     if (store_domain_find(v, address_domain(address), &d) == 0 && d.catch_all.n && !slice_eq(d.catch_all, address))
-        step_push(l, STEP_TARGETS, d.catch_all);
+        targets_push(l, address, d.catch_all);
 }
 
 static void look_up(struct store_list *l, struct store_view *v, struct slice address)
@@ -235,6 +232,8 @@ static void look_up(struct store_list *l, struct store_view *v, struct slice add
     }
     if (!store_domain_is_ours(v, address_domain(address)) || !is_new(l, address))
         return;
+    if (l->lookups == 0)
+        l->home = checksum64(address_domain(address));
     if (l->lookups++ >= l->lookups_max) {
         l->truncated = true; /* nobody is left out silently */
         return;
@@ -242,7 +241,7 @@ static void look_up(struct store_list *l, struct store_view *v, struct slice add
     l->journaled = l->journaled || journal_scope_has(&l->journal, address);
     if (l->wanted) {
         name_look_up(l, v, address);
-    } else if (is_postmaster(address)) {
+    } else if (address_is_postmaster(address)) {
         step_push(l, STEP_POSTMASTER, address);
         name_look_up(l, v, address);
     } else if (!name_look_up(l, v, address)) {
@@ -285,11 +284,12 @@ static bool anybody(struct store_list *l, struct store_view *v, struct slice dom
     }
     if (p.rank == 3 || store_account_get(v, p.id, &a))
         return false;
+    l->allowance |= store_account_within_allowance(v, &a);
     account_keep(l, p.id, a.address);
     return true;
 }
 
-/* RFC 5321 4.5.1: mail for postmaster is always taken, even over quota, and by a locked account when there are no
+/* RFC 5321 4.5.1: mail for postmaster is taken within the allowance over quota, and by a locked account when there are no
  * others. But mail that the domain's own postmaster list refuses is not for the cluster's postmaster to read. */
 static void postmaster_go_on(struct store_list *l, struct store_view *v, const struct step *s)
 {
@@ -303,7 +303,7 @@ static void postmaster_go_on(struct store_list *l, struct store_view *v, const s
             is_new(l, named))
             name_look_up(l, v, named);
     } else if (somebody || anybody(l, v, address_domain(address))) {
-        l->room = true;
+        l->room |= l->allowance;
     } else {
         catch_all(l, v, address);
     }
@@ -356,9 +356,11 @@ static void list_init(struct store_list *l, struct store_view *v, struct slice a
 {
     struct slice canonical, domain = address_domain(address);
     *l = (struct store_list){.max = max, .lookups_max = LOOKUPS_MAX, .foreign = foreign};
-    if (foreign)
+    if (foreign) {
         foreign->n = foreign->count = 0;
-    if (slice_find(address, '@') == address.n && is_postmaster(address))
+        foreign->crossed = false;
+    }
+    if (slice_find(address, '@') == address.n && address_is_postmaster(address))
         step_push(l, STEP_POSTMASTER, address);
     else if (domain.n && !store_domain_is_ours(v, domain))
         l->elsewhere = true;
@@ -383,7 +385,7 @@ static enum resolve verdict(struct store_list *l)
     /* Nobody's copy is lost silently: the sender tries again, and somebody sees it. */
     enum resolve r = l->elsewhere   ? RESOLVE_FOREIGN
                      : l->truncated ? RESOLVE_MANY
-                     : l->found > 0 ? l->room ? RESOLVE_LOCAL : RESOLVE_OVERQUOTA
+                     : l->found > 0 ? l->room && !l->jammed ? RESOLVE_LOCAL : RESOLVE_OVERQUOTA
                      : l->locked    ? RESOLVE_LOCKED
                                     : RESOLVE_UNKNOWN;
     if (l->foreign && r != RESOLVE_LOCAL)

@@ -52,6 +52,11 @@ bool model_hosted_full(void)
     return domains[SIM].quota && domains[SIM].measured >= domains[SIM].quota;
 }
 
+bool model_hosted_fits_twice(uint64_t bytes)
+{
+    return !domains[SIM].quota || domains[SIM].measured + bytes <= 2 * domains[SIM].quota;
+}
+
 /* ---- commands: each returns its status, and has taken effect if that is 0 ---- */
 
 static int attribute_set(const Merlion__AttributeChange *c)

@@ -2,6 +2,7 @@
 #include "tests/sim/check_model.h"
 
 #include "base/err.h"
+#include "store/waiting.h"
 #include "tests/sim/hosted.h"
 #include "tests/sim/rename.h"
 
@@ -205,7 +206,11 @@ static void accounts_deliver(const struct run *run, const Merlion__Deliver *d)
     const struct recent *r = *recent_find(d->fingerprint);
     for (size_t i = 0; i < d->n_accounts; i++) {
         struct model_account *a = model_account(d->accounts[i]);
-        if (a && !named_before(d, i) && !has_it(r, d->accounts[i])) {
+        if (!a || named_before(d, i) || has_it(r, d->accounts[i]))
+            continue;
+        if (d->waiting && check_format() >= STORE_FORMAT_WAITING && model_quota(a, 1, 1)) {
+            model_waiting_add(d, a->id);
+        } else {
             model_origin_leave(model_mailbox(a->inbox));
             model_message_add(run, model_mailbox(a->inbox), message_of(d->body, d->internal_ms));
         }
@@ -416,6 +421,17 @@ void model_staged_drop(uint64_t id)
     }
 }
 
+/* A copy to Trash may fill twice the quota. Where no command has set the special use, the store's answer says what it is. */
+static bool fits_trash(const struct run *run, const struct model_mailbox *to, uint64_t bytes, uint64_t n, int over)
+{
+    enum { TRASH = 6 };
+    const struct model_account *a = model_account(to->account);
+    bool fits = (!a->quota || a->used + bytes <= 2 * a->quota) &&
+                (!a->quota_messages || a->messages + n <= 2 * a->quota_messages) && model_hosted_fits_twice(bytes);
+    return check_format() >= STORE_FORMAT_WAITING && fits &&
+           (to->use_known ? to->use == TRASH : run->r->status != over);
+}
+
 static int copy_status(const struct run *run, const struct model_mailbox *from, const struct model_mailbox *to,
                        const struct staged *s)
 {
@@ -436,6 +452,8 @@ static int copy_status(const struct run *run, const struct model_mailbox *from, 
         }
     bool within = cp->move && from->account == to->account;
     int over = within ? 0 : model_quota(model_account(to->account), bytes, all + n);
+    if (over && from->account == to->account && from != to && fits_trash(run, to, bytes, all + n, over))
+        over = 0;
     return within || over ? over : model_hold(run, model_account(to->account));
 }
 
@@ -543,6 +561,7 @@ static model_fn *const runs[] = {
     [MERLION__COMMAND__OP_QUEUE_LEASE] = model_queue_lease,
     [MERLION__COMMAND__OP_QUEUE_OUTCOME] = model_queue_outcome,
     [MERLION__COMMAND__OP_QUEUE_VOID] = model_queue_void,
+    [MERLION__COMMAND__OP_QUEUE_CONTROL] = model_waiting_deliver,
     [MERLION__COMMAND__OP_SHARE] = model_share,
     [MERLION__COMMAND__OP_SET_RIGHTS] = model_set_rights,
     [MERLION__COMMAND__OP_SET_NOTES] = model_set_notes,

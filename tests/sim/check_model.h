@@ -82,6 +82,9 @@ void check_kept_same(struct store_view *v, void (*body)(void *arg, const struct 
 
 /* ---- check_queue.c ---- */
 void model_enqueue(const Merlion__Deliver *d, const Merlion__Result *r);
+/* The copy for a full account enters the queue, and QueueControl DELIVER takes it out. */
+void model_waiting_add(const Merlion__Deliver *d, uint64_t account);
+void model_waiting_deliver(const struct run *run);
 void model_queue_lease(const struct run *run);
 void model_queue_outcome(const struct run *run);
 void model_queue_void(const struct run *run);

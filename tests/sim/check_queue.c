@@ -1,6 +1,6 @@
 /* The queue as the log says it is: who holds what, what became of each recipient. Items are never held or canceled
  * here. */
-#include "store/queue.h"
+#include "store/waiting.h"
 #include "tests/sim/check_model.h"
 
 #include "base/err.h"
@@ -25,6 +25,8 @@ struct leg {
     int64_t until_ms, due_ms;
     struct body_hash hash; /* of the item */
     uint64_t size;
+    uint64_t account; /* for which the copy waits; 0: the leg is remote */
+    int64_t internal_ms;
     bool is_report;  /* a TLS report: it may fail silently */
     bool unreported; /* it has failed recipients that must stay, as no notice was stored */
 };
@@ -130,6 +132,40 @@ static void item_add(uint64_t item, const Merlion__Deliver *d, const Merlion__Re
 void model_enqueue(const Merlion__Deliver *d, const Merlion__Result *r)
 {
     item_add(r->id, d, r);
+}
+
+void model_waiting_add(const Merlion__Deliver *d, uint64_t account)
+{
+    char name[DESTINATION_BYTES];
+    Merlion__QueueLeg in = {.destination = name, .recipients = d->waiting->named, .n_recipients = 1};
+    snprintf(name, sizeof name, "mailbox:%llu", (unsigned long long)account);
+    struct leg *l = leg_add(++item_last, 1, &in);
+    memcpy(l->hash.b, d->body->hash.data, BODY_HASH_SIZE);
+    l->size = d->body->size;
+    l->account = account;
+    l->internal_ms = d->internal_ms;
+    if (d->waiting->envelope->expires_ms > l->due_ms)
+        l->due_ms = d->waiting->envelope->expires_ms;
+}
+
+void model_waiting_deliver(const struct run *run)
+{
+    const Merlion__QueueControl *q = run->c->queue_control;
+    model_expect(run, check_format() >= STORE_FORMAT_WAITING ? 0 : ERR_INVALID, "delivery of waiting copies");
+    for (size_t i = 0; run->r->status == 0 && i < q->n_items; i++) {
+        struct leg *l = leg_of(q->items[i], 1);
+        struct model_account *a = l && l->left > 0 && l->state == QUEUE_WAITING ? model_account(l->account) : NULL;
+        uint32_t uid = 0;
+        if (a && model_quota(a, 1, 1) == 0) {
+            struct model_message msg = {
+                .size = l->size, .internal_ms = l->internal_ms, .save_ms = model.time_ms, .hash = l->hash};
+            model_origin_leave(model_mailbox(a->inbox));
+            uid = model_message_add(run, model_mailbox(a->inbox), msg);
+            l->left = 0;
+        }
+        if (run->r->account_uid[i] != uid)
+            wrong("a waiting copy is delivered without room, or not although there is", q->items[i], 1);
+    }
 }
 
 static unsigned due_count(const char *destination)

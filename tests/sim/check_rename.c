@@ -22,6 +22,7 @@ struct entry {
 static struct domain {
     unsigned primary; /* 0: not local; its own number: not an alias */
     bool has_old_server;
+    bool has_staff; /* DOMAIN_ID_ATTRIBUTE */
     struct place catch_all;
     struct entry entries[RENAME_LOCALS];
 } domains[NAMES];
@@ -29,6 +30,8 @@ static struct {
     unsigned from, to; /* 0: none is running */
     bool no_alias;
 } running;
+
+static int64_t since_ms[NAMES]; /* of a name, while it is local */
 
 static const char *const names[NAMES] = {"", "r0.test", "r1.test", "r2.test", "sim.test", "sim2.test"};
 
@@ -87,10 +90,19 @@ static struct place reference(const char *address)
     return p;
 }
 
+/* Before the name becomes local. */
+static void tenure_begin(unsigned d)
+{
+    if (!domains[d].primary)
+        since_ms[d] = check_format() >= STORE_FORMAT_TENURE ? model.time_ms : 0;
+}
+
 static void references_each(void (*each)(struct place *p, struct place from, struct place to), struct place from,
-                            struct place to)
+                            struct place to, bool skip_other_customers)
 {
     for (unsigned d = 1; d < NAMES; d++) {
+        if (skip_other_customers && domains[d].has_staff && d != from.domain && d != to.domain)
+            continue;
         each(&domains[d].catch_all, from, to);
         for (unsigned l = 0; l < RENAME_LOCALS; l++)
             each(&domains[d].entries[l].target, from, to);
@@ -110,7 +122,9 @@ static bool domain_add(const Merlion__DomainAdd *c)
     bool has_old_server = check_format() >= STORE_FORMAT_ATTRIBUTES && c->n_attributes && c->attributes[0]->value.len;
     if (has_old_server && is_running(d))
         return false;
+    tenure_begin(d);
     domains[d].has_old_server = has_old_server;
+    domains[d].has_staff |= check_format() >= STORE_FORMAT_ATTRIBUTES && c->n_attributes > 1;
     domains[d].primary = d;
     domains[d].catch_all = catch_all;
     return true;
@@ -142,6 +156,7 @@ static bool domain_alias_add(const Merlion__DomainAliasAdd *c)
 {
     if (domains[domain_of(c->name)].primary || !is_primary(domain_of(c->domain)))
         return false;
+    tenure_begin(domain_of(c->name));
     domains[domain_of(c->name)].primary = domain_of(c->domain);
     return true;
 }
@@ -187,7 +202,7 @@ static bool user_rename(const Merlion__UserRename *c)
     if (!entry_at(from)->account || (is_used(entry_at(to)) && entry_at(entry_at(to)->target) != entry_at(from)))
         return false;
     *entry_at(to) = *entry_at(from);
-    references_each(user_follow, from, to);
+    references_each(user_follow, from, to, check_format() >= STORE_FORMAT_TENURE);
     *entry_at(from) = c->no_alias ? (struct entry){0} : (struct entry){.target = to};
     return true;
 }
@@ -206,12 +221,13 @@ static bool domain_rename(const Merlion__DomainRename *c)
         return false;
     if (domains[from].has_old_server)
         return false;
+    tenure_begin(to);
     domains[to] = domains[from];
     domains[from] = (struct domain){.primary = from};
     for (unsigned d = 1; d < NAMES; d++)
         if (domains[d].primary == from)
             domains[d].primary = to;
-    references_each(domain_follow, (struct place){from, 0}, (struct place){to, 0});
+    references_each(domain_follow, (struct place){from, 0}, (struct place){to, 0}, false);
     running.from = from;
     running.to = to;
     running.no_alias = c->no_alias;
@@ -317,6 +333,7 @@ void check_rename_same(struct store_view *v)
         expect(slice_eq(local ? store_domain_primary(v, name) : slice_str(""), slice_str(names[domains[d].primary])), v,
                "primary domain", names[d]);
         expect(is_spelled(have.catch_all, domains[d].catch_all), v, "catch-all", names[d]);
+        expect(store_domain_since_ms(v, name) == (local ? since_ms[d] : 0), v, "start of the tenure", names[d]);
         if (is_primary(d))
             expect((store_old_server(v, name).n > 0) == domains[d].has_old_server, v, "old server", names[d]);
         for (unsigned l = 0; l < RENAME_LOCALS; l++)

@@ -1,5 +1,6 @@
 /* Sessions that set the limits of domains, and add, remove and move their users. Names are drawn blindly, so many are refused. */
 #include "store/domain_limits.h"
+#include "store/queue.h"
 #include "tests/sim/client.h"
 #include "tests/sim/hosted.h"
 
@@ -77,10 +78,55 @@ static void user_rename(struct client *c)
     client_propose(c, &command, NULL);
 }
 
+struct items {
+    uint64_t at[4];
+    size_t n;
+};
+
+static bool item_draw(void *arg, const struct store_queue_item *i)
+{
+    struct items *items = arg;
+    if (sim_chance(i->flags & QUEUE_LOCAL ? 700000 : 100000))
+        items->at[items->n++] = i->id;
+    return items->n < sizeof items->at / sizeof *items->at;
+}
+
+/* Whether or not there is room, and also for some remote items. */
+static void waiting_deliver(struct client *c)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__QueueControl op = MERLION__QUEUE_CONTROL__INIT;
+    struct items items = {0};
+    struct store_view *v;
+    if (store_view_open(c->node->store, &v) != 0)
+        return;
+    store_queue_item_each(v, 0, item_draw, &items);
+    store_view_close(&v);
+    op.action = MERLION__QUEUE_CONTROL__ACTION__DELIVER;
+    op.items = items.at;
+    op.n_items = items.n;
+    command.op_case = MERLION__COMMAND__OP_QUEUE_CONTROL;
+    command.queue_control = &op;
+    client_propose(c, &command, NULL);
+}
+
+void client_hosted_wait(struct client *c, Merlion__Deliver *d, struct waiting_entry *e)
+{
+    *e = (struct waiting_entry){MERLION__WAITING__INIT, MERLION__ENQUEUE__INIT, MERLION__QUEUE_RECIPIENT__INIT,
+                                &e->named};
+    e->named.address = "list@sim.test";
+    e->envelope.expires_ms = replication_time_ms(c->node->r) + (int64_t)sim_below(4000);
+    e->waiting.envelope = &e->envelope;
+    e->waiting.named = &e->named_list;
+    e->waiting.n_named = 1;
+    d->waiting = &e->waiting;
+}
+
 void client_hosted(struct client *c)
 {
-    static void (*const acts[])(struct client *) = {attribute_set, attribute_set, attribute_set, domain_add, user_add,
-                                                    user_add,      user_add,      user_remove,   user_rename};
+    static void (*const acts[])(struct client *) = {attribute_set, attribute_set,   attribute_set,  domain_add,
+                                                    user_add,      user_add,        user_add,       user_remove,
+                                                    user_rename,   waiting_deliver, waiting_deliver};
     acts[sim_below(sizeof acts / sizeof *acts)](c);
 }
 

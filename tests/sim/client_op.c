@@ -261,6 +261,9 @@ static void deliver(struct client *c)
     struct queue_entry *elsewhere = sim_chance(250000) ? client_enqueue(c, &op) : NULL;
     if (plan.hosted && elsewhere)
         client_hosted_submit(&op);
+    struct waiting_entry waiting;
+    if (plan.hosted)
+        client_hosted_wait(c, &op, &waiting);
     op.n_accounts = elsewhere && sim_chance(500000) ? 0 : sim_chance(700000) ? 1 : sim_between(2, 4);
     for (size_t i = 0; i < op.n_accounts; i++)
         accounts[i] = account_any().id;

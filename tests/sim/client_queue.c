@@ -174,6 +174,7 @@ struct outcome {
     Merlion__Body original;
     struct body_hash original_hash;
     bool failed;
+    bool is_local; /* no host takes such an item */
     uint64_t account;
     bool wrong;
 };
@@ -232,7 +233,7 @@ static void recipient_try(void *arg, const struct store_queue_leg *l, unsigned p
     r->recipients = &o->places[place];
     r->n_recipients = 1;
     r->text = "a reply";
-    uint64_t kind = sim_below(10);
+    uint64_t kind = o->is_local ? sim_between(7, 9) : sim_below(10);
     r->kind = kind < 7   ? MERLION__QUEUE_REPLY__KIND__DELIVERED
               : kind < 9 ? MERLION__QUEUE_REPLY__KIND__DEFERRED
                          : MERLION__QUEUE_REPLY__KIND__FAILED;
@@ -378,6 +379,7 @@ static void leg_deliver(struct client *c, struct runner *r, const struct held *h
     if (!in_touch(c, r) || !leg_read(c, h, i, &t) || was_tried(r, &t.leg))
         return;
     struct outcome *o = outcome_new(c, &t.leg);
+    o->is_local = t.item.flags & QUEUE_LOCAL;
     unsigned at = (unsigned)(tried_add(r, &t.leg) - r->tried);
     if (!touch_is_recent(r) || t.leg.until_ms <= time_ms(c)) /* its machine stood still, or it came to this too late */
         o->leg.untried = true;

@@ -2,6 +2,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/rename.h"
 
+#include "store/domains.h"
 #include "store/lists.h"
 #include "store/old_server.h"
 
@@ -35,15 +36,17 @@ static Merlion__Attribute attribute_make(const char *name, const char *value)
     return a;
 }
 
-/* The last name stays free for renames and aliases, at first. Some catch-alls come with an old server; the others remove it. */
+/* The last name stays free for renames and aliases, at first. Some catch-alls come with an old server; the others remove it.
+ * Without a catch-all, the domain gets staff of its own. */
 static void domain_add(struct client *c)
 {
     COMMAND(DomainAdd, domain_add, DOMAIN_ADD);
     op.name = domains[sim_below(RENAME_DOMAINS - 1)];
     op.catch_all = sim_chance(500000) ? address_any() : "";
     Merlion__Attribute old_server = attribute_make(ATTRIBUTE_OLD_SERVER, strstr(op.catch_all, "p0@") ? "old.test" : "");
-    op.attributes = (Merlion__Attribute *[]){&old_server};
-    op.n_attributes = 1;
+    Merlion__Attribute id = attribute_make(DOMAIN_ID_ATTRIBUTE, "any");
+    op.attributes = (Merlion__Attribute *[]){&old_server, &id};
+    op.n_attributes = op.catch_all[0] ? 1 : 2;
     client_propose(c, &command, NULL);
 }
 

@@ -194,6 +194,13 @@ MUTANTS = {
     "domain-rate-not-summed": [("store/apply/domain_limits.c", "sent_of(s, domain) + recipients <= max", "recipients <= max")],
     "suspended-domain-sends": [("store/apply/op_mail.c", "if (submitter && domain_suspended(", "if (false && domain_suspended(")],
     "full-domain-stores": [("store/apply/quota.c", "return bytes || n ? domain_storage_check(", "return false ? domain_storage_check(")],
+    # Format 4: copies for full accounts (plan.hosted), and the owners of domains (plan.rename).
+    "full-account-gets-its-copy": [("store/apply/waiting.c", "return allowed ? COPY_STORED : COPY_WAITS;", "return allowed ? COPY_WAITS : COPY_STORED;")],
+    "waiting-copy-has-no-body": [("store/apply/op_mail.c", "delivered += given.uid != 0 || given.waits;", "delivered += given.uid != 0;")],
+    "waiting-copy-delivered-without-room": [("store/apply/waiting.c", "a && has_room(s, a) ?", "a ?")],
+    "trash-is-unbounded": [("store/apply/op_copy.c", "is_deletion(c) && quota_trash_fits(s, a, bytes, n)", "is_deletion(c)")],
+    "alias-name-keeps-tenure": [("store/apply/op_domain_alias.c", "    domain_tenure_begin(s, alias);\n", "")],
+    "other-customer-follows-rename": [("store/apply/op_user_rename.c", "s->st.format < STORE_FORMAT_TENURE", "s->st.format > 0")],
     # Format 3: renames and domain aliases (plan.rename).
     "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",
                                    "if (false && exact_get(t, unmoved, &value))")],

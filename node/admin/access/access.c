@@ -140,6 +140,8 @@ bool access_is_sensitive(const struct admin_verb *verb)
 
 /* ---- arguments ---- */
 
+enum { ALIAS_DEPTH_MAX = 100 }; /* ends a loop of aliases */
+
 struct check {
     struct store_view *view;
     const struct principal *principal;
@@ -175,19 +177,31 @@ static bool account_behind(struct check *k, struct slice address, struct store_a
            store_account_find(k->view, without_detail(address, plain), account_r) == 0;
 }
 
-/* An alias with one target, such as a rename leaves behind, is another address of that user. A target outside the principal's
- * domains does not count, because a denial would reveal that it exists. */
-static bool account_behind_alias(struct check *k, struct slice address, struct store_account *account_r)
+/* False: the address is a user's, is unknown, or is an alias with several targets. */
+static bool sole_target(struct check *k, struct slice address, struct slice *target_r)
 {
     char plain[ADDRESS_TEXT_MAX];
     struct slice targets;
-    if (store_account_find(k->view, address, account_r) == 0 ||
+    struct store_account account;
+    if (store_account_find(k->view, address, &account) == 0 ||
         (store_alias_find(k->view, address, &targets) != 0 &&
          store_alias_find(k->view, without_detail(address, plain), &targets) != 0))
         return false;
     struct slice first = slice_first(targets, slice_find(targets, 0));
-    return first.n + 1 >= targets.n && access_reaches(k->view, k->principal, first) &&
-           account_behind(k, first, account_r);
+    return first.n + 1 >= targets.n && store_address_form(&k->arena, first, target_r);
+}
+
+/* An alias with one target, such as a rename leaves behind, is another address of that user, also by way of further such aliases.
+ * A target outside the principal's domains does not count, because a denial would reveal that it exists. */
+static bool account_behind_alias(struct check *k, struct slice address, struct store_account *account_r)
+{
+    unsigned depth = 0;
+    for (struct slice target; depth < ALIAS_DEPTH_MAX && sole_target(k, address, &target); depth++) {
+        if (!access_reaches(k->view, k->principal, target))
+            return false;
+        address = target;
+    }
+    return depth > 0 && account_behind(k, address, account_r);
 }
 
 static int address_check(struct check *k, const struct access_arg *a, struct slice address)
@@ -211,15 +225,24 @@ static int address_check(struct check *k, const struct access_arg *a, struct sli
                    (const char *)account.address.p);
 }
 
-static int domain_check(const struct check *k, const struct access_arg *a, struct slice domain)
+static bool is_domain_only(const struct access_arg *a)
 {
-    bool is_cluster = a->kind != ARG_DOMAIN && slice_eq(domain, SLICE_LITERAL("cluster"));
+    return a->kind == ARG_DOMAIN || a->kind == ARG_POSTMASTER;
+}
+
+static int domain_check(struct check *k, const struct access_arg *a, struct slice domain)
+{
+    char postmaster[ADDRESS_TEXT_MAX];
+    bool is_cluster = !is_domain_only(a) && slice_eq(domain, SLICE_LITERAL("cluster"));
     if (is_cluster ? access_is_confined(k->principal) : !access_reaches(k->view, k->principal, domain))
         return out_of_reach(k, a->name);
     if (!k->looks && (is_cluster || a->kind == ARG_OWNER))
         return err_set(k->why, ERR_DENIED, "only an administrator can change this for all users of %s",
                        is_cluster ? "the cluster" : "a domain");
-    return 0;
+    if (a->kind != ARG_POSTMASTER)
+        return 0;
+    snprintf(postmaster, sizeof postmaster, "postmaster@%.*s", (int)domain.n, (const char *)domain.p);
+    return address_check(k, a, slice_str(postmaster));
 }
 
 /* `value` is a JSON string, which is replaced with its canonical form. */
@@ -232,11 +255,11 @@ static int name_check(struct check *k, const struct access_arg *a, json_t *value
         return 0;
     struct slice converted = slice_str(address_ascii(given, ascii));
     bool valid =
-        is_address ? a->kind != ARG_DOMAIN && store_address_form(&k->arena, converted, &name)
+        is_address ? !is_domain_only(a) && store_address_form(&k->arena, converted, &name)
                    : a->kind != ARG_ADDRESS && a->kind != ARG_MEMBER && store_domain_form(&k->arena, converted, &name);
     if (!valid)
         return err_set(k->why, ERR_INVALID, "%s: not a valid %s", a->name,
-                       a->kind == ARG_DOMAIN ? "domain name" : "mail address");
+                       is_domain_only(a) ? "domain name" : "mail address");
     json_string_setn_nocheck(value, (const char *)name.p, name.n);
     return is_address ? address_check(k, a, name) : domain_check(k, a, name);
 }

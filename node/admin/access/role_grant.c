@@ -2,7 +2,6 @@
 
 #include "base/hash.h"
 #include "store/command.pb-c.h"
-#include "store/domains.h"
 
 #include <inttypes.h>
 

@@ -9,11 +9,11 @@
 #include "base/buf.h"
 #include "node/admin/access/principal.h"
 #include "store/attributes.h"
+#include "store/domains.h"
 
 #include <jansson.h>
 
-#define ROLE_PREFIX "role/"             /* of the cluster; followed by the account id in 16 hex digits */
-#define DOMAIN_ID_ATTRIBUTE "domain-id" /* of a domain */
+#define ROLE_PREFIX "role/" /* of the cluster; followed by the account id in 16 hex digits */
 enum { ROLES_MAX = 10000, ROLE_KEY_SIZE = sizeof ROLE_PREFIX + 16 };
 
 struct grant_domain {

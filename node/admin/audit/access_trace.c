@@ -24,13 +24,13 @@ void access_trace_term(struct store_view *v, const struct principal *p, struct k
 
 static bool shows_address(const struct access_trace *t, struct slice address)
 {
-    return slice_find(address, '@') < address.n && access_reaches(t->view, t->principal, address);
+    return slice_find(address, '@') < address.n && access_reached_at(t->view, t->principal, address, t->time_ms);
 }
 
 static bool shows_account(const struct access_trace *t, uint64_t id)
 {
     struct store_account a;
-    return store_account_get(t->view, id, &a) == 0 && shows_address(t, a.address);
+    return store_account_get(t->view, id, &a) == 0 && access_reaches(t->view, t->principal, a.address);
 }
 
 bool access_trace_shows_mailbox(const struct access_trace *t, uint64_t mailbox)
@@ -95,6 +95,7 @@ static void arrival_learn(struct access_trace *t, const struct note_view *v)
 {
     uint64_t transaction = transaction_of(v);
     bool submitted = keys_has(&t->submitted, transaction);
+    t->time_ms = v->time_ms;
     struct slice fields = v->fields;
     struct note_field f;
     while (note_field_next(&fields, &f)) {
@@ -113,6 +114,7 @@ void access_trace_init(struct access_trace *t, struct store_view *v, const struc
     /* The envelope sender proves nothing: anybody can write it. */
     for (size_t i = 0; i < n; i++) {
         const struct note_view *note = &steps[i].note;
+        t->time_ms = note->time_ms;
         if (is_arrival(note) && note_field_find(note, NOTE_ID).text.n &&
             shows_address(t, note_field_find(note, NOTE_USER).text))
             keys_add(&t->submitted, transaction_of(note));
@@ -127,6 +129,7 @@ void access_trace_close(struct access_trace *t)
     keys_close(&t->submitted);
     keys_close(&t->concerned);
     keys_close(&t->known);
+    keys_close(&t->guessed);
 }
 
 /* ---- notes ---- */
@@ -137,7 +140,7 @@ static bool shows_command(const struct access_trace *t, const struct note_view *
     struct note_field f;
     bool any = false;
     while (note_field_next(&fields, &f)) {
-        if (f.tag == NOTE_DOMAIN && !access_reaches(t->view, t->principal, f.text))
+        if (f.tag == NOTE_DOMAIN && !access_reached_at(t->view, t->principal, f.text, v->time_ms))
             return false;
         any |= f.tag == NOTE_DOMAIN;
     }
@@ -217,7 +220,8 @@ bool access_trace_redact(struct access_trace *t, const struct trail_step *step, 
     const struct note_view *v = &step->note;
     struct note *n = &t->redacted;
     struct note_field f;
-    if (!shows_note(t, v))
+    t->time_ms = v->time_ms;
+    if (access_trace_is_guessed(t, step) || !shows_note(t, v))
         return false;
     struct slice user = note_field_find(v, NOTE_USER).text;
     struct arrival arrival = {.submitted = shows_address(t, user) || keys_has(&t->submitted, transaction_of(v))};
@@ -235,4 +239,44 @@ bool access_trace_redact(struct access_trace *t, const struct trail_step *step, 
     struct slice whole = note_end(n, v->time_ms);
     *redacted_r = *step;
     return note_read(&whole, &redacted_r->note);
+}
+
+/* ---- search terms ---- */
+
+static bool has_term(const struct note_view *v, const struct keys *term)
+{
+    uint64_t keys[NOTE_KEYS_MAX];
+    struct note_field f;
+    for (struct slice fields = v->fields; note_field_next(&fields, &f);)
+        for (unsigned i = 0, n = note_field_keys(&f, keys); i < n; i++)
+            if (keys_has(term, keys[i]))
+                return true;
+    return false;
+}
+
+static bool has_terms(const struct note_view *v, const struct keys *terms, size_t term_n)
+{
+    for (size_t i = 0; i < term_n; i++)
+        if (!has_term(v, &terms[i]))
+            return false;
+    return note_field_find(v, NOTE_ID).text.n > 0;
+}
+
+void access_trace_match(struct access_trace *t, const struct trail_step *steps, size_t n, const struct keys *terms,
+                        size_t term_n)
+{
+    struct keys found = {0};
+    struct trail_step redacted;
+    for (size_t i = 0; i < n; i++)
+        if (access_trace_redact(t, &steps[i], &redacted) && has_terms(&redacted.note, terms, term_n))
+            keys_add(&found, transaction_of(&steps[i].note));
+    for (size_t i = 0; i < n; i++)
+        if (has_terms(&steps[i].note, terms, term_n) && !keys_has(&found, transaction_of(&steps[i].note)))
+            keys_add(&t->guessed, transaction_of(&steps[i].note));
+    keys_close(&found);
+}
+
+bool access_trace_is_guessed(const struct access_trace *t, const struct trail_step *step)
+{
+    return keys_has(&t->guessed, transaction_of(&step->note));
 }

@@ -185,6 +185,11 @@ static void delivered_row(struct rows *r, const struct trail_step *s, uint64_t a
     if (!trail_tells(r->trail, s, account))
         return;
     account_say(r, account, &who);
+    if (refused && end->number == (uint64_t)-NOTE_STATUS_WAITS) {
+        buf_append_str(&what, "over quota: the copy waits in the queue");
+        row_add(r, s, NULL, "waiting", &who, &what);
+        return;
+    }
     if (refused)
         status_say(end->number, &what);
     else if (repeated)
@@ -433,6 +438,10 @@ static void confined_rows(struct rows *r)
     struct access_trace access;
     size_t step_n = trail_steps(r->trail, &steps);
     access_trace_init(&access, r->view, r->context->principal, steps, step_n);
+    access_trace_match(&access, steps, step_n, r->context->terms, r->context->term_n);
+    for (size_t i = 0, n = trail_places(r->trail, &places); i < n; i++)
+        if (access_trace_is_guessed(&access, places[i].mail))
+            places[i].mailbox = 0;
     for (size_t i = 0; i < step_n; i++)
         if (access_trace_redact(&access, &steps[i], &redacted))
             step_rows(r, &redacted);

@@ -9,7 +9,9 @@ struct steps_context {
     struct store *store;
     int64_t now_ms;
     bool audit;
-    const struct principal *principal; /* who asks */
+    const struct principal *principal;   /* who asks */
+    struct keys terms[SEARCH_TERMS_MAX]; /* of the search */
+    size_t term_n;
 };
 /* silent: nodes that did not answer. */
 json_t *steps_json(struct trail *t, const struct steps_context *c, const uint64_t *silent, unsigned silent_n);

@@ -51,9 +51,8 @@ static void commands_add(struct keys *keys, struct slice words)
 }
 
 /* An address, a domain, a Message-ID or the id of a transaction: whichever it is. */
-static void word_add(struct trace_flow *f, struct store_view *v, const char *text)
+static void word_add(struct trace_flow *f, struct store_view *v, const char *text, struct keys *keys)
 {
-    struct keys *keys = trail_word(f->trail);
     struct slice word = slice_str(text);
     struct store_account a;
     char lower[ADMIN_ADDRESS_MAX];
@@ -76,6 +75,8 @@ static void flow_free(struct trace_flow *f)
 {
     question_close(&f->question);
     trail_free(&f->trail);
+    for (size_t i = 0; i < f->context.term_n; i++)
+        keys_close(&f->context.terms[i]);
     mem_free(f);
 }
 
@@ -161,8 +162,10 @@ static void trace_synced(struct admin_call *c)
                                         .now_ms = replication_clock_ms(c->host->services->replication),
                                         .audit = tc.audit,
                                         .principal = &c->principal};
-    for (size_t i = 0; i < n; i++)
-        word_add(f, v, words[i]);
+    for (size_t i = 0; i < n; i++) {
+        word_add(f, v, words[i], trail_word(f->trail));
+        word_add(f, v, words[i], &f->context.terms[f->context.term_n++]);
+    }
     if (confined)
         access_trace_term(v, &c->principal, trail_word(f->trail));
     store_view_close(&v);

@@ -282,7 +282,7 @@ ADMIN_OPERATION(domain_postmaster, 260, domain_postmaster,
               .help = "a user, an alias, a remote address, or default"}},
     .columns = {{"name", "DOMAIN", ADMIN_TEXT}, {"address", "POSTMASTER", ADMIN_TEXT}},
     .route = {"PUT", "/domains/{name}/postmaster", "{name, address}"},
-    .access = {.roles = DOMAIN_ADMIN, BY_NAME, .free = "address"})
+    .access = {.roles = DOMAIN_ADMIN, ARGS(ARG("name", POSTMASTER)), .free = "address"})
 
 ADMIN_OPERATION(domain_suspend, 270, domain_suspend,
     .name = "domain suspend",

@@ -96,6 +96,7 @@ static bool history_attempt(void *arg_, const struct store_queue_attempt *a)
 
 struct show {
     struct history history;
+    const struct principal *principal;
     json_t *legs;
 };
 
@@ -104,15 +105,16 @@ static bool show_leg(void *arg_, const struct store_queue_leg *l)
     struct show *s = arg_;
     struct queue_recipients to = {.list = json_array()};
     s->history.leg = l;
-    store_queue_recipient_each(s->history.v, l->item, l->leg, queue_recipient_see, &to);
+    queue_recipients_read(s->history.v, s->principal, l, &to);
     s->history.queued = json_object();
     for (size_t i = 0; i < json_array_size(to.list); i++)
         json_object_set_new(s->history.queued, json_string_value(json_array_get(to.list, i)), json_true());
-    store_queue_attempt_each(s->history.v, l->item, l->leg, history_attempt, &s->history);
+    if (!to.has_hidden)
+        store_queue_attempt_each(s->history.v, l->item, l->leg, history_attempt, &s->history);
     json_decref(s->history.queued);
     json_array_append_new(s->legs,
                           json_pack("{s:o, s:o, s:s, s:o, s:o, s:o, s:o}", "leg", queue_json_number(l->leg),
-                                    "destination", queue_json_text(l->destination), "state",
+                                    "destination", queue_json_text(to.destination), "state",
                                     queue_state_names[l->state], "attempts", queue_json_number(l->attempts), "next_ms",
                                     l->state == QUEUE_WAITING ? json_integer(l->due_ms) : json_null(), "node",
                                     l->state == QUEUE_LEASED ? queue_json_holder(s->history.v, l->holder) : json_null(),
@@ -157,7 +159,8 @@ static void show_now(struct admin_call *c)
                    (unsigned long long)id);
         return;
     }
-    struct show s = {{.v = v, .rows = json_array(), .only_queued = access_is_confined(&c->principal)}, json_array()};
+    struct show s = {
+        {.v = v, .rows = json_array(), .only_queued = access_is_confined(&c->principal)}, &c->principal, json_array()};
     store_queue_leg_each(v, id, show_leg, &s);
     json_t *data = item_json(&item, &s);
     store_view_close(&v);

@@ -44,7 +44,8 @@ struct queue_scan *queue_scan_new(struct admin_call *c, void (*done)(struct queu
 void queue_scan_start(struct queue_scan *s); /* on the compute pool */
 void queue_scan_free(struct queue_scan *s);
 /* Does the message belong to the principal's domains? Each recipient belongs to the alias or the forwarding user that led to it,
- * or else to the submitter (the queue has no aliases for submitted mail). All must be within reach: a row or a change would otherwise concern another domain too. */
+ * or else to the submitter (the queue has no aliases for submitted mail). All must be within reach: a row or a change would otherwise concern another domain too.
+ * A copy that waits for room belongs to its account. */
 bool queue_item_in_reach(struct store_view *v, const struct principal *p, const struct store_queue_item *item);
 /* An argument of the call, "" without it. */
 struct slice queue_arg(struct admin_call *c, const char *name);
@@ -55,12 +56,16 @@ json_t *queue_json_text(struct slice s); /* whatever is in it */
 json_t *queue_json_number(uint64_t n);
 json_t *queue_json_holder(struct store_view *v, uint64_t node);
 
+/* The recipients of a leg as a principal sees them. For a copy that waits for room, that is the account. A confined principal sees
+ * the targets of another domain's alias only as the address that was named. */
 struct queue_recipients {
     json_t *list; /* NULL: only looked through */
     struct slice wanted;
     bool found;
+    bool has_hidden;          /* the leg's replies and history must not be shown */
+    struct slice destination; /* empty if it is hidden */
 };
-/* For store_queue_recipient_each. */
-bool queue_recipient_see(void *arg, unsigned place, const struct store_queue_recipient *r);
+void queue_recipients_read(struct store_view *v, const struct principal *p, const struct store_queue_leg *l,
+                           struct queue_recipients *to);
 
 #endif

@@ -4,6 +4,7 @@
 #include "node/admin/queue/queue.h"
 #include "node/outbound/queue/plan/policy.h"
 #include "store/command.pb-c.h"
+#include "store/waiting.h"
 
 enum { SHOWN_TEXT_MAX = 300 };
 
@@ -46,14 +47,51 @@ static bool address_is(struct slice address, struct slice wanted)
     return slice_ieq(address, wanted);
 }
 
-bool queue_recipient_see(void *arg, unsigned place, const struct store_queue_recipient *r)
+struct leg_reader {
+    struct store_view *view;
+    const struct principal *principal;
+    struct queue_recipients *to;
+    struct slice via; /* of a hidden recipient */
+    bool any_shown;
+};
+
+static void recipient_show(struct queue_recipients *to, struct slice address)
 {
-    struct queue_recipients *to = arg;
-    (void)place;
-    to->found = to->found || address_is(r->address, to->wanted);
+    to->found = to->found || address_is(address, to->wanted);
     if (to->list)
-        json_array_append_new(to->list, queue_json_text(r->address));
-    return to->list || !to->found;
+        json_array_append_new(to->list, queue_json_text(address));
+}
+
+static bool recipient_read(void *arg, unsigned place, const struct store_queue_recipient *r)
+{
+    struct leg_reader *k = arg;
+    (void)place;
+    if (r->via.n > 0 && access_is_confined(k->principal) &&
+        (r->crossed || !access_reaches(k->view, k->principal, r->via))) {
+        k->via = r->via;
+        return true;
+    }
+    k->any_shown = true;
+    recipient_show(k->to, r->address);
+    return true;
+}
+
+void queue_recipients_read(struct store_view *v, const struct principal *p, const struct store_queue_leg *l,
+                           struct queue_recipients *to)
+{
+    struct store_account account;
+    struct leg_reader k = {.view = v, .principal = p, .to = to};
+    to->destination = l->destination;
+    if (store_account_get(v, waiting_account(l->destination), &account) == 0) {
+        recipient_show(to, account.address);
+        return;
+    }
+    store_queue_recipient_each(v, l->item, l->leg, recipient_read, &k);
+    to->has_hidden = k.via.n > 0;
+    if (k.any_shown) /* the alias is left out, since the others tell where its target is */
+        return;
+    recipient_show(to, k.via);
+    to->destination = SLICE_LITERAL("");
 }
 
 /* The replies of an attempt for the recipients that are still queued. */
@@ -97,6 +135,8 @@ static bool reply_see(void *arg, const struct store_queue_reply *r)
 static json_t *reply_json(const struct queue_scan *s, const struct store_queue_leg *l)
 {
     struct last_replies last = {.leg = l, .wanted = s->filter.recipient, .first = SLICE_LITERAL("")};
+    if (s->item.flags & QUEUE_LOCAL)
+        return json_string("4.2.2 over quota: delivered when the mailbox has room");
     uint32_t finished = l->state == QUEUE_LEASED ? l->attempts - 1 : l->attempts;
     store_queue_reply_each(s->view, l->item, l->leg, finished, reply_see, &last);
     json_t *text = queue_json_text(text_cut(last.n > 1 ? buf_slice(&last.named) : last.first, SHOWN_TEXT_MAX));
@@ -108,27 +148,26 @@ static bool leg_matches(struct queue_scan *s, const struct store_queue_leg *l)
 {
     const struct queue_filter *f = &s->filter;
     struct queue_recipients to = {.wanted = f->recipient};
-    if (f->domain.n && !slice_ieq(l->destination, f->domain))
-        return false;
     if (f->state.n && !slice_eq(slice_str(queue_state_names[l->state]), f->state))
         return false;
-    if (!f->recipient.n)
+    if (!f->recipient.n && !f->domain.n)
         return true;
-    store_queue_recipient_each(s->view, l->item, l->leg, queue_recipient_see, &to);
-    return to.found;
+    queue_recipients_read(s->view, &s->call->principal, l, &to);
+    return (!f->domain.n || slice_ieq(to.destination, f->domain)) && (!f->recipient.n || to.found);
 }
 
 static void leg_row(struct queue_scan *s, const struct store_queue_leg *l)
 {
     const struct store_queue_item *i = &s->item;
     struct queue_recipients to = {.list = json_array()};
-    store_queue_recipient_each(s->view, l->item, l->leg, queue_recipient_see, &to);
-    json_t *row = json_pack(
-        "{s:o, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "id", queue_json_number(i->id), "leg",
-        queue_json_number(l->leg), "destination", queue_json_text(l->destination), "state", queue_state_names[l->state],
-        "attempts", queue_json_number(l->attempts), "received_ms", json_integer(i->received_ms), "next_ms",
-        l->state == QUEUE_WAITING ? json_integer(l->due_ms) : json_null(), "size", queue_json_number(i->size - i->skip),
-        "sender", queue_json_text(i->sender), "recipients", to.list, "reply", reply_json(s, l));
+    queue_recipients_read(s->view, &s->call->principal, l, &to);
+    json_t *row = json_pack("{s:o, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "id", queue_json_number(i->id),
+                            "leg", queue_json_number(l->leg), "destination", queue_json_text(to.destination), "state",
+                            queue_state_names[l->state], "attempts", queue_json_number(l->attempts), "received_ms",
+                            json_integer(i->received_ms), "next_ms",
+                            l->state == QUEUE_WAITING ? json_integer(l->due_ms) : json_null(), "size",
+                            queue_json_number(i->size - i->skip), "sender", queue_json_text(i->sender), "recipients",
+                            to.list, "reply", to.has_hidden ? json_string("") : reply_json(s, l));
     json_object_set_new(row, "node", l->state == QUEUE_LEASED ? queue_json_holder(s->view, l->holder) : json_null());
     json_array_append_new(s->rows, row);
 }
@@ -154,6 +193,7 @@ static void leg_see(void *arg, const struct store_queue_leg *l)
 struct reach {
     struct store_view *view;
     const struct principal *principal;
+    int64_t received_ms;
     bool has_submitter; /* within reach */
     bool any, all;
 };
@@ -163,7 +203,7 @@ static bool recipient_reach(void *arg, unsigned place, const struct store_queue_
     struct reach *k = arg;
     (void)place;
     k->any = true;
-    k->all = r->alias.n ? access_reaches(k->view, k->principal, r->alias) : k->has_submitter;
+    k->all = r->alias.n ? access_reached_at(k->view, k->principal, r->alias, k->received_ms) : k->has_submitter;
     return k->all;
 }
 
@@ -174,13 +214,23 @@ static bool leg_reach(void *arg, const struct store_queue_leg *l)
     return k->all;
 }
 
+/* The account that the item waits for, or else its submitter. */
+static bool owner_find(struct store_view *v, const struct store_queue_item *item, struct store_account *account_r)
+{
+    struct store_queue_leg l;
+    bool waits = (item->flags & QUEUE_LOCAL) && store_queue_leg(v, item->id, 1, &l) == 0;
+    return store_account_get(v, waits ? waiting_account(l.destination) : item->account, account_r) == 0;
+}
+
 bool queue_item_in_reach(struct store_view *v, const struct principal *p, const struct store_queue_item *item)
 {
     struct store_account submitter;
-    struct reach k = {.view = v, .principal = p, .all = true};
+    struct reach k = {.view = v, .principal = p, .received_ms = item->received_ms, .all = true};
     if (!access_is_confined(p))
         return true;
-    k.has_submitter = store_account_get(v, item->account, &submitter) == 0 && access_reaches(v, p, submitter.address);
+    k.has_submitter = owner_find(v, item, &submitter) && access_reaches(v, p, submitter.address);
+    if (item->flags & QUEUE_LOCAL)
+        return k.has_submitter;
     store_queue_leg_each(v, item->id, leg_reach, &k);
     return k.any && k.all;
 }
@@ -192,7 +242,7 @@ static bool item_is_allowed(const struct queue_scan *s, const struct store_queue
     struct store_account submitter;
     if (!queue_item_in_reach(s->view, p, i))
         return false;
-    return s->rows || p->role == ROLE_ADMINISTRATOR || store_account_get(s->view, i->account, &submitter) != 0 ||
+    return s->rows || p->role == ROLE_ADMINISTRATOR || !owner_find(s->view, i, &submitter) ||
            !access_reaches(s->view, p, submitter.address) || access_manages(s->view, p, &submitter);
 }
 

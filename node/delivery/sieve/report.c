@@ -107,6 +107,8 @@ static void action_report(struct report *r, const struct visit *v, const struct 
     const Merlion__SieveResult *result = v->result;
     if (a->send >= 0 && (size_t)a->send < result->n_sends) {
         send_report(r, v, a);
+    } else if (a->store >= 0 && (size_t)a->store < result->n_stores && result->stores[a->store]->waits) {
+        line_add(r, v, a->text, "waits in the queue: ", store_failure(ERR_QUOTA));
     } else if (a->store >= 0 && (size_t)a->store < result->n_stores) {
         const Merlion__SieveStored *copy = result->stores[a->store];
         line_add(r, v, a->text, copy->status ? "failed: " : NULL, copy->status ? store_failure(copy->status) : NULL);

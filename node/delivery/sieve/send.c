@@ -13,6 +13,7 @@
 #include "protocol/smtp/trace.h"
 #include "store/domain_limits.h"
 #include "store/lists.h"
+#include "store/waiting.h"
 
 /* ---- recipients ---- */
 
@@ -45,11 +46,12 @@ static void account_add(struct recipients *r, uint64_t account, struct slice add
     r->accounts[r->account_n++] = account;
 }
 
-static void remote_add(struct sieve_delivery *d, struct slice address)
+static void remote_add(struct sieve_delivery *d, struct slice address, struct slice via)
 {
     struct recipients *r = d->recipients;
     if (r->remote_n < RECIPIENTS_MAX)
-        r->remote[r->remote_n++] = (struct foreign_recipient){.address = arena_copy(&d->arena, address)};
+        r->remote[r->remote_n++] = (struct foreign_recipient){
+            .address = arena_copy(&d->arena, address), .via = via, .crossed = via.n > 0 && r->found_remote.crossed};
 }
 
 /* Returns NULL, or why the address cannot get mail. */
@@ -71,7 +73,7 @@ static const char *recipient_add(struct sieve_delivery *d, struct slice address)
     case RESOLVE_MANY:
         return "the recipient is a list with too many members";
     case RESOLVE_FOREIGN:
-        remote_add(d, address);
+        remote_add(d, address, SLICE_LITERAL(""));
         return NULL;
     case RESOLVE_LOCAL:
         break;
@@ -80,7 +82,7 @@ static const char *recipient_add(struct sieve_delivery *d, struct slice address)
     for (unsigned i = 0; i < n; i++)
         account_add(r, r->found[i], address, earlier_n);
     for (size_t at = 0; at < r->found_remote.n; at += strlen(r->found_remote.text + at) + 1)
-        remote_add(d, slice_str(r->found_remote.text + at));
+        remote_add(d, slice_str(r->found_remote.text + at), address);
     return NULL;
 }
 
@@ -99,25 +101,48 @@ struct outgoing {
     bool redirect, by_operator;
 };
 
+static struct write envelope_of(const struct sieve_delivery *d, const struct outgoing *o)
+{
+    const struct sieve_blob *blob = &o->body->blob;
+    return (struct write){.foreign = d->recipients->remote,
+                          .foreign_n = d->recipients->remote_n,
+                          .session = d->config.write->session,
+                          .skip = blob->skip,
+                          .utf8 = blob->utf8,
+                          .eight = blob->eight,
+                          .binary = blob->binary};
+}
+
+static int64_t expiry_of(const struct sieve_delivery *d)
+{
+    return replication_time_ms(d->services->replication) + d->config.queue_lifetime_ms;
+}
+
 static Merlion__Enqueue *enqueue_make(struct sieve_delivery *d, const struct outgoing *o)
 {
     struct recipients *r = d->recipients;
-    const struct sieve_blob *blob = &o->body->blob;
-    const struct write w = {.foreign = r->remote,
-                            .foreign_n = r->remote_n,
-                            .session = d->config.write->session,
-                            .skip = blob->skip,
-                            .utf8 = blob->utf8,
-                            .eight = blob->eight,
-                            .binary = blob->binary};
+    const struct write w = envelope_of(d, o);
     for (unsigned i = 0; i < r->remote_n; i++) {
         r->remote[i].notify = o->notify;
         r->remote[i].alias = o->alias;
     }
     Merlion__Enqueue *e = command_enqueue_pack(&d->arena, &w);
+    command_enqueue_downgrade(e, store_view_format(d->store));
     e->flags |= o->flags;
-    e->expires_ms = replication_time_ms(d->services->replication) + d->config.queue_lifetime_ms;
+    e->expires_ms = expiry_of(d);
     return e;
+}
+
+static Merlion__Waiting *waiting_make(struct sieve_delivery *d, const struct outgoing *o)
+{
+    const struct recipients *r = d->recipients;
+    const struct write w = envelope_of(d, o);
+    struct foreign_recipient *named = arena_alloc(&d->arena, r->account_n * sizeof *named);
+    for (unsigned i = 0; i < r->account_n; i++)
+        named[i] = (struct foreign_recipient){.address = r->named[i], .notify = o->notify, .alias = o->alias};
+    Merlion__Waiting *waiting = command_waiting_pack(&d->arena, &w, named, r->account_n, expiry_of(d));
+    waiting->envelope->flags |= o->flags;
+    return waiting;
 }
 
 /* Local recipients get the mail through their own scripts. */
@@ -158,6 +183,8 @@ static Merlion__SieveSend *send_add(struct sieve_delivery *d, struct visit *v, c
     memcpy(deliver->accounts, r->accounts, r->account_n * sizeof *deliver->accounts);
     if (r->remote_n)
         deliver->enqueue = enqueue_make(d, o);
+    if (r->account_n && store_view_format(d->store) >= STORE_FORMAT_WAITING)
+        deliver->waiting = waiting_make(d, o);
     send->deliver = deliver;
     send->body = o->body == v->body ? 0 : o->body->number;
     send->by_operator = o->by_operator;

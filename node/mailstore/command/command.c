@@ -63,6 +63,7 @@ static void pack_deliver(struct arena *a, Merlion__Command *c, const struct writ
     OP(Deliver, deliver, DELIVER);
     op->body = command_body_pack(a, &p->bodies[0]);
     op->journal = p->journal;
+    op->waiting = p->waiting;
     op->n_accounts = w->account_n;
     op->accounts = (uint64_t *)w->accounts;
     op->internal_ms = w->messages[0].internal_ms;
@@ -241,7 +242,8 @@ static void take_places(struct command_outcome *o, const Merlion__Result *r)
     o->place_n = r->n_account_uid;
     o->places = mem_alloc(o->place_n * sizeof *o->places);
     for (size_t i = 0; i < o->place_n; i++)
-        o->places[i] = (struct command_place){i < r->n_account_mailbox ? r->account_mailbox[i] : 0, r->account_uid[i]};
+        o->places[i] = (struct command_place){i < r->n_account_mailbox ? r->account_mailbox[i] : 0, r->account_uid[i],
+                                              i < r->n_account_waits && r->account_waits[i]};
 }
 
 void command_result(const Merlion__Result *r, struct write *w, struct command_outcome *o_r)

@@ -7,6 +7,7 @@
 struct Merlion__Body;
 struct Merlion__Deliver;
 struct Merlion__Enqueue;
+struct Merlion__Waiting;
 
 struct command_body {
     const struct body_hash *hash;
@@ -24,6 +25,7 @@ struct command_parts {
     const struct command_body *bodies; /* one for each of w->messages */
     struct Merlion__Enqueue *enqueue;  /* of a delivery with recipients elsewhere (command_queue.h), else NULL */
     struct Merlion__Deliver *journal;  /* of a delivery: its report (journal.h), else NULL */
+    struct Merlion__Waiting *waiting;  /* of a delivery (command_queue.h), else NULL */
     uint8_t (*told)[WRITE_RECEIPT];    /* answers that have arrived, told_n of them */
     size_t told_n;
     char **places;                        /* of a delivery: names of mailboxes, one an account; NULL: INBOX */
@@ -45,6 +47,7 @@ struct command_outcome {
     struct command_place {
         uint64_t mailbox;
         uint32_t uid;
+        bool waits; /* in the queue, until the account has room */
     } * places;
     size_t place_n;
 };

@@ -41,6 +41,8 @@ static Merlion__QueueRecipient *recipient_pack(struct arena *a, const struct for
     r->orcpt = arena_str(a, in->orcpt);
     r->notify = in->notify;
     r->alias = arena_str(a, in->alias);
+    r->via = arena_str(a, in->via);
+    r->crossed = in->crossed;
     return r;
 }
 
@@ -72,11 +74,16 @@ static void legs_pack(struct arena *a, const struct foreign_recipient *recipient
     }
 }
 
-void command_aliases_drop(Merlion__Enqueue *e)
+void command_enqueue_downgrade(Merlion__Enqueue *e, uint32_t format)
 {
-    for (size_t i = 0; i < e->n_legs; i++)
-        for (size_t k = 0; k < e->legs[i]->n_recipients; k++)
-            e->legs[i]->recipients[k]->alias[0] = 0;
+    for (size_t i = 0; format < STORE_FORMAT_VIA && i < e->n_legs; i++)
+        for (size_t k = 0; k < e->legs[i]->n_recipients; k++) {
+            Merlion__QueueRecipient *r = e->legs[i]->recipients[k];
+            r->via[0] = 0;
+            r->crossed = false;
+            if (format < STORE_FORMAT_DURABLE)
+                r->alias[0] = 0;
+        }
 }
 
 void command_lease_set(struct arena *a, Merlion__Enqueue *e, uint64_t node, uint64_t boot, int64_t until_ms)
@@ -111,4 +118,27 @@ Merlion__Enqueue *command_enqueue_pack(struct arena *a, const struct write *w)
     e->skip = w->skip;
     e->id = arena_str(a, w->session);
     return e;
+}
+
+Merlion__Waiting *command_waiting_pack(struct arena *a, const struct write *w, const struct foreign_recipient *named,
+                                       size_t n, int64_t expires_ms)
+{
+    Merlion__Waiting *waiting = arena_alloc(a, sizeof *waiting);
+    merlion__waiting__init(waiting);
+    if (n == 0)
+        return waiting;
+    struct write local = *w;
+    local.foreign_n = 0;
+    waiting->envelope = command_enqueue_pack(a, &local);
+    waiting->envelope->expires_ms = expires_ms;
+    waiting->named = (Merlion__QueueRecipient **)arena_alloc(a, n * sizeof(void *));
+    waiting->named_as = arena_alloc(a, n * sizeof *waiting->named_as);
+    for (size_t i = 0; i < n; i++) {
+        /* The members of a list mostly follow each other, so it is enough to compare neighbours. */
+        if (i == 0 || !slice_eq(named[i].address, named[i - 1].address) || named[i].notify != named[i - 1].notify)
+            waiting->named[waiting->n_named++] = recipient_pack(a, &named[i]);
+        waiting->named_as[i] = (uint32_t)waiting->n_named - 1;
+    }
+    waiting->n_named_as = waiting->n_named > 1 ? n : 0;
+    return waiting;
 }

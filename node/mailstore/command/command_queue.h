@@ -8,8 +8,12 @@
 
 /* Of a WRITE_DELIVER with foreign recipients. The caller sets expires_ms. */
 Merlion__Enqueue *command_enqueue_pack(struct arena *a, const struct write *w);
-/* Removes the recipients' aliases, which formats before STORE_FORMAT_DURABLE do not have. */
-void command_aliases_drop(Merlion__Enqueue *e);
+/* Removes the fields of the recipients that this format does not have. */
+void command_enqueue_downgrade(Merlion__Enqueue *e, uint32_t format);
+/* Deliver.waiting, from STORE_FORMAT_WAITING on. named: how the sender named each account, or one entry for all. Without any, the
+ * message is a notice. */
+Merlion__Waiting *command_waiting_pack(struct arena *a, const struct write *w, const struct foreign_recipient *named,
+                                       size_t n, int64_t expires_ms);
 /* Who delivers it at once. */
 void command_lease_set(struct arena *a, Merlion__Enqueue *e, uint64_t node, uint64_t boot, int64_t until_ms);
 

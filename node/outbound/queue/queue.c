@@ -4,6 +4,7 @@
 #include "node/outbound/queue/deliver/callout.h"
 #include "node/outbound/queue/deliver/caps.h"
 #include "node/outbound/queue/pledges.h"
+#include "node/outbound/queue/release.h"
 #include "node/outbound/queue/reports.h"
 #include "node/outbound/queue/reserve.h"
 #include "node/outbound/queue/rotation.h"
@@ -29,6 +30,7 @@ struct queue {
     struct pledges pledges;
     struct rotation rotation;
     struct warnings warnings;
+    struct release release;
     struct callouts callouts;
 
     uv_timer_t tick;
@@ -124,6 +126,7 @@ static void tick(uv_timer_t *t)
         if (!stops) {
             reports_tick(&q->reports, &now);
             reports_tick(&q->dmarc_reports, &now);
+            release_tick(&q->release, &now);
         }
         pledges_tick(&q->pledges, &now);
         rotation_tick(&q->rotation, &now);
@@ -230,7 +233,7 @@ static int parts_open(struct queue *q, const struct queue_config *c, struct err_
     rotation_open(&q->rotation, &q->ground, q->dispatch.deliveries.dns);
     pledges_open(&q->pledges, &q->ground, &q->dispatch.deliveries.policies);
     callouts_open(&q->callouts, &q->ground, q->dispatch.deliveries.dns, &q->dispatch.deliveries.pool, c->metrics);
-    q->warnings.ground = &q->ground;
+    q->warnings.ground = q->release.ground = &q->ground;
     uv_timer_init(&q->ground.loop.uv, &q->tick);
     q->tick.data = q;
     return r;

@@ -90,6 +90,7 @@ static void notice_make(struct rig *r, const struct bytes *original)
     a->i.size = original->n;
     a->mail.n = 1;
     a->aliases = arena_alloc(&a->arena, sizeof a->aliases[0]);
+    a->masks = arena_alloc(&a->arena, sizeof a->masks[0]);
     a->mail.recipients = arena_alloc(&a->arena, sizeof a->mail.recipients[0]);
     a->mail.recipients[0] = (struct smtp_client_recipient){.address = SLICE_LITERAL("x@gone.example")};
     a->mail.recipients[0].outcome.kind = SMTP_FAILED;

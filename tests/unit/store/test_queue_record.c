@@ -136,6 +136,29 @@ static void test_format_3(void **state)
     buf_close(&b);
 }
 
+static void test_format_4(void **state)
+{
+    struct buf b = {0};
+    (void)state;
+    queue_recipient_put(&b, &(struct store_queue_recipient){
+                                .address = SLICE_LITERAL("p@a"), .via = SLICE_LITERAL("s@x"), .crossed = true});
+    expect_hex(&b, "03000000704061000000006003000000734078");
+    record_destination_write(&b, &(struct store_queue_destination){.local_bytes = 9});
+    expect_hex(&b, "0100000000000000000000000000000000000000000000000000000000"
+                   "0900000000000000");
+    struct store_queue_item i = item_sample();
+    record_queue_item_write(&b, &i);
+    size_t fixed = buf_len(&b);
+    buf_clear(&b);
+    i.flags |= QUEUE_LOCAL;
+    i.place = (struct queue_place){7, 8, 4, SLICE_LITERAL("\1k")};
+    record_queue_item_write(&b, &i);
+    expect_key(slice_from(buf_slice(&b), fixed), "070000000000000008000000000000000400000002000000016b");
+    struct key k;
+    expect_whole_only(TABLE_QUEUE, key_u64(&k, 1), &b);
+    buf_close(&b);
+}
+
 static void test_valid(void **state)
 {
     struct buf b = {0}, parts = {0};
@@ -193,6 +216,7 @@ static void test_valid(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_keys), cmocka_unit_test(test_records),
-                                       cmocka_unit_test(test_format_3), cmocka_unit_test(test_valid)};
+                                       cmocka_unit_test(test_format_3), cmocka_unit_test(test_format_4),
+                                       cmocka_unit_test(test_valid)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -515,6 +515,34 @@ static void tiering(struct fx *f)
     assert_int_equal(fx_run(f, &c_delete), 0);
 }
 
+/* The second copy waits until the quota is removed. */
+static void waiting(struct qx *q)
+{
+    struct fx *f = &q->f;
+    struct fx_sieve x;
+    Merlion__Waiting w = MERLION__WAITING__INIT;
+    Merlion__Enqueue envelope = MERLION__ENQUEUE__INIT;
+    Merlion__QueueRecipient named = MERLION__QUEUE_RECIPIENT__INIT;
+    named.address = text("all@full.org");
+    w.envelope = &envelope;
+    w.named = (Merlion__QueueRecipient *[]){&named};
+    w.n_named = 1;
+    fx_domain(f, "full.org", NULL);
+    uint64_t account = fx_user(f, "ann@full.org", 1);
+    for (unsigned i = 0; i < 2; i++) {
+        fx_sieve_begin(&x, 9000 + i);
+        fx_sieve_account(&x, &x.deliver, account);
+        x.deliver.waiting = &w;
+        fx_sieve_end(f, &x);
+    }
+    uint64_t items[100];
+    for (size_t i = 0; i < 100; i++)
+        items[i] = i + 1;
+    fx_user_set(f, "ann@full.org", "", -1, 0);
+    qx_control(q, MERLION__QUEUE_CONTROL__ACTION__DELIVER, items, 100);
+    assert_int_equal(f->result->id, 1);
+}
+
 static void log_make(struct buf *log)
 {
     struct qx q;
@@ -535,6 +563,7 @@ static void log_make(struct buf *log)
     attributes(&q.f);
     renames(&q.f);
     tiering(&q.f);
+    waiting(&q);
     qx_close(&q);
 }
 

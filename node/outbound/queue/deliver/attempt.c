@@ -2,8 +2,10 @@
 
 #include "base/clock.h"
 #include "node/outbound/forward.h"
+#include "node/outbound/queue/plan/destination.h"
 #include "protocol/sieve/compose.h"
 #include "protocol/smtp/old_server.h"
+#include "store/domains.h"
 #include "store/old_server.h"
 
 #include <stdarg.h>
@@ -25,8 +27,28 @@ void attempt_close(struct attempt *a)
 
 struct recipients_take {
     struct attempt *a;
+    struct store_view *view;
     unsigned n;
 };
+
+static struct slice primary_of(struct store_view *v, struct slice address, char text[ADDRESS_TEXT_MAX])
+{
+    queue_destination(address, text);
+    return store_domain_primary(v, slice_str(text));
+}
+
+/* The targets of an alias are shown only to the users and the postmaster of its own domain. */
+static struct attempt_mask mask_of(const struct recipients_take *t, const struct store_queue_recipient *r)
+{
+    char own[ADDRESS_TEXT_MAX], named[ADDRESS_TEXT_MAX];
+    struct store_account sender;
+    bool shown = r->via.n == 0 || slice_ieq(r->via, r->address) ||
+                 (!r->crossed && store_account_get(t->view, t->a->i.account, &sender) == 0 &&
+                  slice_eq(primary_of(t->view, sender.address, own), primary_of(t->view, r->via, named)));
+    if (shown)
+        return (struct attempt_mask){0};
+    return (struct attempt_mask){arena_copy(&t->a->arena, r->via), r->crossed || !slice_eq(r->alias, r->via)};
+}
 
 static bool recipient_take(void *arg, unsigned place, const struct store_queue_recipient *r)
 {
@@ -36,6 +58,7 @@ static bool recipient_take(void *arg, unsigned place, const struct store_queue_r
         return false;
     a->places[a->mail.n] = place;
     a->aliases[a->mail.n] = arena_copy(&a->arena, r->alias);
+    a->masks[a->mail.n] = mask_of(t, r);
     a->mail.recipients[a->mail.n++] = (struct smtp_client_recipient){
         .address = arena_copy(&a->arena, r->address), .orcpt = arena_copy(&a->arena, r->orcpt), .notify = r->notify};
     return true;
@@ -44,6 +67,7 @@ static bool recipient_take(void *arg, unsigned place, const struct store_queue_r
 static void item_copy(struct attempt *a, const struct store_queue_item *i)
 {
     a->i = *i;
+    a->i.place = (struct queue_place){0};
     a->i.sender = arena_copy(&a->arena, i->sender);
     a->i.envid = arena_copy(&a->arena, i->envid);
     a->i.session = arena_copy(&a->arena, i->session);
@@ -64,7 +88,8 @@ static void leg_copy(struct attempt *a, struct store_view *v, const struct store
     a->mail.recipients = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->mail.recipients[0]);
     a->places = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->places[0]);
     a->aliases = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->aliases[0]);
-    store_queue_recipient_each(v, a->item, a->leg, recipient_take, &(struct recipients_take){a, l->recipient_n});
+    a->masks = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->masks[0]);
+    store_queue_recipient_each(v, a->item, a->leg, recipient_take, &(struct recipients_take){a, v, l->recipient_n});
 }
 
 static bool is_from_sieve(const struct attempt *a)

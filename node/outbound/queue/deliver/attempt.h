@@ -11,6 +11,12 @@ struct attempt_hop {
     const char *host, *address, *tls;
 };
 
+/* What a DSN shows in place of the target of an alias. */
+struct attempt_mask {
+    struct slice address; /* empty: the target itself */
+    bool from_postmaster; /* the postmaster who would get it belongs to another domain too */
+};
+
 struct attempt {
     struct ground *ground;
     uint64_t item;
@@ -24,6 +30,7 @@ struct attempt {
     struct smtp_client_mail mail;  /* each recipient has its outcome */
     uint32_t *places;              /* of its recipients in the leg */
     struct slice *aliases;         /* of its recipients: store_queue_recipient.alias */
+    struct attempt_mask *masks;    /* of its recipients */
     struct slice redirect_field;   /* of a redirect: the header field that goes before the message */
     struct old_server old_server;  /* of the destination, which is then a local domain */
     struct slice old_server_field; /* with one: the header field by which a loop is detected */

@@ -502,12 +502,30 @@ static bool cap_take(struct delivery *d, const struct route *r)
     return caps_take(&d->caps, g);
 }
 
+/* A copy for a full account is delivered by release.h, so an attempt only decides whether to give up. The reply names nobody. */
+static void local_settle(struct delivery *d)
+{
+    struct smtp_outcome o;
+    const struct store_queue_item *i = &d->attempt.i;
+    static const char text[] = "a mailbox of this address is full; any others have received the message";
+    if (i->expires_ms <= i->received_ms || queue_is_expired(ground_time_ms(d->all->ground), i->expires_ms))
+        outcome_set(&o, SMTP_FAILED, "5.2.2", "%s", text);
+    else
+        outcome_set(&o, SMTP_DEFERRED, "4.2.2", "%s", text);
+    rcpt_batch_init(&d->batch, &d->attempt);
+    settle_all(d, &o);
+}
+
 void delivery_begin(struct delivery *d)
 {
     struct queue_plan *p = &d->all->ground->plan;
     enum attempt_lease lease = attempt_load(&d->attempt);
     if (lease == ATTEMPT_LOST) {
         d->all->events->lost(d->owner);
+        return;
+    }
+    if (d->attempt.i.flags & QUEUE_LOCAL) {
+        local_settle(d);
         return;
     }
     struct slice to = d->attempt.destination;

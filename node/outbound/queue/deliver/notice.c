@@ -7,10 +7,12 @@
 #include "node/outbound/queue/deliver/notice_route.h"
 #include "node/trace/trace.h"
 #include "protocol/smtp/dsn.h"
+#include "store/waiting.h"
 
 #include <stdio.h>
 
 enum { FULL_MAX = 50 * 1024 /* of a message sent back whole (RET=FULL) */ };
+enum { FINGERPRINT_SIZE = 16 }; /* Deliver.fingerprint */
 
 struct notice {
     struct ground *ground;
@@ -23,7 +25,8 @@ struct notice {
     char from[320], id[64];
 
     struct letter letter;
-    bool ready; /* to go along */
+    bool ready;   /* to go along */
+    bool bounded; /* the state machine checks the allowance, which parallel attempts could exceed together */
 };
 
 void notice_free(struct notice **np)
@@ -72,6 +75,23 @@ void notice_keep(struct notice **np, uint64_t voters)
 
 /* ---- packing ---- */
 
+/* The copies of one message for several full members of a list have the same notice, which is then stored only once. */
+static ProtobufCBinaryData fingerprint_of(const struct notice *n, size_t place)
+{
+    struct attempt *a = n->attempt;
+    struct buf text = {0};
+    struct body_hash *hash = arena_alloc(&a->arena, sizeof *hash);
+    buf_put_u64(&text, place);
+    buf_put_u64(&text, a->i.account);
+    buf_put_u8(&text, (uint8_t)n->dsn.recipients[0].action);
+    buf_append(&text, a->i.hash.b, sizeof a->i.hash.b);
+    buf_put_bytes(&text, a->i.session);
+    buf_put_bytes(&text, n->dsn.recipients[0].address);
+    *hash = body_hash_of(buf_slice(&text));
+    buf_close(&text);
+    return (ProtobufCBinaryData){FINGERPRINT_SIZE, hash->b};
+}
+
 void notice_pack(struct notice *n, Merlion__QueueLegOutcome *o)
 {
     if (!n->ready)
@@ -88,6 +108,12 @@ void notice_pack(struct notice *n, Merlion__QueueLegOutcome *o)
     o->n_notices = 1;
     if (n->dsn.separate)
         o->notices[o->n_notices++] = letter_pack_original(l, &n->attempt->i, a);
+    for (size_t i = 0; n->bounded && i < o->n_notices; i++) {
+        o->notices[i]->waiting = arena_alloc(a, sizeof *o->notices[i]->waiting);
+        merlion__waiting__init(o->notices[i]->waiting);
+        if (n->attempt->i.flags & QUEUE_LOCAL)
+            o->notices[i]->fingerprint = fingerprint_of(n, i);
+    }
 }
 
 /* ---- to whom ---- */
@@ -132,6 +158,15 @@ static void recipient_fill(const struct attempt *a, struct dsn_recipient *to, co
     to->will_retry_until_ms = kind == DSN_DELAYED ? a->i.expires_ms : 0;
 }
 
+/* RFC 3464 4.2. The host and its reply would reveal the target as well. */
+static void recipient_mask(struct dsn_recipient *to, struct slice mask)
+{
+    to->address = mask;
+    to->host = SLICE_LITERAL("");
+    to->code = 0;
+    to->reply = SLICE_LITERAL("this concerns an address to which the mail is forwarded");
+}
+
 /* True when some have failed. */
 static bool recipients_fill(struct notice *n, const int *kinds)
 {
@@ -145,7 +180,10 @@ static bool recipients_fill(struct notice *n, const int *kinds)
         failed |= kinds[i] == DSN_FAILED;
         if (!notice_is_own(&a->i))
             to[n->dsn.n].alias = a->aliases[i];
-        recipient_fill(a, &to[n->dsn.n++], &a->mail.recipients[i], kinds[i]);
+        recipient_fill(a, &to[n->dsn.n], &a->mail.recipients[i], kinds[i]);
+        if (a->masks[i].address.n > 0 && (!n->dsn.postmaster_reason || a->masks[i].from_postmaster))
+            recipient_mask(&to[n->dsn.n], a->masks[i].address);
+        n->dsn.n++;
     }
     return failed;
 }
@@ -193,6 +231,7 @@ struct notice *notice_new(struct attempt *a, const int *kinds, const struct byte
     struct notice *n = mem_zalloc(sizeof *n);
     n->ground = a->ground;
     n->attempt = a;
+    n->bounded = position.format >= STORE_FORMAT_WAITING;
     n->dsn.original = slice_from(bytes_slice(original), a->i.skip);
     if (!recipients_find(n, kinds)) {
         log_event(LOG_ERROR,

@@ -1,5 +1,6 @@
 #include "node/outbound/queue/deliver/notice_route.h"
 
+#include "node/directory/domain_tenure.h"
 #include "node/outbound/queue/plan/destination.h"
 #include "node/runtime/address.h"
 #include "node/settings/settings.h"
@@ -93,6 +94,8 @@ static bool may_receive(const struct search *s, uint64_t id, struct slice postma
 
 static void address_add(struct search *s, struct slice address, bool as_sender)
 {
+    if (domain_tenure_start_ms(s->v, address) > s->a->i.received_ms)
+        return; /* the domain has another owner now */
     struct letter *found = mem_zalloc(sizeof *found);
     if (letter_to(found, s->v, address)) {
         for (unsigned i = 0; i < found->account_n; i++)

@@ -4,7 +4,7 @@
  *   forwarded                 the sender address, if it was authenticated (NOTIFY is not NEVER)
  *   all others                the postmaster of the alias's or sender's domain, else the setting "postmaster"
  *
- * An account that took over the sender address after the message was accepted is never chosen. A failed report for the
+ * An account or a domain that took over its name after the message was accepted is never chosen. A failed report for the
  * postmaster is reported to local mailboxes only, so reports cannot loop. */
 #ifndef NODE_OUTBOUND_QUEUE_DELIVER_NOTICE_ROUTE_H
 #define NODE_OUTBOUND_QUEUE_DELIVER_NOTICE_ROUTE_H
