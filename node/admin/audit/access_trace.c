@@ -134,19 +134,6 @@ void access_trace_close(struct access_trace *t)
 
 /* ---- notes ---- */
 
-static bool shows_command(const struct access_trace *t, const struct note_view *v)
-{
-    struct slice fields = v->fields;
-    struct note_field f;
-    bool any = false;
-    while (note_field_next(&fields, &f)) {
-        if (f.tag == NOTE_DOMAIN && !access_reached_at(t->view, t->principal, f.text, v->time_ms))
-            return false;
-        any |= f.tag == NOTE_DOMAIN;
-    }
-    return any;
-}
-
 static bool has_recipient(const struct access_trace *t, const struct note_view *v)
 {
     struct slice fields = v->fields;
@@ -176,8 +163,6 @@ static bool shows_note(const struct access_trace *t, const struct note_view *v)
                !is_foreign_mailbox(t, note_field_find(v, NOTE_TARGET).number);
     case NOTE_IMPORTED:
         return shows_account(t, note_field_find(v, NOTE_ACCOUNT).number);
-    case NOTE_ADMIN:
-        return shows_command(t, v);
     default:
         return false;
     }
