@@ -9,10 +9,10 @@
 #include "base/buf.h"
 #include "node/admin/access/principal.h"
 #include "node/auth/account_role.h"
+#include "store/domains.h"
 
 #include <jansson.h>
 
-#define DOMAIN_ID_ATTRIBUTE "domain-id" /* of a domain */
 enum { ROLES_MAX = 10000 };
 
 struct grant_domain {
