@@ -189,7 +189,7 @@ static int backend_admit(struct backend *b, const struct backend_client *client,
     struct services *s = worker_of(b)->services;
     struct replication_now now;
     replication_now(s->replication, &now);
-    if (now.disk_full || now.state_full || atomic_load(&s->memory_full))
+    if (now.disk_full || now.state_full || now.others_full || atomic_load(&s->memory_full))
         return ERR_NOSPACE;
     return budget_has(s->budget, client->account, size) ? 0 : ERR_BUSY;
 }

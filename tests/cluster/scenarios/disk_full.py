@@ -94,6 +94,13 @@ def two_full(cluster, rest):
                 return n.ready(), n.read_ready(), "no node accepts new mail" in json.dumps(cluster.status(n)["problems"])
             wait_for(lambda: says() == (not full, True, full), 30,
                      lambda: f"with full={full} on {other.name} {n.name} says: {says()}")
+            if full:  # a body that is stored before the refusal would occupy the reserve of all nodes for an hour
+                with contextlib.closing(Smtp(n, "lmtp")) as c:
+                    c.command(b"MAIL FROM:<full@elsewhere.example>")
+                    c.expect(250)
+                    c.command(b"RCPT TO:<%s>" % cluster.users[0].encode())
+                    code, reply = c.reply()
+                check(code == 452, f"{n.name} answers RCPT with {reply!r} while a majority is full")
 
 
 def waits_for_room(t):
