@@ -32,6 +32,12 @@ struct credential_check {
     const char *reason; /* for the log, unless status is 0; a static string */
     uint32_t cache_s;   /* how long an accepted credential may be accepted again without a check */
     bool unanswered;    /* the password was sent, but no reply came: the directory may have counted a failure */
+    /* For a password. lookup_only: read the entry, but send no password; the status is then never 0. */
+    bool lookup_only;
+    bool repeatable;         /* it is known to have been right: send it to the next server if no reply comes */
+    bool disabled;           /* with ERR_DENIED: the entry is disabled, so the password was not sent */
+    bool locked_out;         /* with ERR_DENIED: the directory has locked the entry after wrong passwords */
+    uint64_t password_stamp; /* checksum64 of the entry's password stamp; 0: it has none */
 };
 
 /* Any thread. */

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-enum { ID_MAX = 255, ACCOUNT_DISABLE = 2 /* a bit of userAccountControl */ };
+enum { ID_MAX = 255, ACCOUNT_DISABLE = 2, ACCOUNT_LOCKOUT = 0x10 /* bits of userAccountControl */ };
 #define SECONDS_1601_TO_1970 INT64_C(11644473600)
 
 static bool is_named(const char *attribute, const char *name)
@@ -27,6 +27,7 @@ struct ldap_query ldap_users_query(const struct ldap_config *config, const char 
         attributes[i] = i == LDAP_FIELD_MEMBERS ? NULL : config->attributes[i];
     bool active_directory = is_named(attributes[LDAP_FIELD_DISABLED], "userAccountControl");
     attributes[LDAP_QUERY_EXPIRES] = active_directory ? "accountExpires" : NULL;
+    attributes[LDAP_QUERY_LOCKOUT] = NULL;
     return query_make(config->base, config->user_filter, attributes);
 }
 
@@ -35,7 +36,7 @@ struct ldap_query ldap_groups_query(const struct ldap_config *config, const char
     for (int i = 0; i < LDAP_FIELD_COUNT; i++)
         attributes[i] = config->attributes[i];
     attributes[LDAP_FIELD_QUOTA] = attributes[LDAP_FIELD_DISABLED] = NULL;
-    attributes[LDAP_FIELD_PASSWORD_STAMP] = attributes[LDAP_QUERY_EXPIRES] = NULL;
+    attributes[LDAP_FIELD_PASSWORD_STAMP] = attributes[LDAP_QUERY_EXPIRES] = attributes[LDAP_QUERY_LOCKOUT] = NULL;
     return query_make(config->group_base, config->group_filter, attributes);
 }
 
@@ -134,6 +135,22 @@ void ldap_record_read(const struct ldap_config *config, const struct ldap_entry 
     record_r->has_quota =
         quota_read(config->attributes[LDAP_FIELD_QUOTA], first_value(entry, LDAP_FIELD_QUOTA), &record_r->quota);
     addresses_read(entry, a, record_r);
+}
+
+/* Not lockoutTime, which stays after the lockout has expired. */
+void ldap_query_lockout_add(const struct ldap_config *config, const char *attributes[LDAP_QUERY_ATTRIBUTES])
+{
+    attributes[LDAP_QUERY_LOCKOUT] =
+        is_named(config->preset, "ad") ? "msDS-User-Account-Control-Computed" : "pwdAccountLockedTime";
+}
+
+bool ldap_entry_is_locked_out(const struct ldap_config *config, const struct ldap_entry *entry)
+{
+    struct slice value = first_value(entry, LDAP_QUERY_LOCKOUT);
+    uint64_t flags;
+    if (is_named(config->preset, "ad"))
+        return slice_u64(value, UINT32_MAX, &flags) == 0 && (flags & ACCOUNT_LOCKOUT);
+    return value.n && !is_disabled("pwdAccountLockedTime", value);
 }
 
 uint32_t ldap_record_cache_s(const struct ldap_config *config, const struct ldap_record *record)

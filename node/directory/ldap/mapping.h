@@ -4,11 +4,15 @@
 
 #include "node/directory/ldap/client.h"
 
-/* The mapped attributes, indexed by enum ldap_field, and accountExpires for Active Directory. */
-enum { LDAP_QUERY_EXPIRES = LDAP_FIELD_COUNT, LDAP_QUERY_ATTRIBUTES };
+/* The mapped attributes, indexed by enum ldap_field, accountExpires for Active Directory, and the attribute that shows a lockout. */
+enum { LDAP_QUERY_EXPIRES = LDAP_FIELD_COUNT, LDAP_QUERY_LOCKOUT, LDAP_QUERY_ATTRIBUTES };
 /* Queries for all users or all groups; set `each` and `arg`. They point into config and `attributes`. */
 struct ldap_query ldap_users_query(const struct ldap_config *config, const char *attributes[LDAP_QUERY_ATTRIBUTES]);
 struct ldap_query ldap_groups_query(const struct ldap_config *config, const char *attributes[LDAP_QUERY_ATTRIBUTES]);
+/* Adds the attribute for ldap_entry_is_locked_out to a query for users. Active Directory computes it for each entry. */
+void ldap_query_lockout_add(const struct ldap_config *config, const char *attributes[LDAP_QUERY_ATTRIBUTES]);
+/* Has the directory locked the entry after wrong passwords? With ppolicy, that lockout may have expired since. */
+bool ldap_entry_is_locked_out(const struct ldap_config *config, const struct ldap_entry *entry);
 
 /* A user or a group. The slices point into the entry. Addresses are as the directory spells them: they are not validated, and
  * may repeat or belong to any domain. */

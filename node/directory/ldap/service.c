@@ -7,6 +7,7 @@
 #include "node/directory/ldap/mapping.h"
 #include "store/attributes.h"
 
+#include <ldap.h>
 #include <pthread.h>
 
 enum {
@@ -184,6 +185,8 @@ static int entry_found(void *arg, const struct ldap_entry *entry)
     l->dn = arena_str(&l->arena, slice_str(entry->dn));
     l->disabled = record.disabled;
     l->cache_s = ldap_record_cache_s(&l->connection->config, &record);
+    l->check->locked_out = ldap_entry_is_locked_out(&l->connection->config, entry);
+    l->check->password_stamp = record.password_stamp.n ? checksum64(record.password_stamp) : 0;
     return 0;
 }
 
@@ -193,6 +196,7 @@ static int entry_search(struct login *l, struct err_detail *e)
     struct connection *c = l->connection;
     const char *attributes[LDAP_QUERY_ATTRIBUTES];
     struct ldap_query query = ldap_users_query(&c->config, attributes);
+    ldap_query_lockout_add(&c->config, attributes);
     query.filter = (const char *)buf_slice(&l->filter).p;
     query.unpaged = true;
     query.each = entry_found;
@@ -247,13 +251,17 @@ static int user_bind(struct login *l)
         return fail(l->check, ERR_UNAVAILABLE,
                     l->entry_n ? "several directory entries have this id"
                                : "no directory entry matches the id and the user filter");
+    l->check->disabled = l->disabled;
     if (l->disabled)
         return fail(l->check, ERR_DENIED, "disabled in the directory");
+    if (l->check->lookup_only)
+        return fail(l->check, ERR_DENIED, "the password was not sent");
     int rc = ldap_client_bind(c->client, l->dn, l->check->secret, &e);
     if (rc == 0) {
         l->check->cache_s = l->cache_s;
         return 0;
     }
+    l->check->locked_out |= ldap_client_bind_result(c->client) == LDAP_CONSTRAINT_VIOLATION;
     if (rc == ERR_DENIED)
         return fail(l->check, ERR_DENIED, "the directory refused the password");
     l->check->unanswered = rc != ERR_BUSY && rc != ERR_PROTOCOL;
@@ -308,7 +316,8 @@ void ldap_password_check(struct ldap_service *service, struct credential_check *
     check->status = 0;
     check->reason = NULL;
     check->cache_s = 0;
-    check->unanswered = false;
+    check->unanswered = check->disabled = check->locked_out = false;
+    check->password_stamp = 0;
     if (login_submit(service, check) != 0)
         finish(service, check);
 }
