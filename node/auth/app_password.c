@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/utf8.h"
+#include "node/auth/second_factor.h"
 
 #include <ctype.h>
 #include <openssl/crypto.h>
@@ -222,6 +223,8 @@ struct app_password_policy app_password_policy_of_domain(struct store_view *v, s
 struct app_password_policy app_password_policy_of_user(struct store_view *v, const struct store_account *a)
 {
     struct app_password_policy policy;
+    if (second_factor_required(v, a))
+        return (struct app_password_policy){true, "second-factor"};
     if (policy_get(v, owner_account(a->id), "user", &policy))
         return policy;
     return app_password_policy_of_domain(v, slice_from(a->address, slice_find(a->address, '@') + 1));

@@ -67,9 +67,9 @@ static inline bool app_password_expired(const struct app_password *p, uint32_t n
 
 struct app_password_policy {
     bool required;      /* mail protocols accept only app passwords and tokens */
-    const char *set_by; /* "user", "domain", "cluster" or "default" */
+    const char *set_by; /* "user", "domain", "cluster", "default" or "second-factor" */
 };
-/* The most specific setting applies. */
+/* The most specific setting applies, unless a second factor is required of the user: mail protocols cannot ask for it. */
 struct app_password_policy app_password_policy_of_user(struct store_view *v, const struct store_account *a);
 struct app_password_policy app_password_policy_of_domain(struct store_view *v, struct slice domain);
 struct app_password_policy app_password_policy_of_cluster(struct store_view *v);

@@ -11,7 +11,7 @@
 
 #include <openssl/crypto.h>
 
-enum { VERSION = 1, FLAG_PRIVILEGED = 1, FLAG_OIDC = 2, COOKIE_SIZE = 8 + WEB_SECRET_SIZE };
+enum { VERSION = 1, FLAG_PRIVILEGED = 1, FLAG_OIDC = 2, FLAG_SECOND_FACTOR = 4, COOKIE_SIZE = 8 + WEB_SECRET_SIZE };
 
 /* An internal setting that store_renew changes. */
 #define SETTING_RENEWED "renewed.time"
@@ -116,7 +116,8 @@ void web_logins_encode(const struct web_logins *list, struct buf *out)
         buf_put_u64(out, (uint64_t)l->created_ms);
         buf_put_u64(out, (uint64_t)l->seen_ms);
         buf_put_u64(out, (uint64_t)l->authenticated_ms);
-        buf_put_u8(out, (uint8_t)((l->privileged ? FLAG_PRIVILEGED : 0) | (l->oidc ? FLAG_OIDC : 0)));
+        buf_put_u8(out, (uint8_t)((l->privileged ? FLAG_PRIVILEGED : 0) | (l->oidc ? FLAG_OIDC : 0) |
+                                  (l->second_factor ? FLAG_SECOND_FACTOR : 0)));
         buf_put_bytes(out, slice_str(l->client));
         buf_put_bytes(out, slice_str(l->agent));
     }
@@ -141,6 +142,7 @@ static void login_read(struct reader *in, struct web_login *l)
     uint8_t flags = read_u8(in);
     l->privileged = flags & FLAG_PRIVILEGED;
     l->oidc = flags & FLAG_OIDC;
+    l->second_factor = flags & FLAG_SECOND_FACTOR;
     printable_copy(read_bytes(in, sizeof l->client - 1), l->client, sizeof l->client);
     printable_copy(read_bytes(in, sizeof l->agent - 1), l->agent, sizeof l->agent);
 }

@@ -47,6 +47,7 @@ struct web_login {
     int64_t created_ms, seen_ms, authenticated_ms;
     bool privileged; /* carries the account's role: it was made on an admin port, by a user who had one */
     bool oidc;
+    bool second_factor; /* it has presented a code, or has confirmed the enrollment */
     char client[ACTIVITY_ADDRESS_TEXT];
     char agent[WEB_AGENT_SIZE]; /* printable ASCII */
 };

@@ -8,7 +8,7 @@
 
 /* Of the cluster, followed by a domain id: names that the domain may have after a rename, separated by spaces. */
 #define RENAMED_PREFIX "domain-renamed/"
-enum { GRANT_VERSION = 1, ROLE_NAME_MAX = 32, RENAMED_KEY_SIZE = sizeof RENAMED_PREFIX + 16 };
+enum { RENAMED_KEY_SIZE = sizeof RENAMED_PREFIX + 16 };
 
 /* ---- domain ids ---- */
 
@@ -116,21 +116,12 @@ void grant_encode(const struct grant *g, struct buf *out)
     }
 }
 
-static enum admin_role role_read(struct reader *r)
-{
-    char text[ROLE_NAME_MAX + 1] = "";
-    struct slice name = read_bytes(r, ROLE_NAME_MAX);
-    if (name.n)
-        memcpy(text, name.p, name.n);
-    return admin_role_parse(text);
-}
-
 bool grant_decode(struct store_view *v, struct slice stored, struct grant *g_r)
 {
     struct reader r = {.in = stored};
-    if (read_u8(&r) != GRANT_VERSION)
-        return false;
     g_r->role = role_read(&r);
+    if (g_r->role == ROLE_NONE)
+        return false;
     g_r->confined = read_u8(&r) != 0;
     g_r->domain_n = 0;
     unsigned n = read_u8(&r);
@@ -183,27 +174,4 @@ bool grant_is_within(const struct grant *g, const struct principal *p)
 bool grant_is_managed_by(const struct grant *g, const struct principal *p)
 {
     return p->role >= ROLE_DOMAIN_ADMINISTRATOR && g->role <= p->role && grant_is_within(g, p);
-}
-
-/* ---- the grants of users ---- */
-
-struct slice role_key(uint64_t account, char key_r[ROLE_KEY_SIZE])
-{
-    snprintf(key_r, ROLE_KEY_SIZE, ROLE_PREFIX "%016" PRIx64, account);
-    return slice_str(key_r);
-}
-
-uint64_t role_key_account(struct slice key)
-{
-    uint8_t id[sizeof(uint64_t)];
-    bool valid = key.n == ROLE_KEY_SIZE - 1 && hex_decode(slice_from(key, strlen(ROLE_PREFIX)), id, sizeof id) == 0;
-    return valid ? get_be64(id) : 0;
-}
-
-struct slice role_stored(struct store_view *v, uint64_t account)
-{
-    char key[ROLE_KEY_SIZE];
-    struct slice stored;
-    store_attribute_get(v, owner_cluster(), role_key(account, key), &stored);
-    return stored;
 }

@@ -8,13 +8,12 @@
 
 #include "base/buf.h"
 #include "node/admin/access/principal.h"
-#include "store/attributes.h"
+#include "node/auth/account_role.h"
 
 #include <jansson.h>
 
-#define ROLE_PREFIX "role/"             /* of the cluster; followed by the account id in 16 hex digits */
 #define DOMAIN_ID_ATTRIBUTE "domain-id" /* of a domain */
-enum { ROLES_MAX = 10000, ROLE_KEY_SIZE = sizeof ROLE_PREFIX + 16 };
+enum { ROLES_MAX = 10000 };
 
 struct grant_domain {
     uint64_t id; /* 0: the domain has none yet */
@@ -44,13 +43,6 @@ json_t *grant_domains_json(const struct grant *g);
 bool grant_is_within(const struct grant *g, const struct principal *p);
 /* May the principal make or revoke this grant? */
 bool grant_is_managed_by(const struct grant *g, const struct principal *p);
-
-/* The name of the attribute that holds a user's grant; the slice points into key_r. */
-struct slice role_key(uint64_t account, char key_r[ROLE_KEY_SIZE]);
-/* 0 if the name is not such a key. */
-uint64_t role_key_account(struct slice key);
-/* The stored grant of a user; empty if there is none. */
-struct slice role_stored(struct store_view *v, uint64_t account);
 
 /* ---- for proposers ---- */
 

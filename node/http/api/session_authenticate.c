@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "node/admin/access/credentials.h"
+#include "node/auth/second_factor.h"
 #include "node/http/api/request.h"
 #include "node/http/api/session.h"
 
@@ -162,7 +163,12 @@ int session_principal(const struct api_request *r, struct store_view *v, uint64_
     int rc = principal_of_account(v, account, p_r);
     if (rc != 0)
         return rc;
-    if (!login->privileged || !(r->call->surfaces & HTTP_SURFACE_ADMIN)) {
+    enum second_factor_verdict factor = second_factor_of_login(v, account, login);
+    if (factor == SECOND_FACTOR_UNPROVEN)
+        return ERR_NOTFOUND;
+    p_r->login = login->id;
+    p_r->must_enroll = factor == SECOND_FACTOR_ENROLL;
+    if (p_r->must_enroll || !login->privileged || !(r->call->surfaces & HTTP_SURFACE_ADMIN)) {
         p_r->role = ROLE_USER;
         p_r->confined = false;
         p_r->domain_n = 0;
