@@ -125,6 +125,8 @@ static const char *account_match(struct token_check *c, struct store_view *v, co
         result->claim = "iat";
         return "the token was issued before the account got its address";
     }
+    double issued_s = json_number_value(issued);
+    c->credential->issued_s = issued_s > 0 && issued_s < UINT32_MAX ? (int64_t)issued_s : 0;
     c->account = account.id;
     return NULL;
 }
