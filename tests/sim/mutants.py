@@ -6,13 +6,14 @@ A fault is a list of (file, exact text, new text); a text that is not there is a
 The seed that found it last (tests/sim/witnesses) is tried first: a search for the rarest takes minutes. --note writes those down anew, which is
 worth it when histories have changed.
 Last line: MUTANTS killed=N of=M."""
-import json
 import os
 import re
-import shlex
 import subprocess
 import sys
 import tempfile
+
+sys.dont_write_bytecode = True
+import mutation  # noqa: E402
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
 PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(450, 1000)
@@ -282,38 +283,6 @@ MUTANTS = {
 }
 
 
-def plant(name, folder, build, commands):
-    """The changed files, compiled with their own flags."""
-    texts, objects = {}, []
-    for path, old, new in MUTANTS[name]:
-        text = texts.get(path) or open(path).read()
-        if text.count(old) != 1:
-            raise LookupError(f"{path} has the text {text.count(old)} times, not once: {old.strip().splitlines()[0]}")
-        texts[path] = text.replace(old, new)
-    for path, text in texts.items():
-        copy = os.path.join(folder, f"{name}-{os.path.basename(path)}")
-        with open(copy, "w") as f:
-            f.write(text)
-        command = commands[os.path.abspath(path)]
-        out = copy + ".o"
-        command = re.sub(r" -o \S+", f" -o {shlex.quote(out)} -Wno-error", command)
-        command = re.sub(r" -MF \S+", f" -MF {shlex.quote(out)}.d", command)
-        command = re.sub(r" -c \S+$", f" -c {shlex.quote(copy)}", command)
-        subprocess.run(command, shell=True, check=True, cwd=build, stderr=subprocess.DEVNULL)
-        objects.append(out)
-    return objects
-
-
-def link(name, folder, build, objects):
-    """The simulation, with the changed objects before the archives that hold the right ones."""
-    lines = subprocess.run(["ninja", "-C", build, "-t", "commands", "sim"], check=True, capture_output=True, text=True)
-    command = [line for line in lines.stdout.splitlines() if " -o tests/sim/sim " in line][-1]
-    binary = os.path.join(folder, "sim-" + name)
-    command = command.replace(" -o tests/sim/sim ", f" -o {shlex.quote(binary)} {' '.join(map(shlex.quote, objects))} ")
-    subprocess.run(command, shell=True, check=True, cwd=build)
-    return binary
-
-
 def passes(build, seed):
     """Without a fault."""
     return subprocess.run([os.path.join(build, "tests/sim/sim"), seed], capture_output=True).returncode == 0
@@ -351,13 +320,12 @@ def main():
             names.append(word)
     with open(WITNESSES) as f:
         witnesses = dict(line.split() for line in f)
-    with open(os.path.join(build, "compile_commands.json")) as f:
-        commands = {c["file"]: c["command"] for c in json.load(f)}
     names, killed = names or list(MUTANTS), 0
     with tempfile.TemporaryDirectory(prefix="mutants-") as folder:
         for name in names:
+            binary = os.path.join(folder, "sim-" + name)
             try:
-                binary = link(name, folder, build, plant(name, folder, build, commands))
+                mutation.link(build, "tests/sim/sim", binary, mutation.plant(build, MUTANTS[name], binary))
             except (LookupError, subprocess.CalledProcessError) as e:
                 print(f"STALE    {name}: {e}", flush=True)
                 continue

@@ -1,0 +1,47 @@
+"""Builds a copy of a program with a fault: only the changed files are compiled, and the program is linked again."""
+import functools
+import json
+import os
+import re
+import shlex
+import subprocess
+
+TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+
+@functools.cache
+def compile_commands(build):
+    with open(os.path.join(build, "compile_commands.json")) as f:
+        return {c["file"]: c["command"] for c in json.load(f)}
+
+
+def plant(build, changes, prefix):
+    """Compiles the changed files with their own flags, and returns the objects, whose paths start with prefix.
+    changes: (file, exact text, new text) each. LookupError: a text is not there exactly once."""
+    texts, objects = {}, []
+    for path, old, new in changes:
+        with open(os.path.join(TOP, path)) as f:
+            text = texts.get(path) or f.read()
+        if text.count(old) != 1:
+            raise LookupError(f"{path} has the text {text.count(old)} times, not once: {old.strip().splitlines()[0]}")
+        texts[path] = text.replace(old, new)
+    for path, text in texts.items():
+        copy = f"{prefix}-{os.path.basename(path)}"
+        with open(copy, "w") as f:
+            f.write(text)
+        command = compile_commands(build)[os.path.join(TOP, path)]
+        out = copy + ".o"
+        command = re.sub(r" -o \S+", f" -o {shlex.quote(out)} -Wno-error", command)
+        command = re.sub(r" -MF \S+", f" -MF {shlex.quote(out)}.d", command)
+        command = re.sub(r" -c \S+$", f" -c {shlex.quote(copy)}", command)
+        subprocess.run(command, shell=True, check=True, cwd=build, stderr=subprocess.DEVNULL)
+        objects.append(out)
+    return objects
+
+
+def link(build, target, binary, objects):
+    """target: the program's path in the build directory. The changed objects come before the archives that hold the right ones."""
+    lines = subprocess.run(["ninja", "-C", build, "-t", "commands", target], check=True, capture_output=True, text=True)
+    command = [line for line in lines.stdout.splitlines() if f" -o {target} " in line][-1]
+    command = command.replace(f" -o {target} ", f" -o {shlex.quote(binary)} {' '.join(map(shlex.quote, objects))} ")
+    subprocess.run(command, shell=True, check=True, cwd=build)
