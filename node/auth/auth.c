@@ -107,7 +107,7 @@ bool logins_expiry_due(const struct services *s)
 
 void backend_login_lives(struct backend *b, const struct login_proof *p)
 {
-    if (session_credential_unpack(p).kind == CREDENTIAL_LOCAL_PASSWORD)
+    if (session_credential_unpack(p, 0).kind == CREDENTIAL_LOCAL_PASSWORD)
         known_add(worker_of(b)->services->known, p, clock_steady_ms());
 }
 

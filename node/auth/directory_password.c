@@ -1,6 +1,7 @@
 /* Checks a directory user's password:
  *
  *   cached ─► the same bind is under way: share its result ─► lockout.h decides ─► reserve ─► bind ─► record the result
+ *                                                         ─► update the password history ─► cache
  *
  * A struct bind runs on the loop of the login that began it. Logins of any loop wait for it. */
 #include "base/clock.h"
@@ -8,8 +9,8 @@
 #include "node/auth/internal.h"
 #include "node/auth/known.h"
 #include "node/auth/lockout.h"
+#include "node/auth/password_history_write.h"
 #include "node/runtime/attribute_update.h"
-#include "node/settings/settings.h"
 
 #include <pthread.h>
 
@@ -26,6 +27,7 @@ struct bind {
     struct services *services;
     struct credential_check check;
     struct attribute_update update; /* of the lockout record */
+    struct password_history_write history;
     enum lockout_decision decision;
     uv_timer_t timer;
     int64_t give_up_ms;
@@ -52,6 +54,20 @@ void directory_binds_free(struct directory_binds **b)
     *b = NULL;
 }
 
+/* The proof itself does not depend on the generation, because the lockout record must still recognize the password. */
+static struct login_proof cache_key(const struct login *l, uint32_t generation)
+{
+    struct login_proof key = l->proof;
+    put_le32(key.bytes, get_le32(key.bytes) ^ generation);
+    return key;
+}
+
+static bool is_cached(const struct login *l)
+{
+    struct login_proof key = cache_key(l, l->generation);
+    return known_has(l->services->known, &key, clock_steady_ms());
+}
+
 /* ---- the result ---- */
 
 static void login_resume(struct task *t)
@@ -75,6 +91,7 @@ static void bind_closed(uv_handle_t *h)
     LIST_EACH(it, tmp, &b->logins) {
         struct login *l = container_of(it, struct login, waiting);
         l->outcome = b->outcome;
+        l->credential.version += b->history.generation - l->generation;
         l->detail = b->outcome == LOGIN_ACCEPTED ? NULL : b->check.reason;
         l->external.task.run = login_resume;
         task_post(login_home(l), &l->external.task);
@@ -99,9 +116,7 @@ struct record {
 
 static void record_read(const struct bind *b, struct store_view *v, struct slice value, struct record *r)
 {
-    uint64_t threshold = setting_number(v, SETTING_LOGINS_LOCKOUT_THRESHOLD, LOCKOUT_THRESHOLD_MAX);
-    r->policy.threshold = threshold < LOCKOUT_THRESHOLD_MIN ? LOCKOUT_THRESHOLD_MIN : (uint32_t)threshold;
-    r->policy.window_s = (uint32_t)setting_number(v, SETTING_LOGINS_LOCKOUT_MINUTES, LOCKOUT_MINUTES_MAX) * 60;
+    r->policy = lockout_policy_get(v);
     r->now = cluster_now_s(b->services);
     r->lockout = lockout_read(value, directory_password_version(v, b->check.account), &r->policy, r->now);
 }
@@ -127,13 +142,37 @@ static void record_update(struct bind *b, const struct attribute_update *update)
 
 /* ---- after the bind ---- */
 
+/* If the history cannot be written, the password is not cached, so that its next login tries again. */
+static void history_written(struct password_history_write *w)
+{
+    struct bind *b = container_of(w, struct bind, history);
+    if (w->outdated) {
+        bind_end(b, LOGIN_WRONG_PASSWORD, "a newer password has logged in");
+        return;
+    }
+    if (b->outcome == LOGIN_ACCEPTED && w->recorded) {
+        struct login_proof key = cache_key(b->first, w->generation);
+        known_add_for(b->services->known, &key, b->check.cache_s, clock_steady_ms());
+    }
+    bind_end(b, b->outcome, b->check.reason);
+}
+
+/* A refusal during a lockout, which anybody can cause, says nothing about the password. */
+static bool password_was_judged(const struct credential_check *check)
+{
+    return check->status == 0 || (check->status == ERR_DENIED && !check->locked_out);
+}
+
 /* If the result cannot be recorded, a reservation stays and counts as a failure. */
 static void result_recorded(struct attribute_update *u, enum attribute_update_outcome outcome, int status)
 {
     struct bind *b = container_of(u, struct bind, update);
     (void)outcome;
     (void)status;
-    bind_end(b, b->outcome, b->check.reason);
+    if (password_was_judged(&b->check))
+        password_history_write_start(b->services, &b->history);
+    else
+        bind_end(b, b->outcome, b->check.reason);
 }
 
 static int result_record(struct attribute_update *u, struct store_view *v, struct slice stored)
@@ -146,7 +185,9 @@ static int result_record(struct attribute_update *u, struct store_view *v, struc
         r.lockout.pending = 0;
     if (b->outcome == LOGIN_ACCEPTED)
         r.lockout = (struct lockout){.version = r.lockout.version, .pending = r.lockout.pending};
-    else if (b->outcome == LOGIN_WRONG_PASSWORD)
+    else if (b->outcome == LOGIN_WRONG_PASSWORD && b->check.locked_out)
+        lockout_restart(&r.lockout, r.now);
+    else if (b->outcome == LOGIN_WRONG_PASSWORD && !b->check.disabled)
         lockout_add_failure(&r.lockout, b->fingerprints[0], r.now);
     else if (b->check.unanswered)
         lockout_add_unanswered(&r.lockout, &r.policy, b->trust, r.now);
@@ -161,10 +202,10 @@ static void bind_answered(struct task *t)
     struct bind *b = container_of(t, struct bind, check.task);
     int status = b->check.status;
     b->outcome = status == 0 ? LOGIN_ACCEPTED : status == ERR_DENIED ? LOGIN_WRONG_PASSWORD : LOGIN_UNCHECKED;
-    if (status == 0) {
-        known_add_for(b->services->known, &b->first->proof, b->check.cache_s, clock_steady_ms());
+    if (status == 0)
         guesses_password_add(b->services->guesses, b->check.account, b->first->proof.bytes, clock_steady_ms());
-    }
+    else if (status == ERR_DENIED && b->check.locked_out)
+        b->check.reason = "the directory has locked the account after wrong passwords";
     record_update(
         b, &(struct attribute_update){.rounds_max = RECORD_TRIES, .decide = result_record, .done = result_recorded});
 }
@@ -216,21 +257,35 @@ static int attempt_reserve(struct attribute_update *u, struct store_view *v, str
     return 0;
 }
 
+/* The record holds the password back. If the directory has locked the account meanwhile, the record must start again, as the
+ * directory's count does when that lockout ends. */
+static void entry_looked_up(struct task *t)
+{
+    struct bind *b = container_of(t, struct bind, check.task);
+    if (b->check.status == ERR_DENIED && b->check.locked_out)
+        bind_answered(t);
+    else if (b->decision == LOCKOUT_REPEATED)
+        bind_end(b, LOGIN_WRONG_PASSWORD, "the directory has already rejected this password");
+    else
+        bind_end(b, LOGIN_THROTTLED, "another failed bind could lock the directory account");
+}
+
 static void decision_follow(struct bind *b)
 {
     switch (b->decision) {
     case LOCKOUT_BIND:
     case LOCKOUT_RESERVE:
+        b->check.repeatable = b->decision == LOCKOUT_BIND; /* a trusted password that has not been refused */
         ldap_password_check(b->services->ldap, &b->check);
         break;
     case LOCKOUT_WAIT:
         bind_wait(b);
         break;
     case LOCKOUT_REPEATED:
-        bind_end(b, LOGIN_WRONG_PASSWORD, "the directory has already rejected this password");
-        break;
     case LOCKOUT_EXHAUSTED:
-        bind_end(b, LOGIN_THROTTLED, "another failed bind could lock the directory account");
+        b->check.lookup_only = true;
+        b->check.task.run = entry_looked_up;
+        ldap_password_check(b->services->ldap, &b->check);
         break;
     }
 }
@@ -254,7 +309,7 @@ static void attempt_reserved(struct attribute_update *u, enum attribute_update_o
 
 static void bind_decide(struct bind *b)
 {
-    if (known_has(b->services->known, &b->first->proof, clock_steady_ms())) /* another bind was faster */
+    if (is_cached(b->first)) /* another bind was faster */
         bind_end(b, LOGIN_ACCEPTED, NULL);
     else
         record_update(b,
@@ -271,7 +326,7 @@ static struct bind *bind_join(struct login *l)
     LIST_EACH(it, tmp, bucket) {
         struct bind *other = container_of(it, struct bind, link);
         if (memcmp(&other->first->proof, &l->proof, sizeof l->proof) == 0 &&
-            other->first->guess.at_home == l->guess.at_home)
+            other->first->guess.at_home == l->guess.at_home && other->first->generation == l->generation)
             b = other;
     }
     if (!b) {
@@ -288,7 +343,7 @@ static struct bind *bind_join(struct login *l)
 void directory_password_check(struct login *l)
 {
     int64_t now = clock_steady_ms();
-    if (known_has(l->services->known, &l->proof, now)) {
+    if (is_cached(l)) {
         login_accept(l);
         return;
     }
@@ -300,6 +355,8 @@ void directory_password_check(struct login *l)
     b->fingerprint_n = known_fingerprints(l->services->known, &l->proof, now, b->fingerprints);
     b->check = (struct credential_check){
         .task.run = bind_answered, .home = login_home(l), .account = l->request->account, .secret = login_secret(l)};
+    b->history =
+        (struct password_history_write){.check = &b->check, .done = history_written, .generation = l->generation};
     uv_timer_init(&l->request->loop->uv, &b->timer);
     bind_decide(b);
 }

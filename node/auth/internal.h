@@ -51,7 +51,8 @@ struct login {
     char *secret;
     size_t secret_n;
     /* From the account: */
-    struct session_credential credential;
+    struct credential credential;
+    uint32_t generation; /* of the password history, which is part of a directory password's version */
     struct buf verifier; /* what decides about the secret: the stored hash, or the external service's settings */
     enum login_outcome unusable; /* why nobody may log in; LOGIN_ACCEPTED: the account exists and is active */
     bool app_password_required;
@@ -65,7 +66,8 @@ struct login {
     struct hashing_job hashing;
     bool hash_matches;
     struct credential_check external;
-    struct list waiting; /* for a directory bind */
+    uint32_t token_cache_s; /* once it is admitted: the cache does not keep the time of issue */
+    struct list waiting;    /* for a directory bind */
 };
 
 static inline struct slice login_secret(const struct login *l)

@@ -1,7 +1,18 @@
 /* The stored form, little-endian: u8 format, u64 version, u32 failures, u32 failed, u32 pending, u32 for each password. */
 #include "node/auth/lockout.h"
 
+#include "node/settings/settings.h"
+
 enum { FORMAT = 1, CLOCK_MARGIN_S = 30 };
+enum { LOCKED_OUT = 0 }; /* in place of a fingerprint, so that earlier releases can read the record */
+
+struct lockout_policy lockout_policy_get(struct store_view *v)
+{
+    uint64_t threshold = setting_number(v, SETTING_LOGINS_LOCKOUT_THRESHOLD, LOCKOUT_THRESHOLD_MAX);
+    return (struct lockout_policy){
+        .threshold = threshold < LOCKOUT_THRESHOLD_MIN ? LOCKOUT_THRESHOLD_MIN : (uint32_t)threshold,
+        .window_s = (uint32_t)setting_number(v, SETTING_LOGINS_LOCKOUT_MINUTES, LOCKOUT_MINUTES_MAX) * 60};
+}
 
 static int64_t age_s(uint32_t then, uint32_t now)
 {
@@ -56,7 +67,8 @@ bool lockout_has_password(const struct lockout *r, uint32_t fingerprint)
 enum lockout_decision lockout_decide(const struct lockout *r, const struct lockout_policy *policy,
                                      enum lockout_trust trust, bool repeated, uint32_t now)
 {
-    uint32_t untrusted_max = policy->threshold - 2;
+    /* With the lowest threshold, the failure that lockout_restart leaves would otherwise use up the only attempt. */
+    uint32_t untrusted_max = policy->threshold - 2 + lockout_is_locked_out(r);
     /* A device with an old password leaves the last untrusted attempt to a person who types the new one. */
     if (repeated && (age_s(r->failed, now) < LOCKOUT_RETRY_S || r->failures + 1 >= untrusted_max))
         return LOCKOUT_REPEATED;
@@ -77,6 +89,17 @@ void lockout_add_failure(struct lockout *r, uint32_t fingerprint, uint32_t now)
     if (r->password_n == LOCKOUT_PASSWORDS_MAX)
         memmove(r->passwords, r->passwords + 1, --r->password_n * sizeof r->passwords[0]);
     r->passwords[r->password_n++] = fingerprint;
+}
+
+void lockout_restart(struct lockout *r, uint32_t now)
+{
+    *r = (struct lockout){.version = r->version, .pending = r->pending};
+    lockout_add_failure(r, LOCKED_OUT, now);
+}
+
+bool lockout_is_locked_out(const struct lockout *r)
+{
+    return r->failures == 1 && r->password_n == 1 && r->passwords[0] == LOCKED_OUT;
 }
 
 void lockout_add_unanswered(struct lockout *r, const struct lockout_policy *policy, enum lockout_trust trust,

@@ -1,4 +1,4 @@
-/* Keeps failed binds below a directory's account lockout threshold. Pure.
+/* Keeps failed binds below a directory's account lockout threshold. Pure, except for lockout_policy_get.
  *
  * Active Directory and OpenLDAP's ppolicy count an account's failed binds, and start again after a successful one. Active
  * Directory otherwise forgets them only when none has failed for a whole window, so no steady rate of failures is safe. The
@@ -24,6 +24,10 @@ struct lockout_policy {
     uint32_t threshold; /* failed binds that lock an account */
     uint32_t window_s;
 };
+
+struct store_view;
+/* From the cluster's settings. Any thread. */
+struct lockout_policy lockout_policy_get(struct store_view *v);
 
 struct lockout {
     uint64_t version;  /* directory_password_version: a new password starts a new record */
@@ -58,6 +62,11 @@ bool lockout_has_password(const struct lockout *r, uint32_t fingerprint);
 enum lockout_decision lockout_decide(const struct lockout *r, const struct lockout_policy *policy,
                                      enum lockout_trust trust, bool repeated, uint32_t now);
 void lockout_add_failure(struct lockout *r, uint32_t fingerprint, uint32_t now);
+/* The directory has locked the account, and counts from zero when that ends. One failure remains, because the lockout may have
+ * ended just before the bind. */
+void lockout_restart(struct lockout *r, uint32_t now);
+/* Was that the directory's last answer? */
+bool lockout_is_locked_out(const struct lockout *r);
 /* A bind that got no reply. It counts as a failure, but never takes the last attempt of a password that was accepted before. */
 void lockout_add_unanswered(struct lockout *r, const struct lockout_policy *policy, enum lockout_trust trust,
                             uint32_t now);

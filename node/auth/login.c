@@ -13,10 +13,10 @@
 #include "node/auth/internal.h"
 #include "node/auth/known.h"
 #include "node/auth/password.h"
+#include "node/auth/password_history.h"
 #include "node/auth/protocols.h"
 #include "node/directory/directory.h"
 #include "node/runtime/client.h"
-#include "store/domain_limits.h"
 
 #include <stdio.h>
 
@@ -140,37 +140,51 @@ void login_defer(struct login *l, int status)
 
 /* ---- the credential is right ---- */
 
-static bool credential_holds(struct login *l, struct store_view *v, const struct store_account *a)
+static enum login_outcome outcome_of(struct login *l, enum admission verdict)
 {
-    const char *protocol = l->request->protocol;
-    if (l->credential.kind == CREDENTIAL_LOCAL_PASSWORD && !slice_eq(a->password, buf_slice(&l->verifier)))
-        return false;
-    return !protocol || !session_credential_revoked(v, a->id, protocol, &l->credential, cluster_now_s(l->services));
+    switch (verdict) {
+    case ADMITTED:
+        return LOGIN_ACCEPTED;
+    case DENIED_SUSPENDED:
+        return LOGIN_SUSPENDED;
+    case DENIED_OTHER_PROTOCOL:
+        l->detail = "app password is not for this protocol";
+        return LOGIN_PROTOCOL_OFF;
+    case DENIED_PROTOCOL_OFF:
+        return LOGIN_PROTOCOL_OFF;
+    case DENIED_EXPIRED:
+        return LOGIN_APP_PASSWORD_EXPIRED;
+    case DENIED_REVOKED:
+        if (l->credential.kind != CREDENTIAL_OAUTH_TOKEN)
+            return LOGIN_CHANGED;
+        l->detail = "the token was issued before the user's tokens were revoked";
+        return LOGIN_BAD_TOKEN;
+    default:
+        return LOGIN_CHANGED;
+    }
 }
 
 /* Checking and waiting take a while, in which the account may have been locked or have got another password. Who is barred
  * after this look is found among the sessions, as this is their thread (node/listener/visit.h). */
-static enum login_outcome account_recheck(struct login *l)
+static enum login_outcome login_decide(struct login *l)
 {
     struct login_request *r = l->request;
+    struct credential *c = &l->credential;
     struct store_view *v;
     struct store_account a;
-    enum login_outcome outcome = LOGIN_ACCEPTED;
     if (store_view_open(l->services->store, &v))
         return LOGIN_UNCHECKED;
-    bool found = store_account_get(v, r->account, &a) == 0;
-    if (found)
+    if (store_account_get(v, r->account, &a) == 0) {
         snprintf(r->address, sizeof r->address, "%.*s", (int)a.address.n, (const char *)a.address.p);
-    if (found && !l->user[0])
-        snprintf(l->user, sizeof l->user, "%s", r->address);
-    if (!found || !account_logs_in(a.state) || !credential_holds(l, v, &a))
-        outcome = LOGIN_CHANGED;
-    else if (store_account_suspended(v, a.id))
-        outcome = LOGIN_SUSPENDED;
-    else if (r->protocol && protocol_is_off(v, a.id, r->protocol))
-        outcome = LOGIN_PROTOCOL_OFF;
+        if (!l->user[0]) { /* only the token has named the account */
+            snprintf(l->user, sizeof l->user, "%s", r->address);
+            c->version = credential_version(v, &a, c->kind);
+        }
+    }
+    c->account = r->account;
+    enum admission verdict = credential_admit(v, c, r->protocol, replication_clock_ms(l->services->replication));
     store_view_close(&v);
-    return outcome;
+    return outcome_of(l, verdict);
 }
 
 static void login_record(const struct login *l)
@@ -182,7 +196,7 @@ static void login_record(const struct login *l)
             activity_table_login(logins_activity(l->services), r->account, &login);
         }
     if (l->credential.kind == CREDENTIAL_APP_PASSWORD)
-        activity_table_use(logins_activity(l->services), r->account, l->credential.id, cluster_now_s(l->services));
+        activity_table_use(logins_activity(l->services), r->account, l->credential.version, cluster_now_s(l->services));
 }
 
 static void login_start(struct login *l);
@@ -191,8 +205,12 @@ void login_accept(struct login *l)
 {
     struct services *s = l->services;
     bool local = l->credential.kind == CREDENTIAL_LOCAL_PASSWORD;
+    enum login_outcome outcome = l->unusable ? l->unusable : login_decide(l);
+    if (outcome == LOGIN_BAD_TOKEN || outcome == LOGIN_APP_PASSWORD_EXPIRED) {
+        login_reject(l, outcome);
+        return;
+    }
     guesses_right(s->guesses, &l->guess, clock_steady_ms());
-    enum login_outcome outcome = l->unusable ? l->unusable : account_recheck(l);
     if (outcome == LOGIN_CHANGED && !l->restarted) { /* another login may have rehashed the same password */
         l->restarted = true;
         login_start(l);
@@ -204,10 +222,12 @@ void login_accept(struct login *l)
     }
     if (local)
         known_add(s->known, &l->proof, clock_steady_ms());
+    else if (l->token_cache_s)
+        known_add_for(s->known, &l->proof, l->token_cache_s, clock_steady_ms());
     if (outcome == LOGIN_ACCEPTED) {
         l->request->proof = local ? l->proof : session_credential_pack(&l->credential);
-        l->request->password_version = local ? checksum64(buf_slice(&l->verifier)) : l->credential.id;
-        logins_expiry_watch(s, l->credential.expires);
+        l->request->password_version = l->credential.version;
+        logins_expiry_watch(s, (uint32_t)(l->credential.expires_ms / 1000));
         login_record(l);
     }
     login_end(l, outcome == LOGIN_ACCEPTED ? 0 : ERR_DENIED, outcome);
@@ -239,8 +259,8 @@ static void token_checked(struct task *t)
     } else if (c->status || (claimed && c->account != claimed)) {
         login_reject(l, LOGIN_BAD_TOKEN);
     } else {
-        if (claimed) /* the cache cannot name an account */
-            known_add_for(l->services->known, &l->proof, c->cache_s, clock_steady_ms());
+        l->token_cache_s = claimed ? c->cache_s : 0; /* the cache cannot name an account */
+        l->credential.issued_ms = c->issued_s * 1000;
         l->request->account = c->account;
         login_accept(l);
     }
@@ -284,17 +304,13 @@ static bool app_password_check(struct login *l)
     const struct app_password *p = app_passwords_match(&list, login_secret(l));
     if (!p)
         return false;
-    if (l->unusable || app_password_expired(p, cluster_now_s(l->services))) {
-        password_proof_make(l);
-        login_reject(l, LOGIN_APP_PASSWORD_EXPIRED);
-    } else if (!(p->protocols & login_protocol_bit(l->request->protocol))) {
-        guesses_back(l->services->guesses, &l->guess, clock_steady_ms());
-        l->detail = "app password is not for this protocol";
-        login_end(l, ERR_DENIED, LOGIN_PROTOCOL_OFF);
-    } else {
-        l->credential = (struct session_credential){.kind = CREDENTIAL_APP_PASSWORD, .id = app_password_id(p)};
+    /* For login_reject. A slow hash would protect nothing here. */
+    memcpy(l->proof.bytes, p->hash.b, sizeof l->proof.bytes);
+    l->credential = (struct credential){.kind = CREDENTIAL_APP_PASSWORD, .version = app_password_id(p)};
+    if (l->unusable)
+        login_reject(l, l->unusable);
+    else
         login_accept(l);
-    }
     return true;
 }
 
@@ -342,16 +358,20 @@ static void login_admit(struct login *l)
 /* A change of a service's configuration changes the verifier, and so ends its cached logins. */
 static void verifier_read(struct login *l, struct store_view *v, const struct store_account *a)
 {
-    struct slice config, domain = slice_from(a->address, slice_find(a->address, '@') + 1);
-    if (l->request->bearer) {
-        (void)store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(ATTRIBUTE_OIDC), &config);
-        buf_put_u64(&l->verifier, checksum64(config));
+    struct credential *c = &l->credential;
+    struct slice config = {0};
+    struct slice history;
+    if (!l->request->bearer && account_uses_directory(v, a, &config))
+        c->kind = CREDENTIAL_DIRECTORY_PASSWORD;
+    c->version = credential_version(v, a, c->kind);
+    if (c->kind == CREDENTIAL_OAUTH_TOKEN) {
+        buf_put_u64(&l->verifier, c->version);
         buf_append_slice(&l->verifier, a->address);
-    } else if (account_uses_directory(v, a, &config)) {
-        l->credential.kind = CREDENTIAL_DIRECTORY_PASSWORD;
-        l->credential.id = directory_password_version(v, a->id);
+    } else if (c->kind == CREDENTIAL_DIRECTORY_PASSWORD) {
+        (void)store_attribute_get(v, owner_account(a->id), SLICE_LITERAL(PASSWORD_HISTORY_ATTRIBUTE), &history);
+        l->generation = password_history_generation(history);
         buf_put_u64(&l->verifier, checksum64(config));
-        buf_put_u64(&l->verifier, l->credential.id);
+        buf_put_u64(&l->verifier, directory_password_version(v, a->id));
     } else {
         buf_append_slice(&l->verifier, a->password);
     }
@@ -365,12 +385,12 @@ static void account_read(struct login *l, struct store_view *v)
     bool nameless = r->bearer && !l->user[0];
     bool found = !nameless && directory_login_find(v, l->user, sizeof l->user, &a) == 0;
     buf_clear(&l->verifier);
-    l->credential = (struct session_credential){.kind = r->bearer ? CREDENTIAL_TOKEN : CREDENTIAL_LOCAL_PASSWORD};
+    l->token_cache_s = 0;
+    l->credential = (struct credential){.kind = r->bearer ? CREDENTIAL_OAUTH_TOKEN : CREDENTIAL_LOCAL_PASSWORD};
     l->guess.account = nameless ? l->guess.network : checksum64(slice_str(l->user));
-    l->unusable = nameless                   ? LOGIN_ACCEPTED
-                  : !found                   ? LOGIN_NO_USER
-                  : account_logs_in(a.state) ? LOGIN_ACCEPTED
-                                             : LOGIN_LOCKED;
+    l->unusable = found || nameless ? LOGIN_ACCEPTED : LOGIN_NO_USER;
+    if (found && account_admit(v, &a, NULL) == DENIED_LOCKED)
+        l->unusable = LOGIN_LOCKED;
     l->app_password_required = found && r->protocol && app_password_policy_of_user(v, &a).required;
     r->account = found ? a.id : 0;
     if (found) {

@@ -34,11 +34,10 @@ struct protocol_state protocol_state_of_user(struct store_view *v, const struct 
     return (struct protocol_state){slice_eq(value, SLICE_LITERAL("off")), "user"};
 }
 
-bool protocol_is_off(struct store_view *v, uint64_t account, const char *session)
+bool protocol_is_off(struct store_view *v, const struct store_account *a, const char *session)
 {
-    struct store_account a;
     for (const struct login_protocol *p = login_protocols; p->name; p++)
         if (strcmp(p->session, session) == 0)
-            return store_account_get(v, account, &a) == 0 && protocol_state_of_user(v, &a, p).off;
+            return protocol_state_of_user(v, a, p).off;
     return false;
 }

@@ -26,7 +26,7 @@ struct protocol_state protocol_state_of_user(struct store_view *v, const struct 
                                              const struct login_protocol *p);
 struct protocol_state protocol_state_of_domain(struct store_view *v, struct slice domain,
                                                const struct login_protocol *p);
-/* session: session_ops.protocol. False for an account that does not exist. */
-bool protocol_is_off(struct store_view *v, uint64_t account, const char *session);
+/* session: session_ops.protocol. */
+bool protocol_is_off(struct store_view *v, const struct store_account *a, const char *session);
 
 #endif

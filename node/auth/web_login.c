@@ -6,15 +6,11 @@
 #include "node/auth/web_login.h"
 
 #include "base/mem.h"
-#include "node/auth/session_credential.h"
-#include "store/domain_limits.h"
+#include "node/auth/admission.h"
 
 #include <openssl/crypto.h>
 
 enum { VERSION = 1, FLAG_PRIVILEGED = 1, FLAG_OIDC = 2, FLAG_SECOND_FACTOR = 4, COOKIE_SIZE = 8 + WEB_SECRET_SIZE };
-
-/* An internal setting that store_renew changes. */
-#define SETTING_RENEWED "renewed.time"
 
 /* ---- cookies ---- */
 
@@ -207,32 +203,25 @@ struct web_login *web_logins_find_cookie(struct web_logins *list, const struct w
 
 uint64_t web_login_stamp(struct store_view *v, const struct store_account *account)
 {
-    struct slice generation;
-    struct slice renewed = {0};
-    struct slice domain = slice_from(account->address, slice_find(account->address, '@') + 1);
-    uint8_t parts[40];
-    if (!account_logs_in(account->state) || store_account_suspended(v, account->id))
-        return 0;
-    (void)store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(WEB_GENERATION_ATTRIBUTE), &generation);
-    (void)store_setting_get(v, SLICE_LITERAL(SETTING_RENEWED), &renewed);
-    put_le64(parts, account->id);
-    put_le64(parts + 8, account_password_version(v, account));
-    put_le64(parts + 16, checksum64(generation));
-    put_le64(parts + 24, checksum64(renewed));
-    put_le64(parts + 32, (uint64_t)account->created_ms); /* restored into another cluster, it may get the same id */
-    return checksum64(slice_make(parts, sizeof parts)) | 1;
+    return account_admit(v, account, NULL) == ADMITTED ? credential_version(v, account, CREDENTIAL_WEB_LOGIN) : 0;
 }
 
 void web_logins_get(struct store_view *v, uint64_t account, int64_t now_ms, struct web_logins *list_r)
 {
-    struct store_account a;
     struct slice value;
-    list_r->n = 0;
-    if (store_account_get(v, account, &a) != 0 ||
-        store_attribute_get(v, owner_account(account), SLICE_LITERAL(WEB_LOGINS_ATTRIBUTE), &value) != 0)
-        return;
+    unsigned kept = 0;
+    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(WEB_LOGINS_ATTRIBUTE), &value);
     web_logins_decode(value, list_r);
-    web_logins_prune(list_r, web_login_stamp(v, &a), now_ms);
+    for (const struct web_login *l = list_r->all; l < list_r->all + list_r->n; l++) {
+        struct credential c = {.kind = CREDENTIAL_WEB_LOGIN,
+                               .login = l,
+                               .account = account,
+                               .version = l->stamp,
+                               .expires_ms = web_login_expires_ms(l)};
+        if (credential_admit(v, &c, NULL, now_ms) == ADMITTED)
+            list_r->all[kept++] = *l;
+    }
+    list_r->n = kept;
 }
 
 void web_logins_end_domain(struct arena *a, struct Merlion__AttributesSet *set, struct attribute_owner domain)

@@ -1,8 +1,8 @@
 #include "node/auth/web_login_write.h"
 
 #include "base/mem.h"
+#include "node/auth/admission.h"
 #include "node/auth/link_attribute.h"
-#include "node/auth/session_credential.h"
 #include "node/runtime/attribute_update.h"
 
 /* Each round has a winner, so this many writers of one account all succeed. */

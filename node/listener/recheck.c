@@ -3,10 +3,8 @@
 #include "node/listener/recheck.h"
 
 #include "node/auth/auth.h"
-#include "node/auth/protocols.h"
 #include "node/auth/session_credential.h"
 #include "node/listener/internal.h"
-#include "store/domain_limits.h"
 
 enum { STEP_CONNECTIONS = 256 };
 
@@ -16,7 +14,30 @@ struct recheck {
     const struct services *services;
 };
 
-static void first_recheck(struct worker *w, const struct services *services, struct store_view *v, uint32_t now)
+/* For the log. */
+static const char *verdict_text(enum admission verdict, enum credential_kind kind)
+{
+    switch (verdict) {
+    case DENIED_SUPERSEDED:
+        return kind == CREDENTIAL_OAUTH_TOKEN ? "the user's tokens were revoked, or the OIDC provider was changed"
+                                              : "the password was changed in the directory";
+    case DENIED_REVOKED:
+    case DENIED_OTHER_PROTOCOL:
+        return "the app password was revoked";
+    case DENIED_EXPIRED:
+        return "the app password has expired";
+    case DENIED_APP_PASSWORD_REQUIRED:
+        return "the user must log in with an app password or a token";
+    case DENIED_SUSPENDED:
+        return "the user's domain was suspended";
+    case DENIED_PROTOCOL_OFF:
+        return "the protocol was turned off for the user";
+    default:
+        return "the account was locked or removed, or its password changed";
+    }
+}
+
+static void first_recheck(struct worker *w, const struct services *services, struct store_view *v, int64_t now_ms)
 {
     struct conn *c = container_of(w->connections.next, struct conn, link);
     const struct session *s = c->session;
@@ -24,16 +45,12 @@ static void first_recheck(struct worker *w, const struct services *services, str
     list_append(&w->connections, &c->link);
     if (!s || !s->user[0])
         return;
-    struct session_credential credential = session_credential_unpack(&s->proof);
-    const char *revoked = session_credential_revoked(v, s->client.account, s->ops->protocol, &credential, now);
-    if (revoked)
-        conn_bar(c, revoked);
-    else if (store_account_suspended(v, s->client.account))
-        conn_bar(c, "the user's domain was suspended");
-    else if (protocol_is_off(v, s->client.account, s->ops->protocol))
-        conn_bar(c, "the protocol was turned off for the user");
+    struct credential credential = session_credential_unpack(&s->proof, s->client.account);
+    enum admission verdict = credential_admit(v, &credential, s->ops->protocol, now_ms);
+    if (verdict == ADMITTED)
+        logins_expiry_watch(services, (uint32_t)(credential.expires_ms / 1000));
     else
-        logins_expiry_watch(services, credential.expires);
+        conn_bar(c, verdict_text(verdict, credential.kind));
 }
 
 static void recheck_step(struct task *t)
@@ -43,9 +60,9 @@ static void recheck_step(struct task *t)
     struct store_view *v;
     int rc = store_view_open(r->services->store, &v);
     if (rc == 0) {
-        uint32_t now = (uint32_t)(replication_clock_ms(r->services->replication) / 1000);
+        int64_t now_ms = replication_clock_ms(r->services->replication);
         for (unsigned n = 0; n < STEP_CONNECTIONS && w->recheck_left && !list_empty(&w->connections); n++) {
-            first_recheck(w, r->services, v, now);
+            first_recheck(w, r->services, v, now_ms);
             w->recheck_left--;
         }
         store_view_close(&v);

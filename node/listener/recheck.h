@@ -1,5 +1,4 @@
-/* Closes the sessions whose protocol has been turned off for their user (node/auth/protocols.h), whose user's domain has been
- * suspended, or whose credential no longer admits them (node/auth/session_credential.h). */
+/* Closes the sessions whose credential is no longer admitted (node/auth/admission.h). */
 #ifndef NODE_LISTENER_RECHECK_H
 #define NODE_LISTENER_RECHECK_H
 

@@ -2,6 +2,22 @@
 
 #include "node/admin/access/role_grant.h"
 #include "node/admin/access/token_record.h"
+#include "node/auth/admission.h"
+
+#define TOKEN_ACTOR "token:" /* followed by the token's name */
+
+static bool token_is_admitted(struct store_view *v, const struct token_record *record, const struct grant *grant,
+                              int64_t now_ms)
+{
+    struct slice domains[PRINCIPAL_DOMAINS_MAX];
+    for (unsigned i = 0; i < grant->domain_n; i++)
+        domains[i] = slice_str(grant->domains[i].name);
+    struct credential c = {.kind = CREDENTIAL_API_TOKEN,
+                           .expires_ms = record->expires_ms,
+                           .domains = domains,
+                           .domain_n = grant->domain_n};
+    return credential_admit(v, &c, NULL, now_ms) == ADMITTED;
+}
 
 int principal_of_token(struct store_view *v, struct slice token, int64_t now_ms, struct principal *p_r)
 {
@@ -12,13 +28,33 @@ int principal_of_token(struct store_view *v, struct slice token, int64_t now_ms,
     struct slice key = token_key_of_text(token, text);
     *p_r = (struct principal){0};
     if (key.n == 0 || store_attribute_get(v, owner_cluster(), key, &stored) || !token_record_decode(stored, &record) ||
-        !token_record_matches(&record, token) || token_record_expired(&record, now_ms) ||
-        !grant_decode(v, record.grant, &grant))
+        !token_record_matches(&record, token) || !grant_decode(v, record.grant, &grant) ||
+        !token_is_admitted(v, &record, &grant, now_ms))
         return ERR_DENIED;
-    snprintf(p_r->name, sizeof p_r->name, "token:%s", text + strlen(TOKEN_PREFIX));
+    snprintf(p_r->name, sizeof p_r->name, TOKEN_ACTOR "%s", text + strlen(TOKEN_PREFIX));
     p_r->fresh = true;
     grant_to_principal(&grant, p_r);
     return 0;
+}
+
+uint64_t token_maker(struct store_view *v, const struct token_record *t)
+{
+    struct store_account a;
+    if (t->maker)
+        return t->maker;
+    bool named = slice_find(t->created_by, '@') < t->created_by.n && store_account_find(v, t->created_by, &a) == 0;
+    return named && a.created_ms <= t->created_ms ? a.id : 0;
+}
+
+uint64_t principal_maker(struct store_view *v, const struct principal *p)
+{
+    char key[TOKEN_KEY_SIZE];
+    struct slice stored;
+    struct token_record record;
+    if (p->account || strncmp(p->name, TOKEN_ACTOR, strlen(TOKEN_ACTOR)) != 0)
+        return p->account;
+    (void)store_attribute_get(v, owner_cluster(), token_key(slice_str(p->name + strlen(TOKEN_ACTOR)), key), &stored);
+    return token_record_decode(stored, &record) ? token_maker(v, &record) : 0;
 }
 
 int principal_of_account(struct store_view *v, uint64_t account, struct principal *p_r)

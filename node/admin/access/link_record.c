@@ -4,11 +4,10 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "node/admin/access/role_grant.h"
-#include "node/auth/session_credential.h"
 
 #include <openssl/crypto.h>
 
-enum { RECORD_VERSION = 1, RAW_SIZE = sizeof(uint64_t) + 32 };
+enum { RECORD_VERSION = 1, RECORD_BOUND = 2, RAW_SIZE = sizeof(uint64_t) + 32 };
 _Static_assert((RAW_SIZE * 4 + 2) / 3 + 1 == LINK_SECRET_SIZE, "a secret fits");
 
 const char *link_kind_name(enum link_kind kind)
@@ -16,39 +15,41 @@ const char *link_kind_name(enum link_kind kind)
     return kind == LINK_INVITE ? "invite" : kind == LINK_RESET ? "reset" : "administrator";
 }
 
-const char *link_objection(struct store_view *v, const struct store_account *account)
-{
-    if (account_uses_directory(v, account, NULL))
-        return "has no local password: it is kept in the domain's LDAP directory";
-    return account_logs_in(account->state) ? NULL : "is locked";
-}
-
-/* The hash covers what must not change while the link is valid. */
-static struct body_hash link_hash(struct store_view *v, struct slice secret, const struct store_account *account)
+/* The hash covers what must not change while the link is valid, beside its version. */
+static struct body_hash link_hash(struct store_view *v, struct slice secret, const struct store_account *account,
+                                  uint64_t maker)
 {
     struct buf all = {0};
     buf_put_bytes(&all, account ? account->password : SLICE_LITERAL(""));
     buf_put_bytes(&all, account ? role_stored(v, account->id) : SLICE_LITERAL(""));
     buf_put_bytes(&all, secret);
+    if (maker)
+        buf_put_bytes(&all, role_stored(v, maker));
     struct body_hash hash = body_hash_of(buf_slice(&all));
     buf_wipe(&all);
     return hash;
 }
 
-void link_generate(struct store_view *v, enum link_kind kind, const struct store_account *account, int64_t expires_ms,
-                   char secret_r[LINK_SECRET_SIZE], struct buf *record)
+void link_generate(struct store_view *v, const struct link_request *r, char secret_r[LINK_SECRET_SIZE],
+                   struct buf *record)
 {
     uint8_t raw[RAW_SIZE];
     struct buf text = {0};
+    bool bound = store_view_format(v) >= STORE_FORMAT_ADMISSION;
     random_bytes(raw, sizeof raw);
-    put_le64(raw, account ? account->id : 0);
+    put_le64(raw, r->account ? r->account->id : 0);
     base64url_encode(slice_make(raw, sizeof raw), &text);
     snprintf(secret_r, LINK_SECRET_SIZE, "%.*s", (int)buf_len(&text), (const char *)buf_slice(&text).p);
-    struct body_hash hash = link_hash(v, buf_slice(&text), account);
-    buf_put_u8(record, RECORD_VERSION);
-    buf_put_u8(record, (uint8_t)kind);
-    buf_put_u64(record, (uint64_t)expires_ms);
+    struct body_hash hash = link_hash(v, buf_slice(&text), r->account, bound ? r->maker : 0);
+    buf_put_u8(record, bound ? RECORD_BOUND : RECORD_VERSION);
+    buf_put_u8(record, (uint8_t)r->kind);
+    buf_put_u64(record, (uint64_t)r->expires_ms);
     buf_append(record, hash.b, sizeof hash.b);
+    if (bound) {
+        buf_put_u64(record, credential_version(v, r->account, CREDENTIAL_LINK));
+        buf_put_u64(record, (uint64_t)r->now_ms);
+        buf_put_u64(record, r->maker);
+    }
     buf_wipe(&text);
     mem_wipe(raw, sizeof raw);
 }
@@ -69,20 +70,42 @@ static bool secret_parse(struct slice secret, uint64_t *account_r)
     return valid;
 }
 
+/* False: the record is unreadable. */
+static bool record_read(struct link *link, struct credential *c, struct slice *hash_r)
+{
+    struct reader r = {.in = link->stored};
+    uint8_t version = read_u8(&r);
+    link->kind = (enum link_kind)read_u8(&r);
+    c->expires_ms = (int64_t)read_u64(&r);
+    *hash_r = read_exact(&r, BODY_HASH_SIZE);
+    if (version == RECORD_BOUND) {
+        c->version = read_u64(&r);
+        c->issued_ms = (int64_t)read_u64(&r);
+        c->maker = read_u64(&r);
+    }
+    return !r.failed && (version == RECORD_VERSION || version == RECORD_BOUND);
+}
+
 int link_find(struct store_view *v, struct slice secret, int64_t now_ms, struct link *link_r)
 {
-    uint64_t id;
+    struct credential c = {.kind = CREDENTIAL_LINK};
+    struct slice hash;
     *link_r = (struct link){0};
-    if (!secret_parse(secret, &id) ||
-        store_attribute_get(v, link_owner(id), SLICE_LITERAL(LINK_ATTRIBUTE), &link_r->stored) ||
-        (id && (store_account_get(v, id, &link_r->account) || link_objection(v, &link_r->account))))
+    if (!secret_parse(secret, &c.account) ||
+        store_attribute_get(v, link_owner(c.account), SLICE_LITERAL(LINK_ATTRIBUTE), &link_r->stored) ||
+        (c.account && store_account_get(v, c.account, &link_r->account)) || !record_read(link_r, &c, &hash))
         return ERR_NOTFOUND;
-    struct body_hash given = link_hash(v, secret, id ? &link_r->account : NULL);
-    struct reader r = {.in = link_r->stored};
-    bool known = read_u8(&r) == RECORD_VERSION;
-    link_r->kind = (enum link_kind)read_u8(&r);
-    int64_t expires_ms = (int64_t)read_u64(&r);
-    struct slice hash = read_exact(&r, sizeof given.b);
-    bool valid = known && !r.failed && CRYPTO_memcmp(hash.p, given.b, hash.n) == 0 && now_ms < expires_ms;
+    struct body_hash given = link_hash(v, secret, c.account ? &link_r->account : NULL, c.maker);
+    bool valid = CRYPTO_memcmp(hash.p, given.b, hash.n) == 0 && credential_admit(v, &c, NULL, now_ms) == ADMITTED;
     return valid ? 0 : ERR_NOTFOUND;
+}
+
+bool link_invitation_is_unused(struct store_view *v, const struct store_account *account)
+{
+    struct link link = {0};
+    struct credential c = {0};
+    struct slice hash;
+    (void)store_attribute_get(v, link_owner(account->id), SLICE_LITERAL(LINK_ATTRIBUTE), &link.stored);
+    return record_read(&link, &c, &hash) && link.kind == LINK_INVITE &&
+           c.version == credential_version(v, account, CREDENTIAL_LINK);
 }

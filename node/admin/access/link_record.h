@@ -7,6 +7,7 @@
 #define NODE_ADMIN_LINK_RECORD_H
 
 #include "base/buf.h"
+#include "node/auth/admission.h"
 #include "node/auth/link_attribute.h"
 #include "store/attributes.h"
 #include "store/command.pb-c.h"
@@ -30,16 +31,22 @@ static inline struct attribute_owner link_owner(uint64_t account)
     return account ? owner_account(account) : owner_cluster();
 }
 
-/* Why this account cannot use a link now, to follow its address; NULL if it can. */
-const char *link_objection(struct store_view *v, const struct store_account *account);
-/* Makes a secret, and appends its record, which is bound to the account's present password and role. account: NULL for
- * LINK_ADMINISTRATOR. */
-void link_generate(struct store_view *v, enum link_kind kind, const struct store_account *account, int64_t expires_ms,
-                   char secret_r[LINK_SECRET_SIZE], struct buf *record);
+struct link_request {
+    enum link_kind kind;
+    const struct store_account *account; /* NULL for LINK_ADMINISTRATOR */
+    uint64_t maker;                      /* principal.account */
+    int64_t now_ms, expires_ms;
+};
+/* Makes a secret, and appends its record. That is bound to the account's present password and role, and from
+ * STORE_FORMAT_ADMISSION on also to its credential_version, its maker and the maker's role. */
+void link_generate(struct store_view *v, const struct link_request *r, char secret_r[LINK_SECRET_SIZE],
+                   struct buf *record);
 /* Adds the removal of the account's link, for a command that changes its role: the hash alone would match again once the former
  * role is back. */
 void link_remove_propose(struct arena *a, Merlion__AttributesSet *set, uint64_t account);
 /* 0, or ERR_NOTFOUND if the link is unknown, used, expired or void. The secret is compared in constant time. */
 int link_find(struct store_view *v, struct slice secret, int64_t now_ms, struct link *link_r);
+/* Has the account an invitation, perhaps an expired one, and still the password that it had then? */
+bool link_invitation_is_unused(struct store_view *v, const struct store_account *account);
 
 #endif

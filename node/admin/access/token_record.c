@@ -6,7 +6,7 @@
 
 #include <openssl/crypto.h>
 
-enum { RECORD_VERSION = 1, SECRET_BYTES = 32 };
+enum { RECORD_VERSION = 1, RECORD_WITH_MAKER = 2, SECRET_BYTES = 32 };
 _Static_assert(sizeof TOKEN_TEXT_PREFIX + (size_t)(SECRET_BYTES + TOKEN_NAME_MAX + 2) / 3 * 4 <= TOKEN_TEXT_SIZE,
                "the longest token fits");
 
@@ -43,7 +43,9 @@ struct slice token_key_of_text(struct slice text, char key_r[TOKEN_KEY_SIZE])
 
 void token_record_encode(const struct token_record *t, struct buf *out)
 {
-    buf_put_u8(out, RECORD_VERSION);
+    buf_put_u8(out, t->maker ? RECORD_WITH_MAKER : RECORD_VERSION);
+    if (t->maker)
+        buf_put_u64(out, t->maker);
     buf_append(out, t->hash.b, sizeof t->hash.b);
     buf_put_u64(out, (uint64_t)t->created_ms);
     buf_put_u64(out, (uint64_t)t->expires_ms);
@@ -54,7 +56,9 @@ void token_record_encode(const struct token_record *t, struct buf *out)
 bool token_record_decode(struct slice stored, struct token_record *t_r)
 {
     struct reader r = {.in = stored};
-    bool known = read_u8(&r) == RECORD_VERSION;
+    uint8_t version = read_u8(&r);
+    bool known = version == RECORD_VERSION || version == RECORD_WITH_MAKER;
+    t_r->maker = version == RECORD_WITH_MAKER ? read_u64(&r) : 0;
     struct slice hash = read_exact(&r, sizeof t_r->hash.b);
     t_r->created_ms = (int64_t)read_u64(&r);
     t_r->expires_ms = (int64_t)read_u64(&r);

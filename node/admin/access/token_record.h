@@ -22,6 +22,8 @@ struct token_record {
     int64_t created_ms, expires_ms; /* expires_ms 0: never */
     struct slice created_by;
     struct slice grant; /* role_grant.h */
+    uint64_t
+        maker; /* the account that made it, directly or through another token; or 0. Needs STORE_FORMAT_ADMISSION */
 };
 
 /* name: 1 to TOKEN_NAME_MAX bytes. */

@@ -7,6 +7,7 @@
 #include "node/admin/common/text_check.h"
 #include "node/admin/domains/hosted.h"
 #include "node/admin/roles/roles.h"
+#include "node/auth/admission.h"
 #include "node/auth/password.h"
 #include "protocol/admin/display_name.h"
 
@@ -50,7 +51,12 @@ static void link_propose(struct admin_call *c, struct store_view **v, enum link_
 {
     char secret[LINK_SECRET_SIZE];
     struct buf record = {0};
-    link_generate(*v, kind, account, expires_ms, secret, &record);
+    const struct link_request request = {.kind = kind,
+                                         .account = account,
+                                         .maker = c->principal.account,
+                                         .now_ms = replication_clock_ms(c->host->services->replication),
+                                         .expires_ms = expires_ms};
+    link_generate(*v, &request, secret, &record);
     json_t *answer = answer_make(c, *v, kind, secret);
     mem_wipe(secret, sizeof secret);
     json_object_set_new(answer, "expires_ms", json_integer(expires_ms));
@@ -66,6 +72,14 @@ static void link_propose(struct admin_call *c, struct store_view **v, enum link_
     admin_attribute_set(c, link_owner(account ? account->id : 0), SLICE_LITERAL(LINK_ATTRIBUTE), buf_slice(&record),
                         "address");
     buf_close(&record);
+}
+
+/* Why the account cannot get a link, to follow its address; NULL if it can. A link that is made during a suspension works after it. */
+static const char *link_objection(struct store_view *v, const struct store_account *account)
+{
+    if (account_password_kind(v, account) != CREDENTIAL_LOCAL_PASSWORD)
+        return "has no local password: it is kept in the domain's LDAP directory";
+    return account_admit(v, account, NULL) == DENIED_LOCKED ? "is locked" : NULL;
 }
 
 static void user_link_make(struct admin_call *c, enum link_kind kind)
@@ -170,7 +184,8 @@ static void console_begin(struct admin_call *c)
 #define LINK_COLUMNS {"url", "LINK", ADMIN_TEXT}, {"expires_ms", "EXPIRES", ADMIN_TIME}
 #define LINK_ABOUT \
     "Merlion does not send the link: pass it on yourself. It works once. A password change, a lock, a change of the " \
-    "user's role or a newer link makes it void."
+    "user's role, a suspension, a restore or a newer link makes it void. A link that was made in the console also " \
+    "needs its maker to keep their login and role."
 #define LINK_RESULT "{address, id?:int, url:string|null, path, expires_ms:int}"
 
 ADMIN_OPERATION(user_invite, 660, invite_begin,

@@ -1,8 +1,9 @@
 /* mailctl token. Main loop. */
-#include "node/admin/access/token_record.h"
+#include "node/admin/access/credentials.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/roles/roles.h"
+#include "node/auth/admission.h"
 #include "node/auth/app_password.h"
 #include "protocol/mime/keys.h"
 
@@ -55,13 +56,14 @@ static bool token_count(void *arg, struct slice key, struct slice stored)
     return !s->taken[0];
 }
 
-/* False: the call has failed. */
-static bool slot_check(struct admin_call *c, struct slice key)
+/* Also finds token_record.maker. False: the call has failed. */
+static bool slot_check(struct admin_call *c, struct slice key, uint64_t *maker_r)
 {
     struct census s = {0};
     struct store_view *v = admin_view_open(c);
     if (!v)
         return false;
+    *maker_r = store_view_format(v) >= STORE_FORMAT_ADMISSION ? principal_maker(v, &c->principal) : 0;
     text_fold(key, &s.wanted);
     store_attribute_each(v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_count, &s);
     store_view_close(&v);
@@ -90,7 +92,7 @@ static void add_now(struct admin_call *c)
         return;
     }
     if (!admin_expires_from_call(c, t.created_ms, &t.expires_ms) || !admin_grant_from_call(c, &g, add_now) ||
-        !slot_check(c, token_key(name, key)))
+        !slot_check(c, token_key(name, key), &t.maker))
         return;
     struct buf grant = {0};
     struct buf record = {0};

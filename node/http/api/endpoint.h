@@ -63,6 +63,9 @@ json_t *api_operations_of(const struct principal *p);
  * r->principal. Calls `then`, possibly before it returns, or ends the request with a problem. */
 void api_authenticate(struct api_request *r, void (*then)(struct api_request *r));
 
+/* For a long response: does the credential still act with r->principal's role and domains, by this node's state? */
+bool api_is_still_authorized(const struct api_request *r);
+
 /* The mounts of API_PREFIX "/" and below. The endpoints that every visitor loads run on the workers: dispatch.c lists them. */
 enum { API_MOUNT_N = 4 };
 void api_mounts_init(struct admin_host *host, struct http_mount mounts_r[API_MOUNT_N]);

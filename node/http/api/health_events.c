@@ -2,7 +2,7 @@
 #include "node/cluster/health_report.h"
 #include "node/http/api/request.h"
 
-/* A stream ends after about a minute, so that its client has to present a valid credential again. */
+/* A stream ends after about a minute, or with its credential. */
 enum { INTERVAL_MS = 2000, EVENTS_MAX = 30 };
 
 struct stream {
@@ -34,7 +34,8 @@ static void interval_over(uv_timer_t *timer)
 static void report_got(struct health_report_request *report, json_t *data)
 {
     struct stream *s = container_of(report, struct stream, report);
-    if (!s->request->call->gone && api_event(s->request, "health", data) && ++s->sent < EVENTS_MAX)
+    bool wanted = !s->request->call->gone && api_is_still_authorized(s->request);
+    if (wanted && api_event(s->request, "health", data) && ++s->sent < EVENTS_MAX)
         uv_timer_start(&s->timer, interval_over, INTERVAL_MS, 0);
     else
         stream_end(s);

@@ -36,9 +36,20 @@ static void operation_error(struct admin_client *client, int code, const char *t
     api_call_failed(operation_close(client), client, code, text, hint);
 }
 
+static void access_ended(uv_timer_t *timer)
+{
+    struct operation *o = timer->data;
+    operation_error(&o->client, ERR_DENIED, "the login or token has ended; the operation may have taken effect", NULL);
+}
+
+/* A long operation stops like one whose client has gone, but not inside this callback. */
 static void operation_progress(struct admin_client *client, json_t *progress)
 {
-    api_progress(container_of(client, struct operation, client)->request, progress);
+    struct operation *o = container_of(client, struct operation, client);
+    if (o->request->call->gone || api_is_still_authorized(o->request))
+        api_progress(o->request, progress);
+    else
+        uv_timer_start(&o->grace, access_ended, 0, 0);
 }
 
 static void grace_over(uv_timer_t *timer)

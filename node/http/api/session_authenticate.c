@@ -109,7 +109,8 @@ void session_unavailable(struct api_request *r)
 
 static void token_refuse(struct api_request *r)
 {
-    session_unauthorized(r, "denied", "see: mailctl token list", "the token is unknown, revoked or expired");
+    session_unauthorized(r, "denied", "see: mailctl token list",
+                         "the token is unknown, revoked or expired, or its domain is suspended");
 }
 
 static void csrf_refuse(struct api_request *r)
@@ -163,11 +164,8 @@ int session_principal(const struct api_request *r, struct store_view *v, uint64_
     int rc = principal_of_account(v, account, p_r);
     if (rc != 0)
         return rc;
-    enum second_factor_verdict factor = second_factor_of_login(v, account, login);
-    if (factor == SECOND_FACTOR_UNPROVEN)
-        return ERR_NOTFOUND;
     p_r->login = login->id;
-    p_r->must_enroll = factor == SECOND_FACTOR_ENROLL;
+    p_r->must_enroll = second_factor_of_login(v, account, login) != SECOND_FACTOR_SATISFIED;
     if (p_r->must_enroll || !login->privileged || !(r->call->surfaces & HTTP_SURFACE_ADMIN)) {
         p_r->role = ROLE_USER;
         p_r->confined = false;
@@ -198,7 +196,7 @@ static void login_touch(const struct api_request *r, const struct web_login *log
 
 /* ---- the check ---- */
 
-static int principal_read(struct api_request *r, struct web_login *login_r)
+static int principal_read(const struct api_request *r, struct principal *p_r, struct web_login *login_r)
 {
     struct store_view *v = NULL;
     struct slice token;
@@ -206,13 +204,25 @@ static int principal_read(struct api_request *r, struct web_login *login_r)
     if (!admin_is_member(r->host) || store_view_open(r->host->services->store, &v) != 0)
         return ERR_UNAVAILABLE;
     if (bearer_read(r->call, &token)) {
-        rc = principal_of_token(v, token, clock_wall_ms(), &r->principal);
+        rc = principal_of_token(v, token, clock_wall_ms(), p_r);
     } else {
         uint64_t account = login_find(r, v, login_r);
-        rc = account ? session_principal(r, v, account, login_r, &r->principal) : ERR_DENIED;
+        rc = account ? session_principal(r, v, account, login_r, p_r) : ERR_DENIED;
     }
     store_view_close(&v);
     return rc == 0 ? 0 : ERR_DENIED;
+}
+
+bool api_is_still_authorized(const struct api_request *r)
+{
+    struct principal now = {0};
+    struct web_login login;
+    int rc = principal_read(r, &now, &login);
+    if (rc != 0)
+        return rc == ERR_UNAVAILABLE;
+    /* The names of domains may change during the request, by a rename. */
+    return now.role == r->principal.role && now.confined == r->principal.confined &&
+           now.domain_n >= r->principal.domain_n;
 }
 
 static bool csrf_matches(const struct http_call *call, const struct web_login *login)
@@ -230,7 +240,7 @@ static void synced(struct task *t)
     struct web_login login = {0};
     struct slice token;
     mem_free(a);
-    int rc = current || works_without_quorum(r) ? principal_read(r, &login) : ERR_UNAVAILABLE;
+    int rc = current || works_without_quorum(r) ? principal_read(r, &r->principal, &login) : ERR_UNAVAILABLE;
     /* A node that lags may not know a new credential yet, and must not tell the client to discard it. */
     if (rc == ERR_UNAVAILABLE || (rc != 0 && !current)) {
         session_unavailable(r);

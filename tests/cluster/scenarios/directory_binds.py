@@ -1,6 +1,7 @@
 """Which logins of directory users reach OpenLDAP: the cache, lockout protection, app passwords, outages, a restore."""
 import json
 import socket
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from scenarios.app_passwords import PROTOCOLS, Session, login, refused, wait_closed
@@ -8,7 +9,7 @@ from support.cluster import PASSWORD, check, wait_for
 from support.ldap import Proxy, Slapd
 from support.restore import restored_node
 
-ANN, BOB, CY, DEE, EVE = (f"{name}@example.org" for name in ("ann", "bob", "cy", "dee", "eve"))
+ANN, BOB, CY, DEE, EVE, GUS, HAL = (f"{name}@example.org" for name in ("ann", "bob", "cy", "dee", "eve", "gus", "hal"))
 TEMPORARY = {"imap": "UNAVAILABLE", "pop3": "SYS/TEMP", "submission": "454", "managesieve": "TRYLATER"}
 
 
@@ -81,6 +82,51 @@ def before_the_sync(node, slapd):
     refused(node, "imap", "changed again", user=EVE)
 
 
+def problems(node, user):
+    return [problem["code"] for problem in json.loads(node.ctl("--json", "user", "show", user).stdout)["login_problems"]]
+
+
+def grace_period(nodes, slapd):
+    """As Active Directory does, the directory accepts the old password beside the new one for a while."""
+    login(nodes[0], "imap", PASSWORD, GUS)
+    entry = slapd.values(slapd.dn("gus"), "entryUUID")
+    slapd.delete(slapd.dn("gus"))  # the password policy would refuse two values in a change
+    slapd.load(slapd.user_ldif("gus", GUS, ["the new password", PASSWORD], entryUUID=entry, pwdChangedTime="20400101000000Z"))
+    nodes[0].ctl("directory", "sync", "example.org")
+    old = [login(node, "imap", PASSWORD, GUS) for node in nodes]
+    new = login(nodes[1], "imap", "the new password", GUS)
+    wait_closed(old)
+    for node in nodes:
+        refused(node, "imap", PASSWORD, user=GUS)
+        login(node, "imap", "the new password", GUS)
+    check(new.is_open(), "the new password's session was closed")
+
+
+def refusal_and_lockout(nodes, slapd):
+    """Without a cache. Only a refusal that is about the password ends its sessions."""
+    sessions = [login(node, "imap", PASSWORD, HAL) for node in nodes]
+    slapd.modify(slapd.dn("hal"), pwdAccountLockedTime=time.strftime("%Y%m%d%H%M%SZ", time.gmtime()))
+    for node in nodes * 2:
+        refused(node, "imap", PASSWORD, user=HAL)
+    check(problems(nodes[1], HAL) == ["directory-lockout"], problems(nodes[1], HAL))
+    slapd.enable("hal")
+    for node in nodes:
+        login(node, "imap", PASSWORD, HAL)
+    check(not problems(nodes[1], HAL) and all(s.is_open() for s in sessions), f"after the lockout: {problems(nodes[1], HAL)}")
+
+    slapd.set_password("hal", "the new password")
+    refused(nodes[0], "imap", PASSWORD, user=HAL)
+    wait_closed(sessions)
+    check(problems(nodes[1], HAL) == ["password-refused"], problems(nodes[1], HAL))
+
+    at_once(nodes[:1], HAL, [f"guess {i}" for i in range(5)])
+    check(problems(nodes[1], HAL) == ["failed-binds"], problems(nodes[1], HAL))
+    slapd.modify(slapd.dn("hal"), pwdAccountLockedTime=time.strftime("%Y%m%d%H%M%SZ", time.gmtime()))
+    refused(nodes[0], "imap", "the new password", user=HAL)
+    slapd.enable("hal")
+    login(nodes[2], "imap", "the new password", HAL)
+
+
 def wrong_filter(node, slapd):
     slapd.configure(node, "example.org", "--user-filter", "(objectClass=device)")
     refused(node, "imap", PASSWORD, "UNAVAILABLE", DEE)
@@ -138,7 +184,7 @@ def run(t):
     admin, node, _ = cluster.nodes
     admin.ctl("domain", "add", "example.org")
     with Slapd(t.folder("slapd")) as slapd:
-        for user in ANN, BOB, CY, DEE, EVE:
+        for user in ANN, BOB, CY, DEE, EVE, GUS, HAL:
             slapd.add_user(user.split("@")[0], user)
         slapd.configure(admin, "example.org", "--sync-interval", "3600", "--server-timeout", "30")
         admin.ctl("directory", "sync", "example.org")
@@ -146,7 +192,9 @@ def run(t):
         app_passwords(admin, node, slapd)
         password_change(admin, node, slapd)
         before_the_sync(node, slapd)
+        grace_period(cluster.nodes, slapd)
         lockout(cluster.nodes, slapd)
+        refusal_and_lockout(cluster.nodes, slapd)
         lost_replies(t, admin, slapd)
         wrong_filter(admin, slapd)
         cluster.verify()

@@ -120,12 +120,11 @@ static void test_session_credential(void **state)
 {
     (void)state;
     struct login_proof proof = password_proof(SLICE_LITERAL("secret"), 1, SLICE_LITERAL("hash"));
-    assert_int_equal(session_credential_unpack(&proof).kind, CREDENTIAL_LOCAL_PASSWORD);
-    proof = session_credential_pack(&(struct session_credential){CREDENTIAL_APP_PASSWORD, UINT64_MAX - 1, 77});
-    struct session_credential c = session_credential_unpack(&proof);
+    assert_int_equal(session_credential_unpack(&proof, 1).kind, CREDENTIAL_LOCAL_PASSWORD);
+    proof = session_credential_pack(&(struct credential){.kind = CREDENTIAL_APP_PASSWORD, .version = UINT64_MAX - 1});
+    struct credential c = session_credential_unpack(&proof, 1);
     assert_int_equal(c.kind, CREDENTIAL_APP_PASSWORD);
-    assert_int_equal(c.id, UINT64_MAX - 1);
-    assert_int_equal(c.expires, 77);
+    assert_int_equal(c.version, UINT64_MAX - 1);
 }
 
 int main(void)

@@ -30,16 +30,27 @@ static void attribute_put(struct attribute_owner owner, struct slice name, struc
     view_renew();
 }
 
-static int setup(void **state)
+static int setup_with(uint32_t format)
 {
-    (void)state;
     fx_open(&f);
-    fx_format(&f, STORE_FORMAT_ATTRIBUTES);
+    fx_format(&f, format);
     assert_int_equal(fx_domain(&f, "a.example", ""), 0);
     ann = fx_user(&f, "ann@a.example", 0);
     attribute_put(owner_domain(SLICE_LITERAL("a.example")), SLICE_LITERAL(DOMAIN_ID_ATTRIBUTE),
                   SLICE_LITERAL("\7\0\0\0\0\0\0\0"));
     return 0;
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    return setup_with(STORE_FORMAT_ATTRIBUTES);
+}
+
+static int setup_format_4(void **state)
+{
+    (void)state;
+    return setup_with(STORE_FORMAT_ADMISSION);
 }
 
 static int teardown(void **state)
@@ -75,9 +86,9 @@ static void only_the_exact_token_works_until_it_expires(void **state)
     (void)state;
     token_generate(SLICE_LITERAL("ci"), text);
     struct slice token = slice_str(text);
-    token_record_encode(
-        &(struct token_record){body_hash_of(token), 1, EXPIRES_MS, SLICE_LITERAL("root"), SLICE_LITERAL(GRANT_BYTES)},
-        &stored);
+    token_record_encode(&(struct token_record){body_hash_of(token), 1, EXPIRES_MS, SLICE_LITERAL("root"),
+                                               SLICE_LITERAL(GRANT_BYTES), 0},
+                        &stored);
     assert_true(slice_eq(slice_from(buf_slice(&stored), 1 + BODY_HASH_SIZE),
                          SLICE_LITERAL("\1\0\0\0\0\0\0\0\x88\x13\0\0\0\0\0\0\4\0\0\0root" GRANT_BYTES)));
     attribute_put(owner_cluster(), token_key(SLICE_LITERAL("ci"), key), buf_slice(&stored));
@@ -103,7 +114,7 @@ static void only_the_exact_link_works_until_it_expires(void **state)
     struct buf stored = {0};
     (void)state;
     assert_int_equal(store_account_get(v, ann, &account), 0);
-    link_generate(v, LINK_RESET, &account, EXPIRES_MS, text, &stored);
+    link_generate(v, &(struct link_request){LINK_RESET, &account, ann, 1, EXPIRES_MS}, text, &stored);
     assert_memory_equal(buf_slice(&stored).p, "\1\2\x88\x13\0\0\0\0\0\0", buf_len(&stored) - BODY_HASH_SIZE);
     attribute_put(link_owner(ann), SLICE_LITERAL(LINK_ATTRIBUTE), buf_slice(&stored));
     struct slice secret = slice_str(text);
@@ -116,6 +127,42 @@ static void only_the_exact_link_works_until_it_expires(void **state)
         assert_int_equal(link_find(v, secret, 0, &link), ERR_NOTFOUND);
         text[i] ^= 1;
     }
+    buf_close(&stored);
+}
+
+static void a_token_names_its_maker(void **state)
+{
+    struct token_record t = {.created_ms = INT64_MAX, .created_by = SLICE_LITERAL("ann@a.example")};
+    struct buf stored = {0};
+    (void)state;
+    assert_int_equal(token_maker(v, &t), ann);
+    t.created_ms = 1; /* by an earlier owner of the address */
+    assert_int_equal(token_maker(v, &t), 0);
+    t.maker = 9;
+    token_record_encode(&t, &stored);
+    assert_memory_equal(buf_slice(&stored).p, "\2\11\0\0\0\0\0\0\0", 9);
+    assert_true(token_record_decode(buf_slice(&stored), &t));
+    assert_true(token_maker(v, &t) == 9 && t.created_ms == 1);
+    buf_close(&stored);
+}
+
+/* The link above was made before format 4, and has the earlier form although it has a maker. */
+static void from_format_4_a_link_ends_with_a_restore(void **state)
+{
+    char text[LINK_SECRET_SIZE];
+    struct link link;
+    struct buf stored = {0};
+    (void)state;
+    link_generate(v, &(struct link_request){LINK_ADMINISTRATOR, NULL, ann, 1, EXPIRES_MS}, text, &stored);
+    assert_memory_equal(buf_slice(&stored).p, "\2\3\x88\x13\0\0\0\0\0\0", 10);
+    assert_true(slice_eq(slice_from(buf_slice(&stored), 10 + BODY_HASH_SIZE + 8),
+                         SLICE_LITERAL("\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0")));
+    attribute_put(link_owner(0), SLICE_LITERAL(LINK_ATTRIBUTE), buf_slice(&stored));
+    assert_int_equal(link_find(v, slice_str(text), 2, &link), 0);
+    store_view_close(&v);
+    assert_int_equal(store_renew(f.s, 1800000000, 1), 0);
+    view_renew();
+    assert_int_equal(link_find(v, slice_str(text), 2, &link), ERR_NOTFOUND);
     buf_close(&stored);
 }
 
@@ -137,6 +184,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_grant_has_these_bytes_and_no_part_of_them_is_one, setup, teardown),
         cmocka_unit_test_setup_teardown(only_the_exact_token_works_until_it_expires, setup, teardown),
         cmocka_unit_test_setup_teardown(only_the_exact_link_works_until_it_expires, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_token_names_its_maker, setup, teardown),
+        cmocka_unit_test_setup_teardown(from_format_4_a_link_ends_with_a_restore, setup_format_4, teardown),
         cmocka_unit_test_setup_teardown(a_grant_without_domains_left_stays_confined, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

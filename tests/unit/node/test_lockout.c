@@ -110,6 +110,24 @@ static void test_a_password_that_becomes_right(void **state)
     assert_true(login(GUESSES, TRUST_NONE));
 }
 
+static void test_the_record_starts_again_with_the_directorys(void **state)
+{
+    (void)state;
+    for (uint32_t threshold = LOCKOUT_THRESHOLD_MIN; threshold < 10; threshold++) {
+        struct lockout r = {0};
+        for (uint32_t i = 0; i < threshold; i++)
+            lockout_add_failure(&r, RIGHT, w.now);
+        lockout_restart(&r, w.now);
+        assert_true(lockout_is_locked_out(&r) && !lockout_has_password(&r, RIGHT));
+        const struct lockout_policy p = {threshold, WINDOW};
+        assert_int_equal(lockout_decide(&r, &p, TRUST_NONE, false, w.now), LOCKOUT_RESERVE);
+        while (lockout_decide(&r, &p, TRUST_NETWORK, false, w.now) == LOCKOUT_RESERVE)
+            lockout_add_failure(&r, GUESSES + r.failures, w.now);
+        assert_int_equal(r.failures, threshold - 1);
+        assert_false(lockout_is_locked_out(&r));
+    }
+}
+
 static void test_a_lost_result_counts_as_a_failure(void **state)
 {
     (void)state;
@@ -176,6 +194,7 @@ int main(void)
         TEST(test_a_guesser_does_not_keep_the_owner_out),
         TEST(test_a_stale_device_leaves_room),
         TEST(test_a_password_that_becomes_right),
+        TEST(test_the_record_starts_again_with_the_directorys),
         TEST(test_a_lost_result_counts_as_a_failure),
         TEST(test_stored_form),
         TEST(test_unanswered_guesses_count),

@@ -54,7 +54,7 @@ static void the_stored_form_is_fixed(void **state)
                                  "03"
                                  "030000003a3a31"
                                  "0100000042";
-    struct web_logins list = {1, {{1, {{2}}, {3}, 4, 5, 6, 7, true, true, "::1", "B"}}};
+    struct web_logins list = {1, {{1, {{2}}, {3}, 4, 5, 6, 7, true, true, false, "::1", "B"}}};
     uint8_t bytes[sizeof golden / 2];
     struct slice stored = slice_make(bytes, sizeof bytes);
     struct buf out = {0};
