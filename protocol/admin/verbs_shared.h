@@ -52,6 +52,7 @@
 /* The nodes that have not confirmed a change that ends sessions. */
 #define UNREACHED "unreached:[string]"
 #define USER_FIELDS "address, id:int"
+#define CREDENTIALS_FIELDS "app_passwords:[string], oauth_tokens:bool, api_tokens:[string], other_api_tokens:int"
 #define BUCKET_PLACE_FIELDS "endpoint, region, bucket, prefix, access_key, virtual_host:bool, custom_ca:bool"
 #define BUCKET_FIELDS "enabled:bool, " BUCKET_PLACE_FIELDS
 #define LIMITS_FIELDS "quota:int, user_quota:int, max_users:int, rate:int"

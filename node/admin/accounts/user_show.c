@@ -1,5 +1,6 @@
 /* mailctl user show, and the row of a user in lists. Main loop. */
 #include "node/admin/access/access.h"
+#include "node/admin/accounts/login_problems.h"
 #include "node/admin/accounts/user_row.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/mail.h"
@@ -83,16 +84,6 @@ static void logins_show(struct store_view *v, const struct store_account *a, jso
     json_object_set_new(data, "last_logins", logins);
 }
 
-static void suspension_show(struct store_view *v, const struct store_account *a, json_t *data)
-{
-    bool suspended = store_account_suspended(v, a->id);
-    json_object_set_new(data, "domain_suspended", json_boolean(suspended));
-    if (suspended)
-        json_object_set_new(data, "notes",
-                            json_pack("[s]", "The domain is suspended, so the user cannot log in or send. "
-                                             "See: mailctl domain resume"));
-}
-
 /* Whether the principal's role allows changes to the account, besides those that users make to their own. */
 static bool is_manageable(struct store_view *v, const struct principal *p, const struct store_account *a)
 {
@@ -111,7 +102,8 @@ static void user_show_now(struct admin_call *c)
     json_object_set_new(data, "manageable", json_boolean(is_manageable(v, &c->principal, &a)));
     a.held = a.held && access_sees_hold(&c->principal, a.id);
     deleted_show(v, &a, data);
-    suspension_show(v, &a, data);
+    json_object_set_new(data, "domain_suspended", json_boolean(store_account_suspended(v, a.id)));
+    login_problems_show(c, v, &a, data);
     logins_show(v, &a, data);
     admin_sieve_summarize(c, v, a.id, data);
     admin_directory_user_show(v, &a, data);
@@ -131,7 +123,8 @@ ADMIN_OPERATION(user_show, 420, user_show,
     .name = "user show",
     .looks = true,
     .summary = "Show a user's state, quota usage, last logins and retained mail",
-    .about = "",
+    .about = "Also says why the user cannot log in (JSON: `login_problems`, each with a `code` and a `text`).",
+    .manual = "guide/users-and-quotas.md",
     .examples = "mailctl user show ann@example.org\n",
     .args = {ADDRESS_ARG},
     .columns = {{"address", "ADDRESS", ADMIN_TEXT},
@@ -150,8 +143,8 @@ ADMIN_OPERATION(user_show, 420, user_show,
                 {"source", "SOURCE", ADMIN_TEXT}},
     .route = {"GET", "/users/{address}",
               "{" USER_ROW_FIELDS ", quota_messages:int, deleted_messages:int, deleted:int, retention, held:bool, "
-              "retention_days:int, retention_own:bool, "
+              "retention_days:int, retention_own:bool, login_problems:[{code, text}], "
               "manageable:bool, domain_suspended:bool, protocols_off:[string], last_logins:[{protocol, time_ms:int, client}], "
               "script:string|null, vacation:string|null, forward:[string]|null, source, directory?:{id, state, "
-              "locked_by_sync:bool}}"},
+              "reason?:string|null, locked_by_sync:bool}}"},
     .access = {.roles = STAFF | USER, BY_ADDRESS})

@@ -1,5 +1,6 @@
 /* The mailctl user commands that add, change and remove a user. Main loop. */
 #include "base/hash.h"
+#include "node/admin/accounts/user_credentials.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/attributes.h"
@@ -196,6 +197,7 @@ static void user_passwd_now(struct admin_call *c)
     COMMAND(UserSet, user_set, USER_SET);
     op.address = arg(c, "address");
     op.password = c->password;
+    c->after = user_credentials_report;
     c->finish = admin_confirm_on_all;
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
@@ -214,6 +216,7 @@ static void user_lock_set(struct admin_call *c, bool locked)
     op.locked = locked;
     op.keep_mail = locked && !admin_arg_bool(&c->request, "refuse_mail");
     op.keep_login = locked && admin_arg_bool(&c->request, "only_sending");
+    c->after = locked && !op.keep_login ? user_api_tokens_report : NULL;
     c->finish = locked ? admin_confirm_on_all : NULL;
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
@@ -299,9 +302,15 @@ static void user_quota(struct admin_call *c)
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
 
+static void user_removed(struct admin_call *c, json_t *data)
+{
+    admin_orphans_find(c, data);
+    user_orphaned_tokens_report(c, data);
+}
+
 static void user_remove_begin(struct admin_call *c)
 {
-    c->after = admin_orphans_find;
+    c->after = user_removed;
     c->finish = admin_confirm_on_all;
     COMMAND(UserRemove, user_remove, USER_REMOVE);
     op.address = arg(c, "address");
@@ -310,6 +319,8 @@ static void user_remove_begin(struct admin_call *c)
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
+
+#define STILL_VALID "still_valid?:{" CREDENTIALS_FIELDS "}"
 
 ADMIN_OPERATION(user_add, 370, user_add_begin,
     .name = "user add",
@@ -355,7 +366,9 @@ ADMIN_OPERATION(user_name, 380, user_name,
 ADMIN_OPERATION(user_passwd, 400, user_passwd,
     .name = "user passwd",
     .summary = "Change a user's password",
-    .about = "Takes effect on all nodes immediately, and closes the user's sessions.\n\n"
+    .about = "Takes effect on all nodes immediately, and closes the user's sessions. App passwords, OAuth "
+             "tokens and the user's API tokens keep working: the output names them (JSON: `still_valid`), and `mailctl "
+             "user credentials revoke` revokes them. For a stolen account, use `mailctl user secure`.\n\n"
              "The command waits about two seconds for all nodes to apply the change, and names those that have not "
              "(JSON: `unreached`). The exit status is still 0.",
     .examples = "mailctl user passwd ann@example.org\n",
@@ -364,7 +377,7 @@ ADMIN_OPERATION(user_passwd, 400, user_passwd,
               .help = "prompted for, or read from standard input with --password-stdin"},
              {"password_hash", ADMIN_BOOL, .help = "the input is a password hash: see `mailctl user add --help`"}},
     .done = "Changed the password of %s.\n",
-    .route = {"PUT", "/users/{address}/password", "{" USER_FIELDS ", " UNREACHED "}"},
+    .route = {"PUT", "/users/{address}/password", "{" USER_FIELDS ", " STILL_VALID ", " UNREACHED "}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "password"})
 
 ADMIN_OPERATION(user_remove, 430, user_remove_begin,
@@ -393,6 +406,7 @@ ADMIN_OPERATION(user_lock, 470, user_lock,
              "With --only-sending, the user can log in and receive mail, but cannot send. Users who send spam are "
              "suspended in the same way automatically (see the setting `filter.stop_after`). `mailctl user unlock` "
              "undoes any lock.\n\n"
+             "API tokens that the user has made keep working; the output names them (JSON: `still_valid`).\n\n"
              "The command waits about two seconds for all nodes to apply the change, and names those that have not "
              "(JSON: `unreached`). The exit status is still 0.",
     .manual = "guide/security.md",
@@ -402,7 +416,7 @@ ADMIN_OPERATION(user_lock, 470, user_lock,
              {"refuse_mail", ADMIN_BOOL, .help = "also reject inbound mail"},
              {"only_sending", ADMIN_BOOL, .help = "only suspend sending; the user can still log in and receive mail"}},
     .done = "Locked user %s.\n",
-    .route = {"POST", "/users/{address}/lock", "{" USER_FIELDS ", unreached?:[string]}"},
+    .route = {"POST", "/users/{address}/lock", "{" USER_FIELDS ", " STILL_VALID ", unreached?:[string]}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, BY_ADDRESS, .free = "refuse_mail only_sending"})
 
 ADMIN_OPERATION(user_unlock, 480, user_unlock,

@@ -69,6 +69,7 @@ EXPECTED = {
     "user lock": ("DH", GONE), "user unlock": ("DH", USER),
     "user hold": ("", GONE), "user release": ("", USER), "user retention": ("", {**USER, "days": "default"}),
     "user passwd": ("DH", {**GONE, "password": "a long enough password"}), "user reset-link": ("DH", USER),
+    "user secure": ("DH", GONE), "user credentials list": ("DHAU=", USER), "user credentials revoke": ("DHU", USER),
     "user app-password list": ("DHAU=", USER), "user app-password add": ("DU", {**USER, "expires": "?"}),
     "user app-password remove": ("DHU", {**USER, "name": "none"}),
     "user app-password policy": ("D", {"scope": "$user", "policy": "default"}),

@@ -418,10 +418,15 @@ def password_change(w, page):
     page.fill("Repeat the new password", w.password)
     page.click("button", "Change password")
     page.find("alert")
+    tablet = w.json("user", "app-password", "add", ANN, "Tablet")["password"]
     page.fill("Current password", old)
     page.click("button", "Change password")
     page.see("Your password has been changed.")
+    page.see("App password Tablet")
     w.audit("password")
+    page.click("button", "Revoke them")
+    page.see("They no longer work.")
+    check(not w.accepts(tablet), "the app password was not revoked")
     check(w.accepts(w.password) and not w.accepts(old), "IMAP does not follow the password change")
 
 

@@ -67,6 +67,8 @@ def users(api):
     for verb in ("vacation", "forward"):
         api.call(f"user {verb}", off=True, **ann)
     api.call("user invite", address="eve@example.org", name="Eve", quota="1G")
+    for verb in ("credentials list", "credentials revoke", "secure"):
+        api.call(f"user {verb}", address="eve@example.org")
     rows(api, "user list", "users", sort="size", limit=2)
     api.call("user app-password add", name="Phone", protocols=["imap"], expires="90d", **ann)
     rows(api, "user app-password list", "app_passwords", **ann)

@@ -1,10 +1,24 @@
 // Changing the user's own password.
 
 import { call, session, setSession } from "../lib/api.js";
-import { card, empty, notice, page } from "../lib/components.js";
+import { button, card, empty, notice, page, row } from "../lib/components.js";
+import { bullets, credentialNames } from "../lib/credentials.js";
 import { fill, h } from "../lib/dom.js";
 import { form } from "../lib/forms.js";
 import { link, me } from "./common.js";
+
+/** @returns {Promise<HTMLElement | string>} an offer to revoke what the new password has not ended */
+async function otherCredentials() {
+  const names = credentialNames(await call("user credentials list", { address: me() }));
+  const area = h("div", { class: "stack" });
+  const revoke = async () => {
+    const result = await call("user credentials revoke", { address: me() });
+    fill(area, result.other_api_tokens ? notice("warning", "Your API tokens still work: ask an administrator to revoke them. The rest no longer works.")
+      : notice("good", "They no longer work."));
+  };
+  fill(area, h("p", {}, "These still give access to your account:"), bullets(names), row(button("Revoke them", revoke, { kind: "danger", small: true })));
+  return names.length > 0 ? area : "";
+}
 
 /** @returns {HTMLElement} */
 function passwordCard() {
@@ -23,7 +37,8 @@ function passwordCard() {
       element.reset();
       fill(outcome, notice("good", h("p", { class: "strong" }, "Your password has been changed."),
         h("p", {}, "Enter the new one in your mail apps. If someone else knew the old one, also check your ",
-          link("app passwords", "app-passwords"), ", ", link("forwarding", "forwarding"), " and ", link("filters", "filters"), ".")));
+          link("forwarding", "forwarding"), " and ", link("filters", "filters"), ".")));
+      outcome.append(await otherCredentials());
     },
   });
   element.prepend(h("input", { hidden: true, autocomplete: "username", value: me() })); // tells password managers which entry to update

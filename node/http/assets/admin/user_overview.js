@@ -170,7 +170,7 @@ function remove({ address, messages }) {
  */
 export function overviewTab(user, reload) {
   return [
-    user.domain_suspended && notice("warning", "The domain is suspended, so this user cannot log in or send mail."),
+    ...user.login_problems.map((/** @type {Data} */ problem) => notice("warning", problem.text)),
     columns(accountCard(user, reload), storageCard(user, reload), retentionCard(user, reload), actionsCard("Rename or remove", [
       can("user rename") && ["Change the address, and keep all mail.", button("Rename user", () => rename(user.address), { small: true })],
       can("user remove") && ["Delete the user and all mail.", button("Remove user", () => remove(user), { kind: "danger", small: true })],

@@ -1,11 +1,12 @@
-// A user's page: password, second factor, app passwords and protocols.
+// A user's page: password, second factor, app passwords, protocols, and securing a stolen account.
 
 import { call, can } from "../lib/api.js";
-import { badge, button, card, columns, copyable, empty, facts, loaded, row, stack, table } from "../lib/components.js";
-import { formDialog, inform } from "../lib/dialogs.js";
+import { badge, button, card, columns, copyable, empty, facts, loaded, notice, row, stack, table } from "../lib/components.js";
+import { bullets, credentialNames } from "../lib/credentials.js";
+import { confirmAction, formDialog, inform } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
-import { number, time } from "../lib/format.js";
-import { PROTOCOLS, canAs, destroy, edit, muted, protocolsCard } from "./shared.js";
+import { count, number, time } from "../lib/format.js";
+import { PROTOCOLS, actionsCard, canAs, destroy, muted, protocolsCard, report } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 /** @typedef {import("./shared.js").Reload} Reload */
@@ -28,25 +29,72 @@ export function showLink(title, link) {
 }
 
 /**
- * @param {Data} user
- * @returns {HTMLElement}
+ * @param {string} address
+ * @param {Reload} reload
  */
-function passwordCard({ address, source }) {
-  if (source === "directory")
-    return card({ title: "Password", description: "The LDAP directory checks this user's password. Change it there." });
-  const setPassword = () => edit({
+async function changePassword(address, reload) {
+  const result = await formDialog({
     title: `Set the password of ${address}`,
     description: "This closes the user's sessions.",
     fields: NEW_PASSWORD_FIELDS,
     submit: "Set password",
     onSubmit: values => call("user passwd", { address, ...values }),
-    done: "Changed the password.",
-  }, () => {});
+  });
+  const valid = result?.still_valid ? credentialNames(result.still_valid) : [];
+  await report(result && { ...result, notes: result.unreached.length ? result.notes : [] }, "Changed the password.", () => {});
+  if (valid.length)
+    await destroy({
+      title: "Revoke the user's other credentials?",
+      description: [h("p", {}, "The new password does not end these:"), bullets(valid)],
+      submit: "Revoke them",
+      action: () => call("user credentials revoke", { address }),
+      done: "Revoked the credentials.",
+    }, reload);
+}
+
+/**
+ * @param {string} address
+ * @param {Reload} reload
+ */
+async function secure(address, reload) {
+  const result = await confirmAction({
+    title: `Secure ${address}?`,
+    description: "This locks the user, and revokes the password, two-step verification and all other credentials. " +
+      "It also removes the forward, deactivates the filter script and holds queued mail. No mail is deleted.",
+    submit: "Secure",
+    action: () => call("user secure", { address }),
+  });
+  if (!result)
+    return;
+  const done = [
+    "Locked the user, and closed their sessions and web logins",
+    result.password && "Replaced the password",
+    ...credentialNames({ ...result, other_api_tokens: 0 }).map(name => `Revoked: ${name}`),
+    result.link && "Revoked the one-time link",
+    result.second_factor && "Turned off two-step verification",
+    result.forward.length > 0 && `Removed the forward to ${result.forward.join(", ")}`,
+    result.script && `Deactivated the filter script ${result.script}`,
+    `Put ${count(result.held_messages, "queued message")} on hold`,
+  ];
+  await inform(`Secured ${address}`, bullets(done.filter(Boolean)),
+    result.unreached.length > 0 && notice("warning", `Sessions may stay open for a moment on ${result.unreached.join(", ")}.`),
+    h("p", { class: "strong" }, "Left to do"), bullets(result.todo.map((/** @type {Data} */ item) => item.text)));
+  await reload();
+}
+
+/**
+ * @param {Data} user
+ * @param {Reload} reload
+ * @returns {HTMLElement}
+ */
+function passwordCard({ address, source }, reload) {
+  if (source === "directory")
+    return card({ title: "Password", description: "The LDAP directory checks this user's password. Change it there." });
   const resetLink = async () => showLink("Reset link", await call("user reset-link", { address }));
   const description = can("user reset-link") ? "With a reset link, the user chooses a new password that you never see." : "Stored in this cluster, as a hash.";
   return card({ title: "Password", description }, can("user passwd") && row(
     can("user reset-link") && button("Create reset link", resetLink, { small: true }),
-    button("Set password", setPassword, { small: true })));
+    button("Set password", () => changePassword(address, reload), { small: true })));
 }
 
 /**
@@ -124,12 +172,16 @@ function appPasswordsCard(address) {
 
 /**
  * @param {Data} user the result of "user show"
+ * @param {Reload} reload
  * @returns {import("../lib/dom.js").Content}
  */
-export function securityTab(user) {
+export function securityTab(user, reload) {
   const { address } = user;
   return [
-    columns(stack(passwordCard(user), secondFactorCard(address)), protocolsCard("user protocols", { address }, canAs("user protocols", "domain-administrator"))),
+    columns(stack(passwordCard(user, reload), secondFactorCard(address)), protocolsCard("user protocols", { address }, canAs("user protocols", "domain-administrator"))),
     appPasswordsCard(address),
+    actionsCard("Stolen account", [
+      can("user secure") && ["Lock the user, and end all access.", button("Secure account", () => secure(address, reload), { kind: "danger", small: true })],
+    ]),
   ];
 }

@@ -1,0 +1,108 @@
+/* The verdicts of node/auth/admission.h and the state of the login checks, in words. Main loop. */
+#include "node/admin/accounts/login_problems.h"
+
+#include "node/admin/access/link_record.h"
+#include "node/admin/accounts/user_row.h"
+#include "node/admin/directory/directory_sync.h"
+#include "node/auth/app_password.h"
+#include "node/auth/lockout.h"
+#include "node/auth/protocols.h"
+#include "node/auth/session_credential.h"
+#include "node/auth/totp_state.h"
+
+struct subject {
+    struct store_view *v;
+    const struct store_account *a;
+    int64_t now_ms;
+    json_t *problems, *notes;
+};
+
+/* command: of mailctl; may be NULL. */
+static void problem_add(const struct subject *s, const char *code, const char *text, const char *command)
+{
+    json_array_append_new(s->problems, json_pack("{s:s, s:s}", "code", code, "text", text));
+    json_array_append_new(s->notes, command ? json_sprintf("%s See: mailctl %s", text, command) : json_string(text));
+}
+
+static struct slice attribute_of(const struct subject *s, const char *name)
+{
+    struct slice value;
+    (void)store_attribute_get(s->v, owner_account(s->a->id), slice_str(name), &value);
+    return value;
+}
+
+/* The account is judged a second time as if it were unlocked, so that a lock hides no other reason. */
+static void account_check(const struct subject *s)
+{
+    struct store_account unlocked = *s->a;
+    unlocked.state = ACCOUNT_ACTIVE;
+    if (admin_directory_has_locked(s->v, s->a))
+        problem_add(s, "locked-by-directory", "The user cannot log in: the directory entry is disabled or gone.", NULL);
+    else if (account_admit(s->v, s->a, NULL) == DENIED_LOCKED)
+        problem_add(s, "locked", "The user cannot log in: the account is locked.", "user unlock");
+    if (account_admit(s->v, &unlocked, NULL) == DENIED_SUSPENDED)
+        problem_add(s, "domain-suspended", "The domain is suspended, so the user cannot log in or send.",
+                    "domain resume");
+}
+
+static void mail_check(const struct subject *s)
+{
+    struct app_passwords list;
+    bool any_protocol = false;
+    bool any_app_password = false;
+    for (const struct login_protocol *p = login_protocols; p->name; p++)
+        any_protocol = any_protocol || !protocol_is_off(s->v, s->a, p->session);
+    app_passwords_get(s->v, s->a->id, &list);
+    for (const struct app_password *p = list.all; p < list.all + list.n; p++)
+        any_app_password = any_app_password || !app_password_expired(p, (uint32_t)(s->now_ms / 1000));
+    if (!any_protocol)
+        problem_add(s, "protocols-off", "Mail clients cannot log in: all mail protocols are turned off.",
+                    "user protocols");
+    if (!any_app_password && app_password_policy_of_user(s->v, s->a).required)
+        problem_add(s, "app-password-required",
+                    "Mail clients cannot log in with the password: an app password is required, and the user has none.",
+                    "user app-password add");
+}
+
+static void directory_check(const struct subject *s)
+{
+    struct lockout_policy policy = lockout_policy_get(s->v);
+    uint32_t now = (uint32_t)(s->now_ms / 1000);
+    struct lockout record =
+        lockout_read(attribute_of(s, LOCKOUT_ATTRIBUTE), directory_password_version(s->v, s->a->id), &policy, now);
+    if (lockout_is_locked_out(&record))
+        problem_add(s, "directory-lockout",
+                    "At the last login, the directory had locked the account after wrong passwords. Unlock it there.",
+                    NULL);
+    else if (lockout_decide(&record, &policy, TRUST_NONE, false, now) == LOCKOUT_EXHAUSTED)
+        problem_add(
+            s, "failed-binds",
+            "After several wrong passwords, new ones are not sent to the directory, which would lock the account.",
+            "user unlock");
+    else if (record.password_n)
+        problem_add(s, "password-refused", "The directory refused the last password that was tried.", NULL);
+}
+
+static void second_factor_check(const struct subject *s)
+{
+    struct totp_state state;
+    if (totp_state_decode(attribute_of(s, ATTRIBUTE_TOTP), &state) == 0 && totp_wait_ms(&state, s->now_ms) > 0)
+        problem_add(s, "wrong-codes", "After several wrong verification codes, a web login has to wait.",
+                    "user totp show");
+}
+
+void login_problems_show(const struct admin_call *c, struct store_view *v, const struct store_account *a, json_t *data)
+{
+    const struct subject s = {v, a, replication_clock_ms(c->host->services->replication), json_array(), json_array()};
+    account_check(&s);
+    mail_check(&s);
+    second_factor_check(&s);
+    if (account_password_kind(v, a) == CREDENTIAL_DIRECTORY_PASSWORD)
+        directory_check(&s);
+    else if (link_invitation_is_unused(v, a) && user_last_login(v, a->id) == 0)
+        problem_add(&s, "invited", "The user has not chosen a password with the invitation yet.", "user invite");
+    json_object_set_new(data, "login_problems", s.problems);
+    if (json_array_size(s.notes))
+        json_object_set(data, "notes", s.notes);
+    json_decref(s.notes);
+}

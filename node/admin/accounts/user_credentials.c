@@ -1,0 +1,199 @@
+/* mailctl user credentials list, and what other commands say and do about these credentials. Main loop. */
+#include "node/admin/accounts/user_credentials.h"
+
+#include "node/admin/access/credentials.h"
+#include "node/admin/common/mail.h"
+#include "node/auth/admission.h"
+#include "node/auth/app_password.h"
+
+#include <inttypes.h>
+
+enum { TOKEN_REMOVALS_MAX = ATTRIBUTE_CHANGES_MAX - 10 };
+
+static int64_t now_ms(const struct admin_call *c)
+{
+    return replication_clock_ms(c->host->services->replication);
+}
+
+static bool manages_tokens(const struct admin_call *c)
+{
+    return c->principal.role == ROLE_ADMINISTRATOR;
+}
+
+/* ---- API tokens ---- */
+
+struct token_search {
+    struct store_view *v;
+    uint64_t maker;
+    int64_t now_ms;
+    json_t *names;               /* may be NULL */
+    Merlion__AttributesSet *set; /* gets their removals; may be NULL */
+    struct arena *arena;
+    unsigned n;
+};
+
+static bool token_see(void *arg, struct slice key, struct slice stored)
+{
+    struct token_search *s = arg;
+    struct token_record t;
+    if (!token_record_decode(stored, &t) || token_record_expired(&t, s->now_ms) || token_maker(s->v, &t) != s->maker)
+        return true;
+    if (s->names)
+        json_array_append_new(s->names, admin_text(slice_from(key, strlen(TOKEN_PREFIX))));
+    if (s->set && s->n < TOKEN_REMOVALS_MAX)
+        attributes_command_add(s->arena, s->set, owner_cluster(), key, SLICE_LITERAL(""));
+    s->n++;
+    return true;
+}
+
+/* Returns how many there are. */
+static unsigned tokens_search(const struct admin_call *c, struct token_search s)
+{
+    s.now_ms = now_ms(c);
+    store_attribute_each(s.v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_see, &s);
+    return s.n;
+}
+
+/* ---- what is valid ---- */
+
+json_t *user_credentials_describe(const struct admin_call *c, struct store_view *v, const struct store_account *a)
+{
+    struct app_passwords list;
+    json_t *passwords = json_array();
+    json_t *tokens = json_array();
+    app_passwords_get(v, a->id, &list);
+    for (const struct app_password *p = list.all; p < list.all + list.n; p++)
+        if (!app_password_expired(p, (uint32_t)(now_ms(c) / 1000)))
+            json_array_append_new(passwords, admin_text(slice_str(p->name)));
+    unsigned n =
+        tokens_search(c, (struct token_search){.v = v, .maker = a->id, .names = manages_tokens(c) ? tokens : NULL});
+    return json_pack("{s:o, s:b, s:o, s:o}", "app_passwords", passwords, "oauth_tokens", account_has_provider(v, a),
+                     "api_tokens", tokens, "other_api_tokens", number(manages_tokens(c) ? 0 : n));
+}
+
+static void names_append(struct buf *out, const char *what, const json_t *names)
+{
+    for (size_t i = 0; i < json_array_size(names); i++)
+        buf_printf(out, "%s\"%s\"", i ? ", " : what, json_string_value(json_array_get(names, i)));
+}
+
+/* Each kind that there is follows "; ". */
+static void credentials_word(const json_t *valid, struct buf *out)
+{
+    names_append(out, "; app passwords ", json_object_get(valid, "app_passwords"));
+    if (json_is_true(json_object_get(valid, "oauth_tokens")))
+        buf_append_str(out, "; any OAuth tokens from the domain's provider");
+    names_append(out, "; the user's API tokens ", json_object_get(valid, "api_tokens"));
+    if (json_integer_value(json_object_get(valid, "other_api_tokens")))
+        buf_append_str(out, "; API tokens that the user has made, which only an administrator can revoke");
+}
+
+static void report(struct admin_call *c, json_t *data, bool only_api_tokens)
+{
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_view *v;
+    struct store_account a;
+    struct buf text = {0};
+    if (store_view_open(c->host->services->store, &v))
+        return;
+    bool found = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
+    json_t *valid = found ? user_credentials_describe(c, v, &a) : NULL;
+    store_view_close(&v);
+    if (!valid)
+        return;
+    if (only_api_tokens)
+        json_object_update_new(valid, json_pack("{s:[], s:b}", "app_passwords", "oauth_tokens", false));
+    credentials_word(valid, &text);
+    json_object_set_new(data, "still_valid", valid);
+    if (buf_len(&text))
+        json_object_set_new(
+            data, "notes",
+            json_pack("[o, o]", json_sprintf("Still valid:%.*s.", (int)buf_len(&text) - 1, buf_slice(&text).p + 1),
+                      json_sprintf("To revoke them, run: mailctl user credentials revoke %s", address)));
+    buf_close(&text);
+}
+
+void user_credentials_report(struct admin_call *c, json_t *data)
+{
+    report(c, data, false);
+}
+
+void user_api_tokens_report(struct admin_call *c, json_t *data)
+{
+    report(c, data, true);
+}
+
+void user_orphaned_tokens_report(struct admin_call *c, json_t *data)
+{
+    struct token_search search = {.maker = (uint64_t)json_integer_value(json_object_get(data, "id"))};
+    if (search.maker == 0 || store_view_open(c->host->services->store, &search.v))
+        return;
+    unsigned n = tokens_search(c, search);
+    store_view_close(&search.v);
+    if (n && !json_object_get(data, "notes"))
+        json_object_set_new(data, "notes", json_array());
+    if (n)
+        json_array_append_new(
+            json_object_get(data, "notes"),
+            json_string("API tokens that the user has made are still valid: see the list of tokens."));
+}
+
+/* ---- revocation ---- */
+
+void user_credentials_revoke(const struct admin_call *c, struct store_view *v, uint64_t account, struct arena *a,
+                             Merlion__AttributesSet *set)
+{
+    char now[24];
+    snprintf(now, sizeof now, "%" PRId64, now_ms(c));
+    set->notify = true;
+    attributes_command_add(a, set, owner_account(account), SLICE_LITERAL(APP_PASSWORDS_ATTRIBUTE), SLICE_LITERAL(""));
+    if (store_view_format(v) >= STORE_FORMAT_ADMISSION)
+        attributes_command_add(a, set, owner_account(account), SLICE_LITERAL(REVOKED_ATTRIBUTE), slice_str(now));
+    if (manages_tokens(c))
+        tokens_search(c, (struct token_search){.v = v, .maker = account, .set = set, .arena = a});
+}
+
+bool user_credentials_remain(const struct admin_call *c, struct store_view *v, uint64_t account)
+{
+    struct app_passwords list;
+    app_passwords_get(v, account, &list);
+    return list.n > 0 || (manages_tokens(c) && tokens_search(c, (struct token_search){.v = v, .maker = account}) > 0);
+}
+
+/* ---- user credentials list ---- */
+
+static void list_now(struct admin_call *c)
+{
+    struct store_view *v;
+    struct store_account a;
+    if (admin_account_open(c, "address", &v, &a))
+        return;
+    json_t *data = user_credentials_describe(c, v, &a);
+    json_object_set_new(data, "address", admin_text(a.address));
+    store_view_close(&v);
+    admin_ok(c, data);
+}
+
+static void list_begin(struct admin_call *c)
+{
+    admin_synced(c, list_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_credentials_list, 401, list_begin,
+    .name = "user credentials list",
+    .looks = true,
+    .summary = "List what gives access to a user's account besides the password",
+    .about = "Lists the user's app passwords and the API tokens that the user has made, and says whether the domain "
+             "accepts OAuth tokens. A new password ends none of them.\n\n"
+             "Only administrators see the names of API tokens. Others get their number (JSON: `other_api_tokens`).",
+    .manual = "guide/security.md",
+    .examples = "mailctl user credentials list ann@example.org\n",
+    .args = {ADDRESS_ARG},
+    .columns = {{"address", "USER", ADMIN_TEXT}, {"app_passwords", "APP PASSWORDS", ADMIN_JOINED},
+                {"oauth_tokens", "OAUTH TOKENS", ADMIN_TEXT}, {"api_tokens", "API TOKENS", ADMIN_JOINED},
+                {"other_api_tokens", "OTHER API TOKENS", ADMIN_NUMBER}},
+    .route = {"GET", "/users/{address}/credentials", "{address, " CREDENTIALS_FIELDS "}"},
+    .access = {.roles = STAFF | USER, BY_ADDRESS})

@@ -1,0 +1,24 @@
+// Lists what gives access to an account besides its password.
+
+import { h } from "./dom.js";
+
+/**
+ * @param {import("./api.js").Data} credentials as in the result of "user credentials list"
+ * @returns {string[]} a line for each
+ */
+export function credentialNames(credentials) {
+  return [
+    ...credentials.app_passwords.map((/** @type {string} */ name) => `App password ${name}`),
+    ...credentials.oauth_tokens ? ["Any tokens that mail apps got by single sign-on"] : [],
+    ...credentials.api_tokens.map((/** @type {string} */ name) => `API token ${name}`),
+    ...credentials.other_api_tokens ? ["API tokens, which only an administrator can revoke"] : [],
+  ];
+}
+
+/**
+ * @param {string[]} lines
+ * @returns {HTMLElement}
+ */
+export function bullets(lines) {
+  return h("ul", {}, lines.map(line => h("li", {}, line)));
+}
