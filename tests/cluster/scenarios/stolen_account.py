@@ -1,0 +1,183 @@
+"""What a new password reports, mailctl user secure also through the death of a node, and why user show says that a login fails."""
+import contextlib
+import json
+import os
+import shutil
+import subprocess
+import time
+
+from scenarios.app_passwords import login, refused, wait_closed
+from scenarios.totp import enrolled
+from scenarios.web_logins import data, logged_in
+from support.api import Api
+from support.cluster import PASSWORD, TOP, check, needs, wait_for
+from support.credentials import Provider
+from support.dns import Dns
+from support.ldap import Slapd
+from support.managesieve import ManageSieve
+from support.oidc import token_login
+from support.sink import Behaviour, Sink
+from support.submit import Submit, message
+
+ANN, BOB, CY, DEE = (f"{name}@example.org" for name in ("ann", "bob", "cy", "dee"))
+THIEF, NEW = "thief@later.example", "a rather different passphrase"
+
+
+def user_add(node, address):
+    node.ctl("user", "add", address, "--password-stdin", text=PASSWORD + "\n")
+
+
+def password_set(node, address, *options):
+    return node.ctl(*options, "user", "passwd", address, "--password-stdin", text=PASSWORD + "\n").stdout
+
+
+def codes(items):
+    return [item["code"] for item in items]
+
+
+def new_password(node):
+    check(password_set(node, BOB) == f"Changed the password of {BOB}.\n", "a note without other credentials")
+    node.ctl("user", "app-password", "add", BOB, "Phone")
+    node.ctl("role", "grant", BOB, "administrator")
+    logged_in(node, BOB).call("token add", name="laptop")
+    node.ctl("user", "rename", BOB, "robert@example.org", "--no-alias")
+    user_add(node, BOB)
+    check(data(node, "user", "credentials", "list", BOB)["api_tokens"] == [], "a new user has the tokens of the address")
+    robert = "robert@example.org"
+    valid = json.loads(password_set(node, robert, "--json"))["still_valid"]
+    check(valid == {"app_passwords": ["Phone"], "oauth_tokens": False, "api_tokens": ["laptop"], "other_api_tokens": 0}, valid)
+    said = password_set(node, robert)
+    check('"Phone"' in said and '"laptop"' in said and f"mailctl user credentials revoke {robert}" in said, said)
+
+    node.ctl("role", "revoke", robert)
+    helpdesk = Api.with_token(node, "--role", "helpdesk", "--domain", "example.org", strict=True)
+    result = helpdesk.call("user credentials revoke", address=robert)
+    check((result["app_passwords"], result["api_tokens"], codes(result["todo"])) == (["Phone"], [], ["revoke-api-tokens"]), result)
+    check(data(node, "user", "lock", robert)["still_valid"]["api_tokens"] == ["laptop"], "a lock does not name the token")
+    said = node.ctl("user", "remove", robert, "--yes").stdout
+    check("API tokens" in said, said)
+
+
+def steal(cluster, user):
+    """Returns the thief's session."""
+    node = cluster.nodes[1]
+    node.ctl("user", "app-password", "add", user, "Thief")
+    node.ctl("user", "forward", user, THIEF, "--keep")
+    node.ctl("share", "add", user, BOB)
+    logged_in(node, user, code=enrolled(node, user).recovery[0])
+    with contextlib.closing(ManageSieve(node, user, cluster.tls)) as sieve:
+        sieve.ok(b'PUTSCRIPT "rules" "redirect \\"%s\\";"' % THIEF.encode())
+        sieve.ok(b'SETACTIVE "rules"')
+    client = Submit(node, user)
+    for i in range(2):
+        client.send(user, [THIEF], message(f"{user.split('@')[0]}-{i}", user, THIEF))
+    client.close()
+    wait_for(lambda: [(row["state"], row["attempts"]) for row in queued(node, user)] == [("waiting", 1)] * 2, 60,
+             lambda: queued(node, user))
+    return login(node, "imap", PASSWORD, user)
+
+
+def queued(node, user):
+    return data(node, "queue", "list", "--sender", user)["queue"]
+
+
+def check_secured(node, user, session):
+    wait_closed([session])
+    shown = data(node, "user", "show", user)
+    check((shown["state"], shown["forward"], shown["script"]) == ("no-login", None, None), shown)
+    check([row["state"] for row in queued(node, user)] == ["held"] * 2, queued(node, user))
+    check("rules" in node.ctl("sieve", "list", user).stdout, "the script was deleted")
+    check(not data(node, "user", "totp", "show", user)["enabled"], "the second factor stays")
+    check(data(node, "user", "credentials", "list", user)["app_passwords"] == [], "an app password stays")
+    node.ctl("user", "unlock", user)
+    refused(node, "imap", PASSWORD, user=user)
+    password_set(node, user)
+    logged_in(node, user)
+
+
+def by_the_helpdesk(cluster):
+    node, session = cluster.nodes[0], steal(cluster, ANN)
+    report = Api.with_token(node, "--role", "helpdesk", "--domain", "example.org", strict=True).call("user secure", address=ANN)
+    wanted = {"password": True, "app_passwords": ["Thief"], "web_logins": 1, "second_factor": True, "forward": [THIEF], "script": "rules",
+              "held_messages": 2}
+    check(not (wrong := {key: report[key] for key in wanted if report[key] != wanted[key]}), wrong)
+    check(codes(report["todo"]) == ["review-scripts", "review-shares", "review-queue", "set-password", "unlock"], report)
+    check_secured(cluster.nodes[2], ANN, session)
+
+
+def through_a_death(cluster):
+    """The node dies as soon as it has begun, or has just finished."""
+    session, (dying, node, _) = steal(cluster, CY), cluster.nodes
+    command = [os.path.join(cluster.build, "mailctl"), "--socket", dying.admin, "user", "secure", CY, "--yes"]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+        wait_for(lambda: f'verb="user secure" object={CY}' in dying.log_text(), 60, "the command does not begin", every=0.001)
+        dying.kill()
+    wait_for(lambda: node.ctl("user", "secure", CY, "--yes", ok=False).returncode == 0, 120, "the command cannot be repeated")
+    check_secured(node, CY, session)
+    dying.start()
+    cluster.wait_well()
+
+
+def login_problems(node):
+    def expect(*wanted):
+        problems = data(node, "user", "show", DEE)["login_problems"]
+        check(codes(problems) == list(wanted), problems)
+        check(all(problem["text"] in node.ctl("user", "show", DEE).stdout for problem in problems), f"not shown: {problems}")
+    node.ctl("user", "invite", DEE)
+    expect("invited")
+    password_set(node, DEE)
+    expect()
+    node.ctl("user", "app-password", "policy", DEE, "required")
+    node.ctl("user", "protocols", DEE, *(word for name in ("imap", "pop3", "submission", "managesieve") for word in (f"--{name}", "off")))
+    node.ctl("user", "lock", DEE)
+    node.ctl("domain", "suspend", "example.org")
+    expect("locked", "domain-suspended", "protocols-off", "app-password-required")
+
+
+def before_finalize(t):
+    """Nodes of 0.4.0 would not enforce a revocation of OAuth tokens, nor a password history."""
+    folder, provider, user = t.folder("0.4.0"), Provider(t), "ann@gate.example"
+    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.4.0.tar.xz"), folder)
+    cluster = t.woken(folder)
+    cluster.wait_well()
+    node = cluster.nodes[0]
+    node.ctl("domain", "add", "gate.example")
+    node.ctl("oidc", "set", "gate.example", "--issuer", provider.issuer, "--audience", "mail")
+    with Slapd(t.folder("slapd")) as slapd:
+        slapd.add_user("ann", user)
+        slapd.configure(node, "gate.example", "--sync-interval", "0", "--server-timeout", "30")
+        node.ctl("directory", "sync", "gate.example")
+        token = provider.token(user, int(time.time()))
+        login(node, "imap", PASSWORD, user)
+        slapd.set_password("ann", NEW)
+        login(node, "imap", NEW, user)
+        login(node, "imap", PASSWORD, user)
+        for finalized in False, True:
+            report = data(node, "user", "secure", user, "--yes")
+            check(report["oauth_tokens"] == finalized != ("finalize-upgrade" in codes(report["todo"])), report)
+            check(not report["password"] and "change-directory-password" in codes(report["todo"]), report)
+            node.ctl("user", "unlock", user)
+            check(token_login(node, user, token) == ("refused" if finalized else "accepted"), f"the token, finalized: {finalized}")
+            node.ctl("upgrade", "finalize", "--yes")
+        issued = int(time.time()) + 1
+        check(token_login(node, user, provider.token(user, issued)) == "accepted", "a new token is refused")
+        refused(node, "imap", PASSWORD, user=user)
+
+
+def run(t):
+    needs("oathtool")
+    dns, sink = Dns(), Sink("later.example", behaviour=Behaviour(rcpt="451 4.7.1 later"))
+    t.cleanups += [dns.end, sink.end]
+    cluster = t.cluster(settings=[f"queue.resolvers={dns.address}", "limits.password_cost=1"])
+    node = cluster.nodes[0]
+    node.ctl("settings", "set", "queue.hosts", f"{sink.name} {sink.address}:{sink.port}")
+    node.ctl("settings", "set", "queue.schedule", "1h")
+    node.ctl("domain", "add", "example.org")
+    for user in ANN, BOB, CY:
+        user_add(node, user)
+    new_password(node)
+    by_the_helpdesk(cluster)
+    through_a_death(cluster)
+    login_problems(node)
+    cluster.verify()
+    before_finalize(t)
