@@ -24,10 +24,11 @@ static void piece_send(struct sequence *s, json_t *data);
 
 static void piece_fetch(struct http_call *call)
 {
-    if (call->gone)
-        export_abort(call->owner, ERR_CANCELED, NULL, NULL);
+    struct sequence *s = call->owner;
+    if (call->gone || !api_is_still_authorized(s->request))
+        export_abort(s, ERR_CANCELED, NULL, NULL);
     else
-        sequence_call(call->owner, "export", json_pack("{s:b}", "more", true), piece_send);
+        sequence_call(s, "export", json_pack("{s:b}", "more", true), piece_send);
 }
 
 static void piece_send(struct sequence *s, json_t *data)

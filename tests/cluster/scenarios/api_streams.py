@@ -127,6 +127,14 @@ def uploads(node, api, other):
     check("revoked.example" not in node.ctl("domain", "list").stdout, "a revoked token has made a change")
 
 
+def revocation(node, expected):
+    client = curl(node, "http", Api.with_token(node, name="third"))
+    start = client.stdout.read(1000)  # curl then blocks on the pipe
+    node.ctl("token", "remove", "third")
+    received = len(start + client.stdout.read())
+    check(client.wait() == CURL_PARTIAL_FILE and received < len(expected), f"a revoked token gets {received} bytes of its export")
+
+
 def interruption(node, api, expected):
     client = curl(node, "http", api)
     start = client.stdout.read(1000)  # curl then blocks on the pipe
@@ -150,4 +158,5 @@ def run(t):
     slow_clients(node, api, expected)
     stalled_clients(t, node, api, other, expected)
     uploads(node, api, other)
+    revocation(node, expected)
     interruption(node, other, expected)
