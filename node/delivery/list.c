@@ -35,6 +35,7 @@ static void found(struct store_list **l, const struct resolve_foreign *elsewhere
     memcpy(r->foreign, elsewhere->text, elsewhere->n);
     r->foreign_bytes = elsewhere->n;
     r->foreign_n = elsewhere->count;
+    r->crossed = elsewhere->crossed;
 }
 
 /* What comes back for a sender whose mail was sent on: he is elsewhere, and gets it. */
@@ -121,6 +122,8 @@ void backend_recipient(struct backend *b, struct slice address, struct recipient
     found(&l, &elsewhere, r);
     if (!more)
         sender_recipient_check(v, &gate, own_literal_strip(address), r);
+    if (r->kind == RECIPIENT_UNKNOWN && directory_is_outdated(v, address))
+        r->kind = RECIPIENT_UNSURE;
     arena_close(&arena);
     store_view_close(&v);
     if (more) {

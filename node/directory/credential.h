@@ -15,10 +15,15 @@ struct oidc_service;
 /* Of a domain: its configuration, as JSON. */
 #define ATTRIBUTE_LDAP "directory.ldap"
 #define ATTRIBUTE_OIDC "directory.oidc"
+/* Of a domain while its sync fails, so that the directory may have addresses that the cluster lacks. */
+#define ATTRIBUTE_DIRECTORY_FAILING "directory.failing"
 /* Of an account that a directory manages: its objectGUID or entryUUID, as text. Accounts without it stay local. */
 #define ATTRIBUTE_DIRECTORY_ID "directory.id"
 /* Of such an account: changes when the directory reports a new password. Cached logins depend on it. */
 #define ATTRIBUTE_DIRECTORY_PASSWORD_STAMP "directory.password-stamp"
+
+/* Client certificates, the field "enabled", and the sync's records of failures and of the reasons for locks. */
+enum { STORE_FORMAT_DIRECTORY_STATUS = 4 };
 
 /* The caller's, with everything that it points to, until the task runs. The task always runs, once, and never inside the call. */
 struct credential_check {
@@ -31,7 +36,14 @@ struct credential_check {
     int status;
     const char *reason; /* for the log, unless status is 0; a static string */
     uint32_t cache_s;   /* how long an accepted credential may be accepted again without a check */
+    int64_t issued_s;   /* of an accepted token: its iat, which Entra ID dates five minutes back; 0: it has none */
     bool unanswered;    /* the password was sent, but no reply came: the directory may have counted a failure */
+    /* For a password. lookup_only: read the entry, but send no password; the status is then never 0. */
+    bool lookup_only;
+    bool repeatable;         /* it is known to have been right: send it to the next server if no reply comes */
+    bool disabled;           /* with ERR_DENIED: the entry is disabled, so the password was not sent */
+    bool locked_out;         /* with ERR_DENIED: the directory has locked the entry after wrong passwords */
+    uint64_t password_stamp; /* checksum64 of the entry's password stamp; 0: it has none */
 };
 
 /* Any thread. */

@@ -73,6 +73,8 @@ enum note_tag {
     NOTE_IF_DONE, /* in ADMIN, before DOMAIN: the command concerns these domains only if its outcome is "done" */
     NOTE_TAGS,
 };
+/* The STATUS of an account whose copy waits in the queue until it has room. No delivery fails with this code. */
+#define NOTE_STATUS_WAITS ERR_BUSY
 enum note_change {
     CHANGE_READ = 1,
     CHANGE_UNREAD,

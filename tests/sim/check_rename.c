@@ -2,6 +2,7 @@
  * no lookup may reveal; only the spelling of stored addresses may be the old one until Upkeep reports the end. */
 #include "tests/sim/rename.h"
 
+#include "store/address_release.h"
 #include "store/attributes.h"
 #include "store/domains.h"
 #include "store/lists.h"
@@ -22,6 +23,7 @@ struct entry {
 static struct domain {
     unsigned primary; /* 0: not local; its own number: not an alias */
     bool has_old_server;
+    bool has_staff; /* DOMAIN_ID_ATTRIBUTE */
     struct place catch_all;
     struct entry entries[RENAME_LOCALS];
 } domains[NAMES];
@@ -29,6 +31,14 @@ static struct {
     unsigned from, to; /* 0: none is running */
     bool no_alias;
 } running;
+/* By the spelling of an address: who had it after the last command, and when it last changed hands, in seconds. */
+static struct holder {
+    uint64_t account;
+    bool is_alias;
+    int64_t released;
+} holders[NAMES][RENAME_LOCALS];
+
+static int64_t since_ms[NAMES]; /* of a name, while it is local */
 
 static const char *const names[NAMES] = {"", "r0.test", "r1.test", "r2.test", "sim.test", "sim2.test"};
 
@@ -87,10 +97,19 @@ static struct place reference(const char *address)
     return p;
 }
 
+/* Before the name becomes local. */
+static void tenure_begin(unsigned d)
+{
+    if (!domains[d].primary)
+        since_ms[d] = check_format() >= STORE_FORMAT_TENURE ? model.time_ms : 0;
+}
+
 static void references_each(void (*each)(struct place *p, struct place from, struct place to), struct place from,
-                            struct place to)
+                            struct place to, bool skip_other_customers)
 {
     for (unsigned d = 1; d < NAMES; d++) {
+        if (skip_other_customers && domains[d].has_staff && d != from.domain && d != to.domain)
+            continue;
         each(&domains[d].catch_all, from, to);
         for (unsigned l = 0; l < RENAME_LOCALS; l++)
             each(&domains[d].entries[l].target, from, to);
@@ -99,18 +118,23 @@ static void references_each(void (*each)(struct place *p, struct place from, str
 
 /* ---- commands: each returns whether it is accepted, and then has taken effect ---- */
 
-static bool domain_add(const Merlion__DomainAdd *c)
+static bool domain_add(const Merlion__DomainAdd *c, bool store_accepted)
 {
     unsigned d = domain_of(c->name);
     struct place catch_all = reference(c->catch_all);
     if (catch_all.domain && catch_all.domain != d && !domains[catch_all.domain].primary)
         return false;
-    if (domains[d].primary && (!is_primary(d) || !catch_all.domain || is_same(catch_all, domains[d].catch_all)))
+    /* Until a running rename reaches the catch-all, its new spelling counts as a change. */
+    bool is_respelled = store_accepted && catch_all.domain == running.to;
+    bool is_change = catch_all.domain && (is_respelled || !is_same(catch_all, domains[d].catch_all));
+    if (domains[d].primary && (!is_primary(d) || !is_change))
         return false;
     bool has_old_server = check_format() >= STORE_FORMAT_ATTRIBUTES && c->n_attributes && c->attributes[0]->value.len;
     if (has_old_server && is_running(d))
         return false;
+    tenure_begin(d);
     domains[d].has_old_server = has_old_server;
+    domains[d].has_staff |= check_format() >= STORE_FORMAT_ATTRIBUTES && c->n_attributes > 1;
     domains[d].primary = d;
     domains[d].catch_all = catch_all;
     return true;
@@ -142,6 +166,7 @@ static bool domain_alias_add(const Merlion__DomainAliasAdd *c)
 {
     if (domains[domain_of(c->name)].primary || !is_primary(domain_of(c->domain)))
         return false;
+    tenure_begin(domain_of(c->name));
     domains[domain_of(c->name)].primary = domain_of(c->domain);
     return true;
 }
@@ -187,7 +212,7 @@ static bool user_rename(const Merlion__UserRename *c)
     if (!entry_at(from)->account || (is_used(entry_at(to)) && entry_at(entry_at(to)->target) != entry_at(from)))
         return false;
     *entry_at(to) = *entry_at(from);
-    references_each(user_follow, from, to);
+    references_each(user_follow, from, to, check_format() >= STORE_FORMAT_TENURE);
     *entry_at(from) = c->no_alias ? (struct entry){0} : (struct entry){.target = to};
     return true;
 }
@@ -206,12 +231,13 @@ static bool domain_rename(const Merlion__DomainRename *c)
         return false;
     if (domains[from].has_old_server)
         return false;
+    tenure_begin(to);
     domains[to] = domains[from];
     domains[from] = (struct domain){.primary = from};
     for (unsigned d = 1; d < NAMES; d++)
         if (domains[d].primary == from)
             domains[d].primary = to;
-    references_each(domain_follow, (struct place){from, 0}, (struct place){to, 0});
+    references_each(domain_follow, (struct place){from, 0}, (struct place){to, 0}, false);
     running.from = from;
     running.to = to;
     running.no_alias = c->no_alias;
@@ -234,7 +260,7 @@ static int is_accepted(const struct run *run)
     bool active = check_format() >= STORE_FORMAT_RENAME;
     switch (c->op_case) {
     case MERLION__COMMAND__OP_DOMAIN_ADD:
-        return domain_of(c->domain_add->name) ? domain_add(c->domain_add) : -1;
+        return domain_of(c->domain_add->name) ? domain_add(c->domain_add, run->r->status == 0) : -1;
     case MERLION__COMMAND__OP_DOMAIN_REMOVE:
         return domain_of(c->domain_remove->name) ? domain_remove(domain_of(c->domain_remove->name)) : -1;
     case MERLION__COMMAND__OP_USER_ADD:
@@ -258,6 +284,19 @@ static int is_accepted(const struct run *run)
     }
 }
 
+static void releases_note(const struct run *run)
+{
+    for (unsigned d = 1; d < NAMES; d++)
+        for (unsigned l = 0; l < RENAME_LOCALS; l++) {
+            struct holder *h = &holders[d][l];
+            const struct entry *e = entry_at((struct place){d, l});
+            if ((h->account && h->account != e->account) || (h->is_alias && !e->target.domain))
+                h->released = run->c->time_ms / 1000;
+            h->account = e->account;
+            h->is_alias = e->target.domain != 0;
+        }
+}
+
 bool model_rename_run(const struct run *run)
 {
     if (run->r->renamed)
@@ -267,6 +306,7 @@ bool model_rename_run(const struct run *run)
         sim_fail(&sim_counts.other, "command %d at %llu must be %s: %s", (int)run->c->op_case,
                  (unsigned long long)(run->modseq / ENTRY_COMMANDS_MAX), accepted ? "accepted" : "refused",
                  run->r->text);
+    releases_note(run);
     return accepted >= 0;
 }
 
@@ -297,6 +337,13 @@ static void entry_same(struct store_view *v, struct place p)
     (void)store_account_find(v, text_of(p, text), &a);
     expect(a.id == e->account, v, "account", text);
     expect(!a.id || is_spelled(a.address, (struct place){domains[p.domain].primary, p.local}), v, "address", text);
+    /* As a token's address is checked: in its own spelling, and in the primary domain. */
+    char primary[TEXT];
+    struct place stored = {domains[p.domain].primary ? domains[p.domain].primary : p.domain, p.local};
+    int64_t released = holders[p.domain][p.local].released;
+    expect(store_address_released(v, slice_str(text)) >= released ||
+               store_address_released(v, text_of(stored, primary)) >= released,
+           v, "time of release", text);
     (void)store_alias_find(v, slice_str(text), &targets);
     expect(is_spelled(targets, e->target), v, "target", text);
     if (is_primary(p.domain) && e->target.domain) {
@@ -317,6 +364,7 @@ void check_rename_same(struct store_view *v)
         expect(slice_eq(local ? store_domain_primary(v, name) : slice_str(""), slice_str(names[domains[d].primary])), v,
                "primary domain", names[d]);
         expect(is_spelled(have.catch_all, domains[d].catch_all), v, "catch-all", names[d]);
+        expect(store_domain_since_ms(v, name) == (local ? since_ms[d] : 0), v, "start of the tenure", names[d]);
         if (is_primary(d))
             expect((store_old_server(v, name).n > 0) == domains[d].has_old_server, v, "old server", names[d]);
         for (unsigned l = 0; l < RENAME_LOCALS; l++)

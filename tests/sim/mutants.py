@@ -6,13 +6,14 @@ A fault is a list of (file, exact text, new text); a text that is not there is a
 The seed that found it last (tests/sim/witnesses) is tried first: a search for the rarest takes minutes. --note writes those down anew, which is
 worth it when histories have changed.
 Last line: MUTANTS killed=N of=M."""
-import json
 import os
 import re
-import shlex
 import subprocess
 import sys
 import tempfile
+
+sys.dont_write_bytecode = True
+import mutation  # noqa: E402
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
 PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(425, 1000)
@@ -194,6 +195,13 @@ MUTANTS = {
     "domain-rate-not-summed": [("store/apply/domain_limits.c", "sent_of(s, domain) + recipients <= max", "recipients <= max")],
     "suspended-domain-sends": [("store/apply/op_mail.c", "if (submitter && domain_suspended(", "if (false && domain_suspended(")],
     "full-domain-stores": [("store/apply/quota.c", "return bytes || n ? domain_storage_check(", "return false ? domain_storage_check(")],
+    # Format 4: copies for full accounts (plan.hosted), and the owners of domains (plan.rename).
+    "full-account-gets-its-copy": [("store/apply/waiting.c", "return allowed ? COPY_STORED : COPY_WAITS;", "return allowed ? COPY_WAITS : COPY_STORED;")],
+    "waiting-copy-has-no-body": [("store/apply/op_mail.c", "delivered += given.uid != 0 || given.waits;", "delivered += given.uid != 0;")],
+    "waiting-copy-delivered-without-room": [("store/apply/waiting.c", "a && has_room(s, a) ?", "a ?")],
+    "trash-is-unbounded": [("store/apply/op_copy.c", "is_deletion(c) && quota_trash_fits(s, a, bytes, n)", "is_deletion(c)")],
+    "alias-name-keeps-tenure": [("store/apply/op_domain_alias.c", "    domain_tenure_begin(s, alias);\n", "")],
+    "other-customer-follows-rename": [("store/apply/op_user_rename.c", "s->st.format < STORE_FORMAT_TENURE", "s->st.format > 0")],
     # Format 3: renames and domain aliases (plan.rename).
     "unmoved-address-not-found": [("store/tables/domain_record.c", "if (exact_get(t, unmoved, &value))",
                                    "if (false && exact_get(t, unmoved, &value))")],
@@ -201,6 +209,7 @@ MUTANTS = {
                                          "st->work += key.n;")],
     "domain-rename-chains-aliases": [("store/apply/op_domain_rename.c", "if (!slice_eq(alias, t->to))", "if (false)")],
     "user-rename-keeps-declined-alias": [("store/apply/op_user_rename.c", "if (!c->user_rename->no_alias)", "if (true)")],
+    "removal-not-recorded-as-release": [("store/apply/op_account.c", "    address_release(s, a->r.address);\n", "")],
     "rename-keeps-old-list-senders": [("store/apply/retarget.c", "if (value.n == 0 || !retarget_list(s, t, value, &value))",
                                        "if (value.n == 0 || !retarget_list(s, t, value, &value) || work)")],
     "domain-with-old-server-renamed": [("store/apply/op_domain_rename.c", "if (batch_attribute_get(s, owner_domain(t_r->from),",
@@ -289,38 +298,6 @@ MUTANTS = {
 }
 
 
-def plant(name, folder, build, commands):
-    """The changed files, compiled with their own flags."""
-    texts, objects = {}, []
-    for path, old, new in MUTANTS[name]:
-        text = texts.get(path) or open(path).read()
-        if text.count(old) != 1:
-            raise LookupError(f"{path} has the text {text.count(old)} times, not once: {old.strip().splitlines()[0]}")
-        texts[path] = text.replace(old, new)
-    for path, text in texts.items():
-        copy = os.path.join(folder, f"{name}-{os.path.basename(path)}")
-        with open(copy, "w") as f:
-            f.write(text)
-        command = commands[os.path.abspath(path)]
-        out = copy + ".o"
-        command = re.sub(r" -o \S+", f" -o {shlex.quote(out)} -Wno-error", command)
-        command = re.sub(r" -MF \S+", f" -MF {shlex.quote(out)}.d", command)
-        command = re.sub(r" -c \S+$", f" -c {shlex.quote(copy)}", command)
-        subprocess.run(command, shell=True, check=True, cwd=build, stderr=subprocess.DEVNULL)
-        objects.append(out)
-    return objects
-
-
-def link(name, folder, build, objects):
-    """The simulation, with the changed objects before the archives that hold the right ones."""
-    lines = subprocess.run(["ninja", "-C", build, "-t", "commands", "sim"], check=True, capture_output=True, text=True)
-    command = [line for line in lines.stdout.splitlines() if " -o tests/sim/sim " in line][-1]
-    binary = os.path.join(folder, "sim-" + name)
-    command = command.replace(" -o tests/sim/sim ", f" -o {shlex.quote(binary)} {' '.join(map(shlex.quote, objects))} ")
-    subprocess.run(command, shell=True, check=True, cwd=build)
-    return binary
-
-
 def passes(build, seed):
     """Without a fault."""
     return subprocess.run([os.path.join(build, "tests/sim/sim"), seed], capture_output=True).returncode == 0
@@ -358,13 +335,12 @@ def main():
             names.append(word)
     with open(WITNESSES) as f:
         witnesses = dict(line.split() for line in f)
-    with open(os.path.join(build, "compile_commands.json")) as f:
-        commands = {c["file"]: c["command"] for c in json.load(f)}
     names, killed = names or list(MUTANTS), 0
     with tempfile.TemporaryDirectory(prefix="mutants-") as folder:
         for name in names:
+            binary = os.path.join(folder, "sim-" + name)
             try:
-                binary = link(name, folder, build, plant(name, folder, build, commands))
+                mutation.link(build, "tests/sim/sim", binary, mutation.plant(build, MUTANTS[name], binary))
             except (LookupError, subprocess.CalledProcessError) as e:
                 print(f"STALE    {name}: {e}", flush=True)
                 continue

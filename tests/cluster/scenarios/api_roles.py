@@ -69,11 +69,13 @@ EXPECTED = {
     "user lock": ("DH", GONE), "user unlock": ("DH", USER),
     "user hold": ("", GONE), "user release": ("", USER), "user retention": ("", {**USER, "days": "default"}),
     "user passwd": ("DH", {**GONE, "password": "a long enough password"}), "user reset-link": ("DH", USER),
+    "user secure": ("DH", GONE), "user credentials list": ("DHAU=", USER), "user credentials revoke": ("DHU", USER),
     "user app-password list": ("DHAU=", USER), "user app-password add": ("DU", {**USER, "expires": "?"}),
     "user app-password remove": ("DHU", {**USER, "name": "none"}),
     "user app-password policy": ("D", {"scope": "$user", "policy": "default"}),
     "user totp show": ("DHAU=", USER), "user totp enroll": ("DU", USER), "user totp confirm": ("DU", {**USER, "code": "?"}),
     "user totp verify": ("DHU", {**USER, "code": "?"}), "user totp recovery-codes": ("DU", USER), "user totp remove": ("DHU", USER),
+    "user totp policy": ("", {"scope": "$domain", "roles": ["none"]}), "user totp policy show": ("DHA", {"scope": "$domain"}),
     "user web-login list": ("DHAU=", USER), "user web-login remove": ("DHU", {**USER, "id": "0"}),
     "session list": ("DHAU=", {"who": "$user"}), "session kick": ("DHU", {"who": "$user"}),
 

@@ -67,6 +67,8 @@ def users(api):
     for verb in ("vacation", "forward"):
         api.call(f"user {verb}", off=True, **ann)
     api.call("user invite", address="eve@example.org", name="Eve", quota="1G")
+    for verb in ("credentials list", "credentials revoke", "secure"):
+        api.call(f"user {verb}", address="eve@example.org")
     rows(api, "user list", "users", sort="size", limit=2)
     api.call("user app-password add", name="Phone", protocols=["imap"], expires="90d", **ann)
     rows(api, "user app-password list", "app_passwords", **ann)
@@ -87,6 +89,8 @@ def logins(api):
     api.call("user totp verify", code=api.call("user totp recovery-codes", **bob)["recovery_codes"][0]["code"], **bob)
     for verb in ("show", "remove", "show"):
         api.call(f"user totp {verb}", **bob)
+    api.call("user totp policy", scope=DOMAIN, roles=["none"])
+    api.call("user totp policy show", scope="cluster")
     api.call("token add", name="short", role="auditor", domain=[DOMAIN], expires="never")
     api.call("role grant", role="helpdesk", **bob)
     for operation, key in (("token list", "tokens"), ("role list", "roles"), ("audit", "commands"), ("audit dump", "records")):
