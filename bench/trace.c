@@ -74,7 +74,7 @@ static void deliver(struct trace *t, unsigned i)
                             .recipient_n = 1,
                             .helo = "mx.example.com",
                             .checked = "spf=pass dkim=pass dmarc=pass"};
-    struct command_place place = {0, i + 1};
+    struct command_place place = {.uid = i + 1};
     const struct command_outcome o = {.places = &place, .place_n = 1};
     const struct notes_delivery d = {.w = &w, .summary = buf_slice(&summary), .size = 4096};
     notes_delivered(t, &d, &w, true, &o);

@@ -61,7 +61,8 @@ def run(t):
                 held: {"INBOX": 2, "Trash": 1, "Spam": 1, "News": 1}, other: {"INBOX": 2, "Trash": 1}}
     wait_for(lambda: {user: counts(node, user) for user in expected} == expected, 60,
              lambda: f"after the new leader's run: {[counts(node, user) for user in expected]}")
-    complaints = [line for member in cluster.nodes if member is not leader for line in member.log_text().splitlines() if "clock is wrong" in line]
+    lines = [line for member in cluster.nodes if member is not leader for line in member.log_text().splitlines()]
+    complaints = [line for line in lines if "clock is wrong" in line]
     check(not complaints, f"the clocks agree: {complaints}")
     leader.start()
     node.ctl("expire", "remove", exempt, "Trash")
