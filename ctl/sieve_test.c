@@ -168,6 +168,8 @@ static const char *not_sent(const struct trial *t, const struct sieve_action *ac
                                     .host = "localhost",
                                     .now_ms = t->env.now_ms,
                                     .junk = t->env.spam_percent >= JUNK_PERCENT};
+    if (action->failure)
+        return action->failure;
     if (action->kind == SIEVE_VACATION)
         return sieve_vacation_refusal(&c, &action->vacation);
     if (action->kind == SIEVE_REDIRECT)
@@ -206,6 +208,9 @@ static void text_print(const struct trial *t, const struct sieve_result *result)
     }
     ctl_print_escaped(stdout, buf_slice(&out));
     buf_clear(&out);
+    if (result->hidden)
+        fprintf(stderr, "mailctl: sieve test: warning: the script sees only a part of the message: %s\n",
+                result->hidden);
     if (result->failed) {
         buf_append_str(&out, "mailctl: sieve test: runtime error: ");
         sieve_origin_describe(&result->error_origin, &out);

@@ -201,6 +201,9 @@ void mime_value_parse(struct slice value, struct arena *a, struct mime_value *va
     struct value_parser p = {.in = value, .arena = a};
     value_r->token = mime_lower(a, token_read(&p));
     params_read(&p);
+    while (space_skip(&p), peek(&p) == ';')
+        p.at++;
+    value_r->truncated = p.at < value.n;
     value_r->params = arena_alloc(a, (p.n + 1) * sizeof(*value_r->params));
     value_r->n = 0;
     for (size_t i = 0; i < p.n; i++) {

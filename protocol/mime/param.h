@@ -13,7 +13,8 @@ struct mime_param {
 struct mime_value {
     struct slice token; /* "text/plain", lower case, no blanks or comments */
     struct mime_param *params;
-    size_t n; /* at most MIME_PARAMS_MAX */
+    size_t n;       /* at most MIME_PARAMS_MAX */
+    bool truncated; /* there is more text after that many parameters and sections */
 };
 
 /* value: unfolded. The result lives in the arena. RFC 2231 sections (name*0, name*1*) come out joined, as "name", or as

@@ -40,21 +40,51 @@ enum sieve_outcome sieve_action_add(struct sieve_run *run, struct sieve_action a
     size_t count, total = 0, same = 0;
     const struct sieve_action *actions = sieve_actions(run, &count);
     const char *name = sieve_action_name(&action);
+    /* If a test or a loop chose this action, the sender can provoke the error by matching more rules than expected. */
+    enum sieve_outcome (*fail)(struct sieve_run *, const char *, ...) =
+        run->stage.branched ? sieve_fail_limit : sieve_fail;
     for (size_t i = run->stage.first_action; i < count; i++) {
         if (kinds_conflict(action.kind, actions[i].kind))
-            return sieve_fail(run, "%s cannot be combined with the %s in line %u", name, sieve_action_name(&actions[i]),
-                              actions[i].origin.line);
+            return fail(run, "%s cannot be combined with the %s in line %u", name, sieve_action_name(&actions[i]),
+                        actions[i].origin.line);
         total += actions[i].kind != SIEVE_DUPLICATE;
         same += actions[i].kind == action.kind;
     }
     if (action.kind != SIEVE_DUPLICATE && total == SIEVE_ACTIONS_MAX)
-        return sieve_fail(run, "more than %d actions for one message", SIEVE_ACTIONS_MAX);
+        return fail(run, "more than %d actions for one message", SIEVE_ACTIONS_MAX);
     if (same >= kind_limit(run, action.kind))
-        return sieve_fail(run, "more than %u uses of %s for one message", kind_limit(run, action.kind), name);
+        return fail(run, "more than %u uses of %s for one message", kind_limit(run, action.kind), name);
     action.origin = sieve_origin_here(run);
     action.edits = sieve_view_edits(run->view);
     buf_append(&run->actions, &action, sizeof action);
+    run->stage.branched = false;
     return SIEVE_TRUE;
+}
+
+static const char *restriction(const struct sieve_run *run, enum sieve_action_kind kind)
+{
+    if (kind == SIEVE_KEEP || kind == SIEVE_DISCARD || kind == SIEVE_DUPLICATE)
+        return NULL;
+    if (run->result.quarantined)
+        return "a domain or cluster script could not check the message";
+    return kind == SIEVE_FILEINTO ? NULL : "a domain or cluster script has failed";
+}
+
+/* A discard does not count as passing the message on: `redirect "a@example.net"; discard;` must not lose it. */
+bool sieve_actions_restrict(struct sieve_run *run)
+{
+    size_t count;
+    struct sieve_action *actions = sieve_actions(run, &count);
+    bool failed = false, passed_on = false;
+    for (size_t i = run->stage.first_action; i < count; i++) {
+        struct sieve_action *a = &actions[i];
+        if (!a->failure && run->operator_failed)
+            a->failure = restriction(run, a->kind);
+        bool disposes = a->kind == SIEVE_FILEINTO || a->kind == SIEVE_REDIRECT || a->kind == SIEVE_REJECT;
+        failed |= disposes && a->failure;
+        passed_on |= disposes && !a->failure;
+    }
+    return failed && !passed_on;
 }
 
 enum sieve_outcome sieve_forward_check(struct sieve_run *run, struct slice address)
@@ -70,8 +100,7 @@ enum sieve_outcome sieve_forward_check(struct sieve_run *run, struct slice addre
 /* A second action for a mailbox replaces the flags of the first (RFC 5232 3), unless that is an earlier stage's. */
 enum sieve_outcome sieve_store_add(struct sieve_run *run, struct sieve_action action)
 {
-    if (sieve_flags_of_op(run, &action.store.flags) == SIEVE_FAILED)
-        return SIEVE_FAILED;
+    action.store.flags = sieve_flags_of_op(run);
     run->stage.keep_canceled |= !action.copy;
     size_t count;
     struct sieve_action *actions = sieve_actions(run, &count);
@@ -126,9 +155,14 @@ static enum sieve_outcome redirect_run(struct sieve_run *run, const struct sieve
     struct slice text = sieve_string(run, SLOT_TEXT);
     struct sieve_mailbox target;
     sieve_charge(run, ACTION_STEPS + text.n);
-    if (!sieve_mailbox_parse(text, &run->scratch, &target))
-        return sieve_fail(run, "cannot redirect to \"%.*s\": not a valid address", SHOWN(text));
     struct sieve_action action = {.kind = SIEVE_REDIRECT, .copy = sieve_op_has(op, SLOT_COPY)};
+    if (!sieve_mailbox_parse(text, &run->scratch, &target)) {
+        if (!sieve_tainted(run) || (sieve_by_operator(run) && !action.copy))
+            return sieve_fail(run, "cannot redirect to \"%.*s\": not a valid address", SHOWN(text));
+        action.redirect.address = arena_copy(&run->arena, sieve_text_cut(text, SIEVE_ADDRESS_MAX));
+        action.failure = "not a valid address";
+        return sieve_action_add(run, action);
+    }
     run->stage.keep_canceled |= !action.copy;
     size_t count;
     struct sieve_action *actions = sieve_actions(run, &count);

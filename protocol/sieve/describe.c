@@ -44,6 +44,8 @@ static void store_describe(const struct sieve_store *store, struct buf *out)
     quoted_write(out, " ", store->mailbox);
     if (store->implicit)
         buf_append_str(out, " (implicit)");
+    if (store->quarantine)
+        buf_append_str(out, " in Junk");
     words_write(out, " specialuse", (struct sieve_strings){&store->special_use, store->special_use.n > 0});
     if (store->create)
         buf_append_str(out, " create");

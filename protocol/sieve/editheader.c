@@ -1,9 +1,14 @@
 /* The commands addheader and deleteheader (RFC 5293). The view holds the edits and knows the protected fields. */
 #include "protocol/sieve/compiler.h"
+#include "protocol/sieve/compose_field.h"
 #include "protocol/sieve/run.h"
 
 enum { SLOT_VALUE = SLOT_OWN };
-enum { EDIT_STEPS = 20 };
+enum {
+    EDIT_STEPS = 20,
+    ADDED_FIELD_MAX = 2048,   /* bytes of name and value */
+    TAINTED_VALUE_MAX = 8192, /* a value with text from the message is truncated to this instead */
+};
 
 /* These return NULL, or what is wrong. */
 static const char *name_problem(struct slice name)
@@ -13,7 +18,7 @@ static const char *name_problem(struct slice name)
 
 static const char *value_problem(struct slice value)
 {
-    if (value.n > SIEVE_ADDED_FIELD_MAX)
+    if (value.n > ADDED_FIELD_MAX)
         return "is too long for an added header field";
     return sieve_field_value_valid(value) ? NULL : "is not a valid header field value";
 }
@@ -38,16 +43,29 @@ static bool addheader_compile(struct sieve_compiler *c, struct sieve_op *op)
            constant_check(c, sieve_op_arg(op, SLOT_VALUE), value_problem);
 }
 
+/* On one line, with spaces for control characters and U+FFFD for invalid UTF-8. */
+static struct slice value_repair(struct sieve_run *run, struct slice value)
+{
+    buf_clear(&run->unfolded);
+    sieve_line_write(value, TAINTED_VALUE_MAX, &run->unfolded);
+    return buf_slice(&run->unfolded);
+}
+
 static enum sieve_outcome addheader_run(struct sieve_run *run, const struct sieve_op *op)
 {
     struct slice name = sieve_string(run, SLOT_NAMES), value = sieve_string(run, SLOT_VALUE);
-    if (!value_check(run, name, name_problem) || !value_check(run, value, value_problem))
+    if (sieve_tainted(run) && name_problem(name))
+        return SIEVE_TRUE;
+    if (sieve_tainted(run))
+        value = value_repair(run, value);
+    else if (!value_check(run, name, name_problem) || !value_check(run, value, value_problem))
         return SIEVE_FAILED;
+    else if (name.n + value.n > ADDED_FIELD_MAX)
+        return sieve_fail(run, "an added header field can have up to %d bytes", ADDED_FIELD_MAX);
     sieve_charge(run, EDIT_STEPS + value.n / 8);
     int err = sieve_view_field_add(run->view, name, value, sieve_op_has(op, SLOT_LAST));
     if (err == ERR_TOOBIG)
-        return sieve_fail(run, "a script can add %d header fields of up to %d bytes each", SIEVE_ADDED_FIELDS_MAX,
-                          SIEVE_ADDED_FIELD_MAX);
+        return sieve_fail_limit(run, "more than %d added header fields", SIEVE_ADDED_FIELDS_MAX);
     if (err && err != ERR_DENIED)
         return sieve_fail(run, "cannot add the header field %.*s: %s", SHOWN(name), err_text(err));
     return SIEVE_TRUE;
@@ -61,7 +79,8 @@ static bool deleteheader_compile(struct sieve_compiler *c, struct sieve_op *op)
 static enum sieve_outcome deleteheader_run(struct sieve_run *run, const struct sieve_op *op)
 {
     struct sieve_progress *p = &run->progress;
-    if (p->cursor.phase == CURSOR_NEW && !value_check(run, sieve_string(run, SLOT_NAMES), name_problem))
+    if (p->cursor.phase == CURSOR_NEW && !sieve_tainted(run) &&
+        !value_check(run, sieve_string(run, SLOT_NAMES), name_problem))
         return SIEVE_FAILED;
     enum sieve_outcome outcome = p->match.busy ? SIEVE_TRUE : sieve_field_next(run, op, &p->field);
     if (outcome != SIEVE_TRUE)

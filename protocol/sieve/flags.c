@@ -6,7 +6,7 @@ enum { SLOT_VARIABLE = SLOT_OWN };
 enum {
     FLAGS_MAX = 128,      /* in a variable or an action; further ones are ignored */
     KEYWORD_LENGTH = 100, /* the longest that a mailbox accepts */
-    WORDS_MAX = 4096,     /* in the argument of one command */
+    WORDS_MAX = 4096,     /* in the argument of one command; likewise */
 };
 
 /* Without duplicates. As text it fits in a variable. */
@@ -45,8 +45,7 @@ static void set_change(struct flag_set *set, struct slice word, bool add)
     }
 }
 
-/* Returns false if there are too many words, which a variable never has. */
-static bool set_apply(struct sieve_run *run, struct flag_set *set, struct sieve_strings texts, bool add)
+static void set_apply(struct sieve_run *run, struct flag_set *set, struct sieve_strings texts, bool add)
 {
     size_t words = 0;
     for (size_t i = 0; i < texts.count; i++) {
@@ -54,23 +53,17 @@ static bool set_apply(struct sieve_run *run, struct flag_set *set, struct sieve_
         sieve_charge(run, 1 + text.n / SIEVE_BYTES_PER_STEP);
         for (struct slice word; (word = sieve_word_take(&text)).n > 0;) {
             if (++words > WORDS_MAX)
-                return false;
+                return;
             sieve_charge(run, 1 + set->length / SIEVE_BYTES_PER_STEP);
             set_change(set, word, add);
         }
     }
-    return true;
 }
 
 static void set_parse(struct sieve_run *run, struct flag_set *set, struct slice text)
 {
     set_clear(set);
     set_apply(run, set, (struct sieve_strings){&text, 1}, true);
-}
-
-static enum sieve_outcome words_fail(struct sieve_run *run)
-{
-    return sieve_fail(run, "more than %d flags in one command", WORDS_MAX);
 }
 
 static struct sieve_strings set_keep(struct sieve_run *run, const struct flag_set *set)
@@ -90,14 +83,12 @@ struct sieve_strings sieve_flags_of_text(struct sieve_run *run, struct slice tex
     return set_keep(run, &set);
 }
 
-enum sieve_outcome sieve_flags_of_op(struct sieve_run *run, struct sieve_strings *flags_r)
+struct sieve_strings sieve_flags_of_op(struct sieve_run *run)
 {
     struct flag_set set;
     set_parse(run, &set, sieve_op_has(run->op, SLOT_FLAGS) ? (struct slice){0} : buf_slice(&run->flags));
-    if (!set_apply(run, &set, sieve_strings(run, SLOT_FLAGS), true))
-        return words_fail(run);
-    *flags_r = set_keep(run, &set);
-    return SIEVE_TRUE;
+    set_apply(run, &set, sieve_strings(run, SLOT_FLAGS), true);
+    return set_keep(run, &set);
 }
 
 void sieve_flags_write(struct sieve_strings flags, struct buf *out)
@@ -127,8 +118,7 @@ static enum sieve_outcome change_run(struct sieve_run *run, const struct sieve_o
     struct buf *variable = sieve_op_has(op, SLOT_VARIABLE) ? sieve_variable(run, op->operand) : &run->flags;
     struct flag_set set;
     set_parse(run, &set, replace ? (struct slice){0} : buf_slice(variable));
-    if (!set_apply(run, &set, sieve_strings(run, SLOT_FLAGS), add))
-        return words_fail(run);
+    set_apply(run, &set, sieve_strings(run, SLOT_FLAGS), add);
     struct buf text = {0};
     sieve_flags_write((struct sieve_strings){set.items, set.count}, &text);
     buf_close(variable);

@@ -204,7 +204,9 @@ static enum sieve_outcome envelope_next(struct sieve_run *run, const struct siev
         part++;
     if (part == COUNT_OF(values))
         return SIEVE_AGAIN;
-    run->result.read_recipient |= slice_ieq(name, SLICE_LITERAL("to"));
+    bool recipient = slice_ieq(name, SLICE_LITERAL("to"));
+    run->result.read_recipient |= recipient;
+    run->result.operator_read_recipient |= recipient && sieve_by_operator(run);
     struct sieve_address address = {.all = values[part]};
     /* The null sender is matched as the empty string (RFC 5228 5.4), but does not count (RFC 5231 4.2). */
     if (address.all.n == 0 && (part > 0 || op->matching->type == MATCH_COUNT))

@@ -1,11 +1,13 @@
 /* fileinto (RFC 5228 4.1) with :copy (RFC 3894), and the extensions mailbox (RFC 5490 3) and special-use (RFC 8579). */
 #include "protocol/sieve/compiler.h"
+#include "protocol/sieve/compose_field.h"
 #include "protocol/sieve/run.h"
 
 #include "base/utf8.h"
 
 enum { SLOT_MAILBOX = SLOT_OWN, SLOT_USE, SLOT_COPY, SLOT_CREATE };
 enum { NAME_MAX_BYTES = 4096, USE_MAX_BYTES = 64 };
+enum { REPAIRED_BYTES_MAX = 1000, REPAIRED_LEVELS_MAX = 20 }; /* what the store accepts */
 
 static bool name_valid(struct slice name)
 {
@@ -42,11 +44,49 @@ static bool fileinto_compile(struct sieve_compiler *c, struct sieve_op *op)
     return uses_compile(c, op);
 }
 
+static void level_repair(struct slice level, struct buf *out)
+{
+    if (level.n == 0 || slice_eq(level, SLICE_LITERAL(".")) || slice_eq(level, SLICE_LITERAL("..")))
+        level = SLICE_LITERAL("_");
+    for (size_t at = 0; at < level.n;) {
+        int32_t code;
+        int n = utf8_step(level.p + at, level.n - at, &code);
+        struct slice character = slice_make(level.p + at, n > 0 ? (size_t)n : 1);
+        buf_append_slice(out, sieve_text_printable(character) ? character : SLICE_LITERAL("_"));
+        at += character.n;
+    }
+}
+
+/* Truncates a name that has text from the message, and writes "_" for each invalid character or level. */
+static struct slice name_repair(struct sieve_run *run, struct slice name)
+{
+    struct buf *out = &run->unfolded;
+    buf_clear(out);
+    size_t max = sieve_text_is_ascii(name) ? REPAIRED_BYTES_MAX : REPAIRED_BYTES_MAX / 3; /* NFC can triple it */
+    name = sieve_text_cut(name, max);
+    sieve_charge(run, name.n / 4);
+    for (unsigned depth = 1;; depth++) {
+        struct slice level = slice_first(name, slice_find(name, '/'));
+        level_repair(level, out);
+        if (level.n == name.n || buf_len(out) + sizeof "/..." > max)
+            break;
+        buf_append_byte(out, depth < REPAIRED_LEVELS_MAX ? '/' : '_');
+        name = slice_from(name, level.n + 1);
+    }
+    return arena_copy(&run->arena, sieve_text_cut(buf_slice(out), max));
+}
+
 static enum sieve_outcome fileinto_run(struct sieve_run *run, const struct sieve_op *op)
 {
     struct sieve_action action = {.kind = SIEVE_FILEINTO, .copy = sieve_op_has(op, SLOT_COPY)};
     struct sieve_store *store = &action.store;
-    store->mailbox = sieve_string_keep(run, SLOT_MAILBOX);
+    struct slice name = sieve_string(run, SLOT_MAILBOX);
+    bool repair = sieve_tainted(run) && !sieve_arg_constant(sieve_op_arg(op, SLOT_MAILBOX), 0);
+    if (repair && name.n == 0 && !sieve_by_operator(run)) {
+        action.failure = "the mailbox name is empty";
+        return sieve_action_add(run, action);
+    }
+    store->mailbox = repair && name.n > 0 ? name_repair(run, name) : sieve_string_keep(run, SLOT_MAILBOX);
     store->special_use = sieve_string_keep(run, SLOT_USE);
     store->create = sieve_op_has(op, SLOT_CREATE);
     if (!name_valid(store->mailbox))

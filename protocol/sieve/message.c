@@ -21,8 +21,8 @@ static void header_index(struct sieve_header *h, struct sieve_cache *cache, stru
     struct sieve_field f = {.cache = cache};
     size_t at = 0;
 
-    *h = (struct sieve_header){.text = slice_first(text, 0)};
-    while (h->n < SIEVE_FIELDS_MAX && header_next(text, &at, &f.source) && !(cut && at == text.n)) {
+    *h = (struct sieve_header){.text = slice_first(text, 0), .cut = cut};
+    while (header_next(text, &at, &f.source) && !(cut && at == text.n)) {
         buf_append(&fields, &f, sizeof(f));
         h->text.n = at;
         h->n++;
@@ -116,6 +116,7 @@ static void parts_load(struct sieve_message *m, struct slice summary, uint64_t h
         buf_clear(&parts);
         buf_append(&parts, &whole, sizeof(whole));
         m->part_n = 1;
+        m->cache->parts_hidden = "the MIME structure cannot be read";
     }
     m->parts = arena_alloc(&m->cache->arena, buf_len(&parts));
     ENSURE(parts.base != NULL);
@@ -131,23 +132,6 @@ uint32_t sieve_message_part_end(const struct sieve_message *m, uint32_t part)
     return m->parts[part].end;
 }
 
-static int part_header_gather(struct sieve_view *v, uint32_t part)
-{
-    const struct sieve_part *p = &v->message->parts[part];
-
-    if (v->gathered_part != part)
-        buf_clear(&v->gathered);
-    v->gathered_part = part;
-    for (size_t n; (n = buf_len(&v->gathered)) < p->header_n;) {
-        struct slice bytes;
-        int status = sieve_view_read(v, p->record.header_at + n, p->header_n - n, &bytes);
-        if (status)
-            return status;
-        buf_append_slice(&v->gathered, bytes);
-    }
-    return 0;
-}
-
 int sieve_part_header(struct sieve_view *v, uint32_t part, const struct sieve_header **header_r)
 {
     ENSURE(part < v->message->part_n);
@@ -159,7 +143,7 @@ int sieve_part_header(struct sieve_view *v, uint32_t part, const struct sieve_he
     pthread_mutex_unlock(&cache->lock);
     if (*header_r)
         return 0;
-    int status = part_header_gather(v, part);
+    int status = sieve_view_gather(v, p->record.header_at, p->header_n);
     if (status)
         return status;
     pthread_mutex_lock(&cache->lock);
@@ -207,6 +191,7 @@ void sieve_message_free(struct sieve_message **mp)
     *mp = NULL;
     if (!m)
         return;
+    sieve_memos_close(m->cache);
     arena_close(&m->cache->arena);
     pthread_mutex_destroy(&m->cache->lock);
     mem_free(m->cache);

@@ -15,13 +15,15 @@
 
 enum {
     SIEVE_HEADER_MAX = 1 << 20,   /* bytes of the header that scripts see, and again of all part headers together */
-    SIEVE_FIELDS_MAX = 10000,     /* fields of one header that scripts see */
     SIEVE_FIELD_NAME_MAX = 900,   /* of an added field */
-    SIEVE_ADDED_FIELD_MAX = 2048, /* name and value of an added field */
     SIEVE_ADDED_FIELDS_MAX = 64,  /* for each run */
     SIEVE_BODY_TYPES_MAX = 256,   /* further content types of one body test are ignored */
     SIEVE_BODY_PIECE = 16 * 1024, /* bytes of the message that one sieve_body_next decodes at most */
 };
+
+#define SIEVE_HEADER_CUT "the header is larger than 1 MiB"
+
+struct sieve_script;
 
 /* ---- the shared message ---- */
 
@@ -98,15 +100,26 @@ uint64_t sieve_view_size(const struct sieve_view *v);
  * parts, the header is read on first use. The list (not its fields) is valid until the next sieve_view_fields of this view;
  * edits do not change it. */
 int sieve_view_fields(struct sieve_view *v, uint32_t part, struct slice name, struct sieve_fields *fields_r);
+/* Whether sieve_view_fields has searched a header that was cut at SIEVE_HEADER_MAX since the last call. */
+bool sieve_view_header_missed(struct sieve_view *v);
+/* Checks whether a limit hides MIME parts or their content. One call checks one part; repeat it until *done_r is set.
+ * *hidden_r is then NULL or a static text that names the limit. */
+int sieve_view_parts_check(struct sieve_view *v, bool *done_r, const char **hidden_r);
+/* The outcome of a test that depends only on the body, shared by all views of the message. `test` is an address within the
+ * script. The get returns false if the outcome is not known. */
+bool sieve_view_memo_get(const struct sieve_view *v, const void *test, bool *matched_r);
+void sieve_view_memo_put(struct sieve_view *v, const struct sieve_script *script, const void *test, bool matched);
 
 /* Adds a field at the top of the header, or at its end. The value is encoded and folded as needed. Returns 0;
  * ERR_DENIED for a protected field, which a script ignores (RFC 5293 6); ERR_INVALID for an invalid name or value;
- * ERR_TOOBIG beyond SIEVE_ADDED_FIELD_MAX or SIEVE_ADDED_FIELDS_MAX. */
+ * ERR_TOOBIG beyond SIEVE_FIELD_NAME_MAX or SIEVE_ADDED_FIELDS_MAX. */
 int sieve_view_field_add(struct sieve_view *v, struct slice name, struct slice value, bool last);
 /* Deletes a field that sieve_view_fields gave for part 0. Returns 0, or ERR_DENIED for a protected field. */
 int sieve_view_field_delete(struct sieve_view *v, const struct sieve_field *f);
 /* The number of edits so far. An action applies to the header as it was when the action ran (RFC 5293 7), so it records this. */
 uint32_t sieve_view_edits(const struct sieve_view *v);
+/* Undoes all but that many edits. Fields that they added become invalid. */
+void sieve_view_edits_undo(struct sieve_view *v, uint32_t edits);
 /* Appends the header as it was after that many edits, without the empty line. */
 void sieve_view_header_write(const struct sieve_view *v, uint32_t edits, struct buf *out);
 
@@ -129,6 +142,7 @@ struct sieve_body *sieve_body_new(struct sieve_view *v, enum sieve_transform tra
                                   size_t type_n);
 /* The :text transform of one part, without those below it: one string, or none if it is not text (RFC 5703 7). */
 struct sieve_body *sieve_body_new_part(struct sieve_view *v, uint32_t part);
+bool sieve_body_is_raw(const struct sieve_body *b);
 int sieve_body_next(struct sieve_body *b, struct sieve_piece *piece_r);
 /* Drops the rest of the current string: the next piece is the first of the next string. */
 void sieve_body_skip(struct sieve_body *b);

@@ -25,7 +25,7 @@ struct segment {
 struct sieve_body {
     struct sieve_view *view;
     struct buf segments; /* those that are not open yet, in message order */
-    bool is_open;
+    bool is_open, is_raw;
     struct segment current; /* the range shrinks as it is read */
     struct readable readable;
     struct transfer transfer;
@@ -112,6 +112,7 @@ struct sieve_body *sieve_body_new(struct sieve_view *v, enum sieve_transform tra
     const struct sieve_message *m = v->message;
     struct sieve_body *b = body_new(v);
 
+    b->is_raw = transform == SIEVE_BODY_RAW;
     if (!m->has_body)
         return b;
     if (transform == SIEVE_BODY_CONTENT)
@@ -132,20 +133,43 @@ struct sieve_body *sieve_body_new_part(struct sieve_view *v, uint32_t part)
     return b;
 }
 
+bool sieve_body_is_raw(const struct sieve_body *b)
+{
+    return b->is_raw;
+}
+
 /* ---- decoding ---- */
 
-static void segment_open(struct sieve_body *b)
+/* The summary drops parameters once long fields have used up its budget. The part's header still has the charset. */
+static int charset_restore(struct sieve_body *b, struct mime_record *r)
+{
+    const struct sieve_header *h;
+    if (r->charset.n > 0 || (b->current.decoding != DECODE_CHARSET && b->current.decoding != DECODE_TEXT))
+        return 0;
+    int status = sieve_part_header(b->view, b->current.part, &h);
+    if (status)
+        return status;
+    struct sieve_fields types = sieve_header_fields(h, SLICE_LITERAL("content-type"));
+    for (size_t i = 0; i < types.n && r->charset.n == 0; i++)
+        r->charset = mime_value_param(sieve_field_mime(types.v[i]), "charset");
+    return 0;
+}
+
+static int segment_open(struct sieve_body *b)
 {
     struct slice segments = buf_slice(&b->segments);
     ENSURE(segments.n >= sizeof(b->current));
     memcpy(&b->current, segments.p, sizeof(b->current));
+    struct mime_record r = b->view->message->parts[b->current.part].record;
+    int status = charset_restore(b, &r);
+    if (status)
+        return status;
     buf_consume(&b->segments, sizeof(b->current));
     b->is_open = true;
     b->given = 0;
     b->epilogue = BEFORE_DELIMITER;
     buf_clear(&b->out);
 
-    struct mime_record r = b->view->message->parts[b->current.part].record;
     if (b->current.decoding == DECODE_TRANSFER)
         transfer_open(&b->transfer, r.encoding);
     if (b->current.decoding == DECODE_CHARSET) {
@@ -156,6 +180,7 @@ static void segment_open(struct sieve_body *b)
     }
     if (b->current.decoding == DECODE_CHARSET || b->current.decoding == DECODE_TEXT)
         readable_init(&b->readable, &r);
+    return 0;
 }
 
 static struct slice line_end_trim(struct slice s)
@@ -228,11 +253,13 @@ int sieve_body_next(struct sieve_body *b, struct sieve_piece *piece_r)
     *piece_r = (struct sieve_piece){.done = !b->is_open && buf_len(&b->segments) == 0};
     if (piece_r->done)
         return 0;
+    int status = 0;
     if (!b->is_open) {
         decoders_close(b); /* only now, because the last piece pointed into them */
-        segment_open(b);
+        status = segment_open(b);
     }
-    int status = s->n ? sieve_view_read(b->view, s->at, s->n < SIEVE_BODY_PIECE ? s->n : SIEVE_BODY_PIECE, &in) : 0;
+    if (status == 0 && s->n > 0)
+        status = sieve_view_read(b->view, s->at, s->n < SIEVE_BODY_PIECE ? s->n : SIEVE_BODY_PIECE, &in);
     if (status)
         return status;
     s->at += in.n;

@@ -83,7 +83,8 @@ static bool address_add(void *arg, const struct mime_address *a)
     bool quoted = entry.all.n > a->mailbox.n + 1 + a->host.n;
     entry.local = quoted ? arena_copy(l->arena, a->mailbox) : slice_first(entry.all, a->mailbox.n);
     buf_append(&l->entries, &entry, sizeof(entry));
-    return ++l->n < MIME_ADDRESSES_MAX;
+    l->n++;
+    return true;
 }
 
 static void addresses_decode(struct sieve_decoded *d, struct arena *a)

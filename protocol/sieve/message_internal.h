@@ -12,6 +12,9 @@
 struct sieve_cache {
     pthread_mutex_t lock;
     struct arena arena;
+    uint32_t parts_checked; /* message_check.c */
+    const char *parts_hidden;
+    struct buf memos; /* message_memo.c */
 };
 
 struct sieve_decoded;
@@ -26,6 +29,7 @@ struct sieve_header {
     struct sieve_field *fields;
     const struct sieve_field **by_name; /* equal names in header order */
     size_t n;
+    bool cut; /* there are more fields */
 };
 
 struct sieve_part {
@@ -60,8 +64,9 @@ struct sieve_view {
     size_t added_n;
     uint32_t *deleted_at; /* for each original field, as in sieve_added; NULL until the first is deleted */
     struct buf list;      /* the last result of sieve_view_fields */
-    struct buf gathered;  /* the header of this part, while the reader is busy: */
-    uint32_t gathered_part;
+    struct buf gathered;  /* of sieve_view_gather: the message from this offset on */
+    uint64_t gathered_at;
+    bool header_missed;
 };
 
 struct sieve_fields sieve_header_fields(const struct sieve_header *h, struct slice name);
@@ -69,5 +74,8 @@ struct sieve_fields sieve_header_fields(const struct sieve_header *h, struct sli
 int sieve_part_header(struct sieve_view *v, uint32_t part, const struct sieve_header **header_r);
 /* At least one and at most n bytes from `at` on; n > 0. */
 int sieve_view_read(struct sieve_view *v, uint64_t at, uint64_t n, struct slice *bytes_r);
+/* Makes v->gathered the n bytes from `at` on. It keeps what it has read if the reader is busy. */
+int sieve_view_gather(struct sieve_view *v, uint64_t at, size_t n);
+void sieve_memos_close(struct sieve_cache *cache);
 
 #endif

@@ -67,6 +67,28 @@ int sieve_view_read(struct sieve_view *v, uint64_t at, uint64_t n, struct slice 
     return bytes_r->n > 0 ? 0 : ERR_CORRUPT;
 }
 
+int sieve_view_gather(struct sieve_view *v, uint64_t at, size_t n)
+{
+    if (v->gathered_at != at || buf_len(&v->gathered) > n)
+        buf_clear(&v->gathered);
+    v->gathered_at = at;
+    for (size_t have; (have = buf_len(&v->gathered)) < n;) {
+        struct slice bytes;
+        int status = sieve_view_read(v, at + have, n - have, &bytes);
+        if (status)
+            return status;
+        buf_append_slice(&v->gathered, bytes);
+    }
+    return 0;
+}
+
+bool sieve_view_header_missed(struct sieve_view *v)
+{
+    bool missed = v->header_missed;
+    v->header_missed = false;
+    return missed;
+}
+
 uint64_t sieve_view_size(const struct sieve_view *v)
 {
     return v->size;
@@ -118,6 +140,7 @@ int sieve_view_fields(struct sieve_view *v, uint32_t part, struct slice name, st
     if (status)
         return status;
     *fields_r = sieve_header_fields(h, name);
+    v->header_missed |= part == 0 && h->cut;
     if (part > 0 || v->edits == 0)
         return 0;
     buf_clear(&v->list);
@@ -173,8 +196,7 @@ int sieve_view_field_add(struct sieve_view *v, struct slice name, struct slice v
         return ERR_INVALID;
     if (is_protected(name, true))
         return ERR_DENIED;
-    if (name.n > SIEVE_FIELD_NAME_MAX || name.n + value.n > SIEVE_ADDED_FIELD_MAX ||
-        v->added_n == SIEVE_ADDED_FIELDS_MAX)
+    if (name.n > SIEVE_FIELD_NAME_MAX || v->added_n == SIEVE_ADDED_FIELDS_MAX)
         return ERR_TOOBIG;
     if (!sieve_field_value_valid(value))
         return ERR_INVALID;
@@ -215,4 +237,25 @@ int sieve_view_field_delete(struct sieve_view *v, const struct sieve_field *f)
         v->size -= f->source.line.n;
     }
     return 0;
+}
+
+static void deletion_undo(struct sieve_view *v, const struct sieve_field *f, uint32_t *deleted_at, uint32_t edits)
+{
+    if (*deleted_at <= edits)
+        return;
+    *deleted_at = 0;
+    v->size += f->source.line.n;
+}
+
+void sieve_view_edits_undo(struct sieve_view *v, uint32_t edits)
+{
+    const struct sieve_header *h = &v->message->header;
+
+    for (size_t i = 0; v->deleted_at && i < h->n; i++)
+        deletion_undo(v, &h->fields[i], &v->deleted_at[i], edits);
+    for (size_t i = 0; i < v->added_n; i++)
+        deletion_undo(v, &v->added[i].field, &v->added[i].deleted_at, edits);
+    while (v->added_n > 0 && v->added[v->added_n - 1].added_at > edits)
+        v->size -= v->added[--v->added_n].field.source.line.n;
+    v->edits = edits;
 }

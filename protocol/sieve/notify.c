@@ -1,10 +1,12 @@
 /* The enotify extension (RFC 5435) with the mailto method (RFC 5436). */
+#include "base/percent.h"
 #include "protocol/sieve/compiler.h"
 #include "protocol/sieve/compose_address.h"
+#include "protocol/sieve/compose_field.h"
 #include "protocol/sieve/run.h"
 
 enum { SLOT_METHOD = SLOT_OWN, SLOT_FROM, SLOT_IMPORTANCE, SLOT_OPTIONS, SLOT_MESSAGE };
-enum { IMPORTANCE_DEFAULT = 2, URI_STEPS = 20 };
+enum { IMPORTANCE_DEFAULT = 2, URI_STEPS = 20, REPAIRED_VALUE_MAX = 2048 };
 
 /* option = l-d *l-d-p "=" *(%x01-09 / %x0B-0C / %x0E-FF). mailto has no options, so only the syntax matters. */
 static bool option_valid(struct slice option)
@@ -95,6 +97,36 @@ static bool recipients_filter(struct sieve_run *run, struct sieve_strings *recip
     return true;
 }
 
+/* Rewrites the value of each field of the URI as one percent-encoded line. Text that is not a field is left out. */
+static struct slice uri_repair(struct sieve_run *run, struct slice uri)
+{
+    struct buf out = {0}, decoded = {0}, line = {0};
+    size_t query = slice_find(uri, '?');
+    uint8_t separator = '?';
+    buf_append_slice(&out, slice_first(uri, query));
+    for (struct slice rest = slice_from(uri, query + 1); rest.n > 0;) {
+        struct slice field = slice_first(rest, slice_find(rest, '&')),
+                     name = slice_first(field, slice_find(field, '='));
+        rest = slice_from(rest, field.n + 1);
+        if (name.n == field.n || !sieve_text_is_atom(name) || slice_find(name, ':') < name.n)
+            continue;
+        buf_clear(&decoded);
+        buf_clear(&line);
+        (void)percent_decode_append(slice_from(field, name.n + 1), &decoded); /* a stray "%" stands for itself */
+        sieve_line_write(buf_slice(&decoded), REPAIRED_VALUE_MAX, &line);
+        buf_append_byte(&out, separator);
+        percent_encode(name, PERCENT_UNRESERVED, &out);
+        buf_append_byte(&out, '=');
+        percent_encode(buf_slice(&line), PERCENT_UNRESERVED, &out);
+        separator = '&';
+    }
+    uri = arena_copy(&run->scratch, buf_slice(&out));
+    buf_close(&out);
+    buf_close(&decoded);
+    buf_close(&line);
+    return uri;
+}
+
 static enum sieve_outcome notify_run(struct sieve_run *run, const struct sieve_op *op)
 {
     struct sieve_action action = {.kind = SIEVE_NOTIFY};
@@ -104,10 +136,18 @@ static enum sieve_outcome notify_run(struct sieve_run *run, const struct sieve_o
     struct err_detail e;
     n->from = sieve_string_keep(run, SLOT_FROM);
     sieve_charge(run, URI_STEPS + uri.n + n->from.n);
-    if (sieve_mailto_parse(uri, &run->arena, n, &e))
+    int err = sieve_mailto_parse(uri, &run->arena, n, &e);
+    if (err && sieve_tainted(run) && sieve_mailto_parse(uri_repair(run, uri), &run->arena, n, &e))
+        return sieve_action_add(run, (struct sieve_action){.kind = SIEVE_NOTIFY,
+                                                           .notify.importance = (uint8_t)op->operand,
+                                                           .failure = "not a valid notification method"});
+    if (err && !sieve_tainted(run))
         return sieve_fail(run, "invalid notification method \"%.*s\": %s", SHOWN(uri), e.text);
-    if (sieve_op_has(op, SLOT_FROM) && !sieve_mailbox_parse(n->from, &run->scratch, &from))
-        return sieve_fail(run, "\"%.*s\" is not a valid address", SHOWN(n->from));
+    if (sieve_op_has(op, SLOT_FROM) && !sieve_mailbox_parse(n->from, &run->scratch, &from)) {
+        if (!sieve_tainted(run))
+            return sieve_fail(run, "\"%.*s\" is not a valid address", SHOWN(n->from));
+        n->from = (struct slice){0};
+    }
     if (!recipients_filter(run, &n->to) || !recipients_filter(run, &n->cc))
         return SIEVE_FAILED;
     if (sieve_op_has(op, SLOT_MESSAGE))

@@ -1,7 +1,8 @@
 /* The Sieve interpreter: runs a sequence of scripts in turns, and decides on the implicit keep (RFC 5228 2.10). */
 #include "protocol/sieve/run.h"
 
-/* Of run->arena. Only a loop that builds actions from variables comes near it. */
+enum { MEMO_STEPS = 10 };
+/* Of run->arena, for each stage. Only a loop that builds actions from variables comes near it. */
 enum { RESULT_MEMORY_MAX = 16 * 1024 * 1024 };
 
 struct sieve_strings sieve_strings(const struct sieve_run *run, unsigned slot)
@@ -31,20 +32,37 @@ struct sieve_origin sieve_origin_here(struct sieve_run *run)
     return origin;
 }
 
+/* A sender can provoke the error of a comparison, or of a command with its text, but `error` is the script's own choice. */
 enum sieve_outcome sieve_fail(struct sieve_run *run, const char *format, ...)
 {
+    const struct sieve_op *op = run->op;
+    bool tainted = sieve_tainted(run);
     va_list args;
+    run->fault = (struct sieve_fault){
+        .origin = sieve_origin_here(run),
+        .quotes_message = tainted,
+        .quarantines = op && (op->matching || (tainted && op->command->extension != EXT_IHAVE)),
+    };
     va_start(args, format);
-    sieve_error_format(&run->result.error, run->op ? run->op->at : (struct sieve_position){0}, format, args);
+    sieve_error_format(&run->fault.error, op ? op->at : (struct sieve_position){0}, format, args);
     va_end(args);
-    run->result.error_origin = sieve_origin_here(run);
-    run->result.failed = true;
+    return SIEVE_FAILED;
+}
+
+enum sieve_outcome sieve_fail_limit(struct sieve_run *run, const char *format, ...)
+{
+    va_list args;
+    run->fault = (struct sieve_fault){.origin = sieve_origin_here(run), .quarantines = true};
+    va_start(args, format);
+    sieve_error_format(&run->fault.error, run->op->at, format, args);
+    va_end(args);
     return SIEVE_FAILED;
 }
 
 enum sieve_outcome sieve_read_error(struct sieve_run *run, int err)
 {
-    return err == ERR_BUSY ? SIEVE_BLOCKED_ON_BODY : sieve_fail(run, "cannot read the message: %s", err_text(err));
+    return err == ERR_BUSY ? SIEVE_BLOCKED_ON_BODY
+                           : sieve_fail_limit(run, "cannot read the message: %s", err_text(err));
 }
 
 enum sieve_outcome sieve_answer(struct sieve_run *run, int answer, const char *what)
@@ -113,34 +131,71 @@ static void implicit_keep_add(struct sieve_run *run, struct slice flags, uint32_
 
 static void run_finish(struct sieve_run *run)
 {
-    run->result.actions = sieve_actions(run, &run->result.count);
+    struct sieve_action *actions = sieve_actions(run, &run->result.count);
+    for (size_t i = 0; i < run->result.count; i++)
+        if (actions[i].kind == SIEVE_KEEP)
+            actions[i].store.quarantine = run->result.quarantined;
+    run->result.actions = actions;
+    run->result.faults = (const struct sieve_fault *)buf_slice(&run->faults).p;
+    run->result.fault_count = buf_len(&run->faults) / sizeof(struct sieve_fault);
+    run->result.failed = run->result.fault_count > 0;
+    if (run->result.faults && run->result.failed) {
+        run->result.error = run->result.faults[0].error;
+        run->result.error_origin = run->result.faults[0].origin;
+    }
     run->result.steps = run->searcher.steps;
     if (run->fallback_flags.n > 0)
         run->result.fallback.flags = sieve_flags_of_text(run, run->fallback_flags);
     run->done = true;
 }
 
-static void run_finish_failed(struct sieve_run *run)
+static void stage_flags_restore(struct sieve_run *run)
 {
-    op_end(run);
+    buf_clear(&run->flags);
+    buf_append_slice(&run->flags, run->stage.flags);
+}
+
+/* Undoes the stage because of run->fault. It then ends like an empty script. */
+static void stage_fail(struct sieve_run *run)
+{
     stage_close(run);
+    run->op = NULL;
     buf_truncate(&run->actions, run->stage.first_action * sizeof(struct sieve_action));
+    stage_flags_restore(run);
+    sieve_view_edits_undo(run->view, run->stage.edits);
+    run->stage.keep_canceled = false;
     run->kept_by.line = 0;
-    implicit_keep_add(run, run->stage.flags, run->stage.edits);
-    run_finish(run);
+    run->fault.quarantines &= sieve_by_operator(run);
+    run->operator_failed |= sieve_by_operator(run);
+    run->result.quarantined |= run->fault.quarantines;
+    buf_append(&run->faults, &run->fault, sizeof run->fault);
+}
+
+static uint64_t stage_steps(const struct sieve_run *run)
+{
+    uint64_t steps = SIEVE_STEPS_MAX + SIEVE_STEPS_PER_BYTE * sieve_view_size(run->view);
+    uint64_t most = sieve_by_operator(run) ? run->env.operator_steps_max : run->env.steps_max;
+    return most && most < steps ? most : steps;
 }
 
 static void stage_start(struct sieve_run *run, size_t index)
 {
+    const struct sieve_stage *stage = &run->stages[index];
     run->stage.index = index;
     sieve_actions(run, &run->stage.first_action);
-    uint64_t steps = run->env.steps_max ? run->env.steps_max : SIEVE_STEPS_MAX;
-    run->stage.steps_max = steps > UINT64_MAX - run->searcher.steps ? UINT64_MAX : run->searcher.steps + steps;
+    run->stage.steps_max = run->searcher.steps + stage_steps(run);
+    run->stage.memory_max = run->arena.total + RESULT_MEMORY_MAX;
     run->stage.edits = sieve_view_edits(run->view);
     run->stage.flags = buf_len(&run->flags) ? arena_copy(&run->arena, buf_slice(&run->flags)) : (struct slice){0};
-    run->stage.keep_canceled = false;
-    /* It cannot fail: one script has no more global variables than a stage may have. */
-    sieve_frame_push(run, run->stages[index].script, run->stages[index].name);
+    run->stage.keep_canceled = run->stage.tainted = run->stage.branched = false;
+    if (stage->script) {
+        /* It cannot fail: one script has no more global variables than a stage may have. */
+        sieve_frame_push(run, stage->script, stage->name);
+        return;
+    }
+    run->fault = (struct sieve_fault){.error = *stage->error,
+                                      .origin = {.stage = index, .script = stage->name, .line = stage->error->line}};
+    stage_fail(run);
 }
 
 /* An explicit keep passes the message to the next stage, with its flags. */
@@ -155,11 +210,20 @@ static void keep_defer(struct sieve_run *run, struct sieve_action *keep)
     buf_truncate(&run->actions, (count - 1) * sizeof *keep);
 }
 
+static void keep_restore(struct sieve_run *run)
+{
+    if (run->stage.keep_canceled && !sieve_by_operator(run)) /* a flag such as \Seen was meant for the other mailbox */
+        stage_flags_restore(run);
+    run->stage.keep_canceled = false;
+}
+
 /* A failed action restores the implicit keep. False: the callback cannot answer yet. */
 static bool stage_actions_check(struct sieve_run *run)
 {
     size_t count;
     struct sieve_action *actions = sieve_actions(run, &count);
+    if (sieve_actions_restrict(run))
+        keep_restore(run);
     if (!run->env.action_check || run->stage.index + 1 >= run->stage_count)
         return true;
     for (size_t i = run->stage.first_action; i < count; i++) {
@@ -168,13 +232,8 @@ static bool stage_actions_check(struct sieve_run *run)
             continue;
         if (run->env.action_check(run->env.arg, a, &a->failure) == ERR_BUSY)
             return false;
-        if (!a->failure || !run->stage.keep_canceled)
-            continue;
-        run->stage.keep_canceled = false;
-        if (!run->stages[run->stage.index].by_operator) { /* a flag such as \Seen was meant for the other mailbox */
-            buf_clear(&run->flags);
-            buf_append_slice(&run->flags, run->stage.flags);
-        }
+        if (a->failure)
+            keep_restore(run);
     }
     return true;
 }
@@ -192,7 +251,7 @@ static void stage_end(struct sieve_run *run)
     bool goes_on = run->stage.index + 1 < run->stage_count && (keep || !run->stage.keep_canceled);
     if (goes_on && keep)
         keep_defer(run, keep);
-    if (run->stage_count > 0 && run->stages[run->stage.index].by_operator)
+    if (run->stage_count > 0 && sieve_by_operator(run))
         fallback_record(run);
     if (goes_on) {
         stage_start(run, run->stage.index + 1);
@@ -205,16 +264,45 @@ static void stage_end(struct sieve_run *run)
 
 /* ---- Turns ---- */
 
+/* An operator's script runs for every recipient, and these tests have the same outcome for all. */
+static bool is_memoized(const struct sieve_run *run, const struct sieve_op *op)
+{
+    return op->command->test && (op->command->needs & SIEVE_NEEDS_BODY) && !op->dynamic && sieve_by_operator(run);
+}
+
 static enum sieve_outcome op_call(struct sieve_run *run, const struct sieve_op *op)
 {
     if (run->searcher.steps >= run->stage.steps_max)
-        return sieve_fail(run, "the script exceeds its limit on processing steps");
-    if (run->arena.total > RESULT_MEMORY_MAX)
-        return sieve_fail(run, "the script exceeds its limit on memory");
-    if (!run->op_started && op->dynamic && sieve_arguments_expand(run) == SIEVE_FAILED)
-        return SIEVE_FAILED;
+        return sieve_fail_limit(run, "the script exceeds its limit on processing steps");
+    if (run->arena.total > run->stage.memory_max)
+        return sieve_fail_limit(run, "the script exceeds its limit on memory");
+    if (run->op_started)
+        return op->command->run(run, op);
+    bool matched;
+    if (is_memoized(run, op) && sieve_view_memo_get(run->view, op, &matched)) {
+        sieve_charge(run, MEMO_STEPS);
+        return matched ? SIEVE_TRUE : SIEVE_FALSE;
+    }
+    enum sieve_outcome outcome = sieve_coverage_prepare(run, op);
+    if (outcome == SIEVE_TRUE && op->dynamic)
+        outcome = sieve_arguments_expand(run);
+    if (outcome != SIEVE_TRUE)
+        return outcome;
     run->op_started = true;
     return op->command->run(run, op);
+}
+
+static void op_finish(struct sieve_run *run, const struct sieve_op *op, enum sieve_outcome outcome)
+{
+    outcome = sieve_coverage_check(run, op, outcome);
+    if (outcome != SIEVE_FAILED && run->op_started && is_memoized(run, op))
+        sieve_view_memo_put(run->view, sieve_frame(run)->script, op, outcome == SIEVE_TRUE);
+    run->stage.branched |= op->command->test || op->command == &sieve_loop_end;
+    op_end(run);
+    if (outcome == SIEVE_FAILED)
+        stage_fail(run);
+    else if (outcome != SIEVE_MOVED)
+        run->op = op->next[outcome == SIEVE_TRUE];
 }
 
 enum sieve_run_status sieve_run_continue(struct sieve_run *run, uint64_t steps)
@@ -239,11 +327,7 @@ enum sieve_run_status sieve_run_continue(struct sieve_run *run, uint64_t steps)
             return SIEVE_RUN_NEED_BODY;
         if (outcome == SIEVE_BLOCKED_ON_CALLBACK)
             return SIEVE_RUN_WAITING;
-        op_end(run);
-        if (outcome == SIEVE_FAILED)
-            run_finish_failed(run);
-        else if (outcome != SIEVE_MOVED)
-            run->op = op->next[outcome == SIEVE_TRUE];
+        op_finish(run, op, outcome);
     }
     return SIEVE_RUN_DONE;
 }
@@ -260,14 +344,6 @@ struct sieve_run *sieve_run_new(const struct sieve_stage *stages, size_t count, 
         stage_start(run, 0);
     }
     return run;
-}
-
-void sieve_run_abort(struct sieve_run *run, const char *reason)
-{
-    if (run->done)
-        return;
-    sieve_fail(run, "%s", reason);
-    run_finish_failed(run);
 }
 
 const struct sieve_result *sieve_run_result(const struct sieve_run *run)
@@ -287,7 +363,8 @@ void sieve_run_free(struct sieve_run **run_p)
     struct sieve_included *included = (struct sieve_included *)buf_slice(&run->included).p;
     for (size_t i = 0; i < buf_len(&run->included) / sizeof *included; i++)
         sieve_script_unref(&included[i].script);
-    struct buf *buffers[] = {&run->actions, &run->flags, &run->included, &run->keys, &run->window, &run->unfolded};
+    struct buf *buffers[] = {&run->actions, &run->faults, &run->flags,   &run->included,
+                             &run->keys,    &run->window, &run->unfolded};
     for (size_t i = 0; i < COUNT_OF(buffers); i++)
         buf_close(buffers[i]);
     sieve_searcher_close(&run->searcher);

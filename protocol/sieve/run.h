@@ -65,7 +65,8 @@ struct sieve_progress {
     struct sieve_match match;
     const struct sieve_field *field;
     size_t item, subitem;
-    void *own; /* in run->scratch */
+    bool truncated; /* an argument has a variable that could not hold all of its text */
+    void *own;      /* in run->scratch */
 };
 
 struct sieve_run {
@@ -77,7 +78,12 @@ struct sieve_run {
     struct buf flags;               /* the internal variable of imap4flags */
     struct buf included;            /* struct sieve_included */
     struct sieve_searcher searcher; /* has the count of steps */
+    struct buf faults;              /* struct sieve_fault */
+    struct sieve_fault fault;       /* of the current stage */
     bool done;
+    bool operator_failed;
+    bool parts_checked;
+    const char *parts_hidden;    /* see sieve_view_parts_check */
     struct sieve_origin kept_by; /* the latest explicit keep of an earlier stage; the line is 0 if there is none */
     struct slice fallback_flags; /* become result.fallback.flags */
 
@@ -85,9 +91,12 @@ struct sieve_run {
         size_t index;
         size_t first_action;
         uint64_t steps_max; /* the count of steps at which it fails */
+        size_t memory_max;  /* the same for the size of the arena */
         uint32_t edits;     /* at its start */
         struct slice flags; /* likewise */
         bool keep_canceled; /* the implicit one */
+        bool tainted;       /* a variable has been set from the message or the envelope */
+        bool branched;      /* a test or loop has run since the last action */
         struct buf globals; /* variables.c */
     } stage;
     struct sieve_frame frames[1 + SIEVE_INCLUDE_DEPTH_MAX];
@@ -124,6 +133,17 @@ static inline struct sieve_frame *sieve_frame(struct sieve_run *run)
     return &run->frames[run->depth - 1];
 }
 
+static inline bool sieve_by_operator(const struct sieve_run *run)
+{
+    return run->stages[run->stage.index].by_operator;
+}
+
+/* Whether the sender may control an argument of the current operation. An invalid one is then repaired if possible. */
+static inline bool sieve_tainted(const struct sieve_run *run)
+{
+    return run->op && run->op->dynamic && run->stage.tainted;
+}
+
 /* An argument of the current operation with its variables expanded; empty if it is absent. Valid until the operation ends. */
 struct sieve_strings sieve_strings(const struct sieve_run *run, unsigned slot);
 
@@ -139,12 +159,22 @@ static inline struct slice sieve_string(const struct sieve_run *run, unsigned sl
 struct slice sieve_string_keep(struct sieve_run *run, unsigned slot);
 /* A runtime error at the current operation. Returns SIEVE_FAILED. */
 enum sieve_outcome sieve_fail(struct sieve_run *run, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* The same for a limit that a message can make a correct script reach. The text must not quote the message. */
+enum sieve_outcome sieve_fail_limit(struct sieve_run *run, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 /* The outcome for an error of the message's reader, and for the result of a callback. `what` names the question. */
 enum sieve_outcome sieve_read_error(struct sieve_run *run, int err);
 enum sieve_outcome sieve_answer(struct sieve_run *run, int answer, const char *what);
 struct sieve_origin sieve_origin_here(struct sieve_run *run);
 /* Starts a script. Returns SIEVE_MOVED or SIEVE_FAILED. There must be a free frame. */
 enum sieve_outcome sieve_frame_push(struct sieve_run *run, const struct sieve_script *script, struct slice name);
+
+/* ---- coverage.c ---- */
+
+/* Before an operation starts. Returns SIEVE_TRUE when it may; any other outcome is the operation's. */
+enum sieve_outcome sieve_coverage_prepare(struct sieve_run *run, const struct sieve_op *op);
+/* After it has ended. Returns its outcome, or SIEVE_FAILED. */
+enum sieve_outcome sieve_coverage_check(struct sieve_run *run, const struct sieve_op *op, enum sieve_outcome outcome);
 
 /* ---- actions.c ---- */
 
@@ -158,6 +188,9 @@ static inline struct sieve_action *sieve_actions(struct sieve_run *run, size_t *
 struct sieve_action *sieve_action_find(struct sieve_run *run, size_t from, enum sieve_action_kind kind);
 /* Fills in the origin and the edits, and checks conflicts and limits. Returns SIEVE_TRUE or SIEVE_FAILED. */
 enum sieve_outcome sieve_action_add(struct sieve_run *run, struct sieve_action action);
+/* At the end of a stage: fails the actions that the failure of an earlier one forbids. Returns whether the
+ * message must be kept, because actions have failed and no other files or redirects it. */
+bool sieve_actions_restrict(struct sieve_run *run);
 /* Asks sieve_env.forward_denied. Returns SIEVE_TRUE or SIEVE_FAILED. */
 enum sieve_outcome sieve_forward_check(struct sieve_run *run, struct slice address);
 /* keep and fileinto: adds the flags, and merges it with an action for the same mailbox. */
@@ -166,7 +199,7 @@ enum sieve_outcome sieve_store_add(struct sieve_run *run, struct sieve_action ac
 /* ---- flags.c ---- */
 
 /* The flags of the current operation's :flags, or else of the internal variable, in run->arena. */
-enum sieve_outcome sieve_flags_of_op(struct sieve_run *run, struct sieve_strings *flags_r);
+struct sieve_strings sieve_flags_of_op(struct sieve_run *run);
 /* The same for a value of the internal variable. */
 struct sieve_strings sieve_flags_of_text(struct sieve_run *run, struct slice text);
 void sieve_flags_write(struct sieve_strings flags, struct buf *out);

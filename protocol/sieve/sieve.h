@@ -24,6 +24,7 @@ enum {
     SIEVE_INCLUDES_MAX = 64,             /* likewise; different scripts */
     SIEVE_INCLUDE_DEPTH_MAX = 10,
     SIEVE_STEPS_MAX = 20 * 1000 * 1000, /* likewise; a step is roughly 50 ns of work */
+    SIEVE_STEPS_PER_BYTE = 32,          /* more for each byte of the message */
     SIEVE_STEPS_PER_MS = 20 * 1000,
     SIEVE_HASH_SIZE = 16, /* of vacation and duplicate keys */
 };
@@ -107,7 +108,8 @@ struct sieve_env {
     bool spam_tested;       /* RFC 5235; if false, spamtest gives "0" */
     uint8_t spam_percent;   /* 0: certainly not spam, 100: certainly spam */
     unsigned redirects_max; /* 0: SIEVE_REDIRECTS_DEFAULT */
-    uint64_t steps_max;     /* 0: SIEVE_STEPS_MAX */
+    /* Lower the step limit of the user's stages and of the operator's. 0: no further limit. */
+    uint64_t steps_max, operator_steps_max;
 
     void *arg;
     /* 1 if the user can file into such a mailbox, else 0. `name` is UTF-8 and `use` is like "\Junk". Either may be
@@ -128,9 +130,10 @@ struct sieve_env {
 /* One script of a sequence. The next one runs only if this one keeps the message, explicitly or implicitly; that keep
  * then waits for the last script. Flags and header edits carry over, variables do not. */
 struct sieve_stage {
-    struct sieve_script *script; /* borrowed until the run is freed */
-    struct slice name;           /* likewise; only for sieve_origin */
-    bool by_operator;            /* its flags and header edits also apply to a message that is kept after a failure */
+    struct sieve_script *script;     /* borrowed until the run is freed; NULL if it does not compile */
+    const struct sieve_error *error; /* likewise; with which the stage fails if there is no script */
+    struct slice name;               /* likewise; only for sieve_origin */
+    bool by_operator; /* its flags and header edits also apply to a message that is kept after a failure */
 };
 
 struct sieve_origin {
@@ -162,7 +165,8 @@ struct sieve_store {
     struct slice special_use;   /* RFC 8579: prefer the mailbox with this attribute */
     struct sieve_strings flags; /* valid IMAP flags without duplicates; system flags are spelled like "\Seen" */
     bool create;
-    bool implicit; /* the implicit keep */
+    bool implicit;   /* the implicit keep */
+    bool quarantine; /* a keep that must store the message in Junk */
 };
 
 /* RFC 5230. Whether a reply is due (RFC 3834, the user's addresses, the key) is for the caller to decide. */
@@ -200,7 +204,7 @@ struct sieve_action {
     struct sieve_origin origin;
     uint32_t edits;      /* the header edits that apply to this action, for sieve_view_header_write */
     bool copy;           /* :copy */
-    const char *failure; /* from sieve_env.action_check: the action is not to be carried out */
+    const char *failure; /* static. If set, the action is not to be carried out */
     union {
         struct sieve_store store;
         struct {
@@ -216,17 +220,33 @@ struct sieve_action {
     };
 };
 
-/* After a runtime error, the actions are those of the earlier stages and an implicit keep. The flags and header edits
- * of the failed stage are dropped, and later stages do not run. A reject excludes keep, fileinto, redirect and vacation
- * of its own stage, but not those of earlier stages. There is at most one vacation: that of the first stage with one. */
+struct sieve_fault {
+    struct sieve_error error;
+    struct sieve_origin origin;
+    bool quotes_message; /* the text of the error may contain text from the message */
+    bool quarantines;
+};
+
+/* After a runtime error, the actions, flags and header edits of that stage are dropped, and the next stage gets the message.
+ * If the stage has by_operator, the redirects, replies, notifications and rejections of later stages fail. If the message can
+ * have caused its error, the run is also quarantined: later fileinto actions fail too, and the keep has `quarantine`.
+ *
+ * A reject excludes keep, fileinto, redirect and vacation of its own stage, but not those of earlier stages.
+ * There is at most one vacation: that of the first stage with one. */
 struct sieve_result {
     const struct sieve_action *actions; /* in the order of execution; never empty */
     size_t count;
-    bool failed;
+    const struct sieve_fault *faults; /* one for each stage that failed */
+    size_t fault_count;
+    bool quarantined;
+    bool failed; /* there is a fault; these two are those of the first: */
     struct sieve_error error;
     struct sieve_origin error_origin;
     uint64_t steps;
-    bool read_recipient; /* another sieve_env.to might give another result */
+    bool read_recipient;          /* another sieve_env.to might give another result */
+    bool operator_read_recipient; /* the same, for the stages with by_operator */
+    const char *hidden; /* NULL, or the first limit that hid a part of the message from a user's stage; static */
+    struct sieve_origin hidden_origin;
     struct {
         struct sieve_strings flags;
         uint32_t edits;
@@ -249,9 +269,7 @@ struct sieve_run *sieve_run_new(const struct sieve_stage *stages, size_t count, 
 /* Runs for about `steps` steps, and always makes progress. For a time budget, call it in a loop with a fraction of
  * SIEVE_STEPS_PER_MS and read the clock in between. The result does not depend on how a run is divided. */
 enum sieve_run_status sieve_run_continue(struct sieve_run *run, uint64_t steps);
-/* Ends an unfinished run with a runtime error at its current position, for example if the body cannot be read. */
-void sieve_run_abort(struct sieve_run *run, const char *reason);
-/* After SIEVE_RUN_DONE or sieve_run_abort. Valid until the run is freed. */
+/* After SIEVE_RUN_DONE. Valid until the run is freed. */
 const struct sieve_result *sieve_run_result(const struct sieve_run *run);
 void sieve_run_free(struct sieve_run **run); /* at any time; NULL is fine */
 

@@ -4,7 +4,10 @@
 #include "protocol/sieve/compiler.h"
 #include "protocol/sieve/run.h"
 
-enum { EXPANSION_MAX = 256 * 1024 }; /* bytes of all arguments of one operation that refer to variables */
+enum {
+    OPERATOR_VARIABLE_SIZE_MAX = 32 * 1024, /* holds any header field of ordinary mail */
+    EXPANSION_VARIABLES = 64, /* the arguments of one operation that refer to variables may be as long as so many */
+};
 
 /* One slot for each precedence of modifiers (RFC 5229 4.1), from the highest. */
 enum { SLOT_CASE = SLOT_OWN, SLOT_FIRST_CASE, SLOT_QUOTE, SLOT_URL, SLOT_LENGTH, SLOT_VALUE, SLOT_FIRST };
@@ -14,16 +17,24 @@ enum { QUOTE_WILDCARD = 1, QUOTE_REGEX };
 struct global {
     const struct sieve_variable *declaration;
     struct buf value;
+    bool truncated;
 };
 
 struct sieve_values {
     struct buf match_text;
     uint32_t match_ends[SIEVE_MATCH_VALUES];
+    bool match_truncated[SIEVE_MATCH_VALUES];
     struct {
         struct buf local;
+        bool truncated;
         size_t global; /* the index in run->stage.globals */
     } variables[];
 };
+
+static size_t value_max(const struct sieve_run *run)
+{
+    return sieve_by_operator(run) ? OPERATOR_VARIABLE_SIZE_MAX : SIEVE_VARIABLE_SIZE_MAX;
+}
 
 static struct global *globals_of(struct sieve_run *run, size_t *count_r)
 {
@@ -91,14 +102,27 @@ struct buf *sieve_variable(struct sieve_run *run, uint32_t index)
     return &frame->values->variables[index].local;
 }
 
+/* Whether the variable lacks the end of some text from the message. */
+static bool *truncated_of(struct sieve_run *run, uint32_t index)
+{
+    const struct sieve_frame *frame = sieve_frame(run);
+    size_t count;
+    if (frame->script->variables[index].global)
+        return &globals_of(run, &count)[frame->values->variables[index].global].truncated;
+    return &frame->values->variables[index].truncated;
+}
+
 void sieve_match_values_set(struct sieve_run *run, struct slice text, const struct sieve_captures *captures)
 {
     struct sieve_values *values = sieve_frame(run)->values;
     buf_clear(&values->match_text);
+    memset(values->match_truncated, 0, sizeof values->match_truncated);
+    run->stage.tainted = true;
     for (size_t i = 0; i < SIEVE_MATCH_VALUES; i++) {
         if (i < captures->count) {
             struct slice capture = slice_from(slice_first(text, captures->to[i]), captures->from[i]);
-            buf_append_slice(&values->match_text, sieve_text_cut(capture, SIEVE_VARIABLE_SIZE_MAX));
+            buf_append_slice(&values->match_text, sieve_text_cut(capture, value_max(run)));
+            values->match_truncated[i] = capture.n > value_max(run);
         }
         values->match_ends[i] = (uint32_t)buf_len(&values->match_text);
     }
@@ -109,9 +133,12 @@ void sieve_match_values_set(struct sieve_run *run, struct slice text, const stru
 
 static struct slice fragment_value(struct sieve_run *run, const struct sieve_fragment *fragment)
 {
-    if (fragment->kind == FRAGMENT_VARIABLE)
+    if (fragment->kind == FRAGMENT_VARIABLE) {
+        run->progress.truncated |= *truncated_of(run, fragment->index);
         return buf_slice(sieve_variable(run, fragment->index));
+    }
     const struct sieve_values *values = sieve_frame(run)->values;
+    run->progress.truncated |= values->match_truncated[fragment->index];
     struct slice text = slice_first(buf_slice(&values->match_text), values->match_ends[fragment->index]);
     return slice_from(text, fragment->index ? values->match_ends[fragment->index - 1] : 0);
 }
@@ -133,7 +160,7 @@ static struct slice item_expand(struct sieve_run *run, const struct sieve_fragme
 
 enum sieve_outcome sieve_arguments_expand(struct sieve_run *run)
 {
-    size_t left = EXPANSION_MAX;
+    size_t most = EXPANSION_VARIABLES * value_max(run), left = most;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         const struct sieve_arg *arg = sieve_op_arg(run->op, slot);
         if (!arg || !arg->fragments)
@@ -142,7 +169,7 @@ enum sieve_outcome sieve_arguments_expand(struct sieve_run *run)
         for (size_t i = 0; i < arg->count; i++) {
             items[i] = arg->fragments[i] ? item_expand(run, arg->fragments[i], left) : arg->items[i];
             if (items[i].n > left)
-                return sieve_fail(run, "the arguments are longer than %d bytes with their variables", EXPANSION_MAX);
+                return sieve_fail(run, "the arguments are longer than %zu bytes with their variables", most);
             left -= items[i].n;
             sieve_charge(run, 1 + items[i].n / SIEVE_BYTES_PER_STEP);
         }
@@ -159,7 +186,7 @@ static void case_change(uint8_t *text, size_t n, unsigned change)
 }
 
 /* Puts a backslash before the special characters or, without any, percent-encodes. Truncation leaves escapes whole. */
-static void value_escape(struct buf *value, const char *special)
+static void value_escape(struct buf *value, const char *special, size_t max)
 {
     struct buf out = {0};
     struct slice in = buf_slice(value);
@@ -171,12 +198,12 @@ static void value_escape(struct buf *value, const char *special)
             buf_append_byte(&out, in.p[i]);
         else
             percent_encode(slice_make(in.p + i, 1), PERCENT_UNRESERVED, &out);
-        if (buf_len(&out) > before + 1 && buf_len(&out) > SIEVE_VARIABLE_SIZE_MAX) {
+        if (buf_len(&out) > before + 1 && buf_len(&out) > max) {
             buf_truncate(&out, before);
             break;
         }
     }
-    buf_truncate(&out, sieve_text_cut(buf_slice(&out), SIEVE_VARIABLE_SIZE_MAX).n);
+    buf_truncate(&out, sieve_text_cut(buf_slice(&out), max).n);
     buf_close(value);
     *value = out;
 }
@@ -199,16 +226,19 @@ static bool set_compile(struct sieve_compiler *c, struct sieve_op *op)
 /* Stores the text in the operation's variable, and applies the modifiers. */
 static enum sieve_outcome assign(struct sieve_run *run, const struct sieve_op *op, struct slice text)
 {
-    text = sieve_text_cut(text, SIEVE_VARIABLE_SIZE_MAX);
+    *truncated_of(run, op->operand) =
+        !sieve_op_has(op, SLOT_LENGTH) && (run->progress.truncated || (sieve_tainted(run) && text.n > value_max(run)));
+    text = sieve_text_cut(text, value_max(run));
     struct buf *value = sieve_variable(run, op->operand);
     buf_clear(value);
     buf_append_slice(value, text);
     case_change((uint8_t *)buf_slice(value).p, text.n, sieve_op_tag(op, SLOT_CASE));
     case_change((uint8_t *)buf_slice(value).p, text.n > 0, sieve_op_tag(op, SLOT_FIRST_CASE));
     if (sieve_op_has(op, SLOT_QUOTE))
-        value_escape(value, sieve_op_tag(op, SLOT_QUOTE) == QUOTE_WILDCARD ? "*?\\" : "\\.[]()*+?{}|^$");
+        value_escape(value, sieve_op_tag(op, SLOT_QUOTE) == QUOTE_WILDCARD ? "*?\\" : "\\.[]()*+?{}|^$",
+                     value_max(run));
     if (sieve_op_has(op, SLOT_URL))
-        value_escape(value, NULL);
+        value_escape(value, NULL, value_max(run));
     if (sieve_op_has(op, SLOT_LENGTH))
         value_measure(value);
     bool escaped = sieve_op_has(op, SLOT_QUOTE) || sieve_op_has(op, SLOT_URL);
@@ -251,8 +281,9 @@ static enum sieve_outcome extracttext_run(struct sieve_run *run, const struct si
     sieve_piece_charge(run, &piece);
     buf_append_slice(&run->window, piece.text);
     struct slice text = buf_slice(&run->window);
-    if (!piece.done && !piece.last && text.n <= SIEVE_VARIABLE_SIZE_MAX)
+    if (!piece.done && !piece.last && text.n <= value_max(run))
         return SIEVE_AGAIN;
+    run->stage.tainted = true;
     const struct sieve_arg *first = sieve_op_arg(op, SLOT_FIRST);
     return assign(run, op, first ? characters_first(text, first->number) : text);
 }

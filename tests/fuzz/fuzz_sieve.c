@@ -18,16 +18,18 @@ static int include_self(void *arg, struct slice name, bool global, struct sieve_
 
 static void run_describe(struct sieve_script *script, struct slice message, uint64_t turn, struct buf *out)
 {
-    const struct sieve_stage stages[] = {{.script = script}, {.script = script}};
+    const struct sieve_stage stages[] = {{.script = script, .by_operator = true}, {.script = script}};
     const struct sieve_env env = {.from = SLICE_LITERAL("a@example.org"),
                                   .to = SLICE_LITERAL("b+c@example.com"),
                                   .steps_max = 100000,
+                                  .operator_steps_max = 100000,
                                   .arg = script,
                                   .include = include_self};
     struct rig rig;
     rig_run(&rig, stages, 2, &env, message, turn, 50);
     ENSURE(rig.result->count > 0);
-    ENSURE(!rig.result->failed || rig.result->actions[rig.result->count - 1].kind == SIEVE_KEEP);
+    bool last_failed = rig.result->failed && rig.result->faults[rig.result->fault_count - 1].origin.stage == 1;
+    ENSURE(!last_failed || rig.result->actions[rig.result->count - 1].kind == SIEVE_KEEP);
     rig_describe(rig.result, out);
     ENSURE(!escape_needed(buf_slice(out)));
     json_t *json = sieve_result_json(rig.result);

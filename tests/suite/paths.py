@@ -78,7 +78,7 @@ STEPS_OF = {
     "protocol/imap/": "+cost extensions imapflow imapsync many-keywords notify rights roundcube sogo sync thunderbird webmail",
     "protocol/jwt/": "oidc",
     "protocol/managesieve/": "roundcube-sieve",
-    "protocol/mime/": "+cost binary-mime conversion differential",
+    "protocol/mime/": "+cost binary-mime conversion differential sieve-errors",
     "protocol/pop3/": "differential",
     "protocol/report/": "dmarc-reports",
     "protocol/sasl/": "app-passwords oidc",

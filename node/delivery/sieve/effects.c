@@ -52,12 +52,23 @@ static struct slice action_text(struct sieve_delivery *d, const struct sieve_act
     return buf_move(&d->arena, &text);
 }
 
-static struct slice error_text(struct sieve_delivery *d, const struct sieve_origin *origin, const char *error)
+static struct slice error_text(struct sieve_delivery *d, const struct sieve_origin *origin, const char *error,
+                               const char *more)
 {
     struct buf text = {0};
     sieve_origin_describe(origin, &text);
-    buf_printf(&text, "%s%s", buf_len(&text) ? ": " : "", error);
+    buf_printf(&text, "%s%s%s", buf_len(&text) ? ": " : "", error, more);
     return buf_move(&d->arena, &text);
+}
+
+/* The runs for several addresses usually fail alike. */
+static void error_add(struct sieve_delivery *d, struct visit *v, struct slice text)
+{
+    for (size_t i = 0; i < v->error_n; i++)
+        if (slice_eq(v->errors[i], text))
+            return;
+    v->errors = plan_array_grow(d, v->errors, v->error_n, 1, sizeof *v->errors);
+    v->errors[v->error_n++] = text;
 }
 
 /* ---- keep and fileinto ---- */
@@ -71,24 +82,36 @@ static Merlion__SieveStore *store_add(struct sieve_delivery *d, struct visit *v,
     return s;
 }
 
+static void quarantine_target(struct sieve_delivery *d, const struct visit *v, Merlion__SieveStore *s)
+{
+    struct slice name = mailbox_with_use(d->store, &d->arena, v->account, USE_JUNK);
+    s->create = name.n == 0;
+    s->use = s->create ? USE_JUNK : USE_NONE;
+    s->mailbox = arena_str(&d->arena, s->create ? SLICE_LITERAL("Junk") : name);
+}
+
 void effects_keep(struct sieve_delivery *d, struct visit *v, const char *text)
 {
     overlap_accept(v);
-    for (size_t i = 0; i < v->effects->n_stores; i++)
-        if (v->effects->stores[i]->mailbox[0] == 0)
+    for (size_t i = 0; i < v->action_n; i++)
+        if (v->actions[i].kind == SIEVE_KEEP)
             return;
     Merlion__SieveStore *s = store_add(d, v, action_add(v, SIEVE_KEEP, slice_str(text)));
     if (v->effects->fallback)
         *s = *v->effects->fallback;
+    if (v->quarantined)
+        quarantine_target(d, v, s);
 }
 
 void effects_fail(struct sieve_delivery *d, struct visit *v, const char *error)
 {
     v->effects = NULL;
-    v->action_n = 0;
+    v->action_n = v->reported = 0;
+    v->quarantined |= v->operator_acted;
+    v->plain = false;
     effects_reserve(d, v, 0);
     effects_keep(d, v, SIEVE_KEPT_AFTER_FAILURE);
-    v->error = slice_str(error);
+    error_add(d, v, error_text(d, &(struct sieve_origin){0}, error, v->quarantined ? "; quarantined in Junk" : ""));
     v->rejection = (struct slice){0};
 }
 
@@ -139,6 +162,10 @@ static enum special_use store_make(struct sieve_delivery *d, struct visit *v, co
     s->use = s->create ? wanted : USE_NONE;
     s->body = a->edits ? plan_body_edited(d, v, a->edits)->number : 0;
     flags_set(&d->arena, s, a->store.flags);
+    if (a->store.quarantine) {
+        quarantine_target(d, v, s);
+        return USE_JUNK;
+    }
     return s->create ? wanted : use;
 }
 
@@ -158,17 +185,18 @@ const char *effects_store_refusal(struct sieve_delivery *d, const struct visit *
 static bool has_kind(const struct sieve_result *r, enum sieve_action_kind kind)
 {
     for (size_t i = 0; i < r->count; i++)
-        if (r->actions[i].kind == kind)
+        if (r->actions[i].kind == kind && !r->actions[i].failure)
             return true;
     return false;
 }
 
-/* Only if it differs from the message as it arrived, and an action can fail. */
+/* Only if it differs from the message as it arrived, and an action can fail or an address may go unexamined. */
 static void fallback_make(struct sieve_delivery *d, struct visit *v, const struct sieve_result *r)
 {
     if (v->effects->fallback || (r->fallback.edits == 0 && r->fallback.flags.count == 0))
         return;
-    if (!has_kind(r, SIEVE_FILEINTO) && !has_kind(r, SIEVE_REDIRECT) && !has_kind(r, SIEVE_DUPLICATE))
+    if (!r->read_recipient && !has_kind(r, SIEVE_FILEINTO) && !has_kind(r, SIEVE_REDIRECT) &&
+        !has_kind(r, SIEVE_DUPLICATE))
         return;
     Merlion__SieveStore *s = v->effects->fallback = arena_alloc(&d->arena, sizeof *s);
     merlion__sieve_store__init(s);
@@ -287,6 +315,7 @@ static bool stores_make(struct sieve_delivery *d, struct visit *v, const struct 
         const struct sieve_action *a = &r->actions[i];
         struct visit_action *action = action_add(v, a->kind, action_text(d, a));
         action->note = a->failure;
+        action->failed = a->failure != NULL;
         if (a->failure) /* the scripts after it got the message instead */
             continue;
         if (a->kind == SIEVE_KEEP || a->kind == SIEVE_FILEINTO)
@@ -298,19 +327,31 @@ static bool stores_make(struct sieve_delivery *d, struct visit *v, const struct 
     return junk;
 }
 
-static void error_set(struct sieve_delivery *d, struct visit *v, const struct sieve_result *r)
+static void faults_add(struct sieve_delivery *d, struct visit *v, const struct sieve_result *r)
 {
-    const struct sieve_sequence *s = &d->evaluation.sequence;
-    if (r->failed)
-        v->error = error_text(d, &r->error_origin, r->error.text);
-    else if (s->broken.n)
-        v->error = error_text(d, &(struct sieve_origin){.script = s->broken, .line = s->error.line}, s->error.text);
+    for (size_t i = 0; i < r->fault_count; i++) {
+        const struct sieve_fault *f = &r->faults[i];
+        error_add(d, v, error_text(d, &f->origin, f->error.text, f->quarantines ? "; quarantined in Junk" : ""));
+        error_notice_add(d, v, f);
+    }
+    if (r->hidden)
+        v->warning = error_text(d, &r->hidden_origin, "cannot examine the whole message: ", r->hidden);
+}
+
+static bool operator_acted(const struct evaluation *e, const struct sieve_result *r)
+{
+    for (const struct sieve_action *a = r->actions; a < r->actions + r->count; a++) {
+        enum sieve_position position = e->sequence.positions[a->origin.stage];
+        if (a->kind != SIEVE_KEEP && (position <= SIEVE_DOMAIN_BEFORE || position >= SIEVE_DOMAIN_AFTER))
+            return true;
+    }
+    return r->fallback.edits > 0 || r->fallback.flags.count > 0;
 }
 
 static bool is_plain_keep(const struct sieve_result *r)
 {
     const struct sieve_action *a = &r->actions[0];
-    return r->count == 1 && a->kind == SIEVE_KEEP && a->edits == 0 && a->store.flags.count == 0;
+    return !r->failed && r->count == 1 && a->kind == SIEVE_KEEP && a->edits == 0 && a->store.flags.count == 0;
 }
 
 bool effects_are_cheap(const struct sieve_result *r)
@@ -321,16 +362,18 @@ bool effects_are_cheap(const struct sieve_result *r)
         if (stores ? a->edits || a->store.special_use.n : a->kind != SIEVE_DISCARD && a->kind != SIEVE_DUPLICATE)
             return false;
     }
-    return r->fallback.edits == 0;
+    return r->fallback.edits == 0 && !r->failed;
 }
 
 void effects_add(struct sieve_delivery *d, struct visit *v, const struct sieve_result *r)
 {
     bool keep = false, redirects = false;
-    effects_reserve(d, v, r->count);
+    effects_reserve(d, v, r->count + r->fault_count);
     struct visit_action *actions = &v->actions[v->action_n];
     size_t earlier_stores = v->effects->n_stores;
-    error_set(d, v, r);
+    v->quarantined |= r->quarantined;
+    v->operator_acted |= operator_acted(&d->evaluation, r);
+    v->operator_read_recipient |= r->operator_read_recipient;
     v->plain = !v->parent && (v->runs == 0 || v->plain) && is_plain_keep(r);
     bool junk = stores_make(d, v, r, &keep) || v->junk, stores = v->effects->n_stores > earlier_stores;
     fallback_make(d, v, r);
@@ -352,6 +395,7 @@ void effects_add(struct sieve_delivery *d, struct visit *v, const struct sieve_r
     }
     if (keep)
         effects_keep(d, v, SIEVE_KEPT_AFTER_FAILURE);
+    faults_add(d, v, r);
     v->passes_on |= redirects;
     v->runs++;
 }
@@ -372,12 +416,13 @@ void effects_end(struct sieve_delivery *d, struct visit *v, bool read_recipient)
 {
     bool unexamined = read_recipient && d->config.write->envelope->targets[v->target].truncated;
     unsigned rejects = 0;
+    v->quarantined |= unexamined && v->operator_read_recipient;
     if (unexamined)
         effects_keep(d, v, "keep, because the message has too many addresses of this user");
     for (size_t i = 0; i < v->action_n; i++)
-        rejects += v->actions[i].kind == SIEVE_REJECT;
+        rejects += v->actions[i].kind == SIEVE_REJECT && !v->actions[i].failed;
     for (size_t i = 0; i < v->action_n; i++)
-        if (v->actions[i].kind == SIEVE_REJECT)
+        if (v->actions[i].kind == SIEVE_REJECT && !v->actions[i].failed)
             reject_make(d, v, &v->actions[i], rejects == v->runs && !unexamined);
     if (rejects > 0 && v->effects->n_stores == 0)
         *v->fate = FATE_REJECTED;

@@ -7,7 +7,7 @@
 
 enum {
     STEPS_AT_ONCE = SIEVE_STEPS_PER_MS / 10,
-    /* The recipients of a message share this many times the step limit of one script, which is a few minutes. Beyond that the
+    /* The recipients of a message share this many times SIEVE_STEPS_MAX, which is a few minutes. Beyond that the
      * sender would give up waiting, and retry for ever. */
     FULL_RUNS_MAX = 200,
     /* With these, a single step may decode a MIME part, compile a script, list all mailboxes, or backtrack. */
@@ -111,8 +111,10 @@ static void run_begin(struct sieve_delivery *d, struct visit *v)
         origin_set(&env, w);
     unsigned address_n = w->envelope->targets[v->target].address_n;
     uint64_t runs = (uint64_t)w->account_n * (address_n ? address_n : 1);
-    if (runs > FULL_RUNS_MAX)
-        env.steps_max = (uint64_t)SIEVE_STEPS_MAX * FULL_RUNS_MAX / runs;
+    uint64_t total = (uint64_t)SIEVE_STEPS_MAX * FULL_RUNS_MAX;
+    env.steps_max = total / runs;
+    /* The operator's body tests are memoized, so the first recipient needs more than an equal share. */
+    env.operator_steps_max = d->steps < total ? total - d->steps + env.steps_max : env.steps_max;
     e->view = sieve_view_new(v->body->blob.message, sieve_blob_reader(&v->body->blob));
     e->run = sieve_run_new(e->sequence.stages, e->sequence.count, e->view, &env);
 }
@@ -129,7 +131,7 @@ static bool prepare(struct sieve_delivery *d, struct visit *v)
     d->needs_pool = d->on_loop && (!loaded || (sieve_sequence_needs(s) & NEEDS_POOL));
     if (!loaded || d->needs_pool)
         return false;
-    if (s->count == 0 && s->broken.n == 0)
+    if (s->count == 0)
         return true;
     d->status = sieve_blob_parse(&v->body->blob);
     if (d->status)
@@ -158,6 +160,7 @@ static bool run_continue(struct sieve_delivery *d, struct visit *v)
         return false;
     const struct delivery_target *t = &d->config.write->envelope->targets[v->target];
     bool read_recipient = !v->parent && (v->runs > 0 || sieve_run_result(run)->read_recipient);
+    d->steps += sieve_run_result(run)->steps;
     effects_add(d, v, sieve_run_result(run));
     if (!read_recipient || v->runs >= t->address_n) {
         effects_end(d, v, read_recipient);

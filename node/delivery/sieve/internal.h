@@ -15,6 +15,7 @@
 #include "node/delivery/sieve/delivery.h"
 #include "node/delivery/sieve/overlap.h"
 #include "node/delivery/sieve/sequence.h"
+#include "protocol/sieve/compose.h"
 #include "store/command.pb-c.h"
 
 enum {
@@ -48,6 +49,7 @@ struct visit_action {
     int store, send;   /* index in the effects, or -1 */
     unsigned run;      /* of the visit, from 0 */
     bool by_operator;
+    bool failed;           /* sieve_action.failure */
     bool covered;          /* a send that is left out, because its recipients get the message anyway */
     struct slice argument; /* the address of a redirect, the method of a notify, or the reason of a reject */
     struct slice reply;    /* of a reject: the text of the SMTP reply for the address of its run */
@@ -74,7 +76,13 @@ struct visit {
     bool plain;                     /* they are those of a delivery without scripts, so the command omits them */
     struct visit_action *actions;
     size_t action_n;
-    struct slice error, rejection; /* a runtime error with its origin; the text of the SMTP reply */
+    struct slice *errors; /* runtime errors with their origins */
+    size_t error_n;
+    struct slice warning;   /* for the trace: a limit hid a part of the message from the user's script */
+    struct slice rejection; /* the text of the SMTP reply */
+    bool quarantined;       /* a keep goes to Junk */
+    bool operator_acted, operator_read_recipient; /* of the operator's scripts, in any run */
+    unsigned reported; /* a bit for each enum sieve_position whose failure has been reported to its owner */
     const Merlion__SieveResult *result;
 };
 
@@ -97,6 +105,7 @@ struct sieve_delivery {
     bool needs_pool; /* and sets this */
     bool tracing;
     int status;
+    uint64_t steps; /* of all runs so far */
     struct plan_body original;
     struct overlap overlap;
     struct recipients *recipients; /* scratch space of send.c */
@@ -150,7 +159,7 @@ bool effects_by_operator(const struct evaluation *e, const struct sieve_origin *
 /* Adds the effects of one run to those of the earlier ones. effects_end follows the last. */
 void effects_add(struct sieve_delivery *d, struct visit *v, const struct sieve_result *result);
 void effects_end(struct sieve_delivery *d, struct visit *v, bool read_recipient);
-/* Replaces all effects by a keep, because of this error. */
+/* Replaces all effects by a keep, because of this error. If that undoes an operator's script, the message is quarantined. */
 void effects_fail(struct sieve_delivery *d, struct visit *v, const char *error);
 /* Adds a keep with the operator's flags and header edits, unless there is a keep already. text: static, for the trace. */
 void effects_keep(struct sieve_delivery *d, struct visit *v, const char *text);
@@ -171,5 +180,12 @@ const char *send_generated(struct sieve_delivery *d, struct visit *v, const stru
 /* NULL, or why send_redirect would send nothing. */
 const char *send_redirect_refusal(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a,
                                   bool by_operator);
+/* Adds a send that delivers the mail to INBOX of the account, or of the address if account is 0, unless that has been done
+ * with this key within its lifetime. */
+void send_once(struct sieve_delivery *d, struct visit *v, uint64_t account, struct slice address,
+               const struct sieve_mail *mail, Merlion__SieveKey *key);
+
+/* error_notice.c. Adds at most one send, which tells the owner of the script about the fault. */
+void error_notice_add(struct sieve_delivery *d, struct visit *v, const struct sieve_fault *fault);
 
 #endif

@@ -118,6 +118,8 @@ static void action_report(struct report *r, const struct visit *v, const struct 
         line_add(r, v, a->text, "not sent again: the recipient gets it already", NULL);
     } else if (!a->note) {
         line_add(r, v, a->text, NULL, NULL);
+    } else if (a->failed && a->kind == SIEVE_REJECT) {
+        line_add(r, v, a->text, "failed: ", a->note);
     } else if (a->kind == SIEVE_REJECT) {
         line_add(r, v, a->text,
                  v->rejection.n || a->reply.n || v->redirected ? "" : "discarded without a notice: ", a->note);
@@ -128,8 +130,10 @@ static void action_report(struct report *r, const struct visit *v, const struct 
 
 static void visit_trace(struct report *r, const struct visit *v)
 {
-    if (v->error.n)
-        line_add(r, v, SLICE_LITERAL("error"), arena_str(&r->d->arena, v->error), NULL);
+    for (size_t i = 0; i < v->error_n; i++)
+        line_add(r, v, SLICE_LITERAL("error"), arena_str(&r->d->arena, v->errors[i]), NULL);
+    if (v->warning.n)
+        line_add(r, v, SLICE_LITERAL("warning"), arena_str(&r->d->arena, v->warning), NULL);
     if (v->plain) {
         line_add(r, v, v->actions[0].text, NULL, NULL);
         return;
@@ -146,12 +150,12 @@ static void visit_trace(struct report *r, const struct visit *v)
 static void visit_count(const struct sieve_delivery *d, const struct visit *v)
 {
     const struct sieve_service *service = d->services->sieve;
-    counter_add(v->error.n ? service->errors : service->runs, 1);
+    counter_add(v->error_n ? service->errors : service->runs, 1);
     for (size_t i = 0; i < v->action_n; i++)
         counter_add(service->actions[v->actions[i].kind], 1);
-    if (v->error.n)
+    for (size_t i = 0; i < v->error_n; i++)
         log_event(LOG_INFO, "sieve error", LOG_B("id", d->config.write->session), LOG_B("user", v->user),
-                  LOG_B("reason", v->error));
+                  LOG_B("reason", v->errors[i]));
 }
 
 /* NULL: the effects were not applied, for example because the message is a retry. */

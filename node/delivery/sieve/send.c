@@ -99,6 +99,7 @@ struct outgoing {
     struct slice alias; /* QueueRecipient.alias */
     uint32_t notify, flags;
     bool redirect, by_operator;
+    bool unfiltered; /* the recipients' scripts do not run */
 };
 
 static struct write envelope_of(const struct sieve_delivery *d, const struct outgoing *o)
@@ -189,7 +190,8 @@ static Merlion__SieveSend *send_add(struct sieve_delivery *d, struct visit *v, c
     send->body = o->body == v->body ? 0 : o->body->number;
     send->by_operator = o->by_operator;
     v->effects->sends[v->effects->n_sends] = send;
-    visits_add(d, v, o, deliver);
+    if (!o->unfiltered)
+        visits_add(d, v, o, deliver);
     v->effects->n_sends++;
     return send;
 }
@@ -403,4 +405,69 @@ const char *send_generated(struct sieve_delivery *d, struct visit *v, const stru
         send->vacation = effects_key(&d->arena, a->vacation.key, a->vacation.seconds);
     buf_close(&mail.text);
     return NULL;
+}
+
+/* ---- notices ---- */
+
+static bool first_account_take(void *arg, const struct store_account *account)
+{
+    *(uint64_t *)arg = account->id;
+    return false;
+}
+
+/* The account that records the key: the first local recipient, or else the first user of the address's domain. 0: none. */
+static uint64_t key_holder(struct sieve_delivery *d, struct slice address)
+{
+    uint64_t account = 0;
+    if (d->recipients->account_n > 0)
+        return d->recipients->accounts[0];
+    if (d->recipients->remote_n > 0)
+        store_account_each(d->store, slice_from(address, slice_find(address, '@') + 1), slice_make(NULL, 0),
+                           first_account_take, &account);
+    return account;
+}
+
+/* Keys belong to the account whose effects have the send. This moves the send into effects of the holder, which store
+ * nothing, so that the failures of all recipients meet at one key. */
+static Merlion__SieveSend *send_delegate(struct sieve_delivery *d, Merlion__SieveSend *send, uint64_t holder)
+{
+    struct wrapper {
+        Merlion__SieveSend send, *inner;
+        Merlion__Deliver deliver;
+        Merlion__SieveEffects effects, *effects_list;
+        uint64_t account;
+    } *w = arena_alloc(&d->arena, sizeof *w);
+    *w = (struct wrapper){MERLION__SIEVE_SEND__INIT,    send,        MERLION__DELIVER__INIT,
+                          MERLION__SIEVE_EFFECTS__INIT, &w->effects, holder};
+    w->effects.account = holder;
+    w->effects.n_sends = 1;
+    w->effects.sends = &w->inner;
+    w->deliver.n_accounts = w->deliver.n_sieve = 1;
+    w->deliver.accounts = &w->account;
+    w->deliver.sieve = &w->effects_list;
+    w->send.deliver = &w->deliver;
+    w->send.by_operator = true;
+    return &w->send;
+}
+
+void send_once(struct sieve_delivery *d, struct visit *v, uint64_t account, struct slice address,
+               const struct sieve_mail *mail, Merlion__SieveKey *key)
+{
+    struct recipients *r = recipients_begin(d);
+    if (account)
+        account_add(r, account, address, 0);
+    else
+        (void)recipient_add(d, address); /* without a recipient there is no holder */
+    uint64_t holder = key_holder(d, address);
+    if (!holder || store_sieve_key_present(d->store, holder, SIEVE_KEY_VACATION, key->key.data, d->now_ms))
+        return;
+    Merlion__SieveSend *send = send_add(d, v,
+                                        &(struct outgoing){.body = generated_body(d, mail),
+                                                           .alias = arena_copy(&d->arena, slice_str(mail->from)),
+                                                           .notify = QUEUE_NOTIFY_NEVER,
+                                                           .flags = QUEUE_NOTICE,
+                                                           .by_operator = true,
+                                                           .unfiltered = true});
+    send->vacation = key;
+    v->effects->sends[v->effects->n_sends - 1] = send_delegate(d, send, holder);
 }

@@ -111,10 +111,11 @@ static int compile(struct lru *cache, struct store_view *v, enum sieve_position 
 static void stage_add(struct sieve_sequence *s, enum sieve_position position, struct sieve_stage stage)
 {
     size_t targets = 0;
-    if (position == SIEVE_OPERATOR_FORWARD && stage.by_operator)
+    if (position == SIEVE_OPERATOR_FORWARD && stage.by_operator && stage.script)
         (void)sieve_script_references(stage.script, &targets);
     if (targets > SIEVE_REDIRECTS_DEFAULT)
         s->redirects_max = (unsigned)targets;
+    s->positions[s->count] = position;
     s->stages[s->count++] = stage;
 }
 
@@ -132,9 +133,10 @@ bool sieve_sequence_load(struct sieve_sequence *s, struct lru *cache, struct sto
             return false;
         stage.name = stage_name(a, &source);
         may_compile &= stage.script != NULL;
-        if (!stage.script && compile(cache, v, s->next, source.version, &stage.script, &s->error) != 0) {
-            s->broken = stage.name;
-            break;
+        struct sieve_error error;
+        if (!stage.script && compile(cache, v, s->next, source.version, &stage.script, &error) != 0) {
+            error.line = error.line ? error.line : 1; /* an origin without a line is not shown */
+            stage.error = memcpy(arena_alloc(a, sizeof error), &error, sizeof error);
         }
         stage_add(s, s->next, stage);
     }
@@ -145,7 +147,7 @@ unsigned sieve_sequence_needs(const struct sieve_sequence *s)
 {
     unsigned needs = 0;
     for (size_t i = 0; i < s->count; i++)
-        needs |= sieve_script_needs(s->stages[i].script);
+        needs |= s->stages[i].script ? sieve_script_needs(s->stages[i].script) : 0;
     return needs;
 }
 

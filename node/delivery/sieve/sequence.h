@@ -22,13 +22,11 @@ struct sieve_sequence {
     size_t count;
     unsigned redirects_max;   /* for sieve_env: the operator's forward may have more targets than a script */
     enum sieve_position next; /* to be loaded */
-    /* A stored script that this build cannot compile ends the sequence, as a runtime error would. Empty: there is none. */
-    struct slice broken;
-    struct sieve_error error;
+    enum sieve_position positions[SIEVE_POSITIONS]; /* of the stages */
 };
 
 /* Compiles at most one script, and none unless may_compile. False: another one is not cached; call it again, with any view.
- * Names are allocated in the arena. */
+ * Names and errors are allocated in the arena. A stored script that this build cannot compile gives a stage that fails. */
 bool sieve_sequence_load(struct sieve_sequence *s, struct lru *cache, struct store_view *v, struct arena *a,
                          const struct store_account *account, int64_t now_ms, bool may_compile);
 /* enum sieve_need, of all stages. */

@@ -138,7 +138,7 @@ def filing(w):
     s = Smtp(w.node)
     s.send("sam@far.example", [ann], large)
     s.quit()
-    w.has(ann, ["missing", "error", "twice"])
+    w.has(ann, ["missing", "error", "Mail filter error", "twice"])
     w.has(ann, ["list"], "Archive")
     c = Imap(w.node, ann)
     c.select("Lists/dev")
@@ -329,6 +329,7 @@ def large_list(w):
     w.script(slow, 'if body :raw :contains "absent" { discard; }\n' * 600 + 'fileinto "Archive";')
     w.send("all", f"all@{DOMAIN}", size=100000)
     found, expected = w.shared(*readers), collections.Counter((expected | {slow: "INBOX"}).items())
+    expected[slow, "INBOX"] += 1  # the notice of the error
     check(found == expected, f"missing: {list(expected - found)[:5]}, unexpected: {list(found - expected)[:5]}")
     w.send("one", slow, size=100000)
     w.has(slow, ["one"], "Archive")

@@ -136,7 +136,8 @@ static json_t *run_json(struct sieve_script *script, struct buf *text, struct si
     const struct sieve_result *r = sieve_run_result(run);
     json_t *actions = json_array();
     for (size_t i = 0; i < r->count; i++)
-        json_array_append_new(actions, action_json(&r->actions[i], &c, view));
+        if (!r->actions[i].failure)
+            json_array_append_new(actions, action_json(&r->actions[i], &c, view));
     json_t *result = json_pack("{ss ss so}", "verdict", r->failed ? "runtime error" : "ok", "error",
                                r->failed ? r->error.text : "", "actions", actions);
     sieve_run_free(&run);

@@ -22,15 +22,30 @@ static inline int slow_read(void *arg, uint64_t at, struct slice *bytes_r)
     return r->ready ? ERR_BUSY : 0;
 }
 
-/* Appends "action; action", and "; error LINE: text" after a runtime error. */
+/* Appends "action; action", and "; error LINE: text" for each runtime error. */
 static inline void rig_describe(const struct sieve_result *result, struct buf *out)
 {
     for (size_t i = 0; i < result->count; i++) {
         buf_append_str(out, i ? "; " : "");
         sieve_action_describe(&result->actions[i], out);
+        buf_append_str(out, result->actions[i].failure ? " (failed)" : "");
     }
-    if (result->failed)
-        buf_printf(out, "; error %u: %s", result->error.line, result->error.text);
+    for (size_t i = 0; i < result->fault_count; i++)
+        buf_printf(out, "; error %u: %s", result->faults[i].error.line, result->faults[i].error.text);
+}
+
+/* Compiles the text after a `require` of all extensions, on line 1. Returns NULL if that fails. */
+static inline struct sieve_script *rig_compile(const char *text, struct sieve_error *error_r)
+{
+    struct buf source = {0};
+    struct sieve_script *script = NULL;
+    struct slice names = slice_str(sieve_capabilities());
+    for (struct slice name; (name = slice_word(&names)).n > 0;)
+        buf_printf(&source, "require \"%.*s\"; ", (int)name.n, (const char *)name.p);
+    buf_append_str(&source, text);
+    (void)sieve_compile(buf_slice(&source), &script, error_r);
+    buf_close(&source);
+    return script;
 }
 
 struct rig {

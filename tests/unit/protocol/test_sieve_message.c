@@ -208,7 +208,7 @@ static void test_long_header_is_cut_between_fields(void **state)
             buf_printf(&text, "A: %0*d\r\n", width, 0);
         fixture_open(&f, buf_slice(&text), 1);
         size_t line = (size_t)width + 5, n = fields(f.view, 0, "a").n;
-        assert_int_equal(n, width == 1 ? SIEVE_FIELDS_MAX : SIEVE_HEADER_MAX / line);
+        assert_int_equal(n, SIEVE_HEADER_MAX / line);
         assert_int_equal(sieve_message_header(f.message).n, n * line);
         fixture_close(&f);
         buf_close(&text);

@@ -24,19 +24,12 @@ static const char mail[] = "Received: from a; Tue, 5 Mar 2024 23:30:00 -0500\r\n
                            "--b\r\nContent-Type: application/pdf; name=a.pdf\r\n"
                            "Content-Transfer-Encoding: base64\r\n\r\nc2VjcmV0\r\n--b--\r\n";
 
-/* Requires all extensions, on line 1. */
 static struct sieve_script *compile(const char *text)
 {
-    struct buf source = {0};
-    struct slice names = slice_str(sieve_capabilities());
-    for (struct slice name; (name = slice_word(&names)).n > 0;)
-        buf_printf(&source, "require \"%.*s\"; ", (int)name.n, (const char *)name.p);
-    buf_append_str(&source, text);
-    struct sieve_script *script;
     struct sieve_error error;
-    if (sieve_compile(buf_slice(&source), &script, &error))
+    struct sieve_script *script = rig_compile(text, &error);
+    if (!script)
         fail_msg("%s: %s", text, error.text);
-    buf_close(&source);
     return script;
 }
 
