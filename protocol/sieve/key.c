@@ -60,12 +60,14 @@ int sieve_keys_prepare(const struct sieve_matching *m, struct slice text, struct
         }
         return 0;
     }
-    if (m->type != MATCH_REGEX)
+    int err = 0;
+    if (m->type == MATCH_REGEX)
+        err = sieve_regex_compile(m, text, arena, regex_memory, &key.regex, e);
+    else
         key = key_fold(m, text, arena);
-    else if (sieve_regex_compile(m, text, arena, regex_memory, &key.regex, e))
-        return ERR_INVALID;
-    buf_append(keys, &key, sizeof key);
-    return 0;
+    if (!err)
+        buf_append(keys, &key, sizeof key);
+    return err;
 }
 
 static size_t unit_max(const struct sieve_matching *m)

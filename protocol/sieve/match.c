@@ -12,7 +12,8 @@ struct key_list {
     size_t count;
 };
 
-/* Keys that depend on variables are prepared one in each call. */
+/* Keys that depend on variables are prepared one in each call. An invalid regular expression is left out, as in
+ * Pigeonhole: a variable can hold text from the message, whose sender must not be able to end the script. */
 static enum sieve_outcome keys_get(struct sieve_run *run, const struct sieve_op *op, struct key_list *keys_r)
 {
     enum { PREPARE_STEPS = 4, REGEX_STEPS = 40 };
@@ -30,8 +31,8 @@ static enum sieve_outcome keys_get(struct sieve_run *run, const struct sieve_op 
     struct slice text = texts.items[m->prepared++];
     struct err_detail e;
     size_t before = run->scratch.total;
-    if (sieve_keys_prepare(matching, text, &run->scratch, &m->regex_memory, &run->keys, &e))
-        return sieve_fail(run, "invalid regular expression \"%.*s\": %s", SHOWN(text), e.text);
+    if (sieve_keys_prepare(matching, text, &run->scratch, &m->regex_memory, &run->keys, &e) == ERR_TOOBIG)
+        return sieve_fail(run, "cannot use the regular expression \"%.*s\": %s", SHOWN(text), e.text);
     sieve_charge(run, matching->type == MATCH_REGEX ? REGEX_STEPS + 4 * text.n : PREPARE_STEPS);
     sieve_charge(run, (run->scratch.total - before) / 4);
     return SIEVE_AGAIN;
@@ -40,6 +41,20 @@ static enum sieve_outcome keys_get(struct sieve_run *run, const struct sieve_op 
 static enum sieve_outcome regex_limit_fail(struct sieve_run *run)
 {
     return sieve_fail(run, "the regular expression needs too much backtracking for this message");
+}
+
+/* Searches for the current key. */
+static enum sieve_found key_search(struct sieve_run *run, const struct sieve_op *op, struct key_list keys,
+                                   const struct sieve_window *window, struct sieve_search *search)
+{
+    struct sieve_match *m = &run->progress.match;
+    if (op->matching->type == MATCH_REGEX) {
+        if (!m->regex_states)
+            m->regex_states = arena_alloc(&run->scratch, keys.count * sizeof *m->regex_states);
+        run->searcher.regex_state = &m->regex_states[m->key];
+        run->searcher.arena = &run->scratch;
+    }
+    return sieve_key_search(op->matching, &keys.items[m->key], window, search, &run->searcher);
 }
 
 /* ---- Values in memory ---- */
@@ -61,8 +76,7 @@ static enum sieve_outcome value_search(struct sieve_run *run, const struct sieve
     for (uint64_t until = run->searcher.steps + SIEVE_QUANTUM; m->key < keys.count; m->key++) {
         if (run->searcher.steps++ >= until)
             return SIEVE_AGAIN;
-        enum sieve_found found =
-            sieve_key_search(op->matching, &keys.items[m->key], &window, &m->search, &run->searcher);
+        enum sieve_found found = key_search(run, op, keys, &window, &m->search);
         if (found == FOUND_NEEDS_TIME)
             return SIEVE_AGAIN;
         if (found == FOUND_LIMIT)
@@ -207,6 +221,8 @@ enum sieve_outcome sieve_match_body(struct sieve_run *run, const struct sieve_op
     enum sieve_outcome outcome = keys_get(run, op, &keys);
     if (outcome != SIEVE_TRUE)
         return outcome;
+    if (keys.count == 0)
+        return SIEVE_FALSE;
     if (!m->searches)
         stream_open(run, op, keys);
     if (!m->busy)
@@ -215,7 +231,7 @@ enum sieve_outcome sieve_match_body(struct sieve_run *run, const struct sieve_op
     struct sieve_search *search = &m->searches[m->key];
     run->searcher.captures = NULL;
     if (!search->failed) {
-        enum sieve_found found = sieve_key_search(op->matching, &keys.items[m->key], &window, search, &run->searcher);
+        enum sieve_found found = key_search(run, op, keys, &window, search);
         if (found == FOUND_LIMIT)
             return regex_limit_fail(run);
         if (found == FOUND_YES || found == FOUND_NEEDS_TIME)

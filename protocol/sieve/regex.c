@@ -1,40 +1,34 @@
-/* The :regex match type (draft-murchison-sieve-regex), on PCRE2.
+/* The :regex match type (draft-murchison-sieve-regex): compiles a pattern, and chooses the engine for each text.
  *
- * PCRE2's match limit starts again at each position of the text, so it does not bound a search. Callouts therefore count
- * the work in steps. They also interrupt a long search between two positions, and look for the longest match at the
- * leftmost position, which POSIX prescribes and captures can reveal. */
-#include "protocol/sieve/key.h"
+ * Backtracking needs no preparation and decides most tests in a few steps. It has an allowance for each byte. Once it
+ * exceeds that, or a match may go on in the next window, the automaton takes over, which needs linear time. It cannot
+ * follow back-references.
+ *
+ *   TRIAL ──► DECIDING ──► CAPTURING ──► CAPTURING_LINEAR
+ *     └─────► BACKTRACKING
+ */
+#include "protocol/sieve/automaton.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
 enum {
     PATTERN_MAX = 32 * 1024,
-    MEMORY_MAX = 4 * 1024 * 1024,   /* of the compiled expressions of a script, or of one test at run time */
-    ATTEMPT_STEPS_MAX = 400 * 1000, /* at one position of the text; this cannot be interrupted */
-    LONGEST_STEPS_MAX = 5000,       /* for finding a longer match; then the best so far is taken */
-    MATCH_LIMIT = 16 * ATTEMPT_STEPS_MAX,
-    DEPTH_LIMIT = 100 * 1000,
-    HEAP_LIMIT_KB = 16 * 1024,
-    HEAP_KEPT_STEPS = 200, /* after more work than this, PCRE2's backtracking memory is given back */
-    STOP = PCRE2_ERROR_CALLOUT,
+    MEMORY_MAX = 4 * 1024 * 1024,           /* of the compiled expressions of a script, or of one test at run time */
+    AUTOMATA_MEMORY_MAX = 32 * 1024 * 1024, /* of one test; further keys get no automaton */
+    TRIAL_STEPS = 5000,                     /* the overdraft, for one key and all values of a test */
+    BUILD_STEPS = 100,
 };
 
-struct sieve_regex {
-    const pcre2_code *code;
-    unsigned callout_steps; /* covers what can happen unseen between two callouts */
-    bool back_references, utf8;
+enum phase {
+    PHASE_TRIAL,
+    PHASE_DECIDING,
+    PHASE_CAPTURING,        /* there is a match; backtracking finds its captures, unless that takes too long */
+    PHASE_CAPTURING_LINEAR, /* then the automaton does */
+    PHASE_BACKTRACKING,     /* the pattern has no automaton */
 };
 
-/* One call of pcre2_match. */
-struct attempt {
-    const struct sieve_regex *regex;
-    struct sieve_captures *captures;
-    uint64_t steps, steps_at_start, steps_at_match;
-    size_t start, position; /* at the previous callout */
-    size_t next_start;      /* matches from here on are left to the next window, which shows what follows them */
-    bool matched, paused;
-};
+/* ---- Compiling ---- */
 
 static void *arena_malloc(size_t n, void *arena)
 {
@@ -47,24 +41,33 @@ static void arena_free(void *p, void *arena)
     (void)arena;
 }
 
-static int code_compile(const struct sieve_matching *m, struct slice source, struct arena *arena,
-                        const pcre2_code **code_r, struct err_detail *e)
+void *sieve_regex_allocator(struct arena *arena)
 {
-    uint32_t options = PCRE2_DOTALL | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C;
-    if (m->comparator != COMPARE_OCTET)
-        options |= PCRE2_CASELESS;
-    if (m->comparator == COMPARE_UNICODE_CASEMAP)
-        options |= PCRE2_UTF | PCRE2_UCP;
-    pcre2_compile_context *context =
-        pcre2_compile_context_create(pcre2_general_context_create(arena_malloc, arena_free, arena));
+    return pcre2_general_context_create(arena_malloc, arena_free, arena);
+}
+
+int sieve_regex_code(struct slice source, uint32_t options, struct arena *arena, const void **code_r,
+                     struct err_detail *e)
+{
     int error;
     PCRE2_SIZE offset;
+    pcre2_compile_context *context = pcre2_compile_context_create(sieve_regex_allocator(arena));
     *code_r = pcre2_compile(source.p, source.n, options, &error, &offset, context);
     if (*code_r)
         return 0;
     PCRE2_UCHAR text[128];
     pcre2_get_error_message(error, text, sizeof text);
-    return err_set(e, ERR_INVALID, "%s", (const char *)text);
+    return err_set(e, error == PCRE2_ERROR_PATTERN_TOO_LARGE ? ERR_TOOBIG : ERR_INVALID, "%s", (const char *)text);
+}
+
+static uint32_t options_of(enum sieve_comparator comparator)
+{
+    uint32_t options = PCRE2_DOTALL | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C;
+    if (comparator != COMPARE_OCTET)
+        options |= PCRE2_CASELESS;
+    if (comparator == COMPARE_UNICODE_CASEMAP)
+        options |= PCRE2_UTF | PCRE2_UCP;
+    return options;
 }
 
 /* A leading ".*" cannot change whether there is a match, but it makes the whole search one attempt. */
@@ -78,126 +81,116 @@ int sieve_regex_compile(const struct sieve_matching *m, struct slice pattern, st
                         const struct sieve_regex **regex_r, struct err_detail *e)
 {
     if (pattern.n > PATTERN_MAX)
-        return err_set(e, ERR_INVALID, "it is longer than %d bytes", PATTERN_MAX);
-    size_t before = arena->total;
+        return err_set(e, ERR_TOOBIG, "it is longer than %d bytes", PATTERN_MAX);
     struct sieve_regex *regex = arena_alloc(arena, sizeof *regex);
     struct sieve_regex_source source = {0};
+    regex->pattern = arena_copy(arena, m->captures ? pattern : pattern_simplify(pattern));
+    regex->options = options_of(m->comparator);
     regex->utf8 = m->comparator == COMPARE_UNICODE_CASEMAP;
-    int err = sieve_regex_translate(m->captures ? pattern : pattern_simplify(pattern), regex->utf8, &source, e);
+    size_t before = arena->total;
+    int err = sieve_regex_translate(regex->pattern, regex->utf8, &source, e);
     if (!err)
-        err = code_compile(m, buf_slice(&source.text), arena, &regex->code, e);
+        err = sieve_regex_code(buf_slice(&source.text), regex->options, arena, &regex->code, e);
     regex->callout_steps = 1 + source.repeat_max / SIEVE_BYTES_PER_STEP;
+    regex->repeat_max = source.repeat_max;
     regex->back_references = source.back_references;
     buf_close(&source.text);
     *regex_r = regex;
     *memory += arena->total - before;
     if (!err && *memory > MEMORY_MAX)
-        return err_set(e, ERR_INVALID, "all regular expressions together need more than %d MB", MEMORY_MAX >> 20);
+        return err_set(e, ERR_TOOBIG, "all regular expressions together need more than %d MB", MEMORY_MAX >> 20);
     return err;
 }
 
-static void captures_record(struct sieve_captures *captures, const pcre2_callout_block *b)
+/* ---- Searching ---- */
+
+static void automaton_build(const struct sieve_regex *regex, struct sieve_searcher *s)
 {
-    captures->count = b->capture_top < SIEVE_MATCH_VALUES ? b->capture_top : SIEVE_MATCH_VALUES;
-    captures->from[0] = b->start_match;
-    captures->to[0] = b->current_position;
-    for (size_t i = 1; i < captures->count; i++) {
-        bool set = b->offset_vector[2 * i] != PCRE2_UNSET;
-        captures->from[i] = set ? b->offset_vector[2 * i] : 0;
-        captures->to[i] = set ? b->offset_vector[2 * i + 1] : 0;
+    struct regex_program *program = mem_zalloc(sizeof *program);
+    struct sieve_regex_source source = {.program = program};
+    struct err_detail e;
+    if (sieve_regex_translate(regex->pattern, regex->utf8, &source, &e) == 0 && !program->too_large) {
+        s->regex_state->nfa = regex_nfa_new(program, regex->options, s->arena);
+        s->regex_state->dfa = regex_dfa_new(s->regex_state->nfa);
     }
+    s->steps += BUILD_STEPS + regex->pattern.n + regex_program_size(program) / 4;
+    buf_close(&source.text);
+    regex_program_close(program);
+    mem_free(program);
 }
 
-/* The pattern has matched. If the extent matters, fail so that PCRE2 tries the other ways to match. */
-static int match_found(struct attempt *a, const pcre2_callout_block *b)
+/* A count as in "a.{30}b" gives the automaton more states than it can cache, so backtracking may then cost more. */
+static int64_t allowance(const struct sieve_regex *regex, uint64_t bytes)
 {
-    enum { BACKTRACK = 1 };
-    if (a->captures && (!a->matched || b->current_position > a->captures->to[0]))
-        captures_record(a->captures, b);
-    if (!a->matched)
-        a->steps_at_match = a->steps;
-    a->matched = true;
-    return a->captures && b->current_position < b->subject_length ? BACKTRACK : STOP;
+    enum { UNIT = 16, STEPS_PER_UNIT = 2, REPEAT_COUNTED_MAX = 256 };
+    unsigned repeat = regex->repeat_max < REPEAT_COUNTED_MAX ? regex->repeat_max : REPEAT_COUNTED_MAX;
+    return (int64_t)(bytes * (STEPS_PER_UNIT + repeat) / UNIT);
 }
 
-static int callout(pcre2_callout_block *b, void *arg)
+/* FOUND_LIMIT: no result within the allowance. */
+static enum sieve_found trial(const struct sieve_regex *regex, const struct sieve_window *w,
+                              struct sieve_search *search, struct sieve_searcher *s)
 {
-    enum { SCANNED_PER_STEP = 16 };
-    struct attempt *a = arg;
-    if (b->start_match != a->start) {
-        a->start = b->start_match;
-        a->steps_at_start = a->steps;
-        a->paused = a->steps >= SIEVE_QUANTUM && a->start < a->next_start;
-        if (a->matched || a->paused || a->start >= a->next_start)
-            return STOP;
-    }
-    size_t scanned = b->current_position > a->position ? b->current_position - a->position : 0;
-    if (a->regex->back_references)
-        scanned += b->current_position - b->start_match;
-    a->position = b->current_position;
-    a->steps += a->regex->callout_steps + scanned / SCANNED_PER_STEP;
-    if (a->matched ? a->steps - a->steps_at_match > LONGEST_STEPS_MAX
-                   : a->steps - a->steps_at_start > ATTEMPT_STEPS_MAX)
-        return STOP;
-    return b->callout_number == CALLOUT_END ? match_found(a, b) : 0;
+    struct sieve_regex_state *state = s->regex_state;
+    if (state->built || state->overdraft > TRIAL_STEPS)
+        return FOUND_LIMIT;
+    uint64_t steps = s->steps, at = search->at;
+    enum sieve_found found = sieve_regex_backtrack(regex, w, search, s, TRIAL_STEPS);
+    uint64_t passed = (found == FOUND_NO ? w->base + w->text.n : search->at) - at;
+    state->overdraft += (int64_t)(s->steps - steps) - allowance(regex, passed);
+    return found;
 }
 
-static void searcher_prepare(struct sieve_searcher *s)
+static enum sieve_found trial_end(const struct sieve_regex *regex, const struct sieve_window *w,
+                                  struct sieve_search *search, struct sieve_searcher *s)
 {
-    if (s->regex_context)
-        return;
-    s->regex_data = pcre2_match_data_create(1, NULL);
-    s->regex_context = pcre2_match_context_create(NULL);
-    if (!s->regex_data || !s->regex_context)
-        mem_lacking(0);
-    pcre2_set_match_limit(s->regex_context, MATCH_LIMIT);
-    pcre2_set_depth_limit(s->regex_context, DEPTH_LIMIT);
-    pcre2_set_heap_limit(s->regex_context, HEAP_LIMIT_KB);
+    struct sieve_regex_state *state = s->regex_state;
+    if (!state->built && !regex->back_references && s->arena->total < AUTOMATA_MEMORY_MAX)
+        automaton_build(regex, s);
+    state->built = true;
+    if (state->dfa)
+        regex_dfa_begin(state->dfa, w, search->at);
+    search->phase = state->dfa ? PHASE_DECIDING : PHASE_BACKTRACKING;
+    return FOUND_NEEDS_TIME;
 }
 
-void sieve_searcher_close(struct sieve_searcher *s)
+static enum sieve_found captures_backtrack(const struct sieve_regex *regex, const struct sieve_window *w,
+                                           struct sieve_search *search, struct sieve_searcher *s)
 {
-    pcre2_match_data_free(s->regex_data);
-    pcre2_match_context_free(s->regex_context);
-    s->regex_data = s->regex_context = NULL;
+    uint64_t steps = s->steps;
+    if (s->regex_state->capture_steps > SIEVE_REGEX_ATTEMPT_STEPS)
+        return FOUND_LIMIT;
+    enum sieve_found found = sieve_regex_backtrack(regex, w, search, s, SIEVE_REGEX_ATTEMPT_STEPS);
+    s->regex_state->capture_steps += s->steps - steps;
+    return found;
 }
 
-/* Where the next window's search begins: within the overlap, and after its first character, which \b looks back at. */
-static size_t next_start(const struct sieve_regex *regex, const struct sieve_window *w)
+static enum sieve_found restart(struct sieve_search *search, enum phase phase)
 {
-    if (w->last)
-        return SIZE_MAX;
-    size_t at = w->text.n - SIEVE_REGEX_OVERLAP + 4;
-    while (regex->utf8 && utf8_is_continuation(w->text.p[at]))
-        at++;
-    return at;
+    *search = (struct sieve_search){.phase = (uint8_t)phase};
+    return FOUND_NEEDS_TIME;
 }
 
 enum sieve_found sieve_regex_search(const struct sieve_regex *regex, const struct sieve_window *w,
                                     struct sieve_search *search, struct sieve_searcher *s)
 {
-    size_t from = search->at - w->base;
-    struct attempt a = {.regex = regex, .captures = s->captures, .start = from, .position = from};
-    a.next_start = next_start(regex, w);
-    uint32_t options = PCRE2_NO_UTF_CHECK | (w->base > 0 ? PCRE2_NOTBOL : 0) | (w->last ? 0 : PCRE2_NOTEOL);
-    searcher_prepare(s);
-    pcre2_set_callout(s->regex_context, callout, &a);
-    int result = pcre2_match(regex->code, w->text.n ? w->text.p : (PCRE2_SPTR) "", w->text.n, from, options,
-                             s->regex_data, s->regex_context);
-    s->steps += 2 + a.steps;
-    if (a.steps > HEAP_KEPT_STEPS)
-        sieve_searcher_close(s);
-    if (a.matched)
-        return FOUND_YES;
-    if (a.paused) {
-        search->at = w->base + a.start;
-        return FOUND_NEEDS_TIME;
+    struct sieve_regex_state *state = s->regex_state;
+    enum sieve_found found;
+    switch (search->phase) {
+    case PHASE_TRIAL:
+        found = trial(regex, w, search, s);
+        return found == FOUND_LIMIT ? trial_end(regex, w, search, s) : found;
+    case PHASE_DECIDING:
+        found = regex_dfa_search(state->dfa, w, &search->at, &s->steps);
+        return found == FOUND_YES && s->captures ? restart(search, PHASE_CAPTURING) : found;
+    case PHASE_CAPTURING:
+        found = captures_backtrack(regex, w, search, s);
+        return found == FOUND_LIMIT ? restart(search, PHASE_CAPTURING_LINEAR) : found;
+    case PHASE_CAPTURING_LINEAR:
+        if (!state->vm)
+            state->vm = regex_vm_new(state->nfa);
+        return state->vm ? regex_vm_search(state->vm, w->text, &search->at, s) : FOUND_LIMIT;
+    default:
+        return sieve_regex_backtrack(regex, w, search, s, SIEVE_REGEX_ATTEMPT_STEPS);
     }
-    if (result != PCRE2_ERROR_NOMATCH && a.start < a.next_start)
-        return FOUND_LIMIT;
-    s->steps += (w->text.n - a.position) / SIEVE_BYTES_PER_STEP;
-    if (w->last)
-        return FOUND_NO;
-    search->at = w->base + a.next_start;
-    return FOUND_NEEDS_TEXT;
 }

@@ -1,7 +1,8 @@
 /* Translates a POSIX extended regular expression (XBD 9.4) into PCRE2's syntax. Pigeonhole uses glibc's regcomp, so the
  * GNU escapes work too (\w \W \s \S \b \B \< \> \` \' \1), any other escaped character stands for itself, and a backslash
- * in brackets is literal. None of PCRE2's own constructs can be reached. */
-#include "protocol/sieve/key.h"
+ * in brackets is literal. None of PCRE2's own constructs can be reached. The same pass builds the program of an
+ * automaton, if the caller wants one. */
+#include "protocol/sieve/automaton.h"
 
 enum {
     REPEAT_MAX = 32767,
@@ -17,6 +18,7 @@ struct translator {
     bool utf8;
     struct sieve_regex_source *source;
     struct buf *out;
+    struct regex_program *program;
     unsigned groups, atoms;
     struct err_detail *e;
 };
@@ -103,13 +105,23 @@ static int bracket_translate(struct translator *t)
 /* Anchors cannot be repeated. */
 static bool anchor_translate(struct translator *t)
 {
-    static const char *const anchors[][2] = {
-        {"^", "^"},     {"$", "$"},     {"\\`", "^"},          {"\\'", "$"},
-        {"\\b", "\\b"}, {"\\B", "\\B"}, {"\\<", "\\b(?=\\w)"}, {"\\>", "\\b(?<=\\w)"},
+    static const struct {
+        const char *posix, *pcre2;
+        enum program_anchor anchor;
+    } anchors[] = {
+        {"^", "^", ANCHOR_START},
+        {"$", "$", ANCHOR_END},
+        {"\\`", "^", ANCHOR_START},
+        {"\\'", "$", ANCHOR_END},
+        {"\\b", "\\b", ANCHOR_EDGE},
+        {"\\B", "\\B", ANCHOR_NO_EDGE},
+        {"\\<", "\\b(?=\\w)", ANCHOR_WORD_START},
+        {"\\>", "\\b(?<=\\w)", ANCHOR_WORD_END},
     };
     for (size_t i = 0; at_any(t, "^$\\") && i < COUNT_OF(anchors); i++) {
-        if (skip(t, anchors[i][0])) {
-            buf_append_str(t->out, anchors[i][1]);
+        if (skip(t, anchors[i].posix)) {
+            buf_append_str(t->out, anchors[i].pcre2);
+            regex_program_add(t->program, OP_ANCHOR, anchors[i].anchor);
             return true;
         }
     }
@@ -142,10 +154,12 @@ static int group_translate(struct translator *t, unsigned depth)
 {
     if (depth > GROUP_DEPTH_MAX)
         return err_set(t->e, ERR_INVALID, "groups are nested more than %d deep", GROUP_DEPTH_MAX);
-    t->groups++;
+    unsigned group = ++t->groups;
+    regex_program_add(t->program, OP_SAVE, 2 * group);
     buf_append_byte(t->out, '(');
     int err = alternatives_translate(t, depth);
     buf_append_byte(t->out, ')');
+    regex_program_add(t->program, OP_SAVE, 2 * group + 1);
     return err || skip(t, ")") ? err : err_set(t->e, ERR_INVALID, "( has no closing )");
 }
 
@@ -155,15 +169,18 @@ static int atom_translate(struct translator *t, unsigned depth)
         return err_set(t->e, ERR_INVALID, "%c follows nothing that it could repeat", t->rest.p[0]);
     if (skip(t, "("))
         return group_translate(t, depth + 1);
+    size_t start = buf_len(t->out);
+    int err = 0;
     if (skip(t, "["))
-        return bracket_translate(t);
-    if (skip(t, "\\"))
-        return escape_translate(t);
-    if (skip(t, "."))
+        err = bracket_translate(t);
+    else if (skip(t, "\\"))
+        err = escape_translate(t);
+    else if (skip(t, "."))
         buf_append_byte(t->out, '.');
     else
         literal_translate(t);
-    return 0;
+    regex_program_atom_add(t->program, slice_from(buf_slice(t->out), start));
+    return err;
 }
 
 /* -1 if there are no digits. Large values are only known to exceed REPEAT_MAX. */
@@ -176,10 +193,11 @@ static int count_read(struct translator *t)
     return count;
 }
 
-/* "*", "+", "?", "{m}", "{m,}", "{,n}" or "{m,n}". */
-static int repeat_translate(struct translator *t)
+/* "*", "+", "?", "{m}", "{m,}", "{,n}" or "{m,n}". What it repeats is at `code_start` in the program. */
+static int repeat_translate(struct translator *t, size_t code_start)
 {
     if (!skip(t, "{")) {
+        regex_program_repeat(t->program, code_start, at_any(t, "+"), at_any(t, "?") ? 1 : -1);
         buf_append_byte(t->out, t->rest.p[0]);
         t->rest = slice_from(t->rest, 1);
         return 0;
@@ -190,6 +208,7 @@ static int repeat_translate(struct translator *t)
     if (!skip(t, "}") || (min < 0 && !comma) || (max >= 0 && max < min) || min > REPEAT_MAX || max > REPEAT_MAX)
         return err_set(t->e, ERR_INVALID, "invalid count in {}");
     min = min < 0 ? 0 : min;
+    regex_program_repeat(t->program, code_start, min, max);
     if ((unsigned)min > t->source->repeat_max)
         t->source->repeat_max = (unsigned)min;
     if (max < 0)
@@ -218,7 +237,7 @@ static int piece_translate(struct translator *t, unsigned depth)
         buf_append_str(t->out, CALLOUT);
     if (anchor_translate(t))
         return 0;
-    size_t start = buf_len(t->out);
+    size_t start = buf_len(t->out), code_start = regex_program_size(t->program);
     int err = atom_translate(t, depth);
     unsigned repeats = 0;
     for (; !err && at_any(t, "*+?{"); repeats++) {
@@ -226,7 +245,7 @@ static int piece_translate(struct translator *t, unsigned depth)
             return err_set(t->e, ERR_INVALID, "too many repeats in a row");
         if (repeats > 0)
             output_wrap(t, start);
-        err = repeat_translate(t);
+        err = repeat_translate(t, code_start);
     }
     if (repeats > 0)
         buf_append_str(t->out, CALLOUT);
@@ -236,21 +255,29 @@ static int piece_translate(struct translator *t, unsigned depth)
 /* Up to the ")" of the group, or the end. At the top level a ")" is literal. */
 static int alternatives_translate(struct translator *t, unsigned depth)
 {
+    struct program_branches branches = {.start = regex_program_size(t->program)};
     buf_append_str(t->out, CALLOUT);
     while (t->rest.n > 0 && !(depth > 0 && at_any(t, ")"))) {
-        if (skip(t, "|"))
+        if (skip(t, "|")) {
             buf_append_str(t->out, "|" CALLOUT);
-        else if (piece_translate(t, depth))
+            regex_program_branch(t->program, &branches);
+        } else if (piece_translate(t, depth)) {
             return ERR_INVALID;
+        }
     }
+    regex_program_branches_end(t->program, &branches);
     return 0;
 }
 
 int sieve_regex_translate(struct slice pattern, bool utf8, struct sieve_regex_source *source, struct err_detail *e)
 {
     struct translator t = {.rest = pattern, .utf8 = utf8, .source = source, .out = &source->text, .e = e};
+    t.program = source->program;
     buf_append_str(t.out, "(?:");
+    regex_program_add(t.program, OP_SAVE, 0);
     int err = alternatives_translate(&t, 0);
     buf_printf(t.out, ")(?C%d)", CALLOUT_END);
+    regex_program_add(t.program, OP_SAVE, 1);
+    regex_program_add(t.program, OP_MATCH, 0);
     return err;
 }

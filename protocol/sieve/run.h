@@ -51,6 +51,7 @@ struct sieve_match {
     size_t folded;   /* bytes of the value */
     size_t prepared; /* strings of a key list that has variables */
     size_t regex_memory;
+    struct sieve_regex_state *regex_states; /* one for each key */
     size_t key;
     uint64_t count;
     struct sieve_search search;
@@ -156,6 +157,7 @@ static inline struct sieve_action *sieve_actions(struct sieve_run *run, size_t *
 
 /* The first action of this kind from the index on, or NULL. */
 struct sieve_action *sieve_action_find(struct sieve_run *run, size_t from, enum sieve_action_kind kind);
+bool sieve_action_kinds_conflict(enum sieve_action_kind a, enum sieve_action_kind b);
 /* Fills in the origin and the edits, and checks conflicts and limits. Returns SIEVE_TRUE or SIEVE_FAILED. */
 enum sieve_outcome sieve_action_add(struct sieve_run *run, struct sieve_action action);
 /* Asks sieve_env.forward_denied. Returns SIEVE_TRUE or SIEVE_FAILED. */

@@ -28,7 +28,8 @@ static void as_message(struct slice in, unsigned n)
     (void)n;
     script_run(SLICE_LITERAL(REQUIRE
                              "if anyof (header :matches \"to\" \"*a*a*a?a*a*b\", address :index 1 :last \"to\" \"b\","
-                             "body :contains \"aaab\", body :matches \"*a*a?b*\", body :regex \".*aa[bc]\") {}"),
+                             "body :contains \"aaab\", body :matches \"*a*a?b*\", body :regex \".*aa[bc]\","
+                             "body :regex \"a.*a.*a!\") {}"),
                in);
 }
 

@@ -223,9 +223,14 @@ static void actions(void **state)
         {"include \"stop\"; discard;", "fileinto \"S\""},
         {"include \"loop\";", "keep (implicit); error 1: the script \"loop\" includes itself"},
         {"include \"none\";", "keep (implicit); error 1: the personal script \"none\" does not exist"},
-        {"set \"r\" \"(\"; if string :regex \"\" \"${r}\" {}",
-         "keep (implicit); error 1: invalid regular expression \"(\": ( has no closing )"},
-        {"if string :regex \"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!\" \"^(a+)+$\" {}",
+        {"set \"r\" \"(\"; if string :regex \"\" \"${r}\" { keep; } if string :regex \"a\" [\"${r}\", \"a\"] { "
+         "discard; }",
+         "discard"},
+        {"set \"r\" \"(ab){32000}\"; if string :regex \"\" \"${r}\" {}",
+         "keep (implicit); error 1: cannot use the regular expression \"(ab){32000}\": regular expression is too "
+         "large"},
+        {"if string :regex \"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!\" \"^(a+)+$\" { discard; }", "keep (implicit)"},
+        {"if string :regex \"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!\" \"^(a+)+\\\\1$\" {}",
          "keep (implicit); error 1: the regular expression needs too much backtracking for this message"},
     };
     (void)state;
@@ -407,15 +412,11 @@ static void origins_and_references(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(conditions),
-        cmocka_unit_test(null_sender),
-        cmocka_unit_test(actions),
-        cmocka_unit_test(sequences),
-        cmocka_unit_test(compile_errors),
-        cmocka_unit_test(limits),
-        cmocka_unit_test(long_bodies),
-        cmocka_unit_test(patterns_agree_with_libc),
-        cmocka_unit_test(origins_and_references),
+        cmocka_unit_test(conditions),     cmocka_unit_test(null_sender),
+        cmocka_unit_test(actions),        cmocka_unit_test(sequences),
+        cmocka_unit_test(compile_errors), cmocka_unit_test(limits),
+        cmocka_unit_test(long_bodies),    cmocka_unit_test(patterns_agree_with_libc),
+       cmocka_unit_test(origins_and_references),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
