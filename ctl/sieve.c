@@ -50,6 +50,11 @@ enum ctl_exit ctl_file_fail(const struct options *o, int code, const char *error
     return ctl_fail(o, code, error, code == ERR_NOTFOUND ? "Name a file, or - for standard input." : NULL);
 }
 
+static void warning_add(void *notes, uint32_t line, const char *text)
+{
+    json_array_append_new(notes, json_sprintf("Warning: line %u: %s.", line, text));
+}
+
 enum ctl_exit ctl_sieve_check(const struct options *o)
 {
     struct buf text = {0};
@@ -60,6 +65,7 @@ enum ctl_exit ctl_sieve_check(const struct options *o)
     if (rc == 0) {
         json_t *data = json_pack("{s:s, s:I, s:[s]}", "file", arg(o, "file"), "size", (json_int_t)buf_len(&text),
                                  "notes", "The script is valid.");
+        sieve_script_warn(script, &(struct sieve_upload){.arg = json_object_get(data, "notes"), .warn = warning_add});
         ctl_data_print(o, data);
         json_decref(data);
     }

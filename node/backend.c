@@ -319,6 +319,7 @@ static const struct backend_sieve_ops sieve_ops = {
     .get = backend_script_get,
     .room = backend_script_room,
     .forward_denied = backend_script_forward_denied,
+    .mailbox_accepts = backend_script_mailbox_accepts,
     .write = backend_script_write,
 };
 

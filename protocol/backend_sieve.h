@@ -39,6 +39,8 @@ struct backend_sieve_ops {
     int (*room)(struct backend *b, uint64_t account, struct slice name, uint64_t size, const char **reason_r);
     /* NULL if a user's script may redirect or notify to the address, otherwise a static reason. */
     const char *(*forward_denied)(struct backend *b, struct slice address);
+    /* Could fileinto store a message there now? Also true if that cannot be found out. */
+    bool (*mailbox_accepts)(struct backend *b, uint64_t account, struct slice name);
     void (*write)(struct backend *b, struct script_write *op);
 };
 

@@ -88,6 +88,16 @@ const char *backend_script_forward_denied(struct backend *b, struct slice addres
     return reason;
 }
 
+bool backend_script_mailbox_accepts(struct backend *b, uint64_t account, struct slice name)
+{
+    struct store_view *v;
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return true;
+    bool accepts = sieve_mailbox_accepts(v, account, name);
+    store_view_close(&v);
+    return accepts;
+}
+
 /* ---- writes ---- */
 
 struct script_proposal {

@@ -4,9 +4,11 @@
 
 #include "protocol/sieve/sieve.h"
 
-enum {
-    REFERENCES_CHECKED_MAX = 200, /* each costs a lookup in the state */
-    WARNINGS_MAX = 10,
+enum { REFERENCES_CHECKED_MAX = 200 }; /* each costs a lookup in the state */
+
+struct warnings {
+    struct managesieve *session;
+    unsigned count;
 };
 
 /* Roundcube finds the line to mark with /line (\d+):(.*)/. */
@@ -33,19 +35,28 @@ static const char *reference_warning(const struct managesieve *m, const struct s
     return status == ERR_NOTFOUND ? "the included script does not exist" : NULL;
 }
 
+static bool mailbox_accepts(void *arg, struct slice name)
+{
+    const struct session *s = &((struct warnings *)arg)->session->session;
+    return s->backend->sieve->mailbox_accepts(s->backend, s->client.account, name);
+}
+
+static void warning_write(void *arg, uint32_t line, const char *text)
+{
+    struct warnings *w = arg;
+    if (text && w->count++ < SIEVE_WARNINGS_MAX)
+        buf_printf(&w->session->diagnostics, "line %u: warning: %s\r\n", line, text);
+}
+
 static void warnings_write(struct managesieve *m, const struct sieve_script *script)
 {
     size_t count = 0;
     const struct sieve_reference *references = sieve_script_references(script, &count);
-    unsigned warnings = 0;
+    struct warnings w = {.session = m};
 
-    for (size_t i = 0; i < count && i < REFERENCES_CHECKED_MAX && warnings < WARNINGS_MAX; i++) {
-        const char *warning = reference_warning(m, &references[i]);
-        if (warning) {
-            buf_printf(&m->diagnostics, "line %u: warning: %s\r\n", references[i].line, warning);
-            warnings++;
-        }
-    }
+    for (size_t i = 0; i < count && i < REFERENCES_CHECKED_MAX && w.count < SIEVE_WARNINGS_MAX; i++)
+        warning_write(&w, references[i].line, reference_warning(m, &references[i]));
+    sieve_script_warn(script, &(struct sieve_upload){&w, mailbox_accepts, warning_write});
 }
 
 static bool compile(void *arg)

@@ -18,7 +18,7 @@ struct sieve_action *sieve_action_find(struct sieve_run *run, size_t from, enum 
 }
 
 /* RFC 5429 2.4, RFC 5230 4.7. */
-static bool kinds_conflict(enum sieve_action_kind a, enum sieve_action_kind b)
+bool sieve_action_kinds_conflict(enum sieve_action_kind a, enum sieve_action_kind b)
 {
     if (a != SIEVE_REJECT && b != SIEVE_REJECT)
         return a == SIEVE_VACATION && b == SIEVE_VACATION;
@@ -41,7 +41,7 @@ enum sieve_outcome sieve_action_add(struct sieve_run *run, struct sieve_action a
     const struct sieve_action *actions = sieve_actions(run, &count);
     const char *name = sieve_action_name(&action);
     for (size_t i = run->stage.first_action; i < count; i++) {
-        if (kinds_conflict(action.kind, actions[i].kind))
+        if (sieve_action_kinds_conflict(action.kind, actions[i].kind))
             return sieve_fail(run, "%s cannot be combined with the %s in line %u", name, sieve_action_name(&actions[i]),
                               actions[i].origin.line);
         total += actions[i].kind != SIEVE_DUPLICATE;
@@ -90,6 +90,12 @@ enum sieve_outcome sieve_store_add(struct sieve_run *run, struct sieve_action ac
     return sieve_action_add(run, action);
 }
 
+static bool keep_compile(struct sieve_compiler *c, struct sieve_op *op)
+{
+    sieve_action_note(c, op, SIEVE_KEEP, (struct slice){0});
+    return true;
+}
+
 static enum sieve_outcome keep_run(struct sieve_run *run, const struct sieve_op *op)
 {
     (void)op;
@@ -113,6 +119,8 @@ static bool redirect_compile(struct sieve_compiler *c, struct sieve_op *op)
     struct sieve_mailbox target = {.address = arg->items[0]};
     if (!arg->fragments && !sieve_mailbox_parse(arg->items[0], &c->script->arena, &target))
         return sieve_compile_fail(c, arg->positions[0], "\"%.*s\" is not a valid address", SHOWN(arg->items[0]));
+    if (!arg->fragments)
+        sieve_action_note(c, op, SIEVE_REDIRECT, target.address);
     sieve_reference_add(c, op,
                         (struct sieve_reference){.kind = SIEVE_REFERENCE_REDIRECT,
                                                  .value = target.address,
@@ -148,6 +156,12 @@ static enum sieve_outcome redirect_run(struct sieve_run *run, const struct sieve
 
 /* ---- reject and ereject ---- */
 
+static bool reject_compile(struct sieve_compiler *c, struct sieve_op *op)
+{
+    sieve_action_note(c, op, SIEVE_REJECT, (struct slice){0});
+    return true;
+}
+
 static enum sieve_outcome reject_run(struct sieve_run *run, const struct sieve_op *op)
 {
     struct sieve_action action = {.kind = SIEVE_REJECT};
@@ -161,11 +175,13 @@ static const struct sieve_tag keep_tags[] = {{"flags", EXT_IMAP4FLAGS, SLOT_FLAG
 static const struct sieve_tag redirect_tags[] = {{"copy", EXT_COPY, SLOT_COPY, ARG_NONE, 0}, {0}};
 
 const struct sieve_command sieve_action_commands[] = {
-    {"keep", .tags = {keep_tags}, .run = keep_run},
+    {"keep", .tags = {keep_tags}, .compile = keep_compile, .run = keep_run},
     {"discard", .run = discard_run},
     {"redirect", .needs = SIEVE_NEEDS_REDIRECT, .tags = {redirect_tags},
      .parameters = {{"address", SLOT_TEXT, ARG_STRING, false}}, .compile = redirect_compile, .run = redirect_run},
-    {"reject", EXT_REJECT, .parameters = {{"reason", SLOT_TEXT, ARG_STRING, false}}, .run = reject_run},
-    {"ereject", EXT_EREJECT, .parameters = {{"reason", SLOT_TEXT, ARG_STRING, false}}, .run = reject_run},
+    {"reject", EXT_REJECT, .parameters = {{"reason", SLOT_TEXT, ARG_STRING, false}}, .compile = reject_compile,
+     .run = reject_run},
+    {"ereject", EXT_EREJECT, .parameters = {{"reason", SLOT_TEXT, ARG_STRING, false}}, .compile = reject_compile,
+     .run = reject_run},
     {0},
 };

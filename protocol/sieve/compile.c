@@ -257,6 +257,16 @@ static bool block_parse(struct sieve_compiler *c, unsigned depth, struct exits *
     return token_expect(c, '}', "a command or \"}\"");
 }
 
+/* Unless the block always runs, nothing in it is certain for the commands after it. */
+static bool branch_parse(struct sieve_compiler *c, unsigned depth, bool always, struct exits *flow)
+{
+    struct sieve_flow before = c->flow;
+    bool ok = block_parse(c, depth, flow);
+    if (!always)
+        c->flow = before;
+    return ok;
+}
+
 /* A rule's name holds until the next name or the end of a top-level `if`. */
 static void rule_update(struct sieve_compiler *c, unsigned depth)
 {
@@ -273,13 +283,14 @@ static bool if_parse(struct sieve_compiler *c, unsigned depth, struct exits *flo
     struct exits after = {0};
     do {
         struct branches branches;
-        if (!sieve_token_next(c) || !test_parse(c, 1, *flow, &branches) || !block_parse(c, depth, &branches.on[true]))
+        if (!sieve_token_next(c) || !test_parse(c, 1, *flow, &branches) ||
+            !branch_parse(c, depth, !after.first && !branches.on[false].first, &branches.on[true]))
             return false;
         exits_add(&after, branches.on[true]);
         *flow = branches.on[false];
         rule_update(c, depth);
     } while (at_word(c, "elsif"));
-    if (at_word(c, "else") && (!sieve_token_next(c) || !block_parse(c, depth, flow)))
+    if (at_word(c, "else") && (!sieve_token_next(c) || !branch_parse(c, depth, !after.first, flow)))
         return false;
     exits_add(flow, after);
     if (depth == 0)
@@ -301,7 +312,7 @@ static bool loop_parse(struct sieve_compiler *c, unsigned depth, struct exits *f
     *flow = exits_of(c, &begin->next[true]);
     struct sieve_loop_scope scope = {.outer = c->loop, .name = sieve_op_arg(begin, SLOT_NAMES)};
     c->loop = &scope;
-    bool ok = block_parse(c, depth, flow);
+    bool ok = branch_parse(c, depth, false, flow);
     c->loop = scope.outer;
     if (!ok)
         return false;
@@ -384,6 +395,8 @@ static bool script_parse(struct sieve_compiler *c)
     s->variable_count = buf_len(&c->variables) / sizeof *s->variables;
     s->references = (const struct sieve_reference *)arena_copy(&s->arena, buf_slice(&c->references)).p;
     s->reference_count = buf_len(&c->references) / sizeof *s->references;
+    s->findings = (const struct sieve_finding *)arena_copy(&s->arena, buf_slice(&c->findings)).p;
+    s->finding_count = buf_len(&c->findings) / sizeof *s->findings;
     return true;
 }
 
@@ -408,6 +421,8 @@ int sieve_compile(struct slice source, struct sieve_script **script_r, struct si
     buf_close(&c.lexer.string);
     buf_close(&c.variables);
     buf_close(&c.references);
+    buf_close(&c.actions);
+    buf_close(&c.findings);
     arena_close(&c.temporary);
     *script_r = c.script;
     return c.script ? 0 : ERR_INVALID;

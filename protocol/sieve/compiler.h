@@ -30,6 +30,12 @@ struct sieve_lexer {
 
 struct sieve_loop_scope;
 
+/* What is certain about every run that gets to the current command (warnings.c). */
+struct sieve_flow {
+    size_t actions; /* it has taken this many of sieve_compiler.actions */
+    bool ended;     /* there is no such run */
+};
+
 struct sieve_compiler {
     struct sieve_script *script;
     struct sieve_lexer lexer;
@@ -43,6 +49,10 @@ struct sieve_compiler {
     struct buf variables;          /* struct sieve_variable */
     struct buf references;         /* struct sieve_reference */
     size_t regex_memory;
+    struct sieve_flow flow;
+    struct buf actions;  /* warnings.c */
+    struct buf findings; /* struct sieve_finding */
+    size_t failures;     /* among them */
 };
 
 /* Always returns false. */
@@ -59,6 +69,16 @@ bool sieve_extension_check(struct sieve_compiler *c, enum sieve_extension extens
                            const char *prefix, const char *name);
 /* Fills in the position and the rule. */
 void sieve_reference_add(struct sieve_compiler *c, const struct sieve_op *op, struct sieve_reference reference);
+
+/* warnings.c. The operation is a runtime error; files into a mailbox that must exist; takes an action. The slices must
+ * live as long as the script. */
+void sieve_failure_note(struct sieve_compiler *c, const struct sieve_op *op, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void sieve_mailbox_note(struct sieve_compiler *c, const struct sieve_op *op, struct slice mailbox);
+void sieve_action_note(struct sieve_compiler *c, const struct sieve_op *op, enum sieve_action_kind kind,
+                       struct slice target);
+/* The compile function of a command after which the block does not go on. */
+bool sieve_end_compile(struct sieve_compiler *c, struct sieve_op *op);
 
 /* lexer.c. Reads the next token into c->token. */
 bool sieve_token_next(struct sieve_compiler *c);

@@ -1,5 +1,6 @@
 /* The commands that change the flow of a Sieve script at run time: stop (RFC 5228 3.3), error (RFC 5463 5), and
  * foreverypart and break (RFC 5703 3). The parser connects the loops (compile.c). */
+#include "protocol/sieve/compiler.h"
 #include "protocol/sieve/run.h"
 
 static enum sieve_outcome stop_run(struct sieve_run *run, const struct sieve_op *op)
@@ -57,10 +58,13 @@ const struct sieve_command sieve_loop_begin = {
     "foreverypart", EXT_FOREVERYPART, .needs = SIEVE_NEEDS_PARTS, .tags = {name_tags}, .run = loop_begin_run,
 };
 const struct sieve_command sieve_loop_end = {"foreverypart", EXT_FOREVERYPART, .run = loop_end_run};
-const struct sieve_command sieve_loop_break = {"break", EXT_FOREVERYPART, .tags = {name_tags}, .run = break_run};
+const struct sieve_command sieve_loop_break = {
+    "break", EXT_FOREVERYPART, .tags = {name_tags}, .compile = sieve_end_compile, .run = break_run,
+};
 
 const struct sieve_command sieve_control_commands[] = {
-    {"stop", .run = stop_run},
-    {"error", EXT_IHAVE, .parameters = {{"message", SLOT_NAMES, ARG_STRING, false}}, .run = error_run},
+    {"stop", .compile = sieve_end_compile, .run = stop_run},
+    {"error", EXT_IHAVE, .parameters = {{"message", SLOT_NAMES, ARG_STRING, false}}, .compile = sieve_end_compile,
+     .run = error_run},
     {0},
 };

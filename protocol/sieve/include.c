@@ -117,7 +117,7 @@ static const struct sieve_tag include_tags[] = {
 const struct sieve_command sieve_include_commands[] = {
     {"include", EXT_INCLUDE, .needs = SIEVE_NEEDS_INCLUDES, .tags = {include_tags},
      .parameters = {{"script name", SLOT_NAMES, ARG_STRING, false}}, .compile = include_compile, .run = include_run},
-    {"return", EXT_INCLUDE, .run = return_run},
+    {"return", EXT_INCLUDE, .compile = sieve_end_compile, .run = return_run},
     {"global", EXT_INCLUDE, .parameters = {{"variable list", SLOT_NAMES, ARG_NAMES, false}}, .compile = global_compile},
     {0},
 };

@@ -1,4 +1,5 @@
-/* fileinto (RFC 5228 4.1) with :copy (RFC 3894), and the extensions mailbox (RFC 5490 3) and special-use (RFC 8579). */
+/* fileinto (RFC 5228 4.1) with :copy (RFC 3894), and the extensions mailbox, mboxmetadata (RFC 5490 3) and special-use
+ * (RFC 8579). */
 #include "protocol/sieve/compiler.h"
 #include "protocol/sieve/run.h"
 
@@ -34,11 +35,24 @@ static enum sieve_outcome use_fail(struct sieve_run *run, struct slice use)
     return sieve_fail(run, "\"%.*s\" is not a special-use attribute", SHOWN(use));
 }
 
+static void fileinto_note(struct sieve_compiler *c, const struct sieve_op *op, struct slice name)
+{
+    if (!name_valid(name))
+        sieve_failure_note(c, op, "\"%.*s\" is not a valid mailbox name", SHOWN(name));
+    if (slice_ieq(name, SLICE_LITERAL("INBOX")))
+        name = SLICE_LITERAL("INBOX");
+    else if (!sieve_op_has(op, SLOT_CREATE) && !sieve_op_has(op, SLOT_USE))
+        sieve_mailbox_note(c, op, name);
+    sieve_action_note(c, op, SIEVE_FILEINTO, name);
+}
+
 static bool fileinto_compile(struct sieve_compiler *c, struct sieve_op *op)
 {
     const struct sieve_arg *mailbox = sieve_op_arg(op, SLOT_MAILBOX);
     if (!mailbox->fragments && !utf8_valid(mailbox->items[0]))
         return sieve_compile_fail(c, mailbox->positions[0], "the mailbox name is not valid UTF-8");
+    if (!mailbox->fragments)
+        fileinto_note(c, op, mailbox->items[0]);
     return uses_compile(c, op);
 }
 
@@ -84,6 +98,32 @@ static enum sieve_outcome specialuse_exists_run(struct sieve_run *run, const str
     return use_valid(use) ? mailbox_ask(run, name, use, uses.count) : use_fail(run, use);
 }
 
+/* Reads an annotation into run->unfolded. */
+static enum sieve_outcome annotation_ask(struct sieve_run *run, struct slice entry)
+{
+    struct slice name = sieve_string(run, SLOT_MAILBOX);
+    buf_clear(&run->unfolded);
+    if (!run->env.annotation || !name_valid(name))
+        return SIEVE_FALSE;
+    return sieve_answer(run, run->env.annotation(run->env.arg, name, entry, &run->unfolded), "annotation");
+}
+
+/* As in Pigeonhole, a missing annotation is false even for :count. */
+static enum sieve_outcome metadata_run(struct sieve_run *run, const struct sieve_op *op)
+{
+    enum sieve_outcome found =
+        run->progress.match.busy ? SIEVE_TRUE : annotation_ask(run, sieve_string(run, SLOT_NAMES));
+    return found == SIEVE_TRUE ? sieve_match_single(run, op, buf_slice(&run->unfolded)) : found;
+}
+
+static enum sieve_outcome metadataexists_run(struct sieve_run *run, const struct sieve_op *op)
+{
+    (void)op;
+    struct sieve_strings entries = sieve_strings(run, SLOT_NAMES);
+    enum sieve_outcome outcome = annotation_ask(run, entries.items[run->progress.item]);
+    return outcome == SIEVE_TRUE && ++run->progress.item < entries.count ? SIEVE_AGAIN : outcome;
+}
+
 static const struct sieve_tag fileinto_tags[] = {
     {"copy", EXT_COPY, SLOT_COPY, ARG_NONE, 0},
     {"create", EXT_MAILBOX, SLOT_CREATE, ARG_NONE, 0},
@@ -97,6 +137,14 @@ const struct sieve_command sieve_mailbox_commands[] = {
      .compile = fileinto_compile, .run = fileinto_run},
     {"mailboxexists", EXT_MAILBOX, .test = true, .needs = SIEVE_NEEDS_MAILBOXES,
      .parameters = {{"mailbox list", SLOT_MAILBOX, ARG_LIST, false}}, .run = mailboxexists_run},
+    {"metadata", EXT_MBOXMETADATA, .test = true, .needs = SIEVE_NEEDS_MAILBOXES, .tags = {sieve_match_tags},
+     .parameters = {{"mailbox", SLOT_MAILBOX, ARG_STRING, false},
+                    {"annotation name", SLOT_NAMES, ARG_STRING, false},
+                    {"key list", SLOT_KEYS, ARG_LIST, false}},
+     .compile = sieve_matching_compile, .run = metadata_run},
+    {"metadataexists", EXT_MBOXMETADATA, .test = true, .needs = SIEVE_NEEDS_MAILBOXES,
+     .parameters = {{"mailbox", SLOT_MAILBOX, ARG_STRING, false}, {"annotation list", SLOT_NAMES, ARG_LIST, false}},
+     .run = metadataexists_run},
     {"specialuse_exists", EXT_SPECIAL_USE, .test = true, .needs = SIEVE_NEEDS_MAILBOXES,
      .parameters = {{"mailbox", SLOT_MAILBOX, ARG_STRING, true}, {"attribute list", SLOT_USE, ARG_LIST, false}},
      .compile = uses_compile, .run = specialuse_exists_run},

@@ -23,7 +23,7 @@ static bool comparator_compile(struct sieve_compiler *c, const struct sieve_arg 
         [COMPARE_ASCII_CASEMAP] = {"i;ascii-casemap", EXT_BASE},
         [COMPARE_OCTET] = {"i;octet", EXT_BASE},
         [COMPARE_ASCII_NUMERIC] = {"i;ascii-numeric", EXT_ASCII_NUMERIC},
-        [COMPARE_UNICODE_CASEMAP] = {"i;unicode-casemap", EXT_UNICODE_CASEMAP},
+        [COMPARE_UNICODE_CASEMAP] = {"i;unicode-casemap", EXT_BASE},
     };
     struct sieve_position at = arg->positions[0];
     for (size_t i = 0; i < COUNT_OF(comparators); i++) {

@@ -41,6 +41,8 @@ static bool method_compile(struct sieve_compiler *c, const struct sieve_op *op)
         return sieve_compile_fail(c, method->positions[0], "invalid notification method: %s", e.text);
     references_add(c, op, n.to, false);
     references_add(c, op, n.cc, false);
+    if (n.to.count == 1 && n.cc.count == 0)
+        sieve_action_note(c, op, SIEVE_NOTIFY, n.to.items[0]);
     return true;
 }
 

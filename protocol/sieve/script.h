@@ -178,6 +178,13 @@ struct sieve_variable {
     bool global;
 };
 
+/* A command that is sure to fail, or that fails unless the mailbox exists. */
+struct sieve_finding {
+    uint32_t line;
+    const char *failure;
+    struct slice mailbox; /* if `failure` is NULL */
+};
+
 struct sieve_script {
     _Atomic uint32_t refs;
     struct arena arena; /* holds everything below */
@@ -189,6 +196,8 @@ struct sieve_script {
     size_t variable_count;
     const struct sieve_reference *references;
     size_t reference_count;
+    const struct sieve_finding *findings;
+    size_t finding_count;
 };
 
 /* ---- Tables (extensions.c, and one file for each group of commands) ---- */

@@ -54,7 +54,7 @@ enum sieve_need {
     SIEVE_NEEDS_BODY = 1 << 0,  /* body, extracttext */
     SIEVE_NEEDS_PARTS = 1 << 1, /* foreverypart, :anychild */
     SIEVE_NEEDS_INCLUDES = 1 << 2,
-    SIEVE_NEEDS_MAILBOXES = 1 << 3, /* sieve_env.mailbox_exists */
+    SIEVE_NEEDS_MAILBOXES = 1 << 3, /* sieve_env.mailbox_exists and .annotation */
     SIEVE_NEEDS_DUPLICATE = 1 << 4, /* sieve_env.duplicate_seen */
     SIEVE_NEEDS_SPAM_SCORE = 1 << 5,
     SIEVE_NEEDS_EDITS = 1 << 6,
@@ -85,6 +85,16 @@ struct sieve_reference {
 /* In source order. For listing who forwards where, and for checking a script against the operator's policy. */
 const struct sieve_reference *sieve_script_references(const struct sieve_script *script, size_t *count_r);
 
+/* Reports the commands that are sure to fail whenever they are reached: first those that are runtime errors, then those
+ * that name a missing mailbox. Callers show SIEVE_WARNINGS_MAX at most. */
+enum { SIEVE_WARNINGS_MAX = 10 };
+struct sieve_upload {
+    void *arg;
+    bool (*mailbox_accepts)(void *arg, struct slice name);    /* NULL: mailboxes are not checked */
+    void (*warn)(void *arg, uint32_t line, const char *text); /* one line of valid UTF-8 */
+};
+void sieve_script_warn(const struct sieve_script *script, const struct sieve_upload *upload);
+
 /* Appends text as a quoted string, for generated scripts. They must not require "variables" or "encoded-character". */
 void sieve_quote(struct buf *out, struct slice text);
 
@@ -113,6 +123,8 @@ struct sieve_env {
     /* 1 if the user can file into such a mailbox, else 0. `name` is UTF-8 and `use` is like "\Junk". Either may be
      * empty, which matches any. */
     int (*mailbox_exists)(void *arg, struct slice name, struct slice use);
+    /* RFC 5490 3.3. Appends the value of a mailbox's annotation and returns 1, or returns 0. `entry` is in any case. */
+    int (*annotation)(void *arg, struct slice mailbox, struct slice entry, struct buf *value);
     /* 1 if this account has an unexpired entry for the key, else 0. */
     int (*duplicate_seen)(void *arg, const uint8_t key[SIEVE_HASH_SIZE]);
     /* RFC 6609. Returns 0 and a reference that the run takes over, or ERR_NOTFOUND. */

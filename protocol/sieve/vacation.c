@@ -15,6 +15,7 @@ static bool vacation_compile(struct sieve_compiler *c, struct sieve_op *op)
         return sieve_compile_fail(c, from->positions[0], "\"%.*s\" is not a valid address", SHOWN(from->items[0]));
     if (addresses && addresses->count > ADDRESSES_MAX)
         return sieve_compile_fail(c, addresses->positions[0], ":addresses has more than %d items", ADDRESSES_MAX);
+    sieve_action_note(c, op, SIEVE_VACATION, (struct slice){0});
     return true;
 }
 

@@ -15,7 +15,7 @@ EXTENSIONS = {  # what a script needs, by the words in it
     "include": r"\binclude |global ", "duplicate": "duplicate", "editheader": "addheader|deleteheader", "enotify": "notify|:encodeurl",
     "mime": ":mime [:\"\\[]", "foreverypart": "foreverypart", "spamtestplus": "spamtest", "encoded-character": r"\$\{(hex|unicode):",
     "environment": "environment", "ihave": r"ihave|\berror ", "comparator-i;unicode-casemap": "unicode-casemap",
-    "extracttext": "extracttext"}
+    "extracttext": "extracttext", "mboxmetadata": "metadata"}
 HEADER = """Received: from b by c; Tue, 5 Mar 2024 23:30:00 -0800
 Received: from a by b; Mon, 4 Mar 2024 01:02:03 +0000
 From: "Doe, Jo" <Jo.Doe+work@Example.COM>
@@ -70,6 +70,8 @@ MESSAGES = {name: text.replace("\n", "\r\n").encode() for name, text in {
     "empty": HEADER + "\n",
     "header": HEADER,
     "flowed": HEADER + "Content-Type: text/plain; format=flowed\n\nlong \nline\n",
+    "malformed": HEADER + "Content-Type: multipart/mixed; boundary=b\n\n--b\nContent-Type: text\n\nword\n--b--\n",
+    "newsletter": HEADER + "\n" + "Offer of the week, click for more and read our news\n" * 400 + "Unsubscribe here\n",
     "bare": "From: sender@example.com\nTo: other@example.org\nMessage-ID: <id@example.com>\n\ntext\n",
 }.items()}
 WORDS = ["alpha", "Beta", "GAMMA", "al", "a*b", "42", "7", "grün", "dev"]

@@ -9,7 +9,7 @@
 #include "node/delivery/sieve/operator.h"
 #include "protocol/sieve/sieve.h"
 
-enum { PAGE_OWNERS = 1000, PAGE_BYTES = 128 << 10, ROW_BYTES = 100, NOTES_MAX = 10 };
+enum { PAGE_OWNERS = 1000, PAGE_BYTES = 128 << 10, ROW_BYTES = 100 };
 
 #define LIST_HINT "see: mailctl sieve list OWNER"
 
@@ -211,6 +211,7 @@ struct upload {
     int status;
     struct sieve_error error;
     json_t *warnings;
+    struct store_view *view; /* while they are collected */
 };
 
 static void upload_free(void *arg_)
@@ -260,23 +261,35 @@ static const char *reference_problem(struct store_view *v, const struct script_o
     return store_script_find(&s, r->value, &script) == 0 ? NULL : "the included script does not exist yet";
 }
 
+static bool mailbox_accepts(void *arg_, struct slice name)
+{
+    struct upload *u = arg_;
+    return sieve_mailbox_accepts(u->view, u->target.owner.id.account, name);
+}
+
+static void warning_add(void *arg_, uint32_t line, const char *text)
+{
+    struct upload *u = arg_;
+    if (text && json_array_size(u->warnings) < SIEVE_WARNINGS_MAX)
+        json_array_append_new(u->warnings, json_sprintf("Warning: line %u: %s.", line, text));
+}
+
 static void compile_work(struct compute_job *job)
 {
     struct upload *u = container_of(job, struct upload, job);
+    const struct script_owner *owner = &u->target.owner.id;
     struct sieve_script *script;
-    struct store_view *v;
     size_t count;
 
     u->status = sieve_compile(buf_slice(&u->text), &script, &u->error);
-    if (u->status == 0 && store_view_open(u->call->host->services->store, &v) == 0) {
+    if (u->status == 0 && store_view_open(u->call->host->services->store, &u->view) == 0) {
         const struct sieve_reference *references = sieve_script_references(script, &count);
+        bool is_user = owner->kind == SCRIPT_OWNER_ACCOUNT;
         u->warnings = json_array();
-        for (size_t i = 0; i < count && json_array_size(u->warnings) < NOTES_MAX; i++) {
-            const char *problem = reference_problem(v, &u->target.owner.id, &references[i]);
-            if (problem)
-                json_array_append_new(u->warnings, json_sprintf("Warning: line %u: %s.", references[i].line, problem));
-        }
-        store_view_close(&v);
+        for (size_t i = 0; i < count && json_array_size(u->warnings) < SIEVE_WARNINGS_MAX; i++)
+            warning_add(u, references[i].line, reference_problem(u->view, owner, &references[i]));
+        sieve_script_warn(script, &(struct sieve_upload){u, is_user ? mailbox_accepts : NULL, warning_add});
+        store_view_close(&u->view);
     }
     sieve_script_unref(&script);
 }

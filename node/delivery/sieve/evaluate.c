@@ -43,6 +43,12 @@ static int mailbox_exists(void *arg, struct slice name, struct slice attribute)
     return exists;
 }
 
+static int annotation(void *arg, struct slice mailbox, struct slice entry, struct buf *value)
+{
+    struct sieve_delivery *d = arg;
+    return must_yield(d) ? ERR_BUSY : mailbox_annotation(d->store, current(d)->account, mailbox, entry, value);
+}
+
 static int duplicate_seen(void *arg, const uint8_t key[SIEVE_HASH_SIZE])
 {
     struct sieve_delivery *d = arg;
@@ -101,6 +107,7 @@ static void run_begin(struct sieve_delivery *d, struct visit *v)
                             .redirects_max = e->sequence.redirects_max,
                             .arg = d,
                             .mailbox_exists = mailbox_exists,
+                            .annotation = annotation,
                             .duplicate_seen = duplicate_seen,
                             .include = include,
                             .action_check = action_check};

@@ -141,6 +141,9 @@ struct slice mailbox_with_use(struct store_view *v, struct arena *a, uint64_t ac
 enum special_use mailbox_use_parse(struct slice attribute);
 /* Whether the account can file into the mailbox. use_r: its special use. */
 bool mailbox_accepts(struct store_view *v, struct slice name, enum special_use *use_r);
+/* Appends the value of an annotation (RFC 5464), if IMAP would show it to the account. */
+bool mailbox_annotation(struct store_view *v, uint64_t account, struct slice name, struct slice entry,
+                        struct buf *value);
 
 /* effects.c. Whether effects_add takes only a few lookups for this result. */
 bool effects_are_cheap(const struct sieve_result *result);

@@ -108,6 +108,10 @@ def limits_and_warnings(cluster, user):
     text = f'require "include";\ninclude "1";\ninclude "0";\nredirect "{user}";\nredirect "out@far.example";'.encode()
     reply = reader.ok(b'PUTSCRIPT "more" ' + literal(text))
     check(reply.code == "WARNINGS" and re.findall(r"line (\d): warning", reply.text) == ["3", "5"], f"warnings: {reply}")
+    text = ('require "fileinto";\nfileinto "Archive";\nfileinto "Entw&APw-rfe";\n' +
+            "".join(f'redirect "user{i}@{user.split("@")[1]}";\n' for i in range(5))).encode()
+    reply = reader.ok(b'PUTSCRIPT "more" ' + literal(text))
+    check(reply.code == "WARNINGS" and re.findall(r"line (\d): warning", reply.text) == ["8", "3"], f"warnings: {reply}")
     writer.close()
     reader.close()
 

@@ -4,6 +4,7 @@ import datetime
 import json
 import os
 import pathlib
+import re
 import subprocess
 
 from scenarios.sieve_delivery import DOMAIN, World
@@ -72,6 +73,10 @@ def scripts(w):
     w.fails(USAGE, "larger than 1 MiB", "sieve", "put", ida, "large", "-", data=large + b" ")
     check(b"not valid UTF-8" in w.raw("sieve", "put", ida, "cafe\u0301", "-", data=b"# \xe9\n").stderr, "no warning about Latin-1")
     equal(w.json("sieve", "get", ida, "caf\u00e9")["base64"], "IyDpCg==")
+    doomed = b'require ["fileinto", "reject"];\nfileinto "Archive"; fileinto "Nowhere";\nreject "no";'
+    for words, lines in (("check",), ["3"]), (("put", ida, "empty"), ["3", "2"]):
+        notes = json.loads(w.raw("sieve", *words, "-", "--json", data=doomed).stdout)["notes"]
+        equal(re.findall(r"Warning: line (\d)", "".join(notes)), lines)
     w.raw("sieve", "put", ida, "empty", "-")
     equal(w.json("sieve", "get", ida, "empty")["text"], "")
     w.fails(USAGE, "bad.sieve:2:3: ", "sieve", "put", ida, "large", "bad.sieve")

@@ -294,6 +294,23 @@ def shared_mailbox(w):
     w.traced("shared", f"  Shared/{desk}/Archive")
 
 
+def annotations(w):
+    """A script reads what IMAP has set: not another's private annotations, and none of a mailbox that is not shared."""
+    office, stranger = w.user("office"), w.user("outsider")
+    member = w.user("mole", f'''require "mboxmetadata";
+        if allof (metadata :matches "INBOX" "/Private/Comment" "of m*", metadataexists "Archive" "/private/specialuse",
+                  metadata "Shared/{office}/Archive" "/shared/comment" "public", not metadataexists "INBOX" "/private/other",
+                  not metadataexists "Shared/{office}/Archive" "/private/comment",
+                  not metadataexists "Shared/{stranger}/Archive" "/shared/comment") {{ fileinto "Archive"; }}''')
+    w.ctl("share", "add", office, member)
+    for user, mailbox in (member, "INBOX"), (office, "Archive"), (stranger, "Archive"):
+        c = Imap(w.node, user)
+        c.do(f'SETMETADATA {mailbox} (/private/comment "of {user}" /shared/comment "public")')
+        c.logout()
+    w.send("annotated", member)
+    w.has(member, ["annotated"], "Archive")
+
+
 def junk(w):
     jo = w.user("jo", '''
         if spamtest :percent :value "eq" :comparator "i;ascii-numeric" "62" { addflag "scored"; }
@@ -426,6 +443,6 @@ def failover(w):
 def run(t):
     w = World(t)
     for part in (filing, rejecting, vacation, redirecting, several_addresses, overlapping_forwards, failed_actions, shared_mailbox, junk,
-                 lagging_node, failover, limits, large_list):
+                 annotations, lagging_node, failover, limits, large_list):
         part(w)
         t.say(part.__name__)

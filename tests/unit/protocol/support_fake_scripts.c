@@ -52,6 +52,13 @@ static const char *forward_denied(struct backend *b, struct slice address)
     return slice_istarts(address, SLICE_LITERAL("denied@")) ? "forbidden" : NULL;
 }
 
+static bool mailbox_accepts(struct backend *b, uint64_t account, struct slice name)
+{
+    (void)b;
+    (void)account;
+    return !slice_eq(name, SLICE_LITERAL("Missing"));
+}
+
 static void replace(struct buf *b, struct slice value)
 {
     buf_clear(b);
@@ -107,7 +114,7 @@ static void write_queue(struct backend *b, struct script_write *w)
 
 void fake_scripts_attach(struct fake_scripts *f, struct backend *b)
 {
-    f->ops = (struct backend_sieve_ops){available, list, get, room, forward_denied, write_queue};
+    f->ops = (struct backend_sieve_ops){available, list, get, room, forward_denied, mailbox_accepts, write_queue};
     b->sieve = &f->ops;
 }
 

@@ -385,6 +385,61 @@ static void patterns_agree_with_libc(void **state)
     buf_close(&out);
 }
 
+static bool mailbox_accepts(void *arg, struct slice name)
+{
+    (void)arg;
+    return !slice_eq(name, SLICE_LITERAL("Missing"));
+}
+
+static void warning_write(void *out, uint32_t line, const char *text)
+{
+    buf_printf(out, "%u: %s;", line, text);
+}
+
+#define REDIRECTS "redirect \"a@x.test\"; redirect \"b@x.test\"; redirect \"c@x.test\"; redirect \"d@x.test\";\n"
+#define FIFTH "redirect \"e@x.test\";"
+#define TOO_MANY "2: the script fails here: more than 4 uses of redirect for one message;"
+
+/* Every test in these scripts is true, so a run must fail if there is a warning about a failure. */
+static void warnings(void **state)
+{
+    static const char *const cases[][2] = {
+        {REDIRECTS FIFTH "redirect \"f@x.test\";", TOO_MANY},
+        {"if true {" REDIRECTS "} if anyof (size :over 1, true) {" FIFTH "}", TOO_MANY},
+        {"if size :over 1 {" REDIRECTS "if size :over 2 {" FIFTH "}}", TOO_MANY},
+        {REDIRECTS "if size :over 1 {" FIFTH "stop; }", TOO_MANY},
+        {REDIRECTS "redirect \"A <a@x.test>\"; redirect \"${to}\";", ""},
+        {"if size :over 1 {" REDIRECTS "} else {" FIFTH "}", ""},
+        {"if size :over 1 {" REDIRECTS "stop; }" FIFTH, ""},
+        {"if size :over 1 {} elsif true {" REDIRECTS "}" FIFTH, ""},
+        {REDIRECTS "if true { stop; }" FIFTH, ""},
+        {REDIRECTS "foreverypart { break;" FIFTH "} if false {" FIFTH "} return;" FIFTH, ""},
+        {"keep;\nereject \"no\";", "2: the script fails here: ereject cannot be combined with the keep in line 1;"},
+        {"vacation \"a\";\nvacation \"b\";",
+         "2: the script fails here: vacation cannot be combined with the vacation in line 1;"},
+        {"reject \"no\"; discard; notify \"mailto:a@x.test\";", ""},
+        {"fileinto \"\";", "1: the script fails here: \"\" is not a valid mailbox name;"},
+        {"fileinto \"Spam\";\nfileinto \"Missing\";\nfileinto \"Missing\";",
+         "2: the mailbox \"Missing\" does not exist, or does not accept messages;"},
+        {"fileinto :create \"Missing\"; fileinto :specialuse \"\\\\Junk\" \"Missing\";", ""},
+        {"if mailboxexists \"Missing\" { fileinto \"Missing\"; }", ""},
+    };
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        struct sieve_stage stage = {.script = compile(cases[i][0])};
+        struct buf out = {0};
+        struct rig rig;
+        sieve_script_warn(stage.script, &(struct sieve_upload){&out, mailbox_accepts, warning_write});
+        buf_append_byte(&out, 0);
+        assert_string_equal(buf_slice(&out).p, cases[i][1]);
+        rig_run(&rig, &stage, 1, &(struct sieve_env){0}, slice_str(mail), 1, 1);
+        assert_true(rig.result->failed || !strstr(cases[i][1], "fails here"));
+        rig_close(&rig);
+        buf_close(&out);
+        sieve_script_unref(&stage.script);
+    }
+}
+
 static void origins_and_references(void **state)
 {
     struct sieve_stage stage = {.script = compile("\n# rule:[Off]\nif false # true\n{ redirect \"off@b.org\"; }\n"
@@ -416,7 +471,7 @@ int main(void)
         cmocka_unit_test(actions),        cmocka_unit_test(sequences),
         cmocka_unit_test(compile_errors), cmocka_unit_test(limits),
         cmocka_unit_test(long_bodies),    cmocka_unit_test(patterns_agree_with_libc),
-       cmocka_unit_test(origins_and_references),
+        cmocka_unit_test(warnings),       cmocka_unit_test(origins_and_references),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
