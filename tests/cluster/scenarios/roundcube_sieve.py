@@ -1,5 +1,8 @@
-"""Roundcube's managesieve plugin in a browser makes a filter, a vacation reply and a forward, which then act on mail."""
+"""Roundcube's managesieve plugin in a browser makes filters, a vacation reply and a forward, which then act on mail.
+Its settings are those of the manual."""
 import json
+import pathlib
+import re
 
 from scenarios.roundcube import Roundcube, log_in
 from support.browser import Browser
@@ -10,12 +13,16 @@ from support.mail import Imap, Smtp
 from support.managesieve import ManageSieve
 
 CONF = """
-$config['plugins'] = ['managesieve'];
 $config['managesieve_host'] = 'tls://localhost:{port}';
 $config['managesieve_conn_options'] = $tls;
-$config['managesieve_vacation'] = 1;
-$config['managesieve_forward'] = 1;
 """
+FOLDERS = ("Entw&APw-rfe", "R &- D")  # "Entwürfe" and "R & D"
+
+
+def manual_settings():
+    """The lines that the manual tells an operator to add."""
+    pages = (pathlib.Path(__file__).resolve().parents[3] / "docs/guide").glob("*sieve.md")
+    return "".join(line + "\n" for page in pages for line in re.findall(r"^ +(\$config\[.*;)$", page.read_text(), re.M))
 
 
 def form_save(page, url, fields):
@@ -45,9 +52,14 @@ def run(t):
     balancer = Forward(("127.0.0.1", port), [(n.host, n.port["sieve"]) for n in cluster.nodes])
     server = Roundcube(cluster, t.folder("roundcube"))
     with open(f"{server.dir}/config.inc.php", "a") as f:
-        f.write(CONF.format(port=port))
+        f.write(manual_settings() + CONF.format(port=port))
     page = Browser(t.folder("browser"))
     t.cleanups += [balancer.end, server.end, page.end]
+    imap = Imap(node, ann)
+    for folder in FOLDERS:
+        imap.do(f'CREATE "{folder}"')
+        imap.do(f'SUBSCRIBE "{folder}"')
+    imap.logout()
     log_in(page, server.url, ann)
     client = ManageSieve(node, ann, cluster.tls)
     settings = f"{server.url}?_task=settings&_action=plugin.managesieve"
@@ -58,25 +70,27 @@ def run(t):
         wait_for(is_active, 60, lambda: f"{text!r} is not saved; the page says: {page.run('document.body.innerText')}")
     page.open(settings)
     page.until("!!rcmail.filters_list && !rcmail.busy", "no list of filters")
-    form_save(page, f"{settings}-action&_framed=1", {
-        "[name=_name]": "Invoices", "[name='_header[0]']": "subject", "[name='_rule_op[0]']": "contains",
-        "input[name^='_rule_target[0]']": "invoice", "[name='_action_type[0]']": "fileinto", "[name='_action_mailbox[0]']": "Archive"})
-    saved(b"# rule:[Invoices]")
+    filters = dict(zip(("invoice", "draft", "study"), ("Archive", *FOLDERS)))
+    for word, folder in filters.items():
+        form_save(page, f"{settings}-action&_framed=1", {
+            "[name=_name]": word, "[name='_header[0]']": "subject", "[name='_rule_op[0]']": "contains",
+            "input[name^='_rule_target[0]']": word, "[name='_action_type[0]']": "fileinto", "[name='_action_mailbox[0]']": folder})
+        saved(f"# rule:[{word}]".encode())
     form_save(page, f"{settings}-vacation", {"#vacation_subject": "Away", "#vacation_reason": "Back in März.", "#vacation_status": "on"})
     saved("Back in März.".encode())
     form_save(page, f"{settings}-forward", {"#action_target": bob, "#forward_action": "copy", "#forward_status": "on"})
     saved(b"redirect :copy")
-    t.say("a filter, a vacation reply and a forward are saved")
+    t.say("the filters, a vacation reply and a forward are saved")
 
     smtp = Smtp(cluster.nodes[1], "lmtp")
-    for subject in ("an invoice", "a greeting"):
+    for subject in (*filters, "a greeting"):
         smtp.send(sam, [ann], f"From: {sam}\r\nTo: {ann}\r\nSubject: {subject}\r\n\r\ntext\r\n".encode())
     smtp.quit()
-    for user, mailbox, expected in ((ann, "Archive", ["an invoice"]), (ann, "INBOX", ["a greeting"]), (sam, "INBOX", ["Away"]),
-                                    (bob, "INBOX", ["an invoice", "a greeting"])):
+    for user, mailbox, expected in (*((ann, folder, [word]) for word, folder in filters.items()), (ann, "INBOX", ["a greeting"]),
+                                    (sam, "INBOX", ["Away"]), (bob, "INBOX", [*filters, "a greeting"])):
         found = subjects(node, user, mailbox)
         check(found == expected, f"{mailbox} of {user} has {found}, with this script:\n{client.script(b'roundcube').decode()}")
-    t.say("all three act")
+    t.say("all of them act")
 
     page.open(f"{settings}-action&_seteditraw=1&_set=roundcube&_framed=1")
     page.until("!!window.cmeditor", "no script editor")
