@@ -7,10 +7,14 @@ static const char *const settings[] = {"acknowledge.", "member.", "leader.prefer
 static const char *const attributes[] = {"web.",
                                          "totp",
                                          "suspended",
+                                         "credentials.revoked",
                                          "directory.failed-binds",
+                                         "directory.failing",
                                          "directory.lock",
                                          "directory.state",
+                                         "directory.reason",
                                          "directory.password-stamp",
+                                         "directory.passwords",
                                          NULL};
 
 static bool is_listed(const char *const *names, struct slice name)

@@ -18,7 +18,7 @@ struct names {
 static void only_membership_and_bookkeeping_are_always_exempt(void **state)
 {
     static const char *const exempt[] = {"member_set", "member_remove", "queue_lease", "queue_outcome",
-                                         "queue_void", "upkeep",        "told_only"};
+                                         "queue_void", "upkeep",        "told_only",   "audit_append"};
     const ProtobufCMessageDescriptor *all = &merlion__command__descriptor;
     Merlion__Command c = MERLION__COMMAND__INIT;
     size_t found = 0;
@@ -72,6 +72,9 @@ static void attributes_of_logins_and_locks_are_exempt(void **state)
         {"suspended", "", true},
         {"directory.failed-binds", "directory.password-stamp", true},
         {"directory.lock", "directory.state", true},
+        {"directory.state", "directory.reason", true},
+        {"directory.passwords", "directory.failing", true},
+        {"credentials.revoked", "", true},
         {"web", "", false},
         {"totp.other", "", false},
         {"directory.id", "", false},
