@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "node/directory/credential.h"
 #include "node/inbound/checks/checks.h"
+#include "node/outbound/from_domain.h"
 #include "node/relay/relay.h"
 #include "node/relay/verify.h"
 #include "node/runtime/address.h"
@@ -128,6 +129,19 @@ static bool backend_journaled(struct backend *b, uint64_t account, struct slice 
     bool yes = store_journal_has(v, account, slice_str(address_ascii(sender, text)));
     store_view_close(&v);
     return yes;
+}
+
+static void backend_journal_domain(struct backend *b, struct slice address, const char *host, struct buf *out)
+{
+    struct store_view *v;
+    char domain[FROM_DOMAIN_SIZE];
+    if (store_view_open(worker_of(b)->services->store, &v)) {
+        buf_append_str(out, host);
+        return;
+    }
+    from_domain_for_journal(v, address, host, domain);
+    store_view_close(&v);
+    buf_append_str(out, domain);
 }
 
 static void backend_addresses(struct backend *b, const uint64_t *accounts, size_t n, struct buf *out)
@@ -275,6 +289,7 @@ static const struct backend_delivery_ops delivery_ops = {
     .screen = backend_screen,
     .sender_allowed = backend_sender_allowed,
     .journaled = backend_journaled,
+    .journal_domain = backend_journal_domain,
     .cluster = backend_cluster,
     .addresses = backend_addresses,
     .may_send = backend_may_send,

@@ -45,6 +45,8 @@ struct foreign_recipient {
     struct slice alias;   /* of mail without a submitter: the RCPT address that forwards to it */
     struct slice via;     /* the local address that was named and expanded to it; empty: it was named itself */
     bool crossed;         /* as in struct recipient */
+    bool
+        quarantined; /* queued on hold (store/quarantine.h). The write ends with ERR_VERSION if that is not possible yet */
 };
 
 /* The recipients of a list that is too long to be looked through at once. */
@@ -178,6 +180,8 @@ struct backend_delivery_ops {
     bool (*sender_allowed)(struct backend *b, uint64_t account, struct slice address);
     /* Is what this account sends as that address copied for the journal? Immediate. NULL: nothing is. */
     bool (*journaled)(struct backend *b, uint64_t account, struct slice sender);
+    /* The domain for From of a journal report about mail of that local address. Immediate. NULL: the host name. */
+    void (*journal_domain)(struct backend *b, struct slice address, const char *host, struct buf *out);
     /* Appends the address of each account, with a NUL after it; those that are gone have none. Immediate: for some hundreds. */
     void (*addresses)(struct backend *b, const uint64_t *accounts, size_t n, struct buf *out);
     /* The number that tells this cluster from all others. Immediate. */

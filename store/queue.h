@@ -52,8 +52,9 @@ enum {
         128, /* a copy for the journal: never given up; operators hear of it instead of a sender (totals.late) */
     QUEUE_OPERATOR =
         256, /* sent by an operator's Sieve rule: not held while its account is locked. Only apply sets it */
-    QUEUE_RELAYED = 512, /* submitted by a client in relay.networks, without an account. From format 3 on */
-    QUEUE_LOCAL = 1024,  /* a copy for a full account (store/waiting.h). Only apply sets it */
+    QUEUE_RELAYED = 512,      /* submitted by a client in relay.networks, without an account. From format 3 on */
+    QUEUE_LOCAL = 1024,       /* a copy for a full account (store/waiting.h). Only apply sets it */
+    QUEUE_QUARANTINED = 2048, /* it entered on hold (store/quarantine.h). Only apply sets it */
 };
 enum { STORE_FORMAT_VIA = 4 }; /* store_queue_recipient.via and .crossed */
 enum { QUEUE_NOTIFY_NEVER = 1, QUEUE_NOTIFY_SUCCESS = 2, QUEUE_NOTIFY_FAILURE = 4, QUEUE_NOTIFY_DELAY = 8 };

@@ -109,6 +109,7 @@ void senders_find(struct domain_check *c);  /* senders.c: fills `senders`, befor
 void senders_judge(struct domain_check *c,
                    struct domain_finding *f);                        /* senders.c: may our hosts send for the domain, */
 void reverse_judge(struct domain_check *c);                          /* and do their addresses lead back to them? */
+part_got host_spf_got;                                               /* senders.c: has a node's name an SPF record? */
 void policy_judge(struct domain_check *c, struct domain_finding *f); /* web.c: is the MTA-STS policy there? */
 
 #endif

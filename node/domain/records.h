@@ -10,7 +10,8 @@ enum record_kind {
     RECORD_NOTE, /* no record: what an operator should know, in text */
     RECORD_MX,
     RECORD_SPF,
-    RECORD_KEY, /* of DKIM; of each kind of key the newest comes last */
+    RECORD_HOST_SPF, /* of a node's EHLO name, which SPF checks for the null sender (RFC 7208 2.4) */
+    RECORD_KEY,      /* of DKIM; of each kind of key the newest comes last */
     RECORD_DMARC,
     RECORD_STS,
     RECORD_STS_HOST, /* whose web server has the policy */
@@ -41,7 +42,7 @@ struct domain_source {
 
 enum {
     DOMAIN_SOURCES_MAX = 2 * REPLICATION_MEMBERS_MAX + 32,
-    DOMAIN_RECORDS_MAX = 72 + 4 * REPLICATION_MEMBERS_MAX + DOMAIN_SOURCES_MAX,
+    DOMAIN_RECORDS_MAX = 72 + 5 * REPLICATION_MEMBERS_MAX + DOMAIN_SOURCES_MAX,
 };
 struct domain_records {
     struct arena arena; /* has all texts */

@@ -231,6 +231,21 @@ static void smarthost_spf_got(struct dns_lookup *l, const struct dns_answer *a)
                  p->check->records.smarthost);
 }
 
+/* Signed bounces pass DMARC without this record, and its zone may be another's, so its absence does not fail the check. */
+void host_spf_got(struct dns_lookup *l, const struct dns_answer *a)
+{
+    struct part *p = container_of(l, struct part, lookup);
+    const char *published = NULL;
+    unsigned records = spf_records_find(a, &published);
+    if (records == 1)
+        part_end(p, FINDING_RIGHT, "has an SPF record");
+    else if (a->result == DNS_TEMPORARY)
+        part_end(p, FINDING_NOTE, "DNS lookup failed for its SPF record");
+    else
+        part_end(p, FINDING_NOTE, "bounces pass SPF only if this name has exactly one SPF record, such as \"%s\"",
+                 p->finding->write->text);
+}
+
 void senders_judge(struct domain_check *c, struct domain_finding *f)
 {
     struct part *p = part_new(c, f);

@@ -226,6 +226,53 @@ static void outbound_add(struct domain_records *r)
     buf_close(&text);
 }
 
+static bool is_same_host(const char *a, const char *b)
+{
+    return a && slice_ieq(slice_str(a), slice_str(b));
+}
+
+/* The record is the same whichever domain it is printed for. Addresses that settings name are therefore left to "~all". */
+static void host_spf_add(struct domain_records *r, const char *host, bool has_other_sources)
+{
+    struct buf text = {0};
+    buf_append_str(&text, "v=spf1");
+    for (unsigned i = 0; i < r->source_n; i++) {
+        const struct domain_source *s = &r->sources[i];
+        if (is_same_host(s->host, host) && !domain_source_is_private(s->address))
+            buf_printf(&text, " ip%c:%s", strchr(s->address, ':') ? '6' : '4', s->address);
+    }
+    buf_append_str(&text, has_other_sources ? " a ~all" : " a -all");
+    domain_record_add(r, RECORD_HOST_SPF, "", buf_slice(&text))->name = host;
+    buf_close(&text);
+}
+
+/* How many of the first n nodes send mail under this name. */
+static unsigned senders_count(const struct domain_records *r, const char *host, unsigned n)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < n; i++)
+        count += !r->no_deliveries[i] && is_same_host(r->hosts[i], host);
+    return count;
+}
+
+/* A name may have only one SPF record, and a local domain has its own. A name that nodes share may not resolve to all of them. */
+static void hosts_spf_add(struct domain_records *r, struct services *s)
+{
+    struct store_view *v;
+    if (store_view_open(s->store, &v))
+        return;
+    bool has_other_sources = r->smarthost || r->fixed_source || setting_value(v, SETTING_QUEUE_SOURCES).n > 0;
+    for (unsigned i = 0; i < r->source_n; i++)
+        has_other_sources = has_other_sources || !r->sources[i].host;
+    for (unsigned i = 0; i < r->host_n; i++) {
+        const char *host = r->hosts[i];
+        if (!r->no_deliveries[i] && strchr(host, '.') && senders_count(r, host, i) == 0 &&
+            !store_domain_is_ours(v, slice_str(host)))
+            host_spf_add(r, host, has_other_sources || senders_count(r, host, r->host_n) > 1);
+    }
+    store_view_close(&v);
+}
+
 void domain_topology_add(struct domain_records *r, struct services *s, const struct replication_status *status,
                          const struct question *q)
 {
@@ -234,6 +281,7 @@ void domain_topology_add(struct domain_records *r, struct services *s, const str
     routes_read(r, s);
     inbound_add(r);
     outbound_add(r);
+    hosts_spf_add(r, s);
     for (unsigned i = others; i < r->n; i++) {
         struct domain_record last = r->list[r->n - 1];
         memmove(r->list + 1, r->list, (r->n - 1) * sizeof last);

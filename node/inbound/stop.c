@@ -1,6 +1,7 @@
 #include "node/inbound/stop.h"
 
 #include "base/log.h"
+#include "node/outbound/from_domain.h"
 #include "node/runtime/proposal.h"
 #include "protocol/session.h"
 #include "protocol/smtp/trace.h"
@@ -66,13 +67,20 @@ static void postmaster_text(const struct stop *s, struct buf *out)
 static void notice_write(const struct stop *s, struct buf *out)
 {
     int64_t now = replication_clock_ms(s->worker->services->replication);
+    struct store_view *v;
+    char domain[FROM_DOMAIN_SIZE];
+    snprintf(domain, sizeof domain, "%s", s->last->peer->local_name);
+    if (store_view_open(s->worker->services->store, &v) == 0) {
+        from_domain_for_notice(v, slice_str(s->user), s->last->peer->local_name, domain);
+        store_view_close(&v);
+    }
     smtp_return_path_write("", out);
     smtp_date_field_write(now, out);
     smtp_message_id_write(now, s->last->peer->local_name, out);
     buf_printf(out,
                "From: Mail server <mailer-daemon@%s>\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
                "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n",
-               s->last->peer->local_name);
+               domain);
     (s->told == 0 ? user_text : postmaster_text)(s, out);
 }
 

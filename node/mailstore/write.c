@@ -24,6 +24,7 @@
 #include "node/delivery/sieve/delivery.h"
 #include "node/outbound/queue/queue.h"
 #include "node/runtime/proposal.h"
+#include "store/quarantine.h"
 
 enum {
     EQUAL_WAITS_MAX = 10, /* for equal mails that came before it; then its sender is to come again */
@@ -388,6 +389,8 @@ static struct Merlion__Enqueue *flow_enqueue(struct write_flow *f, struct arena 
     struct store_position position;
     store_position(s->store, &position);
     command_enqueue_downgrade(e, position.format);
+    if (!f->w->envelope) /* no client sent it */
+        e->flags |= QUEUE_NOTICE;
     struct slice *destinations = arena_alloc(a, e->n_legs * sizeof *destinations);
     for (size_t i = 0; i < e->n_legs; i++)
         destinations[i] = slice_str(e->legs[i]->destination);
@@ -396,6 +399,18 @@ static struct Merlion__Enqueue *flow_enqueue(struct write_flow *f, struct arena 
     if (f->reservation)
         command_lease_set(a, e, f->reservation->node, f->reservation->boot, f->reservation->until_ms);
     return e;
+}
+
+/* An earlier format has no quarantine. The message is then deferred, since a copy may be neither sent nor dropped. */
+static int quarantine_check(struct write_flow *f)
+{
+    struct store_position position;
+    for (unsigned i = 0; f->w->kind == WRITE_DELIVER && i < subject(f)->foreign_n; i++)
+        if (f->w->foreign[i].quarantined) {
+            store_position(f->worker->services->store, &position);
+            return position.format >= STORE_FORMAT_QUARANTINE ? 0 : ERR_VERSION;
+        }
+    return 0;
 }
 
 /* A list's delivery has one report, which goes with its first part. */
@@ -408,7 +423,7 @@ static void flow_propose(struct write_flow *f)
 {
     struct write *w = f->w;
     struct arena a = {0};
-    int status = 0;
+    int status = quarantine_check(f);
     struct command_body *bodies = mem_zalloc((w->message_n + 1) * sizeof *bodies);
     for (unsigned i = 0; i < w->message_n; i++) {
         const struct prepared *p = &f->prepared[i];
@@ -419,7 +434,7 @@ static void flow_propose(struct write_flow *f)
             bodies[i].record = bytes_slice(r->record);
     }
     struct command_parts parts = {.bodies = bodies, .step = f->steps};
-    if (is_journaled(f))
+    if (status == 0 && is_journaled(f))
         parts.journal = journal_pack(f->worker->services, &a, w, &bodies[1],
                                      queue_lifetime_ms(f->worker->services->queue), &status);
     if (status) {

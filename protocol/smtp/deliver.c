@@ -228,6 +228,9 @@ static struct verdict verdict_of(int status)
         return (struct verdict){450, "4.7.1", "Hourly recipient limit exceeded, try again later"};
     case ERR_DENIED: /* the account was stopped a moment ago */
         return (struct verdict){550, "5.7.1", SMTP_STOPPED};
+    case ERR_VERSION:
+        return (struct verdict){451, "4.7.1",
+                                "Suspected spam or looping mail cannot be quarantined now, try again later"};
     default:
         return (struct verdict){451, "4.3.0", "Cannot store mail now, try again later"};
     }
@@ -378,12 +381,17 @@ static void sent_place(struct smtp *m, uint64_t lent)
 /* What mailctl trace shows beside the client. In the transaction's arena. */
 static const char *trace_summary(struct smtp *m)
 {
-    char text[sizeof("relay=yes ") + CHECK_SUMMARY_MAX];
+    struct buf text = {0};
+    size_t quarantined = smtp_forwards_quarantined(&m->tx);
 
-    if (!smtp_is_relayed(m))
-        return m->check.summary;
-    snprintf(text, sizeof(text), "relay=yes%s%s", m->check.summary[0] ? " " : "", m->check.summary);
-    return arena_str(&m->tx.arena, slice_str(text));
+    if (smtp_is_relayed(m))
+        buf_append_str(&text, "relay=yes ");
+    if (quarantined > 0)
+        buf_printf(&text, "quarantined=%zu ", quarantined);
+    buf_append_str(&text, m->check.summary);
+    const char *summary = arena_str(&m->tx.arena, slice_trim(buf_slice(&text)));
+    buf_close(&text);
+    return summary;
 }
 
 static void deliver_start(struct smtp *m, enum special_use use)
@@ -434,40 +442,30 @@ static void deliver_start(struct smtp *m, enum special_use use)
     m->session.backend->ops->write(m->session.backend, &m->write);
 }
 
-/* The first alias that has no mailbox here, or NULL. */
-static const char *only_elsewhere(const struct smtp_transaction *t)
-{
-    for (size_t i = 0; i < t->recipient_n; i++)
-        if (t->recipients[i].foreign && !t->recipients[i].remote && !t->recipients[i].at_old_server &&
-            t->recipients[i].n == 0)
-            return t->recipients[i].address;
-    return NULL;
-}
-
-/* Other servers would hold junk against us, so aliases do not forward it. There is one reply for all recipients: it is taken
- * only if each local address has a Junk for it. */
+/* Other servers would hold junk against us, so aliases do not forward it. If that leaves nobody who gets the message, it is refused,
+ * which tells the sender at once. */
 static void verdict_follow(struct smtp *m, int status)
 {
+    struct smtp_transaction *t = &m->tx;
     struct verdict v = verdict_of(status);
-    bool stays = m->check.verdict == CHECK_JUNK;
-    const char *away = stays ? only_elsewhere(&m->tx) : NULL;
+    bool junk = m->check.verdict == CHECK_JUNK;
 
+    if (junk)
+        smtp_forwards_quarantine_all(t, smtp_submits(m));
     if (status != 0) {
         message_refuse(m, v.code, v.enhanced, "%s", v.text);
     } else if (m->check.verdict == CHECK_REFUSE) {
         message_refuse(m, 550, "5.7.1", "%s", m->check.refusal);
     } else if (m->check.verdict == CHECK_DEFER) {
         message_refuse(m, 451, "4.7.1", "%s", m->check.refusal);
-    } else if (away) {
+    } else if (junk && t->account_n == 0 && smtp_forwards_quarantined(t) == t->foreign_n) {
         message_refuse(m, 550, "5.7.1",
                        "<%s>: Suspected spam or forged mail is not forwarded to other servers. Message rejected for "
                        "all recipients; check SPF, DKIM and DNS blocklists",
-                       away);
+                       t->recipients[0].address);
     } else {
-        if (stays)
-            smtp_forwards_drop(&m->tx, smtp_submits(m));
         smtp_passage_front(m, buf_slice(&m->check.results));
-        deliver_start(m, m->check.verdict == CHECK_JUNK ? USE_JUNK : USE_NONE);
+        deliver_start(m, junk ? USE_JUNK : USE_NONE);
     }
 }
 
@@ -545,6 +543,9 @@ static void deliver(struct smtp *m)
         message_refuse(m, 554, "5.4.6", "Too many hops, mail loop detected");
     else if (m->tx.loops)
         message_refuse(m, 554, "5.4.6", "Mail loop detected: the domain's previous server returned this message");
+    else if (m->tx.all_looped)
+        message_refuse(m, 554, "5.4.6", "Mail loop detected: <%s> has forwarded this message before",
+                       m->tx.recipients[0].address);
     else if (!known && (m->passage.checked || smtp_is_submission(m)))
         message_refuse(m, 552, "5.3.4", "Message header is too large");
     else if (smtp_is_submission(m) && m->content.repair.header.has_moved_bcc)

@@ -260,20 +260,19 @@ void smtp_forwards_allow_bounce(struct smtp_transaction *t)
     }
 }
 
-void smtp_forwards_drop(struct smtp_transaction *t, bool submitted)
+void smtp_forwards_quarantine_all(struct smtp_transaction *t, bool submitted)
 {
-    t->foreign_n = 0;
+    bool *spared = smtp_forwards_spared_new(t);
+
     for (size_t i = 0; i < t->recipient_n; i++) {
-        struct smtp_recipient *r = &t->recipients[i];
-        r->foreign_first = t->foreign_n;
-        if (r->remote)
-            foreign_add(t, slice_str(r->address), r->orcpt, r->notify);
-        else if (r->at_old_server)
-            foreign_add(t, slice_str(r->at_old_server), r->orcpt, r->notify);
-        r->foreign_n = t->foreign_n - r->foreign_first;
+        const struct smtp_recipient *r = &t->recipients[i];
+        const char *named = r->remote ? r->address : r->at_old_server;
+        for (size_t k = 0; named && k < t->foreign_n; k++)
+            spared[k] |= address_same(t->foreign[k].address, slice_str(named));
         if (r->at_old_server && !submitted)
             forwards_mark(t, r);
     }
+    smtp_forwards_quarantine(t, spared);
 }
 
 static void recipient_defer(struct smtp *m, struct slice address)

@@ -85,7 +85,8 @@ struct smtp_transaction {
     bool chunked; /* a BDAT was accepted */
     char *sender;
     enum relay_permission relay;
-    bool loops; /* the message would go to an old server that it came back from */
+    bool loops;      /* the message would go to an old server that it came back from */
+    bool all_looped; /* each recipient is an alias that has forwarded the message before */
     struct arena arena;
     struct smtp_recipient *recipients;
     size_t recipient_n, recipient_cap;
@@ -220,8 +221,8 @@ void smtp_mail_run(struct smtp *m, struct slice arg);
 void smtp_rcpt_run(struct smtp *m, struct slice arg);
 /* The envelope sender is authenticated: a failed forward bounces, unless the client's NOTIFY excludes that. */
 void smtp_forwards_allow_bounce(struct smtp_transaction *t);
-/* Drops the remote targets of aliases. Remote recipients that the client named stay, also those at an old server. */
-void smtp_forwards_drop(struct smtp_transaction *t, bool submitted);
+/* Quarantines the remote targets of aliases. Remote recipients that the client named are sent, also those at an old server. */
+void smtp_forwards_quarantine_all(struct smtp_transaction *t, bool submitted);
 void smtp_data_run(struct smtp *m, struct slice arg);
 void smtp_bdat_run(struct smtp *m, struct slice arg);
 void smtp_auth_run(struct smtp *m, struct slice arg);
@@ -231,6 +232,15 @@ void smtp_auth_line(struct smtp *m, struct slice line);
 /* Each replies and returns false when they are not to be had. MAIL's go to the transaction. */
 bool smtp_mail_params_take(struct smtp *m, struct slice in);
 bool smtp_rcpt_params_take(struct smtp *m, struct slice in, struct smtp_rcpt_params *r);
+
+/* ---- forwards.c ---- */
+bool smtp_recipient_forwards(const struct smtp_recipient *r); /* it is an alias with remote targets */
+/* A flag for each of t->foreign, all false, in the transaction's arena. The next function quarantines those that stay false. */
+bool *smtp_forwards_spared_new(struct smtp_transaction *t);
+void smtp_forwards_quarantine(struct smtp_transaction *t, const bool *spared);
+size_t smtp_forwards_quarantined(const struct smtp_transaction *t);
+/* Before screening. Quarantines the targets of aliases that have forwarded the message before, and sets tx.all_looped. */
+void smtp_forwards_loop_check(struct smtp *m, struct slice header);
 
 /* ---- verify.c ---- */
 void smtp_old_server_loop_check(struct smtp *m, struct slice header); /* sets tx.loops */

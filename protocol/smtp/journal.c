@@ -129,6 +129,20 @@ static void envelope_write(struct smtp *m, struct slice header, struct buf *out)
         recipient_write(m, &m->tx.recipients[i], &left, out);
 }
 
+static void from_write(struct smtp *m, struct buf *out)
+{
+    struct backend *b = m->session.backend;
+    const char *host = m->session.peer.local_name;
+
+    buf_append_str(out, "From: <mailer-daemon@");
+    if (b->delivery->journal_domain)
+        b->delivery->journal_domain(b, slice_str(smtp_submits(m) ? m->tx.sender : m->tx.recipients[0].address), host,
+                                    out);
+    else
+        buf_append_str(out, host);
+    buf_append_str(out, ">\r\n");
+}
+
 static void report_write(struct smtp *m, struct slice header, struct buf *out)
 {
     const char *host = m->session.peer.local_name, *boundary = m->passage.boundary;
@@ -138,7 +152,7 @@ static void report_write(struct smtp *m, struct slice header, struct buf *out)
     smtp_passage_received(m, out);
     cluster_write(m, cluster);
     buf_printf(out, "%s: %s%" PRIu64 "\r\n", reports_field, cluster, m->facts.reports + 1);
-    buf_printf(out, "From: <mailer-daemon@%s>\r\n", host);
+    from_write(m, out);
     field_copy(header, "Subject", out);
     smtp_date_field_write(now, out);
     smtp_message_id_write(now, host, out);

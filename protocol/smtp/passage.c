@@ -191,6 +191,7 @@ static void header_look(struct smtp *m, struct slice content)
     struct slice header = slice_first(content, header_length(content));
     m->facts.reports = smtp_journal_reports(m, header);
     smtp_old_server_loop_check(m, header);
+    smtp_forwards_loop_check(m, header);
     smtp_screen_authors_read(m, header);
 }
 

@@ -135,8 +135,8 @@ static void remote_filter(struct smtp_transaction *t, struct smtp_recipient *r, 
     for (size_t i = 0; i < s->remote_n; i++) {
         uint8_t outcome = s->outcomes[s->account_n + i];
         struct foreign_recipient *target = &old[r->foreign_all[i]];
-        if (is_dropped(outcome) || (t->allowed && outcome != SENDER_ALLOWED && !r->at_old_server))
-            continue; /* junk is not forwarded */
+        if (is_dropped(outcome))
+            continue;
         r->foreign = true;
         if (target->address.n > 0)
             t->foreign[t->foreign_n++] = *target;
@@ -164,6 +164,20 @@ static void drop_trace(struct smtp *m, const char *address, const char *note)
                                  .reply = SLICE_LITERAL("550 5.7.1 Discarded for this recipient, without a bounce")});
 }
 
+/* The message is junk for the remote targets whose alias does not allow the sender. */
+static void junk_quarantine(struct smtp_transaction *t, const struct sender_screening *s)
+{
+    bool *spared = smtp_forwards_spared_new(t);
+    for (size_t i = 0; i < s->recipient_n; i++) {
+        const struct smtp_recipient *r = &t->recipients[i];
+        const struct screened_recipient *screened = &s->recipients[i];
+        for (size_t k = 0; k < screened->remote_n; k++)
+            spared[r->foreign_all[k]] |=
+                screened->outcomes[screened->account_n + k] == SENDER_ALLOWED || !smtp_recipient_forwards(r);
+    }
+    smtp_forwards_quarantine(t, spared);
+}
+
 /* LMTP keeps a recipient without targets, because it gets a reply of its own. */
 static void targets_filter(struct smtp *m, const struct sender_screening *s)
 {
@@ -180,7 +194,7 @@ static void targets_filter(struct smtp *m, const struct sender_screening *s)
         remote_filter(t, &r, screened, old);
         if (r.n == 0 && !r.foreign) {
             r.refusal = smtp_screen_refusal_text(screened->outcomes[0]);
-            drop_trace(m, r.address, screened->note[0] ? screened->note : "junk is not forwarded");
+            drop_trace(m, r.address, screened->note);
         }
         if (!r.refusal || m->kind == SMTP_LMTP)
             t->recipients[t->recipient_n++] = r;
@@ -203,6 +217,8 @@ static void outcomes_apply(struct smtp *m, const struct sender_screening *s)
     }
     if (m->passage.checked && count[SENDER_ALLOWED] > 0 && verdict_relax(&m->check, count[SENDER_NEUTRAL] == 0))
         t->allowed = arena_alloc(&t->arena, count[SENDER_ALLOWED] * sizeof *t->allowed);
+    if (t->allowed)
+        junk_quarantine(t, s);
     if ((drops || t->allowed) && (!m->passage.checked || m->check.verdict < CHECK_DEFER))
         targets_filter(m, s);
 }

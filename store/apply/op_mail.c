@@ -158,8 +158,7 @@ uint64_t deliver_run(struct store *s, Merlion__Deliver *d, int32_t *status, Merl
     const uint64_t *have = retry_reduce(s, d, &have_n);
     uint64_t references = accounts_deliver(s, d, have, have_n, status, told);
     retry_remember(s, d, status);
-    uint64_t item = d->enqueue ? enqueue_run(s, d, r) : 0;
-    references += item != 0;
+    uint64_t item = d->enqueue ? enqueue_run(s, d, r, &references) : 0;
     if (references)
         batch_content_add(s, d->body, references);
     return item;

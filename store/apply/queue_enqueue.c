@@ -1,5 +1,6 @@
 #include "store/apply/domain_limits.h"
 #include "store/apply/queue_state.h"
+#include "store/quarantine.h"
 
 #include <stdlib.h>
 
@@ -31,6 +32,17 @@ static const char *via_of(const struct store *s, const Merlion__QueueRecipient *
     return s->st.format >= STORE_FORMAT_VIA ? r->via : "";
 }
 
+static bool is_quarantined(const struct store *s, const Merlion__QueueLeg *l)
+{
+    return s->st.format >= STORE_FORMAT_QUARANTINE &&
+           strncmp(l->destination, QUARANTINE_PREFIX, strlen(QUARANTINE_PREFIX)) == 0;
+}
+
+static const char *destination_of(const struct store *s, const Merlion__QueueLeg *l)
+{
+    return l->destination + (is_quarantined(s, l) ? strlen(QUARANTINE_PREFIX) : 0);
+}
+
 bool queue_recipient_valid(const struct store *s, const Merlion__QueueRecipient *r)
 {
     bool never = r->notify & QUEUE_NOTIFY_NEVER;
@@ -42,7 +54,7 @@ bool queue_recipient_valid(const struct store *s, const Merlion__QueueRecipient 
 static int leg_check(const struct store *s, const Merlion__QueueLeg *l, size_t *recipients, const char **why_r)
 {
     *why_r = "not a destination";
-    if (!text_valid(l->destination, 1, QUEUE_DESTINATION_MAX))
+    if (!text_valid(destination_of(s, l), 1, QUEUE_DESTINATION_MAX))
         return ERR_INVALID;
     *why_r = "a destination without recipients";
     if (l->n_recipients == 0)
@@ -209,23 +221,49 @@ struct store_queue_item queue_item_of(struct store *s, const char *sender, const
     return i;
 }
 
-uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result *r)
+static void leg_add(struct store *s, struct queue_leg_record *l, const Merlion__QueueLeg *in)
+{
+    struct buf packed = {0};
+    for (size_t k = 0; k < in->n_recipients; k++)
+        queue_recipient_pack(s, in->recipients[k], &packed);
+    l->l.destination = slice_str(destination_of(s, in));
+    l->l.due_ms = s->st.time_ms > 0 ? s->st.time_ms : 0;
+    l->l.recipient_n = (unsigned)in->n_recipients;
+    l->recipients = buf_slice(&packed);
+    queue_leg_add(s, l);
+    buf_close(&packed);
+}
+
+static void quarantine_enter(struct store *s, struct store_queue_item *i)
+{
+    const struct queue_state_record *q = batch_queue(s);
+    i->flags |= QUEUE_QUARANTINED;
+    i->held = q->held + i->legs <= QUARANTINE_HELD_MAX && q->bytes < QUARANTINE_QUEUE_BYTES_MAX;
+    if (!i->held)
+        i->expires_ms = i->received_ms;
+}
+
+/* An item of the legs that are quarantined, or of the others. Returns its id; 0: there are no such legs. */
+static uint64_t item_enter(struct store *s, const Merlion__Deliver *d, bool quarantined, Merlion__Result *r)
 {
     const Merlion__Enqueue *q = d->enqueue;
-    struct store_queue_item i = queue_item_of(s, d->sender, d->body, q);
     struct queue_holder h;
-    size_t recipients = 0;
-    struct buf packed = {0};
+    uint32_t legs = 0;
+    for (size_t n = 0; n < q->n_legs; n++)
+        legs += is_quarantined(s, q->legs[n]) == quarantined;
+    if (legs == 0)
+        return 0;
+    struct store_queue_item i = queue_item_of(s, d->sender, d->body, q);
+    i.legs = legs;
+    if (quarantined)
+        quarantine_enter(s, &i);
     /* A holder whose time is over by now began to wait for an answer that came too late: its legs wait. */
-    bool leased = queue_holder_read(q->lease, &h) && h.until_ms > s->st.time_ms;
+    bool leased = !quarantined && queue_holder_read(q->lease, &h) && h.until_ms > s->st.time_ms;
     queue_item_add(s, &i);
-    for (size_t n = 0; n < q->n_legs; n++) {
-        const Merlion__QueueLeg *in = q->legs[n];
-        struct queue_leg_record l = {.l = {.item = i.id,
-                                           .leg = (uint32_t)n + 1,
-                                           .destination = slice_str(in->destination),
-                                           .due_ms = s->st.time_ms > 0 ? s->st.time_ms : 0,
-                                           .recipient_n = (unsigned)in->n_recipients}};
+    for (uint32_t n = 0, leg = 0; n < q->n_legs; n++) {
+        if (is_quarantined(s, q->legs[n]) != quarantined)
+            continue;
+        struct queue_leg_record l = {.l = {.item = i.id, .leg = ++leg, .state = i.held ? QUEUE_HELD : QUEUE_WAITING}};
         if (leased) {
             l.l.state = QUEUE_LEASED;
             l.l.attempts = 1;
@@ -233,19 +271,25 @@ uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result
             l.l.boot = h.boot;
             l.l.until_ms = h.until_ms;
         }
-        buf_clear(&packed);
-        for (size_t k = 0; k < in->n_recipients; k++)
-            queue_recipient_pack(s, in->recipients[k], &packed);
-        l.recipients = buf_slice(&packed);
-        queue_leg_add(s, &l);
+        leg_add(s, &l, q->legs[n]);
         if (leased)
             queue_grant_add(s, r, &l);
-        recipients += in->n_recipients;
     }
-    buf_close(&packed);
+    return i.id;
+}
+
+uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result *r, uint64_t *references)
+{
+    const Merlion__Enqueue *q = d->enqueue;
+    uint64_t item = item_enter(s, d, false, r);
+    uint64_t quarantined = item_enter(s, d, true, r);
+    size_t recipients = 0;
+    for (size_t n = 0; n < q->n_legs; n++)
+        recipients += q->legs[n]->n_recipients;
     if (q->account) {
         rate_count(s, q->account, recipients);
         domain_rate_count(s, batch_account(s, q->account)->r.address, recipients);
     }
-    return i.id;
+    *references += item && quarantined ? 2 : 1;
+    return item ? item : quarantined;
 }

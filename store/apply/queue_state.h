@@ -59,9 +59,9 @@ void queue_item_hold(struct store *s, struct store_queue_item *i);
 /* ---- queue_enqueue.c ---- */
 /* 0, or why not; nothing is changed. metered: the account's rate limit holds. */
 int enqueue_check(struct store *s, const Merlion__Deliver *d, bool metered, const char **why_r);
-/* Checked before. Grants of legs that begin leased go to r, the item's id is returned; the reference to the body is the
- * caller's to add. */
-uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result *r);
+/* Checked before. Grants of legs that begin leased go to r, the first item's id is returned. Each item is
+ * counted in *references, which the caller adds to the body. */
+uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result *r, uint64_t *references);
 /* A holder that can hold something now: named, and not over. */
 bool queue_holder_read(const Merlion__QueueHolder *in, struct queue_holder *h);
 /* The parts of those, for waiting.c. queue_item_of takes the next id. */

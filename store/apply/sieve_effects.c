@@ -279,8 +279,7 @@ static void level_deliver(struct run *run, Merlion__Deliver *d, Merlion__Result 
     sieve_results_init(s, r, d->n_sieve);
 
     uint64_t references = accounts_deliver(s, d, skipped, served_n + d->n_sieve, r->account_status, r);
-    r->id = d->enqueue ? enqueue_run(s, d, run->grants) : 0;
-    references += r->id != 0;
+    r->id = d->enqueue ? enqueue_run(s, d, run->grants, &references) : 0;
     if (references) /* before any other body takes the email id that those copies were given */
         body_reference(run, d->body, references);
     for (size_t i = 0; i < d->n_sieve; i++) {

@@ -283,6 +283,8 @@ void store_queue_lease_each(struct store_view *v, uint64_t node,
 /* Items enter in the order of their times. */
 static bool oldest_take(void *arg, const struct store_queue_item *i)
 {
+    if (i->held && (i->flags & QUEUE_QUARANTINED)) /* it is not late */
+        return true;
     *(int64_t *)arg = i->received_ms;
     return false;
 }

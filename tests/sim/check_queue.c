@@ -1,5 +1,6 @@
-/* The queue as the log says it is: who holds what, what became of each recipient. Items are never held or canceled
- * here. */
+/* The queue as the log says it is: who holds what, what became of each recipient. Only quarantined items are held
+ * here, and none is released or canceled. */
+#include "store/quarantine.h"
 #include "store/waiting.h"
 #include "tests/sim/check_model.h"
 
@@ -47,7 +48,7 @@ const char *model_queue_left(void)
     static char text[160];
     for (unsigned i = 0; i < leg_n; i++) {
         const struct leg *l = &legs[i];
-        if (l->left == 0)
+        if (l->left == 0 || l->state == QUEUE_HELD)
             continue;
         snprintf(text, sizeof text,
                  "item %llu, leg %u: state %d, attempt %u, holder %llu boot %llu, until %lld, due %lld, now %lld",
@@ -61,7 +62,7 @@ const char *model_queue_left(void)
 bool model_queue_empty(void)
 {
     for (unsigned i = 0; i < leg_n; i++)
-        if (legs[i].left > 0)
+        if (legs[i].left > 0 && legs[i].state != QUEUE_HELD)
             return false;
     return true;
 }
@@ -118,6 +119,13 @@ static void item_add(uint64_t item, const Merlion__Deliver *d, const Merlion__Re
         struct leg *l = leg_add(item, (uint32_t)i + 1, q->legs[i]);
         memcpy(l->hash.b, d->body->hash.data, BODY_HASH_SIZE);
         l->size = d->body->size;
+        if (strncmp(l->destination, QUARANTINE_PREFIX, strlen(QUARANTINE_PREFIX)) == 0) { /* the last of several legs */
+            snprintf(l->destination, sizeof l->destination, "%s", q->legs[i]->destination + strlen(QUARANTINE_PREFIX));
+            l->item = ++item_last;
+            l->leg = 1;
+            l->state = QUEUE_HELD;
+            continue;
+        }
         l->is_report = q->flags & QUEUE_REPORT;
         for (unsigned k = 0; k < l->n; k++)
             l->at[k].silent = q->account != 0 && q->legs[i]->recipients[k]->notify == QUEUE_NOTIFY_NEVER;
@@ -368,17 +376,19 @@ void check_queue_same(struct store_view *v)
 {
     struct items x = {.v = v};
     struct store_queue_totals t;
-    uint64_t waiting = 0, leased = 0, recipients = 0;
+    uint64_t waiting = 0, leased = 0, held = 0, recipients = 0;
     for (unsigned i = 0; i < leg_n; i++) {
         if (legs[i].left == 0)
             continue;
         unreported_check(v, &legs[i]);
         waiting += legs[i].state == QUEUE_WAITING;
         leased += legs[i].state == QUEUE_LEASED;
+        held += legs[i].state == QUEUE_HELD;
         recipients += legs[i].left;
     }
     store_queue_item_each(v, 0, item_same, &x);
     store_queue_totals(v, &t);
-    if (x.legs != waiting + leased || t.waiting != waiting || t.leased != leased || t.recipients != recipients)
+    if (x.legs != waiting + leased + held || t.waiting != waiting || t.leased != leased || t.held != held ||
+        t.recipients != recipients)
         wrong("the totals are not those of the log", t.waiting + t.leased, waiting + leased);
 }

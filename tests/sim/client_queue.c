@@ -1,6 +1,6 @@
 /* Mail to elsewhere: what node/outbound/queue does with leases, without DNS and SMTP. A coroutine a node, one leg after the
  * other; foreign hosts take, defer or refuse as is drawn. */
-#include "store/queue.h"
+#include "store/quarantine.h"
 #include "tests/sim/client.h"
 
 #include "base/clock.h"
@@ -56,6 +56,9 @@ struct queue_entry *client_enqueue(struct client *c, Merlion__Deliver *d)
         Merlion__QueueLeg *l = e->leg_list[i] = &e->legs[i];
         merlion__queue_leg__init(l);
         destination_name(e->destinations[i], (first + (unsigned)i) % DESTINATIONS);
+        if (i > 0 && i + 1 == e->enqueue.n_legs && recipient_serial % 5 == 0 &&
+            check_format() >= STORE_FORMAT_QUARANTINE)
+            snprintf(e->destinations[i], sizeof e->destinations[i], QUARANTINE_PREFIX "elsewhere%u.test", first);
         l->destination = e->destinations[i];
         l->n_recipients = sim_between(1, QUEUE_ENTRY_RECIPIENTS);
         l->recipients = e->recipient_list[i];

@@ -118,6 +118,8 @@ MUTANTS = {
     "lease-not-voided": [("store/apply/op_queue_lease.c", """        lease_void(s, &leases[i]);
 """, """        continue;
 """)],
+    "quarantine-not-held": [("store/apply/queue_enqueue.c", "i.held ? QUEUE_HELD : QUEUE_WAITING", "QUEUE_WAITING")],
+    "quarantine-without-reference": [("store/apply/queue_enqueue.c", "item && quarantined ? 2 : 1", "1")],
     "failure-without-notice": [("store/apply/op_queue_outcome.c", "bool stored = o->n_notices > 0;", "bool stored = true;")],
     "notice-assumed-stored": [("store/apply/op_queue_outcome.c", "stored |= own.account_uid[i] != 0;", "stored = true;")],
     "copy-seen-half": [("store/apply/op_copy.c", """    return c->list.next == 0 && !c->command->more;

@@ -83,7 +83,7 @@ STEPS_OF = {
     "protocol/report/": "dmarc-reports",
     "protocol/sasl/": "app-passwords oidc",
     "protocol/sieve/": "+cost sieve-*",
-    "protocol/smtp/": "bad-input binary-mime differential queue-bounces",
+    "protocol/smtp/": "bad-input binary-mime differential queue-bounces queue-forwards",
     "protocol/spf/": "mail-checks",
     "replication/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer",
     "replication/core/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer slow-nodes two-zones tiebreaker-*",

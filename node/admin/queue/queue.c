@@ -274,21 +274,26 @@ static void control_found(struct queue_scan *s)
 static void control_now(struct admin_call *c)
 {
     struct queue_scan *s = queue_scan_new(c, control_found);
-    if (s)
-        queue_scan_start(s);
+    if (!s)
+        return;
+    /* Releasing mail that was held for another reason must not forward junk along with it. */
+    s->filter.without_quarantined = action_of(c->request.verb->name) == MERLION__QUEUE_CONTROL__ACTION__RELEASE &&
+                                    s->filter.id_n == 0 && !s->filter.only_quarantined;
+    queue_scan_start(s);
 }
 
 /* Nothing named would be everything: that is said out loud. */
 static void queue_control(struct admin_call *c)
 {
-    static const char *const names[] = {"ids", "sender", "recipient", "domain", "older_than", "all"};
+    static const char *const names[] = {"ids", "sender", "recipient", "domain", "older_than", "quarantined", "all"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (admin_arg_given(&c->request, names[i]) && !json_is_false(json_object_get(c->request.args, names[i]))) {
             admin_synced(c, control_now);
             return;
         }
     admin_fail(c, ERR_INVALID, "see: mailctl queue list",
-               "no messages selected: specify queue IDs, --sender, --recipient, --domain, --older-than, or --all");
+               "no messages selected: specify queue IDs, --sender, --recipient, --domain, --older-than, --quarantined, "
+               "or --all");
 }
 
 /* What waits for its next try, all or of one domain, now. */
@@ -366,13 +371,14 @@ static void queue_stats(struct admin_call *c)
     {"sender", ADMIN_STRING, .idn = true, .help = "only mail from this sender, or from this user with any sender address; `<>` selects bounces"}, \
     {"recipient", ADMIN_STRING, .help = "only mail to this recipient"}, \
     {"domain", ADMIN_STRING, .idn = true, .help = "only mail to this destination domain"}, \
-    {"older_than", ADMIN_STRING, .help = "only mail queued for longer than this: 90s, 10m, 4h, 2d"}
+    {"older_than", ADMIN_STRING, .help = "only mail queued for longer than this: 90s, 10m, 4h, 2d"}, \
+    {"quarantined", ADMIN_BOOL, .help = "only the junk and looping mail that aliases did not forward"}
 #define QUEUE_CHOICE \
     {{"ids", ADMIN_LIST, .positional = true, .help = "queue IDs from mailctl queue list"}, \
      QUEUE_FILTERS, {"all", ADMIN_BOOL, .help = "select all queued messages"}}
 #define QUEUE_CHANGED {{"messages", "MESSAGES", ADMIN_NUMBER}}
 #define LEG_FIELDS "leg:int, destination, state, attempts:int, next_ms:int|null, node:string|null, recipients:[string]"
-#define QUEUE_CHOICE_NAMES "ids sender recipient domain older_than"
+#define QUEUE_CHOICE_NAMES "ids sender recipient domain older_than quarantined"
 
 /* In the queue, "domain" is a destination, so it does not confine a principal. */
 ADMIN_OPERATION(queue_list, 1170, queue_list,
@@ -400,7 +406,7 @@ ADMIN_OPERATION(queue_list, 1170, queue_list,
                 {"next_ms", "NEXT", ADMIN_TIME},
                 {"reply", "LAST REPLY", ADMIN_TEXT}},
     .route = {"GET", "/queue",
-              "{queue:[{id:int, " LEG_FIELDS ", received_ms:int, size:int, sender, reply}], shown:int, matched:int}"},
+              "{queue:[{id:int, " LEG_FIELDS ", received_ms:int, size:int, sender, reply, quarantined:bool}], shown:int, matched:int}"},
     .access = {.roles = STAFF, .flags = RULE_FILTERED, .free = QUEUE_CHOICE_NAMES " state limit"})
 
 ADMIN_OPERATION(queue_show, 1180, queue_show,
@@ -489,9 +495,10 @@ ADMIN_OPERATION(queue_release, 1220, queue_control,
     .name = "queue release",
     .summary = "Release queued messages from hold",
     .about = "They are retried at their next scheduled time; `mailctl queue retry` retries them immediately. Select "
-             "messages by queue ID, with the filters, or with --all.",
+             "messages by queue ID, with the filters, or with --all. Quarantined messages are released only by their "
+             "ID or with --quarantined.",
     .manual = "guide/outbound-queue.md",
-    .examples = "mailctl queue release 1042\nmailctl queue release --all\n",
+    .examples = "mailctl queue release 1042\nmailctl queue release --quarantined --sender list@example.com\nmailctl queue release --all\n",
     .args = QUEUE_CHOICE,
     .columns = QUEUE_CHANGED,
     .route = {"POST", "/queue/release", "{messages:int}"},

@@ -14,6 +14,7 @@ struct queue_filter {
     struct slice sender, recipient, domain, state;
     uint64_t user;           /* whose address the sender is, whatever he wrote as; 0: nobody here */
     int64_t received_before; /* INT64_MAX: any */
+    bool only_quarantined, without_quarantined;
     const uint64_t *ids;
     size_t id_n;
 };

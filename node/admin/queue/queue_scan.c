@@ -137,6 +137,8 @@ static json_t *reply_json(const struct queue_scan *s, const struct store_queue_l
     struct last_replies last = {.leg = l, .wanted = s->filter.recipient, .first = SLICE_LITERAL("")};
     if (s->item.flags & QUEUE_LOCAL)
         return json_string("4.2.2 over quota: delivered when the mailbox has room");
+    if ((s->item.flags & QUEUE_QUARANTINED) && l->attempts == 0)
+        return json_string("quarantined: suspected spam or a mail loop, forwarded only if released");
     uint32_t finished = l->state == QUEUE_LEASED ? l->attempts - 1 : l->attempts;
     store_queue_reply_each(s->view, l->item, l->leg, finished, reply_see, &last);
     json_t *text = queue_json_text(text_cut(last.n > 1 ? buf_slice(&last.named) : last.first, SHOWN_TEXT_MAX));
@@ -169,6 +171,7 @@ static void leg_row(struct queue_scan *s, const struct store_queue_leg *l)
                             queue_json_number(i->size - i->skip), "sender", queue_json_text(i->sender), "recipients",
                             to.list, "reply", to.has_hidden ? json_string("") : reply_json(s, l));
     json_object_set_new(row, "node", l->state == QUEUE_LEASED ? queue_json_holder(s->view, l->holder) : json_null());
+    json_object_set_new(row, "quarantined", json_boolean(i->flags & QUEUE_QUARANTINED));
     json_array_append_new(s->rows, row);
 }
 
@@ -252,6 +255,8 @@ static bool item_see(void *arg, const struct store_queue_item *i)
     struct queue_scan *s = arg;
     const struct queue_filter *f = &s->filter;
     if (i->received_ms >= f->received_before)
+        return false;
+    if (i->flags & QUEUE_QUARANTINED ? f->without_quarantined : f->only_quarantined)
         return false;
     if (f->sender.n && !(f->user && i->account == f->user) &&
         !address_is(i->sender, slice_eq(f->sender, SLICE_LITERAL("<>")) ? slice_make(NULL, 0) : f->sender))
@@ -351,6 +356,7 @@ static int filter_take(struct admin_call *c, struct queue_scan *s)
                                    without_last_dot(slice_str(address_ascii(queue_arg(c, "recipient"), s->recipient))),
                                .domain = without_first_at(without_last_dot(queue_arg(c, "domain"))),
                                .state = queue_arg(c, "state"),
+                               .only_quarantined = json_is_true(json_object_get(c->request.args, "quarantined")),
                                .received_before = INT64_MAX};
     if (older.n && queue_duration_parse(older, &age)) {
         admin_fail(c, ERR_INVALID, NULL, "invalid age %.*s: expected a duration such as 90s, 10m, 4h or 2d",

@@ -7,6 +7,7 @@
 #include "node/delivery/sieve/operator.h"
 #include "node/directory/directory.h"
 #include "node/mailstore/command/command_queue.h"
+#include "node/outbound/from_domain.h"
 #include "node/runtime/address.h"
 #include "protocol/backend_delivery.h"
 #include "protocol/sieve/compose.h"
@@ -363,6 +364,19 @@ static const char *generated_check(struct sieve_delivery *d, const struct visit 
     return !is_empty(r) ? NULL : refusal ? refusal : "no recipient";
 }
 
+/* From falls back to the user's address if the user may not send as the recipient. In a rejection, that would reveal the target of an
+ * alias or a forward. */
+static void reject_write(struct sieve_delivery *d, struct sieve_compose c, struct slice reason,
+                         struct sieve_mail *mail_r)
+{
+    char daemon[sizeof "mailer-daemon@" - 1 + FROM_DOMAIN_SIZE] = "mailer-daemon@";
+    if (c.to.n > 0 && !may_send_as(c.arg, c.to)) {
+        from_domain_for_notice(d->store, c.to, c.host, daemon + strlen(daemon));
+        c.user = slice_str(daemon);
+    }
+    sieve_reject_write(&c, reason, mail_r);
+}
+
 static struct plan_body *generated_body(struct sieve_delivery *d, const struct sieve_mail *mail)
 {
     struct plan_body *body = plan_body_add(d);
@@ -390,7 +404,7 @@ const char *send_generated(struct sieve_delivery *d, struct visit *v, const stru
     else if (a->kind == SIEVE_NOTIFY)
         sieve_notify_write(&compose, &a->notify, &mail);
     else
-        sieve_reject_write(&compose, a->reject.reason, &mail);
+        reject_write(d, compose, a->reject.reason, &mail);
     struct outgoing o = {.body = generated_body(d, &mail), .notify = QUEUE_NOTIFY_NEVER, .by_operator = by_operator};
     if (mail.null_sender) {
         o.alias = slice_str(mail.from);

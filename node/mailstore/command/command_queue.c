@@ -2,7 +2,9 @@
 
 #include "node/runtime/address.h"
 #include "protocol/backend_delivery.h"
+#include "store/quarantine.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* A recipient and its destination: the domain as A-labels, in lower case. */
@@ -12,14 +14,15 @@ struct routed {
     unsigned place; /* in the transaction: what comes first goes first */
 };
 
-static char *destination_of(struct arena *a, struct slice address)
+static char *destination_of(struct arena *a, const struct foreign_recipient *r)
 {
-    char text[ADDRESS_TEXT_MAX];
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@')
+    char text[ADDRESS_TEXT_MAX], name[sizeof QUARANTINE_PREFIX + ADDRESS_TEXT_MAX];
+    size_t at = r->address.n;
+    while (at > 0 && r->address.p[at - 1] != '@')
         at--;
-    struct slice domain = slice_str(address_ascii(slice_from(address, at), text));
-    char *out = arena_str(a, domain);
+    snprintf(name, sizeof name, "%s%s", r->quarantined ? QUARANTINE_PREFIX : "",
+             address_ascii(slice_from(r->address, at), text));
+    char *out = arena_str(a, slice_str(name));
     for (char *p = out; *p; p++)
         if (*p >= 'A' && *p <= 'Z')
             *p = (char)(*p + ('a' - 'A'));
@@ -63,7 +66,7 @@ static void legs_pack(struct arena *a, const struct foreign_recipient *recipient
 {
     struct routed *routed = arena_alloc(a, (n + 1) * sizeof *routed);
     for (size_t i = 0; i < n; i++)
-        routed[i] = (struct routed){destination_of(a, recipients[i].address), &recipients[i], (unsigned)i};
+        routed[i] = (struct routed){destination_of(a, &recipients[i]), &recipients[i], (unsigned)i};
     qsort(routed, n, sizeof *routed, routed_order);
     e->legs = arena_alloc(a, (n + 1) * sizeof(*e->legs));
     for (size_t first = 0, end; first < n; first = end) {

@@ -4,6 +4,7 @@
 #include "node/outbound/queue/deliver/callout.h"
 #include "node/outbound/queue/deliver/caps.h"
 #include "node/outbound/queue/pledges.h"
+#include "node/outbound/queue/quarantine.h"
 #include "node/outbound/queue/release.h"
 #include "node/outbound/queue/reports.h"
 #include "node/outbound/queue/reserve.h"
@@ -31,6 +32,7 @@ struct queue {
     struct rotation rotation;
     struct warnings warnings;
     struct release release;
+    struct quarantine quarantine;
     struct callouts callouts;
 
     uv_timer_t tick;
@@ -127,6 +129,7 @@ static void tick(uv_timer_t *t)
             reports_tick(&q->reports, &now);
             reports_tick(&q->dmarc_reports, &now);
             release_tick(&q->release, &now);
+            quarantine_tick(&q->quarantine, &now);
         }
         pledges_tick(&q->pledges, &now);
         rotation_tick(&q->rotation, &now);
@@ -233,7 +236,7 @@ static int parts_open(struct queue *q, const struct queue_config *c, struct err_
     rotation_open(&q->rotation, &q->ground, q->dispatch.deliveries.dns);
     pledges_open(&q->pledges, &q->ground, &q->dispatch.deliveries.policies);
     callouts_open(&q->callouts, &q->ground, q->dispatch.deliveries.dns, &q->dispatch.deliveries.pool, c->metrics);
-    q->warnings.ground = q->release.ground = &q->ground;
+    q->warnings.ground = q->release.ground = q->quarantine.ground = &q->ground;
     uv_timer_init(&q->ground.loop.uv, &q->tick);
     q->tick.data = q;
     return r;

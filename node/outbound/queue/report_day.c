@@ -2,7 +2,7 @@
 #include "node/outbound/queue/report_day.h"
 
 #include "base/log.h"
-#include "node/outbound/dkim_keys.h"
+#include "node/outbound/from_domain.h"
 
 #include <stdio.h>
 #include <zlib.h>
@@ -190,25 +190,6 @@ void report_day_mark_sent(struct report_day *d)
 
 /* ---- reading the day: the compute pool ---- */
 
-/* Reports that are not signed are not believed (RFC 8460 3). */
-struct submitter_look {
-    struct store_view *v;
-    char *name;
-    size_t n;
-};
-
-static bool submitter_is(void *arg, const struct store_domain *domain)
-{
-    struct submitter_look *look = arg;
-    struct slice keys;
-    char setting[300];
-    if (!dkim_keys_setting(domain->name, setting, sizeof setting) ||
-        store_setting_get(look->v, slice_str(setting), &keys) || keys.n == 0)
-        return true;
-    snprintf(look->name, look->n, "%.*s", (int)domain->name.n, (const char *)domain->name.p);
-    return false;
-}
-
 static bool setting_take(void *arg, struct slice name, struct slice value)
 {
     struct report_day *d = arg;
@@ -254,8 +235,8 @@ static void rows_read(struct compute_job *job)
     d->status = store_view_open(d->all->ground->services->store, &v);
     if (d->status)
         return;
-    struct submitter_look look = {v, d->submitter, sizeof d->submitter};
-    store_domain_each(v, slice_make(NULL, 0), submitter_is, &look);
+    /* Reports that are not signed are not believed (RFC 8460 3). */
+    from_domain_for_reports(v, d->all->ground->hostname, d->submitter);
     snprintf(prefix, sizeof prefix, "%s.%06lld.", d->all->kind->name, (long long)d->day);
     store_setting_each(v, slice_str(prefix), setting_take, d);
     tls_rows_read(buf_slice(&d->text), &d->rows);

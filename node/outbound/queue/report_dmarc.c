@@ -305,8 +305,9 @@ static bool is_enabled(const struct report_day *day)
     if (!checks_dmarc_reports_enabled(day->all->ground->services))
         return false;
     if (!day->submitter[0])
-        log_event(LOG_WARN, "DMARC reports discarded: no domain has DKIM keys", LOG_I("day", day->day),
-                  LOG_S("hint", "run: mailctl domain sign DOMAIN"));
+        log_event(
+            LOG_WARN, "DMARC reports discarded: no domain has DKIM keys", LOG_I("day", day->day),
+            LOG_S("hint", "run mailctl domain sign for the domain of the host name or of the setting postmaster"));
     return day->submitter[0] != 0;
 }
 

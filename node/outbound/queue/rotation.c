@@ -35,7 +35,7 @@ static void letter_write(struct rotation *r)
         "\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
         "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n"
         "Publish these DNS records in addition to the existing ones:\r\n\r\n",
-        r->ground->hostname, r->domain, r->domain);
+        r->domain, r->domain, r->domain);
     dkim_keys_read(buf_slice(&r->fresh), &keys);
     for (unsigned i = keys.n - 2; i < keys.n; i++) {
         buf_printf(&l->text, "%.*s._domainkey.%s. IN TXT", (int)keys.key[i].selector.n,

@@ -86,6 +86,8 @@ def configure(site):
     first.ctl("settings", "set", "check.trusted", "none")
     first.ctl("settings", "set", "queue.private", "yes")
     first.ctl("domain", "sign", DOMAIN)
+    for words in ["add"], ["sign"], ["limit", "--max-users", "5"]:  # it sorts first, but reports must not bear a customer's name
+        first.ctl("domain", words[0], "customer.example", *words[1:])
     zone = first.ctl("domain", "dns", DOMAIN).stdout
     check(zone.count(f"rua=mailto:postmaster@{DOMAIN}") == 2, f"the rua records do not lead to the postmaster: {zone}")
     for line in zone.splitlines():

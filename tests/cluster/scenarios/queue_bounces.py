@@ -14,16 +14,16 @@ LARGE = 300_000  # too large to be attached to a report
 class World:
     """Local domains have a postmaster `boss`. The remote host refuses gone@, defers later@ and accepts all others."""
 
-    def __init__(self, t):
+    def __init__(self, t, nodes=3, settings=()):
         self.keys = dkim_keys()[:1]
         records = {"spf.example": [("TXT", "v=spf1 ip4:127.0.0.0/8 -all")]}
         for domain in ("dkim.example", "other.example"):
             records[f"rsa._domainkey.{domain}"] = [self.keys[0].record]
-        dns = Dns(records)
+        self.dns = dns = Dns(records)
         self.replies = {"gone": "550 5.1.1 no such user", "later": "450 4.2.0 later"}
         self.remote = Sink("far.example", keep=True, behaviour=Behaviour(rcpt=lambda a: self.replies.get(a.split("@")[0])))
         t.cleanups += [dns.end, self.remote.end]
-        self.cluster = t.cluster(settings=[f"queue.resolvers={dns.address}"])
+        self.cluster = t.cluster(nodes=nodes, settings=[f"queue.resolvers={dns.address}", *settings])
         self.node = self.cluster.nodes[0]
         self.ctl = self.node.ctl
         self.set("check.trusted", "none")

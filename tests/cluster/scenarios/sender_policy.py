@@ -178,6 +178,9 @@ def allows(w):
     w.holders("listed", [ANN])
     w.holders("listed", [BOB], "Junk")
     w.traced("listed@submit", f"sender allow partner.example for {ANN}")
+    held = w.json("queue list --quarantined")["queue"]
+    check(len(held) == 1, f"quarantined: {held}")
+    w.run("queue cancel --quarantined --yes")
     check("listed" not in w.forwarded(), "junk is forwarded")
     expect(w.send("virus", LISTED, PAT, ANN), "DATA 550")
     expect(w.send("dmarc", PARTNER, PAT, ANN, author="x@strict.example"), "DATA 250")

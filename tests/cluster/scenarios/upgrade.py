@@ -16,7 +16,8 @@ from support.cluster import PASSWORD, Failure, check, wait_for
 from support.health import holds_for, problems
 from support.ledger import Ledger
 from support.load import Load
-from support.mail import Imap
+from support.mail import Imap, Smtp, Uncertain
+from support.sink import Sink
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -168,6 +169,26 @@ def gains_second_zone(cluster, user):
         node.stop()
 
 
+def quarantine_deferred(t, node, user):
+    """Format 3 detects a loop, but has no quarantine for the copy that must not be forwarded."""
+    far, alias = Sink("far.example", keep=True), "looping@" + user.split("@")[1]
+    t.cleanups.append(far.end)
+    routes = json.loads(node.ctl("settings", "get", "queue.routes", "--json").stdout)["value"]
+    node.ctl("settings", "set", "queue.routes", f"{routes}\nloop.example host=127.0.0.1:{far.port} tls=none".strip())
+    node.ctl("alias", "add", alias, "pat@loop.example")
+    s = Smtp(node)
+    s.send("sam@far.example", [alias], b"Subject: loop\r\n\r\ntext\r\n")
+    wait_for(lambda: far.arrivals, 30, "the alias does not forward")
+    reply = "250"
+    try:
+        s.send("sam@far.example", [alias, user], far.arrivals[0].data)
+    except Uncertain as e:
+        reply = str(e)
+    s.quit()
+    check("451 4.7.1" in reply, f"looping mail before format 4: {reply}")
+    node.ctl("alias", "remove", alias, "--yes")
+
+
 def releases_live_on(t):
     """What nodes of earlier releases left behind: this build has the same users, mail, UIDs, flags and secrets, and reads their backups."""
     archives = sorted(glob.glob(os.path.join(os.path.dirname(HERE), "releases", "*.tar.xz")))
@@ -191,6 +212,8 @@ def releases_live_on(t):
         if upgrade(node)["format"] < 4:
             zone_rule_refused(node)
             directory_options_refused(node, users[0].split("@")[1])
+        if upgrade(node)["format"] == 3:
+            quarantine_deferred(t, node, users[0])
         deprecated_metrics_agree(node)
         before, attachments = upgrade(node), []
         attachments_follow_format(node, users[0], attachments)

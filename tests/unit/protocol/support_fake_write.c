@@ -28,6 +28,8 @@ static void deliver_foreign(struct fake_backend *fb, struct write *w)
             buf_printf(&fb->trace, "[%.*s]", (int)r->orcpt.n, (const char *)r->orcpt.p);
         if (r->notify != 0)
             buf_printf(&fb->trace, "%u", r->notify);
+        if (r->quarantined)
+            buf_append_str(&fb->trace, " quarantined");
     }
     buf_printf(&fb->trace, "%s%s%s%s%s", w->utf8 ? " utf8" : "", w->eight ? " eight" : "", w->binary ? " binary" : "",
                w->ret_full ? " full" : "", w->ret_headers ? " headers" : "");

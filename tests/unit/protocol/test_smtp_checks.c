@@ -81,12 +81,12 @@ static void junk_stays(void **state)
 {
     static const struct {
         enum check_verdict verdict;
-        const char *to, *reply;
-        bool stored, queued;
+        const char *to;
+        bool refused_alone;
     } cases[] = {
-        {CHECK_TAKE, "RCPT TO:<fwd@example.org>\r\n", "250 2.0.0 …", true, true},
-        {CHECK_JUNK, "RCPT TO:<both@example.org>\r\n", "250 2.0.0 …", true, false},
-        {CHECK_JUNK, "RCPT TO:<fwd@example.org>\r\n", "550 5.7.1 <fwd@example.org>: Suspected spam …", false, false},
+        {CHECK_TAKE, "RCPT TO:<fwd@example.org>\r\n", false},
+        {CHECK_JUNK, "RCPT TO:<both@example.org>\r\n", false},
+        {CHECK_JUNK, "RCPT TO:<fwd@example.org>\r\n", true},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
@@ -102,9 +102,12 @@ static void junk_stays(void **state)
             client_expect(&f.c, cases[i].to, OK_RCPT);
             client_expect(&f.c, "DATA\r\n", GO);
             say(&f, 0);
-            client_expect(&f.c, ".\r\n", cases[i].reply);
-            assert_int_equal(f.c.fb->calls[FAKE_WRITE], cases[i].stored);
-            assert_int_equal(cases[i].stored && has(buf_slice(&f.c.fb->trace), "x@a.test"), cases[i].queued);
+            bool stored = !(alone && cases[i].refused_alone);
+            client_expect(&f.c, ".\r\n", stored ? "250 2.0.0 …" : "550 5.7.1 <fwd@example.org>: Suspected spam …");
+            assert_int_equal(f.c.fb->calls[FAKE_WRITE], stored);
+            if (stored)
+                assert_true(has(buf_slice(&f.c.fb->trace),
+                                cases[i].verdict == CHECK_JUNK ? "x@a.test1 quarantined\n" : "x@a.test1\n"));
             assert_int_equal(f.c.fb->bodies, 0);
             smtp_end(&f);
         }

@@ -553,7 +553,7 @@ static void on_behalf_junk(void **state)
     fake_backend_forward(f.c.fb, "fwd@example.org", "z@a.test");
     send(&f, "MAIL FROM:<ann@example.org>\r\nRCPT TO:<both@example.org>\r\nRCPT TO:<x@a.test>\r\n",
          "From: x@b.test\r\nSender: ann@example.org\r\n\r\nx\r\n", "250 2.0.0 …",
-         "deliver 1 junk\nqueue from <ann@example.org> by 1: x@a.test\n");
+         "deliver 1 junk\nqueue from <ann@example.org> by 1: z@a.test quarantined x@a.test\n");
     send(&f, "MAIL FROM:<ann@example.org>\r\nRCPT TO:<fwd@example.org>\r\n",
          "From: x@b.test\r\nSender: ann@example.org\r\n\r\nx\r\n", "550 5.7.1 <fwd@example.org>: Suspected spam…", "");
     /* The address was given to the user a moment ago, through another node. */

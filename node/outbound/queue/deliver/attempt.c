@@ -2,8 +2,10 @@
 
 #include "base/clock.h"
 #include "node/outbound/forward.h"
+#include "node/outbound/queue/deliver/notice_route.h"
 #include "node/outbound/queue/plan/destination.h"
 #include "protocol/sieve/compose.h"
+#include "protocol/smtp/loop.h"
 #include "protocol/smtp/old_server.h"
 #include "store/domains.h"
 #include "store/old_server.h"
@@ -29,6 +31,8 @@ struct recipients_take {
     struct attempt *a;
     struct store_view *view;
     unsigned n;
+    uint64_t cluster;
+    struct smtp_loop_marks marks;
 };
 
 static struct slice primary_of(struct store_view *v, struct slice address, char text[ADDRESS_TEXT_MAX])
@@ -47,7 +51,26 @@ static struct attempt_mask mask_of(const struct recipients_take *t, const struct
                   slice_eq(primary_of(t->view, sender.address, own), primary_of(t->view, r->via, named)));
     if (shown)
         return (struct attempt_mask){0};
-    return (struct attempt_mask){arena_copy(&t->a->arena, r->via), r->crossed || !slice_eq(r->alias, r->via)};
+    return (struct attempt_mask){.address = arena_copy(&t->a->arena, r->via),
+                                 .from_postmaster = r->crossed || !slice_eq(r->alias, r->via),
+                                 .reports_success = r->notify & QUEUE_NOTIFY_SUCCESS};
+}
+
+/* The next server's success DSN would name the target, so ours takes its place. */
+static uint32_t notify_of(const struct store_queue_recipient *r, const struct attempt_mask *mask)
+{
+    if (!mask->reports_success)
+        return r->notify;
+    return r->notify == QUEUE_NOTIFY_SUCCESS ? QUEUE_NOTIFY_NEVER : r->notify & ~(uint32_t)QUEUE_NOTIFY_SUCCESS;
+}
+
+/* Before format 4, the alias is known only for mail without a submitter. */
+static void loop_mark(struct recipients_take *t, const struct store_queue_recipient *r)
+{
+    bool is_forward = t->a->i.account == 0 && !notice_is_own(&t->a->i);
+    struct slice alias = r->via.n == 0 && is_forward ? r->alias : r->via;
+    if (alias.n > 0 && !slice_ieq(alias, r->address))
+        smtp_loop_marks_add(&t->marks, t->cluster, alias);
 }
 
 static bool recipient_take(void *arg, unsigned place, const struct store_queue_recipient *r)
@@ -59,8 +82,11 @@ static bool recipient_take(void *arg, unsigned place, const struct store_queue_r
     a->places[a->mail.n] = place;
     a->aliases[a->mail.n] = arena_copy(&a->arena, r->alias);
     a->masks[a->mail.n] = mask_of(t, r);
-    a->mail.recipients[a->mail.n++] = (struct smtp_client_recipient){
-        .address = arena_copy(&a->arena, r->address), .orcpt = arena_copy(&a->arena, r->orcpt), .notify = r->notify};
+    a->mail.recipients[a->mail.n] = (struct smtp_client_recipient){.address = arena_copy(&a->arena, r->address),
+                                                                   .orcpt = arena_copy(&a->arena, r->orcpt),
+                                                                   .notify = notify_of(r, &a->masks[a->mail.n])};
+    a->mail.n++;
+    loop_mark(t, r);
     return true;
 }
 
@@ -89,7 +115,14 @@ static void leg_copy(struct attempt *a, struct store_view *v, const struct store
     a->places = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->places[0]);
     a->aliases = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->aliases[0]);
     a->masks = arena_alloc(&a->arena, (l->recipient_n + 1) * sizeof a->masks[0]);
-    store_queue_recipient_each(v, a->item, a->leg, recipient_take, &(struct recipients_take){a, v, l->recipient_n});
+    struct replication_now now;
+    struct buf fields = {0};
+    replication_now(a->ground->services->replication, &now);
+    struct recipients_take take = {.a = a, .view = v, .n = l->recipient_n, .cluster = now.cluster_id};
+    store_queue_recipient_each(v, a->item, a->leg, recipient_take, &take);
+    smtp_loop_marks_write(&take.marks, &fields);
+    a->loop_fields = arena_copy(&a->arena, buf_slice(&fields));
+    buf_close(&fields);
 }
 
 static bool is_from_sieve(const struct attempt *a)

@@ -15,6 +15,7 @@ struct attempt_hop {
 struct attempt_mask {
     struct slice address; /* empty: the target itself */
     bool from_postmaster; /* the postmaster who would get it belongs to another domain too */
+    bool reports_success; /* the sender asked for NOTIFY=SUCCESS, which is not passed on */
 };
 
 struct attempt {
@@ -32,6 +33,7 @@ struct attempt {
     struct slice *aliases;         /* of its recipients: store_queue_recipient.alias */
     struct attempt_mask *masks;    /* of its recipients */
     struct slice redirect_field;   /* of a redirect: the header field that goes before the message */
+    struct slice loop_fields;      /* the same for the aliases that forward it (protocol/smtp/loop.h) */
     struct old_server old_server;  /* of the destination, which is then a local domain */
     struct slice old_server_field; /* with one: the header field by which a loop is detected */
 

@@ -207,6 +207,7 @@ static void send_now(struct delivery *d)
     d->attempt.mail.eight = (d->attempt.i.flags & QUEUE_8BIT) && !queue_body_is_7bit(&d->body);
     buf_clear(&d->front);
     buf_append_slice(&d->front, d->attempt.old_server_field);
+    buf_append_slice(&d->front, d->attempt.loop_fields);
     buf_append_slice(&d->front,
                      attempt_is_redirect(&d->attempt) ? d->attempt.redirect_field : buf_slice(&d->signing.fields));
     d->attempt.mail.front = buf_slice(&d->front);
@@ -516,6 +517,21 @@ static void local_settle(struct delivery *d)
     settle_all(d, &o);
 }
 
+static bool quarantine_has_expired(const struct delivery *d)
+{
+    const struct store_queue_item *i = &d->attempt.i;
+    return (i->flags & QUEUE_QUARANTINED) &&
+           (i->expires_ms <= i->received_ms || i->expires_ms <= ground_time_ms(d->all->ground));
+}
+
+static void quarantine_settle(struct delivery *d)
+{
+    struct smtp_outcome o;
+    outcome_set(&o, SMTP_FAILED, "5.7.1", "not forwarded: suspected spam or a mail loop, and its quarantine has ended");
+    rcpt_batch_init(&d->batch, &d->attempt);
+    settle_all(d, &o);
+}
+
 void delivery_begin(struct delivery *d)
 {
     struct queue_plan *p = &d->all->ground->plan;
@@ -526,6 +542,10 @@ void delivery_begin(struct delivery *d)
     }
     if (d->attempt.i.flags & QUEUE_LOCAL) {
         local_settle(d);
+        return;
+    }
+    if (quarantine_has_expired(d)) {
+        quarantine_settle(d);
         return;
     }
     struct slice to = d->attempt.destination;

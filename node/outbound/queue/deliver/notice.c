@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/log.h"
+#include "node/outbound/from_domain.h"
 #include "node/outbound/queue/deliver/letter.h"
 #include "node/outbound/queue/deliver/notice_route.h"
 #include "node/trace/trace.h"
@@ -25,8 +26,9 @@ struct notice {
     char from[320], id[64];
 
     struct letter letter;
-    bool ready;   /* to go along */
-    bool bounded; /* the state machine checks the allowance, which parallel attempts could exceed together */
+    bool spans_domains; /* as in struct notice_route */
+    bool ready;         /* to go along */
+    bool bounded;       /* the state machine checks the allowance, which parallel attempts could exceed together */
 };
 
 void notice_free(struct notice **np)
@@ -123,10 +125,14 @@ static bool recipients_find(struct notice *n, const int *kinds)
 {
     struct store_view *v;
     struct notice_route route;
+    char domain[FROM_DOMAIN_SIZE];
     if (store_view_open(n->ground->services->store, &v))
         return false;
     bool found = notice_route(v, n->attempt, kinds, n->dsn.original, &n->letter, &route);
+    from_domain_for_notice(v, route.spans_domains ? SLICE_LITERAL("") : n->letter.alias, n->ground->hostname, domain);
     store_view_close(&v);
+    snprintf(n->from, sizeof n->from, "mailer-daemon@%s", domain);
+    n->spans_domains = route.spans_domains;
     n->dsn.to = route.to;
     n->dsn.postmaster_reason = route.postmaster_reason;
     return found;
@@ -181,7 +187,7 @@ static bool recipients_fill(struct notice *n, const int *kinds)
         if (!notice_is_own(&a->i))
             to[n->dsn.n].alias = a->aliases[i];
         recipient_fill(a, &to[n->dsn.n], &a->mail.recipients[i], kinds[i]);
-        if (a->masks[i].address.n > 0 && (!n->dsn.postmaster_reason || a->masks[i].from_postmaster))
+        if (a->masks[i].address.n > 0 && (!n->dsn.postmaster_reason || a->masks[i].from_postmaster || n->spans_domains))
             recipient_mask(&to[n->dsn.n], a->masks[i].address);
         n->dsn.n++;
     }
@@ -193,7 +199,6 @@ static void dsn_fill(struct notice *n, const int *kinds, int64_t now_ms, bool du
     const struct store_queue_item *i = &n->attempt->i;
     bool failed = recipients_fill(n, kinds);
     bool is_last_copy = n->dsn.postmaster_reason || attempt_is_redirect(n->attempt);
-    snprintf(n->from, sizeof n->from, "mailer-daemon@%s", n->ground->hostname);
     n->dsn.from = slice_str(n->from);
     n->dsn.reporting = slice_str(n->ground->hostname);
     n->dsn.envid = i->envid;

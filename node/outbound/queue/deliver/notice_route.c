@@ -5,6 +5,7 @@
 #include "node/runtime/address.h"
 #include "node/settings/settings.h"
 #include "protocol/mime/text.h"
+#include "store/domains.h"
 
 #include <stdio.h>
 
@@ -200,6 +201,21 @@ static struct slice postmasters_add(struct search *s, const int *kinds)
     return SLICE_LITERAL("postmaster");
 }
 
+static bool spans_domains(const struct search *s, const int *kinds, size_t first)
+{
+    char one[ADDRESS_TEXT_MAX], other[ADDRESS_TEXT_MAX];
+    queue_destination(origin_of(s, first), one);
+    struct slice domain = store_domain_primary(s->v, slice_str(one));
+    for (size_t i = first + 1; i < s->a->mail.n; i++) {
+        if (kinds[i] < 0)
+            continue;
+        queue_destination(origin_of(s, i), other);
+        if (!slice_eq(domain, store_domain_primary(s->v, slice_str(other))))
+            return true;
+    }
+    return false;
+}
+
 bool notice_route(struct store_view *v, struct attempt *a, const int *kinds, struct slice original, struct letter *l,
                   struct notice_route *route_r)
 {
@@ -210,7 +226,8 @@ bool notice_route(struct store_view *v, struct attempt *a, const int *kinds, str
         first++;
     l->alias = origin_of(&s, first);
     *route_r = (struct notice_route){.to = attempt_is_redirect(a) ? l->alias : a->i.sender,
-                                     .postmaster_reason = sender_add(&s, kinds)};
+                                     .postmaster_reason = sender_add(&s, kinds),
+                                     .spans_domains = spans_domains(&s, kinds, first)};
     if (route_r->postmaster_reason) {
         s.local_only = is_postmaster_report(&a->i) || is_returned_report(original);
         route_r->to = postmasters_add(&s, kinds);

@@ -18,6 +18,7 @@
 struct notice_route {
     struct slice to;               /* for the To field */
     const char *postmaster_reason; /* why the sender does not get it; NULL: the sender does */
+    bool spans_domains;            /* it concerns the aliases of several domains */
 };
 
 /* Sets the recipients and the alias of the empty letter l. kinds: verdict.notices. original: the message or its

@@ -166,7 +166,8 @@ static int notice_choose(const struct attempt *a, const struct smtp_client_recip
         return DSN_FAILED;
     if ((a->i.flags & QUEUE_NOTICE) || a->i.sender.n == 0)
         return -1; /* nobody is told of delays, or of success */
-    if (r->outcome.kind == SMTP_DELIVERED && r->relayed && queue_notice_relayed(r->notify))
+    if (r->outcome.kind == SMTP_DELIVERED &&
+        (a->masks[r - a->mail.recipients].reports_success || (r->relayed && queue_notice_relayed(r->notify))))
         return DSN_RELAYED;
     if (r->outcome.kind == SMTP_DEFERRED && !a->unfinished &&
         queue_notice_delayed(&a->ground->plan.settings.schedule, r->notify, a->warned, a->i.received_ms, now_ms))

@@ -1,0 +1,58 @@
+#include "protocol/smtp/loop.h"
+
+#include "base/hash.h"
+#include "protocol/mime/text.h"
+
+#include <inttypes.h>
+
+static const char field_name[] = "X-Merlion-Loop";
+
+static uint64_t mark_of(uint64_t cluster, struct slice alias)
+{
+    struct buf text = {0};
+
+    buf_put_u64(&text, cluster);
+    for (size_t i = 0; i < alias.n; i++)
+        buf_append_byte(&text, alias.p[i] >= 'A' && alias.p[i] <= 'Z' ? alias.p[i] | 0x20 : alias.p[i]);
+    struct body_hash hash = body_hash_of(buf_slice(&text));
+    buf_close(&text);
+    return get_be64(hash.b);
+}
+
+static bool has_mark(const struct smtp_loop_marks *m, uint64_t mark)
+{
+    for (unsigned i = 0; i < m->n; i++)
+        if (m->mark[i] == mark)
+            return true;
+    return false;
+}
+
+void smtp_loop_marks_add(struct smtp_loop_marks *m, uint64_t cluster, struct slice alias)
+{
+    uint64_t mark = mark_of(cluster, alias);
+
+    if (m->n < SMTP_LOOP_MARKS_MAX && !has_mark(m, mark))
+        m->mark[m->n++] = mark;
+}
+
+bool smtp_loop_marks_have(const struct smtp_loop_marks *m, uint64_t cluster, struct slice alias)
+{
+    return m->n > 0 && has_mark(m, mark_of(cluster, alias));
+}
+
+void smtp_loop_marks_write(const struct smtp_loop_marks *m, struct buf *out)
+{
+    for (unsigned i = 0; i < m->n; i++)
+        buf_printf(out, "%s: %" PRIu64 "\r\n", field_name, m->mark[i]);
+}
+
+void smtp_loop_marks_read(struct slice header, struct smtp_loop_marks *m_r)
+{
+    struct header_field field;
+
+    m_r->n = 0;
+    for (size_t at = 0; m_r->n < SMTP_LOOP_MARKS_MAX && header_next(header, &at, &field);)
+        if (slice_ieq(field.name, slice_str(field_name)) &&
+            slice_u64(slice_trim(field.value), UINT64_MAX, &m_r->mark[m_r->n]) == 0)
+            m_r->n++;
+}
