@@ -22,7 +22,8 @@ struct sender_identity {
     unsigned author_n;
     bool envelope_authenticated;
     bool author_authenticated; /* there is exactly one, and SPF or DKIM passed in alignment with it */
-    bool forged;               /* DMARC failed: no allow entry applies */
+    bool forged;               /* DMARC failed, or a local domain is spoofed: only a trust entry can allow it */
+    bool objected;             /* a check objects that no entry overrides */
 };
 
 enum sender_outcome { SENDER_NEUTRAL, SENDER_ALLOWED, SENDER_BLOCKED, SENDER_RESTRICTED };

@@ -32,6 +32,7 @@ struct domain_finding {
     /* For programs, where the state does not say it: "absent" (there is no record), "unneeded" (nor is one needed), "replaced" (a
      * newer DKIM key is published). Otherwise NULL. */
     const char *code;
+    const char *dmarc_step;            /* of the domain's own DMARC record: dmarc_next_step */
     const struct domain_record *write; /* which record that needs; NULL: none */
 };
 

@@ -102,6 +102,8 @@ static void dmarc_next(struct part *p)
         return;
     }
     const struct dmarc_record *r = dmarc_policy(&p->walk, &of);
+    if (r && of == p->walk.domain)
+        p->finding->dmarc_step = dmarc_next_step(r);
     if (!r && p->walk.unknown)
         part_end(p, FINDING_UNKNOWN, "DNS lookup failed");
     else if (!r)

@@ -6,6 +6,16 @@
 
 #include <arpa/inet.h>
 
+const char *const sender_action_names[ENTRY_ACTIONS] = {"block", "allow", "trust"};
+
+enum sender_action sender_action_parse(struct slice name)
+{
+    enum sender_action action = ENTRY_BLOCK;
+    while (action < ENTRY_ACTIONS && !slice_eq(name, slice_str(sender_action_names[action])))
+        action++;
+    return action;
+}
+
 bool sender_network_is_ipv4(const struct network *n)
 {
     static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
@@ -67,6 +77,6 @@ bool sender_entry_write(struct sender_entry entry, struct buf *out)
 struct sender_entry sender_entry_read(struct slice value)
 {
     size_t space = slice_find(value, ' ');
-    return (struct sender_entry){slice_eq(slice_first(value, space), SLICE_LITERAL("allow")),
-                                 slice_from(value, space + 1)};
+    enum sender_action action = sender_action_parse(slice_first(value, space));
+    return (struct sender_entry){action == ENTRY_ACTIONS ? ENTRY_BLOCK : action, slice_from(value, space + 1)};
 }

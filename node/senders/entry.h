@@ -1,7 +1,7 @@
-/* Block and allow entries as attributes of the cluster, a domain or an account. Pure.
+/* Block, allow and trust entries as attributes of the cluster, a domain or an account. Pure.
  *
  *   name   "sender." pattern          pattern: a canonical address, domain or network ("192.0.2.0/24")
- *   value  ( "block" / "allow" ) [ " " comment ] */
+ *   value  ( "block" / "allow" / "trust" ) [ " " comment ] */
 #ifndef NODE_SENDERS_ENTRY_H
 #define NODE_SENDERS_ENTRY_H
 
@@ -13,8 +13,16 @@
 
 enum { SENDER_COMMENT_MAX = 200, NETWORK_IPV4_BITS = 96 /* of the prefix that maps IPv4 into IPv6 */ };
 
+enum { STORE_FORMAT_TRUST = 4 }; /* older builds read a trust entry as a block */
+
+/* A trust entry is an allow entry that also lets a list or forwarder pass on mail that fails DMARC. */
+enum sender_action { ENTRY_BLOCK, ENTRY_ALLOW, ENTRY_TRUST, ENTRY_ACTIONS };
+extern const char *const sender_action_names[ENTRY_ACTIONS];
+/* ENTRY_ACTIONS: it is none of the names. */
+enum sender_action sender_action_parse(struct slice name);
+
 struct sender_entry {
-    bool allow;
+    enum sender_action action;
     struct slice comment;
 };
 
@@ -30,7 +38,7 @@ struct sender_entry sender_entry_read(struct slice value);
 
 static inline const char *sender_entry_action(struct sender_entry entry)
 {
-    return entry.allow ? "allow" : "block";
+    return sender_action_names[entry.action];
 }
 
 #endif

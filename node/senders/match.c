@@ -1,7 +1,6 @@
 #include "node/senders/match.h"
 
 #include "node/runtime/address.h"
-#include "node/senders/entry.h"
 #include "store/attributes.h"
 #include "store/domains.h"
 
@@ -11,11 +10,13 @@
 /* A network's rank is its prefix length, and a domain's rises with its number of labels. */
 enum { RANK_DOMAIN = 200, RANK_ADDRESS = 1000, RANK_SUBADDRESS, DOMAIN_LABELS_MAX = 16 };
 
+enum origin { ORIGIN_ENVELOPE, ORIGIN_AUTHOR, ORIGIN_CLIENT };
+
 /* The name of an attribute that would match the sender. */
 struct candidate {
     struct slice name;
     unsigned rank;
-    bool authenticated; /* it can match an allow entry */
+    enum origin origin;
 };
 
 struct slice sender_address_normalize(struct arena *a, struct slice address)
@@ -37,26 +38,28 @@ struct slice sender_address_domain(struct slice address)
     return slice_from(address, at > 0 ? at : address.n);
 }
 
-static void candidate_add(struct sender_matcher *m, struct slice pattern, unsigned rank, bool authenticated)
+/* Returns the name of the attribute. */
+static struct slice candidate_add(struct sender_matcher *m, struct slice pattern, unsigned rank, enum origin origin)
 {
     struct buf name = {0};
     buf_append_str(&name, SENDER_ENTRY_PREFIX);
     buf_append_slice(&name, pattern);
-    struct candidate c = {arena_copy(&m->arena, buf_slice(&name)), rank, authenticated && !m->sender->forged};
+    struct candidate c = {arena_copy(&m->arena, buf_slice(&name)), rank, origin};
     if (c.name.n <= ATTRIBUTE_NAME_MAX)
         buf_append(&m->candidates, &c, sizeof c);
     buf_close(&name);
+    return c.name;
 }
 
-static void domains_add(struct sender_matcher *m, struct slice domain, bool authenticated)
+static void domains_add(struct sender_matcher *m, struct slice domain, enum origin origin)
 {
     unsigned labels = 0;
     for (size_t at = domain.n; at-- > 0 && labels < DOMAIN_LABELS_MAX;)
         if (at == 0 || domain.p[at - 1] == '.')
-            candidate_add(m, slice_from(domain, at), RANK_DOMAIN + ++labels, authenticated);
+            candidate_add(m, slice_from(domain, at), RANK_DOMAIN + ++labels, origin);
 }
 
-static void address_add(struct sender_matcher *m, const char *given, bool authenticated)
+static void address_add(struct sender_matcher *m, const char *given, enum origin origin)
 {
     struct slice address = sender_address_normalize(&m->arena, slice_str(given));
     struct slice domain = sender_address_domain(address);
@@ -64,15 +67,15 @@ static void address_add(struct sender_matcher *m, const char *given, bool authen
         return;
     size_t at = address.n - domain.n - 1;
     size_t plus = slice_find(slice_first(address, at), '+');
-    candidate_add(m, address, plus < at ? RANK_SUBADDRESS : RANK_ADDRESS, authenticated);
+    candidate_add(m, address, plus < at ? RANK_SUBADDRESS : RANK_ADDRESS, origin);
     if (plus < at) {
         struct buf base = {0};
         buf_append_slice(&base, slice_first(address, plus));
         buf_append_slice(&base, slice_from(address, at));
-        candidate_add(m, buf_slice(&base), RANK_ADDRESS, authenticated);
+        candidate_add(m, buf_slice(&base), RANK_ADDRESS, origin);
         buf_close(&base);
     }
-    domains_add(m, domain, authenticated);
+    domains_add(m, domain, origin);
 }
 
 static void networks_add(struct sender_matcher *m)
@@ -84,19 +87,18 @@ static void networks_add(struct sender_matcher *m)
     for (unsigned bits = sender_network_is_ipv4(&client) ? NETWORK_IPV4_BITS : 0; bits <= client.bits; bits++) {
         buf_clear(&text);
         sender_network_write(&client, bits, &text);
-        candidate_add(m, buf_slice(&text), bits + 1, true);
+        m->host = candidate_add(m, buf_slice(&text), bits + 1, ORIGIN_CLIENT);
     }
     buf_close(&text);
 }
 
-/* A sender that may still be authenticated gets the benefit of the doubt, so that RCPT refuses only what is certain. */
 static void candidates_prepare(struct sender_matcher *m)
 {
     const struct sender_identity *s = m->sender;
     m->prepared = true;
-    address_add(m, s->envelope, s->envelope_authenticated || s->unverified);
+    address_add(m, s->envelope, ORIGIN_ENVELOPE);
     for (unsigned i = 0; i < s->author_n; i++)
-        address_add(m, s->authors[i], s->author_authenticated);
+        address_add(m, s->authors[i], ORIGIN_AUTHOR);
     networks_add(m);
 }
 
@@ -108,9 +110,30 @@ static bool entry_see(void *found, struct slice name, struct slice value)
     return false;
 }
 
+static bool host_is_allowed(const struct sender_matcher *m, struct attribute_owner owner)
+{
+    struct slice value;
+    return m->host.n > 0 && store_attribute_get(m->view, owner, m->host, &value) == 0 &&
+           sender_entry_read(value).action != ENTRY_BLOCK;
+}
+
+/* Why an allow or trust entry does not apply, or NULL. A sender that may still be authenticated gets the benefit of the doubt, so
+ * that RCPT refuses only what is certain. */
+static const char *objection_find(const struct sender_matcher *m, struct attribute_owner owner,
+                                  const struct candidate *c, enum sender_action action)
+{
+    const struct sender_identity *s = m->sender;
+    if ((c->origin == ORIGIN_ENVELOPE && !s->envelope_authenticated && !s->unverified) ||
+        (c->origin == ORIGIN_AUTHOR && (!s->author_authenticated || s->forged)))
+        return "the sender is not authenticated by SPF or DKIM";
+    if (!s->forged || action == ENTRY_TRUST || (c->origin == ORIGIN_ENVELOPE && host_is_allowed(m, owner)))
+        return NULL;
+    return "From fails DMARC or may be forged (for a list or forwarder, see mailctl sender trust)";
+}
+
 static struct sender_match scope_match(struct sender_matcher *m, struct attribute_owner owner, struct slice scope)
 {
-    struct sender_match best = {.scope = scope};
+    struct sender_match best = {0};
     unsigned best_rank = 0;
     bool has_entries = false;
     store_attribute_each(m->view, owner, SLICE_LITERAL(SENDER_ENTRY_PREFIX), SLICE_LITERAL(""), entry_see,
@@ -126,11 +149,18 @@ static struct sender_match scope_match(struct sender_matcher *m, struct attribut
         struct slice value;
         if (c->rank < best_rank || store_attribute_get(m->view, owner, c->name, &value) != 0)
             continue;
-        bool allow = sender_entry_read(value).allow;
-        if (allow && (!c->authenticated || c->rank == best_rank))
+        struct sender_rule rule = {sender_entry_read(value).action, slice_from(c->name, strlen(SENDER_ENTRY_PREFIX)),
+                                   scope};
+        bool allow = rule.action != ENTRY_BLOCK;
+        const char *objection = allow ? objection_find(m, owner, c, rule.action) : NULL;
+        if (objection && !best.why_ignored) {
+            best.ignored = rule;
+            best.why_ignored = objection;
+        }
+        if (objection || (allow && c->rank == best_rank))
             continue;
         best.outcome = allow ? SENDER_ALLOWED : SENDER_BLOCKED;
-        best.pattern = slice_from(c->name, strlen(SENDER_ENTRY_PREFIX));
+        best.decided = rule;
         best_rank = c->rank;
     }
     return best;
@@ -153,6 +183,16 @@ static struct sender_match cached_match(struct sender_matcher *m, struct sender_
     return cache->match;
 }
 
+/* Takes the result of the next wider scope. An ignored entry of a narrower one is kept. */
+static void match_widen(struct sender_match *match, struct sender_match wider)
+{
+    if (match->why_ignored) {
+        wider.ignored = match->ignored;
+        wider.why_ignored = match->why_ignored;
+    }
+    *match = wider;
+}
+
 struct sender_match sender_match_find(struct sender_matcher *m, struct slice recipient, uint64_t account)
 {
     struct sender_match match = {0};
@@ -160,19 +200,35 @@ struct sender_match sender_match_find(struct sender_matcher *m, struct slice rec
     if (account != 0 && store_account_get(m->view, account, &user) == 0) {
         match = scope_match(m, owner_account(account), user.address);
         if (match.outcome == SENDER_NEUTRAL)
-            match = cached_match(m, &m->home, OWNER_DOMAIN, sender_address_domain(user.address));
+            match_widen(&match, cached_match(m, &m->home, OWNER_DOMAIN, sender_address_domain(user.address)));
     }
     if (match.outcome == SENDER_NEUTRAL)
-        match = cached_match(m, &m->addressed, OWNER_DOMAIN, sender_address_domain(recipient));
+        match_widen(&match, cached_match(m, &m->addressed, OWNER_DOMAIN, sender_address_domain(recipient)));
     if (match.outcome == SENDER_NEUTRAL)
-        match = cached_match(m, &m->cluster, OWNER_CLUSTER, SLICE_LITERAL("cluster"));
+        match_widen(&match, cached_match(m, &m->cluster, OWNER_CLUSTER, SLICE_LITERAL("cluster")));
     return match;
 }
 
-void sender_match_describe(struct sender_match match, char *out, size_t size)
+static void rule_write(struct sender_rule rule, struct buf *out)
 {
-    snprintf(out, size, "sender %s %.*s for %.*s", match.outcome == SENDER_ALLOWED ? "allow" : "block",
-             (int)match.pattern.n, (const char *)match.pattern.p, (int)match.scope.n, (const char *)match.scope.p);
+    buf_printf(out, "%ssender %s %.*s for %.*s", buf_len(out) ? "; " : "", sender_action_names[rule.action],
+               (int)rule.pattern.n, (const char *)rule.pattern.p, (int)rule.scope.n, (const char *)rule.scope.p);
+}
+
+void sender_match_describe(const struct sender_matcher *m, struct sender_match match, char *out, size_t size)
+{
+    struct buf text = {0};
+    if (match.outcome != SENDER_NEUTRAL)
+        rule_write(match.decided, &text);
+    if (match.outcome == SENDER_ALLOWED && m->sender->objected) {
+        buf_append_str(&text, " does not override a milter, the spam filter's action or an ambiguous From");
+    } else if (match.outcome != SENDER_ALLOWED && match.why_ignored) {
+        rule_write(match.ignored, &text);
+        buf_printf(&text, " has no effect: %s", match.why_ignored);
+    }
+    buf_append_byte(&text, 0);
+    snprintf(out, size, "%s", (const char *)buf_slice(&text).p);
+    buf_close(&text);
 }
 
 void sender_matcher_close(struct sender_matcher *m)

@@ -2,19 +2,30 @@
  * it, and those are looked up, so the cost does not depend on the number of entries. Any thread, within one view.
  *
  * The narrowest scope with a match decides: the user, the user's domain, the domain of the recipient address, the cluster. Within a
- * scope an address beats a domain, which beats a network; a longer domain or prefix beats a shorter one; block wins a tie. */
+ * scope an address beats a domain, which beats a network; a longer domain or prefix beats a shorter one; block wins a tie.
+ *
+ * Mail with a forged author is allowed only by a trust entry for its envelope sender or client, or by a pair of allow entries of one
+ * owner: for its envelope sender, and for its client's single address. A domain alone may be a provider's, shared by anybody. */
 #ifndef NODE_SENDERS_MATCH_H
 #define NODE_SENDERS_MATCH_H
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "node/senders/entry.h"
 #include "protocol/backend_senders.h"
 #include "store/store.h"
+
+struct sender_rule {
+    enum sender_action action;
+    struct slice pattern, scope; /* pattern empty: there is none */
+};
 
 /* Its slices are valid until the matcher is closed. */
 struct sender_match {
     enum sender_outcome outcome;
-    struct slice pattern, scope;
+    struct sender_rule decided;
+    struct sender_rule ignored; /* an allow or trust entry that matches, but does not apply, */
+    const char *why_ignored;    /* and the reason */
 };
 
 /* Set the first two members, and zero the rest. */
@@ -24,6 +35,7 @@ struct sender_matcher {
     struct arena arena;
     struct buf candidates;
     bool prepared;
+    struct slice host; /* the name of an entry for the client's single address */
     struct sender_scope_cache {
         bool valid;
         struct slice name;
@@ -33,7 +45,8 @@ struct sender_matcher {
 
 /* account 0: for the remote targets of the recipient. */
 struct sender_match sender_match_find(struct sender_matcher *m, struct slice recipient, uint64_t account);
-void sender_match_describe(struct sender_match match, char *out, size_t size);
+/* For the trace: the entry that decided, and one that had no effect. Empty if there is neither. */
+void sender_match_describe(const struct sender_matcher *m, struct sender_match match, char *out, size_t size);
 void sender_matcher_close(struct sender_matcher *m);
 
 /* An address in the form in which it is compared: lower case, with an A-label domain that has no trailing dot. */

@@ -51,7 +51,7 @@ static void blocks_check(struct store_view *v, struct slice address, struct reci
     }
     if (match.outcome == SENDER_BLOCKED) {
         r->kind = RECIPIENT_BLOCKED;
-        sender_match_describe(match, r->note, sizeof r->note);
+        sender_match_describe(&matcher, match, r->note, sizeof r->note);
     }
     sender_matcher_close(&matcher);
 }
@@ -78,6 +78,24 @@ void sender_recipient_check(struct store_view *v, const struct list_gate *gate, 
 }
 
 /* ---- the complete message ---- */
+
+bool sender_is_allowed_by_any(struct store_view *v, const struct sender_identity *sender,
+                              const struct slice *recipients, unsigned recipient_n)
+{
+    struct sender_matcher matcher = {.view = v, .sender = sender};
+    struct resolve_foreign remote;
+    uint64_t accounts[RCPT_ACCOUNTS_MAX];
+    bool allowed = false;
+    for (unsigned i = 0, work = 0; i < recipient_n && work < RCPT_ACCOUNTS_MAX && !allowed; i++) {
+        unsigned n = 0;
+        if (directory_resolve(v, recipients[i], accounts, RCPT_ACCOUNTS_MAX, &n, &remote) != RESOLVE_LOCAL)
+            n = 0;
+        for (unsigned k = 0; k <= n && !allowed; k++, work++)
+            allowed = sender_match_find(&matcher, recipients[i], k < n ? accounts[k] : 0).outcome == SENDER_ALLOWED;
+    }
+    sender_matcher_close(&matcher);
+    return allowed;
+}
 
 static int id_compare(const void *a, const void *b)
 {
@@ -132,8 +150,8 @@ static void target_screen(struct sender_matcher *matcher, struct screened_recipi
     struct sender_match match =
         sender_match_find(matcher, slice_str(r->address), i < r->account_n ? r->accounts[i] : 0);
     r->outcomes[i] = (uint8_t)match.outcome;
-    if (match.outcome == SENDER_BLOCKED || (match.outcome == SENDER_ALLOWED && !r->note[0]))
-        sender_match_describe(match, r->note, sizeof r->note);
+    if (match.outcome == SENDER_BLOCKED || (!r->note[0] && (match.outcome == SENDER_ALLOWED || match.why_ignored)))
+        sender_match_describe(matcher, match, r->note, sizeof r->note);
 }
 
 bool sender_screen_step(struct store_view *v, struct sender_screening *s)

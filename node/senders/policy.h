@@ -14,6 +14,9 @@ void sender_gate_init(struct list_gate *gate, struct store_view *v, struct arena
 /* After `address` was expanded into r through the gate: sets r->list, or makes r a refusal. */
 void sender_recipient_check(struct store_view *v, const struct list_gate *gate, struct slice address,
                             struct recipient *r);
+/* Does an entry allow the sender for one of the first hundred targets of these recipients? For reports, not for delivery. */
+bool sender_is_allowed_by_any(struct store_view *v, const struct sender_identity *sender,
+                              const struct slice *recipients, unsigned recipient_n);
 /* Screens some hundreds of accounts, or expands one list. True: there is more. */
 bool sender_screen_step(struct store_view *v, struct sender_screening *s);
 

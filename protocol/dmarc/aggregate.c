@@ -63,7 +63,9 @@ static void evaluated_write(struct slice evaluated, struct buf *out)
     element_write("disposition", field_take(&evaluated, ','), out);
     element_write("dkim", field_take(&evaluated, ','), out);
     element_write("spf", field_take(&evaluated, ','), out);
-    if (evaluated.n) {
+    if (slice_eq(evaluated, SLICE_LITERAL("sampled_out"))) { /* RFC 9990's schema lacks this type of RFC 7489 */
+        buf_append_str(out, "<reason><type>other</type><comment>sampled_out</comment></reason>");
+    } else if (evaluated.n) {
         buf_append_str(out, "<reason>");
         element_write("type", evaluated, out);
         buf_append_str(out, "</reason>");

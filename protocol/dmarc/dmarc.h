@@ -19,6 +19,7 @@ struct dmarc_record {
     bool names_missing;                     /* np is there and is not the same as sp */
     bool dkim_strict, spf_strict;           /* adkim, aspf */
     bool testing;                           /* t */
+    unsigned exempt_percent;                /* 100 - pct (RFC 7489 6.3) */
     bool wants_reports;                     /* it has a rua tag */
     char suffix;                            /* psd: 'y', 'n', 'u' */
 };
@@ -52,5 +53,10 @@ const struct dmarc_record *dmarc_policy(const struct dmarc_walk *w, const char *
 bool dmarc_is_below(struct slice name, struct slice organisation);
 /* What a record wishes for that domain's mail when it fails, `t` reckoned in. exists: matters when names_missing. */
 enum dmarc_wish dmarc_wish(const struct dmarc_record *r, bool own, bool exists);
+/* The same for one message: one that `pct` does not select is treated one step milder (RFC 7489 6.6.4), as under `t`.
+ * draw: random, 0 to 99. */
+enum dmarc_wish dmarc_wish_sampled(const struct dmarc_record *r, bool own, bool exists, unsigned draw);
+/* The change that makes the record one step stricter for its own domain, in words; NULL: it rejects already. */
+const char *dmarc_next_step(const struct dmarc_record *r);
 
 #endif

@@ -8,8 +8,8 @@ const char *const dmarc_wish_names[] = {
     [DMARC_WISH_NONE] = "none", [DMARC_WISH_QUARANTINE] = "quarantine", [DMARC_WISH_REJECT] = "reject"};
 
 /* The tags that we know, as they stand there; p NULL: not there. */
-enum tag { TAG_P, TAG_SP, TAG_NP, TAG_ADKIM, TAG_ASPF, TAG_T, TAG_PSD, TAG_RUA, TAGS };
-static const char *const tag_names[TAGS] = {"p", "sp", "np", "adkim", "aspf", "t", "psd", "rua"};
+enum tag { TAG_P, TAG_SP, TAG_NP, TAG_ADKIM, TAG_ASPF, TAG_T, TAG_PSD, TAG_RUA, TAG_PCT, TAGS };
+static const char *const tag_names[TAGS] = {"p", "sp", "np", "adkim", "aspf", "t", "psd", "rua", "pct"};
 
 /* What is no tag is passed over (4.8); of two with one name the first counts. */
 static void tags_read(struct slice text, size_t at, struct slice value[TAGS])
@@ -58,8 +58,22 @@ bool dmarc_record_read(struct slice text, struct dmarc_record *r_r)
     r_r->dkim_strict = is_letter(value[TAG_ADKIM], 's');
     r_r->spf_strict = is_letter(value[TAG_ASPF], 's');
     r_r->testing = is_letter(value[TAG_T], 'y');
+    uint64_t percent;
+    if (value[TAG_PCT].n > 0 && slice_u64(value[TAG_PCT], 100, &percent) == 0)
+        r_r->exempt_percent = 100 - (unsigned)percent;
     if (is_letter(value[TAG_PSD], 'y') || is_letter(value[TAG_PSD], 'n'))
         r_r->suffix = (char)(value[TAG_PSD].p[0] | 0x20);
     r_r->wants_reports = slice_find(value[TAG_RUA], ':') < value[TAG_RUA].n;
     return good || r_r->wants_reports;
+}
+
+const char *dmarc_next_step(const struct dmarc_record *r)
+{
+    if (r->domain == DMARC_WISH_NONE)
+        return "change p=none to p=quarantine";
+    if (r->testing)
+        return "remove t=y";
+    if (r->exempt_percent > 0)
+        return "remove the pct tag";
+    return r->domain == DMARC_WISH_QUARANTINE ? "change p=quarantine to p=reject" : NULL;
 }

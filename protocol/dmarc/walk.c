@@ -99,8 +99,13 @@ bool dmarc_is_below(struct slice n, struct slice o)
     return slice_ieq(n, o) || (n.n > o.n && n.p[n.n - o.n - 1] == '.' && slice_ieq(slice_from(n, n.n - o.n), o));
 }
 
-enum dmarc_wish dmarc_wish(const struct dmarc_record *r, bool own, bool exists)
+enum dmarc_wish dmarc_wish_sampled(const struct dmarc_record *r, bool own, bool exists, unsigned draw)
 {
     enum dmarc_wish w = own ? r->domain : exists ? r->below : r->missing;
-    return r->testing && w > DMARC_WISH_NONE ? w - 1 : w;
+    return (r->testing || draw < r->exempt_percent) && w > DMARC_WISH_NONE ? w - 1 : w;
+}
+
+enum dmarc_wish dmarc_wish(const struct dmarc_record *r, bool own, bool exists)
+{
+    return dmarc_wish_sampled(r, own, exists, 99); /* only pct=0 exempts the last draw */
 }

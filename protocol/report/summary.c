@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+enum { DAY_S = 24 * 3600 };
 enum { SHOWN_TEXT_MAX = 100 }; /* bytes of a reporter's text, before escaping */
 
 /* TLS uses only the first three. */
@@ -32,6 +33,7 @@ struct report_summary {
     struct arena arena;
     json_t *seen; /* a set of the reports' identities */
     struct counts totals[REPORT_TLS + 1];
+    int64_t dmarc_begin_s, dmarc_end_s; /* of the counted DMARC reports together */
     struct table sources, reporters, failures;
     uint64_t duplicates, unauthenticated, unreadable_n;
     json_t *unreadable;
@@ -159,6 +161,15 @@ static void record_add(struct report_summary *s, enum report_type type, const st
         record_count(table_get(s, &s->sources, (struct row){.name = r->source, .detail = ""}), type, r);
 }
 
+static void dmarc_period_extend(struct report_summary *s, const struct report *r)
+{
+    int64_t begin_s = r->begin_s * 1000 < s->query.since_ms ? s->query.since_ms / 1000 : r->begin_s;
+    if (s->totals[REPORT_DMARC].reports == 0 || begin_s < s->dmarc_begin_s)
+        s->dmarc_begin_s = begin_s;
+    if (r->end_s > s->dmarc_end_s)
+        s->dmarc_end_s = r->end_s;
+}
+
 void report_summary_add(struct report_summary *s, const struct report *r, const struct report_sender *sender)
 {
     bool counted = sender->authenticated || s->query.unauthenticated;
@@ -172,6 +183,8 @@ void report_summary_add(struct report_summary *s, const struct report *r, const 
         .name = sender->domain, .detail = r->organization, .type = r->type, .authenticated = sender->authenticated};
     struct counts *reporter = table_get(s, &s->reporters, row);
     reporter->reports++;
+    if (counted && r->type == REPORT_DMARC)
+        dmarc_period_extend(s, r);
     s->totals[r->type].reports += counted;
     s->unauthenticated += !sender->authenticated;
     for (const struct report_record *record = r->records; r->record_n && record < r->records + r->record_n; record++) {
@@ -190,6 +203,13 @@ bool report_summary_is_full(const struct report_summary *s)
 }
 
 /* ---- the result ---- */
+
+struct report_dmarc_totals report_summary_dmarc(const struct report_summary *s)
+{
+    const struct counts *c = &s->totals[REPORT_DMARC];
+    int64_t seconds = s->dmarc_end_s > s->dmarc_begin_s ? s->dmarc_end_s - s->dmarc_begin_s : 0;
+    return (struct report_dmarc_totals){c->total, c->failed, (unsigned)((seconds + DAY_S / 2) / DAY_S)};
+}
 
 static json_t *text_json(struct slice text)
 {

@@ -40,6 +40,12 @@ struct report_unreadable {
 };
 void report_summary_add_unreadable(struct report_summary *s, const struct report_unreadable *u);
 
+struct report_dmarc_totals {
+    uint64_t messages, failed;
+    unsigned days; /* from the start of the first report to the end of the last, within the query's period */
+};
+struct report_dmarc_totals report_summary_dmarc(const struct report_summary *s);
+
 /* The result, as docs/guide/dkim.md describes it; a new reference. Reporters' texts are escaped. Call it once. */
 json_t *report_summary_json(struct report_summary *s);
 

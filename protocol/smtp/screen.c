@@ -271,6 +271,7 @@ static struct screen *screen_new(struct smtp *m)
     sender->envelope_authenticated = checked && m->check.sender_authenticated;
     sender->author_authenticated = checked && m->check.author_authenticated && sender->author_n == 1;
     sender->forged = checked && m->check.forged;
+    sender->objected = checked && m->check.verdict_if_allowed != CHECK_TAKE;
     s->screening.recipients = arena_alloc(&t->arena, t->recipient_n * sizeof *s->screening.recipients);
     for (size_t i = 0; i < t->recipient_n; i++)
         recipient_prepare(t, &t->recipients[i], &s->screening.recipients[i]);

@@ -1,4 +1,4 @@
-/* mailctl sender block, allow, remove and list. Main loop. */
+/* mailctl sender block, allow, trust, remove and list. Main loop. */
 #include "node/admin/access/access_walk.h"
 #include "node/admin/accounts/sender_policy.h"
 
@@ -19,9 +19,9 @@ const char *sender_entry_field_read(const json_t *given, struct buf *out)
     const char *comment = "";
     if (!action && json_unpack((json_t *)given, "{s:s, s?s !}", "action", &action, "comment", &comment) != 0)
         action = "";
-    if (strcmp(action, "block") != 0 && strcmp(action, "allow") != 0)
-        return "\"block\", \"allow\", or {\"action\": one of these, \"comment\": a string}";
-    struct sender_entry entry = {strcmp(action, "allow") == 0, slice_str(comment)};
+    struct sender_entry entry = {sender_action_parse(slice_str(action)), slice_str(comment)};
+    if (entry.action == ENTRY_ACTIONS)
+        return "\"block\", \"allow\", \"trust\", or {\"action\": one of these, \"comment\": a string}";
     return sender_entry_write(entry, out) ? NULL : SENDER_COMMENT_RULE;
 }
 
@@ -33,7 +33,18 @@ json_t *sender_entry_field_write(struct slice stored)
     return json_pack("{s:s, s:o}", "action", sender_entry_action(entry), "comment", admin_text(entry.comment));
 }
 
-/* ---- block, allow, remove ---- */
+uint32_t sender_entry_field_format(struct slice stored)
+{
+    return sender_entry_read(stored).action == ENTRY_TRUST ? STORE_FORMAT_TRUST : STORE_FORMAT_ATTRIBUTES;
+}
+
+/* ---- block, allow, trust, remove ---- */
+
+/* ENTRY_ACTIONS: the command removes entries. */
+static enum sender_action action_of(const struct admin_call *c)
+{
+    return sender_action_parse(slice_str(c->request.verb->name + strlen("sender ")));
+}
 
 struct edit {
     struct admin_call *call;
@@ -77,14 +88,19 @@ static bool changes_make(struct edit *e)
 {
     struct admin_call *c = e->call;
     const json_t *patterns = json_object_get(c->request.args, "senders");
-    struct sender_entry entry = {strcmp(c->request.verb->name, "sender allow") == 0, slice_str(arg(c, "comment"))};
+    struct sender_entry entry = {action_of(c), slice_str(arg(c, "comment"))};
     uint32_t limit = store_attributes_max(e->scope.owner.kind) - OTHER_ATTRIBUTES;
     if (json_array_size(patterns) > ATTRIBUTE_CHANGES_MAX) {
         admin_fail(c, ERR_TOOBIG, "use mailctl apply for long lists", "at most %d senders at a time",
                    ATTRIBUTE_CHANGES_MAX);
         return false;
     }
-    if (strcmp(c->request.verb->name, "sender remove") != 0 && !sender_entry_write(entry, &e->value)) {
+    if (entry.action == ENTRY_TRUST && store_view_format(e->view) < STORE_FORMAT_TRUST) {
+        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+                   "trust entries need a finalized upgrade to data format %d", STORE_FORMAT_TRUST);
+        return false;
+    }
+    if (entry.action != ENTRY_ACTIONS && !sender_entry_write(entry, &e->value)) {
         admin_fail(c, ERR_INVALID, "use one short line", "--comment: expected " SENDER_COMMENT_RULE);
         return false;
     }
@@ -106,6 +122,13 @@ static json_t *row_new(struct slice scope, struct slice name, struct slice value
                      value.n ? sender_entry_action(entry) : "removed", "comment", admin_text(entry.comment));
 }
 
+static void note_add(json_t *data, json_t *note)
+{
+    if (!json_object_get(data, "notes"))
+        json_object_set_new(data, "notes", json_array());
+    json_array_append_new(json_object_get(data, "notes"), note);
+}
+
 /* A pattern this wide is more often a mistake than a policy. */
 static void width_warn(json_t *data, struct slice pattern)
 {
@@ -116,13 +139,9 @@ static void width_warn(json_t *data, struct slice pattern)
         covered = "a large part of the Internet, or all of it";
     else if (!is_network && slice_find(pattern, '@') == pattern.n && slice_find(pattern, '.') == pattern.n)
         covered = "a whole top-level domain";
-    if (!covered)
-        return;
-    if (!json_object_get(data, "notes"))
-        json_object_set_new(data, "notes", json_array());
-    json_array_append_new(json_object_get(data, "notes"),
-                          json_sprintf("Warning: %.*s covers %s. To undo this, use mailctl sender remove.",
-                                       (int)pattern.n, (const char *)pattern.p, covered));
+    if (covered)
+        note_add(data, json_sprintf("Warning: %.*s covers %s. To undo this, use mailctl sender remove.", (int)pattern.n,
+                                    (const char *)pattern.p, covered));
 }
 
 /* The answer shows the entries in their canonical form. */
@@ -151,6 +170,14 @@ static void changes_show(struct admin_call *c, json_t *data)
     }
     buf_close(&name);
     store_view_close(&v);
+    if (action_of(c) == ENTRY_ALLOW)
+        note_add(data,
+                 json_string("An allowed address or domain has no effect unless it passes SPF or DKIM, and does not "
+                             "override DMARC. For a mailing list or forwarder, use mailctl sender trust."));
+    if (action_of(c) == ENTRY_TRUST)
+        note_add(data,
+                 json_string("A trusted sender can put any address in From. An address or domain must be the envelope "
+                             "sender, and pass SPF or DKIM."));
 }
 
 static void change_now(struct admin_call *c)
@@ -321,17 +348,34 @@ ADMIN_OPERATION(sender_allow, 900, change,
     .name = "sender allow",
     .summary = "Exempt a sender from greylisting, blocklists and Junk",
     .about = "An address or domain must be authenticated by SPF or DKIM; a network needs only the client's IP "
-             "address. The entry also makes an exception to a less specific block. It never overrides a failed DMARC "
-             "check, a milter such as a virus scanner, or a rejection by the spam filter.",
+             "address. The entry also makes an exception to a less specific block. It never overrides a milter such as "
+             "a virus scanner, or a rejection by the spam filter.\n\n"
+             "It does not override a failed DMARC check, unless both the authenticated envelope sender and the client's "
+             "single IP address are allowed. For a mailing list or forwarder, use `mailctl sender trust`.",
     .examples = "mailctl sender allow partner.example --for example.org\n",
     .args = {SENDER_ARGS, SENDER_COMMENT},
     SENDER_TABLE,
     .route = {"POST", "/senders/allow", "{" SENDERS_FIELDS "}"},
     .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders comment"})
 
+ADMIN_OPERATION(sender_trust, 905, change,
+    .name = "sender trust",
+    .summary = "Accept a mailing list's or forwarder's mail despite DMARC",
+    .about = "As `mailctl sender allow`, and the mail is also not junked or rejected for its author's DMARC policy or by "
+             "`mailctl domain spoofing`. An address or domain must be the envelope sender (see Return-Path), authenticated "
+             "by SPF or DKIM. Name a forwarder that keeps the original envelope sender by its network.\n\n"
+             "A trusted sender can forge any author. For a list at a large provider, name the list's own envelope "
+             "address, not the provider's domain.",
+    .examples = "mailctl sender trust lists.example --for example.org\n"
+                "mailctl sender trust dev-bounces@lists.example 192.0.2.7 --for ann@example.org\n",
+    .args = {SENDER_ARGS, SENDER_COMMENT},
+    SENDER_TABLE,
+    .route = {"POST", "/senders/trust", "{" SENDERS_FIELDS "}"},
+    .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders comment"})
+
 ADMIN_OPERATION(sender_remove, 910, change,
     .name = "sender remove",
-    .summary = "Remove block or allow entries",
+    .summary = "Remove block, allow or trust entries",
     .about = "",
     .examples = "mailctl sender remove eve@example.com --for ann@example.org\n",
     .args = {SENDER_ARGS},
@@ -342,7 +386,7 @@ ADMIN_OPERATION(sender_remove, 910, change,
 ADMIN_OPERATION(sender_list, 920, list,
     .name = "sender list",
     .looks = true,
-    .summary = "List blocked and allowed senders",
+    .summary = "List blocked, allowed and trusted senders",
     .about = "",
     .examples = "mailctl sender list\nmailctl sender list --for ann@example.org\n",
     .args = {{"for", ADMIN_STRING, .help = "only the entries of this user or domain, or of `cluster`"}, AFTER},

@@ -278,14 +278,23 @@ static bool objection_show(struct field_plan *p, struct store_view *v)
     return why != NULL;
 }
 
+static uint32_t format_needed(const struct field_plan *p)
+{
+    uint32_t needed = STORE_FORMAT_ATTRIBUTES;
+    for (void *it = json_object_iter(p->wanted); p->field->format && it; it = json_object_iter_next(p->wanted, it)) {
+        uint32_t format = p->field->format(stored_slice(json_object_iter_value(it)));
+        needed = format > needed ? format : needed;
+    }
+    return needed;
+}
+
 /* Returns whether the field is skipped until the upgrade is finalized. */
 static bool field_plan(struct field_plan *p, struct store_view *v, json_t *given)
 {
     if (!wanted_read(p, given) || objection_show(p, v))
         return false;
     edits_find(p, v);
-    const json_t *wanted = json_object_get(p->wanted, p->field->attribute);
-    uint32_t format = p->field->format && wanted ? p->field->format(stored_slice(wanted)) : STORE_FORMAT_ATTRIBUTES;
+    uint32_t format = format_needed(p);
     if (buf_len(&p->edits) == 0 || store_view_format(v) >= format)
         chunks_add(p);
     else if (p->field->advisory)

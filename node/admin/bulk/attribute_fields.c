@@ -6,6 +6,7 @@
 #include "node/admin/directory/oidc.h"
 #include "node/admin/domains/branding.h"
 #include "node/admin/domains/old_server.h"
+#include "node/admin/domains/spoofing.h"
 #include "node/admin/logins/app_passwords.h"
 #include "node/admin/logins/totp_policy.h"
 #include "node/admin/mail/expiry_rules.h"
@@ -52,7 +53,7 @@ const struct attribute_field attribute_fields[] = {
     {"app_password_policy", SCOPE_ANY, APP_PASSWORD_POLICY_ATTRIBUTE, .value_read = app_password_policy_field_read,
      .notify = true},
     {"totp_required", SCOPE_CLUSTER | SCOPE_DOMAIN, SECOND_FACTOR_ATTRIBUTE, .value_read = totp_policy_field_read,
-     .value_write = totp_policy_field_write, .format = totp_policy_field_format, .notify = true},
+     .value_write = admin_words, .format = totp_policy_field_format, .notify = true},
     {"expire", SCOPE_ANY, EXPIRY_PREFIX, .entry_read = expiry_mailbox_read, .value_read = expiry_days_read,
      .value_write = expiry_days_write, .entries_max = EXPIRY_RULES_MAX},
     {"old_server", SCOPE_DOMAIN, ATTRIBUTE_OLD_SERVER, .value_read = old_server_field_read},
@@ -69,7 +70,12 @@ const struct attribute_field attribute_fields[] = {
     {"senders", SCOPE_ALIAS, ATTRIBUTE_LIST_SENDERS, .value_read = list_senders_field_read, .value_write = admin_texts},
     {"send_as", SCOPE_ALIAS, ATTRIBUTE_LIST_SEND_AS, .value_read = list_send_as_field_read, .value_write = admin_texts},
     {"sender_rules", SCOPE_ANY, SENDER_ENTRY_PREFIX, .entry_read = sender_pattern_read,
-     .value_read = sender_entry_field_read, .value_write = sender_entry_field_write},
+     .value_read = sender_entry_field_read, .value_write = sender_entry_field_write,
+     .format = sender_entry_field_format},
+    {"spoofing", SCOPE_CLUSTER | SCOPE_DOMAIN, SPOOFING_ATTRIBUTE, .value_read = spoofing_field_read,
+     .format = spoofing_field_format},
+    {"spoofing_except", SCOPE_CLUSTER | SCOPE_DOMAIN, SPOOFING_EXCEPT_ATTRIBUTE,
+     .value_read = spoofing_except_field_read, .value_write = admin_words, .format = spoofing_field_format},
     {"company", SCOPE_DOMAIN, BRANDING_COMPANY, .value_read = branding_company_read},
     {"logo", SCOPE_DOMAIN, BRANDING_LOGO, .value_read = branding_logo_read, .value_write = admin_base64},
     {0},

@@ -28,7 +28,7 @@ struct attribute_field {
     json_t *(*value_write)(struct slice stored); /* a new reference; NULL: admin_text */
     /* Optional, for a user's single value: why apply must not store it in this existing account, or NULL. */
     const char *(*objection)(struct store_view *v, const struct store_account *account, struct slice value);
-    /* Optional, for a single value: the data format that it needs. */
+    /* Optional: the data format that a value needs. */
     uint32_t (*format)(struct slice stored);
     uint32_t entries_max; /* of one owner; 0: only the store's limit */
     bool notify;          /* AttributesSet.notify */

@@ -67,6 +67,14 @@ bool admin_scope_find(struct admin_call *c, const char *argument, unsigned kinds
     return false;
 }
 
+json_t *admin_words(struct slice stored)
+{
+    json_t *words = json_array();
+    for (struct slice word = slice_word(&stored); word.n > 0; word = slice_word(&stored))
+        json_array_append_new(words, admin_text(word));
+    return words;
+}
+
 bool admin_attributes_available(struct admin_call *c)
 {
     if (admin_format(c) >= STORE_FORMAT_ATTRIBUTES)

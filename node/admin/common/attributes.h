@@ -34,6 +34,9 @@ int admin_scope_parse(struct store_view *v, const char *text, unsigned kinds, st
 /* The same for an argument of the call. False: the call has failed. */
 bool admin_scope_find(struct admin_call *c, const char *argument, unsigned kinds, struct admin_scope *scope_r);
 
+/* A value of words with spaces between them, as a new JSON array. Any thread. */
+json_t *admin_words(struct slice stored);
+
 /* False: the call has failed, because the upgrade to the format with attributes is not finalized. */
 bool admin_attributes_available(struct admin_call *c);
 /* Sets one attribute, or removes it if the value is empty, and ends the call as admin_propose does. For several changes

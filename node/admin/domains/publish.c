@@ -1,6 +1,7 @@
 /* What a domain publishes in DNS, and whether it does. */
 #include "node/admin/domains/publish.h"
 #include "node/admin/admin.h"
+#include "node/admin/domains/dmarc_advice.h"
 #include "node/domain/check.h"
 #include "node/domain/topology.h"
 #include "node/tls/tls.h"
@@ -187,15 +188,19 @@ static void found(void *arg, const struct list *findings)
 {
     struct admin_call *c = arg;
     unsigned count[FINDING_NOTE + 1] = {0};
+    const char *dmarc_step = NULL;
     json_t *rows = json_array();
     for (const struct list *it = findings->next; it != findings; it = it->next) {
         const struct domain_finding *f = container_of(it, struct domain_finding, place);
         json_array_append_new(rows, finding_row(f));
         count[f->state]++;
+        if (f->dmarc_step)
+            dmarc_step = f->dmarc_step;
     }
-    admin_ok(c, json_pack("{s:o, s:i, s:i, s:i, s:o}", "records", rows, "missing", (int)count[FINDING_MISSING], "wrong",
-                          (int)count[FINDING_WRONG], "unknown", (int)count[FINDING_UNKNOWN], "notes",
-                          notes_of(findings, count)));
+    json_t *result = json_pack("{s:o, s:i, s:i, s:i, s:o}", "records", rows, "missing", (int)count[FINDING_MISSING],
+                               "wrong", (int)count[FINDING_WRONG], "unknown", (int)count[FINDING_UNKNOWN], "notes",
+                               notes_of(findings, count));
+    admin_dmarc_advise(c, result, dmarc_step);
 }
 
 static void check_begin(struct admin_call *c, struct domain_records *r)
@@ -253,7 +258,8 @@ ADMIN_OPERATION(domain_check, 220, domain_check,
     .about = "Looks up every record that `mailctl domain dns` prints, reports whether it is right, missing or wrong, "
              "and shows what to publish. An equivalent record counts as right even if its text differs.\n\n"
              "It also connects to port 25 of each MX host and reads the greeting. For each address that a node sends "
-             "from, it checks forward-confirmed reverse DNS (PTR), and that SPF allows it to send for the domain.\n\n"
+             "from, it checks forward-confirmed reverse DNS (PTR), and that SPF allows it to send for the domain. "
+             "A note advises the next step of the DMARC policy once the received reports allow it.\n\n"
              "The exit status is 1 if a record is missing or wrong, and 4 if some DNS queries or connections got no "
              "answer.",
     .manual = "guide/dns.md",

@@ -1,6 +1,6 @@
 /* Summarizes the DMARC and TLS reports that a domain has received. The scan runs in steps on the low-priority pool; between
  * them the main loop checks that the client is still there, and fetches bodies that this node lacks. */
-#include "node/admin/admin.h"
+#include "node/admin/domains/reports.h"
 
 #include "base/clock.h"
 #include "node/admin/access/access.h"
@@ -18,6 +18,7 @@ enum {
     PROGRESS_MS = 1000,
     FETCH_MS = 5000,
     SCAN_MINUTES_MAX = 5,
+    TOTALS_MS = 5000,
 };
 
 struct reports_call {
@@ -29,6 +30,9 @@ struct reports_call {
     int state;                        /* of the last step */
     int64_t progress_ms, deadline_ms; /* steady */
     json_t *result;
+    admin_dmarc_totals_done *done; /* NULL: the call is mailctl domain reports */
+    void *done_arg;
+    struct report_dmarc_totals totals;
 };
 
 static void call_free(struct reports_call *r)
@@ -36,6 +40,25 @@ static void call_free(struct reports_call *r)
     report_scan_close(&r->scan);
     report_summary_free(&r->scan.summary);
     mem_free(r);
+}
+
+/* Frees r. */
+static void totals_end(struct reports_call *r)
+{
+    r->done(r->done_arg, r->totals);
+    json_decref(r->result);
+    call_free(r);
+}
+
+/* Frees r. */
+static void scan_fail(struct reports_call *r, int status, const char *hint, const char *text)
+{
+    if (r->done) {
+        totals_end(r);
+        return;
+    }
+    admin_fail(r->call, status, hint, "%s", text);
+    call_free(r);
 }
 
 /* ---- the result: the pool ---- */
@@ -76,6 +99,8 @@ static json_t *notes_of(const struct reports_call *r, const json_t *result)
 static void result_build(struct reports_call *r)
 {
     const struct report_query *q = &r->scan.query;
+    if (r->state == REPORT_SCAN_DONE)
+        r->totals = report_summary_dmarc(r->scan.summary);
     json_t *summary = report_summary_json(r->scan.summary);
     report_summary_free(&r->scan.summary);
     r->result = json_pack("{s:o, s:o, s:I, s:o, s:b, s:o}", "domain", admin_text(slice_str(r->domain)), "address",
@@ -105,8 +130,7 @@ static bool is_still_wanted(struct reports_call *r)
 {
     if (r->call->client && r->scan.services->behind && r->scan.services->replication)
         return true;
-    admin_fail(r->call, ERR_CANCELED, NULL, "canceled");
-    call_free(r);
+    scan_fail(r, ERR_CANCELED, NULL, "canceled");
     return false;
 }
 
@@ -119,8 +143,7 @@ static void body_fetched(struct task *t)
     if (!is_still_wanted(r))
         return;
     if (r->fetch.status && body_is_cold(r->scan.services, &r->fetch.hash)) {
-        admin_fail(r->call, ERR_UNAVAILABLE, "see: mailctl storage status", "cannot read a report from the bucket");
-        call_free(r);
+        scan_fail(r, ERR_UNAVAILABLE, "see: mailctl storage status", "cannot read a report from the bucket");
         return;
     }
     compute_submit(r->scan.services->behind, &r->job);
@@ -128,7 +151,7 @@ static void body_fetched(struct task *t)
 
 static void scan_continue(struct reports_call *r)
 {
-    if (clock_steady_ms() >= r->progress_ms) {
+    if (!r->done && clock_steady_ms() >= r->progress_ms) {
         r->progress_ms = clock_steady_ms() + PROGRESS_MS;
         admin_progress(r->call, json_pack("{s:s, s:I, s:I}", "what", "reading reports", "bodies",
                                           (json_int_t)r->scan.messages, "bytes", (json_int_t)r->scan.bytes));
@@ -150,6 +173,10 @@ static void step_done(struct task *t)
     if (!r->result && r->state >= 0) {
         if (is_still_wanted(r))
             scan_continue(r);
+        return;
+    }
+    if (r->done) {
+        totals_end(r);
         return;
     }
     if (r->result)
@@ -195,16 +222,10 @@ static void accounts_confine(struct report_scan *s, struct store_view *v, const 
     s->account_n = kept;
 }
 
-static bool accounts_resolve(struct reports_call *r, struct store_view *v)
+/* False: the address has no mailbox here. The call goes on. */
+static bool address_resolve(struct reports_call *r, struct store_view *v)
 {
-    static const char hint[] =
-        "reports are read from a local mailbox. Create one with mailctl user add or mailctl alias "
-        "add, or name the rua address with --address";
     struct report_scan *s = &r->scan;
-    if (!store_domain_is_ours(v, slice_str(r->domain))) {
-        admin_fail(r->call, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", r->domain);
-        return false;
-    }
     struct resolve_foreign *remote = mem_zalloc(sizeof *remote);
     enum resolve found =
         directory_resolve(v, slice_str(r->address), s->accounts, REPORT_SCAN_ACCOUNTS_MAX, &s->account_n, remote);
@@ -219,6 +240,20 @@ static bool accounts_resolve(struct reports_call *r, struct store_view *v)
         s->account_n = 1;
         return true;
     }
+    return false;
+}
+
+static bool accounts_resolve(struct reports_call *r, struct store_view *v)
+{
+    static const char hint[] =
+        "reports are read from a local mailbox. Create one with mailctl user add or mailctl alias "
+        "add, or name the rua address with --address";
+    if (!store_domain_is_ours(v, slice_str(r->domain))) {
+        admin_fail(r->call, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", r->domain);
+        return false;
+    }
+    if (address_resolve(r, v))
+        return true;
     admin_fail(r->call, ERR_NOTFOUND, hint, "mail for %s is not delivered to a mailbox in this cluster", r->address);
     return false;
 }
@@ -245,6 +280,46 @@ static bool accounts_find(struct reports_call *r)
     return found;
 }
 
+static struct reports_call *call_new(struct admin_call *c)
+{
+    struct reports_call *r = mem_zalloc(sizeof *r);
+    r->call = c;
+    r->scan.services = c->host->services;
+    admin_lower(admin_arg_string(&c->request, "name"), r->domain);
+    return r;
+}
+
+static void scan_start(struct reports_call *r, int64_t limit_ms)
+{
+    r->scan.summary = report_summary_new(&r->scan.query);
+    r->progress_ms = clock_steady_ms() + PROGRESS_MS;
+    r->deadline_ms = clock_steady_ms() + limit_ms;
+    r->job = (struct compute_job){.task.run = step_done, .home = &r->call->host->loop->queue, .work = step_run};
+    if (is_still_wanted(r))
+        compute_submit(r->scan.services->behind, &r->job);
+}
+
+void admin_dmarc_totals_get(struct admin_call *c, admin_dmarc_totals_done *done, void *arg)
+{
+    struct reports_call *r = call_new(c);
+    struct store_view *v;
+    bool found = false;
+    r->done = done;
+    r->done_arg = arg;
+    snprintf(r->address, sizeof r->address, "postmaster@%s", r->domain);
+    if (r->scan.services->replication && store_view_open(r->scan.services->store, &v) == 0) {
+        found = address_resolve(r, v);
+        store_view_close(&v);
+    }
+    if (!found) {
+        totals_end(r);
+        return;
+    }
+    int64_t since_ms = replication_clock_ms(r->scan.services->replication) - (int64_t)DAYS_DEFAULT * 24 * 3600 * 1000;
+    r->scan.query = (struct report_query){.domain = r->domain, .since_ms = since_ms, .until_ms = INT64_MAX, .limit = 1};
+    scan_start(r, TOTALS_MS);
+}
+
 static void scan_begin(struct admin_call *c)
 {
     if (admin_format(c) < STORE_FORMAT_DURABLE) {
@@ -252,20 +327,12 @@ static void scan_begin(struct admin_call *c)
                    "this command needs data format %d", STORE_FORMAT_DURABLE);
         return;
     }
-    struct reports_call *r = mem_zalloc(sizeof *r);
-    r->call = c;
-    r->scan.services = c->host->services;
-    admin_lower(admin_arg_string(&c->request, "name"), r->domain);
+    struct reports_call *r = call_new(c);
     if (!query_read(r) || !accounts_find(r)) {
         call_free(r);
         return;
     }
-    r->scan.summary = report_summary_new(&r->scan.query);
-    r->progress_ms = clock_steady_ms() + PROGRESS_MS;
-    r->deadline_ms = clock_steady_ms() + (int64_t)SCAN_MINUTES_MAX * 60 * 1000;
-    r->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
-    if (is_still_wanted(r))
-        compute_submit(r->scan.services->behind, &r->job);
+    scan_start(r, (int64_t)SCAN_MINUTES_MAX * 60 * 1000);
 }
 
 static void domain_reports(struct admin_call *c)

@@ -32,14 +32,6 @@ const char *totp_policy_field_read(const json_t *given, struct buf *out)
     return NULL;
 }
 
-json_t *totp_policy_field_write(struct slice stored)
-{
-    json_t *names = json_array();
-    for (struct slice word = slice_word(&stored); word.n > 0; word = slice_word(&stored))
-        json_array_append_new(names, admin_text(word));
-    return names;
-}
-
 uint32_t totp_policy_field_format(struct slice stored)
 {
     (void)stored;
@@ -50,7 +42,7 @@ static json_t *roles_write(unsigned roles)
 {
     struct buf words = {0};
     second_factor_roles_format(roles, &words);
-    json_t *names = totp_policy_field_write(buf_slice(&words));
+    json_t *names = admin_words(buf_slice(&words));
     buf_close(&words);
     return names;
 }

@@ -7,7 +7,6 @@
 #include <jansson.h>
 
 const char *totp_policy_field_read(const json_t *given, struct buf *out);
-json_t *totp_policy_field_write(struct slice stored);
 uint32_t totp_policy_field_format(struct slice stored);
 
 #endif

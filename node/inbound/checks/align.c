@@ -13,7 +13,7 @@ struct slice run_identity(const struct run *r, unsigned i)
 
 enum dmarc_wish run_wish(const struct run *r)
 {
-    return dmarc_wish(r->policy, strcmp(r->policy_of, r->walk.domain) == 0, !r->missing);
+    return dmarc_wish_sampled(r->policy, strcmp(r->policy_of, r->walk.domain) == 0, !r->missing, r->draw);
 }
 
 /* May that domain answer for the author, if it is proven? */
@@ -116,6 +116,10 @@ void step_align(struct run *r)
         r->dmarc = DMARC_TEMPERROR;
     if (r->dmarc != DMARC_NONE || !r->policy)
         return;
+    if (r->policy->exempt_percent > 0) {
+        random_bytes(&r->draw, sizeof r->draw);
+        r->draw %= 100;
+    }
     if (any_unknown(r))
         r->dmarc = DMARC_TEMPERROR;
     run_part_begin(r);

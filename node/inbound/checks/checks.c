@@ -9,9 +9,10 @@ enum { TICK_MS = 250, SILENT_RUNS = 10 };
 enum { REVERSE_MS = 500, REVERSE_FILTERED_MS = 3000 };
 
 /* A user's own rules will be a step behind the verdict. */
-enum { STEPS_MAX = 7 }; /* and a NULL */
+enum { STEPS_MAX = 8 }; /* and a NULL */
 typedef void step(struct run *r);
-static step *const incoming[STEPS_MAX] = {step_ask, step_verify, step_align, step_doubt, step_milters, step_decide};
+static step *const incoming[STEPS_MAX] = {step_ask,      step_verify,  step_align, step_doubt,
+                                          step_spoofing, step_milters, step_decide};
 static step *const outgoing[STEPS_MAX] = {step_ask_filter, step_milters, step_decide_outgoing};
 static step *const on_behalf[STEPS_MAX] = {step_ask_on_behalf, step_verify,  step_align,
                                            step_doubt,         step_milters, step_decide_outgoing};

@@ -1,5 +1,6 @@
 #include "node/inbound/checks/internal.h"
 
+#include "node/senders/policy.h"
 #include "protocol/dmarc/aggregate.h"
 #include "protocol/report/mail.h"
 
@@ -31,21 +32,40 @@ static bool is_report(const struct run *r)
     return false;
 }
 
+/* The session applies the recipients' entries later, but the report has to know their effect. */
+static bool is_trusted(const struct run *r)
+{
+    const struct check *k = r->check;
+    const struct sender_identity sender = {
+        .client = k->client, .envelope = k->sender, .envelope_authenticated = k->sender_authenticated, .forged = true};
+    struct store_view *v;
+    if (store_view_open(r->all->services->store, &v) != 0)
+        return false;
+    bool trusted = sender_is_allowed_by_any(v, &sender, k->recipients, k->recipient_n);
+    store_view_close(&v);
+    return trusted;
+}
+
 static void disposition_set(const struct run *r, enum check_verdict applied, struct dmarc_evaluation *e)
 {
     struct dmarc_record enforced = *r->policy;
     enforced.testing = false;
+    enforced.exempt_percent = 0;
     enum dmarc_wish published = dmarc_wish(&enforced, strcmp(r->policy_of, r->walk.domain) == 0, !r->missing);
-    enum dmarc_wish done = applied == CHECK_REFUSE ? DMARC_WISH_REJECT
-                           : applied == CHECK_JUNK ? DMARC_WISH_QUARANTINE
-                                                   : DMARC_WISH_NONE;
+    bool trusted = applied != CHECK_TAKE && is_trusted(r);
+    enum dmarc_wish done = trusted                   ? DMARC_WISH_NONE
+                           : applied == CHECK_REFUSE ? DMARC_WISH_REJECT
+                           : applied == CHECK_JUNK   ? DMARC_WISH_QUARANTINE
+                                                     : DMARC_WISH_NONE;
     e->disposition = r->dmarc == DMARC_PASS && published != DMARC_WISH_NONE ? "pass" : dmarc_wish_names[done];
     if (r->dmarc == DMARC_PASS || done == published)
         return;
-    if (done == run_wish(r))
-        e->reason = "policy_test_mode";
+    if (trusted)
+        e->reason = "trusted_forwarder";
+    else if (done == run_wish(r)) /* t=y is the successor of pct=0 */
+        e->reason = r->policy->testing || r->policy->exempt_percent == 100 ? "policy_test_mode" : "sampled_out";
     else
-        e->reason = r->list && done == DMARC_WISH_QUARANTINE ? "mailing_list" : "local_policy";
+        e->reason = r->list && done == DMARC_WISH_QUARANTINE && done < published ? "mailing_list" : "local_policy";
 }
 
 void dmarc_result_count(const struct run *r, enum check_verdict applied)

@@ -82,6 +82,9 @@ struct run {
     bool doubted;      /* DNS tells of the author's domain, but not of who is to answer for him */
     enum dmarc_result dmarc;
     enum dmarc_wish wish;
+    unsigned draw;               /* for the policy's pct */
+    enum check_verdict spoofing; /* for unauthenticated mail from a local domain, */
+    const char *spoofed;         /* which is this one */
 
     struct listing listings[LISTS_MAX];
     const char *client_name; /* "": DNS has none for it that leads back */
@@ -127,12 +130,13 @@ struct checks {
 };
 
 /* The steps, in their order. Each opens parts (run_part_begin) and returns; the next one begins when the last part ended. */
-void step_ask(struct run *r);     /* authors.c: SPF, keys, the author's policy and the filter, side by side */
-void step_verify(struct run *r);  /* signatures.c */
-void step_align(struct run *r);   /* align.c */
-void step_doubt(struct run *r);   /* the same: is a temperror the fault of DNS as a whole? */
-void step_milters(struct run *r); /* milters.c: one after the other, as each sees what those before it changed */
-void step_decide(struct run *r);  /* verdict.c */
+void step_ask(struct run *r);      /* authors.c: SPF, keys, the author's policy and the filter, side by side */
+void step_verify(struct run *r);   /* signatures.c */
+void step_align(struct run *r);    /* align.c */
+void step_doubt(struct run *r);    /* the same: is a temperror the fault of DNS as a whole? */
+void step_spoofing(struct run *r); /* spoofing.c */
+void step_milters(struct run *r);  /* milters.c: one after the other, as each sees what those before it changed */
+void step_decide(struct run *r);   /* verdict.c */
 
 /* Of users' own mail (outgoing.c). */
 void step_ask_filter(struct run *r);
@@ -189,6 +193,9 @@ void milters_refusal(const struct run *r, char out[CHECK_TEXT_MAX]);
 bool lists_are_silent(const struct checks *c);              /* one of them; any thread */
 const struct listing *lists_strictest(const struct run *r); /* NULL: the client is on none */
 void lists_refusal(const struct run *r, char out[CHECK_TEXT_MAX]);
+
+/* spoofing.c */
+void spoofing_refusal(const struct run *r, char out[CHECK_TEXT_MAX]);
 
 /* grey.c */
 bool grey_defers(struct run *r); /* it comes for the first time */

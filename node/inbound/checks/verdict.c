@@ -42,12 +42,16 @@ static bool author_is_authenticated(const struct run *r)
     return r->dmarc == DMARC_PASS;
 }
 
-/* An allow entry lifts only the filter's opinion that the message is spam. Its other actions may be about a virus. */
+/* An allow entry lifts only the filter's opinion that the message is spam. Its other actions may be about a virus.
+ * Only a trusted forwarder is allowed when the author is forged, and it cannot vouch for an ambiguous From: a second From field
+ * may have been added to a message that it signed. */
 static enum check_verdict verdict_if_allowed(const struct run *r, enum check_verdict author, enum check_verdict filter)
 {
     const char *action = companion_action(r);
     if (strcmp(action, "add header") == 0 || strcmp(action, "rewrite subject") == 0)
         filter = CHECK_TAKE;
+    if (!r->authors_unclear)
+        author = CHECK_TAKE;
     enum check_verdict verdict = author > filter ? author : filter;
     return r->milters > verdict ? r->milters : verdict;
 }
@@ -81,6 +85,8 @@ static void summary_write(struct run *r)
     const char *score = r->filter.answer.score;
     int n = snprintf(k->summary, sizeof k->summary, "spf=%s dkim=%s dmarc=%s", spf_result_names[r->spf_result],
                      report_dkim(r), dmarc_result_names[r->dmarc]);
+    if (r->spoofing != CHECK_TAKE)
+        n += snprintf(k->summary + n, sizeof k->summary - (size_t)n, " spoofed=%.80s", r->spoofed);
     if (lists_strictest(r))
         n += snprintf(k->summary + n, sizeof k->summary - (size_t)n, " listed=%.40s", lists_strictest(r)->zone);
     if (r->all->filter && n < (int)sizeof k->summary)
@@ -94,7 +100,8 @@ static void summary_write(struct run *r)
 void step_decide(struct run *r)
 {
     struct check *k = r->check;
-    enum check_verdict author = author_verdict(r), filter = companion_verdict(r);
+    enum check_verdict dmarc = author_verdict(r), filter = companion_verdict(r);
+    enum check_verdict author = r->spoofing > dmarc ? r->spoofing : dmarc;
     const struct listing *listed = lists_strictest(r);
     k->verdict = author > filter ? author : filter;
     if (r->milters > k->verdict)
@@ -103,19 +110,21 @@ void step_decide(struct run *r)
         k->verdict = listed->entry.verdict;
     k->sender_authenticated = sender_is_authenticated(r);
     k->author_authenticated = author_is_authenticated(r);
-    k->forged = r->dmarc == DMARC_FAIL || r->doubted || r->authors_unclear;
+    k->forged = r->dmarc == DMARC_FAIL || r->doubted || r->authors_unclear || r->spoofing != CHECK_TAKE;
     k->verdict_if_allowed = verdict_if_allowed(r, author, filter);
     k->scored = r->filter.answer.scored;
     k->score = r->filter.answer.points;
     report_results(r, &k->results);
     companion_report(r);
-    if (author == CHECK_REFUSE)
+    if (dmarc == CHECK_REFUSE)
         report_refusal(r, k->refusal);
+    else if (r->spoofing >= CHECK_DEFER && r->spoofing == k->verdict)
+        spoofing_refusal(r, k->refusal);
     else if (filter >= CHECK_DEFER && filter >= r->milters)
         companion_refusal(r, k->refusal);
     else if (r->milters >= CHECK_DEFER)
         milters_refusal(r, k->refusal);
-    else if (author == CHECK_DEFER)
+    else if (dmarc == CHECK_DEFER)
         report_deferral(r, k->refusal);
     if (listed && listed->entry.verdict == CHECK_REFUSE)
         lists_refusal(r, k->refusal); /* that is what its administrator can mend first */
@@ -130,5 +139,6 @@ void step_decide(struct run *r)
               LOG_S("dmarc", dmarc_result_names[r->dmarc]), LOG_S("wish", dmarc_wish_names[r->wish]),
               LOG_S("listed", listed ? listed->zone : ""), LOG_S("filter", companion_action(r)),
               LOG_S("score", r->filter.answer.score), LOG_S("milters", milters_word(r)),
-              LOG_S("verdict", check_verdict_names[k->verdict]), LOG_I("ms", clock_steady_ms() - r->begun_ms));
+              LOG_S("verdict", check_verdict_names[k->verdict]), LOG_I("ms", clock_steady_ms() - r->begun_ms),
+              LOG_S("spoofed", r->spoofing != CHECK_TAKE ? r->spoofed : ""));
 }

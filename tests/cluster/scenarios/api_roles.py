@@ -85,6 +85,8 @@ EXPECTED = {
     "sieve write": ("DU", {**OWNER, "name": "main", "text": "keep;"}), "sieve activate": ("DU", {**OWNER, "name": "none"}),
     "sieve deactivate": ("DU", OWNER), "sieve delete": ("DU", {**OWNER, "name": "none"}),
     "sender list": ("DAU=", {"for": "$user"}), "sender block": ("DU", {"for": "$user", "senders": ["a.example"]}),
+    "sender trust": ("DU", {"for": "$user", "senders": ["d.example"]}),
+    "domain spoofing": ("D", {"scope": "$domain", "action": "off"}), "domain spoofing show": ("DA", {"scope": "$domain"}),
     "sender allow": ("DU", {"for": "$user", "senders": ["b.example"]}), "sender remove": ("DU", {"for": "$user", "senders": ["c.example"]}),
 
     "alias list": ("DHA*", {}), "alias add": ("D", {**USER, "targets": ["x@far.example"]}),

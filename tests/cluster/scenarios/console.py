@@ -132,6 +132,12 @@ def add_domain(c, dns):
     c.submit("Save", "0 of 25")
     limits = c.ask_ctl("domain", "limit", DOMAIN)
     check((limits["quota"], limits["max_users"], limits["rate"]) == (50 << 30, 25, 0), f"limits: {limits}")
+    c.button("Change the action for forged mail")
+    c.select("Action", "Deliver to Junk")
+    c.fill("Exceptions", "Mailer.Example, 192.0.2.7")
+    c.submit("Save", "mailer.example, 192.0.2.7/32")
+    spoofing = c.ask_ctl("domain", "spoofing", DOMAIN)
+    check(spoofing["action"] == "junk", f"spoofing: {spoofing}")
     c.look("domain")
 
 
@@ -271,7 +277,7 @@ def domain_administrator(c):
     c.sign_in_as(DORA)
     check(not {"Settings", "Backups"} & c.offered("link"), f"links: {c.offered('link')}")
     c.go("Domains", DOMAIN)
-    check(c.offered("button") == {"Change postmaster"}, f"buttons: {c.offered('button')}")
+    check(c.offered("button") == {"Change postmaster", "Change the action for forged mail"}, f"buttons: {c.offered('button')}")
     c.go("Users")
     c.see(ANN)
     check(OTHER not in c.text() and STAFF not in c.text(), "another domain is shown")

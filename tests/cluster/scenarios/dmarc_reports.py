@@ -29,6 +29,8 @@ POLICIES = {  # domain: SPF, DMARC
     "good.example": (HERE, "p=reject; rua=mailto:r@good.example,mailto:r@in.good.example,mailto:tiny@good.example!10"),
     "strict.example": (ELSEWHERE, "p=reject; rua=mailto:strict@service.example,mailto:unwilling@good.example"),
     "lame.example": (ELSEWHERE, "p=quarantine; t=y; rua=mailto:lame@service.example"),
+    "zero.example": (ELSEWHERE, "p=reject; pct=0; rua=mailto:zero@service.example"),
+    "few.example": (ELSEWHERE, "p=quarantine; pct=1; rua=mailto:few@service.example"),
     "quiet.example": (HERE, "p=none"),
     DOMAIN: (ELSEWHERE, f"p=none; rua=mailto:postmaster@{DOMAIN}"),
 }
@@ -43,6 +45,8 @@ class Site:
         self.keys = dkim_keys()
         records = {"mx.service.example": [("A", address)], "service.example": [], "in.good.example": [],
                    "strict.example._report._dmarc.service.example": [("TXT", "v=DMARC1")],
+                   **{f"{name}.example._report._dmarc.service.example": [("TXT", "v=DMARC1")] for name in ("zero", "few")},
+                   "list.example": [("TXT", HERE)],
                    LAME: [("TXT", "v=DMARC1; rua=mailto:override@service.example")]}
         for domain, (spf, dmarc) in POLICIES.items():
             records.update({domain: [("TXT", spf)], f"_dmarc.{domain}": [("TXT", f"v=DMARC1; {dmarc}")]})
@@ -113,7 +117,9 @@ def day_of_mail(site):
     first = site.cluster.nodes[0]
     site.deliver(first, "a@good.example", dkim_sign(message("a@good.example", "both"), "good.example", site.keys[:1]))
     site.deliver(first, "a@good.example", message("a@good.example", "Report Domain: example.sg Submitter: good.example"))
-    for domain in "lame.example", "quiet.example", DOMAIN:
+    first.ctl("sender", "trust", "list.example", "--for", DOMAIN)
+    check(site.deliver(first, "dev@list.example", message("a@strict.example", "post")), "a trusted list is rejected")
+    for domain in "lame.example", "quiet.example", "zero.example", DOMAIN, *["few.example"] * 6:
         site.deliver(first, "a@quiet.example", message(f"a@{domain}", "unaligned"))
 
 
@@ -149,7 +155,7 @@ def sent_once(site):
     wait_for(lambda: all("name=dmarc-report." in n.log_text() for n in site.cluster.nodes), 30, "a node did not save its counts")
     site.clock.advance(3.5 * 3600)
     wait_for(lambda: site.logged("DMARC reports sent"), 30, "no reports are sent")
-    expected = ["r@good.example", "r@in.good.example", "strict@service.example"]
+    expected = ["few@service.example", "r@good.example", "r@in.good.example", "strict@service.example", "zero@service.example"]
     wait_for(queue_is_empty, 30, "reports stay in the queue")
     check(recipients() == expected, f"reports went to {recipients()}")
 
@@ -171,10 +177,14 @@ def sent_once(site):
     for to, domain, rows in (
             ("r@good.example", "good.example", [("1", "good.example", "pass", "pass", "pass", None, site.keys[0].selector),
                                                 ("3", "good.example", "pass", "fail", "pass", None, None)]),
-            ("strict@service.example", "strict.example", [("3", "sub.strict.example", "reject", "fail", "fail", None, None)]),
+            ("strict@service.example", "strict.example", [("1", "strict.example", "none", "fail", "fail", "trusted_forwarder", None),
+                                                          ("3", "sub.strict.example", "reject", "fail", "fail", None, None)]),
+            ("zero@service.example", "zero.example", [("1", "zero.example", "quarantine", "fail", "fail", "policy_test_mode", None)]),
             ("override@service.example", "lame.example", [("1", "lame.example", "none", "fail", "fail", "policy_test_mode", None)])):
         found = report_rows(site, arrivals[to], domain)
         check(found == rows, f"the report about {domain} has {found}")
+    few = {(row[2], row[5]) for row in report_rows(site, arrivals["few@service.example"], "few.example")}
+    check(few - {("quarantine", None)} == {("none", "other")}, f"the report about pct=1 has {few}")  # all six selected: 1 in 10^12
     own = site.summary()
     check((own["dmarc"]["reports"], own["dmarc"]["failed"], own["duplicates"]) == (1, 1, 0), f"our own report: {own}")
 

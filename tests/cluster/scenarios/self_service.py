@@ -326,9 +326,13 @@ def senders(w, page):
     page.fill("Address or domain", "news@partner.example")
     w.confirm("Allow")
     page.find("button", "Remove news@partner.example")
+    page.click("button", "Trust a sender")
+    page.fill("Address or domain", "lists.example")
+    w.confirm("Trust")
+    page.find("button", "Remove lists.example")
     w.audit("senders")
     equal({e["sender"]: e["action"] for e in w.json("sender", "list", "--for", ANN)["entries"]},
-          {"spam.example": "block", "news@partner.example": "allow"})
+          {"spam.example": "block", "news@partner.example": "allow", "lists.example": "trust"})
     try:
         w.send("Blocked", sender="eve@spam.example")
         raise Failure("mail from a blocked sender is accepted")

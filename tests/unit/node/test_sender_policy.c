@@ -56,12 +56,14 @@ static void expect_entry(struct fx *f, struct sender_identity sender, uint64_t a
     char note[SENDER_NOTE_MAX] = "";
     assert_int_equal(store_view_open(f->s, &matcher.view), 0);
     struct sender_match match = sender_match_find(&matcher, SLICE_LITERAL("x@a.org"), account);
-    if (match.outcome != SENDER_NEUTRAL)
-        sender_match_describe(match, note, sizeof note);
+    sender_match_describe(&matcher, match, note, sizeof note);
     sender_matcher_close(&matcher);
     store_view_close(&matcher.view);
     assert_string_equal(note, expected);
 }
+
+#define UNAUTHENTICATED " has no effect: the sender is not authenticated by SPF or DKIM"
+#define FORGED " has no effect: From fails DMARC or may be forged (for a list or forwarder, see mailctl sender trust)"
 
 static void the_most_specific_entry_decides(void **state)
 {
@@ -77,13 +79,14 @@ static void the_most_specific_entry_decides(void **state)
     for (size_t i = 0; i < sizeof entries / sizeof entries[0]; i++)
         assert_int_equal(fx_attribute_set(&f, entries[i][0], entries[i][1], entries[i][2]), 0);
     struct sender_identity s = {.client = "192.0.2.200", .envelope = "OK+1@Spam.Example."};
-    expect_entry(&f, s, BOB, "sender block spam.example for cluster");
+    expect_entry(&f, s, BOB,
+                 "sender block spam.example for cluster; sender allow ok@spam.example for cluster" UNAUTHENTICATED);
     s.envelope_authenticated = true;
     expect_entry(&f, s, BOB, "sender allow ok@spam.example for cluster");
     expect_entry(&f, s, ANN, "sender block example for ann@a.org");
     expect_entry(&f, s, DI, "sender allow spam.example for b.org");
     s.forged = true;
-    expect_entry(&f, s, DI, "sender block spam.example for cluster");
+    expect_entry(&f, s, DI, "sender block spam.example for cluster; sender allow spam.example for b.org" FORGED);
     s.forged = false;
     s.authors[s.author_n++] = "eve@far.example";
     expect_entry(&f, s, BOB, "sender block eve@far.example for cluster");
@@ -98,6 +101,36 @@ static void the_most_specific_entry_decides(void **state)
     expect_entry(&f, s, 0, "");
     s.envelope = "x@deep.down.spam.example";
     expect_entry(&f, s, 0, "sender block spam.example for cluster");
+    fx_close(&f);
+}
+
+static void only_forwarders_pass_on_forged_mail(void **state)
+{
+    static const char *const entries[][3] = {
+        {"1", "sender.list.example", "trust why"}, {"1", "sender.198.51.100.0/24", "trust"},
+        {"2", "sender.list.example", "allow"},     {"2", "sender.192.0.2.7/32", "allow"},
+        {"3", "sender.list.example", "allow"},     {"3", "sender.192.0.2.0/24", "allow"},
+    };
+    struct fx f;
+    (void)state;
+    world_open(&f);
+    for (size_t i = 0; i < sizeof entries / sizeof entries[0]; i++)
+        assert_int_equal(fx_attribute_set(&f, entries[i][0], entries[i][1], entries[i][2]), 0);
+    struct sender_identity s = {.client = "192.0.2.7", .envelope = "dev@list.example", .forged = true};
+    expect_entry(&f, s, ANN, "sender trust list.example for ann@a.org" UNAUTHENTICATED);
+    expect_entry(&f, s, BOB, "sender allow list.example for bob@a.org" UNAUTHENTICATED);
+    s.envelope_authenticated = true;
+    expect_entry(&f, s, ANN, "sender trust list.example for ann@a.org");
+    expect_entry(&f, s, BOB, "sender allow list.example for bob@a.org");
+    expect_entry(&f, s, CY, "sender allow list.example for cy@a.org" FORGED);
+    expect_entry(&f, s, DI, "");
+    s.client = "192.0.2.8";
+    expect_entry(&f, s, BOB, "sender allow list.example for bob@a.org" FORGED);
+    s.envelope = "eve@other.example";
+    s.authors[s.author_n++] = "dev@list.example";
+    expect_entry(&f, s, ANN, "sender trust list.example for ann@a.org" UNAUTHENTICATED);
+    s.client = "198.51.100.9";
+    expect_entry(&f, s, ANN, "sender trust 198.51.100.0/24 for ann@a.org");
     fx_close(&f);
 }
 
@@ -230,6 +263,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(patterns_are_canonical),
         cmocka_unit_test(the_most_specific_entry_decides),
+        cmocka_unit_test(only_forwarders_pass_on_forged_mail),
         cmocka_unit_test(lists_admit_authenticated_senders),
         cmocka_unit_test(refused_postmaster_mail_reaches_nobody_else),
         cmocka_unit_test(sending_as_a_restricted_list_is_explicit),

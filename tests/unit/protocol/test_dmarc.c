@@ -54,6 +54,37 @@ static void records(void **state)
     assert_int_equal(dmarc_wish(&r, false, false), R);
 }
 
+static void pct_selects_a_share(void **state)
+{
+    static const struct {
+        const char *text;
+        unsigned count[3]; /* of 100 draws, by policy */
+        const char *next;
+    } cases[] = {
+        {"v=DMARC1; p=none; pct=50", {100, 0, 0}, "change p=none to p=quarantine"},
+        {"v=DMARC1; p=quarantine; pct=0", {100, 0, 0}, "remove the pct tag"},
+        {"v=DMARC1; p=quarantine; PCT = 25 ;", {75, 25, 0}, "remove the pct tag"},
+        {"v=DMARC1; p=quarantine; pct=100", {0, 100, 0}, "change p=quarantine to p=reject"},
+        {"v=DMARC1; p=reject; pct=1", {0, 99, 1}, "remove the pct tag"},
+        {"v=DMARC1; p=reject; pct=0; t=y", {0, 100, 0}, "remove t=y"},
+        {"v=DMARC1; p=reject; pct=101", {0, 0, 100}, ""},
+        {"v=DMARC1; p=reject; pct=-1", {0, 0, 100}, ""},
+        {"v=DMARC1; p=reject; pct=5%", {0, 0, 100}, ""},
+        {"v=DMARC1; p=reject; pct=", {0, 0, 100}, ""},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct dmarc_record r;
+        unsigned count[3] = {0};
+        assert_true(dmarc_record_read(slice_str(cases[i].text), &r));
+        for (unsigned draw = 0; draw < 100; draw++)
+            count[dmarc_wish_sampled(&r, i % 2 == 0, true, draw)]++;
+        if (memcmp(count, cases[i].count, sizeof count) != 0)
+            fail_msg("%s: %u %u %u", cases[i].text, count[0], count[1], count[2]);
+        assert_string_equal(dmarc_next_step(&r) ? dmarc_next_step(&r) : "", cases[i].next);
+    }
+}
+
 /* zone: "NAME TXT" a line. asked_r: the names, one a line. */
 static void walk(const char *domain, const char *zone, struct dmarc_walk *w, char *asked_r)
 {
@@ -141,7 +172,7 @@ static void below(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(records), cmocka_unit_test(walks), cmocka_unit_test(no_answer),
-                                       cmocka_unit_test(below)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(records), cmocka_unit_test(pct_selects_a_share),
+                                       cmocka_unit_test(walks), cmocka_unit_test(no_answer), cmocka_unit_test(below)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-// The user's own blocked and allowed senders.
+// The user's own blocked, allowed and trusted senders.
 
 import { call, reword } from "../lib/api.js";
 import { button, card, empty, loaded, page, table, toast } from "../lib/components.js";
@@ -14,6 +14,9 @@ const LISTS = [
   { action: "allow", verb: "Allow", title: "Allowed senders", none: "You have no allowed senders",
     description: "Their mail is kept out of the Junk folder, unless it is forged or dangerous.",
     removal: "Mail from this sender will be treated like any other mail." },
+  { action: "trust", verb: "Trust", title: "Trusted mailing lists and forwarders", none: "You have no trusted lists or forwarders",
+    description: "Mail that they pass on is kept out of the Junk folder even if its author cannot be verified. Enter the address or domain in the Return-Path of their messages, never the domain of a large mail provider.",
+    removal: "Mail that this sender passes on will be treated like any other mail." },
 ];
 
 /** @returns {Promise<Data[]>} */

@@ -1,4 +1,4 @@
-// A domain's page: usage, limits, special addresses, other names, suspension and removal.
+// A domain's page: usage, limits, special addresses, other names, spoofing, suspension and removal.
 
 import { call, can } from "../lib/api.js";
 import { badge, button, card, columns, facts, figures, loaded, notice, stack } from "../lib/components.js";
@@ -111,6 +111,42 @@ function domainAliasesCard(domain, reload) {
       can("domain alias remove") && button("Remove", () => remove(name), { small: true, label: `Remove ${name}` }))));
 }
 
+/** @type {Record<string, string>} */
+const SPOOFING = { default: "The default of the cluster", junk: "Deliver to Junk", reject: "Reject", off: "Only apply the DMARC policy" };
+
+/**
+ * @param {string} scope
+ * @returns {HTMLElement | false}
+ */
+function spoofingCard(scope) {
+  if (!can("domain spoofing show"))
+    return false;
+  const area = loaded(async () => {
+    const { action, effective, except } = await call("domain spoofing show", { scope });
+    return facts([
+      ["Action", [SPOOFING[effective], action === "default" && muted(" (default)")]],
+      ["Exceptions", except.join(", ") || muted("None")],
+    ]);
+  });
+  async function change() {
+    const { action, except } = await call("domain spoofing show", { scope });
+    await edit({
+      title: `Forged mail from ${scope}`,
+      fields: [
+        { name: "action", label: "Action", type: "select", value: action, options: Object.entries(SPOOFING) },
+        { name: "except", label: "Exceptions", type: "list", value: except,
+          help: "Services that send in this domain's name: their own domains or envelope senders, which must pass SPF or DKIM, or their networks." },
+      ],
+      submit: "Save",
+      onSubmit: values => call("domain spoofing", { scope, action: values.action, except: values.except?.length ? values.except : ["none"] }),
+      done: "Saved the action for forged mail.",
+    }, area.reload);
+  }
+  const actions = canAs("domain spoofing", "domain-administrator") &&
+    button("Change", change, { small: true, label: "Change the action for forged mail" });
+  return card({ title: "Forged mail", description: "Outside mail in this domain's name that passes neither SPF nor DKIM for it.", actions }, area);
+}
+
 /**
  * @param {Data} domain
  * @param {Reload} reload
@@ -161,7 +197,7 @@ export function overviewTab(name) {
         ["Storage", [bytes(domain.used), domain.quota > 0 && h("small", {}, ` of ${bytes(domain.quota)}`)]],
       ]),
       columns(
-        stack(limitsCard(domain, reload), protocolsCard("domain protocols", { name: domain.name }, canAs("domain protocols", "administrator"))),
+        stack(limitsCard(domain, reload), protocolsCard("domain protocols", { name: domain.name }, canAs("domain protocols", "administrator")), spoofingCard(domain.name)),
         stack(addressesCard(domain, reload), domainAliasesCard(domain, reload), secondFactorCard(domain.name), suspendOrRemoveCard(domain, reload))),
     ];
   });

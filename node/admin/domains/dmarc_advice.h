@@ -1,0 +1,11 @@
+/* The last part of mailctl domain check: whether the received reports allow a stricter DMARC policy. Main loop. */
+#ifndef NODE_ADMIN_DOMAINS_DMARC_ADVICE_H
+#define NODE_ADMIN_DOMAINS_DMARC_ADVICE_H
+
+#include "node/admin/admin.h"
+
+/* Ends the call with `result`, which it takes over, after adding a note to its records if there are reports.
+ * step: from dmarc_next_step, or NULL. */
+void admin_dmarc_advise(struct admin_call *c, json_t *result, const char *step);
+
+#endif

@@ -1,0 +1,148 @@
+/* mailctl domain spoofing: what happens to unauthenticated inbound mail in a local domain's name. Main loop. */
+#include "node/admin/domains/spoofing.h"
+
+#include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
+#include "node/senders/entry.h"
+
+/* ---- JSON forms ---- */
+
+const char *spoofing_field_read(const json_t *given, struct buf *out)
+{
+    struct slice name = slice_str(json_string_value(given));
+    if (spoofing_action_parse(name) != SPOOFING_ACTIONS)
+        buf_append_slice(out, name);
+    else if (!slice_eq(name, SLICE_LITERAL("default")))
+        return "\"junk\", \"reject\", \"off\" or \"default\"";
+    return NULL;
+}
+
+const char *spoofing_except_field_read(const json_t *given, struct buf *out)
+{
+    size_t n = json_array_size(given);
+    if (!json_is_array(given) || n > SPOOFING_EXCEPTIONS_MAX)
+        return "a list of at most 100 addresses, domains and networks";
+    for (size_t i = 0; i < n; i++) {
+        const char *pattern = json_string_value(json_array_get(given, i));
+        if (pattern && n == 1 && strcmp(pattern, "none") == 0)
+            return NULL;
+        if (!pattern || strchr(pattern, ' ') || !strpbrk(pattern, ".:"))
+            return "addresses, domains such as mailer.example, or networks";
+        if (i > 0)
+            buf_append_byte(out, ' ');
+        const char *expected = sender_pattern_read(pattern, out);
+        if (expected)
+            return expected;
+    }
+    return NULL;
+}
+
+uint32_t spoofing_field_format(struct slice stored)
+{
+    (void)stored;
+    return STORE_FORMAT_SPOOFING;
+}
+
+/* ---- the command ---- */
+
+static void state_show(struct admin_call *c, json_t *data)
+{
+    struct store_view *v;
+    struct admin_scope scope;
+    struct err_detail ignored;
+    struct slice action;
+    struct slice exceptions;
+    if (store_view_open(c->host->services->store, &v) != 0)
+        return;
+    if (admin_scope_parse(v, arg(c, "scope"), SCOPE_CLUSTER | SCOPE_DOMAIN, &scope, &ignored) == 0) {
+        (void)store_attribute_get(v, scope.owner, SLICE_LITERAL(SPOOFING_ATTRIBUTE), &action);
+        (void)store_attribute_get(v, scope.owner, SLICE_LITERAL(SPOOFING_EXCEPT_ATTRIBUTE), &exceptions);
+        json_object_update_new(data,
+                               json_pack("{s:s, s:o, s:s, s:o}", "scope", scope.name, "action",
+                                         admin_text(action.n > 0 ? action : SLICE_LITERAL("default")), "effective",
+                                         spoofing_action_names[spoofing_action_find(v, scope.owner.name)], "except",
+                                         admin_words(exceptions)));
+    }
+    store_view_close(&v);
+}
+
+/* Adds the argument to the command, if it is given. False: the call has failed. */
+static bool change_add(struct admin_call *c, struct arena *a, Merlion__AttributesSet *set, struct attribute_owner owner,
+                       const char *argument)
+{
+    bool is_action = strcmp(argument, "action") == 0;
+    const json_t *given = json_object_get(c->request.args, argument);
+    struct buf value = {0};
+    if (!given)
+        return true;
+    const char *expected = is_action ? spoofing_field_read(given, &value) : spoofing_except_field_read(given, &value);
+    if (expected)
+        admin_fail(c, ERR_INVALID, "see: mailctl domain spoofing --help", "%s: expected %s", argument, expected);
+    else
+        attributes_command_add(a, set, owner, slice_str(is_action ? SPOOFING_ATTRIBUTE : SPOOFING_EXCEPT_ATTRIBUTE),
+                               buf_slice(&value));
+    buf_close(&value);
+    return !expected;
+}
+
+static void changes_propose(struct admin_call *c, struct attribute_owner owner)
+{
+    struct arena arena = {0};
+    Merlion__Command command;
+    Merlion__AttributesSet *set = attributes_command(&arena, &command);
+    if (change_add(c, &arena, set, owner, "action") && change_add(c, &arena, set, owner, "except")) {
+        c->after = state_show;
+        admin_propose(c, &command, "scope", NULL);
+    }
+    arena_close(&arena);
+}
+
+static void spoofing_now(struct admin_call *c)
+{
+    struct admin_scope scope;
+    if (!admin_scope_find(c, "scope", SCOPE_CLUSTER | SCOPE_DOMAIN, &scope))
+        return;
+    if (!admin_arg_given(&c->request, "action") && !admin_arg_given(&c->request, "except")) {
+        json_t *data = json_object();
+        state_show(c, data);
+        admin_ok(c, data);
+    } else if (admin_format(c) < STORE_FORMAT_SPOOFING) {
+        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+                   "spoofing protection needs a finalized upgrade to data format %d", STORE_FORMAT_SPOOFING);
+    } else {
+        changes_propose(c, scope.owner);
+    }
+}
+
+static void spoofing_begin(struct admin_call *c)
+{
+    admin_synced(c, spoofing_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(domain_spoofing, 185, spoofing_begin,
+    .name = "domain spoofing",
+    .looks_without_options = true,
+    .summary = "Junk or reject outside mail that forges a local domain",
+    .about = "Applies to inbound mail whose From names the domain, one of its aliases or a subdomain, and that passes "
+             "neither SPF nor DKIM for it, whatever the DMARC record says. The action of `cluster` is the default of all "
+             "present and future domains. Without an action or option, the command shows the current state.\n\n"
+             "Users who log in, `relay.networks`, `check.trusted`, the domain's old server and trusted lists "
+             "(`mailctl sender trust`) are exempt. Name other services that send in the domain's name with `--except`. "
+             "They remain subject to DMARC.",
+    .manual = "guide/inbound-checks.md",
+    .examples = "mailctl domain spoofing cluster junk\n"
+                "mailctl domain spoofing example.org reject --except mailer.example 192.0.2.7\n"
+                "mailctl domain spoofing example.org default --except none\n"
+                "mailctl domain spoofing example.org\n",
+    .args = {{"scope", ADMIN_STRING, REQUIRED, .idn = true, .help = "a domain or `cluster`"},
+             {"action", ADMIN_STRING, .positional = true, .choices = "junk reject off default",
+              .help = "what happens to such mail; `default` follows the cluster"},
+             {"except", ADMIN_LIST, .variadic = true,
+              .help = "replaces the exceptions: domains or envelope senders that pass SPF or DKIM, networks, or `none`"}},
+    .columns = {{"scope", "FOR", ADMIN_TEXT}, {"action", "SET HERE", ADMIN_TEXT}, {"effective", "IN EFFECT", ADMIN_TEXT},
+                {"except", "EXCEPT", ADMIN_JOINED}},
+    .route = {"PATCH", "/spoofing-policies/{scope}", "{scope, action, effective, except:[string]}"},
+    .access = {.roles = DOMAIN_ADMIN, .lookers = AUDITOR, ARGS(ARG("scope", SCOPE)), .free = "action except"})
