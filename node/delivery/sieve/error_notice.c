@@ -4,6 +4,7 @@
 #include "node/delivery/sieve/internal.h"
 
 #include "base/hash.h"
+#include "node/outbound/from_domain.h"
 #include "protocol/backend_delivery.h"
 #include "protocol/sieve/compose_field.h"
 #include "protocol/smtp/trace.h"
@@ -73,9 +74,10 @@ static void mail_write(const struct sieve_delivery *d, enum owner owner, struct 
                        const struct sieve_fault *fault, struct sieve_mail *mail)
 {
     const char *host = d->config.write->envelope->host;
-    struct slice domain = owner == OWNER_CLUSTER ? slice_str(host) : slice_from(to, slice_find(to, '@') + 1);
+    char domain[FROM_DOMAIN_SIZE];
     struct buf text = {0};
-    snprintf(mail->from, sizeof mail->from, "mailer-daemon@%.*s", (int)domain.n, (const char *)domain.p);
+    from_domain_for_notice(d->store, owner == OWNER_CLUSTER ? SLICE_LITERAL("") : to, host, domain);
+    snprintf(mail->from, sizeof mail->from, "mailer-daemon@%s", domain);
     smtp_date_field_write(d->now_ms, &mail->text);
     smtp_message_id_write(d->now_ms, host, &mail->text);
     buf_printf(&mail->text,
