@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/task.h"
+#include "protocol/admin/readable.h"
 #include "protocol/csv/apply_input.h"
 #include "ctl/connection.h"
 #include "ctl/prompt.h"
@@ -123,13 +124,25 @@ static void shown_add(struct talk *t, const char *text)
     }
 }
 
+/* An export is read by programs, and keeps its A-labels. */
+static void lines_print(const struct talk *t, const char *text, FILE *to)
+{
+    struct buf shown = {0};
+    if (t->o->json || strcmp(t->o->verb->name, "export") == 0)
+        buf_append_str(&shown, text);
+    else
+        readable_write(slice_str(text), &shown);
+    ctl_print_escaped(to, buf_slice(&shown));
+    buf_close(&shown);
+}
+
 /* What the answer has of them, and all that follow. to NULL: into the answer of --json. */
 static bool lines_take(struct talk *t, FILE *to)
 {
     for (;;) {
         const char *text = json_string_value(json_object_get(t->answer.data, "text"));
         if (text && (to == stdout || to == stderr))
-            ctl_print_escaped(to, slice_str(text));
+            lines_print(t, text, to);
         else if (text && to)
             fputs(text, to);
         else if (text)

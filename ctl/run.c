@@ -70,9 +70,13 @@ static enum ctl_exit fail(const struct options *o, int code, const char *error, 
         admin_error_write(code, error, hint, &line);
     } else {
         buf_printf(&line, "mailctl: %s%s", o->verb ? o->verb->name : "", o->verb ? ": " : "");
-        buf_printf(&line, "%s\n", error);
-        if (hint)
-            buf_printf(&line, "%c%s\n", toupper((unsigned char)hint[0]), hint + (hint[0] != 0));
+        show_text(o->verb, slice_str(error), &line);
+        buf_append_byte(&line, '\n');
+        if (hint && hint[0]) {
+            buf_append_byte(&line, (uint8_t)toupper((unsigned char)hint[0]));
+            show_text(o->verb, slice_str(hint + 1), &line);
+            buf_append_byte(&line, '\n');
+        }
     }
     ctl_print_escaped(stderr, buf_slice(&line)); /* it may quote mail, or another server */
     buf_close(&line);
@@ -295,7 +299,10 @@ void ctl_data_print(const struct options *o, const json_t *data)
                         ? "%s is encrypted. A restore needs the keys: mailctl storage key export\n"
                         : "Anyone who can read %s can read all mail: encrypt off-site copies.\n",
                     first_arg(o), &out);
-        show_notes(data, &out);
+        struct buf notes = {0};
+        show_notes(data, &notes);
+        show_text(o->verb, buf_slice(&notes), &out);
+        buf_close(&notes);
     }
     ctl_print_escaped(stdout, buf_slice(&out));
     buf_close(&out);

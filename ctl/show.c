@@ -4,6 +4,7 @@
 #include "base/escape.h"
 #include "ctl/show_reports.h"
 #include "ctl/table.h"
+#include "protocol/admin/readable.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -110,19 +111,53 @@ static void marks(const json_t *row, const char *key, struct buf *out)
     buf_append_str(out, leader && self ? " *@" : leader ? " *" : " @");
 }
 
-static void row_add(struct table *t, const struct admin_column *columns, const json_t *row)
+static bool is_among(const char *name, const char *const *names)
 {
-    struct buf cell = {0};
+    while (*names && strcmp(*names, name) != 0)
+        names++;
+    return *names != NULL;
+}
+
+/* The whole output is for a zone file or for another program, and keeps its A-labels. */
+static bool verb_is_literal(const struct admin_verb *verb)
+{
+    static const char *const verbs[] = {"domain dns", "domain check", "domain sign", "user client-setup", NULL};
+    return verb && is_among(verb->name, verbs);
+}
+
+/* Members that may look like a domain name, but are found only as they are spelled. */
+static bool member_is_literal(const char *key)
+{
+    static const char *const keys[] = {"message_id", "subject", "mailbox", "script", "file",      "path",      "token",
+                                       "bucket",     "value",   "default", "base",   "audiences", "client_id", NULL};
+    return is_among(key, keys);
+}
+
+void show_text(const struct admin_verb *verb, struct slice text, struct buf *out)
+{
+    if (verb_is_literal(verb))
+        buf_append_slice(out, text);
+    else
+        readable_write(text, out);
+}
+
+static void row_add(struct table *t, const struct admin_verb *verb, const struct admin_column *columns,
+                    const json_t *row)
+{
+    struct buf cell = {0}, value = {0};
 
     for (unsigned i = 0; i < t->columns; i++) {
         const struct admin_column *c = &columns[i];
         buf_clear(&cell);
-        show_value(c->format, json_object_get(row, c->key), &cell);
+        buf_clear(&value);
+        show_value(c->format, json_object_get(row, c->key), member_is_literal(c->key) ? &cell : &value);
+        show_text(verb, buf_slice(&value), &cell);
         marks(row, c->key, &cell);
         buf_append_byte(&cell, '\0');
         table_cell(t, (const char *)buf_slice(&cell).p);
     }
     buf_close(&cell);
+    buf_close(&value);
 }
 
 static void table_begin(struct table *t, const struct admin_column *columns)
@@ -294,7 +329,9 @@ static void status_foot(const json_t *data, struct buf *out)
     json_array_foreach(problems, i, problem)
     {
         const json_t *advice = json_array_get(json_object_get(data, "advice"), i);
-        buf_printf(out, "! %s\n", json_string_value(problem) ? json_string_value(problem) : "?");
+        buf_append_str(out, "! ");
+        readable_write(slice_str(json_string_value(problem) ? json_string_value(problem) : "?"), out);
+        buf_append_byte(out, '\n');
         if (json_string_length(advice) > 0)
             buf_printf(out, "  %s\n", json_string_value(advice));
     }
@@ -320,19 +357,21 @@ static void verify_foot(const json_t *data, struct buf *out)
 }
 
 /* One row, a line for each column. */
-static void list_write(const struct admin_column *columns, const json_t *row, struct buf *out)
+static void list_write(const struct admin_verb *verb, const struct admin_column *columns, const json_t *row,
+                       struct buf *out)
 {
     struct table t;
 
     table_begin(&t, columns);
-    row_add(&t, columns, row);
+    row_add(&t, verb, columns, row);
     table_write_list(&t, out);
     table_close(&t);
 }
 
 /* Above rows. A list of what is not so (NO ANSWER FROM) is shown when it has something. */
-static void head_write(const struct admin_column *head, const json_t *data, struct buf *out)
+static void head_write(const struct admin_verb *verb, const json_t *data, struct buf *out)
 {
+    const struct admin_column *head = verb->head;
     struct admin_column shown[ADMIN_COLUMNS_MAX + 1] = {{0}};
     unsigned n = 0;
 
@@ -341,7 +380,7 @@ static void head_write(const struct admin_column *head, const json_t *data, stru
             shown[n++] = head[i];
     if (n == 0)
         return;
-    list_write(shown, data, out);
+    list_write(verb, shown, data, out);
     buf_append_byte(out, '\n');
 }
 
@@ -352,7 +391,7 @@ static void rows_write(const struct admin_verb *verb, const json_t *rows, struct
     json_t *row;
 
     table_begin(&t, verb->columns);
-    json_array_foreach(rows, i, row) row_add(&t, verb->columns, row);
+    json_array_foreach(rows, i, row) row_add(&t, verb, verb->columns, row);
     table_write(&t, out);
     table_close(&t);
 }
@@ -382,11 +421,11 @@ void show_data(const struct admin_verb *verb, const json_t *data, struct buf *ou
 {
     if (strcmp(verb->name, "status") == 0)
         status_head(data, out);
-    head_write(verb->head, data, out);
+    head_write(verb, data, out);
     if (verb->rows)
         rows_write(verb, json_object_get(data, verb->rows), out);
     else if (verb->columns[0].key)
-        list_write(verb->columns, data, out);
+        list_write(verb, verb->columns, data, out);
     if (strcmp(verb->name, "verify") == 0)
         verify_foot(data, out);
     if (strcmp(verb->name, "status") == 0)

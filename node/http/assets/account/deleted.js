@@ -5,6 +5,7 @@ import { button, card, empty, loaded, page, row, searchBox, stack, table, toast 
 import { formDialog } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
 import { count, number, time } from "../lib/format.js";
+import { comparable } from "../lib/idn.js";
 import { folderName, me } from "./common.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -52,7 +53,7 @@ function restoreMany() {
  * @returns {HTMLElement}
  */
 function results(items, query, reload) {
-  const found = items.filter(item => `${item.from}\n${item.subject}\n${item.mailbox}`.toLowerCase().includes(query.toLowerCase()));
+  const found = items.filter(item => comparable(`${item.from}\n${item.subject}\n${item.mailbox}`).includes(comparable(query)));
   const subject = (/** @type {Data} */ item) => item.subject || "(no subject)";
   return stack(table("Deleted mail", [
     { title: "Subject", cell: subject },

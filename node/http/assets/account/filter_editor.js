@@ -5,6 +5,7 @@ import { dialog } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
 import { exactSize, parseSize } from "../lib/format.js";
 import { field, form } from "../lib/forms.js";
+import { comparable } from "../lib/idn.js";
 import { folderName, invalid, me } from "./common.js";
 
 /** @typedef {import("./filter_script.js").Rule} Rule */
@@ -138,7 +139,7 @@ function actionsPart(rule, folders) {
         throw invalid("Choose a folder, or enter the name of a new one.");
       if (!newFolder.element.hidden && /[*%]|^\/|\/\/|\/$/.test(target))
         throw invalid("A folder name cannot contain * or %. Use / only between a folder and its subfolder.");
-      if (address && (!/^[^\s@<>(),;:"\\]+@[^\s@<>(),;:"\\]+\.[^\s@<>(),;:"\\]+$/.test(address) || address.toLowerCase() === me()))
+      if (address && (!/^[^\s@<>(),;:"\\]+@[^\s@<>(),;:"\\]+\.[^\s@<>(),;:"\\]+$/.test(address) || comparable(address) === comparable(me())))
         throw invalid("To forward the message, enter one email address other than your own.");
       return { folder: target, read: !discard && read.read(), flag: !discard && flag.read(), forward: address, discard, stop: stop.read() };
     },

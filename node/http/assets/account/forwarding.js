@@ -5,6 +5,7 @@ import { button, card, loaded, notice, page, toast } from "../lib/components.js"
 import { confirmAction } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { form } from "../lib/forms.js";
+import { comparable } from "../lib/idn.js";
 import { invalid, link, me } from "./common.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -13,7 +14,7 @@ import { invalid, link, me } from "./common.js";
 async function save({ targets, keep }) {
   if (!targets?.length)
     throw invalid("Enter an address.");
-  if (targets.some((/** @type {string} */ target) => target.toLowerCase() === me()))
+  if (targets.some((/** @type {string} */ target) => comparable(target) === comparable(me())))
     throw invalid("You cannot forward mail to yourself. To get it here too, choose “Keep a copy in my mailbox”.");
   await call("user forward", { address: me(), targets, keep })
     .catch(reword({ denied: "Your organization does not allow you to forward mail there." }));

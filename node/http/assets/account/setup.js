@@ -2,7 +2,7 @@
 
 import { call } from "../lib/api.js";
 import { card, columns, empty, facts, loaded, notice, page, row } from "../lib/components.js";
-import { h } from "../lib/dom.js";
+import { h, literal } from "../lib/dom.js";
 import { link, me } from "./common.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
@@ -28,10 +28,10 @@ function serviceOf(setup, protocol) {
 function serverCard(setup, protocol, title) {
   const service = serviceOf(setup, protocol);
   return service && card({ title }, facts([
-    ["Server", setup.host],
+    ["Server", literal(setup.host)],
     ["Port", service.port],
     ["Security", service.security],
-    ["User name", setup.username],
+    ["User name", literal(setup.username)],
   ]));
 }
 

@@ -4,6 +4,7 @@ import { Problem, call, can } from "../lib/api.js";
 import { button, card, empty, loaded, page, pagedTable, row, searchBox } from "../lib/components.js";
 import { h } from "../lib/dom.js";
 import { count } from "../lib/format.js";
+import { comparable } from "../lib/idn.js";
 import { allRows, destroy, domainFilter, edit, muted } from "./shared.js";
 
 /** @typedef {{address: string, targets: string[], senders: string[], send_as: string[]}} Alias */
@@ -156,7 +157,7 @@ function aliasesPage(domain) {
   let search = "";
   const list = loaded(reload => {
     const wanted = search.toLowerCase();
-    const matches = (/** @type {Alias} */ alias) => [alias.address, ...alias.targets].some(address => address.toLowerCase().includes(wanted));
+    const matches = (/** @type {Alias} */ alias) => [alias.address, ...alias.targets].some(address => address.toLowerCase().includes(wanted) || comparable(address).includes(comparable(wanted)));
     async function fetchPage(/** @type {string | undefined} */ after) {
       const result = await call("alias list", { domain, after });
       return { ...result, aliases: result.aliases.filter(matches) };

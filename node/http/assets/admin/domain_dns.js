@@ -3,7 +3,7 @@
 import { call, can } from "../lib/api.js";
 import { badge, button, card, copyable, errorNotice, loaded, notice, sentence, spinner, stack, table, whileBusy } from "../lib/components.js";
 import { inform } from "../lib/dialogs.js";
-import { fill, h } from "../lib/dom.js";
+import { fill, h, literal } from "../lib/dom.js";
 import { count } from "../lib/format.js";
 import { destroy, edit, report, stateBadge, twoLines } from "./shared.js";
 
@@ -106,7 +106,7 @@ function recordsCard(name, lines) {
     fill(status, summary(result));
     fill(results, recordTables(records, findings), others.length > 0 && [h("h3", {}, "Other checks"), table("Other checks", [
       { title: "Type", cell: finding => finding.type !== "-" && finding.type, kind: "nowrap" },
-      { title: "Finding", cell: finding => twoLines(finding.name, [sentence(finding.what), finding.write && copyable(finding.write, `record for ${finding.name}`)]) },
+      { title: "Finding", cell: finding => twoLines(literal(finding.name), [sentence(finding.what), finding.write && copyable(finding.write, `record for ${finding.name}`)]) },
       { title: "Result", cell: finding => stateBadge(STATES, finding.state), kind: "nowrap" },
     ], others)]);
   }

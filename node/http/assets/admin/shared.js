@@ -5,6 +5,7 @@ import { badge, button, card, facts, isForCommandLine, loaded, meter, notesOf, t
 import { confirmAction, formDialog, inform } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { bytes } from "../lib/format.js";
+import { readable } from "../lib/idn.js";
 import { href } from "../lib/shell.js";
 
 /** @typedef {import("../lib/dom.js").Content} Content */
@@ -77,7 +78,7 @@ export function domainFilter(screen, current, onChange) {
     onChange(select.value || undefined);
   });
   domainNames().then(names => {
-    select.append(new Option("All domains", ""), ...names.map(name => new Option(name, name, false, name === current)));
+    select.append(new Option("All domains", ""), ...names.map(name => new Option(readable(name), name, false, name === current)));
     select.hidden = names.length < 2 && !current;
   }, () => {}); // the list below the filter reports the failure
   return select;

@@ -3,6 +3,7 @@
 import { button, row } from "./components.js";
 import { h, uniqueId } from "./dom.js";
 import { form } from "./forms.js";
+import { comparable } from "./idn.js";
 
 /** @typedef {import("./dom.js").Content} Content */
 /** @typedef {import("./api.js").Data} Data */
@@ -71,7 +72,7 @@ export function confirmAction({ title, description, submit, action, typeToConfir
   const element = /** @type {HTMLElement} */ (document.body.lastElementChild);
   const input = element.querySelector("input");
   if (input)
-    element.addEventListener("input", () => input.setCustomValidity(input.value.trim() === typeToConfirm ? "" : "The name does not match."));
+    element.addEventListener("input", () => input.setCustomValidity(comparable(input.value.trim()) === comparable(typeToConfirm ?? "") ? "" : "The name does not match."));
   else
     /** @type {HTMLElement} */ (element.querySelector("form button[type=button]")).focus();
   return done;

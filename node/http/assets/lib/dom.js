@@ -1,4 +1,8 @@
 // Builds elements. Strings always become text nodes, so nothing that a user wrote is ever parsed as markup.
+import { readable } from "./idn.js";
+
+// Their text is copied or submitted, so domain names in it keep their A-labels.
+const LITERAL_TAGS = ["code", "pre", "textarea"];
 
 /** @typedef {Node | string | number | null | undefined | false} Leaf */
 /** @typedef {Leaf | Leaf[] | (Leaf | Leaf[])[]} Content */
@@ -9,7 +13,7 @@
  */
 
 /**
- * Replaces the children of an element.
+ * Replaces the children of an element. Domain names are shown with U-labels.
  * @template {Element} T
  * @param {T} element
  * @param {...Content} content
@@ -17,7 +21,8 @@
  */
 export function fill(element, ...content) {
   const leaves = /** @type {Leaf[]} */ (content.flat(3)).filter(leaf => leaf !== null && leaf !== undefined && leaf !== false);
-  element.replaceChildren(...leaves.map(leaf => leaf instanceof Node ? leaf : String(leaf)));
+  const isLiteral = LITERAL_TAGS.includes(element.localName);
+  element.replaceChildren(...leaves.map(leaf => leaf instanceof Node ? leaf : isLiteral ? String(leaf) : readable(String(leaf))));
   return element;
 }
 
@@ -57,6 +62,14 @@ export function svg(tag, attributes = {}, ...content) {
   const element = document.createElementNS("http://www.w3.org/2000/svg", tag);
   setAttributes(element, attributes);
   return fill(element, ...content);
+}
+
+/**
+ * @param {string} text
+ * @returns {Text} that is shown as it is spelled, with A-labels
+ */
+export function literal(text) {
+  return document.createTextNode(text);
 }
 
 let lastId = 0;
