@@ -114,7 +114,7 @@ static bool backend_sender_allowed(struct backend *b, uint64_t account, struct s
     if (store_view_open(worker_of(b)->services->store, &v))
         return false;
     bool any = slice_ieq(setting_value(v, SETTING_QUEUE_SENDER), SLICE_LITERAL("any"));
-    bool allowed = any || store_address_belongs(v, account, slice_str(address_ascii(address, text)));
+    bool allowed = any || store_address_belongs(v, account, slice_str(address_to_find(v, address, text)));
     store_view_close(&v);
     return allowed;
 }
@@ -125,7 +125,7 @@ static bool backend_journaled(struct backend *b, uint64_t account, struct slice 
     char text[ADDRESS_TEXT_MAX];
     if (store_view_open(worker_of(b)->services->store, &v))
         return false;
-    bool yes = store_journal_has(v, account, slice_str(address_ascii(sender, text)));
+    bool yes = store_journal_has(v, account, slice_str(address_to_find(v, sender, text)));
     store_view_close(&v);
     return yes;
 }
@@ -168,7 +168,7 @@ static uint64_t backend_sender_lent(struct backend *b, uint64_t account, struct 
     char text[ADDRESS_TEXT_MAX];
     if (store_view_open(worker_of(b)->services->store, &v))
         return 0;
-    uint64_t owner = store_address_lent(v, account, slice_str(address_ascii(address, text)));
+    uint64_t owner = store_address_lent(v, account, slice_str(address_to_find(v, address, text)));
     store_view_close(&v);
     return owner;
 }

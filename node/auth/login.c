@@ -423,10 +423,8 @@ void login_check(struct login_request *r)
     l->request = r;
     l->services = r->services;
     l->begun_ms = clock_steady_ms();
-    address_ascii(r->user, l->user);
-    for (char *c = l->user; *c; c++)
-        if (*c >= 'A' && *c <= 'Z')
-            *c = (char)(*c | 0x20);
+    (void)snprintf(l->user, sizeof l->user, "%.*s", (int)slice_first(r->user, sizeof l->user).n,
+                   r->user.n ? (const char *)r->user.p : "");
     l->guess.network = client_network(r->client);
     l->guess.site = slice_find(r->client, ':') < r->client.n ? client_site(r->client) : 0;
     l->secret = mem_strndup(r->secret);

@@ -19,10 +19,15 @@ static void default_domain_append(struct store_view *v, char *name, size_t size)
 }
 
 /* Login throttling counts by name, so all spellings of an address must become one. */
-static void primary_domain_use(struct store_view *v, char *name, size_t size)
+static void spelling_unify(struct store_view *v, char *name, size_t size)
 {
+    char text[ADDRESS_TEXT_MAX];
     struct arena a = {0};
-    struct slice primary = store_address_primary(v, &a, slice_str(name));
+    address_to_store(v, slice_str(name), text); /* first: in NFD, the capital of an accented letter is ASCII */
+    for (char *c = text; *c; c++)
+        if (*c >= 'A' && *c <= 'Z')
+            *c = (char)(*c | 0x20);
+    struct slice primary = store_address_primary(v, &a, slice_str(text));
     if (primary.n < size && !slice_eq(primary, slice_str(name)))
         snprintf(name, size, "%.*s", (int)primary.n, (const char *)primary.p);
     arena_close(&a);
@@ -31,7 +36,7 @@ static void primary_domain_use(struct store_view *v, char *name, size_t size)
 int directory_login_find(struct store_view *v, char *name, size_t size, struct store_account *account_r)
 {
     default_domain_append(v, name, size);
-    primary_domain_use(v, name, size);
+    spelling_unify(v, name, size);
     return store_account_find(v, slice_str(name), account_r);
 }
 
@@ -39,14 +44,14 @@ enum resolve directory_resolve(struct store_view *v, struct slice address, uint6
                                unsigned *n_r, struct resolve_foreign *remote_r)
 {
     char text[ADDRESS_TEXT_MAX];
-    return store_resolve(v, slice_str(address_ascii(address, text)), accounts_r, max, n_r, remote_r);
+    return store_resolve(v, slice_str(address_to_find(v, address, text)), accounts_r, max, n_r, remote_r);
 }
 
 struct store_list *directory_list_begin(struct store_view *v, struct slice address, unsigned max,
                                         struct resolve_foreign *remote_r)
 {
     char text[ADDRESS_TEXT_MAX];
-    return store_list_begin(v, slice_str(address_ascii(address, text)), max, remote_r);
+    return store_list_begin(v, slice_str(address_to_find(v, address, text)), max, remote_r);
 }
 
 /* With manual syncs, nothing would end the failure. */

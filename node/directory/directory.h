@@ -5,8 +5,8 @@
 
 #include "store/store.h"
 
-/* name: in lower case, with an A-label domain, in a buffer of `size` bytes. A name without a domain is completed in place
- * with the setting logins.domain, and a domain alias is replaced with its primary domain, whether or not the account exists.
+/* name: in a buffer of `size` bytes. It is replaced with its canonical spelling, whether or not the account exists: a name without
+ * a domain is completed with the setting logins.domain, and a domain alias is replaced with its primary domain.
  * Returns 0 or ERR_NOTFOUND. */
 int directory_login_find(struct store_view *v, char *name, size_t size, struct store_account *account_r);
 

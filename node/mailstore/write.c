@@ -23,6 +23,7 @@
 #include "node/delivery/places.h"
 #include "node/delivery/sieve/delivery.h"
 #include "node/outbound/queue/queue.h"
+#include "node/runtime/address.h"
 #include "node/runtime/proposal.h"
 
 enum {
@@ -404,6 +405,18 @@ static bool is_journaled(const struct write_flow *f)
     return f->delivery && f->w->message_n > 1 && f->delivery->part.accounts == f->w->accounts;
 }
 
+/* The identifier of SETACL, as the store spells it. */
+static struct slice member_find(struct write_flow *f, char out[ADDRESS_TEXT_MAX])
+{
+    struct store_view *v;
+    struct slice given = subject(f)->name;
+    if (slice_find(given, 0) < given.n || store_view_open(f->worker->services->store, &v))
+        return given;
+    address_to_find(v, given, out);
+    store_view_close(&v);
+    return slice_str(out);
+}
+
 static void flow_propose(struct write_flow *f)
 {
     struct write *w = f->w;
@@ -446,6 +459,9 @@ static void flow_propose(struct write_flow *f)
             waiting_pack(f->worker->services, &a, w, &d->part, queue_lifetime_ms(f->worker->services->queue));
         parts.places = d->places.names ? d->places.names + (d->part.accounts - w->accounts) : NULL;
     }
+    char member[ADDRESS_TEXT_MAX];
+    if (w->kind == WRITE_RIGHTS)
+        parts.member = member_find(f, member);
     Merlion__Command command;
     command_make(&a, subject(f), &parts, &command);
     proposal_prepare(&f->proposal, home_of(f->worker), &command, backend_deadline(f->worker), flow_proposed);

@@ -1,6 +1,7 @@
 #include "node/relay/networks.h"
 
 #include "node/runtime/address.h"
+#include "protocol/mime/idn.h"
 
 enum {
     IPV4_PREFIX = 96, /* of IPv4 networks, which are kept as IPv4-mapped ones */
@@ -74,7 +75,7 @@ static bool sender_matches(struct slice word, struct slice sender, bool is_local
         return word.p[0] == 'a' || (word.p[0] == 'l' ? is_local : sender.n == 0);
     word = slice_str(address_ascii(word, text));
     if (names_address(word))
-        return slice_ieq(word, sender);
+        return idn_is_same(word, sender);
     return names_address(sender) && slice_ieq(domain_of(word), domain_of(sender));
 }
 

@@ -133,7 +133,7 @@ static bool rule_permits(struct store_view *v, const struct relay_rule *rule, st
     char text[ADDRESS_TEXT_MAX];
     struct arena arena = {0};
     struct slice senders = rule->senders.n > 0 ? rule->senders : setting_value(v, SETTING_RELAY_SENDERS);
-    struct slice given = slice_str(address_ascii(sender, text));
+    struct slice given = slice_str(address_to_find(v, sender, text));
     struct slice primary;
     bool local = is_local(v, sender);
     bool permitted;

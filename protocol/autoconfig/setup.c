@@ -287,8 +287,10 @@ void setup_page(struct buf *out, const char *address, const struct mail_access *
     if (wrong)
         buf_append_str(out, "<p role=\"alert\">This server does not host that address. Check the spelling.</p>\n");
     buf_append_str(
-        out, "<form>\n<label for=\"address\">Your email address</label>\n"
-             "<input id=\"address\" name=\"emailaddress\" type=\"email\" autocomplete=\"email\" required value=\"");
+        out,
+        "<form>\n<label for=\"address\">Your email address</label>\n"
+        "<input id=\"address\" name=\"emailaddress\" inputmode=\"email\" autocapitalize=\"none\" spellcheck=\"false\" "
+        "autocomplete=\"email\" required value=\"");
     text_put(out, slice_str(address));
     buf_append_str(out, "\">\n<button>Show settings</button>\n</form>\n");
     if (address[0] && a)

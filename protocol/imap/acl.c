@@ -2,6 +2,8 @@
  * rights. Whether a command is allowed is decided where it takes effect, not here. */
 #include "protocol/imap/internal.h"
 
+#include "protocol/mime/idn.h"
+
 static const char letters[] = MAILBOX_RIGHT_LETTERS;
 enum {
     VIRTUAL_CREATE = RIGHT_CREATE | RIGHT_REMOVE,  /* "c" and */
@@ -154,7 +156,7 @@ static bool each_owner(void *arg, struct slice user, uint32_t rights)
 {
     struct owner *o = arg;
     (void)rights;
-    o->is = slice_ieq(o->user, user);
+    o->is = idn_is_same(o->user, user);
     return false;
 }
 

@@ -1,36 +1,12 @@
 /* MAIL and RCPT as this server takes them: what its offers do not allow is settled here, before anything is sent. */
 #include "protocol/smtp/client_internal.h"
 
+#include "protocol/mime/idn.h"
 #include "protocol/mime/text.h"
 #include "protocol/smtp/path.h"
 #include "protocol/smtp/xtext.h"
 
-#include <idn2.h>
 #include <inttypes.h>
-
-static bool is_ascii(struct slice s)
-{
-    for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] >= 0x80)
-            return false;
-    return true;
-}
-
-/* The position of the "@" before the domain, or s.n. A quoted local part may have others. */
-static size_t domain_at(struct slice s)
-{
-    for (size_t i = s.n; i > 0; i--)
-        if (s.p[i - 1] == '@')
-            return i - 1;
-    return s.n;
-}
-
-/* A CR or LF that is not part of a CRLF. By DATA it might end the message early for a server that reads them otherwise.
- */
-static bool needs_utf8(struct slice address)
-{
-    return !is_ascii(slice_first(address, domain_at(address)));
-}
 
 /* An address that came from elsewhere than a session (an alias) may be anything: never a second command. */
 static bool address_valid(struct slice address, enum smtp_path_kind kind)
@@ -49,34 +25,13 @@ static bool address_valid(struct slice address, enum smtp_path_kind kind)
            used == address.n + 2;
 }
 
-/* Appends the address; without SMTPUTF8 with its domain in A-labels (RFC 5891). false: the domain has no such form. */
-static bool address_write(const struct smtp_client *c, struct slice address, struct buf *out)
+/* Without SMTPUTF8, the domain is written in A-labels (RFC 5891). */
+static void address_write(const struct smtp_client *c, struct slice address, struct buf *out)
 {
-    size_t at = domain_at(address);
-    char *ascii = NULL;
-
-    if (c->mail.utf8 || is_ascii(address)) {
+    if (c->mail.utf8)
         buf_append_slice(out, address);
-        return true;
-    }
-    char *domain = mem_strndup(slice_from(address, at + 1));
-    bool ok = idn2_to_ascii_8z(domain, &ascii, IDN2_NFC_INPUT | IDN2_NONTRANSITIONAL) == IDN2_OK;
-    if (ok) {
-        buf_append_slice(out, slice_first(address, at + 1));
-        buf_append_str(out, ascii);
-    }
-    idn2_free(ascii);
-    mem_free(domain);
-    return ok;
-}
-
-static bool address_sendable(const struct smtp_client *c, struct slice address)
-{
-    struct buf text = {0};
-    bool ok = address_write(c, address, &text);
-
-    buf_close(&text);
-    return ok;
+    else
+        idn_ascii_write(address, out);
 }
 
 /* ---- what cannot go to this server ---- */
@@ -85,12 +40,20 @@ struct refusal {
     const char *enhanced, *text; /* NULL: none */
 };
 
-static bool wants_utf8(const struct smtp_client_mail *m)
+/* For every recipient. A header with 8-bit bytes that came without SMTPUTF8 is passed on as it is, as in Postfix. */
+static bool message_needs_utf8(const struct client_mail *t)
 {
-    bool wants = m->utf8 || !is_ascii(m->sender);
+    return idn_needs_utf8(t->mail->sender) ||
+           (t->mail->utf8 && !idn_is_ascii(slice_first(t->content, header_length(t->content))));
+}
 
-    for (size_t i = 0; i < m->n && !wants; i++)
-        wants = !is_ascii(m->recipients[i].address);
+/* RFC 6531 3.4: the parameter is not sent needlessly, because a later host might bounce the message for it. */
+static bool wants_utf8(const struct client_mail *t)
+{
+    bool wants = message_needs_utf8(t);
+
+    for (size_t i = 0; i < t->mail->n && !wants; i++)
+        wants = idn_needs_utf8(t->mail->recipients[i].address);
     return wants;
 }
 
@@ -99,19 +62,15 @@ static struct refusal mail_refusal(const struct smtp_client *c)
 {
     const struct client_mail *t = &c->mail;
     const struct smtp_client_mail *m = t->mail;
-    struct slice header = slice_first(t->content, header_length(t->content));
 
     if (!address_valid(m->sender, SMTP_PATH_RETURN))
         return (struct refusal){"5.1.7", "the sender's address is malformed"};
-    /* What said SMTPUTF8 may still be plain: then any server can take it. */
-    if (!c->offers.utf8 && (needs_utf8(m->sender) || (m->utf8 && !is_ascii(header))))
+    if (!c->offers.utf8 && message_needs_utf8(t))
         return (struct refusal){"5.6.7", "the message requires SMTPUTF8, but the server does not offer it"};
     if (t->binary && !(c->offers.binary && c->offers.chunking))
         return (struct refusal){"5.6.3", "the message is binary, but the server does not offer BINARYMIME"};
     if (m->eight && !t->binary && !c->offers.eight)
         return (struct refusal){"5.6.3", "the message contains 8-bit data, but the server does not offer 8BITMIME"};
-    if (!address_sendable(c, m->sender))
-        return (struct refusal){"5.6.7", "the sender's domain requires SMTPUTF8, but the server does not offer it"};
     return (struct refusal){NULL, NULL};
 }
 
@@ -119,7 +78,7 @@ static struct refusal recipient_refusal(const struct smtp_client *c, struct slic
 {
     if (!address_valid(address, SMTP_PATH_FORWARD))
         return (struct refusal){"5.1.3", "the address is malformed"};
-    if (!c->mail.utf8 && (needs_utf8(address) || !address_sendable(c, address)))
+    if (!c->mail.utf8 && idn_needs_utf8(address))
         return (struct refusal){"5.6.7", "the address requires SMTPUTF8, but the server does not offer it"};
     return (struct refusal){NULL, NULL};
 }
@@ -158,7 +117,7 @@ bool client_envelope_prepare(struct smtp_client *c)
     /* A server might take a CR or LF alone for a line's end, and what follows for the end of DATA. */
     t->binary = m->binary || lines.bare || lines.last == '\r';
     t->chunked = c->offers.chunking;
-    t->utf8 = c->offers.utf8 && wants_utf8(m);
+    t->utf8 = c->offers.utf8 && wants_utf8(t);
     t->crlf = !t->binary && t->content.n > 0 && lines.last != '\n';
     struct refusal r = mail_refusal(c);
     if (r.enhanced) {
@@ -213,7 +172,7 @@ static void orcpt_write(struct smtp_client *c, const struct smtp_client_recipien
     if (r->orcpt.n > 0) {
         buf_append_slice(&plain, r->orcpt);
     } else if (r->notify != 0) {
-        buf_append_str(&plain, is_ascii(r->address) ? "rfc822;" : "utf-8;");
+        buf_append_str(&plain, idn_is_ascii(r->address) ? "rfc822;" : "utf-8;");
         buf_append_slice(&plain, r->address);
     }
     if (smtp_orcpt_write(buf_slice(&plain), c->mail.utf8, &value)) {

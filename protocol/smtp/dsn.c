@@ -1,6 +1,7 @@
 #include "protocol/smtp/dsn.h"
 
 #include "base/utf8.h"
+#include "protocol/mime/idn.h"
 #include "protocol/mime/text.h"
 #include "protocol/smtp/trace.h"
 #include "protocol/smtp/xtext.h"
@@ -156,7 +157,10 @@ static void header_put(const struct writer *w)
     buf_append_str(out, "From: Mail Delivery System ");
     address_put(w, d->from);
     buf_append_str(out, "\r\nTo: ");
-    address_put(w, d->to);
+    struct buf to = {0};
+    idn_ascii_write(d->to, &to); /* U-labels would make the notice itself need SMTPUTF8 */
+    address_put(w, buf_slice(&to));
+    buf_close(&to);
     buf_printf(out, "\r\nSubject: %s\r\nMessage-ID: <", subject_of(d));
     text_put(w, slice_str(d->message_id), out);
     buf_append_str(out, ">\r\n");
@@ -383,6 +387,15 @@ bool dsn_is_full(const struct dsn *d)
 {
     /* RFC 3461 4.3: RET is about failures only. */
     return d->full && d->original.n <= d->full_max && has_action(d, DSN_FAILED) && !is_binary(d->original);
+}
+
+bool dsn_needs_utf8(const struct dsn *d, bool smtputf8)
+{
+    bool needs = !is_ascii(d->to) || (smtputf8 && !is_ascii(original_header(d)));
+
+    for (size_t i = 0; i < d->n && !needs; i++)
+        needs = !is_ascii(d->recipients[i].address) || !is_ascii(d->recipients[i].alias);
+    return needs;
 }
 
 void dsn_write(const struct dsn *d, struct buf *out)

@@ -35,6 +35,8 @@ struct dsn {
     const char *postmaster_reason;
     bool separate; /* the message is delivered next to the report, as it is not attached */
 };
+/* The value for `utf8`, once the rest is filled in. smtputf8: the original was sent with that parameter. */
+bool dsn_needs_utf8(const struct dsn *d, bool smtputf8);
 /* Will the report contain the whole original? */
 bool dsn_is_full(const struct dsn *d);
 /* Appends the whole message with CRLF line ends (no Return-Path, no Received). */

@@ -2,6 +2,7 @@
 #include "protocol/smtp/internal.h"
 
 #include "base/log.h"
+#include "protocol/mime/idn.h"
 #include "protocol/smtp/old_server.h"
 #include "protocol/smtp/path_repair.h"
 #include "protocol/smtp/recipient.h"
@@ -128,7 +129,7 @@ static bool mail_take(struct smtp *m, struct slice arg)
 
     if (!path_take(m, &arg, SMTP_PATH_RETURN, &path) || !smtp_mail_params_take(m, arg))
         return false;
-    m->tx.params.utf8 |= path.utf8; /* a UTF-8 address implies SMTPUTF8 */
+    m->tx.params.utf8 |= idn_needs_utf8(slice_make(path.address, path.n)); /* such an address implies SMTPUTF8 */
     m->tx.sender = arena_str(&m->tx.arena, slice_make(path.address, path.n));
     if (!smtp_relay_begin(m))
         return false;
@@ -214,7 +215,7 @@ static void recipient_add(struct smtp_transaction *t, const struct candidate *c,
     size_t foreign_first = t->foreign_n;
     accounts_add(t, r->accounts, r->n);
     t->journaled = t->journaled || r->journaled;
-    t->params.utf8 |= c->path.utf8;
+    t->params.utf8 |= idn_needs_utf8(slice_make(c->path.address, c->path.n));
     if (r->kind == RECIPIENT_FOREIGN)
         added->foreign_all[added->foreign_all_n++] = foreign_add(t, address, orcpt, c->params.notify);
     for (unsigned i = 0; i < r->foreign_n && rest.n > 0; i++) {

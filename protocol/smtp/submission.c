@@ -3,6 +3,7 @@
 #include "protocol/smtp/internal.h"
 
 #include "protocol/mime/address.h"
+#include "protocol/mime/idn.h"
 #include "protocol/mime/loose_name.h"
 #include "protocol/mime/quote.h"
 #include "protocol/mime/text.h"
@@ -53,7 +54,9 @@ static void from_field_write(struct slice name, const char *address, struct buf 
         buf_append_slice(out, name);
     else
         quote_write(out, name);
-    buf_printf(out, "%s<%s>\r\n", name.n > 0 ? " " : "", address);
+    buf_append_str(out, name.n > 0 ? " <" : "<");
+    idn_ascii_write(slice_str(address), out);
+    buf_append_str(out, ">\r\n");
 }
 
 static void from_write(const struct smtp *m, struct slice message, struct buf *out)
@@ -155,8 +158,12 @@ size_t smtp_submission_header(const struct smtp *m, struct slice message, struct
 {
     struct slice header = slice_first(message, header_length(message));
     struct header_field field;
-    size_t done = 0, at = 0;
+    struct buf ascii = {0};
+    size_t done = 0, at = 0, length = header.n;
 
+    /* U-labels alone must not make the message bounce at a host without SMTPUTF8. */
+    if (m->tx.params.utf8 && m->tx.foreign_n > 0 && idn_header_write(header, &ascii))
+        header = buf_slice(&ascii);
     while (header_next(header, &at, &field)) {
         buf_append(out, header.p + done, (size_t)(field.line.p - header.p) - done);
         if (stays(m, field.name) && !smtp_field_is_forged(m, &field))
@@ -164,5 +171,6 @@ size_t smtp_submission_header(const struct smtp *m, struct slice message, struct
         done = at;
     }
     buf_append_slice(out, slice_from(header, done));
-    return header.n;
+    buf_close(&ascii);
+    return length;
 }

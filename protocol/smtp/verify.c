@@ -1,4 +1,5 @@
 /* Recipients at a domain's old server: verification at RCPT, and loop detection when the header has arrived. */
+#include "protocol/mime/idn.h"
 #include "protocol/smtp/old_server.h"
 #include "protocol/smtp/recipient.h"
 
@@ -75,33 +76,19 @@ static void verify_done(struct backend_op *op)
     mem_free(c);
 }
 
-static struct slice local_part(const char *address)
-{
-    const char *at = strrchr(address, '@');
-
-    return slice_first(slice_str(address), at ? (size_t)(at - address) : SIZE_MAX);
-}
-
-/* The target is in lower case, and its domain has A-labels. */
-static bool is_same_address(const struct smtp_path *named, const char *target)
-{
-    if (named->utf8)
-        return slice_ieq(local_part(named->address), local_part(target));
-    return slice_ieq(slice_str(named->address), slice_str(target));
-}
-
 void smtp_verify_begin(struct recheck *c, const struct recipient *r)
 {
     struct smtp *m = c->session;
 
     c->list.found = *r;
-    c->verify = (struct backend_verify){.op = {.done = verify_done, .owner = c},
-                                        .address = c->list.found.foreign,
-                                        .client = m->session.peer.address,
-                                        .helo = m->helo,
-                                        .sender = m->tx.sender,
-                                        .by_alias = !is_same_address(&c->candidate.path, r->foreign),
-                                        .authenticated = m->authenticated};
+    c->verify =
+        (struct backend_verify){.op = {.done = verify_done, .owner = c},
+                                .address = c->list.found.foreign,
+                                .client = m->session.peer.address,
+                                .helo = m->helo,
+                                .sender = m->tx.sender,
+                                .by_alias = !idn_is_same(slice_str(c->candidate.path.address), slice_str(r->foreign)),
+                                .authenticated = m->authenticated};
     session_op_begin(&m->session, &c->verify.op);
     m->session.backend->delivery->verify(m->session.backend, &c->verify);
 }

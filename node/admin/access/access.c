@@ -3,6 +3,7 @@
 #include "node/admin/access/credentials.h"
 #include "node/directory/domain_tenure.h"
 #include "node/runtime/address.h"
+#include "protocol/mime/idn.h"
 #include "store/domain_limits.h"
 #include "store/domains.h"
 #include "store/store.h"
@@ -245,6 +246,13 @@ static int domain_check(struct check *k, const struct access_arg *a, struct slic
     return address_check(k, a, slice_str(postmaster));
 }
 
+/* The spelling of an address in another domain would reveal whether it exists. */
+static const char *spelling_of(struct store_view *v, const struct principal *p, struct slice given,
+                               char out[ADDRESS_TEXT_MAX])
+{
+    return address_to_store(access_knows(v, p, given) ? v : NULL, given, out);
+}
+
 /* `value` is a JSON string, which is replaced with its canonical form. */
 static int name_check(struct check *k, const struct access_arg *a, json_t *value)
 {
@@ -253,7 +261,7 @@ static int name_check(struct check *k, const struct access_arg *a, json_t *value
     bool is_address = slice_find(given, '@') < given.n;
     if (a->kind == ARG_SESSION && !is_address)
         return 0;
-    struct slice converted = slice_str(address_ascii(given, ascii));
+    struct slice converted = slice_str(spelling_of(k->view, k->principal, given, ascii));
     bool valid =
         is_address ? !is_domain_only(a) && store_address_form(&k->arena, converted, &name)
                    : a->kind != ARG_ADDRESS && a->kind != ARG_MEMBER && store_domain_form(&k->arena, converted, &name);
@@ -353,6 +361,30 @@ static int roles_check(struct check *k, struct principal *p)
     return rc;
 }
 
+/* Opens the view when it is first needed. */
+static void value_respell(struct store *store, struct store_view **v, const struct principal *p, json_t *value)
+{
+    char text[ADDRESS_TEXT_MAX];
+    struct slice given = slice_make(json_string_value(value), json_string_length(value));
+    if (!idn_is_ascii(given) && given.n < sizeof text && slice_find(given, 0) == given.n &&
+        (*v || store_view_open(store, v) == 0))
+        json_string_set(value, spelling_of(*v, p, given, text));
+}
+
+/* The check and the handler must mean the same user, whatever the normal form of the address. */
+static void args_respell(struct store *store, const struct principal *p, const struct admin_request *r)
+{
+    struct store_view *v = NULL;
+    for (const struct admin_arg *a = r->verb->args; a < r->verb->args + ADMIN_ARGS_MAX && a->name; a++) {
+        json_t *value = a->idn ? json_object_get(r->args, a->name) : NULL;
+        value_respell(store, &v, p, value);
+        for (size_t i = 0; i < json_array_size(value); i++)
+            value_respell(store, &v, p, json_array_get(value, i));
+    }
+    if (v)
+        store_view_close(&v);
+}
+
 int access_check(struct store *store, struct principal *p, const struct admin_request *request, struct err_detail *e)
 {
     const struct admin_verb *verb = request->verb;
@@ -361,6 +393,8 @@ int access_check(struct store *store, struct principal *p, const struct admin_re
                        access_is_local_only(verb) ? "%s is available only with mailctl on a node"
                                                   : "your role does not allow %s",
                        verb->name);
+    if (store)
+        args_respell(store, p, request);
     if (p->local)
         return 0;
     if (p->role != ROLE_ADMINISTRATOR) {

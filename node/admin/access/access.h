@@ -44,8 +44,8 @@ static inline bool access_sees_hold(const struct principal *p, uint64_t account)
 
 /* For admin_run. Returns 0, or an error with the reason in e; the reason never depends on what exists outside the principal's
  * domains. Replaces the arguments that it has checked with their canonical forms, so that the handler sees what was checked. If
- * the request is allowed only as one about the principal's own account, *p is reduced to the user role. `store` is not used for
- * an administrator. */
+ * the request is allowed only as one about the principal's own account, *p is reduced to the user role. Addresses among the
+ * arguments get the normal form in which the store has them (node/runtime/address.h). `store` may be NULL for an administrator. */
 int access_check(struct store *store, struct principal *p, const struct admin_request *request, struct err_detail *e);
 
 /* The domains that a request concerns, for its audit record: a confined principal sees the record if there is at least one and it

@@ -4,6 +4,7 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/common/text_check.h"
 #include "node/directory/directory.h"
+#include "protocol/mime/idn.h"
 
 #include <stdio.h>
 
@@ -105,6 +106,35 @@ static void alias_removed(struct admin_call *c, json_t *data)
     json_array_insert_new(json_object_get(data, "notes"), 0, json_string(note));
 }
 
+/* A target that is no user or alias is stored as it was typed. */
+static const char *target_stored(struct slice stored, const char *given, struct arena *arena)
+{
+    const char *found = given;
+    while (stored.n > 0) {
+        struct slice target = slice_first(stored, slice_find(stored, 0));
+        if (slice_ieq(target, slice_str(given)))
+            return given;
+        if (!idn_is_ascii(target) && idn_is_same(target, slice_str(given)))
+            found = arena_str(arena, target);
+        stored = slice_from(stored, target.n + 1);
+    }
+    return found;
+}
+
+static void targets_respell(struct admin_call *c, const char **targets, size_t n, struct arena *arena)
+{
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_view *v;
+    struct slice stored;
+    if (n == 0 || !admin_is_member(c->host) || store_view_open(c->host->services->store, &v))
+        return;
+    if (store_alias_find(v, admin_lower(arg(c, "address"), address), &stored) == 0)
+        for (size_t i = 0; i < n; i++)
+            if (!idn_is_ascii(slice_str(targets[i])))
+                targets[i] = target_stored(stored, targets[i], arena);
+    store_view_close(&v);
+}
+
 static void alias_remove_begin(struct admin_call *c)
 {
     const char *targets[TARGETS_MAX];
@@ -113,7 +143,10 @@ static void alias_remove_begin(struct admin_call *c)
     op.n_targets = admin_arg_list(&c->request, "targets", targets, TARGETS_MAX);
     op.targets = (char **)targets;
     c->after = op.n_targets ? alias_changed : alias_removed;
+    struct arena arena = {0};
+    targets_respell(c, targets, op.n_targets, &arena);
     admin_propose(c, &command, "address", "see: mailctl alias list");
+    arena_close(&arena);
 }
 
 static bool alias_row(void *rows, struct slice address, struct slice targets)
@@ -147,9 +180,9 @@ static void alias_list(struct admin_call *c)
     {{"address", "ALIAS", ADMIN_TEXT}, {"targets", "TARGETS", ADMIN_JOINED}, {"senders", "SENDERS", ADMIN_JOINED}, \
      {"send_as", "SEND AS", ADMIN_JOINED}}
 #define LIST_OPTIONS \
-    {"senders", ADMIN_LIST, .variadic = true, \
+    {"senders", ADMIN_LIST, .variadic = true, .idn = true, \
      .help = "who may send to it: `anyone` (the default), or any of `members`, `domain` and addresses"}, \
-    {"send_as", ADMIN_LIST, .variadic = true, \
+    {"send_as", ADMIN_LIST, .variadic = true, .idn = true, \
      .help = "who may send as it: `none`, or any of `members` and addresses (default: none if it was given " \
              "--senders, otherwise members)"}
 #define ALIAS_RESULT "{address, targets:[string], senders:[string], send_as:[string]}"

@@ -118,13 +118,15 @@ static void plan_work(struct compute_job *job)
 {
     struct flow *f = container_of(job, struct flow, job);
     struct store_view *v;
-    apply_read(f->a);
-    if (f->a->error_n > 0 || (f->status = view_open(f, &v)) != 0)
+    if ((f->status = view_open(f, &v)) != 0)
         return;
-    if (f->a->importer)
+    f->a->view = v;
+    apply_read(f->a);
+    if (f->a->error_n == 0 && f->a->importer)
         apply_import_reach_check(f->a, v);
     if (f->a->error_n == 0)
         apply_plan(f->a, v, f->call->host->services->replication);
+    f->a->view = NULL;
     store_view_close(&v);
     if (f->a->importer && f->a->planned)
         apply_import_authorize(f->a, f->call->host->services->store);

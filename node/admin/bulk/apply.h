@@ -88,7 +88,8 @@ struct apply {
     uint64_t users_max; /* with prune_users: how many may go */
     /* Of `user import` (apply_import.h), while the file is read and planned; otherwise NULL. */
     const struct principal *importer;
-    struct buf text; /* of the file. Has passwords */
+    struct buf text;         /* of the file. Has passwords */
+    struct store_view *view; /* while the file is read and planned, for the spelling of addresses; may be NULL */
 
     struct arena arena;
     struct apply_list items;

@@ -543,6 +543,11 @@ static void setting_plan(struct planning *p, struct apply_item *i)
         apply_wrong(p->a, i->line, "%s", why.text);
         return;
     }
+    struct buf value = {0};
+    setting_respell(p->v, known, slice_str(i->value), &value);
+    mem_wipe(i->value, strlen(i->value));
+    i->value = arena_str(&p->a->arena, buf_slice(&value));
+    buf_wipe(&value);
     if (setting_same(p->r, known, is, slice_str(i->value)) || !setting_checked(p, known, i))
         return;
     change_add(p, APPLY_SETTING_SET, i);

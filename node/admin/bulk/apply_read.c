@@ -118,7 +118,7 @@ static const char *address_take(struct apply *a, const json_t *value)
     char text[ADDRESS_TEXT_MAX];
     struct slice form;
     const char *given = json_string_value(value);
-    if (!given || !store_address_form(&a->arena, slice_str(address_ascii(slice_str(given), text)), &form))
+    if (!given || !store_address_form(&a->arena, slice_str(address_to_store(a->view, slice_str(given), text)), &form))
         return NULL;
     return arena_str(&a->arena, slice_str(text));
 }
@@ -253,7 +253,7 @@ static bool name_take(struct apply *a, struct apply_item *i, const json_t *value
     const char *given = json_string_value(value);
     struct slice form = slice_str(given ? given : "");
     if (i->kind != APPLY_SETTING && given) {
-        form = slice_str(address_ascii(form, text));
+        form = slice_str(address_to_store(a->view, form, text));
         if (!(i->kind == APPLY_DOMAIN ? store_domain_form : store_address_form)(&a->arena, form, &form))
             form.n = 0;
     }

@@ -46,7 +46,7 @@ const char *apply_members_take(struct apply *a, struct apply_item *i, const json
         struct slice form;
         struct apply_member *m = &i->members[i->member_n++];
         if (!json_is_string(words) || !words_take(m, json_string_value(words)) ||
-            !store_address_form(&a->arena, slice_str(address_ascii(slice_str(address), text)), &form))
+            !store_address_form(&a->arena, slice_str(address_to_store(a->view, slice_str(address), text)), &form))
             return wanted;
         m->address = arena_str(&a->arena, form);
     }

@@ -120,7 +120,7 @@ const char *apply_line_user(struct apply *a, struct store_view *v, const struct 
     struct store_account account;
     struct slice form;
 
-    if (store_address_form(&a->arena, slice_str(address_ascii(slice_str(address), text)), &form)) {
+    if (store_address_form(&a->arena, slice_str(address_to_store(a->view, slice_str(address), text)), &form)) {
         const struct apply_item *item = apply_find(a, APPLY_USER, form);
         if (item ? item->kind == APPLY_USER : !a->prune_users && store_account_find(v, form, &account) == 0)
             return arena_str(&a->arena, form);

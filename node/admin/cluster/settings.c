@@ -10,6 +10,7 @@
 #include "node/inbound/checks/checks.h"
 #include "node/outbound/queue/plan/settings.h"
 #include "node/relay/networks.h"
+#include "node/runtime/address.h"
 #include "node/tls/certificates.h"
 #include "node/outbound/forward.h"
 #include "node/directory/directory.h"
@@ -18,6 +19,7 @@
 #include "node/cluster/zones.h"
 #include "node/trace/files.h"
 #include "protocol/backend.h"
+#include "protocol/mime/idn.h"
 #include "protocol/smtp/warning.h"
 #include "protocol/smtp/sts.h"
 #include "store/command.pb-c.h"
@@ -251,6 +253,35 @@ void setting_keep(struct replication *r, const struct setting *known, struct sli
     buf_wipe(&whole);
 }
 
+/* Whether a word of this setting is an address or a host name. is_first: of its line. */
+static bool word_is_name(const struct setting *known, struct slice word, bool is_first)
+{
+    static const enum setting_id lists[] = {SETTING_POSTMASTER, SETTING_JOURNAL_TO,    SETTING_JOURNAL_OF,
+                                            SETTING_QUEUE_SRS,  SETTING_LOGINS_DOMAIN, SETTING_CERTIFICATES,
+                                            SETTING_MTA_STS,    SETTING_CLIENTS_SERVER};
+    if (idn_is_ascii(word) || word.n >= ADDRESS_TEXT_MAX || slice_find(word, '=') < word.n)
+        return false;
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+        if (known == &settings[lists[i]])
+            return true;
+    return is_first && word.p[0] != '#' && known->check == queue_check && known->multiline;
+}
+
+void setting_respell(struct store_view *v, const struct setting *known, struct slice value, struct buf *out)
+{
+    char text[ADDRESS_TEXT_MAX];
+    for (bool is_first = true; value.n > 0;) {
+        size_t n = 0;
+        while (n < value.n && !strchr(" \t\n;", value.p[n]))
+            n++;
+        struct slice word = slice_first(value, n);
+        buf_append_slice(out, word_is_name(known, word, is_first) ? slice_str(address_to_store(v, word, text)) : word);
+        buf_append_slice(out, slice_first(slice_from(value, n), 1));
+        is_first = (is_first && n == 0) || (n < value.n && strchr("\n;", value.p[n]));
+        value = slice_from(value, n + 1);
+    }
+}
+
 bool setting_same(struct replication *r, const struct setting *known, struct slice kept, struct slice value)
 {
     struct buf a = {0}, b = {0};
@@ -373,6 +404,11 @@ static void settings_set_now(struct admin_call *c)
     struct store_view *v = view_open(c);
     if (!v)
         return;
+    struct buf value = {0};
+    setting_respell(v, known, slice_str(arg(c, "value")), &value);
+    if (buf_len(&value) > 0)
+        json_object_set_new(c->request.args, "value", admin_text(buf_slice(&value)));
+    buf_wipe(&value);
     int r = arg(c, "value")[0] ? known->check(v, known->name, slice_str(arg(c, "value")), &why) : 0; /* "": removed */
     bool stays =
         known->check == srs_check && srs_setting_stays(c->host->services->replication, v, slice_str(arg(c, "value")));
@@ -405,8 +441,6 @@ static void settings_set(struct admin_call *c)
     const struct setting *known = setting_named(c);
     if (!known || !value_clean(c, known))
         return;
-    if (known->check == postmaster_check || known->check == journal_to_check)
-        json_object_set_new(c->request.args, "value", admin_ascii(json_object_get(c->request.args, "value")));
     admin_synced(c, settings_set_now);
 }
 

@@ -21,6 +21,8 @@ extern const struct setting settings[]; /* from protocol/admin/settings.def */
 extern const size_t setting_n;
 
 const struct setting *setting_find(const char *name); /* NULL: no such one */
+/* Appends the value with its addresses and host names in the store's spelling (node/runtime/address.h). Any thread. */
+void setting_respell(struct store_view *v, const struct setting *known, struct slice value, struct buf *out);
 /* The value as the state keeps it: secrets are sealed. Appends; buf_wipe it. Any thread, of a member. */
 void setting_keep(struct replication *r, const struct setting *known, struct slice value, struct buf *out);
 /* Is that what the state keeps already? Secrets are compared open. */

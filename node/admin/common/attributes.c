@@ -31,7 +31,7 @@ int admin_scope_parse(struct store_view *v, const char *text, unsigned kinds, st
 {
     char ascii[ADDRESS_TEXT_MAX];
     struct store_domain domain;
-    struct slice name = admin_lower(address_ascii(slice_str(text ? text : "cluster"), ascii), scope_r->name);
+    struct slice name = admin_lower(address_to_find(v, slice_str(text ? text : "cluster"), ascii), scope_r->name);
     if ((kinds & SCOPE_CLUSTER) && slice_eq(name, SLICE_LITERAL("cluster"))) {
         scope_r->owner = owner_cluster();
         return 0;

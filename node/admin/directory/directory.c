@@ -501,7 +501,7 @@ ADMIN_OPERATION(directory_test, 810, directory_test,
     .examples = "mailctl directory test example.org\n"
                 "mailctl directory test example.org ann@example.org --login\n",
     .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"},
-             {"user", ADMIN_STRING, .positional = true, .help = "an address to look up"},
+             {"user", ADMIN_STRING, .positional = true, .idn = true, .help = "an address to look up"},
              {"login", ADMIN_BOOL, .help = "prompt for the user's password, and check it"},
              {"password", ADMIN_PASSWORD, .help = "the user's password"}},
     .rows = "steps",

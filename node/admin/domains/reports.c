@@ -228,10 +228,7 @@ static bool accounts_find(struct reports_call *r)
     struct store_view *v;
     const char *address = admin_arg_string(&r->call->request, "address");
     if (address) {
-        json_t *given = json_string(address), *ascii = admin_ascii(given);
-        admin_lower(json_string_value(ascii), r->address);
-        json_decref(given);
-        json_decref(ascii);
+        admin_lower(address, r->address);
     } else {
         snprintf(r->address, sizeof r->address, "postmaster@%s", r->domain);
     }
@@ -294,7 +291,7 @@ ADMIN_OPERATION(domain_reports, 300, domain_reports,
                 "mailctl domain reports example.org --address dmarc@example.org\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
              SINCE_UNTIL("reports about mail"),
-             {"address", ADMIN_STRING, .help = "the local address that receives the reports (default: postmaster@NAME)"},
+             {"address", ADMIN_STRING, .idn = true, .help = "the local address that receives the reports (default: postmaster@NAME)"},
              {"unauthenticated", ADMIN_BOOL, .help = "also count reports whose sender passed neither DMARC nor DKIM"},
              {"limit", ADMIN_COUNT, .help = "rows of each table (default 20; at most 2000 sources, and 100 other rows)"}},
     .columns = {{"domain", "DOMAIN", ADMIN_TEXT},

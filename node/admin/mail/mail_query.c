@@ -1,7 +1,7 @@
 #include "node/admin/mail/mail_query.h"
 
 #include "base/escape.h"
-#include "node/runtime/address.h"
+#include "protocol/mime/idn.h"
 #include "protocol/mime/summary.h"
 
 #include <time.h>
@@ -75,26 +75,30 @@ static bool list_has_address(struct slice list, struct slice wanted)
     return false;
 }
 
+/* The same for another spelling of an internationalized address. */
+static bool list_has_spelling(struct slice list, struct slice wanted)
+{
+    if (idn_is_ascii(list) && idn_is_ascii(wanted))
+        return false;
+    for (size_t at = 0; (at += slice_find(slice_from(list, at), '@')) < list.n;) {
+        size_t start = at, end = at + 1;
+        while (wanted.p[0] != '@' && start > 0 && !strchr("< @", list.p[start - 1]))
+            start--;
+        while (end < list.n && !strchr(">,@", list.p[end]))
+            end++;
+        bool ends = end == list.n || list.p[end] != '@';
+        if (ends && idn_is_same(slice_from(slice_first(list, end), start), wanted))
+            return true;
+        at = end;
+    }
+    return false;
+}
+
 static bool sender_matches(struct mail_query *q, struct slice from)
 {
-    char ascii[ADDRESS_TEXT_MAX];
-    const char *at = strrchr(q->from, '@');
-    if (!at)
+    if (!strchr(q->from, '@'))
         return term_is_in(&q->from_term, from);
-    if (list_has_address(from, slice_str(q->from)))
-        return true;
-    /* The header may have the A-labels of an internationalized domain. */
-    bool is_ascii = true;
-    for (const char *p = at; *p; p++)
-        is_ascii &= (unsigned char)*p < 0x80;
-    if (is_ascii || strlen(at) >= sizeof ascii)
-        return false;
-    struct buf other = {0};
-    buf_append(&other, q->from, (size_t)(at + 1 - q->from));
-    buf_append_str(&other, address_ascii(slice_str(at + 1), ascii));
-    bool has = list_has_address(from, buf_slice(&other));
-    buf_close(&other);
-    return has;
+    return list_has_address(from, slice_str(q->from)) || list_has_spelling(from, slice_str(q->from));
 }
 
 static struct slice field_read(struct mail_query *q, struct slice summary, enum mime_field field)

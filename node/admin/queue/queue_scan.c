@@ -3,6 +3,7 @@
 #include "node/admin/access/access.h"
 #include "node/admin/queue/queue.h"
 #include "node/outbound/queue/plan/policy.h"
+#include "protocol/mime/idn.h"
 #include "store/command.pb-c.h"
 #include "store/waiting.h"
 
@@ -37,16 +38,6 @@ json_t *queue_json_holder(struct store_view *v, uint64_t node)
     return store_member_get(v, node, &m) == 0 ? queue_json_text(m.name) : queue_json_number(node);
 }
 
-/* wanted: with A-labels. The queue has addresses as the client wrote them. */
-static bool address_is(struct slice address, struct slice wanted)
-{
-    char ascii[ADDRESS_TEXT_MAX];
-    for (size_t i = 0; i < address.n && wanted.n > 0; i++)
-        if (address.p[i] >= 0x80)
-            return slice_ieq(slice_str(address_ascii(address, ascii)), wanted);
-    return slice_ieq(address, wanted);
-}
-
 struct leg_reader {
     struct store_view *view;
     const struct principal *principal;
@@ -57,7 +48,7 @@ struct leg_reader {
 
 static void recipient_show(struct queue_recipients *to, struct slice address)
 {
-    to->found = to->found || address_is(address, to->wanted);
+    to->found = to->found || idn_is_same(address, to->wanted);
     if (to->list)
         json_array_append_new(to->list, queue_json_text(address));
 }
@@ -107,7 +98,7 @@ static bool names_have(struct slice names, struct slice wanted)
 {
     for (size_t n; names.n; names = slice_from(names, n + 1)) {
         n = slice_find(names, 0);
-        if (address_is(slice_first(names, n), wanted))
+        if (idn_is_same(slice_first(names, n), wanted))
             return true;
     }
     return false;
@@ -254,7 +245,7 @@ static bool item_see(void *arg, const struct store_queue_item *i)
     if (i->received_ms >= f->received_before)
         return false;
     if (f->sender.n && !(f->user && i->account == f->user) &&
-        !address_is(i->sender, slice_eq(f->sender, SLICE_LITERAL("<>")) ? slice_make(NULL, 0) : f->sender))
+        !idn_is_same(i->sender, slice_eq(f->sender, SLICE_LITERAL("<>")) ? slice_make(NULL, 0) : f->sender))
         return false;
     if (!item_is_allowed(s, i))
         return false;

@@ -195,7 +195,7 @@ ADMIN_OPERATION(user_forward, 690, user_forward,
     .examples = "mailctl user forward ann@example.org bob@example.org --keep\nmailctl user forward ann@example.org\n"
                 "mailctl user forward ann@example.org --off\n",
     .args = {ADDRESS_ARG,
-             {"targets", ADMIN_LIST, .positional = true, .help = "up to 20 local or remote addresses"},
+             {"targets", ADMIN_LIST, .positional = true, .idn = true, .help = "up to 20 local or remote addresses"},
              {"keep", ADMIN_BOOL, .help = "also deliver the mail to the user"},
              {"off", ADMIN_BOOL, .help = "remove the forward"}},
     .columns = {{"address", "ADDRESS", ADMIN_TEXT},

@@ -358,7 +358,7 @@ static bool account_find(struct run *r, struct store_view *v, const struct ldap_
         struct store_account account;
         struct slice address;
         if (!is_in_domain(record->addresses[i], r->d->domain) ||
-            !store_address_form(&r->arena, slice_str(address_ascii(record->addresses[i], ascii)), &address) ||
+            !store_address_form(&r->arena, slice_str(address_to_find(v, record->addresses[i], ascii)), &address) ||
             store_account_find(v, address, &account) != 0)
             continue;
         (void)store_attribute_get(v, owner_account(account.id), SLICE_LITERAL(ATTRIBUTE_DIRECTORY_ID), id_r);

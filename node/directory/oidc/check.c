@@ -48,14 +48,14 @@ static void fail_temporarily(struct token_check *c, int status)
 /* ---- users ---- */
 
 /* Only ASCII letters are folded: no other character may turn one user's name into another's. */
-static bool address_make(const char *name, const char *bare_domain, char out[ADDRESS_TEXT_MAX])
+static bool address_make(struct store_view *v, const char *name, const char *bare_domain, char out[ADDRESS_TEXT_MAX])
 {
     char text[ADDRESS_TEXT_MAX];
     bool bare = strchr(name, '@') == NULL;
     if (strlen(name) > USER_NAME_MAX || (bare && !bare_domain))
         return false;
     snprintf(text, sizeof text, "%s%s%s", name, bare ? "@" : "", bare ? bare_domain : "");
-    address_ascii(slice_str(text), out);
+    address_to_find(v, slice_str(text), out);
     for (char *p = out; *p; p++)
         if (*p >= 'A' && *p <= 'Z')
             *p = (char)(*p - 'A' + 'a');
@@ -87,7 +87,7 @@ static int account_guess(json_t *claims, struct store_view *v, struct store_acco
     unsigned tried = 0;
     for (void *at = json_object_iter(claims); at && tried < CANDIDATES_MAX; at = json_object_iter_next(claims, at)) {
         const char *value = json_string_value(json_object_iter_value(at));
-        if (!value || !address_make(value, NULL, address))
+        if (!value || !address_make(v, value, NULL, address))
             continue;
         tried++;
         if (store_account_find(v, slice_str(address), account_r) == 0 &&
@@ -115,7 +115,7 @@ static const char *account_match(struct token_check *c, struct store_view *v, co
     const struct provider *p = c->provider;
     const json_t *issued = json_object_get(claims, "iat");
     struct store_account account;
-    if (!address_make(result->user, p->config.bare_names ? p->domain : NULL, c->address))
+    if (!address_make(v, result->user, p->config.bare_names ? p->domain : NULL, c->address))
         return "the token's user claim is not an email address";
     if (!slice_eq(primary_domain_of(v, slice_str(c->address)), slice_str(p->domain)))
         return "the token is for a user of another domain";

@@ -217,7 +217,8 @@ static int administrator_plan(struct redemption *x, struct store_view *v, struct
     struct slice address;
     struct slice targets;
     struct slice given = slice_trim(slice_str(api_string(x->request, "address")));
-    if (given.n >= sizeof ascii || !store_address_form(&x->arena, slice_str(address_ascii(given, ascii)), &address))
+    if (given.n >= sizeof ascii ||
+        !store_address_form(&x->arena, slice_str(address_to_store(v, given, ascii)), &address))
         return err_set(e, ERR_INVALID, "address: expected a mail address, such as ann@example.org");
     address = store_address_primary(v, &x->arena, address);
     x->address = arena_str(&x->arena, address);

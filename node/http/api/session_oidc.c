@@ -258,7 +258,6 @@ static void attempt_begin(struct oidc_flow *f)
 
 void session_oidc(struct api_request *r)
 {
-    char ascii[ADDRESS_TEXT_MAX];
     struct slice address = slice_trim(slice_str(api_string(r, "address")));
     const char *page = api_string(r, "return");
     bool console = page && strcmp(page, "/admin/") == 0;
@@ -269,7 +268,7 @@ void session_oidc(struct api_request *r)
     struct oidc_flow *f = mem_zalloc(sizeof *f);
     f->request = r;
     f->attempt.console = console;
-    admin_lower(address_ascii(address, ascii), f->address);
+    (void)snprintf(f->address, sizeof f->address, "%.*s", (int)address.n, (const char *)address.p);
     if (admin_is_member(r->host))
         flow_sync(f, attempt_begin);
     else

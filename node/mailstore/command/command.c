@@ -180,10 +180,9 @@ static void pack_subscribe(struct arena *a, Merlion__Command *c, const struct wr
 
 static void pack_rights(struct arena *a, Merlion__Command *c, const struct write *w, const struct command_parts *p)
 {
-    (void)p;
     OP(SetRights, set_rights, SET_RIGHTS);
     op->mailbox = w->mailbox;
-    op->member = text(a, w->name);
+    op->member = text(a, p->member.n > 0 ? p->member : w->name);
     op->mode = modes[w->mode];
     op->rights = w->flags;
 }

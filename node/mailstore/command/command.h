@@ -33,6 +33,7 @@ struct command_parts {
     uint64_t again_of;                    /* for which one: Deliver.again_of */
     const struct Merlion__Deliver *sieve; /* of a delivery: has its Sieve members, else NULL */
     const struct write_steps *step;       /* of STORE, COPY and EXPUNGE */
+    struct slice member;                  /* of RIGHTS: write.name as the store spells it; empty: as it is */
 };
 struct Merlion__Body *command_body_pack(struct arena *a, const struct command_body *in);
 /* The command points into the arena, w and parts. Without id and time: replication adds them. */

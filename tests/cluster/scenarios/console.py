@@ -6,6 +6,7 @@ import re
 import struct
 import zlib
 
+from scenarios import idn
 from support.cluster import PASSWORD, check, wait_for
 from support.dns import Dns, zone_line
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
@@ -232,6 +233,19 @@ def advice(c):
     check(found == list(texts.values()), f"{found} for {list(texts)}")
 
 
+def internationalized(c):
+    """The console follows the rules that the scenario idn checks in mailctl."""
+    found = c.run(f"import('/assets/lib/idn.js').then(m => {json.dumps(list(idn.READABLE))}.map(m.readable))")
+    check(found == list(idn.READABLE.values()), f"{found} for {list(idn.READABLE)}")
+    c.node.ctl("domain", "add", "bücher.example")
+    c.go("Domains", "bücher.example")
+    c.find("heading", "bücher.example")
+    c.go("DNS")
+    c.see("_dmarc.xn--bcher-kva.example")
+    c.go("Domains")
+    c.node.ctl("domain", "remove", "bücher.example", "--yes")
+
+
 def connect_directory(c, slapd):
     c.node.ctl("domain", "add", STAFF)
     slapd.add_user("sam", f"sam@{STAFF}", cn=MARKUP)
@@ -402,7 +416,7 @@ def run(t):
     c = Console(t, t.cluster(settings=[f"queue.resolvers={dns.address}"]))
     with Slapd(t.folder("ldap")) as slapd:
         for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (survive_node_failure,), (grant_access,),
-                                 (change_settings,), (advice,), (connect_directory, slapd), (domain_administrator,), (helpdesk,),
+                                 (change_settings,), (advice,), (internationalized,), (connect_directory, slapd), (domain_administrator,), (helpdesk,),
                                  (auditor,), (without_role,)]:
             step(c, *arguments)
             t.say(step.__name__.replace("_", " "))

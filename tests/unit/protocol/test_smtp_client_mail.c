@@ -313,6 +313,10 @@ static void offers(void **state)
          .utf8 = true,
          .script = EHLO("S: 250-SMTPUTF8\n") "M: 0\nC: " MAIL
                                              " SMTPUTF8\nS: 250 ok\nC: RCPT TO:<b\xc3\xbc@d\xc3\xbc.test>\n"},
+        {.what = "SMTPUTF8 is offered, only a domain has UTF-8",
+         .to = "bob@\xc3\xbc.test",
+         .utf8 = true,
+         .script = EHLO("S: 250-SMTPUTF8\n") "M: 0\nC: " MAIL "\nS: 250 ok\nC: RCPT TO:<bob@xn--tda.test>\n"},
         {.what = "SMTPUTF8 lacks, local part",
          .to = "b\xc3\xbc@d.test",
          .utf8 = true,
@@ -366,6 +370,7 @@ static void offers(void **state)
          .script = EHLO("S: 250-DSN\n") "M: 0\nC: " MAIL "\nS: 250 ok\nC: " ANN
                                         " NOTIFY=FAILURE ORCPT=utf-8;\\x{FC}\\x{2B}@a.test\n"},
         {.what = "DSN, UTF-8",
+         .text = "Subject: \xc3\xbc\r\n\r\nx\r\n",
          .orcpt = "utf-8;\xc3\xbc@a.test",
          .utf8 = true,
          .script = EHLO("S: 250-DSN\nS: 250-SMTPUTF8\n") "M: 0\nC: " MAIL " SMTPUTF8\nS: 250 ok\nC: " ANN

@@ -205,7 +205,7 @@ static void dsn_fill(struct notice *n, const int *kinds, int64_t now_ms, bool du
                   ((i->flags & QUEUE_RET_FULL) || i->account == 0 || is_last_copy);
     n->dsn.full_max = FULL_MAX;
     n->dsn.separate = durable && failed && is_last_copy && !dsn_is_full(&n->dsn);
-    n->dsn.utf8 = i->flags & QUEUE_UTF8;
+    n->dsn.utf8 = dsn_needs_utf8(&n->dsn, i->flags & QUEUE_UTF8);
     random_id(n);
 }
 

@@ -1,0 +1,149 @@
+#include "protocol/mime/idn.h"
+
+#include "base/mem.h"
+#include "protocol/mime/text.h"
+
+#include <ctype.h>
+#include <idn2.h>
+#include <stdlib.h>
+#include <utf8proc.h>
+
+enum {
+    CONVERTED_MAX = 1024,  /* longer text is no address, and converting it takes quadratic time */
+    HEADER_MAX = 64 * 1024 /* bounds the number of conversions */
+};
+
+bool idn_is_ascii(struct slice text)
+{
+    for (size_t i = 0; i < text.n; i++)
+        if (text.p[i] >= 0x80)
+            return false;
+    return true;
+}
+
+static bool is_convertible(struct slice text)
+{
+    return text.n <= CONVERTED_MAX && !idn_is_ascii(text) && slice_find(text, 0) == text.n;
+}
+
+static void local_write(struct slice local, enum idn_form form, struct buf *out)
+{
+    utf8proc_uint8_t *normal = NULL;
+    utf8proc_ssize_t n = -1;
+
+    if (form != IDN_AS_GIVEN && is_convertible(local))
+        n = utf8proc_map(local.p, (utf8proc_ssize_t)local.n, &normal,
+                         form == IDN_NFC ? UTF8PROC_COMPOSE | UTF8PROC_STABLE : UTF8PROC_DECOMPOSE);
+    buf_append_slice(out, n < 0 ? local : slice_make(normal, (size_t)n));
+    free(normal);
+}
+
+static void domain_write(struct slice domain, struct buf *out)
+{
+    char *given = is_convertible(domain) ? mem_strndup(domain) : NULL;
+    char *ascii = NULL;
+    /* libidn2 maps a no-break space to a space, and a full-width "@" or ">" to the ASCII one. */
+    bool converted = given && idn2_to_ascii_8z(given, &ascii, IDN2_NFC_INPUT | IDN2_NONTRANSITIONAL) == IDN2_OK &&
+                     !strpbrk(ascii, " \"(),:;<>@[\\]");
+
+    buf_append_slice(out, converted ? slice_str(ascii) : domain);
+    idn2_free(ascii);
+    mem_free(given);
+}
+
+void idn_form_write(struct slice address, enum idn_form form, struct buf *out)
+{
+    size_t at = address.n;
+
+    while (at > 0 && address.p[at - 1] != '@')
+        at--;
+    local_write(slice_first(address, at), form, out);
+    domain_write(slice_from(address, at), out);
+}
+
+void idn_ascii_write(struct slice address, struct buf *out)
+{
+    idn_form_write(address, IDN_AS_GIVEN, out);
+}
+
+bool idn_needs_utf8(struct slice address)
+{
+    struct buf text = {0};
+
+    if (idn_is_ascii(address))
+        return false;
+    idn_ascii_write(address, &text);
+    bool needs = !idn_is_ascii(buf_slice(&text));
+    buf_close(&text);
+    return needs;
+}
+
+bool idn_is_same(struct slice a, struct slice b)
+{
+    struct buf x = {0};
+    struct buf y = {0};
+
+    if (idn_is_ascii(a) && idn_is_ascii(b))
+        return slice_ieq(a, b);
+    idn_form_write(a, IDN_NFC, &x);
+    idn_form_write(b, IDN_NFC, &y);
+    bool same = slice_ieq(buf_slice(&x), buf_slice(&y));
+    buf_close(&x);
+    buf_close(&y);
+    return same;
+}
+
+/* ---- headers ---- */
+
+static bool is_address_field(struct slice name)
+{
+    static const char *const names[] = {"From", "Sender", "Reply-To", "To", "Cc", "Bcc", "Disposition-Notification-To"};
+
+    if (slice_istarts(name, SLICE_LITERAL("Resent-")))
+        name = slice_from(name, strlen("Resent-"));
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (slice_ieq(name, slice_str(names[i])))
+            return true;
+    return false;
+}
+
+static void domains_write(struct slice line, struct buf *out)
+{
+    while (line.n > 0) {
+        size_t at = slice_find(line, '@') + 1;
+        size_t n = 0;
+        buf_append_slice(out, slice_first(line, at));
+        line = slice_from(line, at);
+        while (n < line.n && (line.p[n] >= 0x80 || isalnum(line.p[n]) || line.p[n] == '-' || line.p[n] == '.'))
+            n++;
+        domain_write(slice_first(line, n), out);
+        line = slice_from(line, n);
+    }
+}
+
+bool idn_header_write(struct slice header, struct buf *out)
+{
+    struct header_field field;
+    struct buf text = {0};
+    size_t done = 0;
+    bool is_signed = false;
+
+    if (header.n > HEADER_MAX || idn_is_ascii(header))
+        return false;
+    for (size_t at = 0; header_next(header, &at, &field);) {
+        is_signed |= slice_ieq(field.name, SLICE_LITERAL("DKIM-Signature")) ||
+                     slice_ieq(field.name, SLICE_LITERAL("ARC-Message-Signature"));
+        if (!is_address_field(field.name))
+            continue;
+        size_t start = (size_t)(field.line.p - header.p);
+        buf_append(&text, header.p + done, start - done);
+        domains_write(field.line, &text);
+        done = start + field.line.n;
+    }
+    buf_append_slice(&text, slice_from(header, done));
+    bool converted = !is_signed && idn_is_ascii(buf_slice(&text));
+    if (converted)
+        buf_append_slice(out, buf_slice(&text));
+    buf_close(&text);
+    return converted;
+}

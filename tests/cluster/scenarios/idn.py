@@ -1,0 +1,174 @@
+"""Internationalized names: how they are shown, that every spelling is accepted, and when mail needs SMTPUTF8."""
+import json
+import re
+import unicodedata
+
+from support.api import Api, Problem
+from support.cluster import PASSWORD, check, wait_for
+from support.dns import Dns
+from support.mail import Imap, Pop3, Smtp
+from support.managesieve import ManageSieve
+from support.sink import Sink
+from support.submit import Submit
+
+DOMAIN, ASCII = "bücher.example", "xn--bcher-kva.example"
+USER, EVA = f"jürgen@{ASCII}", f"eva@{ASCII}"
+
+
+def nfd(text):
+    return unicodedata.normalize("NFD", text)
+
+
+def spellings(local):
+    """local: with its "@", or empty for the domain alone. The stored spelling comes first."""
+    return list(dict.fromkeys(a + b for a in (local, nfd(local)) for b in (ASCII, DOMAIN, nfd(DOMAIN))))
+
+
+def encoded(name):
+    """By Python's Punycode, without any check."""
+    return ".".join(label if label.isascii() else "xn--" + label.encode("punycode").decode() for label in name.split("."))
+
+
+SHOWN = [DOMAIN, "straße.example", "пример.рф", "сайт.орг", "ελλάδα.example", "例え.テスト", "한국.example", "مثال.example", "हिन्दी.example"]
+# Mixed scripts, imitations of ASCII, invisible characters, a symbol, a fraction slash, and labels that IDNA2008 would spell differently.
+HIDDEN = [f"{label}.example" for label in ("p\u0430ypal", "\u0430\u0440\u0440\u04cf\u0435", "\u0261oogle", "a\u200db", "a\u202eb", "i\u2764",
+                                           "a\u2044b", nfd("bücher"), "BÜcher", "bücher.p\u0430ypal")]
+LITERAL = [f"_dmarc.{ASCII}", f"https://{ASCII}/x", f"host={ASCII}", "xn--bcher-kva", "xn--.example", "xn--a.example", "xn--abc-.example",
+           "xn--99999999999999.example", f"{ASCII.split('.')[0]}@a.example"]
+READABLE = {**{encoded(name): name for name in SHOWN}, **{text: text for text in [*map(encoded, HIDDEN), *LITERAL]},
+            f"<a_b@{ASCII}>,": f"<a_b@{DOMAIN}>,", f"see {ASCII}.": f"see {DOMAIN}."}
+
+
+def data(node, *words):
+    return json.loads(node.ctl("--json", *words).stdout)
+
+
+def shown(node):
+    node.ctl("alias", "add", f"info@{DOMAIN}", EVA)
+    for words in ("domain", "list"), ("user", "list"), ("alias", "list"), ("user", "show", EVA), ("user", "show", f"nobody@{ASCII}"):
+        r = node.ctl(*words, ok=False)
+        check(DOMAIN in r.stdout + r.stderr and ASCII not in r.stdout + r.stderr, f"{words}: {r.stdout}{r.stderr}")
+    for words in ("--json", "user", "list"), ("export",), ("domain", "dns", DOMAIN):
+        text = node.ctl(*words).stdout
+        check(ASCII in text and DOMAIN not in text, f"{words}: {text}")
+    for text, expected in READABLE.items():
+        node.ctl("user", "name", EVA, text)
+        found = re.search(r"^NAME +(.*)$", node.ctl("user", "show", EVA).stdout, re.M)[1]
+        check(found == expected, f"{text} is shown as {found!r}, not as {expected!r}")
+
+
+def operations(node):
+    """Each read of the API that takes a user or a domain gives the same answer for all spellings."""
+    api, answered = Api.with_token(node, "--role", "administrator"), 0
+
+    def answer(name, args):
+        try:
+            return api.call(name, **args)
+        except Problem as problem:
+            return problem.code
+
+    for name, (method, path, operation) in api.operations().items():
+        parameters = operation.get("parameters", [])
+        required = {p["name"] for p in parameters if p.get("required")}
+        if method != "GET" or name in ("domain check", "domain reports"):  # these two ask DNS and scan mail
+            continue
+        for key in (p["name"] for p in parameters if required <= {p["name"]}):
+            is_domain = key == "domain" or (key == "name" and path.startswith("/domains/"))
+            if is_domain or key in ("address", "user", "owner", "scope", "for", "who", "sender", "recipient"):
+                answers = [answer(name, {key: spelling}) for spelling in spellings("" if is_domain else "jürgen@")]
+                check(all(a == answers[0] for a in answers), f"{name}, {key}: {answers}")
+                answered += not isinstance(answers[0], str)
+    check(answered >= 25, f"only {answered} operations have answered")
+
+
+def changes(node):
+    typed, other = nfd(f"jürgen@{DOMAIN}"), nfd(f"zoë@{DOMAIN}")
+    check(node.ctl("user", "add", f"jürgen@{DOMAIN}", "--password-stdin", text=PASSWORD, ok=False).returncode, "the user exists twice")
+    lines = [{"user": other, "password": PASSWORD}, {"alias": nfd(f"büro@{DOMAIN}"), "targets": [f"zoë@{DOMAIN}", typed]},
+             {"share": other, "members": {typed: "read"}}, {"setting": "logins.domain", "value": nfd(DOMAIN)}]
+    file = "".join(json.dumps(line) + "\n" for line in lines)
+    node.ctl("apply", "-", text=file)
+    again = node.ctl("--json", "apply", "-", "--dry-run", text=file).stdout
+    check(not json.loads(again)["changes"], f"the same file changes something again: {again}")
+    node.ctl("user", "import", "-", text=f"user,name\n{other},Zoë\n")
+    node.ctl("user", "rename", other, nfd(f"chloë@{DOMAIN}"))
+    users = {user["address"]: user["name"] for user in data(node, "user", "list")["users"]}
+    check(set(users) == {EVA, USER, f"chloë@{ASCII}"} and users[f"chloë@{ASCII}"] == "Zoë", users)
+    node.ctl("alias", "add", f"büro@{DOMAIN}", nfd("rené@far.example"))
+    targets = data(node, "alias", "remove", nfd(f"büro@{DOMAIN}"), "rené@far.example", typed)["targets"]
+    check(len(targets) == 1, targets)
+    for name, value, stored in (("postmaster", typed, USER), ("journal.of", f"{typed} {DOMAIN}", f"{USER} {ASCII}"),
+                                ("clients.server", f"mail.{DOMAIN}", f"mail.{ASCII}"),
+                                ("queue.routes", "müller.example hold=yes", "xn--mller-kva.example hold=yes")):
+        node.ctl("settings", "set", name, value)
+        found = data(node, "settings", "get", name)["value"]
+        check(found == stored, f"{name} is {found!r}")
+
+
+def protocols(node):
+    eva = Imap(node, EVA)
+    eva.do("ENABLE UTF8=ACCEPT")
+    for name in spellings("jürgen@"):
+        for service in "smtp", "lmtp":
+            smtp = Smtp(node, service)
+            smtp.send("a@far.example", [name.replace("@", "+x@")], b"From: a@far.example\r\n\r\ntext\r\n")
+            smtp.quit()
+        submit = Submit(node, name)
+        submit.send(name, [EVA], f"From: <{name}>\r\n\r\ntext\r\n".encode())
+        submit.quit()
+        Pop3(node, name).quit()
+        ManageSieve(node, name, node.cluster.tls).close()
+        Api(node).login(name, PASSWORD)
+        for command, listed in ((f'SETACL INBOX "{name}" lr', True), (f'DELETEACL INBOX "{name}"', False)):
+            eva.do(command)
+            acl = eva.do("GETACL INBOX")
+            check(("rgen@" in str(acl)) == listed, f"after {command}: {acl}")
+        page = Api(node).request("GET", "/mail/config-v1.1.xml?emailaddress=" + "".join(f"%{b:02X}" for b in name.encode()))
+        check(page.status == 200, f"autoconfiguration for {name}: {page.status}")
+    imap = Imap(node)
+    imap.do("LOGIN {} {}", nfd("Jürgen").encode(), PASSWORD.encode())  # with logins.domain
+    found = imap.status("INBOX")["MESSAGES"]
+    check(found == 2 * len(spellings("jürgen@")), f"{found} messages")
+
+
+def smtputf8(node, plain, modern):
+    def send(name, to, parameter=" SMTPUTF8", sender=EVA, field="X-Field: ASCII"):
+        s = Submit(node, EVA)
+        text = f"From: <{sender}>\r\nTo: <{to}>\r\nSubject: {name}\r\nMessage-ID: <{name}@submit>\r\n{field}\r\n\r\ntext\r\n."
+        for command, code in ((f"MAIL FROM:<{sender}>{parameter}", 250), (f"RCPT TO:<{to}>", 250), ("DATA", 354), (text, 250)):
+            s.command(command.encode())
+            s.expect(code)
+        s.quit()
+
+    def arrival(sink, name):
+        return wait_for(lambda: next((a for a in list(sink.arrivals) if f"Subject: {name}\r".encode() in a.data), None), 60,
+                        lambda: f"{name} has not arrived: {node.ctl('queue', 'list').stdout}{node.log_tail()}")
+
+    send("said", "a@modern.example")
+    check("SMTPUTF8" not in str(arrival(modern, "said").parameters), "SMTPUTF8 is passed on needlessly")
+    send("needed", nfd("rené@modern.example"))
+    a = arrival(modern, "needed")
+    check("SMTPUTF8" in str(a.parameters) and a.recipients == [nfd("rené@modern.example")], f"{a.parameters} {a.recipients}")
+    send("domains", "a@plän.example", sender=f"eva@{DOMAIN}")
+    a = arrival(plain, "domains")
+    check(a.data.isascii() and (a.sender, a.recipients) == (EVA, ["a@" + encoded("plän.example")]), f"{a.sender} {a.recipients} {a.data}")
+    send("unsaid", "a@plän.example", parameter="", field="X-Field: Grüße")
+    check("Grüße".encode() in arrival(plain, "unsaid").data, "the header is changed")
+    send("header", "a@plän.example", field="X-Field: Grüße")
+    send("local-part", "rené@plän.example")
+    imap = Imap(node, EVA)
+    wait_for(lambda: str(imap.fetch_all("INBOX")).count("Status: 5.6.7") == 2, 60, lambda: f"not two bounces: {imap.fetch_all('INBOX')}")
+
+
+def run(t):
+    dns, modern = Dns(), Sink("modern.example", keep=True)
+    plain = Sink(encoded("plän.example"), keep=True, extensions=["8BITMIME", "ENHANCEDSTATUSCODES"])
+    t.cleanups += [dns.end, modern.end, plain.end]
+    node = t.cluster(nodes=1, settings=[f"queue.resolvers={dns.address}"]).nodes[0]
+    node.ctl("settings", "set", "queue.hosts", f"modern.example {modern.address}:{modern.port}\nplän.example {plain.address}:{plain.port}")
+    node.ctl("domain", "add", nfd(DOMAIN))
+    for user in EVA, nfd(f"jürgen@{DOMAIN}"):
+        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD)
+    for step, *arguments in (shown,), (operations,), (changes,), (protocols,), (smtputf8, plain, modern):
+        step(node, *arguments)
+        t.say(step.__name__)
