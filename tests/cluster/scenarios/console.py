@@ -240,7 +240,7 @@ def internationalized(c):
     c.node.ctl("domain", "add", "bücher.example")
     c.go("Domains", "bücher.example")
     c.find("heading", "bücher.example")
-    c.go("DNS")
+    c.go("DNS and DKIM")
     c.see("_dmarc.xn--bcher-kva.example")
     c.go("Domains")
     c.node.ctl("domain", "remove", "bücher.example", "--yes")
