@@ -416,8 +416,8 @@ def run(t):
     c = Console(t, t.cluster(settings=[f"queue.resolvers={dns.address}"]))
     with Slapd(t.folder("ldap")) as slapd:
         for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (survive_node_failure,), (grant_access,),
-                                 (change_settings,), (advice,), (internationalized,), (connect_directory, slapd), (domain_administrator,), (helpdesk,),
-                                 (auditor,), (without_role,)]:
+                                 (change_settings,), (advice,), (internationalized,), (connect_directory, slapd),
+                                 (domain_administrator,), (helpdesk,), (auditor,), (without_role,)]:
             step(c, *arguments)
             t.say(step.__name__.replace("_", " "))
     c.check_clean()

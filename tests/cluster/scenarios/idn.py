@@ -29,7 +29,8 @@ def encoded(name):
     return ".".join(label if label.isascii() else "xn--" + label.encode("punycode").decode() for label in name.split("."))
 
 
-SHOWN = [DOMAIN, "straße.example", "пример.рф", "сайт.орг", "ελλάδα.example", "例え.テスト", "한국.example", "مثال.example", "हिन्दी.example"]
+SHOWN = [DOMAIN, "straße.example", "пример.рф", "сайт.орг", "ελλάδα.example", "例え.テスト", "한국.example", "مثال.example",
+         "हिन्दी.example"]
 # Mixed scripts, imitations of ASCII, invisible characters, a symbol, a fraction slash, and labels that IDNA2008 would spell differently.
 HIDDEN = [f"{label}.example" for label in ("p\u0430ypal", "\u0430\u0440\u0440\u04cf\u0435", "\u0261oogle", "a\u200db", "a\u202eb", "i\u2764",
                                            "a\u2044b", nfd("bücher"), "BÜcher", "bücher.p\u0430ypal")]
