@@ -169,7 +169,7 @@ static void queue_hold(struct admin_call *c)
     struct admin_request request = {.verb = admin_verb_find("queue hold"),
                                     .args = json_pack("{s:O}", "sender", json_object_get(c->answer, "address"))};
     struct hold *h = mem_alloc(sizeof *h);
-    *h = (struct hold){.client.transport = &transport, .call = c};
+    *h = (struct hold){.client = {.transport = &transport, .address = c->address}, .call = c};
     memcpy(request.by, c->request.by, sizeof request.by);
     if (actor.role == ROLE_HELPDESK)
         actor.role = actor.confined ? ROLE_DOMAIN_ADMINISTRATOR : ROLE_ADMINISTRATOR;
