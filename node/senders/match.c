@@ -4,6 +4,7 @@
 #include "node/senders/entry.h"
 #include "store/attributes.h"
 #include "store/domains.h"
+#include "node/senders/spelling.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -124,7 +125,7 @@ static struct sender_match scope_match(struct sender_matcher *m, struct attribut
     for (size_t i = 0; i < all.n / sizeof *candidates; i++) {
         const struct candidate *c = &candidates[i];
         struct slice value;
-        if (c->rank < best_rank || store_attribute_get(m->view, owner, c->name, &value) != 0)
+        if (c->rank < best_rank || sender_entry_get(m->view, owner, c->name, &value) != 0)
             continue;
         bool allow = sender_entry_read(value).allow;
         if (allow && (!c->authenticated || c->rank == best_rank))

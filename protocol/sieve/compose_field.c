@@ -3,6 +3,7 @@
 #include "base/base64.h"
 #include "base/utf8.h"
 #include "protocol/mime/fold.h"
+#include "protocol/mime/idn.h"
 #include "protocol/mime/quote.h"
 #include "protocol/mime/quoted_printable.h"
 
@@ -187,7 +188,7 @@ void sieve_mailbox_field_write(struct slice name, struct slice display_name, str
     else if (buf_len(&line) > 0)
         quote_write(&value, buf_slice(&line));
     buf_append_str(&value, " <");
-    buf_append_slice(&value, address);
+    idn_ascii_write(address, &value); /* U-labels would make the message need SMTPUTF8 */
     buf_append_byte(&value, '>');
     sieve_raw_field_write(name, buf_slice(&value), out);
     buf_close(&line);

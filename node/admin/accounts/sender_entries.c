@@ -4,6 +4,7 @@
 
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
+#include "node/senders/spelling.h"
 
 enum {
     OTHER_ATTRIBUTES = 100, /* of an owner's limit, kept free for other features */
@@ -58,6 +59,7 @@ static bool pattern_add(struct edit *e, const char *given)
                    "%.200s: expected %s", given, expected);
         return false;
     }
+    sender_entry_respell(e->view, e->scope.owner, &e->name);
     const char *name = arena_str(&e->arena, buf_slice(&e->name));
     bool exists = store_attribute_get(e->view, e->scope.owner, slice_str(name), &old) == 0;
     if (!exists && buf_len(&e->value) == 0) {
@@ -144,6 +146,7 @@ static void changes_show(struct admin_call *c, json_t *data)
         buf_clear(&name);
         buf_append_str(&name, SENDER_ENTRY_PREFIX);
         (void)sender_pattern_read(json_string_value(json_array_get(patterns, i)), &name);
+        sender_entry_respell(v, scope.owner, &name);
         (void)store_attribute_get(v, scope.owner, buf_slice(&name), &value);
         json_array_append_new(rows, row_new(slice_str(scope.name), buf_slice(&name), value));
         if (value.n > 0)

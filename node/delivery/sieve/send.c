@@ -62,7 +62,7 @@ static const char *recipient_add(struct sieve_delivery *d, struct slice address)
     r->found_remote.n = r->found_remote.count = 0;
     char text[ADDRESS_TEXT_MAX];
     struct list_gate gate = {.sender = LIST_SENDER_ANONYMOUS}; /* else a member's script would open the list to all */
-    switch (store_resolve_gated(d->store, slice_str(address_ascii(address, text)), &gate, r->found,
+    switch (store_resolve_gated(d->store, slice_str(address_to_find(d->store, address, text)), &gate, r->found,
                                 RECIPIENT_ACCOUNTS_MAX, &n, &r->found_remote)) {
     case RESOLVE_UNKNOWN:
         return gate.denied[0] ? "the recipient is a list with restricted senders" : "no such user";
@@ -205,7 +205,7 @@ static bool may_send_as(void *arg, struct slice address)
 {
     const struct identity *i = arg;
     char text[ADDRESS_TEXT_MAX];
-    return store_address_belongs(i->store, i->account, slice_str(address_ascii(address, text)));
+    return store_address_belongs(i->store, i->account, slice_str(address_to_find(i->store, address, text)));
 }
 
 /* An alias with further targets is a distribution list, whose mail gets no vacation reply. */

@@ -6,7 +6,7 @@ import unicodedata
 from support.api import Api, Problem
 from support.cluster import PASSWORD, check, wait_for
 from support.dns import Dns
-from support.mail import Imap, Pop3, Smtp
+from support.mail import Imap, Pop3, Refused, Smtp
 from support.managesieve import ManageSieve
 from support.sink import Sink
 from support.submit import Submit
@@ -132,6 +132,18 @@ def protocols(node):
     check(found == 2 * len(spellings("jürgen@")), f"{found} messages")
 
 
+def sender_entries(node):
+    for stored, other in ("rené@müller.example", nfd("rené@müller.example")), (nfd("rené@müller.example"), "rené@xn--mller-kva.example"):
+        node.ctl("sender", "block", stored, "--for", nfd(f"jürgen@{DOMAIN}"))
+        smtp = Smtp(node)
+        try:
+            smtp.send(other, [USER], b"Subject: blocked\r\n\r\ntext\r\n")
+            check(False, f"the entry {stored!a} does not block {other!a}")
+        except Refused:
+            smtp.close()
+        node.ctl("sender", "remove", other, "--for", USER)
+
+
 def smtputf8(node, plain, modern):
     def send(name, to, parameter=" SMTPUTF8", sender=EVA, field="X-Field: ASCII"):
         s = Submit(node, EVA)
@@ -155,6 +167,11 @@ def smtputf8(node, plain, modern):
     check(a.data.isascii() and (a.sender, a.recipients) == (EVA, ["a@" + encoded("plän.example")]), f"{a.sender} {a.recipients} {a.data}")
     send("unsaid", "a@plän.example", parameter="", field="X-Field: Grüße")
     check("Grüße".encode() in arrival(plain, "unsaid").data, "the header is changed")
+    node.ctl("user", "vacation", EVA, "--text", "Away")
+    smtp = Smtp(node)
+    smtp.send("b@plän.example", [f"eva@{DOMAIN}"], f"From: b@plän.example\r\nTo: eva@{DOMAIN}\r\nSubject: reply\r\n\r\ntext\r\n".encode())
+    smtp.quit()
+    check(arrival(plain, "Auto: reply").data.isascii(), "the automatic reply is not ASCII")
     send("header", "a@plän.example", field="X-Field: Grüße")
     send("local-part", "rené@plän.example")
     imap = Imap(node, EVA)
@@ -170,6 +187,6 @@ def run(t):
     node.ctl("domain", "add", nfd(DOMAIN))
     for user in EVA, nfd(f"jürgen@{DOMAIN}"):
         node.ctl("user", "add", user, "--password-stdin", text=PASSWORD)
-    for step, *arguments in (shown,), (operations,), (changes,), (protocols,), (smtputf8, plain, modern):
+    for step, *arguments in (shown,), (operations,), (changes,), (protocols,), (sender_entries,), (smtputf8, plain, modern):
         step(node, *arguments)
         t.say(step.__name__)

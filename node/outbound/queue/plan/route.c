@@ -1,6 +1,7 @@
 #include "node/outbound/queue/plan/route.h"
 
 #include "base/mem.h"
+#include "protocol/mime/idn.h"
 
 #include <arpa/inet.h>
 #include <stdarg.h>
@@ -435,7 +436,10 @@ const char *route_source(const struct routes *r, struct slice sender)
 {
     if (sender.n == 0 || sender.n > ROUTE_TEXT_MAX || r->sources.n == 0)
         return NULL;
-    char *address = lower(sender);
+    struct buf ascii = {0};
+    idn_ascii_write(sender, &ascii);
+    char *address = lower(buf_slice(&ascii));
+    buf_close(&ascii);
     const struct source *s = row_find(&r->sources, address);
     const char *at = strrchr(address, '@');
     if (!s && at)
