@@ -290,6 +290,14 @@ static size_t memory_share(const struct node *n, size_t most)
     return n->memory_max / 32 < most ? (size_t)(n->memory_max / 32) : most;
 }
 
+static bool accepts_unfiltered_mail(const struct config *c)
+{
+    bool inbound = false;
+    for (unsigned i = 0; i < c->listener_n; i++)
+        inbound = inbound || c->listeners[i].listener.protocol == LISTENER_RELAY;
+    return c->clients && inbound && !c->filter_rspamd && !c->filter_milter;
+}
+
 static int become_member(void *node, struct err_detail *e)
 {
     struct node *n = node;
@@ -312,6 +320,7 @@ static int become_member(void *node, struct err_detail *e)
         .no_lead = !c->lead,
         .no_clients = !c->clients,
         .no_deliveries = c->queue_deliveries == 0,
+        .no_filter = accepts_unfiltered_mail(c),
         .disk_reserve_bytes = c->disk_reserve,
         .state_max_bytes = c->state_max,
         .message_max_bytes = c->message_size_max,

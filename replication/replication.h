@@ -44,6 +44,7 @@ struct replication_config {
     bool no_read_lease; /* the leader asks a majority for each read: this machine's steady clock may stand still */
     bool no_lead;       /* it leads only until it can hand over */
     bool no_clients, no_deliveries; /* only reported: member_status.limits */
+    bool no_filter;                 /* likewise */
     unsigned format_max;         /* as if this build knew no newer format; 0: all that it does. For tests of upgrades */
     uint64_t disk_reserve_bytes; /* free space below which new mail is refused and leadership given away */
     uint64_t state_max_bytes;    /* of the state, above which new mail is refused; 0: the disk alone limits it */
@@ -271,6 +272,7 @@ struct member_limits {
     bool known; /* false: the node did not answer, or its release does not report them */
     uint64_t state_max_bytes, message_max_bytes, recipients_max;
     bool no_clients, no_deliveries, no_lead; /* duties that it is relieved of; these may differ */
+    bool no_filter; /* it accepts inbound mail without a content filter; releases before 0.5.0 do not report that */
 };
 /* The background scrub of a node's message bodies. Times are by that node's wall clock. */
 struct scrub_status {

@@ -19,7 +19,7 @@
 
 enum { STATUS_VERSION = 4, STATUS_MS = 2000, DIGEST_MS = 10000, ASK_SLACK_MS = 50 };
 enum { STANDBY_POLL_MS = 2000, STANDBY_STATUS_MS = 60000 };
-enum { NO_CLIENTS = 1, NO_DELIVERIES = 2, NO_LEAD = 4 };
+enum { NO_CLIENTS = 1, NO_DELIVERIES = 2, NO_LEAD = 4, NO_FILTER = 8 };
 enum { FLAG_LEADER = 1, FLAG_SERVING = 2, FLAG_SYNCING = 4, FLAG_FULL = 8, FLAG_DRAINING = 16, FLAG_NEAR = 32 };
 
 struct status_wait {
@@ -139,8 +139,8 @@ static void own_encode(struct replication *r, struct buf *b)
     buf_put_u64(b, scrub.total);
     buf_put_u64(b, (uint64_t)scrub.completed_ms);
     buf_put_bytes(b, slice_str(problems.codes));
-    buf_put_u8(b,
-               (uint8_t)(r->c.no_clients * NO_CLIENTS | r->c.no_deliveries * NO_DELIVERIES | r->c.no_lead * NO_LEAD));
+    buf_put_u8(b, (uint8_t)(r->c.no_clients * NO_CLIENTS | r->c.no_deliveries * NO_DELIVERIES | r->c.no_lead * NO_LEAD |
+                            r->c.no_filter * NO_FILTER));
 }
 
 static void text_copy(char *out, size_t n, struct slice s)
@@ -191,6 +191,7 @@ static int answer_decode(struct slice in, struct member_status *m, unsigned *fla
     m->limits.no_clients = relieved & NO_CLIENTS;
     m->limits.no_deliveries = relieved & NO_DELIVERIES;
     m->limits.no_lead = relieved & NO_LEAD;
+    m->limits.no_filter = relieved & NO_FILTER;
     m->leader = *flags_r & FLAG_LEADER;
     m->serving = *flags_r & FLAG_SERVING;
     return rd.failed || version != STATUS_VERSION ? ERR_PROTOCOL : 0;
@@ -519,7 +520,8 @@ static void self_fill(struct replication *r, struct member_status *m)
                                        r->c.recipients_max,
                                        r->c.no_clients,
                                        r->c.no_deliveries,
-                                       r->c.no_lead};
+                                       r->c.no_lead,
+                                       r->c.no_filter};
     struct lag lag = lag_of_self(r, clock_steady_ms());
     m->lag_ms = lag.ms;
     m->lag_bytes = lag.bytes;

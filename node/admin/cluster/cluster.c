@@ -5,6 +5,7 @@
 #include "node/admin/cluster/settings.h"
 #include "node/admin/storage/storage.h"
 #include "node/backup/records.h"
+#include "node/cluster/notices.h"
 #include "node/cluster/problems.h"
 #include "node/cluster/srs_setting.h"
 #include "node/cluster/upgrade.h"
@@ -251,6 +252,8 @@ static void status_got(struct task *t)
     backup_summary_add(c->host->services, data);
     json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
     json_object_set_new(data, "zones", zones_json(c->host->services->replication));
+    if (strcmp(c->request.verb->name, "status") == 0)
+        notices_add(s, c->host->services->store, data);
     admin_ok(c, data);
     json_decref(wrong);
 }
@@ -482,15 +485,15 @@ static void leader_transfer(struct admin_call *c)
      {"term", "TERM", ADMIN_NUMBER}, {"applied", "APPLIED", ADMIN_NUMBER}, {"lag", "LAG", ADMIN_NUMBER}, \
      {"missing", "MISSING", ADMIN_NUMBER}, {"lost", "LOST", ADMIN_NUMBER}, {"version", "VERSION", ADMIN_TEXT}, \
      {"uptime_ms", "UPTIME", ADMIN_DURATION}}
-#define STATUS_RESULT \
-    "{cluster, term:int, commit:int, format:int, leader:string|null, members:[{name, id, role, state, " \
+#define STATUS_FIELDS \
+    "cluster, term:int, commit:int, format:int, leader:string|null, members:[{name, id, role, state, " \
     "leader:bool, self:bool, term:int, version, address, zone, applied:int|null, lag:int|null, " \
     "missing:int|null, lost:int|null, uptime_ms:int|null, scrub:{checked:int, total:int, " \
     "age_ms:int|null}|null, lag_ms:int, lag_bytes:int, duties:{clients:bool, deliveries:bool, lead:bool}|null}], " \
     "problems:[string], advice:[string], codes:[string], upgrade, zones:{count:int, required:int, away:bool, " \
     "degraded:bool, one_zone:{messages:int, bytes:int, age_ms:int, since_ms:int|null, at_least:bool}}, " \
     "backup_age_ms:int|null, drill_age_ms:int|null, drill_error:string|null, backup_damage:string|null, " \
-    "storage:{enabled:bool, endpoint, region, bucket}|null}"
+    "storage:{enabled:bool, endpoint, region, bucket}|null"
 
 /* Result: {cluster, name}. */
 ADMIN_OPERATION(cluster_init, 10, cluster_init,
@@ -555,12 +558,13 @@ ADMIN_OPERATION(status, 40, status,
              "expiring certificates, diverged replicas, limits that differ between nodes (`state_max_mb`, "
              "`message_size_mb`, `recipients`), or only a single copy of the mail after a recovery or restore.\n\n"
              "The exit status is 1 if there are problems, and 4 if there is no leader, as during a failover or after "
-             "quorum loss. The ages of the last successful backup and restore drill are shown too, but do not affect the exit status.",
+             "quorum loss. The ages of the last successful backup and restore drill are shown too, and notices, such as "
+             "one about nodes without a spam filter. These do not affect the exit status.",
     .manual = "guide/monitoring.md",
     .examples = "mailctl status\nmailctl status --watch\nmailctl status --json\n",
     .rows = "members",
     .columns = MEMBER_COLUMNS,
-    .route = {"GET", "/cluster", STATUS_RESULT},
+    .route = {"GET", "/cluster", "{" STATUS_FIELDS ", notices:[{code, nodes:[string], text}]}"},
     .access = {.roles = AUDITOR})
 
 ADMIN_OPERATION(member_list, 80, status,
@@ -577,7 +581,7 @@ ADMIN_OPERATION(member_list, 80, status,
                 {"zone", "ZONE", ADMIN_TEXT},
                 {"address", "ADDRESS", ADMIN_TEXT},
                 {"version", "VERSION", ADMIN_TEXT}},
-    .route = {"GET", "/members", STATUS_RESULT},
+    .route = {"GET", "/members", "{" STATUS_FIELDS "}"},
     .access = {.roles = AUDITOR})
 
 ADMIN_OPERATION(member_add, 90, member_add,

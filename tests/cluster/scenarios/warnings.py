@@ -62,10 +62,37 @@ def single_copy(cluster, node, lost):
     wait_for(lambda: not one_copy(), 30, "a warning despite a second copy")
 
 
+def unfiltered(node):
+    """The nodes that the notice names."""
+    return [sorted(n["nodes"]) for n in node.cluster.status(node)["notices"] if n["code"] == "no-spam-filter"]
+
+
+def filter_notice(node):
+    """It is no problem, and can be silenced."""
+    said, status = node.ctl("status").stdout, node.cluster.status(node)
+    check("Notice: no spam filter on node1." in said and not status["problems"] + status["codes"], f"{said}{status}")
+    node.ctl("settings", "set", "filter.expected", "no")
+    said = node.ctl("status").stdout
+    check("Notice" not in said and not unfiltered(node), f"a notice despite filter.expected no: {said}")
+    node.ctl("settings", "set", "filter.expected", "yes")
+
+
+def filter_notice_of_others(first, second):
+    def named(*names):
+        wait_for(lambda: unfiltered(first) == [list(names)], 30, lambda: f"the notice names {unfiltered(first)}, not {names}")
+
+    named("node1", "node2")
+    restart(second, "node", clients="no")
+    named("node1")
+    restart(second, "node", clients=None)
+    named("node1", "node2")
+
+
 def run(t):
     cluster = t.cluster(nodes=1, settings=["store.disk_reserve_mb=256"])
     first = cluster.nodes[0]
     first.ctl("status")  # a cluster that was set up as a single node is well
+    filter_notice(first)
     inherited(first, cluster.add_users(2)[0])
     cluster.machines_add(1)
     second = cluster.nodes[1]
@@ -74,4 +101,5 @@ def run(t):
     second.ctl("cluster", "join", "--wait", text=invite(first, second))
     wait_for(lambda: warns(cluster, "state_max_mb differs between nodes (node1 none, node2 900)"), 30, lambda: str(cluster.status()))
     check(not warns(cluster, "message_size_mb"), "a warning of equal limits")
+    filter_notice_of_others(first, second)
     single_copy(cluster, first, second)

@@ -1,0 +1,14 @@
+/* Notices: advice about a cluster that is healthy. Unlike problems (problems.h), they do not affect the exit status of mailctl
+ * status. Any thread. */
+#ifndef NODE_CLUSTER_NOTICES_H
+#define NODE_CLUSTER_NOTICES_H
+
+#include "node/runtime/services.h"
+
+#include <jansson.h>
+
+/* Sets "notices" in `status` to a list of {code, nodes, text}, and "notes" to a line for each. docs/guide/monitoring.md lists the
+ * codes, which never change. */
+void notices_add(const struct replication_status *s, struct store *store, json_t *status);
+
+#endif
