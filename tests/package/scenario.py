@@ -17,6 +17,7 @@ import urllib.request
 from machine import Failure, Machine, check
 from manual import TOP, Operator, chapter, recipe
 from zone import Zone
+import spam_filter
 
 NETWORK, OWN, PASSWORD = "192.0.2.0/24", "192.0.2.10", "correct-horse-battery"
 NAMES = {"mail1": "192.0.2.11", "mail2": "192.0.2.12", "mail3": "192.0.2.13",  # as deploy/haproxy.cfg has them
@@ -50,10 +51,12 @@ class Owner(Operator):
         self.below, self.folder, self.debs, self.count = below, folder, debs, 0
 
     def answers(self, machine):
-        return {"by which the other nodes reach it": "", "Zone (": "", "Load balancers": NETWORK, **super().answers(machine)}
+        return {"by which the other nodes reach it": "", "Zone (": "", "Load balancers": NETWORK, "Install a spam filter": "n",
+                **super().answers(machine)}
 
     def do(self, machine, command):
-        """mailctl status ends with 1 as long as clients see certificates that nobody trusts."""
+        """mailctl status ends with 1 as long as clients see certificates that nobody trusts. spam_filter.py covers rspamd, which is slow to start."""
+        command = command.replace("--spam-filter", "--no-spam-filter")
         return super().do(machine, command + " || [ $? = 1 ]" if command == "mailctl status" else command)
 
     def buy(self, name):
@@ -176,11 +179,16 @@ def twice(machines):
     policy = "mailctl user totp policy cluster"
     said = machines["mail1"].feed(f"{policy} --json", "")
     check('"administrator"' in said, f"a new cluster requires no second factor of administrators:\n{said}")
-    machines["mail1"].feed(f"{policy} none", "")
+    spoofing = "mailctl domain spoofing cluster"
+    said = machines["mail1"].feed(f"{spoofing} --json", "")
+    check(json.loads(said)["action"] == "junk", f"a new cluster accepts forged mail from its own domains:\n{said}")
+    machines["mail1"].feed(f"{policy} none && {spoofing} reject", "")
     said = machines["mail1"].feed("merlion-setup", "")
     check("is left unchanged" in said and "serves mail" in said, f"merlion-setup a second time:\n{said}")
     said = machines["mail1"].feed(f"merlion-setup --new && {policy} --json", "")
     check('"administrator"' not in said, f"merlion-setup has changed the policy of an existing cluster:\n{said}")
+    said = machines["mail1"].feed(f"{spoofing} --json", "")
+    check(json.loads(said)["action"] == "reject", f"merlion-setup has changed the spoofing protection of an existing cluster:\n{said}")
     say("merlion-setup again: nothing changes")
 
 
@@ -349,6 +357,8 @@ def tiebreaker(operator):
     operator.buy("mail4")
     *steps, enforce = recipe("Add a tiebreaker")
     said = [operator.do(operator.machines[name], command) for name, command in steps][-1]
+    again = operator.machines["mail4"].feed("merlion-setup --spam-filter; cat /etc/merlion/maild.conf", "")
+    check("needs no spam filter" in again and "rspamd =" not in again, f"--spam-filter on a tiebreaker:\n{again}")
     check("It serves no clients" in said and "acknowledge.zones 2" in said, f"merlion-setup on a tiebreaker:\n{said}")
     members = {m["name"]: m for m in json.loads(mail1.feed("mailctl status --json || [ $? = 1 ]", ""))["members"]}
     check(members["mail4"]["zone"] == "sg3" and members["mail4"]["duties"] == dict.fromkeys(("clients", "deliveries", "lead"), False),
@@ -388,7 +398,10 @@ def main(below, folder, much, *debs):
     cluster_lost(operator)
     encrypted_backup_restored(operator)
     records_without_balancer(operator, zone)
+    spam_filter.added_later(operator)
     tiebreaker(operator)
+    if much == "all":
+        spam_filter.new_cluster(operator)
     for m in operator.machines.values():
         m.end()
 

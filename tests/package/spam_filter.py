@@ -1,0 +1,138 @@
+"""merlion-setup --spam-filter, with Debian's rspamd and Redis."""
+import email.utils
+import imaplib
+import json
+import smtplib
+import time
+
+from machine import check
+from zone import DOMAIN, REMOTE
+
+GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
+PROSE = "The harbour office opens at nine tomorrow, so please bring both signed forms, your badge and the spare key for locker twelve."
+CONF, LOCAL = "/etc/merlion/maild.conf", "/etc/rspamd/local.d"
+SNAPSHOT = f"find {CONF} /etc/rspamd /etc/redis -type f -exec md5sum {{}} + | sort; systemctl show -P MainPID maild rspamd redis-server"
+
+
+def wait_for(condition, text):
+    deadline = time.monotonic() + 60
+    while not condition():
+        check(time.monotonic() < deadline, text())
+        time.sleep(0.2)
+
+
+def offer(machine, text):
+    """The reply to a message from the remote server."""
+    head = {"From": f"bob@{REMOTE}", "To": f"ann@{DOMAIN}", "Subject": "Tomorrow", "Date": email.utils.formatdate(),
+            "Message-ID": email.utils.make_msgid(domain=REMOTE), "MIME-Version": "1.0", "Content-Type": "text/plain"}
+    with smtplib.SMTP(machine.address, 25, local_hostname=REMOTE, timeout=60) as s:
+        s.ehlo()
+        s.mail(head["From"])
+        s.rcpt(head["To"])
+        return s.data("".join(f"{name}: {value}\r\n" for name, value in head.items()) + f"\r\n{text}\r\n")
+
+
+def unfiltered(machine):
+    status = json.loads(machine.feed("mailctl status --json || [ $? = 1 ]", ""))
+    return [name for notice in status["notices"] if notice["code"] == "no-spam-filter" for name in notice["nodes"]]
+
+
+def filters(machine):
+    reply = offer(machine, GTUBE)
+    check(reply[0] == 550 and b"gtube" in reply[1].lower(), f"{machine.name} answers GTUBE with {reply}")
+    reply = offer(machine, PROSE)
+    check(reply[0] == 250, f"{machine.name} answers ordinary mail with {reply}")
+    with open(f"/proc/{machine.first}/net/tcp") as v4:
+        listening = [row[1].split(":") for row in map(str.split, v4) if row[3] == "0A"]
+    addresses = {(address, int(port, 16)) for address, port in listening if int(port, 16) in (6379, 11332, 11333, 11334)}
+    check(addresses == {("0100007F", port) for port in (6379, 11332, 11333, 11334)}, f"rspamd and Redis listen on {addresses}")
+
+
+def learns(operator, machines):
+    """A move into Junk through the first machine reaches the Redis of each."""
+    with imaplib.IMAP4_SSL(machines[0].address, timeout=60) as c:
+        c.login(f"ann@{DOMAIN}", operator.password)
+        c.select("INBOX")
+        found = c.search(None, "SUBJECT", "Tomorrow")[1][0].split()
+        check(found, "the ordinary message is not in INBOX")
+        reply = c.xatom("MOVE", found[0].decode(), "Junk")
+        check(reply[0] == "OK", f"MOVE: {reply}")
+    for m in machines:
+        wait_for(lambda: m.output("redis-cli hget RS learns_spam") == ["1"],
+                 lambda: f"{m.name} has learned nothing: {m.output('journalctl -u maild -o cat | grep filter')}")
+
+
+def refuses(machine, reason):
+    before = machine.output(f"cat {CONF}")
+    *said, code = machine.output("merlion-setup --spam-filter; echo $?")
+    check(code == "1" and reason in " ".join(said), f"merlion-setup --spam-filter ends with {code}, not for the reason '{reason}': {said}")
+    check(machine.output(f"cat {CONF}") == before, "a failed run has changed maild.conf")
+
+
+def hasten(machine):
+    """rspamd spends most of its first start on compiling the list of top-level domains."""
+    machine.feed("[ ! -d /usr/share/rspamd ] || cat >/usr/share/rspamd/effective_tld_names.dat", "com\norg\nexample\n")
+
+
+def added_later(operator):
+    """To a node that runs without a filter."""
+    m = operator.machines["mail1"]
+    check(unfiltered(m) == ["mail1"], f"the notice names {unfiltered(m)}")
+    hasten(m)
+    said = m.feed("merlion-setup --spam-filter", "")
+    check("systemctl restart maild" in said, f"merlion-setup does not ask for a restart:\n{said}")
+    m.feed("systemctl restart maild", "")
+    before = m.output(SNAPSHOT)
+    m.feed("merlion-setup --spam-filter", "")
+    check(m.output(SNAPSHOT) == before, f"a second run has changed {set(m.output(SNAPSHOT)) ^ set(before)}")
+    check(not unfiltered(m), f"the notice names {unfiltered(m)}")
+    filters(m)
+    learns(operator, [m])
+    m.feed("systemctl kill --signal=KILL rspamd; systemctl stop rspamd", "")  # it would go on compiling its rules
+    operator.say("--spam-filter on a running node: GTUBE is rejected, and Junk trains rspamd")
+
+
+def without_mirror(machine):
+    machine.feed("dpkg --remove rspamd && rm -rf /etc/apt/sources.list.d/* /var/lib/apt/lists/* /var/cache/apt/archives/*.deb &&"
+                 " cat >/etc/apt/sources.list", "deb http://mirror.invalid/debian stable main\n")
+    refuses(machine, "can reach a Debian mirror")
+
+
+def operators_own(machine):
+    """A Redis that is in use, and an rspamd configuration, beside a milter."""
+    machine.feed(f"apt-get install -y redis-server && rm -f {LOCAL}/* && systemctl start redis-server && redis-cli set shop 1", "")
+    refuses(machine, "Redis has data")
+    machine.feed(f"mkdir -p {LOCAL} && cat >{LOCAL}/actions.conf", "reject = 20;\n")
+    machine.feed(f"cat >>{CONF}", "\n[filter]\nmilter = inet:127.0.0.1:7357\n")
+    said = machine.feed("merlion-setup --spam-filter && merlion-setup --spam-filter", "")
+    files, section = machine.output(f"grep -r . {LOCAL}"), machine.output(f"tail -n 3 {CONF}")
+    check("configuration already exists" in said and files == [f"{LOCAL}/actions.conf:reject = 20;"], f"{said}\nrspamd has {files}")
+    check(section == ["[filter]", "rspamd = 127.0.0.1:11333", "milter = inet:127.0.0.1:7357"], f"maild.conf ends with {section}")
+
+
+def new_cluster(operator):
+    """The first node is asked, and starts an unmodified rspamd. The second has the option, and the third has no filter."""
+    for m in operator.machines.values():
+        m.end()
+    operator.machines.clear()
+    for name in ("mail1", "mail2", "mail3"):
+        operator.buy(name)
+        operator.do(operator.machines[name], "apt install ./*.deb")
+    first, second, third = operator.machines.values()
+    first.type("merlion-setup", {**operator.answers(first), "Load balancers": "", "Install a spam filter": ""})
+    hasten(second)
+    for m, option in (second, "--spam-filter"), (third, ""):
+        operator.do(first, f"mailctl member add {m.name} {m.name}.{DOMAIN}:7450")
+        said = m.feed(f"merlion-setup --join {option}", operator.token + "\n")
+        check(("has no spam filter" in said) == (m is third), f"merlion-setup --join {option}:\n{said}")
+    operator.follow([("mail1", f"mailctl domain add {DOMAIN}"), ("mail1", f"mailctl user add ann@{DOMAIN}")])
+    wait_for(lambda: unfiltered(first) == ["mail3"], lambda: f"the notice names {unfiltered(first)}")
+    filters(first)
+    filters(second)
+    learns(operator, [first, second])
+    operator.say("a new cluster: two nodes filter and learn, and status names the third")
+    hasten(third)
+    operators_own(third)
+    third.feed(f"sed -i /^rspamd/d {CONF}", "")
+    without_mirror(third)
+    operator.say("an operator's Redis and rspamd configuration are left alone, and a missing mirror is explained")
