@@ -273,8 +273,10 @@ def undelete(operator):
 def move(operator):
     operator.buy("mail4")
     operator.follow(recipe("Move a node to a new machine"))
-    left = operator.machines.pop("mail3").output("pidof maild; ls /etc/merlion /usr/sbin/maild 2>/dev/null; ls /var/lib/merlion")
+    old = operator.machines.pop("mail3")
+    left = old.output("pidof maild; ls /etc/merlion /usr/sbin/maild 2>/dev/null; ls /var/lib/merlion")
     check("bodies" in left and "maild.conf" not in left and "/usr/sbin/maild" not in left, f"after the purge there are {left}")
+    old.end()
     well(operator)
 
 
