@@ -150,7 +150,8 @@ static enum admission link_admit(struct store_view *v, const struct store_accoun
     if (c->maker && (store_account_get(v, c->maker, &maker) != 0 || account_admit(v, &maker, NULL) != ADMITTED ||
                      c->issued_ms <= revoked_ms(v, c->maker)))
         return DENIED_REVOKED;
-    return ADMITTED;
+    /* Like its token, a link outlives a lock or the removal of the token's maker. */
+    return c->token_maker && c->issued_ms <= revoked_ms(v, c->token_maker) ? DENIED_REVOKED : ADMITTED;
 }
 
 /* A token outlives its maker, because programs depend on it. Billing may still read a suspended domain's usage. */

@@ -33,6 +33,7 @@ struct credential {
     int64_t issued_ms;             /* of an OAuth token or a link; 0: unknown */
     int64_t expires_ms;            /* 0: never */
     uint64_t maker;                /* of a link: the account that made it, or 0 */
+    uint64_t token_maker;          /* of a link that an API token made: the account that made the token, or 0 */
     const struct web_login *login; /* of CREDENTIAL_WEB_LOGIN */
     /* Of an API token that is confined: its primary domains. */
     const struct slice *domains;

@@ -47,15 +47,24 @@ uint64_t token_maker(struct store_view *v, const struct token_record *t)
     return named && a.created_ms <= t->created_ms ? a.id : 0;
 }
 
+struct slice principal_token(const struct principal *p)
+{
+    bool is_token = !p->account && strncmp(p->name, TOKEN_ACTOR, strlen(TOKEN_ACTOR)) == 0;
+    return slice_str(is_token ? p->name + strlen(TOKEN_ACTOR) : "");
+}
+
+bool token_get(struct store_view *v, struct slice name, struct token_record *t_r)
+{
+    char text[TOKEN_KEY_SIZE];
+    struct slice stored;
+    struct slice key = token_key(name, text);
+    return key.n > 0 && store_attribute_get(v, owner_cluster(), key, &stored) == 0 && token_record_decode(stored, t_r);
+}
+
 uint64_t principal_maker(struct store_view *v, const struct principal *p)
 {
-    char key[TOKEN_KEY_SIZE];
-    struct slice stored;
     struct token_record record;
-    if (p->account || strncmp(p->name, TOKEN_ACTOR, strlen(TOKEN_ACTOR)) != 0)
-        return p->account;
-    (void)store_attribute_get(v, owner_cluster(), token_key(slice_str(p->name + strlen(TOKEN_ACTOR)), key), &stored);
-    return token_record_decode(stored, &record) ? token_maker(v, &record) : 0;
+    return token_get(v, principal_token(p), &record) ? token_maker(v, &record) : p->account;
 }
 
 int principal_of_account(struct store_view *v, uint64_t account, struct principal *p_r)

@@ -24,6 +24,7 @@ struct link {
     enum link_kind kind;
     struct store_account account; /* all zero for LINK_ADMINISTRATOR */
     struct slice stored;
+    struct slice token; /* the name of the API token that made it; empty: none did */
 };
 
 static inline struct attribute_owner link_owner(uint64_t account)
@@ -35,10 +36,11 @@ struct link_request {
     enum link_kind kind;
     const struct store_account *account; /* NULL for LINK_ADMINISTRATOR */
     uint64_t maker;                      /* principal.account */
+    struct slice token;                  /* principal_token */
     int64_t now_ms, expires_ms;
 };
 /* Makes a secret, and appends its record. That is bound to the account's present password and role, and from
- * STORE_FORMAT_ADMISSION on also to its credential_version, its maker and the maker's role. */
+ * STORE_FORMAT_ADMISSION on also to its credential_version, and to its maker and the maker's role or to its token. */
 void link_generate(struct store_view *v, const struct link_request *r, char secret_r[LINK_SECRET_SIZE],
                    struct buf *record);
 /* Adds the removal of the account's link, for a command that changes its role: the hash alone would match again once the former

@@ -1,5 +1,6 @@
 /* mailctl user invite, user reset-link and console link. Main loop. */
 #include "base/hash.h"
+#include "node/admin/access/credentials.h"
 #include "node/admin/access/link_record.h"
 #include "node/admin/accounts/link_url.h"
 #include "node/admin/common/attributes.h"
@@ -54,6 +55,7 @@ static void link_propose(struct admin_call *c, struct store_view **v, enum link_
     const struct link_request request = {.kind = kind,
                                          .account = account,
                                          .maker = c->principal.account,
+                                         .token = principal_token(&c->principal),
                                          .now_ms = replication_clock_ms(c->host->services->replication),
                                          .expires_ms = expires_ms};
     link_generate(*v, &request, secret, &record);
@@ -185,7 +187,7 @@ static void console_begin(struct admin_call *c)
 #define LINK_ABOUT \
     "Merlion does not send the link: pass it on yourself. It works once. A password change, a lock, a change of the " \
     "user's role, a suspension, a restore or a newer link makes it void. A link that was made in the console also " \
-    "needs its maker to keep their login and role."
+    "needs its maker to keep their login and role. One that an API token made ends when the token is revoked."
 #define LINK_RESULT "{address, id?:int, url:string|null, path, expires_ms:int}"
 
 ADMIN_OPERATION(user_invite, 660, invite_begin,

@@ -26,6 +26,7 @@ struct token_search {
     struct store_view *v;
     uint64_t maker;
     int64_t now_ms;
+    bool expired_too;            /* the links that they made still work */
     json_t *names;               /* may be NULL */
     Merlion__AttributesSet *set; /* gets their removals; may be NULL */
     struct arena *arena;
@@ -36,7 +37,8 @@ static bool token_see(void *arg, struct slice key, struct slice stored)
 {
     struct token_search *s = arg;
     struct token_record t;
-    if (!token_record_decode(stored, &t) || token_record_expired(&t, s->now_ms) || token_maker(s->v, &t) != s->maker)
+    if (!token_record_decode(stored, &t) || (!s->expired_too && token_record_expired(&t, s->now_ms)) ||
+        token_maker(s->v, &t) != s->maker)
         return true;
     if (s->names)
         json_array_append_new(s->names, admin_text(slice_from(key, strlen(TOKEN_PREFIX))));
@@ -150,14 +152,15 @@ void user_credentials_revoke(const struct admin_call *c, struct store_view *v, u
     if (store_view_format(v) >= STORE_FORMAT_ADMISSION)
         attributes_command_add(a, set, owner_account(account), SLICE_LITERAL(REVOKED_ATTRIBUTE), slice_str(now));
     if (manages_tokens(c))
-        tokens_search(c, (struct token_search){.v = v, .maker = account, .set = set, .arena = a});
+        tokens_search(c, (struct token_search){.v = v, .maker = account, .expired_too = true, .set = set, .arena = a});
 }
 
 bool user_credentials_remain(const struct admin_call *c, struct store_view *v, uint64_t account)
 {
     struct app_passwords list;
     app_passwords_get(v, account, &list);
-    return list.n > 0 || (manages_tokens(c) && tokens_search(c, (struct token_search){.v = v, .maker = account}) > 0);
+    struct token_search tokens = {.v = v, .maker = account, .expired_too = true};
+    return list.n > 0 || (manages_tokens(c) && tokens_search(c, tokens) > 0);
 }
 
 /* ---- user credentials list ---- */
