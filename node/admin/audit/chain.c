@@ -76,6 +76,15 @@ static void audit_dump_now(struct admin_call *c)
     struct store_view *v = admin_times(c, &since_ms, &until_ms) ? log_open(c) : NULL;
     if (!v)
         return;
+    struct audit_head head;
+    store_audit_head(v, &head);
+    if (last > 0 && last >= head.next) {
+        store_view_close(&v);
+        admin_fail(c, ERR_NOTFOUND, "keep the earlier export, and start a new one without --after",
+                   "the audit log ends before record %llu: a restore may have rolled it back",
+                   (unsigned long long)last);
+        return;
+    }
     /* An age such as 7d names a later time with each page. */
     uint64_t first = last > 0 ? last + 1 : store_audit_find(v, since_ms);
     json_t *data = page_of(v, first, store_audit_find(v, until_ms + 1), audit_shows_detail(&c->principal));

@@ -58,11 +58,27 @@ static bool is_visible(const struct audit_query *q, struct store_view *v, const 
     return domains.n > 0;
 }
 
+static bool names_user(struct slice who)
+{
+    return slice_find(who, '@') < who.n;
+}
+
+static bool actor_is_known(const struct audit_query *q, struct store_view *v, const struct audit_record *r)
+{
+    return !access_is_confined(q->principal) ||
+           (names_user(r->who) && access_reached_at(v, q->principal, r->who, r->time_ms));
+}
+
+/* An actor whom the row would hide never matches, so that a guess is not confirmed. */
+static bool has_actor(const struct audit_query *q, struct store_view *v, const struct audit_record *r)
+{
+    return q->who.n == 0 || (slice_ieq(r->who, q->who) && (!names_user(r->who) || actor_is_known(q, v, r)));
+}
+
 static json_t *row_of(const struct audit_query *q, struct store_view *v, const struct audit_record *r, json_t *node)
 {
-    bool is_user = slice_find(r->who, '@') < r->who.n;
-    bool is_known =
-        !access_is_confined(q->principal) || (is_user && access_reached_at(v, q->principal, r->who, r->time_ms));
+    bool is_user = names_user(r->who);
+    bool is_known = actor_is_known(q, v, r);
     bool whole = r->detail.n > 0 && audit_shows_detail(q->principal);
     char *outcome = mem_strndup(r->outcome);
     json_t *row =
@@ -132,7 +148,8 @@ static void matches_trim(struct audit_query *q)
 
 static bool matches(const struct audit_query *q, struct store_view *v, const struct audit_record *r)
 {
-    return r->time_ms >= q->since_ms && r->time_ms <= q->until_ms && has_terms(q, r) && is_visible(q, v, r);
+    return r->time_ms >= q->since_ms && r->time_ms <= q->until_ms && has_terms(q, r) && has_actor(q, v, r) &&
+           is_visible(q, v, r);
 }
 
 /* Takes the reference to node. */

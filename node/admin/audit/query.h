@@ -10,6 +10,7 @@ struct audit_match;
 struct audit_query {
     const struct principal *principal;
     int64_t since_ms, until_ms;
+    struct slice who;                    /* the actor; empty: any */
     struct keys terms[SEARCH_TERMS_MAX]; /* a record must have a key of each */
     unsigned term_n;
 

@@ -74,7 +74,9 @@ static json_t *answer_of(struct audit_flow *f, struct store_view *v)
                                                      : "Records from nodes that did not respond are not shown."));
     if (json_array_size(rows) == 0 && json_array_size(notes) == 0)
         json_array_append_new(notes, json_string("No matching command found in the audit log."));
-    if (more || (trail_has_more(f->trail) && json_array_size(rows) > 0))
+    /* Nodes send their newest notes whoever the actor is. */
+    bool may_lack_actor = f->query.who.n > 0 && store_view_format(v) < STORE_FORMAT_AUDIT;
+    if (more || (trail_has_more(f->trail) && (json_array_size(rows) > 0 || may_lack_actor)))
         json_array_append_new(notes, json_string(STEPS_MORE_NOTE));
     return json_pack("{s:o, s:o, s:o}", "silent", silent, "commands", rows, "notes", notes);
 }
@@ -151,6 +153,7 @@ static void audit_show_now(struct admin_call *c)
     f->trail = trail_new(&config);
     f->query =
         (struct audit_query){.principal = &c->principal, .since_ms = config.since_ms, .until_ms = config.until_ms};
+    f->query.who = slice_str(admin_arg_string(&c->request, "who"));
     for (size_t i = 0; i < n; i++)
         term_add(f, slice_str(words[i]));
     if (confined)
@@ -177,9 +180,11 @@ ADMIN_OPERATION(audit, 1510, audit_show,
              "Records are replicated, and kept for `audit.days` days. Times are UTC. To export all of them, use "
              "`mailctl audit dump`.",
     .manual = "guide/audit-log.md",
-    .examples = "mailctl audit --since 7d\nmailctl audit ann@example.org\nmailctl audit mail purge\n",
+    .examples = "mailctl audit --since 7d\nmailctl audit ann@example.org\nmailctl audit mail purge\n"
+                "mailctl audit --who ann@example.org\n",
     .args = {{"what", ADMIN_LIST, .positional = true,
               .idn = true, .help = "only commands that have these terms in their name or as arguments, at most 4"},
+             {"who", ADMIN_STRING, .idn = true, .help = "only commands run by this actor, as in WHO: an address, `token:NAME` or a login name"},
              SINCE_UNTIL("commands run")},
     .looks = true,
     .head = {{"silent", "NO ANSWER FROM", ADMIN_JOINED}},
@@ -191,4 +196,4 @@ ADMIN_OPERATION(audit, 1510, audit_show,
                 {"command", "COMMAND", ADMIN_TEXT},
                 {"outcome", "OUTCOME", ADMIN_TEXT}},
     .route = {"GET", "/audit", "{commands:[{time_ms:int, node, who, client, command, outcome}], silent:[string]}"},
-    .access = {.roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_FILTERED, .free = "what since until"})
+    .access = {.roles = DOMAIN_ADMIN | AUDITOR, .flags = RULE_FILTERED, .free = "what who since until"})

@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 
+from scenarios.web_logins import logged_in
 from support.api import Api
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.manual import mailctl_lines
@@ -55,6 +56,22 @@ def changes(node, admin):
     wait_for(lambda: re.search(pattern, node.log_text()), 30, node.log_tail)
 
 
+def actors(node, admin):
+    outsider, insider = "operator@elsewhere.example", f"boss@{DOMAIN}"
+    node.ctl("domain", "add", "elsewhere.example")
+    for user in outsider, insider:
+        admin.call("user add", address=user, password=PASSWORD)
+        node.ctl("role", "grant", user, "administrator")
+        logged_in(node, user).call("user unlock", address=ANN)
+    confined = Api.with_token(node, "--domain", DOMAIN)
+
+    def found(api, **args):
+        return [r["who"] for r in api.call("audit", what=["user unlock"], **args)["commands"]]
+    check(found(confined) == ["token:customer", "(outside your domains)", insider], found(confined))
+    for api, who, wanted in (admin, outsider, [outsider]), (confined, insider.upper(), [insider]), (confined, outsider, []):
+        check(found(api, who=who) == wanted, f"--who {who}: {found(api, who=who)}")
+
+
 def reading(t, node, admin, auditor):
     admin.call("mail search", subject="takeover")
     check(outcomes(node, "mail search")[:1] == ["started"], outcomes(node, "mail search"))
@@ -97,7 +114,9 @@ def exports(node, auditor):
         node.ctl(*shlex.split(line.split(">")[0]))
     rows = records(node)
     last = rows[-1]
-    check(auditor_verifies(rows).stdout.split() == [str(last["seq"]), last["hash"]], auditor_verifies(rows))
+    check(auditor_verifies(rows).stdout.split() == ["1", str(last["seq"]), last["hash"]], auditor_verifies(rows))
+    check(auditor_verifies(rows[2:]).stdout.split()[0] == "3", auditor_verifies(rows[2:]))
+    check(auditor_verifies([]).stderr == "no records\n", auditor_verifies([]))
     check(auditor_verifies([r for page in auditor.pages("audit dump") for r in page["records"]]).returncode == 0, "an auditor's export")
     for forged in [*rows[:2], {**rows[2], "who": "somebody"}], rows[:2] + rows[3:], [rows[1], rows[0]]:
         check("broken at record" in auditor_verifies(forged).stderr, "a forged export passes")
@@ -142,6 +161,9 @@ def losses(t, cluster, rows):
     node = restored_node(cluster, backup)
     after = records(node)
     check(after[:len(rows)] == rows, "the restored log differs")
+    check(node.ctl("audit", "dump", "--after", str(after[-1]["seq"]), ok=False).returncode == 0, "--after the last record")
+    beyond = node.ctl("audit", "dump", "--after", str(after[-1]["seq"] + 1000), ok=False)
+    check(beyond.returncode and "rolled it back" in beyond.stderr, beyond)
     check("settings set audit.days 0" in [r["command"] for r in after], after[-3:])
     check(json.loads(node.ctl("audit", "verify", "--json").stdout)["first"] == 1, "records have expired")
 
@@ -156,6 +178,7 @@ def run(t):
     reading(t, node, admin, auditor)
     t.say("changes are recorded with their outcome, and reading before it happens")
     large_import(node)
+    actors(node, admin)
     rows = exports(node, auditor)
     t.say(f"the manual's script verifies {len(rows)} records")
     without_quorum(t, cluster)
