@@ -36,14 +36,26 @@ static void sieve_get(struct store_view *v, uint64_t account, struct store_sieve
 
 /* ---- the report ---- */
 
-/* command: of mailctl, to which the address is appended; may be NULL. */
+/* command: of mailctl, to which the address is appended; may be NULL. A note is one line. */
 static void todo_add(json_t *report, const char *code, const char *text, const char *command)
 {
     const char *address = json_string_value(json_object_get(report, "address"));
+    json_t *notes = json_object_get(report, "notes");
     json_array_append_new(json_object_get(report, "todo"), json_pack("{s:s, s:s}", "code", code, "text", text));
-    json_array_append_new(json_object_get(report, "notes"),
-                          command ? json_sprintf("To do: %s\n    mailctl %s %s", text, command, address)
-                                  : json_sprintf("To do: %s", text));
+    json_array_append_new(notes, json_sprintf("To do: %s", text));
+    if (command)
+        json_array_append_new(notes, json_sprintf("    mailctl %s %s", command, address));
+}
+
+static void token_reviews_add(json_t *report)
+{
+    const json_t *names = json_object_get(report, "api_tokens");
+    if (json_array_size(names) > 0)
+        todo_add(report, "review-token-audit", "Review in the audit log what the revoked API tokens did.", NULL);
+    for (size_t i = 0; i < json_array_size(names); i++)
+        json_array_append_new(
+            json_object_get(report, "notes"),
+            json_sprintf("    mailctl audit --who token:%s", json_string_value(json_array_get(names, i))));
 }
 
 static json_t *revocation_report(const struct admin_call *c, struct store_view *v, const struct store_account *a)
@@ -53,6 +65,7 @@ static json_t *revocation_report(const struct admin_call *c, struct store_view *
     if (json_integer_value(json_object_get(report, "other_api_tokens")))
         todo_add(report, "revoke-api-tokens", "Ask an administrator to revoke the API tokens that the user has made.",
                  "user credentials revoke");
+    token_reviews_add(report);
     if (!account_has_provider(v, a))
         return report;
     todo_add(report, "end-provider-sessions",
@@ -90,7 +103,7 @@ static void reviews_add(json_t *report, struct store_view *v, uint64_t account, 
     if (shares.found)
         todo_add(report, "review-shares", "Review who has access to the user's mailboxes.", "share list");
     if (role_stored(v, account).n)
-        todo_add(report, "review-audit", "The user has a role: review their changes in the audit log.", "audit");
+        todo_add(report, "review-audit", "The user has a role: review their changes in the audit log.", "audit --who");
     todo_add(report, "review-queue", "Release or cancel the user's held messages, if there are any.",
              "queue list --sender");
 }

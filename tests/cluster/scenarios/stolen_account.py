@@ -9,7 +9,7 @@ import time
 from scenarios.app_passwords import login, refused, wait_closed
 from scenarios.totp import enrolled
 from scenarios.web_logins import data, logged_in
-from support.api import Api
+from support.api import Api, Problem
 from support.cluster import PASSWORD, TOP, check, needs, wait_for
 from support.credentials import Provider
 from support.dns import Dns
@@ -56,6 +56,57 @@ def new_password(node):
     check(data(node, "user", "lock", robert)["still_valid"]["api_tokens"] == ["laptop"], "a lock does not name the token")
     said = node.ctl("user", "remove", robert, "--yes").stdout
     check("API tokens" in said, said)
+
+
+def link_status(node, secret):
+    try:
+        Api(node, source="127.0.9.3").call("link show", secret=secret)
+        return 200
+    except Problem as problem:
+        return problem.status
+
+
+def links_of_tokens(node):
+    maker, programs = "eve@example.org", {}
+    user_add(node, maker)
+    node.ctl("role", "grant", maker, "administrator")
+    web = logged_in(node, maker)
+    for name in "first", "second", "third":
+        programs[name] = Api(node, web.call("token add", name=name)["token"])
+
+    def link(name):
+        return programs[name].call("user reset-link", address=BOB)["path"].rsplit("/", 1)[1]
+
+    def expect(secret, status, when):
+        got = link_status(node, secret)
+        check(got == status, f"a token's link after {when}: {got}")
+
+    secret = link("first")
+    node.ctl("user", "lock", maker)
+    expect(secret, 200, "a lock of the token's maker")
+    node.ctl("token", "remove", "first")
+    node.ctl("token", "add", "first")
+    expect(secret, 404, "the token was replaced")
+
+    secret = link("second")
+    said = node.ctl("user", "secure", maker, "--yes").stdout
+    expect(secret, 404, "user secure")
+    commands = [line.split()[1:] for line in said.splitlines() if line.startswith("    mailctl audit")]
+    check([c[-1] for c in commands] == ["token:second", "token:third", maker] and "\\u" not in said, said)
+    for words, wanted in (commands[0], f"user reset-link {BOB}"), (commands[2], "token add"):
+        rows = data(node, *words)["commands"]
+        check({r["who"] for r in rows} == {words[-1]} and any(r["command"].startswith(wanted) for r in rows), rows)
+
+    node.ctl("user", "unlock", maker)
+    password_set(node, maker)
+    programs["last"] = Api(node, logged_in(node, maker).call("token add", name="last")["token"])
+    secret = link("last")
+    node.ctl("role", "revoke", maker)
+    Api.with_token(node, "--role", "helpdesk").call("user credentials revoke", address=maker)
+    expect(secret, 404, "a revocation that leaves the token")
+    secret = link("last")
+    node.ctl("user", "remove", maker, "--yes")
+    expect(secret, 200, "the removal of the token's maker")
 
 
 def steal(cluster, user):
@@ -142,6 +193,7 @@ def before_finalize(t):
     cluster.wait_well()
     node = cluster.nodes[0]
     node.ctl("domain", "add", "gate.example")
+    node.ctl("domain", "add", "local.example")
     node.ctl("oidc", "set", "gate.example", "--issuer", provider.issuer, "--audience", "mail")
     with Slapd(t.folder("slapd")) as slapd:
         slapd.add_user("ann", user)
@@ -158,6 +210,9 @@ def before_finalize(t):
             check(not report["password"] and "change-directory-password" in codes(report["todo"]), report)
             node.ctl("user", "unlock", user)
             check(token_login(node, user, token) == ("refused" if finalized else "accepted"), f"the token, finalized: {finalized}")
+            secret = Api.with_token(node, name="gate").call("user invite", address="new@local.example")["path"].rsplit("/", 1)[1]
+            node.ctl("token", "remove", "gate")
+            check(link_status(node, secret) == (404 if finalized else 200), f"a removed token's link, finalized: {finalized}")
             node.ctl("upgrade", "finalize", "--yes")
         issued = int(time.time()) + 1
         check(token_login(node, user, provider.token(user, issued)) == "accepted", "a new token is refused")
@@ -176,6 +231,7 @@ def run(t):
     for user in ANN, BOB, CY:
         user_add(node, user)
     new_password(node)
+    links_of_tokens(node)
     by_the_helpdesk(cluster)
     through_a_death(cluster)
     login_problems(node)
