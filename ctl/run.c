@@ -321,7 +321,7 @@ static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
         return CTL_FAILED;
     if ((strcmp(o->verb->name, "user export") == 0 || strcmp(o->verb->name, "restore") == 0 ||
          strcmp(o->verb->name, "storage backup restore") == 0) &&
-        lost)
+        (lost || json_integer_value(json_object_get(data, "over_quota_users")) > 0))
         return CTL_FAILED;
     if (strcmp(o->verb->name, "domain check") == 0)
         return json_integer_value(json_object_get(data, "missing")) ||

@@ -35,8 +35,10 @@ struct restoring {
     struct waiter waiter;
     struct repair repair;
     struct backup_progress progress;
-    uint64_t account; /* the living one */
-    bool made;        /* just now */
+    uint64_t account;                /* the living one */
+    bool made;                       /* just now */
+    const struct store_account *was; /* in the backup */
+    bool quota_raised;
     struct retained retained;
     int rc;
     /* Of the mailbox under way. */
@@ -83,6 +85,31 @@ static int account_set(struct restoring *r, const struct store_account *a)
     int rc = u.has_locked || u.has_held || u.has_keep_days ? send(r, &c, &id, &voters) : 0;
     mem_free(u.address);
     return rc;
+}
+
+/* A full account is normally above its quota. raised: with room for all that it had, in addition to the quota. */
+static int quota_set(struct restoring *r, bool raised)
+{
+    const struct store_account *a = r->was;
+    Merlion__UserSet u = MERLION__USER_SET__INIT;
+    Merlion__Command c = MERLION__COMMAND__INIT;
+    uint64_t id, voters;
+    u.address = account_identity_address(r->s->store, r->account, a->address);
+    u.has_quota = u.has_quota_messages = true;
+    u.quota_bytes = a->quota_bytes + (raised && a->quota_bytes ? a->used_bytes : 0);
+    u.quota_messages_as_all = !raised && a->own_messages == STORE_AS_ALL;
+    u.quota_messages = raised || u.quota_messages_as_all ? 0 : a->own_messages;
+    c.op_case = MERLION__COMMAND__OP_USER_SET;
+    c.user_set = &u;
+    r->quota_raised = raised;
+    int rc = send(r, &c, &id, &voters);
+    mem_free(u.address);
+    return rc;
+}
+
+static bool is_over_quota(int rc)
+{
+    return rc == ERR_QUOTA || rc == ERR_MESSAGES;
 }
 
 static int account_make(struct restoring *r, const struct store_account *a)
@@ -182,6 +209,10 @@ static int batch_append(struct restoring *r, uint64_t *voters_r)
     c.op_case = MERLION__COMMAND__OP_APPEND;
     c.append = &ap;
     int rc = ap.n_messages ? send(r, &c, &id, voters_r) : 0;
+    if (is_over_quota(rc) && r->made && !r->quota_raised) {
+        rc = quota_set(r, true);
+        rc = rc ? rc : send(r, &c, &id, voters_r);
+    }
     arena_close(&a);
     return rc;
 }
@@ -388,11 +419,16 @@ static int account_restore(struct restoring *r, const struct store_account *was)
     if (r->account == 0 && (r->rc = account_make(r, was)) != 0)
         return r->rc;
     r->address = was->address;
+    r->was = was;
     r->retained = (struct retained){
         .services = r->s, .waiter = &r->waiter, .e = r->e, .account = r->account, .since_ms = r->o->since_ms};
     if ((r->rc = retained_load(&r->retained)) == 0)
         store_mailbox_each(r->view, was->id, mailbox_next, r);
     message_index_close(&r->retained.index);
+    int rc = r->quota_raised ? quota_set(r, false) : 0;
+    if (rc)
+        r->rc = err_set(r->e, rc, "the quota of %.*s was raised for the restore, and could not be set back: %s",
+                        (int)was->address.n, (const char *)was->address.p, err_text(rc));
     if (r->rc == 0 && !r->made && r->o->account && !r->o->mailbox && !r->o->to && !is_part(r->o))
         r->rc = scripts_restore(&(struct scripts_restore){r->s, &r->waiter, r->view, r->e}, was->id, r->account, false);
     return r->rc;
@@ -412,6 +448,10 @@ static int one_restore(struct restoring *r)
     int rc = account_look(r, &was);
     if (rc == 0)
         rc = account_restore(r, &was);
+    if (is_over_quota(rc)) {
+        struct err_detail why = *r->e;
+        return err_set(r->e, rc, "%s was not restored completely: %s", r->o->account, why.text);
+    }
     if (rc == 0 && r->o->message && r->result->restored + r->result->present + r->result->lost == 0)
         return err_set(r->e, ERR_NOTFOUND, "restore point %s has no message %s for this user", point, r->o->message);
     return rc;
@@ -427,6 +467,10 @@ static bool account_next(void *arg, const struct store_account *was)
         r->rc = 0;
     } else if (r->rc == 0 && (r->account || was->created_ms >= r->o->since_ms)) {
         account_restore(r, was);
+    }
+    if (is_over_quota(r->rc)) {
+        r->o->over_quota(r->o->arg, was->address, r->e->text);
+        r->rc = 0;
     }
     return r->rc == 0;
 }

@@ -22,6 +22,8 @@ struct restore_order {
     bool into_new_account; /* also restore into a different account that now has the same address */
     /* Called, when all accounts are restored, for each address that now belongs to a different account or to an alias. */
     void (*skipped)(void *arg, struct slice address);
+    /* The same for each account that a quota or a limit kept from being restored completely. */
+    void (*over_quota)(void *arg, struct slice address, const char *why);
     void *arg;
 };
 struct restore_result {

@@ -8,7 +8,7 @@ enum { SKIPPED_LISTED_MAX = 200 }; /* keeps the answer below ADMIN_LINE_MAX */
 
 struct skipped {
     json_t *notes;
-    json_int_t n;
+    json_int_t n, over_quota;
 };
 
 static void skipped_add(void *arg, struct slice address)
@@ -19,12 +19,31 @@ static void skipped_add(void *arg, struct slice address)
                                                   ": the address now belongs to a different account or to an alias."));
 }
 
+static void over_quota_add(void *arg, struct slice address, const char *why)
+{
+    struct skipped *s = arg;
+    if (s->over_quota++ < SKIPPED_LISTED_MAX)
+        json_array_append_new(s->notes, json_sprintf("%.*s was not restored completely: %s.", (int)address.n,
+                                                     (const char *)address.p, why));
+}
+
+static const char quota_hint[] = "Raise the quota or limit of the user or the domain, and run the restore again.";
 static const char reused_hint[] = "If the user was removed and added again, and is the same person, restore with "
                                   "--user ADDRESS --into-new-account. An alias must be removed first.";
 
-static void result_explain(struct flow *f, const struct restore_order *o, const struct restore_result *r, bool skipped)
+static void result_explain(struct flow *f, const struct restore_order *o, const struct restore_result *r,
+                           const struct skipped *s)
 {
-    if (skipped)
+    bool skipped = s->n + s->over_quota > 0;
+    if (r->account_made)
+        flow_note(f, json_sprintf("Re-created %s. The password, app passwords and forward from the time of the backup "
+                                  "are in effect again, even if they were changed or revoked later.",
+                                  o->account ? o->account : "removed users"));
+    if (s->over_quota)
+        flow_note(f, json_string(quota_hint));
+    if (f->status == ERR_QUOTA || f->status == ERR_MESSAGES)
+        f->hint = quota_hint;
+    if (s->n)
         flow_note(f, json_string(reused_hint));
     if (r->subfolders_left)
         flow_note(f, json_sprintf("Subfolders that were not restored: %llu. To include them, add --subfolders.",
@@ -65,6 +84,7 @@ static void restore_work(struct flow *f)
                                     .scratch = f->scratch,
                                     .into_new_account = flow_flag(f, "into_new_account"),
                                     .skipped = skipped_add,
+                                    .over_quota = over_quota_add,
                                     .arg = &skipped};
     struct restore_result r;
     f->place.place.salvage = &f->place.reading;
@@ -76,7 +96,8 @@ static void restore_work(struct flow *f)
                   (json_int_t)r.present, "repaired", (json_int_t)r.repaired, "lost", (json_int_t)r.lost, "account_made",
                   r.account_made, "skipped_users", skipped.n, "subfolders_left_out", (json_int_t)r.subfolders_left,
                   "losses_file", r.losses.messages ? r.losses.path : NULL, "notes", skipped.notes);
-    result_explain(f, &o, &r, skipped.n > 0);
+    json_object_set_new(f->answer, "over_quota_users", json_integer(skipped.over_quota));
+    result_explain(f, &o, &r, &skipped);
 }
 
 /* ---- main loop ---- */
@@ -116,9 +137,11 @@ static void restore(struct admin_call *c)
     {"present", "THERE ALREADY", ADMIN_NUMBER}, \
     {"repaired", "BODIES REPAIRED", ADMIN_NUMBER}, \
     {"lost", "NOT IN THE BACKUP", ADMIN_NUMBER}, \
-    {"skipped_users", "USERS SKIPPED", ADMIN_NUMBER}
+    {"skipped_users", "USERS SKIPPED", ADMIN_NUMBER}, \
+    {"over_quota_users", "USERS OVER QUOTA", ADMIN_NUMBER}
 
-/* Result: {restored, present, repaired, lost, account_made, skipped_users, subfolders_left_out, losses_file, notes}. */
+/* Result: {restored, present, repaired, lost, account_made, skipped_users, over_quota_users, subfolders_left_out,
+ * losses_file, notes}. */
 ADMIN_OPERATION(restore, 1290, restore,
     .name = "restore",
     .summary = "Restore users, a mailbox or a message from a backup",
@@ -128,7 +151,8 @@ ADMIN_OPERATION(restore, 1290, restore,
              "--since and --until select by the time a message was saved to its mailbox, not by its date. "
              "--mailbox leaves out subfolders, and says so, unless --subfolders is given.\n\n"
              "The exit status is 1 if a message could not be restored. `restore-losses.csv` in the node's data directory "
-             "then lists them.\n\n"
+             "then lists them. It is also 1 if a restore of all users has named users who are over quota, and continued with "
+             "the others.\n\n"
              "Mail belongs to an account, not to its address. If the address now belongs to a different account, a "
              "restore of all users skips it and says so, and --user is refused. --into-new-account overrides that.\n\n"
              "To restore a whole cluster, see `maild restore` in maild(8).",

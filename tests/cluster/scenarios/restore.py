@@ -162,6 +162,40 @@ def reused_address(node, folder, reused, aliased, removed):
     check(restore(node, folder + "-later", "--user", removed)["present"] == 1, "a later backup does not fit")
 
 
+def full_users(node, folder):
+    full, later = users = "a-full@quota.example", "b-later@quota.example"
+    node.ctl("domain", "add", "quota.example")
+    node.ctl("settings", "set", "quota.warnings", "no")
+    for user in users:
+        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+        node.ctl("user", "retention", user, "0")
+        c = Imap(node, user)
+        for i in range(3):
+            c.append("INBOX", message(str(i) * 500))
+        c.logout()
+    node.ctl("user", "quota", full, "1K")
+    node.ctl("backup", folder)
+    for user in users:
+        c = Imap(node, user)
+        expunge(c, "INBOX")
+        c.logout()
+    r = node.ctl("restore", folder, "--json", ok=False)
+    said = json.loads(r.stdout)
+    check(r.returncode == 1 and said["over_quota_users"] == 1 and any(full in note for note in said["notes"]), r)
+    expect(node, later, {"INBOX": 3}, "after a user who is over quota")
+    r = node.ctl("restore", folder, "--user", full, ok=False)
+    check(r.returncode and full in r.stderr and "over quota" in r.stderr, r)
+
+    def quotas():
+        return {key: value for key, value in json.loads(node.ctl("user", "show", full, "--json").stdout).items() if "quota" in key}
+    before = quotas()
+    node.ctl("user", "remove", full, "--yes")
+    said = node.ctl("restore", folder, "--user", full).stdout
+    check(f"Re-created {full}" in said and "forward" in said, said)
+    expect(node, full, {"INBOX": 3}, "a full user was re-created")
+    check(quotas() == before and 1024 in before.values(), f"{quotas()}, and before: {before}")
+
+
 def other_cluster(t, folder, user):
     """The first account of each cluster has the same id."""
     cluster = t.cluster(nodes=1)
@@ -178,5 +212,6 @@ def run(t):
     since(node, folder, users[0])
     with_undelete(node, folder, users[1])
     reused_address(node, folder, *users[2:])
+    full_users(node, folder + "-full")
     cluster.verify()
     other_cluster(t, folder, users[0])
