@@ -306,6 +306,8 @@ static void group_report(json_t *data, const char *key, const struct user_group 
 static void purge_report(const struct purge *p, json_t *data)
 {
     struct buf undo = {0};
+    json_object_set_new(data, "waiting_copies", json_integer((json_int_t)p->scan.waiting));
+    mail_scan_waiting_note(&p->scan, json_object_get(data, "notes"));
     group_report(data, "held", &p->held,
                  "On legal hold, so purged mail leaves their mailboxes but stays recoverable until the hold ends: ");
     group_report(data, "unretained", &p->unretained,
@@ -521,7 +523,7 @@ ADMIN_OPERATION(mail_purge, 1530, purge,
     .unasked = "dry_run",
     .route = {"POST", "/mail/purge",
               "{" MATCHED_FIELDS ", purged:int, held:" USER_GROUP_RESULT ", unretained:" USER_GROUP_RESULT ", over_retention_limit:" USER_GROUP_RESULT ", "
-              "purge:string|null, undo:string|null}"},
+              "waiting_copies:int, purge:string|null, undo:string|null}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED | RULE_SENSITIVE, BY_USER_OR_DOMAIN,
                .free = MAIL_CRITERIA_NAMES " dry_run"})
 

@@ -10,6 +10,7 @@
 #include "node/search/texts/texts.h"
 #include "protocol/mime/summary.h"
 #include "store/domains.h"
+#include "store/waiting.h"
 
 #include <stdlib.h>
 
@@ -216,17 +217,31 @@ static void accounts_confine(struct mail_scan *s, struct store_view *v)
     buf_close(&ids);
 }
 
-static bool account_enter(struct walk *w)
+static bool account_enter(struct walk *w, uint64_t account)
 {
     const struct mail_scan *s = w->scan;
     w->rows++;
-    if (store_account_get(w->view, s->position.account, &w->account) ||
+    if (store_account_get(w->view, account, &w->account) ||
         (s->principal && !access_manages(w->view, s->principal, &w->account)))
         return false;
     struct slice address = w->account.address;
     /* Either name may be an alias: during a rename, some users still have the old one. */
     return !s->domain || slice_eq(store_domain_primary(w->view, slice_from(address, slice_find(address, '@') + 1)),
                                   store_domain_primary(w->view, slice_str(s->domain)));
+}
+
+/* Excess copies do not count: they only wait for their bounce. */
+static bool waiting_count(void *arg, const struct store_queue_destination *d)
+{
+    struct walk *w = arg;
+    struct mail_scan *s = w->scan;
+    char name[WAITING_DESTINATION_SIZE];
+    uint64_t account = waiting_account(d->name);
+    if (slice_eq(d->name, waiting_destination(account, false, name)) &&
+        (!s->accounts || bsearch(&account, s->accounts, s->account_n, sizeof account, by_id_ascending)) &&
+        account_enter(w, account))
+        s->waiting += d->waiting + d->held + d->leased;
+    return true;
 }
 
 static int candidates_find(struct mail_scan *s)
@@ -237,11 +252,15 @@ static int candidates_find(struct mail_scan *s)
         return rc;
     if (!s->accounts && s->principal && access_is_confined(s->principal))
         accounts_confine(s, w.view);
+    if (!s->begun && !s->retained && !s->expiry_ms)
+        store_queue_destination_from(w.view, SLICE_LITERAL(WAITING_PREFIX), SLICE_LITERAL(""), waiting_count, &w);
+    s->begun = true;
     while (!s->walk_done && !walk_is_full(&w)) {
         if (s->account_done || s->position.account == 0)
             s->position = (struct mail_position){.account = account_next(&w)};
         s->walk_done = s->position.account == 0;
-        s->account_done = s->walk_done || !account_enter(&w) || (s->retained ? retained_walk : mailboxes_walk)(&w);
+        s->account_done = s->walk_done || !account_enter(&w, s->position.account) ||
+                          (s->retained ? retained_walk : mailboxes_walk)(&w);
     }
     store_view_close(&w.view);
     return 0;

@@ -52,11 +52,13 @@ struct mail_scan {
     /* Totals. */
     uint64_t examined, examined_bytes;
     uint64_t unreadable; /* bodies that no reachable node has */
+    uint64_t
+        waiting; /* copies in the queue for the accounts (store/waiting.h), at the first step; they are not examined */
 
     /* Private. hit[next .. candidate_n) wait for the text search. */
     unsigned next, candidate_n, kept_n;
     struct arena arena;
-    bool account_done, walk_done;
+    bool begun, account_done, walk_done;
     struct mail_scan_mailboxes {
         uint64_t account, *id;
         size_t n, cap;

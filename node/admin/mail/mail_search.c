@@ -70,7 +70,10 @@ static void search_free(struct search *s)
 static json_t *page_make(const struct search *s)
 {
     json_t *notes = json_array(), *data = json_pack("{s:O, s:o}", "mail", s->rows, "notes", notes);
+    json_object_set_new(data, "waiting_copies", json_integer((json_int_t)s->scan.waiting));
     mail_scan_notes(&s->scan, notes);
+    if (!s->has_more || s->shown >= s->limit) /* the last page */
+        mail_scan_waiting_note(&s->scan, notes);
     if (s->has_more && s->shown >= s->limit)
         json_array_append_new(notes, json_string("More messages match: raise or omit --limit."));
     else if (s->has_more)
@@ -155,6 +158,6 @@ ADMIN_OPERATION(mail_search, 1520, search,
                 {"from", "FROM", ADMIN_TEXT},
                 {"subject", "SUBJECT", ADMIN_TEXT},
                 {"message_id", "MESSAGE-ID", ADMIN_TEXT}},
-    .route = {"POST", "/mail/search", "{mail:[{user, uid:int, " MESSAGE_FIELDS "}], after?}"},
+    .route = {"POST", "/mail/search", "{mail:[{user, uid:int, " MESSAGE_FIELDS "}], waiting_copies:int, after?}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
                .free = MAIL_CRITERIA_NAMES " limit after"})

@@ -114,3 +114,12 @@ void mail_scan_notes(const struct mail_scan *s, json_t *notes)
                                                   "node has their body: %llu. See mailctl status.",
                                                   (unsigned long long)s->unreadable));
 }
+
+void mail_scan_waiting_note(const struct mail_scan *s, json_t *notes)
+{
+    if (s->waiting)
+        json_array_append_new(notes, json_sprintf("Warning: copies that wait in the queue for full mailboxes were not "
+                                                  "examined, and will be delivered later: %llu. Find them with mailctl "
+                                                  "queue list, and delete them with mailctl queue cancel.",
+                                                  (unsigned long long)s->waiting));
+}

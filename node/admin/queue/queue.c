@@ -184,16 +184,34 @@ struct control {
 
 static void control_next(struct control *k);
 
+static const char *spared_text(const struct queue_scan *s)
+{
+    return s->shows_hold ? "copies that wait for a user on legal hold cannot be canceled"
+                         : "copies that wait for this user cannot be canceled";
+}
+
+static json_t *control_answer(const struct control *k)
+{
+    const struct queue_scan *s = k->scan;
+    json_t *data = json_pack("{s:o}", "messages", queue_json_number(k->changed));
+    if (s->spared)
+        json_object_update_new(
+            data, json_pack("{s:o, s:[o]}", "skipped", queue_json_number(s->spared), "notes",
+                            json_sprintf("Skipped %llu: %s.", (unsigned long long)s->spared, spared_text(s))));
+    return data;
+}
+
 static void control_end(struct control *k, int status, const char *why)
 {
     struct admin_call *c = k->scan->call;
     log_event(LOG_INFO, "admin", LOG_S("verb", c->request.verb->name), LOG_U("messages", k->changed));
     if (status)
-        admin_fail(c, status, status == ERR_NOTFOUND ? "see: mailctl queue list" : "see: mailctl status",
+        admin_fail(c, status,
+                   status == ERR_NOTFOUND || status == ERR_DENIED ? "see: mailctl queue list" : "see: mailctl status",
                    k->changed ? "%s (%llu messages were changed before the error)" : "%s", why,
                    (unsigned long long)k->changed);
     else
-        admin_ok(c, json_pack("{s:o}", "messages", queue_json_number(k->changed)));
+        admin_ok(c, control_answer(k));
     queue_scan_free(k->scan);
     mem_free(k);
 }
@@ -265,6 +283,8 @@ static void control_found(struct queue_scan *s)
     k->action = action_of(s->call->request.verb->name);
     if (s->status)
         control_end(k, s->status, "cannot read the metadata store");
+    else if (s->filter.id_n && buf_len(&s->found) == 0 && s->spared)
+        control_end(k, ERR_DENIED, spared_text(s));
     else if (s->filter.id_n && buf_len(&s->found) == 0)
         control_end(k, ERR_NOTFOUND, "none of these messages is in the queue");
     else
@@ -274,8 +294,10 @@ static void control_found(struct queue_scan *s)
 static void control_now(struct admin_call *c)
 {
     struct queue_scan *s = queue_scan_new(c, control_found);
-    if (s)
-        queue_scan_start(s);
+    if (!s)
+        return;
+    s->spares_held = action_of(c->request.verb->name) == MERLION__QUEUE_CONTROL__ACTION__CANCEL;
+    queue_scan_start(s);
 }
 
 /* Nothing named would be everything: that is said out loud. */
@@ -512,12 +534,13 @@ ADMIN_OPERATION(queue_cancel, 1240, queue_control,
     .name = "queue cancel",
     .summary = "Delete messages from the queue, without a bounce",
     .about = "The messages are permanently deleted, and their senders are not notified. A message whose delivery is "
-             "in progress may still arrive. Select messages by queue ID, with the filters, or with --all.",
+             "in progress may still arrive. Copies that wait for a user on legal hold are skipped. "
+             "Select messages by queue ID, with the filters, or with --all.",
     .manual = "guide/outbound-queue.md",
     .examples =
         "mailctl queue cancel 1042\nmailctl queue cancel --sender ann@example.org --domain example.com --yes\n",
     .args = QUEUE_CHOICE,
     .columns = QUEUE_CHANGED,
     .confirm = "Permanently delete these messages from the queue?",
-    .route = {"POST", "/queue/cancel", "{messages:int}"},
+    .route = {"POST", "/queue/cancel", "{messages:int, skipped?:int}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = QUEUE_CHOICE_NAMES " all"})

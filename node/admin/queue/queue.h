@@ -35,6 +35,9 @@ struct queue_scan {
     uint64_t limit, matched;
     json_t *rows;     /* of queue list; NULL: only ids are wanted */
     struct buf found; /* matching items: struct queue_found */
+    bool spares_held; /* leave the waiting copies of users on legal hold out of `found` */
+    uint64_t spared;
+    bool shows_hold; /* the principal may know of the hold of one of those */
     int status;
     void (*done)(struct queue_scan *s); /* main loop; frees s */
 };

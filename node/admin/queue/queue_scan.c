@@ -131,12 +131,23 @@ static bool reply_see(void *arg, const struct store_queue_reply *r)
     return last->n < 2 || buf_len(&last->named) < SHOWN_TEXT_MAX;
 }
 
+static const char *waiting_reply(struct store_view *v, const struct store_queue_leg *l)
+{
+    struct store_account account;
+    char name[WAITING_DESTINATION_SIZE];
+    if (store_account_get(v, waiting_account(l->destination), &account))
+        return "5.2.2 the user was removed: bounces when it expires";
+    return slice_eq(l->destination, waiting_destination(account.id, true, name))
+               ? "5.2.2 over quota, and too much is waiting: bounces"
+               : "4.2.2 over quota: delivered when the mailbox has room";
+}
+
 /* Replies that differ are each shown with their recipient. */
 static json_t *reply_json(const struct queue_scan *s, const struct store_queue_leg *l)
 {
     struct last_replies last = {.leg = l, .wanted = s->filter.recipient, .first = SLICE_LITERAL("")};
     if (s->item.flags & QUEUE_LOCAL)
-        return json_string("4.2.2 over quota: delivered when the mailbox has room");
+        return json_string(waiting_reply(s->view, l));
     uint32_t finished = l->state == QUEUE_LEASED ? l->attempts - 1 : l->attempts;
     store_queue_reply_each(s->view, l->item, l->leg, finished, reply_see, &last);
     json_t *text = queue_json_text(text_cut(last.n > 1 ? buf_slice(&last.named) : last.first, SHOWN_TEXT_MAX));
@@ -172,9 +183,28 @@ static void leg_row(struct queue_scan *s, const struct store_queue_leg *l)
     json_array_append_new(s->rows, row);
 }
 
+/* The account that the item waits for, or else its submitter. */
+static bool owner_find(struct store_view *v, const struct store_queue_item *item, struct store_account *account_r)
+{
+    struct store_queue_leg l;
+    bool waits = (item->flags & QUEUE_LOCAL) && store_queue_leg(v, item->id, 1, &l) == 0;
+    return store_account_get(v, waits ? waiting_account(l.destination) : item->account, account_r) == 0;
+}
+
+/* Counts the item if it is spared. */
+static bool item_spare(struct queue_scan *s)
+{
+    struct store_account owner;
+    if (!s->spares_held || !(s->item.flags & QUEUE_LOCAL) || !owner_find(s->view, &s->item, &owner) || !owner.held)
+        return false;
+    s->spared++;
+    s->shows_hold |= access_sees_hold(&s->call->principal, owner.id);
+    return true;
+}
+
 static void item_found(struct queue_scan *s)
 {
-    if (!s->taken)
+    if (!s->taken && !item_spare(s))
         buf_append(&s->found, &(struct queue_found){s->item.id, s->item.legs}, sizeof(struct queue_found));
     s->taken = true;
 }
@@ -212,14 +242,6 @@ static bool leg_reach(void *arg, const struct store_queue_leg *l)
     struct reach *k = arg;
     store_queue_recipient_each(k->view, l->item, l->leg, recipient_reach, k);
     return k->all;
-}
-
-/* The account that the item waits for, or else its submitter. */
-static bool owner_find(struct store_view *v, const struct store_queue_item *item, struct store_account *account_r)
-{
-    struct store_queue_leg l;
-    bool waits = (item->flags & QUEUE_LOCAL) && store_queue_leg(v, item->id, 1, &l) == 0;
-    return store_account_get(v, waits ? waiting_account(l.destination) : item->account, account_r) == 0;
 }
 
 bool queue_item_in_reach(struct store_view *v, const struct principal *p, const struct store_queue_item *item)

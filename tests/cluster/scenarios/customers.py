@@ -82,6 +82,36 @@ def full_members(w):
         w.ctl("user", "quota", user, "0")
 
 
+def waiting_copies(w):
+    leaver = "lee@a.example"
+    w.user(leaver)
+    w.ctl("alias", "add", "all@b.example", ANN, AMY, leaver, BOB)
+    w.send("filler", "sam@spf.example", leaver, size=3000)
+    for user in ANN, AMY, leaver:
+        w.ctl("user", "quota", user, "1K")
+    w.send("phishing", "sam@spf.example", "all@b.example")
+    queued(w, 3)
+    a, b = staff(w, "a.example"), staff(w, "b.example")
+    for operation in "mail search", "mail purge":
+        for api, scope, n in (a, {}, 3), (a, {"user": [ANN]}, 1), (b, {}, 0):
+            said = api.call(operation, subject="phishing", **scope)
+            check(said["waiting_copies"] == n and any("queue cancel" in note for note in said.get("notes", [])) == (n > 0), said)
+
+    w.ctl("user", "remove", leaver, "--yes")
+    check(sorted("has room" in r["reply"] for r in w.queue()) == [False, True, True], w.queue())
+    w.ctl("user", "hold", ANN)
+    said = json.loads(w.ctl("queue", "cancel", "--all", "--yes", "--json").stdout)
+    check((said["messages"], said["skipped"]) == (2, 1) and "legal hold" in said["notes"][0], said)
+    problem = a.refused("queue cancel", ids=[str(r["id"]) for r in w.queue()])
+    check(problem.status == 403 and [r["recipients"] for r in w.queue()] == [[ANN]], f"{problem} {w.queue()}")
+    w.ctl("user", "release", ANN, "--yes")
+    w.ctl("queue", "cancel", "--all", "--yes")
+    queued(w, 0)
+    w.ctl("alias", "remove", "all@b.example", "--yes")
+    for user in ANN, AMY:
+        w.ctl("user", "quota", user, "0")
+
+
 def private_targets(w):
     w.ctl("alias", "add", "board@b.example", "later@far.example")
     w.ctl("alias", "add", "relay@a.example", "board@b.example")
@@ -174,7 +204,7 @@ def run(t):
         w.ctl("domain", "add", domain)
     for user in ANN, AMY, BOB:
         w.user(user)
-    for part in full_members, private_targets, protected_addresses, renames, next_owner:
+    for part in full_members, waiting_copies, private_targets, protected_addresses, renames, next_owner:
         part(w)
         t.say(part.__name__)
     w.cluster.verify()
