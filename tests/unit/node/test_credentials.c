@@ -114,7 +114,7 @@ static void only_the_exact_link_works_until_it_expires(void **state)
     struct buf stored = {0};
     (void)state;
     assert_int_equal(store_account_get(v, ann, &account), 0);
-    link_generate(v, &(struct link_request){LINK_RESET, &account, ann, 1, EXPIRES_MS}, text, &stored);
+    link_generate(v, &(struct link_request){LINK_RESET, &account, ann, {0}, 1, EXPIRES_MS}, text, &stored);
     assert_memory_equal(buf_slice(&stored).p, "\1\2\x88\x13\0\0\0\0\0\0", buf_len(&stored) - BODY_HASH_SIZE);
     attribute_put(link_owner(ann), SLICE_LITERAL(LINK_ATTRIBUTE), buf_slice(&stored));
     struct slice secret = slice_str(text);
@@ -153,7 +153,7 @@ static void from_format_4_a_link_ends_with_a_restore(void **state)
     struct link link;
     struct buf stored = {0};
     (void)state;
-    link_generate(v, &(struct link_request){LINK_ADMINISTRATOR, NULL, ann, 1, EXPIRES_MS}, text, &stored);
+    link_generate(v, &(struct link_request){LINK_ADMINISTRATOR, NULL, ann, {0}, 1, EXPIRES_MS}, text, &stored);
     assert_memory_equal(buf_slice(&stored).p, "\2\3\x88\x13\0\0\0\0\0\0", 10);
     assert_true(slice_eq(slice_from(buf_slice(&stored), 10 + BODY_HASH_SIZE + 8),
                          SLICE_LITERAL("\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0")));
