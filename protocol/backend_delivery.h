@@ -101,6 +101,7 @@ struct delivery_envelope {
     struct slice client, user; /* the client's IP address; the authenticated submitter, if any */
     bool junk;
     bool sender_verified; /* by a login, relay.networks, SPF or DKIM */
+    bool trusted;         /* From may be forged, and only a trust entry has let the message in */
     bool relayed;         /* from a client in relay.networks: what goes to the queue is signed */
     bool scored;
     double score; /* the spam filter's */

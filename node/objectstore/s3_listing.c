@@ -88,6 +88,8 @@ static void page_visit(const struct listing *l)
     const struct slice prefix = buf_slice(&l->prefix);
     for (size_t i = 0; i < l->page.n; i++) {
         const struct s3_entry *entry = &l->page.entries[i];
+        if (!entry->key.p)
+            continue;
         const struct slice name = slice_from(entry->key, l->name_at);
         const bool wanted = l->of_versions ? slice_eq(entry->key, prefix) && entry->version.n
                                            : slice_eq(slice_first(entry->key, prefix.n), prefix);

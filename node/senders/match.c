@@ -203,8 +203,12 @@ struct sender_match sender_match_find(struct sender_matcher *m, struct slice rec
         if (match.outcome == SENDER_NEUTRAL)
             match_widen(&match, cached_match(m, &m->home, OWNER_DOMAIN, sender_address_domain(user.address)));
     }
-    if (match.outcome == SENDER_NEUTRAL)
-        match_widen(&match, cached_match(m, &m->addressed, OWNER_DOMAIN, sender_address_domain(recipient)));
+    if (match.outcome == SENDER_NEUTRAL) {
+        struct sender_match addressed = cached_match(m, &m->addressed, OWNER_DOMAIN, sender_address_domain(recipient));
+        /* An alias does not lend its domain's trust to the users of another domain. */
+        if (account == 0 || !m->sender->forged || addressed.outcome != SENDER_ALLOWED)
+            match_widen(&match, addressed);
+    }
     if (match.outcome == SENDER_NEUTRAL)
         match_widen(&match, cached_match(m, &m->cluster, OWNER_CLUSTER, SLICE_LITERAL("cluster")));
     return match;

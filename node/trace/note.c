@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/hash.h"
+#include "protocol/mime/idn.h"
 
 enum { NUMBER = 0x80, BODY_HEAD = 7, VARINT_MAX = 10 };
 
@@ -175,7 +176,7 @@ static struct slice bare(struct slice id)
     return id.n && id.p[id.n - 1] == '>' ? slice_first(id, id.n - 1) : id;
 }
 
-static uint64_t key_of(enum key_class c, struct slice text)
+static uint64_t key_of_spelling(enum key_class c, struct slice text)
 {
     uint8_t b[1 + NOTE_TEXT_MAX];
     if (c == KEY_MESSAGE_ID)
@@ -187,6 +188,18 @@ static uint64_t key_of(enum key_class c, struct slice text)
         b[1 + i] = (c == KEY_ADDRESS || c == KEY_DOMAIN) && o >= 'A' && o <= 'Z' ? (uint8_t)(o | 0x20) : o;
     }
     return checksum64(slice_make(b, 1 + n));
+}
+
+/* All spellings of an internationalized name have one key. */
+static uint64_t key_of(enum key_class c, struct slice text)
+{
+    if ((c != KEY_ADDRESS && c != KEY_DOMAIN) || idn_is_ascii(text))
+        return key_of_spelling(c, text);
+    struct buf normal = {0};
+    idn_form_write(text, IDN_NFC, &normal);
+    uint64_t key = key_of_spelling(c, buf_slice(&normal));
+    buf_close(&normal);
+    return key;
 }
 
 uint64_t note_key_text(enum note_tag tag, struct slice text)

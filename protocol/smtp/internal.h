@@ -103,6 +103,7 @@ struct smtp_transaction {
     const char *refusal; /* screening has refused the message */
     uint64_t *allowed;   /* sorted. If not NULL, the message is junk for all other accounts */
     size_t allowed_n;
+    bool trusted; /* as in struct delivery_envelope */
 };
 
 /* A submission whose From is not the user's (sender.c). */

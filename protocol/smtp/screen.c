@@ -215,8 +215,10 @@ static void outcomes_apply(struct smtp *m, const struct sender_screening *s)
         t->refusal = smtp_screen_refusal_text(count[SENDER_BLOCKED] ? SENDER_BLOCKED : SENDER_RESTRICTED);
         return;
     }
+    const enum check_verdict verdict = m->check.verdict;
     if (m->passage.checked && count[SENDER_ALLOWED] > 0 && verdict_relax(&m->check, count[SENDER_NEUTRAL] == 0))
         t->allowed = arena_alloc(&t->arena, count[SENDER_ALLOWED] * sizeof *t->allowed);
+    t->trusted = s->sender.forged && m->check.verdict < verdict;
     if (t->allowed)
         junk_quarantine(t, s);
     if ((drops || t->allowed) && (!m->passage.checked || m->check.verdict < CHECK_DEFER))

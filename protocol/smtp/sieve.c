@@ -64,6 +64,7 @@ void smtp_sieve_begin(struct smtp *m, bool junk)
         .user = slice_str(smtp_submits(m) ? m->session.user : NULL),
         .junk = junk,
         .sender_verified = smtp_submits(m) || (checked && m->check.sender_authenticated),
+        .trusted = m->tx.trusted,
         .relayed = smtp_is_relayed(m),
         .scored = checked && m->check.scored,
         .score = checked ? m->check.score : 0,

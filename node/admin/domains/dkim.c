@@ -182,7 +182,8 @@ ADMIN_OPERATION(domain_sign, 190, domain_sign,
     .about = "Generates an RSA and an Ed25519 DKIM key. Outbound mail is signed with a key only once its record is in "
              "DNS, so mail is not affected while you publish the records.\n\n"
              "--rotate generates new keys. Publish their records in addition to the old ones, and remove the old "
-             "records a week later.",
+             "records a week later.\n\n"
+             "A domain alias has its own keys. If it was added before the domain had any, run this command for it too.",
     .manual = "guide/dkim.md",
     .examples =
         "mailctl domain sign example.org\nmailctl domain dns example.org\nmailctl domain sign example.org --rotate\n",

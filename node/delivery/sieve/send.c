@@ -9,6 +9,7 @@
 #include "node/mailstore/command/command_queue.h"
 #include "node/outbound/from_domain.h"
 #include "node/runtime/address.h"
+#include "node/senders/match.h"
 #include "protocol/backend_delivery.h"
 #include "protocol/sieve/compose.h"
 #include "protocol/smtp/trace.h"
@@ -269,6 +270,31 @@ static bool is_active(struct sieve_delivery *d, uint64_t id)
            !store_account_suspended(d->store, id);
 }
 
+static struct slice account_domain(struct store_view *store, uint64_t id)
+{
+    struct store_account account;
+    return store_account_get(store, id, &account) == 0 ? sender_address_domain(account.address) : SLICE_LITERAL("");
+}
+
+/* A user's trust in a sender must not get forged mail past the checks of another local domain. */
+static bool other_domains_trust(struct sieve_delivery *d, const struct visit *v)
+{
+    const struct write *w = d->config.write;
+    const struct recipients *r = d->recipients;
+    const struct sender_identity sender = {.client = arena_str(&d->arena, w->envelope->client),
+                                           .envelope = arena_str(&d->arena, w->sender),
+                                           .envelope_authenticated = w->envelope->sender_verified,
+                                           .forged = true};
+    const struct slice own = account_domain(d->store, v->account);
+    struct sender_matcher matcher = {.view = d->store, .sender = &sender};
+    bool all = true;
+    for (unsigned i = 0; all && i < r->account_n; i++)
+        all = slice_eq(own, account_domain(d->store, r->accounts[i])) ||
+              sender_match_find(&matcher, r->named[i], r->accounts[i]).outcome == SENDER_ALLOWED;
+    sender_matcher_close(&matcher);
+    return all;
+}
+
 /* Finds the recipients. Returns NULL, or why the message is not sent. */
 static const char *redirect_check(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a,
                                   bool by_operator, bool *self_r)
@@ -283,6 +309,8 @@ static const char *redirect_check(struct sieve_delivery *d, const struct visit *
         refusal = sieve_redirect_refusal(&compose, a->redirect.address);
     if (!refusal)
         refusal = recipient_add(d, a->redirect.address);
+    if (!refusal && d->config.write->envelope->trusted && !v->generated && !other_domains_trust(d, v))
+        refusal = "From may be forged, and the recipient does not trust the sender";
     if (refusal)
         return refusal;
     *self_r = loops_cut(r, v);

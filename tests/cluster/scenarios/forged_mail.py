@@ -158,6 +158,24 @@ def trusted_lists(w):
     check('"list.example": "trust"' in w.run("export").stdout.replace('":"', '": "'), "a trust entry is not exported")
 
 
+def other_domains(w):
+    """What one customer trusts does not reach another's users by an alias or a forward."""
+    cy, source = "cy@customer.example", "127.0.11.1"
+    w.run("domain add customer.example")
+    w.node.ctl("user", "add", cy, "--password-stdin", text=PASSWORD + "\n")
+    w.imap[cy] = Imap(w.node, cy)
+    for line in f"sender trust {source} --for customer.example", f"alias add in@customer.example {BOB}", f"user forward {cy} {BOB}":
+        w.run(line)
+    w.expect("550", "pat@strict.example", source, to=("in@customer.example",))
+    w.expect("INBOX", "pat@strict.example", source, to=(cy,))
+    w.traced("the recipient does not trust the sender")
+    check(not any(w.id.encode() in message for _, message in w.imap[BOB].fetch_all("INBOX")[1]), "forged mail is forwarded")
+    w.run(f"sender trust {source} --for {BOB}")
+    w.imap[cy] = w.imap["in@customer.example"] = w.imap[BOB]
+    for address in cy, "in@customer.example":
+        w.expect("INBOX", "pat@strict.example", source, to=(address,))
+
+
 def report_send(w, days_ago, count, result, source=MAILER):
     begin = int(time.time()) - days_ago * DAY
     xml = (f"<feedback><report_metadata><org_name>Mailer</org_name><report_id>{days_ago}</report_id><date_range><begin>{begin}</begin>"
@@ -213,7 +231,7 @@ def before_finalize(t):
 def run(t):
     needs("python3-dkim")
     w = World(t)
-    for part in (actions, disguises, exemptions, trusted_lists, advice):
+    for part in (actions, disguises, exemptions, trusted_lists, other_domains, advice):
         part(w)
         t.say(part.__name__)
     before_finalize(t)

@@ -1,4 +1,5 @@
 """Internationalized names: how they are shown, that every spelling is accepted, and when mail needs SMTPUTF8."""
+import contextlib
 import json
 import re
 import unicodedata
@@ -130,6 +131,10 @@ def protocols(node):
     imap.do("LOGIN {} {}", nfd("Jürgen").encode(), PASSWORD.encode())  # with logins.domain
     found = imap.status("INBOX")["MESSAGES"]
     check(found == 2 * len(spellings("jürgen@")), f"{found} messages")
+    with contextlib.suppress(Refused), contextlib.closing(Smtp(node, "smtp")) as smtp:
+        smtp.send("traced@far.example", [f"nobody@{nfd(DOMAIN)}"], b"From: a@far.example\r\n\r\ntext\r\n")
+    for term in DOMAIN, f"nobody@{ASCII}":
+        wait_for(lambda: "refused" in node.ctl("trace", term, "traced@far.example").stdout, 30, f"trace {term} misses the refusal")
 
 
 def sender_entries(node):
