@@ -95,7 +95,7 @@ def run(t):
     cluster = t.cluster(settings=[f"store.state_max_mb={LIMIT_MB}"])
     heavy, user = cluster.add_users(2)
     ledger = Ledger()
-    cluster.fill({heavy: LIMIT_MB * 1400, user: 10})
+    cluster.fill({heavy: LIMIT_MB * 1250, user: 10})  # 730 to 820 bytes each, depending on how the pages split
     pids = [n.pid() for n in cluster.nodes]
     said, taken = None, 0
     while not said:
