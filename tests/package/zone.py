@@ -31,13 +31,16 @@ class Zone:
     def publish(self, machine):
         """Replaces the domain's records with those that `mailctl domain dns` prints, and returns that text."""
         text = machine.feed(f"mailctl domain dns {DOMAIN}", "")
-        for name in self.printed:
-            del self.dns.records[name]
+        for name, records in self.printed.items():
+            others = [record for record in self.dns.records.pop(name) if record not in records]
+            if others:
+                self.dns.records[name] = others
         self.printed = {}
         for line in text.splitlines():
             for name, record in zone_line(line).items():
                 self.printed.setdefault(name, []).append(record)
-        self.dns.records.update(self.printed)
+        for name, records in self.printed.items():
+            self.dns.records[name] = self.dns.records.get(name, []) + records
         return text
 
     def mx_hosts(self):
