@@ -64,7 +64,7 @@ bool token_record_decode(struct slice stored, struct token_record *t_r)
     t_r->expires_ms = (int64_t)read_u64(&r);
     t_r->created_by = read_bytes(&r, ADMIN_ACTOR_MAX);
     t_r->grant = r.in;
-    if (!known || r.failed)
+    if (!known || r.failed || (version == RECORD_WITH_MAKER && t_r->maker == 0))
         return false;
     memcpy(t_r->hash.b, hash.p, hash.n);
     return true;
