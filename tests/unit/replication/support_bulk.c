@@ -72,8 +72,14 @@ void bulk_up(struct cluster *c, unsigned i)
 {
     struct node *n = &c->n[i];
     struct err_detail e = {0};
+    /* An address of this process alone, so that no other test takes the port of a node that is stopped. */
+    const unsigned pid = (unsigned)getpid();
+    char host[16];
+    char any_port[24];
+    snprintf(host, sizeof host, "127.%u.%u.%u", 1 + (pid >> 16 & 0x7f), pid >> 8 & 0xff, pid & 0xff);
+    snprintf(any_port, sizeof any_port, "%s:0", host);
     struct bulk_config config = {.identity = &n->id,
-                                 .listen = n->address[0] ? n->address : "127.0.0.1:0",
+                                 .listen = n->address[0] ? n->address : any_port,
                                  .blobs = n->blobs,
                                  .store = n->state.s,
                                  .dead_ms = DEAD_MS,
@@ -85,7 +91,7 @@ void bulk_up(struct cluster *c, unsigned i)
     if (rv != 0)
         print_error("%s\n", e.text);
     assert_int_equal(rv, 0);
-    snprintf(n->address, sizeof(n->address), "127.0.0.1:%u", bulk_port(n->bulk));
+    snprintf(n->address, sizeof(n->address), "%s:%u", host, bulk_port(n->bulk));
 }
 
 void blobs_open(struct node *n)
