@@ -1,0 +1,165 @@
+/* The JSON values of JMAP. Pure. */
+#include "protocol/jmap/json.h"
+
+#include "base/err.h"
+#include "base/utc.h"
+#include "base/utf8.h"
+#include "protocol/mime/date.h"
+
+enum { VALUE_BYTES = 64, MEMBER_BYTES = 80, CONTAINER_BYTES = 224 }; /* jansson's allocations */
+
+json_t *jmap_text(struct slice text)
+{
+    if (utf8_valid(text) && slice_find(text, 0) == text.n)
+        return json_stringn_nocheck(text.n ? (const char *)text.p : "", text.n);
+    struct buf valid = {0};
+    while (text.n) {
+        int32_t code = 0;
+        int n = utf8_step(text.p, text.n, &code);
+        if (n > 0 && code != 0)
+            buf_append(&valid, text.p, (size_t)n);
+        else
+            utf8_append_replacement(&valid);
+        text = slice_from(text, n > 0 ? (size_t)n : 1);
+    }
+    json_t *value = json_stringn_nocheck((const char *)buf_slice(&valid).p, buf_len(&valid));
+    buf_close(&valid);
+    return value;
+}
+
+struct slice jmap_slice(const json_t *value)
+{
+    return slice_make(json_string_value(value), json_string_length(value));
+}
+
+json_t *jmap_null_if_empty(json_t *value)
+{
+    if (json_array_size(value) || json_object_size(value))
+        return value;
+    json_decref(value);
+    return json_null();
+}
+
+bool jmap_strings_have(const json_t *array, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (slice_eq(jmap_slice(json_array_get(array, i)), slice_str(text)))
+            return true;
+    return false;
+}
+
+/* ---- dates ---- */
+
+json_t *jmap_utc_date(int64_t ms)
+{
+    static const int64_t first = -30610224000000, last = 253402300799000; /* the years with four digits */
+    char text[UTC_TEXT_SIZE];
+    return json_string(utc_text(ms < first ? first : ms > last ? last : ms, UTC_RFC3339, text));
+}
+
+static void literal_read(struct reader *r, char c)
+{
+    if (read_u8(r) != (uint8_t)c)
+        r->failed = true;
+}
+
+/* after: the character that must follow, or 0. */
+static unsigned number_read(struct reader *r, size_t digits, unsigned max, char after)
+{
+    uint64_t n = 0;
+    if (slice_u64(read_exact(r, digits), max, &n) != 0)
+        r->failed = true;
+    if (after)
+        literal_read(r, after);
+    return (unsigned)n;
+}
+
+static unsigned fraction_read(struct reader *r)
+{
+    if (r->failed || r->in.n == 0 || r->in.p[0] != '.')
+        return 0;
+    literal_read(r, '.');
+    unsigned ms = 100 * number_read(r, 1, 9, 0);
+    for (unsigned unit = 10; !r->failed && r->in.n && r->in.p[0] >= '0' && r->in.p[0] <= '9'; unit /= 10)
+        ms += unit * number_read(r, 1, 9, 0);
+    return ms;
+}
+
+static int32_t zone_read(struct reader *r)
+{
+    uint8_t sign = read_u8(r);
+    if (sign == 'Z')
+        return 0;
+    r->failed |= sign != '+' && sign != '-';
+    unsigned hours = number_read(r, 2, 23, ':');
+    int32_t seconds = (int32_t)(hours * 3600 + number_read(r, 2, 59, 0) * 60);
+    return sign == '-' ? -seconds : seconds;
+}
+
+/* date-time of RFC 3339 section 5.6, with upper-case letters. */
+bool jmap_date_parse(struct slice text, int64_t *ms_r, int32_t *zone_r)
+{
+    struct reader r = {.in = text};
+    int32_t year = (int32_t)number_read(&r, 4, 9999, '-');
+    unsigned month = number_read(&r, 2, 12, '-');
+    unsigned day = number_read(&r, 2, 31, 'T');
+    int64_t seconds = 3600 * (int64_t)number_read(&r, 2, 23, ':');
+    seconds += 60 * (int64_t)number_read(&r, 2, 59, ':');
+    seconds += number_read(&r, 2, 60, 0);
+    unsigned ms = fraction_read(&r);
+    int32_t zone = zone_read(&r);
+    if (r.failed || r.in.n || month == 0 || day == 0)
+        return false;
+    int64_t days = mime_day_of(year, month, day);
+    if (month < 12 && days >= mime_day_of(year, month + 1, 1))
+        return false;
+    *ms_r = (days * 86400 + seconds - zone) * 1000 + ms;
+    if (zone_r)
+        *zone_r = zone;
+    return true;
+}
+
+/* ---- pointers ---- */
+
+bool jmap_pointer_next(struct slice *pointer, struct buf *token)
+{
+    struct slice text = slice_first(*pointer, slice_find(*pointer, '/'));
+    *pointer = text.n < pointer->n ? slice_from(*pointer, text.n + 1) : (struct slice){0};
+    buf_clear(token);
+    (void)buf_reserve(token, text.n + 1); /* jansson finds no key at a null pointer */
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] != '~')
+            buf_append_byte(token, text.p[i]);
+        else if (++i < text.n && (text.p[i] == '0' || text.p[i] == '1'))
+            buf_append_byte(token, text.p[i] == '0' ? '~' : '/');
+        else
+            return false;
+    }
+    return true;
+}
+
+/* ---- size and text ---- */
+
+size_t jmap_json_size(const json_t *value, size_t max)
+{
+    if (!json_is_array(value) && !json_is_object(value))
+        return VALUE_BYTES + json_string_length(value);
+    json_t *container = (json_t *)(uintptr_t)value;
+    size_t size = CONTAINER_BYTES;
+    for (size_t i = 0; size <= max && i < json_array_size(value); i++)
+        size += jmap_json_size(json_array_get(value, i), max - size);
+    for (void *at = json_object_iter(container); size <= max && at; at = json_object_iter_next(container, at))
+        size += MEMBER_BYTES + json_object_iter_key_len(at) + jmap_json_size(json_object_iter_value(at), max - size);
+    return size;
+}
+
+static int text_append(const char *text, size_t n, void *out)
+{
+    buf_append(out, text, n);
+    return 0;
+}
+
+void jmap_json_write(const json_t *value, struct buf *out)
+{
+    ENSURE(json_dump_callback(value, text_append, out, JSON_COMPACT | JSON_ENCODE_ANY) == 0);
+}

@@ -1,0 +1,50 @@
+/* A /query or /queryChanges (RFC 8620 sections 5.5 and 5.6), as its data type sees it. Pure.
+ *
+ * The type passes the ids of all matching records, in order, to jmap_query_add until that returns false. The frame applies
+ * position, anchor and limit, counts, and works out the changes. For a negative position or anchorOffset it runs the query twice.
+ * The query state is the type's state. */
+#ifndef PROTOCOL_JMAP_QUERY_H
+#define PROTOCOL_JMAP_QUERY_H
+
+#include "protocol/jmap/limits.h"
+#include "protocol/jmap/type.h"
+
+/* The collationAlgorithms of the session (RFC 4790). The first is the default. */
+enum jmap_collation { JMAP_UNICODE_CASEMAP, JMAP_ASCII_CASEMAP, JMAP_OCTET, JMAP_COLLATIONS };
+extern const char *const jmap_collation_names[JMAP_COLLATIONS];
+
+struct jmap_comparator {
+    unsigned property; /* index into the type's `sorts` */
+    bool is_ascending;
+    enum jmap_collation collation;
+    const json_t *json; /* for further members, such as "keyword" */
+};
+
+struct jmap_query {
+    json_t *filter; /* checked against the type's `conditions`; NULL: all records match */
+    struct jmap_comparator sort[JMAP_COMPARATORS_MAX];
+    size_t sort_n;
+
+    /* The type may set these before it adds the first id. */
+    bool has_total; /* it knows the total without counting, so the frame stops at the end of the window */
+    uint64_t total;
+    bool is_immutable; /* filter and sort use only properties that never change */
+
+    /* The frame's. */
+    bool (*take)(struct jmap_query *q, const char *id); /* false: it needs no more */
+    uint64_t index;                                     /* of the id that is being added */
+    bool wants_total, is_satisfied;
+};
+
+/* False: the frame needs no more ids. Does not use the call, so it may run on the compute pool. */
+bool jmap_query_add(struct jmap_query *q, const char *id);
+
+/* Evaluates the operators of a checked filter, which may be NULL. `test` gets each property of each condition. */
+bool jmap_filter_matches(const json_t *filter, bool (*test)(void *arg, const char *name, const json_t *value),
+                         void *arg);
+/* Checks a filter, which may be NULL, and resolves its creation ids. For methods such as SearchSnippet/get. */
+bool jmap_filter_check(struct jmap_call *c, json_t *filter, const struct jmap_field *conditions);
+/* For the frames: fills in filter, sort and wants_total from the arguments. */
+bool jmap_query_parse(struct jmap_call *c, struct jmap_query *q_r);
+
+#endif
