@@ -126,6 +126,8 @@ struct backend_view_ops {
     int (*expunged)(struct backend_view *v, uint64_t mailbox, uint64_t since, struct uid_set *set);
     /* The parsed form of a message (protocol/mime/summary.h) by its message_info.email_id. 0 or ERR_NOTFOUND. */
     int (*summary)(struct backend_view *v, uint64_t email_id, struct slice *summary_r);
+    /* A message's thread (RFC 8474 5.2). 0, or a NULL member: it has none, as in an account that has never used JMAP. */
+    uint64_t (*thread)(struct backend_view *v, uint64_t mailbox, uint32_t uid);
     /* By which POP3 clients know messages that came from another server, ascending; all others are known by their UIDs. Stops when
      * each returns false. NULL: there are none. */
     void (*uidls)(struct backend_view *v, uint64_t mailbox, uint32_t first, uint32_t last,
