@@ -37,6 +37,7 @@
 #include "node/listener/visit.h"
 #include "node/http/page/page.h"
 #include "node/http/server.h"
+#include "node/jmap/jmap.h"
 #include "node/outbound/queue/queue.h"
 #include "node/relay/relay.h"
 #include "node/cluster/debts.h"
@@ -115,7 +116,8 @@ struct node {
     struct admin *admin;
     struct admin_host admin_host;
     struct expiry_timer *expiry;
-    struct http_mount api_mounts[API_MOUNT_N];
+    struct http_mount mounts[API_MOUNT_N + JMAP_MOUNT_N];
+    struct jmap_server *jmap;
     struct http_server *http_server;
     struct http *http;
     struct janitor *janitor;
@@ -813,8 +815,9 @@ static int workers_open(struct node *n)
 
 static void http_server_open(struct node *n)
 {
-    api_mounts_init(&n->admin_host, n->api_mounts);
-    n->http_server = http_server_new(&n->loop, n->api_mounts, API_MOUNT_N);
+    api_mounts_init(&n->admin_host, n->mounts);
+    n->jmap = jmap_server_new(&n->limits, n->metrics, n->mounts + API_MOUNT_N);
+    n->http_server = http_server_new(&n->loop, n->mounts, API_MOUNT_N + JMAP_MOUNT_N);
 }
 
 static int http_start(struct node *n, struct err_detail *e)
@@ -1009,6 +1012,7 @@ void node_free(struct node **np)
     storage_monitor_free(&n->storage_monitor);
     page_free(&n->page);
     http_server_free(&n->http_server);
+    jmap_server_free(&n->jmap);
     health_report_free(&n->health_report);
     served_free(&n->served);
     health_close(&n->health);

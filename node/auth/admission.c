@@ -124,7 +124,7 @@ static enum admission app_password_admit(struct store_view *v, struct credential
     c->expires_ms = (int64_t)p->expires * 1000;
     if (has_expired(c, now_ms))
         return DENIED_EXPIRED;
-    return protocol && (p->protocols & login_protocol_bit(protocol)) ? ADMITTED : DENIED_OTHER_PROTOCOL;
+    return protocol && (p->protocols & login_protocol_scopes(protocol)) ? ADMITTED : DENIED_OTHER_PROTOCOL;
 }
 
 static enum admission oauth_token_admit(struct store_view *v, const struct credential *c)

@@ -261,6 +261,7 @@ static void token_checked(struct task *t)
     } else {
         l->token_cache_s = claimed ? c->cache_s : 0; /* the cache cannot name an account */
         l->credential.issued_ms = c->issued_s * 1000;
+        l->request->token_expires_ms = claimed ? 0 : c->expires_s * 1000;
         l->request->account = c->account;
         login_accept(l);
     }

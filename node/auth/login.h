@@ -30,6 +30,7 @@ struct login_request {
     char address[ADDRESS_TEXT_MAX];
     struct login_proof proof;  /* see session_credential.h */
     uint64_t password_version; /* account_password_version, as of the check of a password */
+    int64_t token_expires_ms;  /* of a token that came without a user name; otherwise 0 */
 };
 
 /* On the request's loop. Failures are logged and counted. */

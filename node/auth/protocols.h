@@ -11,15 +11,21 @@ struct login_protocol {
     const char *name; /* for operators */
     const char *attribute;
     const char *session; /* session_ops.protocol */
+    /* NULL, or the protocol whose switch applies while this one has none, and whose app passwords are valid for this one too. */
+    const struct login_protocol *follows;
 };
+/* Earlier releases know neither the switch nor the scope "jmap". */
+enum { STORE_FORMAT_JMAP_LOGIN = 4 };
 /* Ends with name NULL. The order is stored (activity.h). */
 extern const struct login_protocol login_protocols[];
 /* For sets of protocols: bit i is login_protocols[i]. session: session_ops.protocol; 0 if it is none of them. */
 unsigned login_protocol_bit(const char *session);
+/* The same, together with the bit of the protocol that it follows. */
+unsigned login_protocol_scopes(const char *session);
 
 struct protocol_state {
     bool off;
-    const char *set_by; /* "user", "domain" or "default" */
+    const char *set_by; /* "user", "domain", "default", or the name of the protocol that it follows */
 };
 /* A user's own setting overrides the domain's. */
 struct protocol_state protocol_state_of_user(struct store_view *v, const struct store_account *a,

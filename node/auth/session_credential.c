@@ -1,6 +1,7 @@
 #include "node/auth/session_credential.h"
 
 #include "base/hash.h"
+#include "node/auth/second_factor.h"
 #include "node/directory/credential.h"
 #include "store/attributes.h"
 
@@ -23,6 +24,21 @@ struct credential session_credential_unpack(const struct login_proof *p, uint64_
         return (struct credential){.kind = CREDENTIAL_LOCAL_PASSWORD, .account = account};
     return (struct credential){
         .kind = p->bytes[KIND_AT], .account = account, .version = get_le64(p->bytes + VERSION_AT)};
+}
+
+enum admission session_credential_admit(struct store_view *v, struct credential *c, const char *protocol,
+                                        int64_t now_ms)
+{
+    struct web_logins list;
+    if (c->kind != CREDENTIAL_WEB_LOGIN)
+        return credential_admit(v, c, protocol, now_ms);
+    web_logins_get(v, c->account, now_ms, &list);
+    struct credential login = {.kind = c->kind, .account = c->account, .login = web_logins_find(&list, c->version)};
+    if (!login.login)
+        return DENIED_REVOKED;
+    if (second_factor_of_login(v, c->account, login.login) == SECOND_FACTOR_ENROLL)
+        return DENIED_SECOND_FACTOR;
+    return credential_admit(v, &login, protocol, now_ms);
 }
 
 bool account_uses_directory(struct store_view *v, const struct store_account *a, struct slice *config_r)

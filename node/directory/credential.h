@@ -37,6 +37,7 @@ struct credential_check {
     const char *reason; /* for the log, unless status is 0; a static string */
     uint32_t cache_s;   /* how long an accepted credential may be accepted again without a check */
     int64_t issued_s;   /* of an accepted token: its iat, which Entra ID dates five minutes back; 0: it has none */
+    int64_t expires_s;  /* of an accepted token; a minute from now if it has no lifetime left or states none */
     bool unanswered;    /* the password was sent, but no reply came: the directory may have counted a failure */
     /* For a password. lookup_only: read the entry, but send no password; the status is then never 0. */
     bool lookup_only;

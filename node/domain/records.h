@@ -42,7 +42,7 @@ struct domain_source {
 
 enum {
     DOMAIN_SOURCES_MAX = 2 * REPLICATION_MEMBERS_MAX + 32,
-    DOMAIN_RECORDS_MAX = 72 + 5 * REPLICATION_MEMBERS_MAX + DOMAIN_SOURCES_MAX,
+    DOMAIN_RECORDS_MAX = 73 + 5 * REPLICATION_MEMBERS_MAX + DOMAIN_SOURCES_MAX,
 };
 struct domain_records {
     struct arena arena; /* has all texts */

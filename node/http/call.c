@@ -9,15 +9,24 @@ static struct exchange *exchange_of(struct http_call *call)
     return (struct exchange *)(void *)call;
 }
 
+void http_call_uncount(struct http_call *call)
+{
+    struct exchange *x = exchange_of(call);
+    if (x->is_uncounted)
+        return;
+    x->is_uncounted = true;
+    if (x->account)
+        conn_counts_remove(x->server->calls_by_account, x->account);
+    conn_counts_remove(x->server->calls_by_address, x->client);
+    atomic_fetch_sub(&x->server->call_n, 1);
+}
+
 static void call_end(struct exchange *x)
 {
     ENSURE(!x->has_ended);
     x->has_ended = true;
     list_remove(&x->link);
-    if (x->account)
-        conn_counts_remove(x->server->calls_by_account, x->account);
-    conn_counts_remove(x->server->calls_by_address, x->client);
-    atomic_fetch_sub(&x->server->call_n, 1);
+    http_call_uncount(&x->call);
     exchange_unref(x);
 }
 

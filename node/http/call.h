@@ -17,6 +17,7 @@ enum http_surface {
     HTTP_SURFACE_OPERATOR = 1, /* health checks, metrics and the status page */
     HTTP_SURFACE_ACCOUNT = 2,  /* self-service, and the API with the role `user` */
     HTTP_SURFACE_ADMIN = 4,    /* the console, and the API with every role */
+    HTTP_SURFACE_MAIL = 8,     /* JMAP; never on the operator port */
 };
 
 struct http_call {
@@ -46,6 +47,21 @@ bool http_call_admit(struct http_call *call, uint64_t account);
 /* Charges memory that the handler will need until the call ends; once. Returns 0, ERR_BUSY if the account has used up its share,
  * or ERR_UNAVAILABLE if the node has too little. If a smaller holder needs the memory later, the call is gone. */
 int http_call_reserve(struct http_call *call, size_t bytes);
+
+/* ---- for handlers that run on the connection's worker ---- */
+
+struct login_proof;
+struct session;
+/* NULL: the connection has already let go of the call. The session may be freed at any later turn of the loop, unless the handler
+ * counts as one of its operations (session_op_begin). */
+struct session *http_call_session(struct http_call *call);
+/* Until its next request, the connection is a JMAP session of that user (http_session_login). */
+void http_call_login(struct http_call *call, uint64_t account, const char *address, const struct login_proof *proof);
+/* The call no longer counts among those of the node, its address and its account. For an idle stream after http_call_login, which
+ * the limits on connections bound instead. */
+void http_call_uncount(struct http_call *call);
+
+/* ---- the request and the response ---- */
 
 /* While has_more_body, and before the response begins: replaces `body` with the next piece. Unless it is the last one, which may
  * be empty, it has at least `bytes` bytes (not 0; SIZE_MAX: all the rest) and less than 128 KiB more. The client is not read

@@ -71,7 +71,7 @@ struct exchange {
     struct buf response_fields;
     struct exchange_claim reservation;
     http_step *step; /* pending */
-    bool is_streaming, has_ended;
+    bool is_streaming, is_uncounted, has_ended;
 
     pthread_mutex_t lock;    /* for the rest; never held while the budget is called */
     uint64_t account;        /* 0: not admitted. Written by the handler only */

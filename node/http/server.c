@@ -299,6 +299,20 @@ static void on_free(struct http_handler *h)
     mem_free(h);
 }
 
+struct session *http_call_session(struct http_call *call)
+{
+    struct exchange *x = container_of(call, struct exchange, call);
+    ENSURE(x->mount->on_worker);
+    return x->handler ? http_session_base(x->handler->handler.session) : NULL;
+}
+
+void http_call_login(struct http_call *call, uint64_t account, const char *address, const struct login_proof *proof)
+{
+    struct session *s = http_call_session(call);
+    if (s)
+        http_session_login(http_session_of(s), account, address, proof);
+}
+
 void http_server_attach(struct http_server *server, struct http_session *s, unsigned surfaces, struct task_queue *home)
 {
     static const struct http_handler_ops ops = {.begin = on_begin,
@@ -317,7 +331,8 @@ void http_server_attach(struct http_server *server, struct http_session *s, unsi
 struct session *http_server_web_session(void *server, const struct listener_config *c, struct worker *w,
                                         struct session_host *h, const struct session_peer *peer)
 {
-    unsigned surfaces = (c->self_service ? HTTP_SURFACE_ACCOUNT : 0U) | (c->admin ? HTTP_SURFACE_ADMIN : 0U);
+    unsigned surfaces =
+        (c->self_service ? HTTP_SURFACE_ACCOUNT | HTTP_SURFACE_MAIL : 0U) | (c->admin ? HTTP_SURFACE_ADMIN : 0U);
     struct http_session *s =
         http_session_new(h, w->backend, peer, &(struct http_session_options){.idle_ms = HTTP_WEB_IDLE_MS});
     if (surfaces)

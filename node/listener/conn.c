@@ -152,6 +152,7 @@ static const char *const no_quorum_texts[LISTENER_PROTOCOLS] = {
     [LISTENER_POP3] = "-ERR [SYS/TEMP] Server lost contact with its cluster, please reconnect\r\n",
     [LISTENER_SUBMISSION] = "421 4.4.0 Server lost contact with its cluster, please reconnect\r\n",
     [LISTENER_SIEVE] = "BYE (TRYLATER) \"Server lost contact with its cluster, please reconnect\"\r\n",
+    [LISTENER_WEB] = "", /* only while a JMAP user is logged in */
 };
 
 bool conn_quorum_check(struct conn *c)
@@ -160,6 +161,10 @@ bool conn_quorum_check(struct conn *c)
     const char *text = no_quorum_texts[c->listener->config.protocol];
     if (c->state != CONN_SESSION || !text || !o->contact_epoch)
         return false;
+    if (c->listener->config.protocol == LISTENER_WEB && !c->session->user[0]) {
+        c->contact_epoch = 0;
+        return false;
+    }
     uint64_t epoch = o->contact_epoch(o->arg);
     if (c->contact_epoch == 0) { /* a new session */
         c->contact_epoch = epoch;
@@ -262,8 +267,8 @@ static void lives_tell(struct conn *c)
     c->lives_ms = now(c) + most / 2 + get_le32(s->proof.bytes) % (most / 2);
 }
 
-/* Who comes for his mail, or to send, logs in. Who does not keeps the place of somebody who would. An HTTP connection never
- * logs in: its next response is its last. */
+/* Who comes for his mail, or to send, logs in. Who does not keeps the place of somebody who would. An HTTP connection that
+ * has not logged in stays open, but its next response is its last. */
 static bool login_is_late(const struct conn *c)
 {
     enum listener_protocol p = c->listener->config.protocol;
@@ -343,6 +348,8 @@ static struct slice user_refusal_text(enum listener_protocol p)
         return SLICE_LITERAL("-ERR [SYS/TEMP] Too many connections for this user (limits.connections_per_user)\r\n");
     case LISTENER_SIEVE:
         return SLICE_LITERAL("BYE (TRYLATER) \"Too many connections for this user (limits.connections_per_user)\"\r\n");
+    case LISTENER_WEB:
+        return SLICE_LITERAL("HTTP/1.1 429 Too Many Requests\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
     default:
         return SLICE_LITERAL("421 4.7.0 Too many connections for this user (limits.connections_per_user)\r\n");
     }

@@ -23,11 +23,13 @@ static const char *verdict_text(enum admission verdict, enum credential_kind kin
                                               : "the password was changed in the directory";
     case DENIED_REVOKED:
     case DENIED_OTHER_PROTOCOL:
-        return "the app password was revoked";
+        return kind == CREDENTIAL_WEB_LOGIN ? "the web login has ended" : "the app password was revoked";
     case DENIED_EXPIRED:
         return "the app password has expired";
     case DENIED_APP_PASSWORD_REQUIRED:
         return "the user must log in with an app password or a token";
+    case DENIED_SECOND_FACTOR:
+        return "the web login lacks a second factor";
     case DENIED_SUSPENDED:
         return "the user's domain was suspended";
     case DENIED_PROTOCOL_OFF:
@@ -46,7 +48,7 @@ static void first_recheck(struct worker *w, const struct services *services, str
     if (!s || !s->user[0])
         return;
     struct credential credential = session_credential_unpack(&s->proof, s->client.account);
-    enum admission verdict = credential_admit(v, &credential, s->ops->protocol, now_ms);
+    enum admission verdict = session_credential_admit(v, &credential, s->ops->protocol, now_ms);
     if (verdict == ADMITTED)
         logins_expiry_watch(services, (uint32_t)(credential.expires_ms / 1000));
     else

@@ -30,7 +30,8 @@ static void row_add(struct session_visit *v, const struct conn *c)
     const struct session_peer *p = &c->session->peer;
     const struct session_row row = {
         .id = slice_str(p->id),
-        .protocol = slice_str(listener_protocol_name(c->listener->config.protocol)),
+        .protocol = slice_str(c->session->user[0] ? c->session->ops->protocol
+                                                  : listener_protocol_name(c->listener->config.protocol)),
         .client = slice_str(p->address),
         .user = slice_str(c->session->user),
         .tls = slice_str(p->tls ? p->tls_version : ""),

@@ -32,6 +32,8 @@ struct http_session {
     bool between_events; /* in an event stream, where a comment may go */
 };
 
+static const struct session_ops ops, jmap_ops;
+
 static int64_t now_ms(struct http_session *s)
 {
     return s->base.host->now_ms(s->base.host);
@@ -297,6 +299,10 @@ static void request_begin(struct http_session *s)
     const struct http_request *r = request_of(s);
     bool has_body = r->is_chunked || r->length > 0;
     move(s, has_body ? STATE_BODY : STATE_WAITING);
+    if (s->base.ops == &jmap_ops) {
+        s->base.ops = &ops;
+        session_logged_out(&s->base);
+    }
     s->since_ms = now_ms(s);
     s->body_bytes = 0;
     s->is_paused = false;
@@ -444,17 +450,14 @@ static void on_free(struct session *base)
     mem_free(s);
 }
 
-static const struct session_ops ops = {
-    .protocol = "web",
-    .input = on_input,
-    .go_on = on_go_on,
-    .tls_started = do_nothing, /* TLS is on from the first byte, or never */
-    .timed_out = on_timed_out,
-    .shutdown = on_shutdown,
-    .idle_timeout_ms = on_idle_timeout_ms,
-    .close = on_close,
-    .free = on_free,
-};
+/* tls_started: TLS is on from the first byte, or never. */
+#define SESSION_OPS(name)                                                                                              \
+    {                                                                                                                  \
+        .protocol = (name), .input = on_input, .go_on = on_go_on, .tls_started = do_nothing,                           \
+        .timed_out = on_timed_out, .shutdown = on_shutdown, .idle_timeout_ms = on_idle_timeout_ms, .close = on_close,  \
+        .free = on_free                                                                                                \
+    }
+static const struct session_ops ops = SESSION_OPS("web"), jmap_ops = SESSION_OPS("jmap");
 
 struct http_session *http_session_new(struct session_host *host, struct backend *b, const struct session_peer *peer,
                                       const struct http_session_options *o)
@@ -484,10 +487,18 @@ struct session *http_session_base(struct http_session *s)
 
 struct http_session *http_session_of(struct session *s)
 {
-    return s->ops == &ops ? session_of(s) : NULL;
+    return s->ops == &ops || s->ops == &jmap_ops ? session_of(s) : NULL;
 }
 
 void http_session_retire(struct http_session *s)
 {
     s->is_last = true;
+}
+
+void http_session_login(struct http_session *s, uint64_t account, const char *address, const struct login_proof *proof)
+{
+    s->base.ops = &jmap_ops;
+    s->base.client.account = account;
+    s->base.proof = *proof;
+    snprintf(s->base.user, sizeof s->base.user, "%s", address);
 }

@@ -133,6 +133,7 @@ static json_t *call_run(struct jmap_call *c, const json_t *invocation, json_t *i
 {
     *c = (struct jmap_call){.name = json_string_value(json_array_get(invocation, 0)),
                             .args = json_array_get(invocation, 1),
+                            .is_implicit = json_array_size(invocation) == 2,
                             .host = c->host,
                             .responses = c->responses,
                             .created_ids = c->created_ids,
@@ -157,8 +158,8 @@ json_t *jmap_calls_run(struct jmap_call *c, json_t *request, void (*dispatch)(st
             invocation = next;
         }
     }
-    json_t *response = json_pack("{s:o, s:O*}", "methodResponses", c->responses, "createdIds",
-                                 json_is_object(given) ? given : NULL);
+    json_t *response =
+        json_pack("{s:o, s:O*}", "methodResponses", c->responses, "createdIds", json_is_object(given) ? given : NULL);
     json_decref(c->created_ids);
     *c = (struct jmap_call){.host = c->host, .results_bytes = c->results_bytes};
     return response;

@@ -29,6 +29,7 @@ struct jmap_call {
     void *data;                   /* NULL at first: for what the callbacks of a data type share */
     json_t *result, *error;
     json_t *implicit; /* [name, arguments] */
+    bool is_implicit; /* another call has caused this one */
     size_t counted;   /* bytes of the result that jmap_result_count has seen */
     bool has_written; /* set by the host: the call has changed something, or may have */
 

@@ -35,14 +35,10 @@ static void query_respond(struct jmap_call *c, const struct jmap_query *q, json_
 /* ---- /query ---- */
 
 static const struct jmap_field query_args[] = {
-    {.name = "filter", .kind = JMAP_OBJECT},
-    {.name = "sort", .kind = JMAP_OBJECTS},
-    {.name = "position", .kind = JMAP_INT},
-    {.name = "anchor", .kind = JMAP_ID},
-    {.name = "anchorOffset", .kind = JMAP_INT},
-    {.name = "limit", .kind = JMAP_UNSIGNED},
-    {.name = "calculateTotal", .kind = JMAP_BOOLEAN},
-    {0},
+    {.name = "filter", .kind = JMAP_OBJECT},          {.name = "sort", .kind = JMAP_OBJECTS},
+    {.name = "position", .kind = JMAP_INT},           {.name = "anchor", .kind = JMAP_ID},
+    {.name = "anchorOffset", .kind = JMAP_INT},       {.name = "limit", .kind = JMAP_UNSIGNED},
+    {.name = "calculateTotal", .kind = JMAP_BOOLEAN}, {0},
 };
 
 struct window {

@@ -99,6 +99,7 @@ bool jmap_references_resolve(struct jmap_call *c)
     json_object_foreach_safe(c->args, next, key, value)
         if (key[0] == '#' && (!argument_resolve(c, key, resolved) || json_object_del(c->args, key) != 0))
             break;
-    json_object_update_new(c->args, resolved);
+    json_object_update(c->args, resolved);
+    json_decref(resolved);
     return !jmap_failed(c);
 }

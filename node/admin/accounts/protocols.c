@@ -80,6 +80,9 @@ static void protocols_now(struct admin_call *c)
         json_t *data = json_pack("{s:s}", owner_argument(c), arg(c, owner_argument(c)));
         states_show(c, data);
         admin_ok(c, data);
+    } else if (arg(c, "jmap")[0] && strcmp(arg(c, "jmap"), "default") != 0 && admin_format(c) < STORE_FORMAT_JMAP_LOGIN) {
+        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize", "JMAP needs a finalized upgrade to data format %d",
+                   STORE_FORMAT_JMAP_LOGIN);
     } else if (admin_attributes_available(c)) {
         c->after = states_show;
         c->finish = admin_confirm_on_all;
@@ -105,16 +108,17 @@ static void protocols(struct admin_call *c)
 #define PROTOCOL_ARGS \
     PROTOCOL_ARG("imap", "reading mail with IMAP"), PROTOCOL_ARG("pop3", "reading mail with POP3"), \
         PROTOCOL_ARG("submission", "sending mail with SMTP submission"), \
-        PROTOCOL_ARG("managesieve", "editing Sieve scripts")
+        PROTOCOL_ARG("managesieve", "editing Sieve scripts"), \
+        PROTOCOL_ARG("jmap", "reading mail with JMAP (default: as IMAP); sending also needs submission")
 #define PROTOCOL_COLUMNS \
     {{"protocol", "PROTOCOL", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, {"set_by", "SET BY", ADMIN_TEXT}}
 #define PROTOCOLS_FIELDS "protocols:[{protocol, state, set_by}], unreached?:[string]"
-#define PROTOCOL_NAMES "imap pop3 submission managesieve"
+#define PROTOCOL_NAMES "imap pop3 submission managesieve jmap"
 
 ADMIN_OPERATION(domain_protocols, 180, protocols,
     .name = "domain protocols",
     .looks_without_options = true,
-    .summary = "Turn IMAP, POP3, submission or ManageSieve off or on for a domain",
+    .summary = "Turn IMAP, POP3, JMAP, submission or ManageSieve off or on for a domain",
     .about = "Applies to the domain's users who have no setting of their own (`mailctl user protocols`). All protocols "
              "are on by default. Without options, the command shows the current state.\n\n" PROTOCOLS_ABOUT,
     .manual = "guide/users-and-quotas.md",
@@ -128,7 +132,7 @@ ADMIN_OPERATION(domain_protocols, 180, protocols,
 ADMIN_OPERATION(user_protocols, 390, protocols,
     .name = "user protocols",
     .looks_without_options = true,
-    .summary = "Turn IMAP, POP3, submission or ManageSieve off or on for a user",
+    .summary = "Turn IMAP, POP3, JMAP, submission or ManageSieve off or on for a user",
     .about = "A user's own setting overrides that of the domain (`mailctl domain protocols`); `default` removes it. "
              "Without options, the command shows the current state.\n\n" PROTOCOLS_ABOUT,
     .manual = "guide/users-and-quotas.md",

@@ -33,12 +33,15 @@ json_t *user_row(struct store_view *v, const struct store_account *a)
                      last_login ? number(last_login * 1000) : json_null());
 }
 
+/* A protocol that merely follows another is not listed. */
 static json_t *protocols_off(struct store_view *v, const struct store_account *a)
 {
     json_t *names = json_array();
-    for (const struct login_protocol *p = login_protocols; p->name; p++)
-        if (protocol_state_of_user(v, a, p).off)
+    for (const struct login_protocol *p = login_protocols; p->name; p++) {
+        struct protocol_state state = protocol_state_of_user(v, a, p);
+        if (state.off && !(p->follows && strcmp(state.set_by, p->follows->name) == 0))
             json_array_append_new(names, json_string(p->name));
+    }
     return names;
 }
 

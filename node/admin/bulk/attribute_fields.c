@@ -30,7 +30,22 @@ static const char *protocol_read(const char *given, struct buf *out)
             buf_append_str(out, given);
             return NULL;
         }
-    return "imap, pop3, submission or managesieve";
+    return "imap, pop3, jmap, submission or managesieve";
+}
+
+static uint32_t protocol_format(const char *entry)
+{
+    return strcmp(entry, "jmap") == 0 ? STORE_FORMAT_JMAP_LOGIN : 0;
+}
+
+static uint32_t app_passwords_format(struct slice stored)
+{
+    struct app_passwords list;
+    (void)app_passwords_decode(stored, &list);
+    for (unsigned i = 0; i < list.n; i++)
+        if (list.all[i].protocols & login_protocol_bit("jmap"))
+            return STORE_FORMAT_JMAP_LOGIN;
+    return 0;
 }
 
 static const char *on_off_read(const json_t *given, struct buf *out)
@@ -46,9 +61,9 @@ static const char *on_off_read(const json_t *given, struct buf *out)
 const struct attribute_field attribute_fields[] = {
     {"name", SCOPE_USER, DISPLAY_NAME_ATTRIBUTE, .value_read = display_name_read, .advisory = true},
     {"protocols", SCOPE_USER | SCOPE_DOMAIN, PROTOCOL_ATTRIBUTE_PREFIX, .entry_read = protocol_read,
-     .value_read = on_off_read, .notify = true},
+     .value_read = on_off_read, .entry_format = protocol_format, .notify = true},
     {"app_passwords", SCOPE_USER, APP_PASSWORDS_ATTRIBUTE, .value_read = app_passwords_field_read,
-     .value_write = app_passwords_field_write, .objection = app_passwords_field_objection, .notify = true,
+     .value_write = app_passwords_field_write, .objection = app_passwords_field_objection, .format = app_passwords_format, .notify = true,
      .secret = true},
     {"app_password_policy", SCOPE_ANY, APP_PASSWORD_POLICY_ATTRIBUTE, .value_read = app_password_policy_field_read,
      .notify = true},

@@ -18,7 +18,7 @@ uint8_t app_password_protocols_read(const json_t *names)
 {
     unsigned protocols = 0;
     for (unsigned i = 0; !names && login_protocols[i].name; i++)
-        protocols |= 1U << i;
+        protocols |= login_protocols[i].follows ? 0 : 1U << i;
     for (size_t i = 0; i < json_array_size(names); i++) {
         struct slice rest = slice_str(json_string_value(json_array_get(names, i)));
         do {
@@ -75,7 +75,7 @@ static const char *password_add(struct app_passwords *list, json_t *given)
         return "different hashes from mailctl export --hashes";
     p.protocols = app_password_protocols_read(protocols);
     if (!p.protocols)
-        return "protocols as a list of imap, pop3, submission or managesieve";
+        return "protocols as a list of imap, pop3, jmap, submission or managesieve";
     if (!time_read(created, &p.created) || !time_read(expires, &p.expires))
         return "times in milliseconds since 1970, or null";
     memcpy(p.name, name, strlen(name) + 1);

@@ -194,6 +194,7 @@ static bool claims_accept(struct token_check *c, const json_t *claims)
         store_view_close(&v);
     }
     c->expires_s = now_s + result.lifetime_s;
+    c->credential->expires_s = result.lifetime_s ? c->expires_s : now_s + 60;
     if (!refusal)
         return true;
     evidence_set(c, claims, result.claim);

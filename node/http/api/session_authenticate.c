@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "node/admin/access/credentials.h"
 #include "node/auth/second_factor.h"
+#include "node/http/api/cookie.h"
 #include "node/http/api/request.h"
 #include "node/http/api/session.h"
 
@@ -42,6 +43,12 @@ static bool cookie_read(const struct http_call *call, struct web_cookie *cookie_
     return web_cookie_parse(session_cookie_value(call, SESSION_COOKIE), cookie_r);
 }
 
+bool cookie_is_present(const struct http_call *call)
+{
+    struct web_cookie cookie;
+    return cookie_read(call, &cookie);
+}
+
 /* Other schemes are ignored: a proxy in front may ask the browser for a password of its own. */
 static bool bearer_read(const struct http_call *call, struct slice *token_r)
 {
@@ -66,7 +73,7 @@ static bool csrf_read(const struct http_call *call, uint8_t csrf_r[WEB_CSRF_SIZE
     return text.n == 2 * (size_t)WEB_CSRF_SIZE && hex_decode(text, csrf_r, WEB_CSRF_SIZE) == 0;
 }
 
-static bool is_cross_origin(const struct http_call *call)
+bool cookie_is_cross_origin(const struct http_call *call)
 {
     struct slice site = http_call_header(call, "Sec-Fetch-Site");
     struct slice origin = http_call_header(call, "Origin");
@@ -120,7 +127,7 @@ static void csrf_refuse(struct api_request *r)
 
 bool session_origin_check(struct api_request *r)
 {
-    bool cross = is_cross_origin(r->call);
+    bool cross = cookie_is_cross_origin(r->call);
     if (cross)
         api_problem(r, 403, "csrf", NULL, "the request comes from a page of another origin");
     return !cross;
@@ -133,13 +140,14 @@ static int64_t now_ms(const struct api_request *r)
     return replication_clock_ms(r->host->services->replication);
 }
 
-static uint64_t login_find(const struct api_request *r, struct store_view *v, struct web_login *login_r)
+uint64_t cookie_login_find(const struct http_call *call, struct store_view *v, int64_t cluster_ms,
+                           struct web_login *login_r)
 {
     struct web_cookie cookie;
     struct web_logins list;
-    if (!cookie_read(r->call, &cookie))
+    if (!cookie_read(call, &cookie))
         return 0;
-    web_logins_get(v, cookie.account, now_ms(r), &list);
+    web_logins_get(v, cookie.account, cluster_ms, &list);
     const struct web_login *found = web_logins_find_cookie(&list, &cookie);
     if (!found)
         return 0;
@@ -152,7 +160,7 @@ uint64_t session_login_find(const struct api_request *r, struct web_login *login
     struct store_view *v = NULL;
     if (!admin_is_member(r->host) || store_view_open(r->host->services->store, &v) != 0)
         return 0;
-    uint64_t account = login_find(r, v, login_r);
+    uint64_t account = cookie_login_find(r->call, v, now_ms(r), login_r);
     store_view_close(&v);
     return account;
 }
@@ -206,7 +214,7 @@ static int principal_read(const struct api_request *r, struct principal *p_r, st
     if (bearer_read(r->call, &token)) {
         rc = principal_of_token(v, token, clock_wall_ms(), p_r);
     } else {
-        uint64_t account = login_find(r, v, login_r);
+        uint64_t account = cookie_login_find(r->call, v, now_ms(r), login_r);
         rc = account ? session_principal(r, v, account, login_r, p_r) : ERR_DENIED;
     }
     store_view_close(&v);
@@ -225,7 +233,7 @@ bool api_is_still_authorized(const struct api_request *r)
            now.domain_n >= r->principal.domain_n;
 }
 
-static bool csrf_matches(const struct http_call *call, const struct web_login *login)
+bool cookie_csrf_matches(const struct http_call *call, const struct web_login *login)
 {
     uint8_t csrf[WEB_CSRF_SIZE];
     return csrf_read(call, csrf) && CRYPTO_memcmp(csrf, login->csrf, sizeof csrf) == 0;
@@ -248,7 +256,7 @@ static void synced(struct task *t)
         token_refuse(r);
     } else if (rc != 0) {
         session_unauthorized(r, "denied", "log in again", "the login has ended");
-    } else if (login.id && !only_reads(r->call) && !csrf_matches(r->call, &login)) {
+    } else if (login.id && !only_reads(r->call) && !cookie_csrf_matches(r->call, &login)) {
         csrf_refuse(r);
     } else {
         if (login.id && current)

@@ -146,7 +146,7 @@ def programs(cluster):
     check(setup(cluster, node, "/metrics") == setup(cluster, node, "/status.json") == 404, "strangers see what is the operator's")
     dns = node.ctl("domain", "dns", "example.sg").stdout
     for record in ("_imaps._tcp.example.sg. IN SRV 0 1 993 mail.example.sg.", "autoconfig.example.sg. IN CNAME mail.example.sg.",
-                   "_autodiscover._tcp.example.sg. IN SRV 0 1 443 mail.example.sg."):
+                   "_autodiscover._tcp.example.sg. IN SRV 0 1 443 mail.example.sg.", "_jmap._tcp.example.sg. IN SRV 0 1 443 mail.example.sg."):
         check(record in dns, f"{record} is not in {dns}")
 
 

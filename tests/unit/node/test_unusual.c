@@ -105,7 +105,7 @@ static void test_record_format(void **state)
     assert_int_equal(a.network_n, 0);
     buf_close(&value);
     assert_string_equal(login_protocols[POP3].name, "pop3");
-    assert_string_equal(login_protocols[ACTIVITY_PROTOCOLS - 1].name, "managesieve");
+    assert_string_equal(login_protocols[ACTIVITY_PROTOCOLS - 1].name, "jmap");
     assert_null(login_protocols[ACTIVITY_PROTOCOLS].name);
 }
 

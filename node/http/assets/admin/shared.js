@@ -17,7 +17,7 @@ import { href } from "../lib/shell.js";
 export const ROLES = { "auditor": "Auditor", "helpdesk": "Helpdesk", "domain-administrator": "Domain administrator", "administrator": "Administrator" };
 
 /** @type {Record<string, string>} */
-export const PROTOCOLS = { imap: "IMAP", pop3: "POP3", submission: "Submission (SMTP)", managesieve: "ManageSieve" };
+export const PROTOCOLS = { imap: "IMAP", pop3: "POP3", submission: "Submission (SMTP)", managesieve: "ManageSieve", jmap: "JMAP" };
 
 /**
  * Like `can`, for an operation that lower roles may run only to look, or only on their own account.
@@ -181,6 +181,7 @@ export function protocolsCard(operation, owner, editable) {
     return facts(protocols.map(({ protocol, state, set_by }) => [PROTOCOLS[protocol], [
       state === "on" ? badge("On", "good") : badge("Off"),
       level === "user" && set_by === "domain" && muted(" for the whole domain"),
+      set_by === "imap" && muted(" as IMAP"),
     ]]));
   });
   async function change() {

@@ -1,0 +1,217 @@
+/* Authenticates a JMAP request by HTTP Basic (RFC 7617), a bearer token (RFC 6750) or the cookie of a web login. On the request's
+ * coroutine. */
+#include "base/base64.h"
+#include "node/auth/login.h"
+#include "node/auth/second_factor.h"
+#include "node/auth/session_credential.h"
+#include "node/auth/web_login_write.h"
+#include "node/http/api/cookie.h"
+#include "node/jmap/internal.h"
+#include "protocol/backend_auth.h"
+#include "protocol/http/request.h"
+
+#include <stdio.h>
+
+static int64_t now_ms(const struct jmap_context *x)
+{
+    return replication_clock_ms(x->worker->services->replication);
+}
+
+/* ---- refusals: each ends the HTTP call, and returns false ---- */
+
+static bool refuse(struct jmap_context *x, int status, const char *detail)
+{
+    jmap_reply_error(x, status, detail);
+    return false;
+}
+
+/* A browser gets no Basic challenge: it would ask for the password, and then add it to requests that other sites make. */
+static bool challenge(struct jmap_context *x, const char *detail)
+{
+    bool is_browser = http_call_header(x->http, "Sec-Fetch-Site").n > 0;
+    if (!is_browser)
+        http_call_add_header(x->http, "WWW-Authenticate", "Basic realm=\"merlion\", charset=\"UTF-8\"");
+    if (is_browser || backend_accepts_tokens(&x->worker->backend))
+        http_call_add_header(x->http, "WWW-Authenticate", "Bearer realm=\"merlion\"");
+    return refuse(x, 401, detail);
+}
+
+static bool refuse_unavailable(struct jmap_context *x)
+{
+    return refuse(x, 503, "this server has no contact with its cluster; try again");
+}
+
+static bool refuse_protocol(struct jmap_context *x)
+{
+    return refuse(x, 403, "JMAP is turned off for this user or this app password, or the domain is suspended");
+}
+
+static bool credential_check(struct jmap_context *x)
+{
+    enum admission verdict = session_credential_admit(x->view, &x->credential, JMAP_PROTOCOL, now_ms(x));
+    if (verdict == DENIED_PROTOCOL_OFF || verdict == DENIED_SUSPENDED || verdict == DENIED_OTHER_PROTOCOL)
+        return refuse_protocol(x);
+    return verdict == ADMITTED || challenge(x, "the login has ended");
+}
+
+/* From here on the connection is the user's, and is closed like an IMAP session when the credential ends. */
+static bool accept_as(struct jmap_context *x, const struct login_proof *proof)
+{
+    x->client.account = x->account = x->credential.account;
+    http_call_login(x->http, x->credential.account, x->address, proof);
+    return http_call_admit(x->http, x->credential.account) ||
+           refuse(x, 429, "too many requests of this user are in progress; try again");
+}
+
+/* ---- passwords and tokens ---- */
+
+struct check {
+    struct login_request login;
+    struct jmap_call *call;
+};
+
+static void login_done(struct login_request *r)
+{
+    jmap_wake(container_of(r, struct check, login)->call);
+}
+
+static bool login_conclude(struct jmap_context *x, const struct login_request *r)
+{
+    if (r->protocol_off)
+        return refuse_protocol(x);
+    if (r->status == ERR_DENIED)
+        return challenge(x, "the credentials are not valid");
+    if (r->status == ERR_BUSY)
+        return refuse(x, 429, "too many failed logins; try again later");
+    if (r->status != 0)
+        return refuse(x, 503, "the credentials cannot be checked now; try again");
+    x->credential = session_credential_unpack(&r->proof, r->account);
+    x->credential.expires_ms = r->token_expires_ms;
+    snprintf(x->address, sizeof x->address, "%.*s", (int)sizeof x->address - 1, r->address);
+    return accept_as(x, &r->proof);
+}
+
+static bool secret_check(struct jmap_context *x, struct slice user, struct slice secret, bool bearer)
+{
+    struct check check = {.login = {.services = x->worker->services,
+                                    .loop = x->worker->loop,
+                                    .done = login_done,
+                                    .user = user,
+                                    .secret = secret,
+                                    .bearer = bearer,
+                                    .protocol = JMAP_PROTOCOL,
+                                    .client = slice_str(x->http->client),
+                                    .session = x->session->peer.id,
+                                    .gone = &x->client.gone},
+                          .call = &x->call};
+    login_check(&check.login);
+    jmap_wait(&x->call);
+    return login_conclude(x, &check.login);
+}
+
+static bool basic_check(struct jmap_context *x, struct slice encoded)
+{
+    struct buf decoded = {0};
+    bool is_valid = base64_decode(encoded, HTTP_HEAD_MAX, &decoded) == 0;
+    struct slice pair = buf_slice(&decoded);
+    size_t colon = slice_find(pair, ':');
+    if (is_valid && colon < pair.n && slice_find(pair, 0) == pair.n)
+        is_valid = secret_check(x, slice_first(pair, colon), slice_from(pair, colon + 1), false);
+    else
+        is_valid = challenge(x, "the Basic credentials are malformed");
+    buf_wipe(&decoded);
+    return is_valid;
+}
+
+/* ---- web logins ---- */
+
+struct touch {
+    struct web_login_write write;
+    struct jmap_call *call;
+};
+
+static void touched(struct task *t)
+{
+    jmap_wake(container_of(t, struct touch, write.task)->call);
+}
+
+static void login_touch(struct jmap_context *x, const struct web_login *login)
+{
+    struct touch touch = {.write = {.task.run = touched,
+                                    .home = home_of(x->worker),
+                                    .action = WEB_LOGIN_TOUCH,
+                                    .account = x->credential.account,
+                                    .login.id = login->id},
+                          .call = &x->call};
+    jmap_view_close(x);
+    web_login_write_start(x->worker->services, &touch.write);
+    jmap_wait(&x->call);
+}
+
+/* Only a POST keeps the login from expiring, so that an event stream that reconnects does not. */
+static bool cookie_check(struct jmap_context *x)
+{
+    struct web_login login;
+    struct store_account account;
+    bool is_post = strcmp(x->http->method, "POST") == 0;
+    if (!jmap_sync(x))
+        return refuse_unavailable(x);
+    (void)jmap_view_renew(x);
+    uint64_t id = cookie_login_find(x->http, x->view, now_ms(x), &login);
+    if (!id || store_account_get(x->view, id, &account) != 0)
+        return challenge(x, "the login has ended");
+    if (cookie_is_cross_origin(x->http) || (is_post && !cookie_csrf_matches(x->http, &login)))
+        return refuse(x, 403, "the request comes from another origin, or its X-CSRF-Token is missing or wrong");
+    if (second_factor_of_login(x->view, id, &login) == SECOND_FACTOR_ENROLL)
+        return refuse(x, 403, "the user must first set up a second factor");
+    x->credential = (struct credential){.kind = CREDENTIAL_WEB_LOGIN, .account = id, .version = login.id};
+    snprintf(x->address, sizeof x->address, "%.*s", (int)account.address.n, (const char *)account.address.p);
+    struct login_proof proof = session_credential_pack(&x->credential);
+    if (!credential_check(x) || !accept_as(x, &proof))
+        return false;
+    jmap_view_close(x);
+    if (is_post && now_ms(x) >= login.seen_ms + WEB_SEEN_INTERVAL_MS)
+        login_touch(x, &login);
+    return true;
+}
+
+/* ---- all kinds ---- */
+
+static bool format_is_active(const struct jmap_context *x)
+{
+    struct store_position position;
+    store_position(x->worker->services->store, &position);
+    return position.format >= STORE_FORMAT_EMAIL;
+}
+
+bool jmap_authenticate(struct jmap_context *x)
+{
+    struct slice field = http_call_header(x->http, "Authorization"), scheme = slice_word(&field);
+    if (!format_is_active(x) && !(jmap_sync(x) && format_is_active(x)))
+        return refuse(x, 503, "JMAP is available once the operator has finalized the upgrade of the cluster");
+    if (slice_ieq(scheme, SLICE_LITERAL("Basic")))
+        return basic_check(x, slice_trim(field));
+    if (slice_ieq(scheme, SLICE_LITERAL("Bearer")))
+        return secret_check(x, SLICE_LITERAL(""), slice_trim(field), true);
+    return cookie_is_present(x->http) ? cookie_check(x) : challenge(x, "authentication is required");
+}
+
+bool jmap_authenticate_again(struct jmap_context *x)
+{
+    if (!jmap_sync(x))
+        return refuse_unavailable(x);
+    (void)jmap_view_renew(x);
+    return credential_check(x);
+}
+
+/* Only an app password has a scope. The other kinds were admitted a moment ago, and need only the switch. */
+bool jmap_may_send(const struct jmap_call *c)
+{
+    const struct jmap_context *x = jmap_context_of(c);
+    struct credential credential = x->credential;
+    struct store_account account;
+    if (credential.kind == CREDENTIAL_APP_PASSWORD)
+        return credential_admit(x->view, &credential, "submission", now_ms(x)) == ADMITTED;
+    return store_account_get(x->view, credential.account, &account) == 0 &&
+           account_admit(x->view, &account, "submission") == ADMITTED;
+}

@@ -1,0 +1,151 @@
+/* Reads blobs and writes new message bodies. On the request's coroutine. */
+#include "node/jmap/blob.h"
+
+#include "protocol/session.h"
+
+/* ---- finding ---- */
+
+bool jmap_blob_find(struct jmap_call *c, uint64_t account, struct slice id, struct jmap_blob *blob_r)
+{
+    const struct jmap_blob_layer *first = &blob_r->id.layers[0];
+    return jmap_blob_id_parse(id, &blob_r->id) &&
+           store_blob_find(jmap_view(c), account, &blob_r->id.hash, &blob_r->body) == 0 &&
+           (uint64_t)first->at + first->n <= blob_r->body.size;
+}
+
+struct jmap_blob jmap_blob_of_email(const struct store_email *e)
+{
+    return (struct jmap_blob){.id.hash = e->hash,
+                              .body = {.size = e->size, .content = e->content, .handle = e->handle}};
+}
+
+bool jmap_blob_size(const struct jmap_blob *blob, uint64_t *size_r)
+{
+    const struct jmap_blob_id *id = &blob->id;
+    *size_r = id->layer_n ? id->layers[0].n : blob->body.size;
+    return id->layer_n == 0 || (id->layer_n == 1 && id->layers[0].encoding == TRANSFER_PLAIN);
+}
+
+/* ---- reading ---- */
+
+static int piece_get(struct jmap_call *c, struct backend_body *get)
+{
+    if (!jmap_yield(c))
+        return ERR_CANCELED;
+    jmap_op_init(c, &get->op);
+    backend_body_get(jmap_backend(c), get);
+    int rc = jmap_op_wait(c, &get->op);
+    if (rc == 0 && get->octets.n == 0) {
+        bytes_unref(&get->body);
+        rc = ERR_CORRUPT;
+    }
+    if (rc != 0 && rc != ERR_NOTFOUND)
+        jmap_fail(c, "serverUnavailable", "a message body cannot be read now: %s", err_text(rc));
+    return rc;
+}
+
+/* first_max: the most bytes to ask for at first. Small reads are served from caches and from the index of cold mail. */
+static int pieces_read(struct jmap_call *c, const struct jmap_blob *blob, uint64_t first_max,
+                     bool (*take)(void *arg, struct slice piece), void *arg)
+{
+    struct jmap_blob_decoder decoder;
+    struct buf decoded = {0};
+    uint64_t at = blob->id.layer_n ? blob->id.layers[0].at : 0, left = 0;
+    bool is_plain = jmap_blob_size(blob, &left), wants_more = true;
+    int rc = 0;
+    jmap_blob_decoder_init(&decoder, &blob->id);
+    for (uint64_t max = first_max; left > 0 && wants_more; max = UINT64_MAX) {
+        struct backend_body get = {.hash = blob->id.hash, .from = at, .count = left < max ? left : max};
+        if ((rc = piece_get(c, &get)) != 0)
+            break;
+        struct slice piece = slice_first(get.octets, get.count);
+        at += piece.n;
+        left -= piece.n;
+        if (!is_plain) {
+            buf_truncate(&decoded, 0);
+            jmap_blob_decoder_feed(&decoder, piece, left == 0, &decoded);
+            piece = buf_slice(&decoded);
+        }
+        wants_more = piece.n == 0 || take(arg, piece);
+        bytes_unref(&get.body);
+    }
+    jmap_blob_decoder_close(&decoder);
+    buf_close(&decoded);
+    return rc;
+}
+
+int jmap_blob_read(struct jmap_call *c, const struct jmap_blob *blob, bool (*take)(void *arg, struct slice piece),
+                   void *arg)
+{
+    return pieces_read(c, blob, UINT64_MAX, take, arg);
+}
+
+struct loading {
+    struct buf *out;
+    size_t left;
+};
+
+static bool piece_load(void *arg, struct slice piece)
+{
+    struct loading *l = arg;
+    piece = slice_first(piece, l->left);
+    buf_append_slice(l->out, piece);
+    l->left -= piece.n;
+    return l->left > 0;
+}
+
+int jmap_blob_load(struct jmap_call *c, const struct jmap_blob *blob, size_t max, struct buf *out)
+{
+    return max ? pieces_read(c, blob, max, piece_load, &(struct loading){out, max}) : 0;
+}
+
+/* ---- writing ---- */
+
+static void room_came(struct task *t)
+{
+    jmap_wake(container_of(t, struct jmap_body, room)->call);
+}
+
+/* By a task, because the method may free the body_in that is calling. */
+static void on_room(void *arg)
+{
+    struct jmap_body *body = arg;
+    if (body->is_full)
+        task_post(home_of(worker_of(jmap_backend(body->call))), &body->room);
+    body->is_full = false;
+}
+
+int jmap_body_begin(struct jmap_call *c, uint64_t expected, struct jmap_body *body_r)
+{
+    struct backend *b = jmap_backend(c);
+    *body_r = (struct jmap_body){.call = c, .room.run = room_came};
+    int rc = b->ops->admit(b, jmap_client(c), expected);
+    if (rc == 0)
+        body_r->in =
+            b->ops->body_begin(b, &(struct body_in_config){.client = jmap_client(c), .room = on_room, .arg = body_r});
+    return rc;
+}
+
+bool jmap_body_feed(void *body, struct slice bytes)
+{
+    struct jmap_body *b = body;
+    b->size += bytes.n;
+    if (b->size > jmap_limits(b->call)->message_max)
+        return false;
+    b->is_full = bytes.n > 0 && !jmap_backend(b->call)->ops->body_feed(b->in, bytes);
+    if (b->is_full)
+        jmap_wait(b->call);
+    return true;
+}
+
+struct body_in *jmap_body_take(struct jmap_body *body)
+{
+    struct body_in *in = body->in;
+    body->in = NULL;
+    return in;
+}
+
+void jmap_body_close(struct jmap_body *body)
+{
+    jmap_backend(body->call)->ops->body_abandon(&body->in);
+}

@@ -1,0 +1,123 @@
+/* What the files of the JMAP core share. Methods need only method.h and blob.h. */
+#ifndef NODE_JMAP_INTERNAL_H
+#define NODE_JMAP_INTERNAL_H
+
+#include "node/auth/admission.h"
+#include "node/jmap/jmap.h"
+#include "node/jmap/method.h"
+#include "node/jmap/methods.h"
+#include "protocol/jmap/request.h"
+
+#define JMAP_PROTOCOL "jmap" /* as in login_protocols */
+#define JMAP_SESSION_PATH "/.well-known/jmap"
+#define JMAP_API_PATH "/jmap/api"
+#define JMAP_UPLOAD_PATH "/jmap/upload/"
+#define JMAP_DOWNLOAD_PATH "/jmap/download/"
+#define JMAP_EVENTS_PATH "/jmap/events"
+
+/* Any thread. */
+struct jmap_server {
+    const struct session_limits *limits;
+    struct conn_counts *requests, *uploads; /* in progress, by user */
+    struct lanes *views;                    /* one lane, which bounds the views that requests keep open */
+    struct metrics *metrics;
+    struct counter **calls; /* for each row of jmap_methods, the last included: those that succeeded, and failed */
+    struct counter *refused, *uploaded, *downloaded, *events;
+    struct histogram *seconds;
+    _Atomic uint64_t streams;
+};
+
+/* One HTTP request, from its arrival until its coroutine returns. On the connection's worker. */
+struct jmap_context {
+    struct jmap_call call; /* endpoints other than the API use it for its error and its arena */
+    struct jmap_server *server;
+    struct http_call *http; /* NULL once the response has ended */
+    struct session *session;
+    struct worker_backend *worker;
+    struct backend_client client;
+    struct credential credential; /* as session_credential_admit takes it */
+    char address[320];
+
+    struct coroutine *coroutine;
+    void (*serve)(struct jmap_context *x);
+    bool is_running, is_woken, waits_for_client;
+    int64_t turn_ends_us;
+
+    struct store_view *view;
+    struct ticket view_ticket;
+    int64_t view_opened_ms;
+    unsigned capabilities; /* of `using`: bit i is enum jmap_capability i */
+    uint64_t account, from_account;
+    bool needs_index;
+    Merlion__Guard guard; /* the state that the call has read first; account 0: none */
+
+    struct backend_memory *memory;
+    size_t memory_left; /* taken from the budget, and not yet reserved */
+    bool is_revoked;    /* the budget wants its memory back */
+};
+
+static inline struct jmap_context *jmap_context_of(const struct jmap_call *c)
+{
+    return (struct jmap_context *)(uintptr_t)c;
+}
+
+/* ---- context.c ---- */
+
+/* Runs `serve` as a coroutine. It must end the HTTP call, or take it over, and set x->http to NULL. */
+void jmap_context_start(struct jmap_server *server, struct http_call *http, void (*serve)(struct jmap_context *x));
+void jmap_sleep(struct jmap_context *x, uint64_t ms);
+/* A read barrier. False: the cluster is unavailable. */
+bool jmap_sync(struct jmap_context *x);
+/* Wait for the next piece of the request body (http_call_read), or for room in the response. False: the response must be aborted. */
+bool jmap_piece_wait(struct jmap_context *x);
+bool jmap_room_wait(struct jmap_context *x);
+
+/* ---- view.c ---- */
+
+/* Replaces the view, if there is one. With needs_index it waits for that, and may fail the call; there is a view all the same. */
+bool jmap_view_renew(struct jmap_context *x);
+void jmap_view_close(struct jmap_context *x);
+/* The account with that id, if the user has access to it; otherwise 0. */
+uint64_t jmap_account_find(struct store_view *v, const char *id);
+/* The ids of the user's own account and of those that share mailboxes with it, as an array of uint64_t. */
+void jmap_accounts_list(struct store_view *v, uint64_t user, struct buf *out);
+bool jmap_next_record(struct jmap_call *c);
+
+/* ---- reply.c: all but the last end the HTTP call ---- */
+
+void jmap_reply(struct jmap_context *x, int status, json_t *body); /* takes the body over */
+void jmap_reply_problem(struct jmap_context *x, const struct jmap_problem *problem);
+void jmap_reply_error(struct jmap_context *x, int status, const char *detail);
+void jmap_reply_abort(struct jmap_context *x);
+/* Passes the request body to `take` in pieces. Returns 0, ERR_TOOBIG if it has more than `max` bytes, or ERR_CANCELED if the client
+ * is gone or `take` returned false. */
+int jmap_request_read(struct jmap_context *x, uint64_t max, bool (*take)(void *arg, struct slice piece), void *arg);
+
+/* ---- authenticate.c. False: the HTTP call has ended ---- */
+
+/* Includes the request's read barrier. */
+bool jmap_authenticate(struct jmap_context *x);
+/* After a request body that took its time: another barrier, and the credential may have ended meanwhile. */
+bool jmap_authenticate_again(struct jmap_context *x);
+
+/* ---- session.c ---- */
+
+/* JMAP_CAPABILITIES: it is not supported. */
+enum jmap_capability jmap_capability_find(const char *urn);
+bool jmap_capability_is_shared(enum jmap_capability capability); /* do other users' accounts have it? */
+json_t *jmap_session_state(struct jmap_context *x);
+
+/* ---- the endpoints, after authentication ---- */
+
+void jmap_session_serve(struct jmap_context *x);
+void jmap_api_serve(struct jmap_context *x);
+void jmap_upload_serve(struct jmap_context *x);
+void jmap_download_serve(struct jmap_context *x);
+void jmap_events_serve(struct jmap_context *x);
+
+/* server.c: takes the next segment off a path, and decodes it into the call's arena. */
+const char *jmap_segment_take(struct jmap_context *x, struct slice *path);
+/* A decoded parameter of the query, in the call's arena; NULL if there is none. */
+const char *jmap_parameter(struct jmap_context *x, const char *name);
+
+#endif

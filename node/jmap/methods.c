@@ -1,0 +1,18 @@
+/* The table of JMAP methods. */
+#include "node/jmap/methods.h"
+
+/* RFC 8620 section 4. */
+static void echo(struct jmap_call *c)
+{
+    c->result = json_incref(c->args);
+}
+
+const struct jmap_method jmap_methods[] = {
+    {"Core/echo", JMAP_CORE, JMAP_NO_ACCOUNT, echo, NULL},
+    {"Blob/copy", JMAP_CORE, 0, jmap_blob_copy, NULL},
+
+    {"Mailbox/get", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_get, &jmap_mailbox_type},
+    {"Mailbox/changes", JMAP_MAIL, JMAP_NEEDS_INDEX, jmap_changes, &jmap_mailbox_type},
+
+    {0},
+};

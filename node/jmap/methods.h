@@ -1,0 +1,29 @@
+/* The table of JMAP methods, and the capabilities that they belong to. */
+#ifndef NODE_JMAP_METHODS_H
+#define NODE_JMAP_METHODS_H
+
+#include "protocol/jmap/type.h"
+
+enum jmap_capability { JMAP_CORE, JMAP_MAIL, JMAP_SUBMISSION, JMAP_VACATION, JMAP_QUOTA, JMAP_CAPABILITIES };
+
+enum jmap_method_flag {
+    JMAP_NO_ACCOUNT = 1,  /* it takes no accountId, and jmap_account is the user's */
+    JMAP_NEEDS_INDEX = 2, /* it reads mailboxes, Emails or threads */
+};
+
+struct jmap_method {
+    const char *name;
+    enum jmap_capability capability;
+    unsigned flags;
+    void (*run)(struct jmap_call *c);
+    const struct jmap_type *type; /* for jmap_call.type */
+};
+/* Ends with a row whose name is NULL. The session advertises the capabilities that have a method here. */
+extern const struct jmap_method jmap_methods[];
+
+/* What the table refers to, by source file. */
+void jmap_blob_copy(struct jmap_call *c); /* upload.c */
+
+extern const struct jmap_type jmap_mailbox_type; /* mailbox.c */
+
+#endif

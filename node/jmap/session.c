@@ -1,0 +1,188 @@
+/* The Session resource (RFC 8620 section 2), and the capabilities that it lists. On the request's coroutine. */
+#include "base/percent.h"
+#include "node/jmap/internal.h"
+#include "protocol/jmap/query.h"
+
+/* ---- capabilities ---- */
+
+static json_t *core_describe(struct jmap_context *x)
+{
+    json_t *collations = json_array();
+    for (unsigned i = 0; i < JMAP_COLLATIONS; i++)
+        json_array_append_new(collations, json_string(jmap_collation_names[i]));
+    return json_pack("{s:I, s:i, s:i, s:i, s:i, s:i, s:i, s:o}", "maxSizeUpload",
+                     (json_int_t)x->server->limits->message_max, "maxConcurrentUpload", JMAP_UPLOADS_MAX,
+                     "maxSizeRequest", JMAP_REQUEST_BYTES_MAX, "maxConcurrentRequests", JMAP_REQUESTS_MAX,
+                     "maxCallsInRequest", JMAP_CALLS_MAX, "maxObjectsInGet", JMAP_GET_MAX, "maxObjectsInSet",
+                     JMAP_SET_MAX, "collationAlgorithms", collations);
+}
+
+static json_t *email_sorts(void)
+{
+    json_t *names = json_array();
+    for (const struct jmap_method *m = jmap_methods; m->name; m++)
+        for (size_t i = 0; strcmp(m->name, "Email/query") == 0 && m->type->sorts[i]; i++)
+            json_array_append_new(names, json_string(m->type->sorts[i]));
+    return names;
+}
+
+/* RFC 8621 section 1.3.1. Base64 turns 57 bytes of an attachment into a line of 78. */
+static json_t *mail_describe(struct jmap_context *x, uint64_t account)
+{
+    return json_pack("{s:i, s:i, s:i, s:I, s:o, s:b}", "maxMailboxesPerEmail", EMAIL_MAILBOXES_MAX, "maxMailboxDepth",
+                     NAME_LEVELS_MAX, "maxSizeMailboxName", NARROW_NAME_OCTETS_MAX, "maxSizeAttachmentsPerEmail",
+                     (json_int_t)x->server->limits->message_max / 80 * 57, "emailQuerySortOptions", email_sorts(),
+                     "mayCreateTopLevelMailbox", account == x->credential.account);
+}
+
+static const struct capability {
+    const char *urn;
+    bool is_shared;
+    /* The values in `capabilities` and in `accountCapabilities`. NULL: an empty object. */
+    json_t *(*describe)(struct jmap_context *x);
+    json_t *(*describe_account)(struct jmap_context *x, uint64_t account);
+} capabilities[JMAP_CAPABILITIES] = {
+    [JMAP_CORE] = {"urn:ietf:params:jmap:core", true, core_describe, NULL},
+    [JMAP_MAIL] = {"urn:ietf:params:jmap:mail", true, NULL, mail_describe},
+    [JMAP_SUBMISSION] = {"urn:ietf:params:jmap:submission", false, NULL, NULL},
+    [JMAP_VACATION] = {"urn:ietf:params:jmap:vacationresponse", false, NULL, NULL},
+    [JMAP_QUOTA] = {"urn:ietf:params:jmap:quota", false, NULL, NULL},
+};
+
+static bool is_supported(enum jmap_capability capability)
+{
+    for (const struct jmap_method *m = jmap_methods; m->name; m++)
+        if (m->capability == capability)
+            return true;
+    return false;
+}
+
+enum jmap_capability jmap_capability_find(const char *urn)
+{
+    for (unsigned i = 0; i < JMAP_CAPABILITIES; i++)
+        if (strcmp(capabilities[i].urn, urn) == 0 && is_supported(i))
+            return i;
+    return JMAP_CAPABILITIES;
+}
+
+bool jmap_capability_is_shared(enum jmap_capability capability)
+{
+    return capabilities[capability].is_shared;
+}
+
+/* ---- the state ---- */
+
+static bool share_digest(void *arg, struct slice address, const struct store_sharing *s)
+{
+    struct buf *text = arg;
+    if (s->member_id == get_le64(buf_slice(text).p)) {
+        buf_put_bytes(text, address);
+        buf_put_u32(text, s->rights);
+    }
+    return true;
+}
+
+/* It depends on nothing but the replicated state, so that a client that changes nodes has no reason to fetch the session. */
+json_t *jmap_session_state(struct jmap_context *x)
+{
+    struct buf text = {0};
+    buf_put_u64(&text, x->credential.account);
+    buf_put_bytes(&text, slice_str(x->address));
+    store_share_each(x->view, x->credential.account, NULL, share_digest, &text);
+    jmap_accounts_list(x->view, x->credential.account, &text);
+    json_t *state = json_sprintf("%llx", (unsigned long long)checksum64(buf_slice(&text)));
+    buf_close(&text);
+    return state;
+}
+
+/* ---- accounts ---- */
+
+struct rights_scan {
+    struct jmap_context *context;
+    bool may_write;
+};
+
+static bool rights_add(void *arg, const struct store_mailbox *m)
+{
+    const uint32_t reading = STORE_RIGHT_LOOKUP | STORE_RIGHT_READ | STORE_RIGHT_POST;
+    struct rights_scan *scan = arg;
+    struct store_mailbox seen;
+    struct arena arena = {0};
+    scan->may_write =
+        m->id && store_visible_get(scan->context->view, &arena, m->id, &seen) == 0 && (seen.rights & ~reading);
+    arena_close(&arena);
+    return !scan->may_write && jmap_yield(&scan->context->call);
+}
+
+static json_t *account_describe(struct jmap_context *x, const struct store_account *a)
+{
+    bool is_own = a->id == x->credential.account;
+    struct rights_scan scan = {x, is_own};
+    json_t *described = json_object();
+    if (!is_own)
+        store_mailbox_each(x->view, a->id, rights_add, &scan);
+    for (unsigned i = 0; i < JMAP_CAPABILITIES; i++) {
+        const struct capability *c = &capabilities[i];
+        if (is_supported(i) && (is_own || c->is_shared))
+            json_object_set_new(described, c->urn, c->describe_account ? c->describe_account(x, a->id) : json_object());
+    }
+    return json_pack("{s:o, s:b, s:b, s:o}", "name", jmap_text(a->address), "isPersonal", is_own, "isReadOnly",
+                     !scan.may_write, "accountCapabilities", described);
+}
+
+static json_t *accounts_describe(struct jmap_context *x)
+{
+    struct buf list = {0};
+    struct store_account a;
+    char id[JMAP_ID_SIZE];
+    json_t *accounts = json_object();
+    jmap_accounts_list(x->view, x->credential.account, &list);
+    for (struct reader r = {.in = buf_slice(&list)}; r.in.n > 0;)
+        if (store_account_get(x->view, read_u64(&r), &a) == 0)
+            json_object_set_new(accounts, jmap_id_format(JMAP_ID_ACCOUNT, a.id, id), account_describe(x, &a));
+    buf_close(&list);
+    return accounts;
+}
+
+/* ---- the resource ---- */
+
+/* The URLs have the host that the client has asked for, so they lead through the same load balancer. */
+static bool urls_add(struct jmap_context *x, json_t *session)
+{
+    static const char *const urls[][2] = {
+        {"apiUrl", JMAP_API_PATH},
+        {"uploadUrl", JMAP_UPLOAD_PATH "{accountId}/"},
+        {"downloadUrl", JMAP_DOWNLOAD_PATH "{accountId}/{blobId}/{name}?type={type}"},
+        {"eventSourceUrl", JMAP_EVENTS_PATH "?types={types}&closeafter={closeafter}&ping={ping}"},
+    };
+    const char *host = arena_str(&x->call.arena, http_call_header(x->http, "Host"));
+    bool is_https = x->http->tls || slice_ieq(http_call_header(x->http, "X-Forwarded-Proto"), SLICE_LITERAL("https"));
+    if (!host[0] || host[strspn(host, PERCENT_UNRESERVED ":[]")])
+        return false;
+    for (size_t i = 0; i < sizeof urls / sizeof *urls; i++)
+        json_object_set_new(session, urls[i][0], json_sprintf("http%s://%s%s", is_https ? "s" : "", host, urls[i][1]));
+    return true;
+}
+
+void jmap_session_serve(struct jmap_context *x)
+{
+    json_t *described = json_object(), *primary = json_object();
+    (void)jmap_view_renew(x);
+    for (unsigned i = 0; i < JMAP_CAPABILITIES; i++) {
+        const struct capability *c = &capabilities[i];
+        if (is_supported(i))
+            json_object_set_new(described, c->urn, c->describe ? c->describe(x) : json_object());
+        if (is_supported(i) && i != JMAP_CORE)
+            json_object_set_new(primary, c->urn, jmap_id_json(JMAP_ID_ACCOUNT, x->credential.account));
+    }
+    json_t *session = json_pack("{s:o, s:o, s:o, s:o, s:o}", "capabilities", described, "accounts",
+                                accounts_describe(x), "primaryAccounts", primary, "username",
+                                jmap_text(slice_str(x->address)), "state", jmap_session_state(x));
+    if (jmap_failed(&x->call))
+        jmap_reply_error(x, 503, "the session cannot be read now; try again");
+    else if (!urls_add(x, session))
+        jmap_reply_error(x, 400, "the Host field is missing or malformed");
+    else
+        jmap_reply(x, 200, json_incref(session));
+    json_decref(session);
+}
