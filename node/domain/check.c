@@ -82,7 +82,7 @@ void finding_set(struct domain_finding *f, enum finding_state state, const char 
 
 static void finding_set_absent(struct domain_finding *f)
 {
-    finding_set(f, FINDING_MISSING, "no record found");
+    finding_set(f, f->write && f->write->optional ? FINDING_NOTE : FINDING_MISSING, "no record found");
     f->code = "absent";
 }
 

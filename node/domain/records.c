@@ -121,8 +121,11 @@ static void access_add(struct domain_records *r, const struct mail_access *a, in
         one->priority = i % 2 ? 10 : 0;
         one->port = a->port[i];
     }
-    if (status == 0 && a->port[MAIL_HTTPS]) /* RFC 8620 2.2 */
-        domain_record_add(r, RECORD_SERVICE, "_jmap._tcp.", slice_str(a->host))->port = a->port[MAIL_HTTPS];
+    if (status == 0 && a->port[MAIL_HTTPS]) { /* RFC 8620 2.2 */
+        struct domain_record *jmap = domain_record_add(r, RECORD_SERVICE, "_jmap._tcp.", slice_str(a->host));
+        jmap->port = a->port[MAIL_HTTPS];
+        jmap->optional = true; /* a domain that passed the check before JMAP still does */
+    }
     if (status == 0 && (a->port[MAIL_HTTPS] || a->port[MAIL_HTTP]))
         domain_record_add(r, RECORD_SETUP, "autoconfig.", slice_str(a->host));
 }

@@ -29,6 +29,7 @@ struct domain_record {
     const char *host, *node; /* of TLSA: by which name who shows */
     struct slice chain;      /* these certificates (tlsa.h) */
     bool unasked;            /* it is not printed, but judged if DNS has one */
+    bool optional;           /* its absence is a note, not a finding */
 };
 
 /* A local address from which mail is sent. */

@@ -14,7 +14,6 @@ enum {
 static int upload_write(struct jmap_call *c, struct jmap_body *body, struct jmap_blob *blob)
 {
     Merlion__ObjectSet object = MERLION__OBJECT_SET__INIT;
-    Merlion__Body stored = MERLION__BODY__INIT;
     struct write_message message = {.in = body ? jmap_body_take(body) : NULL};
     struct mailstore_write w = {.w = {.kind = WRITE_COMMAND, .messages = &message, .message_n = body ? 1 : 0},
                                 .object = &object};
@@ -22,12 +21,8 @@ static int upload_write(struct jmap_call *c, struct jmap_body *body, struct jmap
     object.type = EMAIL_TYPE_UPLOAD;
     object.expires_ms = replication_time_ms(jmap_services(c)->replication) + UPLOAD_KEEP_MS;
     object.upload_bytes_max = UPLOADS_KEPT_MAX * (uint64_t)jmap_limits(c)->message_max;
-    if (!body) {
-        stored.hash = (ProtobufCBinaryData){sizeof blob->id.hash.b, blob->id.hash.b};
-        stored.size = blob->body.size;
-        stored.until_ms = INT64_MAX;
-        object.body = &stored;
-    }
+    if (!body)
+        object.blob = (ProtobufCBinaryData){sizeof blob->id.hash.b, blob->id.hash.b};
     int rc = jmap_write(c, &w);
     if (body)
         *blob = (struct jmap_blob){.id.hash = w.hash, .body.size = body->size};

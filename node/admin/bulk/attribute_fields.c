@@ -33,9 +33,9 @@ static const char *protocol_read(const char *given, struct buf *out)
     return "imap, pop3, jmap, submission or managesieve";
 }
 
-static uint32_t protocol_format(const char *entry)
+static uint32_t protocol_format(const char *attribute)
 {
-    return strcmp(entry, "jmap") == 0 ? STORE_FORMAT_JMAP_LOGIN : 0;
+    return strcmp(attribute, PROTOCOL_ATTRIBUTE_PREFIX "jmap") == 0 ? STORE_FORMAT_JMAP_LOGIN : 0;
 }
 
 static uint32_t app_passwords_format(struct slice stored)
@@ -63,8 +63,8 @@ const struct attribute_field attribute_fields[] = {
     {"protocols", SCOPE_USER | SCOPE_DOMAIN, PROTOCOL_ATTRIBUTE_PREFIX, .entry_read = protocol_read,
      .value_read = on_off_read, .entry_format = protocol_format, .notify = true},
     {"app_passwords", SCOPE_USER, APP_PASSWORDS_ATTRIBUTE, .value_read = app_passwords_field_read,
-     .value_write = app_passwords_field_write, .objection = app_passwords_field_objection, .format = app_passwords_format, .notify = true,
-     .secret = true},
+     .value_write = app_passwords_field_write, .objection = app_passwords_field_objection,
+     .format = app_passwords_format, .notify = true, .secret = true},
     {"app_password_policy", SCOPE_ANY, APP_PASSWORD_POLICY_ATTRIBUTE, .value_read = app_password_policy_field_read,
      .notify = true},
     {"totp_required", SCOPE_CLUSTER | SCOPE_DOMAIN, SECOND_FACTOR_ATTRIBUTE, .value_read = totp_policy_field_read,

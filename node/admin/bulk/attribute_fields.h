@@ -30,12 +30,12 @@ struct attribute_field {
     const char *(*objection)(struct store_view *v, const struct store_account *account, struct slice value);
     /* Optional: the data format that a value needs. */
     uint32_t (*format)(struct slice stored);
-    uint32_t (*entry_format)(const char *entry); /* likewise, that an entry needs */
-    uint32_t entries_max; /* of one owner; 0: only the store's limit */
-    bool notify;          /* AttributesSet.notify */
-    bool before_users;    /* apply_change.before_users */
-    bool secret;          /* exported only with --hashes, and its value is in no plan or audit record */
-    bool advisory;        /* before the format with attributes, apply skips it instead of refusing the file */
+    uint32_t (*entry_format)(const char *attribute); /* likewise for an entry, by its full name */
+    uint32_t entries_max;                            /* of one owner; 0: only the store's limit */
+    bool notify;                                     /* AttributesSet.notify */
+    bool before_users;                               /* apply_change.before_users */
+    bool secret;   /* exported only with --hashes, and its value is in no plan or audit record */
+    bool advisory; /* before the format with attributes, apply skips it instead of refusing the file */
 };
 #define ATTRIBUTE_LISTED "1"
 

@@ -14,6 +14,7 @@ from scenarios import backup
 from scenarios.planned_move import excused
 from support.cluster import PASSWORD, Failure, check, wait_for
 from support.health import holds_for, problems
+from support.jmap import SESSION, Jmap
 from support.ledger import Ledger
 from support.load import Load
 from support.mail import Imap, Smtp, Uncertain
@@ -145,6 +146,17 @@ def directory_options_refused(node, domain):
     check(r.returncode and "needs format 4" in r.stdout + r.stderr, f"apply before format 4: {r.stdout}{r.stderr}")
 
 
+def jmap_refused(node, user):
+    """Releases before format 4 have no index, and know neither the switch nor the scope."""
+    response = Jmap(node, user).http("GET", SESSION)
+    check(response.status == 503 and b"finalized" in response.body, f"JMAP before format 4: {response.status} {response.body}")
+    for words in ("protocols", user, "--jmap", "off"), ("app-password", "add", user, "phone", "--protocols", "jmap"):
+        r = node.ctl("user", *words, ok=False)
+        check(r.returncode and "upgrade finalize" in r.stderr, f"{words} before format 4: {r.stdout}{r.stderr}")
+    r = node.ctl("apply", "-", "--yes", text=json.dumps({"user": user, "protocols": {"jmap": "off"}}) + "\n", ok=False)
+    check(r.returncode and "needs format 4" in r.stdout + r.stderr, f"apply before format 4: {r.stdout}{r.stderr}")
+
+
 def zone_rule_set(node):
     """The leader needs a moment to record the zones of the nodes."""
     def attempt():
@@ -231,6 +243,7 @@ def releases_live_on(t):
             audit_is_local(node, "audited.example")
             directory_options_refused(node, users[0].split("@")[1])
         if upgrade(node)["format"] == 3:
+            jmap_refused(node, users[0])
             quarantine_deferred(t, node, users[0])
         deprecated_metrics_agree(node)
         before, attachments = upgrade(node), []

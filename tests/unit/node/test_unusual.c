@@ -103,6 +103,15 @@ static void test_record_format(void **state)
     value.base[value.end - 13] = ACTIVITY_NETWORKS_MAX + 1;
     assert_false(activity_decode(buf_slice(&value), &a));
     assert_int_equal(a.network_n, 0);
+    buf_clear(&value);
+    a.logins[ACTIVITY_PROTOCOLS - 1] = activity_login_make(9, ACTIVITY_PROTOCOLS - 1, SLICE_LITERAL("192.0.2.1"));
+    activity_encode(&a, &value); /* version 2, with JMAP */
+    hex_encode(slice_first(buf_slice(&value), 49), text);
+    assert_string_equal(text, "02000000000000000000000000"
+                              "00000000000000000000000000000000"
+                              "0900000000000000000000000000ffffc0000201");
+    assert_true(activity_decode(buf_slice(&value), &a));
+    assert_int_equal(activity_last_login(&a), 9);
     buf_close(&value);
     assert_string_equal(login_protocols[POP3].name, "pop3");
     assert_string_equal(login_protocols[ACTIVITY_PROTOCOLS - 1].name, "jmap");
