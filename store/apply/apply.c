@@ -1,4 +1,5 @@
 #include "base/log.h"
+#include "store/apply/email_state.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/audit_state.h"
 #include "store/apply/rename_state.h"
@@ -48,6 +49,10 @@ static const struct {
     OP(SHARE, op_share),
     OP(SET_RIGHTS, op_set_rights),
     OP(SET_NOTES, op_set_notes),
+    OP_SINCE(EMAIL_INDEX, op_email_index, STORE_FORMAT_EMAIL),
+    OP_SINCE(EMAIL_SET, op_email_set, STORE_FORMAT_EMAIL),
+    OP_SINCE(MAILBOX_ORDER, op_mailbox_order, STORE_FORMAT_EMAIL),
+    OP_SINCE(OBJECT_ONLY, op_object_only, STORE_FORMAT_EMAIL),
     OP_SINCE(SCRIPT_PUT, op_script_put, STORE_FORMAT_SIEVE),
     OP_SINCE(SCRIPT_RENAME, op_script_rename, STORE_FORMAT_SIEVE),
     OP_SINCE(SCRIPT_DELETE, op_script_delete, STORE_FORMAT_SIEVE),
@@ -168,8 +173,9 @@ static void run(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         op_refuse(r, ERR_VERSION, "unknown command");
     else if (!bodies_kept(s, c))
         op_refuse(r, ERR_STALE, "the command comes later than its message body is kept for it");
-    else
+    else if (email_command_begin(s, c, r))
         ops[op].run(s, c, r);
+    email_command_end(s, c, r);
     quota_look(s);
     if (r->status && op < sizeof ops / sizeof *ops && ops[op].name)
         log_event(LOG_DEBUG, "command refused", LOG_S("op", ops[op].name), LOG_E("status", r->status),
@@ -230,6 +236,10 @@ static void apply_command(struct store *s, uint32_t at, struct slice packed)
     arena_reset(&s->command_arena);
     s->modseq = s->index * ENTRY_COMMANDS_MAX + at;
     Merlion__Command *c = merlion__command__unpack(&allocator, packed.n, packed.p);
+    if (c && s->st.format < STORE_FORMAT_EMAIL) { /* as earlier builds, which do not know them */
+        c->guard = NULL;
+        c->object = NULL;
+    }
     /* It is committed, so every replica sees the same bytes and skips them alike; nobody waits under an id that cannot
      * be read. */
     if (!c || !c->id || c->id->seq == 0)

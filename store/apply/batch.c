@@ -84,8 +84,7 @@ void batch_del(struct store *s, enum table t, struct slice key)
         batch_fail(s, store_env_error(rc), table_name(t), rc);
 }
 
-/* NULL: the batch has failed. */
-static struct table_cursor *cursor(struct store *s, enum table t)
+struct table_cursor *batch_cursor(struct store *s, enum table t)
 {
     struct table_cursor *c = &s->cursor[t];
     if (!s->failed && !c->mdb) {
@@ -98,19 +97,19 @@ static struct table_cursor *cursor(struct store *s, enum table t)
 
 bool batch_seek(struct store *s, enum table t, struct slice key, struct slice *key_r, struct slice *value_r)
 {
-    struct table_cursor *c = cursor(s, t);
+    struct table_cursor *c = batch_cursor(s, t);
     return c && cursor_seek(c, key, key_r, value_r);
 }
 
 bool batch_next(struct store *s, enum table t, struct slice *key_r, struct slice *value_r)
 {
-    struct table_cursor *c = cursor(s, t);
+    struct table_cursor *c = batch_cursor(s, t);
     return c && cursor_next(c, key_r, value_r);
 }
 
 bool batch_before(struct store *s, enum table t, struct slice key, struct slice *key_r, struct slice *value_r)
 {
-    struct table_cursor *c = cursor(s, t);
+    struct table_cursor *c = batch_cursor(s, t);
     return c && cursor_before(c, key, key_r, value_r);
 }
 

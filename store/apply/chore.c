@@ -1,3 +1,4 @@
+#include "store/apply/email_state.h"
 #include "store/apply/audit_state.h"
 #include "store/apply/rename_state.h"
 #include "store/apply/sieve_state.h"
@@ -19,7 +20,7 @@
  *   CHORE_STAGED   a copy under way; one that nobody went on with for an hour is purged
  *   CHORE_WARN     none of these: a user is to be told something (quota.c)
  *
- * Upkeep also does the steps of a domain rename (op_domain_rename.c). */
+ * Upkeep also does the steps of a domain rename (op_domain_rename.c) and of JMAP indexes (email_build.c). */
 
 enum { PARTS_KEPT = 8 };
 
@@ -367,12 +368,14 @@ void op_upkeep(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         r->id = kept_named(s, u->keep);
     else if (s->index % 3 == 0 && domain_rename_step(s, r))
         r->id = 1;
+    else if (s->index % 5 == 0 && email_upkeep(s))
+        r->id = 1;
     else if (s->index % 7 == 0 && (sieve_keys_purge(s) || audit_prune(s)))
         r->id = 1;
     else if (s->index % 2) /* they take turns, so that neither keeps the other waiting for ever */
         r->id = kept_purge(s, u->early) || chore_next(s) || sieve_keys_purge(s) || domain_rename_step(s, r) ||
-                audit_prune(s);
+                audit_prune(s) || email_upkeep(s);
     else
         r->id = chore_next(s) || kept_purge(s, u->early) || sieve_keys_purge(s) || domain_rename_step(s, r) ||
-                audit_prune(s);
+                audit_prune(s) || email_upkeep(s);
 }

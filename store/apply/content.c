@@ -42,7 +42,10 @@ int body_check(struct store *s, const Merlion__Body *body, const char **why_r)
 uint64_t batch_email_id(struct store *s, const Merlion__Body *body)
 {
     uint64_t known = batch_email_find(s, bytes_of(body->hash));
-    return known ? known : s->st.next_email;
+    if (known)
+        return known;
+    s->next_summary = bytes_of(body->summary);
+    return s->st.next_email;
 }
 
 static uint64_t content_new(struct store *s, const Merlion__Body *body, const struct store_content *c)

@@ -8,6 +8,16 @@ static bool notes_grow(const Merlion__SetNotes *c)
     return false;
 }
 
+static bool emails_grow(const Merlion__EmailSet *set)
+{
+    for (size_t i = 0; i < set->n_changes; i++) {
+        const Merlion__EmailChange *c = set->changes[i];
+        if (!c->id[0] || c->n_add_mailboxes > (c->replace_mailboxes ? 1 : c->n_remove_mailboxes))
+            return true;
+    }
+    return set->n_previews > 0;
+}
+
 /* All that users may do over and over, and that leaves more behind than it found. */
 static bool grows(const Merlion__Command *c)
 {
@@ -19,6 +29,10 @@ static bool grows(const Merlion__Command *c)
         return true;
     case MERLION__COMMAND__OP_COPY:
         return !c->copy->move;
+    case MERLION__COMMAND__OP_EMAIL_SET:
+        return emails_grow(c->email_set);
+    case MERLION__COMMAND__OP_OBJECT_ONLY:
+        return c->object && !c->object->destroy;
     case MERLION__COMMAND__OP_SUBSCRIBE:
         return c->subscribe->on;
     case MERLION__COMMAND__OP_SET_NOTES:

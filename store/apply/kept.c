@@ -111,6 +111,18 @@ static struct slice keyword_names(struct store *s, const struct mailbox_record *
     return out;
 }
 
+/* One EmailSet can expunge the same UID in two mailboxes. The second row then takes a MODSEQ from the end of the
+ * entry's range, which no command has. */
+static uint64_t kept_modseq(struct store *s, const struct account *a, uint64_t modseq, uint32_t uid)
+{
+    struct key k;
+    struct slice v;
+    for (uint64_t spare = modseq | (ENTRY_COMMANDS_MAX - 1);
+         batch_get(s, TABLE_KEPT, key_kept(&k, a->r.inbox, modseq, uid), &v); spare--)
+        modseq = spare;
+    return modseq;
+}
+
 void kept_add(struct store *s, struct account *a, const struct leaving *from, const struct store_message *msg)
 {
     struct key k;
@@ -126,7 +138,8 @@ void kept_add(struct store *s, struct account *a, const struct leaving *from, co
                                   .numeric_id = msg->numeric_id || msg->save_ms < batch_numeric_until(s)};
     struct buf *b = batch_value(s);
     record_kept_write(b, &r);
-    batch_insert(s, TABLE_KEPT, key_kept(&k, a->r.inbox, from->modseq, msg->uid), buf_slice(b));
+    batch_insert(s, TABLE_KEPT, key_kept(&k, a->r.inbox, kept_modseq(s, a, from->modseq, msg->uid), msg->uid),
+                 buf_slice(b));
     bool oldest = a->usage.kept_messages == 0 || r.time_ms < a->usage.kept_since_ms;
     if (oldest)
         listed_set(s, a, false);

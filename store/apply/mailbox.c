@@ -1,3 +1,4 @@
+#include "store/apply/email_state.h"
 #include "store/apply/rename_state.h"
 
 static unsigned slot(uint64_t id)
@@ -165,6 +166,8 @@ void batch_name_set(struct store *s, struct account *a, struct slice name, struc
         r.name = name;
         record_name_write(b, &r);
         batch_put(s, TABLE_NAME, key_name(&k, a->id, name), buf_slice(b));
+        if (r.mailbox)
+            email_mailbox_changed(s, a->id, r.mailbox, LOG_WAS | LOG_IS, 0);
     } else if (had) {
         batch_del(s, TABLE_NAME, key_name(&k, a->id, name));
     }
@@ -202,6 +205,7 @@ struct mailbox *batch_mailbox_new(struct store *s, struct account *a, struct sli
     s->st.mailboxes++;
     r.mailbox = m->id;
     r.subscribed |= subscribe;
+    email_mailbox_changed(s, a->id, m->id, LOG_IS, 0);
     batch_name_set(s, a, name, r);
     rights_inherit(s, m);
     news_name(s, m, (struct slice){0});
@@ -221,6 +225,8 @@ void batch_mailbox_del(struct store *s, struct account *a, struct mailbox *m)
 
 void batch_mailbox_drop(struct store *s, struct mailbox *m)
 {
+    email_mailbox_changed(s, m->r.account, m->id, LOG_WAS, 0);
+    email_mailbox_emptied(s, m);
     mailbox_parts_drop(s, m);
     origin_forget(s, m);
     readers_drop(s, m);
@@ -244,6 +250,7 @@ void batch_mailbox_empty(struct store *s, struct mailbox *m)
     account_move(s, m, m->r.bytes, m->r.exists, false);
     if (m->r.exists)
         batch_expunge_note(s, m, m->r.part[0].first, m->r.uidnext - 1);
+    email_mailbox_emptied(s, m);
     mailbox_parts_drop(s, m);
     mailbox_part_new(s, m);
     m->r.exists = m->r.unseen = m->r.deleted = 0;
@@ -272,6 +279,8 @@ static void account_flush(struct store *s, struct account *a)
         record_usage_write(b, &a->usage);
         batch_put(s, TABLE_USAGE, key_u64(&k, a->r.inbox), buf_slice(b));
     }
+    if (a->email && !a->gone)
+        email_index_flush(s, a->email);
     a->dirty = a->usage_dirty = false;
 }
 

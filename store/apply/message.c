@@ -1,4 +1,4 @@
-#include "store/apply/state.h"
+#include "store/apply/email_state.h"
 
 /* Messages of a mailbox, each in one of its parts (store/tables/schema.h), with the indexes that follow it. */
 
@@ -127,6 +127,7 @@ void batch_message_add(struct store *s, struct mailbox *m, struct store_message 
     s->st.messages++;
     if (msg->flags & FLAG_BIT_SEEN)
         seen_came(s, m, msg->uid);
+    email_copy_set(s, m, msg, COPY_FOUND);
     mailbox_touch(s, m);
 }
 
@@ -140,7 +141,8 @@ void batch_message_flag(struct store *s, struct mailbox *m, struct store_message
     struct store_message stored = *msg;
     stored.modseq = modseq_stored(s, p, number, msg->modseq);
     uint64_t common = change_del(s, p->id, number, &stored);
-    if (msg->flags != flags || !keyword_set_eq(&msg->keywords, keywords))
+    bool for_all = msg->flags != flags || !keyword_set_eq(&msg->keywords, keywords);
+    if (for_all)
         common = s->modseq;
     marks_move(s, p->id, number, msg->flags, flags);
     keyword_marks_move(s, p->id, number, &msg->keywords, keywords);
@@ -150,6 +152,7 @@ void batch_message_flag(struct store *s, struct mailbox *m, struct store_message
     msg->modseq = s->modseq;
     message_put(s, p->id, number, msg, false);
     change_set(s, p->id, number, msg, common);
+    email_copy_set(s, m, msg, for_all ? COPY_CHANGED : COPY_TURNED);
     mailbox_touch(s, m);
 }
 
@@ -185,6 +188,7 @@ void batch_message_remove(struct store *s, struct mailbox *m, const struct store
     counts_move(m, msg->size, msg->flags, FLAG_BIT_SEEN);
     m->r.exists--;
     m->r.bytes -= msg->size;
+    email_copy_del(s, m->r.account, m->id, msg->uid);
     mailbox_touch(s, m);
 }
 

@@ -1,3 +1,4 @@
+#include "store/apply/email_state.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/domain_limits.h"
 #include "store/apply/rename_state.h"
@@ -176,6 +177,7 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
     if (a->usage.expunges)
         chore_add(s, CHORE_EXPUNGED, a->r.inbox);
     kept_account_gone(s, a);
+    email_account_gone(s, a->id);
     scripts_drop(s, (struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = a->id});
     sieve_keys_abandon(s, a->id);
     attributes_drop(s, owner_account(a->id));

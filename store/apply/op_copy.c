@@ -1,4 +1,4 @@
-#include "store/apply/state.h"
+#include "store/apply/email_state.h"
 
 /* COPY and MOVE (RFC 9051 6.4.7, 6.4.8). A move goes message by message, so it may end anywhere. A copy is there whole or
  * not at all: one that takes more than a step is gathered in a part of its own that no mailbox has (CHORE_STAGED), and
@@ -134,6 +134,7 @@ static void staged_show(struct store *s, struct copy *c, struct uid_set *given)
     to->part[to->part_n++] =
         (struct mailbox_part){.id = c->staged.id, .modseq = s->modseq, .first = to->uidnext, .shift = to->uidnext - 1};
     uid_set_add(given, to->uidnext, to->uidnext + c->staged.r.exists - 1);
+    email_mailbox_filled(s, c->to, to->uidnext);
     to->uidnext += c->staged.r.exists;
     to->exists += c->staged.r.exists;
     to->unseen += c->staged.r.unseen;

@@ -1,4 +1,4 @@
-#include "store/apply/state.h"
+#include "store/apply/email_state.h"
 
 /* CREATE, DELETE (RFC 9051 6.3.4, 6.3.5), SUBSCRIBE and UNSUBSCRIBE (6.3.7, 6.3.8). */
 
@@ -65,10 +65,14 @@ static int create_check(struct store *s, struct account *a, struct slice name, u
 static struct mailbox *mailbox_make(struct store *s, struct account *a, struct slice name, uint8_t use, bool subscribe)
 {
     struct mailbox *old;
-    if (only_name(s, a, name, &old))
+    bool replaces = only_name(s, a, name, &old);
+    if (replaces)
         batch_mailbox_del(s, a, old);
     parents_make(s, a, name);
-    return batch_mailbox_new(s, a, name, use, subscribe);
+    struct mailbox *m = batch_mailbox_new(s, a, name, use, subscribe);
+    if (replaces)
+        email_mailbox_changed(s, a->id, m->id, LOG_WAS | LOG_IS | LOG_ADOPTS, 0);
+    return m;
 }
 
 struct mailbox *mailbox_open(struct store *s, struct account *a, struct slice name, bool create, uint32_t use,
@@ -154,6 +158,7 @@ static void mailbox_delete(struct store *s, struct account *a, struct mailbox *m
         batch_mailbox_empty(s, m);
         m->r.selectable = false;
         m->r.use = 0;
+        email_mailbox_changed(s, a->id, m->id, LOG_WAS | LOG_IS, 0);
         mailbox_touch(s, m);
         news_name(s, m, (struct slice){0});
     } else {
@@ -197,6 +202,7 @@ static void shared_subscribe(struct store *s, const Merlion__Subscribe *sub, con
         return;
     access.reader.hidden = !sub->on;
     reader_put(s, access.share.id, m->id, &access.reader);
+    email_mailbox_changed(s, a->id, m->id, LOG_WAS | LOG_IS, sub->account);
     news_subscription(s, a, m->id, name, sub->account, sub->on);
 }
 

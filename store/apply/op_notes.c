@@ -1,4 +1,4 @@
-#include "store/apply/state.h"
+#include "store/apply/email_state.h"
 
 #include <stdlib.h>
 
@@ -53,6 +53,9 @@ static int special_use_check(const struct store *s, const struct mailbox *m, con
 static void special_use_set(struct store *s, struct mailbox *m, const Merlion__Note *note)
 {
     m->r.use = note->value.data[0];
+    email_mailbox_changed(s, m->r.account, m->id, LOG_WAS | LOG_IS, 0);
+    if (email_index_of(s, m->r.account))
+        email_wake(s, m->r.account); /* sharees see the role too */
     m->dirty = true;
     news_notes(s, m, ANNOTATION_PRIVATE, SLICE_LITERAL("/private/specialuse"));
 }

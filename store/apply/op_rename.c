@@ -1,4 +1,4 @@
-#include "store/apply/state.h"
+#include "store/apply/email_state.h"
 
 /* RENAME (RFC 9051 6.3.6). */
 
@@ -113,6 +113,8 @@ static void rename_inbox(struct store *s, struct account *a, struct mailbox *inb
     mailbox_touch(s, m);
     if (from->exists)
         batch_expunge_note(s, inbox, from->part[0].first, from->uidnext - 1);
+    email_mailbox_filled(s, m, 1);
+    email_mailbox_emptied(s, inbox);
     readers_move(s, inbox, m);
     rights_copy(s, inbox, m);
     notes_copy(s, inbox, m);

@@ -65,6 +65,8 @@ struct account {
     struct account *weighed_next;
     struct account_record r;
     struct usage_record usage;
+    bool email_known;          /* `email` has been looked up */
+    struct email_index *email; /* email_state.h; NULL: it has none */
 };
 
 enum { CACHE_SLOTS = 256 };
@@ -114,6 +116,9 @@ struct store {
     uint32_t recent_max;          /* RECENT_MAX; the same */
     uint32_t sieve_keys_max;      /* SIEVE_KEYS_MAX; the same */
     uint32_t messages_least;      /* MESSAGES_LEAST; the same */
+    uint32_t email_log_rows;      /* EMAIL_LOG_ROWS; the same */
+    uint64_t email_behind;        /* the account whose JMAP index the command under way has left behind; 0: none */
+    struct slice next_summary;    /* of the content st.next_email, after batch_email_id in the same command */
     struct account *weighed;      /* those that have more or less by the command under way */
     unsigned step;                /* messages that a command touches at most */
 };
@@ -126,6 +131,7 @@ void batch_put(struct store *s, enum table t, struct slice key, struct slice val
 void batch_insert(struct store *s, enum table t, struct slice key, struct slice value);
 void batch_del(struct store *s, enum table t, struct slice key); /* must be there */
 /* One shared cursor a table: nested walks over one table are not possible. */
+struct table_cursor *batch_cursor(struct store *s, enum table t); /* NULL: the batch has failed */
 bool batch_seek(struct store *s, enum table t, struct slice key, struct slice *key_r, struct slice *value_r);
 bool batch_next(struct store *s, enum table t, struct slice *key_r, struct slice *value_r);
 bool batch_before(struct store *s, enum table t, struct slice key, struct slice *key_r, struct slice *value_r);
@@ -355,7 +361,6 @@ void extra_put(struct store *s, uint64_t account, enum table t, struct slice key
 void notes_drop(struct store *s, const struct mailbox *m);
 uint64_t notes_octets(struct store *s, const struct mailbox *m); /* of what notes_copy copies */
 void notes_copy(struct store *s, const struct mailbox *from, const struct mailbox *to);
-#define RENEWED_TIME "renewed.time" /* a setting: the last recovery or restore, in seconds */
 /* keywords.c: names that each follow their length in one byte. One for which the mailbox has no place is left out. */
 struct keyword_set batch_keywords_packed(struct store *s, struct mailbox *m, struct slice names);
 /* renew.c: did the account exist at a recovery or restore? */

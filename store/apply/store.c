@@ -1,5 +1,5 @@
 #include "store/apply/checkpoints.h"
-#include "store/apply/state.h"
+#include "store/apply/email_state.h"
 #include "store/sieve.h"
 
 /* The environment, referenced: import_swap may replace it at any time. */
@@ -102,6 +102,7 @@ int store_open(const char *dir, const struct store_options *o, struct store **s_
     s->sieve_keys_max = SIEVE_KEYS_MAX;
     s->recent_max = RECENT_MAX;
     s->messages_least = MESSAGES_LEAST;
+    s->email_log_rows = EMAIL_LOG_ROWS;
     s->step = s->options.step ? s->options.step : STORE_STEP;
     pthread_mutex_init(&s->lock, NULL);
     list_init(&s->mailboxes);

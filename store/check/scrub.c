@@ -369,6 +369,7 @@ int store_scrub(struct store *s, struct sum128 *digest_r)
     scrub_sieve(&c);
     scrub_attributes(&c);
     scrub_audit(&c);
+    scrub_email(&c);
     scrub_tiering(&c);
     store_content_each(c.v, 0, content_check, &c);
     totals_check(&c);

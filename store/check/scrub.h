@@ -38,6 +38,8 @@ uint64_t scrub_attribute_rows(struct scrub *c, uint64_t holder); /* returns thei
 void scrub_attributes(struct scrub *c);                          /* after the chores */
 /* scrub_audit.c */
 void scrub_audit(struct scrub *c);
+/* scrub_email.c */
+void scrub_email(struct scrub *c);
 /* scrub_tiering.c */
 void scrub_tiering(struct scrub *c);
 /* scrub_queue.c */

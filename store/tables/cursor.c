@@ -72,6 +72,12 @@ bool cursor_before(struct table_cursor *c, struct slice key, struct slice *key_r
     return cursor_get(c, &k, key_r, value_r, rc == MDB_NOTFOUND ? MDB_LAST : MDB_PREV);
 }
 
+bool cursor_previous(struct table_cursor *c, struct slice *key_r, struct slice *value_r)
+{
+    MDB_val k;
+    return cursor_get(c, &k, key_r, value_r, MDB_PREV);
+}
+
 /* ---- all records ---- */
 
 static bool is_tree_name(struct slice key)

@@ -65,7 +65,7 @@ struct store_view {
     MDB_cursor *near[TREE_N];
     uint64_t gets[TREE_N];
     /* Of the mailbox that was read last: who reads one message of it reads more. */
-    uint64_t parts_mailbox;
+    uint64_t parts_mailbox, parts_account;
     unsigned part_n;
     struct mailbox_part part[MAILBOX_PARTS_MAX];
     uint64_t viewer; /* store_view_as */
@@ -106,8 +106,9 @@ void view_cursor_close(struct table_cursor *c);
 /* The first record at or after key; then the next ones. */
 bool cursor_seek(struct table_cursor *c, struct slice key, struct slice *key_r, struct slice *value_r);
 bool cursor_next(struct table_cursor *c, struct slice *key_r, struct slice *value_r);
-/* The last record before key. */
+/* The last record before key; then the earlier ones. */
 bool cursor_before(struct table_cursor *c, struct slice key, struct slice *key_r, struct slice *value_r);
+bool cursor_previous(struct table_cursor *c, struct slice *key_r, struct slice *value_r);
 
 /* All records of the state, in the order in which they lie. */
 struct record_walk {

@@ -58,6 +58,8 @@ static const char *const names[TABLE_N] = {
     [TABLE_LINGER] = "linger",
     [TABLE_AUDIT] = "audit",
     [TABLE_AUDIT_ID] = "audit_id",
+    [TABLE_EMAIL] = "email",
+    [TABLE_EMAIL_DUE] = "email_due",
 };
 
 const char *table_name(enum table t)

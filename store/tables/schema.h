@@ -116,6 +116,9 @@ enum table {
     /* store/tables/audit_schema.h */
     TABLE_AUDIT,
     TABLE_AUDIT_ID,
+    /* store/tables/email_schema.h */
+    TABLE_EMAIL,
+    TABLE_EMAIL_DUE,
     TABLE_N
 };
 const char *table_name(enum table t);
@@ -414,6 +417,8 @@ bool record_opaque_read(struct slice v, struct slice *value_r);
 
 /* Not an operator's: how many users may log in and not send. */
 #define STOPPED_USERS "users.stopped"
+
+#define RENEWED_TIME "renewed.time" /* a setting: the last recovery or restore, in seconds */
 
 /* Days that expunged mail is kept. */
 #define KEEP_SETTING "deleted.days"

@@ -1,5 +1,6 @@
 #include "store/tables/attribute_schema.h"
 #include "store/tables/audit_schema.h"
+#include "store/tables/email_schema.h"
 #include "store/tables/queue_schema.h"
 #include "store/tables/sieve_schema.h"
 #include "store/tables/tiering_schema.h"
@@ -176,6 +177,9 @@ bool record_valid(enum table t, struct slice key, struct slice value)
     case TABLE_AUDIT:
     case TABLE_AUDIT_ID:
         return record_audit_valid(t, key, value);
+    case TABLE_EMAIL:
+    case TABLE_EMAIL_DUE:
+        return record_email_valid(t, key, value);
     case TABLE_N:
         return false;
     default:

@@ -1,3 +1,4 @@
+#include "store/email.h"
 #include "store/audit.h"
 #include "store/domains.h"
 #include "store/tables/env.h"
@@ -133,5 +134,5 @@ bool store_has_chores(struct store_view *v, bool early)
     view_cursor_close(c);
     struct store_domain_rename rename;
     return has || store_domain_rename_get(v, &rename) || kept_over(v, st.time_ms, early) ||
-           sieve_keys_due(v, st.time_ms) || store_audit_due(v, st.time_ms);
+           sieve_keys_due(v, st.time_ms) || store_audit_due(v, st.time_ms) || store_email_due(v, st.time_ms);
 }

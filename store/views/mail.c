@@ -51,6 +51,7 @@ bool view_parts_load(struct store_view *v, uint64_t mailbox)
         !view_whole(v, TABLE_MAILBOX, record_mailbox_read(value, &r)))
         return false;
     v->parts_mailbox = mailbox;
+    v->parts_account = r.account;
     v->part_n = r.part_n;
     memcpy(v->part, r.part, r.part_n * sizeof *r.part);
     view_access_read(v, r.account, mailbox, &v->access);

@@ -6,6 +6,7 @@
  * `test_store_release --write` makes the file of the newest format, while that is not released yet. */
 #include "store/tiering.h"
 #include "tests/unit/store/support_attributes.h"
+#include "tests/unit/store/support_email.h"
 #include "tests/unit/store/support_queue.h"
 #include "tests/unit/store/support_sieve.h"
 
@@ -543,6 +544,23 @@ static void waiting(struct qx *q)
     assert_int_equal(f->result->id, 1);
 }
 
+static void jmap(struct fx *f)
+{
+    uint64_t id = fx_user(f, "jmap@x.org", 0), inbox = fx_mailbox(f, id, "INBOX"), sent = fx_mailbox(f, id, "Sent");
+    Merlion__MailboxOrder order = MERLION__MAILBOX_ORDER__INIT;
+    order.mailbox = sent;
+    order.sort_order = 7;
+    COMMAND(sort, mailbox_order, MAILBOX_ORDER, order);
+    fx_mail(f, inbox, 900, 0, "1");
+    fx_email_build(f, id);
+    fx_mail(f, inbox, 901, 0, "3 1 2");
+    assert_int_equal(fx_email(f, id, 901, (struct fx_change){.add = {sent}, .keywords = "+$seen +work"}), 0);
+    assert_int_equal(fx_email(f, id, 900, (struct fx_change){.destroy = true}), 0);
+    assert_int_equal(fx_run(f, &sort), 0);
+    assert_int_equal(fx_upload(f, id, 902, 1000), 0);
+    fx_delete(f, id, "Sent");
+}
+
 static void audit(struct fx *f)
 {
     Merlion__AuditEvent event = MERLION__AUDIT_EVENT__INIT;
@@ -591,6 +609,7 @@ static void log_make(struct buf *log)
     renames(&q.f);
     tiering(&q.f);
     waiting(&q);
+    jmap(&q.f);
     audit(&q.f);
     qx_close(&q);
 }
