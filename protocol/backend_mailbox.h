@@ -43,6 +43,7 @@ struct message_info {
     uint64_t size;       /* RFC822.SIZE */
     struct body_hash hash;
     uint64_t email_id; /* of its content: the same for equal messages in all accounts */
+    uint64_t thread;   /* with backend_view.threads. 0: none, as in an account that has never used JMAP */
     bool numeric_id;   /* its EMAILID is email_id (protocol/imap/emailid.h) */
     bool aside;        /* of `changed` */
 };
@@ -126,8 +127,6 @@ struct backend_view_ops {
     int (*expunged)(struct backend_view *v, uint64_t mailbox, uint64_t since, struct uid_set *set);
     /* The parsed form of a message (protocol/mime/summary.h) by its message_info.email_id. 0 or ERR_NOTFOUND. */
     int (*summary)(struct backend_view *v, uint64_t email_id, struct slice *summary_r);
-    /* A message's thread (RFC 8474 5.2). 0, or a NULL member: it has none, as in an account that has never used JMAP. */
-    uint64_t (*thread)(struct backend_view *v, uint64_t mailbox, uint32_t uid);
     /* By which POP3 clients know messages that came from another server, ascending; all others are known by their UIDs. Stops when
      * each returns false. NULL: there are none. */
     void (*uidls)(struct backend_view *v, uint64_t mailbox, uint32_t first, uint32_t last,
@@ -140,6 +139,7 @@ struct backend_view_ops {
 };
 struct backend_view {
     const struct backend_view_ops *ops;
+    bool threads; /* may be set: message_get and message_each fill in message_info.thread */
 };
 
 /* ---- operations ---- */

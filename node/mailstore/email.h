@@ -7,7 +7,8 @@
 #include "store/email.h"
 
 /* A write with a guard or an object, or with a command that only JMAP has (store/command.proto describes them). It goes the way
- * of backend_write, and ends with w.op.done, never before the call returns. Everything is the caller's until then. */
+ * of backend_write, and ends with w.op.done, never before the call returns. Everything is the caller's until then.
+ * ERR_VERSION: format 4 is not active. */
 struct mailstore_write {
     /* w.op and w.account (the logged-in user) are always set. With WRITE_COMMAND, w.messages is empty or has one body: that of
      * emails->changes[0], which is then created, or of an upload. */
@@ -29,6 +30,7 @@ struct mailstore_write {
     uint64_t object_id;    /* of `object` */
     struct body_hash hash; /* of the first of w.messages */
     bool mismatch;         /* ERR_CONFLICT came from the guard, or from object->if_version */
+    unsigned commands;     /* that took effect */
     /* With a guard: email_state.guard before the first command and after the last. */
     uint64_t before, after;
     bool interleaved; /* another write changed the state between two steps */

@@ -71,6 +71,12 @@ void pace_init(struct pace *p, struct services *s, const struct write *w)
         p->leaves = HANDLINGS * (n < STORE_STEP ? (unsigned)n : STORE_STEP);
 }
 
+void pace_weigh(struct pace *p, uint64_t messages, uint64_t made)
+{
+    p->large = messages > FEW;
+    p->leaves = HANDLINGS * (made < STORE_STEP ? (unsigned)made : STORE_STEP);
+}
+
 static void go_on(struct pace *p);
 
 static void upkeep_done(struct proposal *upkeep, int status, const Merlion__Result *result)

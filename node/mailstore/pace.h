@@ -27,6 +27,8 @@ struct pace {
 };
 
 void pace_init(struct pace *p, struct services *s, const struct write *w);
+/* Instead, for a WRITE_COMMAND: it touches so many messages, and makes so many. */
+void pace_weigh(struct pace *p, uint64_t messages, uint64_t made);
 /* As replication_propose, with a deadline. When the command has come home: pace_step_end. */
 void pace_propose(struct pace *p, struct propose *command);
 void pace_step_end(struct pace *p);

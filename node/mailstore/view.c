@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "node/cluster/emailid.h"
 #include "node/mailstore/mailstore.h"
+#include "store/email.h"
 
 _Static_assert((int)RIGHTS_ALL == (int)STORE_RIGHTS_ALL && (int)RIGHT_ADMIN == (int)STORE_RIGHT_ADMIN &&
                    (int)RIGHT_READ == (int)STORE_RIGHT_READ,
@@ -59,7 +60,8 @@ static void mailbox_convert(const struct store_mailbox *m, struct mailbox_info *
     };
 }
 
-static void message_convert(struct backend_view *v, const struct store_message *m, struct message_info *info)
+static void message_convert(struct backend_view *v, uint64_t mailbox, const struct store_message *m,
+                            struct message_info *info)
 {
     *info = (struct message_info){
         .uid = m->uid,
@@ -71,6 +73,7 @@ static void message_convert(struct backend_view *v, const struct store_message *
         .size = m->size,
         .hash = m->hash,
         .email_id = m->email_id,
+        .thread = v->threads ? store_message_thread(store_of(v), mailbox, m->uid) : 0,
         .numeric_id = m->numeric_id || m->save_ms < container_of(v, struct view, view)->numeric_until_ms,
         .aside = m->aside,
     };
@@ -173,20 +176,22 @@ struct message_each {
     bool (*each)(void *arg, const struct message_info *info);
     void *arg;
     struct backend_view *view;
+    uint64_t mailbox;
 };
 
 static bool message_each_one(void *arg, const struct store_message *m)
 {
     struct message_each *e = arg;
     struct message_info info;
-    message_convert(e->view, m, &info);
+    message_convert(e->view, e->mailbox, m, &info);
     return e->each(e->arg, &info);
 }
 
 static void view_message_each(struct backend_view *v, uint64_t mailbox, uint32_t first, uint32_t last,
                               bool (*each)(void *arg, const struct message_info *info), void *arg)
 {
-    store_message_each(store_of(v), mailbox, first, last, message_each_one, &(struct message_each){each, arg, v});
+    store_message_each(store_of(v), mailbox, first, last, message_each_one,
+                       &(struct message_each){each, arg, v, mailbox});
 }
 
 static int view_message_get(struct backend_view *v, uint64_t mailbox, uint32_t uid, struct message_info *info_r)
@@ -194,7 +199,7 @@ static int view_message_get(struct backend_view *v, uint64_t mailbox, uint32_t u
     struct store_message m;
     int r = store_message_get(store_of(v), mailbox, uid, &m);
     if (r == 0)
-        message_convert(v, &m, info_r);
+        message_convert(v, mailbox, &m, info_r);
     return r;
 }
 
@@ -211,7 +216,8 @@ static void view_uids_deleted(struct backend_view *v, uint64_t mailbox, struct u
 static void view_changed(struct backend_view *v, uint64_t mailbox, uint64_t since,
                          bool (*each)(void *arg, const struct message_info *info), void *arg)
 {
-    (void)store_changes(store_of(v), mailbox, since, message_each_one, &(struct message_each){each, arg, v}, NULL);
+    (void)store_changes(store_of(v), mailbox, since, message_each_one, &(struct message_each){each, arg, v, mailbox},
+                        NULL);
 }
 
 static int view_expunged(struct backend_view *v, uint64_t mailbox, uint64_t since, struct uid_set *set)

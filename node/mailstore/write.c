@@ -13,6 +13,7 @@
 #include "node/delivery/body_in.h"
 #include "node/mailstore/command/command.h"
 #include "node/mailstore/command/command_queue.h"
+#include "node/mailstore/email_write.h"
 #include "node/mailstore/intake.h"
 #include "node/mailstore/mailstore.h"
 #include "node/delivery/journal.h"
@@ -45,6 +46,7 @@ struct write_flow {
     struct pace pace;
     struct worker_backend *worker;
     struct write *w;
+    struct mailstore_write *jmap; /* around w, or NULL */
     struct prepared *prepared;
     unsigned waiting; /* bodies on their way; one more while they are begun */
     int status;
@@ -353,6 +355,7 @@ static void flow_proposed(struct proposal *p, int status, const Merlion__Result 
     f->w->number = p->propose.seq;
     if (result)
         command_result(result, subject(f), &o);
+    bool more = result && f->jmap && email_write_applied(f->jmap, f->worker->services, result);
     if (f->delivery && status)
         answers_put_back(f->worker->services->answers, f->delivery->told, f->delivery->told_n, clock_steady_ms());
     if (f->reservation && status == 0 && o.id)
@@ -366,7 +369,13 @@ static void flow_proposed(struct proposal *p, int status, const Merlion__Result 
     if (status == ERR_STALE) /* sent again so late that nobody can tell whether the first time took effect */
         status = ERR_TIMEOUT;
     f->status = status == ERR_CANCELED ? ERR_UNAVAILABLE : status;
-    if (f->steps)
+    if (more && f->jmap->index && clock_steady_ms() >= f->jmap->index_until_ms)
+        flow_end(f, ERR_BUSY);
+    else if (more)
+        flow_propose(f);
+    else if (result && result->mismatch)
+        flow_end(f, ERR_CONFLICT);
+    else if (f->steps)
         flow_step(f, f->status, &o);
     else if (status == ERR_CONFLICT && f->delivery)
         delivery_wait(f, o.id);
@@ -479,11 +488,13 @@ static void flow_propose(struct write_flow *f)
         parts.member = member_find(f, member);
     Merlion__Command command;
     command_make(&a, subject(f), &parts, &command);
+    if (f->jmap)
+        email_write_pack(f->jmap, &a, bodies, &command);
     proposal_prepare(&f->proposal, home_of(f->worker), &command, backend_deadline(f->worker), flow_proposed);
     arena_close(&a);
     mem_free(bodies);
     /* No session reads it next, nor the queue. */
-    f->proposal.propose.early = w->kind == WRITE_DELIVER && !f->reservation;
+    f->proposal.propose.early = w->kind == WRITE_DELIVER && !f->reservation && !f->jmap;
     pace_propose(&f->pace, &f->proposal.propose);
 }
 
@@ -607,7 +618,11 @@ static void flow_prepare(struct write_flow *f)
         w->messages[i].in = NULL;
         size += body_in_size(f->prepared[i].in);
     }
-    if (w->kind == WRITE_APPEND && !intake_take(f->worker->services, w->account, w->mailbox, size)) {
+    if (f->status) {
+        flow_refuse(f, f->status);
+        return;
+    }
+    if (w->kind != WRITE_DELIVER && !intake_take(f->worker->services, w->account, w->mailbox, size)) {
         flow_refuse(f, ERR_BUSY);
         return;
     }
@@ -615,7 +630,7 @@ static void flow_prepare(struct write_flow *f)
         body_in_end(f->prepared[i].in, &f->prepared[i].ending, size <= BODY_IN_SMALL, i == 0 && w->foreign_n > 0);
 }
 
-void backend_write(struct backend *b, struct write *w)
+static struct write_flow *flow_new(struct backend *b, struct write *w)
 {
     struct write_flow *f = mem_zalloc(sizeof *f);
     f->worker = worker_of(b);
@@ -627,8 +642,33 @@ void backend_write(struct backend *b, struct write *w)
     }
     if (w->kind == WRITE_DELIVER)
         f->delivery = mem_zalloc(sizeof *f->delivery);
-    if (w->message_n)
+    return f;
+}
+
+/* With f->status set, it is refused. */
+static void flow_begin(struct write_flow *f)
+{
+    if (f->w->message_n)
         flow_prepare(f);
+    else if (f->status)
+        flow_refuse(f, f->status);
     else
         flow_propose(f);
+}
+
+void backend_write(struct backend *b, struct write *w)
+{
+    flow_begin(flow_new(b, w));
+}
+
+void mailstore_write(struct backend *b, struct mailstore_write *w)
+{
+    struct write_flow *f = flow_new(b, &w->w);
+    struct store_position position;
+    f->jmap = w;
+    email_write_begin(w, &f->pace);
+    store_position(f->worker->services->store, &position);
+    if (position.format < STORE_FORMAT_EMAIL) /* the guard and the object would be ignored */
+        f->status = ERR_VERSION;
+    flow_begin(f);
 }

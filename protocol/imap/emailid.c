@@ -17,3 +17,9 @@ bool imap_emailid_is(const struct message_info *m, struct slice id)
     char text[EMAILID_SIZE];
     return slice_eq(id, slice_str(imap_emailid(m, text)));
 }
+
+const char *imap_threadid(const struct message_info *m, char text[THREADID_SIZE])
+{
+    snprintf(text, THREADID_SIZE, "T%llx", (unsigned long long)m->thread);
+    return text;
+}

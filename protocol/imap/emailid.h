@@ -12,4 +12,8 @@ const char *imap_emailid(const struct message_info *m, char text[EMAILID_SIZE]);
 /* Whether id is the message's identifier. The form that FETCH does not show never matches. */
 bool imap_emailid_is(const struct message_info *m, struct slice id);
 
+/* THREADID (RFC 8474 5.2) of a message that has a thread, which is JMAP's threadId. As imap_emailid. */
+enum { THREADID_SIZE = 18 };
+const char *imap_threadid(const struct message_info *m, char text[THREADID_SIZE]);
+
 #endif

@@ -99,6 +99,7 @@ static struct slice summary_of(struct fetch_run *r, struct backend_view *v, cons
 /* The mailbox's record, for its keywords; the client hears of new ones before it meets them. */
 static void box_read(struct fetch_run *r, struct backend_view *v, struct mailbox_info *info)
 {
+    v->threads = r->f->need_thread;
     if (v->ops->mailbox_get(v, r->im->box->id, info) != 0)
         r->ended = r->any_gone = true;
     else
@@ -309,6 +310,7 @@ static void window_marked(struct imap *im)
     struct mailbox_info box;
     struct message_info m;
     struct backend_view *v = imap_view(im);
+    v->threads = r->f->need_thread;
     bool readable = !r->seen.failed && v->ops->mailbox_get(v, im->box->id, &box) == 0;
     if (readable)
         imap_keywords_tell(im, &box);

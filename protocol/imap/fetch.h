@@ -43,7 +43,7 @@ struct fetch {
     struct imap_set set;
     struct fetch_item items[FETCH_ITEMS_MAX];
     size_t n;
-    bool need_summary, need_body;
+    bool need_summary, need_body, need_thread;
     bool sets_seen;
     struct imap_partial partial; /* RFC 9394 3.3 */
     bool vanished;               /* RFC 7162 3.2.6 */

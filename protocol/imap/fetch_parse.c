@@ -205,6 +205,7 @@ static bool take_word(struct imap *im, struct imap_args *a, struct fetch *f)
         if (table[i].kind < FETCH_SECTION) {
             fetch_item_add(f, table[i].kind);
             im->condstore |= table[i].kind == FETCH_MODSEQ;
+            f->need_thread |= table[i].kind == FETCH_THREADID;
             return true;
         }
         if (table[i].kind == FETCH_PREVIEW)

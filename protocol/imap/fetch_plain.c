@@ -30,7 +30,10 @@ static void item_write(struct imap *im, struct buf *out, enum fetch_kind kind, c
         buf_printf(out, "EMAILID (%s)", imap_emailid(m, (char[EMAILID_SIZE]){0}));
         break;
     case FETCH_THREADID:
-        buf_append_str(out, "THREADID NIL");
+        if (m->thread)
+            buf_printf(out, "THREADID (%s)", imap_threadid(m, (char[THREADID_SIZE]){0}));
+        else
+            buf_append_str(out, "THREADID NIL");
         break;
     case FETCH_ENVELOPE:
         buf_append_str(out, "ENVELOPE ");

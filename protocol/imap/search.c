@@ -170,6 +170,7 @@ static bool each_message(void *arg, const struct message_info *info)
 static void look(struct search_run *r)
 {
     r->view = imap_view(r->im);
+    r->view->threads = r->answer.s->has_threadid;
     r->stopped = r->full = false;
     while (!r->stopped && !r->ended) {
         r->ended = !imap_cursor_next(&r->cursor);

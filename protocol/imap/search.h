@@ -25,6 +25,7 @@ enum search_kind {
     SEARCH_SMALLER,
     SEARCH_MODSEQ,
     SEARCH_EMAILID,
+    SEARCH_THREADID,
     SEARCH_SENTBEFORE, /* from here on the summary is needed */
     SEARCH_SENTON,
     SEARCH_SENTSINCE,
@@ -41,7 +42,7 @@ struct search_key {
     uint64_t number; /* octets, MODSEQ, seconds; the keyword's slot once resolved */
     int32_t day;
     int field;         /* enum mime_field */
-    struct slice name; /* keyword, header field, EMAILID */
+    struct slice name; /* keyword, header field, EMAILID, THREADID */
     struct slice text; /* to be found */
     struct search_key *text_next;
     struct search_group *group; /* with those that look for a text in the same place */
@@ -90,7 +91,7 @@ struct search {
     struct search_hint *hints;
     unsigned hint_n;
     unsigned keys;
-    bool has_return, has_modseq;
+    bool has_return, has_modseq, has_threadid;
     const char *bad_charset; /* the response if the strings cannot be decoded, else NULL */
     bool ages;               /* what it finds changes with time */
     struct slice text, atts; /* the keys as written; UPDATE: what is fetched */

@@ -254,6 +254,8 @@ static bool match_info(const struct search_key *k, const struct search_look *l)
         return m->modseq >= k->number;
     case SEARCH_EMAILID:
         return imap_emailid_is(m, k->name);
+    case SEARCH_THREADID:
+        return m->thread && slice_eq(k->name, slice_str(imap_threadid(m, (char[THREADID_SIZE]){0})));
     default:
         return false;
     }

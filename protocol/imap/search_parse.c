@@ -179,9 +179,9 @@ static struct search_key *take_modseq(struct parse *p)
     return k;
 }
 
-static struct search_key *take_emailid(struct parse *p)
+static struct search_key *take_object_id(struct parse *p, enum search_kind kind)
 {
-    struct search_key *k = key_new(p, SEARCH_EMAILID);
+    struct search_key *k = key_new(p, kind);
     imap_args_space(p->a);
     k->name = imap_args_astring(p->a);
     return k;
@@ -277,11 +277,10 @@ static struct search_key *take_other(struct parse *p)
     } else if (imap_args_word(p->a, "MODSEQ")) {
         k = take_modseq(p);
     } else if (imap_args_word(p->a, "EMAILID")) {
-        k = take_emailid(p);
-    } else if (imap_args_word(p->a, "THREADID")) { /* messages have none */
-        imap_args_space(p->a);
-        imap_args_astring(p->a);
-        k = key_new(p, SEARCH_NONE);
+        k = take_object_id(p, SEARCH_EMAILID);
+    } else if (imap_args_word(p->a, "THREADID")) {
+        k = take_object_id(p, SEARCH_THREADID);
+        p->s->has_threadid = true;
     }
     return k;
 }

@@ -217,7 +217,8 @@ static pack_fn *const packers[] = {
 void command_make(struct arena *a, const struct write *w, const struct command_parts *parts, Merlion__Command *c_r)
 {
     *c_r = (Merlion__Command)MERLION__COMMAND__INIT;
-    packers[w->kind](a, c_r, w, parts);
+    if (w->kind != WRITE_COMMAND)
+        packers[w->kind](a, c_r, w, parts);
     c_r->actor = w->account;
     if (parts->enqueue)
         c_r->deliver->enqueue = parts->enqueue;
