@@ -36,7 +36,7 @@ static void outcome_report(struct jmap_context *x, const struct jmap_method *m)
     const char *type = json_string_value(json_object_get(x->call.error, "type"));
     counter_add(x->server->calls[2 * (m - jmap_methods) + (type != NULL)], 1);
     if (type && !x->client.gone && (x->call.has_written || slice_istarts(slice_str(type), SLICE_LITERAL("server"))))
-        log_event(LOG_INFO, "jmap call failed", LOG_S("session", x->session->peer.id), LOG_S("user", x->address),
+        log_event(LOG_INFO, "jmap call failed", LOG_S("session", x->session_id), LOG_S("user", x->address),
                   LOG_S("method", m->name ? m->name : ""), LOG_S("type", type),
                   LOG_B("reason", jmap_slice(json_object_get(x->call.error, "description"))));
 }

@@ -101,7 +101,7 @@ static bool secret_check(struct jmap_context *x, struct slice user, struct slice
                                     .bearer = bearer,
                                     .protocol = JMAP_PROTOCOL,
                                     .client = slice_str(x->http->client),
-                                    .session = x->session->peer.id,
+                                    .session = x->session_id,
                                     .gone = &x->client.gone},
                           .call = &x->call};
     login_check(&check.login);

@@ -46,7 +46,7 @@ static int piece_get(struct jmap_call *c, struct backend_body *get)
 
 /* first_max: the most bytes to ask for at first. Small reads are served from caches and from the index of cold mail. */
 static int pieces_read(struct jmap_call *c, const struct jmap_blob *blob, uint64_t first_max,
-                     bool (*take)(void *arg, struct slice piece), void *arg)
+                       bool (*take)(void *arg, struct slice piece), void *arg)
 {
     struct jmap_blob_decoder decoder;
     struct buf decoded = {0};

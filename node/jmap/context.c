@@ -11,15 +11,36 @@ enum {
 
 /* ---- suspending and resuming ---- */
 
+/* The request counts as an operation of the session, which therefore outlives it, and holds up a shutdown. */
+static void session_hold(struct jmap_context *x)
+{
+    x->client.session = x->session = http_call_session(x->http);
+    if (x->session)
+        x->session->pending++;
+    else
+        x->client.gone = true;
+}
+
+static void session_release(struct jmap_context *x)
+{
+    if (x->session)
+        (void)session_op_end(x->session);
+    x->client.session = x->session = NULL;
+}
+
+bool jmap_is_abandoned(const struct jmap_context *x)
+{
+    return x->client.gone || x->session->closed;
+}
+
 static void context_free(struct jmap_context *x)
 {
-    struct session *session = x->session;
     ENSURE(!x->http && !x->view);
     backend_memory_end(&x->memory);
     json_decref(x->call.error);
     arena_close(&x->call.arena);
+    session_release(x);
     mem_free(x);
-    (void)session_op_end(session);
 }
 
 void jmap_wake(struct jmap_call *c)
@@ -61,7 +82,6 @@ static void on_gone(struct http_call *http)
     x->client.gone = true;
 }
 
-/* The request counts as an operation of the session, which therefore outlives it, and holds up a shutdown. */
 void jmap_context_start(struct jmap_server *server, struct http_call *http, void (*serve)(struct jmap_context *x))
 {
     static const struct jmap_host host = {.next_record = jmap_next_record, .reserve = jmap_reserve};
@@ -74,12 +94,12 @@ void jmap_context_start(struct jmap_server *server, struct http_call *http, void
     *x = (struct jmap_context){.call.host = &host,
                                .server = server,
                                .http = http,
-                               .session = session,
                                .worker = worker_of(session->backend),
-                               .client = {.account = session->client.account, .session = session},
+                               .client = {.account = session->client.account},
                                .coroutine = coroutine_new(context_run, x),
                                .serve = serve};
-    session->pending++;
+    memcpy(x->session_id, session->peer.id, sizeof x->session_id);
+    session_hold(x);
     http->owner = x;
     http->on_gone = on_gone;
     jmap_wake(&x->call);
@@ -135,14 +155,18 @@ void jmap_sleep(struct jmap_context *x, uint64_t ms)
 static void client_step(struct http_call *http)
 {
     struct jmap_context *x = http->owner;
-    x->client.gone = http->gone;
+    if (http->gone)
+        x->client.gone = true;
     jmap_wake(&x->call);
 }
 
+/* A session with a pending operation has no timeouts, and does not close when its client hangs up. */
 static bool client_wait(struct jmap_context *x)
 {
     x->waits_for_client = true;
+    session_release(x);
     jmap_wait(&x->call);
+    session_hold(x);
     x->waits_for_client = false;
     return !x->client.gone && !x->is_revoked;
 }
@@ -172,7 +196,7 @@ static bool memory_fail(struct jmap_call *c)
 
 static bool may_continue(struct jmap_context *x)
 {
-    if (x->client.gone || x->session->closed)
+    if (jmap_is_abandoned(x))
         jmap_fail(&x->call, "serverUnavailable", "the client has disconnected");
     else if (x->is_revoked)
         memory_fail(&x->call);

@@ -31,8 +31,9 @@ struct jmap_server {
 struct jmap_context {
     struct jmap_call call; /* endpoints other than the API use it for its error and its arena */
     struct jmap_server *server;
-    struct http_call *http; /* NULL once the response has ended */
-    struct session *session;
+    struct http_call *http;  /* NULL once the response has ended */
+    struct session *session; /* NULL only if client.gone, or while the request waits for its client */
+    char session_id[24];
     struct worker_backend *worker;
     struct backend_client client;
     struct credential credential; /* as session_credential_admit takes it */
@@ -65,6 +66,7 @@ static inline struct jmap_context *jmap_context_of(const struct jmap_call *c)
 
 /* Runs `serve` as a coroutine. It must end the HTTP call, or take it over, and set x->http to NULL. */
 void jmap_context_start(struct jmap_server *server, struct http_call *http, void (*serve)(struct jmap_context *x));
+bool jmap_is_abandoned(const struct jmap_context *x);
 void jmap_sleep(struct jmap_context *x, uint64_t ms);
 /* A read barrier. False: the cluster is unavailable. */
 bool jmap_sync(struct jmap_context *x);

@@ -25,7 +25,7 @@ uint64_t jmap_from_account(struct jmap_call *c);
 struct services *jmap_services(const struct jmap_call *c);
 struct backend *jmap_backend(const struct jmap_call *c);
 const struct session_limits *jmap_limits(const struct jmap_call *c);
-/* The request's client. Its `session` has the peer's address, for logs and Received fields. */
+/* The request's client. Its `session` has the peer's address, for logs and Received fields; it is never NULL in a method. */
 struct backend_client *jmap_client(struct jmap_call *c);
 
 /* ---- reading ---- */

@@ -68,7 +68,7 @@ void jmap_reply(struct jmap_context *x, int status, json_t *body)
     jmap_view_close(x);
     if (jmap_json_size(body, INLINE_BYTES_MAX) <= INLINE_BYTES_MAX) {
         encode(&e);
-    } else if (!x->session->closed) {
+    } else if (!jmap_is_abandoned(x)) {
         jmap_op_init(&x->call, &e.op.op);
         x->worker->backend.mailbox->compute(&x->worker->backend, &e.op);
         (void)jmap_op_wait(&x->call, &e.op.op);
@@ -85,7 +85,7 @@ void jmap_reply_problem(struct jmap_context *x, const struct jmap_problem *probl
 {
     counter_add(x->server->refused, 1);
     if (problem->type)
-        log_event(LOG_INFO, "jmap request refused", LOG_S("session", x->session->peer.id), LOG_S("user", x->address),
+        log_event(LOG_INFO, "jmap request refused", LOG_S("session", x->session_id), LOG_S("user", x->address),
                   LOG_S("type", problem->type), LOG_S("limit", problem->limit ? problem->limit : ""));
     if (problem->status == 429 || problem->status == 503)
         http_call_add_header(x->http, "Retry-After", "1");

@@ -39,7 +39,7 @@ int jmap_write(struct jmap_call *c, struct mailstore_write *w)
     jmap_write_begin(c);
     mailstore_write(&x->worker->backend, w);
     int status = jmap_op_wait(c, &w->w.op);
-    c->has_written |= w->done > 0 || w->w.modseq > 0; /* the steps before a failure */
+    c->has_written |= w->commands > 0; /* the steps before a failure */
     if (is_guarded)
         w->guard = NULL;
     if (is_guarded && w->mismatch && !(w->object && w->object->check))
