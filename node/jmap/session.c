@@ -82,12 +82,14 @@ static bool share_digest(void *arg, struct slice address, const struct store_sha
     return true;
 }
 
-/* It depends on nothing but the replicated state, so that a client that changes nodes has no reason to fetch the session. */
+/* It is the same on nodes of one release and configuration, so a client that changes nodes need not fetch the session. */
 json_t *jmap_session_state(struct jmap_context *x)
 {
     struct buf text = {0};
     buf_put_u64(&text, x->credential.account);
     buf_put_bytes(&text, slice_str(x->address));
+    buf_append_str(&text, MERLION_VERSION);
+    buf_put_u64(&text, x->server->limits->message_max);
     store_share_each(x->view, x->credential.account, NULL, share_digest, &text);
     jmap_accounts_list(x->view, x->credential.account, &text);
     json_t *state = json_sprintf("%llx", (unsigned long long)checksum64(buf_slice(&text)));

@@ -24,11 +24,12 @@ enum jmap_kind {
 };
 
 enum jmap_field_flag {
-    JMAP_REQUIRED = 1,   /* an argument, or a property that a create must have */
-    JMAP_NULLABLE = 2,   /* a property. Null is a missing value for any argument */
-    JMAP_SERVER_SET = 4, /* a create must not have it, and an update must not change it */
-    JMAP_IMMUTABLE = 8,  /* an update must not change it */
-    JMAP_ON_REQUEST = 16 /* /get returns it only if `properties` names it */
+    JMAP_REQUIRED = 1,    /* an argument, or a property that a create must have */
+    JMAP_NULLABLE = 2,    /* a property. Null is a missing value for any argument */
+    JMAP_SERVER_SET = 4,  /* a create must not have it, and an update must not change it */
+    JMAP_IMMUTABLE = 8,   /* an update must not change it */
+    JMAP_ON_REQUEST = 16, /* /get returns it only if `properties` names it */
+    JMAP_LOWER_CASE = 32, /* a set whose keys are stored in lower case; a patch may name them in any */
 };
 
 /* A table ends with a row whose name is NULL. A name that ends with "*" matches all that begin so; it needs JMAP_ON_REQUEST. */

@@ -30,9 +30,11 @@ json_t *jmap_patch_properties(json_t *patch)
     return names;
 }
 
-static const char *key_next(struct slice *path, struct buf *token)
+static const char *key_next(struct slice *path, bool lower, struct buf *token)
 {
     (void)jmap_pointer_next(path, token);
+    for (uint8_t *c = token->base + token->start; lower && c < token->base + token->end; c++)
+        *c = *c >= 'A' && *c <= 'Z' ? (uint8_t)(*c | 0x20) : *c;
     buf_append_byte(token, 0);
     return (const char *)buf_slice(token).p;
 }
@@ -42,12 +44,12 @@ static bool path_apply(const struct jmap_call *c, const struct jmap_field *field
                        const json_t *value)
 {
     struct buf token = {0};
-    const char *key = key_next(&path, &token);
+    const char *key = key_next(&path, false, &token);
     const struct jmap_field *field = jmap_field_find(fields, key);
     json_t *parent = record;
     while (path.p) {
         parent = json_object_get(parent, key);
-        key = key_next(&path, &token);
+        key = key_next(&path, field && (field->flags & JMAP_LOWER_CASE), &token);
     }
     if (parent != record && field && field->kind == JMAP_ID_SET)
         key = jmap_id_resolve(c, key);

@@ -11,7 +11,7 @@ static unsigned last_id;
 
 static const struct jmap_field properties[] = {
     {"id", JMAP_ID, JMAP_SERVER_SET, NULL},        {"title", JMAP_STRING, JMAP_REQUIRED, NULL},
-    {"parentId", JMAP_ID, JMAP_NULLABLE, NULL},    {"tags", JMAP_STRING_SET, 0, "{}"},
+    {"parentId", JMAP_ID, JMAP_NULLABLE, NULL},    {"tags", JMAP_STRING_SET, JMAP_LOWER_CASE, "{}"},
     {"links", JMAP_ID_SET, JMAP_ON_REQUEST, "{}"}, {"due", JMAP_UTC_DATE, JMAP_IMMUTABLE | JMAP_ON_REQUEST, NULL},
     {"x:*", JMAP_ANY, JMAP_ON_REQUEST, NULL},      {0},
 };

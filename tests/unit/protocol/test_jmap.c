@@ -224,7 +224,7 @@ static void patches_are_checked(void **state)
     }
     call_expect("set", "{'update':{'t1':{'id':'t1','due':'2020-01-01T00:00:00Z','title':'a'},'no':{}}}",
                 "{'newState':'5','updated':{'t1':null},'notUpdated':{'no':{'type':'notFound'}}}");
-    call_expect("set", "{'update':{'t1':{'tags/odd':null,'tags/a~1b':true,'tags/no':null},'t3':{'tags':null}}}",
+    call_expect("set", "{'update':{'t1':{'tags/Odd':null,'tags/a~1b':true,'tags/no':null},'t3':{'tags':null}}}",
                 "{'newState':'7'}");
     call_expect("get", "{'ids':['t1','t3']}", "{'list':[{'tags':{'a/b':true}},{'tags':{}}]}");
     call_expect("query", "{'filter':{'tag':'odd'}}", "{'ids':['t5']}");
