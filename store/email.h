@@ -87,7 +87,7 @@ struct email_mailbox {
     uint32_t rights; /* STORE_RIGHT_* */
     bool subscribed;
     bool selectable; /* false: \Noselect, which holds no mail */
-    /* 0 without STORE_RIGHT_READ. A sharee's unread counts are IMAP's UNSEEN, limited to the totals. */
+    /* 0 without STORE_RIGHT_READ. Both unread counts of a sharee are the unseen messages, limited to the totals. */
     struct email_counts counts;
 };
 /* 0 or ERR_NOTFOUND. */

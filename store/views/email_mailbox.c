@@ -37,12 +37,25 @@ static void parent_find(struct store_view *v, uint64_t account, struct email_mai
     }
 }
 
+static bool unseen_discount(void *arg, const struct store_message *m)
+{
+    uint32_t *unseen = arg;
+    *unseen -= !(m->flags & COPY_SEEN);
+    return true;
+}
+
 /* The stored unread counts are the owner's, and depend on copies that a sharee may not see. */
 static void unread_count(struct store_view *v, struct email_mailbox *m)
 {
     uint32_t from = 0, unseen = 0;
+    struct uid_set deleted = {0};
     while (store_unseen_count(v, m->id, &from, &unseen))
         continue;
+    if (unseen)
+        store_uids_deleted(v, m->id, &deleted);
+    for (size_t i = 0; i < deleted.n; i++)
+        store_message_each(v, m->id, deleted.ranges[i].first, deleted.ranges[i].last, unseen_discount, &unseen);
+    uid_set_close(&deleted);
     m->counts.unread_emails = unseen < m->counts.emails ? unseen : m->counts.emails;
     m->counts.unread_threads = unseen < m->counts.threads ? unseen : m->counts.threads;
 }
