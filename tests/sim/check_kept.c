@@ -57,10 +57,15 @@ void model_kept_add(const struct run *run, const struct model_mailbox *m, const 
         cap = cap ? 2 * cap : 256;
         all = mem_realloc(all, cap * sizeof *all);
     }
+    uint64_t modseq = run->modseq; /* an EmailSet may expunge the same UID in two mailboxes */
+    for (uint64_t spare = modseq | (ENTRY_COMMANDS_MAX - 1); find(m->account, modseq, msg->uid); spare--)
+        modseq = spare;
     struct kept *k = &all[n++];
+    for (; k > all && order(k - 1, modseq, msg->uid) > 0; k--)
+        *k = k[-1];
     *k = (struct kept){.account = m->account,
                        .mailbox = m->id,
-                       .modseq = run->modseq,
+                       .modseq = modseq,
                        .msg = *msg,
                        .time_ms = model.time_ms,
                        .left = left,

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "store/waiting.h"
+#include "tests/sim/email.h"
 #include "tests/sim/hosted.h"
 #include "tests/sim/rename.h"
 
@@ -248,7 +249,7 @@ static void deliver(const struct run *run)
         model_enqueue(d, run->r);
 }
 
-static void message_remove(const struct run *run, struct model_mailbox *m, struct model_message *msg)
+void model_message_remove(const struct run *run, struct model_mailbox *m, struct model_message *msg)
 {
     struct model_account *a = model_account(m->account);
     a->used -= msg->size;
@@ -292,7 +293,7 @@ static void append(const struct run *run)
     }
     if (from) {
         model_kept_add(run, from, model_message(from, ap->replaces), false);
-        message_remove(run, from, model_message(from, ap->replaces));
+        model_message_remove(run, from, model_message(from, ap->replaces));
     }
     if (ap->origin && unused)
         m->origin.modseq = m->highest_modseq;
@@ -565,6 +566,7 @@ static model_fn *const runs[] = {
     [MERLION__COMMAND__OP_SHARE] = model_share,
     [MERLION__COMMAND__OP_SET_RIGHTS] = model_set_rights,
     [MERLION__COMMAND__OP_SET_NOTES] = model_set_notes,
+    [MERLION__COMMAND__OP_EMAIL_SET] = model_email_set,
     [MERLION__COMMAND__OP_UPKEEP] = upkeep,
     [MERLION__COMMAND__OP_UNDELETE] = model_undelete,
     [MERLION__COMMAND__OP_SCRIPT_PUT] = model_script_put,

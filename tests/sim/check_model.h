@@ -15,6 +15,7 @@ void model_expect(const struct run *run, int status, const char *what); /* is wh
 void model_touch(const struct run *run, struct model_mailbox *m);
 /* With the next UID, which it returns. */
 uint32_t model_message_add(const struct run *run, struct model_mailbox *m, struct model_message msg);
+void model_message_remove(const struct run *run, struct model_mailbox *m, struct model_message *msg);
 
 /* A new command takes effect; r is what the store answered. modseq: index × 4096 + place in the entry. */
 void model_run(const Merlion__Command *c, const Merlion__Result *r, uint64_t modseq);

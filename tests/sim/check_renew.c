@@ -1,7 +1,7 @@
 /* A disaster after the history has ended: a backup from its middle is restored and renewed. Nothing that clients may have seen
  * since, which the model knows, may be handed out again. */
 #include "store/tables/env.h"
-#include "tests/sim/check_model.h"
+#include "tests/sim/email.h"
 
 enum { MAP_BYTES = 64 << 20 };
 
@@ -71,6 +71,8 @@ static int restore_run(struct sim_node *n, void *arg)
         sim_fail(&sim_counts.other, "no view of the restored state");
     for (unsigned i = 0; i < model.account_n; i++)
         store_mailbox_each(v, model.accounts[i].id, mailbox_check, NULL);
+    if (plan.email)
+        check_email_restored(v);
     struct state_record st = state_of(v);
     if (st.next_email < lost->next_email || st.next_mailbox < lost->next_mailbox)
         sim_fail(&sim_counts.uid_reuse, "a restored state would hand out an EMAILID or MAILBOXID again");

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "store/tables/env.h"
+#include "tests/sim/email.h"
 #include "tests/sim/hosted.h"
 #include "tests/sim/rename.h"
 #include "tests/sim/tiering.h"
@@ -148,6 +149,8 @@ void check_touched(struct store_view *v)
             message_same(&w, &msg, &m->at[k]);
         }
     }
+    if (plan.email && model.frontier % EMAIL_CHECK_EVERY == 0)
+        check_email_same(v);
     touched_since = (model.frontier + 1) * ENTRY_COMMANDS_MAX;
 }
 
@@ -233,6 +236,8 @@ static void contents_same(struct store_view *v)
     }
     model_queue_bodies(content_add, c);
     check_kept_same(v, content_add, c);
+    if (plan.email)
+        check_email_uploads(v, content_add, c);
     c->v = v;
     c->chores = chores_left(v);
     store_content_each(v, 0, content_same, c);
@@ -299,6 +304,8 @@ void check_whole(struct store_view *v)
     check_queue_same(v);
     if (plan.sieve)
         check_sieve_same(v);
+    if (plan.email)
+        check_email_same(v);
     if (plan.audit)
         check_audit_same(v);
     if (plan.attributes)

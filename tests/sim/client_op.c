@@ -2,6 +2,7 @@
 #include "tests/sim/client.h"
 
 #include "base/clock.h"
+#include "tests/sim/email.h"
 #include "tests/sim/hosted.h"
 #include "tests/sim/rename.h"
 #include "tests/sim/tiering.h"
@@ -110,6 +111,7 @@ struct client_body {
     Merlion__Body body;
     struct body_hash hash;
     struct bytes *record;
+    uint8_t summary[EMAIL_SUMMARY_SIZE];
     bool ahead;      /* on a majority's disks before the command */
     uint64_t voters; /* who they were */
 };
@@ -159,6 +161,9 @@ static void body_make(struct client_body *p)
     p->body.hash = (ProtobufCBinaryData){BODY_HASH_SIZE, p->hash.b};
     p->body.size = n;
     p->body.summary = (ProtobufCBinaryData){sizeof summary, (uint8_t *)(uintptr_t)summary};
+    client_email_summary(serial, p->summary);
+    if (plan.email)
+        p->body.summary = (ProtobufCBinaryData){sizeof p->summary, p->summary};
 }
 
 static void body_ride(struct client_body *p)
@@ -748,6 +753,10 @@ void client_act(struct client *c)
     }
     if (plan.attributes && model.account_n > 0 && sim_chance(ATTRIBUTES_PPM)) {
         client_attributes(c);
+        return;
+    }
+    if (plan.email && model.account_n > 0 && sim_chance(EMAIL_PPM)) {
+        client_email(c);
         return;
     }
     if (plan.audit && sim_chance(AUDIT_PPM)) {

@@ -16,7 +16,7 @@ sys.dont_write_bytecode = True
 import mutation  # noqa: E402
 
 WITNESSES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "witnesses")
-PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(425, 1000)
+PLAN_PERIOD, PLAN_BLOCK, PLANNED = 100000, 25, range(350, 1000)
 CLOCK = "extern int64_t clock_wall_ms(void);"
 MUTANTS = {
     "candidacy-deferred-in-every-term": [("replication/core/raft.c", "    if (leader || r->leader_since_ms == 0)\n", "")],
@@ -244,6 +244,17 @@ MUTANTS = {
     "attributes-of-alias-inherited": [("store/apply/op_alias.c", "    attributes_drop(s, owner_alias(address));\n", "")],
     "attributes-of-domain-inherited": [("store/apply/op_domain.c", "        attributes_drop(s, owner_domain(name));\n", "")],
     "attributes-not-purged": [("store/apply/chore.c", " && prefix_drop(s, TABLE_ATTRIBUTE, part, &left)", "")],
+    # Format 4: the JMAP index (plan.email).
+    "email-index-too-early": [("store/apply/apply.c", "op_email_set, STORE_FORMAT_EMAIL", "op_email_set, STORE_FORMAT_FIRST")],
+    "email-misses-large-copy": [("store/apply/op_copy.c", "    email_mailbox_filled(s, c->to, to->uidnext);\n", "")],
+    "email-outlives-mailbox": [("store/apply/email_build.c", "WORK_DROP, m->r.uidnext);", "WORK_DROP, m->r.uidnext - 1);")],
+    "email-keyword-not-logged": [("store/apply/email_index.c", "known && change == COPY_FOUND",
+                                  "known && was.value == (msg->flags & COPY_INDEXED)")],
+    "email-unread-in-one-mailbox": [("store/apply/email_index.c", "u->was.unread != u->is.unread ? LOG_UNREAD", "false ? LOG_UNREAD")],
+    "email-set-skips-quota": [("store/apply/op_email_set.c", "quota_check(s, a, further * p->size, further, &why)", "0")],
+    "email-changes-leak-to-sharee": [("store/views/email_changes.c", "return m && m->rights & rights;", "return m || rights;")],
+    "email-state-survives-restore": [("store/views/email_changes.c", "        buf_put_bytes(&b, renewed);", "        (void)renewed;")],
+    "email-upload-keeps-reference": [("store/apply/op_object.c", "        chore_release(s, id);", "        (void)id;")],
     # Format 4: the audit log (plan.audit).
     "audit-record-too-early": [("store/apply/op_audit.c", "s->st.format >= STORE_FORMAT_AUDIT &&", "s->st.format >= STORE_FORMAT_FIRST &&")],
     "audit-refusal-recorded-as-done": [("store/apply/op_audit.c", "        if (r->status)\n", "        if (false)\n")],

@@ -92,6 +92,7 @@ struct plan {
     bool wide;        /* more than 64 keywords, and mailbox names of up to 1,000 bytes */
     bool rights;      /* frequent changes of shares, ACLs and special use */
     bool attributes;  /* attributes, and owners that come and go */
+    bool email;       /* accounts use JMAP */
     bool audit;       /* commands carry audit records */
     bool sieve;       /* scripts, and deliveries with Sieve effects */
     unsigned copy_ms; /* each part of a copied state takes so long: mail comes in meanwhile */

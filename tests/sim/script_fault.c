@@ -416,9 +416,11 @@ void plan_draw(void)
     plan.base64 = sim_seed % 100000 >= 725 && sim_seed % 100000 < 750;
     plan.hosted = sim_seed % 100000 >= 775 && sim_seed % 100000 < 800;
     plan.rename = sim_seed % 100000 >= 800 && sim_seed % 100000 < 825;
-    plan.rights = sim_seed % 100000 >= 900 && sim_seed % 100000 < 950;
+    plan.rights =
+        (sim_seed % 100000 >= 900 && sim_seed % 100000 < 950) || (sim_seed % 100000 >= 375 && sim_seed % 100000 < 400);
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
     plan.attributes = sim_seed % 100000 >= 825 && sim_seed % 100000 < 850;
+    plan.email = sim_seed % 100000 >= 350 && sim_seed % 100000 < 400;
     plan.audit = sim_seed % 100000 >= 425 && sim_seed % 100000 < 450;
     plan.claims = sim_seed % 100000 >= 450 && sim_seed % 100000 < 475;
     plan.tiering = plan.claims || (sim_seed % 100000 >= 750 && sim_seed % 100000 < 775);
@@ -428,7 +430,7 @@ void plan_draw(void)
         plan.collect_ms = sim_chance(500000) ? 150 : 1500;
         plan.janitor_stalls_ppm = (unsigned)sim_below(500000);
     }
-    plan.restore = sim_chance(100000);
+    plan.restore = sim_chance(plan.email ? 400000 : 100000);
     plan.upgrade = sim_chance(150000) && !plan.two_zones;
     plan.old_format = (uint32_t)sim_between(STORE_FORMAT_FIRST, store_format_newest - 1);
     if (plan.upgrade)
