@@ -1,7 +1,8 @@
-/* Previews of Emails (RFC 8621 4.1.4): computed from the body when a client first asks, then stored in the JMAP index. Deliveries thus
- * pay nothing for them. On the worker's loop. */
+/* Previews of Emails (RFC 8621 4.1.4): computed from the body when a client first asks, or taken from the cold index, and then
+ * stored in the JMAP index. Deliveries thus pay nothing for them. On the worker's loop. */
 #include "node/mailstore/email.h"
 #include "node/runtime/proposal.h"
+#include "node/search/cold/cold_index.h"
 #include "protocol/mime/preview.h"
 
 enum { READERS = 8 }; /* bodies that are read at a time */
@@ -10,6 +11,8 @@ _Static_assert(4 * PREVIEW_CHARACTERS <= EMAIL_PREVIEW_MAX, "any preview can be 
 struct reading {
     struct backend_body get;
     struct preview *preview;
+    struct compute_job lookup; /* in the cold index */
+    struct bytes *found;
     size_t place; /* in mailstore_previews.handles */
 };
 
@@ -83,6 +86,7 @@ static bool reading_open(struct job *j, struct store_view *v, struct reading *r)
 }
 
 static void piece_read(struct backend_op *op);
+static void reading_start(struct job *j, struct store_view *v, struct reading *r);
 
 /* Gives work to the idle readers, or ends the job. */
 static void job_go_on(struct job *j)
@@ -102,7 +106,7 @@ static void job_go_on(struct job *j)
             if (!reading_open(j, v, r))
                 continue;
             j->busy++;
-            backend_body_get(j->backend, &r->get);
+            reading_start(j, v, r);
         }
     if (v)
         store_view_close(&v);
@@ -111,6 +115,13 @@ static void job_go_on(struct job *j)
     computed_store(j);
     mem_free(j);
     p->op.done(&p->op);
+}
+
+static void reading_end(struct job *j, struct reading *r)
+{
+    preview_free(&r->preview);
+    j->busy--;
+    job_go_on(j);
 }
 
 static void piece_read(struct backend_op *op)
@@ -128,9 +139,40 @@ static void piece_read(struct backend_op *op)
     }
     if (op->status == 0)
         computed_add(j, r->place, preview_end(r->preview));
-    preview_free(&r->preview);
-    j->busy--;
-    job_go_on(j);
+    reading_end(j, r);
+}
+
+static void lookup_work(struct compute_job *lookup)
+{
+    struct reading *r = container_of(lookup, struct reading, lookup);
+    struct job *j = r->get.op.owner;
+    r->found = cold_index_preview(worker_of(j->backend)->services->cold_index, &r->get.hash);
+}
+
+static void lookup_done(struct task *t)
+{
+    struct reading *r = container_of(t, struct reading, lookup.task);
+    struct job *j = r->get.op.owner;
+    if (!r->found) {
+        backend_body_get(j->backend, &r->get);
+        return;
+    }
+    computed_add(j, r->place, bytes_slice(r->found));
+    bytes_unref(&r->found);
+    reading_end(j, r);
+}
+
+static void reading_start(struct job *j, struct store_view *v, struct reading *r)
+{
+    struct store_content content;
+    if (store_content_get(v, &r->get.hash, &content) || !content.pack) {
+        backend_body_get(j->backend, &r->get);
+        return;
+    }
+    backend_job_init(&r->lookup, worker_of(j->backend), &r->get.op);
+    r->lookup.task.run = lookup_done;
+    r->lookup.work = lookup_work;
+    compute_submit(worker_of(j->backend)->services->compute, &r->lookup);
 }
 
 static void job_start(struct task *t)

@@ -1,11 +1,13 @@
 /* The cold index is two more blob logs, which provide compression, checksums, crash recovery and garbage collection. Each kind of item
  * has its own, so that search index entries can be evicted before headers. A header is stored under the body's hash, a search index
- * entry under that hash XOR grams_mark(), so that entries of another build become garbage. */
+ * entry under that hash XOR grams_mark(), so that entries of another build become garbage. A preview lies with the
+ * headers, under preview_key. */
 #include "node/search/cold/cold_index.h"
 
 #include "base/log.h"
 #include "node/runtime/disk_space.h"
 #include "protocol/mime/grams.h"
+#include "protocol/mime/preview.h"
 #include "protocol/mime/summary.h"
 
 #include <errno.h>
@@ -118,6 +120,14 @@ static struct body_hash key_of(const struct cold_index *x, const struct body_has
     return key;
 }
 
+/* Its own inverse. */
+static struct body_hash preview_key(const struct body_hash *hash)
+{
+    struct body_hash key = *hash;
+    put_le64(key.b, ~get_le64(key.b));
+    return key;
+}
+
 static bool has(struct cold_index *x, const struct body_hash *hash, enum cold_item item)
 {
     struct body_hash key = key_of(x, hash, item);
@@ -133,6 +143,12 @@ struct bytes *cold_index_get(struct cold_index *x, const struct body_hash *hash,
         return NULL;
     struct body_hash key = key_of(x, hash, item);
     return blob_read(log, &key, &value) ? NULL : value;
+}
+
+struct bytes *cold_index_preview(struct cold_index *x, const struct body_hash *hash)
+{
+    struct body_hash key = preview_key(hash);
+    return cold_index_get(x, &key, COLD_HEADER);
 }
 
 bool cold_index_is_complete(struct cold_index *x, const struct body_hash *hash)
@@ -244,6 +260,25 @@ static void header_add(struct message *m)
         cold_index_put(m->index, &m->content.hash, COLD_HEADER, header);
 }
 
+static void preview_add(struct message *m)
+{
+    uint64_t at, n;
+    struct body_hash key = preview_key(&m->content.hash);
+    struct preview *p = preview_new(bytes_slice(m->summary), &at, &n);
+    bool readable = p != NULL;
+    for (bool more = readable; more && n > 0;) {
+        struct slice bytes = slice_first(message_read(m, at, at + n), (size_t)n);
+        readable = bytes.n > 0;
+        more = readable && preview_feed(p, bytes);
+        at += bytes.n;
+        n -= bytes.n;
+    }
+    struct slice text = readable ? preview_end(p) : slice_make(NULL, 0);
+    if (text.n > 0)
+        cold_index_put(m->index, &key, COLD_HEADER, text);
+    preview_free(&p);
+}
+
 static void grams_add(struct message *m)
 {
     struct grams_scan *g = mem_alloc(sizeof *g);
@@ -274,6 +309,7 @@ void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct s
         return;
     if (!has(x, hash, COLD_HEADER))
         header_add(&m);
+    preview_add(&m);
     if (x->services->texts && !has(x, hash, COLD_GRAMS))
         grams_add(&m);
     bytes_unref(&m.piece.octets);
@@ -290,7 +326,10 @@ static bool is_live(void *arg, const struct body_hash *key)
     struct body_hash hash = key_of(l->index, key, l->item);
     if (store_view_open(l->index->services->store, &v))
         return true;
-    bool live = store_content_get(v, &hash, &c) == 0 && c.pack;
+    struct body_hash previewed = preview_key(key);
+    bool live = (store_content_get(v, &hash, &c) == 0 ||
+                 (l->item == COLD_HEADER && store_content_get(v, &previewed, &c) == 0)) &&
+                c.pack;
     store_view_close(&v);
     return live;
 }

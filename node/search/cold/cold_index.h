@@ -21,6 +21,8 @@ void cold_index_close(struct cold_index **x);
 
 /* A reference, or NULL. The UID in a COLD_GRAMS entry is 0. */
 struct bytes *cold_index_get(struct cold_index *x, const struct body_hash *hash, enum cold_item item);
+/* The same for the preview (protocol/mime/preview.h). Only a node that had the body has it, and only if it is not empty. */
+struct bytes *cold_index_preview(struct cold_index *x, const struct body_hash *hash);
 void cold_index_put(struct cold_index *x, const struct body_hash *hash, enum cold_item item, struct slice value);
 bool cold_index_is_complete(struct cold_index *x, const struct body_hash *hash);
 

@@ -494,6 +494,9 @@ static void test_cold_bodies(void **state)
     b->services.cold_index = cold_index_open(&b->services, b->fx.dir, 0, b->metrics);
     struct bytes *header = cold_index_get(b->services.cold_index, &hash, COLD_HEADER);
     assert_true(slice_eq(bytes_slice(header), SLICE_LITERAL("Subject: number 199\r\n\r\n")));
+    struct bytes *preview = cold_index_preview(b->services.cold_index, &hash);
+    assert_true(slice_eq(bytes_slice(preview), SLICE_LITERAL("This one has word199word in it, and little else.")));
+    bytes_unref(&preview);
     for (unsigned i = 0; i < 3; i++)
         indexer_round(b->indexer);
     assert_int_equal(metrics_sum(b->metrics, "merlion_texts_indexed_total", ""), 200);
