@@ -28,7 +28,7 @@ static Merlion__EmailSet *emails_pack(const struct mailstore_write *w, struct ar
     set->n_changes = set->n_changes - w->done < STORE_STEP ? set->n_changes - w->done : STORE_STEP;
     if (set->n_changes == 0)
         return set;
-    set->changes = duplicate(a, set->changes + w->done, set->n_changes * sizeof *set->changes);
+    set->changes = duplicate(a, set->changes + w->done, set->n_changes * sizeof(Merlion__EmailChange *));
     if (body) {
         set->changes[0] = duplicate(a, set->changes[0], sizeof **set->changes);
         set->changes[0]->body = body;

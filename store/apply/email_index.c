@@ -228,8 +228,10 @@ static void email_update(struct store *s, struct update u, const struct store_me
     struct email_copies copies;
     if (batch_get(s, TABLE_EMAIL, key, &v))
         email_whole(s, record_email_read(arena_copy(&s->command_arena, v), &u.was));
-    else if (email_whole(s, msg != NULL))
+    else if (msg)
         u.was = email_new(s, u.x, msg);
+    else
+        batch_fail(s, ERR_CORRUPT, "email", 0);
     struct table_cursor *cursor = batch_cursor(s, TABLE_EMAIL);
     if (!cursor)
         return;

@@ -118,7 +118,7 @@ static int keywords_plan(struct store *s, struct plan *p)
     const Merlion__EmailChange *c = p->change;
     struct email_keywords *k = &p->keywords, was = *k;
     bool differ = false;
-    if (c->n_add_keywords + c->n_remove_keywords > 2 * KEYWORDS_MAX)
+    if (c->n_add_keywords + c->n_remove_keywords > (size_t)2 * KEYWORDS_MAX)
         return ERR_TOOBIG;
     if (c->replace_keywords)
         *k = (struct email_keywords){.arena = was.arena};
@@ -346,7 +346,7 @@ static void changes_run(struct store *s, const struct email_index *x, const Merl
             (p.weight ? p.weight : 1) + (p.change->n_add_keywords + p.change->n_remove_keywords) / EMAIL_KEYWORDS_MAX;
     }
     r->next = r->n_account_status < set->n_changes;
-    r->n_effects = buf_len(&effects) / sizeof *r->effects;
+    r->n_effects = buf_len(&effects) / sizeof(Merlion__EmailEffect *);
     r->effects = arena_alloc(&s->command_arena, buf_len(&effects) + 1);
     if (r->n_effects)
         memcpy(r->effects, buf_slice(&effects).p, buf_len(&effects));

@@ -188,8 +188,9 @@ size_t store_thread_get(struct store_view *v, struct arena *a, uint64_t account,
     view_cursor_close(c);
     size_t rows = buf_len(&found) / sizeof **entries_r, n = 0;
     struct email_entry *all = *entries_r = arena_alloc(a, (rows + 1) * sizeof *all);
-    if (rows)
-        memcpy(all, buf_slice(&found).p, buf_len(&found));
+    struct slice bytes = buf_slice(&found);
+    if (bytes.p)
+        memcpy(all, bytes.p, bytes.n);
     buf_close(&found);
     qsort(all, rows, sizeof *all, entry_order);
     for (size_t i = 0; i < rows; i++) /* an Email has a row for each of its mailboxes */

@@ -185,7 +185,7 @@ static struct item *item_note(struct items *all, const struct email_change *c, b
         at = all->at[at - 1].next;
     if (!at) {
         if (all->n == all->capacity)
-            all->at = mem_realloc(all->at, (all->capacity = 2 * all->capacity + 16) * sizeof *all->at);
+            all->at = mem_realloc(all->at, (all->capacity *= 2) * sizeof *all->at);
         all->at[all->n++] = (struct item){.was = was, .next = *bucket};
         at = *bucket = all->n;
     }
@@ -306,7 +306,7 @@ int store_email_changes(struct store_view *v, struct arena *a, uint64_t account,
                         struct slice since, size_t max, struct email_changes *r)
 {
     struct scope s;
-    struct items all = {0};
+    struct items all = {.at = mem_alloc(sizeof *all.at), .capacity = 1};
     struct position p;
     *r = (struct email_changes){0};
     scope_open(&s, v, account, type);

@@ -40,7 +40,14 @@ struct look {
 };
 #define ARRAY(type, b) ((type *)(uintptr_t)buf_slice(b).p)
 #define COUNT(type, b) (buf_len(b) / sizeof(type))
-#define SORT(type, b, order) (buf_len(b) ? qsort(ARRAY(type, b), COUNT(type, b), sizeof(type), order) : (void)0)
+#define SORT(type, b, order) sort(b, sizeof(type), order)
+
+static void sort(const struct buf *b, size_t size, int (*order)(const void *, const void *))
+{
+    void *all = ARRAY(void, b);
+    if (all)
+        qsort(all, buf_len(b) / size, size, order);
+}
 
 static void expect(const struct look *l, bool holds, const char *what)
 {

@@ -215,13 +215,23 @@ static bool narrow_limits(struct backend_view *v)
     return of(v)->fb->narrow_limits;
 }
 
+static struct message_info message_shown(const struct backend_view *v, struct message_info m)
+{
+    m.thread = v->threads ? m.thread : 0;
+    return m;
+}
+
 static void message_each(struct backend_view *v, uint64_t mailbox, uint32_t first, uint32_t last,
                          bool (*each)(void *arg, const struct message_info *info), void *arg)
 {
     struct fake_mailbox *m = fake_mailbox_get(of(v)->fb, mailbox);
-    for (size_t i = 0; m != NULL && i < m->n; i++)
-        if (m->messages[i].uid >= first && m->messages[i].uid <= last && !each(arg, &m->messages[i]))
+    for (size_t i = 0; m != NULL && i < m->n; i++) {
+        if (m->messages[i].uid < first || m->messages[i].uid > last)
+            continue;
+        struct message_info shown = message_shown(v, m->messages[i]);
+        if (!each(arg, &shown))
             return;
+    }
 }
 
 static int message_get(struct backend_view *v, uint64_t mailbox, uint32_t uid, struct message_info *info_r)
@@ -229,7 +239,7 @@ static int message_get(struct backend_view *v, uint64_t mailbox, uint32_t uid, s
     struct fake_mailbox *m = fake_mailbox_get(of(v)->fb, mailbox);
     for (size_t i = 0; m != NULL && i < m->n; i++)
         if (m->messages[i].uid == uid) {
-            *info_r = m->messages[i];
+            *info_r = message_shown(v, m->messages[i]);
             return 0;
         }
     return ERR_NOTFOUND;

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "protocol/imap/emailid.h"
+#include "tests/unit/protocol/support_fake_state.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -156,6 +157,18 @@ static void test_emailid(void **state)
     assert_false(imap_emailid_is(&m, SLICE_LITERAL(ABC_ID)));
 }
 
+static void test_threadid(void **state)
+{
+    (void)state;
+    select_with(2, "\r\nx");
+    fake_mailbox_get(fb, inbox)->messages[1].thread = 0xab;
+    imap_client_talk(&c, "a FETCH 1:2 THREADID\r\n",
+                     "* 1 FETCH (THREADID NIL)\r\n* 2 FETCH (THREADID (Tab))\r\na OK FETCH completed\r\n");
+    imap_client_talk(&c, "b FETCH 2 (THREADID BODY[TEXT])\r\n",
+                     "* 2 FETCH (THREADID (Tab) FLAGS (\\Seen) BODY[TEXT] {1}\r\nx)\r\nb OK FETCH completed\r\n");
+    imap_client_talk(&c, "c SEARCH OR THREADID Tab THREADID T0\r\n", "* SEARCH 2\r\nc OK SEARCH completed\r\n");
+}
+
 static void test_search_charsets(void **state)
 {
     (void)state;
@@ -207,6 +220,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_seen_failures, setup, teardown),
         cmocka_unit_test_setup_teardown(test_seen_of_large_messages, setup, teardown),
         cmocka_unit_test_setup_teardown(test_emailid, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_threadid, setup, teardown),
         cmocka_unit_test_setup_teardown(test_search_charsets, setup, teardown),
         cmocka_unit_test_setup_teardown(test_list_with_few_matches, setup, teardown),
     };

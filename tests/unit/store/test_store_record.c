@@ -34,7 +34,7 @@ static void test_keys(void **state)
         "chore",     "recent",       "usage",       "origin",      "uidl",        "kept",       "oldest",
         "share",     "shared",       "reader",      "note",        "rights",      "sieve",      "script",
         "sieve_key", "sieve_expiry", "sieve_count", "sieve_due",   "holder",      "attribute",  "tiering",
-        "pack",      "location",     "linger",      "audit",       "audit_id"};
+        "pack",      "location",     "linger",      "audit",       "audit_id",    "email",      "email_due"};
     assert_int_equal(TABLE_N, sizeof tables / sizeof *tables);
     for (unsigned t = 0; t < TABLE_N; t++)
         assert_string_equal(table_name(t), tables[t]);
