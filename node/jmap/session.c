@@ -72,12 +72,17 @@ bool jmap_capability_is_shared(enum jmap_capability capability)
 
 /* ---- the state ---- */
 
+struct digest {
+    uint64_t user;
+    struct buf *text;
+};
+
 static bool share_digest(void *arg, struct slice address, const struct store_sharing *s)
 {
-    struct buf *text = arg;
-    if (s->member_id == get_le64(buf_slice(text).p)) {
-        buf_put_bytes(text, address);
-        buf_put_u32(text, s->rights);
+    struct digest *d = arg;
+    if (s->member_id == d->user) {
+        buf_put_bytes(d->text, address);
+        buf_put_u32(d->text, s->rights);
     }
     return true;
 }
@@ -90,7 +95,8 @@ json_t *jmap_session_state(struct jmap_context *x)
     buf_put_bytes(&text, slice_str(x->address));
     buf_append_str(&text, MERLION_VERSION);
     buf_put_u64(&text, x->server->limits->message_max);
-    store_share_each(x->view, x->credential.account, NULL, share_digest, &text);
+    store_share_each(x->view, x->credential.account, NULL, share_digest,
+                     &(struct digest){x->credential.account, &text});
     jmap_accounts_list(x->view, x->credential.account, &text);
     json_t *state = json_sprintf("%llx", (unsigned long long)checksum64(buf_slice(&text)));
     buf_close(&text);

@@ -84,6 +84,7 @@ static void functions_run(void)
     struct coroutine *co = resumed;
     arrive(&co->inside, &co->outside);
     for (;;) {
+        ENSURE(co->run);
         co->run(co->arg);
         co->run = NULL;
         coroutine_suspend(co);

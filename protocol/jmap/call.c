@@ -16,7 +16,7 @@ __attribute__((format(printf, 2, 0))) static json_t *error_format(const char *ty
                                                                   va_list arguments)
 {
     char text[DESCRIPTION_SIZE];
-    vsnprintf(text, sizeof text, format, arguments);
+    vsnprintf(text, sizeof text, format, arguments); // NOLINT(clang-analyzer-valist.Uninitialized)
     return json_pack("{s:s, s:o}", "type", type, "description", jmap_text(slice_str(text)));
 }
 

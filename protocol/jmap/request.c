@@ -14,7 +14,7 @@ bool jmap_problem_set(struct jmap_problem *p, int status, const char *type, cons
     va_list arguments;
     *p = (struct jmap_problem){.status = status, .type = type};
     va_start(arguments, format);
-    vsnprintf(p->detail, sizeof p->detail, format, arguments);
+    vsnprintf(p->detail, sizeof p->detail, format, arguments); // NOLINT(clang-analyzer-valist.Uninitialized)
     va_end(arguments);
     return false;
 }

@@ -14,7 +14,7 @@ from support.credentials import Provider
 from support.jmap import CORE, MAIL, SESSION, Jmap, Response, ref
 from support.mail import Imap
 
-ANN, BOB, EVE, DEE = (f"{name}@example.org" for name in ("ann", "bob", "eve", "dee"))
+ANN, BOB, EVE, DEE, FAY = (f"{name}@example.org" for name in ("ann", "bob", "eve", "dee", "fay"))
 ERROR = "urn:ietf:params:jmap:error:"
 ECHO = {"using": [CORE], "methodCalls": [["Core/echo", {"a": 1}, "c"]]}
 MESSAGE_MAX = 2 << 20
@@ -52,55 +52,64 @@ def session(cluster):
     same(sessions[0]["apiUrl"], f"https://{node.host}:{node.port['web']}/jmap/api", "apiUrl")
     same(ann.request()["sessionState"], sessions[0]["state"], "sessionState")
     refused = Jmap(node).http("GET", SESSION)
-    same((refused.status, refused.headers["WWW-Authenticate"][:5], refused.headers["Access-Control-Allow-Origin"]), (401, "Basic", "*"), "no login")
-    same(Jmap(node).http("GET", SESSION, headers={"Sec-Fetch-Site": "none"}).headers["WWW-Authenticate"][:6], "Bearer", "a browser's challenge")
+    same((refused.status, refused.headers["WWW-Authenticate"][:5], refused.headers["Access-Control-Allow-Origin"]), (401, "Basic", "*"),
+         "no login")
+    same(Jmap(node).http("GET", SESSION, headers={"Sec-Fetch-Site": "none"}).headers["WWW-Authenticate"][:6], "Bearer",
+         "a browser's challenge")
     preflight = Jmap(node).http("OPTIONS", ann.path("apiUrl"))
     check(preflight.status == 204 and "Authorization" in preflight.headers["Access-Control-Allow-Headers"] and
           "Access-Control-Allow-Credentials" not in preflight.headers, f"preflight: {preflight.status} {preflight.headers}")
     same([ann.http("GET", path).status for path in ("/jmap/api", "/jmap/other")], [405, 404], "wrong routes")
     for port in "http", "webplain":
         try:
-            code = urllib.request.urlopen(urllib.request.Request(f"http://{node.host}:{node.port[port]}{SESSION}", headers=ann.fields)).status
+            url = f"http://{node.host}:{node.port[port]}{SESSION}"
+            code = urllib.request.urlopen(urllib.request.Request(url, headers=ann.fields)).status
         except urllib.error.HTTPError as e:
             code = e.code
         same(code, 404, f"the session on the port {port}")
 
 
 def requests(node):
-    ann = Jmap(node, ANN)
-    api, limits = ann.path("apiUrl"), ann.session()["capabilities"][CORE]
+    """As a user of its own, whose abandoned requests may count for a while."""
+    fay = Jmap(node, FAY)
+    api, limits = fay.path("apiUrl"), fay.session()["capabilities"][CORE]
     for body, headers, expected in (
             (b"{", {}, (400, "notJSON", None)), (ECHO, {"Content-Type": "text/plain"}, (400, "notJSON", None)),
             ({}, {}, (400, "notRequest", None)), ({**ECHO, "using": ["urn:other"]}, {}, (400, "unknownCapability", None)),
             ({**ECHO, "methodCalls": ECHO["methodCalls"] * (limits["maxCallsInRequest"] + 1)}, {}, (400, "limit", "maxCallsInRequest")),
             (None, {"Content-Length": str(limits["maxSizeRequest"] + 1)}, (400, "limit", "maxSizeRequest"))):
-        same(problem(ann.http("POST", api, body, headers)), expected, "a bad request")
-    same(ann.http("POST", api, {**ECHO, "using": []}).json()["methodResponses"][0][1]["type"], "unknownMethod", "without the capability")
-    same(ann.error("Mailbox/get", accountId=None), "invalidArguments", "without an account")
-    same(ann.error("Mailbox/get", accountId=Jmap(node, BOB).account), "accountNotFound", "another user's account")
-    same(ann.error("Mailbox/get", ids=["M1"] * (limits["maxObjectsInGet"] + 1)), "requestTooLarge", "too many ids")
+        same(problem(fay.http("POST", api, body, headers)), expected, "a bad request")
+    same(fay.http("POST", api, {**ECHO, "using": []}).json()["methodResponses"][0][1]["type"], "unknownMethod", "without the capability")
+    same(fay.error("Mailbox/get", accountId=None), "invalidArguments", "without an account")
+    same(fay.error("Mailbox/get", accountId=Jmap(node, BOB).account), "accountNotFound", "another user's account")
+    same(fay.error("Mailbox/get", ids=["M1"] * (limits["maxObjectsInGet"] + 1)), "requestTooLarge", "too many ids")
     large = "é" * 500_000
-    same(ann.call("Core/echo", text=large), {"text": large}, "a large request")
-    for path, limit in (api, "maxConcurrentRequests"), (ann.path("uploadUrl", accountId=ann.account), "maxConcurrentUpload"):
+    same(fay.call("Core/echo", text=large), {"text": large}, "a large request")
+    for path, limit in (api, "maxConcurrentRequests"), (fay.path("uploadUrl", accountId=fay.account), "maxConcurrentUpload"):
         with contextlib.ExitStack() as stack:
+            def held_answer():
+                """Of one more request that never sends its body. The server drops such a request after ten seconds."""
+                held = fay.send("POST", path, None, {"Content-Length": "999999", "Expect": "100-continue"})
+                stack.callback(held.close)
+                return stack.enter_context(held.sock.makefile("rb"))
             for _ in range(limits[limit]):
-                held = stack.enter_context(contextlib.closing(ann.send("POST", path, None, {"Content-Length": "999999", "Expect": "100-continue"})))
-                same(held.sock.recv(12), b"HTTP/1.1 100", f"a request within {limit}")
-                held.sock.sendall(b" ")
-            same(problem(ann.http("POST", path, ECHO)), (429, "limit", limit), "one request more")
-        wait_for(lambda: ann.http("POST", path, ECHO).status < 300, 30, f"abandoned requests count against {limit}")
+                same(held_answer().read(12), b"HTTP/1.1 100", f"a request within {limit}")
+            refusal = wait_for(lambda: (answer := held_answer()).read(12) == b"HTTP/1.1 429" and answer.read(), 60, f"no {limit}")
+            same(json.loads(refusal.partition(b"\r\n\r\n")[2])["limit"], limit, "the limit that is named")
+        wait_for(lambda: fay.http("POST", path, ECHO).status < 300, 30, f"abandoned requests count against {limit}")
 
 
 def switches(admin, node):
     dee = Jmap(node, DEE)
-    for options, expected in (("--imap", "off"), 403), (("--jmap", "on"), 200), (("--imap", "on", "--jmap", "off"), 403), (("--jmap", "default"), 200):
-        admin.ctl("user", "protocols", DEE, *options)
+    for options, expected in ("--imap off", 403), ("--jmap on", 200), ("--imap on --jmap off", 403), ("--jmap default", 200):
+        admin.ctl("user", "protocols", DEE, *options.split())
         same(status(dee), expected, f"after {options}")
     for scope, expected in ("imap", 200), ("jmap", 200), ("pop3,submission", 403):
         password = ask(admin, "user", "app-password", "add", DEE, scope, "--protocols", scope)["password"]
         same(status(Jmap(node, DEE, password)), expected, f"an app password for {scope}")
     same(status(Jmap(node, DEE, "a wrong password", source="127.0.9.1")), 401, "a wrong password")
-    wait_for(lambda: "127.0.9.1" in "".join(line for line in node.log_text().splitlines() if "login failed" in line), 30, "no failed login in the log")
+    wait_for(lambda: "127.0.9.1" in "".join(line for line in node.log_text().splitlines() if "login failed" in line), 30,
+             "no failed login in the log")
 
 
 def web_login(node):
@@ -109,7 +118,8 @@ def web_login(node):
     dee = Jmap(node, web=api)
     same(dee.call("Core/echo", a=1), {"a": 1}, "with a web login")
     for path in dee.path("apiUrl"), dee.path("uploadUrl", accountId=dee.account):
-        for headers in {"X-CSRF-Token": None}, {"X-CSRF-Token": "0" * 32}, {"Origin": "https://other.example"}, {"Sec-Fetch-Site": "same-site"}:
+        for headers in ({"X-CSRF-Token": None}, {"X-CSRF-Token": "0" * 32}, {"Origin": "https://other.example"},
+                        {"Sec-Fetch-Site": "same-site"}):
             same(dee.http("POST", path, ECHO, headers).status, 403, f"{path} with {headers}")
     return api, dee
 
@@ -151,8 +161,8 @@ def blobs(cluster):
     page = ann.upload(b"<script></script>")["blobId"]
     headers = ann.fetch(page, name='a"\r\né.html', media_type="text/html").ok().headers
     same((headers["Content-Type"], headers["Content-Disposition"], headers["Content-Security-Policy"], headers["X-Content-Type-Options"]),
-         ("text/html", "attachment; filename=\"a_____.html\"; filename*=UTF-8''a%22%0D%0A%C3%A9.html", "sandbox; default-src 'none'", "nosniff"),
-         "the fields of a download")
+         ("text/html", "attachment; filename=\"a_____.html\"; filename*=UTF-8''a%22%0D%0A%C3%A9.html",
+          "sandbox; default-src 'none'", "nosniff"), "the fields of a download")
     same(ann.fetch(page, media_type="text/javascript", headers={"Sec-Fetch-Dest": "script"}).status, 403, "a blob as a script")
     same(ann.fetch(page, media_type="text/html\r\nA: b").status, 400, "a line end in the type")
 
@@ -175,7 +185,8 @@ def shared(cluster):
         same(list(stream.state()), [bob.account], "the push of a new account")
     account = ann.session()["accounts"][bob.account]
     check(ann.known["state"] != before, "the session's state has not changed")
-    same((account["name"], account["isPersonal"], account["isReadOnly"], set(account["accountCapabilities"])), (BOB, False, True, {CORE, MAIL}), "the account")
+    same((account["name"], account["isPersonal"], account["isReadOnly"], set(account["accountCapabilities"])),
+         (BOB, False, True, {CORE, MAIL}), "the account")
     mailboxes = ann.call("Mailbox/get", accountId=bob.account)["list"]
     same([(m["name"], m["totalEmails"], m["myRights"]["mayAddItems"]) for m in mailboxes], [("Team", 1, False)], "shared mailboxes")
     same(ann.download(part, bob.account), attachment, "a part of a shared message")
@@ -203,7 +214,8 @@ def idle_streams(node):
         imap.logout()
         for stream in streams:
             same((list(stream.state()[eve.account]), stream.next()), (["EmailDelivery"], None), "one event, and the end")
-    wait_for(lambda: node.metric("merlion_jmap_event_streams") == 0, 60, lambda: f"{node.metric('merlion_jmap_event_streams')} streams are left")
+    wait_for(lambda: node.metric("merlion_jmap_event_streams") == 0, 60,
+             lambda: f"{node.metric('merlion_jmap_event_streams')} streams are left")
 
 
 def failover(cluster):
@@ -217,7 +229,8 @@ def failover(cluster):
         imap.append("INBOX", message("one"))
         imap.logout()
         changed = stream.state()[ann.account]
-        same((sorted(changed), changed["Mailbox"]), (["Email", "EmailDelivery", "Mailbox", "Thread"], ann.call("Mailbox/get")["state"]), "the push")
+        same((sorted(changed), changed["Mailbox"]), (["Email", "EmailDelivery", "Mailbox", "Thread"], ann.call("Mailbox/get")["state"]),
+             "the push")
         first.kill()
     ann = ann.on(third)
 
@@ -229,8 +242,10 @@ def failover(cluster):
     imap.logout()
     with ann.events(last_id=stream.id) as again:
         missed = again.state()[ann.account]
-    changes, created = ann.calls(("Mailbox/changes", {"sinceState": state}), ("Mailbox/get", {"#ids": ref(0, "Mailbox/changes", "/created")}))
-    same(([m["name"] for m in created["list"]], len(changes["updated"]), changes["newState"]), (["Later"], 1, missed["Mailbox"]), "the changes")
+    changes, created = ann.calls(("Mailbox/changes", {"sinceState": state}),
+                                 ("Mailbox/get", {"#ids": ref(0, "Mailbox/changes", "/created")}))
+    same(([m["name"] for m in created["list"]], len(changes["updated"]), changes["newState"]), (["Later"], 1, missed["Mailbox"]),
+         "the changes")
     same(ann.error("Mailbox/changes", sinceState="x"), "cannotCalculateChanges", "an unknown state")
     with ann.events() as stream, contextlib.closing(ann.send("POST", ann.path("apiUrl"), ECHO)) as connection:
         same(Response(connection.getresponse()).status, 200, "before the stop")
@@ -245,7 +260,7 @@ def run(t):
     cluster = t.cluster(settings=[f"limits.message_size_mb={MESSAGE_MAX >> 20}"])
     admin, node, _ = cluster.nodes
     admin.ctl("domain", "add", "example.org")
-    for user in ANN, BOB, EVE, DEE:
+    for user in ANN, BOB, EVE, DEE, FAY:
         admin.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
     session(cluster)
     requests(node)
