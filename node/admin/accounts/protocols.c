@@ -80,9 +80,10 @@ static void protocols_now(struct admin_call *c)
         json_t *data = json_pack("{s:s}", owner_argument(c), arg(c, owner_argument(c)));
         states_show(c, data);
         admin_ok(c, data);
-    } else if (arg(c, "jmap")[0] && strcmp(arg(c, "jmap"), "default") != 0 && admin_format(c) < STORE_FORMAT_JMAP_LOGIN) {
-        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize", "JMAP needs a finalized upgrade to data format %d",
-                   STORE_FORMAT_JMAP_LOGIN);
+    } else if (arg(c, "jmap")[0] && strcmp(arg(c, "jmap"), "default") != 0 &&
+               admin_format(c) < STORE_FORMAT_JMAP_LOGIN) {
+        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+                   "JMAP needs a finalized upgrade to data format %d", STORE_FORMAT_JMAP_LOGIN);
     } else if (admin_attributes_available(c)) {
         c->after = states_show;
         c->finish = admin_confirm_on_all;

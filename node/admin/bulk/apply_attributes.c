@@ -285,7 +285,8 @@ static uint32_t format_needed(const struct field_plan *p)
         uint32_t format = p->field->format(stored_slice(json_object_iter_value(it)));
         needed = format > needed ? format : needed;
     }
-    for (void *it = json_object_iter(p->wanted); p->field->entry_format && it; it = json_object_iter_next(p->wanted, it)) {
+    for (void *it = json_object_iter(p->wanted); p->field->entry_format && it;
+         it = json_object_iter_next(p->wanted, it)) {
         uint32_t format = p->field->entry_format(json_object_iter_key(it));
         needed = format > needed ? format : needed;
     }

@@ -111,8 +111,8 @@ static bool protocols_arg(struct admin_call *c, struct app_password *p)
     if (!p->protocols)
         admin_fail(c, ERR_INVALID, ADD_HINT, "--protocols: expected imap, pop3, jmap, submission or managesieve");
     else if ((p->protocols & login_protocol_bit("jmap")) && admin_format(c) < STORE_FORMAT_JMAP_LOGIN)
-        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize", "JMAP needs a finalized upgrade to data format %d",
-                   STORE_FORMAT_JMAP_LOGIN);
+        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+                   "JMAP needs a finalized upgrade to data format %d", STORE_FORMAT_JMAP_LOGIN);
     else
         return true;
     return false;
