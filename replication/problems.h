@@ -7,6 +7,7 @@
 #define PROBLEM_VERSION_TOO_OLD "version-too-old"
 #define PROBLEM_NOT_A_MEMBER "not-a-member"
 #define PROBLEM_SINGLE_COPY "single-copy"
+#define PROBLEM_TORN_LOG "torn-log"
 #define PROBLEM_CLOCK_SKEW "clock-skew"
 #define PROBLEM_PEER_PORT "peer-port-unreachable"
 #define PROBLEM_BODY_PORT "body-port-unreachable"

@@ -116,6 +116,12 @@ static const struct remedy {
      .old_prefix = "there is only one copy",
      .command = "mailctl member add --help",
      .grave = true},
+    {.code = PROBLEM_TORN_LOG,
+     .says = "votes only when it has heard from every voter",
+     .advice =
+         "The end of its Raft log was damaged, probably by a power cut. Start the other voters. If one is lost for "
+         "good and no leader is elected, recover from quorum loss.",
+     .command = "systemctl start maild"},
     {.code = PROBLEM_CLOCK_SKEW, .old_prefix = "its clock is", .command = "timedatectl set-ntp true"},
     {.code = PROBLEM_BODY_PORT,
      .old_prefix = "it cannot connect to the port after",

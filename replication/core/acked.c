@@ -7,7 +7,8 @@
  * second: after a power cut it may be behind, and when the last entries are damaged then, too, libraft takes them for a
  * write that was torn, and goes on with a shorter log. Its leader never looks back behind what was acknowledged, so
  * such a follower would get no entry any more as long as that term lasts, and say nothing. So the leader tells what it
- * was told, with each question for the state; who has less knows that its log cannot be trusted.
+ * was told, with each question for the state; who has less knows that its log cannot be trusted. Until then,
+ * torn_log.c keeps it from deciding an election.
  *
  * A whole disk that is put back from an old copy (a machine's snapshot) has an old log, vote and mark that agree with each other.
  * So members tell each other, twice a second while it moves, up to where their own disks have what is committed, and remind each other of
@@ -60,9 +61,12 @@ void acked_check(struct replication *r, struct slice payload)
 {
     struct reader in = {.in = payload};
     uint64_t term = read_u64(&in), acked = read_u64(&in), last = raft_last_index(&r->raft);
-    if (in.failed || term != raft_current_term(&r->raft) || raft_state(&r->raft) != RAFT_FOLLOWER || last >= acked)
+    if (in.failed || term != raft_current_term(&r->raft) || raft_state(&r->raft) != RAFT_FOLLOWER)
         return;
-    lost_end(r, last, acked);
+    if (last < acked)
+        lost_end(r, last, acked);
+    else
+        torn_log_acked(r, term, acked);
 }
 
 /* ---- before any vote ---- */

@@ -92,6 +92,7 @@ static void tick(struct replication *r, int64_t now)
     membership_tick(r, now);
     core_roster_tick(r, now);
     kept_tick(r, now);
+    torn_log_tick(r);
     core_sync_tick(r);
     status_applied(r, now);
     contact_tick(r, now);

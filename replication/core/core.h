@@ -124,6 +124,10 @@ struct peer_health_state {
     uint64_t incarnation;
 };
 
+struct log_end {
+    uint64_t term, index;
+};
+
 struct peer {
     struct replication *r;
     uint64_t id;
@@ -152,6 +156,7 @@ struct peer {
     uint64_t told_commit;       /* by us as leader, of this term */
     int64_t told_ms, wanted_ms; /* commits.c, steady clock: when that was; when it last asked for a write or a read */
     uint64_t acked_term, acked; /* acked.c */
+    struct log_end log_end;     /* torn_log.c: its log is no better than this; index 0: unknown */
     struct bytes *vote;         /* lease.c: its request for a vote, which waits; NULL: none */
     uint64_t kept;              /* acked.c: the most that it said to have on its disk */
     uint64_t kept_told;         /* the same of this node, as that one was told last */
@@ -376,6 +381,12 @@ struct replication {
     unsigned short seen_state;
     uint64_t seen_leader, seen_term, seen_config, seen_config_uncommitted;
     int64_t leader_since_ms; /* without a leader since; 0: there is one */
+
+    /* ---- torn_log.c ---- */
+    struct {
+        bool active;
+        uint64_t term; /* the current one at startup: no lost entry has a later one */
+    } torn;
 
     /* ---- commits.c ---- */
     struct {
@@ -686,6 +697,17 @@ void acked_check(struct replication *r, struct slice payload);
 void kept_tell(struct replication *r, struct peer *p, struct link *l);
 void kept_heard(struct replication *r, struct peer *p, struct slice payload);
 void kept_tick(struct replication *r, int64_t now);
+
+/* ---- torn_log.c ---- */
+void torn_log_found(struct replication *r);        /* while the log is loaded */
+void torn_log_found_offline(const char *data_dir); /* the same, in a command that reads a stopped node's log */
+void torn_log_start(struct replication *r);        /* once it is loaded */
+/* A request for a vote, or the answer to one; false: libraft must not see it. */
+bool torn_log_admits(struct replication *r, const struct raft_message *m);
+/* The leader of the current term counts on this node's log up to `acked`. */
+void torn_log_acked(struct replication *r, uint64_t term, uint64_t acked);
+void torn_log_tick(struct replication *r);
+void torn_log_problems(struct replication *r, struct member_problems *out);
 
 /* ---- keys.c ---- */
 void keys_tick(struct replication *r, int64_t now);

@@ -89,6 +89,7 @@ void problems_write(struct replication *r, struct member_problems *out)
     pthread_mutex_unlock(&r->now_lock);
     refusal_say(r, out);
     single_copy_say(r, out);
+    torn_log_problems(r, out);
     clock_say(r, out);
     links_say(r, out);
     bodies_say(r, out);

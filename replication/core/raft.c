@@ -136,6 +136,16 @@ static bool answered(void *arg, uint64_t id, const struct raft_append_entries_re
     return acked_take(r, id, a);
 }
 
+static void torn(void *arg)
+{
+    torn_log_found(arg);
+}
+
+static bool admits_vote(void *arg, const struct raft_message *m)
+{
+    return torn_log_admits(arg, m);
+}
+
 static void send_message(void *arg, const struct raft_message *m)
 {
     struct replication *r = arg;
@@ -281,6 +291,8 @@ int core_raft_open(struct replication *r, struct err_detail *e)
     raft_uv_set_disk_retry(&r->guard.io, DISK_RETRY_MS);
     struct raft_guard_events ev = {.arg = r,
                                    .loaded = loaded,
+                                   .torn = torn,
+                                   .admits_vote = admits_vote,
                                    .send = send_message,
                                    .persisted = persisted,
                                    .answered = answered,
@@ -329,6 +341,7 @@ int core_raft_start(struct replication *r, struct err_detail *e)
     int rc = raft_start(&r->raft);
     if (rc != 0)
         return raft_error(r, e, "start Raft", rc);
+    torn_log_start(r);
     if (r->sync_min != 0 && (rc = copy_check(r, e)) != 0)
         return rc;
     /* The log says whether the recovery went through to its end. */

@@ -114,6 +114,11 @@ int replication_recovery_probe(const char *data_dir, struct store *s, struct rec
     return 0;
 }
 
+static void torn(void *data_dir)
+{
+    torn_log_found_offline(*(const char **)data_dir);
+}
+
 int replication_recovery_look(const char *data_dir, struct store *s, struct recovery *r, struct err_detail *e)
 {
     char path[4200];
@@ -122,8 +127,11 @@ int replication_recovery_look(const char *data_dir, struct store *s, struct reco
     if (rc)
         return rc;
     raft_path(path, sizeof path, data_dir);
-    if ((rc = raft_offline_end(path, r->id, &r->last, &r->term, e)) != 0)
+    struct raft_offline_log log = {.torn = torn, .arg = &data_dir};
+    if ((rc = raft_offline_read(path, r->id, &log, e)) != 0)
         return rc;
+    r->last = log.last;
+    r->term = log.term;
     struct mark m;
     if ((rc = mark_read(data_dir, &m, e)) != 0)
         return rc;

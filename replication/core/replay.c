@@ -11,6 +11,7 @@
 enum { POLL_US = 5000 };
 
 struct replay {
+    const char *data_dir;
     struct raft_offline_log log;
     struct applier_entry *first, **last;
     struct task_queue home;
@@ -28,6 +29,11 @@ static void entry_take(void *arg, uint64_t index, uint64_t term, struct slice by
     r->last = &e->next;
 }
 
+static void torn(void *arg)
+{
+    torn_log_found_offline(((struct replay *)arg)->data_dir);
+}
+
 static void entries_free(struct replay *r)
 {
     while (r->first) {
@@ -41,7 +47,8 @@ static int log_read(const char *data_dir, struct replay *r, struct err_detail *e
 {
     char path[4200];
     struct link_identity id;
-    *r = (struct replay){.log = {.arg = r, .command = entry_take}, .last = &r->first, .e = e};
+    *r = (struct replay){
+        .data_dir = data_dir, .log = {.arg = r, .command = entry_take, .torn = torn}, .last = &r->first, .e = e};
     int rc = identity_load(data_dir, &id, e);
     if (rc)
         return rc;

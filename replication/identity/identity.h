@@ -97,4 +97,9 @@ int identity_duplicate_set(const char *data_dir, struct err_detail *e);
 bool identity_duplicate(const char *data_dir);
 void identity_duplicate_clear(const char *data_dir);
 
+/* A damaged end of the Raft log was dropped (core/torn_log.c). Lasts until it is cleared. */
+int identity_torn_log_set(const char *data_dir, struct err_detail *e);
+bool identity_torn_log(const char *data_dir);
+void identity_torn_log_clear(const char *data_dir);
+
 #endif

@@ -1,7 +1,8 @@
 /* Files of DIR/node that say something by being there:
  *   alone      the others are lost, and to be removed        given-up      this node is one of the lost
  *   recovered  the cluster was recovered or restored on this node
- *   duplicate  this member was found running from another data directory */
+ *   duplicate  this member was found running from another data directory
+ *   torn-log   the end of the Raft log was damaged, and no leader has refilled it yet */
 #include "replication/identity/internal.h"
 
 #include "base/log.h"
@@ -89,4 +90,19 @@ bool identity_duplicate(const char *data_dir)
 void identity_duplicate_clear(const char *data_dir)
 {
     mark_clear(data_dir, "duplicate");
+}
+
+int identity_torn_log_set(const char *data_dir, struct err_detail *e)
+{
+    return mark_set(data_dir, "torn-log", SLICE_LITERAL("the Raft log may lack acknowledged entries\n"), e);
+}
+
+bool identity_torn_log(const char *data_dir)
+{
+    return identity_is_marked(data_dir, "torn-log");
+}
+
+void identity_torn_log_clear(const char *data_dir)
+{
+    mark_clear(data_dir, "torn-log");
 }

@@ -107,6 +107,12 @@ static bool begins(const char *s, const char *with)
     return strncmp(s, with, strlen(with)) == 0;
 }
 
+bool raft_trace_is_torn(int type, const struct raft_tracer_info *info)
+{
+    const char *m = type == RAFT_TRACER_DIAGNOSTIC ? info->diagnostic.message : NULL;
+    return m && begins(m, "open-") && strstr(m, " has non-zero trail");
+}
+
 /* uv_finalize.c and uv_truncate.c note a failure in a flag that nothing reads. A segment that was not closed stays an
  * open one; those carry no indexes, so at the next start its entries are loaded behind newer, closed segments, and
  * replicas diverge. Their trace messages tell, out of the failing call: in libuv's pool, before the next segment can be
@@ -121,6 +127,8 @@ static void traced(struct raft_tracer *t, int type, const void *info)
     const char *m = i->diagnostic.message;
     if (begins(m, "truncate segment ") || begins(m, "retry failed write"))
         g->ev.fatal(g->ev.arg, ERR_IO, m);
+    else if (g->ev.torn && raft_trace_is_torn(type, info))
+        g->ev.torn(g->ev.arg);
     else if (strcmp(m, "uv truncate work cb") == 0)
         atomic_store(&g->cutting, true);
     else if (strcmp(m, "uv truncate work cb ok") == 0)
@@ -495,6 +503,21 @@ static void vote_receive(struct raft_guard *g, struct raft *r, struct raft_messa
         self->role = role;
 }
 
+static bool is_usable(struct raft_guard *g, const struct raft *r, struct raft_message *m)
+{
+    switch (m->type) {
+    case RAFT_APPEND_ENTRIES:
+        return entries_cut_off_skip(r, &m->append_entries);
+    case RAFT_APPEND_ENTRIES_RESULT:
+        return g->ev.answered(g->ev.arg, m->server_id, &m->append_entries_result);
+    case RAFT_REQUEST_VOTE:
+    case RAFT_REQUEST_VOTE_RESULT:
+        return !g->ev.admits_vote || g->ev.admits_vote(g->ev.arg, m);
+    default:
+        return true;
+    }
+}
+
 int raft_guard_receive(struct raft_guard *g, struct raft *r, uint64_t id, const char *address, struct slice payload)
 {
     struct message_list l;
@@ -509,9 +532,7 @@ int raft_guard_receive(struct raft_guard *g, struct raft *r, uint64_t id, const 
             snapshot_term_correct(&m->install_snapshot);
         /* libraft crashes (taking) or leaks (installing) when a snapshot comes meanwhile; the leader sends it again. */
         bool busy = r->legacy.snapshot_taking || r->legacy.snapshot_install || r->snapshot.installing;
-        bool usable = m->type == RAFT_APPEND_ENTRIES          ? entries_cut_off_skip(r, &m->append_entries)
-                      : m->type == RAFT_APPEND_ENTRIES_RESULT ? g->ev.answered(g->ev.arg, id, &m->append_entries_result)
-                                                              : true;
+        bool usable = is_usable(g, r, m);
         if (!g->recv || g->closed || !usable || (busy && m->type == RAFT_INSTALL_SNAPSHOT))
             message_discard(m);
         else if (m->type == RAFT_REQUEST_VOTE)

@@ -3,7 +3,7 @@
  *   libraft ──► guard (this) ──► raft_uv: append, truncate, snapshot_put, set_term, set_vote
  *                  └──► events.send: the peer links
  *
- * - load is checked against the mark and the store before libraft may vote.
+ * - load is checked against the mark and the store before libraft may vote, and a damaged end of the log is reported.
  * - a log write that fails ends the process: raft_uv's retry of a failed write crashes, and a failed append leaves a
  * hole.
  * - a segment of the log that cannot be closed, and a log that cannot be cut, end the process: libraft takes no notice,
@@ -30,6 +30,10 @@ struct raft_guard_events {
     /* What was on disk at start, before libraft sees it: entries of so many bytes, to the last index. Not 0: start fails.
      */
     int (*loaded)(void *arg, uint64_t last_index, uint64_t last_term, uint64_t bytes);
+    /* During the load: an open segment ends in damaged data, which is removed when this returns. May be NULL. */
+    void (*torn)(void *arg);
+    /* A request for a vote, or the answer to one. False: libraft must not see it. May be NULL. */
+    bool (*admits_vote)(void *arg, const struct raft_message *m);
     void (*send)(void *arg, const struct raft_message *m); /* encode or copy: m is gone after the call */
     void (*persisted)(void *arg, uint64_t index);          /* the log is on disk up to here */
     /* A follower says how far its log is on its disk, or refuses entries. False: libraft must not see it. */
@@ -67,6 +71,8 @@ struct raft_guard {
 void raft_guard_init(struct raft_guard *g, struct mark *mark, const struct raft_guard_events *ev);
 /* Watches raft_uv for failures that it tells nobody. After raft_guard_init, before raft_init. */
 void raft_guard_watch(struct raft_guard *g);
+/* Whether a trace event says that raft_uv is about to remove damaged data from the end of an open segment. */
+bool raft_trace_is_torn(int type, const struct raft_tracer_info *info);
 /* Steady-clock ms that the oldest log write has been under way; 0: none. */
 uint64_t raft_guard_oldest_ms(const struct raft_guard *g);
 /* libraft looks at its timers: it sends heartbeats, or stands for election. It does so at no other time. */

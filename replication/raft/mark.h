@@ -5,7 +5,7 @@
  * Two slots of 4096 bytes, written in turn, each {u32 magic, u32 version, u64 sequence, u64 index, u64 term, u64
  * checksum}. A raise is a plain pwrite after each finished log write and before its answer, without a sync: no cost on
  * the hot path. It survives the death of the process at once; the applier syncs it about once a second, so that after a
- * power cut it is at most that much behind. Being behind is always safe: it only detects less. It must never be ahead
+ * power cut it is at most that much behind. replication/core/torn_log.c covers that gap. It must never be ahead
  * of the log, so lowering it (the log is about to be cut) is synced first.
  *
  * Detects: a log that ends before the mark (cut segment, lost or restored files), on the next start. */

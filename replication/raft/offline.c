@@ -86,6 +86,13 @@ static void commands_each(const struct raft_offline_log *log, raft_index start, 
             log->command(log->arg, start + i, entries[i].term, slice_make(entries[i].buf.base, entries[i].buf.len));
 }
 
+static void traced(struct raft_tracer *t, int type, const void *info)
+{
+    const struct raft_offline_log *log = t->impl;
+    if (log->torn && raft_trace_is_torn(type, info))
+        log->torn(log->arg);
+}
+
 int raft_offline_read(const char *dir, uint64_t id, struct raft_offline_log *log, struct err_detail *e)
 {
     struct offline o;
@@ -98,6 +105,8 @@ int raft_offline_read(const char *dir, uint64_t id, struct raft_offline_log *log
     int rc = offline_open(&o, dir, id, "offline", e);
     if (rc)
         return rc;
+    struct raft_tracer tracer = {.impl = log, .version = 2, .emit = traced};
+    raft_uv_set_tracer(&o.io, &tracer);
     if ((rc = o.io.load(&o.io, &term, &voted_for, &snapshot, &start, &entries, &n)) != 0) {
         rc = failed(&o, "read the Raft log", rc, e);
     } else {
@@ -110,15 +119,6 @@ int raft_offline_read(const char *dir, uint64_t id, struct raft_offline_log *log
         rc = log->term ? 0 : err_set(e, ERR_CORRUPT, "the Raft log in %s is empty", dir);
     }
     offline_close(&o);
-    return rc;
-}
-
-int raft_offline_end(const char *dir, uint64_t id, uint64_t *last_r, uint64_t *term_r, struct err_detail *e)
-{
-    struct raft_offline_log log = {0};
-    int rc = raft_offline_read(dir, id, &log, e);
-    *last_r = log.last;
-    *term_r = log.term;
     return rc;
 }
 

@@ -4,16 +4,15 @@
 
 #include "store/store.h"
 
-/* Its last entry. ERR_CORRUPT: the log cannot be read, or is empty. */
-int raft_offline_end(const char *dir, uint64_t id, uint64_t *last_r, uint64_t *term_r, struct err_detail *e);
 struct raft_offline_log {
     /* Called in order for each command entry behind the snapshot; `entry` is valid during the call. May be NULL. */
     void (*command)(void *arg, uint64_t index, uint64_t term, struct slice entry);
+    void (*torn)(void *arg); /* as in struct raft_guard_events. May be NULL. */
     void *arg;
     uint64_t snapshot, snapshot_term; /* result: its index and term, 0 if there is none */
     uint64_t last, term;              /* result: of the last entry */
 };
-/* Reads the whole log into memory. Errors as above. */
+/* Reads the whole log into memory. ERR_CORRUPT: the log cannot be read, or is empty. */
 int raft_offline_read(const char *dir, uint64_t id, struct raft_offline_log *log, struct err_detail *e);
 /* An empty log that goes on from a state that is there already: this node alone votes. */
 int raft_offline_begin(const char *dir, uint64_t id, const char *address, const struct store_position *p,

@@ -171,6 +171,7 @@ int log_check(struct log_disk *d, char *errmsg)
                  (unsigned long long)d->bad);
         return RAFT_CORRUPT;
     }
+    d->torn = false;
     if (d->bad)
         entries_cut(d, d->bad);
     if (d->snapshot && d->n > 0 && d->first + d->n - 1 < d->snapshot->index)
@@ -223,6 +224,7 @@ static void wreck(struct log_disk *d, bool power)
         kept -= op->kind == LOG_APPEND_ && kept > 0;
         list_remove(it);
     }
+    d->torn = d->torn || (power && torn && lost > 0);
     if (appends)
         sim_trace("disk %u loses %llu of %llu appends", (unsigned)(d - disks), (unsigned long long)lost,
                   (unsigned long long)appends);

@@ -47,6 +47,7 @@ struct log_disk {
     size_t n, cap;
     uint64_t bad;          /* index of an entry that was damaged; 0: none */
     bool bad_closed;       /* it lies in a closed segment */
+    bool torn;             /* a part of a write follows the last entry */
     struct list under_way; /* ops that the kernel was given */
 };
 

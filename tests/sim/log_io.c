@@ -413,6 +413,8 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *vote, struct ra
     *n = 0;
     *term = d->term;
     *vote = d->vote;
+    if (d->torn || (d->bad && !d->bad_closed))
+        trace(l, "open-1 has non-zero trail");
     int rc = log_check(d, io->errmsg);
     if (rc != 0)
         return rc;

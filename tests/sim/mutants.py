@@ -286,6 +286,7 @@ MUTANTS = {
 """, """if (noted > UINT64_MAX / 2)
         return RAFT_BUSY;
 """)],
+    "torn-log-votes": [("replication/core/torn_log.c", "    return may_support(r, candidate);", "    return may_support(r, candidate) || p;")],
     "mark-ignored": [("replication/core/raft.c", """    if (last < r->mark.index)
 """, """    if (last + 1000000 < r->mark.index)
 """), ("replication/core/raft.c", """    if (p.index > last)

@@ -52,10 +52,10 @@ static void recover(int i)
 static uint64_t log_end(int i)
 {
     struct err_detail e = {""};
-    uint64_t last = 0, term;
-    if (raft_offline_end(path_in(node_dir(&c, i), "raft"), (uint64_t)i + 1, &last, &term, &e) != 0)
+    struct raft_offline_log log = {0};
+    if (raft_offline_read(path_in(node_dir(&c, i), "raft"), (uint64_t)i + 1, &log, &e) != 0)
         fail_msg("log: %s", e.text);
-    return last;
+    return log.last;
 }
 
 static void ends_for_good(int i)

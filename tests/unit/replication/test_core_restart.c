@@ -115,6 +115,49 @@ static void damaged_log_refuses_to_start(void **state)
     cluster_stop(&c, 0);
 }
 
+/* Garbage behind the last entry, as a torn write or a corrupt entry leaves it. */
+static void log_tear(int i)
+{
+    shell_in(path_in(node_dir(&c, i), "raft"),
+             "for f in open-*; do if [ \"$(head -c 8 $f | tr -d '\\0' | wc -c)\" != 0 ]; then "
+             "printf torn | dd of=$f bs=1 seek=4000000 conv=notrunc 2>/dev/null; fi; done");
+}
+
+static bool is_torn(int i)
+{
+    return access(path_in(node_dir(&c, i), "node/torn-log"), F_OK) == 0;
+}
+
+static void torn_log_waits_for_every_voter(void **state)
+{
+    (void)state;
+    cluster_grow(&c, 3);
+    assert_string_equal(node_ask(&c, 0, "user"), "ok");
+    for (int i = 0; i < 3; i++)
+        assert_string_equal(node_ask(&c, i, "read"), "ok");
+    for (int i = 0; i < 3; i++)
+        cluster_kill(&c, i);
+    log_tear(0);
+    log_tear(2);
+    assert_true(cluster_start(&c, 0));
+    assert_true(is_torn(0));
+    cluster_kill(&c, 0); /* the damage is gone from the log now */
+    assert_true(cluster_start(&c, 0));
+    assert_true(cluster_start(&c, 1));
+    assert_false(is_torn(1));
+    nap(3000); /* several election timeouts */
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(field(node_ask(&c, i, "now"), "leader"), 0);
+    /* Only one of three logs is intact, but all voters are there. */
+    assert_true(cluster_start(&c, 2));
+    assert_string_equal(node_ask(&c, cluster_leader(&c), "set still works"), "ok");
+    for (int i = 0; i < 600 && (is_torn(0) || is_torn(2)); i++)
+        nap(50);
+    assert_false(is_torn(0) || is_torn(2));
+    for (int i = 0; i < 3; i++)
+        cluster_stop(&c, i);
+}
+
 /* Put back to what it was a while ago, mark and all (an old image, or a power cut that takes what the mark was not
  * synced for): only its leader knows that it had acknowledged more. It ends, and does not vote again. */
 static void log_put_back_is_found_by_the_leader(void **state)
@@ -318,6 +361,7 @@ int main(void)
         CLUSTER_TEST(nobodys_bodies_are_dropped, &c),
         CLUSTER_TEST(all_killed_at_once, &c),
         CLUSTER_TEST(damaged_log_refuses_to_start, &c),
+        CLUSTER_TEST(torn_log_waits_for_every_voter, &c),
         CLUSTER_TEST(log_put_back_is_found_by_the_leader, &c),
         CLUSTER_TEST(disk_put_back_does_not_vote, &c),
         CLUSTER_TEST(what_was_lost_is_noticed, &c),
