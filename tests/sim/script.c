@@ -81,6 +81,8 @@ void script_main(void *arg)
     clients_begin();
     if (sim_chance(100000))
         fault_clone();
+    if (plan.torn_log)
+        fault_torn_log();
     if (plan.two_zones)
         sim_spawn(sim_host(0), "rule", zones_rule_set, NULL);
     faults_run();

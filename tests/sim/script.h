@@ -86,6 +86,7 @@ struct plan {
     bool tiering;     /* bodies move to a faulty bucket, and back */
     bool claims;      /* tiering, with another cluster on the bucket and an operator who claims its packs */
     bool low_disks;   /* in the end, elections while all disks are below their reserve */
+    bool torn_log;    /* at the start, acknowledged entries are corrupted after a power cut */
     bool slow;        /* in the end, one disk, link or CPU is slow for a long time */
     bool two_zones;   /* acknowledge.zones is 2 */
     bool rename;      /* renames and domain aliases */
@@ -193,6 +194,7 @@ void progress_await(struct sim_node *n, int seconds, const char *when);
 struct replication_health node_health(const struct sim_node *n);
 
 /* ---- script_slow.c ---- */
+void fault_torn_log(void);
 void fault_slow(void); /* while no other fault is under way */
 
 /* ---- script_zones.c ---- */

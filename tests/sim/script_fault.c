@@ -419,6 +419,7 @@ void plan_draw(void)
     plan.rights = sim_seed % 100000 >= 900 && sim_seed % 100000 < 950;
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
     plan.attributes = sim_seed % 100000 >= 825 && sim_seed % 100000 < 850;
+    plan.torn_log = sim_seed % 100000 >= 400 && sim_seed % 100000 < 425;
     plan.audit = sim_seed % 100000 >= 425 && sim_seed % 100000 < 450;
     plan.claims = sim_seed % 100000 >= 450 && sim_seed % 100000 < 475;
     plan.tiering = plan.claims || (sim_seed % 100000 >= 750 && sim_seed % 100000 < 775);

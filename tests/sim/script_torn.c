@@ -1,0 +1,44 @@
+/* The last acknowledged entries are on the leader and on one follower. That follower loses power, and the entries are
+ * corrupted on its disk, while the leader is down. The other follower must not be elected with its vote. */
+#include "tests/sim/log.h"
+#include "tests/sim/script.h"
+
+enum { VOTER = 1, LAG_MS = 400, LEADER_DOWN_MS = 5000, FOLLOWER_DOWN_MS = 200 };
+
+static struct sim_node *voter_besides(const struct sim_node *a, const struct sim_node *b)
+{
+    struct replication_now now;
+    for (unsigned i = 0; i < NODES; i++)
+        if (&nodes[i] != a && &nodes[i] != b && node_now(&nodes[i], &now) && now.role == VOTER)
+            return &nodes[i];
+    return NULL;
+}
+
+static struct log_disk *log_of(const struct sim_node *n)
+{
+    return log_disk(sim_host_index(n->host));
+}
+
+void fault_torn_log(void)
+{
+    struct sim_node *leader = node_leader(), *holder = voter_besides(leader, NULL);
+    struct sim_node *laggard = voter_besides(leader, holder);
+    if (!leader || !laggard || !cluster_whole())
+        return;
+    fault_cut(sim_host_index(leader->host), sim_host_index(laggard->host), LAG_MS * SIM_MS);
+    sim_sleep((int64_t)sim_between(LAG_MS / 4, LAG_MS - 1) * SIM_MS);
+    if (leader->state != NODE_UP || holder->state != NODE_UP)
+        return;
+    node_crash(leader, false, LEADER_DOWN_MS * SIM_MS);
+    node_crash(holder, true, FOLLOWER_DOWN_MS * SIM_MS);
+    struct log_disk *d = log_of(holder);
+    uint64_t first_lacked = log_of(laggard)->first + log_of(laggard)->n;
+    if (first_lacked < d->first || first_lacked >= d->first + d->n)
+        return;
+    d->bad = first_lacked;
+    d->bad_closed = false;
+    sim_counts.flips++;
+    cluster_damaged();
+    holder->damaged = true;
+    sim_sleep(LEADER_DOWN_MS * SIM_MS);
+}
