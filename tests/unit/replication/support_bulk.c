@@ -72,12 +72,9 @@ void bulk_up(struct cluster *c, unsigned i)
 {
     struct node *n = &c->n[i];
     struct err_detail e = {0};
-    /* An address of this process alone, so that no other test takes the port of a node that is stopped. */
-    const unsigned pid = (unsigned)getpid();
-    char host[16];
+    char host[TEST_HOST_SIZE];
     char any_port[24];
-    snprintf(host, sizeof host, "127.%u.%u.%u", 1 + (pid >> 16 & 0x7f), pid >> 8 & 0xff, pid & 0xff);
-    snprintf(any_port, sizeof any_port, "%s:0", host);
+    snprintf(any_port, sizeof any_port, "%s:0", test_host(host));
     struct bulk_config config = {.identity = &n->id,
                                  .listen = n->address[0] ? n->address : any_port,
                                  .blobs = n->blobs,

@@ -62,18 +62,21 @@ const struct link_listener_events END_LISTENER = {end_ok, server_accepted};
 void pair_listen(struct pair *p, const char *address)
 {
     struct err_detail e;
+    char host[TEST_HOST_SIZE];
     assert_int_equal(link_listen(&p->loop, &p->b, address, LINK_CONTROL, &END_LISTENER, &p->server, &p->listener, &e),
                      0);
-    snprintf(p->address, sizeof(p->address), "127.0.0.1:%u", link_listener_port(p->listener));
+    snprintf(p->address, sizeof(p->address), "%s:%u", test_host(host), link_listener_port(p->listener));
 }
 
 void pair_open(struct pair *p)
 {
+    char host[TEST_HOST_SIZE];
     memset(p, 0, sizeof(*p));
     uv_loop_init(&p->loop);
     test_identity_make(&p->a, &p->members, CLUSTER, 1, 1);
     test_identity_make(&p->b, &p->members, CLUSTER, 2, 2);
-    pair_listen(p, "127.0.0.1:0");
+    snprintf(p->address, sizeof(p->address), "%s:0", test_host(host));
+    pair_listen(p, p->address);
 }
 
 void pair_dial(struct pair *p, uint64_t peer, unsigned dead_ms)

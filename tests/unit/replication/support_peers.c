@@ -4,6 +4,7 @@
 #include "replication/identity/internal.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 /* One more certificate of that member: a test may show several. */
 static void known_add(struct roster *r, uint64_t id, const struct pin *pin)
@@ -44,6 +45,13 @@ void test_identity_free(struct link_identity *id)
 static void tick(uv_timer_t *t)
 {
     (void)t;
+}
+
+const char *test_host(char host_r[TEST_HOST_SIZE])
+{
+    const unsigned pid = (unsigned)getpid();
+    (void)snprintf(host_r, TEST_HOST_SIZE, "127.%u.%u.%u", 1 + (pid >> 16 & 0x7f), pid >> 8 & 0xff, pid & 0xff);
+    return host_r;
 }
 
 bool test_loop_until(uv_loop_t *loop, const unsigned *flag, unsigned want, unsigned ms)

@@ -5,7 +5,7 @@
 #include "io/stream.h"
 #include "replication/links/frame.h"
 
-#include <netinet/in.h>
+#include <arpa/inet.h>
 #include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -179,11 +179,12 @@ static void dead_listener(void **state)
     int fd = socket(AF_INET, SOCK_STREAM, 0), accepted[2];
     struct sockaddr_in at = {.sin_family = AF_INET};
     socklen_t n = sizeof(at);
-    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    char host[TEST_HOST_SIZE];
+    assert_int_equal(inet_pton(AF_INET, test_host(host), &at.sin_addr), 1);
     assert_int_equal(bind(fd, (const struct sockaddr *)&at, sizeof(at)), 0);
     assert_int_equal(listen(fd, 5), 0);
     getsockname(fd, (struct sockaddr *)&at, &n);
-    snprintf(p.address, sizeof(p.address), "127.0.0.1:%u", ntohs(at.sin_port));
+    snprintf(p.address, sizeof(p.address), "%s:%u", host, ntohs(at.sin_port));
     pair_dial(&p, 2, 1000);
     for (int attempt = 0; attempt < 2; attempt++) { /* the second comes after the handshake's time limit */
         for (int64_t end = clock_steady_ms() + 60000; poll(&(struct pollfd){fd, POLLIN, 0}, 1, 0) < 1;) {

@@ -5,7 +5,7 @@
 #include "io/stream.h"
 #include "replication/links/frame.h"
 
-#include <netinet/in.h>
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -201,7 +201,8 @@ static void refused_by_the_dialler(void **state)
 static int raw_connect(struct pair *p)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons((uint16_t)link_listener_port(p->listener))};
-    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    char host[TEST_HOST_SIZE];
+    assert_int_equal(inet_pton(AF_INET, test_host(host), &at.sin_addr), 1);
     int fd = socket(AF_INET, SOCK_STREAM, 0);
     assert_int_equal(connect(fd, (const struct sockaddr *)&at, sizeof(at)), 0);
     return fd;
