@@ -7,7 +7,7 @@ from support.cluster import PASSWORD, check, wait_for
 
 
 def warns(cluster, text):
-    return any(text in p for p in cluster.status().get("problems", []))
+    return any(text in p for p in cluster.status()["problems"])
 
 
 def restart(node, section, **values):
@@ -63,8 +63,11 @@ def single_copy(cluster, node, lost):
 
 
 def unfiltered(node):
-    """The nodes that the notice names."""
-    return [sorted(n["nodes"]) for n in node.cluster.status(node)["notices"] if n["code"] == "no-spam-filter"]
+    """The nodes that the notice names. None while a node does not answer, as the notice then leaves it out."""
+    status = node.cluster.status(node)
+    if not all(m["duties"] for m in status["members"]):
+        return None
+    return [sorted(n["nodes"]) for n in status["notices"] if n["code"] == "no-spam-filter"]
 
 
 def filter_notice(node):
@@ -73,7 +76,7 @@ def filter_notice(node):
     check("Notice: no spam filter on node1." in said and not status["problems"] + status["codes"], f"{said}{status}")
     node.ctl("settings", "set", "filter.expected", "no")
     said = node.ctl("status").stdout
-    check("Notice" not in said and not unfiltered(node), f"a notice despite filter.expected no: {said}")
+    check("Notice" not in said and unfiltered(node) == [], f"a notice despite filter.expected no: {said}")
     node.ctl("settings", "set", "filter.expected", "yes")
 
 

@@ -17,6 +17,7 @@ import urllib.request
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 PASSWORD = "a long enough password"
+UNAVAILABLE = 4  # mailctl's exit status without a daemon, a leader or a quorum
 
 # dev/cluster as a module: it knows ports, configuration, certificates, and who runs.
 loader = importlib.machinery.SourceFileLoader("devcluster", os.path.join(TOP, "dev", "cluster"))
@@ -26,6 +27,10 @@ loader.exec_module(devcluster)
 
 class Failure(Exception):
     """The product did not do what the scenario asks."""
+
+
+class Unavailable(Failure):
+    """There is no answer at the moment, as during an election. wait_for polls again; anywhere else it is a failure."""
 
 
 class Skipped(Exception):
@@ -46,14 +51,21 @@ def needs(*packages):
 
 
 def wait_for(condition, seconds, text, every=0.05):
-    """Until condition() is true; returns its value. `text` may be a function."""
+    """Until condition() is true; returns its value. `text` may be a function. A poll that raises Unavailable counts as false."""
     deadline = time.monotonic() + seconds
     while True:
-        value = condition()
-        if value:
-            return value
-        if time.monotonic() > deadline:
-            raise Failure(f"{text() if callable(text) else text} (waited {seconds} s)")
+        late, error = time.monotonic() > deadline, ""  # the last poll begins after the deadline, however slow the others are
+        try:
+            if value := condition():
+                return value
+        except Unavailable as e:
+            error = f"; the last poll failed: {e}"
+        if late:
+            try:
+                text = text() if callable(text) else text
+            except Failure as e:
+                text = f"the condition is not met, and describing it fails: {e}"
+            raise Failure(f"{text} (waited {seconds} s{error})")
         time.sleep(every)
 
 
@@ -153,7 +165,9 @@ class Node:
     def ctl(self, *words, text=None, ok=True):
         r = subprocess.run([os.path.join(self.cluster.build, "mailctl"), "--socket", self.admin, *words], input=text,
                            text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=120)
-        check(r.returncode == 0 or not ok, f"mailctl {' '.join(words)} on {self.name}: {r.stdout}{r.stderr}")
+        if ok and r.returncode:
+            kind = Unavailable if r.returncode == UNAVAILABLE else Failure
+            raise kind(f"mailctl {' '.join(words)} on {self.name}: {r.stdout}{r.stderr}")
         return r
 
     def rss_kb(self, kind="VmRSS"):
@@ -295,35 +309,38 @@ class Cluster:
             n.start()
         self.wait_well(120)
 
-    def status(self, asked=None):
-        """What the first node that answers says, or {}."""
+    def status_now(self, asked=None):
+        """What the first node that knows a leader says. Raises Unavailable if none does."""
+        said = []
         for n in [asked] if asked else self.nodes:
             if n.pid():
                 r = n.ctl("status", "--json", ok=False)
                 if r.returncode in (0, 1) and r.stdout:  # 1: something is wrong
                     return json.loads(r.stdout)
-        return {}
+                said.append(f"{n.name} exits with {r.returncode}: {r.stdout}{r.stderr}")
+        raise Unavailable(f"mailctl status: {' '.join(said) or 'no node runs'}")
+
+    def status(self, asked=None):
+        """The same, but it outlasts an election. It is never empty."""
+        return wait_for(lambda: self.status_now(asked), 60, "there is no leader")
 
     def members(self, asked=None):
-        return {m["name"]: m for m in self.status(asked).get("members", [])}
+        return {m["name"]: m for m in self.status(asked)["members"]}
 
     def leader(self, seconds=30, asked=None):
-        def known():
-            name = self.status(asked).get("leader")
-            return self.node(name) if name else None
-        return wait_for(known, seconds, "there is no leader")
+        return self.node(wait_for(lambda: self.status_now(asked)["leader"], seconds, "there is no leader"))
 
     def follower(self):
         leader = self.leader()
         return next(n for n in self.nodes if n is not leader)
 
     def well(self, asked=None):
-        members = self.members(asked)
-        return members and all(m["state"] == "ok" and m["missing"] == 0 for m in members.values())
+        """For wait_for, as it raises Unavailable without a leader."""
+        return all(m["state"] == "ok" and m["missing"] == 0 for m in self.status_now(asked)["members"])
 
     def wait_well(self, seconds=60, asked=None):
         wait_for(lambda: self.well(asked) and all(n.ready() for n in self.nodes if n.pid()), seconds,
-                 lambda: "not all nodes are well: " + json.dumps(list(self.members(asked).values())), every=0.1)
+                 lambda: "not all nodes are well: " + json.dumps(self.status_now(asked)["members"]), every=0.1)
 
     def verify(self):
         """mailctl verify agrees on all nodes; returns its index."""
