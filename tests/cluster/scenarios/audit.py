@@ -49,6 +49,7 @@ def auditor_verifies(rows):
 def changes(node, admin):
     admin.call("user add", address=ANN, password=PASSWORD)
     admin.refused("user add", address=ANN, password=PASSWORD)
+    replicated(node, f"user add {ANN}", 2)  # a refusal has no command of its own, so its record follows later
     done, refused = [r for r in records(node) if r["command"] == f"user add {ANN}"]
     check((done["who"], done["client"], done["node"], done["outcome"]) == ("token:admin", "127.0.0.1", node.name, "done"), done)
     check(refused["outcome"] != "done" and refused["operation"] != done["operation"], refused)

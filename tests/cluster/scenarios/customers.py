@@ -180,7 +180,8 @@ def next_owner(w):
     w.send("submitted", boss, "later@far.example", user=boss)
     w.send("forwarded", "sam@plain.example", "out@c.example")
     w.settle(2)
-    traced(w, "deferred", "<submitted@submit>")
+    for name in "submitted", "forwarded":
+        traced(w, "deferred", f"<{name}@submit>")
     w.ctl("domain", "rename", "c.example", "d.example")
     check(trace(first, "<submitted@submit>") and len(first.call("queue list")["queue"]) == 2, "a rename hides the owner's own records")
 

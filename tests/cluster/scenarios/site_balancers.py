@@ -14,9 +14,10 @@ import urllib.request
 
 from support.cluster import TOP, check, wait_for
 from support.dns import Dns
+from support.health import require_two_zones
 from support.ledger import Ledger
 from support.load import Load
-from support.mail import Imap, Refused, Smtp, until
+from support.mail import Imap, Smtp, until
 
 EXAMPLE = os.path.join(TOP, "deploy", "haproxy-sites.cfg")
 HAPROXY = shutil.which("haproxy") or "/usr/sbin/haproxy"
@@ -112,7 +113,7 @@ def cluster_make(t, dns):
         node.configure("node", zone=zone)
         cluster.run("join", str(node.number))
     cluster.add_users(2, DOMAIN)
-    cluster.nodes[0].ctl("settings", "set", "acknowledge.zones", "2")
+    require_two_zones(cluster.nodes[0])
     return cluster
 
 
@@ -142,7 +143,8 @@ def site_dies(t, cluster, first, second):
         first.kill()
         lost = time.monotonic()
         message = ledger.sending("after", 2000, [(cluster.users[0], "INBOX")])
-        until(lambda: Smtp(clients), 20, errors=(OSError, Refused)).send("sender@elsewhere.example", cluster.users[:1], message)
+        # HAProxy cuts the sessions of a node that turns unready during the election. A sender then repeats the same message.
+        until(lambda: Smtp(clients).send("sender@elsewhere.example", cluster.users[:1], message), 20)
         ledger.acknowledged("after", [(cluster.users[0], "INBOX")], time.monotonic())
         sent = time.monotonic() - lost
         until(lambda: Imap(clients, cluster.users[0]), 20).logout()

@@ -10,8 +10,9 @@ import textwrap
 import time
 
 from support import s3_memory, submit
-from support.cluster import PASSWORD, Failure, Skipped, check, wait_for
+from support.cluster import PASSWORD, Failure, Skipped, Unavailable, check, wait_for
 from support.forward import Forward
+from support.health import require_two_zones
 from support.ledger import ID, Ledger
 from support.load import Load
 from support.mail import Imap, Refused, Smtp, Uncertain, until
@@ -27,6 +28,11 @@ ZONES = {"mail1": "sg1", "mail2": "sg1", "mail3": "sg2"}
 class Machine(Place):
     def here(self, command):
         return super().here(command).replace("runuser -u merlion", f"runuser -u {pwd.getpwuid(os.getuid()).pw_name}")
+
+    def done(self, command, code, said):
+        if "member remove" in command and code and "still fetching" in said:
+            raise Unavailable(f"{self.name}# {command}\n{said}")
+        return super().done(command, code, said)
 
     def systemctl(self, words, text):
         """A recovered node serves reads only, until the recipe changes acknowledge.zones."""
@@ -71,8 +77,7 @@ class Sites(Operator):
         self.node("mail1").ctl("domain", "add", "example.org")
         self.node("mail1").ctl("user", "add", USER, "--password-stdin", text=PASSWORD + "\n")
         self.cluster.users.append(USER)
-        wait_for(lambda: self.node("mail1").ctl("settings", "set", "acknowledge.zones", "2", ok=False).returncode == 0, 20,
-                 "acknowledge.zones cannot be set")
+        require_two_zones(self.node("mail1"))
         self.cluster.wait_well()
 
     def node(self, name):
@@ -211,7 +216,7 @@ def smaller_site_lost(s):
     steps, survivor = recipe("The smaller site is lost"), s.node("mail1")
     with s.under_load("The smaller site is lost", "mail1", "mail2"):
         s.node("mail3").kill()
-        wait_for(lambda: "second-zone-away" in s.cluster.status().get("codes", ()), 20, "the loss of sg2 is not reported")
+        wait_for(lambda: "second-zone-away" in s.cluster.status()["codes"], 20, "the loss of sg2 is not reported")
         wait_for(lambda: survivor.read_ready() and not survivor.ready(), 10, "mail1 is not ready for reads only")
         check(refuses(survivor), "one zone accepts mail")
         s.follow(steps[:-1])
@@ -267,7 +272,8 @@ def site_moves(s):
     with s.under_load("Moved to another site", "mail1", "mail2", "mail3"):
         s.follow(steps[:drain])
         s.cluster.wait_well()
-        s.follow(steps[drain:])
+        for step in steps[drain:]:  # as the runbook says, a removal is repeated while bodies are under way
+            wait_for(lambda: s.follow([step]) or True, 60, f"{step} is refused", every=0.3)
     s.check_rule_enforced()
     wait_for(lambda: {name: m["role"] for name, m in s.cluster.members().items()} == dict.fromkeys(("node3", "node4", "node5"), "voter"),
              20, lambda: f"members: {s.cluster.members()}")

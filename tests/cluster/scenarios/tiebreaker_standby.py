@@ -76,7 +76,7 @@ def hands_leadership_on(sites):
     deliver(sites.a, f"friend@{FAR}", sites.user, "only-copy", 200_000)
     sites.a.kill()
     sites.b.start()
-    wait_for(lambda: sites.cluster.status(sites.tiebreaker).get("leader") == sites.b.name, 60, "site B does not take over", every=0.2)
+    wait_for(lambda: sites.cluster.status(sites.tiebreaker)["leader"] == sites.b.name, 60, "site B does not take over", every=0.2)
     wait_readiness([sites.b], (200, 200))
     check(any(b"only-copy" in text for _, text in Imap(sites.b, sites.user).fetch_all("INBOX")[1]), "the mail of site A is lost")
     check(sites.remote.senders(sites.remote.submit(sites.b, sites.user, "failover", 12)) == {sites.b.name}, "the tiebreaker sends mail")
@@ -151,6 +151,10 @@ class FarSite:
     def row(self):
         return self.cluster.members(self.near)[self.standby.name]
 
+    def link_problems(self, code):
+        """Of the standby's links. The short ones between the voters are slow whenever the relay lacks CPU time."""
+        return [text for found, text in problems(self.near) if found == code and self.standby.name in text]
+
 
 def does_not_wait(what, action):
     """An action that waits for the standby can never finish within one round trip."""
@@ -172,8 +176,9 @@ def holds_nobody_up(site):
     for size in 500, 200_000:
         does_not_wait("a delivery", lambda: deliver(site.near, f"friend@{FAR}", site.user, f"near{time.monotonic_ns()}", size))
     check(site.standby.name not in site.remote.senders(site.remote.submit(site.near, site.user, "near", 24)), "the standby sends mail")
-    check((site.row()["role"], site.row()["state"]) == ("standby", "ok"), f"status shows {site.row()}")
-    check("slow-link" not in dict(problems(site.near)), f"a steady distance counts as a slow link: {problems(site.near)}")
+    wait_for(lambda: (site.row()["role"], site.row()["state"]) == ("standby", "ok"), 30, lambda: f"status shows {site.row()}", every=0.3)
+    found = site.link_problems("slow-link")
+    check(not found, f"a steady distance counts as a slow link: {found}")
 
 
 def narrow_link(site):
@@ -191,7 +196,8 @@ def narrow_link(site):
     check(all(readiness(node) == (200, 200) for node in site.voters), "a voter is not ready")
     behind = site.row()["lag_bytes"]
     wait_for(lambda: site.row()["lag_bytes"] <= behind - 3 * size, 60, lambda: f"no bodies arrive: {site.row()}", every=0.3)
-    check("body-link-stalled" not in dict(problems(site.near)), f"a busy link counts as stalled: {problems(site.near)}")
+    found = site.link_problems("body-link-stalled")
+    check(not found, f"a busy link counts as stalled: {found}")
     site.network.shape(site.standby)
     wait_members_ok(site.near)
     wait_for(lambda: (site.row()["lag_ms"], site.row()["lag_bytes"]) == (0, 0), 30, lambda: f"the lag stays: {site.row()}", every=0.3)

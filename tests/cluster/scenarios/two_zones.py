@@ -9,9 +9,9 @@ import struct
 from scenarios.equal_mails import count, until_data
 from scenarios.totp import enrolled
 from support.api import Api, Problem
-from support.cluster import PASSWORD, Failure, check, needs, wait_for
-from support.health import (holds_for, lead, problems, side_by_side, wait_metric, wait_no_problem, wait_page_problem, wait_problem,
-                            wait_readiness)
+from support.cluster import PASSWORD, UNAVAILABLE, Failure, check, needs, wait_for
+from support.health import (holds_for, lead, problems, require_two_zones, side_by_side, wait_metric, wait_no_problem, wait_page_problem,
+                            wait_problem, wait_readiness)
 from support.mail import Imap, ImapNo, Pop3, Refused, Smtp, Uncertain, dot_stuff
 from support.managesieve import ManageSieve
 from support.network import BODIES, CONTROL, Network
@@ -22,7 +22,6 @@ DOMAIN, SENDER = "example.sg", "alarm@elsewhere.example"
 SMALL, LARGE = 500, 200_000  # a small body travels in the Raft log, a large one over the body link
 ACKNOWLEDGED, REFUSED, UNKNOWN = "acknowledged", "temporarily refused", "of unknown outcome"
 READY, READ_ONLY = (200, 200), (503, 200)
-UNAVAILABLE = 4  # mailctl's exit status
 
 
 def message(subject, size=SMALL, sender=SENDER):
@@ -60,9 +59,7 @@ class Sites:
         return self.cluster.status(node or self.leader)["zones"]
 
     def require_two(self):
-        """The leader needs a moment to record the zones of the nodes."""
-        wait_for(lambda: self.leader.ctl("settings", "set", "acknowledge.zones", "2", ok=False).returncode == 0, 30,
-                 lambda: self.leader.ctl("settings", "set", "acknowledge.zones", "2", ok=False).stderr, every=0.3)
+        require_two_zones(self.leader)
 
     def cut(self, link=None):
         self.network.shape(self.b, link, cut=True)

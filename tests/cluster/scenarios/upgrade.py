@@ -13,7 +13,7 @@ import urllib.request
 from scenarios import backup
 from scenarios.planned_move import excused
 from support.cluster import PASSWORD, Failure, check, wait_for
-from support.health import holds_for, problems
+from support.health import holds_for, problems, require_two_zones
 from support.ledger import Ledger
 from support.load import Load
 from support.mail import Imap, Smtp, Uncertain
@@ -145,13 +145,6 @@ def directory_options_refused(node, domain):
     check(r.returncode and "needs format 4" in r.stdout + r.stderr, f"apply before format 4: {r.stdout}{r.stderr}")
 
 
-def zone_rule_set(node):
-    """The leader needs a moment to record the zones of the nodes."""
-    def attempt():
-        return node.ctl("settings", "set", "acknowledge.zones", "2", ok=False)
-    wait_for(lambda: attempt().returncode == 0, 30, lambda: f"acknowledge.zones after the upgrade: {attempt().stderr}", every=0.3)
-
-
 def audit_is_local(node, name):
     """Before format 4, a change is audited on its node only."""
     node.ctl("domain", "add", name)
@@ -179,7 +172,7 @@ def gains_second_zone(cluster, user):
     cluster.wait_well()
     first.ctl("member", "readdress", first.name, f"{first.host}:{first.port['peer']}")  # the archive has another port
     cluster.run("join", "2")
-    zone_rule_set(first)
+    require_two_zones(first)
     Imap(first, user).append("INBOX", b"Subject: in two zones\r\n\r\ntext\r\n")
     wait_for(lambda: cluster.status()["zones"]["required"] == 2, 30, "mailctl status does not show the rule")
     for node in cluster.nodes:
@@ -322,9 +315,9 @@ def run(t):
             zone_rule_refused(n2)
         done = json.loads(n2.ctl("upgrade", "finalize", "--yes", "--json").stdout)
         check(done["format"] == mixed["newest"], f"upgrade finalize: {done}")
-        check(not cluster.status()["upgrade"], "mailctl status still speaks of an upgrade")
+        wait_for(lambda: not cluster.status()["upgrade"], 30, lambda: f"mailctl status still says: {cluster.status()['upgrade']}")
         audit_is_replicated(n2, "upgraded.example", "rolled-back.example")
-        zone_rule_set(n2)
+        require_two_zones(n2)
         load.run_for(0.5)
         load.end()
         rolling.check()

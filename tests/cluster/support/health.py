@@ -30,7 +30,6 @@ def wait_readiness(nodes, expected, seconds=60):
 def problems(node):
     """[(code, text)] of mailctl status."""
     status = node.cluster.status(node)
-    check(status, f"mailctl status fails on {node.name}")
     return list(zip(status["codes"], status["problems"]))
 
 
@@ -75,6 +74,13 @@ def lead(node):
     def leads():
         return node.cluster.leader(asked=node) is node or node.ctl("leader", "transfer", node.name, "--wait", ok=False).returncode == 0
     wait_for(leads, 60, f"{node.name} does not become the leader", every=EVERY_S)
+
+
+def require_two_zones(node):
+    """The leader needs a moment to record the zones of the nodes."""
+    def attempt():
+        return node.ctl("settings", "set", "acknowledge.zones", "2", ok=False)
+    wait_for(lambda: attempt().returncode == 0, 30, lambda: f"acknowledge.zones cannot be set: {attempt().stderr}", every=EVERY_S)
 
 
 def side_by_side(*functions):
