@@ -41,13 +41,13 @@ def add_again(node, user):
 
 def backup_age(cluster, folder):
     first, other = cluster.nodes[:2]
-    check("Last backup: none recorded" in first.ctl("status").stdout, "status does not say that there is no backup")
+    check("Last backup: none recorded" in first.ctl("status", ok=False).stdout, "status does not say that there is no backup")
     check(first.metric("merlion_backup_age_seconds") == math.inf, "there is a backup age without a backup")
     check(other.ctl("backup", cluster.dir, ok=False).returncode == REFUSED, "a backup is written among other files")
     check(cluster.status(other)["backup_age_ms"] is None, "a failed backup is recorded")
     other.ctl("backup", folder)
     wait_for(lambda: cluster.status(first)["backup_age_ms"] is not None, 30, "another node does not report the backup")
-    check(" ago" in first.ctl("status").stdout, "status does not show the age")
+    check(" ago" in first.ctl("status", ok=False).stdout, "status does not show the age")
     check(first.metric("merlion_backup_age_seconds") < math.inf, "the metric does not show the age")
 
 
