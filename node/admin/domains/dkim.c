@@ -6,6 +6,7 @@
 #include "node/domain/check.h"
 #include "node/outbound/dkim_keys.h"
 #include "store/command.pb-c.h"
+#include "store/domains.h"
 
 static const char *domain_of(struct admin_call *c)
 {
@@ -18,14 +19,20 @@ static const char *domain_of(struct admin_call *c)
 struct making {
     struct hashing_job job;
     struct admin_call *call;
-    struct sign_key *made[2]; /* by kind */
+    unsigned n;
+    struct new_keys {
+        char setting[300];
+        struct sign_key *made[2]; /* by kind */
+    } of[1 + DOMAIN_ALIASES_MAX]; /* the domain, then its aliases */
 };
 
 static void keys_make(struct compute_job *job)
 {
     struct making *m = container_of(job, struct making, job.job);
-    m->made[SIGN_RSA] = sign_key_make(SIGN_RSA);
-    m->made[SIGN_ED25519] = sign_key_make(SIGN_ED25519);
+    for (struct new_keys *k = m->of; k < m->of + m->n; k++) {
+        k->made[SIGN_RSA] = sign_key_make(SIGN_RSA);
+        k->made[SIGN_ED25519] = sign_key_make(SIGN_ED25519);
+    }
 }
 
 static void setting_propose(struct admin_call *c, const char *setting, struct slice value)
@@ -54,29 +61,104 @@ static bool keys_load(struct admin_call *c, char setting[300], struct buf *text_
     return ours;
 }
 
+/* The aliases that are to get keys together with the domain: when it gets its first ones, those that have none. */
+static void unsigned_aliases_each(struct admin_call *c, void (*each)(void *arg, const char *setting), void *arg)
+{
+    struct store_view *v;
+    struct slice domain = slice_str(domain_of(c));
+    struct slice text;
+    char setting[300];
+    if (!dkim_keys_setting(domain, setting, sizeof setting) || store_view_open(c->host->services->store, &v))
+        return;
+    bool is_first = store_setting_get(v, slice_str(setting), &text) != 0;
+    struct slice rest = store_domain_aliases(v, domain);
+    for (struct slice alias = slice_word(&rest); is_first && alias.n > 0; alias = slice_word(&rest))
+        if (dkim_keys_setting(alias, setting, sizeof setting) && store_setting_get(v, slice_str(setting), &text) != 0)
+            each(arg, setting);
+    store_view_close(&v);
+}
+
+/* One command sets all keys. */
+struct keys_command {
+    struct making *making;
+    struct arena arena;
+    Merlion__Setting *list[1 + DOMAIN_ALIASES_MAX];
+    size_t n;
+};
+
+static void keys_add(struct keys_command *k, struct new_keys *keys, struct slice old_text)
+{
+    struct buf text = {0};
+    Merlion__Setting *one = k->list[k->n++] = arena_alloc(&k->arena, sizeof *one);
+    dkim_keys_renew(k->making->call->host->services->replication, keys->setting, old_text, keys->made, &text);
+    merlion__setting__init(one);
+    one->name = keys->setting;
+    one->value = (ProtobufCBinaryData){buf_len(&text), (uint8_t *)arena_str(&k->arena, buf_slice(&text))};
+    buf_close(&text);
+}
+
+/* An alias may have been removed or signed while the keys were generated. */
+static void alias_keys_add(void *arg, const char *setting)
+{
+    struct keys_command *k = arg;
+    for (struct new_keys *keys = k->making->of + 1; keys < k->making->of + k->making->n; keys++)
+        if (strcmp(keys->setting, setting) == 0)
+            keys_add(k, keys, SLICE_LITERAL(""));
+}
+
+static void aliases_note(struct admin_call *c, json_t *data)
+{
+    json_object_set_new(
+        data, "notes",
+        json_pack("[o]", json_sprintf("Its domain aliases have keys and records of their own: run mailctl "
+                                      "domain dns for each name in mailctl domain alias list %s.",
+                                      domain_of(c))));
+}
+
+static void keys_propose(struct making *m, struct slice old_text)
+{
+    struct keys_command k = {.making = m};
+    struct setting_command set;
+    keys_add(&k, m->of, old_text);
+    unsigned_aliases_each(m->call, alias_keys_add, &k);
+    setting_command(&set, m->of->setting, old_text);
+    set.op.set = k.list;
+    set.op.n_set = k.n;
+    if (k.n > 1)
+        m->call->after = aliases_note;
+    admin_propose(m->call, &set.command, "name", NULL);
+    arena_close(&k.arena);
+}
+
 static void keys_made(struct task *t)
 {
     struct making *m = container_of(t, struct making, job.job.task);
-    struct admin_call *c = m->call;
-    char setting[300];
-    struct buf old_text = {0}, text = {0};
-    if (m->job.status) {
-        admin_fail(c, m->job.status, NULL, "the node is too busy to generate keys: try again later");
-    } else if (keys_load(c, setting, &old_text)) {
-        dkim_keys_renew(c->host->services->replication, setting, buf_slice(&old_text), m->made, &text);
-        setting_propose(c, setting, buf_slice(&text));
-    }
+    struct buf old_text = {0};
+    if (m->job.status)
+        admin_fail(m->call, m->job.status, NULL, "the node is too busy to generate keys: try again later");
+    else if (keys_load(m->call, m->of->setting, &old_text))
+        keys_propose(m, buf_slice(&old_text));
     buf_close(&old_text);
-    buf_close(&text);
-    sign_key_free(&m->made[0]);
-    sign_key_free(&m->made[1]);
+    for (struct new_keys *k = m->of; k < m->of + m->n; k++) {
+        sign_key_free(&k->made[0]);
+        sign_key_free(&k->made[1]);
+    }
     mem_free(m);
+}
+
+static void alias_plan(void *arg, const char *setting)
+{
+    struct making *m = arg;
+    if (m->n <= DOMAIN_ALIASES_MAX)
+        (void)snprintf(m->of[m->n++].setting, sizeof m->of->setting, "%s", setting);
 }
 
 void admin_dkim_generate(struct admin_call *c)
 {
     struct making *m = mem_zalloc(sizeof *m);
     m->call = c;
+    m->n = 1;
+    unsigned_aliases_each(c, alias_plan, m);
     m->job = (struct hashing_job){.job = {.task.run = keys_made, .home = &c->host->loop->queue, .work = keys_make}};
     hashing_submit(c->host->services->hashing, &m->job);
 }
@@ -183,7 +265,7 @@ ADMIN_OPERATION(domain_sign, 190, domain_sign,
              "DNS, so mail is not affected while you publish the records.\n\n"
              "--rotate generates new keys. Publish their records in addition to the old ones, and remove the old "
              "records a week later.\n\n"
-             "A domain alias has its own keys. If it was added before the domain had any, run this command for it too.",
+             "A domain alias has its own keys. When a domain gets its first keys, so do those of its aliases that have none.",
     .manual = "guide/dkim.md",
     .examples =
         "mailctl domain sign example.org\nmailctl domain dns example.org\nmailctl domain sign example.org --rotate\n",
