@@ -51,6 +51,41 @@ static void domain_write(struct slice domain, struct buf *out)
     mem_free(given);
 }
 
+static bool encodes_to(const char *unicode, int flags, struct slice label)
+{
+    char *ascii = NULL;
+    bool same =
+        idn2_to_ascii_8z(unicode, &ascii, IDN2_NFC_INPUT | flags) == IDN2_OK && slice_ieq(slice_str(ascii), label);
+
+    idn2_free(ascii);
+    return same;
+}
+
+static bool is_a_label(struct slice label)
+{
+    char *lower = mem_strndup(label);
+    char *unicode = NULL;
+
+    for (char *c = lower; *c; c++)
+        *c = (char)tolower((unsigned char)*c);
+    bool valid = idn2_to_unicode_8z8z(lower, &unicode, 0) == IDN2_OK && !idn_is_ascii(slice_str(unicode)) &&
+                 (encodes_to(unicode, IDN2_NONTRANSITIONAL, label) || encodes_to(unicode, IDN2_TRANSITIONAL, label));
+    idn2_free(unicode);
+    mem_free(lower);
+    return valid;
+}
+
+bool idn_labels_valid(struct slice domain)
+{
+    while (domain.n > 0) {
+        struct slice label = slice_first(domain, slice_find(domain, '.'));
+        if (slice_istarts(label, SLICE_LITERAL("xn--")) && (label.n > CONVERTED_MAX || !is_a_label(label)))
+            return false;
+        domain = slice_from(domain, label.n + 1);
+    }
+    return true;
+}
+
 void idn_form_write(struct slice address, enum idn_form form, struct buf *out)
 {
     size_t at = address.n;

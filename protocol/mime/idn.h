@@ -8,6 +8,9 @@
 bool idn_is_ascii(struct slice text);
 /* Appends an address, or a domain alone, with A-labels. A domain that is ASCII, or has no such form, is appended unchanged. */
 void idn_ascii_write(struct slice address, struct buf *out);
+/* Whether each label that starts with "xn--" is the encoding of a U-label (RFC 5891 section 5.3). What only IDNA2003 allows, such
+ * as a symbol, passes: such domains exist. */
+bool idn_labels_valid(struct slice domain);
 /* Whether the address is not ASCII even with A-labels, so that only SMTPUTF8 can carry it (RFC 6531). */
 bool idn_needs_utf8(struct slice address);
 

@@ -2,6 +2,7 @@
 
 #include "node/settings/settings.h"
 #include "protocol/admin/invisible.h"
+#include "protocol/mime/idn.h"
 
 static bool name_exists(struct store_view *v, const char *name)
 {
@@ -16,7 +17,12 @@ static bool name_exists(struct store_view *v, const char *name)
 
 int text_check_name(struct store_view *v, const char *name, struct err_detail *e)
 {
-    return invisible_check(slice_str(name), INVISIBLE_LINE, name, e) == 0 || name_exists(v, name) ? 0 : ERR_INVALID;
+    int rc = invisible_check(slice_str(name), INVISIBLE_LINE, name, e);
+
+    if (rc == 0 && !strchr(name, '@') && !idn_labels_valid(slice_str(name)))
+        rc = err_set(e, ERR_INVALID, "%.253s has an xn-- label that encodes no valid name: give the name in Unicode",
+                     name);
+    return rc == 0 || name_exists(v, name) ? 0 : ERR_INVALID;
 }
 
 bool text_check_argument(struct admin_call *c, const char *argument)
