@@ -6,7 +6,6 @@
 #include <inttypes.h>
 
 /* Of the cluster, followed by a domain id: names that the domain may have after a rename, separated by spaces. */
-#define RENAMED_PREFIX "domain-renamed/"
 enum { RENAMED_KEY_SIZE = sizeof RENAMED_PREFIX + 16 };
 
 /* ---- domain ids ---- */

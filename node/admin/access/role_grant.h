@@ -13,6 +13,8 @@
 
 #include <jansson.h>
 
+#define RENAMED_PREFIX "domain-renamed/" /* of the cluster; followed by a domain's id: its recent names */
+
 enum { ROLES_MAX = 10000 };
 
 struct grant_domain {

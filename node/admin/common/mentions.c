@@ -1,6 +1,8 @@
 /* Finds the places that spell out an address or a domain. */
 #include "node/admin/common/mentions.h"
 
+#include "node/admin/access/role_grant.h"
+#include "node/admin/access/token_record.h"
 #include "node/admin/admin.h"
 #include "node/admin/common/referrers.h"
 #include "node/settings/settings.h"
@@ -100,10 +102,18 @@ static bool sieve_visit(void *arg, const struct store_sieve *sieve)
     return room;
 }
 
+/* Roles and tokens find their domains by id, and so follow a rename. The names in them are only hints. */
+static bool follows_renames(struct slice attribute)
+{
+    return slice_istarts(attribute, SLICE_LITERAL(ROLE_PREFIX)) ||
+           slice_istarts(attribute, SLICE_LITERAL(TOKEN_PREFIX)) ||
+           slice_istarts(attribute, SLICE_LITERAL(RENAMED_PREFIX));
+}
+
 static bool attribute_visit(void *arg, struct slice name, struct slice value)
 {
     struct search *s = arg;
-    s->matched = mentions_in(name, s->name) || mentions_in(value, s->name);
+    s->matched = !follows_renames(name) && (mentions_in(name, s->name) || mentions_in(value, s->name));
     return !s->matched;
 }
 
