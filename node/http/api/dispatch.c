@@ -26,6 +26,21 @@ static int json_decode(const struct api_target *t, struct slice body, json_t *ar
     return rc;
 }
 
+/* An endpoint whose schema allows no other parameters refuses them. Their values are text, which the endpoint checks. */
+static int query_decode(const struct api_target *t, struct slice query, json_t *args, struct err_detail *e)
+{
+    int rc = route_form_decode(query, t->verb != NULL, args, e);
+    if (rc || !t->endpoint || !t->endpoint->request_schema)
+        return rc;
+    json_t *schema = route_schema_load(t->endpoint->request_schema);
+    bool is_closed = json_is_false(json_object_get(schema, "additionalProperties"));
+    for (void *at = json_object_iter(args); is_closed && rc == 0 && at; at = json_object_iter_next(args, at))
+        if (!json_object_get(json_object_get(schema, "properties"), json_object_iter_key(at)))
+            rc = err_set(e, ERR_INVALID, "unknown parameter: %.64s", json_object_iter_key(at));
+    json_decref(schema);
+    return rc;
+}
+
 /* Parameters in the wrong place are refused, not ignored: one of them may be dry_run. */
 static int args_decode(struct api_request *r, const struct api_target *t, bool is_form, struct err_detail *e)
 {
@@ -37,7 +52,7 @@ static int args_decode(struct api_request *r, const struct api_target *t, bool i
         return err_set(e, ERR_INVALID, "%s takes its parameters in the query, not in a body", t->method);
     if (t->show_only && call->query.n > 0)
         return err_set(e, ERR_INVALID, "GET takes no parameters here; use %s to make a change", t->route->method);
-    int rc = !has_body ? route_form_decode(call->query, t->verb != NULL, r->args, e)
+    int rc = !has_body ? query_decode(t, call->query, r->args, e)
              : is_form ? route_form_decode(call->body, false, r->args, e)
                        : json_decode(t, call->body, r->args, e);
     if (rc == 0)
