@@ -81,6 +81,14 @@ static const char *slow_reason(const struct replication_health *h)
     return h->unresponsive ? "slow: replication is blocked, probably by the disk" : h->unfit ? reasons[h->cause] : NULL;
 }
 
+/* A node that has just started or joined has not heard from the leader yet. That says nothing about the quorum. */
+static const char *leaderless_reason(const struct health *h)
+{
+    enum { FIRST_CONTACT_MS = 15000 };
+    bool is_early = !h->had_leader && clock_steady_ms() - h->member_ms < FIRST_CONTACT_MS;
+    return is_early ? "no leader is known yet: contacting the other nodes" : "no leader is known: no quorum";
+}
+
 void health_set(struct health *h, bool member, const struct replication_now *now, bool serving, bool draining)
 {
     if (!h->services) /* without [http] nobody asks */
@@ -89,6 +97,9 @@ void health_set(struct health *h, bool member, const struct replication_now *now
     replication_health(h->services->replication, &h->replication);
     const char *slow = slow_reason(&h->replication);
     h->draining = member && draining;
+    h->had_leader |= member && now->has_leader;
+    if (member && !h->member_ms)
+        h->member_ms = clock_steady_ms();
     h->not_read_ready = !member            ? h->services->given_up ? REPLICATION_FENCED : "belongs to no cluster"
                         : draining         ? "draining"
                         : now->healing     ? "healing: rebuilding the corrupt metadata store"
@@ -96,7 +107,7 @@ void health_set(struct health *h, bool member, const struct replication_now *now
                         : now->refused     ? "rejected by the cluster: see this node's log for the reason"
                         : slow             ? slow
                         : now->stuck       ? "disk full: cannot apply changes from other nodes"
-                        : !now->has_leader ? "no leader is known: no quorum"
+                        : !now->has_leader ? leaderless_reason(h)
                         : !now->writable
                             ? "no contact with the leader (or, on the leader, with a majority): writes would fail"
                         : !serving    ? "not serving yet"

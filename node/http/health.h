@@ -16,6 +16,8 @@ struct health {
     const char *not_ready;      /* why writes fail; NULL: they succeed */
     const char *not_read_ready; /* the same of logins, reads and deletions */
     bool draining, clients;
+    int64_t member_ms; /* steady: since when the node is a member; 0: it is none */
+    bool had_leader;
     struct replication_now now;
     struct replication_health replication;
     struct blob_stats blobs;
