@@ -94,13 +94,13 @@ static const struct remedy {
      .command = "mailctl member list"},
     {.code = "limits-differ"},
     {.code = "node-certificate-not-renewed"},
-    {.code = "journal-undeliverable", .command = "mailctl settings get journal.to", .grave = true},
+    {.code = "journal-undeliverable", .command = "mailctl settings set journal.to ADDRESS", .grave = true},
     {.code = "journal-delayed",
      .advice = "No copy is lost: each is retried until the archive accepts it. Check the archive's replies and fix the "
                "cause.",
      .command = "mailctl queue list --sender '<>'",
      .grave = true},
-    {.code = "bounce-undeliverable", .command = "mailctl queue list"},
+    {.code = "bounce-undeliverable", .command = "mailctl settings set postmaster ADDRESS"},
     {.code = "forwards-without-srs", .command = "mailctl settings set queue.srs auto"},
     {.code = PROBLEM_VERSION_TOO_OLD,
      .old_prefix = "the others do not let it in, as",
@@ -114,7 +114,7 @@ static const struct remedy {
      .command = "systemctl stop maild && maild reset --yes"},
     {.code = PROBLEM_SINGLE_COPY,
      .old_prefix = "there is only one copy",
-     .command = "mailctl member add --help",
+     .command = "mailctl member add NAME HOST:7450",
      .grave = true},
     {.code = PROBLEM_CLOCK_SKEW, .old_prefix = "its clock is", .command = "timedatectl set-ntp true"},
     {.code = PROBLEM_BODY_PORT,
@@ -139,7 +139,7 @@ static const struct remedy {
      .old_prefix = "the certificate that clients see is the node's own",
      .advice = "Mail clients show a warning or refuse to connect. Let the cluster obtain certificates for the names "
                "that clients use: `mailctl settings set certificates \"mail.example.org terms=agreed\"`.",
-     .command = "mailctl certificate list"},
+     .command = "mailctl settings set certificates 'NAME terms=agreed'"},
     {.code = PROBLEM_CERTIFICATE_VALIDITY,
      .old_prefix = "the certificate that clients see",
      .advice = "Mail clients show a warning for a certificate that is not valid. Install a new one at the path in the "
@@ -148,8 +148,9 @@ static const struct remedy {
     {.code = PROBLEM_ACME_FAILED,
      .old_prefix = "no new certificate for",
      .advice =
-         "The certificate authority is unreachable, cannot connect to port 80 of that name, or refuses the request.",
-     .command = "mailctl certificate list"},
+         "The certificate authority is unreachable, cannot connect to port 80 of that name, or refuses the request. "
+         "`mailctl certificate list` shows its answer. Remove the cause, then renew.",
+     .command = "mailctl certificate renew"},
     {.code = PROBLEM_FILTER,
      .old_prefix = "the spam filter does not answer",
      .advice = "Mail is accepted unfiltered, or deferred if `mailctl settings get filter.on_failure` says so. Start "
@@ -186,29 +187,29 @@ static const struct remedy {
      .old_prefix = "users who may send",
      .says = "reports users whose sending is suspended",
      .advice = "An operator suspended them, or they sent spam. In that case the postmaster received a notification "
-               "with instructions for each.",
-     .command = "mailctl user list"},
+               "with instructions for each. `mailctl user list` shows them.",
+     .command = "mailctl user unlock ADDRESS"},
     {.code = PROBLEM_DIRECTORY_STALE,
      .says = "cannot sync a directory",
      .advice = "Mail for unknown addresses is deferred, and users who were added or disabled in the directory are not "
                "updated. Check the directory servers with `mailctl directory test`.",
-     .command = "mailctl directory status"},
+     .command = "mailctl directory test DOMAIN"},
     {.code = PROBLEM_DIRECTORY_HELD,
      .says = "holds the removals of a directory sync",
      .advice =
          "Suspiciously many entries are missing from a directory. Repair the directory or its filters, or confirm "
-         "the removals. Until then, missing users are not locked.",
-     .command = "mailctl directory status"},
+         "the removals. Until then, missing users are not locked. `mailctl directory status` shows the domain.",
+     .command = "mailctl directory sync DOMAIN --allow-removals"},
     {.code = PROBLEM_BACKUP_FAILING,
      .says = "has no complete new backup in the bucket",
      .advice = "Earlier restore points are intact, and a failed backup is retried every 10 minutes. Remove the cause, "
-               "then run `mailctl storage backup run`.",
-     .command = "mailctl storage backup status"},
+               "which `mailctl storage backup status` shows, then run `mailctl storage backup run`.",
+     .command = "mailctl storage backup run"},
     {.code = PROBLEM_BACKUP_PAUSED,
      .says = "has paused the backups to the bucket",
      .advice = "Another cluster may use the same backup. If it is permanently gone, run `mailctl storage backup "
                "resume`. Otherwise give this cluster another prefix with `mailctl storage backup set`.",
-     .command = "mailctl storage backup resume --help"},
+     .command = "mailctl storage backup resume"},
     {.code = PROBLEM_BACKUP_DAMAGED,
      .says = "has found damage in the backup bucket",
      .advice = "Backups write again what is missing, but older restore points stay damaged. Find out what deletes or "
@@ -218,7 +219,7 @@ static const struct remedy {
      .says = "encrypts backups with a key that was never exported",
      .advice = "If all nodes are lost, no restore point can be read without the newest storage key. Run `mailctl "
                "storage key export`, and keep its output outside the cluster.",
-     .command = "mailctl storage key export --help"},
+     .command = "mailctl storage key export"},
     {.code = PROBLEM_STORAGE_FAILING,
      .says = "cannot use the bucket",
      .advice = "New mail is still accepted, but cold mail gives a temporary error and no mail leaves the disks. Run "
@@ -234,12 +235,12 @@ static const struct remedy {
      .says = "keeps packs that another cluster may use",
      .advice = "This follows a restore, a recovery or a clone. Mail is safe, but these packs are never deleted. Once "
                "the other cluster is permanently gone, run `mailctl storage claim`.",
-     .command = "mailctl storage claim --help"},
+     .command = "mailctl storage claim"},
     {.code = PROBLEM_STORAGE_RECALL_BLOCKED,
      .says = "cannot bring cold mail back",
      .advice = "Tiering is off, and a node has too little free disk space. The mail stays readable in the bucket. "
                "Enlarge the disks, or run `mailctl storage on`.",
-     .command = "mailctl storage status"},
+     .command = "mailctl storage on"},
 };
 
 static const struct remedy *remedy_of(const char *code)

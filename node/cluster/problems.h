@@ -45,7 +45,7 @@ void problems_find_limits(const struct replication_status *s, problem_each *each
 struct problem_advice {
     char title[400];  /* "node3 is unreachable" */
     char advice[600]; /* sentences, commands in them between backquotes; "": none */
-    char command[96]; /* that helps to mend it, or shows more; "": none */
+    char command[96]; /* the fix, with placeholders in capitals, or else one that shows more; "": none */
     bool here;        /* the command may be given on any node; else on that one */
     bool grave;       /* mail stands still, or is in danger */
 };

@@ -62,8 +62,9 @@ function verdictCard([tone, title, text]) {
  */
 function problemNotice({ grave, title, advice, command, anywhere, node, nodes }) {
   const where = anywhere ? "On any node:" : `On ${nodes?.join(", ") ?? node}:`;
+  const placeholders = command?.match(/\b[A-Z]{4,}\b/g);
   return notice(grave ? "danger" : "warning", h("h3", {}, title), advice && h("p", {}, withCode(advice)),
-    command && [h("p", { class: "help" }, where), copyable(command, "command")]);
+    command && [h("p", { class: "help" }, placeholders ? `${where.slice(0, -1)}, after replacing ${placeholders.join(" and ")}:` : where), copyable(command, "command")]);
 }
 
 /**
