@@ -37,7 +37,8 @@ class Operator:
     def answers(self, machine):
         """{a part of the question: answer}"""
         return {"first node": "y" if machine.name == "mail1" else "n", "Join token: ": self.token or "",
-                "Password: ": self.password, "Retype password: ": self.password, "ontinue? [Y/n]": "y"}
+                "Password: ": self.password, "Retype password: ": self.password, "ontinue? [Y/n]": "y",
+                "Continue? [y/N]": "y"}
 
     def follow(self, steps):
         for name, command in steps:

@@ -99,6 +99,16 @@ void preview_users(struct preview *p, struct attribute_owner owner, preview_visi
         user_visit(&w, &a);
 }
 
+static void user_add(struct preview *p, const struct store_account *a, const void *effect)
+{
+    preview_add(p, effect, a->address, 0, 0);
+}
+
+void preview_add_users(struct preview *p, struct attribute_owner owner, const struct effect *e)
+{
+    preview_users(p, owner, user_add, e);
+}
+
 /* ---- the call ---- */
 
 struct counting {

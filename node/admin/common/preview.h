@@ -69,6 +69,8 @@ bool preview_scope(const struct preview *p, const char *argument, struct admin_s
 /* Visits the users of the cluster, of a domain, or one user. It calls preview_step. */
 typedef void preview_visitor(struct preview *p, const struct store_account *a, const void *arg);
 void preview_users(struct preview *p, struct attribute_owner owner, preview_visitor *visit, const void *arg);
+/* Adds each of those users to an effect. */
+void preview_add_users(struct preview *p, struct attribute_owner owner, const struct effect *e);
 
 /* {effects: [{code, title, unit, count, names, messages, bytes}], complete}, as a new reference. Ends the preview. */
 json_t *preview_finish(struct preview *p);

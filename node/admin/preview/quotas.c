@@ -29,11 +29,6 @@ static void user_quota_count(struct preview *p)
 }
 ADMIN_PREVIEW(user_quota, user_quota_count)
 
-static void user_add(struct preview *p, const struct store_account *a, const void *effect)
-{
-    preview_add(p, effect, a->address, 0, 0);
-}
-
 struct usage {
     struct preview *preview;
     uint64_t bytes;
@@ -53,7 +48,7 @@ void preview_domain_quota(struct preview *p, struct slice domain, uint64_t bytes
         return;
     store_account_each(p->view, domain, SLICE_LITERAL(""), usage_add, &u);
     if (u.bytes >= bytes || size_is_tiny(bytes))
-        preview_users(p, owner_domain(domain), user_add, u.bytes >= bytes ? &full : &tiny);
+        preview_add_users(p, owner_domain(domain), u.bytes >= bytes ? &full : &tiny);
 }
 
 static void domain_limits_count(struct preview *p)

@@ -7,11 +7,6 @@
 
 #define USERS "user", "users"
 
-static void user_add(struct preview *p, const struct store_account *a, const void *effect)
-{
-    preview_add(p, effect, a->address, 0, 0);
-}
-
 /* For the user, or all users of the domain, that an argument names. */
 static void users_add(struct preview *p, const char *argument, const struct effect *e)
 {
@@ -20,7 +15,7 @@ static void users_add(struct preview *p, const char *argument, const struct effe
         return;
     if (scope.owner.kind == OWNER_DOMAIN)
         scope.owner.name = store_domain_primary(p->view, scope.owner.name);
-    preview_users(p, scope.owner, user_add, e);
+    preview_add_users(p, scope.owner, e);
 }
 
 /* ---- names ---- */

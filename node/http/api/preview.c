@@ -10,7 +10,7 @@ static void preview_run(struct api_request *r)
     if (!verb || !verb->preview || !verb->route.method) {
         api_operation_failed(r, ERR_NOTFOUND, "no such operation, or it has no preview", NULL);
     } else if (route_args_convert(verb, false, r->args, &why)) {
-        api_operation_failed(r, ERR_INVALID, why.text, API_USAGE_HINT);
+        api_problem(r, 400, err_name(ERR_INVALID), API_USAGE_HINT, "%s", why.text);
     } else {
         api_exchange_of(r)->target.verb = verb;
         api_operation_run(r);

@@ -290,6 +290,8 @@ def branding(node, laptop):
 
 def same_as_local(laptop):
     laptop.recipe("mailctl on another machine")
+    r = laptop.remote("user", "lock", ANN, "--preview")
+    check(f"1 user ({ANN})" in r.stdout and r.stdout == laptop.local("user", "lock", ANN, "--preview").stdout, r)
     script = "keep;\n" + "# é\n" * 100000  # two chunks
     laptop.write("big.sieve", script)
     laptop.write("kept", json.dumps({"user": ANN, "password": NEW_PASSWORD, "quota": "1G"}))

@@ -3,7 +3,6 @@ import hashlib
 import json
 import mailbox
 import os
-import pty
 import re
 import socket
 import stat
@@ -12,6 +11,7 @@ import threading
 
 from support.cluster import check, needs, wait_for
 from support.mail import Imap, Smtp
+from support.terminal import at_terminal
 
 SCRIPT = b'require "fileinto";\r\nif header :contains "subject" "never" { fileinto "Work"; }\r\n'
 NAMES = ["Work", "Work/v1.2", "Entw&APw-rfe", "...", "a.mbox", "maildir", "subscriptions", "~root", "cur", "Long/" + "x" * 400 + "/end"]
@@ -151,19 +151,6 @@ def undo(node, command):
     return json.loads(r.stdout)["restored"]
 
 
-def on_terminal(node, answer, *words):
-    master, slave = pty.openpty()
-    process = subprocess.Popen(["setsid", "--ctty", "--wait", *mailctl(node), *words], stdin=slave, stdout=slave, stderr=slave)
-    os.close(slave)
-    shown = b""
-    while b"[y/N]" not in shown:
-        shown += os.read(master, 4096)
-    os.write(master, answer)
-    process.wait(60)
-    os.close(master)
-    return shown.decode()
-
-
 def searches(node, users):
     everyone = [(user, "INBOX") for user in users]
     for words in (["--from", "billing@example.net", "--since", "2d"], ["--from", "billing"], ["--message-id", "phish@example.net"],
@@ -196,9 +183,9 @@ def phishing(t, cluster, users):
     check((dry["messages"], dry["purged"]) == (len(users), 0), f"--dry-run: {dry}")
     check([dry[key]["users"] for key in ("held", "unretained", "over_retention_limit")] == [[held], [unretained], [small]], f"{dry}")
     node.ctl("user", "quota", small, "0")
-    shown = on_terminal(node, b"n\n", "mail", "purge", *criteria)
+    _, shown = at_terminal(node, "n", "mail", "purge", *criteria)
     check(f"Matching messages: {len(users)}," in shown and "CANNOT BE UNDONE" in shown, f"the question: {shown}")
-    on_terminal(node, b"y\n", "mail", "purge", *criteria, "--user", own)
+    at_terminal(node, "y", "mail", "purge", *criteria, "--user", own)
 
     c = Imap(cluster.nodes[2], held)
     c.select("INBOX")

@@ -21,7 +21,7 @@ static const char *const harmless[] = {
     "domain add", "domain alias add", "domain branding", "domain old-server", "domain postmaster", "domain reports",
     "domain resume", "domain sign", "domain spoofing",
     "import", "user export",
-    "leader transfer", "member add", "member readdress", "member role", "node drain", "node undrain",
+    "leader transfer", "member add", "member readdress", "member role", "node undrain",
     "mail search", "trace",
     "queue flush", "queue hold", "queue release", "queue retry",
     "sender allow", "sender block", "sender remove", "sender trust",

@@ -91,5 +91,12 @@ export async function approve(preview) {
   if (document.querySelector("dialog[open] button[type=submit].danger"))
     return true;
   const description = effectNotices(await preview());
-  return description.length === 0 || Boolean(await confirmAction({ title: "Make this change?", description, submit: "Make the change", action() {} }));
+  if (description.length === 0)
+    return true;
+  // A form that waits for the answer would show behind the question.
+  const below = [...document.querySelectorAll("dialog")];
+  below.forEach(element => { element.style.opacity = "0"; });
+  const approved = await confirmAction({ title: "Make this change?", description, submit: "Make the change", action() {} });
+  below.forEach(element => { element.style.opacity = ""; });
+  return Boolean(approved);
 }

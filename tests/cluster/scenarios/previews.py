@@ -1,0 +1,143 @@
+"""The confirmations of docs/guide/mailctl.md: what each preview counts, who is asked, and who may see a preview."""
+import json
+import os
+
+from support.api import Api
+from support.clock import Clock
+from support.cluster import check, wait_for
+from support.mail import Imap, Smtp
+from support.terminal import at_terminal
+
+DAY_S = 24 * 3600
+DOMAIN = "example.sg"
+MESSAGE = b"Subject: old\r\nMessage-ID: <%d@x>\r\n\r\n"
+
+
+def ask(node, *words):
+    return json.loads(node.ctl(*words, "--json").stdout)
+
+
+def effects(node, command):
+    preview = ask(node, *command.split(), "--preview")
+    check(preview["complete"], f"{command}: {preview}")
+    return {effect["code"]: (effect["count"], effect["messages"]) for effect in preview["effects"]}
+
+
+def mail_add(node, user, first):
+    """Two messages that stay, and one that is deleted."""
+    c = Imap(node, user)
+    for n in range(first, first + 3):
+        c.append("INBOX", MESSAGE % n)
+    c.select("INBOX")
+    c.do("STORE * +FLAGS (\\Deleted)")
+    c.do("EXPUNGE")
+    c.logout()
+
+
+def counts(node, ann, bob, held):
+    for words in (f"user hold {held}", f"user protocols {bob} --pop3 on", f"expire set {bob} INBOX never", f"expire set {DOMAIN} INBOX 30",
+                  f"domain alias add second.example {DOMAIN}", f"role grant {bob} helpdesk"):
+        node.ctl(*words.split())
+    before = node.ctl("export").stdout
+    for command, wanted in {
+        f"user retention {ann} 0": {"retention-shortened": (1, 0), "purged": (1, 2)},
+        f"user retention {ann} 2": {"retention-shortened": (1, 0), "purged": (1, 1)},
+        f"user retention {ann} 90": {},
+        f"user retention {held} 0": {"retention-shortened": (1, 0)},
+        f"user release {held}": {"hold-released": (1, 0)},
+        "settings set deleted.days 2": {"retention-shortened": (8, 0), "purged": (2, 2)},
+        "settings set deleted.days 15": {},
+        "settings set trace.days 1": {"trace-shortened": (0, 0)},
+        "settings set backup.keep 0": {},
+        "settings set quota.messages 4": {"over-quota": (3, 0)},
+        "expire set cluster INBOX 1": {"expiry-shortened": (1, 0)},
+        f"expire set {ann} INBOX 2": {"expiry-shortened": (1, 4), "expired": (1, 2)},
+        f"expire set {ann} INBOX 31": {},
+        f"expire set {held} INBOX 1": {},
+        f"expire remove {bob} INBOX": {"expiry-shortened": (1, 4)},
+        "expire run": {},
+        f"domain suspend {DOMAIN} --defer-mail": {"locked": (7, 0), "mail-deferred": (7, 0)},
+        f"domain protocols {DOMAIN} --pop3 off --imap on": {"pop3-off": (6, 0)},
+        f"user protocols {ann} --imap off": {"imap-off": (1, 0)},
+        f"user lock {ann} --refuse-mail": {"locked": (1, 0), "mail-rejected": (1, 0)},
+        f"user lock {ann} --only-sending": {"sending-stopped": (1, 0)},
+        "user lock nobody@example.sg": {},
+        "user totp policy cluster helpdesk": {"password-refused": (1, 0), "second-factor-missing": (1, 0)},
+        "user totp policy cluster none": {},
+        "user app-password policy cluster required": {"password-refused": (8, 0)},
+        f"user quota {ann} 5": {"over-quota": (1, 0), "quota-tiny": (1, 0)},
+        f"user quota {ann} 5G": {},
+        f"domain limit {DOMAIN} --quota 5": {"over-quota": (7, 0)},
+        "domain alias remove second.example": {"address-removed": (7, 0)},
+        f"domain rename {DOMAIN} new.example --no-alias": {"address-removed": (7, 0)},
+        f"domain rename {DOMAIN} new.example": {},
+        f"role revoke {bob}": {"role-revoked": (1, 0)},
+        "queue cancel --all": {},
+        "node drain": {"no-node-serves": (8, 0)},
+    }.items():
+        found = effects(node, command)
+        check(found == wanted, f"{command}: {found}, and not {wanted}")
+    check(node.ctl("export").stdout == before, "a preview has changed something")
+    recorded = {row["command"] for row in ask(node, "audit")["commands"]}
+    check(not any(command.startswith("domain suspend") for command in recorded), f"a preview is audited: {recorded}")
+
+
+def queue(node):
+    node.ctl("settings", "set", "queue.hosts", f"far.example 127.0.0.1:{node.port['peer'] + 20}")
+    node.ctl("alias", "add", f"far@{DOMAIN}", "someone@far.example")
+    smtp = Smtp(node)
+    for n in range(2):
+        smtp.send("out@remote.example", [f"far@{DOMAIN}"], b"From: out@remote.example\r\n" + MESSAGE % (100 + n))
+    smtp.quit()
+    found = effects(node, "queue cancel --domain far.example")
+    check(found == {"queue-canceled": (1, 2)}, f"queue cancel: {found}")
+
+
+def questions(t, node, ann):
+    status, shown = at_terminal(node, "no", "domain", "suspend", DOMAIN)
+    check(status == 5 and "7 users (" in shown and "and 2 more)" in shown and "Continue?" in shown, f"{status}: {shown}")
+    check(ask(node, "domain", "show", DOMAIN)["state"] == "active", "the domain is suspended although the answer was no")
+    path = os.path.join(t.folder("files"), "accounts")
+    with open(path, "w") as f:
+        print(json.dumps({"user": ann, "retention": 0}), json.dumps({"domain": DOMAIN, "protocols": {"imap": "off"}}), sep="\n", file=f)
+    status, shown = at_terminal(node, "no", "apply", path)
+    check(status == 5 and "2 messages (" in shown and "Logins with imap" in shown, f"{status}: {shown}")
+    check(ask(node, "undelete", "list", ann)["matched"] == 2, "mail is purged although the answer was no")
+    for days, options in (("90", []), ("80", ["--yes"]), ("70", ["--json"])):
+        status, shown = at_terminal(node, "no", "user", "retention", ann, days, *options)
+        check(status == 0 and "?" not in shown, f"{days} {options}: {status}: {shown}")
+    node.ctl("user", "retention", ann, "60")
+    status, shown = at_terminal(node, "y", "user", "retention", ann, "50")
+    check(status == 0 and "Continue?" in shown and ask(node, "user", "show", ann)["retention_days"] == 50, f"{status}: {shown}")
+    check("in bytes" in node.ctl("user", "quota", ann, "5").stderr, "five bytes get no warning")
+    check(node.ctl("user", "quota", ann, "5G").stderr == "", "five gigabytes get a warning")
+
+
+def rights(node, ann, other):
+    """A preview needs the rights of its operation."""
+    api = Api.with_token(node, "--role", "helpdesk", "--domain", DOMAIN, strict=True)
+    check(api.call("preview", operation="user lock", address=ann)["effects"][0]["names"] == [ann], "the helpdesk sees no preview")
+    for status, args in ((403, {"operation": "user lock", "address": other}), (403, {"operation": "domain suspend", "name": DOMAIN}),
+                         (404, {"operation": "user unlock", "address": ann}), (400, {"operation": "user lock", "user": ann})):
+        problem = api.refused("preview", **args)
+        check(problem.status == status, f"{args}: {problem}")
+    check(ask(node, "user", "show", ann)["state"] == "active", "the preview has locked the user")
+
+
+def run(t):
+    clock = Clock(t.folder("clock"), t.preset)
+    cluster = t.cluster(nodes=1, env=clock.env)
+    node = cluster.nodes[0]
+    ann, bob, held = cluster.add_users(7)[:3]
+    other = cluster.add_users(1, "example.org")[-1]
+    for user in (ann, bob, held):
+        mail_add(node, user, 0)
+    start_ms = ask(node, "cluster", "time")["time_ms"]
+    clock.advance(3 * DAY_S)
+    wait_for(lambda: ask(node, "cluster", "time")["time_ms"] >= start_ms + 3 * DAY_S * 1000, 60, "the clock has not advanced")
+    for user in (ann, bob, held):
+        mail_add(node, user, 10)
+    counts(node, ann, bob, held)
+    queue(node)
+    questions(t, node, ann)
+    rights(node, ann, other)
