@@ -47,6 +47,7 @@ static void options_offer(const struct admin_verb *verb, const char *begun, stru
 
     help_usage(verb, &usage);
     buf_append_str(&usage, " --json --timeout --socket --help");
+    buf_append_str(&usage, verb->preview ? " --time-zone --preview" : " --time-zone");
     for (struct slice rest = buf_slice(&usage); rest.n > 0;) {
         size_t n = 0;
         while (n < rest.n && (rest.p[n] == '-' || (rest.p[n] >= 'a' && rest.p[n] <= 'z')))

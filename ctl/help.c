@@ -100,6 +100,8 @@ static void options_write(struct buf *out)
                   "  --json              print JSON instead of a table, and errors as JSON on standard error\n"
                   "  --timeout SECONDS   how long to wait for a response; with --wait, for the whole operation "
                   "(default 300)\n"
+                  "  --time-zone ZONE    print and take times in this zone: Asia/Singapore, +08:00, UTC or local "
+                  "(default: print them in the zone of the setting time_zone, and take them in UTC)\n"
                   "  --preview           show what the command would destroy and whom it would lock out, and change "
                   "nothing\n"
                   "  --yes, -y           do not ask for confirmation\n"

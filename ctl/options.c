@@ -277,6 +277,8 @@ static int option_take(struct options *o, struct words *w, struct err_detail *de
     }
     if (strcmp(name, "--socket") == 0)
         return value_take(w, name, after, &o->socket, detail);
+    if (strcmp(name, "--time-zone") == 0)
+        return value_take(w, name, after, &o->time_zone, detail);
     const char **remote = remote_option_find(o, w, name);
     if (remote)
         return value_take(w, name, after, remote, detail);

@@ -21,6 +21,7 @@ enum ctl_exit exit_of_error(int code);
 
 struct options {
     const char *socket;
+    const char *time_zone;                     /* NULL: not given */
     const char *server, *ca_file, *token_file; /* server NULL: the socket is used */
     struct buf token;                          /* for the server, with a NUL */
     bool json, yes, password_stdin, wait, watch, preview, help, version;

@@ -18,6 +18,7 @@
 #include "ctl/show.h"
 #include "ctl/sieve.h"
 #include "ctl/text_file.h"
+#include "ctl/time_zone.h"
 #include "ctl/user_export.h"
 #include "ctl/wait.h"
 
@@ -72,11 +73,11 @@ static enum ctl_exit fail(const struct options *o, int code, const char *error, 
         admin_error_write(code, error, hint, &line);
     } else {
         buf_printf(&line, "mailctl: %s%s", o->verb ? o->verb->name : "", o->verb ? ": " : "");
-        show_text(o->verb, slice_str(error), &line);
+        show_message(o->verb, slice_str(error), &line);
         buf_append_byte(&line, '\n');
         if (hint && hint[0]) {
             buf_append_byte(&line, (uint8_t)toupper((unsigned char)hint[0]));
-            show_text(o->verb, slice_str(hint + 1), &line);
+            show_message(o->verb, slice_str(hint + 1), &line);
             buf_append_byte(&line, '\n');
         }
     }
@@ -303,7 +304,7 @@ void ctl_data_print(const struct options *o, const json_t *data)
                     first_arg(o), &out);
         struct buf notes = {0};
         show_notes(data, &notes);
-        show_text(o->verb, buf_slice(&notes), &out);
+        show_message(o->verb, buf_slice(&notes), &out);
         buf_close(&notes);
     }
     ctl_print_escaped(stdout, buf_slice(&out));
@@ -552,6 +553,8 @@ static enum ctl_exit verb_run(struct options *o)
     rv = remote_options_prepare(o, &detail);
     if (rv != 0)
         return fail(o, rv, detail.text, NULL);
+    if (time_zone_begin(o, &detail) != 0)
+        return fail(o, ERR_INVALID, detail.text, NULL);
     if (strcmp(o->verb->name, "apply") == 0 || strcmp(o->verb->name, "user import") == 0)
         return apply_file(o);
     if (strcmp(o->verb->name, "export") == 0)
@@ -621,6 +624,7 @@ enum ctl_exit ctl_run(int argc, char **argv)
         code = o.verb ? verb_run(&o) : no_verb(&o);
     if (o.warning && (!o.json || code == CTL_OK)) /* with --json, an error is all there is on standard error */
         fprintf(stderr, "mailctl: warning: %s\n", o.warning);
+    time_zone_end();
     options_close(&o);
     return code;
 }

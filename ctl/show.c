@@ -4,10 +4,10 @@
 #include "base/escape.h"
 #include "ctl/show_reports.h"
 #include "ctl/table.h"
+#include "ctl/time_zone.h"
 #include "protocol/admin/readable.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 static const char units[] = "KMGT";
 
@@ -37,17 +37,6 @@ void show_duration(int64_t ms, struct buf *out)
         buf_printf(out, "%lldm %llds", s / 60, s % 60);
     else
         buf_printf(out, "%llds", s);
-}
-
-static void show_time(int64_t ms, const char *form, struct buf *out)
-{
-    time_t t = (time_t)(ms / 1000);
-    struct tm tm = {0};
-    char text[32];
-
-    gmtime_r(&t, &tm);
-    strftime(text, sizeof(text), form, &tm);
-    buf_append_str(out, text);
 }
 
 static void show_joined(const json_t *list, struct buf *out)
@@ -89,6 +78,8 @@ static void show_value(enum admin_format format, const json_t *value, struct buf
         buf_append_str(out, json_is_array(value) ? "(none)" : "(all)");
     else if ((format == ADMIN_JOINED || format == ADMIN_SUBSET) && json_is_array(value))
         show_joined(value, out);
+    else if ((format == ADMIN_DATE || format == ADMIN_LAST_DAY) && json_is_string(value))
+        time_zone_write_date(json_string_value(value), format == ADMIN_LAST_DAY, out);
     else if (!json_is_integer(value) || n < 0 || format == ADMIN_TEXT || format == ADMIN_NUMBER)
         show_any(value, out);
     else if (format == ADMIN_QUOTA && n == 0)
@@ -98,7 +89,7 @@ static void show_value(enum admin_format format, const json_t *value, struct buf
     else if (format == ADMIN_DURATION)
         show_duration(n, out);
     else
-        show_time(n, format == ADMIN_MOMENT ? "%Y-%m-%d %H:%M:%S" : "%Y-%m-%d %H:%M UTC", out);
+        time_zone_write(n, format == ADMIN_MOMENT, out);
 }
 
 /* The leader is marked with "*", the node that answers with "@". */
@@ -141,6 +132,15 @@ void show_text(const struct admin_verb *verb, struct slice text, struct buf *out
         readable_write(text, out);
 }
 
+void show_message(const struct admin_verb *verb, struct slice text, struct buf *out)
+{
+    struct buf zoned = {0};
+
+    time_zone_write_text(text, &zoned);
+    show_text(verb, buf_slice(&zoned), out);
+    buf_close(&zoned);
+}
+
 static void row_add(struct table *t, const struct admin_verb *verb, const struct admin_column *columns,
                     const json_t *row)
 {
@@ -154,7 +154,10 @@ static void row_add(struct table *t, const struct admin_verb *verb, const struct
         show_text(verb, buf_slice(&value), &cell);
         marks(row, c->key, &cell);
         buf_append_byte(&cell, '\0');
-        table_cell(t, (const char *)buf_slice(&cell).p);
+        if (strcmp(c->key, "value") == 0 && strncmp(verb->name, "settings ", strlen("settings ")) == 0)
+            table_cell_lines(t, (const char *)buf_slice(&cell).p);
+        else
+            table_cell(t, (const char *)buf_slice(&cell).p);
     }
     buf_close(&cell);
     buf_close(&value);
@@ -330,7 +333,7 @@ static void status_foot(const json_t *data, struct buf *out)
     {
         const json_t *advice = json_array_get(json_object_get(data, "advice"), i);
         buf_append_str(out, "! ");
-        readable_write(slice_str(json_string_value(problem) ? json_string_value(problem) : "?"), out);
+        show_message(NULL, slice_str(json_string_value(problem) ? json_string_value(problem) : "?"), out);
         buf_append_byte(out, '\n');
         if (json_string_length(advice) > 0)
             buf_printf(out, "  %s\n", json_string_value(advice));

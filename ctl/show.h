@@ -10,6 +10,8 @@
 /* Appends the table, or for a single row the list, of data; nothing when the verb has no columns. */
 /* Text for people, with U-labels unless the output of this verb is meant to be copied. verb may be NULL. */
 void show_text(const struct admin_verb *verb, struct slice text, struct buf *out);
+/* The same for a message of the node, whose times are converted to the time zone. */
+void show_message(const struct admin_verb *verb, struct slice text, struct buf *out);
 void show_notes(const json_t *data, struct buf *out); /* what there is to know besides, a line each */
 void show_data(const struct admin_verb *verb, const json_t *data, struct buf *out);
 

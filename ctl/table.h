@@ -18,13 +18,15 @@ struct table {
 void table_init(struct table *t, unsigned columns, const char *const *titles, const bool *right);
 /* The next cell; it is escaped (base/escape.h), and an empty one becomes "-". A row is complete after `columns` cells. */
 void table_cell(struct table *t, const char *text);
+/* The same, but line ends are kept: further lines are written below the first. A row may have one such cell. */
+void table_cell_lines(struct table *t, const char *text);
 /* Rows under titles. */
 void table_write(const struct table *t, struct buf *out);
 /* For a single row: a line a cell, the titles before them. */
 void table_write_list(const struct table *t, struct buf *out);
 void table_close(struct table *t);
 
-/* Columns that text takes on a screen: wide ones count two, combining ones none. */
+/* Columns that the first line of text takes on a screen: wide ones count two, combining ones none. */
 size_t text_width(const char *text);
 
 #endif

@@ -40,6 +40,8 @@ struct admin_arg {
     bool inner;          /* between mailctl and maild alone: neither an option nor in the help */
     bool unaudited;      /* mail content: mailctl audit does not record it */
     bool idn;            /* addresses or domains: the handler gets internationalized domain names in their ASCII form */
+    bool time;           /* it may be a date (date.h), to which mailctl adds the offset of --time-zone */
+    bool last_day;       /* of those: a day without a time stands for its end */
     const char *choices; /* space separated, NULL: anything */
     const char *help;
 };
@@ -53,7 +55,9 @@ enum admin_format {
     ADMIN_LIMIT, /* a number; 0: none */
     ADMIN_DURATION,
     ADMIN_TIME,
-    ADMIN_MOMENT, /* a time with its seconds */
+    ADMIN_MOMENT,   /* a time with its seconds */
+    ADMIN_DATE,     /* a date as text (date.h) */
+    ADMIN_LAST_DAY, /* the same, where a day without a time stands for its end */
     ADMIN_JOINED,
     ADMIN_SUBSET /* a list; null: all, empty: none */
 };

@@ -15,10 +15,10 @@
 #define AFTER {"after", ADMIN_STRING, .inner = true, .help = "the last row of the previous page"}
 #define ADDRESS_ARG {"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"}
 #define SINCE_UNTIL(which) \
-    {"since", ADMIN_STRING, .help = "only " which " since this time: an age (90s, 10m, 4h, 2d) or \"2026-12-22 15:30\" (UTC)"}, \
-    {"until", ADMIN_STRING, .help = "only " which " until this time, in the same format"}
+    {"since", ADMIN_STRING, .time = true, .help = "only " which " since this time: an age (90s, 10m, 4h, 2d) or \"2026-12-22 15:30\" (UTC)"}, \
+    {"until", ADMIN_STRING, .time = true, .help = "only " which " until this time, in the same format"}
 #define BACKUP_AS_OF \
-    {"as_of", ADMIN_STRING, \
+    {"as_of", ADMIN_STRING, .time = true, \
      .help = "read a versioned bucket as it was at this time: an age (4h, 2d) or \"2026-12-22 15:30\" (UTC)"}
 /* storage_config_update (node/objectstore/storage_config.h) reads these. */
 #define STORAGE_BUCKET_ARGS \

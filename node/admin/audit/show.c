@@ -177,7 +177,7 @@ ADMIN_OPERATION(audit, 1510, audit_show,
              "who logged in, even under sudo(8). FROM is the client's address, or `local` for the admin socket. "
              "OUTCOME is `done`, an error, or `started` if no end is recorded. Passwords are not recorded. "
              "`mailctl audit unusual` shows unusual use of accounts.\n\n"
-             "Records are replicated, and kept for `audit.days` days. Times are UTC. To export all of them, use "
+             "Records are replicated, and kept for `audit.days` days. To export all of them, use "
              "`mailctl audit dump`.",
     .manual = "guide/audit-log.md",
     .examples = "mailctl audit --since 7d\nmailctl audit ann@example.org\nmailctl audit mail purge\n"

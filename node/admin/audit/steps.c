@@ -428,7 +428,7 @@ static void time_say(int64_t ms, struct buf *out)
     struct tm tm = {0};
     char text[32];
     gmtime_r(&s, &tm);
-    strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &tm);
+    strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &tm);
     buf_append_str(out, text);
 }
 

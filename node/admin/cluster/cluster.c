@@ -1,4 +1,4 @@
-/* The cluster: init, join, members, leadership, status, verify. */
+/* The cluster: init, join, members, status, verify. */
 #include "base/clock.h"
 #include "node/cluster/setting.h"
 #include "node/admin/admin.h"
@@ -342,17 +342,13 @@ static void member_done(struct task *t)
         return;
     }
     json_t *data = json_object();
-    if (m->action == LEADER_TRANSFER) {
-        json_object_set_new(data, "leader", json_string(m->name ? m->name : m->detail.text));
-    } else {
-        json_object_set_new(data, "name", json_string(m->name));
-        if (m->address)
-            json_object_set_new(data, "address", json_string(m->address));
-        if (arg(c, "role"))
-            json_object_set_new(data, "role", json_string(arg(c, "role")));
-        if (m->token)
-            json_object_set_new(data, "token", json_string(m->token));
-    }
+    json_object_set_new(data, "name", json_string(m->name));
+    if (m->address)
+        json_object_set_new(data, "address", json_string(m->address));
+    if (arg(c, "role"))
+        json_object_set_new(data, "role", json_string(arg(c, "role")));
+    if (m->token)
+        json_object_set_new(data, "token", json_string(m->token));
     if (m->action == MEMBER_REMOVE || (m->action == MEMBER_ROLE && m->role == 2))
         departure_note(c, data);
     mem_free(m->token);
@@ -467,11 +463,6 @@ static void member_role(struct admin_call *c)
     const char *role = arg(c, "role");
     int number = role && strcmp(role, "voter") == 0 ? 1 : role && strcmp(role, "spare") == 0 ? 2 : 0;
     member_ask(c, (struct member_request){.action = MEMBER_ROLE, .name = arg(c, "name"), .role = number});
-}
-
-static void leader_transfer(struct admin_call *c)
-{
-    member_ask(c, (struct member_request){.action = LEADER_TRANSFER, .name = arg(c, "to")});
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -681,18 +672,6 @@ ADMIN_OPERATION(member_role, 130, member_role,
     .wait = "until the node has the role",
     .route = {"PUT", "/members/{name}/role", "{name, role, notes?:[string]}"},
     .access = {.flags = RULE_SENSITIVE})
-
-ADMIN_OPERATION(leader_transfer, 140, leader_transfer,
-    .name = "leader transfer",
-    .summary = "Transfer leadership to another node (manual failover)",
-    .about = "Without a name, the most suitable voter is chosen. Clients see only a pause of a few milliseconds.",
-    .manual = "guide/failover.md",
-    .examples = "mailctl leader transfer\nmailctl leader transfer n2\n",
-    .args = {{"to", ADMIN_STRING, .positional = true, .help = "the voter to become leader"}},
-    .columns = {{"leader", "LEADER", ADMIN_TEXT}},
-    .wait = "until another node is the leader",
-    .route = {"POST", "/cluster/leader/transfer", "{leader}"},
-    .access = {ADMINISTRATORS_ONLY})
 
 ADMIN_OPERATION(verify, 1110, verify,
     .name = "verify",

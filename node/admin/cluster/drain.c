@@ -77,6 +77,7 @@ static void undrain(struct admin_call *c)
 
 ADMIN_OPERATION(node_drain, 1610, drain,
     .name = "node drain",
+    .preview = PREVIEW(drain),
     .summary = "Drain a node of clients before maintenance",
     .about = "Transfers leadership, reports the node as not ready to load balancers, and closes sessions as they "
              "become idle. `mailctl node undrain` or a restart of maild returns the node to service.",

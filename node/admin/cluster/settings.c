@@ -2,6 +2,8 @@
 #include "node/admin/cluster/settings.h"
 
 #include "node/admin/admin.h"
+#include "node/admin/cluster/leader.h"
+#include "node/admin/cluster/time_zone.h"
 #include "node/admin/common/text_check.h"
 #include "node/auth/lockout.h"
 #include "node/auth/policy.h"
@@ -393,6 +395,8 @@ static void setting_propose(struct admin_call *c, const struct setting *known)
     setting_keep(c->host->services->replication, known, slice_str(arg(c, "value")), &kept);
     struct setting_command set;
     setting_command(&set, known->name, buf_slice(&kept));
+    if (known == &settings[SETTING_LEADER_PREFER])
+        c->finish = admin_preferred_leaders_check;
     admin_propose(c, &set.command, "name", "see: mailctl settings list");
     buf_wipe(&kept);
 }

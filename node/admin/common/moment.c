@@ -1,30 +1,22 @@
 /* --since and --until, alike wherever they are. */
 #include "node/admin/common/moment.h"
 #include "node/outbound/queue/plan/policy.h"
+#include "protocol/admin/date.h"
 
 #include <stdio.h>
-#include <time.h>
 
-/* How long ago, as 90s, 10m, 4h, 2d; or a day, or a time of day behind it, as tables show them: UTC. */
+/* How long ago, as 90s, 10m, 4h, 2d; or a date. */
 int moment_parse(const char *text, int64_t now_ms, int64_t *ms_r)
 {
-    static const char *const formats[] = {"%Y-%m-%d", "%Y-%m-%d %H:%M", "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M:%S",
-                                          "%Y-%m-%dT%H:%M:%S"};
     int64_t age;
-    if (queue_duration_parse(slice_str(text), &age) == 0) {
+    struct date d;
+    if (queue_duration_parse(slice_str(text), &age) == 0)
         *ms_r = now_ms - age;
-        return 0;
-    }
-    for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
-        struct tm tm = {0};
-        const char *end = strptime(text, formats[i], &tm);
-        if (end && (*end == 0 || strcmp(end, "Z") == 0 || strcmp(end, " UTC") == 0)) {
-            int month = tm.tm_mon;
-            *ms_r = (int64_t)timegm(&tm) * 1000;
-            return tm.tm_mon == month ? 0 : ERR_INVALID; /* timegm turns 31 February into March */
-        }
-    }
-    return ERR_INVALID;
+    else if (date_read(text, &d))
+        *ms_r = date_ms(&d, false);
+    else
+        return ERR_INVALID;
+    return 0;
 }
 
 bool admin_time(struct admin_call *c, const char *name, int64_t *ms_r)
@@ -37,7 +29,8 @@ bool admin_time(struct admin_call *c, const char *name, int64_t *ms_r)
     for (char *p = option; (p = strchr(p, '_'));)
         *p = '-';
     admin_fail(c, ERR_INVALID, NULL,
-               "--%s: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" (UTC)",
+               "--%s: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" (UTC) "
+               "or \"2026-12-22 23:30 +08:00\"",
                option, text);
     return false;
 }

@@ -554,7 +554,7 @@ ADMIN_OPERATION(undelete_matching, 1600, undelete,
     .examples = "mailctl undelete matching --purge 1200-1260 --from billing@example.net\n"
                 "mailctl undelete matching --deleted-since 2h --subject 'Your invoice' --dry-run\n",
     .args = {{"purge", ADMIN_STRING, .help = "only mail deleted during this purge, as printed by `mailctl mail purge`"},
-             {"deleted_since", ADMIN_STRING, .help = "only mail deleted since this time, in the format of --since"},
+             {"deleted_since", ADMIN_STRING, .time = true, .help = "only mail deleted since this time, in the format of --since"},
              MAIL_CRITERIA,
              {"dry_run", ADMIN_BOOL, .help = "show how much would be restored, and change nothing"}},
     .columns = {MAIL_TOTALS, {"restored", "RESTORED", ADMIN_NUMBER}},

@@ -143,7 +143,7 @@ static void time_write(const char *name, int64_t ms, struct buf *out)
     char text[40];
     struct tm tm;
     time_t seconds = (time_t)(ms / 1000);
-    if (ms != INT64_MIN && ms != INT64_MAX && gmtime_r(&seconds, &tm) && strftime(text, sizeof text, "%F %T", &tm))
+    if (ms != INT64_MIN && ms != INT64_MAX && gmtime_r(&seconds, &tm) && strftime(text, sizeof text, "%F %T UTC", &tm))
         shell_option_write(name, text, out);
 }
 

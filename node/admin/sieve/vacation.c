@@ -6,6 +6,7 @@
 #include "node/admin/sieve/sieve.h"
 #include "node/delivery/sieve/operator.h"
 #include "node/outbound/queue/plan/policy.h"
+#include "protocol/admin/date.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -15,36 +16,17 @@ enum { DAY_S = 24 * 3600, DAY_MS = DAY_S * 1000, DATE_TEXT_MAX = 32, YEAR_MIN = 
 
 /* ---- dates and intervals ---- */
 
-/* Nothing, "Z", "UTC" or an offset such as "+01:00". */
-static bool zone_parse(const char *text, long *offset_s_r)
-{
-    struct tm tm = {0};
-    text += strspn(text, " ");
-    *offset_s_r = 0;
-    if (!text[0] || strcmp(text, "UTC") == 0)
-        return true;
-    const char *end = strptime(text, "%z", &tm);
-    *offset_s_r = tm.tm_gmtoff;
-    return end && !end[0] && tm.tm_gmtoff > -DAY_S && tm.tm_gmtoff < DAY_S;
-}
-
 /* is_end: a day without a time stands for its end. */
 static bool date_parse(const char *text, bool is_end, int64_t *ms_r)
 {
-    static const char *const formats[] = {"%Y-%m-%d", "%Y-%m-%d %H:%M", "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M:%S",
-                                          "%Y-%m-%dT%H:%M:%S"};
+    struct date d;
+    struct tm tm = {0};
     *ms_r = 0;
-    for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
-        struct tm tm = {0};
-        long offset_s;
-        const char *end = strptime(text, formats[i], &tm);
-        if (!end || !zone_parse(end, &offset_s) || tm.tm_year < YEAR_MIN - 1900 || tm.tm_year > YEAR_MAX - 1900)
-            continue;
-        int month = tm.tm_mon;
-        *ms_r = ((int64_t)timegm(&tm) - offset_s + (is_end && i == 0 ? DAY_S : 0)) * 1000;
-        return tm.tm_mon == month; /* timegm turns 31 February into March */
-    }
-    return strcmp(text, "none") == 0;
+    if (!date_read(text, &d))
+        return strcmp(text, "none") == 0;
+    *ms_r = date_ms(&d, is_end);
+    gmtime_r(&(time_t){d.clock_s}, &tm);
+    return tm.tm_year >= YEAR_MIN - 1900 && tm.tm_year <= YEAR_MAX - 1900;
 }
 
 static const char *date_format(int64_t ms, bool is_end, char out[DATE_TEXT_MAX])
@@ -261,7 +243,7 @@ ADMIN_OPERATION(user_vacation, 680, user_vacation,
     .about = "Without options, shows the reply. --text or --file sets a new one, which replaces all earlier options. "
              "Other options alone change the existing reply.\n\n"
              "A date is `2027-01-08`, or `\"2027-01-08 17:00\"`. It is in UTC unless an offset such as `+01:00` "
-             "follows. `none` removes it. The day in --until is the last day with replies.\n\n"
+             "follows, or --time-zone is given. `none` removes it. The day in --until is the last day with replies.\n\n"
              "The reply is independent of the user's own Sieve script, which still runs. Lists, junk and automatic "
              "mail get no reply. A reply that the user set in self-service (JSON: `set_by`) stops while the user may "
              "not send.",
@@ -274,15 +256,15 @@ ADMIN_OPERATION(user_vacation, 680, user_vacation,
              {"file", ADMIN_STRING, .help = "read the text from this file, or - for standard input"},
              {"subject", ADMIN_STRING, .empty_ok = true, .unaudited = true,
               .help = "the subject (default: derived from the subject of the message)"},
-             {"from", ADMIN_STRING, .help = "the first day, or the time at which replies start (default: now)"},
-             {"until", ADMIN_STRING, .help = "the last day, or the time at which replies end (default: none)"},
+             {"from", ADMIN_STRING, .time = true, .help = "the first day, or the time at which replies start (default: now)"},
+             {"until", ADMIN_STRING, .time = true, .last_day = true, .help = "the last day, or the time at which replies end (default: none)"},
              {"interval", ADMIN_STRING,
               .help = "time between two replies to one sender, such as 12h or 3d (default 7d)"},
              {"off", ADMIN_BOOL, .help = "remove the reply"}},
     .columns = {{"address", "ADDRESS", ADMIN_TEXT},
                 {"state", "STATE", ADMIN_TEXT},
-                {"from", "FROM (UTC)", ADMIN_TEXT},
-                {"until", "UNTIL (UTC)", ADMIN_TEXT},
+                {"from", "FROM", ADMIN_DATE},
+                {"until", "UNTIL", ADMIN_LAST_DAY},
                 {"interval", "INTERVAL", ADMIN_TEXT},
                 {"subject", "SUBJECT", ADMIN_TEXT}},
     .route = {"POST", "/users/{address}/vacation",

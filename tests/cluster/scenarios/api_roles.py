@@ -29,6 +29,7 @@ USER, DOMAIN, NAME, OWNER = {"address": "$user"}, {"domain": "$domain"}, {"name"
 GONE, NO_DOMAIN, NO_NODE = {"address": "$gone"}, {"name": "none.example"}, {"name": "n9"}
 EXPECTED = {
     "status": ("A", {}), "cluster health": ("A", {}), "health events": ("A", {}), "verify": ("A", {}), "upgrade": ("A", {}),
+    "cluster time": ("DHA*", {}),
     "member list": ("A", {}), "backup status": ("A", {}), "certificate list": ("A", {}), "token list": ("A", {}),
     "settings list": ("A", {}), "settings get": ("A", {"name": "postmaster"}),
     "settings set": ("", {"name": "unknown", "value": "1"}), "certificate renew": ("", {}), "upgrade finalize": ("", {}),

@@ -45,6 +45,22 @@ static void test_filter_expected_needs_format_4(void **state)
     }
 }
 
+static void test_time_zone_needs_format_4(void **state)
+{
+    const struct setting *known = &settings[SETTING_TIME_ZONE];
+    (void)state;
+    for (uint32_t format = 3; format <= 4; format++) {
+        struct fx f;
+        struct err_detail e = {{0}};
+        fx_open(&f);
+        fx_format(&f, format);
+        struct store_view *v = view_open(&f);
+        assert_int_equal(known->check(v, known->name, SLICE_LITERAL("+08:00"), &e), format < 4 ? ERR_INVALID : 0);
+        store_view_close(&v);
+        fx_close(&f);
+    }
+}
+
 static void test_validators(void **state)
 {
     static const struct {
@@ -199,6 +215,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_defaults_are_valid),
         cmocka_unit_test(test_filter_expected_needs_format_4),
+        cmocka_unit_test(test_time_zone_needs_format_4),
         cmocka_unit_test(test_validators),
         cmocka_unit_test(test_inbound_values),
         cmocka_unit_test(test_stored_value_or_default),

@@ -1,0 +1,185 @@
+#include "ctl/time_zone.h"
+
+#include "ctl/connection.h"
+#include "protocol/admin/date.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <time.h>
+
+enum { ASK_TIMEOUT_S = 3 };
+
+static const struct options *unasked; /* not NULL: the setting is still to be asked for */
+static bool has_zone;                 /* false: UTC, whatever TZ says */
+
+/* ---- choosing ---- */
+
+static bool zone_choose(const char *name)
+{
+    char tz[TIME_ZONE_MAX];
+
+    has_zone = time_zone_find(slice_str(name), tz) && setenv("TZ", tz, 1) == 0;
+    tzset();
+    return has_zone;
+}
+
+/* If the node does not tell, times are printed in UTC, and say so. */
+static void setting_ask(void)
+{
+    const struct options *o = unasked;
+    struct connection c;
+    struct admin_answer answer;
+    struct err_detail ignored;
+
+    unasked = NULL;
+    if (!o || connection_open(&c, o, ASK_TIMEOUT_S, &ignored) != 0)
+        return;
+    if (connection_ask(&c, "cluster time", NULL, &answer, &ignored) == 0) {
+        const char *name = json_string_value(json_object_get(answer.data, "time_zone"));
+        if (name && strcmp(name, "UTC") != 0)
+            zone_choose(name);
+        admin_answer_close(&answer);
+    }
+    connection_close(&c);
+}
+
+/* ---- printing ---- */
+
+static struct tm clock_at(int64_t ms)
+{
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm tm = {0};
+
+    setting_ask();
+    (void)(has_zone ? localtime_r(&seconds, &tm) : gmtime_r(&seconds, &tm));
+    return tm;
+}
+
+static void offset_write(long offset_s, struct buf *out)
+{
+    long minutes = labs(offset_s) / 60;
+
+    if (offset_s == 0)
+        buf_append_str(out, " UTC");
+    else
+        buf_printf(out, " %c%02ld:%02ld", offset_s < 0 ? '-' : '+', minutes / 60, minutes % 60);
+}
+
+static void clock_write(const struct tm *tm, bool with_time, bool with_seconds, struct buf *out)
+{
+    buf_printf(out, "%04d-%02d-%02d", tm->tm_year + 1900, tm->tm_mon + 1, tm->tm_mday);
+    if (with_time)
+        buf_printf(out, " %02d:%02d", tm->tm_hour, tm->tm_min);
+    if (with_seconds)
+        buf_printf(out, ":%02d", tm->tm_sec);
+    offset_write(tm->tm_gmtoff, out);
+}
+
+void time_zone_write(int64_t ms, bool with_seconds, struct buf *out)
+{
+    struct tm tm = clock_at(ms);
+
+    clock_write(&tm, true, with_seconds, out);
+}
+
+void time_zone_write_date(const char *text, bool is_last_day, struct buf *out)
+{
+    struct date d;
+
+    if (!date_read(text, &d)) {
+        buf_append_str(out, text);
+        return;
+    }
+    struct tm tm = clock_at(date_ms(&d, is_last_day));
+    bool is_day = tm.tm_hour == 0 && tm.tm_min == 0 && tm.tm_sec == 0;
+    if (is_day && is_last_day) { /* the day before, with the offset at its end */
+        long offset_s = tm.tm_gmtoff;
+        tm.tm_mday--;
+        (void)timegm(&tm);
+        tm.tm_gmtoff = offset_s;
+    }
+    clock_write(&tm, !is_day, tm.tm_sec != 0, out);
+}
+
+/* "0" in the pattern is any digit. */
+static bool starts_like(struct slice text, const char *pattern)
+{
+    for (size_t i = 0; pattern[i]; i++)
+        if (i == text.n || (pattern[i] == '0' ? !isdigit(text.p[i]) : text.p[i] != (uint8_t)pattern[i]))
+            return false;
+    return true;
+}
+
+void time_zone_write_text(struct slice text, struct buf *out)
+{
+    static const char minute[] = "0000-00-00 00:00 UTC";
+    static const char second[] = "0000-00-00 00:00:00 UTC";
+
+    while (text.n > 0) {
+        char found[sizeof second] = "";
+        struct date d;
+        size_t n = starts_like(text, minute) ? strlen(minute) : starts_like(text, second) ? strlen(second) : 0;
+        memcpy(found, text.p, n);
+        if (n > 0 && date_read(found, &d)) {
+            time_zone_write(date_ms(&d, false), n == strlen(second), out);
+        } else {
+            n = 1;
+            buf_append_byte(out, text.p[0]);
+        }
+        text = slice_from(text, n);
+    }
+}
+
+/* ---- taking ---- */
+
+/* The offset is that of the moment which the date stands for, so that a last day ends at midnight even if the clocks change. */
+static json_t *with_offset(const char *text, const struct date *d, bool is_last_day)
+{
+    time_t clock_s = (time_t)(date_ms(d, is_last_day) / 1000);
+    struct tm tm = {0};
+    struct buf out = {0};
+
+    gmtime_r(&clock_s, &tm);
+    tm.tm_isdst = -1;
+    buf_append_str(&out, text);
+    offset_write((long)(clock_s - mktime(&tm)), &out);
+    json_t *value = json_stringn((const char *)buf_slice(&out).p, buf_len(&out));
+    buf_close(&out);
+    return value;
+}
+
+static void date_take(struct options *o, const struct admin_arg *a)
+{
+    const char *text = json_string_value(json_object_get(o->args, a->name));
+    struct date d;
+
+    if (!text || !date_read(text, &d) || d.has_offset)
+        return;
+    if (o->time_zone)
+        json_object_set_new(o->args, a->name, with_offset(text, &d, a->last_day));
+    else if (!o->json && clock_at(date_ms(&d, a->last_day)).tm_gmtoff != 0)
+        o->warning = "a date without an offset is in UTC, although times are printed in the cluster's time zone; "
+                     "add an offset, or --time-zone";
+}
+
+int time_zone_begin(struct options *o, struct err_detail *e)
+{
+    unasked = o->time_zone ? NULL : o;
+    has_zone = o->time_zone && strcmp(o->time_zone, "local") == 0;
+    if (o->time_zone && !has_zone && !zone_choose(o->time_zone))
+        return err_set(
+            e, ERR_INVALID,
+            "--time-zone: unknown zone %s: expected a name such as Asia/Singapore, an offset such as +08:00, "
+            "UTC or local",
+            o->time_zone);
+    for (const struct admin_arg *a = o->verb->args; a < o->verb->args + ADMIN_ARGS_MAX && a->name; a++)
+        if (a->time)
+            date_take(o, a);
+    return 0;
+}
+
+void time_zone_end(void)
+{
+    unasked = NULL;
+    has_zone = false;
+}

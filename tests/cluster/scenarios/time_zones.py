@@ -1,0 +1,68 @@
+"""The time zones of docs/guide/mailctl.md. Python's zoneinfo says what is right."""
+import datetime
+import json
+import re
+import zoneinfo
+
+from support.cluster import check, wait_for
+from support.mail import Smtp
+
+TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d (?:UTC|[+-]\d\d:\d\d)"
+
+
+def ask(node, *words):
+    return json.loads(node.ctl(*words, "--json").stdout)
+
+
+def printed(ms, zone):
+    text = datetime.datetime.fromtimestamp(ms // 1000, zoneinfo.ZoneInfo(zone)).isoformat(" ")
+    return f"{text[:19]} {text[19:].replace('+00:00', 'UTC')}"
+
+
+def tables(node, ann):
+    smtp = Smtp(node)
+    smtp.send("out@remote.example", [ann], b"From: out@remote.example\r\nSubject: when\r\nMessage-ID: <when@x>\r\n\r\n")
+    smtp.quit()
+    wait_for(lambda: re.search(TIME, node.ctl("trace", "<when@x>", ok=False).stdout), 60, "the message has no trace")
+    ms = ask(node, "audit")["commands"][-1]["time_ms"]
+    for option, zone in (("", "UTC"), ("Asia/Singapore", "Asia/Singapore"), ("America/St_Johns", "America/St_Johns"), ("+05:45", "Asia/Kathmandu"),
+                         ("-10:00", "Pacific/Honolulu")):
+        options = ["--time-zone", option] if option else []
+        shown = node.ctl("audit", *options).stdout
+        check(printed(ms, zone) in shown, f"{option}: no {printed(ms, zone)} in {shown}")
+        first = re.search(TIME, node.ctl("trace", "<when@x>", *options).stdout)[0]
+        check(first[19:] in (printed(ms, zone)[19:], printed(ask(node, "cluster", "time")["time_ms"], zone)[19:]), f"{option}: the trace has the time {first}")
+        second = [printed(ms, zone), printed(ms + 1000, zone)]
+        for (since, until), more in ((second, []), ([text[:19] for text in second], options)):
+            found = [row["time_ms"] for row in ask(node, "audit", "--since", since, "--until", until, *more)["commands"]]
+            check(ms in found, f"--since {since} {more}: {found} lacks {ms}")
+    for zone in ("Asia/Singapur", "../../../etc/passwd", "Asia", "+25:00", "8"):
+        check(node.ctl("audit", "--time-zone", zone, ok=False).returncode == 2, f"--time-zone {zone} is accepted")
+        check(node.ctl("settings", "set", "time_zone", zone, ok=False).returncode == 2, f"time_zone {zone} is accepted")
+
+
+def vacation(node, ann):
+    def period():
+        reply = ask(node, "user", "vacation", ann)
+        return reply["from"], reply["until"]
+
+    days = ["user", "vacation", ann, "--text", "Away.", "--from", "2036-03-24", "--until", "2036-03-30"]
+    shown = node.ctl(*days, "--time-zone", "Europe/Berlin").stdout  # summer time begins on the last day
+    check(period() == ("2036-03-23 23:00", "2036-03-30 22:00"), f"in Berlin: {period()}")
+    check("2036-03-24 +01:00" in shown and "2036-03-30 +02:00" in shown, shown)
+    node.ctl("user", "vacation", ann, "--text", "Back soon.", "--from", "2036-03-24 +01:00", "--until", "2036-03-30 +02:00")
+    check(period() == ("2036-03-23 23:00", "2036-03-30 22:00"), f"as printed: {period()}")
+
+    node.ctl("settings", "set", "time_zone", "Asia/Singapore")
+    result = node.ctl(*days)
+    check(period() == ("2036-03-24", "2036-03-30"), f"the setting has changed the dates: {period()}")
+    check("2036-03-31 08:00 +08:00" in result.stdout and "is in UTC" in result.stderr, f"{result.stdout}{result.stderr}")
+    shown = node.ctl("user", "vacation", ann, "--time-zone", "UTC").stdout
+    check("2036-03-30 UTC" in shown, shown)
+
+
+def run(t):
+    cluster = t.cluster(nodes=1)
+    ann = cluster.add_users(1)[0]
+    tables(cluster.nodes[0], ann)
+    vacation(cluster.nodes[0], ann)
