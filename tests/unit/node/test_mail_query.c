@@ -75,7 +75,7 @@ static void writes_a_command_line(void **state)
     buf_append_byte(&line, '\0');
     assert_string_equal(
         buf_slice(&line).p,
-        " --subject 'it'\\''s $HOME' --text $'a\\033\\047\\342\\200\\213' --since '2019-03-01 10:00:00'");
+        " --subject 'it'\\''s $HOME' --text $'a\\033\\047\\342\\200\\213' --since '2019-03-01 10:00:00 UTC'");
     buf_close(&line);
 }
 

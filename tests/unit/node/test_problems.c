@@ -42,7 +42,7 @@ static const struct {
      "mailctl queue list --sender '<>'", true, true},
     {"acme-failed", "no new certificate for mail.example.org: 192.0.2.7 does not answer", true,
      "n2: no new certificate for mail.example.org", "The certificate authority is unreachable",
-     "mailctl settings set certificates 'NAME terms=agreed'", true, false},
+     "mailctl certificate renew", true, false},
     {"cluster-disk-full", "no node accepts new mail, because too few have free disk space: free up disk space", true,
      "n2: no node accepts new mail, because too few have free disk space", "Free up disk space", "mailctl status", true,
      true},
