@@ -3,7 +3,7 @@
 #include "node/admin/mail/expiry_rules.h"
 #include "node/admin/preview/effects.h"
 
-static const int64_t DAY_MS = 24 * 3600 * INT64_C(1000);
+static const int64_t DAY_MS = INT64_C(24) * 3600 * 1000;
 
 static const struct effect released = {"hold-released", "The legal hold ends", "user", "users"};
 static const struct effect shortened = {"retention-shortened", "Deleted mail can be restored for a shorter time",

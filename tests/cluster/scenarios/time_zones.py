@@ -25,13 +25,14 @@ def tables(node, ann):
     smtp.quit()
     wait_for(lambda: re.search(TIME, node.ctl("trace", "<when@x>", ok=False).stdout), 60, "the message has no trace")
     ms = ask(node, "audit")["commands"][-1]["time_ms"]
-    for option, zone in (("", "UTC"), ("Asia/Singapore", "Asia/Singapore"), ("America/St_Johns", "America/St_Johns"), ("+05:45", "Asia/Kathmandu"),
-                         ("-10:00", "Pacific/Honolulu")):
+    for option, zone in (("", "UTC"), ("Asia/Singapore", "Asia/Singapore"), ("America/St_Johns", "America/St_Johns"),
+                         ("+05:45", "Asia/Kathmandu"), ("-10:00", "Pacific/Honolulu")):
         options = ["--time-zone", option] if option else []
         shown = node.ctl("audit", *options).stdout
         check(printed(ms, zone) in shown, f"{option}: no {printed(ms, zone)} in {shown}")
         first = re.search(TIME, node.ctl("trace", "<when@x>", *options).stdout)[0]
-        check(first[19:] in (printed(ms, zone)[19:], printed(ask(node, "cluster", "time")["time_ms"], zone)[19:]), f"{option}: the trace has the time {first}")
+        offsets = [printed(moment, zone)[19:] for moment in (ms, ask(node, "cluster", "time")["time_ms"])]
+        check(first[19:] in offsets, f"{option}: the trace has the time {first}")
         second = [printed(ms, zone), printed(ms + 1000, zone)]
         for (since, until), more in ((second, []), ([text[:19] for text in second], options)):
             found = [row["time_ms"] for row in ask(node, "audit", "--since", since, "--until", until, *more)["commands"]]
