@@ -298,7 +298,7 @@ ADMIN_OPERATION(user_app_password_add, 500, add_begin,
              {"name", ADMIN_STRING, .positional = true, .help = "the device or program (default: app-1, app-2, …)"},
              {"protocols", ADMIN_LIST,
               .help = "only these, separated by commas: imap, pop3, submission, managesieve (default: all)"},
-             {"expires", ADMIN_STRING,
+             {"expires", ADMIN_STRING, .time = true,
               .help = "a duration (12h, 90d) or a time such as \"2030-06-30 18:00\" (UTC) (default: never)"}},
     .columns = {{"name", "NAME", ADMIN_TEXT}, {"password", "PASSWORD", ADMIN_TEXT},
                 {"protocols", "PROTOCOLS", ADMIN_JOINED}, {"expires_ms", "EXPIRES", ADMIN_TIME}},
@@ -324,6 +324,7 @@ ADMIN_OPERATION(user_app_password_list, 510, list_begin,
 
 ADMIN_OPERATION(user_app_password_remove, 520, remove_begin,
     .name = "user app-password remove",
+    .preview = PREVIEW(app_passwords),
     .summary = "Revoke an app password",
     .about = "Closes the sessions that logged in with it, on all nodes. The user's other sessions stay open.\n\n"
              "The command waits about two seconds for all nodes to apply the change, and names those that have not "
@@ -340,6 +341,7 @@ ADMIN_OPERATION(user_app_password_remove, 520, remove_begin,
 
 ADMIN_OPERATION(user_app_password_policy, 530, policy_begin,
     .name = "user app-password policy",
+    .preview = PREVIEW(app_password_policy),
     .looks_without_options = true,
     .summary = "Make mail protocols accept only app passwords and tokens",
     .about = "With `required`, IMAP, POP3, submission and ManageSieve reject the user's own password, local or in a "

@@ -29,6 +29,7 @@ USER, DOMAIN, NAME, OWNER = {"address": "$user"}, {"domain": "$domain"}, {"name"
 GONE, NO_DOMAIN, NO_NODE = {"address": "$gone"}, {"name": "none.example"}, {"name": "n9"}
 EXPECTED = {
     "status": ("A", {}), "cluster health": ("A", {}), "health events": ("A", {}), "verify": ("A", {}), "upgrade": ("A", {}),
+    "cluster time": ("DHA*", {}),
     "member list": ("A", {}), "backup status": ("A", {}), "certificate list": ("A", {}), "token list": ("A", {}),
     "settings list": ("A", {}), "settings get": ("A", {"name": "postmaster"}),
     "settings set": ("", {"name": "unknown", "value": "1"}), "certificate renew": ("", {}), "upgrade finalize": ("", {}),
@@ -105,7 +106,8 @@ EXPECTED = {
     "expire remove": ("", {"scope": "$user", "mailbox": "Junk"}), "expire run": ("", {"dry_run": True}),
 }
 # They act on the caller's own login, or need none. The scenarios of web logins and links cover them.
-OWN_LOGIN = {"session show", "session end", "session reauthenticate", "session password"}
+OWN_LOGIN = {"session show", "session end", "session reauthenticate", "session password",
+             "preview"}  # it has the access rule of the operation that it names: see previews.py
 ANONYMOUS = {"session create", "session oidc", "session oidc callback", "password change", "link show", "link redeem", "branding show",
              "branding logo", "openapi"}
 DISRUPTIVE = ("node drain", "cluster renew")
@@ -347,6 +349,7 @@ def document(w):
     nobody = Client("nobody", Api(w.node), None, True)
     for operation in described - ANONYMOUS:
         args = json.loads(re.sub(r"\$[a-z-]+", OWN, json.dumps(EXPECTED.get(operation, ("", {}))[1])))
+        args = {"operation": "user lock"} if operation == "preview" else args
         status, body = nobody.attempt(operation, args)
         check(status == 401, f"{operation} without a credential: {status} {body}")
     nobody.close()
