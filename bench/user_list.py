@@ -2,7 +2,7 @@
 """Measures list pages and searches of the HTTP API over HTTPS, on a follower of a local three-node cluster with many users.
 
 Every user has a display name, and they are created in random order. Meanwhile, a second client measures how long the node's main
-loop takes to answer. The exit status is 1 if the median of a search or an unsorted page is 100 ms or more. Needs maild and
+loop takes to answer. The exit status is 1 if the median of a page, a search or a sort is 100 ms or more. Needs maild and
 mailctl of the release preset."""
 import argparse
 import http.client
@@ -10,6 +10,7 @@ import importlib
 import json
 import os
 import random
+import smtplib
 import ssl
 import statistics
 import sys
@@ -26,6 +27,8 @@ DOMAIN = "large.example"
 NAMES = ("Ann Tan", "Bob Lim", "Chandra Kumar", "Dana Wong", "Émile Lefèvre", "Farah Ismail", "Gus Ong", "Hana Sato")
 LIMIT_MS = 100
 IMPORT_BYTES = 16_000_000
+ALIAS_TARGETS = 1000
+SORTS = {"user_list_by_size": "/users?limit=50&sort=size", "user_list_by_login": "/users?limit=50&sort=last-login"}
 
 
 def cpu_ms(pid: int) -> float:
@@ -52,9 +55,8 @@ class Probe(threading.Thread):
 
 
 class Client:
-    def __init__(self, cluster: Any) -> None:
-        self.node = cluster.nodes[cluster.follower()]
-        self.token = json.loads(cluster.ctl(0, "token", "add", "bench", "--role", "administrator", "--json"))["token"]
+    def __init__(self, cluster: Any, place: int, token: str) -> None:
+        self.node, self.token = cluster.nodes[place], token
         context = ssl.create_default_context(cafile=os.path.join(cluster.ca, "ca.pem"))
         self.connection = http.client.HTTPSConnection("localhost", self.node["https"], context=context, timeout=600)
 
@@ -98,6 +100,32 @@ def populate(cluster: Any, password: str, count: int) -> None:
     cluster.apply([{"alias": "zz@" + DOMAIN, "targets": ["first@" + DOMAIN]}])  # behind all users
 
 
+def deliver(cluster: Any, users: int, messages: int) -> None:
+    """Mail spreads the users' usage records over the metadata store. Each alias has its own message size."""
+    groups = {f"group{first}@{DOMAIN}": range(first, min(first + ALIAS_TARGETS, users)) for first in range(0, users, ALIAS_TARGETS)}
+    cluster.apply({"alias": alias, "targets": [f"u{i}@{DOMAIN}" for i in members]} for alias, members in groups.items())
+    with smtplib.LMTP(cluster.nodes[0]["host"], cluster.nodes[0]["lmtp"], timeout=600) as client:
+        for n in range(messages):
+            for i, alias in enumerate(groups):
+                client.sendmail("sender@example.net", [alias], f"Subject: {n}\r\n\r\n" + "text\r\n" * i)
+
+
+def restart(cluster: Any, place: int, build: str) -> None:
+    """Restarts one node with the maild of that directory, and waits until it has finished what it does after a start."""
+    path = os.path.join(cluster.dir, "cluster.json")
+    with open(path) as f:
+        state = json.load(f)
+    cluster.cluster("stop", str(place + 1))
+    with open(path, "w") as f:
+        json.dump({**state, "build": os.path.abspath(build)}, f)
+    cluster.cluster("start", str(place + 1))
+    with open(path, "w") as f:
+        json.dump(state, f)
+    while not cluster.status(place)["leader"]:
+        time.sleep(0.2)
+    cluster.wait_quiet()
+
+
 def import_preview() -> bytes:
     row = "new{0:07}@" + DOMAIN + ",New User {0:07},a long password {0:07},10G\n"
     rows = (row.format(i) for i in range(IMPORT_BYTES // len(row.format(0))))
@@ -114,10 +142,11 @@ def measure_all(client: Client, users: int, rounds: int) -> bool:
         "user_search_none": "/users?limit=50&search=nobody",
         "alias_list_page": "/aliases",
         "domain_list_page": "/domains",
+        **SORTS,
     }
     medians = [client.measure(name, path, rounds) for name, path in paths.items()]
-    client.measure("user_list_by_size", "/users?limit=50&sort=size", min(rounds, 5))
-    client.measure("user_list_by_login", "/users?limit=50&sort=last-login", min(rounds, 5))
+    for name, query in {"locked": "state=no-login&kind=user", "full": "full=80", "shared": "kind=shared"}.items():
+        client.measure(f"user_filter_{name}", f"/users?limit=50&sort=address&{query}", rounds)
     client.measure("user_import_preview", "/user-imports", 1, import_preview())
     return max(medians) < LIMIT_MS
 
@@ -127,6 +156,8 @@ def main() -> int:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--users", type=int, default=100000, help="default 100000")
     p.add_argument("--rounds", type=int, default=30, help="requests of each kind (default 30)")
+    p.add_argument("--messages", type=int, default=0, help="in each user's INBOX (default 0)")
+    p.add_argument("--compare", metavar="DIRECTORY", help="afterwards, sort the same data with the maild in this directory")
     p.add_argument("--base-port", type=int, default=27000, help="uses 100 ports from here")
     p.add_argument("--dir", default="/tmp", help="where the data is kept meanwhile")
     a = p.parse_args()
@@ -136,7 +167,17 @@ def main() -> int:
         cluster = servers.Merlion(directory, a.base_port, [])
         try:
             populate(cluster, servers.PASSWORD, a.users)
-            return 0 if measure_all(Client(cluster), a.users, a.rounds) else 1
+            if a.messages:
+                deliver(cluster, a.users, a.messages)
+            token = json.loads(cluster.ctl(0, "token", "add", "bench", "--role", "administrator", "--json"))["token"]
+            place = cluster.follower()
+            cluster.wait_quiet()
+            fast = measure_all(Client(cluster, place, token), a.users, a.rounds)
+            if a.compare:
+                restart(cluster, place, a.compare)
+                for name, path in SORTS.items():
+                    Client(cluster, place, token).measure(f"{name}_compared", path, a.rounds)
+            return 0 if fast else 1
         finally:
             cluster.close()
 

@@ -1,6 +1,5 @@
 /* Reads of attributes (store/attributes.h). Any thread. */
 #include "store/tables/attribute_schema.h"
-#include "store/user_addresses.h"
 #include "store/views/address.h"
 
 static bool holder_read(struct store_view *v, struct attribute_owner owner, struct holder_record *r)
@@ -101,42 +100,4 @@ void store_attribute_owner_each(struct store_view *v, enum attribute_owner_kind 
             break;
     }
     view_cursor_close(c);
-}
-
-/* Each table has a cursor of its own, which mostly finds the next record on the page where it stands. */
-/* Like cursor_seek, for a cursor that is at *key, or nowhere if that is empty. Trying the next record first makes a scan in
- * ascending order sequential. Afterwards *key is where the cursor is. */
-static bool cursor_advance(struct table_cursor *c, struct slice wanted, struct slice *key, struct slice *record_r)
-{
-    if (key->n > 0 && cursor_next(c, key, record_r) && slice_eq(*key, wanted))
-        return true;
-    if (!cursor_seek(c, wanted, key, record_r))
-        key->n = 0;
-    return slice_eq(*key, wanted);
-}
-
-void store_user_attribute_each(struct store_view *v, struct slice name, uint64_t after,
-                               bool (*each)(void *arg, uint64_t account, struct slice value), void *arg)
-{
-    struct key k;
-    struct slice key;
-    struct slice attribute_key = {0};
-    struct slice record;
-    struct holder_record holder;
-    struct attribute_owner owner;
-    struct table_cursor *holders = view_cursor(v, TABLE_HOLDER);
-    struct table_cursor *attributes = view_cursor(v, TABLE_ATTRIBUTE);
-    for (bool has = cursor_seek(holders, key_holder(&k, owner_account(after + 1)), &key, &record);
-         has && key.p[0] == OWNER_ACCOUNT; has = cursor_next(holders, &key, &record)) {
-        if (!view_whole(v, TABLE_HOLDER, key_holder_read(key, &k, &owner) && record_holder_read(record, &holder)))
-            break;
-        struct slice wanted = key_attribute(&k, holder.id, name);
-        struct slice value = SLICE_LITERAL("");
-        bool found = cursor_advance(attributes, wanted, &attribute_key, &record);
-        if ((found && !view_whole(v, TABLE_ATTRIBUTE, record_opaque_read(record, &value))) ||
-            !each(arg, owner.account, value))
-            break;
-    }
-    view_cursor_close(attributes);
-    view_cursor_close(holders);
 }

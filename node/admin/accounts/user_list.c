@@ -1,5 +1,7 @@
 /* mailctl user list: pages, searches and sorted lists. The users are scanned on the compute pool, in pieces. */
+#include "base/clock.h"
 #include "node/admin/access/access.h"
+#include "node/admin/accounts/user_ranking.h"
 #include "node/admin/accounts/user_row.h"
 #include "node/admin/common/mail.h"
 #include "node/auth/second_factor.h"
@@ -19,10 +21,7 @@ enum {
     /* The work of one piece, in sequential reads. A lookup by key costs about as much as LOOKUP_COST of them. */
     PIECE_COST = 20000,
     LOOKUP_COST = 25,
-};
-
-struct candidate {
-    uint64_t key, position, account; /* position: in the scan, which is by address */
+    RANK_COST = 5, /* of reading one user of a ranking's batch */
 };
 
 /* Looking up the name of each user in the order of addresses is random access. A search that outlasts its first piece
@@ -34,9 +33,9 @@ struct scan {
     struct admin_call *call;
     const char *domains[PRINCIPAL_DOMAINS_MAX]; /* in order; "" is all */
     unsigned domain_n;
-    const struct order *order; /* NULL: by address */
     size_t limit;
     const char *totp; /* the choice of --totp; "": any user */
+    struct user_filter filter;
 
     struct buf needle, folded; /* as text_fold makes them */
     struct buf ascii_needle;   /* with A-labels, as domains are stored; empty if that changes nothing */
@@ -44,16 +43,17 @@ struct scan {
     uint64_t names_after;
     struct buf named; /* uint64_t, ascending: the accounts whose names match */
 
-    struct store_view *view; /* during a piece */
-    unsigned cost;           /* of the piece so far */
+    struct store_view *view;         /* during a piece */
+    struct store_user_cursor *users; /* during a piece */
+    unsigned cost;                   /* of the piece so far */
     char after[ADMIN_ADDRESS_MAX];
     int status;
 
     struct rows page;
     bool full, continues; /* the page takes no more rows; there is a further one */
-    uint64_t matched;
-    size_t best_n;
-    struct candidate best[2 * LIMIT_MAX];
+
+    struct user_ranking *ranking; /* NULL without --sort */
+    bool batch_due, scanned;      /* the ranking has a batch to read; it is the last one */
 };
 
 /* ---- searching ---- */
@@ -161,60 +161,29 @@ static bool totp_matches(struct scan *s, struct slice address, uint64_t account)
     return second_factor_enrolled(s->view, account) == (strcmp(s->totp, "on") == 0);
 }
 
-/* ---- sorted: the users with the largest keys ---- */
-
-static uint64_t size_key(struct store_view *v, uint64_t account)
-{
-    struct store_account a;
-    return store_account_get(v, account, &a) == 0 ? a.used_bytes : 0;
-}
-
-/* One for each choice of --sort. */
-static const struct order {
-    const char *name;
-    uint64_t (*key)(struct store_view *v, uint64_t account);
-} orders[] = {
-    {"size", size_key},
-    {"last-login", user_last_login},
-};
-
-static int candidate_order(const void *left, const void *right)
-{
-    const struct candidate *a = left;
-    const struct candidate *b = right;
-    if (a->key != b->key)
-        return a->key > b->key ? -1 : 1;
-    return (a->position > b->position) - (a->position < b->position);
-}
-
-static void best_keep(struct scan *s)
-{
-    qsort(s->best, s->best_n, sizeof *s->best, candidate_order);
-    if (s->best_n >= s->limit) {
-        s->best_n = s->limit;
-        s->full = true;
-    }
-}
+/* ---- sorted lists ---- */
 
 static void candidate_add(struct scan *s, uint64_t account)
 {
-    struct candidate c = {s->order->key(s->view, account), s->matched++, account};
-
-    s->cost += LOOKUP_COST;
-    if (s->full && c.key <= s->best[s->limit - 1].key)
-        return;
-    s->best[s->best_n++] = c;
-    if (s->best_n == sizeof s->best / sizeof *s->best)
-        best_keep(s);
+    s->batch_due = !user_ranking_add(s->ranking, account);
 }
 
-static void best_rows(struct scan *s)
+/* Since the scan, a user may have been removed, or renamed into another domain. */
+static void ranked_rows(struct scan *s)
 {
     struct store_account a;
-    best_keep(s);
-    for (size_t i = 0; i < s->best_n; i++)
-        if (store_account_get(s->view, s->best[i].account, &a) == 0)
+    uint64_t account;
+    for (size_t rank = 0; (account = user_ranking_get(s->ranking, rank)) != 0; rank++)
+        if (store_account_get(s->view, account, &a) == 0 && access_reaches(s->view, &s->call->principal, a.address))
             json_array_append_new(s->page.rows, user_row(s->view, &a));
+}
+
+static void batch_read(struct scan *s)
+{
+    s->batch_due = user_ranking_read(s->ranking, s->users, PIECE_COST / RANK_COST);
+    s->job.more = s->batch_due || !s->scanned;
+    if (!s->job.more)
+        ranked_rows(s);
 }
 
 /* ---- the scan ---- */
@@ -223,6 +192,9 @@ static void row_add(struct scan *s, uint64_t account)
 {
     struct store_account a;
 
+    s->cost += user_filter_is_empty(&s->filter) ? 0 : 2 * LOOKUP_COST;
+    if (!user_filter_matches(&s->filter, s->users, account))
+        return;
     s->continues = s->full;
     if (s->full || store_account_get(s->view, account, &a) != 0)
         return;
@@ -237,8 +209,8 @@ static bool user_visit(void *arg, struct slice address, uint64_t account)
     struct scan *s = arg;
 
     if (user_matches(s, address, account) && totp_matches(s, address, account))
-        (s->order ? candidate_add : row_add)(s, account);
-    s->job.more = !s->continues && ++s->cost >= PIECE_COST;
+        (s->ranking ? candidate_add : row_add)(s, account);
+    s->job.more = s->batch_due || (!s->continues && ++s->cost >= PIECE_COST);
     if (s->job.more)
         snprintf(s->after, sizeof s->after, "%.*s", (int)address.n, (const char *)address.p);
     return !s->job.more && !s->continues;
@@ -250,8 +222,8 @@ static void users_read(struct scan *s)
         store_user_address_each(s->view, slice_str(s->domains[i]), slice_str(s->after), user_visit, s);
     if (s->job.more && buf_len(&s->needle) > 0 && s->names == NAMES_LOOKED_UP)
         s->names = NAMES_BEING_READ;
-    if (!s->job.more && s->order)
-        best_rows(s);
+    if (!s->job.more && s->ranking)
+        s->job.more = s->batch_due = s->scanned = true;
 }
 
 static void scan_work(struct compute_job *job)
@@ -263,7 +235,14 @@ static void scan_work(struct compute_job *job)
     s->status = store_view_open(s->call->host->services->store, &s->view);
     if (s->status)
         return;
-    (s->names == NAMES_BEING_READ ? names_read : users_read)(s);
+    s->users = store_user_cursor_new(s->view);
+    if (s->batch_due)
+        batch_read(s);
+    else if (s->names == NAMES_BEING_READ)
+        names_read(s);
+    else
+        users_read(s);
+    store_user_cursor_free(&s->users);
     store_view_close(&s->view);
 }
 
@@ -274,13 +253,14 @@ static json_t *answer_of(const struct scan *s)
 
     if (s->continues)
         json_object_set(data, "after", json_object_get(json_array_get(s->page.rows, n - 1), "address"));
-    if (!s->order)
+    if (!s->ranking)
         return data;
     json_t *notes = json_array();
-    if (s->matched > s->limit)
+    uint64_t total = user_ranking_total(s->ranking);
+    if (total > s->limit)
         json_array_append_new(notes,
-                              json_sprintf("Showing the first %zu of %llu users.", n, (unsigned long long)s->matched));
-    json_object_update_new(data, json_pack("{s:o, s:o}", "total", number(s->matched), "notes", notes));
+                              json_sprintf("Showing the first %zu of %llu users.", n, (unsigned long long)total));
+    json_object_update_new(data, json_pack("{s:o, s:o}", "total", number(total), "notes", notes));
     return data;
 }
 
@@ -297,6 +277,7 @@ static void scan_done(struct task *t)
     buf_close(&s->ascii_needle);
     buf_close(&s->folded);
     buf_close(&s->named);
+    user_ranking_free(&s->ranking);
     mem_free(s);
 }
 
@@ -324,8 +305,9 @@ static void domains_choose(struct scan *s)
 }
 
 /* False: the call has failed. */
-static bool arguments_check(struct admin_call *c)
+static bool arguments_check(struct admin_call *c, struct user_filter *filter_r)
 {
+    struct err_detail why;
     uint64_t limit = admin_arg_size(&c->request, "limit");
     struct store_view *v;
 
@@ -335,6 +317,14 @@ static bool arguments_check(struct admin_call *c)
     }
     if (strlen(arg(c, "search")) > SEARCH_MAX) {
         admin_fail(c, ERR_INVALID, NULL, "--search must be at most %d bytes long", SEARCH_MAX);
+        return false;
+    }
+    if (admin_arg_bool(&c->request, "reverse") && !arg(c, "sort")[0]) {
+        admin_fail(c, ERR_INVALID, NULL, "--reverse requires --sort");
+        return false;
+    }
+    if (user_filter_init(filter_r, &c->request, clock_wall_ms(), &why)) {
+        admin_fail(c, ERR_INVALID, NULL, "%s", why.text);
         return false;
     }
     if (!admin_list_open(c, &v))
@@ -355,18 +345,19 @@ static void needles_make(struct scan *s, struct slice search)
 
 static void scan_start(struct admin_call *c)
 {
-    if (!arguments_check(c))
+    struct user_filter filter;
+    if (!arguments_check(c, &filter))
         return;
     struct scan *s = mem_zalloc(sizeof *s);
     s->job = (struct compute_job){.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work};
     s->call = c;
     s->page.rows = json_array();
     s->totp = arg(c, "totp");
-    for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
-        if (strcmp(orders[i].name, arg(c, "sort")) == 0)
-            s->order = &orders[i];
+    s->filter = filter;
     s->limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : LIMIT_MAX;
-    if (!s->order)
+    if (arg(c, "sort")[0])
+        s->ranking = user_ranking_new(arg(c, "sort"), admin_arg_bool(&c->request, "reverse"), s->limit, &s->filter);
+    else
         snprintf(s->after, sizeof s->after, "%s", arg(c, "after"));
     needles_make(s, slice_trim(slice_str(arg(c, "search"))));
     domains_choose(s);
@@ -389,10 +380,19 @@ ADMIN_OPERATION(user_list, 410, user_list,
              "With --sort, it lists the first 1000 in that order, or as many as --limit says (JSON: `total` counts "
              "all).",
     .examples = "mailctl user list\nmailctl user list example.org\nmailctl user list --search tan\n"
-                "mailctl user list --sort size --limit 20\nmailctl user list --totp missing\n",
+                "mailctl user list --sort size --limit 20\nmailctl user list --totp missing\n"
+                "mailctl user list --full 90\nmailctl user list --kind user --idle 180\n",
     .args = {{"domain", ADMIN_STRING, .positional = true, .idn = true, .help = "only users of this domain"},
-             {"sort", ADMIN_STRING, .choices = "size last-login",
+             {"sort", ADMIN_STRING, .choices = "address size last-login",
               .help = "the order: `size` lists the largest accounts first, `last-login` the most recent logins"},
+             {"reverse", ADMIN_BOOL, .help = "with --sort: the opposite order"},
+             {"state", ADMIN_STRING, .choices = "active no-sending no-login locked",
+              .help = "only users in this state"},
+             {"kind", ADMIN_STRING, .choices = "user shared leaver",
+              .help = "only ordinary users, shared mailboxes or leavers"},
+             {"full", ADMIN_COUNT, .help = "only users who use at least this percentage of their storage quota"},
+             {"idle", ADMIN_COUNT,
+              .help = "only users who have existed for this many days, and have had no mail login in them"},
              {"search", ADMIN_STRING, .empty_ok = true,
               .help = "only users whose address or display name contains this text, ignoring case and accents"},
              {"totp", ADMIN_STRING, .choices = "on off missing",
@@ -410,4 +410,4 @@ ADMIN_OPERATION(user_list, 410, user_list,
                 {"last_login_ms", "LAST LOGIN", ADMIN_TIME},
                 {"name", "NAME", ADMIN_TEXT}},
     .route = {"GET", "/users", "{users:[{" USER_ROW_FIELDS "}], total?:int, after?}"},
-    .access = {.roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "sort limit after search totp"})
+    .access = {.roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "sort reverse state kind full idle limit after search totp"})

@@ -134,6 +134,14 @@ def largest(node):
         smtp.send("sender@example.net", [user], b"Subject: size\r\n\r\n" + b"0123456789\r\n" * size)
     said = ask(node, "user", "list", "example.org", "--sort", "size", "--limit", "4")
     check([row["address"] for row in said["users"]] == ["u999@example.org", BOB, "u1@example.org", ANN] and said["total"] == 2103, said)
+    node.ctl("user", "quota", "u999@example.org", "6K")
+    node.ctl("user", "lock", "u7@example.org", "--refuse-mail")
+    for options, wanted in ((["--full", "90"], "u999"), (["--state", "locked"], "u7"), (["--state", "locked", "--sort", "size"], "u7"),
+                            (["--sort", "address", "--reverse", "--limit", "1"], "u999")):
+        found = [row["address"] for row in ask(node, "user", "list", "example.org", *options)["users"]]
+        check(found == [f"{wanted}@example.org"], f"{options}: {found}")
+    active = ask(node, "user", "list", "example.org", "--state", "active", "--kind", "user")["users"]
+    check(len(active) == 2102, f"the pages of a filtered list have {len(active)} users")
     shown = recipe(node, "Quotas")
     check("Ann Tan-Lee" in shown and "first 20 of 2103" in shown, shown)
 
