@@ -1,6 +1,7 @@
 #include "node/admin/access/access.h"
 
 #include "node/admin/access/credentials.h"
+#include "node/admin/access/quota_bound.h"
 #include "node/directory/domain_tenure.h"
 #include "node/runtime/address.h"
 #include "protocol/mime/idn.h"
@@ -275,9 +276,11 @@ static int name_check(struct check *k, const struct access_arg *a, json_t *value
 static int quota_check(const struct check *k, const json_t *value)
 {
     char text[ADDRESS_TEXT_MAX];
-    struct slice domain = primary_domain_of(k->view, slice_str(admin_arg_string(k->request, "address")), text);
+    struct slice address = slice_str(admin_arg_string(k->request, "address"));
     uint64_t quota = (uint64_t)json_integer_value(value);
-    uint64_t limit = store_domain_number(k->view, domain, DOMAIN_USER_QUOTA);
+    if (k->principal->role == ROLE_HELPDESK)
+        return quota_helpdesk_check(k->view, address, quota, k->why);
+    uint64_t limit = store_domain_number(k->view, primary_domain_of(k->view, address, text), DOMAIN_USER_QUOTA);
     if (limit == 0 || (quota != 0 && quota <= limit))
         return 0;
     return err_set(k->why, ERR_DENIED,

@@ -1,5 +1,6 @@
 /* mailctl user show, and the row of a user in lists. Main loop. */
 #include "node/admin/access/access.h"
+#include "node/admin/access/quota_bound.h"
 #include "node/admin/accounts/login_problems.h"
 #include "node/admin/accounts/user_row.h"
 #include "node/admin/common/account_fields.h"
@@ -100,6 +101,8 @@ static void user_show_now(struct admin_call *c)
     json_object_set_new(data, "quota_messages", number(a.quota_messages));
     json_object_set_new(data, "protocols_off", protocols_off(v, &a));
     json_object_set_new(data, "manageable", json_boolean(is_manageable(v, &c->principal, &a)));
+    if (c->principal.role > ROLE_USER)
+        json_object_set_new(data, "quota_helpdesk_max", number(quota_helpdesk_max(v, &a)));
     a.held = a.held && access_sees_hold(&c->principal, a.id);
     deleted_show(v, &a, data);
     json_object_set_new(data, "domain_suspended", json_boolean(store_account_suspended(v, a.id)));
@@ -143,6 +146,7 @@ ADMIN_OPERATION(user_show, 420, user_show,
                 {"source", "SOURCE", ADMIN_TEXT}},
     .route = {"GET", "/users/{address}",
               "{" USER_ROW_FIELDS ", quota_messages:int, deleted_messages:int, deleted:int, retention, held:bool, "
+              "quota_helpdesk_max?:int, "
               "retention_days:int, retention_own:bool, login_problems:[{code, text}], "
               "manageable:bool, domain_suspended:bool, protocols_off:[string], last_logins:[{protocol, time_ms:int, client}], "
               "script:string|null, vacation:string|null, forward:[string]|null, source, directory?:{id, state, "

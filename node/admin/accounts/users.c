@@ -438,7 +438,8 @@ ADMIN_OPERATION(user_quota, 490, user_quota,
              "already deleted keeps its retention period.\n\n"
              "Users get a warning message at 80% and 95% of their quota (see the settings `quota.warnings` and "
              "`quota.text`). A user with a storage quota but no message limit can store 100,000 messages, or one per "
-             "KiB of quota if that is more.",
+             "KiB of quota if that is more.\n\n"
+             "The helpdesk role can only raise a storage quota, up to the setting `quota.helpdesk_max`.",
     .manual = "guide/users-and-quotas.md",
     .examples = "mailctl user quota ann@example.org 20G\nmailctl user quota ann@example.org 0\n"
                 "mailctl user quota ann@example.org --messages 50000\n",
@@ -451,4 +452,4 @@ ADMIN_OPERATION(user_quota, 490, user_quota,
                 {"quota", "QUOTA", ADMIN_QUOTA},
                 {"quota_messages", "MESSAGES ALLOWED", ADMIN_LIMIT}},
     .route = {"PATCH", "/users/{address}/quota", "{" USER_FIELDS ", quota:int, quota_messages:int}"},
-    .access = {.roles = DOMAIN_ADMIN, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA))})
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA))})

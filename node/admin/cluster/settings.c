@@ -1,6 +1,7 @@
 #include "node/cluster/setting.h"
 #include "node/admin/cluster/settings.h"
 
+#include "node/admin/access/quota_bound.h"
 #include "node/admin/admin.h"
 #include "node/admin/common/text_check.h"
 #include "node/auth/lockout.h"
@@ -24,6 +25,8 @@
 #include "protocol/smtp/sts.h"
 #include "store/command.pb-c.h"
 #include "store/domains.h"
+
+#include <ctype.h>
 
 static const char *arg(struct admin_call *c, const char *name)
 {
@@ -342,6 +345,35 @@ static const struct {
 #undef SETTING
 };
 
+static const struct {
+    const char *label, *unit;
+} labels[SETTING_COUNT] = {
+#define LABEL(id, ...) [SETTING_##id] = {.label = __VA_ARGS__},
+#include "protocol/admin/settings_labels.def"
+#undef LABEL
+};
+
+/* Without a label of its own, "quota.helpdesk_max" is "Quota helpdesk max". */
+static json_t *label_json(size_t i)
+{
+    if (labels[i].label)
+        return json_string(labels[i].label);
+    char *text = mem_strdup(settings[i].name);
+    for (char *c = text; (c = strpbrk(c, "._")) != NULL;)
+        *c = ' ';
+    text[0] = (char)toupper((unsigned char)text[0]);
+    json_t *label = json_string(text);
+    mem_free(text);
+    return label;
+}
+
+/* The hint of a number begins with its unit. */
+static json_t *unit_json(size_t i)
+{
+    const char *hint = settings[i].hint ? settings[i].hint : "";
+    return labels[i].unit ? json_string(labels[i].unit) : json_stringn(hint, strcspn(hint, ",;"));
+}
+
 /* With what the admin console needs to offer the setting. */
 static json_t *described_json(struct store_view *v, size_t i)
 {
@@ -351,6 +383,10 @@ static json_t *described_json(struct store_view *v, size_t i)
     json_object_update_new(row,
                            json_pack("{s:s, s:s, s:o, s:b}", "section", descriptions[i].section, "help",
                                      descriptions[i].help, "choices", choices, "multiline", settings[i].multiline));
+    json_object_update_new(row, json_pack("{s:o, s:o}", "label", label_json(i), "unit", unit_json(i)));
+    if (settings[i].check == number_check)
+        json_object_update_new(
+            row, json_pack("{s:I, s:I}", "min", (json_int_t)settings[i].min, "max", (json_int_t)settings[i].max));
     return row;
 }
 
@@ -459,7 +495,8 @@ ADMIN_OPERATION(settings_list, 1120, settings_list,
     .examples = "mailctl settings list\n",
     .rows = "settings",
     .columns = {{"name", "NAME", ADMIN_TEXT}, {"value", "VALUE", ADMIN_TEXT}, {"default", "DEFAULT", ADMIN_TEXT}},
-    .route = {"GET", "/settings", "{settings:[{name, value, default, section, help, choices:[string], multiline:bool}]}"},
+    .route = {"GET", "/settings",
+              "{settings:[{name, value, default, section, help, choices:[string], multiline:bool, label, unit, min?:int, max?:int}]}"},
     .access = {.roles = AUDITOR})
 
 ADMIN_OPERATION(settings_get, 1130, settings_get,

@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 
+from scenarios.api_tokens import Laptop
 from scenarios.sieve_delivery import HASH
 from support.api import COOKIE, Api
 from support.cluster import PASSWORD, TOP, check, free_base, wait_for
@@ -64,7 +65,7 @@ EXPECTED = {
     "user add": ("D", {**USER, "password": "a long enough password"}), "user invite": ("D", USER),
     "user import": ("D*", {"csv": "address,name\n", "dry_run": True}),
     "user remove": ("D", GONE), "user rename": ("D", {"old": "$gone", "new": "new@$domain"}), "user name": ("DU", {**USER, "name": "N"}),
-    "user quota": ("D", {**USER, "quota": 1 << 30}), "user protocols": ("D", {**USER, "pop3": "default"}),
+    "user quota": ("DH", {**USER, "quota": 1 << 30}), "user protocols": ("D", {**USER, "pop3": "default"}),
     "user protocols show": ("DHA=", USER), "user app-password policy show": ("DHAU=", {"scope": "$user"}),
     "user lock": ("DH", GONE), "user unlock": ("DH", USER),
     "user hold": ("", GONE), "user release": ("", USER), "user retention": ("", {**USER, "days": "default"}),
@@ -183,6 +184,9 @@ class World:
         lines = [{"domain": d} for d in (OWN, OTHER, f"ldap.{OTHER}")]
         lines += [{"user": u, "hash": HASH} for u in (ANN, BOB, ROOT, VICTIM, EVE, OPERATOR, f"victim@{OTHER}", *staff)]
         self.ctl("apply", "-", text="".join(json.dumps(line) + "\n" for line in lines))
+        self.ctl("settings", "set", "quota.helpdesk_max", "2G")
+        self.ctl("user", "quota", f"victim@{OTHER}", "1G")
+        self.laptop = Laptop(self.node, t.folder("laptop"))
         self.clients = []
         for address, (letter, role, confined) in zip(staff, STAFF):
             domain = ["--domain", OWN] * confined
@@ -340,6 +344,19 @@ def policies(w):
     check([api.call("user show", address=BOB)["held"] for api in (w.bob, w.admin)] == [False, True], "a user sees the legal hold")
 
 
+def helpdesk_quota(w):
+    token, login = w.clients[6], w.clients[7]
+    check(token.letter == login.letter == "H" and token.confined, token.name)
+    for address in VICTIM, login.name:
+        w.ctl("user", "quota", address, "1G")
+    w.laptop.write("token", token.api.token)
+    for size, allowed, then in (("1536M", True, 1536), ("1G", False, 1536), ("0", False, 1536), ("2049M", False, 1536), ("2G", True, 2048)):
+        said = w.laptop.remote("user", "quota", VICTIM, size)
+        quota = w.admin.call("user show", address=VICTIM)["quota"]
+        check((said.returncode == 0, quota >> 20) == (allowed, then), f"{size}: {said}, and the quota is {quota}")
+    check(login.api.refused("user quota", address=login.name, quota=2 << 30).status == 403, "the helpdesk raises its own quota")
+
+
 def document(w):
     known, described = set(EXPECTED) | OWN_LOGIN | ANONYMOUS, set(w.admin.operations())
     check(described <= known, f"no expectation for {described - known}")
@@ -364,6 +381,8 @@ def matrix(w, users):
 
 
 def inside(w):
+    w.ctl("user", "quota", VICTIM, "1G")  # the user has been removed and added again
+
     def users(client, operation, wrong):
         attempt(client, operation, VICTIM, wrong)
         if client.letter == "U":
@@ -445,7 +464,7 @@ def run(t):
     w = World(t)
     t.say("principals")
     # The order matters: from `targets` on, the domain's own requests put the other domain's name into its records.
-    for part in (document, plant, lists, identifiers, references, inside, targets, outside, inheritance, policies, audit, audit_shares,
-                 recipes, disruptive):
+    for part in (document, plant, lists, identifiers, references, inside, targets, outside, inheritance, policies, helpdesk_quota, audit,
+                 audit_shares, recipes, disruptive):
         part(w)
         t.say(part.__name__)

@@ -210,6 +210,43 @@ static void test_arguments(void **state)
     }
 }
 
+static int raise_check(const char *address, unsigned mib)
+{
+    char args[128];
+    struct principal p = principal_of(desk);
+    snprintf(args, sizeof args, "{'address': '%s', 'quota': %u}", address, mib << 20);
+    return check(&p, "user quota", args);
+}
+
+static void test_helpdesk_raises_quotas(void **state)
+{
+    (void)state;
+    struct principal p = principal_of(desk);
+    struct attribute_owner domain = owner_domain(SLICE_LITERAL(OWN));
+    fx_user(&f, "kim@" OWN, 10 << 20);
+    fx_user(&f, "kim@a.example", 10 << 20);
+    attribute_put(domain, SLICE_LITERAL(DOMAIN_USER_QUOTA), SLICE_LITERAL(""));
+    assert_int_equal(raise_check("kim@" OWN, 11), ERR_DENIED);
+
+    assert_int_equal(fx_setting(&f, "quota.helpdesk_max", "50M", false), 0);
+    assert_int_equal(raise_check("kim@" OWN, 10), 0);
+    assert_int_equal(raise_check("Kim@second.example", 50), 0);
+    assert_int_equal(raise_check("kim@" OWN, 51), ERR_DENIED);
+    assert_int_equal(raise_check("kim@" OWN, 9), ERR_DENIED);
+    assert_int_equal(raise_check("kim@" OWN, 0), ERR_DENIED);
+    assert_int_equal(raise_check("ann@" OWN, 20), ERR_DENIED); /* unlimited */
+    assert_int_equal(raise_check("kim@a.example", 20), ERR_DENIED);
+    assert_int_equal(raise_check("nobody@" OWN, 20), ERR_NOTFOUND);
+    assert_int_equal(check(&p, "user quota", "{'address': 'kim@" OWN "', 'messages': '0'}"), ERR_DENIED);
+
+    attribute_put(domain, SLICE_LITERAL(DOMAIN_QUOTA), SLICE_LITERAL("31457280"));
+    assert_int_equal(raise_check("kim@" OWN, 30), 0);
+    assert_int_equal(raise_check("kim@second.example", 31), ERR_DENIED);
+    attribute_put(domain, SLICE_LITERAL(DOMAIN_USER_QUOTA), SLICE_LITERAL("20971520"));
+    assert_int_equal(raise_check("kim@" OWN, 20), 0);
+    assert_int_equal(raise_check("kim@" OWN, 21), ERR_DENIED);
+}
+
 static void test_own_account_needs_only_the_user_role(void **state)
 {
     (void)state;
@@ -308,6 +345,7 @@ int main(void)
         cmocka_unit_test(test_sensitive_changes_need_a_fresh_login),
         cmocka_unit_test(test_no_role_runs_nothing),
         cmocka_unit_test(test_walks),
+        cmocka_unit_test(test_helpdesk_raises_quotas), /* adds users */
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }
