@@ -7,10 +7,11 @@ import struct
 import zlib
 
 from scenarios import idn
+from scenarios.sieve_delivery import HASH
 from support.cluster import PASSWORD, check, wait_for
 from support.dns import Dns, zone_line
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
-from support.mail import Imap
+from support.mail import Imap, Smtp
 from support.web import Balancer, Page, origin
 
 DOMAIN, OTHER, STAFF = "example.org", "neighbour.example", "staff.example"
@@ -215,20 +216,84 @@ def change_settings(c):
     c.go("Settings")
     c.fill("Search settings", "greylisting")
     c.see_no("audit.days")
-    c.button("Change check.greylist")
-    c.fill("Value", "soon")
-    c.button("Save")
+    c.see(re.compile(r"seconds\s+Default: 0"))
+    c.fill("Greylisting delay", "soon")
+    c.fill("Search settings", "DMARC")
+    c.select("Send DMARC reports", "Yes")
+    c.submit("Save Inbound checks", "Saved 1 of 2 settings")
     c.see("expected a number from 0 to 3600")
-    c.fill("Value", "300")
-    c.submit("Save", "Default: 0")
-    check(c.ask_ctl("settings", "get", "check.greylist")["value"] == "300", "the setting is not stored")
-    c.fill("Search settings", "queue.routes")
-    c.button("Change queue.routes")
-    c.until("Boolean(document.querySelector('dialog textarea'))", "a setting of several lines has a field of one")
-    c.button("Cancel")
-    c.fill("Search settings", "check.")
-    c.see("check.dmarc")
+    c.look("settings-refused")
+    c.fill("Greylisting delay", "300")
+    c.submit("Save Inbound checks", "Saved 1 setting.")
+    stored = [c.ask_ctl("settings", "get", name)["value"] for name in ("check.greylist", "check.dmarc_reports")]
+    check(stored == ["300", "yes"], f"the settings are {stored}")
+    c.fill("Search settings", "")
+    c.select("Group", "Retention and journaling")
+    c.see_no("check.dmarc")
+    c.fill("Keep deleted mail for", "0")
+    c.button("Save Retention and journaling")
+    c.see("Make this change?")
+    c.submit("Cancel", "Nothing was changed")
+    c.button("Discard the changes to Retention and journaling")
+    check(c.value("Keep deleted mail for") == c.ask_ctl("settings", "get", "deleted.days")["value"] == "", "a canceled change was made")
+    c.select("Group", "Users and mailboxes")
+    c.fill("Highest quota that the helpdesk can give", "5 GB")
+    c.submit("Save Users and mailboxes", "Saved 1 setting.")
     c.look("settings")
+    fields = c.run("Object.fromEntries([...document.querySelectorAll('.setting [name]')].map(e => [e.name, e.localName]))")
+    missing = {row["name"] for row in c.ask_ctl("settings", "list")["settings"]} - set(fields)
+    check(not missing and fields["queue.routes"] == "textarea", f"no field for {missing}: {fields}")
+
+
+def act_on_selection(c):
+    temps = [f"temp{i:02}@{OTHER}" for i in range(53)]  # more than a page
+    c.node.ctl("apply", "-", text="".join(json.dumps({"user": user, "hash": HASH}) + "\n" for user in temps))
+    smtp = Smtp(c.node, "lmtp")
+    smtp.send("sender@example.net", [temps[52]], b"Subject: large\r\n\r\n" + b"0123456789\r\n" * 9000)
+    smtp.quit()
+    c.go("Users")
+    c.select("Sort", "Largest first")
+    c.until(f"document.querySelector('tbody a')?.textContent === '{temps[52]}'", "the largest account is not the first")
+    c.fill("Search users", "temp")
+    c.see("The first 50 of 53 accounts")
+    c.button("Show more")
+    c.until("document.querySelectorAll('tbody tr').length === 53", "the second page is missing")
+    c.button("Select all")
+    c.see("53 selected")
+    c.button("Set quota")
+    c.fill("Storage quota", "3 GB")
+    c.button("Continue")
+    c.submit("Set the quota of 53 users", "Set the quota of 53 users.")
+    quotas = [row["quota"] for row in c.ask_ctl("user", "list", "--search", "temp")["users"]]
+    check(quotas == [3 << 30] * 53, f"quotas: {quotas}")
+
+    c.node.ctl("user", "lock", temps[0], "--refuse-mail")
+    c.fill("Search users", OTHER)
+    c.see(ROOT)
+    for user in ROOT, *temps[:3]:
+        c.tick(f"Select {user}")
+    c.look("users-selection")
+    c.button("Lock")
+    c.button("Continue")
+    c.see(re.compile(r"Lock 2 users\?.*2 users: temp01.*own account.*stricter lock", re.S))
+    c.look("users-confirm")
+    c.submit("Lock 2 users", "Locked 2 users.")
+    states = [c.user(user)["state"] for user in (ROOT, *temps[:3])]
+    check(states == ["active", "locked", "no-login", "no-login"], f"states: {states}")
+
+    c.button("Clear the selection")
+    c.select("Show", "Locked")
+    c.see_no(ROOT)
+    c.node.ctl("user", "hold", temps[1])
+    c.button("Select all")
+    c.button("Remove")
+    c.fill("Type 2 to confirm", "2")
+    c.button("Remove 2 users")
+    c.see(re.compile(rf"Removed 1 of 2 users\.\s+Failed: 1\s+{temps[1]}\s+.*hold"))
+    c.look("users-report")
+    c.button("Close")
+    c.see_no(temps[2])
+    c.see("1 selected")
 
 
 def advice(c):
@@ -378,7 +443,13 @@ def helpdesk(c):
     c.submit("Revoke them", "No app passwords")
     Imap(c.node, ANN, NEW_PASSWORD).close()
     c.go("Overview")
-    check(c.offered("button") == {"Lock"}, f"buttons: {c.offered('button')}")
+    check(c.offered("button") == {"Lock", "Raise quota"}, f"buttons: {c.offered('button')}")
+    c.button("Raise quota")
+    c.fill("Storage quota", "6 GB")
+    c.submit("Save", "to at most 5G")
+    c.look("user-raise-quota")
+    c.fill("Storage quota", "5 GB")
+    c.submit("Save", "of 5.0 GiB")
     c.button("Lock")
     c.submit("Lock", "Unlock")
     check(c.user(ANN)["state"] == "no-login", "the user is not locked")
@@ -422,8 +493,8 @@ def run(t):
     c = Console(t, t.cluster(settings=[f"queue.resolvers={dns.address}"]))
     with Slapd(t.folder("ldap")) as slapd:
         for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (survive_node_failure,), (grant_access,),
-                                 (change_settings,), (advice,), (internationalized,), (connect_directory, slapd),
-                                 (domain_administrator,), (helpdesk,), (auditor,), (without_role,)]:
+                                 (change_settings,), (act_on_selection,), (advice,), (internationalized,),
+                                 (connect_directory, slapd), (domain_administrator,), (helpdesk,), (auditor,), (without_role,)]:
             step(c, *arguments)
             t.say(step.__name__.replace("_", " "))
     c.check_clean()

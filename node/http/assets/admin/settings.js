@@ -1,98 +1,172 @@
-// The cluster's settings, with their help texts and defaults.
+// The cluster's settings: a form for each section, made from what "settings list" says about each setting.
 
-import { call, can } from "../lib/api.js";
-import { button, card, empty, loaded, page, row, searchBox, stack, table } from "../lib/components.js";
-import { fill, h, withCode } from "../lib/dom.js";
+import { Problem, call, can } from "../lib/api.js";
+import { badge, button, card, empty, errorNotice, loaded, page, row, searchBox, toast, whileBusy } from "../lib/components.js";
+import { fill, h, uniqueId, withCode } from "../lib/dom.js";
+import { count } from "../lib/format.js";
 import { field } from "../lib/forms.js";
-import { edit, muted, twoLines } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
-/** @typedef {import("./shared.js").Reload} Reload */
+
+/** @type {Record<string, string>} */
+const WORDS = { yes: "Yes", no: "No" };
 
 /**
  * @param {Data} setting
- * @returns {string} its help without the links, which lead into the manual
+ * @returns {import("../lib/forms.js").Field} in which an empty value stands for the default
  */
-function helpOf({ help }) {
-  return help.replace(/\[([^\]]+)\]\([^)]+\)/g, "$1");
-}
-
-/**
- * @param {Data} setting
- * @returns {import("../lib/forms.js").Field}
- */
-function valueField(setting) {
-  const common = { name: "value", label: "Value", value: setting.value, keepEmpty: true };
+function fieldOf({ name, label, value, default: otherwise, choices, multiline }) {
+  const common = { name, label, value, keepEmpty: true };
   /** @type {string[]} */
-  const choices = setting.choices;
-  if (choices.length > 0)
-    return { ...common, type: "select", options: [["", `Default (${setting.default})`], ...choices.map(word => /** @type {[string, string]} */ ([word, word]))] };
-  const hasLines = setting.value.includes("\n") || setting.multiline;
-  return { ...common, type: hasLines ? "textarea" : "text", help: `Empty: the default (${setting.default || "not set"}).` };
+  const words = choices.length === 0 && Object.hasOwn(WORDS, otherwise) ? Object.keys(WORDS) : choices;
+  if (words.length === 0)
+    return { ...common, type: multiline || value.includes("\n") ? "textarea" : "text", placeholder: otherwise || "Not set" };
+  const options = [...new Set([...words, value])].filter(Boolean).map(word => /** @type {[string, string]} */ ([word, WORDS[word] ?? word]));
+  return { ...common, type: "select", options: [["", `Default (${WORDS[otherwise] ?? (otherwise || "not set")})`], ...options] };
+}
+
+/** One setting in its form. */
+class SettingRow {
+  /** @param {Data} setting */
+  constructor(setting) {
+    const { name, label, section, unit, default: otherwise } = setting;
+    const { control, read } = field(fieldOf(setting));
+    const text = setting.help.replace(/\[([^\]]+)\]\([^)]+\)/g, "$1"); // the links lead into the manual
+    const help = h("p", { class: "help", id: uniqueId() }, withCode(text));
+    const suffix = h("span", { class: "muted", id: uniqueId(), hidden: !unit }, unit);
+    this.name = name;
+    this.control = control;
+    this.read = read;
+    this.saved = control.value;
+    this.words = `${label} ${name} ${section} ${text}`;
+    this.mark = h("span");
+    this.error = h("div", { class: "form-error" });
+    control.setAttribute("aria-describedby", `${suffix.id} ${help.id}`);
+    control.disabled = !can("settings set");
+    control.spellcheck = false;
+    control.autocapitalize = "off";
+    control.inputMode = "max" in setting ? "numeric" : "";
+    this.element = h("div", { class: "setting" },
+      h("div", {}, row(h("label", { class: "strong", for: control.id }, label), this.mark), help),
+      h("div", {}, h("div", { class: unit ? "with-unit" : "" }, control, suffix),
+        h("p", { class: "help" }, control.localName !== "select" && `Default: ${otherwise || "not set"} · `, h("code", {}, name))),
+      this.error);
+  }
+
+  isEdited() {
+    return this.control.value !== this.saved;
+  }
+
+  showState() {
+    fill(this.mark, this.isEdited() ? badge("Not saved", "warning") : this.saved !== "" && badge("Set", "good"));
+  }
+
+  discard() {
+    this.control.value = this.saved;
+    fill(this.error);
+  }
+
+  /** @returns {Promise<"saved" | "refused" | "canceled">} */
+  async save() {
+    const typed = this.control.value;
+    fill(this.error);
+    try {
+      await call("settings set", { name: this.name, value: this.read() });
+    } catch (error) {
+      fill(this.error, errorNotice(error));
+      return error instanceof Problem && error.code === "canceled" ? "canceled" : "refused";
+    }
+    this.saved = typed;
+    const stored = await call("settings get", { name: this.name }).catch(() => null); // passwords come back encrypted
+    if (stored && !this.isEdited()) {
+      this.control.value = stored.value;
+      this.saved = this.control.value;
+    }
+    return "saved";
+  }
 }
 
 /**
- * @param {Data} setting
- * @param {Reload} reload
+ * Saves the edited settings one by one. Those that are refused keep their text, and show why.
+ * @param {SettingRow[]} rows
  */
-function change(setting, reload) {
-  return edit({
-    title: setting.name,
-    description: h("p", {}, withCode(helpOf(setting))),
-    fields: [valueField(setting)],
-    submit: "Save",
-    onSubmit: ({ value }) => call("settings set", { name: setting.name, value }),
-    done: `Saved ${setting.name}.`,
-  }, reload);
+async function saveAll(rows) {
+  const edited = rows.filter(setting => setting.isEdited());
+  let saved = 0;
+  for (const setting of edited) {
+    const outcome = await setting.save();
+    if (outcome === "canceled")
+      break;
+    saved += Number(outcome === "saved");
+  }
+  if (saved > 0)
+    toast(`Saved ${saved < edited.length ? `${saved} of ` : ""}${count(edited.length, "setting")}.`);
+  edited.find(setting => setting.isEdited())?.control.focus();
 }
 
 /**
- * @param {Data} setting
- * @returns {import("../lib/dom.js").Content}
+ * @param {string} title
+ * @param {SettingRow[]} rows
+ * @returns {HTMLElement}
  */
-function valueCell({ value, default: otherwise }) {
-  if (value)
-    return twoLines(h("code", { class: "lines strong" }, value), `Default: ${otherwise || "not set"}`);
-  return otherwise ? [h("code", {}, otherwise), muted(" (default)")] : muted("Not set");
+function sectionForm(title, rows) {
+  const save = h("button", { "type": "submit", "class": "primary", "aria-label": `Save ${title}` }, "Save");
+  const discard = button("Discard", () => {
+    rows.forEach(setting => setting.discard());
+    showState();
+  }, { label: `Discard the changes to ${title}` });
+  const buttons = h("div", { class: "row save" }, save, discard);
+  const element = h("form", { "class": "settings", "aria-label": title }, card({ title }, rows.map(setting => setting.element), buttons));
+  function showState() {
+    rows.forEach(setting => setting.showState());
+    buttons.hidden = !rows.some(setting => setting.isEdited());
+  }
+  element.addEventListener("input", showState);
+  element.addEventListener("submit", event => {
+    event.preventDefault();
+    whileBusy(save, () => saveAll(rows)).finally(showState);
+  });
+  showState();
+  return element;
 }
 
 /**
  * @param {Data[]} settings
- * @param {Reload} reload
  * @returns {import("../lib/dom.js").Content}
  */
-function sections(settings, reload) {
-  if (settings.length === 0)
-    return card({}, empty("No setting matches", "Options of a single node, such as listeners, are in its maild.conf."));
-  return [...new Set(settings.map(setting => setting.section))].sort().map(title => card({ title }, h("div", { class: "settings" }, table(title, [
-    { title: "Setting", cell: setting => twoLines(h("span", { class: "strong" }, setting.name), withCode(helpOf(setting))) },
-    { title: "Value", cell: valueCell },
-    { title: "Actions", kind: "actions", cell: setting =>
-      can("settings set") && button("Change", () => change(setting, reload), { small: true, label: `Change ${setting.name}` }) },
-  ], settings.filter(setting => setting.section === title)))));
+function settingsForms(settings) {
+  const sections = [...new Set(settings.map(setting => setting.section))].sort().map(title => {
+    const rows = settings.filter(setting => setting.section === title).map(setting => new SettingRow(setting));
+    return { title, rows, element: sectionForm(title, rows) };
+  });
+  const group = h("select", { "class": "filter", "aria-label": "Group" }, new Option("All groups", ""), sections.map(({ title }) => new Option(title)));
+  const onlySet = field({ name: "set", label: "Only settings that are set", type: "checkbox" });
+  const nothing = card({}, empty("No setting matches", "Options of a single node, such as listeners, are in its maild.conf."));
+  let search = "";
+  // An edited setting stays visible, so that Save changes nothing that is out of sight.
+  function filter() {
+    for (const { title, rows, element } of sections) {
+      for (const setting of rows)
+        setting.element.hidden = !setting.isEdited() && !([title, ""].includes(group.value) && (setting.saved || !onlySet.read()) &&
+          `${setting.words} ${setting.saved}`.toLowerCase().includes(search));
+      element.hidden = rows.every(setting => setting.element.hidden);
+    }
+    nothing.hidden = sections.some(({ element }) => !element.hidden);
+  }
+  const box = searchBox("Search settings", text => {
+    search = text.toLowerCase();
+    filter();
+  });
+  for (const control of [group, onlySet.control])
+    control.addEventListener("change", filter);
+  filter();
+  return [row(box, group, onlySet.element), ...sections.map(({ element }) => element), nothing];
 }
 
 /** @returns {HTMLElement} */
 function settingsPage() {
-  let search = "";
-  let show = () => {};
-  const onlySet = field({ name: "set", label: "Only settings that are set", type: "checkbox" });
-  const area = loaded(async reload => {
-    /** @type {Data[]} */
-    const settings = (await call("settings list")).settings;
-    const list = stack();
-    const matches = (/** @type {Data} */ setting) => (setting.value || !onlySet.read()) &&
-      `${setting.name} ${setting.section} ${helpOf(setting)} ${setting.value}`.toLowerCase().includes(search);
-    show = () => void fill(list, sections(settings.filter(matches), reload));
-    show();
-    return list;
-  });
-  onlySet.control.addEventListener("change", () => show());
-  const box = searchBox("Search settings", text => {
-    search = text.toLowerCase();
-    show();
-  });
-  return page({ title: "Settings", description: "These settings apply to the whole cluster. A change takes effect on all nodes." }, row(box, onlySet.element), area);
+  return page({ title: "Settings", description: "These settings apply to the whole cluster. An empty field means the default." },
+    loaded(async () => settingsForms((await call("settings list")).settings)));
 }
 
 /** @type {import("../lib/shell.js").Screen} */

@@ -6,6 +6,7 @@ import { formDialog } from "../lib/dialogs.js";
 import { bytes, count, number, time } from "../lib/format.js";
 import { navigate } from "../lib/shell.js";
 import { actionsCard, canAs, destroy, edit, muted, report, stateBadge, storage } from "./shared.js";
+import { raiseQuotaButton } from "./user_quota.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 /** @typedef {import("./shared.js").Reload} Reload */
@@ -88,7 +89,8 @@ function storageCard(user, reload) {
     onSubmit: values => call("user quota", { address: user.address, ...values }),
     done: "Saved the quota.",
   }, reload);
-  return card({ title: "Storage", actions: can("user quota") && button("Change quota", change, { small: true }) }, facts([
+  const actions = canAs("user quota", "domain-administrator") ? button("Change quota", change, { small: true }) : raiseQuotaButton(user, reload);
+  return card({ title: "Storage", actions }, facts([
     ["Used", storage(user.address, user)],
     !user.quota && ["Quota", muted("No limit")],
     ["Messages", user.quota_messages ? `${number(user.messages)} of ${number(user.quota_messages)}` : number(user.messages)],

@@ -1,20 +1,19 @@
 // The list of users, and the frame of a user's page.
 
 import { call, can, session } from "../lib/api.js";
-import { button, card, empty, loaded, notice, page, pagedTable, row, searchBox, tabs } from "../lib/components.js";
+import { button, loaded, notice, page, tabs } from "../lib/components.js";
 import { formDialog } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { time } from "../lib/format.js";
 import { href, navigate } from "../lib/shell.js";
-import { domainFilter, muted, report, stateBadge, storage, twoLines } from "./shared.js";
+import { muted, report, stateBadge, storage, twoLines } from "./shared.js";
+import { userList } from "./user_list.js";
 import { mailTab } from "./user_mail.js";
 import { USER_STATES, overviewTab } from "./user_overview.js";
 import { NEW_PASSWORD_FIELDS, securityTab, showLink } from "./user_security.js";
 import { sessionsTab } from "./user_sessions.js";
 
 /** @typedef {import("../lib/forms.js").Field} Field */
-
-const PAGE_SIZE = 50;
 
 const TABS = [
   { id: "", label: "Overview", render: overviewTab },
@@ -74,26 +73,12 @@ async function inviteUser(domain) {
  * @returns {HTMLElement}
  */
 function listPage(domain) {
-  let search = "";
-  const list = loaded(() => {
-    const query = { domain, search: search || undefined, limit: PAGE_SIZE };
-    const whenEmpty = search ? empty("No user matches", "The search looks at addresses and display names.")
-      : empty("No users yet", can("user add") && "Add or invite the first one.");
-    return pagedTable("Users", COLUMNS, after => call("user list", { ...query, after }), "users", whenEmpty);
-  });
-  const box = searchBox("Search users", text => {
-    search = text;
-    list.reload();
-  });
-  const filter = domainFilter("users", domain, name => {
-    domain = name;
-    list.reload();
-  });
+  const list = userList(COLUMNS, domain, name => { domain = name; });
   const actions = [
     can("user invite") && button("Invite user", () => inviteUser(domain)),
     can("user add") && button("Add user", () => addUser(domain), { kind: "primary" }),
   ];
-  return page({ title: "Users", actions }, card({}, row(box, filter), list));
+  return page({ title: "Users", actions }, list);
 }
 
 /**

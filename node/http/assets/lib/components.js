@@ -223,7 +223,7 @@ export function loaded(load) {
  * @typedef {object} Column
  * @property {string} title
  * @property {(item: Data) => Content} cell
- * @property {"number" | "actions" | "nowrap"} [kind] the title of "actions" is for screen readers only
+ * @property {"number" | "actions" | "nowrap" | "select"} [kind] the titles of "actions" and "select" (a checkbox) are for screen readers only
  */
 
 /**
@@ -252,7 +252,7 @@ export function table(label, definitions, items, whenEmpty = empty("Nothing to s
     return stack(whenEmpty);
   return h("table", { "aria-label": label },
     h("thead", {}, h("tr", {}, definitions.map(({ title, kind }) =>
-      h("th", { scope: "col", class: kind }, kind === "actions" ? h("span", { class: "visually-hidden" }, title) : title)))),
+      h("th", { scope: "col", class: kind }, kind === "actions" || kind === "select" ? h("span", { class: "visually-hidden" }, title) : title)))),
     h("tbody", {}, items.map(item => tableRow(definitions, item))));
 }
 
