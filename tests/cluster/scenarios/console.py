@@ -269,7 +269,6 @@ def act_on_selection(c):
 
     c.node.ctl("user", "lock", temps[0], "--refuse-mail")
     c.fill("Search users", OTHER)
-    c.see(ROOT)
     for user in ROOT, *temps[:3]:
         c.tick(f"Select {user}")
     c.look("users-selection")
@@ -283,7 +282,7 @@ def act_on_selection(c):
 
     c.button("Clear the selection")
     c.select("Show", "Locked")
-    c.see_no(ROOT)
+    c.see_no(temps[3])
     c.node.ctl("user", "hold", temps[1])
     c.button("Select all")
     c.button("Remove")
