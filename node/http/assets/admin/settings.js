@@ -5,6 +5,7 @@ import { badge, button, card, empty, errorNotice, loaded, page, row, searchBox, 
 import { fill, h, uniqueId, withCode } from "../lib/dom.js";
 import { count } from "../lib/format.js";
 import { field } from "../lib/forms.js";
+import { settingEntriesButton } from "./entries.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 
@@ -49,7 +50,8 @@ class SettingRow {
     this.element = h("div", { class: "setting" },
       h("div", {}, row(h("label", { class: "strong", for: control.id }, label), this.mark), help),
       h("div", {}, h("div", { class: unit ? "with-unit" : "" }, control, suffix),
-        h("p", { class: "help" }, control.localName !== "select" && `Default: ${otherwise || "not set"} · `, h("code", {}, name))),
+        h("p", { class: "help" }, control.localName !== "select" && `Default: ${otherwise || "not set"} · `, h("code", {}, name)),
+        settingEntriesButton(setting, () => this.refresh())),
       this.error);
   }
 
@@ -77,12 +79,18 @@ class SettingRow {
       return error instanceof Problem && error.code === "canceled" ? "canceled" : "refused";
     }
     this.saved = typed;
-    const stored = await call("settings get", { name: this.name }).catch(() => null); // passwords come back encrypted
-    if (stored && !this.isEdited()) {
-      this.control.value = stored.value;
-      this.saved = this.control.value;
-    }
+    await this.refresh().catch(() => {}); // passwords come back encrypted
     return "saved";
+  }
+
+  /** Shows the stored value, unless the user is editing it. */
+  async refresh() {
+    const { value } = await call("settings get", { name: this.name });
+    if (this.isEdited())
+      return;
+    this.control.value = value;
+    this.saved = this.control.value;
+    this.showState();
   }
 }
 

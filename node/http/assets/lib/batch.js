@@ -133,7 +133,7 @@ async function report(summary, outcomes) {
     groupedNotice("neutral", "Done, with notes", notes),
   ];
   if (notices.some(Boolean))
-    await inform(summary, notices, failed.length + left.length > 0 && h("p", { class: "muted" }, "Those that are not done stay selected."));
+    await inform(summary, notices, failed.length + left.length > 0 && h("p", { class: "muted" }, "These stay selected, so that you can try again."));
   else
     toast(summary);
 }
