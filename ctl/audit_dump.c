@@ -1,37 +1,16 @@
 #include "ctl/audit_dump.h"
 
-#include "base/escape.h"
+#include "base/utc.h"
 #include "ctl/connection.h"
+#include "protocol/csv/csv_cell.h"
 
 #include <errno.h>
 #include <stdio.h>
-#include <time.h>
 
 /* After the column "time". */
 static const char *const columns[] = {"seq",     "time_ms", "logged_ms", "operation",   "node",     "who", "client",
                                       "command", "outcome", "detail",    "detail_hash", "previous", "hash"};
 enum { COLUMN_N = sizeof columns / sizeof columns[0] };
-
-/* A spreadsheet that splits at semicolons ignores the quotes of all cells but the first, so a formula may also begin after one. */
-static void cell_write(struct slice text)
-{
-    struct buf line = {0};
-    bool at_start = true;
-    escape_text(text, ESCAPE_LINE, &line);
-    text = buf_slice(&line);
-    (void)fputs(",\"", stdout);
-    for (size_t i = 0; i < text.n; i++) {
-        int c = text.p[i];
-        if (at_start && strchr("=+-@", c))
-            putchar('\'');
-        if (c == '"')
-            putchar('"');
-        putchar(c);
-        at_start = c == ';' || (at_start && (c == ' ' || c == '"'));
-    }
-    putchar('"');
-    buf_close(&line);
-}
 
 static void csv_head_write(void)
 {
@@ -44,20 +23,20 @@ static void csv_head_write(void)
 /* RFC 4180. */
 static void csv_write(const json_t *record)
 {
-    time_t seconds = (time_t)(json_integer_value(json_object_get(record, "time_ms")) / 1000);
-    struct tm tm = {0};
-    char text[32] = "";
-    gmtime_r(&seconds, &tm);
-    (void)strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &tm);
-    (void)fputs(text, stdout);
+    struct buf line = {0};
+    char time[UTC_TEXT_SIZE];
+    buf_append_str(&line, utc_text(json_integer_value(json_object_get(record, "time_ms")), UTC_RFC3339, time));
     for (size_t i = 0; i < COLUMN_N; i++) {
         const json_t *value = json_object_get(record, columns[i]);
+        buf_append_byte(&line, ',');
         if (json_is_integer(value))
-            printf(",%" JSON_INTEGER_FORMAT, json_integer_value(value));
+            buf_printf(&line, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
         else
-            cell_write(slice_make(json_string_value(value), json_string_length(value)));
+            csv_cell_write(slice_make(json_string_value(value), json_string_length(value)), &line);
     }
-    (void)fputs("\r\n", stdout);
+    buf_append_str(&line, "\r\n");
+    (void)fwrite(buf_slice(&line).p, 1, buf_len(&line), stdout);
+    buf_close(&line);
 }
 
 static void page_write(const json_t *records, bool csv)

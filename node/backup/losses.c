@@ -1,6 +1,7 @@
 #include "node/backup/losses.h"
 
 #include "base/utc.h"
+#include "protocol/csv/csv_cell.h"
 #include "protocol/mime/summary.h"
 #include "store/queue.h"
 
@@ -33,16 +34,10 @@ static void line_write(struct losses *l, struct slice line)
         l->error = errno;
 }
 
-/* An apostrophe keeps a spreadsheet from evaluating the text as a formula. */
 static void field_append(struct buf *line, struct slice text, const char *end)
 {
-    buf_append_str(line, text.n && (text.p[0] <= ' ' || strchr("=+-@", text.p[0])) ? "\"'" : "\"");
-    for (size_t i = 0; i < text.n; i++) {
-        if (text.p[i] == '"')
-            buf_append_byte(line, '"');
-        buf_append_byte(line, text.p[i] < ' ' || text.p[i] == 0x7f ? ' ' : text.p[i]);
-    }
-    buf_printf(line, "\"%s", end);
+    csv_cell_write(text, line);
+    buf_append_str(line, end);
 }
 
 static void headers_append(struct buf *line, struct store_view *v, uint64_t email_id)
