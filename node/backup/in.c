@@ -35,10 +35,8 @@ struct restoring {
     struct waiter waiter;
     struct repair repair;
     struct backup_progress progress;
-    uint64_t account;                /* the living one */
-    bool made;                       /* just now */
-    const struct store_account *was; /* in the backup */
-    bool quota_raised;
+    uint64_t account; /* the living one */
+    bool made;        /* just now */
     struct retained retained;
     int rc;
     /* Of the mailbox under way. */
@@ -83,26 +81,6 @@ static int account_set(struct restoring *r, const struct store_account *a)
     c.op_case = MERLION__COMMAND__OP_USER_SET;
     c.user_set = &u;
     int rc = u.has_locked || u.has_held || u.has_keep_days ? send(r, &c, &id, &voters) : 0;
-    mem_free(u.address);
-    return rc;
-}
-
-/* A full account is normally above its quota. raised: with room for all that it had, in addition to the quota. */
-static int quota_set(struct restoring *r, bool raised)
-{
-    const struct store_account *a = r->was;
-    Merlion__UserSet u = MERLION__USER_SET__INIT;
-    Merlion__Command c = MERLION__COMMAND__INIT;
-    uint64_t id, voters;
-    u.address = account_identity_address(r->s->store, r->account, a->address);
-    u.has_quota = u.has_quota_messages = true;
-    u.quota_bytes = a->quota_bytes + (raised && a->quota_bytes ? a->used_bytes : 0);
-    u.quota_messages_as_all = !raised && a->own_messages == STORE_AS_ALL;
-    u.quota_messages = raised || u.quota_messages_as_all ? 0 : a->own_messages;
-    c.op_case = MERLION__COMMAND__OP_USER_SET;
-    c.user_set = &u;
-    r->quota_raised = raised;
-    int rc = send(r, &c, &id, &voters);
     mem_free(u.address);
     return rc;
 }
@@ -206,13 +184,10 @@ static int batch_append(struct restoring *r, uint64_t *voters_r)
             message_pack(r, &r->batch[i], &a, &all[ap.n_messages++]);
     ap.mailbox = r->to;
     ap.messages = all;
+    ap.ignores_quota = r->made; /* a full account is normally above its quota */
     c.op_case = MERLION__COMMAND__OP_APPEND;
     c.append = &ap;
     int rc = ap.n_messages ? send(r, &c, &id, voters_r) : 0;
-    if (is_over_quota(rc) && r->made && !r->quota_raised) {
-        rc = quota_set(r, true);
-        rc = rc ? rc : send(r, &c, &id, voters_r);
-    }
     arena_close(&a);
     return rc;
 }
@@ -419,19 +394,27 @@ static int account_restore(struct restoring *r, const struct store_account *was)
     if (r->account == 0 && (r->rc = account_make(r, was)) != 0)
         return r->rc;
     r->address = was->address;
-    r->was = was;
     r->retained = (struct retained){
         .services = r->s, .waiter = &r->waiter, .e = r->e, .account = r->account, .since_ms = r->o->since_ms};
     if ((r->rc = retained_load(&r->retained)) == 0)
         store_mailbox_each(r->view, was->id, mailbox_next, r);
     message_index_close(&r->retained.index);
-    int rc = r->quota_raised ? quota_set(r, false) : 0;
-    if (rc)
-        r->rc = err_set(r->e, rc, "the quota of %.*s was raised for the restore, and could not be set back: %s",
-                        (int)was->address.n, (const char *)was->address.p, err_text(rc));
-    if (r->rc == 0 && !r->made && r->o->account && !r->o->mailbox && !r->o->to && !is_part(r->o))
+    bool is_whole = r->o->account && !r->o->mail_only && !r->o->mailbox && !r->o->to && !is_part(r->o);
+    if (r->rc == 0 && !r->made && is_whole)
         r->rc = scripts_restore(&(struct scripts_restore){r->s, &r->waiter, r->view, r->e}, was->id, r->account, false);
     return r->rc;
+}
+
+/* The backup may know the address as that of another account, which has been renamed or removed since. */
+static bool is_present_owner(const struct restoring *r)
+{
+    struct store_view *v;
+    struct store_account now;
+    if (store_view_open(r->s->store, &v))
+        return false;
+    bool is = store_account_find(v, slice_str(r->o->account), &now) == 0 && now.id == r->account;
+    store_view_close(&v);
+    return is;
 }
 
 static int one_restore(struct restoring *r)
@@ -442,10 +425,13 @@ static int one_restore(struct restoring *r)
     if (account_identity_named(r->s->store, r->view, slice_str(r->o->account), &was) != 0)
         return err_set(r->e, ERR_NOTFOUND, "restore point %s has no user %s; see mailctl %sbackup list", point,
                        r->o->account, r->o->place->bucket ? "storage " : "");
+    int rc = account_look(r, &was);
+    if (r->o->mail_only && (rc == ERR_CONFLICT || (rc == 0 && !is_present_owner(r))))
+        return err_set(r->e, ERR_NOTFOUND, "in restore point %s, %s was the address of a different account", point,
+                       r->o->account);
     if (r->o->mailbox && store_mailbox_find(r->view, was.id, slice_str(r->o->mailbox), &m) != 0)
         return err_set(r->e, ERR_NOTFOUND, "in restore point %s, %s has no mailbox %s", point, r->o->account,
                        r->o->mailbox);
-    int rc = account_look(r, &was);
     if (rc == 0)
         rc = account_restore(r, &was);
     if (is_over_quota(rc)) {

@@ -19,6 +19,7 @@ struct restore_order {
     int64_t since_ms, until_ms; /* when it was saved to its mailbox (RFC 8514), not its INTERNALDATE */
     const char *to; /* the mailbox that it goes into, or for a whole account one above all; NULL: as they were */
     struct scratch_order scratch;
+    bool mail_only;        /* `account` must exist, and be the same as in the backup. Its scripts are not restored */
     bool into_new_account; /* also restore into a different account that now has the same address */
     /* Called, when all accounts are restored, for each address that now belongs to a different account or to an alias. */
     void (*skipped)(void *arg, struct slice address);

@@ -1,9 +1,11 @@
 #include "store/apply/domain_limits.h"
+#include "store/apply/domain_limits.h"
 #include "store/apply/sieve_state.h"
 
 /* Mail that comes in: Deliver (SMTP, LMTP) and Append (IMAP). */
 
 enum { FLAGS_KNOWN = 0x1f, FLAG_BIT_SEEN = 1, FLAG_BIT_FLAGGED = 4, USE_SENT = 5 }; /* protocol/backend.h */
+enum { STORE_FORMAT_RESTORE_QUOTA = 4 };                                            /* Append.ignores_quota */
 
 struct store_message message_of(struct store *s, const Merlion__Body *body, int64_t internal_ms)
 {
@@ -305,6 +307,8 @@ static int append_quota_check(struct store *s, const struct append *p, const cha
 {
     bool within = p->from && p->from->r.account == p->account->id;
     uint64_t freed = within ? list_bytes(&p->leaves) : 0;
+    if (p->command->ignores_quota && s->st.format >= STORE_FORMAT_RESTORE_QUOTA)
+        return domain_storage_check(s, p->account->r.address, why_r);
     return p->bytes <= freed ? 0 : quota_check(s, p->account, p->bytes - freed, p->command->n_messages - within, why_r);
 }
 

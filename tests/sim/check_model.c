@@ -268,6 +268,8 @@ static void append(const struct run *run)
         bytes += ap->messages[i]->body->size;
     uint64_t n = ap->n_messages - (m && old && from->account == m->account);
     int over = !m || bytes <= freed ? 0 : model_quota(model_account(m->account), bytes - freed, n);
+    if (m && ap->ignores_quota && check_format() >= 4)
+        over = model_hosted_full() ? ERR_QUOTA : 0;
     if (m && !over)
         over = model_hold(run, model_account(m->account));
     int status = !m                     ? ERR_NOTFOUND

@@ -351,6 +351,7 @@ static void append_to(struct client *c, uint64_t mailbox, const struct store_ori
     }
     op.messages = list;
     op.n_messages = n;
+    op.ignores_quota = n == MOST && !op.replaces;
     if (status == 0)
         status = client_propose(c, &command, NULL);
     for (size_t i = 0; i < made; i++)

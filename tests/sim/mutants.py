@@ -201,6 +201,7 @@ MUTANTS = {
     "full-account-gets-its-copy": [("store/apply/waiting.c", "return allowed ? COPY_STORED : COPY_WAITS;", "return allowed ? COPY_WAITS : COPY_STORED;")],
     "waiting-copy-has-no-body": [("store/apply/op_mail.c", "delivered += given.uid != 0 || given.waits;", "delivered += given.uid != 0;")],
     "waiting-copy-delivered-without-room": [("store/apply/waiting.c", "a && has_room(s, a) ?", "a ?")],
+    "restore-meets-user-quota": [("store/apply/op_mail.c", "if (p->command->ignores_quota && ", "if (false && ")],
     "trash-is-unbounded": [("store/apply/op_copy.c", "is_deletion(c) && quota_trash_fits(s, a, bytes, n)", "is_deletion(c)")],
     "alias-name-keeps-tenure": [("store/apply/op_domain_alias.c", "    domain_tenure_begin(s, alias);\n", "")],
     "other-customer-follows-rename": [("store/apply/op_user_rename.c", "s->st.format < STORE_FORMAT_TENURE", "s->st.format > 0")],

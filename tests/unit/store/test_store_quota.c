@@ -186,6 +186,39 @@ static void test_no_warnings(void **state)
     fx_close(&b.f);
 }
 
+static int restore(struct box *b)
+{
+    struct fx_body body;
+    Merlion__AppendMessage message = MERLION__APPEND_MESSAGE__INIT;
+    Merlion__AppendMessage *messages[] = {&message};
+    Merlion__Append m = MERLION__APPEND__INIT;
+    fx_body(&body, 1);
+    message.body = &body.body;
+    m.mailbox = b->inbox;
+    m.messages = messages;
+    m.n_messages = 1;
+    m.ignores_quota = true;
+    COMMAND(c, append, APPEND, m);
+    return fx_run(&b->f, &c);
+}
+
+static void test_restore_ignores_quota_from_format_4(void **state)
+{
+    (void)state;
+    for (uint32_t format = 3; format <= 4; format++) {
+        struct box b;
+        fx_open(&b.f);
+        fx_format(&b.f, format);
+        fx_domain(&b.f, "x.org", NULL);
+        b.a = fx_user(&b.f, "a@x.org", 10);
+        b.inbox = fx_mailbox(&b.f, b.a, "INBOX");
+        assert_int_equal(restore(&b), format == 4 ? 0 : ERR_QUOTA);
+        assert_int_equal(account(&b).quota_bytes, 10);
+        assert_int_equal(fx_append(&b.f, b.inbox, 2, 1, 0, NULL), ERR_QUOTA);
+        fx_close(&b.f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +226,7 @@ int main(void)
         cmocka_unit_test(test_as_all),
         cmocka_unit_test(test_warnings),
         cmocka_unit_test(test_no_warnings),
+        cmocka_unit_test(test_restore_ignores_quota_from_format_4),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
