@@ -1,5 +1,6 @@
-/* The node's side of mailctl user export: bounded reads, which mailctl (ctl/user_export.c) turns into files. The node keeps no state
- * between them. Each runs on the low-priority pool with one view.
+/* The node's side of mailctl user export: bounded reads, which mailctl (ctl/user_export.c) turns into files, and the API
+ * (node/http/api/bulk_download.c) into an archive. The node keeps no state between them, and never opens `dir`.
+ * Each runs on the low-priority pool with one view.
  *
  *   step       arguments                     result
  *   run        address                       {"address","account","created_ms","ticket","messages","size",
@@ -399,4 +400,5 @@ ADMIN_OPERATION(user_export, 540, user_export,
                 {"size", "SIZE", ADMIN_BYTES},
                 {"added", "ADDED BY THIS RUN", ADMIN_NUMBER},
                 {"scripts", "SIEVE SCRIPTS", ADMIN_NUMBER}},
-    .access = {.flags = RULE_LOCAL})
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE | RULE_CONTENT, BY_ADDRESS,
+               .free = "dir step error account ticket id uid end offset after"})

@@ -44,6 +44,7 @@ void sequence_end(struct sequence *s); /* the owner has ended the HTTP call */
 void bulk_apply(struct api_request *r);
 void bulk_user_import(struct api_request *r);
 void bulk_export(struct api_request *r);
+void bulk_user_download(struct api_request *r);
 void bulk_sieve_read(struct api_request *r);
 void bulk_sieve_write(struct api_request *r);
 

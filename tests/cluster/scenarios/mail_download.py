@@ -1,0 +1,101 @@
+"""The API's download of a user's mail, as Python's zipfile reads it: every byte, safe paths, and never complete after a failure."""
+import contextlib
+import http.client
+import io
+import json
+import os
+import zipfile
+
+from support.api import Api
+from support.cluster import Failure, check, wait_for
+from support.mail import Imap
+
+FOLDERS = {"INBOX": "INBOX", "a/b": "a/b", "a/..": "a/%2E%2E", "c:\\\\d": "c%3A%5Cd", "nul.txt": "%6Eul.txt", "&AOk-": "é"}
+
+
+def message(name, size=0):
+    return f"Subject: {name}\r\n\r\n".encode() + b"".join(os.urandom(499).hex().encode() + b"\r\n" for _ in range(size // 1000))
+
+
+def contents(data):
+    """{directory: the sorted texts}"""
+    found = {}
+    with zipfile.ZipFile(io.BytesIO(data)) as archive:
+        check(len(set(archive.namelist())) == len(archive.namelist()), "a path occurs twice")
+        for name in archive.namelist():
+            if not name.endswith("/"):
+                found.setdefault(os.path.dirname(name), []).append(archive.read(name))
+    return {name: sorted(texts) for name, texts in found.items()}
+
+
+def expect_outcome(node, user, start):
+    def outcomes():
+        return [c["outcome"] for c in json.loads(node.ctl("audit", "user", "export", user, "--json").stdout)["commands"]]
+    wait_for(lambda: any(outcome.startswith(start) for outcome in outcomes()), 60, lambda: f"{start}: {outcomes()}")
+
+
+def complete(node, api, user):
+    client, wanted = Imap(node, user), {}
+    for name, path in FOLDERS.items():
+        if name != "INBOX":
+            client.do(f'CREATE "{name}"')
+        wanted[path] = sorted(message(path, size) for size in (0, 500000 if name == "INBOX" else 1000))
+        for text in wanted[path]:
+            client.append(name, text)
+    client.select("a/b")
+    for _ in range(7):  # more than a page
+        client.do('COPY 1:* "a/b"')
+    wanted["a/b"] = sorted(wanted["a/b"] * 128)
+    client.logout()
+    found = contents(api.call("user download", address=user))
+    check(found == wanted, f"the archive has { {name: len(texts) for name, texts in found.items()} }")
+    expect_outcome(node, user, "done")
+
+
+@contextlib.contextmanager
+def begun(api, user):
+    """A download that has reached INBOX, which is too large for the buffers on the way."""
+    with contextlib.closing(api.send(*api.encode("user download", {"address": user}))) as connection:
+        with connection.getresponse() as response:
+            check(response.status == 200, response.status)
+            yield response, response.read(100000)
+
+
+def interrupted(node, api, user):
+    client, large, small = Imap(node, user), message("large", 1000000), message("small")
+    client.append("INBOX", large)
+    client.append("Trash", small)
+    client.select("INBOX")
+    for _ in range(6):
+        client.do("COPY 1:* INBOX")
+    with begun(api, user) as (response, start):
+        client.select("Trash")
+        client.do("MOVE 1 Archive")  # which has been exported already
+        found = contents(start + response.read())
+    client.logout()
+    check(found == {"INBOX": [large] * 64, "Archive": [small]}, {name: len(texts) for name, texts in found.items()})
+
+    with begun(api, user):
+        pass
+    expect_outcome(node, user, "the download was interrupted")
+
+    with begun(api, user) as (response, start):
+        node.ctl("token", "remove", "boss", "--yes")
+        try:
+            response.read()
+        except http.client.IncompleteRead as e:
+            check(not zipfile.is_zipfile(io.BytesIO(start + e.partial)), "a part is taken for an archive")
+        else:
+            raise Failure("the download of a revoked token is complete")
+    expect_outcome(node, user, "the login or token has ended")
+
+
+def run(t):
+    cluster = t.cluster(nodes=1)
+    node = cluster.nodes[0]
+    (ann, bob), (eve,) = cluster.add_users(2), cluster.add_users(1, "other.example")
+    api = Api.with_token(node, "--role", "domain-administrator", "--domain", "example.sg", name="boss")
+    check(api.refused("user download", address=eve).status == 403, "another domain's mail is downloaded")
+    check(api.refused("user download", address=ann, account=3).status == 422, "a parameter is accepted")
+    complete(node, api, ann)
+    interrupted(node, api, bob)
