@@ -16,6 +16,8 @@
 #define SINCE_UNTIL(which) \
     {"since", ADMIN_STRING, .help = "only " which " since this time: an age (90s, 10m, 4h, 2d) or \"2026-12-22 15:30\" (UTC)"}, \
     {"until", ADMIN_STRING, .help = "only " which " until this time, in the same format"}
+#define BACKUP_SOURCE \
+    {"source", ADMIN_STRING, .required = true, .help = "`bucket`, or a directory of this node from `mailctl backup sources`"}
 #define BACKUP_AS_OF \
     {"as_of", ADMIN_STRING, \
      .help = "read a versioned bucket as it was at this time: an age (4h, 2d) or \"2026-12-22 15:30\" (UTC)"}

@@ -1,5 +1,5 @@
 /* The commands that write, list and verify backups, of a directory or of the bucket. */
-#include "node/admin/storage/backup_flow.h"
+#include "node/admin/storage/backup_sources.h"
 #include "node/admin/storage/backup_status.h"
 #include "node/backup/age.h"
 #include "node/backup/bucket_run.h"
@@ -73,9 +73,9 @@ static void point_add(void *arg, const struct backup_point *p)
 
 static void list_work(struct flow *f)
 {
-    json_t *points = json_array();
-    f->status = backup_points(&f->place.place, point_add, points, &f->e);
-    f->answer = json_pack("{s:o}", "points", points);
+    json_t *rows = json_array();
+    f->status = backup_points(&f->place.place, point_add, rows, &f->e);
+    f->answer = json_pack("{s:o}", "points", rows);
 }
 
 /* The next backup reuses the files of the newest restore point, so the cluster remembers whether they are intact. */
@@ -136,6 +136,16 @@ static void backup(struct admin_call *c)
 static void list(struct admin_call *c)
 {
     flow_begin(c, list_work, NULL);
+}
+
+static void points_synced(struct admin_call *c)
+{
+    flow_begin_at_source(c, list_work);
+}
+
+static void points(struct admin_call *c)
+{
+    admin_synced(c, points_synced);
 }
 
 static void verify(struct admin_call *c)
@@ -212,6 +222,23 @@ ADMIN_OPERATION(backup_list, 1260, list,
                 {"lost", "LOST", ADMIN_NUMBER},
                 {"damaged", "DAMAGED", ADMIN_TEXT}},
     .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(backup_points, 1264, points,
+    .name = "backup points",
+    .looks = true,
+    .summary = "List the restore points of one of the backup sources",
+    .about = "As `mailctl backup list`, for `mailctl user restore`.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl backup points --source bucket\n",
+    .args = {BACKUP_SOURCE},
+    .rows = "points",
+    .columns = {{"point", "POINT", ADMIN_TEXT},
+                {"messages", "MESSAGES", ADMIN_NUMBER},
+                {"lost", "LOST", ADMIN_NUMBER},
+                {"damaged", "DAMAGED", ADMIN_TEXT}},
+    .route = {"GET", "/backups/points",
+              "{points:[{point, damaged:bool, messages:int|null, cold:int|null, state_bytes:int|null, lost:int|null}]}"},
+    .access = {ADMINISTRATORS_ONLY})
 
 /* Result: {point, messages, damaged, lost, pack}. */
 ADMIN_OPERATION(backup_verify, 1270, verify,

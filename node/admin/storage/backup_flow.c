@@ -104,6 +104,11 @@ static void done(struct job *j)
 
 void flow_begin(struct admin_call *c, flow_work *work, flow_report *report)
 {
+    flow_begin_in(c, admin_arg_string(&c->request, "folder"), work, report);
+}
+
+void flow_begin_in(struct admin_call *c, const char *folder, flow_work *work, flow_report *report)
+{
     const struct config *config = c->host->config;
     int64_t since_ms = INT64_MIN;
     int64_t until_ms = INT64_MAX;
@@ -123,7 +128,7 @@ void flow_begin(struct admin_call *c, flow_work *work, flow_report *report)
     *f = (struct flow){.job = {.work = run, .tick = tick, .done = done},
                        .call = c,
                        .services = c->host->services,
-                       .destination = {config->name, admin_arg_string(&c->request, "folder")},
+                       .destination = {config->name, folder},
                        .scratch = {config->data, config->disk_reserve, SCRATCH_COMMAND},
                        .since_ms = since_ms,
                        .until_ms = until_ms,

@@ -33,6 +33,8 @@ struct flow {
 
 /* Main loop. Works on the directory in the argument `folder`, or without one on the bucket. Ends the call. report may be NULL. */
 void flow_begin(struct admin_call *c, flow_work *work, flow_report *report);
+/* The same for a directory, or with NULL the bucket. `folder` must outlive the call. */
+void flow_begin_in(struct admin_call *c, const char *folder, flow_work *work, flow_report *report);
 
 const char *flow_arg(const struct flow *f, const char *name);
 bool flow_flag(const struct flow *f, const char *name);

@@ -1,5 +1,6 @@
 /* The commands that restore mail from a backup into the running cluster. */
-#include "node/admin/storage/backup_flow.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/storage/backup_sources.h"
 #include "node/backup/in.h"
 
 enum { SKIPPED_LISTED_MAX = 200 }; /* keeps the answer below ADMIN_LINE_MAX */
@@ -11,17 +12,17 @@ struct skipped {
     json_int_t n, over_quota;
 };
 
-static void skipped_add(void *arg, struct slice address)
+static void skipped_add(void *context, struct slice address)
 {
-    struct skipped *s = arg;
+    struct skipped *s = context;
     if (s->n++ < SKIPPED_LISTED_MAX)
         json_array_append_new(s->notes, json_pack("s+%+", "Skipped ", (const char *)address.p, address.n,
                                                   ": the address now belongs to a different account or to an alias."));
 }
 
-static void over_quota_add(void *arg, struct slice address, const char *why)
+static void over_quota_add(void *context, struct slice address, const char *why)
 {
-    struct skipped *s = arg;
+    struct skipped *s = context;
     if (s->over_quota++ < SKIPPED_LISTED_MAX)
         json_array_append_new(s->notes, json_sprintf("%.*s was not restored completely: %s.", (int)address.n,
                                                      (const char *)address.p, why));
@@ -66,7 +67,7 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
         f->hint = "this restore point also needs the bucket for cold mail; see: mailctl storage test";
 }
 
-static void restore_work(struct flow *f)
+static void restore_run(struct flow *f, bool mail_only)
 {
     char address[ADMIN_ADDRESS_MAX] = "";
     struct skipped skipped = {.notes = json_array()};
@@ -82,6 +83,7 @@ static void restore_work(struct flow *f)
                                     .since_ms = f->since_ms,
                                     .until_ms = f->until_ms,
                                     .scratch = f->scratch,
+                                    .mail_only = mail_only,
                                     .into_new_account = flow_flag(f, "into_new_account"),
                                     .skipped = skipped_add,
                                     .over_quota = over_quota_add,
@@ -100,7 +102,34 @@ static void restore_work(struct flow *f)
     result_explain(f, &o, &r, &skipped);
 }
 
+static void restore_work(struct flow *f)
+{
+    restore_run(f, false);
+}
+
+static void user_restore_work(struct flow *f)
+{
+    restore_run(f, true);
+    const json_int_t lost = json_integer_value(json_object_get(f->answer, "lost"));
+    if (f->status || lost == 0)
+        return;
+    f->status = err_set(&f->e, ERR_CORRUPT, "the backup lacks %lld messages, which %s lists. Restored: %lld", lost,
+                        json_string_value(json_object_get(f->answer, "losses_file")),
+                        json_integer_value(json_object_get(f->answer, "restored")));
+    f->hint = "try another restore point or backup";
+}
+
 /* ---- main loop ---- */
+
+static void user_restore_synced(struct admin_call *c)
+{
+    struct store_view *v;
+    struct store_account a;
+    if (admin_account_open(c, "user", &v, &a))
+        return;
+    store_view_close(&v);
+    flow_begin_at_source(c, user_restore_work);
+}
 
 static void restore_synced(struct admin_call *c)
 {
@@ -115,21 +144,23 @@ static void restore(struct admin_call *c)
     else if (!mailbox && admin_arg_bool(&c->request, "subfolders"))
         admin_fail(c, ERR_INVALID, "add --mailbox NAME", "--subfolders requires --mailbox");
     else
-        admin_synced(c, restore_synced);
+        admin_synced(c, admin_arg_given(&c->request, "source") ? user_restore_synced : restore_synced);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-#define RESTORE_ARGS \
-    {"user", ADMIN_STRING, .idn = true, .help = "the user's email address (default: all users)"}, \
+#define RESTORE_SELECTION \
     {"mailbox", ADMIN_STRING, .help = "only this mailbox"}, \
     {"subfolders", ADMIN_BOOL, .help = "with --mailbox: also the mailboxes below it"}, \
     {"message", ADMIN_STRING, .help = "only the message with this Message-ID"}, \
     SINCE_UNTIL("messages saved to their mailbox"), \
     {"to", ADMIN_STRING, \
     .help = "restore into this mailbox; for a whole user, it becomes the parent of all restored mailboxes"}, \
-    {"point", ADMIN_STRING, .help = "a restore point from the backup's list (default: the newest)"}, \
+    {"point", ADMIN_STRING, .help = "a restore point from the backup's list (default: the newest)"}
+#define RESTORE_ARGS \
+    {"user", ADMIN_STRING, .idn = true, .help = "the user's email address (default: all users)"}, \
+    RESTORE_SELECTION, \
     {"into_new_account", ADMIN_BOOL, \
     .help = "restore even if the address now belongs to a different account"}
 #define RESTORE_COLUMNS \
@@ -166,6 +197,21 @@ ADMIN_OPERATION(restore, 1290, restore,
              RESTORE_ARGS},
     .columns = {RESTORE_COLUMNS},
     .access = {.flags = RULE_LOCAL})
+
+ADMIN_OPERATION(user_restore, 1292, restore,
+    .name = "user restore",
+    .summary = "Restore an existing user's mail from one of the backup sources",
+    .about = "This is the form of `mailctl restore` that the console and the API have. It reads only a backup that the "
+             "cluster has written, and adds only mailboxes and mail. It never re-creates a user, and refuses the mail of "
+             "an earlier account with the same address. It fails if a message could not be restored.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl user restore ann@example.org --source bucket --mailbox Projects --subfolders\n",
+    .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"}, BACKUP_SOURCE, RESTORE_SELECTION},
+    .columns = {{"restored", "RESTORED", ADMIN_NUMBER}, {"present", "THERE ALREADY", ADMIN_NUMBER}},
+    .route = {"POST", "/users/{user}/restore",
+              "{restored:int, present:int, repaired:int, lost:int, subfolders_left_out:int, account_made:bool, skipped_users:int, "
+              "over_quota_users:int, losses_file:string|null}"},
+    .access = {ADMINISTRATORS_ONLY})
 
 ADMIN_OPERATION(storage_backup_restore, 1460, restore,
     .name = "storage backup restore",

@@ -2,9 +2,11 @@
 import json
 import math
 import os
+import shutil
 import subprocess
 import time
 
+from support.api import Api
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap
 
@@ -196,6 +198,40 @@ def full_users(node, folder):
     check(quotas() == before and 1024 in before.values(), f"{quotas()}, and before: {before}")
 
 
+def by_source(cluster, folder):
+    """`user restore`, which the API offers, reads only recorded backups and fills only the account that had the mail."""
+    node, other = cluster.nodes[:2]
+    ann, renamed = "ann@source.example", "ann@customer.example"
+    for domain in ("source.example", "customer.example"):
+        node.ctl("domain", "add", domain)
+    node.ctl("user", "add", ann, "--password-stdin", text=PASSWORD + "\n")
+    c = Imap(node, ann)
+    for name in ("Projects", "Projects/2026"):
+        c.do(f'CREATE "{name}"')
+        c.append(name, message(name))
+    node.ctl("backup", folder)
+    for name in ("Projects/2026", "Projects"):
+        c.do(f'DELETE "{name}"')
+    c.logout()
+    api = Api.with_token(node, "--role", "administrator")
+    check({"source": folder, "node": node.name, "readable": False} in api.on(other).call("backup sources")["sources"], "not listed")
+    copy = shutil.copytree(folder, folder + "-copy")
+    for client, source in ((api, copy), (api, folder + "/../" + os.path.basename(copy)), (api.on(other), folder)):
+        for problem in (client.refused("user restore", user=ann, source=source), client.refused("backup points", source=source)):
+            check(problem.status == 404 and "has written no backup" in problem.detail, problem)
+    result = api.call("user restore", user=ann, source=folder, mailbox="Projects", subfolders=True)
+    check(result["restored"] == 2, result)
+    expect(node, ann, {"Projects": 1, "Projects/2026": 1}, "a restore through the API")
+
+    node.ctl("user", "rename", ann, renamed)
+    node.ctl("alias", "remove", ann, "--yes")
+    check(api.refused("user restore", user=ann, source=folder).status == 404, "a user is re-created")
+    node.ctl("user", "add", ann, "--password-stdin", text=PASSWORD + "\n")
+    problem = api.refused("user restore", user=ann, source=folder, to="Old")
+    check("different account" in problem.detail and renamed not in problem.detail, problem)
+    check(api.call("user restore", user=renamed, source=folder)["present"] == 2, "a renamed user's mail is not found")
+
+
 def other_cluster(t, folder, user):
     """The first account of each cluster has the same id."""
     cluster = t.cluster(nodes=1)
@@ -213,5 +249,6 @@ def run(t):
     with_undelete(node, folder, users[1])
     reused_address(node, folder, *users[2:])
     full_users(node, folder + "-full")
+    by_source(cluster, folder + "-source")
     cluster.verify()
     other_cluster(t, folder, users[0])

@@ -1,0 +1,58 @@
+#include "node/admin/storage/backup_sources.h"
+
+#include "node/backup/bucket_state.h"
+
+#define SOURCE_BUCKET "bucket" /* a directory's path is absolute */
+
+void flow_begin_at_source(struct admin_call *c, flow_work *work)
+{
+    const char *source = admin_arg_string(&c->request, "source");
+    const struct backup_destination d = {c->host->config->name, strcmp(source, SOURCE_BUCKET) == 0 ? NULL : source};
+    json_t *record = d.folder ? backup_directory_get(c->host->services, &d) : NULL;
+    if (d.folder && !record)
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl backup sources", "node %s has written no backup to %.200s", d.node,
+                   source);
+    else
+        flow_begin_in(c, d.folder, work, NULL);
+    json_decref(record);
+}
+
+static void sources_now(struct admin_call *c)
+{
+    struct bucket_state st;
+    json_t *rows = json_array();
+    json_t *directories = backup_record_get(c->host->services, BACKUP_DIRECTORIES);
+    if (bucket_state_read(c->host->services, &st, NULL) == 0 && buf_len(&st.bucket))
+        json_array_append_new(rows, json_pack("{s:s, s:n, s:b}", "source", SOURCE_BUCKET, "node", "readable", true));
+    bucket_state_close(&st);
+    for (size_t i = 0; i < json_array_size(directories); i++) {
+        const json_t *record = json_array_get(directories, i);
+        const char *node = backup_record_text(record, "node");
+        json_array_append_new(rows, json_pack("{s:s, s:s, s:b}", "source", backup_record_text(record, "folder"), "node",
+                                              node, "readable",
+                                              slice_eq(slice_str(node), slice_str(c->host->config->name))));
+    }
+    json_decref(directories);
+    admin_ok(c, json_pack("{s:o}", "sources", rows));
+}
+
+static void sources(struct admin_call *c)
+{
+    admin_synced(c, sources_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(backup_sources, 1262, sources,
+    .name = "backup sources",
+    .looks = true,
+    .summary = "List the backups from which the console and the API can restore",
+    .about = "These are the backup bucket, and the last 16 directories into which `mailctl backup` has written. Only the "
+             "node that has a directory can read it.",
+    .manual = "runbooks/backup-and-restore.md",
+    .examples = "mailctl backup sources\n",
+    .rows = "sources",
+    .columns = {{"source", "SOURCE", ADMIN_TEXT}, {"node", "NODE", ADMIN_TEXT}, {"readable", "READABLE HERE", ADMIN_TEXT}},
+    .route = {"GET", "/backups/sources", "{sources:[{source, node:string|null, readable:bool}]}"},
+    .access = {ADMINISTRATORS_ONLY})
