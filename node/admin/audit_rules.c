@@ -14,7 +14,8 @@ static const char *const recorded_first[] = {"backup",         "certificate rene
                                              "oidc set",       "queue",
                                              "restore",        "session",
                                              "storage",        "undelete",
-                                             "user export",    "user totp",
+                                             "user export",    "user restore",
+                                             "junk list",      "user totp",
                                              "user web-login", NULL};
 static const char *const emergencies[] = {"user lock", "user secure", "session kick", NULL};
 static const char *const imports[] = {"user import", "apply", NULL};

@@ -2,6 +2,7 @@
 
 #include "node/admin/admin.h"
 #include "node/admin/audit/access_trace.h"
+#include "protocol/backend.h"
 #include "protocol/smtp/client.h"
 
 #include <stdio.h>
@@ -88,21 +89,22 @@ static bool has_room(struct rows *r, const struct buf *who, const struct buf *wh
     return r->octets <= OCTETS_MAX;
 }
 
-/* Takes over who and what. */
-static void row_add(struct rows *r, const struct trail_step *s, const struct trail_step *mail, const char *step,
-                    struct buf *who, struct buf *what)
+/* Takes over who and what. Returns the row, which stays the answer's; NULL if that is full. */
+static json_t *row_add(struct rows *r, const struct trail_step *s, const struct trail_step *mail, const char *step,
+                       struct buf *who, struct buf *what)
 {
     const struct note_view *v = mail ? &mail->note : &s->note;
     if (!has_room(r, who, what)) {
         buf_close(who);
         buf_close(what);
-        return;
+        return NULL;
     }
     json_t *row =
         json_pack("{s:I, s:o, s:o, s:s, s:o, s:o}", "time_ms", (json_int_t)(s ? s->note.time_ms : r->context->now_ms),
                   "node", node_name(r, s ? s->node : 0), "id", admin_text(note_field_find(v, NOTE_ID).text), "step",
                   step, "address", text_json(who), "what", text_json(what));
     json_array_append_new(r->all, row);
+    return row;
 }
 
 static void who_say(const struct note_view *v, enum note_tag tag, struct buf *out)
@@ -236,6 +238,20 @@ static void mail_rows(struct rows *r, const struct trail_step *s)
     }
 }
 
+/* The first few that are in our domains. */
+static json_t *local_recipients(struct rows *r, const struct note_view *v)
+{
+    json_t *list = json_array();
+    struct note_field f;
+    for (struct slice fields = v->fields; json_array_size(list) < NAMED_MAX && note_field_next(&fields, &f);) {
+        if (f.tag != NOTE_TO || !store_domain_is_ours(r->view, slice_from(f.text, slice_find(f.text, '@') + 1)))
+            continue;
+        json_array_append_new(list, admin_text(f.text));
+        r->octets += f.text.n;
+    }
+    return list;
+}
+
 static void refused_row(struct rows *r, const struct trail_step *s)
 {
     const struct note_view *v = &s->note;
@@ -251,7 +267,9 @@ static void refused_row(struct rows *r, const struct trail_step *s)
         admin_text_append(&what, checked);
         buf_append_byte(&what, ']');
     }
-    row_add(r, s, NULL, "refused", &who, &what);
+    json_t *row = row_add(r, s, NULL, "refused", &who, &what);
+    if (row)
+        json_object_set_new(row, "recipients", local_recipients(r, v));
 }
 
 static void sent_row(struct rows *r, const struct trail_step *s)
@@ -371,11 +389,15 @@ static void now_row(struct rows *r, const struct trail_place *p)
     if (p->left)
         return;
     bool there = store_message_get(r->view, p->mailbox, p->uid, &m) == 0;
-    if (store_mailbox_get(r->view, p->mailbox, &box) == 0)
+    bool has_mailbox = store_mailbox_get(r->view, p->mailbox, &box) == 0;
+    if (has_mailbox)
         account_say(r, box.account, &who);
     mailbox_say(r, p->mailbox, &what);
     buf_append_str(&what, !there ? ": no record of what moved or deleted it" : m.flags & 1 ? ", read" : ", unread");
-    row_add(r, NULL, p->mail, there ? "is now in" : "is gone from", &who, &what);
+    json_t *row = row_add(r, NULL, p->mail, there ? "is now in" : "is gone from", &who, &what);
+    if (row && there && has_mailbox && box.use == USE_JUNK)
+        json_object_set_new(row, "junk",
+                            json_pack("{s:o, s:I}", "mailbox", admin_text(box.name), "uid", (json_int_t)p->uid));
 }
 
 /* ---- */

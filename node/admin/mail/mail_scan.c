@@ -8,6 +8,7 @@
 #include "node/search/cold/cold_index.h"
 #include "node/search/texts/attached.h"
 #include "node/search/texts/texts.h"
+#include "protocol/backend.h"
 #include "protocol/mime/summary.h"
 #include "store/domains.h"
 #include "store/waiting.h"
@@ -30,6 +31,7 @@ struct walk {
     struct store_account account;
     struct slice mailbox;
     int64_t saved_until_ms; /* in this mailbox */
+    bool in_junk;
     size_t rows, bytes;
 };
 
@@ -57,7 +59,8 @@ static struct mail_hit *examine(struct walk *w, uint64_t email_id, int64_t recei
                            .mailbox = arena_copy(&s->arena, w->mailbox),
                            .summary = arena_copy(&s->arena, summary),
                            .size = size,
-                           .received_ms = received_ms};
+                           .received_ms = received_ms,
+                           .in_junk = w->in_junk};
     h->account.address = arena_copy(&s->arena, w->account.address);
     h->account.password = slice_make(NULL, 0);
     if (h->account.keep_days == STORE_KEEP_AS_ALL)
@@ -88,7 +91,8 @@ static bool mailbox_collect(void *arg, const struct store_mailbox *m)
     struct walk *w = arg;
     struct mail_scan_mailboxes *list = &w->scan->mailboxes;
     w->rows++;
-    if (!m->selectable || m->exists == 0 || !mailbox_is_wanted(w->scan, m->name))
+    if (!m->selectable || m->exists == 0 || !mailbox_is_wanted(w->scan, m->name) ||
+        (w->scan->junk_only && m->use != USE_JUNK))
         return true;
     if (list->n == list->cap) {
         list->cap = list->cap ? 2 * list->cap : 16;
@@ -109,6 +113,7 @@ static void messages_walk(struct walk *w, const struct store_mailbox *m)
     const struct mail_scan *s = w->scan;
     unsigned days = s->expiry_ms ? expiry_days(w->view, &w->account, m) : 0;
     w->mailbox = m->name;
+    w->in_junk = m->use == USE_JUNK;
     w->saved_until_ms = days ? s->expiry_ms - (int64_t)days * DAY_MS : INT64_MAX;
     if (days || !s->expiry_ms)
         store_message_each(w->view, m->id, s->position.uid + 1, UINT32_MAX, message_visit, w);
@@ -252,7 +257,7 @@ static int candidates_find(struct mail_scan *s)
         return rc;
     if (!s->accounts && s->principal && access_is_confined(s->principal))
         accounts_confine(s, w.view);
-    if (!s->begun && !s->retained && !s->expiry_ms)
+    if (!s->begun && !s->junk_only && !s->retained && !s->expiry_ms)
         store_queue_destination_from(w.view, SLICE_LITERAL(WAITING_PREFIX), SLICE_LITERAL(""), waiting_count, &w);
     s->begun = true;
     while (!s->walk_done && !walk_is_full(&w)) {

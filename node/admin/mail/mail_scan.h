@@ -24,6 +24,7 @@ struct mail_hit {
     struct body_hash hash;
     uint64_t size;
     int64_t received_ms;
+    bool in_junk;
 };
 
 /* Deleted mail, by the log index and the time of its deletion. */
@@ -39,8 +40,9 @@ struct mail_scan {
     struct mail_query query;           /* prepared */
     uint64_t *accounts;                /* ascending, on the heap, and the scan's from then on; NULL: all */
     size_t account_n;
-    char *domain;  /* canonical, on the heap like accounts; NULL: all */
-    bool retained; /* scan `range` of the deleted mail instead of the mailboxes */
+    char *domain;   /* canonical, on the heap like accounts; NULL: all */
+    bool junk_only; /* only mailboxes with the special use \Junk */
+    bool retained;  /* scan `range` of the deleted mail instead of the mailboxes */
     struct retained_range range;
     int64_t expiry_ms; /* not 0: only mail that has expired at this time (expiry_rules.h) */
     struct mail_position position;

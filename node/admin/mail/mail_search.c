@@ -1,10 +1,15 @@
-/* mailctl mail search. A call returns one page of results, and "after" says where the next one starts. The scan runs on the
- * low-priority pool, and returns to the main loop after each step. */
+/* mailctl mail search and junk list. A call returns one page of results, and "after" says where the next one starts. The scan runs on
+ * the low-priority pool, and returns to the main loop after each step. */
 #include "base/clock.h"
+#include "node/admin/mail/junk_reasons.h"
 #include "node/admin/mail/mail_tools.h"
 #include "protocol/mime/summary.h"
 
-enum { PAGE_BYTES = 256 * 1024, FIELD_MAX = 1000 /* bytes that are shown */ };
+enum {
+    PAGE_BYTES = 256 * 1024,
+    FIELD_MAX = 1000,    /* bytes that are shown */
+    JUNK_STEPS_MAX = 50, /* of the scan, for one page of junk list */
+};
 
 struct search {
     struct admin_call *call;
@@ -13,8 +18,10 @@ struct search {
     int status;
     json_t *rows;
     size_t page_bytes;
-    uint64_t shown, limit;     /* over all pages */
-    struct mail_position last; /* of the last row */
+    uint64_t shown, limit;                       /* over all pages */
+    struct mail_position last;                   /* of the last row, or where a page has ended for lack of steps */
+    struct mail_position junk_at[JUNK_PAGE_MAX]; /* of each row */
+    unsigned steps;
     bool has_more;
     int64_t reported_ms;
 };
@@ -34,6 +41,24 @@ static json_t *field_text(struct slice summary, enum mime_field field)
     return text;
 }
 
+/* The last address of "Name <a@b>, c@d": unlike the first one, it cannot be part of a display name. "" if there is none. */
+static json_t *from_address(struct slice summary)
+{
+    struct buf b = {0};
+    if (mime_summary_check(summary) == 0)
+        mime_summary_field(summary, MIME_FROM, &b);
+    struct slice list = buf_slice(&b);
+    list.n -= list.n && list.p[list.n - 1] == '>';
+    size_t start = list.n;
+    while (start > 0 && !strchr("< ", list.p[start - 1]))
+        start--;
+    struct slice address = slice_from(list, start);
+    json_t *text =
+        admin_text(slice_find(address, '@') < address.n && address.n <= FIELD_MAX ? address : SLICE_LITERAL(""));
+    buf_close(&b);
+    return text;
+}
+
 static void row_add(struct search *s, const struct mail_hit *h)
 {
     json_t *row =
@@ -41,6 +66,10 @@ static void row_add(struct search *s, const struct mail_hit *h)
                   admin_text(h->mailbox), "uid", (json_int_t)h->at.uid, "received_ms", (json_int_t)h->received_ms,
                   "size", (json_int_t)h->size, "from", field_text(h->summary, MIME_FROM), "subject",
                   field_text(h->summary, MIME_SUBJECT), "message_id", field_text(h->summary, MIME_MESSAGE_ID));
+    json_object_set_new(row, "from_address", from_address(h->summary));
+    json_object_set_new(row, "in_junk", json_boolean(h->in_junk));
+    if (s->scan.junk_only)
+        s->junk_at[json_array_size(s->rows)] = h->at;
     s->page_bytes += json_dumpb(row, NULL, 0, JSON_COMPACT);
     json_array_append_new(s->rows, row);
     s->last = h->at;
@@ -52,9 +81,14 @@ static void step_run(struct compute_job *job)
     struct search *s = container_of(job, struct search, job);
     s->status = mail_scan_step(&s->scan);
     for (unsigned i = 0; i < s->scan.hit_n && !s->has_more; i++) {
-        s->has_more = s->shown >= s->limit || s->page_bytes >= PAGE_BYTES;
+        s->has_more = s->shown >= s->limit || s->page_bytes >= PAGE_BYTES ||
+                      (s->scan.junk_only && json_array_size(s->rows) == JUNK_PAGE_MAX);
         if (!s->has_more)
             row_add(s, &s->scan.hit[i]);
+    }
+    if (s->scan.junk_only && !s->has_more && !s->scan.done && ++s->steps == JUNK_STEPS_MAX) {
+        s->has_more = true;
+        s->last = s->scan.position;
     }
 }
 
@@ -70,7 +104,8 @@ static void search_free(struct search *s)
 static json_t *page_make(const struct search *s)
 {
     json_t *notes = json_array(), *data = json_pack("{s:O, s:o}", "mail", s->rows, "notes", notes);
-    json_object_set_new(data, "waiting_copies", json_integer((json_int_t)s->scan.waiting));
+    if (!s->scan.junk_only)
+        json_object_set_new(data, "waiting_copies", json_integer((json_int_t)s->scan.waiting));
     mail_scan_notes(&s->scan, notes);
     if (!s->has_more || s->shown >= s->limit) /* the last page */
         mail_scan_waiting_note(&s->scan, notes);
@@ -94,7 +129,10 @@ static void step_done(struct task *t)
         admin_fail(s->call, status, "see: mailctl status", "the search stopped: %s", err_text(status));
         search_free(s);
     } else if (s->has_more || s->scan.done) {
-        admin_ok(s->call, page_make(s));
+        if (s->scan.junk_only)
+            junk_reasons_answer(s->call, page_make(s), s->junk_at);
+        else
+            admin_ok(s->call, page_make(s));
         search_free(s);
     } else {
         mail_scan_progress(s->call, &s->scan, "messages searched", &s->reported_ms);
@@ -122,6 +160,7 @@ static void search_begin(struct admin_call *c)
     struct search *s = mem_zalloc(sizeof *s);
     s->call = c;
     s->rows = json_array();
+    s->scan.junk_only = strcmp(c->request.verb->name, "junk list") == 0;
     s->limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : UINT64_MAX;
     s->reported_ms = clock_steady_ms();
     s->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
@@ -138,6 +177,8 @@ static void search(struct admin_call *c)
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
+
+#define FOUND_FIELDS "user, uid:int, in_junk:bool, from_address, " MESSAGE_FIELDS
 
 ADMIN_OPERATION(mail_search, 1520, search,
     .name = "mail search",
@@ -158,6 +199,38 @@ ADMIN_OPERATION(mail_search, 1520, search,
                 {"from", "FROM", ADMIN_TEXT},
                 {"subject", "SUBJECT", ADMIN_TEXT},
                 {"message_id", "MESSAGE-ID", ADMIN_TEXT}},
-    .route = {"POST", "/mail/search", "{mail:[{user, uid:int, " MESSAGE_FIELDS "}], waiting_copies:int, after?}"},
+    .route = {"POST", "/mail/search", "{mail:[{" FOUND_FIELDS "}], waiting_copies:int, after?}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
                .free = MAIL_CRITERIA_NAMES " limit after"})
+
+ADMIN_OPERATION(junk_list, 1524, search,
+    .name = "junk list",
+    .summary = "List the mail in users' Junk folders, and why it is there",
+    .about = "Messages are listed user by user. The listing is recorded in the audit log. WHY comes from the trace records of "
+             "the delivery, and is empty if there are none:\n\n"
+             "  dmarc      the author's domain asks for it, or the From field is ambiguous\n"
+             "  spoofing   the message claims to be from one of your domains\n"
+             "  blocklist  the client is on a DNS blocklist\n"
+             "  filter     the spam filter\n"
+             "  milter     a milter\n"
+             "  sieve      a Sieve script\n"
+             "  moved      it was delivered to another mailbox, and moved or copied later\n\n"
+             "To move a message to INBOX, use `mailctl junk release`.",
+    .manual = "guide/inbound-checks.md",
+    .examples = "mailctl junk list --domain example.org --since 1d\nmailctl junk list --user ann@example.org --from @example.com\n",
+    .args = {{"domain", ADMIN_STRING, .help = "only the mail of this domain's users"},
+             {"user", ADMIN_LIST, .idn = true, .help = "only this user's mail; may be repeated (default: all users)"},
+             {"from", ADMIN_STRING, .help = "only mail with this address or `@domain` in From; without `@`, any part of that field"},
+             {"subject", ADMIN_STRING, .help = "only mail whose subject contains this text"},
+             SINCE_UNTIL("mail received"),
+             AFTER},
+    .head = {{"silent", "NO ANSWER FROM", ADMIN_JOINED}},
+    .rows = "mail",
+    .columns = {{"user", "USER", ADMIN_TEXT},
+                {"uid", "UID", ADMIN_NUMBER},
+                {"received_ms", "RECEIVED", ADMIN_TIME},
+                {"reasons", "WHY", ADMIN_JOINED},
+                {"from", "FROM", ADMIN_TEXT},
+                {"subject", "SUBJECT", ADMIN_TEXT}},
+    .route = {"GET", "/junk", "{mail:[{" FOUND_FIELDS ", reasons:[string], checks:string|null}], silent:[string], after?}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN, .free = "from subject since until after"})

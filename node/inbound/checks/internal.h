@@ -165,6 +165,9 @@ enum dmarc_wish run_wish(const struct run *r);       /* of its policy, should it
 extern const char *const check_verdict_names[];      /* verdict.c */
 enum check_verdict author_verdict(struct run *r);    /* the same: what DMARC and the settings ask for */
 struct slice run_signed_header(const struct run *r); /* signatures.c: the header as the client sent it */
+/* verdict.c: begins the summary of a junk verdict with its causes, as in "flagged=dmarc,filter ", for node/admin/mail/junk_reasons.c.
+ * Returns the length. */
+int flagged_write(struct run *r, enum check_verdict dmarc, enum check_verdict filter);
 /* report.c */
 extern const char *const dmarc_result_names[];
 void report_results(const struct run *r, struct buf *out);

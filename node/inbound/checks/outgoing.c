@@ -74,11 +74,13 @@ static void author_judge(struct run *r)
 {
     struct check *k = r->check;
     bool is_spam = !r->filter.status && r->filter.answer.advice == FILTER_JUNK;
-    if ((author_verdict(r) != CHECK_TAKE || is_spam) && k->verdict == CHECK_TAKE)
+    enum check_verdict dmarc = author_verdict(r);
+    if ((dmarc != CHECK_TAKE || is_spam) && k->verdict == CHECK_TAKE)
         k->verdict = CHECK_JUNK;
     report_results(r, &k->results);
-    snprintf(k->summary, sizeof k->summary, "spf=%s dkim=%s dmarc=%s ", spf_result_names[r->spf_result], report_dkim(r),
-             dmarc_result_names[r->dmarc]);
+    int n = flagged_write(r, dmarc, is_spam ? CHECK_JUNK : CHECK_TAKE);
+    snprintf(k->summary + n, sizeof k->summary - (size_t)n, "spf=%s dkim=%s dmarc=%s ", spf_result_names[r->spf_result],
+             report_dkim(r), dmarc_result_names[r->dmarc]);
 }
 
 void step_decide_outgoing(struct run *r)

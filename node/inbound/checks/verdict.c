@@ -79,12 +79,32 @@ enum check_verdict author_verdict(struct run *r)
     return o == OBEY_MARK ? CHECK_TAKE : o == OBEY_JUNK ? CHECK_JUNK : wish;
 }
 
-static void summary_write(struct run *r)
+int flagged_write(struct run *r, enum check_verdict dmarc, enum check_verdict filter)
+{
+    const struct listing *listed = lists_strictest(r);
+    const struct {
+        const char *name;
+        enum check_verdict verdict;
+    } checks[] = {{"dmarc", dmarc},
+                  {"spoofing", r->spoofing},
+                  {"blocklist", listed ? listed->entry.verdict : CHECK_TAKE},
+                  {"filter", filter},
+                  {"milter", r->milters}};
+    struct check *k = r->check;
+    int n = 0;
+    for (size_t i = 0; i < sizeof checks / sizeof *checks && k->verdict == CHECK_JUNK; i++)
+        if (checks[i].verdict != CHECK_TAKE)
+            n += snprintf(k->summary + n, sizeof k->summary - (size_t)n, "%s%s", n ? "," : "flagged=", checks[i].name);
+    return n ? n + snprintf(k->summary + n, sizeof k->summary - (size_t)n, " ") : 0;
+}
+
+static void summary_write(struct run *r, enum check_verdict dmarc, enum check_verdict filter)
 {
     struct check *k = r->check;
     const char *score = r->filter.answer.score;
-    int n = snprintf(k->summary, sizeof k->summary, "spf=%s dkim=%s dmarc=%s", spf_result_names[r->spf_result],
-                     report_dkim(r), dmarc_result_names[r->dmarc]);
+    int n = flagged_write(r, dmarc, filter);
+    n += snprintf(k->summary + n, sizeof k->summary - (size_t)n, "spf=%s dkim=%s dmarc=%s",
+                  spf_result_names[r->spf_result], report_dkim(r), dmarc_result_names[r->dmarc]);
     if (r->spoofing != CHECK_TAKE)
         n += snprintf(k->summary + n, sizeof k->summary - (size_t)n, " spoofed=%.80s", r->spoofed);
     if (lists_strictest(r))
@@ -133,7 +153,7 @@ void step_decide(struct run *r)
         grey_refusal(k->refusal);
     }
     dmarc_result_count(r, author);
-    summary_write(r);
+    summary_write(r, dmarc, filter);
     log_event(LOG_INFO, "mail checked", LOG_S("id", k->id), LOG_S("client", k->client), LOG_S("from", k->sender),
               LOG_S("author", r->author), LOG_S("spf", spf_result_names[r->spf_result]), LOG_S("dkim", report_dkim(r)),
               LOG_S("dmarc", dmarc_result_names[r->dmarc]), LOG_S("wish", dmarc_wish_names[r->wish]),
