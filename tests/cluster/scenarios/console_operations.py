@@ -1,7 +1,10 @@
 """The console's screens for operating a cluster, in Chromium: health with drain and leader transfer, the queue, message trace, search
-and purge, deleted mail, backups and the audit log. Subjects and remote replies contain markup, which must stay text."""
+and purge, Junk and sender lists, deleted mail, backups, restore and download, and the audit log. Subjects and remote replies contain
+markup, which must stay text."""
 import json
+import os
 import re
+import zipfile
 
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap, Smtp
@@ -122,6 +125,105 @@ def purge_and_restore(page, node, users):
     check([inbox_size(node, user) for user in users] == [0, 1], "the message is not restored")
 
 
+def false_positives(page, node, user):
+    partner = "pat@partner.example"
+    node.ctl("sieve", "put", user, "junk", "-", "--activate", text='require "fileinto"; fileinto "Junk";')
+    client = Smtp(node, "lmtp")
+    for name in ("offer", "order", "reminder"):
+        client.send(partner, [user], f"From: Pat <{partner}>\r\nMessage-ID: <{name}@partner.example>\r\nSubject: {name} {MARKUP}\r\n\r\n".encode())
+    client.close()
+    before = inbox_size(node, user)
+
+    def entries():
+        return [(row["for"], row["sender"], row["action"]) for row in data(node, "sender", "list")["entries"]]
+
+    open_screen(page, "Junk mail")
+    see_as_text(page, MARKUP)
+    page.see("Filter rule")
+    page.click("button", f"Release offer {MARKUP} for {user}")
+    page.see("Released")
+    page.audit("junk")
+    page.click("button", f"Block or allow {partner}")
+    page.select("Applies to", "Everyone in example.sg")
+    page.audit("junk-sender")
+    page.click("button", "Save")
+    page.see("Saved the entry")
+    check(entries() == [("example.sg", partner, "allow")], entries())
+
+    open_screen(page, "Search and purge")
+    page.fill("Subject contains", "order")
+    page.click("button", "Search")
+    page.click("button", re.compile("^Release order"))
+    page.see("Released")
+    open_screen(page, "Message trace")
+    page.fill("Addresses, domain or Message-ID", "<reminder@partner.example>")
+    page.click("button", "Trace")
+    page.find("button", re.compile("^Release"))
+    page.audit("trace-junk")
+    page.click("button", re.compile("^Release"))
+    page.see("Released")
+    check(inbox_size(node, user) == before + 3, f"INBOX has {inbox_size(node, user)} messages, and had {before}")
+    page.click("button", f"Block or allow {partner}")
+    page.select("Action", "Block: refuse the mail")
+    page.select("Applies to", "Everyone in all domains")
+    page.click("button", "Save")
+    page.see_no("Block or allow the sender")
+
+    open_screen(page, "Blocked senders")
+    page.click("button", "Add a sender")
+    page.fill("Sender", "spam.example")
+    page.fill("Applies to", user)
+    page.fill("Comment", MARKUP)
+    page.click("button", "Save")
+    see_as_text(page, MARKUP)
+    page.audit("senders")
+    page.click("button", f"Change {partner} for Everyone")
+    page.select("Action", "Allow: keep it out of Junk")
+    page.click("button", "Save")
+    page.see_no(f"Change {partner} for")
+    page.click("button", f"Remove {partner} for example.sg")
+    page.click("button", "Remove", within="Other entries may still apply")
+    page.see("Removed the entry")
+    check(entries() == [("cluster", partner, "allow"), (user, "spam.example", "block")], entries())
+
+
+def restore_and_download(t, page, node, user):
+    client = Imap(node, user)
+    for name in ("Projects", "Projects/2026"):
+        client.do(f'CREATE "{name}"')
+        client.append(name, f"Subject: {name}\r\n\r\nText\r\n".encode())
+    node.ctl("backup", t.folder("folders"))
+    for name in ("Projects/2026", "Projects"):
+        client.do(f'DELETE "{name}"')
+    client.close()
+    page.open(f"{origin(node)}/admin/#/users/{user}/mail")
+    page.find("button", "Download mail")
+    page.audit("user-mail")
+    page.click("button", "Restore from a backup")
+    page.fill("Folder", "Projects")
+    page.click("button", "Restore")
+    page.see("Restored 2 messages")
+    page.audit("restore")
+    page.click("button", "Close")
+
+    downloads = t.folder("downloads")
+    page.ask("Browser.setDownloadBehavior", behavior="allow", downloadPath=downloads)
+    page.click("button", "Download mail")
+    page.run("""window.realFetch = fetch, window.fetch = async (...args) => {
+        const response = await realFetch(...args), whole = await response.blob();
+        return new Response(whole.slice(0, -30), response);
+    }, 0""")  # as a proxy that ends a broken response properly
+    page.click("button", "Download")
+    page.see("nothing was saved")
+    page.audit("download-failed")
+    page.run("window.fetch = realFetch, 0")
+    page.click("button", "Download")
+    wait_for(lambda: os.listdir(downloads) == [f"{user}.zip"], 60, lambda: f"downloaded: {os.listdir(downloads)}")
+    with zipfile.ZipFile(f"{downloads}/{user}.zip") as archive:
+        texts = [archive.read(name) for name in archive.namelist() if re.fullmatch(r"Projects/2026/.+", name)]
+    check(texts == [b"Subject: Projects/2026\r\n\r\nText\r\n"], texts)
+
+
 def records(t, page, node, admin):
     open_screen(page, "Message trace")
     page.fill("Addresses, domain or Message-ID", PHISHER)
@@ -143,6 +245,11 @@ def records(t, page, node, admin):
 
     open_screen(page, "Audit log")
     page.see(re.compile(re.escape(admin) + r"\s+node drain"))
+    page.see("domain add")
+    page.fill("Done by", admin)
+    page.click("button", "Filter")
+    page.see_no("domain add")
+    page.see("node drain")
     page.audit("audit")
 
 
@@ -160,6 +267,8 @@ def run(t):
     queue(t, page, node, users[0])
     purge_and_restore(page, node, users)
     records(t, page, node, users[0])
+    false_positives(page, node, users[1])
+    restore_and_download(t, page, node, users[1])
 
     open_screen(page, "Health")
     page.see("Clients connected")

@@ -142,6 +142,10 @@ def mail(api):
     check(api.call("undelete matching", purge=purge, subject="invoice")["restored"] == 1, "the purge is not undone")
     rows(api, "trace", "steps", what=[ANN])
     imap = Imap(api.node, ANN)
+    imap.append("Junk", message("offer", "pat@far.example", ANN))
+    uid = rows(api, "junk list", "mail", domain=DOMAIN)[0]["uid"]
+    api.call("junk release", user=ANN, uid=uid)
+    api.call("user download", address=ANN)
     rows(api, "session list", "sessions")
     api.call("session kick", who=ANN)
     imap.close()
@@ -208,6 +212,8 @@ def members(t, api, cluster):
     unused = f"127.0.0.1:{closed_port(api)}"
     api.node.ctl("backup", t.folder("backup"))
     rows(api, "backup status", "backups")
+    source = rows(api, "backup sources", "sources")[0]["source"]
+    api.call("user restore", user=ANN, source=source, point=rows(api, "backup points", "points", source=source)[0]["point"])
     api.call("settings set", name="certificates", value=f"imap.example.org terms=agreed directory=https://{unused}/")
     for operation in ("certificate list", "certificate renew", "status", "upgrade", "upgrade finalize", "verify"):
         api.call(operation)

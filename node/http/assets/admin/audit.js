@@ -29,10 +29,14 @@ export const auditScreen = {
     return page({ title: "Audit log", description: "Who changed what, through the console, the API or mailctl." },
       card({}, form({
         inline: true,
-        fields: [{ name: "what", label: "Address or command", type: "email", placeholder: "All" }, periodField("Recorded", "7d")],
+        fields: [
+          { name: "what", label: "Address or command", type: "email", placeholder: "All" },
+          { name: "who", label: "Done by", type: "email", placeholder: "Address or token:NAME" },
+          periodField("Recorded", "7d"),
+        ],
         submit: "Filter",
-        onSubmit({ what, since }) {
-          criteria = { what: what?.split(/\s+/), since };
+        onSubmit({ what, who, since }) {
+          criteria = { what: what?.split(/\s+/), who, since };
           return list.reload();
         },
       }), list));

@@ -44,7 +44,7 @@ export const backupsScreen = {
   id: "backups",
   title: "Backups",
   needs: "backup status",
-  render: () => page({ title: "Backups", description: "The latest backups, verifications and restore drills." },
+  render: () => page({ title: "Backups", description: "The latest backups, verifications and restore drills. To restore a user's folders, open the user's Mail tab." },
     loaded(async () => {
       const result = await call("backup status");
       return [notesOf(result), summary(result), Boolean(result.bucket) && bucketCard(result.bucket), card({}, table("Backups", [

@@ -10,8 +10,10 @@ import { directoryScreen } from "./directory.js";
 import { domainsScreen } from "./domains.js";
 import { healthScreen } from "./health.js";
 import { importScreen } from "./import.js";
+import { junkScreen } from "./junk.js";
 import { purgeScreen } from "./purge.js";
 import { queueScreen } from "./queue.js";
+import { sendersScreen } from "./senders.js";
 import { settingsScreen } from "./settings.js";
 import { traceScreen } from "./trace.js";
 import { usersScreen } from "./users.js";
@@ -23,7 +25,7 @@ start({
   groups: [
     { screens: [healthScreen] },
     { title: "Accounts", screens: [usersScreen, aliasesScreen, domainsScreen, importScreen, directoryScreen] },
-    { title: "Mail", screens: [queueScreen, traceScreen, deletedScreen, purgeScreen] },
+    { title: "Mail", screens: [queueScreen, traceScreen, junkScreen, sendersScreen, deletedScreen, purgeScreen] },
     { title: "System", screens: [backupsScreen, accessScreen, settingsScreen, auditScreen] },
   ],
 });

@@ -6,7 +6,9 @@ import { confirmAction } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
 import { count, time } from "../lib/format.js";
 import { form } from "../lib/forms.js";
+import { messageButtons } from "./junk.js";
 import { periodField } from "./periods.js";
+import { twoLines } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 
@@ -59,11 +61,10 @@ export const purgeScreen = {
       const title = found >= ROWS_MAX || result.after ? `The first ${count(found, "message")}` : count(found, "message");
       const actions = selective && can("mail purge") && button("Purge all matches", () => purge(criteria, results, signal), { kind: "danger" });
       fill(results, warningsOf(result), found === 0 ? empty("No message matches") : card({ title, actions }, table("Matching messages", [
-        { title: "User", cell: item => item.user },
-        { title: "Folder", cell: item => item.mailbox },
+        { title: "User", cell: item => twoLines(item.user, item.mailbox) },
         { title: "Received", cell: item => time(item.received_ms) },
-        { title: "From", cell: item => item.from },
-        { title: "Subject", cell: item => item.subject },
+        { title: "Message", cell: item => twoLines(item.subject, item.from) },
+        { title: "Actions", kind: "actions", cell: messageButtons },
       ], result.mail)));
     };
     return page({ title: "Search and purge", description: "A message must match all criteria. Each search is recorded in the audit log." },

@@ -1,11 +1,13 @@
 // Message trace: what happened to each message, as a timeline.
 
 import { call } from "../lib/api.js";
-import { card, empty, notesOf, page, stack } from "../lib/components.js";
+import { card, empty, notesOf, page, row, stack } from "../lib/components.js";
 import { fill, h } from "../lib/dom.js";
 import { time } from "../lib/format.js";
 import { form } from "../lib/forms.js";
+import { releaseButton } from "./junk.js";
 import { periodField } from "./periods.js";
+import { senderButton } from "./senders.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 
@@ -19,11 +21,23 @@ const TONES = {
  * @param {Data} step
  * @returns {HTMLElement}
  */
-function timelineItem({ step, address, what, time_ms: ms, node }) {
+function timelineItem({ step, address, what, time_ms: ms, node, id, junk }) {
   return h("li", { class: TONES[step] },
     h("p", {}, h("span", { class: "strong" }, step[0].toUpperCase() + step.slice(1)), " ", address),
     what && h("p", {}, what),
-    h("p", { class: "help" }, [time(ms, true), node].filter(Boolean).join(" · ")));
+    h("p", { class: "help" }, [time(ms, true), node].filter(Boolean).join(" · ")),
+    junk && row(releaseButton({ user: address, ...junk }, `${id} for ${address}`)));
+}
+
+/**
+ * @param {Data[]} steps of one message
+ * @returns {HTMLElement | false} for its envelope sender
+ */
+function senderAction(steps) {
+  const arrival = steps.find(({ step }) => step === "received" || step === "refused");
+  const users = steps.filter(({ step, address }) => step === "delivered" && address.includes("@")).map(({ address }) => address);
+  const unwanted = arrival?.step === "received" && !steps.some(step => step.junk);
+  return arrival !== undefined && senderButton(arrival.address, [...users, ...arrival.recipients ?? []], unwanted ? "block" : "allow");
 }
 
 /**
@@ -36,7 +50,7 @@ function timelines(steps) {
   for (const step of steps)
     messages.set(step.id, [...messages.get(step.id) ?? [], step]);
   return [...messages].reverse().map(([id, own]) =>
-    card({ title: id ? `Message ${id}` : "Other events" }, h("ol", { class: "timeline" }, own.map(timelineItem))));
+    card({ title: id ? `Message ${id}` : "Other events", actions: id && senderAction(own) }, h("ol", { class: "timeline" }, own.map(timelineItem))));
 }
 
 /** @type {import("../lib/shell.js").Screen} */

@@ -1,10 +1,12 @@
-// A user's page: forwarding, the out-of-office reply and shared mailboxes.
+// A user's page: forwarding, the out-of-office reply, shared mailboxes, restore and download.
 
 import { call, can } from "../lib/api.js";
 import { badge, button, card, columns, empty, facts, loaded, pagedTable, row } from "../lib/components.js";
 import { h } from "../lib/dom.js";
 import { href } from "../lib/shell.js";
-import { canAs, destroy, edit, stateBadge } from "./shared.js";
+import { downloadMail } from "./mail_download.js";
+import { restoreMail } from "./mail_restore.js";
+import { actionsCard, canAs, destroy, edit, stateBadge } from "./shared.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 /** @typedef {import("./shared.js").Reload} Reload */
@@ -148,9 +150,20 @@ function sharesCard(address) {
 }
 
 /**
+ * @param {string} address
+ * @returns {HTMLElement | false}
+ */
+function copiesCard(address) {
+  return actionsCard("Restore or download", [
+    can("user restore") && ["Bring back folders that are lost.", button("Restore from a backup", () => restoreMail(address), { small: true })],
+    can("user download") && ["Save all mail as a ZIP archive.", button("Download mail", () => downloadMail(address), { small: true })],
+  ]);
+}
+
+/**
  * @param {Data} user the result of "user show"
  * @returns {import("../lib/dom.js").Content}
  */
 export function mailTab(user) {
-  return [columns(forwardingCard(user.address), vacationCard(user)), sharesCard(user.address)];
+  return [columns(forwardingCard(user.address), vacationCard(user)), sharesCard(user.address), copiesCard(user.address)];
 }

@@ -24,6 +24,7 @@ const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a
  * @typedef {object} CallOptions
  * @property {(progress: Data) => void} [onProgress] asks for progress events
  * @property {AbortSignal} [signal]
+ * @property {(response: Response) => Promise<Data>} [read] makes the result of a successful response that is not JSON
  * @property {boolean} [readOnly] of `call`: with these arguments the operation only shows a setting, so it may be repeated
  * @property {() => Promise<void>} [precondition] of `call`: throws to prevent it, and runs again after re-authentication
  */
@@ -152,9 +153,10 @@ async function readEvents(stream, onEvent) {
  * @param {Data} args
  * @param {AbortSignal | undefined} signal
  * @param {(event: string, data: Data) => void} [onEvent]
+ * @param {CallOptions["read"]} [read]
  * @returns {Promise<Data>}
  */
-async function send(route, args, signal, onEvent) {
+async function send(route, args, signal, onEvent, read) {
   const { url, body } = encode(route, args);
   const headers = new Headers({ Accept: onEvent ? "text/event-stream" : "application/json" });
   if (body !== undefined)
@@ -165,6 +167,8 @@ async function send(route, args, signal, onEvent) {
     const response = await fetch(url, { method: route.method, headers, body, signal });
     if (!response.ok)
       throw problemOf(response.status, await response.json().catch(() => ({})));
+    if (read)
+      return await read(response);
     if (onEvent && response.body && response.headers.get("Content-Type")?.startsWith("text/event-stream"))
       return await readEvents(response.body, onEvent);
     return response.status === 204 ? {} : await response.json() ?? {};
@@ -191,13 +195,13 @@ function sleep(ms) {
  * @param {CallOptions} [options]
  * @returns {Promise<Data>}
  */
-export async function request(route, args = {}, { onProgress, signal } = {}) {
+export async function request(route, args = {}, { onProgress, signal, read } = {}) {
   // A node refuses a large body of an expired login without reading it, and a browser then reports only a broken connection.
   if (new Blob([encode(route, args).body ?? ""]).size > UNREAD_BODY_BYTES)
     await request({ method: "GET", path: "/session" }, {}, { signal });
   for (let attempt = 0; ; attempt++) {
     try {
-      return await send(route, args, signal, onProgress && ((_, data) => onProgress(data)));
+      return await send(route, args, signal, onProgress && ((_, data) => onProgress(data)), read);
     } catch (error) {
       const unreachable = error instanceof Problem && [0, 502, 504].includes(error.status);
       if (!unreachable || !isRead(route) || attempt === RETRY_DELAYS_MS.length)
