@@ -88,6 +88,18 @@ def pages(node, api, bob):
     client.logout()
 
 
+def bounded(node, api, bob):
+    """A page also ends when it has examined enough messages that do not match."""
+    client = Imap(node, bob)
+    client.select("Junk")
+    for _ in range(10):
+        client.do("COPY 1:* Junk")
+    client.append("Junk", message("last", "last"))
+    client.logout()
+    found = [[row["uid"] for row in page["mail"]] for page in api.pages("junk list", subject="last")]
+    check(found == [[], [2**18 + 1]], found)
+
+
 def run(t):
     dns = Dns({"partner.example": [("TXT", "v=spf1 ip4:127.0.0.1 -all")], "strict.example": [("TXT", "v=spf1 -all")],
                "_dmarc.strict.example": [("TXT", "v=DMARC1; p=quarantine")]})
@@ -98,9 +110,12 @@ def run(t):
     cluster = t.cluster(settings=[f"queue.resolvers={dns.address}", f"filter.rspamd=127.0.0.1:{port}"])
     node = cluster.nodes[0]
     node.ctl("settings", "set", "check.trusted", "none")
-    (ann, bob), (eve,) = cluster.add_users(2), cluster.add_users(1, "other.example")
+    cluster.add_users(2)
+    ann, bob, eve = cluster.add_users(1, "other.example")
     cluster.verify()  # every node has the setting and the users
     api = Api.with_token(node, "--role", "domain-administrator", "--domain", "example.sg", name="boss", strict=True)
     reasons(cluster, api, ann, bob, eve)
     release(cluster, api, companion, ann, eve)
     pages(node, api, bob)
+    if not t.quick:
+        bounded(node, api, bob)

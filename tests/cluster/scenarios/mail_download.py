@@ -10,7 +10,7 @@ from support.api import Api
 from support.cluster import Failure, check, wait_for
 from support.mail import Imap
 
-FOLDERS = {"INBOX": "INBOX", "a/b": "a/b", "a/..": "a/%2E%2E", "c:\\\\d": "c%3A%5Cd", "nul.txt": "%6Eul.txt", "&AOk-": "é"}
+FOLDERS = {"INBOX": "INBOX", "a/b": "a/b", "a/b.": "a/b%2E", "c:\\\\d": "c%3A%5Cd", "nul.txt": "%6Eul.txt", "&AOk-": "é"}
 
 
 def message(name, size=0):
@@ -93,7 +93,8 @@ def interrupted(node, api, user):
 def run(t):
     cluster = t.cluster(nodes=1)
     node = cluster.nodes[0]
-    (ann, bob), (eve,) = cluster.add_users(2), cluster.add_users(1, "other.example")
+    cluster.add_users(2)
+    ann, bob, eve = cluster.add_users(1, "other.example")
     api = Api.with_token(node, "--role", "domain-administrator", "--domain", "example.sg", name="boss")
     check(api.refused("user download", address=eve).status == 403, "another domain's mail is downloaded")
     check(api.refused("user download", address=ann, account=3).status == 422, "a parameter is accepted")

@@ -204,6 +204,8 @@ def storage(api):
         api.call("storage backup set", endpoint=url, region="here", bucket="mail", access_key="key", password="secret")
         api.node.ctl("storage", "backup", "run")
         check(api.call("storage backup status")["point"], "the backup is not shown")
+        point = rows(api, "backup points", "points", source="bucket")[0]["point"]
+        check(api.call("user restore", user=ANN, source="bucket", point=point)["present"], "the bucket lacks the user's mail")
         for verb in ("resume", "remove", "status"):
             api.call(f"storage backup {verb}")
 
