@@ -35,13 +35,12 @@ export function releaseButton(message, name) {
 
 /**
  * @param {Data} message a row of "mail search" or "junk list"
- * @returns {(HTMLElement | false)[]}
+ * @returns {HTMLElement}
  */
 export function messageButtons(message) {
-  return [
+  return row(
     message.in_junk && releaseButton(message, `${message.subject} for ${message.user}`),
-    senderButton(message.from_address, [message.user], message.in_junk ? "allow" : "block"),
-  ];
+    senderButton(message.from_address, [message.user], message.in_junk ? "allow" : "block"));
 }
 
 /**

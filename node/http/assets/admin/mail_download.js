@@ -68,6 +68,9 @@ export async function downloadMail(address) {
         const archive = await call("user download", { address }, { signal: canceled.signal, read: response => readArchive(response, show) });
         save(/** @type {Blob} */ (archive), `${address}.zip`);
         toast(`Downloaded ${bytes(archive.size)}.`);
+      } catch (error) {
+        if (!canceled.signal.aborted)
+          throw error;
       } finally {
         bar.hidden = true;
         fill(status);
