@@ -232,5 +232,6 @@ ADMIN_OPERATION(junk_list, 1524, search,
                 {"reasons", "WHY", ADMIN_JOINED},
                 {"from", "FROM", ADMIN_TEXT},
                 {"subject", "SUBJECT", ADMIN_TEXT}},
-    .route = {"GET", "/junk", "{mail:[{" FOUND_FIELDS ", reasons:[string], checks:string|null}], silent:[string], after?}"},
+    .route = {"POST", "/junk/search",
+              "{mail:[{" FOUND_FIELDS ", reasons:[string], checks:string|null}], silent:[string], after?}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN, .free = "from subject since until after"})
