@@ -152,7 +152,7 @@ static void directory_record_write(const struct zip_writer *z, struct buf *out)
     buf_put_u16(out, EXTRA_TIME_SIZE + (is_far ? EXTRA_ZIP64_SIZE : 0));
     buf_put_u16(out, 0); /* comment */
     buf_put_u32(out, 0); /* disk, internal attributes */
-    buf_put_u32(out, path.p[path.n - 1] == '/' ? 040700U << 16 | 0x10 : 0100600U << 16);
+    buf_put_u32(out, path.n && path.p[path.n - 1] == '/' ? 040700U << 16 | 0x10 : 0100600U << 16);
     buf_put_u32(out, capped(z->start, UINT32_MAX));
     buf_append_slice(out, path);
     extra_time_write(z, out);

@@ -130,7 +130,8 @@ def false_positives(page, node, user):
     node.ctl("sieve", "put", user, "junk", "-", "--activate", text='require "fileinto"; fileinto "Junk";')
     client = Smtp(node, "lmtp")
     for name in ("offer", "order", "reminder"):
-        client.send(partner, [user], f"From: Pat <{partner}>\r\nMessage-ID: <{name}@partner.example>\r\nSubject: {name} {MARKUP}\r\n\r\n".encode())
+        text = f"From: Pat <{partner}>\r\nMessage-ID: <{name}@partner.example>\r\nSubject: {name} {MARKUP}\r\n\r\n"
+        client.send(partner, [user], text.encode())
     client.close()
     before = inbox_size(node, user)
 
