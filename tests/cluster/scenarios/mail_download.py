@@ -1,11 +1,14 @@
 """The API's download of a user's mail, as Python's zipfile reads it: every byte, safe paths, and never complete after a failure."""
 import contextlib
+import hashlib
 import http.client
 import io
 import json
 import os
+import ssl
 import zipfile
 
+from scenarios.heal_body import damage, records
 from support.api import Api
 from support.cluster import Failure, check, wait_for
 from support.mail import Imap
@@ -61,6 +64,17 @@ def begun(api, user):
             yield response, response.read(100000)
 
 
+def expect_cut(response, start):
+    try:
+        response.read()
+    except http.client.IncompleteRead as e:
+        check(not zipfile.is_zipfile(io.BytesIO(start + e.partial)), "a part is taken for an archive")
+    except (ConnectionError, ssl.SSLError):
+        return
+    else:
+        raise Failure("a failed download looks complete")
+
+
 def interrupted(node, api, user):
     client, large, small = Imap(node, user), message("large", 1000000), message("small")
     client.append("INBOX", large)
@@ -79,15 +93,27 @@ def interrupted(node, api, user):
         pass
     expect_outcome(node, user, "the download was interrupted")
 
-    with begun(api, user) as (response, start):
-        node.ctl("token", "remove", "boss", "--yes")
-        try:
-            response.read()
-        except http.client.IncompleteRead as e:
-            check(not zipfile.is_zipfile(io.BytesIO(start + e.partial)), "a part is taken for an archive")
-        else:
-            raise Failure("the download of a revoked token is complete")
+    with begun(Api.with_token(node, "--role", "administrator", name="brief"), user) as (response, start):
+        node.ctl("token", "remove", "brief", "--yes")
+        expect_cut(response, start)
     expect_outcome(node, user, "the login or token has ended")
+
+
+def lost_body(node, api, user):
+    """Also: the node stops in good order during a download. Its restart empties the caches."""
+    client, text = Imap(node, user), message("lost", 400000)
+    client.append("Trash", text)
+    client.logout()
+    with begun(api, user) as (response, start):
+        node.stop()
+        expect_cut(response, start)
+    for place in records(node)[hashlib.sha256(text).digest()]:
+        damage(place, place[2], "middle")
+    node.start()
+    wait_for(node.ready, 60, "the node does not serve")
+    with begun(api, user) as (response, start):
+        expect_cut(response, start)
+    expect_outcome(node, user, "no reachable node has the body")
 
 
 def run(t):
@@ -95,8 +121,9 @@ def run(t):
     node = cluster.nodes[0]
     cluster.add_users(2)
     ann, bob, eve = cluster.add_users(1, "other.example")
-    api = Api.with_token(node, "--role", "domain-administrator", "--domain", "example.sg", name="boss")
+    api = Api.with_token(node, "--role", "domain-administrator", "--domain", "example.sg")
     check(api.refused("user download", address=eve).status == 403, "another domain's mail is downloaded")
     check(api.refused("user download", address=ann, account=3).status == 422, "a parameter is accepted")
     complete(node, api, ann)
     interrupted(node, api, bob)
+    lost_body(node, api, bob)
