@@ -28,9 +28,9 @@ static void sources_now(struct admin_call *c)
     for (size_t i = 0; i < json_array_size(directories); i++) {
         const json_t *record = json_array_get(directories, i);
         const char *node = backup_record_text(record, "node");
-        json_array_append_new(rows, json_pack("{s:s, s:s, s:b}", "source", backup_record_text(record, "folder"), "node",
-                                              node, "readable",
-                                              slice_eq(slice_str(node), slice_str(c->host->config->name))));
+        json_array_append_new(rows,
+                              json_pack("{s:s, s:s, s:b}", "source", backup_record_text(record, "folder"), "node", node,
+                                        "readable", slice_eq(slice_str(node), slice_str(c->host->config->name))));
     }
     json_decref(directories);
     admin_ok(c, json_pack("{s:o}", "sources", rows));

@@ -165,7 +165,8 @@ static void download_fail(struct sequence *s, int err, const char *why, const ch
     struct download *d = download_of(s);
     if (s->client.transfer && !d->is_ending && s->request->host->services->behind) {
         d->is_ending = true;
-        step_call(d, "end", json_pack("{s:s}", "error", err == ERR_CANCELED ? "the download was interrupted" : why), response_end);
+        step_call(d, "end", json_pack("{s:s}", "error", err == ERR_CANCELED ? "the download was interrupted" : why),
+                  response_end);
     } else if (d->is_streaming) {
         http_call_abort(s->request->call);
         sequence_end(s);

@@ -99,13 +99,13 @@ def interrupted(node, api, user):
     expect_outcome(node, user, "the login or token has ended")
 
 
-def lost_body(node, api, user):
-    """Also: the node stops in good order during a download. Its restart empties the caches."""
+def lost_body(t, node, api, user):
+    """Also: the node ends during a download. Its restart empties the caches."""
     client, text = Imap(node, user), message("lost", 400000)
     client.append("Trash", text)
     client.logout()
     with begun(api, user) as (response, start):
-        node.stop()
+        (node.kill if t.quick else node.stop)()  # a stop waits for the stalled connection
         expect_cut(response, start)
     for place in records(node)[hashlib.sha256(text).digest()]:
         damage(place, place[2], "middle")
@@ -126,4 +126,4 @@ def run(t):
     check(api.refused("user download", address=ann, account=3).status == 422, "a parameter is accepted")
     complete(node, api, ann)
     interrupted(node, api, bob)
-    lost_body(node, api, bob)
+    lost_body(t, node, api, bob)

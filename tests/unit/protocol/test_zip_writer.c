@@ -12,8 +12,8 @@
 static void test_paths(void **state)
 {
     static const char *const cases[][2] = {
-        {"Work/2026", "Work/2026/"}, {"../..", "%2E%2E/%2E%2E/"}, {"/etc", "_/etc/"},    {"", "_/"},
-        {"C:\\x", "C%3A%5Cx/"},      {"a. /b.", "a.%20/b%2E/"},   {"com1", "%63om1/"},   {"Contracts", "Contracts/"},
+        {"Work/2026", "Work/2026/"}, {"../..", "%2E%2E/%2E%2E/"}, {"/etc", "_/etc/"},  {"", "_/"},
+        {"C:\\x", "C%3A%5Cx/"},      {"a. /b.", "a.%20/b%2E/"},   {"com1", "%63om1/"}, {"Contracts", "Contracts/"},
         {"100%\n", "100%25%0A/"},
     };
     (void)state;
