@@ -1,5 +1,6 @@
 #include "node/node.h"
 
+#include "node/admin/accounts/leaver_timer.h"
 #include "node/cluster/problems.h"
 #include "base/clock.h"
 #include "node/tls/acme/acme.h"
@@ -115,6 +116,7 @@ struct node {
     struct admin *admin;
     struct admin_host admin_host;
     struct expiry_timer *expiry;
+    struct leaver_timer *leavers;
     struct http_mount api_mounts[API_MOUNT_N];
     struct http_server *http_server;
     struct http *http;
@@ -388,6 +390,7 @@ static void node_end(struct node *n)
     tiering_stop(&n->services); /* first: others may be waiting for the bucket */
     admin_close(&n->admin);
     expiry_timer_stop(&n->expiry);
+    leaver_timer_stop(&n->leavers);
     jobs_stop(n->jobs);
     backup_schedule_stop(n->backup_schedule);
     imports_stop(n->imports);
@@ -972,6 +975,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .tls = n->tls};
     n->admin_host = host;
     n->expiry = expiry_timer_start(&n->admin_host);
+    n->leavers = leaver_timer_start(&n->admin_host);
     questions_answerer_set(n->questions, QUESTION_DRAIN, admin_drain_answer, &n->admin_host);
     r = admin_listen(&host, c->admin_socket, &n->admin, e);
     if (r == 0)

@@ -2,6 +2,7 @@
 #include "node/auth/admission.h"
 
 #include "base/hash.h"
+#include "node/auth/account_kind.h"
 #include "node/auth/app_password.h"
 #include "node/auth/password_history.h"
 #include "node/auth/protocols.h"
@@ -10,9 +11,6 @@
 #include "node/auth/web_login.h"
 #include "node/directory/credential.h"
 #include "store/domain_limits.h"
-
-/* An internal setting that store_renew changes. */
-#define SETTING_RENEWED "renewed.time"
 
 /* ---- versions ---- */
 
@@ -93,7 +91,7 @@ uint64_t credential_version(struct store_view *v, const struct store_account *a,
 
 enum admission account_admit(struct store_view *v, const struct store_account *a, const char *protocol)
 {
-    if (!account_logs_in(a->state))
+    if (!account_logs_in(a->state) || account_kind_get(v, a->id) != KIND_USER)
         return DENIED_LOCKED;
     if (store_account_suspended(v, a->id))
         return DENIED_SUSPENDED;

@@ -9,7 +9,9 @@ struct web_login;
 
 /* Of an account, in decimal milliseconds since the epoch: OAuth tokens for it and links that it made are revoked up to then. */
 #define REVOKED_ATTRIBUTE "credentials.revoked"
-/* Earlier releases enforce neither that attribute, nor the makers of links and tokens, nor password_history.h. */
+/* An internal setting: the last recovery or restore of the cluster (store_renew), in decimal seconds. */
+#define SETTING_RENEWED "renewed.time"
+/* Earlier releases enforce neither REVOKED_ATTRIBUTE, nor the makers of links and tokens, nor password_history.h. */
 enum { STORE_FORMAT_ADMISSION = 4 };
 
 enum credential_kind {
@@ -45,7 +47,7 @@ struct credential {
 enum admission {
     ADMITTED,
     DENIED_NO_USER,
-    DENIED_LOCKED,
+    DENIED_LOCKED,     /* also a shared mailbox or a leaver */
     DENIED_SUPERSEDED, /* the password or the provider that it rests on has changed */
     DENIED_REVOKED,
     DENIED_EXPIRED,

@@ -1,6 +1,7 @@
 #include "node/directory/directory.h"
 
 #include "node/directory/credential.h"
+#include "node/directory/old_login.h"
 #include "node/runtime/address.h"
 #include "node/settings/settings.h"
 #include "store/attributes.h"
@@ -37,7 +38,11 @@ int directory_login_find(struct store_view *v, char *name, size_t size, struct s
 {
     default_domain_append(v, name, size);
     spelling_unify(v, name, size);
-    return store_account_find(v, slice_str(name), account_r);
+    int rc = store_account_find(v, slice_str(name), account_r);
+    if (rc != ERR_NOTFOUND || !old_login_find(v, slice_str(name), account_r, NULL) || account_r->address.n >= size)
+        return rc;
+    snprintf(name, size, "%.*s", (int)account_r->address.n, (const char *)account_r->address.p);
+    return 0;
 }
 
 enum resolve directory_resolve(struct store_view *v, struct slice address, uint64_t *accounts_r, unsigned max,

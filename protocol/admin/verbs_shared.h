@@ -32,6 +32,13 @@
     {"ca", ADMIN_STRING, .inner = true, .empty_ok = true, .help = "the contents of --ca-file"}, \
     {"virtual_host", ADMIN_BOOL, .help = "address the bucket as BUCKET.HOST"}, \
     {"path_style", ADMIN_BOOL, .help = "address the bucket as HOST/BUCKET (the default)"}
+#define SHARE_OPTIONS \
+    {"send_as", ADMIN_BOOL, .help = "let the members send from the shared address"}, \
+    {"read_only", ADMIN_BOOL, .help = "give read-only access"}, \
+    {"common_seen", ADMIN_BOOL, .help = "share the read status among all members"}
+#define SHARE_COLUMNS \
+    {{"address", "MAILBOXES OF", ADMIN_TEXT}, {"member", "MEMBER", ADMIN_TEXT}, {"may", "MAY", ADMIN_TEXT}, \
+     {"send_as", "SENDS AS IT", ADMIN_TEXT}, {"seen", "SEEN", ADMIN_TEXT}}
 #define SIEVE_OWNER_HELP "a user's address, a domain, or `cluster`"
 #define ROLE_CHOICES .choices = "administrator domain-administrator helpdesk auditor"
 #define ROLE_DOMAINS_ARG {"domain", ADMIN_LIST, .help = "confine the role to this domain; can be given up to 16 times"}
@@ -57,7 +64,11 @@
 #define BUCKET_FIELDS "enabled:bool, " BUCKET_PLACE_FIELDS
 #define LIMITS_FIELDS "quota:int, user_quota:int, max_users:int, rate:int"
 #define REMAINING_FIELDS "remaining:[{kind, name, id?:int}]|null"
-#define USER_ROW_FIELDS USER_FIELDS ", name, state, messages:int, used:int, quota:int, created_ms:int, last_login_ms:int|null"
+#define USER_ROW_FIELDS USER_FIELDS ", name, kind, state, messages:int, used:int, quota:int, created_ms:int, last_login_ms:int|null"
+#define SHARES_FIELDS "shares:[{address, member, may, send_as:bool, seen}]"
+#define LEAVER_FIELDS \
+    "leaver?:{state, since_ms:int, forwards:bool, replies:bool, until_ms:int|null, delete_ms:int|null, " \
+    "deletion_waits_for:string|null, export:bool, exported_ms:int|null, handed_to:[string], lists:[string]}"
 #define MESSAGE_FIELDS "mailbox, received_ms:int, size:int, from, subject, message_id"
 #define GRANT_FIELDS "role, domains:[string]|null"
 

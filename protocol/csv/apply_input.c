@@ -7,6 +7,14 @@
 
 #include <ctype.h>
 
+static bool is_empty(struct slice text)
+{
+    for (struct csv_cursor at = {text, 1}; at.rest.n > 0;)
+        if (invisible_trim(csv_line_take(&at)).n > 0)
+            return false;
+    return true;
+}
+
 static bool is_json(struct slice text)
 {
     for (struct csv_cursor at = {text, 1}; at.rest.n > 0;) {
@@ -57,6 +65,8 @@ static const char *row_problem(const struct csv_row *row)
         return "the alias has no targets";
     if (v[CSV_TARGETS] && ((v[CSV_USER] && v[CSV_ALIAS]) || v[CSV_PASSWORD] || v[CSV_HASH] || v[CSV_QUOTA]))
         return "a row with targets is an alias, and cannot also have a user, password, hash or quota";
+    if (v[CSV_TARGETS] && v[CSV_ALIASES])
+        return "a row with targets is an alias, and cannot also have aliases";
     if (v[CSV_PASSWORD] && looks_hashed(v[CSV_PASSWORD]))
         return "the password looks like a password hash: name the column \"hash\"";
     return NULL;
@@ -94,13 +104,39 @@ static void string_write(const char *text, struct buf *out)
     buf_append_byte(out, '"');
 }
 
+/* The keys of an object that has some, as an array. */
+static void set_write(json_t *set, struct buf *out)
+{
+    char before = '[';
+
+    for (void *at = json_object_iter(set); at; at = json_object_iter_next(set, at), before = ',') {
+        buf_append_byte(out, (uint8_t)before);
+        string_write(json_object_iter_key(at), out);
+    }
+    buf_append_byte(out, ']');
+}
+
+static void aliases_write(const char *list, struct buf *out)
+{
+    json_t *aliases = json_object();
+
+    targets_add(aliases, list);
+    if (json_object_size(aliases) > 0) {
+        buf_append_str(out, ",\"aliases\":");
+        set_write(aliases, out);
+    }
+    json_decref(aliases);
+}
+
 static void user_write(const struct csv_row *row, struct buf *out)
 {
     for (enum csv_key key = CSV_USER; key < CSV_KEYS; key++)
-        if (row->value[key]) {
+        if (row->value[key] && key != CSV_ALIASES) {
             buf_printf(out, "%c\"%s\":", key == CSV_USER ? '{' : ',', csv_key_name(key));
             string_write(row->value[key], out);
         }
+    if (row->value[CSV_ALIASES])
+        aliases_write(row->value[CSV_ALIASES], out);
     if (row->name) {
         buf_append_str(out, ",\"name\":");
         string_write(row->name, out);
@@ -111,18 +147,13 @@ static void user_write(const struct csv_row *row, struct buf *out)
 /* Writes the targets of all rows of an alias on its first row, and empties the set for the others. */
 static void alias_write(const char *alias, json_t *targets, struct buf *out)
 {
-    char before = '[';
-
     if (json_object_size(targets) == 0)
         return;
     buf_append_str(out, "{\"alias\":");
     string_write(alias, out);
     buf_append_str(out, ",\"targets\":");
-    for (void *at = json_object_iter(targets); at; at = json_object_iter_next(targets, at), before = ',') {
-        buf_append_byte(out, (uint8_t)before);
-        string_write(json_object_iter_key(at), out);
-    }
-    buf_append_str(out, "]}");
+    set_write(targets, out);
+    buf_append_byte(out, '}');
     json_object_clear(targets);
 }
 
@@ -159,6 +190,8 @@ static void rows_write(const struct csv_table *t, json_t *aliases, struct buf *o
 
 int apply_input_convert(struct buf *text, json_t *notes, struct err_detail *e)
 {
+    if (is_empty(buf_slice(text)))
+        return err_set(e, ERR_INVALID, "the file is empty");
     if (is_json(buf_slice(text))) {
         cr_lines_convert(text);
         return text_utf8_check(buf_slice(text), e);

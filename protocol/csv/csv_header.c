@@ -25,13 +25,14 @@ static const struct {
                       true, true},
     [CSV_HASH] = {"hash passwordhash hashedpassword encryptedpassword", true, true},
     [CSV_QUOTA] = {"quota mailquota mailboxquota storagequota quotalimit storagelimit", true, true},
+    [CSV_ALIASES] = {"aliases emailaliases mailaliases aliasaddresses", false, true},
     [CSV_HASH_FUNCTION] = {"passwordhashfunction hashfunction", true, true},
 };
 
 const char *csv_key_name(enum csv_key key)
 {
-    static const char *const names[CSV_KEYS] = {"user",     "alias", "targets", "from",         "login",
-                                                "password", "hash",  "quota",   "hash function"};
+    static const char *const names[CSV_KEYS] = {"user",     "alias", "targets", "from",    "login",
+                                                "password", "hash",  "quota",   "aliases", "hash function"};
     return names[key];
 }
 

@@ -16,6 +16,7 @@ enum csv_key {
     CSV_PASSWORD,
     CSV_HASH,
     CSV_QUOTA,
+    CSV_ALIASES,       /* further addresses of the user */
     CSV_HASH_FUNCTION, /* Google Workspace: the password column holds a hash of this kind */
     CSV_KEYS,
     CSV_IGNORED = CSV_KEYS

@@ -3,13 +3,13 @@
 #include "node/admin/access/credentials.h"
 #include "node/admin/access/link_record.h"
 #include "node/admin/accounts/link_url.h"
+#include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/domains/hosted.h"
 #include "node/admin/roles/roles.h"
 #include "node/auth/admission.h"
-#include "node/auth/password.h"
 #include "protocol/admin/display_name.h"
 
 enum { HOUR_MS = 3600 * 1000, LIFETIME_MAX_DAYS = 30 };
@@ -123,15 +123,12 @@ static void invite_link_make(struct admin_call *c)
 /* The user gets a valid hash of a password that nobody knows. */
 static void invited_user_add(struct admin_call *c, struct slice name)
 {
-    uint8_t password[32];
     Merlion__Attribute attribute = MERLION__ATTRIBUTE__INIT;
     Merlion__Attribute *attributes = &attribute;
     COMMAND(UserAdd, user_add, USER_ADD);
     if (!text_check_argument(c, "address") || !admin_new_user_quota(c, &op.quota_bytes))
         return;
-    random_bytes(password, sizeof password);
-    ENSURE(password_hash_random(slice_make(password, sizeof password), c->password) == 0);
-    mem_wipe(password, sizeof password);
+    user_password_randomize(c);
     attribute.name = (ProtobufCBinaryData){strlen(DISPLAY_NAME_ATTRIBUTE), (uint8_t *)DISPLAY_NAME_ATTRIBUTE};
     attribute.value = (ProtobufCBinaryData){name.n, (uint8_t *)name.p};
     op.attributes = &attributes;

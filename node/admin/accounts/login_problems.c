@@ -4,6 +4,7 @@
 #include "node/admin/access/link_record.h"
 #include "node/admin/accounts/user_row.h"
 #include "node/admin/directory/directory_sync.h"
+#include "node/auth/account_kind.h"
 #include "node/auth/app_password.h"
 #include "node/auth/lockout.h"
 #include "node/auth/protocols.h"
@@ -91,16 +92,27 @@ static void second_factor_check(const struct subject *s)
                     "user totp show");
 }
 
+static void user_check(const struct subject *s)
+{
+    account_check(s);
+    mail_check(s);
+    second_factor_check(s);
+    if (account_password_kind(s->v, s->a) == CREDENTIAL_DIRECTORY_PASSWORD)
+        directory_check(s);
+    else if (link_invitation_is_unused(s->v, s->a) && user_last_login(s->v, s->a->id) == 0)
+        problem_add(s, "invited", "The user has not chosen a password with the invitation yet.", "user invite");
+}
+
 void login_problems_show(const struct admin_call *c, struct store_view *v, const struct store_account *a, json_t *data)
 {
     const struct subject s = {v, a, replication_clock_ms(c->host->services->replication), json_array(), json_array()};
-    account_check(&s);
-    mail_check(&s);
-    second_factor_check(&s);
-    if (account_password_kind(v, a) == CREDENTIAL_DIRECTORY_PASSWORD)
-        directory_check(&s);
-    else if (link_invitation_is_unused(v, a) && user_last_login(v, a->id) == 0)
-        problem_add(&s, "invited", "The user has not chosen a password with the invitation yet.", "user invite");
+    enum account_kind kind = account_kind_get(v, a->id);
+    if (kind == KIND_SHARED)
+        problem_add(&s, "shared-mailbox", "Nobody can log in to a shared mailbox.", "share list");
+    else if (kind == KIND_LEAVER)
+        problem_add(&s, "leaver", "The user has left, and cannot log in.", "user reinstate");
+    else
+        user_check(&s);
     json_object_set_new(data, "login_problems", s.problems);
     if (json_array_size(s.notes))
         json_object_set(data, "notes", s.notes);

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-enum { MEMBERS_MAX = 101 }; /* more than one command takes: the state refuses them */
+enum { MEMBERS_MAX = SHARE_MEMBERS_AT_ONCE + 1 }; /* more than one command takes: the state refuses them */
 
 /* All but giving rights to others. Whose \Seen is everybody's may not change it by reading. */
 uint32_t share_rights(bool read_only, bool common_seen)
@@ -51,8 +51,8 @@ static void share_propose(struct admin_call *c, bool end)
     op.rights = end ? 0 : share_rights(admin_arg_bool(&c->request, "read_only"), op.common_seen);
     admin_propose(c, &command, "address",
                   end ? "see: mailctl share list"
-                      : "specify users by their full addresses (mailctl user list); create a new team account first, "
-                        "with mailctl user add");
+                      : "specify users by their full addresses (mailctl user list); create a new shared mailbox "
+                        "with mailctl share create");
 }
 
 /* ---- lists ---- */
@@ -168,8 +168,9 @@ static void share_changed(struct admin_call *c, json_t *data)
     store_view_close(&v);
 }
 
-static void share_add(struct admin_call *c)
+void share_members_add(struct admin_call *c)
 {
+    c->audit.more_follows = false;
     c->after = share_changed;
     share_propose(c, false);
 }
@@ -231,12 +232,7 @@ static void share_remove(struct admin_call *c)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-#define SHARE_COLUMNS \
-    {{"address", "MAILBOXES OF", ADMIN_TEXT}, {"member", "MEMBER", ADMIN_TEXT}, {"may", "MAY", ADMIN_TEXT}, \
-     {"send_as", "SENDS AS IT", ADMIN_TEXT}, {"seen", "SEEN", ADMIN_TEXT}}
-#define SHARES_FIELDS "shares:[{address, member, may, send_as:bool, seen}]"
-
-ADMIN_OPERATION(share_add, 930, share_add,
+ADMIN_OPERATION(share_add, 930, share_members_add,
     .name = "share add",
     .summary = "Share a user's mailboxes with other users",
     .about = "Members see the mailboxes next to their own, as `Shared/info@example.org/INBOX`, including mailboxes "
@@ -246,16 +242,13 @@ ADMIN_OPERATION(share_add, 930, share_add,
              "as read.\n\n"
              "With --send-as, members can send from the shared address, and a copy of each such message is saved in "
              "the shared Sent mailbox.\n\n"
-             "The address must be a user: create it with `mailctl user add`. Members do not need its password, so you "
-             "can lock it with `mailctl user lock`.",
+             "The address is that of a user, or of a shared mailbox from `mailctl share create`.",
     .manual = "guide/shared-mailboxes.md",
     .examples = "mailctl share add info@example.org ann@example.org bob@example.org --send-as\n"
                 "mailctl share add info@example.org eve@example.org --read-only\n",
     .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user whose mailboxes are shared"},
              {"members", ADMIN_LIST, REQUIRED, .idn = true, .help = "users who get access"},
-             {"send_as", ADMIN_BOOL, .help = "let the members send from the shared address"},
-             {"read_only", ADMIN_BOOL, .help = "give read-only access"},
-             {"common_seen", ADMIN_BOOL, .help = "share the read status among all members"}},
+             SHARE_OPTIONS},
     .rows = "shares",
     .columns = SHARE_COLUMNS,
     .route = {"POST", "/shares", "{" USER_FIELDS ", send_as?:bool, " SHARES_FIELDS "}"},

@@ -1,10 +1,12 @@
 /* mailctl user credentials list, and what other commands say and do about these credentials. Main loop. */
 #include "node/admin/accounts/user_credentials.h"
 
+#include "base/hash.h"
 #include "node/admin/access/credentials.h"
 #include "node/admin/common/mail.h"
 #include "node/auth/admission.h"
 #include "node/auth/app_password.h"
+#include "node/auth/password.h"
 
 #include <inttypes.h>
 
@@ -161,6 +163,14 @@ bool user_credentials_remain(const struct admin_call *c, struct store_view *v, u
     app_passwords_get(v, account, &list);
     struct token_search tokens = {.v = v, .maker = account, .expired_too = true};
     return list.n > 0 || (manages_tokens(c) && tokens_search(c, tokens) > 0);
+}
+
+void user_password_randomize(struct admin_call *c)
+{
+    uint8_t password[32];
+    random_bytes(password, sizeof password);
+    ENSURE(password_hash_random(slice_make(password, sizeof password), c->password) == 0);
+    mem_wipe(password, sizeof password);
 }
 
 /* ---- user credentials list ---- */

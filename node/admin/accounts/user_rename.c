@@ -8,8 +8,10 @@
 #include "node/admin/common/rename.h"
 #include "node/admin/directory/directory_sync.h"
 #include "node/admin/logins/session.h"
+#include "node/admin/roles/roles.h"
 #include "node/auth/session_credential.h"
 #include "node/directory/address_tenure.h"
+#include "node/directory/old_login.h"
 #include "node/runtime/proposal.h"
 #include "store/domains.h"
 
@@ -17,6 +19,9 @@ _Static_assert((int)REFERRERS_MAX <= (int)RENAME_REFERRERS_MAX, "all that are fo
 
 /* The result of the first search is kept with the arguments, which are freed however the call ends. */
 #define REFERRERS "referrers"
+/* The same for the members of struct old_login. */
+#define LOGIN_UNTIL "login_until_ms"
+#define LOGIN_SINCE "login_since_s"
 
 static const char *member(const json_t *referrer, const char *key)
 {
@@ -64,8 +69,10 @@ static void report(struct admin_call *c, json_t *remaining)
     const char *old = rename_argument(c, "old");
     bool alias = !admin_arg_bool(&c->request, "no_alias");
     json_object_update_new(c->answer, json_pack("{s:s, s:b}", "new", rename_argument(c, "new"), "alias", alias));
-    rename_note(c->answer, json_sprintf("The login name is now %s. %s is %s.", rename_argument(c, "new"), old,
-                                        alias ? "an alias" : "no longer an address"));
+    rename_note(c->answer,
+                json_sprintf("The login name is now %s. %s is %s%s.", rename_argument(c, "new"), old,
+                             alias ? "an alias" : "no longer an address",
+                             json_object_get(c->answer, LOGIN_UNTIL) ? ", and logs in for the chosen time" : ""));
     members_note(c);
     rename_remaining(c, remaining, old);
     admin_confirm_on_all(c);
@@ -119,11 +126,76 @@ static void forward_next(struct forwards *f)
     mem_free(f);
 }
 
-static void renamed(struct admin_call *c)
+static void forwards_begin(struct admin_call *c)
 {
     struct forwards *f = mem_zalloc(sizeof *f);
     f->call = c;
     forward_next(f);
+}
+
+/* ---- logins with the old address ---- */
+
+static int64_t kept_number(const struct admin_call *c, const char *key)
+{
+    return json_integer_value(json_object_get(c->request.args, key));
+}
+
+/* False: the call has failed. */
+static bool keep_login_check(struct admin_call *c)
+{
+    int64_t until_ms = 0;
+    if (!admin_arg_given(&c->request, "keep_login"))
+        return true;
+    if (!admin_format_available(c, STORE_FORMAT_OLD_LOGIN) ||
+        !admin_end_from_call(c, "keep_login", replication_clock_ms(c->host->services->replication), &until_ms))
+        return false;
+    if (until_ms == 0 || admin_arg_bool(&c->request, "no_alias")) {
+        admin_fail(c, ERR_INVALID, "see: mailctl user rename --help",
+                   "the old address can log in only for a limited time, and only if it stays as an alias");
+        return false;
+    }
+    json_object_set_new(c->request.args, LOGIN_UNTIL, json_integer(until_ms));
+    return true;
+}
+
+struct login_keeping {
+    struct proposal proposal;
+    struct admin_call *call;
+};
+
+static void login_kept(struct proposal *p, int status, const Merlion__Result *result)
+{
+    struct login_keeping *k = container_of(p, struct login_keeping, proposal);
+    struct admin_call *c = k->call;
+    (void)result;
+    mem_free(k);
+    if (status) {
+        json_decref(c->answer);
+        admin_fail(c, status, "run: mailctl user old-login OLD --until TIME",
+                   "the user was renamed, but the old address may not be able to log in: %s", err_text(status));
+        return;
+    }
+    json_object_set(c->answer, LOGIN_UNTIL, json_object_get(c->request.args, LOGIN_UNTIL));
+    forwards_begin(c);
+}
+
+/* The permission belongs to the alias, which exists only now. */
+static void renamed(struct admin_call *c)
+{
+    struct arena a = {0};
+    Merlion__Command command;
+    const struct old_login login = {.account = (uint64_t)json_integer_value(json_object_get(c->answer, "id")),
+                                    .until_ms = kept_number(c, LOGIN_UNTIL),
+                                    .since_s = kept_number(c, LOGIN_SINCE)};
+    if (login.until_ms == 0 || !admin_is_member(c->host)) {
+        forwards_begin(c);
+        return;
+    }
+    struct login_keeping *k = mem_zalloc(sizeof *k);
+    k->call = c;
+    old_login_change(&a, attributes_command(&a, &command), slice_str(rename_argument(c, "old")), &login);
+    proposal_send(&k->proposal, c->host->services->replication, &c->host->loop->queue, &command, 0, login_kept);
+    arena_close(&a);
 }
 
 /* ---- the command ---- */
@@ -190,6 +262,8 @@ static void rename_prepare(struct admin_call *c, json_t *referrers)
     bool valid = store_account_find(v, slice_str(rename_argument(c, "old")), &account) == 0 && is_destination(v, to);
     bool leaves = valid && !slice_eq(domain_of(account.address), domain_of(to));
     bool escapes = leaves && account_uses_directory(v, &account, NULL);
+    if (valid)
+        json_object_set_new(c->request.args, LOGIN_SINCE, json_integer(address_tenure_start(v, &account)));
     store_view_close(&v);
     if (escapes) {
         admin_fail(c, ERR_CONFLICT,
@@ -216,7 +290,7 @@ static json_t *referrers_of_old(const struct admin_call *c)
 
 static void rename_now(struct admin_call *c)
 {
-    if (rename_allowed(c, "new"))
+    if (rename_allowed(c, "new") && keep_login_check(c))
         rename_scan(c, referrers_of_old, rename_prepare);
 }
 
@@ -232,18 +306,21 @@ ADMIN_OPERATION(user_rename, 360, user_rename,
     .name = "user rename",
     .summary = "Change a user's address",
     .about = "Takes effect at once, also into another local domain. Mail, UIDs, password, shares, rules and a legal hold "
-             "stay. The user's sessions are closed, and the login name is the new address.\n\n"
+             "stay. The user's sessions are closed, and the login name is the new address. With --keep-login, "
+             "the old one logs in too, so that devices keep working; see `mailctl user old-login`.\n\n"
              "The old address becomes an alias of the new one. The new address must be free, or an alias with this "
              "user as its only target.\n\n"
              "Aliases, catch-alls, forwards and settings that point to the old address follow. The output names what "
              "still refers to it, such as Sieve scripts.",
     .manual = "guide/users-and-quotas.md",
-    .examples = "mailctl user rename ann@example.org ann.lee@example.org\n"
+    .examples = "mailctl user rename ann@example.org ann.lee@example.org --keep-login 30d\n"
                 "mailctl user rename bob@example.org bob@example.com --no-alias\n",
     .args = {{"old", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's address"},
              {"new", ADMIN_STRING, REQUIRED, .idn = true, .help = "the new address, in a local domain"},
-             {"no_alias", ADMIN_BOOL, .help = "do not keep the old address as an alias"}},
+             {"no_alias", ADMIN_BOOL, .help = "do not keep the old address as an alias"},
+             {"keep_login", ADMIN_STRING,
+              .help = "let the old address log in for a duration (30d), through a day (2027-01-31), or until a time (UTC)"}},
     .done = "Renamed %s.\n",
-    .route = {"POST", "/users/{old}/rename", "{old, new, id:int, alias:bool, " REMAINING_FIELDS ", " UNREACHED "}"},
+    .route = {"POST", "/users/{old}/rename", "{old, new, id:int, alias:bool, login_until_ms?:int, " REMAINING_FIELDS ", " UNREACHED "}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("old", ADDRESS), ARG("new", ADDRESS)),
-               .free = "no_alias"})
+               .free = "no_alias keep_login"})

@@ -4,11 +4,12 @@
  *
  * Each step is one command, and the state decides which comes next. So a call can be repeated after any failure, and what a thief
  * changes meanwhile is undone too. `user credentials revoke` has only the second step. */
-#include "base/hash.h"
 #include "node/admin/access/link_record.h"
 #include "node/admin/access/role_grant.h"
+#include "node/admin/accounts/old_login.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"
+#include "node/admin/common/commands.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/directory/directory_sync.h"
 #include "node/admin/logins/session.h"
@@ -16,7 +17,6 @@
 #include "node/admin/sieve/forward.h"
 #include "node/admin/transport.h"
 #include "node/auth/admission.h"
-#include "node/auth/password.h"
 #include "node/auth/password_history_write.h"
 #include "node/auth/second_factor.h"
 #include "node/auth/totp_state.h"
@@ -191,24 +191,12 @@ static void queue_hold(struct admin_call *c)
 
 /* ---- the commands of the other steps ---- */
 
-static Merlion__Command *command_new(struct arena *arena, Merlion__Command__OpCase op)
-{
-    Merlion__Command *command = arena_alloc(arena, sizeof *command);
-    merlion__command__init(command);
-    command->op_case = op;
-    return command;
-}
-
 /* A directory user's local hash is replaced too, because it applies again when the directory is removed. */
 static Merlion__Command *lock_command(struct admin_call *c, struct arena *arena, const struct store_account *a)
 {
-    Merlion__Command *command = command_new(arena, MERLION__COMMAND__OP_USER_SET);
-    Merlion__UserSet *op = command->user_set = arena_alloc(arena, sizeof *op);
-    merlion__user_set__init(op);
-    op->address = arg(c, "address");
-    op->password = c->password;
-    op->has_locked = op->locked = true;
-    op->keep_mail = a->state != ACCOUNT_LOCKED;
+    enum account_state state = a->state == ACCOUNT_LOCKED ? ACCOUNT_LOCKED : ACCOUNT_NO_LOGIN;
+    Merlion__Command *command = state_command(arena, a->address, state);
+    command->user_set->password = c->password;
     return command;
 }
 
@@ -225,19 +213,6 @@ static Merlion__Command *revoke_command(struct admin_call *c, struct store_view 
         attributes_command_add(arena, set, owner_account(a->id), slice_str(names[i]), SLICE_LITERAL(""));
     if (account_password_kind(v, a) == CREDENTIAL_DIRECTORY_PASSWORD && store_view_format(v) >= STORE_FORMAT_ADMISSION)
         password_history_end(v, arena, set, a->id);
-    return command;
-}
-
-/* Any script, because a rule that hides or discards mail serves a thief as well as a redirect does. */
-static Merlion__Command *deactivate_command(struct arena *arena, uint64_t account)
-{
-    Merlion__Command *command = command_new(arena, MERLION__COMMAND__OP_SCRIPT_ACTIVATE);
-    Merlion__ScriptActivate *op = command->script_activate = arena_alloc(arena, sizeof *op);
-    merlion__script_activate__init(op);
-    op->owner = arena_alloc(arena, sizeof *op->owner);
-    merlion__script_owner__init(op->owner);
-    op->owner->account = account;
-    op->role = MERLION__SCRIPT_ROLE__SCRIPT_ACTIVE;
     return command;
 }
 
@@ -272,7 +247,8 @@ static Merlion__Command *command_next(struct admin_call *c, struct store_view *v
     sieve_get(v, a->id, &sieve);
     if (sieve.forward)
         return forward_command(arena, a->id, &(struct store_forward){0});
-    return sieve.active.version ? deactivate_command(arena, a->id) : NULL;
+    /* Any script, because a rule that hides or discards mail serves a thief as well as a redirect does. */
+    return sieve.active.version ? script_activate_command(arena, a->id, "") : NULL;
 }
 
 static void step(struct admin_call *c, bool revoked)
@@ -324,10 +300,8 @@ static void revoke_begin(struct admin_call *c)
 /* The directory sync must not lift this lock. */
 static void secure_synced(struct admin_call *c)
 {
-    uint8_t password[32];
-    random_bytes(password, sizeof password);
-    ENSURE(password_hash_random(slice_make(password, sizeof password), c->password) == 0);
-    mem_wipe(password, sizeof password);
+    admin_old_login_follow(c);
+    user_password_randomize(c);
     admin_directory_lock_take(c, start);
 }
 
@@ -368,7 +342,8 @@ ADMIN_OPERATION(user_secure, 475, secure_begin,
              "and no script is deleted, and the account keeps receiving mail.\n\n"
              "The output says what was done, and what is left to do before `mailctl user unlock` (JSON: `todo`), such "
              "as changing the password in a directory or at an OpenID provider.\n\n"
-             "If the command fails or is interrupted, run it again on any node.",
+             "An old address that still logs in after a rename stands for its user. If the command fails or is "
+             "interrupted, run it again on any node.",
     .manual = "guide/security.md",
     .examples = "mailctl user secure ann@example.org\n",
     .args = {ADDRESS_ARG},

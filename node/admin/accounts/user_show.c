@@ -1,5 +1,6 @@
 /* mailctl user show, and the row of a user in lists. Main loop. */
 #include "node/admin/access/access.h"
+#include "node/admin/accounts/leaver_record.h"
 #include "node/admin/accounts/login_problems.h"
 #include "node/admin/accounts/user_row.h"
 #include "node/admin/common/account_fields.h"
@@ -26,11 +27,11 @@ json_t *user_row(struct store_view *v, const struct store_account *a)
     struct slice name;
     uint64_t last_login = user_last_login(v, a->id);
     (void)store_attribute_get(v, owner_account(a->id), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name);
-    return json_pack("{s:o, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "address", admin_text(a->address), "id",
-                     number(a->id), "name", admin_text(name), "state", admin_state_names[a->state], "messages",
-                     number(a->messages), "used", number(a->used_bytes), "quota", number(a->quota_bytes), "created_ms",
-                     json_integer(a->created_ms), "last_login_ms",
-                     last_login ? number(last_login * 1000) : json_null());
+    return json_pack("{s:o, s:o, s:o, s:s, s:s, s:o, s:o, s:o, s:o, s:o}", "address", admin_text(a->address), "id",
+                     number(a->id), "name", admin_text(name), "kind", account_kind_name(account_kind_get(v, a->id)),
+                     "state", admin_state_names[a->state], "messages", number(a->messages), "used",
+                     number(a->used_bytes), "quota", number(a->quota_bytes), "created_ms", json_integer(a->created_ms),
+                     "last_login_ms", last_login ? number(last_login * 1000) : json_null());
 }
 
 static json_t *protocols_off(struct store_view *v, const struct store_account *a)
@@ -104,6 +105,7 @@ static void user_show_now(struct admin_call *c)
     deleted_show(v, &a, data);
     json_object_set_new(data, "domain_suspended", json_boolean(store_account_suspended(v, a.id)));
     login_problems_show(c, v, &a, data);
+    leaver_show(v, &c->principal, &a, data);
     logins_show(v, &a, data);
     admin_sieve_summarize(c, v, a.id, data);
     admin_directory_user_show(v, &a, data);
@@ -123,7 +125,8 @@ ADMIN_OPERATION(user_show, 420, user_show,
     .name = "user show",
     .looks = true,
     .summary = "Show a user's state, quota usage, last logins and retained mail",
-    .about = "Also says why the user cannot log in (JSON: `login_problems`, each with a `code` and a `text`).",
+    .about = "Also says why the user cannot log in (JSON: `login_problems`, each with a `code` and a `text`). KIND is "
+             "`user`, `shared` for a shared mailbox, or `leaver`.",
     .manual = "guide/users-and-quotas.md",
     .examples = "mailctl user show ann@example.org\n",
     .args = {ADDRESS_ARG},
@@ -140,11 +143,12 @@ ADMIN_OPERATION(user_show, 420, user_show,
                 {"held", "ON HOLD", ADMIN_TEXT},
                 {"name", "NAME", ADMIN_TEXT},
                 {"protocols_off", "PROTOCOLS OFF", ADMIN_JOINED},
-                {"source", "SOURCE", ADMIN_TEXT}},
+                {"source", "SOURCE", ADMIN_TEXT},
+                {"kind", "KIND", ADMIN_TEXT}},
     .route = {"GET", "/users/{address}",
               "{" USER_ROW_FIELDS ", quota_messages:int, deleted_messages:int, deleted:int, retention, held:bool, "
               "retention_days:int, retention_own:bool, login_problems:[{code, text}], "
               "manageable:bool, domain_suspended:bool, protocols_off:[string], last_logins:[{protocol, time_ms:int, client}], "
               "script:string|null, vacation:string|null, forward:[string]|null, source, directory?:{id, state, "
-              "reason?:string|null, locked_by_sync:bool}}"},
+              "reason?:string|null, locked_by_sync:bool}, " LEAVER_FIELDS "}"},
     .access = {.roles = STAFF | USER, BY_ADDRESS})

@@ -11,6 +11,7 @@
 #include "node/admin/domains/hosted.h"
 #include "node/admin/logins/session.h"
 #include "node/admin/logins/web_logins.h"
+#include "node/auth/account_kind.h"
 #include "node/auth/foreign.h"
 #include "node/auth/password.h"
 #include "node/auth/policy.h"
@@ -221,6 +222,26 @@ static void user_lock_set(struct admin_call *c, bool locked)
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
 
+/* False: the call has failed. The command itself reports a user who does not exist. */
+static bool logins_are_possible(struct admin_call *c)
+{
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_account a;
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return false;
+    bool found = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
+    enum account_kind kind = found ? account_kind_get(v, a.id) : KIND_USER;
+    store_view_close(&v);
+    if (kind == KIND_LEAVER)
+        admin_fail(c, ERR_CONFLICT, "see: mailctl user reinstate --help", "%s is a leaver: reinstate the user",
+                   address);
+    else if (kind == KIND_SHARED)
+        admin_fail(c, ERR_CONFLICT, "to let it receive mail again, use mailctl user lock without options",
+                   "%s is a shared mailbox, which nobody can log in to", address);
+    return kind == KIND_USER;
+}
+
 static void user_lock_now(struct admin_call *c)
 {
     user_lock_set(c, true);
@@ -228,7 +249,8 @@ static void user_lock_now(struct admin_call *c)
 
 static void user_lock_relax(struct admin_call *c)
 {
-    admin_web_logins_end_if_locked(c, user_lock_now);
+    if (logins_are_possible(c))
+        admin_web_logins_end_if_locked(c, user_lock_now);
 }
 
 static void user_lock_begin(struct admin_call *c)
@@ -255,7 +277,8 @@ static void user_unlock_now(struct admin_call *c)
 
 static void user_unlock_synced(struct admin_call *c)
 {
-    admin_web_logins_end_if_locked(c, user_unlock_now);
+    if (logins_are_possible(c))
+        admin_web_logins_end_if_locked(c, user_unlock_now);
 }
 
 static void user_unlock_begin(struct admin_call *c)
@@ -400,7 +423,7 @@ ADMIN_OPERATION(user_lock, 470, user_lock,
     .summary = "Lock a user: disable logins, or only sending",
     .about = "Immediately closes the user's sessions on all nodes; a message that is being submitted is not accepted. "
              "The account keeps receiving mail. With --refuse-mail, inbound mail is rejected and bounces to its "
-             "senders, as for a user who has left.\n\n"
+             "senders. For a user who has left, see `mailctl user leave`.\n\n"
              "Except with --refuse-mail, the user's messages in the outbound queue are put on hold when their next "
              "attempt is due: see `mailctl queue list --sender`.\n\n"
              "With --only-sending, the user can log in and receive mail, but cannot send. Users who send spam are "

@@ -12,13 +12,13 @@ static size_t members_count(const json_t *object, const char *const *names)
 
 bool apply_import_line_check(struct apply *a, unsigned line, json_t *object)
 {
-    static const char *const user[] = {"user", "name", "password", "hash", "quota", NULL};
+    static const char *const user[] = {"user", "name", "password", "hash", "quota", "aliases", NULL};
     static const char *const alias[] = {"alias", "targets", NULL};
     const char *const *names = json_object_get(object, "user") ? user : alias;
 
     if (json_object_get(object, names[0]) && members_count(object, names) == json_object_size(object))
         return true;
-    apply_wrong(a, line, "expected a user with name, password, hash and quota, or an alias with targets");
+    apply_wrong(a, line, "expected a user with name, password, hash, quota and aliases, or an alias with targets");
     return false;
 }
 

@@ -6,6 +6,7 @@
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/directory/directory_sync.h"
+#include "node/auth/account_kind.h"
 #include "node/auth/policy.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/text_check.h"
@@ -237,6 +238,11 @@ static void user_set_plan(struct planning *p, struct apply_item *i, const struct
         buf_printf(&p->a->shown, "  user %s: \"state\" is ignored: the directory sync has locked the user\n", i->name);
         i->set_state = false;
     }
+    if (i->set_state && account_logs_in((enum account_state)i->state) &&
+        account_kind_get(p->v, is->id) == KIND_LEAVER) {
+        buf_printf(&p->a->shown, "  user %s: \"state\" is ignored: the user is a leaver\n", i->name);
+        i->set_state = false;
+    }
     if (!i->set_quota && !i->set_messages && !i->set_state && !i->set_kept)
         return;
     change_add(p, APPLY_USER_SET, i);
@@ -343,6 +349,11 @@ static void alias_plan(struct planning *p, struct apply_item *i)
     }
     (void)store_alias_find(p->v, slice_str(i->name), &is);
     unsigned n = targets_differ(p, i, is, false);
+    if (i->of_user && is.n && n > 0) {
+        apply_wrong(p->a, i->line, "%s is already an alias with other targets, and cannot become an address of %s",
+                    i->name, i->targets[0]);
+        return;
+    }
     if (is_checked(p, n > 0) && !targets_checked(p, i))
         return;
     i->changed = n > 0;

@@ -210,6 +210,13 @@ static const char *targets_take(struct apply *a, struct apply_item *i, const jso
     return NULL;
 }
 
+/* user_aliases_add makes the items, once the user's own is known to be valid. */
+static const char *aliases_take(struct apply *a, struct apply_item *i, const json_t *value)
+{
+    (void)a, (void)i;
+    return json_is_array(value) ? NULL : "a list of mail addresses";
+}
+
 static const char *value_take(struct apply *a, struct apply_item *i, const json_t *value)
 {
     i->value = text_take(a, value);
@@ -228,6 +235,7 @@ static const struct field {
     {APPLY_USER, "password", password_take, false},     {APPLY_USER, "hash", hash_take, false},
     {APPLY_ALIAS, "targets", targets_take, true},       {APPLY_SHARE, "members", apply_members_take, true},
     {APPLY_SETTING, "value", value_take, true},         {APPLY_DOMAIN, "alias_of", apply_alias_of_take, false},
+    {APPLY_USER, "aliases", aliases_take, false},
 };
 enum { FIELD_N = sizeof fields / sizeof fields[0] };
 
@@ -326,14 +334,33 @@ static bool is_first(struct apply *a, const struct apply_item *i)
     return !before;
 }
 
+static void user_aliases_add(struct apply *a, const struct apply_item *user, const json_t *aliases)
+{
+    const char **targets = (const char **)arena_alloc(&a->arena, sizeof *targets);
+    targets[0] = user->name;
+    for (size_t n = 0; n < json_array_size(aliases); n++) {
+        struct apply_item *i = arena_alloc(&a->arena, sizeof *i);
+        *i = (struct apply_item){
+            .kind = APPLY_ALIAS, .line = user->line, .state = -1, .targets = targets, .target_n = 1, .of_user = true};
+        if (!name_take(a, i, json_array_get(aliases, n)))
+            continue;
+        const struct apply_item *before = apply_find(a, APPLY_ALIAS, slice_str(i->name));
+        bool repeats = before && before->line == user->line; /* exports list the user's own address too */
+        if (!repeats && is_first(a, i))
+            apply_item_add(a, i);
+    }
+}
+
 static void item_take(struct apply *a, unsigned line, enum apply_kind kind, json_t *root)
 {
     struct apply_item *i = arena_alloc(&a->arena, sizeof *i);
     *i = (struct apply_item){.kind = kind, .line = line, .state = -1};
-    if (name_take(a, i, json_object_get(root, apply_kind_names[kind])) && fields_take(a, i, root) && is_first(a, i))
+    if (name_take(a, i, json_object_get(root, apply_kind_names[kind])) && fields_take(a, i, root) && is_first(a, i)) {
         apply_item_add(a, i);
-    else
+        user_aliases_add(a, i, json_object_get(root, "aliases"));
+    } else {
         item_wipe(i);
+    }
 }
 
 static void object_take(struct apply *a, unsigned line, json_t *root)

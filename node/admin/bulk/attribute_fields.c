@@ -1,6 +1,7 @@
 #include "node/admin/bulk/attribute_fields.h"
 
 #include "node/admin/accounts/sender_policy.h"
+#include "node/admin/accounts/shared_mailbox.h"
 #include "node/admin/bulk/apply_hosted.h"
 #include "node/admin/directory/directory.h"
 #include "node/admin/directory/oidc.h"
@@ -45,6 +46,8 @@ static const char *on_off_read(const json_t *given, struct buf *out)
 
 const struct attribute_field attribute_fields[] = {
     {"name", SCOPE_USER, DISPLAY_NAME_ATTRIBUTE, .value_read = display_name_read, .advisory = true},
+    {"shared_mailbox", SCOPE_USER, SHARED_MAILBOX_ATTRIBUTE, .value_read = shared_mailbox_field_read,
+     .value_write = shared_mailbox_field_write, .format = shared_mailbox_field_format, .notify = true},
     {"protocols", SCOPE_USER | SCOPE_DOMAIN, PROTOCOL_ATTRIBUTE_PREFIX, .entry_read = protocol_read,
      .value_read = on_off_read, .notify = true},
     {"app_passwords", SCOPE_USER, APP_PASSWORDS_ATTRIBUTE, .value_read = app_passwords_field_read,

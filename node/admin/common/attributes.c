@@ -75,14 +75,18 @@ json_t *admin_words(struct slice stored)
     return words;
 }
 
-bool admin_attributes_available(struct admin_call *c)
+bool admin_format_available(struct admin_call *c, uint32_t format)
 {
-    if (admin_format(c) >= STORE_FORMAT_ATTRIBUTES)
+    if (admin_format(c) >= format)
         return true;
     admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-               "%s: this change requires a finalized upgrade to data format %d", c->request.verb->name,
-               STORE_FORMAT_ATTRIBUTES);
+               "%s: this change requires a finalized upgrade to data format %u", c->request.verb->name, format);
     return false;
+}
+
+bool admin_attributes_available(struct admin_call *c)
+{
+    return admin_format_available(c, STORE_FORMAT_ATTRIBUTES);
 }
 
 void admin_attribute_set(struct admin_call *c, struct attribute_owner owner, struct slice name, struct slice value,

@@ -37,7 +37,9 @@ bool admin_scope_find(struct admin_call *c, const char *argument, unsigned kinds
 /* A value of words with spaces between them, as a new JSON array. Any thread. */
 json_t *admin_words(struct slice stored);
 
-/* False: the call has failed, because the upgrade to the format with attributes is not finalized. */
+/* False: the call has failed, because the upgrade to that format is not finalized. */
+bool admin_format_available(struct admin_call *c, uint32_t format);
+/* The same for the format with attributes. */
 bool admin_attributes_available(struct admin_call *c);
 /* Sets one attribute, or removes it if the value is empty, and ends the call as admin_propose does. For several changes
  * or conditions, pass the result of attributes_command to admin_propose. */

@@ -1,7 +1,9 @@
 /* What the handlers for domains, users, aliases and mailboxes share. Main loop. */
 #include "node/admin/common/mail.h"
 
+#include "node/admin/access/access.h"
 #include "node/admin/common/referrers.h"
+#include "node/directory/old_login.h"
 
 enum { PIECE_OCTETS = 256 << 10 };
 
@@ -48,19 +50,31 @@ void admin_list_answer(struct admin_call *c, const char *key, void (*fill)(struc
     admin_ok(c, data);
 }
 
+/* The address may be the one from before a rename. */
+static void unknown_user_fail(struct admin_call *c, struct store_view *v, const char *address)
+{
+    struct store_account a;
+    if (alias_user_find(v, slice_str(address), &a) && access_reaches(v, &c->principal, a.address))
+        admin_fail(c, ERR_NOTFOUND, "use that address", "no such user: %s is an alias of the user %.*s", address,
+                   (int)a.address.n, (const char *)a.address.p);
+    else
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl user list", "no such user: %s", address);
+}
+
 int admin_account_open(struct admin_call *c, const char *argument, struct store_view **v_r, struct store_account *a_r)
 {
     char address[ADMIN_ADDRESS_MAX];
     struct slice lower = admin_lower(arg(c, argument), address);
     int r = store_view_open(c->host->services->store, v_r);
-    if (r == 0) {
+    bool is_open = r == 0;
+    if (is_open)
         r = store_account_find(*v_r, lower, a_r);
-        if (r)
-            store_view_close(v_r);
-    }
-    if (r)
-        admin_fail(c, r, "see: mailctl user list",
-                   r == ERR_NOTFOUND ? "no such user: %s" : "cannot read the metadata store to look up %s", address);
+    if (is_open && r == ERR_NOTFOUND)
+        unknown_user_fail(c, *v_r, address);
+    else if (r)
+        admin_fail(c, r, "see: mailctl user list", "cannot read the metadata store to look up %s", address);
+    if (is_open && r)
+        store_view_close(v_r);
     return r;
 }
 

@@ -17,8 +17,10 @@
  * The audit log records the start before `run`, and the outcome at `end` or at the first step that fails. The other steps need the
  * account and ticket of `run`, so that no mail is read without a record. */
 #include "base/base64.h"
+#include "node/admin/common/attributes.h"
 #include "node/admin/mail/body_range.h"
 #include "node/admin/mail/mail_tools.h"
+#include "node/auth/account_kind.h"
 #include "store/sieve.h"
 
 #include <stdlib.h>
@@ -351,13 +353,31 @@ static void step_begin(struct admin_call *c)
     compute_submit(c->host->services->behind, &x->job);
 }
 
+/* The deletion of a leaver may wait for this. */
+static void export_ended(struct admin_call *c)
+{
+    char now[24];
+    uint64_t account = admin_arg_size(&c->request, "account");
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return;
+    bool is_leaver = account_kind_get(v, account) == KIND_LEAVER;
+    store_view_close(&v);
+    snprintf(now, sizeof now, "%lld", (long long)replication_clock_ms(c->host->services->replication));
+    if (is_leaver)
+        admin_attribute_set(c, owner_account(account), SLICE_LITERAL(LEAVER_EXPORTED_ATTRIBUTE), slice_str(now),
+                            "address");
+    else
+        admin_ok(c, NULL);
+}
+
 static void user_export(struct admin_call *c)
 {
     const char *error = admin_arg_string(&c->request, "error");
     if (step_is(c, "end") && error)
         admin_fail(c, ERR_CANCELED, NULL, "%s", error);
     else if (step_is(c, "end"))
-        admin_ok(c, NULL);
+        export_ended(c);
     else if (!step_is(c, "messages"))
         admin_synced(c, step_begin);
     else if (admin_needs_member(c))

@@ -78,10 +78,11 @@ void admin_answer_prepare(struct admin_call *c, json_t *members)
     c->after = answer_complete;
 }
 
+enum { DAYS_MAX = 36500, DAY_MS = 24 * 3600 * 1000 };
+
 /* Unlike the queue's durations, a number of days may exceed a year. */
 static int duration_parse(struct slice text, int64_t *ms_r)
 {
-    enum { DAYS_MAX = 36500, DAY_MS = 24 * 3600 * 1000 };
     uint64_t days;
     if (text.n < 2 || text.p[text.n - 1] != 'd' || slice_u64(slice_first(text, text.n - 1), DAYS_MAX, &days))
         return queue_duration_parse(text, ms_r);
@@ -89,9 +90,11 @@ static int duration_parse(struct slice text, int64_t *ms_r)
     return 0;
 }
 
-bool admin_expires_from_call(struct admin_call *c, int64_t now_ms, int64_t *ms_r)
+/* day_ms: added to a day without a time. */
+static bool future_from_call(struct admin_call *c, const char *name, int64_t now_ms, int64_t day_ms, int64_t *ms_r)
 {
-    const char *text = admin_arg_string(&c->request, "expires");
+    const char *text = admin_arg_string(&c->request, name);
+    char option[32];
     int64_t duration_ms;
     if (!text)
         return true;
@@ -100,13 +103,27 @@ bool admin_expires_from_call(struct admin_call *c, int64_t now_ms, int64_t *ms_r
         return true;
     if (duration_parse(slice_str(text), &duration_ms) == 0)
         *ms_r = now_ms + duration_ms;
-    else if (strchr(text, '-') && !admin_time(c, "expires", ms_r))
-        return false;
+    else if (strchr(text, '-') && moment_parse(text, now_ms, ms_r) == 0)
+        *ms_r += strchr(text, ':') ? 0 : day_ms;
+    else
+        *ms_r = 0;
     if (*ms_r > now_ms)
         return true;
-    admin_fail(
-        c, ERR_INVALID, NULL,
-        "--expires %s: expected a duration such as 12h or 90d, or a future time such as \"2030-06-30 18:00\" (UTC)",
-        text);
+    snprintf(option, sizeof option, "%s", name);
+    for (char *p = option; (p = strchr(p, '_'));)
+        *p = '-';
+    admin_fail(c, ERR_INVALID, NULL,
+               "--%s %s: expected a duration such as 12h or 90d, or a future time such as \"2030-06-30 18:00\" (UTC)",
+               option, text);
     return false;
+}
+
+bool admin_expires_from_call(struct admin_call *c, int64_t now_ms, int64_t *ms_r)
+{
+    return future_from_call(c, "expires", now_ms, 0, ms_r);
+}
+
+bool admin_end_from_call(struct admin_call *c, const char *name, int64_t now_ms, int64_t *ms_r)
+{
+    return future_from_call(c, name, now_ms, DAY_MS, ms_r);
 }

@@ -68,6 +68,23 @@ int forward_limit_check(const struct store_forward *forward, struct err_detail *
     return 0;
 }
 
+int forward_targets_check(struct store_view *v, const struct principal *p, struct slice targets, struct err_detail *e)
+{
+    for (struct slice rest = targets; rest.n > 0;) {
+        const char *target = forward_target_next(&rest);
+        struct resolve_foreign remote;
+        uint64_t account;
+        unsigned n;
+        const char *denied = p->role == ROLE_ADMINISTRATOR ? NULL : sieve_forward_denied(v, slice_str(target));
+        if (denied)
+            return err_set(e, ERR_DENIED, "%s: %s", target, denied);
+        if (access_knows(v, p, slice_str(target)) &&
+            directory_resolve(v, slice_str(target), &account, 1, &n, &remote) == RESOLVE_UNKNOWN)
+            return err_set(e, ERR_NOTFOUND, "no such user or alias: %s", target);
+    }
+    return 0;
+}
+
 void forward_describe(const struct store_forward *forward, struct buf *out)
 {
     for (struct slice rest = forward->targets; rest.n > 0;) {
@@ -131,20 +148,7 @@ static int request_parse(const struct admin_call *c, struct store_view *v, struc
     if (forward_targets_parse(a, user->name, list, &forward_r->targets, e) != 0 ||
         forward_limit_check(forward_r, e) != 0)
         return ERR_INVALID;
-    for (struct slice rest = forward_r->targets; rest.n > 0;) {
-        const char *target = forward_target_next(&rest);
-        struct resolve_foreign remote;
-        uint64_t account;
-        unsigned n;
-        const char *denied =
-            c->principal.role == ROLE_ADMINISTRATOR ? NULL : sieve_forward_denied(v, slice_str(target));
-        if (denied)
-            return err_set(e, ERR_DENIED, "%s: %s", target, denied);
-        if (access_knows(v, &c->principal, slice_str(target)) &&
-            directory_resolve(v, slice_str(target), &account, 1, &n, &remote) == RESOLVE_UNKNOWN)
-            return err_set(e, ERR_NOTFOUND, "no such user or alias: %s", target);
-    }
-    return 0;
+    return forward_targets_check(v, &c->principal, forward_r->targets, e);
 }
 
 static void forward_now(struct admin_call *c)

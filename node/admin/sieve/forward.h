@@ -3,6 +3,7 @@
 #define NODE_ADMIN_FORWARD_H
 
 #include "base/err.h"
+#include "node/admin/access/principal.h"
 #include "store/command.pb-c.h"
 #include "store/sieve.h"
 
@@ -12,6 +13,8 @@
  * It does not check that local targets exist. */
 int forward_targets_parse(struct arena *a, const char *user, const json_t *list, struct slice *targets_r,
                           struct err_detail *e);
+/* May the principal forward mail to these targets, and do the local ones exist? Returns 0, ERR_DENIED or ERR_NOTFOUND. */
+int forward_targets_check(struct store_view *v, const struct principal *p, struct slice targets, struct err_detail *e);
 /* A forward that the user set has the limit of a script's redirects. Returns 0 or ERR_INVALID. */
 int forward_limit_check(const struct store_forward *forward, struct err_detail *e);
 /* Takes the next address from a copy of store_forward.targets. NULL: there is none. */

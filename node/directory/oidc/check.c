@@ -3,6 +3,7 @@
 #include "base/base64.h"
 #include "base/clock.h"
 #include "node/directory/address_tenure.h"
+#include "node/directory/old_login.h"
 #include "store/attributes.h"
 #include "store/domains.h"
 
@@ -90,7 +91,8 @@ static int account_guess(json_t *claims, struct store_view *v, struct store_acco
         if (!value || !address_make(v, value, NULL, address))
             continue;
         tried++;
-        if (store_account_find(v, slice_str(address), account_r) == 0 &&
+        if ((store_account_find(v, slice_str(address), account_r) == 0 ||
+             old_login_find(v, slice_str(address), account_r, NULL)) &&
             is_user_claim(v, primary_domain_of(v, account_r->address), json_object_iter_key(at)))
             return 0;
     }
@@ -108,23 +110,28 @@ int token_check_domain(const struct token_check *c, struct store_view *v, char o
     return 0;
 }
 
-/* An alias does not count: it may lead to several users. Returns NULL, or the reason for a refusal. */
+/* An alias does not count, unless it is an old login: it may lead to several users. Returns NULL, or the reason for a refusal. */
 static const char *account_match(struct token_check *c, struct store_view *v, const json_t *claims,
                                  struct claims_result *result)
 {
     const struct provider *p = c->provider;
     const json_t *issued = json_object_get(claims, "iat");
     struct store_account account;
+    struct old_login old = {0};
     if (!address_make(v, result->user, p->config.bare_names ? p->domain : NULL, c->address))
         return "the token's user claim is not an email address";
     if (!slice_eq(primary_domain_of(v, slice_str(c->address)), slice_str(p->domain)))
         return "the token is for a user of another domain";
-    if (store_account_find(v, slice_str(c->address), &account) != 0)
+    if (store_account_find(v, slice_str(c->address), &account) != 0 &&
+        !(old_login_find(v, slice_str(c->address), &account, &old) &&
+          slice_eq(primary_domain_of(v, account.address), slice_str(p->domain))))
         return "the token is for an unknown user";
     if (c->credential->account && c->credential->account != account.id)
         return "the token is for another user";
     double issued_s = json_number_value(issued);
-    if (json_is_number(issued) && !address_tenure_covers_token(v, &account, slice_str(c->address), issued_s)) {
+    bool covered = old.account ? issued_s >= (double)old.since_s
+                               : address_tenure_covers_token(v, &account, slice_str(c->address), issued_s);
+    if (json_is_number(issued) && !covered) {
         result->claim = "iat";
         return "the token was issued before the account got its address";
     }

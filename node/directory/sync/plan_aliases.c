@@ -2,6 +2,7 @@
  *
  * A list names its users directly, however deeply its groups are nested, so cycles in the directory do not reach the store. */
 #include "base/hash.h"
+#include "node/auth/account_kind.h"
 #include "node/directory/sync/internal.h"
 #include "store/lists.h"
 
@@ -140,6 +141,12 @@ static void omissions_report(struct planner *p, struct subject *group)
     group->members_reported = true;
 }
 
+static bool has_left(const struct planner *p, const struct subject *member)
+{
+    return member->user && !account_logs_in(member->user->account.state) &&
+           account_kind_get(p->view, member->user->account.id) == KIND_LEAVER;
+}
+
 /* False: LIST_WORK_MAX is exhausted. */
 static bool members_expand(struct planner *p, struct subject *group, struct buf *set)
 {
@@ -159,7 +166,7 @@ static bool members_expand(struct planner *p, struct subject *group, struct buf 
             if (member->entry->group) {
                 member->next_pending = pending;
                 pending = member;
-            } else if (member->final) {
+            } else if (member->final && !has_left(p, member)) {
                 set_add(set, member->final);
             }
         }

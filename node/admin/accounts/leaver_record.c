@@ -1,0 +1,191 @@
+#include "node/admin/accounts/leaver_record.h"
+
+#include "node/admin/access/access.h"
+#include "node/admin/common/rename.h"
+#include "node/auth/admission.h"
+#include "node/auth/session_credential.h"
+#include "node/directory/sync/attributes.h"
+
+#include <time.h>
+
+enum { RESTORE_MS = 60 * 1000 }; /* within which a restored account has its forward back */
+
+int64_t leaver_number(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+bool leaver_flag(const json_t *object, const char *key)
+{
+    return json_is_true(json_object_get(object, key));
+}
+
+const char *leaver_text(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text ? text : "";
+}
+
+bool leaver_state_is(const json_t *record, const char *state)
+{
+    return strcmp(leaver_text(record, "state"), state) == 0;
+}
+
+json_t *leaver_record_get(struct store_view *v, uint64_t account)
+{
+    struct slice stored = sync_attribute(v, owner_account(account), LEAVER_ATTRIBUTE);
+    return stored.n ? json_loadb((const char *)stored.p, stored.n, 0, NULL) : NULL;
+}
+
+/* ---- other users ---- */
+
+json_t *leaver_user_make(struct store_view *v, struct slice address)
+{
+    char lower[ADMIN_ADDRESS_MAX];
+    struct store_account a;
+    json_t *user = json_pack("{s:o}", "address", admin_text(address));
+    if (store_account_find(v, admin_lower(leaver_text(user, "address"), lower), &a) == 0)
+        json_object_update_new(user,
+                               json_pack("{s:I, s:I}", "id", (json_int_t)a.id, "created_ms", (json_int_t)a.created_ms));
+    return user;
+}
+
+/* The record may have been restored into another cluster, where the id is another user's. */
+bool leaver_user_find(struct store_view *v, const json_t *user, struct store_account *account_r)
+{
+    return store_account_get(v, (uint64_t)leaver_number(user, "id"), account_r) == 0 &&
+           account_r->created_ms == leaver_number(user, "created_ms");
+}
+
+/* ---- what is due ---- */
+
+static int64_t stored_number(struct slice stored)
+{
+    uint64_t n = 0;
+    return slice_u64(stored, INT64_MAX / 1000, &n) == 0 ? (int64_t)n : 0;
+}
+
+/* 0: not since the user left. */
+static int64_t exported_ms(struct store_view *v, uint64_t account, const json_t *record)
+{
+    int64_t ms = stored_number(sync_attribute(v, owner_account(account), LEAVER_EXPORTED_ATTRIBUTE));
+    return ms >= leaver_number(record, "since_ms") ? ms : 0;
+}
+
+/* Mail that is restored after its deletion was due is wanted again. */
+static bool is_restored_late(struct store_view *v, const struct store_account *a, int64_t delete_ms)
+{
+    struct slice renewed = {0};
+    (void)store_setting_get(v, SLICE_LITERAL(SETTING_RENEWED), &renewed);
+    return a->created_ms >= delete_ms || (stored_number(renewed) + 1) * 1000 > delete_ms;
+}
+
+const char *leaver_deletion_obstacle(struct store_view *v, const struct store_account *a, const json_t *record)
+{
+    if (a->held)
+        return "hold";
+    if (leaver_flag(record, "export") && !exported_ms(v, a->id, record))
+        return "export";
+    /* The sync would add the user again, and let them log in. */
+    if (account_uses_directory(v, a, NULL) && sync_attribute(v, owner_account(a->id), ATTRIBUTE_DIRECTORY_STATE).n == 0)
+        return "directory";
+    return is_restored_late(v, a, leaver_number(record, "delete_ms")) ? "restore" : NULL;
+}
+
+static bool has_come(const json_t *record, const char *key, int64_t now_ms)
+{
+    return leaver_number(record, key) != 0 && now_ms >= leaver_number(record, key);
+}
+
+enum leaver_duty leaver_duty(struct store_view *v, const struct store_account *a, const json_t *record, int64_t now_ms)
+{
+    bool is_being_restored = a->created_ms > leaver_number(record, "since_ms") && now_ms < a->created_ms + RESTORE_MS;
+    if (now_ms < leaver_number(record, "lease_ms") || is_being_restored)
+        return LEAVER_NOTHING;
+    if (leaver_state_is(record, LEAVER_LEAVING) || leaver_state_is(record, LEAVER_RETURNING))
+        return LEAVER_RESUME;
+    if (has_come(record, "until_ms", now_ms) && (leaver_flag(record, "forwards") || leaver_flag(record, "replies")))
+        return LEAVER_END_FORWARD;
+    return has_come(record, "delete_ms", now_ms) && !leaver_deletion_obstacle(v, a, record) ? LEAVER_DELETE
+                                                                                            : LEAVER_NOTHING;
+}
+
+/* ---- for people ---- */
+
+static json_t *time_or_null(int64_t ms)
+{
+    return ms ? json_integer(ms) : json_null();
+}
+
+static json_t *lists_show(struct store_view *v, const struct principal *p, const json_t *record)
+{
+    const json_t *lists = json_object_get(record, "lists");
+    json_t *names = json_array();
+    for (size_t i = 0; i < json_array_size(lists); i++) {
+        json_t *alias = json_object_get(json_array_get(lists, i), "alias");
+        bool repeats = json_equal(alias, json_array_get(names, json_array_size(names) - 1));
+        if (!repeats && access_reaches(v, p, slice_str(json_string_value(alias))))
+            json_array_append(names, alias);
+    }
+    return names;
+}
+
+static json_t *colleagues_show(struct store_view *v, const struct principal *p, const json_t *record)
+{
+    const json_t *handed = json_object_get(record, "handed");
+    json_t *names = json_array();
+    struct store_account colleague;
+    for (size_t i = 0; i < json_array_size(handed); i++)
+        if (leaver_user_find(v, json_array_get(handed, i), &colleague) && access_reaches(v, p, colleague.address))
+            json_array_append_new(names, admin_text(colleague.address));
+    return names;
+}
+
+static void time_note(json_t *answer, const char *what, int64_t ms)
+{
+    char when[32];
+    struct tm tm = {0};
+    gmtime_r(&(time_t){ms / 1000}, &tm);
+    strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
+    rename_note(answer, json_sprintf("%s %s.", what, when));
+}
+
+static void deletion_note(json_t *answer, const json_t *leaver)
+{
+    static const char *const texts[][2] = {
+        {"hold", "The deletion waits until the legal hold is released."},
+        {"export", "The deletion waits for a complete export: mailctl user export ADDRESS DIR"},
+        {"directory", "The deletion waits until the user's directory entry is disabled or removed."},
+        {"restore", "The account was restored after its deletion was due. To delete it, give a new --delete-after."},
+    };
+    if (leaver_number(leaver, "delete_ms"))
+        time_note(answer, "The account and its mail are deleted after", leaver_number(leaver, "delete_ms"));
+    else
+        rename_note(answer, json_string("No deletion is scheduled."));
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        if (strcmp(texts[i][0], leaver_text(leaver, "deletion_waits_for")) == 0)
+            rename_note(answer, json_string(texts[i][1]));
+}
+
+void leaver_show(struct store_view *v, const struct principal *p, const struct store_account *a, json_t *answer)
+{
+    json_t *record = leaver_record_get(v, a->id);
+    if (!record)
+        return;
+    int64_t until_ms = leaver_number(record, "until_ms");
+    int64_t delete_ms = leaver_number(record, "delete_ms");
+    bool forwards = leaver_flag(record, "forwards");
+    bool replies = leaver_flag(record, "replies");
+    json_t *leaver = json_pack(
+        "{s:s, s:I, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:o, s:o}", "state", leaver_text(record, "state"), "since_ms",
+        (json_int_t)leaver_number(record, "since_ms"), "forwards", forwards, "replies", replies, "until_ms",
+        time_or_null(until_ms), "delete_ms", time_or_null(delete_ms), "deletion_waits_for",
+        delete_ms ? leaver_deletion_obstacle(v, a, record) : NULL, "export", leaver_flag(record, "export"),
+        "exported_ms", time_or_null(exported_ms(v, a->id, record)), "handed_to", colleagues_show(v, p, record), "lists",
+        lists_show(v, p, record));
+    json_object_set_new(answer, "leaver", leaver);
+    if (until_ms && (forwards || replies))
+        time_note(answer, forwards ? "Mail is forwarded until" : "Senders get the automatic reply until", until_ms);
+    deletion_note(answer, leaver);
+    json_decref(record);
+}

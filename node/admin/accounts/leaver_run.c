@@ -1,0 +1,226 @@
+#include "node/admin/accounts/leaver_run.h"
+
+#include "base/hash.h"
+#include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/logins/session.h"
+#include "node/auth/web_login.h"
+
+#include <stdlib.h>
+
+enum {
+    LEASE_MS = 10 * 1000,
+    STEPS_MAX = 5000, /* more than a record can hold lists */
+};
+
+/* The call's progress is kept with its arguments, which are freed however it ends. */
+#define CALL_ACCOUNT "leaver_account"
+#define CALL_LEASE "leaver_lease"
+
+static int64_t now_ms(const struct admin_call *c)
+{
+    return replication_clock_ms(c->host->services->replication);
+}
+
+bool leaver_open(struct admin_call *c, struct leaver *l_r)
+{
+    *l_r = (struct leaver){0};
+    if (admin_account_open(c, "address", &l_r->view, &l_r->account))
+        return false;
+    l_r->record = leaver_record_get(l_r->view, l_r->account.id);
+    int64_t wait_ms = leaver_number(l_r->record, "lease_ms") - now_ms(c);
+    if (wait_ms <= 0)
+        return true;
+    leaver_close(l_r);
+    admin_fail(c, ERR_BUSY, "see: mailctl user show ADDRESS",
+               "another change to this leaver is in progress: try again in %d seconds", (int)(wait_ms / 1000 + 1));
+    return false;
+}
+
+void leaver_close(struct leaver *l)
+{
+    store_view_close(&l->view);
+    json_decref(l->record);
+    arena_close(&l->arena);
+}
+
+/* Opens the call's leaver after one of its commands. False: the call has failed. */
+static bool leaver_reopen(struct admin_call *c, struct leaver *l_r)
+{
+    *l_r = (struct leaver){.view = admin_view_open(c)};
+    if (!l_r->view)
+        return false;
+    if (store_account_get(l_r->view, (uint64_t)leaver_number(c->request.args, CALL_ACCOUNT), &l_r->account) == 0)
+        l_r->record = leaver_record_get(l_r->view, l_r->account.id);
+    if (leaver_number(l_r->record, "lease") == leaver_number(c->request.args, CALL_LEASE) && c->tries++ < STEPS_MAX)
+        return true;
+    leaver_close(l_r);
+    admin_fail(c, ERR_CONFLICT, "see: mailctl user show ADDRESS", "the account was changed at the same time");
+    return false;
+}
+
+/* ---- writing the record ---- */
+
+static Merlion__Command *attributes_new(struct leaver *l)
+{
+    Merlion__Command *command = arena_alloc(&l->arena, sizeof *command);
+    attributes_command(&l->arena, command);
+    return command;
+}
+
+static void attribute_remove(struct leaver *l, Merlion__Command *command, const char *name)
+{
+    attributes_command_add(&l->arena, command->attributes_set, owner_account(l->account.id), slice_str(name),
+                           slice_str(""));
+}
+
+/* Replaces the record that the view has with l->record, which may be NULL. */
+static void record_write(struct leaver *l, Merlion__Command *command)
+{
+    struct slice before;
+    struct attribute_owner owner = owner_account(l->account.id);
+    char *text = l->record ? json_dumps(l->record, JSON_COMPACT) : NULL;
+    (void)store_attribute_get(l->view, owner, SLICE_LITERAL(LEAVER_ATTRIBUTE), &before);
+    attribute_change_expect(&l->arena,
+                            attributes_command_add(&l->arena, command->attributes_set, owner,
+                                                   SLICE_LITERAL(LEAVER_ATTRIBUTE), slice_str(text ? text : "")),
+                            before);
+    free(text);
+}
+
+static void lease_write(struct admin_call *c, struct leaver *l, Merlion__Command *command, int64_t lease_ms)
+{
+    uint32_t random;
+    random_bytes(&random, sizeof random);
+    json_object_update_new(c->request.args, json_pack("{s:I, s:I}", CALL_ACCOUNT, (json_int_t)l->account.id, CALL_LEASE,
+                                                      (json_int_t)random + 1));
+    json_object_update_new(l->record, json_pack("{s:I, s:I}", "lease", (json_int_t)random + 1, "lease_ms",
+                                                (json_int_t)(now_ms(c) + lease_ms)));
+    record_write(l, command);
+}
+
+/* ---- the end ---- */
+
+static void result_add(struct admin_call *c, json_t *data)
+{
+    struct store_view *v;
+    struct store_account a;
+    if (store_view_open(c->host->services->store, &v))
+        return;
+    if (store_account_get(v, (uint64_t)leaver_number(c->request.args, CALL_ACCOUNT), &a) == 0) {
+        json_object_update_new(data, json_pack("{s:o, s:o}", "address", admin_text(a.address), "id", number(a.id)));
+        json_object_set(data, "notes", json_object_get(c->request.args, LEAVER_CALL_NOTES));
+        leaver_show(v, &c->principal, &a, data);
+    }
+    store_view_close(&v);
+}
+
+/* Web logins end as they do with any lock. */
+static void finish(struct admin_call *c, struct leaver *l)
+{
+    Merlion__Command *command = attributes_new(l);
+    attribute_remove(l, command, WEB_LOGINS_ATTRIBUTE);
+    if (leaver_state_is(l->record, LEAVER_RETURNING)) {
+        attribute_remove(l, command, LEAVER_VACATION_ATTRIBUTE);
+        attribute_remove(l, command, LEAVER_EXPORTED_ATTRIBUTE);
+        json_decref(l->record);
+        l->record = NULL;
+    } else {
+        json_object_set_new(l->record, "state", json_string(LEAVER_LEFT));
+        json_object_del(l->record, "todo");
+        json_object_del(l->record, "lease");
+        json_object_del(l->record, "lease_ms");
+    }
+    record_write(l, command);
+    c->after = result_add;
+    c->finish = admin_confirm_on_all;
+    c->audit.more_follows = false;
+    admin_propose(c, command, "address", NULL);
+}
+
+/* ---- the steps ---- */
+
+static void step(struct admin_call *c)
+{
+    struct leaver l;
+    if (!leaver_reopen(c, &l))
+        return;
+    if (leaver_number(l.record, "lease_ms") - now_ms(c) < LEASE_MS / 2) {
+        leaver_run(c, &l, attributes_new(&l));
+        return;
+    }
+    const Merlion__Command *command =
+        leaver_state_is(l.record, LEAVER_RETURNING) ? leaver_undo_next(&l) : leaver_leave_next(&l);
+    if (command)
+        admin_propose_first(c, command, "address", step);
+    else
+        finish(c, &l);
+    leaver_close(&l);
+}
+
+void leaver_run(struct admin_call *c, struct leaver *l, Merlion__Command *command)
+{
+    lease_write(c, l, command, LEASE_MS);
+    admin_propose_first(c, command, "address", step);
+    leaver_close(l);
+}
+
+/* ---- the leader's duties ---- */
+
+/* From here on the call is a `user remove`, and is audited as one. The store itself refuses it for a user on legal hold. */
+static void account_remove(struct admin_call *c)
+{
+    struct leaver l;
+    if (!leaver_reopen(c, &l))
+        return;
+    if (leaver_number(l.record, "lease_ms") - now_ms(c) < c->host->services->write_wait_ms) {
+        admin_fail(c, ERR_TIMEOUT, NULL, "the deletion is postponed, because the cluster is slow");
+    } else {
+        COMMAND(UserRemove, user_remove, USER_REMOVE);
+        op.address = arena_str(&l.arena, l.account.address);
+        c->request.verb = admin_verb_find("user remove");
+        c->audit.more_follows = false;
+        json_object_set_new(c->request.args, "address", admin_text(l.account.address));
+        json_object_del(c->request.args, "step");
+        admin_propose(c, &command, "address", NULL);
+    }
+    leaver_close(&l);
+}
+
+/* The lease outlasts the proposal of the removal, so no undo can succeed and then be overtaken by it. */
+static void deletion_begin(struct admin_call *c, struct leaver *l)
+{
+    Merlion__Command *command = attributes_new(l);
+    lease_write(c, l, command, c->host->services->write_wait_ms + LEASE_MS);
+    admin_propose_first(c, command, "address", account_remove);
+    leaver_close(l);
+}
+
+static void forward_end(json_t *record)
+{
+    json_t *todo = json_object();
+    if (leaver_flag(record, "forwards"))
+        json_object_set_new(todo, "forward", json_object());
+    if (leaver_flag(record, "replies"))
+        json_object_set_new(todo, "reply", json_object());
+    json_object_update_new(record, json_pack("{s:s, s:o, s:b, s:b}", "state", LEAVER_LEAVING, "todo", todo, "forwards",
+                                             false, "replies", false));
+}
+
+void leaver_duty_run(struct admin_call *c)
+{
+    struct leaver l;
+    if (!leaver_open(c, &l))
+        return;
+    enum leaver_duty duty = leaver_duty(l.view, &l.account, l.record, now_ms(c));
+    if (duty == LEAVER_END_FORWARD)
+        forward_end(l.record);
+    if (duty == LEAVER_DELETE) {
+        deletion_begin(c, &l);
+    } else if (duty != LEAVER_NOTHING) {
+        leaver_run(c, &l, attributes_new(&l));
+    } else {
+        leaver_close(&l);
+        admin_ok(c, NULL);
+    }
+}

@@ -1,0 +1,89 @@
+#include "node/admin/accounts/old_login.h"
+
+#include "node/admin/access/access.h"
+#include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/roles/roles.h"
+#include "node/directory/old_login.h"
+#include "store/domains.h"
+
+void admin_old_login_follow(struct admin_call *c)
+{
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_view *v;
+    struct store_account a;
+    if (store_view_open(c->host->services->store, &v))
+        return;
+    if (old_login_find(v, admin_lower(arg(c, "address"), address), &a, NULL) && a.id != c->principal.account &&
+        access_manages(v, &c->principal, &a))
+        json_object_set_new(c->request.args, "address", admin_text(a.address));
+    store_view_close(&v);
+}
+
+/* Tokens that name the alias count from now on, unless it has logged in so far. */
+static void old_login_set(struct admin_call *c, struct store_view *v, struct slice alias, int64_t until_ms)
+{
+    struct arena arena = {0};
+    struct store_account a;
+    struct old_login login = {.since_s = replication_clock_ms(c->host->services->replication) / 1000};
+    Merlion__Command command;
+    alias = store_address_primary(v, &arena, alias);
+    if (alias_user_find(v, alias, &a) && access_manages(v, &c->principal, &a)) {
+        (void)old_login_find(v, alias, &a, &login);
+        login.account = a.id;
+        login.until_ms = until_ms;
+        old_login_change(&arena, attributes_command(&arena, &command), alias, &login);
+        admin_answer_prepare(c, json_pack("{s:o, s:o}", "user", admin_text(a.address), "until_ms",
+                                          until_ms ? json_integer(until_ms) : json_null()));
+        admin_propose(c, &command, "address", NULL);
+    } else {
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl alias list", "%s is not an alias whose only target is a user%s",
+                   arg(c, "address"), access_is_confined(&c->principal) ? " whom you manage" : "");
+    }
+    arena_close(&arena);
+}
+
+static void old_login_synced(struct admin_call *c)
+{
+    char address[ADMIN_ADDRESS_MAX];
+    int64_t until_ms = 0;
+    bool off = admin_arg_bool(&c->request, "off");
+    if (!admin_format_available(c, STORE_FORMAT_OLD_LOGIN) ||
+        !admin_end_from_call(c, "until", replication_clock_ms(c->host->services->replication), &until_ms))
+        return;
+    if (off == (until_ms != 0)) {
+        admin_fail(c, ERR_INVALID, "see: mailctl user old-login --help", "specify a time with --until, or --off");
+        return;
+    }
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return;
+    old_login_set(c, v, admin_lower(arg(c, "address"), address), until_ms);
+    store_view_close(&v);
+}
+
+static void user_old_login(struct admin_call *c)
+{
+    admin_synced(c, old_login_synced);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+ADMIN_OPERATION(user_old_login, 361, user_old_login,
+    .name = "user old-login",
+    .summary = "Let a renamed user's old address log in for a time, or end that",
+    .about = "The old address must be an alias whose only target is the user, as a rename leaves it. It logs in with "
+             "all protocols and credentials, until the time has passed or the alias is changed or removed. Open sessions "
+             "stay: to close them, use `mailctl session kick`.\n\n"
+             "`mailctl user rename --keep-login` does the same. Use this command to change the time, or after a rename "
+             "by the directory sync.",
+    .manual = "guide/users-and-quotas.md",
+    .examples = "mailctl user old-login ann@example.org --until 30d\nmailctl user old-login ann@example.org --off\n",
+    .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the old address"},
+             {"until", ADMIN_STRING, .help = "a duration (30d), the end of a day (2027-01-31), or a time (\"2027-01-31 18:00\", UTC)"},
+             {"off", ADMIN_BOOL, .help = "end logins with the old address now"}},
+    .columns = {{"address", "OLD ADDRESS", ADMIN_TEXT}, {"user", "USER", ADMIN_TEXT},
+                {"until_ms", "LOGS IN UNTIL", ADMIN_TIME}},
+    .route = {"PUT", "/aliases/{address}/login", "{address, user, until_ms:int|null}"},
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "until off"})

@@ -1,0 +1,42 @@
+#include "node/admin/common/commands.h"
+
+Merlion__Command *command_new(struct arena *a, Merlion__Command__OpCase op)
+{
+    Merlion__Command *command = arena_alloc(a, sizeof *command);
+    merlion__command__init(command);
+    command->op_case = op;
+    return command;
+}
+
+char **command_list_of_one(struct arena *a, struct slice text)
+{
+    char **list = (char **)arena_alloc(a, sizeof *list);
+    list[0] = arena_str(a, text);
+    return list;
+}
+
+Merlion__Command *state_command(struct arena *a, struct slice address, enum account_state state)
+{
+    Merlion__Command *command = command_new(a, MERLION__COMMAND__OP_USER_SET);
+    Merlion__UserSet *op = command->user_set = arena_alloc(a, sizeof *op);
+    merlion__user_set__init(op);
+    op->address = arena_str(a, address);
+    op->has_locked = true;
+    op->locked = state != ACCOUNT_ACTIVE;
+    op->keep_mail = state == ACCOUNT_NO_LOGIN;
+    op->keep_login = state == ACCOUNT_NO_SENDING;
+    return command;
+}
+
+Merlion__Command *script_activate_command(struct arena *a, uint64_t account, const char *name)
+{
+    Merlion__Command *command = command_new(a, MERLION__COMMAND__OP_SCRIPT_ACTIVATE);
+    Merlion__ScriptActivate *op = command->script_activate = arena_alloc(a, sizeof *op);
+    merlion__script_activate__init(op);
+    op->owner = arena_alloc(a, sizeof *op->owner);
+    merlion__script_owner__init(op->owner);
+    op->owner->account = account;
+    op->name = arena_str(a, slice_str(name));
+    op->role = MERLION__SCRIPT_ROLE__SCRIPT_ACTIVE;
+    return command;
+}
