@@ -176,13 +176,13 @@ void leaver_show(struct store_view *v, const struct principal *p, const struct s
     int64_t delete_ms = leaver_number(record, "delete_ms");
     bool forwards = leaver_flag(record, "forwards");
     bool replies = leaver_flag(record, "replies");
-    json_t *leaver = json_pack(
-        "{s:s, s:I, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:o, s:o}", "state", leaver_text(record, "state"), "since_ms",
-        (json_int_t)leaver_number(record, "since_ms"), "forwards", forwards, "replies", replies, "until_ms",
-        time_or_null(until_ms), "delete_ms", time_or_null(delete_ms), "deletion_waits_for",
-        delete_ms ? leaver_deletion_obstacle(v, a, record) : NULL, "export", leaver_flag(record, "export"),
-        "exported_ms", time_or_null(exported_ms(v, a->id, record)), "handed_to", colleagues_show(v, p, record), "lists",
-        lists_show(v, p, record));
+    json_t *leaver =
+        json_pack("{s:s, s:I, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:o, s:o}", "state", leaver_text(record, "state"),
+                  "since_ms", (json_int_t)leaver_number(record, "since_ms"), "forwards", forwards, "replies", replies,
+                  "until_ms", time_or_null(until_ms), "delete_ms", time_or_null(delete_ms), "deletion_waits_for",
+                  delete_ms ? leaver_deletion_obstacle(v, a, record) : NULL, "export", leaver_flag(record, "export"),
+                  "exported_ms", time_or_null(exported_ms(v, a->id, record)), "handed_to",
+                  colleagues_show(v, p, record), "lists", lists_show(v, p, record));
     json_object_set_new(answer, "leaver", leaver);
     if (until_ms && (forwards || replies))
         time_note(answer, forwards ? "Mail is forwarded until" : "Senders get the automatic reply until", until_ms);

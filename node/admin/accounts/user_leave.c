@@ -118,8 +118,8 @@ static int until_check(struct admin_call *c, const struct leaver *l, struct err_
 
 static int order_take(struct admin_call *c, struct leaver *l, struct err_detail *e)
 {
-    static int (*const parts[])(struct admin_call *, struct leaver *, struct err_detail *) = {
-        forward_take, reply_take, colleague_take, export_take};
+    static int (*const parts[])(struct admin_call *, struct leaver *,
+                                struct err_detail *) = {forward_take, reply_take, colleague_take, export_take};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < sizeof parts / sizeof *parts; i++)
         rc = parts[i](c, l, e);
@@ -147,7 +147,8 @@ static void notes_prepare(struct admin_call *c, const struct leaver *l)
         json_array_append_new(notes, json_string("API tokens that the user has made still work. Ask an administrator "
                                                  "to revoke them."));
     if (delete_ms && json_array_size(json_object_get(l->record, "handed")))
-        json_array_append_new(notes, json_string("The colleague must copy what they want to keep before the deletion."));
+        json_array_append_new(notes,
+                              json_string("The colleague must copy what they want to keep before the deletion."));
     if (delete_ms && leaver_number(l->record, "until_ms") > delete_ms)
         json_array_append_new(notes, json_string("The deletion also ends the forward and the reply."));
     json_object_set_new(c->request.args, LEAVER_CALL_NOTES, notes);
@@ -293,7 +294,7 @@ ADMIN_OPERATION(user_leave, 425, user_leave,
              {"until", ADMIN_STRING, .help = "when forward and reply end: " LEAVER_TIME " (default)"},
              {"delete_after", ADMIN_STRING, .help = "when the account and its mail are deleted, in the same format (default: never)"},
              {"step", ADMIN_STRING, .inner = true, .choices = "timer", .help = "only do what is due"}},
-    .confirm = "End all access of %s, and take them off their lists?",
+    .preview = PREVIEW(leave),
     .done = "%s is a leaver, and has no access. To undo this, use mailctl user reinstate.\n",
     .route = {"POST", "/users/{address}/leave", "{" USER_FIELDS ", " LEAVER_FIELDS ", " UNREACHED "}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("address", ADDRESS), ARG("hand_to", MEMBER)),

@@ -3,6 +3,7 @@
 
 #include "node/admin/access/access_walk.h"
 #include "node/admin/admin.h"
+#include "node/directory/old_login.h"
 #include "store/account_names.h"
 
 struct search {
@@ -11,6 +12,14 @@ struct search {
     json_t *found;
 };
 
+/* Directly, or by another address of theirs. */
+static bool names_user(const struct search *s, struct slice target)
+{
+    struct store_account behind;
+    return store_text_names_account(s->v, target, &s->account) ||
+           (alias_user_find(s->v, target, &behind) && behind.id == s->account.id);
+}
+
 static bool alias_visit(void *arg, struct slice alias, struct slice targets)
 {
     struct search *s = arg;
@@ -18,7 +27,7 @@ static bool alias_visit(void *arg, struct slice alias, struct slice targets)
     bool others = false;
     for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
         target = slice_first(targets, slice_find(targets, 0));
-        if (store_text_names_account(s->v, target, &s->account))
+        if (names_user(s, target))
             json_array_append_new(s->found,
                                   json_pack("{s:o, s:o}", "alias", admin_text(alias), "target", admin_text(target)));
         else
