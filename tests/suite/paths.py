@@ -24,7 +24,7 @@ STEPS_OF = {
     "node/": "confined planned-move",
     "node/admin/": "api-roles http-api operator",
     "node/admin/access/": "access-* api-roles api-tokens",
-    "node/admin/accounts/": "accounts rename sender-policy shared stolen-account user-settings",
+    "node/admin/accounts/": "accounts leavers rename sender-policy shared stolen-account user-settings",
     "node/admin/audit/": "trace audit",
     "node/admin/bulk/": "accounts api-bulk api-streams",
     "node/admin/cluster/": "operator runbook upgrade warnings",

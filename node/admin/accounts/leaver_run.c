@@ -4,6 +4,7 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"
+#include "node/auth/link_attribute.h"
 #include "node/auth/web_login.h"
 
 #include <stdlib.h>
@@ -109,17 +110,20 @@ static void result_add(struct admin_call *c, json_t *data)
         return;
     if (store_account_get(v, (uint64_t)leaver_number(c->request.args, CALL_ACCOUNT), &a) == 0) {
         json_object_update_new(data, json_pack("{s:o, s:o}", "address", admin_text(a.address), "id", number(a.id)));
-        json_object_set(data, "notes", json_object_get(c->request.args, LEAVER_CALL_NOTES));
+        json_t *warnings = json_object_get(c->request.args, LEAVER_CALL_WARNINGS);
+        if (warnings)
+            json_object_update_new(data, json_pack("{s:O, s:o}", "warnings", warnings, "notes", json_copy(warnings)));
         leaver_show(v, &c->principal, &a, data);
     }
     store_view_close(&v);
 }
 
-/* Web logins end as they do with any lock. */
+/* Web logins and links end as they do with any lock. */
 static void finish(struct admin_call *c, struct leaver *l)
 {
     Merlion__Command *command = attributes_new(l);
     attribute_remove(l, command, WEB_LOGINS_ATTRIBUTE);
+    attribute_remove(l, command, LINK_ATTRIBUTE);
     if (leaver_state_is(l->record, LEAVER_RETURNING)) {
         attribute_remove(l, command, LEAVER_VACATION_ATTRIBUTE);
         attribute_remove(l, command, LEAVER_EXPORTED_ATTRIBUTE);

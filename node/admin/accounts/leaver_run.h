@@ -8,8 +8,8 @@
 #include "node/admin/accounts/leaver_steps.h"
 #include "node/admin/admin.h"
 
-/* Among the arguments of a call: notes for its answer. */
-#define LEAVER_CALL_NOTES "leaver_notes"
+/* Among the arguments of a call: the member "warnings" of its answer. */
+#define LEAVER_CALL_WARNINGS "leaver_warnings"
 
 /* Reads the account in the argument "address", and its record if it has one. False: the call has failed, also because another one
  * holds the lease. */

@@ -138,7 +138,7 @@ static bool time_take(struct admin_call *c, struct leaver *l, const char *argume
 
 /* ---- user leave ---- */
 
-static void notes_prepare(struct admin_call *c, const struct leaver *l)
+static void warnings_prepare(struct admin_call *c, const struct leaver *l)
 {
     json_t *notes = json_array();
     json_t *valid = user_credentials_describe(c, l->view, &l->account);
@@ -151,7 +151,7 @@ static void notes_prepare(struct admin_call *c, const struct leaver *l)
                               json_string("The colleague must copy what they want to keep before the deletion."));
     if (delete_ms && leaver_number(l->record, "until_ms") > delete_ms)
         json_array_append_new(notes, json_string("The deletion also ends the forward and the reply."));
-    json_object_set_new(c->request.args, LEAVER_CALL_NOTES, notes);
+    json_object_set_new(c->request.args, LEAVER_CALL_WARNINGS, notes);
     json_decref(valid);
 }
 
@@ -189,7 +189,7 @@ static void order_begin(struct admin_call *c, json_t *lists)
         admin_fail(c, rc, "see: mailctl user leave --help", "%s", e.text);
         return;
     }
-    notes_prepare(c, &l);
+    warnings_prepare(c, &l);
     leaver_run(c, &l, &command);
 }
 
@@ -296,7 +296,7 @@ ADMIN_OPERATION(user_leave, 425, user_leave,
              {"step", ADMIN_STRING, .inner = true, .choices = "timer", .help = "only do what is due"}},
     .preview = PREVIEW(leave),
     .done = "%s is a leaver, and has no access. To undo this, use mailctl user reinstate.\n",
-    .route = {"POST", "/users/{address}/leave", "{" USER_FIELDS ", " LEAVER_FIELDS ", " UNREACHED "}"},
+    .route = {"POST", "/users/{address}/leave", "{" USER_FIELDS ", " LEAVER_FIELDS ", warnings?:[string], " UNREACHED "}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("address", ADDRESS), ARG("hand_to", MEMBER)),
                .free = "export no_export forward reply subject until delete_after"})
 

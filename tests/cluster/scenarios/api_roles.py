@@ -66,6 +66,7 @@ EXPECTED = {
     "user remove": ("D", GONE), "user rename": ("D", {"old": "$gone", "new": "new@$domain"}), "user name": ("DU", {**USER, "name": "N"}),
     "user quota": ("D", {**USER, "quota": 1 << 30}), "user protocols": ("D", {**USER, "pop3": "default"}),
     "user protocols show": ("DHA=", USER), "user app-password policy show": ("DHAU=", {"scope": "$user"}),
+    "user leave": ("D", GONE), "user reinstate": ("D", USER), "user old-login": ("D", {**USER, "off": True}),
     "user lock": ("DH", GONE), "user unlock": ("DH", USER),
     "user hold": ("", GONE), "user release": ("", USER), "user retention": ("", {**USER, "days": "default"}),
     "user passwd": ("DH", {**GONE, "password": "a long enough password"}), "user reset-link": ("DH", USER),
@@ -91,6 +92,7 @@ EXPECTED = {
 
     "alias list": ("DHA*", {}), "alias add": ("D", {**USER, "targets": ["x@far.example"]}),
     "alias set": ("D", {**USER, "targets": ["x@far.example"]}), "alias remove": ("D", USER),
+    "share create": ("D", {**USER, "members": ["none@$domain"]}),
     "share list": ("DHA*", {}), "share add": ("D", {**USER, "members": ["none@$domain"]}),
     "share remove": ("D", {**USER, "members": ["none@$domain"]}),
 

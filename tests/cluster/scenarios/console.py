@@ -1,5 +1,6 @@
 """The admin console in Chromium: the main tasks of each role on users, aliases, domains, directories, access and settings,
 behind a load balancer whose node is killed midway."""
+import datetime
 import json
 import os
 import re
@@ -174,6 +175,49 @@ def add_users(c):
     c.submit(re.compile(r"Make \d+ changes"), "Import complete")
     c.look("import-done")
     Imap(c.node, ODD, c.run("document.querySelector('td code').textContent")).close()
+
+
+def joiner_and_leaver(c):
+    lee, renamed, desk = (f"{name}@{DOMAIN}" for name in ("lee", "lee.tan", "desk"))
+    soon, later = (str(datetime.date.today() + datetime.timedelta(days)) for days in (30, 90))
+    c.go("Users", "Import users")
+    c.fill("Or paste the table", f"user,password,aliases\n{lee},{PASSWORD},lt@{DOMAIN}\n")
+    c.submit("Preview", f"lt@{DOMAIN}")
+    c.submit("Make 2 changes", "Import complete")
+    c.node.ctl("alias", "add", f"payroll@{DOMAIN}", lee, DORA)
+    c.go("Users")
+    c.button("Add shared mailbox")
+    c.fill_all({"Email address": desk, "Members": f"{lee}\n{DORA}"})
+    c.look("shared-add")
+    c.submit("Add shared mailbox", "Manage its members")
+    c.look("shared")
+
+    c.go("Users", lee)
+    c.button("Rename user")
+    c.fill_all({"New address": renamed, "Last day on which the old address logs in": soon})
+    c.look("user-rename")
+    c.submit("Rename", "logs in for the chosen time")
+    c.button("Close")
+    c.find("heading", renamed)
+    Imap(c.node, lee).close()
+
+    c.button("Offboard user")
+    c.fill_all({"Hand the mailbox to": DORA, "Forward new mail to": DORA, "Automatic reply": "Lee has left.",
+                "Last day of forward and reply": soon, "Delete the account after": later})
+    c.tick("Do not delete before the mail is exported")
+    c.look("leaver-dialog")
+    c.submit("Offboard", "The colleague must copy")
+    c.submit("Close", "The deletion waits for a complete export")
+    c.look("leaver")
+    leaver = c.user(renamed)["leaver"]
+    check((leaver["handed_to"], leaver["lists"], leaver["replies"]) == ([DORA], [f"payroll@{DOMAIN}"], True), leaver)
+    c.go("Users")
+    c.see("Leaver")
+    c.look("users-kinds")
+    c.go(renamed)
+    c.button("Reinstate user")
+    c.submit("Reinstate", "Offboard user")
+    Imap(c.node, renamed).close()
 
 
 def survive_node_failure(c):
@@ -421,9 +465,9 @@ def run(t):
     t.cleanups.append(dns.end)
     c = Console(t, t.cluster(settings=[f"queue.resolvers={dns.address}"]))
     with Slapd(t.folder("ldap")) as slapd:
-        for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (survive_node_failure,), (grant_access,),
-                                 (change_settings,), (advice,), (internationalized,), (connect_directory, slapd),
-                                 (domain_administrator,), (helpdesk,), (auditor,), (without_role,)]:
+        for step, *arguments in [(first_administrator,), (add_domain, dns), (add_users,), (joiner_and_leaver,), (survive_node_failure,),
+                                 (grant_access,), (change_settings,), (advice,), (internationalized,),
+                                 (connect_directory, slapd), (domain_administrator,), (helpdesk,), (auditor,), (without_role,)]:
             step(c, *arguments)
             t.say(step.__name__.replace("_", " "))
     c.check_clean()

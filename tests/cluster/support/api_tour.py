@@ -44,6 +44,7 @@ def domains(api):
         api.call(f"domain {verb}", **hosted)
     api.call("domain alias add", name="second.example", domain="hosted.example")
     api.call("user rename", old="cy@hosted.example", new="di@hosted.example")
+    api.call("user old-login", address="cy@hosted.example", until="30d")
     api.call("domain rename", old="hosted.example", new="new.example")
     for operation, key in (("domain list", "domains"), ("domain usage", "domains"), ("domain alias list", "aliases")):
         rows(api, operation, key)
@@ -70,6 +71,9 @@ def users(api):
     api.call("user invite", address="eve@example.org", name="Eve", quota="1G")
     for verb in ("credentials list", "credentials revoke", "secure"):
         api.call(f"user {verb}", address="eve@example.org")
+    api.call("user leave", address="eve@example.org", hand_to=ANN, forward=[ANN], reply="Gone", until="30d", delete_after="90d")
+    api.call("user show", address="eve@example.org")
+    api.call("user reinstate", address="eve@example.org")
     rows(api, "user list", "users", sort="size", limit=2)
     api.call("user app-password add", name="Phone", protocols=["imap"], expires="90d", **ann)
     rows(api, "user app-password list", "app_passwords", **ann)
@@ -106,6 +110,7 @@ def addressing(api):
     api.call("alias add", targets=[ANN], **info)
     api.call("alias set", targets=[ANN, BOB, "far+x@remote.example"], senders=["members"], **info)
     api.call("share add", address=ANN, members=[BOB], send_as=True)
+    api.call("share create", address="desk@example.org", members=[BOB], send_as=True)
     api.call("sender block", senders=["spam.example"], comment="ticket")
     api.call("sender allow", senders=["192.0.2.0/24"], **{"for": ANN})
     api.call("sender trust", senders=["lists.example"], **{"for": ANN})

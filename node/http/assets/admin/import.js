@@ -139,7 +139,7 @@ function importPage() {
     fields: [
       { name: "file", label: "CSV file", type: "file", accept: ".csv,.tsv,.txt,text/csv" },
       { name: "text", label: "Or paste the table", type: "textarea", placeholder: EXAMPLE,
-        help: "Columns: user, name, password or hash, and quota. For aliases: alias and targets. The domains must exist." },
+        help: "Columns: user, name, password or hash, quota and aliases. For lists: alias and targets. The domains must exist." },
     ],
     submit: "Preview",
     onSubmit: preview,

@@ -3,9 +3,12 @@
 import { call, can, session } from "../lib/api.js";
 import { badge, button, card, columns, facts, notice, row } from "../lib/components.js";
 import { formDialog } from "../lib/dialogs.js";
+import { h } from "../lib/dom.js";
 import { bytes, count, number, time } from "../lib/format.js";
-import { navigate } from "../lib/shell.js";
+import { href, navigate } from "../lib/shell.js";
+import { endOfDay, leave, leaverCard } from "./leaver.js";
 import { actionsCard, canAs, destroy, edit, muted, report, stateBadge, storage } from "./shared.js";
+import { convertToShared } from "./shared_mailbox.js";
 
 /** @typedef {import("../lib/api.js").Data} Data */
 /** @typedef {import("./shared.js").Reload} Reload */
@@ -17,6 +20,17 @@ export const USER_STATES = {
   "no-login": ["Locked", "danger"],
   "locked": ["Locked, mail refused", "danger"],
 };
+
+/**
+ * @param {Data} user a row of "user list", or the result of "user show"
+ * @returns {HTMLElement}
+ */
+export function userBadge({ kind, state }) {
+  const refused = state === "locked" ? ", mail refused" : "";
+  if (kind === "shared")
+    return badge(`Shared mailbox${refused}`, refused ? "danger" : "neutral");
+  return kind === "leaver" ? badge(`Leaver${refused}`, "warning") : stateBadge(USER_STATES, state);
+}
 
 /**
  * @param {Data} user
@@ -56,15 +70,15 @@ function accountCard(user, reload) {
   const unlock = async () => report(await call("user unlock", { address }), `Unlocked ${address}.`, reload);
   const actions = [
     canAs("user name", "domain-administrator") && button("Change name", changeName, { small: true }),
-    user.state !== "active" && can("user unlock") && button("Unlock", unlock, { small: true }),
-    ["active", "no-sending"].includes(user.state) && can("user lock") && button("Lock", () => lock(user, reload), { small: true }),
+    user.kind === "user" && user.state !== "active" && can("user unlock") && button("Unlock", unlock, { small: true }),
+    user.kind === "user" && ["active", "no-sending"].includes(user.state) && can("user lock") && button("Lock", () => lock(user, reload), { small: true }),
   ];
   return card({ title: "Account", actions }, facts([
     ["Display name", user.name || muted("None")],
-    ["State", [stateBadge(USER_STATES, user.state), user.directory?.locked_by_sync && muted(" by the directory sync")]],
+    ["State", [userBadge(user), user.directory?.locked_by_sync && muted(" by the directory sync")]],
     user.source === "directory" && ["Managed by", "The LDAP directory"],
     ["Created", time(user.created_ms)],
-    ["Last mail login", time(user.last_login_ms) || muted("Never")],
+    user.kind !== "shared" && ["Last mail login", time(user.last_login_ms) || muted("Never")],
     ["Forwards to", user.forward?.join(", ")],
     ["Filter script", user.script],
   ]));
@@ -145,9 +159,10 @@ async function rename(old) {
     fields: [
       { name: "address", label: "New address", type: "email", required: true, value: old },
       { name: "alias", label: "Keep the old address as an alias", type: "checkbox", value: true },
+      { name: "login", label: "Last day on which the old address logs in", type: "date", help: "So that devices keep working. Needs the alias. Empty: only the new address logs in." },
     ],
     submit: "Rename",
-    onSubmit: ({ address, alias }) => call("user rename", { old, new: address, no_alias: !alias }),
+    onSubmit: ({ address, alias, login }) => call("user rename", { old, new: address, no_alias: !alias, keep_login: login && endOfDay(login) }),
   });
   await report(result, `Renamed ${old}.`, () => navigate("users", result.new));
 }
@@ -170,10 +185,16 @@ function remove({ address, messages }) {
  * @returns {import("../lib/dom.js").Content}
  */
 export function overviewTab(user, reload) {
+  const isUser = user.kind === "user";
   return [
-    ...user.login_problems.map((/** @type {Data} */ problem) => notice("warning", problem.text)),
+    isUser && user.login_problems.map((/** @type {Data} */ problem) => notice("warning", problem.text)),
+    user.kind === "shared" && notice("neutral", "Nobody can log in to a shared mailbox. ", h("a", { href: href("users", user.address, "mail") }, "Manage its members")),
+    user.leaver && leaverCard(user, reload),
     columns(accountCard(user, reload), storageCard(user, reload), retentionCard(user, reload), actionsCard("Rename or remove", [
       can("user rename") && ["Change the address, and keep all mail.", button("Rename user", () => rename(user.address), { small: true })],
+      isUser && can("user leave") && ["For someone who has left: end access, hand over, delete later.", button("Offboard user", () => leave(user, reload), { small: true })],
+      isUser && user.source !== "directory" && can("share create") &&
+        ["End logins, and give a team the mail.", button("Make shared", () => convertToShared(user.address, reload), { small: true })],
       can("user remove") && ["Delete the user and all mail.", button("Remove user", () => remove(user), { kind: "danger", small: true })],
     ])),
   ];

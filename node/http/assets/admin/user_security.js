@@ -177,6 +177,8 @@ function appPasswordsCard(address) {
  */
 export function securityTab(user, reload) {
   const { address } = user;
+  if (user.kind === "shared")
+    return card({}, empty("No credentials", "Nobody can log in to a shared mailbox. Its members use their own."));
   return [
     columns(stack(passwordCard(user, reload), secondFactorCard(address)), protocolsCard("user protocols", { address }, canAs("user protocols", "domain-administrator"))),
     appPasswordsCard(address),

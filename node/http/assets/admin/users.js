@@ -6,9 +6,10 @@ import { formDialog } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { time } from "../lib/format.js";
 import { href, navigate } from "../lib/shell.js";
-import { domainFilter, muted, report, stateBadge, storage, twoLines } from "./shared.js";
+import { domainFilter, muted, report, storage, twoLines } from "./shared.js";
+import { addSharedMailbox } from "./shared_mailbox.js";
 import { mailTab } from "./user_mail.js";
-import { USER_STATES, overviewTab } from "./user_overview.js";
+import { overviewTab, userBadge } from "./user_overview.js";
 import { NEW_PASSWORD_FIELDS, securityTab, showLink } from "./user_security.js";
 import { sessionsTab } from "./user_sessions.js";
 
@@ -26,7 +27,7 @@ const TABS = [
 /** @type {import("../lib/components.js").Column[]} */
 const COLUMNS = [
   { title: "User", cell: user => twoLines(h("a", { href: href("users", user.address) }, user.address), user.name) },
-  { title: "State", cell: user => stateBadge(USER_STATES, user.state) },
+  { title: "State", cell: user => userBadge(user) },
   { title: "Storage", cell: user => storage(user.address, user), kind: "nowrap" },
   { title: "Last mail login", cell: user => time(user.last_login_ms) || muted("Never"), kind: "nowrap" },
 ];
@@ -90,6 +91,7 @@ function listPage(domain) {
     list.reload();
   });
   const actions = [
+    can("share create") && button("Add shared mailbox", () => addSharedMailbox(domain)),
     can("user invite") && button("Invite user", () => inviteUser(domain)),
     can("user add") && button("Add user", () => addUser(domain), { kind: "primary" }),
   ];
