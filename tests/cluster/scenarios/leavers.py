@@ -73,7 +73,7 @@ def targets(node, alias):
 
 def count(node, user, mailbox="INBOX"):
     with contextlib.closing(Imap(node, user)) as imap:
-        return len(imap.fetch_all(mailbox))
+        return imap.select(mailbox)["exists"]
 
 
 def leave_and_undo(cluster):
@@ -114,7 +114,8 @@ def leave_and_undo(cluster):
     counts = count(node, BOB), count(node, BOB, f"Shared/{ANN}/INBOX")
     check(counts == (1, 1), f"forwarded and kept: {counts}")
     with contextlib.closing(Imap(node, CY)) as imap:
-        check("Ann has left" in str(imap.fetch_all("INBOX")) and len(imap.fetch_all("INBOX")) == 1, imap.fetch_all("INBOX"))
+        replies = str(imap.fetch_all("INBOX"))
+    check("Ann has left" in replies and count(node, CY) == 1, replies)
 
     node.ctl("user", "leave", ANN, "--until", "1s")
     wait_leaver(node, ANN, state="left", forwards=False, replies=False)
