@@ -103,7 +103,7 @@ enum leaver_duty leaver_duty(struct store_view *v, const struct store_account *a
     if (now_ms < leaver_number(record, "lease_ms") || is_being_restored)
         return LEAVER_NOTHING;
     if (leaver_state_is(record, LEAVER_LEAVING) || leaver_state_is(record, LEAVER_RETURNING))
-        return LEAVER_RESUME;
+        return now_ms < leaver_number(record, "retry_ms") ? LEAVER_NOTHING : LEAVER_RESUME;
     if (has_come(record, "until_ms", now_ms) && (leaver_flag(record, "forwards") || leaver_flag(record, "replies")))
         return LEAVER_END_FORWARD;
     return has_come(record, "delete_ms", now_ms) && !leaver_deletion_obstacle(v, a, record) ? LEAVER_DELETE

@@ -9,6 +9,7 @@
  *   state                  one of the three above
  *   since_ms               when the user left
  *   lease, lease_ms        which call carries out steps, and until when (leaver_run.h)
+ *   retry_ms               when the leader tries a refused step again
  *   until_ms, delete_ms    the end of forward and reply; the deletion. 0: never
  *   forwards, replies      the account's forward or vacation reply was set by the order, and has yet to end
  *   export                 the deletion waits for an export

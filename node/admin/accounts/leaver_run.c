@@ -4,19 +4,26 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"
+#include "node/admin/refusal.h"
 #include "node/auth/link_attribute.h"
 #include "node/auth/web_login.h"
+#include "node/runtime/proposal.h"
 
 #include <stdlib.h>
 
 enum {
-    LEASE_MS = 10 * 1000,
-    STEPS_MAX = 5000, /* more than a record can hold lists */
+    LEASE_MS = 15 * 1000,
+    LEASE_LEFT_MS = 12 * 1000, /* with less, it is renewed before the next step */
+    RETRY_MS = 60 * 1000,      /* after a step that the store keeps refusing */
+    REFUSALS_MAX = 3,          /* a concurrent change explains fewer */
+    STEPS_MAX = 5000,          /* more than a record can hold lists */
 };
 
 /* The call's progress is kept with its arguments, which are freed however it ends. */
 #define CALL_ACCOUNT "leaver_account"
 #define CALL_LEASE "leaver_lease"
+#define CALL_REFUSALS "leaver_refusals"
+#define CALL_REASON "leaver_reason"
 
 static int64_t now_ms(const struct admin_call *c)
 {
@@ -100,6 +107,12 @@ static void lease_write(struct admin_call *c, struct leaver *l, Merlion__Command
     record_write(l, command);
 }
 
+static void lease_drop(struct leaver *l)
+{
+    json_object_del(l->record, "lease");
+    json_object_del(l->record, "lease_ms");
+}
+
 /* ---- the end ---- */
 
 static void result_add(struct admin_call *c, json_t *data)
@@ -132,8 +145,8 @@ static void finish(struct admin_call *c, struct leaver *l)
     } else {
         json_object_set_new(l->record, "state", json_string(LEAVER_LEFT));
         json_object_del(l->record, "todo");
-        json_object_del(l->record, "lease");
-        json_object_del(l->record, "lease_ms");
+        json_object_del(l->record, "retry_ms");
+        lease_drop(l);
     }
     record_write(l, command);
     c->after = result_add;
@@ -142,30 +155,85 @@ static void finish(struct admin_call *c, struct leaver *l)
     admin_propose(c, command, "address", NULL);
 }
 
+static void refusal_report(struct admin_call *c)
+{
+    admin_fail(c, ERR_CONFLICT, "the leader tries again every minute; see: mailctl user show ADDRESS",
+               "the user has no access, but a step is refused: %s", leaver_text(c->request.args, CALL_REASON));
+}
+
+/* The lease is given up, so that the order can be changed or undone. */
+static void postpone(struct admin_call *c, struct leaver *l)
+{
+    Merlion__Command *command = attributes_new(l);
+    lease_drop(l);
+    json_object_set_new(l->record, "retry_ms", json_integer(now_ms(c) + RETRY_MS));
+    record_write(l, command);
+    admin_propose_first(c, command, "address", refusal_report);
+}
+
 /* ---- the steps ---- */
 
-static void step(struct admin_call *c)
+struct step {
+    struct proposal proposal;
+    struct admin_call *call;
+};
+
+static void step_next(struct admin_call *c, int64_t lease_needed_ms);
+
+static void step_done(struct proposal *p, int status, const Merlion__Result *result)
+{
+    struct step *s = container_of(p, struct step, proposal);
+    struct admin_call *c = s->call;
+    if (result && status)
+        json_object_update_new(c->request.args,
+                               json_pack("{s:I, s:o}", CALL_REFUSALS,
+                                         (json_int_t)leaver_number(c->request.args, CALL_REFUSALS) + 1, CALL_REASON,
+                                         admin_text(slice_str(admin_refusal_text(result->text)))));
+    if (result)
+        step_next(c, LEASE_LEFT_MS);
+    else
+        admin_fail(c, status, "the cluster completes it; see: mailctl user show ADDRESS",
+                   "the command was interrupted: %s", err_text(status));
+    mem_free(s);
+}
+
+static void step_propose(struct admin_call *c, const Merlion__Command *command)
+{
+    struct step *s = mem_zalloc(sizeof *s);
+    s->call = c;
+    proposal_send(&s->proposal, c->host->services->replication, &c->host->loop->queue, command, 0, step_done);
+}
+
+static void step_next(struct admin_call *c, int64_t lease_needed_ms)
 {
     struct leaver l;
     if (!leaver_reopen(c, &l))
         return;
-    if (leaver_number(l.record, "lease_ms") - now_ms(c) < LEASE_MS / 2) {
+    if (leaver_number(l.record, "lease_ms") - now_ms(c) < lease_needed_ms) {
         leaver_run(c, &l, attributes_new(&l));
         return;
     }
     const Merlion__Command *command =
         leaver_state_is(l.record, LEAVER_RETURNING) ? leaver_undo_next(&l) : leaver_leave_next(&l);
-    if (command)
-        admin_propose_first(c, command, "address", step);
-    else
+    if (!command)
         finish(c, &l);
+    else if (leaver_number(c->request.args, CALL_REFUSALS) < REFUSALS_MAX)
+        step_propose(c, command);
+    else
+        postpone(c, &l);
     leaver_close(&l);
+}
+
+/* A slow cluster must get further than from one renewal to the next. */
+static void lease_taken(struct admin_call *c)
+{
+    step_next(c, 0);
 }
 
 void leaver_run(struct admin_call *c, struct leaver *l, Merlion__Command *command)
 {
     lease_write(c, l, command, LEASE_MS);
-    admin_propose_first(c, command, "address", step);
+    admin_propose_first(c, command, "address", lease_taken);
     leaver_close(l);
 }
 
@@ -219,6 +287,11 @@ void leaver_duty_run(struct admin_call *c)
     enum leaver_duty duty = leaver_duty(l.view, &l.account, l.record, now_ms(c));
     if (duty == LEAVER_END_FORWARD)
         forward_end(l.record);
+    if (duty == LEAVER_END_FORWARD || duty == LEAVER_RESUME)
+        json_object_set_new(c->request.args, "audit_result",
+                            json_pack("[s]", duty == LEAVER_END_FORWARD                    ? "(forward and reply end)"
+                                             : leaver_state_is(l.record, LEAVER_RETURNING) ? "(undo continued)"
+                                                                                           : "(continued)"));
     if (duty == LEAVER_DELETE) {
         deletion_begin(c, &l);
     } else if (duty != LEAVER_NOTHING) {

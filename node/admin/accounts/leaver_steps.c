@@ -6,6 +6,7 @@
 #include "node/admin/accounts/share.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/commands.h"
+#include "node/admin/common/memberships.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/vacation.h"
 #include "node/auth/session_credential.h"
@@ -374,11 +375,8 @@ static bool list_find(struct leaver *l, const json_t *membership, struct slice *
 /* The spelling that the list had, unless that no longer leads to the user alone. */
 static struct slice list_target(const struct leaver *l, const json_t *membership)
 {
-    uint64_t account = 0;
-    unsigned n = 0;
     struct slice target = slice_str(leaver_text(membership, "target"));
-    bool is_own = store_resolve(l->view, target, &account, 1, &n, NULL) == RESOLVE_LOCAL && account == l->account.id;
-    return is_own ? target : l->account.address;
+    return membership_names(l->view, target, &l->account) ? target : l->account.address;
 }
 
 static size_t targets_count(struct slice targets)
@@ -452,11 +450,9 @@ const Merlion__Command *leaver_leave_next(struct leaver *l)
         command = forward_next(l, json_object_get(todo, "forward"));
     if (!command)
         command = reply_next(l, json_object_get(todo, "reply"));
-    if (!command)
-        command = hand_over_next(l, json_object_get(todo, "hand_to"));
     if (!command && leaver_flag(todo, "lists"))
         command = first_of(l, "lists", list_leave_next);
-    return command;
+    return command ? command : hand_over_next(l, json_object_get(todo, "hand_to"));
 }
 
 const Merlion__Command *leaver_undo_next(struct leaver *l)

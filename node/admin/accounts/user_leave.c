@@ -13,6 +13,9 @@
 
 enum { REPLY_MAX = 8 * 1024, LEASE_BYTES = 100 };
 
+/* Kept with the arguments: the account whose lists are searched. */
+#define LISTS_OF "lists_of"
+
 static bool is_given(const struct admin_call *c, const char *name)
 {
     return admin_arg_given(&c->request, name);
@@ -32,6 +35,8 @@ static json_t *todo_of(const struct leaver *l)
 
 static int user_check(const struct admin_call *c, const struct leaver *l, struct err_detail *e)
 {
+    if (l->account.id != (uint64_t)leaver_number(c->request.args, LISTS_OF))
+        return err_set(e, ERR_CONFLICT, "the address has changed hands meanwhile");
     if (l->account.id == c->principal.account)
         return err_set(e, ERR_DENIED, "you cannot end your own access: ask another administrator");
     if (leaver_state_is(l->record, LEAVER_RETURNING))
@@ -214,6 +219,7 @@ static void leave_synced(struct admin_call *c)
     struct leaver l;
     if (!admin_format_available(c, STORE_FORMAT_ACCOUNT_KINDS) || !leaver_open(c, &l))
         return;
+    json_object_set_new(c->request.args, LISTS_OF, number(l.account.id));
     leaver_close(&l);
     rename_scan(c, lists_find, lists_found);
 }

@@ -12,12 +12,11 @@ struct search {
     json_t *found;
 };
 
-/* Directly, or by another address of theirs. */
-static bool names_user(const struct search *s, struct slice target)
+bool membership_names(struct store_view *v, struct slice target, const struct store_account *account)
 {
     struct store_account behind;
-    return store_text_names_account(s->v, target, &s->account) ||
-           (alias_user_find(s->v, target, &behind) && behind.id == s->account.id);
+    return store_text_names_account(v, target, account) ||
+           (alias_user_find(v, target, &behind) && behind.id == account->id);
 }
 
 static bool alias_visit(void *arg, struct slice alias, struct slice targets)
@@ -27,7 +26,7 @@ static bool alias_visit(void *arg, struct slice alias, struct slice targets)
     bool others = false;
     for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
         target = slice_first(targets, slice_find(targets, 0));
-        if (names_user(s, target))
+        if (membership_names(s->v, target, &s->account))
             json_array_append_new(s->found,
                                   json_pack("{s:o, s:o}", "alias", admin_text(alias), "target", admin_text(target)));
         else

@@ -11,5 +11,7 @@
 /* A new array of {"alias", "target"}, with an element for each spelling that a list uses. NULL if the store cannot be read.
  * p: NULL, or whose domains to search. */
 json_t *memberships_find(struct store *s, const struct principal *p, const char *address);
+/* Does this target of an alias name the user, directly or by another address of theirs? */
+bool membership_names(struct store_view *v, struct slice target, const struct store_account *account);
 
 #endif

@@ -147,6 +147,19 @@ def changes_meanwhile(node):
     check(targets(node, TEAM) == [ANN, CY, moved] and shown(node, moved)["forward"] == [BOB], exported(node))
 
 
+def refused_step(node):
+    """A step that cannot succeed is reported, and does not stand in the way of an undo."""
+    full, members = f"full@{OWN}", [f"member{i}@{OTHER}" for i in range(500)]
+    secret = next(line["hash"] for line in exported(node) if line.get("user") == BOB)
+    node.ctl("apply", "-", text="".join(json.dumps({"user": user, "hash": secret}) + "\n" for user in [full, *members]))
+    for i in range(0, len(members), 100):
+        node.ctl("share", "add", full, *members[i:i + 100])
+    fails(node, "a step is refused", "user", "leave", full, "--hand-to", BOB)
+    check(shown(node, full)["leaver"]["state"] == "leaving", shown(node, full))
+    when_free(node, "user", "reinstate", full)
+    Imap(node, full).close()
+
+
 def deletion(t, node):
     held, unsaved, renamed = (f"{name}@{OWN}" for name in ("held", "unsaved", "saved"))
     for user in held, unsaved:
@@ -356,6 +369,6 @@ def run(t):
         user_add(node, user)
     for step, *arguments in [(leave_and_undo, cluster), (changes_meanwhile, node), (deletion, t, node), (customers, node),
                              (shared_mailbox, node), (old_logins, t, node), (csv_aliases, node), (directory, t, node),
-                             (through_deaths, cluster), (restores, t, cluster), (before_finalize, t)]:
+                             (through_deaths, cluster), (refused_step, node), (restores, t, cluster), (before_finalize, t)]:
         step(*arguments)
         t.say(step.__name__.replace("_", " "))
