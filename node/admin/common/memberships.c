@@ -1,0 +1,44 @@
+/* Finds the lists that name a user. */
+#include "node/admin/common/memberships.h"
+
+#include "node/admin/access/access_walk.h"
+#include "node/admin/admin.h"
+#include "store/account_names.h"
+
+struct search {
+    struct store_view *v;
+    struct store_account account;
+    json_t *found;
+};
+
+static bool alias_visit(void *arg, struct slice alias, struct slice targets)
+{
+    struct search *s = arg;
+    size_t before = json_array_size(s->found);
+    bool others = false;
+    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
+        target = slice_first(targets, slice_find(targets, 0));
+        if (store_text_names_account(s->v, target, &s->account))
+            json_array_append_new(s->found,
+                                  json_pack("{s:o, s:o}", "alias", admin_text(alias), "target", admin_text(target)));
+        else
+            others = true;
+    }
+    while (!others && json_array_size(s->found) > before)
+        json_array_remove(s->found, before);
+    return true;
+}
+
+json_t *memberships_find(struct store *store, const struct principal *p, const char *address)
+{
+    static const struct principal everywhere = {.role = ROLE_ADMINISTRATOR};
+    char lower[ADMIN_ADDRESS_MAX];
+    struct search s = {0};
+    if (store_view_open(store, &s.v) != 0)
+        return NULL;
+    s.found = json_array();
+    if (store_account_find(s.v, admin_lower(address, lower), &s.account) == 0)
+        access_alias_each(s.v, p ? p : &everywhere, SLICE_LITERAL(""), alias_visit, &s);
+    store_view_close(&s.v);
+    return s.found;
+}
