@@ -1,5 +1,5 @@
 #include "store/apply/audit_state.h"
-#include "store/apply/rename_state.h"
+#include "store/apply/removal_state.h"
 #include "store/apply/sieve_state.h"
 
 /* What a small command left to do: Upkeep does a step of it, as long as there is any (node/maintenance/chores.c proposes it).
@@ -365,14 +365,14 @@ void op_upkeep(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         r->id = staged_drop(s, u->staged, 0);
     else if (u->keep)
         r->id = kept_named(s, u->keep);
-    else if (s->index % 3 == 0 && domain_rename_step(s, r))
+    else if (s->index % 3 == 0 && (domain_rename_step(s, r) || removal_step(s)))
         r->id = 1;
     else if (s->index % 7 == 0 && (sieve_keys_purge(s) || audit_prune(s)))
         r->id = 1;
     else if (s->index % 2) /* they take turns, so that neither keeps the other waiting for ever */
         r->id = kept_purge(s, u->early) || chore_next(s) || sieve_keys_purge(s) || domain_rename_step(s, r) ||
-                audit_prune(s);
+                removal_step(s) || audit_prune(s);
     else
         r->id = chore_next(s) || kept_purge(s, u->early) || sieve_keys_purge(s) || domain_rename_step(s, r) ||
-                audit_prune(s);
+                removal_step(s) || audit_prune(s);
 }

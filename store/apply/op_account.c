@@ -1,6 +1,6 @@
 #include "store/apply/attribute_state.h"
 #include "store/apply/domain_limits.h"
-#include "store/apply/rename_state.h"
+#include "store/apply/removal_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/apply/address_release.h"
 
@@ -30,6 +30,8 @@ static int user_add_check(struct store *s, const Merlion__UserAdd *u, struct sli
     *why_r = "a user or alias of that address exists";
     if (address_lookup(batch_reader(s), *address_r, &v))
         return ERR_EXISTS;
+    if (removal_address_check(s, *address_r, why_r))
+        return ERR_BUSY;
     if (domain_users_check(s, *address_r, why_r))
         return ERR_QUOTA;
     return attributes_given_check(s, owner_account(s->st.next_account), u->attributes, u->n_attributes, why_r);
@@ -149,7 +151,8 @@ void op_user_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
     r->id = a->id;
 }
 
-/* Address, record, scripts, attributes and others' rights go at once; mailboxes and mail follow (chore.c). */
+/* Address, record, scripts, attributes and others' rights go at once; mailboxes and mail follow (chore.c), and so do
+ * the references to the address (removal_sweep.c). */
 void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     struct account *a = account_named(s, c->user_remove->address, r);
@@ -182,5 +185,7 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
     quota_weigh(s, a);
     domain_users_remove(s, a->r.address);
     address_release(s, a->r.address);
+    struct slice address = a->r.address;
     batch_account_del(s, a);
+    removal_begin(s, address);
 }

@@ -1,5 +1,5 @@
 #include "store/apply/attribute_state.h"
-#include "store/apply/rename_state.h"
+#include "store/apply/removal_state.h"
 #include "store/apply/address_release.h"
 
 /* Aliases. Whoever adds or removes some targets says these alone, so that two operators at a time undo nothing of each other. */
@@ -54,7 +54,8 @@ static int targets_take(struct store *s, const Merlion__AliasAdd *add, struct sl
                         const char **why_r)
 {
     *why_r = "an alias has 1 to 1000 targets";
-    if (add->n_targets == 0 || add->n_targets > ALIAS_TARGETS_MAX)
+    bool may_be_empty = add->may_be_empty && s->st.format >= STORE_FORMAT_REMOVAL;
+    if ((add->n_targets == 0 && !may_be_empty) || add->n_targets > ALIAS_TARGETS_MAX)
         return add->n_targets ? ERR_TOOBIG : ERR_INVALID;
     for (size_t i = 0; i < add->n_targets; i++) {
         struct slice target;
@@ -101,6 +102,8 @@ static int add_check(struct store *s, const Merlion__AliasAdd *add, struct slice
     rc = alias_find(s, *address_r, &old);
     if (rc == ERR_EXISTS)
         return rc;
+    if (rc == ERR_NOTFOUND && removal_address_check(s, *address_r, why_r))
+        return ERR_BUSY;
     if (rc == 0 && add->keep)
         buf_append_slice(targets, old);
     size_t before = buf_len(targets);

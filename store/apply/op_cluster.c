@@ -1,5 +1,6 @@
 #include "base/log.h"
 #include "store/apply/state.h"
+#include "store/conditions.h"
 #include "store/apply/address_release.h"
 
 /* What the cluster knows of itself: settings, members, the active format. */
@@ -15,6 +16,15 @@ static bool setting_name_valid(struct slice name)
         if (name.p[i] <= ' ' || name.p[i] >= 0x7f)
             return false;
     return true;
+}
+
+static bool is_as_expected(struct store *s, const Merlion__Setting *set)
+{
+    struct slice present;
+    if (!set->has_expected || s->st.format < STORE_FORMAT_CONDITIONS)
+        return true;
+    (void)batch_setting(s, set->name, &present);
+    return slice_eq(present, slice_make(set->expected.data, set->expected.len));
 }
 
 static int settings_check(struct store *s, const Merlion__Settings *set, const char **why_r)
@@ -34,6 +44,9 @@ static int settings_check(struct store *s, const Merlion__Settings *set, const c
         *why_r = "the setting exists";
         if (set->only_if_absent && batch_get(s, TABLE_SETTING, name, &v))
             return ERR_EXISTS;
+        *why_r = "the value was changed concurrently";
+        if (!is_as_expected(s, set->set[i]))
+            return ERR_CONFLICT;
     }
     return 0;
 }

@@ -1,6 +1,6 @@
 /* The command that renames a domain, and the steps of Upkeep that complete it (store/domains.h). Applier thread. */
 #include "store/apply/attribute_state.h"
-#include "store/apply/rename_state.h"
+#include "store/apply/removal_state.h"
 #include "store/lists.h"
 #include "store/old_server.h"
 #include "store/tables/sieve_schema.h"
@@ -77,6 +77,9 @@ static int rename_check(struct store *s, const Merlion__DomainRename *d, struct 
     *why_r = "a domain is being renamed: try again when that is complete";
     if (domain_rename_get(batch_reader(s), &running))
         return ERR_CONFLICT;
+    *why_r = "the references to a removed user are still being removed: try again shortly";
+    if (removal_running(s))
+        return ERR_BUSY;
     int rc = domain_primary_check(s, t_r->from, why_r);
     if (rc)
         return rc;

@@ -1,6 +1,7 @@
 /* The commands that manage Sieve scripts (RFC 5804), and the vacation and forward settings. Applier thread. */
-#include "store/apply/rename_state.h"
+#include "store/apply/removal_state.h"
 #include "store/apply/sieve_state.h"
+#include "store/conditions.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -346,6 +347,8 @@ void op_forward_set(struct store *s, const Merlion__Command *c, Merlion__Result 
         op_refuse(r, ERR_INVALID, "a target is not a mail address");
     } else if (p->only_if_absent && d.sieve.forward) {
         op_refuse(r, ERR_EXISTS, "the user has a forward");
+    } else if (p->if_version && s->st.format >= STORE_FORMAT_CONDITIONS && p->if_version != d.sieve.forward) {
+        op_refuse(r, ERR_CONFLICT, "the value was changed concurrently");
     } else {
         struct buf *b = batch_value(s);
         record_forward_write(b, &f);
@@ -355,19 +358,35 @@ void op_forward_set(struct store *s, const Merlion__Command *c, Merlion__Result 
     }
 }
 
-bool retarget_forward(struct store *s, const struct retarget *t, uint64_t account)
+/* False: the account has none. The targets lie in the map. */
+static bool forward_load(struct store *s, uint64_t account, struct directory *d_r, struct store_forward *f_r)
 {
     struct key k;
     struct slice v;
+    directory_load(s, (struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = account}, d_r);
+    return d_r->sieve.forward && batch_get(s, TABLE_SCRIPT, key_u64(&k, d_r->sieve.forward), &v) &&
+           record_forward_read(v, f_r);
+}
+
+void forward_targets_put(struct store *s, uint64_t account, struct slice targets)
+{
     struct directory d;
     struct store_forward f;
-    directory_load(s, (struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = account}, &d);
-    if (!d.sieve.forward || !batch_get(s, TABLE_SCRIPT, key_u64(&k, d.sieve.forward), &v) ||
-        !record_forward_read(v, &f) || !retarget_list(s, t, f.targets, &f.targets))
-        return false;
+    if (!forward_load(s, account, &d, &f))
+        return;
+    f.targets = targets;
     struct buf *b = batch_value(s);
     record_forward_write(b, &f);
-    version_replace(s, &d.sieve.forward, b);
+    version_replace(s, &d.sieve.forward, targets.n ? b : NULL);
     directory_save(s, &d);
+}
+
+bool retarget_forward(struct store *s, const struct retarget *t, uint64_t account)
+{
+    struct directory d;
+    struct store_forward f;
+    if (!forward_load(s, account, &d, &f) || !retarget_list(s, t, f.targets, &f.targets))
+        return false;
+    forward_targets_put(s, account, f.targets);
     return true;
 }

@@ -2,7 +2,7 @@
  * Applier thread. */
 #include "store/apply/attribute_state.h"
 #include "store/apply/domain_limits.h"
-#include "store/apply/rename_state.h"
+#include "store/apply/removal_state.h"
 #include "store/apply/address_release.h"
 
 enum {
@@ -86,6 +86,8 @@ static int rename_check(struct store *s, const Merlion__UserRename *u, struct ac
         return ERR_INVALID;
     if (changes_domain(*a_r, *to_r) && domain_users_check(s, *to_r, why_r))
         return ERR_QUOTA;
+    if (removal_address_check(s, *to_r, why_r))
+        return ERR_BUSY;
     *why_r = "the new address belongs to another user, or to an alias with other targets";
     return batch_get(s, TABLE_ADDRESS, key_address(&k, *to_r), &value) && !is_own_alias(s, *a_r, value) ? ERR_EXISTS
                                                                                                         : 0;

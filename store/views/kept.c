@@ -1,5 +1,6 @@
 #include "store/audit.h"
 #include "store/domains.h"
+#include "store/removal.h"
 #include "store/tables/env.h"
 
 /* Deleted mail that can be had back, and what Upkeep has to do. */
@@ -132,6 +133,6 @@ bool store_has_chores(struct store_view *v, bool early)
         has = false;
     view_cursor_close(c);
     struct store_domain_rename rename;
-    return has || store_domain_rename_get(v, &rename) || kept_over(v, st.time_ms, early) ||
+    return has || store_domain_rename_get(v, &rename) || store_removal_running(v) || kept_over(v, st.time_ms, early) ||
            sieve_keys_due(v, st.time_ms) || store_audit_due(v, st.time_ms);
 }

@@ -87,6 +87,8 @@ static bool relayed_matches(const struct list_gate *gate, struct store_view *v, 
 static bool word_admits(struct list_gate *gate, struct store_view *v, struct arena *a, struct slice alias,
                         struct slice word)
 {
+    if (slice_eq(word, SLICE_LITERAL("none")))
+        return false;
     if (slice_eq(word, SLICE_LITERAL("domain")))
         return sender_is_in_domain(gate, v, alias);
     if (gate->sender == LIST_SENDER_RELAYED)

@@ -1,4 +1,5 @@
 #include "store/domain_limits.h"
+#include "store/everyone.h"
 #include "store/old_server.h"
 #include "store/tables/text.h"
 #include "store/views/address.h"
@@ -19,12 +20,14 @@
 enum {
     LOOKUPS_MAX = 4000,             /* of store_resolve: some milliseconds */
     LOOKUPS_PIECE = 2000,           /* of store_list_go_on */
+    EVERYONE_PIECE = 250,           /* users in one STEP_EVERYONE */
     LOOKUPS_LIST_MAX = 1000 * 1000, /* bounds memory */
 };
 
 enum step_kind {
     STEP_TARGETS,    /* an alias's: `at` is the next one */
     STEP_POSTMASTER, /* what the address itself led to is through */
+    STEP_EVERYONE,   /* the users of a domain, behind this address or from "@domain" on */
     STEP_SETTING,    /* and whom the setting names */
 };
 struct step {
@@ -198,6 +201,85 @@ static void targets_push(struct store_list *l, struct slice owner, struct slice 
     step_push(l, STEP_TARGETS, targets);
 }
 
+/* ---- everyone in a domain (store/everyone.h) ---- */
+
+static void everyone_push(struct store_list *l, struct slice domain)
+{
+    uint8_t *start = arena_alloc(&l->arena, domain.n + 1);
+    start[0] = '@';
+    memcpy(start + 1, domain.p, domain.n);
+    step_push(l, STEP_EVERYONE, slice_make(start, domain.n + 1));
+}
+
+static bool everyone_has_sender(const struct list_gate *gate, struct store_view *v, struct slice domain)
+{
+    struct store_account a;
+    return gate->sender == LIST_SENDER_USER && store_account_get(v, gate->account, &a) == 0 &&
+           slice_eq(store_domain_primary(v, address_domain(a.address)), domain) && store_everyone_has(v, a.id);
+}
+
+/* A domain rename moves users only from the old name to the new one, so none is missed if the old name comes first. */
+static void everyone_begin(struct store_list *l, struct store_view *v, struct slice domain)
+{
+    struct store_domain_rename rename;
+    if (l->wanted) {
+        l->met = l->met || everyone_has_sender(l->wanted, v, domain);
+    } else if (l->watched.n == 0 && is_new(l, domain)) {
+        everyone_push(l, domain);
+        if (store_domain_rename_get(v, &rename) && slice_eq(rename.to, domain))
+            everyone_push(l, rename.from);
+    }
+}
+
+struct piece {
+    struct store_list *list;
+    struct store_view *view;
+    unsigned n;
+};
+
+static bool member_see(void *arg, const struct store_account *a)
+{
+    struct piece *p = arg;
+    if (store_everyone_has(p->view, a->id))
+        account_add(p->list, p->view, a->id);
+    p->list->truncated |= p->list->lookups++ >= p->list->lookups_max;
+    if (++p->n == EVERYONE_PIECE)
+        step_push(p->list, STEP_EVERYONE, a->address);
+    return p->n < EVERYONE_PIECE;
+}
+
+static void everyone_go_on(struct store_list *l, struct store_view *v, struct slice after)
+{
+    struct piece piece = {l, v, 0};
+    struct slice domain = slice_from(after, slice_find(after, '@') + 1);
+    struct slice primary = store_domain_primary(v, domain);
+    store_account_each(v, domain, after, member_see, &piece);
+    if (piece.n < EVERYONE_PIECE && !slice_eq(primary, domain) && is_new(l, primary)) /* renamed meanwhile */
+        everyone_push(l, primary);
+}
+
+/* Begins with everyone, if that is among the alias's targets. Returns the others. */
+static struct slice everyone_take(struct store_list *l, struct store_view *v, struct slice alias, struct slice targets)
+{
+    if (slice_find(targets, '*') == targets.n)
+        return targets;
+    uint8_t *others = arena_alloc(&l->arena, targets.n + 1);
+    size_t n = 0;
+    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
+        target = slice_first(targets, slice_find(targets, 0));
+        if (store_target_is_everyone(v, alias, target)) {
+            everyone_begin(l, v, store_domain_primary(v, address_domain(target)));
+        } else {
+            memcpy(others + n, target.p, target.n);
+            n += target.n;
+            others[n++] = 0;
+        }
+    }
+    return slice_make(others, n);
+}
+
+/* ---- addresses ---- */
+
 /* The user or the alias of this name. */
 static bool name_look_up(struct store_list *l, struct store_view *v, struct slice address)
 {
@@ -209,7 +291,7 @@ static bool name_look_up(struct store_list *l, struct store_view *v, struct slic
     else if (record.kind == ADDRESS_USER)
         account_add(l, v, record.account);
     else if (!l->gate || list_gate_admits(l->gate, v, &l->arena, address))
-        targets_push(l, address, record.targets);
+        targets_push(l, address, everyone_take(l, v, address, record.targets));
     else
         l->denied++;
     return true;
@@ -331,7 +413,9 @@ static void step_run(struct store_list *l, struct store_view *v)
     bool last = s->kind != STEP_TARGETS || s->at >= s->n;
     if (last)
         l->next = s->below;
-    if (s->kind != STEP_TARGETS)
+    if (s->kind == STEP_EVERYONE)
+        everyone_go_on(l, v, slice_make(s->text, s->n));
+    else if (s->kind != STEP_TARGETS)
         postmaster_go_on(l, v, s);
     else if (target.n)
         target_take(l, v, target);

@@ -1,0 +1,142 @@
+/* The sweep that removes the references to removed users, in bounded steps (store/removal.h). Applier thread. */
+#include "store/apply/removal_state.h"
+
+enum { STEP_WORK = 16 * 1000 }; /* records read: some milliseconds. Replicas must agree on it */
+
+/* In this order. The numbers are stored. */
+enum phase { PHASE_ALIASES, PHASE_ATTRIBUTES, PHASE_CATCH_ALLS, PHASE_FORWARDS, PHASE_RELEASE, PHASES };
+
+struct sweep {
+    uint64_t pass;
+    unsigned phase;
+    struct slice cursor;
+};
+
+static bool sweep_load(struct store *s, struct sweep *sweep_r)
+{
+    struct reader in = {.in = batch_string(s, TABLE_SETTING, SWEEP_SETTING)};
+    sweep_r->pass = read_u64(&in);
+    sweep_r->phase = read_u8(&in);
+    sweep_r->cursor = in.in;
+    return s->st.format >= STORE_FORMAT_REMOVAL && !in.failed && sweep_r->phase < PHASES;
+}
+
+static void sweep_save(struct store *s, const struct sweep *sweep)
+{
+    struct buf text = {0};
+    buf_put_u64(&text, sweep->pass);
+    buf_put_u8(&text, (uint8_t)sweep->phase);
+    buf_append_slice(&text, sweep->cursor);
+    batch_setting_put(s, SWEEP_SETTING, buf_slice(&text));
+    buf_close(&text);
+}
+
+/* An address that was removed during this pass needs the next one. */
+static size_t address_release_if_swept(struct store *s, const struct sweep *sweep, struct slice key, struct slice value)
+{
+    struct reader in = {0};
+    if (!record_bytes_read(value, &in.in) || read_u64(&in) <= sweep->pass)
+        batch_del(s, TABLE_SETTING, key);
+    return 4;
+}
+
+static const struct {
+    enum table table;
+    size_t (*unlink)(struct store *s, struct slice key, struct slice value);
+} phases[PHASES] = {
+    [PHASE_ALIASES] = {TABLE_ADDRESS, unlink_alias},
+    [PHASE_ATTRIBUTES] = {TABLE_HOLDER, unlink_attributes},
+    [PHASE_CATCH_ALLS] = {TABLE_DOMAIN, unlink_catch_all},
+    [PHASE_FORWARDS] = {TABLE_SIEVE, unlink_forward},
+    [PHASE_RELEASE] = {TABLE_SETTING, NULL},
+};
+
+/* Visits the records of the phase from the cursor on. True: there are no more. */
+static bool phase_run(struct store *s, struct sweep *sweep, size_t *left)
+{
+    struct slice key;
+    struct slice value;
+    bool releases = sweep->phase == PHASE_RELEASE;
+    struct slice prefix = releases ? SLICE_LITERAL(REMOVED_PREFIX) : slice_make(NULL, 0);
+    struct slice at = sweep->cursor.n ? sweep->cursor : prefix;
+    if (releases)
+        unlink_settings(s);
+    while (batch_seek(s, phases[sweep->phase].table, at, &key, &value) && key_starts(key, prefix)) {
+        key = slice_make(arena_str(&s->command_arena, key), key.n);
+        sweep->cursor = key;
+        if (*left == 0)
+            return false;
+        size_t work =
+            releases ? address_release_if_swept(s, sweep, key, value) : phases[sweep->phase].unlink(s, key, value);
+        *left = work < *left ? *left - work - 1 : 0;
+        at = slice_make(key.p, key.n + 1); /* with the NUL: the least greater key */
+    }
+    return true;
+}
+
+static bool any_removed(struct store *s)
+{
+    struct slice key;
+    struct slice value;
+    return batch_seek(s, TABLE_SETTING, SLICE_LITERAL(REMOVED_PREFIX), &key, &value) &&
+           key_starts(key, SLICE_LITERAL(REMOVED_PREFIX));
+}
+
+/* A domain rename moves aliases past the cursor. */
+static bool is_renaming(struct store *s)
+{
+    struct store_domain_rename rename;
+    return domain_rename_get(batch_reader(s), &rename);
+}
+
+static void sweep_run(struct store *s, struct sweep sweep)
+{
+    size_t left = STEP_WORK;
+    while (sweep.phase < PHASES && phase_run(s, &sweep, &left))
+        sweep = (struct sweep){.pass = sweep.pass, .phase = sweep.phase + 1};
+    if (sweep.phase < PHASES && !is_renaming(s))
+        sweep_save(s, &sweep);
+    else if (any_removed(s))
+        sweep_save(s, &(struct sweep){.pass = sweep.pass + 1});
+    else
+        batch_setting_put(s, SWEEP_SETTING, slice_make(NULL, 0));
+}
+
+void removal_begin(struct store *s, struct slice address)
+{
+    struct key k;
+    struct key primary;
+    struct sweep sweep;
+    struct buf pass = {0};
+    if (s->st.format < STORE_FORMAT_REMOVAL)
+        return;
+    bool running = sweep_load(s, &sweep);
+    bool untouched = !running || (sweep.phase == PHASE_ALIASES && sweep.cursor.n == 0);
+    buf_put_u64(&pass, running ? sweep.pass + !untouched : 0);
+    address = address_at(&primary, address, domain_primary(batch_reader(s), address_domain(address)));
+    batch_setting_put(s, key_domain_setting(&k, REMOVED_PREFIX, address), buf_slice(&pass));
+    buf_close(&pass);
+    if (!running)
+        sweep_run(s, (struct sweep){0});
+}
+
+bool removal_step(struct store *s)
+{
+    struct sweep sweep;
+    if (!sweep_load(s, &sweep) || is_renaming(s))
+        return false;
+    sweep_run(s, sweep);
+    return true;
+}
+
+bool removal_running(struct store *s)
+{
+    struct sweep sweep;
+    return sweep_load(s, &sweep);
+}
+
+int removal_address_check(struct store *s, struct slice address, const char **why_r)
+{
+    *why_r = "the references to a removed user of this address are still being removed: try again shortly";
+    return removal_running(s) && names_removed(s, address) ? ERR_BUSY : 0;
+}

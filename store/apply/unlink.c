@@ -1,0 +1,160 @@
+/* Removes the references to removed users from aliases, attributes, catch-alls, forwards and settings. Applier thread. */
+#include "store/apply/attribute_state.h"
+#include "store/apply/removal_state.h"
+#include "store/lists.h"
+#include "store/tables/attribute_schema.h"
+#include "store/tables/sieve_schema.h"
+
+enum { ENTRY_WORK = 2, WRITE_WORK = 16 };
+
+/* As node/senders/entry.h stores them. */
+#define SENDER_ENTRY SLICE_LITERAL("sender.")
+#define SENDER_BLOCKED SLICE_LITERAL("block")
+
+bool names_removed(struct store *s, struct slice text)
+{
+    struct key k;
+    struct slice value;
+    size_t at = slice_find(text, '@');
+    size_t plus = slice_find(text, '+');
+    if (at == text.n || text.n >= KEY_MAX)
+        return false;
+    struct slice lower = ascii_lower(&s->command_arena, text);
+    if (address_is_removed(batch_reader(s), lower))
+        return true;
+    if (plus == 0 || plus > at || address_lookup(batch_reader(s), lower, &value))
+        return false;
+    memcpy(k.b, lower.p, plus);
+    memcpy(k.b + plus, lower.p + at, lower.n - at);
+    return address_is_removed(batch_reader(s), slice_make(k.b, plus + lower.n - at));
+}
+
+/* The entries that stay, with the separator between them. False: all stay. A line also ends at a semicolon, and its
+ * first word counts. */
+static bool list_filter(struct store *s, struct slice list, uint8_t separator, struct slice *left_r, size_t *work)
+{
+    struct buf left = {0};
+    bool changed = false;
+    while (list.n > 0) {
+        struct slice entry = slice_first(list, slice_find(list, separator));
+        if (separator == '\n')
+            entry = slice_first(entry, slice_find(entry, ';'));
+        struct slice words = entry;
+        list = slice_from(list, entry.n + 1);
+        *work += ENTRY_WORK;
+        if (names_removed(s, separator == '\n' ? slice_word(&words) : entry)) {
+            changed = true;
+        } else if (entry.n > 0) {
+            if (buf_len(&left) > 0)
+                buf_append_byte(&left, separator);
+            buf_append_slice(&left, entry);
+        }
+    }
+    if (changed) {
+        *left_r = slice_make(arena_str(&s->command_arena, buf_slice(&left)), buf_len(&left));
+        *work += WRITE_WORK;
+    }
+    buf_close(&left);
+    return changed;
+}
+
+size_t unlink_alias(struct store *s, struct slice key, struct slice value)
+{
+    struct address_record r;
+    size_t work = 0;
+    if (record_address_read(value, &r) && r.kind == ADDRESS_ALIAS && list_filter(s, r.targets, 0, &r.targets, &work)) {
+        struct buf *b = batch_value(s);
+        record_address_write(b, &r);
+        batch_put(s, TABLE_ADDRESS, key, buf_slice(b));
+    }
+    return work;
+}
+
+static size_t list_option_unlink(struct store *s, struct attribute_owner alias, const char *name)
+{
+    struct slice words;
+    size_t work = 1;
+    if (batch_attribute_get(s, alias, slice_str(name), &words) && list_filter(s, words, 0, &words, &work))
+        batch_attribute_set(s, alias, slice_str(name), words.n > 0 ? words : SLICE_LITERAL(NOBODY));
+    return work;
+}
+
+static size_t sender_entries_unlink(struct store *s, struct attribute_owner owner, uint64_t holder)
+{
+    struct key k;
+    struct slice key;
+    struct slice record;
+    struct slice action;
+    size_t work = 1;
+    struct slice prefix = key_attribute(&k, holder, SENDER_ENTRY);
+    for (struct slice at = prefix; batch_seek(s, TABLE_ATTRIBUTE, at, &key, &record) && key_starts(key, prefix);) {
+        at = slice_make(arena_str(&s->command_arena, key), key.n + 1); /* with the NUL: the least greater key */
+        struct slice name = slice_from(slice_first(at, key.n), prefix.n - SENDER_ENTRY.n);
+        if (record_opaque_read(record, &action) && !slice_istarts(action, SENDER_BLOCKED) &&
+            names_removed(s, slice_from(name, SENDER_ENTRY.n)))
+            batch_attribute_set(s, owner, name, SLICE_LITERAL(""));
+        work += ENTRY_WORK;
+    }
+    return work;
+}
+
+size_t unlink_attributes(struct store *s, struct slice key, struct slice value)
+{
+    struct key k;
+    struct attribute_owner owner;
+    struct holder_record holder;
+    if (!key_holder_read(key, &k, &owner) || !record_holder_read(value, &holder))
+        return 0;
+    if (owner.kind != OWNER_ALIAS)
+        return sender_entries_unlink(s, owner, holder.id);
+    size_t work = list_option_unlink(s, owner, ATTRIBUTE_LIST_SENDERS);
+    return work + list_option_unlink(s, owner, ATTRIBUTE_LIST_SEND_AS);
+}
+
+size_t unlink_catch_all(struct store *s, struct slice key, struct slice value)
+{
+    struct slice address;
+    if (record_bytes_read(value, &address) && names_removed(s, address)) {
+        batch_string_put(s, TABLE_DOMAIN, key, SLICE_LITERAL(""));
+        s->cluster_changed = true;
+    }
+    return ENTRY_WORK;
+}
+
+size_t unlink_forward(struct store *s, struct slice key, struct slice value)
+{
+    struct key k;
+    struct store_sieve sieve;
+    struct store_forward forward;
+    struct slice left;
+    size_t work = 0;
+    if (!key_sieve_read(key, &sieve.owner) || !record_sieve_read(value, &sieve) || !sieve.forward ||
+        !batch_get(s, TABLE_SCRIPT, key_u64(&k, sieve.forward), &value) || !record_forward_read(value, &forward) ||
+        !list_filter(s, forward.targets, 0, &left, &work))
+        return work;
+    forward_targets_put(s, sieve.owner.account, slice_make(left.p, left.n + (left.n > 0)));
+    return left.n > 0 ? SIZE_MAX : work;
+}
+
+void unlink_settings(struct store *s)
+{
+    /* Unset, journal.of would mean everyone, and journal.to would end the journal without a problem in the status. */
+    static const struct {
+        const char *name, *emptied;
+        uint8_t separator;
+    } settings[] = {
+        {"postmaster", "", '\n'},
+        {"queue.sources", "", '\n'},
+        {"journal.to", NOBODY, '\n'},
+        {"journal.of", NOBODY, ' '},
+    };
+    size_t work = 0;
+    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
+        struct slice name = slice_str(settings[i].name);
+        struct slice left;
+        if (list_filter(s, batch_string(s, TABLE_SETTING, name), settings[i].separator, &left, &work)) {
+            batch_setting_put(s, name, left.n > 0 ? left : slice_str(settings[i].emptied));
+            s->cluster_changed = true;
+        }
+    }
+}

@@ -1,0 +1,18 @@
+/* Records of the sweep after a user's removal (store/removal.h). They exist from STORE_FORMAT_REMOVAL on, while a sweep runs.
+ *
+ *   table    key              string
+ *   setting  removed.ADDRESS  pass u64: the first one that began after the removal. ADDRESS is in the primary domain
+ *   setting  removal.sweep    pass u64, phase u8, and in the remaining bytes the key at which the phase continues */
+#ifndef STORE_TABLES_REMOVAL_SCHEMA_H
+#define STORE_TABLES_REMOVAL_SCHEMA_H
+
+#include "store/removal.h"
+#include "store/tables/domain_schema.h"
+
+#define REMOVED_PREFIX "removed."
+#define SWEEP_SETTING SLICE_LITERAL("removal.sweep")
+
+/* Is this lower-case address recorded as removed, in any of its domain's names? */
+bool address_is_removed(struct table_reader t, struct slice address);
+
+#endif

@@ -1,0 +1,90 @@
+/* Finds alias targets that have no recipient (store/dead_targets.h). Any thread. */
+#include "store/dead_targets.h"
+
+#include "store/everyone.h"
+#include "store/old_server.h"
+#include "store/tables/text.h"
+#include "store/views/address.h"
+
+static bool is_known(struct store_view *v, struct arena *a, struct slice address)
+{
+    struct address_record r;
+    return address_find(v, a, address, &r) || !store_domain_is_ours(v, address_domain(address)) ||
+           address_is_postmaster(address) || store_old_server_takes(v, store_address_primary(v, a, address));
+}
+
+bool store_target_is_dead(struct store_view *v, struct slice alias, struct slice target)
+{
+    struct arena a = {0};
+    struct store_domain d;
+    bool live = is_known(v, &a, target) || store_target_is_everyone(v, alias, target) ||
+                (store_domain_find(v, store_domain_primary(v, address_domain(target)), &d) == 0 && d.catch_all.n > 0 &&
+                 is_known(v, &a, d.catch_all));
+    arena_close(&a);
+    return !live;
+}
+
+struct walk {
+    struct store_view *v;
+    unsigned used;
+    bool (*each)(void *arg, struct slice alias, unsigned live, unsigned dead);
+    void *arg;
+};
+
+static bool is_finding(struct walk *w, struct slice key, struct slice value)
+{
+    struct address_record r;
+    struct buf alias = {0};
+    unsigned counts[2] = {0};
+    if (!view_whole(w->v, TABLE_ADDRESS, record_address_read(value, &r)) || r.kind != ADDRESS_ALIAS)
+        return false;
+    buf_append_slice(&alias, slice_from(key, slice_find(key, 0) + 1));
+    buf_append_byte(&alias, '@');
+    buf_append_slice(&alias, slice_first(key, slice_find(key, 0)));
+    for (struct slice rest = r.targets; rest.n > 0; w->used++) {
+        struct slice target = slice_first(rest, slice_find(rest, 0));
+        counts[store_target_is_dead(w->v, buf_slice(&alias), target)]++;
+        rest = slice_from(rest, target.n + 1);
+    }
+    bool found = w->each(w->arg, buf_slice(&alias), counts[false], counts[true]);
+    buf_close(&alias);
+    return found;
+}
+
+static void position_set(struct store_forward_search *search, struct slice key)
+{
+    search->key_n = slice_first(key, sizeof search->key).n;
+    if (key.n > 0)
+        memcpy(search->key, key.p, search->key_n);
+}
+
+static bool is_before(struct slice a, struct slice b)
+{
+    int order = memcmp(a.p, b.p, a.n < b.n ? a.n : b.n);
+    return order < 0 || (order == 0 && a.n < b.n);
+}
+
+void store_dead_targets_search(struct store_view *v, struct store_forward_search *search, unsigned steps,
+                               bool (*each)(void *arg, struct slice alias, unsigned live, unsigned dead), void *arg)
+{
+    struct walk w = {.v = v, .each = each, .arg = arg};
+    const struct store_forward_search begun = *search;
+    const struct slice start = slice_make(begun.key, begun.key_n);
+    struct table_cursor *c = view_cursor(v, TABLE_ADDRESS);
+    struct slice key;
+    struct slice value;
+    bool found = false;
+    for (int wrapped = 0; wrapped < 2 && w.used < steps; wrapped++) {
+        bool has = cursor_seek(c, wrapped ? slice_make(NULL, 0) : start, &key, &value);
+        for (; has && w.used < steps && (!wrapped || is_before(key, start)); has = cursor_next(c, &key, &value)) {
+            w.used++;
+            if (is_finding(&w, key, value) && !found) {
+                found = true;
+                position_set(search, key);
+            }
+        }
+        if (!found)
+            position_set(search, has ? key : slice_make(NULL, 0));
+    }
+    view_cursor_close(c);
+}
