@@ -370,7 +370,10 @@ struct proposed {
     struct admin_call *call;
     char name_key[32];
     const char *hint;
+    admin_handler *again; /* may be NULL */
 };
+
+enum { CONFLICTS_MAX = 100 };
 
 static void call_proposed(struct proposal *proposal, int status, const Merlion__Result *r)
 {
@@ -380,6 +383,9 @@ static void call_proposed(struct proposal *proposal, int status, const Merlion__
         admin_fail(c, status, "see: mailctl status", "the command timed out, and may or may not have taken effect");
     } else if (!r) {
         admin_fail(c, status, "see: mailctl status", "the command failed: %s", err_text(status));
+    } else if ((r->status == ERR_CONFLICT || r->status == ERR_EXISTS) && p->again && c->tries++ < CONFLICTS_MAX) {
+        c->audit.more_follows = true; /* one more record, at the end */
+        admin_synced(c, p->again);
     } else if (r->status) {
         admin_fail(c, r->status, p->hint, "%s",
                    r->text && r->text[0] ? admin_refusal_text(r->text) : err_text(r->status));
@@ -404,13 +410,26 @@ static void call_proposed(struct proposal *proposal, int status, const Merlion__
     mem_free(p);
 }
 
-void admin_propose(struct admin_call *c, const admin_command *command, const char *name_key, const char *hint)
+static void propose(struct admin_call *c, const admin_command *command, const char *name_key, const char *hint,
+                    admin_handler *again)
 {
     if (!admin_needs_member(c))
         return;
     struct proposed *p = mem_zalloc(sizeof *p);
     p->call = c;
     p->hint = hint;
+    p->again = again;
     snprintf(p->name_key, sizeof p->name_key, "%s", name_key);
     audit_call_propose(c, &p->proposal, command, call_proposed);
+}
+
+void admin_propose(struct admin_call *c, const admin_command *command, const char *name_key, const char *hint)
+{
+    propose(c, command, name_key, hint, NULL);
+}
+
+void admin_propose_or_retry(struct admin_call *c, const admin_command *command, const char *name_key,
+                            admin_handler *again)
+{
+    propose(c, command, name_key, NULL, again);
 }

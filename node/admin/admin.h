@@ -123,5 +123,8 @@ void admin_later(struct admin_call *c, unsigned ms, admin_handler *then);
 typedef struct Merlion__Command admin_command;
 /* Proposes; then ends the call: the command's own error, or admin_ok with {"name_key": argument name_key}. */
 void admin_propose(struct admin_call *c, const admin_command *command, const char *name_key, const char *hint);
+/* The same for a command with a condition: after ERR_CONFLICT or ERR_EXISTS, `again` runs behind a read barrier, and builds it anew. */
+void admin_propose_or_retry(struct admin_call *c, const admin_command *command, const char *name_key,
+                            admin_handler *again);
 
 #endif

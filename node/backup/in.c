@@ -134,8 +134,10 @@ static int account_make(struct restoring *r, const struct store_account *a)
     rc = rc ? rc : account_identity_inherit(r->s, &r->waiter, r->view, a, r->account, r->e);
     rc = rc ? rc : attributes_restore(r->s, &r->waiter, r->view, a->id, r->account, r->e);
     rc = rc ? rc : shares_user(&shares, a->id);
-    return rc ? rc
-              : scripts_restore(&(struct scripts_restore){r->s, &r->waiter, r->view, r->e}, a->id, r->account, true);
+    struct scripts_restore x = {r->s, &r->waiter, r->view, r->e};
+    if (rc == 0 && r->o->account) /* it reads all aliases, which is too much for each of many users */
+        rc = aliases_restore(&x, a, r->account, &r->result->lists_left);
+    return rc ? rc : scripts_restore(&x, a->id, r->account, true);
 }
 
 static int mailbox_make(struct restoring *r)

@@ -4,6 +4,7 @@
 #ifndef NODE_BACKUP_IN_H
 #define NODE_BACKUP_IN_H
 
+#include "node/backup/aliases.h"
 #include "node/backup/losses.h"
 #include "node/backup/scratch.h"
 #include "node/runtime/services.h"
@@ -31,6 +32,7 @@ struct restore_result {
     uint64_t repaired;                /* bodies that were missing or corrupt in the cluster */
     uint64_t subfolders_left;         /* mailboxes below o->mailbox that were not asked for */
     struct losses losses;
+    struct lists_left lists_left;
     bool account_made;
     bool salvaged;       /* something was not at its place in the backup, but elsewhere */
     bool refers_to_cold; /* the restore point leaves cold mail in its bucket */

@@ -1,6 +1,9 @@
 #include "node/cluster/notices.h"
 
 #include "node/settings/settings.h"
+#include "store/dead_targets.h"
+
+#include <pthread.h>
 
 static bool is_filter_expected(struct store *store)
 {
@@ -36,11 +39,72 @@ static json_t *no_filter_notice(const struct replication_status *s)
     return notice;
 }
 
+/* ---- aliases ---- */
+
+enum { SEARCH_STEPS = 20 * 1000, ALIASES_NAMED = 10 };
+
+struct findings {
+    bool wants_live; /* aliases that still have some recipient */
+    json_t *aliases;
+};
+
+static bool alias_see(void *arg, struct slice alias, unsigned live, unsigned dead)
+{
+    struct findings *f = arg;
+    bool found = f->wants_live ? live > 0 && dead > 0 : live == 0;
+    if (found && json_array_size(f->aliases) <= ALIASES_NAMED)
+        json_array_append_new(f->aliases, json_stringn((const char *)alias.p, alias.n));
+    return found;
+}
+
+/* Each call continues the search of the previous one, so a large directory takes several. A finding stays until it is repaired. */
+static json_t *aliases_find(struct store *store, bool wants_live)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static struct store_forward_search searches[2];
+    struct findings f = {wants_live, json_array()};
+    struct store_view *v;
+    if (store_view_open(store, &v) != 0)
+        return f.aliases;
+    pthread_mutex_lock(&lock);
+    store_dead_targets_search(v, &searches[wants_live], SEARCH_STEPS, alias_see, &f);
+    pthread_mutex_unlock(&lock);
+    store_view_close(&v);
+    return f.aliases;
+}
+
+/* Takes the reference. NULL if there are no aliases. */
+static json_t *aliases_notice(json_t *aliases, const char *code, const char *subject, const char *advice)
+{
+    struct buf names = {0};
+    json_t *notice = NULL;
+    bool more = json_array_remove(aliases, ALIASES_NAMED) == 0;
+    for (size_t i = 0; i < json_array_size(aliases); i++)
+        buf_printf(&names, "%s%s", i ? ", " : "", json_string_value(json_array_get(aliases, i)));
+    if (json_array_size(aliases) > 0)
+        notice = json_pack("{s:s, s:[], s:O, s:o}", "code", code, "nodes", "aliases", aliases, "text",
+                           json_sprintf("%s: %.*s%s. %s", subject, (int)buf_len(&names),
+                                        (const char *)buf_slice(&names).p, more ? " and more" : "", advice));
+    json_decref(aliases);
+    buf_close(&names);
+    return notice;
+}
+
 void notices_add(const struct replication_status *s, struct store *store, json_t *status)
 {
-    json_t *notice = is_filter_expected(store) ? no_filter_notice(s) : NULL;
-    json_object_set_new(status, "notices", json_pack("[o*]", notice));
-    if (notice)
-        json_object_set_new(status, "notes",
-                            json_pack("[s+]", "Notice: ", json_string_value(json_object_get(notice, "text"))));
+    json_t *notices = json_pack(
+        "[o*, o*, o*]", is_filter_expected(store) ? no_filter_notice(s) : NULL,
+        aliases_notice(aliases_find(store, false), "alias-leads-nowhere", "aliases that lead nowhere",
+                       "Their mail is rejected. Add a target with mailctl alias add, or run mailctl alias remove"),
+        aliases_notice(aliases_find(store, true), "alias-target-unknown", "aliases with a target that has no recipient",
+                       "A new user of that address would get their mail. See mailctl alias show, and run mailctl alias "
+                       "remove ALIAS TARGET"));
+    json_t *notes = json_array();
+    for (size_t i = 0; i < json_array_size(notices); i++)
+        json_array_append_new(
+            notes, json_sprintf("Notice: %s", json_string_value(json_object_get(json_array_get(notices, i), "text"))));
+    if (json_array_size(notes) > 0)
+        json_object_set(status, "notes", notes);
+    json_object_set_new(status, "notices", notices);
+    json_decref(notes);
 }

@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-/* Sets "notices" in `status` to a list of {code, nodes, text}, and "notes" to a line for each. docs/guide/monitoring.md lists the
+/* Sets "notices" in `status` to a list of {code, nodes, aliases?, text}, and "notes" to a line for each. docs/guide/monitoring.md lists the
  * codes, which never change. */
 void notices_add(const struct replication_status *s, struct store *store, json_t *status);
 

@@ -1,14 +1,36 @@
 /* mailctl alias. Main loop. */
 #include "node/admin/access/access_walk.h"
 #include "node/admin/accounts/sender_policy.h"
+#include "node/admin/common/account_fields.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/common/rename.h"
 #include "node/admin/common/text_check.h"
 #include "node/directory/directory.h"
+#include "protocol/admin/display_name.h"
 #include "protocol/mime/idn.h"
+#include "store/dead_targets.h"
+#include "store/everyone.h"
 
 #include <stdio.h>
 
 enum { TARGETS_MAX = 1001 }; /* more than an alias may have: the state refuses them */
+
+/* 0, or the call has failed. */
+static int wildcard_check(struct admin_call *c, struct slice alias, struct slice target)
+{
+    struct slice domain = slice_from(alias, slice_find(alias, '@') + 1);
+    if (!slice_ieq(slice_from(target, 2), domain)) {
+        admin_fail(c, ERR_INVALID, "for another domain, add a list of that domain as a target",
+                   "only *@%.*s can stand for everyone in this alias", (int)domain.n, (const char *)domain.p);
+        return ERR_INVALID;
+    }
+    if (admin_format(c) < STORE_FORMAT_EVERYONE) {
+        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+                   "a list of everyone in a domain requires data format %d", STORE_FORMAT_EVERYONE);
+        return ERR_VERSION;
+    }
+    return 0;
+}
 
 /* 0, or the call has failed: nobody is there to get the mail, or it would go round. */
 static int target_check(struct admin_call *c, struct store_view *v, const char *target)
@@ -21,6 +43,13 @@ static int target_check(struct admin_call *c, struct store_view *v, const char *
         admin_fail(c, ERR_INVALID, "separate targets with spaces", "%s is not a mail address", target);
         return ERR_INVALID;
     }
+    char lower[ADMIN_ADDRESS_MAX];
+    struct slice alias = admin_lower(arg(c, "address"), lower);
+    struct slice present;
+    if (store_alias_find(v, alias, &present) == 0 && admin_targets_have(present, address))
+        return 0; /* it may have lost its recipient, which is no reason to refuse the others */
+    if (target_is_wildcard(address))
+        return wildcard_check(c, alias, address);
     if (!access_reaches(v, &c->principal, address))
         return 0;
     if (directory_resolve(v, address, &account, 1, &n, &elsewhere) == RESOLVE_UNKNOWN) {
@@ -33,6 +62,17 @@ static int target_check(struct admin_call *c, struct store_view *v, const char *
         return ERR_DENIED;
     }
     return 0;
+}
+
+static void open_to_all_warn(struct store_view *v, struct slice alias, struct slice targets, json_t *data)
+{
+    if (!slice_eq(store_list_senders(v, alias), SLICE_LITERAL("anyone")))
+        return;
+    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
+        target = slice_first(targets, slice_find(targets, 0));
+        if (store_target_is_everyone(v, alias, target))
+            rename_note(data, json_string("Warning: anyone on the Internet may send to this list of all users."));
+    }
 }
 
 /* What it is now: others may add and remove targets at the same time. */
@@ -48,6 +88,7 @@ static void alias_changed(struct admin_call *c, json_t *data)
         json_object_set_new(data, "targets", admin_texts(targets));
         admin_list_options_show(v, lower, data);
         admin_list_options_warn(c, v, lower, data);
+        open_to_all_warn(v, lower, targets, data);
     }
     store_view_close(&v);
 }
@@ -149,12 +190,30 @@ static void alias_remove_begin(struct admin_call *c)
     arena_close(&arena);
 }
 
+/* A target outside the principal's domains is a remote address to it. */
+static bool is_dead(struct store_view *v, const struct principal *p, struct slice alias, struct slice target)
+{
+    return store_target_is_dead(v, alias, target) && access_reaches(v, p, target);
+}
+
+static json_t *dead_targets(const struct rows *r, struct slice alias, struct slice targets)
+{
+    json_t *dead = json_array();
+    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
+        target = slice_first(targets, slice_find(targets, 0));
+        if (is_dead(r->view, r->principal, alias, target))
+            json_array_append_new(dead, admin_text(target));
+    }
+    return dead;
+}
+
 static bool alias_row(void *rows, struct slice address, struct slice targets)
 {
     struct rows *r = rows;
     if (r->domain.n && !slice_ieq(slice_from(address, slice_find(address, '@') + 1), r->domain))
         return true;
-    json_t *row = json_pack("{s:o, s:o}", "address", admin_text(address), "targets", admin_texts(targets));
+    json_t *row = json_pack("{s:o, s:o, s:o}", "address", admin_text(address), "targets", admin_texts(targets), "dead",
+                            dead_targets(r, address, targets));
     return admin_row_add(r, row, "address", address.n + 2 * targets.n + admin_list_options_show(r->view, address, row));
 }
 
@@ -173,6 +232,67 @@ static void alias_list(struct admin_call *c)
     admin_synced(c, alias_list_now);
 }
 
+static json_t *member_row(struct store_view *v, const struct principal *p, struct slice alias, struct slice target)
+{
+    struct store_account account;
+    struct slice name = {0};
+    struct slice targets;
+    const char *kind = "local";
+    if (store_target_is_everyone(v, alias, target)) {
+        kind = "everyone";
+    } else if (!access_reaches(v, p, target) || !store_domain_is_ours(v, slice_from(target, slice_find(target, '@') + 1))) {
+        kind = "remote";
+    } else if (store_account_find(v, target, &account) == 0) {
+        kind = "user";
+        (void)store_attribute_get(v, owner_account(account.id), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name);
+    } else if (store_alias_find(v, target, &targets) == 0) {
+        kind = "alias";
+    } else if (store_target_is_dead(v, alias, target)) {
+        kind = "dead";
+    }
+    return json_pack("{s:o, s:s, s:o}", "address", admin_text(target), "kind", kind, "name", admin_text(name));
+}
+
+static void alias_show_now(struct admin_call *c)
+{
+    char lower[ADMIN_ADDRESS_MAX];
+    struct slice alias = admin_lower(arg(c, "address"), lower);
+    struct slice targets;
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return;
+    if (store_alias_find(v, alias, &targets) != 0) {
+        store_view_close(&v);
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl alias list", "no such alias: %s", lower);
+        return;
+    }
+    json_t *members = json_array();
+    for (struct slice target; targets.n > 0; targets = slice_from(targets, target.n + 1)) {
+        target = slice_first(targets, slice_find(targets, 0));
+        json_array_append_new(members, member_row(v, &c->principal, alias, target));
+    }
+    json_t *data = json_pack("{s:o, s:o}", "address", admin_text(alias), "members", members);
+    (void)admin_list_options_show(v, alias, data);
+    store_view_close(&v);
+    admin_ok(c, data);
+}
+
+static void alias_show(struct admin_call *c)
+{
+    admin_synced(c, alias_show_now);
+}
+
+static void permission_change_now(struct admin_call *c)
+{
+    c->after = alias_changed;
+    admin_list_options_edit(c, strcmp(c->request.verb->name, "alias permit") == 0, permission_change_now);
+}
+
+static void permission_change(struct admin_call *c)
+{
+    admin_synced(c, permission_change_now);
+}
+
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
@@ -181,7 +301,7 @@ static void alias_list(struct admin_call *c)
      {"send_as", "SEND AS", ADMIN_JOINED}}
 #define LIST_OPTIONS \
     {"senders", ADMIN_LIST, .variadic = true, .idn = true, \
-     .help = "who may send to it: `anyone` (the default), or any of `members`, `domain` and addresses"}, \
+     .help = "who may send to it: `anyone` (the default), `none`, or any of `members`, `domain` and addresses"}, \
     {"send_as", ADMIN_LIST, .variadic = true, .idn = true, \
      .help = "who may send as it: `none`, or any of `members` and addresses (default: none if it was given " \
              "--senders, otherwise members)"}
@@ -194,9 +314,12 @@ ADMIN_OPERATION(alias_add, 850, alias_add_begin,
     .summary = "Create an alias (forwarding address), or add targets",
     .about = "Targets can be aliases themselves. A target is rejected if it has no recipient, or if it would create a "
              "loop.\n\n"
+             "The target `*@DOMAIN` stands for all present and future users of the alias's own domain, without shared "
+             "mailboxes and leavers. Restrict such a list with `--senders`.\n\n"
              "An alias can have up to 1000 targets, and up to 100,000 recipients through nested aliases.",
     .examples = "mailctl alias add info@example.org ann@example.org bob@example.org\n"
-                "mailctl alias add info@example.org eve@example.org\n",
+                "mailctl alias add info@example.org eve@example.org\n"
+                "mailctl alias add all@example.org '*@example.org' --senders domain\n",
     .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},
              {"targets", ADMIN_LIST, REQUIRED, .idn = true,
               .help = "addresses that receive the alias's mail"}, LIST_OPTIONS},
@@ -226,13 +349,60 @@ ADMIN_OPERATION(alias_list, 870, alias_list,
     .name = "alias list",
     .looks = true,
     .summary = "List the aliases",
-    .about = "",
+    .about = "NO RECIPIENT names the local targets that are neither a user nor an alias (JSON: `dead`).",
     .examples = "mailctl alias list\n",
     .args = {{"domain", ADMIN_STRING, .positional = true, .idn = true, .help = "only aliases in this domain"}, AFTER},
     .rows = "aliases",
-    .columns = ALIAS_COLUMNS,
-    .route = {"GET", "/aliases", "{aliases:[" ALIAS_RESULT "], after?}"},
+    .columns = {{"address", "ALIAS", ADMIN_TEXT}, {"targets", "TARGETS", ADMIN_JOINED}, {"senders", "SENDERS", ADMIN_JOINED},
+                {"send_as", "SEND AS", ADMIN_JOINED}, {"dead", "NO RECIPIENT", ADMIN_JOINED}},
+    .route = {"GET", "/aliases",
+              "{aliases:[{address, targets:[string], senders:[string], send_as:[string], dead:[string]}], after?}"},
     .access = {.roles = STAFF, .flags = RULE_FILTERED, BY_DOMAIN, .free = "after"})
+
+ADMIN_OPERATION(alias_show, 872, alias_show,
+    .name = "alias show",
+    .looks = true,
+    .summary = "Show an alias and its members",
+    .about = "A member's kind is `user`, `alias`, `everyone`, `remote`, `local` (such as an address with a +detail), or "
+             "`dead` if it has no recipient.",
+    .manual = "guide/aliases.md",
+    .examples = "mailctl alias show info@example.org\n",
+    .args = {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"}},
+    .head = {{"address", "ALIAS", ADMIN_TEXT}, {"senders", "SENDERS", ADMIN_JOINED}, {"send_as", "SEND AS", ADMIN_JOINED}},
+    .rows = "members",
+    .columns = {{"address", "MEMBER", ADMIN_TEXT}, {"kind", "KIND", ADMIN_TEXT}, {"name", "NAME", ADMIN_TEXT}},
+    .route = {"GET", "/aliases/{address}",
+              "{address, members:[{address, kind, name}], senders:[string], send_as:[string]}"},
+    .access = {.roles = STAFF, BY_ADDRESS})
+
+#define PERMISSION_ARGS \
+    {{"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"}, \
+     {"senders", ADMIN_LIST, .variadic = true, .idn = true, .help = "senders to it: `members`, `domain` or addresses"}, \
+     {"send_as", ADMIN_LIST, .variadic = true, .idn = true, .help = "senders in its name: `members` or addresses"}}
+
+ADMIN_OPERATION(alias_permit, 874, permission_change,
+    .name = "alias permit",
+    .summary = "Let more people send to a list, or as it",
+    .about = "Keeps the other entries, also those that someone else adds at the same time. To restrict an alias to which "
+             "anyone may send, use `mailctl alias set --senders`.",
+    .manual = "guide/aliases.md",
+    .examples = "mailctl alias permit all@example.org --senders printer@example.org\n"
+                "mailctl alias permit info@example.org --send-as bob@example.org\n",
+    .args = PERMISSION_ARGS,
+    .columns = ALIAS_COLUMNS,
+    .route = {"POST", "/aliases/{address}/permissions", ALIAS_RESULT},
+    .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "senders send_as"})
+
+ADMIN_OPERATION(alias_revoke, 876, permission_change,
+    .name = "alias revoke",
+    .summary = "Take back the permission to send to a list, or as it",
+    .about = "Keeps the other entries. Without the last one, the option is `none`.",
+    .manual = "guide/aliases.md",
+    .examples = "mailctl alias revoke all@example.org --senders printer@example.org\n",
+    .args = PERMISSION_ARGS,
+    .columns = ALIAS_COLUMNS,
+    .route = {"DELETE", "/aliases/{address}/permissions", ALIAS_RESULT},
+    .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "senders send_as"})
 
 ADMIN_OPERATION(alias_remove, 880, alias_remove_begin,
     .name = "alias remove",

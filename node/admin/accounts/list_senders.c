@@ -3,13 +3,15 @@
 #include "node/admin/accounts/sender_policy.h"
 
 #include "node/admin/common/attributes.h"
+#include "node/admin/common/list_edit.h"
 #include "node/runtime/address.h"
+#include "store/removal.h"
 
 #include <stdio.h>
 
 struct list_option {
     const char *argument, *attribute;
-    const char *alone;       /* the keyword that cannot be combined */
+    const char *alone;       /* a keyword that cannot be combined, as NOBODY cannot */
     const char *keywords[2]; /* the others */
     const char *expected;
 };
@@ -19,7 +21,7 @@ static const struct list_option options[] = {
      ATTRIBUTE_LIST_SENDERS,
      "anyone",
      {"members", "domain"},
-     "anyone alone, or up to 100 of: members, domain, mail addresses"},
+     "anyone or none alone, or up to 100 of: members, domain, mail addresses"},
     {"send_as", ATTRIBUTE_LIST_SEND_AS, "none", {"members"}, "none alone, or up to 100 of: members, mail addresses"},
 };
 enum { OPTION_COUNT = sizeof options / sizeof options[0] };
@@ -29,7 +31,7 @@ static bool word_read(const struct list_option *option, const char *word, bool i
     char ascii[ADDRESS_TEXT_MAX];
     struct arena arena = {0};
     struct slice canonical = slice_str(word);
-    bool valid = is_alone && strcmp(word, option->alone) == 0;
+    bool valid = is_alone && (strcmp(word, option->alone) == 0 || strcmp(word, NOBODY) == 0);
     for (size_t i = 0; i < 2 && option->keywords[i]; i++)
         valid = valid || strcmp(word, option->keywords[i]) == 0;
     if (!valid && !strpbrk(word, ", *"))
@@ -99,21 +101,29 @@ static bool send_as_check(struct admin_call *c, struct slice words)
     return refused.n == 0;
 }
 
-static bool option_take(struct admin_call *c, const struct list_option *option, struct arena *a, Merlion__AliasAdd *op)
+/* False: the call has failed. */
+static bool words_take(struct admin_call *c, const struct list_option *option, const json_t *given, struct arena *a,
+                       struct slice *stored_r)
 {
-    const json_t *given = json_object_get(c->request.args, option->argument);
     struct buf value = {0};
-    if (!given)
-        return true;
     const char *expected = option_read(option, given, &value);
-    struct slice stored = arena_copy(a, buf_slice(&value));
+    *stored_r = arena_copy(a, buf_slice(&value));
     buf_close(&value);
     if (expected) {
         admin_fail(c, ERR_INVALID, "separate the values with spaces, and give the targets before this option",
                    "%s: expected %s", option == options ? "--senders" : "--send-as", expected);
         return false;
     }
-    if (option != options && !send_as_check(c, stored))
+    return option == options || send_as_check(c, *stored_r);
+}
+
+static bool option_take(struct admin_call *c, const struct list_option *option, struct arena *a, Merlion__AliasAdd *op)
+{
+    const json_t *given = json_object_get(c->request.args, option->argument);
+    struct slice stored;
+    if (!given)
+        return true;
+    if (!words_take(c, option, given, a, &stored))
         return false;
     Merlion__Attribute *attribute = arena_alloc(a, sizeof *attribute);
     merlion__attribute__init(attribute);
@@ -149,6 +159,52 @@ void admin_list_options_propose(struct admin_call *c, struct arena *a, const Mer
                                slice_make(given->value.data, given->value.len));
     }
     admin_propose(c, &command, "address", "see: mailctl alias list");
+}
+
+/* Adds the change of one option to the command, if the option is given. False: the call has failed. */
+static bool option_edit(struct admin_call *c, const struct list_option *option, bool add, struct attribute_owner alias,
+                        struct arena *a, Merlion__AttributesSet *set)
+{
+    const json_t *given = json_object_get(c->request.args, option->argument);
+    struct slice before;
+    struct slice after;
+    struct store_view *v = given ? admin_view_open(c) : NULL;
+    if (!v)
+        return !given;
+    (void)store_attribute_get(v, alias, slice_str(option->attribute), &before);
+    before = arena_copy(a, before);
+    struct slice present = option == options ? store_list_senders(v, alias.name) : store_list_send_as(v, alias.name);
+    bool is_open = slice_eq(present, SLICE_LITERAL("anyone"));
+    json_t *words = slice_eq(present, SLICE_LITERAL(NOBODY)) ? json_array() : admin_texts(present);
+    store_view_close(&v);
+    if (is_open)
+        admin_fail(c, ERR_CONFLICT, "to restrict it, use: mailctl alias set --senders", "anyone may send to this alias");
+    bool valid = !is_open && list_edit(c, words, given, add, "the permitted senders");
+    if (valid && json_array_size(words) == 0)
+        json_array_append_new(words, json_string(NOBODY));
+    valid = valid && words_take(c, option, words, a, &after);
+    json_decref(words);
+    if (valid)
+        attribute_change_expect(a, attributes_command_add(a, set, alias, slice_str(option->attribute), after), before);
+    return valid;
+}
+
+void admin_list_options_edit(struct admin_call *c, bool add, admin_handler *again)
+{
+    struct admin_scope scope;
+    struct arena a = {0};
+    Merlion__Command command;
+    if (!admin_attributes_available(c) || !admin_scope_find(c, "address", SCOPE_ALIAS, &scope))
+        return;
+    Merlion__AttributesSet *set = attributes_command(&a, &command);
+    bool valid = true;
+    for (size_t i = 0; valid && i < OPTION_COUNT; i++)
+        valid = option_edit(c, &options[i], add, scope.owner, &a, set);
+    if (valid && set->n_changes == 0)
+        admin_fail(c, ERR_INVALID, "see: mailctl alias permit --help", "specify --senders or --send-as");
+    else if (valid)
+        admin_propose_or_retry(c, &command, "address", again);
+    arena_close(&a);
 }
 
 static bool is_user_or_alias(struct store_view *v, struct slice address)

@@ -20,6 +20,8 @@ const char *list_send_as_field_read(const json_t *given, struct buf *out);
 bool admin_list_options_take(struct admin_call *c, struct arena *a, Merlion__AliasAdd *op);
 /* Proposes only those attributes, for an alias that exists. */
 void admin_list_options_propose(struct admin_call *c, struct arena *a, const Merlion__AliasAdd *op);
+/* Adds the words of the given options to the present ones, or removes them, and ends the call as admin_propose_or_retry does. */
+void admin_list_options_edit(struct admin_call *c, bool add, admin_handler *again);
 /* Adds notes about the addresses in the given options that name nobody who could use them. */
 void admin_list_options_warn(const struct admin_call *c, struct store_view *v, struct slice alias, json_t *data);
 /* Adds "senders" and "send_as" to the row of an alias. Returns about how many bytes they take. */

@@ -1,6 +1,7 @@
 /* The mailctl user commands that add, change and remove a user. Main loop. */
 #include "base/hash.h"
 #include "node/admin/accounts/user_credentials.h"
+#include "node/admin/accounts/user_references.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/attributes.h"
@@ -17,6 +18,7 @@
 #include "node/auth/session_credential.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/admin/invisible.h"
+#include "store/removal.h"
 
 #include <stdio.h>
 
@@ -304,17 +306,28 @@ static void user_quota(struct admin_call *c)
 
 static void user_removed(struct admin_call *c, json_t *data)
 {
-    admin_orphans_find(c, data);
+    if (admin_format(c) < STORE_FORMAT_REMOVAL)
+        admin_orphans_find(c, data);
     user_orphaned_tokens_report(c, data);
+}
+
+static void user_remove_now(struct admin_call *c)
+{
+    c->after = user_removed;
+    c->finish = user_references_report;
+    COMMAND(UserRemove, user_remove, USER_REMOVE);
+    op.address = arg(c, "address");
+    admin_propose(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release");
+}
+
+static void user_remove_scan(struct admin_call *c)
+{
+    user_references_keep(c, user_remove_now);
 }
 
 static void user_remove_begin(struct admin_call *c)
 {
-    c->after = user_removed;
-    c->finish = admin_confirm_on_all;
-    COMMAND(UserRemove, user_remove, USER_REMOVE);
-    op.address = arg(c, "address");
-    admin_propose(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release");
+    admin_synced(c, user_remove_scan);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -386,13 +399,17 @@ ADMIN_OPERATION(user_remove, 430, user_remove_begin,
     .about =
         "Permanently deletes the user's mailboxes and closes their sessions. Disk space is freed in the background, "
         "at about a million messages a minute; the metric `merlion_upkeep_pending` is 1 meanwhile.\n\n"
+        "The user is also removed from aliases, lists, forwards, catch-alls, allow lists and settings, so that the next "
+        "owner of the address inherits nothing. `mailctl user references` shows them beforehand, and the result has the "
+        "same list (JSON: `references`).\n\n"
         "The command waits about two seconds for all nodes to apply the change, and names those that have not (JSON: "
         "`unreached`). The exit status is still 0.",
     .examples = "mailctl user remove ann@example.org\nmailctl user remove ann@example.org --yes\n",
     .args = {ADDRESS_ARG},
     .confirm = "Remove %s and all their mail?",
     .done = "Removed user %s.\n",
-    .route = {"DELETE", "/users/{address}", "{" USER_FIELDS ", " UNREACHED "}"},
+    .route = {"DELETE", "/users/{address}",
+              "{" USER_FIELDS ", references:[{kind, name, detail, on_removal}], " UNREACHED "}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, BY_ADDRESS})
 
 ADMIN_OPERATION(user_lock, 470, user_lock,

@@ -11,6 +11,8 @@
 #include "node/admin/common/text_check.h"
 #include "protocol/admin/size.h"
 #include "store/domains.h"
+#include "store/everyone.h"
+#include "store/removal.h"
 
 #include <stdio.h>
 
@@ -321,10 +323,21 @@ static unsigned targets_differ(struct planning *p, const struct apply_item *i, s
     return n;
 }
 
+static bool is_everyone(struct planning *p, const struct apply_item *i, struct slice target)
+{
+    return store_view_format(p->v) >= STORE_FORMAT_EVERYONE && target_is_wildcard(target) &&
+           slice_ieq(domain_of(target), domain_of(slice_str(i->name)));
+}
+
 static bool targets_checked(struct planning *p, const struct apply_item *i)
 {
+    if (i->target_n == 0 && (p->a->importer || store_view_format(p->v) < STORE_FORMAT_REMOVAL)) {
+        apply_wrong(p->a, i->line, "%s: an alias must have 1 to 1000 targets", i->name);
+        return false;
+    }
     for (unsigned t = 0; t < i->target_n; t++)
-        if (!is_delivered(p, i->targets[t], true) && !is_elsewhere(p, i->targets[t])) {
+        if (!is_delivered(p, i->targets[t], true) && !is_elsewhere(p, i->targets[t]) &&
+            !is_everyone(p, i, slice_str(i->targets[t]))) {
             apply_wrong(p->a, i->line, "%s: the target %s is not an existing user or alias", i->name, i->targets[t]);
             return false;
         }
@@ -341,14 +354,14 @@ static void alias_plan(struct planning *p, struct apply_item *i)
         apply_wrong(p->a, i->line, "%s is a user, not an alias", i->name);
         return;
     }
-    (void)store_alias_find(p->v, slice_str(i->name), &is);
+    bool is_new = store_alias_find(p->v, slice_str(i->name), &is) != 0;
     unsigned n = targets_differ(p, i, is, false);
-    if (is_checked(p, n > 0) && !targets_checked(p, i))
+    if (is_checked(p, n > 0 || is_new) && !targets_checked(p, i))
         return;
-    i->changed = n > 0;
-    if (n == 0)
+    i->changed = n > 0 || is_new;
+    if (!i->changed)
         return;
-    apply_heading_add(p->a, is.n == 0, APPLY_ALIAS, i->name);
+    apply_heading_add(p->a, is_new, APPLY_ALIAS, i->name);
     targets_differ(p, i, is, true);
     if (n > TARGETS_SHOWN)
         buf_printf(&p->a->shown, " and %u more", n - TARGETS_SHOWN);
@@ -477,6 +490,8 @@ static bool somebody_without_quota(struct planning *p, const char *address)
 {
     struct store_account is = {0};
     struct slice full;
+    if (strcmp(address, NOBODY) == 0)
+        return true;
     if (!somebody(p, address) || !primary_form(p, address, &full))
         return false;
     const struct apply_item *user = apply_find(p->a, APPLY_USER, full);
@@ -487,6 +502,8 @@ static bool somebody_without_quota(struct planning *p, const char *address)
 
 static bool users_and_domains(struct planning *p, const char *words)
 {
+    if (strcmp(words, NOBODY) == 0)
+        return true;
     for (struct slice rest = slice_trim(slice_str(words)); rest.n;) {
         struct slice word = slice_first(rest, slice_find(rest, ' '));
         bool is_user = slice_find(word, '@') < word.n;

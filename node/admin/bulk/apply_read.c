@@ -199,9 +199,9 @@ static const char *hash_take(struct apply *a, struct apply_item *i, const json_t
 static const char *targets_take(struct apply *a, struct apply_item *i, const json_t *value)
 {
     size_t n = json_is_string(value) ? 1 : json_array_size(value);
-    if (n == 0 || n > TARGETS_MAX)
-        return "a list of 1 to 1000 addresses";
-    i->targets = arena_alloc(&a->arena, n * sizeof *i->targets);
+    if ((n == 0 && !json_is_array(value)) || n > TARGETS_MAX)
+        return "a list of up to 1000 addresses";
+    i->targets = arena_alloc(&a->arena, (n + 1) * sizeof *i->targets);
     for (; i->target_n < n; i->target_n++) {
         i->targets[i->target_n] = address_take(a, json_is_string(value) ? value : json_array_get(value, i->target_n));
         if (!i->targets[i->target_n])

@@ -564,7 +564,7 @@ ADMIN_OPERATION(status, 40, status,
     .examples = "mailctl status\nmailctl status --watch\nmailctl status --json\n",
     .rows = "members",
     .columns = MEMBER_COLUMNS,
-    .route = {"GET", "/cluster", "{" STATUS_FIELDS ", notices:[{code, nodes:[string], text}]}"},
+    .route = {"GET", "/cluster", "{" STATUS_FIELDS ", notices:[{code, nodes:[string], aliases?:[string], text}]}"},
     .access = {.roles = AUDITOR})
 
 ADMIN_OPERATION(member_list, 80, status,

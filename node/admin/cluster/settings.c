@@ -2,6 +2,7 @@
 #include "node/admin/cluster/settings.h"
 
 #include "node/admin/admin.h"
+#include "node/admin/cluster/setting_entries.h"
 #include "node/admin/common/text_check.h"
 #include "node/auth/lockout.h"
 #include "node/auth/policy.h"
@@ -24,6 +25,7 @@
 #include "protocol/smtp/sts.h"
 #include "store/command.pb-c.h"
 #include "store/domains.h"
+#include "store/removal.h"
 
 static const char *arg(struct admin_call *c, const char *name)
 {
@@ -170,6 +172,8 @@ static int journal_to_check(struct store_view *v, const char *name, struct slice
 {
     struct arena a = {0};
     struct slice address;
+    if (slice_eq(value, SLICE_LITERAL(NOBODY))) /* as the removal of the user leaves it */
+        return 0;
     struct journal *j = mem_alloc(sizeof *j);
     bool fits = store_address_form(&a, value, &address);
     enum resolve found = fits ? journal_resolve(v, value, j) : RESOLVE_UNKNOWN;
@@ -199,6 +203,8 @@ static bool is_user_or_domain(struct store_view *v, struct slice word)
 
 static int journal_of_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
+    if (slice_eq(value, SLICE_LITERAL(NOBODY)))
+        return 0;
     for (struct slice rest = slice_trim(value); rest.n;) {
         struct slice word = slice_first(rest, slice_find(rest, ' '));
         if (!is_user_or_domain(v, word))
@@ -324,8 +330,10 @@ static json_t *setting_json(struct store_view *v, const struct setting *known)
     struct slice value;
     if (store_setting_get(v, slice_str(known->name), &value))
         value = slice_make(NULL, 0);
-    return json_pack("{s:s, s:o, s:s}", "name", known->name, "value",
+    json_t *row = json_pack("{s:s, s:o, s:s}", "name", known->name, "value",
                      json_stringn_nocheck(value.n ? (const char *)value.p : "", value.n), "default", known->otherwise);
+    setting_entries_show(v, known, row);
+    return row;
 }
 
 #define SECTION(section, title, introduction) static const char section##_title[] = title;
@@ -447,7 +455,7 @@ static void settings_set(struct admin_call *c)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-#define SETTING_RESULT "{name, value, default}"
+#define SETTING_RESULT "{name, value, default, entries?:[string]}"
 
 /* `value` is "" where the setting is not set. */
 ADMIN_OPERATION(settings_list, 1120, settings_list,
@@ -459,7 +467,7 @@ ADMIN_OPERATION(settings_list, 1120, settings_list,
     .examples = "mailctl settings list\n",
     .rows = "settings",
     .columns = {{"name", "NAME", ADMIN_TEXT}, {"value", "VALUE", ADMIN_TEXT}, {"default", "DEFAULT", ADMIN_TEXT}},
-    .route = {"GET", "/settings", "{settings:[{name, value, default, section, help, choices:[string], multiline:bool}]}"},
+    .route = {"GET", "/settings", "{settings:[{name, value, default, entries?:[string], section, help, choices:[string], multiline:bool}]}"},
     .access = {.roles = AUDITOR})
 
 ADMIN_OPERATION(settings_get, 1130, settings_get,

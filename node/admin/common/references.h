@@ -1,5 +1,5 @@
-/* Everything that refers to one account, for `user references` and for the operations that end an account's use. Any thread but a
- * loop's: it reads all aliases, scripts and attributes. */
+/* Everything that refers to one account, for `user references` and `user remove`. Any thread but a loop's: it reads all aliases,
+ * scripts and attributes. */
 #ifndef NODE_ADMIN_REFERENCES_H
 #define NODE_ADMIN_REFERENCES_H
 
@@ -8,11 +8,8 @@
 
 #include <jansson.h>
 
-#define REFERENCE_FIELDS "{kind, name, detail, on_removal}"
-
-/* A new array of REFERENCE_FIELDS, REFERRERS_MAX at most; NULL if there is no such user. docs/guide/users-and-quotas.md has the kinds.
- * on_removal is "removed", "emptied" (removed, and it was the last entry) or "stays". A confined principal gets only what is in
- * its domains. */
-json_t *references_find(struct store *s, const struct principal *p, const char *address);
+/* A new array of {"kind", "name", "detail", "on_removal"}, REFERRERS_MAX at most. docs/guide/aliases.md has the kinds. on_removal is
+ * "removed", "emptied" (removed, and it is the last entry) or "stays". The principal gets only what its role could list. */
+json_t *references_find(struct store_view *v, const struct principal *p, const struct store_account *account);
 
 #endif

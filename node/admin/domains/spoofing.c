@@ -2,6 +2,7 @@
 #include "node/admin/domains/spoofing.h"
 
 #include "node/admin/common/attributes.h"
+#include "node/admin/common/list_edit.h"
 #include "node/admin/common/mail.h"
 #include "node/senders/entry.h"
 
@@ -85,14 +86,66 @@ static bool change_add(struct admin_call *c, struct arena *a, Merlion__Attribute
     return !expected;
 }
 
+/* The patterns of an argument in their stored form. NULL: the call has failed. */
+static json_t *patterns_read(struct admin_call *c, const json_t *given)
+{
+    struct buf value = {0};
+    const char *expected = given ? spoofing_except_field_read(given, &value) : NULL;
+    json_t *patterns = expected ? NULL : admin_words(buf_slice(&value));
+    buf_close(&value);
+    if (expected)
+        admin_fail(c, ERR_INVALID, "see: mailctl domain spoofing --help", "exceptions: expected %s", expected);
+    return patterns;
+}
+
+static bool patterns_edit(struct admin_call *c, json_t *patterns, const char *argument, bool add)
+{
+    json_t *given = patterns_read(c, json_object_get(c->request.args, argument));
+    bool valid = given && list_edit(c, patterns, given, add, "the exceptions");
+    json_decref(given);
+    return valid;
+}
+
+static bool edits_exceptions(const struct admin_call *c)
+{
+    return admin_arg_given(&c->request, "add_except") || admin_arg_given(&c->request, "remove_except");
+}
+
+/* Adds --add-except and --remove-except to the command. False: the call has failed. */
+static bool edit_add(struct admin_call *c, struct arena *a, Merlion__AttributesSet *set, struct attribute_owner owner)
+{
+    const struct slice name = SLICE_LITERAL(SPOOFING_EXCEPT_ATTRIBUTE);
+    struct slice before;
+    struct buf after = {0};
+    struct store_view *v = admin_view_open(c);
+    if (!v)
+        return false;
+    (void)store_attribute_get(v, owner, name, &before);
+    before = arena_copy(a, before);
+    store_view_close(&v);
+    json_t *patterns = admin_words(before);
+    bool valid = patterns_edit(c, patterns, "remove_except", false) && patterns_edit(c, patterns, "add_except", true);
+    const char *expected = valid ? spoofing_except_field_read(patterns, &after) : NULL;
+    if (expected)
+        admin_fail(c, ERR_INVALID, "see: mailctl domain spoofing --help", "exceptions: expected %s", expected);
+    else if (valid)
+        attribute_change_expect(a, attributes_command_add(a, set, owner, name, buf_slice(&after)), before);
+    json_decref(patterns);
+    buf_close(&after);
+    return valid && !expected;
+}
+
+static void spoofing_now(struct admin_call *c);
+
 static void changes_propose(struct admin_call *c, struct attribute_owner owner)
 {
     struct arena arena = {0};
     Merlion__Command command;
     Merlion__AttributesSet *set = attributes_command(&arena, &command);
-    if (change_add(c, &arena, set, owner, "action") && change_add(c, &arena, set, owner, "except")) {
+    if (change_add(c, &arena, set, owner, "action") && change_add(c, &arena, set, owner, "except") &&
+        (!edits_exceptions(c) || edit_add(c, &arena, set, owner))) {
         c->after = state_show;
-        admin_propose(c, &command, "scope", NULL);
+        admin_propose_or_retry(c, &command, "scope", spoofing_now);
     }
     arena_close(&arena);
 }
@@ -102,10 +155,12 @@ static void spoofing_now(struct admin_call *c)
     struct admin_scope scope;
     if (!admin_scope_find(c, "scope", SCOPE_CLUSTER | SCOPE_DOMAIN, &scope))
         return;
-    if (!admin_arg_given(&c->request, "action") && !admin_arg_given(&c->request, "except")) {
+    if (!admin_arg_given(&c->request, "action") && !admin_arg_given(&c->request, "except") && !edits_exceptions(c)) {
         json_t *data = json_object();
         state_show(c, data);
         admin_ok(c, data);
+    } else if (admin_arg_given(&c->request, "except") && edits_exceptions(c)) {
+        admin_fail(c, ERR_INVALID, NULL, "--except replaces the exceptions: do not combine it with --add-except or --remove-except");
     } else if (admin_format(c) < STORE_FORMAT_SPOOFING) {
         admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
                    "spoofing protection needs a finalized upgrade to data format %d", STORE_FORMAT_SPOOFING);
@@ -141,8 +196,11 @@ ADMIN_OPERATION(domain_spoofing, 185, spoofing_begin,
              {"action", ADMIN_STRING, .positional = true, .choices = "junk reject off default",
               .help = "what happens to such mail; `default` follows the cluster"},
              {"except", ADMIN_LIST, .variadic = true,
-              .help = "replaces the exceptions: domains or envelope senders that pass SPF or DKIM, networks, or `none`"}},
+              .help = "replaces the exceptions: domains or envelope senders that pass SPF or DKIM, networks, or `none`"},
+             {"add_except", ADMIN_LIST, .variadic = true, .help = "adds exceptions, and keeps the others"},
+             {"remove_except", ADMIN_LIST, .variadic = true, .help = "removes exceptions, and keeps the others"}},
     .columns = {{"scope", "FOR", ADMIN_TEXT}, {"action", "SET HERE", ADMIN_TEXT}, {"effective", "IN EFFECT", ADMIN_TEXT},
                 {"except", "EXCEPT", ADMIN_JOINED}},
     .route = {"PATCH", "/spoofing-policies/{scope}", "{scope, action, effective, except:[string]}"},
-    .access = {.roles = DOMAIN_ADMIN, .lookers = AUDITOR, ARGS(ARG("scope", SCOPE)), .free = "action except"})
+    .access = {.roles = DOMAIN_ADMIN, .lookers = AUDITOR, ARGS(ARG("scope", SCOPE)), 
+               .free = "action except add_except remove_except"})

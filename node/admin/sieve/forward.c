@@ -3,6 +3,7 @@
 
 #include "node/admin/access/access.h"
 #include "node/admin/common/account_fields.h"
+#include "node/admin/common/list_edit.h"
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/set_by.h"
 #include "node/admin/sieve/sieve.h"
@@ -116,11 +117,10 @@ static void current_report(struct admin_call *c, json_t *data)
     store_view_close(&v);
 }
 
-static int request_parse(const struct admin_call *c, struct store_view *v, struct arena *a,
+static int request_parse(const struct admin_call *c, struct store_view *v, struct arena *a, const json_t *list,
                          const struct named_owner *user, struct store_forward *forward_r, struct err_detail *e)
 {
     const struct admin_request *r = &c->request;
-    const json_t *list = json_object_get(r->args, "targets");
 
     *forward_r = (struct store_forward){.keep = admin_arg_bool(r, "keep"),
                                         .by_user = set_by_user(&c->principal, user->id.account)};
@@ -147,6 +147,44 @@ static int request_parse(const struct admin_call *c, struct store_view *v, struc
     return 0;
 }
 
+static void forward_now(struct admin_call *c);
+
+/* --add and --remove. A forward that exists keeps its --keep. Closes the view. */
+static void targets_edit(struct admin_call *c, struct store_view *v, const struct named_owner *owner)
+{
+    struct store_sieve s = {0};
+    struct store_forward present = {0};
+    struct store_forward forward;
+    struct err_detail e;
+    struct arena arena = {0};
+    bool exists = store_sieve_get(v, &owner->id, &s) == 0 && s.forward && store_forward_get(v, s.forward, &present) == 0;
+    json_t *list = admin_texts(present.targets);
+    bool valid = list_edit(c, list, json_object_get(c->request.args, "remove"), false, "the targets") &&
+                 list_edit(c, list, json_object_get(c->request.args, "add"), true, "the targets");
+    int rc = valid ? request_parse(c, v, &arena, list, owner, &forward, &e) : 0;
+    store_view_close(&v);
+    if (valid && rc == 0) {
+        forward.keep = forward.keep || present.keep;
+        forward.by_user = forward.by_user || present.by_user; /* the user's targets stay subject to the user's limits */
+        rc = forward_limit_check(&forward, &e);
+    }
+    if (rc != 0) {
+        admin_fail(c, rc, "see: mailctl user forward --help", "%s", e.text);
+    } else if (valid) {
+        Merlion__Command *command = forward_command(&arena, owner->id.account, &forward);
+        command->forward_set->if_version = exists ? s.forward : 0;
+        command->forward_set->only_if_absent = !exists;
+        admin_propose_or_retry(c, command, "address", forward_now);
+    }
+    json_decref(list);
+    arena_close(&arena);
+}
+
+static bool edits_targets(const struct admin_call *c)
+{
+    return admin_arg_given(&c->request, "add") || admin_arg_given(&c->request, "remove");
+}
+
 static void forward_now(struct admin_call *c)
 {
     struct named_owner owner;
@@ -155,7 +193,7 @@ static void forward_now(struct admin_call *c)
     struct err_detail e;
     struct arena arena = {0};
 
-    if (!script_owner_open(c, "address", &v, &owner))
+    if ((edits_targets(c) && !list_edit_available(c)) || !script_owner_open(c, "address", &v, &owner))
         return;
     if (admin_request_only_looks(&c->request)) {
         json_t *data = json_object();
@@ -164,9 +202,13 @@ static void forward_now(struct admin_call *c)
         admin_ok(c, data);
         return;
     }
-    int rc = request_parse(c, v, &arena, &owner, &forward, &e);
-    store_view_close(&v);
     c->after = current_report;
+    if (edits_targets(c)) {
+        targets_edit(c, v, &owner);
+        return;
+    }
+    int rc = request_parse(c, v, &arena, json_object_get(c->request.args, "targets"), &owner, &forward, &e);
+    store_view_close(&v);
     if (rc == 0)
         admin_propose(c, forward_command(&arena, owner.id.account, &forward), "address", NULL);
     else
@@ -176,7 +218,10 @@ static void forward_now(struct admin_call *c)
 
 static void user_forward(struct admin_call *c)
 {
-    admin_synced(c, forward_now);
+    if (edits_targets(c) && (admin_arg_given(&c->request, "targets") || admin_arg_bool(&c->request, "off")))
+        admin_fail(c, ERR_INVALID, "see: mailctl user forward --help", "--add and --remove take no other targets and no --off");
+    else
+        admin_synced(c, forward_now);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -186,7 +231,7 @@ ADMIN_OPERATION(user_forward, 690, user_forward,
     .name = "user forward",
     .looks_without_options = true,
     .summary = "Forward a user's mail, or show or turn off the forward",
-    .about = "The targets replace any earlier ones. Without targets, shows the forward.\n\n"
+    .about = "The targets replace any earlier ones; --add and --remove keep the others. Without targets, shows the forward.\n\n"
              "With --keep, the user also gets the message, and their own Sieve script runs. Junk, and mail that cannot "
              "be forwarded, is always kept. The setting `sieve.redirect` does not restrict an administrator.\n\n"
              "A forward that the user set in self-service (JSON: `set_by`) is like a redirect in their own script: it has "
@@ -196,6 +241,8 @@ ADMIN_OPERATION(user_forward, 690, user_forward,
                 "mailctl user forward ann@example.org --off\n",
     .args = {ADDRESS_ARG,
              {"targets", ADMIN_LIST, .positional = true, .idn = true, .help = "up to 20 local or remote addresses"},
+             {"add", ADMIN_LIST, .variadic = true, .idn = true, .help = "targets to add to the forward"},
+             {"remove", ADMIN_LIST, .variadic = true, .idn = true, .help = "targets to remove from it"},
              {"keep", ADMIN_BOOL, .help = "also deliver the mail to the user"},
              {"off", ADMIN_BOOL, .help = "remove the forward"}},
     .columns = {{"address", "ADDRESS", ADMIN_TEXT},
@@ -205,4 +252,4 @@ ADMIN_OPERATION(user_forward, 690, user_forward,
     .route = {"POST", "/users/{address}/forward",
               "{address, id?:int, state, targets:[string], keep:bool, set_by:string|null}"},
     .access = {.roles = DOMAIN_ADMIN | USER, .lookers = HELPDESK | AUDITOR, .flags = RULE_SENSITIVE, BY_ADDRESS,
-               .free = "targets keep off"})
+               .free = "targets add remove keep off"})

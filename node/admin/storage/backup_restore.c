@@ -48,6 +48,9 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
     if (r->subfolders_left)
         flow_note(f, json_sprintf("Subfolders that were not restored: %llu. To include them, add --subfolders.",
                                   (unsigned long long)r->subfolders_left));
+    if (r->lists_left.n)
+        flow_note(f, json_sprintf("The user has not been put back on their lists (%u): %s. See: mailctl alias add",
+                                  r->lists_left.n, r->lists_left.names));
     if (r->salvaged)
         flow_note(f,
                   json_string("The restore point is damaged. Other copies were used: older versions of objects, other "

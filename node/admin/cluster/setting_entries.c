@@ -1,0 +1,274 @@
+/* mailctl settings add and remove: single entries of a setting that is a list. Main loop. */
+#include "node/admin/cluster/setting_entries.h"
+
+#include "node/admin/cluster/settings.h"
+#include "node/admin/common/list_edit.h"
+#include "node/admin/common/mail.h"
+#include "node/admin/common/text_check.h"
+#include "node/cluster/sealed.h"
+#include "node/cluster/setting.h"
+
+enum shape {
+    WORDS,
+    WORDS_WITH_OPTIONS, /* a KEY=VALUE belongs to the word before it */
+    LINES,              /* one for each first word */
+    REPEATED_LINES,     /* several may have one first word */
+};
+
+static const struct list_setting {
+    enum setting_id id;
+    enum shape shape;
+    const char *emptied; /* the value without entries; NULL: there is none, because unset admits more */
+} lists[] = {
+    {SETTING_CHECK_EXCEPT, WORDS, ""},
+    {SETTING_CHECK_LISTS, WORDS, ""},
+    {SETTING_CHECK_TRUSTED, WORDS, "none"},
+    {SETTING_CERTIFICATES, WORDS, NULL},
+    {SETTING_JOURNAL_OF, WORDS, "none"},
+    {SETTING_LEADER_PREFER, WORDS, ""},
+    {SETTING_NETWORK_EXCEPT, WORDS, ""},
+    {SETTING_QUEUE_HOSTS, LINES, ""},
+    {SETTING_QUEUE_ROUTES, LINES, ""},
+    {SETTING_QUEUE_SOURCES, REPEATED_LINES, ""},
+    {SETTING_QUEUE_WARMUP, LINES, ""},
+    {SETTING_RELAY_NETWORKS, WORDS_WITH_OPTIONS, ""},
+    {SETTING_RELAY_SENDERS, WORDS, NULL},
+};
+
+static const struct list_setting *list_find(const struct setting *known)
+{
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        if (known == &settings[lists[i].id])
+            return &lists[i];
+    return NULL;
+}
+
+static void entry_append(json_t *entries, enum shape shape, struct slice text)
+{
+    size_t n = json_array_size(entries);
+    if (shape == WORDS_WITH_OPTIONS && n > 0 && slice_find(text, '=') < text.n)
+        json_array_set_new(entries, n - 1,
+                           json_sprintf("%s %.*s", json_string_value(json_array_get(entries, n - 1)), (int)text.n,
+                                        (const char *)text.p));
+    else if (text.n > 0 && !(shape < LINES && slice_eq(text, SLICE_LITERAL("none"))))
+        json_array_append_new(entries, admin_text(text));
+}
+
+static json_t *entries_split(enum shape shape, struct slice value)
+{
+    json_t *entries = json_array();
+    while (value.n > 0) {
+        size_t n = 0;
+        while (n < value.n && !strchr(shape >= LINES ? "\n;" : " \t\n", value.p[n]))
+            n++;
+        entry_append(entries, shape, slice_trim(slice_first(value, n)));
+        value = slice_from(value, n + 1);
+    }
+    return entries;
+}
+
+void setting_entries_show(struct store_view *v, const struct setting *known, json_t *row)
+{
+    const struct list_setting *list = list_find(known);
+    if (list)
+        json_object_set_new(row, "entries", entries_split(list->shape, setting_value(v, list->id)));
+}
+
+/* ---- the commands ---- */
+
+static struct slice text_at(const json_t *entries, size_t i)
+{
+    return slice_str(json_string_value(json_array_get(entries, i)));
+}
+
+/* By the first word, or by the whole entry. */
+static bool entry_matches(struct slice entry, struct slice given, bool by_first_word)
+{
+    return by_first_word ? slice_ieq(slice_word(&entry), slice_word(&given)) : slice_ieq(entry, given);
+}
+
+static void entries_put(json_t *entries, enum shape shape, json_t *given)
+{
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        if (entry_matches(text_at(entries, i), slice_str(json_string_value(given)), shape != REPEATED_LINES)) {
+            json_array_set(entries, i, given);
+            return;
+        }
+    json_array_append(entries, given);
+}
+
+/* False: there is no such entry. */
+static bool entries_drop(json_t *entries, enum shape shape, struct slice given)
+{
+    size_t before = json_array_size(entries);
+    for (size_t i = before; i-- > 0;)
+        if (entry_matches(text_at(entries, i), given, shape != REPEATED_LINES || slice_find(given, ' ') == given.n))
+            json_array_remove(entries, i);
+    return json_array_size(entries) < before;
+}
+
+struct edit {
+    const struct setting *known;
+    const struct list_setting *list;
+    bool adds;
+    struct buf before; /* as stored */
+    struct buf after;  /* with its secrets open */
+    struct err_detail why;
+};
+
+static int entries_change(struct edit *e, json_t *entries, const json_t *given)
+{
+    if (json_array_size(given) == 0)
+        return err_set(&e->why, ERR_INVALID, "specify an entry");
+    for (size_t i = 0; i < json_array_size(given); i++) {
+        struct slice entry = text_at(given, i);
+        struct slice first = slice_first(entry, slice_find(entry, ' '));
+        if (e->adds)
+            entries_put(entries, e->list->shape, json_array_get(given, i));
+        else if (!entries_drop(entries, e->list->shape, entry))
+            return err_set(&e->why, ERR_NOTFOUND, "%s has no such entry: %.*s", e->known->name, (int)first.n,
+                           (const char *)first.p);
+    }
+    if (json_array_size(entries) == 0 && !e->list->emptied)
+        return err_set(&e->why, ERR_INVALID, "%s needs at least one entry; setting it to \"\" restores its default",
+                       e->known->name);
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        if (i > 0)
+            buf_append_byte(&e->after, e->list->shape >= LINES ? '\n' : ' ');
+        buf_append_slice(&e->after, text_at(entries, i));
+    }
+    if (json_array_size(entries) == 0)
+        buf_append_str(&e->after, e->list->emptied);
+    return 0;
+}
+
+/* The words of the argument, split as the setting's value is. */
+static json_t *given_split(struct admin_call *c, struct store_view *v, struct edit *e, int *rc_r)
+{
+    const json_t *words = json_object_get(c->request.args, "entries");
+    struct buf joined = {0};
+    struct buf respelled = {0};
+    for (size_t i = 0; i < json_array_size(words); i++)
+        buf_printf(&joined, "%s ", json_string_value(json_array_get(words, i)));
+    char *text = mem_strndup(buf_slice(&joined));
+    *rc_r = text_check_setting(e->known->name, text, &e->why);
+    setting_respell(v, e->known, slice_str(text), &respelled);
+    json_t *given = entries_split(e->list->shape, buf_slice(&respelled));
+    mem_wipe(text, strlen(text));
+    mem_free(text);
+    buf_wipe(&joined);
+    buf_wipe(&respelled);
+    return given;
+}
+
+static int edit_make(struct admin_call *c, struct store_view *v, struct edit *e)
+{
+    struct slice stored;
+    struct buf open = {0};
+    int rc;
+    if (store_setting_get(v, slice_str(e->known->name), &stored) == 0)
+        buf_append_slice(&e->before, stored);
+    else if (e->list->id == SETTING_JOURNAL_OF && setting_value(v, SETTING_JOURNAL_TO).n > 0)
+        return err_set(&e->why, ERR_INVALID, "all mail is journaled: to narrow that, set journal.of as a whole");
+    json_t *given = given_split(c, v, e, &rc);
+    if (rc == 0 && secret_open_words(c->host->services->replication, e->known->name,
+                                     "password=", setting_value(v, e->list->id), &open) != 0)
+        rc = err_set(&e->why, ERR_INVALID, "cannot decrypt a password in %s: set it as a whole", e->known->name);
+    json_t *entries = entries_split(e->list->shape, buf_slice(&open));
+    if (rc == 0)
+        rc = entries_change(e, entries, given);
+    if (rc == 0 && buf_len(&e->after) > 0 && e->known->check(v, e->known->name, buf_slice(&e->after), &e->why) != 0)
+        rc = ERR_INVALID;
+    json_decref(entries);
+    json_decref(given);
+    buf_wipe(&open);
+    return rc;
+}
+
+static void entries_report(struct admin_call *c, json_t *data)
+{
+    struct store_view *v;
+    if (store_view_open(c->host->services->store, &v) != 0)
+        return;
+    setting_entries_show(v, setting_find(arg(c, "name")), data);
+    store_view_close(&v);
+}
+
+static void edit_now(struct admin_call *c);
+
+static void edit_propose(struct admin_call *c, const struct edit *e)
+{
+    struct buf kept = {0};
+    struct setting_command set;
+    setting_keep(c->host->services->replication, e->known, buf_slice(&e->after), &kept);
+    setting_command(&set, e->known->name, buf_slice(&kept));
+    set.one.has_expected = true;
+    set.one.expected = (ProtobufCBinaryData){buf_len(&e->before), (uint8_t *)(uintptr_t)buf_slice(&e->before).p};
+    c->after = entries_report;
+    admin_propose_or_retry(c, &set.command, "name", edit_now);
+    buf_wipe(&kept);
+}
+
+static void edit_now(struct admin_call *c)
+{
+    struct edit e = {.known = setting_find(arg(c, "name")), .adds = strcmp(c->request.verb->name, "settings add") == 0};
+    struct store_view *v = list_edit_available(c) ? admin_view_open(c) : NULL;
+    if (!v)
+        return;
+    e.list = list_find(e.known);
+    int rc = edit_make(c, v, &e);
+    store_view_close(&v);
+    if (rc == 0)
+        edit_propose(c, &e);
+    else
+        admin_fail(c, rc, "see: mailctl settings add --help", "%s", e.why.text);
+    buf_close(&e.before);
+    buf_wipe(&e.after);
+}
+
+static void edit_begin(struct admin_call *c)
+{
+    const struct setting *known = setting_find(arg(c, "name"));
+    if (!known)
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl settings list", "no such setting: %s", arg(c, "name"));
+    else if (!list_find(known))
+        admin_fail(c, ERR_INVALID, "use: mailctl settings set", "%s is not a list", known->name);
+    else
+        admin_synced(c, edit_now);
+}
+
+/* ---- declarations (node/admin/operation.h) ---- */
+// clang-format off
+
+#define ENTRY_SETTING {"name", ADMIN_STRING, REQUIRED, .help = "the setting's name"}
+#define ENTRY_COLUMNS {{"name", "NAME", ADMIN_TEXT}, {"entries", "ENTRIES", ADMIN_JOINED}}
+
+ADMIN_OPERATION(settings_add, 1142, edit_begin,
+    .name = "settings add",
+    .summary = "Add entries to a setting that is a list",
+    .about = "Keeps the other entries, also those that someone else adds at the same time. An unset setting starts from "
+             "its default. An entry with the same first word is replaced, except in `queue.sources`.\n\n"
+             "In `check.except`, `check.lists`, `check.trusted`, `certificates`, `journal.of`, `leader.prefer`, "
+             "`network.except` and `relay.senders`, an entry is a word. In `relay.networks`, it is a network with its "
+             "options. In `queue.hosts`, `queue.routes`, `queue.sources` and `queue.warmup`, it is a line.",
+    .manual = "reference/settings.md",
+    .examples = "mailctl settings add relay.networks 192.168.6.21 senders=scanner@example.org\n"
+                "mailctl settings add journal.of ann@example.org bob@example.org\n",
+    .args = {ENTRY_SETTING, {"entries", ADMIN_LIST, REQUIRED, .help = "the words of one or more entries"}},
+    .columns = ENTRY_COLUMNS,
+    .route = {"POST", "/settings/{name}/entries", "{name, entries:[string]}"},
+    .access = {.flags = RULE_SENSITIVE})
+
+ADMIN_OPERATION(settings_remove, 1144, edit_begin,
+    .name = "settings remove",
+    .summary = "Remove entries from a setting that is a list",
+    .about = "Keeps the other entries. `mailctl settings add --help` names the settings. The first word of an entry is "
+             "enough.\n\n"
+             "Removing the last entry never restores a default that admits more: `check.trusted` and `journal.of` "
+             "become `none`, and `relay.senders` must keep one.",
+    .manual = "reference/settings.md",
+    .examples = "mailctl settings remove relay.networks 192.168.6.21\n",
+    .args = {ENTRY_SETTING, {"entries", ADMIN_LIST, REQUIRED, .help = "the entries, or their first words"}},
+    .columns = ENTRY_COLUMNS,
+    .route = {"DELETE", "/settings/{name}/entries", "{name, entries:[string]}"},
+    .access = {.flags = RULE_SENSITIVE})

@@ -1,0 +1,37 @@
+/* Edits of list-valued options. Main loop. */
+#include "node/admin/common/list_edit.h"
+
+#include "store/conditions.h"
+
+static size_t position(const json_t *list, const char *entry)
+{
+    size_t at = 0;
+    while (at < json_array_size(list) &&
+           !slice_ieq(slice_str(json_string_value(json_array_get(list, at))), slice_str(entry)))
+        at++;
+    return at;
+}
+
+bool list_edit(struct admin_call *c, json_t *list, const json_t *given, bool add, const char *what)
+{
+    for (size_t i = 0; i < json_array_size(given); i++) {
+        json_t *entry = json_array_get(given, i);
+        size_t at = position(list, json_string_value(entry));
+        if (add && at == json_array_size(list)) {
+            json_array_append(list, entry);
+        } else if (!add && json_array_remove(list, at) != 0 && position(given, json_string_value(entry)) == i) {
+            admin_fail(c, ERR_NOTFOUND, NULL, "%s is not among %s", json_string_value(entry), what);
+            return false;
+        }
+    }
+    return true;
+}
+
+bool list_edit_available(struct admin_call *c)
+{
+    if (admin_format(c) >= STORE_FORMAT_CONDITIONS)
+        return true;
+    admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
+               "adding or removing single entries requires data format %d", STORE_FORMAT_CONDITIONS);
+    return false;
+}
